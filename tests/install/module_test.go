@@ -18,14 +18,15 @@ import (
 // module is the module as programs of other people use it.
 const module = "github.com/stead-io/stead"
 
-// TestModule installs the command from a module proxy, and builds the smallest example as a module of its own. It downloads nothing:
-// the dependencies are in Go's cache.
+// TestModule installs the command from a module proxy, and builds the smallest example as a module of its own. The
+// dependencies come from Go's cache, so that no other proxy is asked for this module.
 func TestModule(t *testing.T) {
+	fillCache(t)
 	dir := t.TempDir()
 	proxy, version := serveModule(t)
 	// With the flags of a release, dependencies are compiled only once.
 	environment := append(os.Environ(), "GOBIN="+dir, "GOSUMDB=off", "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS=-trimpath -tags=grpcnotrace -modcacherw",
-		"GOPROXY=file://"+proxy+",file://"+filepath.Join(goEnv(t, "GOMODCACHE"), "cache/download")+","+goEnv(t, "GOPROXY"))
+		"GOPROXY=file://"+proxy+",file://"+filepath.Join(goEnv(t, "GOMODCACHE"), "cache/download"))
 	run := func(in string, args ...string) string {
 		t.Helper()
 		command := exec.Command(args[0], args[1:]...)
@@ -49,6 +50,14 @@ func TestModule(t *testing.T) {
 	if used := run(program, "go", "version", "-m", "counter"); !strings.Contains(used, module+"\t"+version) {
 		t.Errorf("the program was built with %s", used)
 	}
+}
+
+// fillCache downloads what go mod tidy reads. That is more than a build needs: it includes what the tests of dependencies import.
+func fillCache(t *testing.T) {
+	t.Helper()
+	tidy := exec.Command("go", "mod", "tidy", "-diff")
+	tidy.Dir = "../.."
+	output(t, tidy)
 }
 
 func goEnv(t *testing.T, name string) string {
