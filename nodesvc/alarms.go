@@ -55,13 +55,14 @@ func (n *Node) schedule(ctx context.Context, key []byte, alarm api.Alarm) (store
 	if problem := n.checkAlarms(); problem != nil {
 		return stored, false, problem
 	}
-	if problem := alarm.Normalize(time.Now()); problem != nil {
+	now := time.Now()
+	if problem := alarm.Normalize(now); problem != nil {
 		return stored, false, problem
 	}
 	if problem := addKey(n.View(), key, &alarm); problem != nil {
 		return stored, false, problem
 	}
-	result, err := n.updateAlarms(ctx, key, alarms.Put(key, alarm))
+	result, err := n.updateAlarms(ctx, key, alarms.Put(key, alarm, now))
 	if err != nil {
 		return stored, false, err
 	}

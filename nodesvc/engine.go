@@ -35,8 +35,10 @@ type engine interface {
 	HoldIdle(ctx context.Context, slot api.Slot, during func(context.Context)) error
 	// Holds reports whether ctx is one that Hold has passed on for the slot, and the hold has not ended.
 	Holds(ctx context.Context, slot api.Slot) bool
-	// IsWritable reports whether this node serves the slot and accepts updates for it now.
-	IsWritable(api.Slot) bool
+	// HoldForAlarm is Hold for an alarm that is sent. It returns false at once unless MaySendAlarms is true.
+	HoldForAlarm(ctx context.Context, slot api.Slot, during func(context.Context)) bool
+	// MaySendAlarms reports whether this node serves the slot, is not about to hand it over, and accepts updates for it.
+	MaySendAlarms(api.Slot) bool
 	// UpdateAlarms changes the alarms of the slot by a record of package alarms.
 	UpdateAlarms(ctx context.Context, slot api.Slot, record []byte) (any, error)
 	// HandOverAll hands over every slot that an in-sync replica can take. It returns when none is left or ctx ends.

@@ -164,7 +164,10 @@ func (f *fakeEngine) Restore(_ context.Context, _ api.Slot, state io.Reader, ove
 	return err
 }
 
-func (f *fakeEngine) IsWritable(api.Slot) bool                                    { return true }
+func (f *fakeEngine) HoldForAlarm(context.Context, api.Slot, func(context.Context)) bool {
+	return false
+}
+func (f *fakeEngine) MaySendAlarms(api.Slot) bool                                 { return false }
 func (f *fakeEngine) UpdateAlarms(context.Context, api.Slot, []byte) (any, error) { return nil, nil }
 
 func (f *fakeEngine) Failed() <-chan struct{} { return f.failed }

@@ -12,20 +12,20 @@ import (
 )
 
 // attempt sends one alarm. The slot is held during that: a planned handover waits until the outcome is recorded, so that the next node does
-// not send the alarm again. If the response takes longer than a handover waits, the alarm is postponed, and the slot let go.
+// not send the alarm again.
 type attempt struct {
 	runner *Runner
 	slot   api.Slot
 	key    []byte
 	alarm  entry
-	begun  time.Time
-	done   chan error // the result of Send
-
-	letGo bool // the slot may have moved, and the response is still to come
 }
 
-// run sends the first alarm of the key that is due. It returns false if there is none, or its outcome cannot be recorded.
-func (a *attempt) run(ctx context.Context) bool {
+// errIdle says that a key has no alarm that is due, or that this node can no longer send it.
+var errIdle = errors.New("no alarm to send")
+
+// run sends the first alarm of the key that is due, and records the outcome. If it returns an error, the alarm is as it was: this node or
+// another one sends it again.
+func (a *attempt) run(ctx context.Context) error {
 	r, found := a.runner, false
 	confirming, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
@@ -34,67 +34,54 @@ func (a *attempt) run(ctx context.Context) bool {
 		return err
 	}, false)
 	if err != nil || !found {
-		return false
+		return errIdle
 	}
-	a.begun = r.config.Now()
-	go func() {
-		ctx, cancel := context.WithTimeout(ctx, sendTimeout)
-		defer cancel()
-		err := r.config.Send(ctx, a.slot, a.key, a.alarm.Alarm, a.alarm.Failures+1)
-		if err != nil && !errors.Is(err, ErrNotSent) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			err = fmt.Errorf("no response within %.0f seconds", sendTimeout.Seconds())
-		}
-		a.done <- err
-	}()
-	outcome, ended := a.await(ctx)
-	if ended {
-		return a.finish(ctx, outcome)
+	begun := r.config.Now()
+	outcome := a.send(ctx)
+	if errors.Is(outcome, ErrNotSent) {
+		return outcome
 	}
-	a.letGo = true
-	return a.record(ctx, record{Do: opPostpone, At: api.RoundAlarmTime(r.config.Now().Add(sendTimeout))})
+	r.stats.ended(&a.alarm, begun, outcome)
+	if outcome == nil {
+		return a.record(ctx, record{Do: opDone})
+	}
+	return a.record(ctx, a.failure(outcome))
 }
 
-// await waits for the outcome. If the slot is about to move, it does so only for letGoAfter.
-func (a *attempt) await(ctx context.Context) (outcome error, ended bool) {
-	for status := a.status(); status.State == replication.Serving; status = a.status() {
+// send returns the result of Send. It cancels the request when another node serves the slot, because that one sends the alarm again.
+func (a *attempt) send(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	done := make(chan error, 1)
+	go func() { done <- a.runner.config.Send(ctx, a.slot, a.key, a.alarm.Alarm, a.alarm.Failures+1) }()
+	for status := a.status(); status.State != replication.NotServedHere; status = a.status() {
 		select {
-		case outcome = <-a.done:
-			return outcome, true
+		case err := <-done:
+			if err != nil && !errors.Is(err, ErrNotSent) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				err = fmt.Errorf("no response within %.0f seconds", sendTimeout.Seconds())
+			}
+			return err
 		case <-status.Changed:
 		}
 	}
-	select {
-	case outcome = <-a.done:
-		return outcome, true
-	case <-time.After(letGoAfter):
-		return nil, false
+	cancel()
+	if <-done != nil {
+		return ErrNotSent // the service is not to blame
 	}
+	return nil
 }
 
 func (a *attempt) status() replication.SlotStatus { return a.runner.config.Engine.SlotStatus(a.slot) }
 
-// finish records the outcome. It returns false if that is not possible: then this node or another one sends the alarm again.
-func (a *attempt) finish(ctx context.Context, outcome error) bool {
-	r := a.runner
-	if errors.Is(outcome, ErrNotSent) {
-		if a.letGo { // the service has nothing to finish, so the next attempt need not wait
-			return a.record(ctx, record{Do: opPostpone, At: a.alarm.At})
-		}
-		a.pause(ctx)
-		return true
-	}
-	r.stats.ended(&a.alarm, a.begun, outcome)
-	if outcome == nil {
-		return a.record(ctx, record{Do: opDone})
-	}
-	failures := a.alarm.Failures + 1
-	isLast := failures >= a.alarm.Attempts
+// failure returns the record of an attempt that has failed.
+func (a *attempt) failure(outcome error) record {
+	r, failures := a.runner, a.alarm.Failures+1
 	r.config.Logger.Debug("alarm failed", "slot", a.slot, "name", api.Truncate(a.alarm.Name), "attempt", failures, "error", outcome)
 	at := r.config.Now()
-	if !isLast {
+	if failures < a.alarm.Attempts {
 		at = at.Add(backoff(failures))
 	}
-	return a.record(ctx, record{Do: opFailed, At: api.RoundAlarmTime(at), Error: shorten(outcome.Error())})
+	return record{Do: opFailed, At: api.RoundAlarmTime(at), Error: shorten(outcome.Error())}
 }
 
 // errorMax is how many bytes of an error are kept with an alarm.
@@ -109,7 +96,7 @@ func shorten(text string) string {
 
 // record records what has happened to the alarm. While that is not possible, for example because a disk is full, it tries again, as long
 // as this node serves the slot: otherwise the service would get the same alarm again and again.
-func (a *attempt) record(ctx context.Context, r record) bool {
+func (a *attempt) record(ctx context.Context, r record) error {
 	r.Key, r.Name, r.Order = a.key, a.alarm.Name, a.alarm.Order
 	raw := r.encode()
 	for {
@@ -118,9 +105,9 @@ func (a *attempt) record(ctx context.Context, r record) bool {
 		cancel()
 		switch {
 		case err == nil || errors.Is(err, ErrAbsent):
-			return true
+			return nil
 		case ctx.Err() != nil || a.status().State != replication.Serving || a.runner.isStopping():
-			return false
+			return err
 		}
 		a.pause(ctx)
 	}

@@ -30,7 +30,7 @@ func BenchmarkAlarm(b *testing.B) {
 	for i := range b.N {
 		key := fmt.Appendf(nil, "k%d", i)
 		at := start.Add(time.Duration(i) * time.Millisecond)
-		apply(2*i+1, Put(key, alarmAt("x", at)))
+		apply(2*i+1, put(key, alarmAt("x", at)))
 		e, found, err := s.first(1, key, momentOf(at))
 		if !found || err != nil {
 			b.Fatal(found, err)
@@ -53,7 +53,7 @@ func BenchmarkWaiting(b *testing.B) {
 	due := time.Now().Add(time.Hour)
 	for i := range perSlot {
 		alarm := alarmAt("expire", due.Add(time.Duration(i)*time.Second))
-		if _, err := s.Apply(0, replication.AlarmsPosition{Applied: ownership.Seq(i + 1)}, Put(fmt.Appendf(nil, "user-%d", i), alarm)); err != nil {
+		if _, err := s.Apply(0, replication.AlarmsPosition{Applied: ownership.Seq(i + 1)}, put(fmt.Appendf(nil, "user-%d", i), alarm)); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -76,22 +76,28 @@ func BenchmarkWaiting(b *testing.B) {
 	go runner.Run(b.Context())
 	defer runner.Stop(context.Background())
 	time.Sleep(5 * time.Second) // the database settles
-	before := cpuTime(b)
+	before := cpuTime(usage(b))
 	for b.Loop() {
 		time.Sleep(time.Second)
 	}
-	b.ReportMetric(float64((cpuTime(b)-before).Microseconds())/float64(b.N), "CPU-µs/s")
+	b.ReportMetric(float64((cpuTime(usage(b))-before).Microseconds())/float64(b.N), "CPU-µs/s")
 	runtime.GC()
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	b.ReportMetric(float64(memory.HeapAlloc)/1e6, "heap-MB")
+	if runtime.GOOS == "linux" { // others count in other units
+		b.ReportMetric(float64(usage(b).Maxrss)*1024/1e6, "peak-resident-MB")
+	}
 	b.ReportMetric(float64(perSlot**waitingSlots), "alarms")
 }
 
-func cpuTime(b *testing.B) time.Duration {
-	var usage syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+func usage(b *testing.B) (used syscall.Rusage) {
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
 		b.Fatal(err)
 	}
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	return used
+}
+
+func cpuTime(used syscall.Rusage) time.Duration {
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }

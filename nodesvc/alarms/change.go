@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/slotstore"
@@ -15,6 +16,8 @@ type entry struct {
 	// Order is the number of the record that scheduled the alarm. It identifies the alarm, and decides which of two alarms with the
 	// same time comes first.
 	Order uint64 `json:"order"`
+	// Accepted is when the alarm was scheduled, if it was due before that. Its lateness counts from then.
+	Accepted time.Time `json:"accepted,omitzero"`
 }
 
 // change is what a record changes in a slot. It must depend on nothing but the record and what is stored.
@@ -45,7 +48,7 @@ func (c *change) apply(r record, order uint64) (result any, refused error) {
 	case opPause, opResume:
 		c.pauseKey(r.Do == opPause)
 	case opPut:
-		result, refused = c.put(entry{*r.Alarm, order})
+		result, refused = c.put(entry{Alarm: *r.Alarm, Order: order, Accepted: r.Accepted})
 	default:
 		refused = c.changeAlarm(r)
 	}
@@ -124,8 +127,6 @@ func (c *change) changeAlarm(r record) (refused error) {
 		if e.Failures++; e.Failures >= e.Attempts {
 			e.Status = api.AlarmDead
 		}
-	case opPostpone:
-		e.At = r.At
 	}
 	c.add(&e)
 	return nil

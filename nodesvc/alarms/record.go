@@ -12,14 +12,13 @@ import (
 type operation string
 
 const (
-	opPut      operation = "put"      // schedules an alarm, in place of one of the same name
-	opDelete   operation = "delete"   // deletes an alarm
-	opDone     operation = "done"     // an attempt has succeeded: deletes the alarm
-	opFailed   operation = "failed"   // an attempt has failed: the alarm waits for the next one, or is dead
-	opPostpone operation = "postpone" // an attempt is still in progress while the slot moves
-	opReplay   operation = "replay"   // a dead or failing alarm is sent at once, with all of its attempts
-	opPause    operation = "pause"    // no alarm of the key is sent; without a key, none of the slot
-	opResume   operation = "resume"
+	opPut    operation = "put"    // schedules an alarm, in place of one of the same name
+	opDelete operation = "delete" // deletes an alarm
+	opDone   operation = "done"   // an attempt has succeeded: deletes the alarm
+	opFailed operation = "failed" // an attempt has failed: the alarm waits for the next one, or is dead
+	opReplay operation = "replay" // a dead or failing alarm is sent at once, with all of its attempts
+	opPause  operation = "pause"  // no alarm of the key is sent; without a key, none of the slot
+	opResume operation = "resume"
 )
 
 // record is an instruction to change the alarms of a slot.
@@ -27,11 +26,12 @@ type record struct {
 	Do   operation `json:"do"`
 	Key  []byte    `json:"key,omitempty"`
 	Name string    `json:"name,omitempty"`
-	// Order identifies the alarm that done, failed and postpone are about. If another one has its name by now, they do nothing.
-	Order uint64     `json:"order,omitempty"`
-	Alarm *api.Alarm `json:"alarm,omitempty"` // to put
-	At    time.Time  `json:"at,omitzero"`     // when the alarm is due then
-	Error string     `json:"error,omitempty"` // why the attempt has failed
+	// Order identifies the alarm that done and failed are about. If another one has its name by now, they do nothing.
+	Order    uint64     `json:"order,omitempty"`
+	Alarm    *api.Alarm `json:"alarm,omitempty"`   // to put
+	Accepted time.Time  `json:"accepted,omitzero"` // see entry
+	At       time.Time  `json:"at,omitzero"`       // when the alarm is due then
+	Error    string     `json:"error,omitempty"`   // why the attempt has failed
 }
 
 // encode returns the record as it is in the log.
@@ -51,8 +51,12 @@ func decodeRecord(raw []byte) (r record, err error) {
 }
 
 // Put returns the record that schedules an alarm, which must be normalized.
-func Put(key []byte, alarm api.Alarm) []byte {
-	return record{Do: opPut, Key: key, Alarm: &alarm}.encode()
+func Put(key []byte, alarm api.Alarm, now time.Time) []byte {
+	r := record{Do: opPut, Key: key, Alarm: &alarm}
+	if alarm.At.Before(now) {
+		r.Accepted = api.RoundAlarmTime(now)
+	}
+	return r.encode()
 }
 
 // Delete returns the record that deletes an alarm. The result is ErrAbsent if there is none.

@@ -23,10 +23,10 @@ const (
 	keyTurn = 32
 	// idleWait is for how long a runner waits at most if alarms are due later. The clock may jump in the meantime.
 	idleWait = 10 * time.Second
-	// letGoAfter is how long a slot that is about to move waits for the response to an alarm. A handover waits longer.
-	letGoAfter = 100 * time.Millisecond
 	// retryDelay is how long the runner waits after an alarm could not be sent at all, or its outcome not be recorded.
 	retryDelay = time.Second
+	// blockedDelay is how long the runner waits while a slot is served, but may send no alarms.
+	blockedDelay = 250 * time.Millisecond
 	// Delays between attempts: each is twice the one before it.
 	backoffMin = time.Second
 	backoffMax = time.Hour
@@ -35,8 +35,8 @@ const (
 // Engine is the part of a replication.Engine that a Runner uses.
 type Engine interface {
 	SlotStatus(api.Slot) replication.SlotStatus
-	IsWritable(api.Slot) bool
-	Hold(ctx context.Context, slot api.Slot, during func(context.Context)) error
+	MaySendAlarms(api.Slot) bool
+	HoldForAlarm(ctx context.Context, slot api.Slot, during func(context.Context)) bool
 	Read(ctx context.Context, slot api.Slot, read func() error, local bool) error
 	UpdateAlarms(ctx context.Context, slot api.Slot, record []byte) (any, error)
 }
@@ -184,8 +184,8 @@ func (r *Runner) serveSlot(ctx context.Context, slot api.Slot, running *sync.Wai
 	if r.config.Engine.SlotStatus(slot).State != replication.Serving {
 		return // ServingChanged will be called
 	}
-	if !r.config.Engine.IsWritable(slot) { // for example because a disk is full: no outcome could be recorded
-		r.look(slot, momentOf(r.config.Now().Add(retryDelay)))
+	if !r.config.Engine.MaySendAlarms(slot) { // for example because the slot is about to move, or a disk is full
+		r.look(slot, momentOf(r.config.Now().Add(blockedDelay)))
 		return
 	}
 	now := momentOf(r.config.Now())
@@ -242,13 +242,12 @@ func (r *Runner) freeKey(key busyKey) {
 // sendKey sends alarms of a key that are due, one after the other.
 func (r *Runner) sendKey(ctx context.Context, key busyKey) {
 	for range keyTurn {
-		a := &attempt{runner: r, slot: key.slot, key: []byte(key.key), done: make(chan error, 1)}
-		more := false
-		err := r.config.Engine.Hold(ctx, key.slot, func(ctx context.Context) { more = a.run(ctx) })
-		if a.letGo {
-			a.finish(ctx, <-a.done)
+		a, err := &attempt{runner: r, slot: key.slot, key: []byte(key.key)}, errIdle
+		r.config.Engine.HoldForAlarm(ctx, key.slot, func(ctx context.Context) { err = a.run(ctx) })
+		if errors.Is(err, ErrNotSent) {
+			a.pause(ctx)
 		}
-		if err != nil || !more || r.isStopping() {
+		if err != nil || r.isStopping() {
 			return
 		}
 	}

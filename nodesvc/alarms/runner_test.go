@@ -25,7 +25,6 @@ type testEngine struct {
 	state   replication.ServingState
 	changed chan struct{}
 	broken  error // the result of UpdateAlarms; nil: it works
-	held    int
 }
 
 func (e *testEngine) SlotStatus(api.Slot) replication.SlotStatus {
@@ -43,25 +42,22 @@ func (e *testEngine) set(state replication.ServingState, slot api.Slot) {
 	e.store.ServingChanged(slot)
 }
 
-func (e *testEngine) Hold(ctx context.Context, _ api.Slot, during func(context.Context)) error {
-	e.mu.Lock()
-	e.held++
-	e.mu.Unlock()
-	during(ctx)
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.held--
-	return nil
+func (e *testEngine) HoldForAlarm(ctx context.Context, slot api.Slot, during func(context.Context)) bool {
+	may := e.MaySendAlarms(slot)
+	if may {
+		during(ctx)
+	}
+	return may
 }
 
 func (e *testEngine) Read(_ context.Context, _ api.Slot, read func() error, _ bool) error {
 	return read()
 }
 
-func (e *testEngine) IsWritable(api.Slot) bool {
+func (e *testEngine) MaySendAlarms(api.Slot) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.broken == nil
+	return e.broken == nil && e.state == replication.Serving
 }
 
 func (e *testEngine) setBroken(err error) {
@@ -129,7 +125,7 @@ func (r *testRunner) send(_ context.Context, _ api.Slot, rawKey []byte, alarm ap
 func (r *testRunner) schedule(slot api.Slot, key string, alarms ...api.Alarm) {
 	r.engine.t.Helper()
 	for _, alarm := range alarms {
-		if _, err := r.engine.UpdateAlarms(context.Background(), slot, Put([]byte(key), alarm)); err != nil {
+		if _, err := r.engine.UpdateAlarms(context.Background(), slot, Put([]byte(key), alarm, time.Now())); err != nil {
 			r.engine.t.Fatal(err)
 		}
 	}
@@ -233,37 +229,46 @@ func TestRunnerNotPrimary(t *testing.T) {
 	r.await(1)
 }
 
-// TestRunnerLetsGo checks that a slot that moves does not wait for a slow response, and that the alarm is not sent by the next node in the
-// meantime. If it turns out that the service has not got it, it is sent again soon.
-func TestRunnerLetsGo(t *testing.T) {
-	respond := make(chan error)
-	r := startRunner(t, func(string, api.Alarm, int) error { return <-respond })
-	r.schedule(1, "a", alarmAt("x", time.Now()))
-	awaitHeld := func(held int) {
-		t.Helper()
-		for began := time.Now(); ; time.Sleep(time.Millisecond) {
-			r.engine.mu.Lock()
-			now := r.engine.held
-			r.engine.mu.Unlock()
-			if now == held {
-				return
-			}
-			if time.Since(began) > 20*time.Second {
-				t.Fatalf("the slot is held %d times, not %d", now, held)
-			}
+// TestRunnerCancels checks that a request ends when another node has taken over its slot, and that this costs no attempt.
+func TestRunnerCancels(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, ended := startRunner(t, nil), make(chan error, 1)
+		synctest.Wait()
+		r.config.Send = func(ctx context.Context, _ api.Slot, _ []byte, _ api.Alarm, _ int) error {
+			<-ctx.Done()
+			ended <- ctx.Err()
+			return ctx.Err()
 		}
-	}
-	awaitHeld(1)
-	r.engine.set(replication.ServingSoon, 1)
-	awaitHeld(0)
-	alarm, err := r.engine.store.Get(1, []byte("a"), "x", time.Now())
-	if err != nil || time.Until(alarm.At) < sendTimeout/2 {
-		t.Errorf("the next node would send it at once: %+v %v", alarm, err)
-	}
-	r.engine.set(replication.Serving, 1)
-	respond <- ErrNotSent
-	respond <- nil
-	r.await(2)
+		r.schedule(1, "a", alarmAt("x", time.Now()))
+		time.Sleep(time.Second)
+		r.engine.set(replication.ServingSoon, 1)
+		if time.Sleep(time.Second); len(ended) > 0 {
+			t.Fatal("the request has ended although the handover waits for it")
+		}
+		r.engine.set(replication.NotServedHere, 1)
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+		synctest.Wait()
+		if alarm, err := r.engine.store.Get(1, []byte("a"), "x", time.Now()); err != nil || alarm.Failures > 0 {
+			t.Errorf("got %+v %v", alarm, err)
+		}
+	})
+}
+
+// TestLatenessOfPastTimes checks that an alarm is not late by the time that had passed when it was scheduled.
+func TestLatenessOfPastTimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startRunner(t, nil)
+		r.engine.set(replication.NotServedHere, 1)
+		r.schedule(1, "a", alarmAt("past", time.Now().AddDate(-20, 0, 0)), alarmAt("soon", time.Now().Add(time.Second)))
+		time.Sleep(3 * time.Second)
+		r.engine.set(replication.Serving, 1)
+		synctest.Wait()
+		if stats := r.Stats(func(api.Slot) bool { return true }); stats.Sent != 2 || stats.LatenessSum != (3+2)*time.Second {
+			t.Errorf("%+v", stats)
+		}
+	})
 }
 
 // TestRunnerNotWritable checks that nothing is sent whose outcome could not be recorded, such as while a disk is full.

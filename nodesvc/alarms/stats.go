@@ -35,7 +35,7 @@ func (s *stats) ended(e *entry, begun time.Time, outcome error) {
 	if e.Failures > 0 {
 		return
 	}
-	late := max(0, begun.Sub(e.At))
+	late := max(0, min(begun.Sub(e.At), begun.Sub(e.Accepted)))
 	bucket := 0
 	for bucket < len(LatenessBounds) && late.Seconds() > LatenessBounds[bucket] {
 		bucket++

@@ -61,6 +61,9 @@ func alarmAt(name string, at time.Time) api.Alarm {
 	return api.Alarm{Name: name, At: at, Method: "POST", Path: "/", Attempts: 3}
 }
 
+// put returns the record of an alarm that is scheduled before it is due.
+func put(key []byte, alarm api.Alarm) []byte { return Put(key, alarm, time.Time{}) }
+
 // sendOrder returns the names of the alarms of a key that are due, in the order in which they are sent. It deletes them.
 func (l *log) sendOrder(key string, now time.Time) (names []string) {
 	l.t.Helper()
@@ -86,11 +89,11 @@ func TestOrder(t *testing.T) {
 	for _, alarm := range []api.Alarm{
 		alarmAt("late", start.Add(time.Minute)), alarmAt("b", start), alarmAt("a", start), alarmAt("early", start.Add(-time.Hour)),
 	} {
-		if isNew, err := l.apply(Put([]byte("k"), alarm)); err != nil || isNew != true {
+		if isNew, err := l.apply(put([]byte("k"), alarm)); err != nil || isNew != true {
 			t.Fatal(isNew, err)
 		}
 	}
-	if isNew, err := l.apply(Put([]byte("k"), alarmAt("early", start))); err != nil || isNew != false {
+	if isNew, err := l.apply(put([]byte("k"), alarmAt("early", start))); err != nil || isNew != false {
 		t.Fatal(isNew, err) // it is now the last of those at start
 	}
 	if got := l.sendOrder("k", start); !slices.Equal(got, []string{"b", "a", "early"}) {
@@ -112,9 +115,9 @@ func TestReplacedWhileSent(t *testing.T) {
 	defer closeTest(t, s)
 	l := &log{t: t, to: s}
 	key := []byte("k")
-	_, _ = l.apply(Put(key, alarmAt("x", start)))
+	_, _ = l.apply(put(key, alarmAt("x", start)))
 	sent, _, _ := s.first(0, key, momentOf(start))
-	_, _ = l.apply(Put(key, alarmAt("x", start.Add(time.Minute)))) // by the handler of the alarm
+	_, _ = l.apply(put(key, alarmAt("x", start.Add(time.Minute)))) // by the handler of the alarm
 	if _, err := l.apply(record{Do: opDone, Key: key, Name: "x", Order: sent.Order}.encode()); err != nil {
 		t.Fatal(err)
 	}
@@ -128,11 +131,11 @@ func TestReplacedWhileSought(t *testing.T) {
 	s := openTest(t, "")
 	defer closeTest(t, s)
 	l, key, done := &log{t: t, to: s}, []byte("k"), make(chan struct{})
-	_, _ = l.apply(Put(key, alarmAt("x", start)))
+	_, _ = l.apply(put(key, alarmAt("x", start)))
 	go func() {
 		defer close(done)
 		for i := range 300 {
-			_, _ = l.apply(Put(key, alarmAt("x", start.Add(time.Duration(i%2)*time.Minute))))
+			_, _ = l.apply(put(key, alarmAt("x", start.Add(time.Duration(i%2)*time.Minute))))
 		}
 	}()
 	for {
@@ -154,7 +157,7 @@ func TestReplacedAfterRestore(t *testing.T) {
 	s := openTest(t, "")
 	defer closeTest(t, s)
 	l, key := &log{t: t, to: s, last: 49}, []byte("k")
-	_, _ = l.apply(Put(key, alarmAt("x", start))) // record 50
+	_, _ = l.apply(put(key, alarmAt("x", start))) // record 50
 	var backup bytes.Buffer
 	view, err := s.View(0)
 	if err != nil {
@@ -169,7 +172,7 @@ func TestReplacedAfterRestore(t *testing.T) {
 	}
 	sent, _, _ := s.first(0, key, momentOf(start))
 	l.last = 49
-	_, _ = l.apply(Put(key, alarmAt("x", start.Add(time.Minute)))) // record 50 again
+	_, _ = l.apply(put(key, alarmAt("x", start.Add(time.Minute)))) // record 50 again
 	_, _ = l.apply(record{Do: opDone, Key: key, Name: "x", Order: sent.Order}.encode())
 	if alarm, err := s.Get(0, key, "x", start); err != nil || !alarm.At.Equal(start.Add(time.Minute)) {
 		t.Errorf("the new alarm is lost: %+v %v", alarm, err)
@@ -180,7 +183,7 @@ func TestFailures(t *testing.T) {
 	s := openTest(t, "")
 	defer closeTest(t, s)
 	l, key := &log{t: t, to: s}, []byte("k")
-	_, _ = l.apply(Put(key, alarmAt("x", start)))
+	_, _ = l.apply(put(key, alarmAt("x", start)))
 	for attempt := 1; attempt <= 3; attempt++ {
 		e, found, err := s.first(0, key, momentOf(start.Add(time.Hour)))
 		if !found || err != nil || e.Failures != attempt-1 {
@@ -208,7 +211,7 @@ func TestPause(t *testing.T) {
 	defer closeTest(t, s)
 	l, key := &log{t: t, to: s}, []byte("k")
 	_, _ = l.apply(Pause(key, true))
-	_, _ = l.apply(Put(key, alarmAt("x", start)))
+	_, _ = l.apply(put(key, alarmAt("x", start)))
 	if next := s.info(0).next(); next != 0 {
 		t.Errorf("the paused key has its next alarm at %v", next.time())
 	}
@@ -228,14 +231,14 @@ func TestLimit(t *testing.T) {
 	defer closeTest(t, s)
 	l, key := &log{t: t, to: s}, []byte("k")
 	for i := range api.AlarmsPerKeyMax {
-		if _, err := l.apply(Put(key, alarmAt(fmt.Sprint(i), start))); err != nil {
+		if _, err := l.apply(put(key, alarmAt(fmt.Sprint(i), start))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := l.apply(Put(key, alarmAt("more", start))); api.CodeOf(err) != api.CodeTooManyAlarms {
+	if _, err := l.apply(put(key, alarmAt("more", start))); api.CodeOf(err) != api.CodeTooManyAlarms {
 		t.Errorf("one more: %v", err)
 	}
-	if _, err := l.apply(Put(key, alarmAt("7", start))); err != nil {
+	if _, err := l.apply(put(key, alarmAt("7", start))); err != nil {
 		t.Errorf("replacing one: %v", err)
 	}
 }
@@ -251,7 +254,7 @@ func TestLargestAlarm(t *testing.T) {
 	if problem := alarm.Normalize(start); problem != nil {
 		t.Fatal(problem)
 	}
-	if _, err := (&log{t: t, to: s, slot: 5}).apply(Put([]byte("k"), alarm)); err != nil {
+	if _, err := (&log{t: t, to: s, slot: 5}).apply(put([]byte("k"), alarm)); err != nil {
 		t.Fatal(err)
 	}
 	if err := replica.Restore(5, 1, bytes.NewReader(stateOf(t, s))); err != nil {
@@ -282,7 +285,7 @@ func TestReplicas(t *testing.T) {
 		case 3, 4:
 			next = record{Do: opFailed, Key: key, Name: name, At: now.Add(time.Second)}.encode()
 		default:
-			next = Put(key, alarmAt(name, now.Add(time.Duration(random.IntN(100))*time.Second)))
+			next = put(key, alarmAt(name, now.Add(time.Duration(random.IntN(100))*time.Second)))
 		}
 		gotOne, errOne := one.apply(next)
 		gotTwo, errTwo := two.apply(next)
@@ -331,7 +334,7 @@ func TestPausedState(t *testing.T) {
 	s := openTest(t, "")
 	defer closeTest(t, s)
 	l := &log{t: t, to: s, slot: 5}
-	_, _ = l.apply(Put([]byte("k"), alarmAt("x", start)))
+	_, _ = l.apply(put([]byte("k"), alarmAt("x", start)))
 	before := bytes.NewReader(stateOf(t, s))
 	for want, from := range map[totals]io.Reader{{waiting: 1, paused: true}: before, {paused: true}: nil} {
 		begin, err := s.PausedState(from)

@@ -51,7 +51,7 @@ func (r *handoverRetry) backOff(now time.Time) {
 // startHandover makes new requests wait. The slot is handed to the other store once the operations in progress have ended.
 func (p *primary) startHandover(to api.Replica, now time.Time) {
 	s := p.slot
-	if now.Before(s.retry.at) {
+	if p.awaitsAlarms(now) || now.Before(s.retry.at) {
 		return
 	}
 	release := p.engine.limits.handovers.acquire(s)

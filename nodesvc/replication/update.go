@@ -112,14 +112,6 @@ func (o *slotOp) append(kind uint8, record []byte, free func()) (*pendingUpdate,
 	return update, nil
 }
 
-// IsWritable reports whether this store serves a slot and accepts records for it now.
-func (e *Engine) IsWritable(number api.Slot) bool {
-	s := e.slot(number)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.primary != nil && (&slotOp{slot: s, primary: s.primary}).checkWritable() == nil
-}
-
 // checkWritable returns why no record can be appended now, or nil.
 func (o *slotOp) checkWritable() error {
 	e, isr := o.slot.engine, o.slot.config.ISR

@@ -11,7 +11,6 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -92,10 +91,7 @@ func TestAlarmsUnderFaults(t *testing.T) {
 	server := httptest.NewServer(service)
 	defer server.Close()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 2, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--slots", "256"}})
-	start := func(id string) *cluster.Process {
-		return cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
-			"--data-dir", t.TempDir(), "--memory-state", "--health", "", "--upstream", strings.TrimPrefix(server.URL, "http://"))
-	}
+	start := func(id string) *cluster.Process { return startBeside(t, c, id, server) }
 	nodes := []*cluster.Process{start("n1"), start("n2"), start("n3"), start("n4")}
 	awaitShares(t, c, "n1", "n2", "n3", "n4")
 	awaitReplicas(t, c, 2)
@@ -143,6 +139,13 @@ func TestAlarmsUnderFaults(t *testing.T) {
 	logTime(t, "scheduling", time.Since(began))
 	service.await(t)
 	service.report(t)
+}
+
+// startBeside starts a sidecar for a service that runs in the test, and keeps its state in memory.
+func startBeside(t *testing.T, c *cluster.Cluster, id string, service *httptest.Server) *cluster.Process {
+	t.Helper()
+	return cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
+		"--data-dir", t.TempDir(), "--memory-state", "--health", "", "--upstream", service.Listener.Addr().String())
 }
 
 // await waits until every alarm is received. It fails if none arrives for a long time.

@@ -25,7 +25,7 @@ const (
 	alarmsGrace = 3 * time.Minute
 	// attemptGrace is how long an attempt may take to begin after the node has read the alarm, and confirmed that it is the primary.
 	attemptGrace = time.Second
-	// alarmTimeMax is how long the service takes at most to respond to an alarm. A slot that is about to move does not wait for that long.
+	// alarmTimeMax is how long the service takes at most to respond to an alarm. Requests do not wait that long for a handover.
 	alarmTimeMax = 800 * time.Millisecond
 )
 
@@ -95,7 +95,7 @@ func (c *cluster) schedule(slot api.Slot, key string, i int, present *alarm, in 
 		if problem := request.Normalize(p.wallClock()); problem != nil {
 			return server{}, problem
 		}
-		return p.changeAlarms(ctx, slot, alarms.Put([]byte(key), request))
+		return p.changeAlarms(ctx, slot, alarms.Put([]byte(key), request, p.wallClock()))
 	})
 	return c.alarms.changed(present, a, by, outcome)
 }

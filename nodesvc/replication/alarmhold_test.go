@@ -1,0 +1,64 @@
+package replication
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// A handover waits for an alarm that is being sent. In the meantime requests are served, and no other alarm begins.
+func TestHandoverWaitsForAlarm(t *testing.T) {
+	tc := newTestCluster(t, 2)
+	defer tc.stopAll()
+	nodes := startNodes(tc, 2)
+	n1, n2 := nodes[0], nodes[1]
+	tc.want(7, "n1", "n2")
+	n1.put(t, 7, "a", "1")
+	held := n1.HoldForAlarm(t.Context(), 7, func(context.Context) {
+		tc.want(7, "n2", "n1")
+		waitFor(t, "other alarms to be stopped", func() bool { return !n1.MaySendAlarms(7) })
+		select {
+		case <-n1.SlotStatus(7).Changed:
+			t.Error("the handover has begun")
+		case <-time.After(2 * DrainTimeoutDefault):
+		}
+		n1.put(t, 7, "a", "2")
+	})
+	if !held {
+		t.Fatal("the primary may send no alarm")
+	}
+	tc.await(7, "the move", func(c api.SlotConfig) bool { return c.Primary == "n2" })
+	n2.get(t, 7, "a", "2")
+	if n1.HoldForAlarm(t.Context(), 7, func(context.Context) {}) {
+		t.Error("the former primary may send an alarm")
+	}
+}
+
+// An alarm that never ends keeps neither a slot from moving, nor a node from stopping.
+func TestAlarmsAreNotAwaitedWithoutEnd(t *testing.T) {
+	tc := newTestCluster(t, 2)
+	defer tc.stopAll()
+	n1 := startNodes(tc, 2)[0]
+	tc.want(7, "n1", "n2")
+	n1.put(t, 7, "a", "1")
+	f := func(leaving bool, want time.Duration) {
+		t.Helper()
+		s := n1.slot(7)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		n1.leaving.Store(leaving)
+		begun, waited := time.Now(), time.Duration(0)
+		s.primary.alarms = alarmHolds{began: []time.Time{begun.Add(-time.Second), begun}}
+		defer func() { n1.leaving.Store(false); s.primary.alarms = alarmHolds{} }()
+		for waited < time.Hour && s.primary.awaitsAlarms(begun.Add(waited)) {
+			waited += reconcileInterval
+		}
+		if waited != want {
+			t.Errorf("the handover has waited for %v, want %v", waited, want)
+		}
+	}
+	f(false, alarmAwaitedMax)
+	f(true, leavingAlarmAwaitedMax)
+}
