@@ -175,6 +175,30 @@ func TestAlarmsMove(t *testing.T) {
 	}
 }
 
+// TestRetryableProblemsOfOthers: a service passes on the problem of a call that it has made. It has got the alarm, so the attempt counts.
+func TestRetryableProblemsOfOthers(t *testing.T) {
+	node := openTestNode(t, "n1", newManagedControl(1), "", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		api.NewProblem(api.Code(r.Header.Get(api.HeaderAlarm)), "of another key").WriteTo(w)
+	}))
+	defer node.close(t)
+	awaitServing(t, node)
+	for _, code := range []api.Code{api.CodeOwnerDown, api.CodeSlotMoving, api.CodeNotOwner, api.CodeTooFewInSync} {
+		key, name := []byte("acme"), string(code)
+		if err := node.Schedule(t.Context(), key, api.Alarm{Name: name, Path: "/", Attempts: 1}); err != nil {
+			t.Fatal(err)
+		}
+		for began := time.Now(); ; time.Sleep(time.Millisecond) {
+			alarm, _, err := node.Scheduled(t.Context(), key, name)
+			if alarm.Status == api.AlarmDead && strings.HasSuffix(alarm.Error, "of another key") {
+				break
+			}
+			if time.Since(began) > 10*time.Second {
+				t.Fatalf("%+v, %v", alarm, err)
+			}
+		}
+	}
+}
+
 func awaitServing(t *testing.T, node *testNode) {
 	t.Helper()
 	for began := time.Now(); len(node.Slots()) < 1<<api.SlotBitsMin; time.Sleep(time.Millisecond) {

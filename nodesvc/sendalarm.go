@@ -46,7 +46,29 @@ func (n *Node) sendAlarm(ctx context.Context, slot api.Slot, key []byte, alarm a
 	c := n.newContext(r, route, nil)
 	c.writer = epochWriter{ResponseWriter: w, request: c, context: ctx}
 	c.serve(*handler, c.writer.forHandler(), r)
-	return w.outcome()
+	w.WriteHeader(http.StatusOK) // if the handler has written nothing
+	if w.status/100 == 2 {
+		return nil
+	}
+	problem := w.problem()
+	if c.isOwnRefusal(problem) {
+		return alarms.ErrNotSent
+	}
+	return fmt.Errorf("status %d: %s", w.status, cmp.Or(problem.Detail, problem.Title))
+}
+
+// isOwnRefusal reports whether a problem says that this node could not carry out an alarm: the service has not got it, or what it did was
+// undone. A service may also pass on the problem of a request for another key. Then it has got the alarm, and has failed.
+func (c *requestContext) isOwnRefusal(problem api.Problem) bool {
+	if !strings.HasPrefix(problem.Type, "urn:stead:problem:") || !problem.Retryable() {
+		return false
+	}
+	switch problem.Code {
+	case api.CodeServiceUnhealthy, api.CodeWriteUndone, api.CodeNotConfirmed: // the state of the slot does not show these
+		return true
+	default:
+		return c.misdirected.Load() != nil || !c.node.replicator.Load().engine.MaySendAlarms(c.route.Slot)
+	}
 }
 
 func alarmRequest(ctx context.Context, alarm api.Alarm) (*http.Request, error) {
@@ -102,20 +124,10 @@ func (w *alarmResponse) Write(data []byte) (int, error) {
 // Flush implements http.Flusher.
 func (w *alarmResponse) Flush() {}
 
-// outcome returns nil for a status 2xx, and alarms.ErrNotSent if the response is a problem after which the same request may be sent again:
-// the service has not got it, or what it did was undone.
-func (w *alarmResponse) outcome() error {
-	w.WriteHeader(http.StatusOK)
-	if w.status/100 == 2 {
-		return nil
+// problem returns the body as a problem (RFC 9457). If it is none, its first line is the detail.
+func (w *alarmResponse) problem() (problem api.Problem) {
+	if json.Unmarshal(w.body, &problem) != nil || problem.Detail == "" && problem.Title == "" {
+		problem.Detail, _, _ = strings.Cut(strings.TrimSpace(string(w.body)), "\n")
 	}
-	text, _, _ := strings.Cut(strings.TrimSpace(string(w.body)), "\n")
-	var problem api.Problem
-	if json.Unmarshal(w.body, &problem) == nil {
-		if strings.HasPrefix(problem.Type, "urn:stead:problem:") && problem.Retryable() {
-			return alarms.ErrNotSent
-		}
-		text = cmp.Or(problem.Detail, problem.Title, text)
-	}
-	return fmt.Errorf("status %d: %s", w.status, text)
+	return problem
 }
