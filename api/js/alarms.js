@@ -13,6 +13,9 @@ const { problem, send } = require('./sidecar')
  */
 async function schedule(request, name, path, options = {}) {
   const { after = 0, at, method, attempts, json } = options
+  // JSON has null for these, and the alarm would be due at once.
+  if (typeof after === 'number' && !Number.isFinite(after)) throw new RangeError(`after must be a number of seconds, not ${after}`)
+  if (Number.isNaN(at?.valueOf())) throw new RangeError('at is not a valid date')
   const headers = { ...options.headers }
   let body = options.body ?? ''
   if (json !== undefined) {

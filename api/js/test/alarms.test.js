@@ -38,6 +38,9 @@ test('errors say what is wrong', async () => {
   const sidecar = await new Sidecar().listen()
   await assert.rejects(schedule(request, 'x', 'expire'), { code: 'invalid', message: 'the sidecar has refused the alarm: path must begin with a slash' })
   await assert.rejects(schedule({ headers: {} }, 'x', '/expire'), /no sharding key/)
+  await assert.rejects(schedule(request, 'x', '/expire', { after: NaN }), /after must be a number of seconds, not NaN/)
+  await assert.rejects(schedule(request, 'x', '/expire', { after: Infinity }), /not Infinity/)
+  await assert.rejects(schedule(request, 'x', '/expire', { at: new Date('tomorrow') }), /at is not a valid date/)
   sidecar.close()
   delete process.env.STEAD_SIDECAR
   await assert.rejects(schedule(request, 'x', '/expire'), /STEAD_SIDECAR is not set/)
