@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"net/http"
@@ -142,12 +143,10 @@ func ValidateAlarmName(name string) *Problem {
 var reservedAlarmHeaders = []string{"Connection", "Content-Length", "Expect", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
 
 func (a *Alarm) normalizeRequest() *Problem {
-	if a.Method == "" {
-		a.Method = http.MethodPost
-	}
-	if !isToken(a.Method) || a.Method == http.MethodConnect {
+	if a.Method != "" && !isToken(a.Method) || strings.EqualFold(a.Method, http.MethodConnect) {
 		return NewProblem(CodeInvalid, "%q is not a method that can be sent", Truncate(a.Method)).InField("method")
 	}
+	a.Method = cmp.Or(strings.ToUpper(a.Method), http.MethodPost) // servers would refuse "put", and only when the alarm is due
 	target, err := url.ParseRequestURI(a.Path)
 	isInvalid := func(r rune) bool { return r <= ' ' || r >= 0x7f || r == '#' }
 	switch {

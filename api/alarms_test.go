@@ -18,6 +18,7 @@ func TestNormalizeAlarm(t *testing.T) {
 		}
 	}
 	f(Alarm{}, "2030-01-01T12:00:00.001Z") // never before its time
+	f(Alarm{Method: "post"}, "2030-01-01T12:00:00.001Z")
 	f(Alarm{In: 1.5}, "2030-01-01T12:00:01.501Z")
 	f(Alarm{At: now.Add(-time.Hour)}, "2030-01-01T11:00:00.001Z")
 	f(Alarm{At: now.Truncate(time.Second).In(time.FixedZone("", 3600))}, "2030-01-01T12:00:00Z")
