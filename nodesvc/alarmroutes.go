@@ -27,13 +27,13 @@ const (
 type serveKey func(w http.ResponseWriter, r *http.Request, key []byte) error
 
 // clientAlarms returns the handler of requests with a key for the key's alarms. It is behind the guard.
-func (n *Node) clientAlarms() http.Handler { return n.alarmsAt(api.AlarmsPath, n.forKey) }
+func (n *Node) clientAlarms() http.Handler { return n.alarmsAt(api.AlarmsPath, byClient, n.forKey) }
 
 // AlarmsHandler returns a handler for the alarms of keys, for a service that runs beside the node. The path is /alarms or /alarms/{name}, and
 // the header Stead-Key has the key. Only the service may reach it. A slot that is about to move waits for these requests if it waits for
 // the service: they may be part of what the service does for another request.
 func (n *Node) AlarmsHandler() http.Handler {
-	return n.alarmsAt("/alarms", func(serve serveKey) http.HandlerFunc {
+	return n.alarmsAt("/alarms", byService, func(serve serveKey) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			key, err := api.DecodeKey(r.Header.Get(api.HeaderKey))
 			if err != nil {
@@ -48,11 +48,13 @@ func (n *Node) AlarmsHandler() http.Handler {
 }
 
 // alarmsAt returns a handler for the alarms of a key at a path. withKey finds the key.
-func (n *Node) alarmsAt(path string, withKey func(serveKey) http.HandlerFunc) http.Handler {
+func (n *Node) alarmsAt(path string, by scheduler, withKey func(serveKey) http.HandlerFunc) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+path, withKey(n.listAlarms))
 	mux.HandleFunc("GET "+path+"/{name}", withKey(n.showAlarm))
-	mux.HandleFunc("PUT "+path+"/{name}", withKey(n.putAlarm))
+	mux.HandleFunc("PUT "+path+"/{name}", withKey(func(w http.ResponseWriter, r *http.Request, key []byte) error {
+		return n.putAlarm(w, r, key, by)
+	}))
 	mux.HandleFunc("DELETE "+path+"/{name}", withKey(n.deleteAlarm))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Allow", "GET, PUT, DELETE")
@@ -75,7 +77,7 @@ func (n *Node) forKey(serve serveKey) http.HandlerFunc {
 
 var noKeyForAlarms = api.NewProblem(api.CodeNoKey, "an alarm belongs to a sharding key, and the request has none")
 
-func (n *Node) putAlarm(w http.ResponseWriter, r *http.Request, key []byte) error {
+func (n *Node) putAlarm(w http.ResponseWriter, r *http.Request, key []byte, by scheduler) error {
 	var alarm api.Alarm
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, alarmRequestMax))
 	var tooLong *http.MaxBytesError
@@ -95,7 +97,7 @@ func (n *Node) putAlarm(w http.ResponseWriter, r *http.Request, key []byte) erro
 		return api.NewProblem(api.CodeInvalid, "the name differs from that in the path").InField("name")
 	}
 	alarm.Name = name
-	stored, isNew, err := n.schedule(r.Context(), key, alarm)
+	stored, isNew, err := n.schedule(r.Context(), key, alarm, by)
 	if err != nil {
 		return err
 	}

@@ -41,17 +41,27 @@ func (n *Node) newAlarmRunner(r *replicator) *alarms.Runner {
 }
 
 // Schedule has the service get a request for a key at a later time, see [api.Alarm]. One that is due now is sent while the caller continues.
-// An alarm of the same name is replaced. The handler of the first [Node.Guard] gets the request, with the headers Stead-Alarm and Stead-Alarm-Attempt. It is sent
-// again until a response has a status 2xx, so the service may get it more than once.
+// An alarm of the same name is replaced; if it is being sent, only once it has succeeded or is dead.
+//
+// The handler of the first [Node.Guard] gets the request, with the headers Stead-Alarm and Stead-Alarm-Attempt. It is sent again until a
+// response has a status 2xx, so the service may get it more than once.
 //
 // Errors are *api.Problem, as those of [Node.Update].
 func (n *Node) Schedule(ctx context.Context, key []byte, alarm api.Alarm) error {
-	_, _, err := n.schedule(ctx, key, alarm)
+	_, _, err := n.schedule(ctx, key, alarm, byService)
 	return err
 }
 
+// scheduler says who schedules an alarm.
+type scheduler uint8
+
+const (
+	byClient  scheduler = iota // replaces an alarm at once
+	byService                  // may be handling the alarm that it replaces
+)
+
 // schedule returns the alarm as it is stored, and whether the key had none of its name.
-func (n *Node) schedule(ctx context.Context, key []byte, alarm api.Alarm) (stored api.Alarm, isNew bool, err error) {
+func (n *Node) schedule(ctx context.Context, key []byte, alarm api.Alarm, by scheduler) (stored api.Alarm, isNew bool, err error) {
 	if problem := n.checkAlarms(); problem != nil {
 		return stored, false, problem
 	}
@@ -62,7 +72,13 @@ func (n *Node) schedule(ctx context.Context, key []byte, alarm api.Alarm) (store
 	if problem := addKey(n.View(), key, &alarm); problem != nil {
 		return stored, false, problem
 	}
-	result, err := n.updateAlarms(ctx, key, alarms.Put(key, alarm, now))
+	var record []byte
+	if by == byService {
+		record = n.replicator.Load().alarms.runner.PutByService(n.View().Slot(key), key, alarm, now)
+	} else {
+		record = alarms.Put(key, alarm, now)
+	}
+	result, err := n.updateAlarms(ctx, key, record)
 	if err != nil {
 		return stored, false, err
 	}

@@ -36,6 +36,9 @@ func (a *attempt) run(ctx context.Context) error {
 	if err != nil || !found {
 		return errIdle
 	}
+	busy := busyKey{a.slot, string(a.key)}
+	r.setSent(busy, sentAlarm{a.alarm.Name, a.alarm.Order})
+	defer r.setSent(busy, sentAlarm{})
 	begun := r.config.Now()
 	outcome := a.send(ctx)
 	if errors.Is(outcome, ErrNotSent) {

@@ -18,6 +18,9 @@ type entry struct {
 	Order uint64 `json:"order"`
 	// Accepted is when the alarm was scheduled, if it was due before that. Its lateness counts from then.
 	Accepted time.Time `json:"accepted,omitzero"`
+	// Next takes the place of this alarm when it has succeeded or is dead. The service has scheduled it while this one was being sent.
+	// If it replaced this one at once, a failure before the response would lose what the service has written for this one.
+	Next *entry `json:"next,omitempty"`
 }
 
 // change is what a record changes in a slot. It must depend on nothing but the record and what is stored.
@@ -48,7 +51,7 @@ func (c *change) apply(r record, order uint64) (result any, refused error) {
 	case opPause, opResume:
 		c.pauseKey(r.Do == opPause)
 	case opPut:
-		result, refused = c.put(entry{Alarm: *r.Alarm, Order: order, Accepted: r.Accepted})
+		result, refused = c.put(entry{Alarm: *r.Alarm, Order: order, Accepted: r.Accepted}, r.Order)
 	default:
 		refused = c.changeAlarm(r)
 	}
@@ -86,19 +89,25 @@ func (c *change) pauseKey(paused bool) {
 	}
 }
 
-// put schedules an alarm. It reports whether the key had none of that name.
-func (c *change) put(e entry) (isNew any, refused error) {
+// put schedules an alarm. If the one of that name has the order sending, the new one follows it. put reports whether the key had none of
+// that name.
+func (c *change) put(e entry, sending uint64) (isNew any, refused error) {
+	e.Status, e.Failures, e.Error = api.AlarmWaiting, 0, ""
 	old, err := readEntry(c.stored, c.key, e.Name)
 	switch {
 	case err == nil:
 		c.remove(&old)
 		e.Order = max(e.Order, old.Order+1) // the old one may be from a backup, after more records than this log has
+		if old.Order == sending {
+			next := e
+			e = old
+			e.Next = &next
+		}
 	case !errors.Is(err, slotstore.ErrAbsent):
 		c.keep(err)
 	case c.info.waiting+c.info.dead >= api.AlarmsPerKeyMax:
 		return nil, api.NewProblem(api.CodeTooManyAlarms, "the key has %d alarms", api.AlarmsPerKeyMax)
 	}
-	e.Status, e.Failures, e.Error = api.AlarmWaiting, 0, ""
 	c.add(&e)
 	return err != nil, nil
 }
@@ -117,9 +126,6 @@ func (c *change) changeAlarm(r record) (refused error) {
 	}
 	c.remove(&e)
 	switch r.Do {
-	case opDelete, opDone:
-		c.batch.Delete(entryKey(c.key, e.Name))
-		return nil
 	case opReplay:
 		e.At, e.Status, e.Failures, e.Error = r.At, api.AlarmWaiting, 0, ""
 	case opFailed:
@@ -127,6 +133,13 @@ func (c *change) changeAlarm(r record) (refused error) {
 		if e.Failures++; e.Failures >= e.Attempts {
 			e.Status = api.AlarmDead
 		}
+	}
+	switch {
+	case e.Next != nil && (r.Do == opDone || r.Do == opFailed && e.Status == api.AlarmDead):
+		e = *e.Next
+	case r.Do == opDelete || r.Do == opDone:
+		c.batch.Delete(entryKey(c.key, e.Name))
+		return nil
 	}
 	c.add(&e)
 	return nil

@@ -38,7 +38,7 @@ var format = slotstore.Format{
 	Layout: "1", Snapshot: "stead alarms 1\n",
 	HeaderSize: totalsSize, LocalSize: positionSize,
 	KeyMax:   2 + 8 + 8 + 2 + api.KeyLengthMax + api.AlarmNameMax,
-	ValueMax: 6*(api.AlarmBodyMax+api.AlarmHeadMax) + 16<<10, // JSON has up to six bytes for one, such as \u0026 for &
+	ValueMax: 2 * (6*(api.AlarmBodyMax+api.AlarmHeadMax) + 16<<10), // with entry.Next; JSON has up to six bytes for one, such as \u0026 for &
 	Valid: func(key, value []byte) bool {
 		if key == nil {
 			return len(value) == totalsSize

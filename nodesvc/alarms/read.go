@@ -20,7 +20,15 @@ func (s *Store) Get(slot api.Slot, key []byte, name string, now time.Time) (api.
 		return api.Alarm{}, err
 	}
 	paused, err := s.isPaused(slot, key)
-	return e.shown(paused, now), err
+	return e.latest().shown(paused, now), err
+}
+
+// latest returns what was scheduled last under the alarm's name, unless that waits for an alarm that fails.
+func (e *entry) latest() *entry {
+	if e.Next != nil && e.Failures == 0 {
+		return e.Next
+	}
+	return e
 }
 
 // shown returns the alarm with its present status.
@@ -58,7 +66,7 @@ func (s *Store) OfKey(slot api.Slot, key []byte, afterName string, limit int, no
 		if err != nil {
 			return nil, err
 		}
-		if found = append(found, e.shown(paused, now)); len(found) == limit {
+		if found = append(found, e.latest().shown(paused, now)); len(found) == limit {
 			break
 		}
 	}

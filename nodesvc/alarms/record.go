@@ -26,7 +26,8 @@ type record struct {
 	Do   operation `json:"do"`
 	Key  []byte    `json:"key,omitempty"`
 	Name string    `json:"name,omitempty"`
-	// Order identifies the alarm that done and failed are about. If another one has its name by now, they do nothing.
+	// Order identifies the alarm that done and failed are about. If another one has its name by now, they do nothing. With put, it
+	// is the alarm that is being sent, see entry.Next.
 	Order    uint64     `json:"order,omitempty"`
 	Alarm    *api.Alarm `json:"alarm,omitempty"`   // to put
 	Accepted time.Time  `json:"accepted,omitzero"` // see entry
@@ -52,11 +53,15 @@ func decodeRecord(raw []byte) (r record, err error) {
 
 // Put returns the record that schedules an alarm, which must be normalized.
 func Put(key []byte, alarm api.Alarm, now time.Time) []byte {
+	return putRecord(key, alarm, now).encode()
+}
+
+func putRecord(key []byte, alarm api.Alarm, now time.Time) record {
 	r := record{Do: opPut, Key: key, Alarm: &alarm}
 	if alarm.At.Before(now) {
 		r.Accepted = api.RoundAlarmTime(now)
 	}
-	return r.encode()
+	return r
 }
 
 // Delete returns the record that deletes an alarm. The result is ErrAbsent if there is none.

@@ -71,12 +71,18 @@ type Runner struct {
 	wakeUps  chan struct{} // holds a token if looks has changed
 	looks    lookQueue     // when to look at which slot
 	lookAt   map[api.Slot]moment
-	busyKeys map[busyKey]bool // keys whose alarms are being sent
+	busyKeys map[busyKey]sentAlarm // keys whose alarms are being sent
 }
 
 type busyKey struct {
 	slot api.Slot
 	key  string
+}
+
+// sentAlarm identifies the alarm of a key that is being sent. It is zero between two of them.
+type sentAlarm struct {
+	name  string
+	order uint64
 }
 
 // NewRunner returns a Runner. Run runs it.
@@ -86,12 +92,24 @@ func NewRunner(config RunnerConfig) *Runner {
 	}
 	r := &Runner{
 		config: config, sending: make(chan struct{}, sendingMax), wakeUps: make(chan struct{}, 1),
-		lookAt: make(map[api.Slot]moment), busyKeys: make(map[busyKey]bool),
+		lookAt: make(map[api.Slot]moment), busyKeys: make(map[busyKey]sentAlarm),
 		stopping: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	wake := r.look
 	config.Store.wake.Store(&wake)
 	return r
+}
+
+// PutByService is [Put] for an alarm that the service schedules. If one of its name is being sent, that is not replaced: the new one takes
+// its place when it has succeeded, or is dead.
+func (r *Runner) PutByService(slot api.Slot, key []byte, alarm api.Alarm, now time.Time) []byte {
+	put := putRecord(key, alarm, now)
+	r.mu.Lock()
+	if sent := r.busyKeys[busyKey{slot, string(key)}]; sent.name == alarm.Name {
+		put.Order = sent.order
+	}
+	r.mu.Unlock()
+	return put.encode()
 }
 
 // Stop has the runner send no more alarms, and waits for the responses to those that it has sent, until ctx ends. Run must have been
@@ -224,11 +242,17 @@ func (r *Runner) serveSlot(ctx context.Context, slot api.Slot, running *sync.Wai
 func (r *Runner) takeKey(key busyKey) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.busyKeys[key] {
+	if _, isBusy := r.busyKeys[key]; isBusy {
 		return false
 	}
-	r.busyKeys[key] = true
+	r.busyKeys[key] = sentAlarm{}
 	return true
+}
+
+func (r *Runner) setSent(key busyKey, alarm sentAlarm) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.busyKeys[key] = alarm
 }
 
 // freeKey lets the key have its next turn.

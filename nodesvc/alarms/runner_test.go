@@ -199,6 +199,42 @@ func TestRunnerRetries(t *testing.T) {
 	}
 }
 
+// TestRunnerNextOfSameName checks that an alarm which schedules its own name is sent until it has succeeded or is dead, and then the next one.
+func TestRunnerNextOfSameName(t *testing.T) {
+	f := func(outcomes []error, want string) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			var r *testRunner
+			var got []string
+			r = startRunner(t, func(key string, alarm api.Alarm, attempt int) error {
+				if got = append(got, fmt.Sprint(alarm.Path, " ", attempt)); alarm.Path == "/next" {
+					return nil
+				}
+				next := alarmAt("tick", time.Now())
+				next.Path = "/next"
+				if _, err := r.engine.UpdateAlarms(t.Context(), 1, r.PutByService(1, []byte(key), next, time.Now())); err != nil {
+					t.Error(err)
+				}
+				if shown, err := r.engine.store.Get(1, []byte(key), "tick", time.Now()); err != nil || (shown.Path == "/next") != (attempt == 1) {
+					t.Errorf("in attempt %d, the alarm is %+v %v", attempt, shown, err)
+				}
+				return outcomes[len(got)-1]
+			})
+			r.schedule(1, "a", alarmAt("tick", time.Now()))
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			if left := r.engine.store.info(1).totals; fmt.Sprint(got) != want || left != (totals{}) {
+				t.Errorf("sent %v, want %s; left are %+v", got, want, left)
+			}
+		})
+	}
+	failure := errors.New("status 500")
+	f([]error{nil}, "[/ 1 /next 1]")
+	f([]error{ErrNotSent, nil}, "[/ 1 / 1 /next 1]") // no outcome is recorded, as if the node had failed
+	f([]error{failure, nil}, "[/ 1 / 2 /next 1]")
+	f([]error{failure, failure, failure}, "[/ 1 / 2 / 3 /next 1]")
+}
+
 // TestRunnerTimeout checks that the error of an alarm says that the service was too slow.
 func TestRunnerTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
