@@ -178,11 +178,15 @@ func TestAlarmsMove(t *testing.T) {
 // TestRetryableProblemsOfOthers: a service passes on the problem of a call that it has made. It has got the alarm, so the attempt counts.
 func TestRetryableProblemsOfOthers(t *testing.T) {
 	node := openTestNode(t, "n1", newManagedControl(1), "", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		api.NewProblem(api.Code(r.Header.Get(api.HeaderAlarm)), "of another key").WriteTo(w)
+		if problem := api.NewProblem(api.Code(r.Header.Get(api.HeaderAlarm)), "of another key"); problem.Code == api.CodeOwnerDown {
+			nodesvc.WriteError(w, r, problem)
+		} else {
+			problem.WriteTo(w)
+		}
 	}))
 	defer node.close(t)
 	awaitServing(t, node)
-	for _, code := range []api.Code{api.CodeOwnerDown, api.CodeSlotMoving, api.CodeNotOwner, api.CodeTooFewInSync} {
+	for _, code := range []api.Code{api.CodeOwnerDown, api.CodeSlotMoving, api.CodeNotOwner, api.CodeServiceUnhealthy, api.CodeWriteUndone} {
 		key, name := []byte("acme"), string(code)
 		if err := node.Schedule(t.Context(), key, api.Alarm{Name: name, Path: "/", Attempts: 1}); err != nil {
 			t.Fatal(err)

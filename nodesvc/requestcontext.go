@@ -19,6 +19,7 @@ type requestContext struct {
 	epoch  [1]string   // value of its epoch header
 
 	appended    atomic.Bool                            // a record of the request may have been appended to a log
+	refused     atomic.Bool                            // the response is one of WriteError or SendAgain
 	misdirected atomic.Pointer[replication.SlotStatus] // the status that WriteError sent with a 421
 }
 
@@ -73,7 +74,7 @@ func (c *requestContext) redirectTarget() *replication.SlotStatus {
 //   - Other problems are written as they are.
 //   - Any error that wraps no *api.Problem is a fault of the service. It is logged, and the client gets 500.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	c := requestContextFrom(r.Context())
+	c := refusedContext(r)
 	switch code := api.CodeOf(err); {
 	case code == "":
 		if c != nil {
@@ -94,7 +95,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 // SendAgain responds to a guarded request that has had no effect, and that this node can no longer serve although it still has the slot.
 // The proxy sends the request again, by then perhaps to another node. Requests without a key get the problem.
 func SendAgain(w http.ResponseWriter, r *http.Request, problem *api.Problem) {
-	c := requestContextFrom(r.Context())
+	c := refusedContext(r)
 	if c == nil || c.route.Key == nil || c.appended.Load() {
 		problem.WriteTo(w)
 		return
@@ -102,6 +103,15 @@ func SendAgain(w http.ResponseWriter, r *http.Request, problem *api.Problem) {
 	status := c.node.slotState(c.route.Slot)
 	c.misdirected.Store(&status)
 	c.node.redirect(w, r, status, c.route.Slot)
+}
+
+// refusedContext returns the requestContext of a request that gets an error, or nil.
+func refusedContext(r *http.Request) *requestContext {
+	c := requestContextFrom(r.Context())
+	if c != nil {
+		c.refused.Store(true)
+	}
+	return c
 }
 
 // tryRedirect redirects the request if it can be, and reports whether it did.

@@ -60,7 +60,7 @@ func (n *Node) sendAlarm(ctx context.Context, slot api.Slot, key []byte, alarm a
 // isOwnRefusal reports whether a problem says that this node could not carry out an alarm: the service has not got it, or what it did was
 // undone. A service may also pass on the problem of a request for another key. Then it has got the alarm, and has failed.
 func (c *requestContext) isOwnRefusal(problem api.Problem) bool {
-	if !strings.HasPrefix(problem.Type, "urn:stead:problem:") || !problem.Retryable() {
+	if !c.refused.Load() || !problem.Retryable() {
 		return false
 	}
 	switch problem.Code {

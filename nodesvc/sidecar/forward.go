@@ -151,7 +151,7 @@ func (x *exchange) finish(response upstream.Response, err error) {
 		if problem.Code == api.CodeServiceUnhealthy && x.forwarder.ends != nil && x.forwarder.ends() {
 			nodesvc.SendAgain(x.writer, x.incoming, problem)
 		} else {
-			problem.WriteTo(x.writer)
+			nodesvc.WriteError(x.writer, x.incoming, problem)
 		}
 		x.release()
 		return

@@ -198,7 +198,7 @@ func (s *Sidecar) routes() http.Handler {
 func (s *Sidecar) whileHealthy(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := s.checker.healthy(r.Context()); err != nil {
-			api.NewProblem(api.CodeServiceUnhealthy, "%v", err).WriteTo(w)
+			nodesvc.WriteError(w, r, api.NewProblem(api.CodeServiceUnhealthy, "%v", err))
 			return
 		}
 		next.ServeHTTP(w, r)
