@@ -51,27 +51,41 @@ func (a *attempt) run(ctx context.Context) error {
 	return a.record(ctx, a.failure(outcome))
 }
 
-// send returns the result of Send. It cancels the request when another node serves the slot, because that one sends the alarm again.
+// send returns the result of Send. It cancels the request when another node serves the slot, or this one stops.
 func (a *attempt) send(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	done := make(chan error, 1)
 	go func() { done <- a.runner.config.Send(ctx, a.slot, a.key, a.alarm.Alarm, a.alarm.Failures+1) }()
+	outcome, ended := a.await(done)
+	if !ended {
+		cancel()
+		outcome = <-done
+	}
+	switch {
+	case outcome == nil || errors.Is(outcome, ErrNotSent):
+		return outcome
+	case !ended:
+		return ErrNotSent // the service is not to blame
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return fmt.Errorf("no response within %.0f seconds", sendTimeout.Seconds())
+	default:
+		return outcome
+	}
+}
+
+// await waits for the outcome, as long as this node can record it.
+func (a *attempt) await(done <-chan error) (outcome error, ended bool) {
 	for status := a.status(); status.State != replication.NotServedHere; status = a.status() {
 		select {
-		case err := <-done:
-			if err != nil && !errors.Is(err, ErrNotSent) && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				err = fmt.Errorf("no response within %.0f seconds", sendTimeout.Seconds())
-			}
-			return err
+		case outcome = <-done:
+			return outcome, true
+		case <-a.runner.cancelled:
+			return nil, false
 		case <-status.Changed:
 		}
 	}
-	cancel()
-	if <-done != nil {
-		return ErrNotSent // the service is not to blame
-	}
-	return nil
+	return nil, false
 }
 
 func (a *attempt) status() replication.SlotStatus { return a.runner.config.Engine.SlotStatus(a.slot) }

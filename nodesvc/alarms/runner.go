@@ -19,8 +19,10 @@ const (
 	sendingMax = 64
 	// sendTimeout is how long a service may take to respond to an alarm.
 	sendTimeout = time.Minute
-	// keyTurn is how many alarms of a key are sent before others get their turn.
-	keyTurn = 32
+	// keyTurn is for how long alarms of a key begin before others get their turn.
+	keyTurn = 100 * time.Millisecond
+	// stopWait is how long Stop waits for responses.
+	stopWait = 5 * time.Second
 	// idleWait is for how long a runner waits at most if alarms are due later. The clock may jump in the meantime.
 	idleWait = 10 * time.Second
 	// retryDelay is how long the runner waits after an alarm could not be sent at all, or its outcome not be recorded.
@@ -63,9 +65,10 @@ type Runner struct {
 	sending chan struct{} // has a token for each alarm that is being sent
 	stats   stats
 
-	stopOnce sync.Once
-	stopping chan struct{} // closed by Stop
-	stopped  chan struct{} // closed when Run has returned
+	stopOnce  sync.Once
+	stopping  chan struct{} // closed by Stop
+	cancelled chan struct{} // closed when Stop has waited long enough
+	stopped   chan struct{} // closed when Run has returned
 
 	mu       sync.Mutex
 	wakeUps  chan struct{} // holds a token if looks has changed
@@ -93,7 +96,7 @@ func NewRunner(config RunnerConfig) *Runner {
 	r := &Runner{
 		config: config, sending: make(chan struct{}, sendingMax), wakeUps: make(chan struct{}, 1),
 		lookAt: make(map[api.Slot]moment), busyKeys: make(map[busyKey]sentAlarm),
-		stopping: make(chan struct{}), stopped: make(chan struct{}),
+		stopping: make(chan struct{}), cancelled: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	wake := r.look
 	config.Store.wake.Store(&wake)
@@ -112,14 +115,18 @@ func (r *Runner) PutByService(slot api.Slot, key []byte, alarm api.Alarm, now ti
 	return put.encode()
 }
 
-// Stop has the runner send no more alarms, and waits for the responses to those that it has sent, until ctx ends. Run must have been
-// called.
+// Stop has the runner send no more alarms, and waits for the responses to those that it has sent. After stopWait, or when ctx ends, it
+// cancels their requests: they are sent again later. Run must have been called.
 func (r *Runner) Stop(ctx context.Context) {
-	r.stopOnce.Do(func() { close(r.stopping) })
-	select {
-	case <-r.stopped:
-	case <-ctx.Done():
-	}
+	r.stopOnce.Do(func() {
+		close(r.stopping)
+		defer close(r.cancelled)
+		select {
+		case <-r.stopped:
+		case <-ctx.Done():
+		case <-time.After(stopWait):
+		}
+	})
 }
 
 func (r *Runner) isStopping() bool {
@@ -265,7 +272,7 @@ func (r *Runner) freeKey(key busyKey) {
 
 // sendKey sends alarms of a key that are due, one after the other.
 func (r *Runner) sendKey(ctx context.Context, key busyKey) {
-	for range keyTurn {
+	for began := time.Now(); time.Since(began) < keyTurn; {
 		a, err := &attempt{runner: r, slot: key.slot, key: []byte(key.key)}, errIdle
 		r.config.Engine.HoldForAlarm(ctx, key.slot, func(ctx context.Context) { err = a.run(ctx) })
 		if errors.Is(err, ErrNotSent) {

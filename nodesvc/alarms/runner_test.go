@@ -265,29 +265,49 @@ func TestRunnerNotPrimary(t *testing.T) {
 	r.await(1)
 }
 
-// TestRunnerCancels checks that a request ends when another node has taken over its slot, and that this costs no attempt.
+// TestRunnerCancels checks that a request ends when another node has taken over its slot or this one stops, and that this costs no attempt.
 func TestRunnerCancels(t *testing.T) {
+	f := func(interrupt func(*testRunner), after time.Duration) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			r, ended := startRunner(t, nil), make(chan time.Time, 1)
+			synctest.Wait()
+			r.config.Send = func(ctx context.Context, _ api.Slot, _ []byte, _ api.Alarm, _ int) error {
+				<-ctx.Done()
+				ended <- time.Now()
+				return ctx.Err()
+			}
+			r.schedule(1, "a", alarmAt("x", time.Now()))
+			time.Sleep(time.Second)
+			r.engine.set(replication.ServingSoon, 1) // a handover waits for the request
+			time.Sleep(time.Second)
+			began := time.Now()
+			interrupt(r)
+			if took := (<-ended).Sub(began); took != after {
+				t.Errorf("the request has ended after %v, want %v", took, after)
+			}
+			synctest.Wait()
+			if alarm, err := r.engine.store.Get(1, []byte("a"), "x", time.Now()); err != nil || alarm.Failures > 0 {
+				t.Errorf("got %+v %v", alarm, err)
+			}
+		})
+	}
+	f(func(r *testRunner) { r.engine.set(replication.NotServedHere, 1) }, 0)
+	f(func(r *testRunner) { r.Stop(context.Background()) }, stopWait)
+}
+
+// TestRunnerTakesTurns checks that keys with long queues of slow alarms leave a place for another key.
+func TestRunnerTakesTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, ended := startRunner(t, nil), make(chan error, 1)
-		synctest.Wait()
-		r.config.Send = func(ctx context.Context, _ api.Slot, _ []byte, _ api.Alarm, _ int) error {
-			<-ctx.Done()
-			ended <- ctx.Err()
-			return ctx.Err()
+		r := startRunner(t, func(string, api.Alarm, int) error { time.Sleep(time.Second); return nil })
+		for i := range 10 * sendingMax {
+			r.schedule(1, fmt.Sprint("k", i%sendingMax), alarmAt(fmt.Sprint(i), time.Now()))
 		}
-		r.schedule(1, "a", alarmAt("x", time.Now()))
-		time.Sleep(time.Second)
-		r.engine.set(replication.ServingSoon, 1)
-		if time.Sleep(time.Second); len(ended) > 0 {
-			t.Fatal("the request has ended although the handover waits for it")
-		}
-		r.engine.set(replication.NotServedHere, 1)
-		if err := <-ended; !errors.Is(err, context.Canceled) {
-			t.Error(err)
-		}
-		synctest.Wait()
-		if alarm, err := r.engine.store.Get(1, []byte("a"), "x", time.Now()); err != nil || alarm.Failures > 0 {
-			t.Errorf("got %+v %v", alarm, err)
+		time.Sleep(time.Second / 2)
+		r.schedule(2, "other", alarmAt("x", time.Now()))
+		time.Sleep(2 * time.Second)
+		if _, err := r.engine.store.Get(2, []byte("other"), "x", time.Now()); !errors.Is(err, ErrAbsent) {
+			t.Errorf("the alarm still waits: %v", err)
 		}
 	})
 }
