@@ -61,7 +61,12 @@ func (e *Engine) MaySendAlarms(number api.Slot) bool {
 
 func (s *slot) maySendAlarms() bool {
 	p := s.primary
-	return p != nil && p.state() == primaryServing && p.isWritable() && !s.engine.leaving.Load() && !time.Now().Before(p.alarms.stoppedUntil)
+	return p != nil && p.state() == primaryServing && p.isWritable() && !s.engine.leaving.Load() && !s.hasStoppedAlarms(time.Now())
+}
+
+// hasStoppedAlarms reports whether the slot begins no alarms because it is about to be handed over.
+func (s *slot) hasStoppedAlarms(now time.Time) bool {
+	return s.primary != nil && now.Before(s.primary.alarms.stoppedUntil)
 }
 
 func (p *primary) isWritable() bool {

@@ -62,3 +62,35 @@ func TestAlarmsAreNotAwaitedWithoutEnd(t *testing.T) {
 	f(false, alarmAwaitedMax)
 	f(true, leavingAlarmAwaitedMax)
 }
+
+// A slot whose alarms are stopped gets the next place for a handover, and they stay stopped until then.
+func TestStoppedAlarmsComeFirst(t *testing.T) {
+	tc := newTestCluster(t, 2)
+	defer tc.stopAll()
+	nodes := startNodes(tc, 2)
+	n1 := nodes[0]
+	tc.want(7, "n1", "n2")
+	n1.put(t, 7, "a", "1")
+	limiter := n1.limits.handovers
+	setTaken := func(taken int) {
+		limiter.mu.Lock()
+		defer limiter.mu.Unlock()
+		limiter.taken = taken
+	}
+	setTaken(limiter.max)
+	n1.HoldForAlarm(t.Context(), 7, func(context.Context) {
+		tc.want(7, "n2", "n1")
+		waitFor(t, "other alarms to be stopped", func() bool { return !n1.MaySendAlarms(7) })
+	})
+	ended := time.Now()
+	waitFor(t, "the slot to go on waiting with stopped alarms", func() bool {
+		s := n1.slot(7)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		limiter.mu.Lock()
+		defer limiter.mu.Unlock()
+		return s.hasStoppedAlarms(ended.Add(alarmsStopTime+reconcileInterval)) && limiter.reservedUntil.After(ended)
+	})
+	setTaken(0)
+	tc.await(7, "the move", func(c api.SlotConfig) bool { return c.Primary == "n2" })
+}

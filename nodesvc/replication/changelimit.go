@@ -64,11 +64,12 @@ type changeLimiter struct {
 	// waitsForQuiet: requests wait for this kind of change, so busy slots change singly.
 	waitsForQuiet bool
 
-	mu          sync.Mutex
-	taken, busy int            // slots that change, and how many of them are busy
-	next        time.Time      // when the next slot may begin to change
-	waiting     map[*slot]bool // for a place
-	waking      bool           // wakeLater was called, and wake will be
+	mu            sync.Mutex
+	taken, busy   int            // slots that change, and how many of them are busy
+	next          time.Time      // when the next slot may begin to change
+	waiting       map[*slot]bool // for a place
+	reservedUntil time.Time      // until then, places are only for slots that have stopped their alarms
+	waking        bool           // wakeLater was called, and wake will be
 }
 
 func newChangeLimiter(engine *Engine, pace *changePace) *changeLimiter {
@@ -79,16 +80,20 @@ func newChangeLimiter(engine *Engine, pace *changePace) *changeLimiter {
 }
 
 // acquire takes a place for a change of the slot, which is locked. The caller calls release when the change has ended. If
-// there is no place, acquire returns nil, and the slot is reconciled again once there may be one.
+// there is no place, acquire returns nil, and the slot is reconciled again once there may be one. A slot that has stopped its alarms
+// comes before others: if it missed its turn, it would have to wait for the next alarm again.
 func (l *changeLimiter) acquire(s *slot) (release func()) {
 	now := time.Now()
 	busy := l.waitsForQuiet && !l.engine.leaving.Load() && !s.isQuiet(now, l.engine.handoverTime.load())
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	isFree := l.free(now) > 0
-	if !isFree || busy && (l.busy > 0 || l.pace.isExceeded()) {
+	isFree, isUrgent := l.free(now) > 0, s.hasStoppedAlarms(now)
+	yields := !isUrgent && (now.Before(l.reservedUntil) || busy && l.pace.isExceeded())
+	if !isFree || yields || busy && l.busy > 0 {
 		l.waiting[s] = true
-		s.awaitsPlace = true
+		if s.awaitsPlace = !isUrgent; isUrgent { // it asks again at each tick
+			l.reservedUntil = now.Add(2 * reconcileInterval)
+		}
 		if !isFree {
 			l.pace.limited.Store(true)
 		}

@@ -56,6 +56,9 @@ func (p *primary) startHandover(to api.Replica, now time.Time) {
 	}
 	release := p.engine.limits.handovers.acquire(s)
 	if release == nil {
+		if s.hasStoppedAlarms(now) { // the next place is for this slot
+			p.alarms.stoppedUntil = now.Add(alarmsStopTime)
+		}
 		return
 	}
 	p.handover = &handover{to: to, forced: s.retry.failures >= forceAfterFailures, began: now, release: release}
