@@ -68,29 +68,39 @@ func TestStoppedAlarmsComeFirst(t *testing.T) {
 	tc := newTestCluster(t, 2)
 	defer tc.stopAll()
 	nodes := startNodes(tc, 2)
-	n1 := nodes[0]
+	n1, n2 := nodes[0], nodes[1].self
 	tc.want(7, "n1", "n2")
 	n1.put(t, 7, "a", "1")
-	limiter := n1.limits.handovers
-	setTaken := func(taken int) {
-		limiter.mu.Lock()
-		defer limiter.mu.Unlock()
-		limiter.taken = taken
+	s, limiter := n1.slot(7), n1.limits.handovers
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p, now := s.primary, time.Now().Add(time.Hour) // so that nothing ends while the test runs
+	defer p.endHandover()
+	p.alarms.began = []time.Time{now}
+	p.startHandover(n2, now)
+	p.alarms.began = nil
+
+	limiter.mu.Lock()
+	limiter.taken = limiter.max
+	limiter.mu.Unlock()
+	for range 100 {
+		now = now.Add(reconcileInterval)
+		p.startHandover(n2, now)
 	}
-	setTaken(limiter.max)
-	n1.HoldForAlarm(t.Context(), 7, func(context.Context) {
-		tc.want(7, "n2", "n1")
-		waitFor(t, "other alarms to be stopped", func() bool { return !n1.MaySendAlarms(7) })
-	})
-	ended := time.Now()
-	waitFor(t, "the slot to go on waiting with stopped alarms", func() bool {
-		s := n1.slot(7)
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		limiter.mu.Lock()
-		defer limiter.mu.Unlock()
-		return s.hasStoppedAlarms(ended.Add(alarmsStopTime+reconcileInterval)) && limiter.reservedUntil.After(ended)
-	})
-	setTaken(0)
-	tc.await(7, "the move", func(c api.SlotConfig) bool { return c.Primary == "n2" })
+	limiter.mu.Lock()
+	if p.handover != nil || !s.hasStoppedAlarms(now) || limiter.reservedUntil.IsZero() {
+		t.Errorf("without a place: handover %+v, alarms %+v, places reserved until %v", p.handover, p.alarms, limiter.reservedUntil)
+	}
+	limiter.taken, limiter.reservedUntil = 0, now
+	limiter.mu.Unlock()
+
+	other := n1.slot(8)
+	other.mu.Lock()
+	if limiter.acquire(other) != nil {
+		t.Error("another slot has got the place")
+	}
+	other.mu.Unlock()
+	if p.startHandover(n2, now); p.handover == nil {
+		t.Error("the slot has not got the place")
+	}
 }
