@@ -52,7 +52,8 @@ func TestModule(t *testing.T) {
 	}
 }
 
-// fillCache downloads what go mod tidy reads. That is more than a build needs: it includes what the tests of dependencies import.
+// fillCache downloads what go mod tidy reads. That is more than a build needs: it includes what the tests of dependencies import. It fails if go.mod
+// is not tidy.
 func fillCache(t *testing.T) {
 	t.Helper()
 	tidy := exec.Command("go", "mod", "tidy", "-diff")
