@@ -163,6 +163,27 @@ func TestEntriesSurviveARestart(t *testing.T) {
 	}
 }
 
+// TestTransferIsRepeated: a client repeats its request while the leader still transfers leadership. It is told to ask the next leader.
+func TestTransferIsRepeated(t *testing.T) {
+	g := newGroup(t)
+	first, second := g.open("c1", "127.0.0.1:0", "c1", "c2"), g.open("c2", "127.0.0.1:0", "c1", "c2")
+	g.await("a leader", func() bool { return first.IsLeader() || second.IsLeader() })
+	leader := first
+	if second.IsLeader() {
+		leader = second
+	}
+	const attempts = 4
+	results := make(chan error, attempts)
+	for range attempts {
+		go func() { results <- leader.TransferLeadership("") }()
+	}
+	for range attempts {
+		if err := <-results; errors.Is(err, raft.ErrLeadershipTransferInProgress) || errors.Is(err, raft.ErrEnqueueTimeout) {
+			t.Error(err)
+		}
+	}
+}
+
 // TestStaleAddressesAreHarmless: two of five members run, and the addresses of the other three lead to the second. It must
 // not count four times towards the majority: entries would be committed that only two of five disks hold.
 func TestStaleAddressesAreHarmless(t *testing.T) {

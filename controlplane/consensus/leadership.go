@@ -40,7 +40,8 @@ func (r *Replica) SinceContact(now time.Time) time.Duration {
 	return now.Sub(contact)
 }
 
-// TransferLeadership hands leadership to a member, or to the most up-to-date one if to is empty.
+// TransferLeadership hands leadership to a member, or to the most up-to-date one if to is empty. It returns ErrNotLeader
+// also while another transfer is in progress, such as that of an earlier attempt of the same request.
 func (r *Replica) TransferLeadership(to api.MemberID) error {
 	if !r.IsLeader() {
 		return ErrNotLeader
@@ -55,6 +56,9 @@ func (r *Replica) TransferLeadership(to api.MemberID) error {
 	go func() { done <- future.Error() }()
 	select {
 	case err := <-done:
+		if errors.Is(err, raft.ErrLeadershipTransferInProgress) || errors.Is(err, raft.ErrEnqueueTimeout) {
+			return ErrNotLeader
+		}
 		if err != nil {
 			return fmt.Errorf("cannot transfer leadership: %w", err)
 		}
