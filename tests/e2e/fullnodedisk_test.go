@@ -98,9 +98,21 @@ func TestStopWithFullDisk(t *testing.T) {
 	c.AwaitAssigned()
 	c.AwaitConverged()
 	acked := writeWhile(t, c, "before", 2*time.Second, nil)
-	cluster.FillDisk(t, dir)
-	for !strings.Contains(node.Output(), "the disk is full") {
-		writeWhile(t, c, "full", time.Second, new(int))
+	for attempt := 1; ; attempt++ {
+		cluster.FillDisk(t, dir)
+		writeWhile(t, c, fmt.Sprint("full", attempt), 2*time.Second, new(int))
+		if strings.Contains(node.Output(), "the disk is full") {
+			break
+		}
+		if attempt == 20 {
+			t.Fatal("no write waits for space")
+		}
+		// The node has noticed the lack of space before a write has failed, and refuses all others.
+		cluster.FreeDisk(t, dir)
+		c.Await("writes to succeed again", func(ctx context.Context) bool {
+			got, err := try(ctx, "PUT", kvURL(c.ProxyAddrs[0], []byte("again")), []byte("x"))
+			return err == nil && got.status < http.StatusBadRequest
+		})
 	}
 	node.Stop()
 	cluster.FreeDisk(t, dir)
