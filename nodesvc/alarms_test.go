@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -201,6 +202,44 @@ func TestRetryableProblemsOfOthers(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestAlarmSchedulesItsName: the handler of an alarm schedules the next one under the same name, and then fails. The alarm is sent again,
+// unless a client has replaced it.
+func TestAlarmSchedulesItsName(t *testing.T) {
+	f := func(schedule func(*testNode, *http.Request), want ...string) {
+		t.Helper()
+		var node atomic.Pointer[testNode]
+		log := &alarmLog{fail: 1}
+		node.Store(openTestNode(t, "n1", newManagedControl(1), "", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/first" {
+				schedule(node.Load(), r)
+			}
+			log.ServeHTTP(w, r)
+		})))
+		defer node.Load().close(t)
+		awaitServing(t, node.Load())
+		if err := node.Load().Schedule(t.Context(), []byte("acme"), api.Alarm{Name: "tick", Path: "/first"}); err != nil {
+			t.Fatal(err)
+		}
+		if got := log.await(t, len(want))[:len(want)]; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	const first, again, next = "tick POST /first of acme: 1 ", "tick POST /first of acme: 2 ", "tick POST /next of acme: 1 "
+	f(func(node *testNode, r *http.Request) {
+		if err := node.Schedule(r.Context(), []byte("acme"), api.Alarm{Name: "tick", Path: "/next"}); err != nil {
+			t.Error(err)
+		}
+	}, first, again, next)
+	f(func(node *testNode, _ *http.Request) {
+		r := httptest.NewRequest("PUT", "/alarms/tick", strings.NewReader(`{"path": "/next"}`))
+		r.Header.Set(api.HeaderKey, "acme")
+		node.AlarmsHandler().ServeHTTP(httptest.NewRecorder(), r)
+	}, first, again, next)
+	f(func(node *testNode, _ *http.Request) {
+		node.request(t, "PUT", "/.stead/alarms/tick", "acme", `{"path": "/next"}`)
+	}, first, next)
 }
 
 func awaitServing(t *testing.T, node *testNode) {
