@@ -12,7 +12,7 @@ MUTANT_TIME ?= 4m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sidecar bench-client bench-direct model sim chaos chaos-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sidecar bench-client bench-direct model sim chaos chaos-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
@@ -130,6 +130,10 @@ bench-nodes: ## 10,000 nodes that beat, and 30 % of them vanishing
 
 bench-moves: ## 2 GB (BENCH_BYTES) as a cluster grows from 3 nodes to 4, beside the disk alone and Redis Cluster
 	@go test -tags bench -count=1 -v -timeout 90m -run '^TestMoves$$' ./tests/bench
+
+bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; what 10 million cost that wait: about twelve minutes
+	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestAlarmsUnderFaults$$' ./tests/e2e -alarms 100000
+	@go test -timeout 30m -run '^$$' -bench '^BenchmarkWaiting$$' -benchtime 30x ./nodesvc/alarms -waiting-slots 1000
 
 bench-handover: ## how long a join, a drain and a restart take, and what requests notice, with one to three replicas
 	@go test -tags bench -count=1 -v -timeout 30m -run '^TestHandover$$' ./tests/bench
