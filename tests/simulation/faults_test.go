@@ -236,6 +236,9 @@ func (n *nemesis) pauseNode() {
 // wallOff makes a firewall refuse the control plane's connections to a node, which continues to send beats. With a slow clock, these
 // come so late that the node counts as down.
 func (n *nemesis) wallOff() {
+	if n.scenario.Memory && !until(30*time.Second, n.fullyReplicated) {
+		return // a store that has just crashed may still count as in sync, and would be the only one left
+	}
 	at := n.one()
 	n.network.setWalled(host(at.id), true)
 	n.wait(4 * time.Second)
