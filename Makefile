@@ -131,7 +131,7 @@ bench-nodes: ## 10,000 nodes that beat, and 30 % of them vanishing
 bench-moves: ## 2 GB (BENCH_BYTES) as a cluster grows from 3 nodes to 4, beside the disk alone and Redis Cluster
 	@go test -tags bench -count=1 -v -timeout 90m -run '^TestMoves$$' ./tests/bench
 
-bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; what 10 million cost that wait: about twelve minutes
+bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; what 10 million cost that wait: about ten minutes
 	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestAlarmsUnderFaults$$' ./tests/e2e -alarms 100000
 	@go test -timeout 30m -run '^$$' -bench '^BenchmarkWaiting$$' -benchtime 30x ./nodesvc/alarms -waiting-slots 1000
 
