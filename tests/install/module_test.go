@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,15 +19,16 @@ import (
 // module is the module as programs of other people use it.
 const module = "github.com/stead-io/stead"
 
-// TestModule installs the command from a module proxy, and builds the smallest example as a module of its own. The
-// dependencies come from Go's cache, so that no other proxy is asked for this module.
+// TestModule installs the command from a module proxy, and builds the smallest example as a module of its own. While Go
+// looks for this module, the dependencies come from its cache, so that no other proxy is asked for the module's name.
 func TestModule(t *testing.T) {
 	fillCache(t)
 	dir := t.TempDir()
 	proxy, version := serveModule(t)
+	proxies := "file://" + proxy + ",file://" + filepath.Join(goEnv(t, "GOMODCACHE"), "cache/download")
 	// With the flags of a release, dependencies are compiled only once.
 	environment := append(os.Environ(), "GOBIN="+dir, "GOSUMDB=off", "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS=-trimpath -tags=grpcnotrace -modcacherw",
-		"GOPROXY=file://"+proxy+",file://"+filepath.Join(goEnv(t, "GOMODCACHE"), "cache/download"))
+		"GOPROXY="+proxies)
 	run := func(in string, args ...string) string {
 		t.Helper()
 		command := exec.Command(args[0], args[1:]...)
@@ -45,15 +47,18 @@ func TestModule(t *testing.T) {
 	}
 	run(program, "go", "mod", "init", "example.com/counter")
 	run(program, "go", "get", module+"@"+version)
-	run(program, "go", "mod", "tidy")
+	// The module is found now. For the tests of dependencies, the program may get other versions than this module has.
+	environment = append(environment, "GOPROXY="+proxies+","+goEnv(t, "GOPROXY"))
+	if requests := run(program, "go", "mod", "tidy", "-x"); regexp.MustCompile(`# get http\S+/stead-io`).MatchString(requests) {
+		t.Errorf("another proxy was asked for this module:\n%s", requests)
+	}
 	run(program, "go", "build", "-o", "counter")
 	if used := run(program, "go", "version", "-m", "counter"); !strings.Contains(used, module+"\t"+version) {
 		t.Errorf("the program was built with %s", used)
 	}
 }
 
-// fillCache downloads what go mod tidy reads. That is more than a build needs: it includes what the tests of dependencies import. It fails if go.mod
-// is not tidy.
+// fillCache downloads the dependencies of all platforms. It fails if go.mod is not tidy.
 func fillCache(t *testing.T) {
 	t.Helper()
 	tidy := exec.Command("go", "mod", "tidy", "-diff")
