@@ -111,12 +111,13 @@ func awaitServed(c *cluster.Cluster, t *testing.T, ask func(key int) int) {
 	})
 }
 
-// awaitShares waits until all of these nodes have slots.
+// awaitShares waits until all of these nodes have slots, and the proxies know that.
 func awaitShares(t *testing.T, c *cluster.Cluster, ids ...api.NodeID) {
 	t.Helper()
 	for _, id := range ids {
 		awaitMoved(t, c, id, func(slots int) bool { return slots > 0 })
 	}
+	c.AwaitConverged()
 }
 
 // moveAll drains a node and waits until it holds no slot.
