@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -66,10 +67,18 @@ func TestConformanceUnderFaults(t *testing.T) {
 		}
 	})
 	s.saveRings()
+	formerKeys := keysOf(t, s.Cluster, "n1", 8*conformanceClients)
 	stead(t, s.Cluster, "nodes", "undrain", "n2")
 	s.Await("slots on n2", func(ctx context.Context) bool { return s.primaries(ctx, "n2") > 0 })
 	awaitReplicas(t, s.Cluster, 2)
-	moved, stranded := keysOf(t, s.Cluster, "n2", conformanceClients), keysOf(t, s.Cluster, "n1", conformanceClients)
+	moved := keysOf(t, s.Cluster, "n2", conformanceClients)
+	// These are on n1 in the old ring, too. For others, a client would be redirected, and wait for a newer ring.
+	stranded := slices.DeleteFunc(keysOf(t, s.Cluster, "n1", 8*conformanceClients), func(key []byte) bool {
+		return !slices.ContainsFunc(formerKeys, func(former []byte) bool { return bytes.Equal(former, key) })
+	})
+	if len(stranded) < conformanceClients {
+		t.Fatalf("only %d keys have stayed on n1", len(stranded))
+	}
 	s.underLoad("control plane away", "", func() {
 		for _, member := range s.Members {
 			member.Kill()
@@ -77,7 +86,7 @@ func TestConformanceUnderFaults(t *testing.T) {
 		pause(2 * time.Second)
 	})
 	s.testOldRing(moved)
-	s.testOtherCluster(stranded)
+	s.testOtherCluster(stranded[:conformanceClients])
 }
 
 type conformanceFaults struct {
