@@ -29,13 +29,15 @@ type keyFiles struct {
 	commits    uint64               // how often something was replicated, or may have been
 	resting    bool                 // the files are closed because no request used them
 	lastUsed   time.Time
+	written    time.Time
+	undone     chan struct{}
 	helped     bool   // the service is being helped with checkpoints
 	forgotten  bool   // another keyFiles may have taken the place of this one
 	next       *round // of the responses that wait for the next replication; nil: none does
 }
 
 func newKeyFiles(slot *slotFiles, key []byte) *keyFiles {
-	return &keyFiles{slot: slot, key: key, turn: make(chan struct{}, 1), databases: make(map[string]*database)}
+	return &keyFiles{slot: slot, key: key, turn: make(chan struct{}, 1), undone: make(chan struct{}), databases: make(map[string]*database)}
 }
 
 // errForgotten says that the key's databases have to be looked up again.
@@ -76,7 +78,7 @@ func (k *keyFiles) tryEnter() (*Visit, error) {
 	}
 	k.visits++
 	return &Visit{
-		files: k, generation: k.generation, commits: k.commits,
+		files: k, generation: k.generation, commits: k.commits, undone: k.undone,
 		checkpoint: time.AfterFunc(checkpointDelayMin, k.helpCheckpoints),
 	}, nil
 }
@@ -139,6 +141,7 @@ func (k *keyFiles) committed() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.commits++
+	k.written = time.Now()
 }
 
 // undo has the files put in place before the next request, and returns the error for those that are in the service.
@@ -220,6 +223,8 @@ func (k *keyFiles) invalidate(all bool) {
 	defer k.mu.Unlock()
 	k.inPlace = false
 	k.generation++
+	close(k.undone)
+	k.undone = make(chan struct{})
 	for _, d := range k.databases {
 		d.wrong.all = d.wrong.all || all
 	}
@@ -238,6 +243,8 @@ func (k *keyFiles) applied(file string, numbers []uint32) {
 	d.small = d.small && !mayBeLarge(numbers)
 	k.inPlace = false
 	k.generation++
+	close(k.undone)
+	k.undone = make(chan struct{})
 }
 
 // place makes the files equal to the replicated state. The caller has the turn.

@@ -12,6 +12,7 @@ type Visit struct {
 	files      *keyFiles
 	generation uint64
 	commits    uint64
+	undone     chan struct{}
 	checkpoint *time.Timer // starts to help the service with checkpoints
 }
 
@@ -30,6 +31,19 @@ func (v *Visit) Replicated() bool {
 	v.files.mu.Lock()
 	defer v.files.mu.Unlock()
 	return v.files.commits != v.commits
+}
+
+// State returns a number that grows whenever the sidecar has changed the key's files.
+func (v *Visit) State() uint64 { return v.generation }
+
+// Undone returns a channel that is closed when the key's files are put back under the request.
+func (v *Visit) Undone() <-chan struct{} { return v.undone }
+
+// LastWrite returns when the service last wrote to the key's files, as far as that was replicated.
+func (v *Visit) LastWrite() time.Time {
+	v.files.mu.Lock()
+	defer v.files.mu.Unlock()
+	return v.files.written
 }
 
 // round is a replication for which responses wait.
