@@ -1,6 +1,12 @@
 package api
 
-import "time"
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
 
 // FileWarning names a file in the directory of a service whose bytes are not replicated, and says what to do about it.
 type FileWarning struct {
@@ -26,3 +32,89 @@ const (
 	// FileUnwatched is a file or directory in which the sidecar cannot see every write.
 	FileUnwatched FileWarningKind = "unwatched"
 )
+
+// FileWarningKinds lists the kinds of FileWarning, the worst first.
+var FileWarningKinds = []FileWarningKind{FileSetAside, FileDamaged, FileUnwatched, FileUnmatched}
+
+// Limits of a FileReport.
+const (
+	FileExamplesMax = 5   // for each kind
+	FileTextMax     = 512 // bytes in each text of an example
+)
+
+// FileReport is what a sidecar says about the files of its service that are not replicated.
+type FileReport struct {
+	// Kinds has an entry for each kind of which there are files, the worst first.
+	Kinds []FileCount `json:"kinds"`
+	// Examples are some of the files. Their names may contain keys, so only operators see them, in GET /v1/nodes/{id}.
+	Examples []FileWarning `json:"examples,omitempty"`
+}
+
+// FileCount is the number of a node's files of one kind.
+type FileCount struct {
+	Kind  FileWarningKind `json:"kind"`
+	Count int             `json:"count"`
+	More  bool            `json:"more,omitempty"` // there were too many to count them all
+}
+
+// String returns the number with its noun, such as "1 file" or "more than 1000 files".
+func (c FileCount) String() string {
+	text := strconv.Itoa(c.Count) + " file"
+	if c.Count != 1 {
+		text += "s"
+	}
+	if c.More {
+		return "more than " + text
+	}
+	return text
+}
+
+// ExamplesOf returns the examples of one kind.
+func (r FileReport) ExamplesOf(kind FileWarningKind) []FileWarning {
+	return slices.DeleteFunc(slices.Clone(r.Examples), func(w FileWarning) bool { return w.Kind != kind })
+}
+
+// Limited returns the report within its limits, without kinds that this version does not know. Its texts can be printed: bytes that are
+// not UTF-8 and control characters are escaped as in Go, and a long text loses its middle.
+func (r FileReport) Limited() FileReport {
+	limited := FileReport{Kinds: []FileCount{}}
+	for _, kind := range FileWarningKinds {
+		i := slices.IndexFunc(r.Kinds, func(c FileCount) bool { return c.Kind == kind && c.Count > 0 })
+		if i < 0 {
+			continue
+		}
+		limited.Kinds = append(limited.Kinds, r.Kinds[i])
+		examples := r.ExamplesOf(kind)
+		for _, w := range examples[:min(len(examples), FileExamplesMax)] {
+			for _, text := range []*string{&w.Path, &w.KeptAt, &w.Reason, &w.Remedy} {
+				*text = withoutMiddle(escapeUnprintable(*text), FileTextMax)
+			}
+			limited.Examples = append(limited.Examples, w)
+		}
+	}
+	return limited
+}
+
+func escapeUnprintable(text string) string {
+	var escaped strings.Builder
+	for text != "" {
+		r, size := utf8.DecodeRuneInString(text)
+		part := text[:size]
+		if !strconv.IsPrint(r) || !utf8.ValidString(part) {
+			part = strings.Trim(strconv.Quote(part), `"`)
+		}
+		escaped.WriteString(part)
+		text = text[size:]
+	}
+	return escaped.String()
+}
+
+// withoutMiddle shortens a text to at most lengthMax bytes. It keeps the end, because a path has the file's name there.
+func withoutMiddle(text string, lengthMax int) string {
+	if len(text) <= lengthMax {
+		return text
+	}
+	const gap = "…"
+	half := (lengthMax - len(gap)) / 2
+	return strings.ToValidUTF8(text[:half]+gap+text[len(text)-half:], "")
+}

@@ -253,6 +253,9 @@ type Node struct {
 	Moves    *Moves    `json:"moves,omitempty"`
 	// Unhealthy is why the node cannot serve, as its beats say; such a node is down after its ttl. Only the leader knows.
 	Unhealthy string `json:"unhealthy,omitempty"`
+	// Files is what the node said last about files of its service that are not replicated. Only sidecars with SQLite databases report
+	// that, and only the leader knows.
+	Files *FileReport `json:"files,omitempty"`
 }
 
 // NodeList is the response to GET /v1/nodes.
@@ -286,6 +289,8 @@ type Beat struct {
 	Links *Links `json:"links,omitempty"`
 	// Alarms is about the alarms of the node's slots. Beats have it every few seconds.
 	Alarms *AlarmReport `json:"alarms,omitempty"`
+	// Files is about files of the service that are not replicated. Beats have it when it has changed, and every few seconds.
+	Files *FileReport `json:"files,omitempty"`
 }
 
 // Links says what a node knows of its connections with other nodes.
