@@ -38,14 +38,15 @@ from these flags.
 A process that ends is reported and not restarted, so you can try out failures with kill -9. With
 --replicas 2, no write is lost when one node fails.
 
-Each process logs to a file in the data directory.`
+Each process logs to a file in the data directory. Warnings about files that are not replicated are also printed here.`
 
 type devFlags struct {
-	config dev.Config
-	noKey  string
-	state  stateFlags
-	ports  string
-	json   bool
+	config    dev.Config
+	noKey     string
+	moveGrace time.Duration
+	state     stateFlags
+	ports     string
+	json      bool
 }
 
 func devCommand() *cobra.Command {

@@ -8,7 +8,7 @@ import (
 )
 
 // serviceFlags are the flags of `stead dev` that describe a service. Without a command they have no meaning.
-var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "memory-state", "warm-replicas", "hooks"}
+var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "local", "caches", "move-grace", "memory-state", "warm-replicas", "hooks"}
 
 func (f *devFlags) addService(command *cobra.Command) {
 	set, service := command.Flags(), &f.config.Service
@@ -16,6 +16,9 @@ func (f *devFlags) addService(command *cobra.Command) {
 	set.StringVar(&f.noKey, "no-key", string(api.NoKeyReject), "what to do with requests without a key: reject, any or sticky")
 	set.StringVar(&service.HealthPath, "health", "", "`path` for health checks of the service; by default it is healthy if it accepts connections")
 	set.StringVar(&service.SQLite, "sqlite", "", "`pattern` of the service's SQLite databases below {data}, such as '{key}.db': they are replicated")
+	set.StringArrayVar(&service.Local, "local", nil, "`pattern` of files that need not be replicated, as for stead sidecar; may be repeated")
+	set.BoolVar(&service.Caches, "caches", false, "with --sqlite, the service keeps data of its databases in memory: it is restarted when they have changed under it")
+	set.DurationVar(&f.moveGrace, "move-grace", 0, "how long a planned move waits for the last writes of a key; by default as for stead sidecar")
 	set.BoolVar(&service.MemoryState, "memory-state", false, "the service returns the state of keys with its responses: it is replicated")
 	set.BoolVar(&service.WarmReplicas, "warm-replicas", false, "with --memory-state, the service accepts the state of keys for which its node is a replica: POST /.stead/apply")
 	set.BoolVar(&service.Hooks, "hooks", false, "the service can export, import and delete slots")
@@ -39,6 +42,9 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 		return usage("the command to run must follow --, not %q", args[0])
 	}
 	config.Service.Command, config.NoKey = args, api.NoKey(f.noKey)
+	if set.Changed("move-grace") {
+		config.Service.MoveGrace = &f.moveGrace
+	}
 	if !set.Changed("keys") {
 		config.Keys = nil // those of the cluster
 	}

@@ -65,12 +65,10 @@ func (p *printer) printf(format string, args ...any) {
 	_, _ = fmt.Fprintf(p.to, format+"\n", args...) // the cluster keeps running if its output is closed
 }
 
-// lineWriter copies the output of one process to its log file, and prints each line with the name of the process
-// before it.
+// lineWriter copies the output of one process to its log file, and passes each line on, without its end.
 type lineWriter struct {
-	name string
-	file io.Writer
-	to   *printer
+	file   io.Writer
+	onLine func(line []byte)
 
 	mu      sync.Mutex
 	partial []byte // a line without its end
@@ -91,17 +89,17 @@ func (l *lineWriter) Write(chunk []byte) (int, error) {
 		if end < 0 {
 			end, rest = len(l.partial), len(l.partial)
 		}
-		l.to.printf("%s | %s", l.name, l.partial[:end])
+		l.onLine(l.partial[:end])
 		l.partial = l.partial[rest:]
 	}
 }
 
-// flush prints a last line that has no end.
+// flush passes on a last line that has no end.
 func (l *lineWriter) flush() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.partial) > 0 {
-		l.to.printf("%s | %s", l.name, l.partial)
+		l.onLine(l.partial)
 		l.partial = nil
 	}
 }

@@ -11,7 +11,7 @@ func TestLineWriter(t *testing.T) {
 	f := func(want string, chunks ...string) {
 		t.Helper()
 		var file, out bytes.Buffer
-		l := &lineWriter{name: "c1", file: &file, to: &printer{to: &out}}
+		l := &lineWriter{file: &file, onLine: func(line []byte) { fmt.Fprintf(&out, "c1 | %s\n", line) }}
 		for _, chunk := range chunks {
 			if n, err := l.Write([]byte(chunk)); n != len(chunk) || err != nil {
 				t.Errorf("Write returned %d, %v", n, err)

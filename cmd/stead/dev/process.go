@@ -76,8 +76,8 @@ func (c *Cluster) launch(spec processSpec) (*process, error) {
 		ended:   make(chan struct{}),
 	}
 	p.command.Stdout, p.command.Stderr = log.File, log.File
-	printed := &lineWriter{name: spec.id, file: log, to: c.printer}
-	if c.config.Verbose {
+	printed := &lineWriter{file: log, onLine: func(line []byte) { c.show(p, line) }}
+	if c.config.Verbose || spec.service != "" && c.config.Service.SQLite != "" {
 		p.command.Stdout, p.command.Stderr = printed, printed
 	}
 	p.command.Env = append(withoutPrefix(os.Environ(), "STEAD_"), spec.env...)

@@ -30,6 +30,12 @@ type Service struct {
 	HealthPath string
 	// SQLite is the pattern of the service's databases. A relative one is below {data}.
 	SQLite string
+	// Local are patterns of files that need not be replicated. A relative one is below the directory in which SQLite begins.
+	Local []string
+	// Caches says that the service keeps data of its databases in memory.
+	Caches bool
+	// MoveGrace is how long a planned move waits for the last writes of a key. Nil: the sidecar's default.
+	MoveGrace *time.Duration
 	// MemoryState says that the service returns the state of keys with its responses.
 	MemoryState bool
 	// WarmReplicas says that it also accepts the state of keys for which its node is a replica.
@@ -63,6 +69,8 @@ func (s Service) validate(state api.State, nodes int) error {
 		return errors.New("state: managed needs the service's databases (--sqlite) or the state that it returns (--memory-state)")
 	case s.WarmReplicas && !s.MemoryState:
 		return errors.New("warm replicas: the service does not return the state of its memory (--memory-state)")
+	case s.SQLite == "" && (len(s.Local) > 0 || s.Caches):
+		return errors.New("--local and --caches need the service's databases (--sqlite)")
 	case state != s.State():
 		return fmt.Errorf("state: %s does not fit the service, whose state is %s", state, s.State())
 	case nodes > 1 && s.SQLite != "" && filepath.IsAbs(s.SQLite) && shared:
@@ -90,6 +98,15 @@ func (s Service) arguments(node processSpec, common []string) []string {
 			pattern = filepath.Join(node.data, pattern)
 		}
 		args = append(args, "--sqlite", pattern)
+	}
+	for _, pattern := range s.Local {
+		args = append(args, "--local="+s.expand(pattern, node))
+	}
+	if s.Caches {
+		args = append(args, "--caches")
+	}
+	if s.MoveGrace != nil {
+		args = append(args, "--move-grace="+s.MoveGrace.String())
 	}
 	if s.MemoryState {
 		args = append(args, "--memory-state")
