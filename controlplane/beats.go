@@ -60,6 +60,9 @@ func (m *Member) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem 
 		if beat.Alarms != nil {
 			nodes.RecordAlarms(id, now, *beat.Alarms)
 		}
+		if beat.Files != nil {
+			nodes.RecordFiles(id, now, *beat.Files)
+		}
 		for _, other := range lost {
 			nodes.RecordDisconnected(other)
 		}
@@ -115,6 +118,12 @@ func (m *Member) Stopping(id api.NodeID) (stopping bool) {
 // MovesOf is what a node recently reported about the slots it moves, nil if it reported nothing.
 func (m *Member) MovesOf(id api.NodeID, now time.Time) (reported *api.Moves) {
 	m.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) { reported = nodes.MovesOf(id, now) })
+	return reported
+}
+
+// FilesOf is what a node reported last about files that are not replicated, nil if it reports nothing.
+func (m *Member) FilesOf(id api.NodeID) (reported *api.FileReport) {
+	m.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) { reported = nodes.FilesOf(id) })
 	return reported
 }
 

@@ -121,6 +121,9 @@ type Config struct {
 	// The node registers after the first success. While Healthy fails or takes longer than TTL, the node does not
 	// count as alive. Nil means always healthy.
 	Healthy func(context.Context) error
+	// Files returns which files of the service are not replicated, for `stead doctor` and the console. It is called for each heartbeat,
+	// and must not wait. It returns the same pointer until the report changes. Nil: the node reports nothing about files.
+	Files func() *api.FileReport
 
 	// Security holds the certificates for connections from proxies, between nodes, and to the control plane.
 	Security transport.Security

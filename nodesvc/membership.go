@@ -43,6 +43,7 @@ type membership struct {
 	level   atomic.Int64                         // of the cluster, as far as it is known
 	moves   movesReport
 	alarms  alarmsReport
+	files   filesReport
 	wakeUps chan struct{} // holds a token after wake
 	leaving chan struct{} // closed by stop
 	// stopping is set when the node was told to stop, and the heartbeats say so. The node may hand over slots for a while
@@ -128,6 +129,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 		beat.Moves = m.moves.of(opened.engine, time.Now())
 		beat.Alarms = m.alarms.next(time.Now())
 	}
+	beat.Files = m.files.next(time.Now())
 	if reason := m.unhealthy(time.Now()); reason != "" {
 		beat.Unhealthy = api.Truncate(reason)
 	}

@@ -156,6 +156,7 @@ func (n *Node) newMembership() *membership {
 		unhealthy:    n.unhealthyReason,
 		lost:         newLostPeers(),
 		alarms:       alarmsReport{read: n.reportAlarms},
+		files:        filesReport{read: n.config.Files},
 		stats:        &n.stats,
 		logger:       n.logger,
 		conditions:   []<-chan struct{}{n.ringArrived, n.health.firstSuccess},

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/doctor"
 )
 
 // drainInterval is the time between two requests for the progress of a drain.
@@ -71,7 +72,20 @@ func (s *clientCommand) awaitDrained(id api.NodeID, change api.ChangeID) error {
 		}
 	}
 	s.say("%s holds no slots", id)
+	s.tellFilesLeft(id)
 	return nil
+}
+
+// tellFilesLeft names the files that only a drained node has, because they are not replicated.
+func (s *clientCommand) tellFilesLeft(id api.NodeID) {
+	node, err := s.Node(s.command.Context(), id)
+	if err != nil {
+		s.say("cannot find out whether files stay behind on %s: %v", id, err)
+		return
+	}
+	for _, finding := range doctor.FileFindings(node) {
+		s.say("%s", describeFinding(finding))
+	}
 }
 
 // drainProgress follows a drain.

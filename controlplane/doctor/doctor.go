@@ -61,6 +61,7 @@ var checks = []check{
 	{"nodes", checkNodes},
 	{"proxies", checkProxies},
 	{"traffic", checkTraffic},
+	{"files", checkFiles},
 	{"key-alarms", checkKeyAlarms},
 	{"alarms", checkAlarms},
 	{"history", checkHistory},

@@ -30,6 +30,7 @@ const (
 type Asker interface {
 	Cluster(context.Context) (api.Cluster, error)
 	Nodes(context.Context) (api.NodeList, error)
+	Node(context.Context, api.NodeID) (api.Node, error)
 	Proxies(context.Context) (api.ProxyList, error)
 	Traffic(ctx context.Context, window time.Duration) (api.Traffic, error)
 	Alarms(context.Context) (api.AlarmSummary, error)
@@ -236,6 +237,7 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 			if alarms, err := asker.Alarms(ctx); facts.KeyAlarms == nil && err == nil {
 				facts.KeyAlarms = &alarms
 			}
+			askFileNames(ctx, asker, facts.Nodes)
 			return nil
 		})
 		if facts.Nodes != nil && facts.Changes != nil && facts.Proxies != nil {

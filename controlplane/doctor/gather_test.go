@@ -23,6 +23,7 @@ type fakeCluster struct {
 	nodes    []api.Node      // n1 alone, where there are none
 	proxies  []api.Proxy     // p1 and p2, where there are none
 	open     map[string]bool // addresses that take connections
+	files    map[api.NodeID]*api.FileReport
 }
 
 type fakeAsker struct {
@@ -46,6 +47,10 @@ func (p fakeAsker) Nodes(context.Context) (api.NodeList, error) {
 		return api.NodeList{Nodes: p.nodes}, nil
 	}
 	return api.NodeList{Nodes: []api.Node{{Registration: api.Registration{ID: "n1", Address: "n1:1"}}}}, nil
+}
+
+func (p fakeAsker) Node(_ context.Context, id api.NodeID) (api.Node, error) {
+	return api.Node{Registration: api.Registration{ID: id}, Files: p.files[id]}, nil
 }
 
 func (p fakeAsker) Proxies(context.Context) (api.ProxyList, error) {

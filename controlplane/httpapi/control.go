@@ -56,6 +56,8 @@ type Control interface {
 	// MovesOf is what one node reports about the slots it moves. MoveRate sums up all nodes, and the bytes copied after since.
 	MovesOf(id api.NodeID, now time.Time) *api.Moves
 	MoveRate(since, now time.Time) liveness.Pace
+	// FilesOf is what a node reports about files that are not replicated. Only the leader knows.
+	FilesOf(id api.NodeID) *api.FileReport
 	// KeyAlarms sums up what the nodes report about the alarms of their keys. Only the leader knows. Alarms is about something else.
 	KeyAlarms(now time.Time) (api.AlarmSummary, *api.Problem)
 	// TimeLeft estimates how long a running change takes to move its last slots. known is false if it has not moved any lately.

@@ -88,6 +88,11 @@ func (m localMember) Nodes(context.Context) (api.NodeList, error) {
 }
 func (m localMember) Close() {}
 
+// Node is not asked for the names of files, because everyone who may read sees the findings.
+func (m localMember) Node(context.Context, api.NodeID) (api.Node, error) {
+	return api.Node{}, errNotAsked
+}
+
 func (m localMember) Proxies(context.Context) (api.ProxyList, error) {
 	if !m.server.control.IsLeader() {
 		return api.ProxyList{}, errNotAsked
@@ -151,6 +156,10 @@ type remoteMember struct {
 
 func (m remoteMember) Nodes(context.Context) (api.NodeList, error) {
 	return api.NodeList{}, errNotAsked
+}
+
+func (m remoteMember) Node(context.Context, api.NodeID) (api.Node, error) {
+	return api.Node{}, errNotAsked
 }
 
 // Proxies asks the member: a leader of an earlier version leaves the examination to others.

@@ -103,6 +103,9 @@ func (s *Server) show(node *fsm.Node, held map[uint16]int) api.Node {
 	}
 	shown.Unhealthy = s.control.Unhealthy(node, time.Now())
 	shown.Moves = s.control.MovesOf(node.Registration.ID, time.Now())
+	if files := s.control.FilesOf(node.Registration.ID); files != nil {
+		shown.Files = &api.FileReport{Kinds: files.Kinds}
+	}
 	return shown
 }
 
@@ -141,7 +144,11 @@ func (s *Server) showNode(w http.ResponseWriter, r *http.Request) error {
 	if node == nil {
 		return api.NewProblem(api.CodeNodeUnknown, "no node %s is registered", api.Truncate(r.PathValue("id")))
 	}
-	return writeJSON(w, http.StatusOK, s.show(node, slotsHeld(state)))
+	shown := s.show(node, slotsHeld(state))
+	if caller, known := callerOf(r); !known || caller.Role == transport.RoleOperator {
+		shown.Files = s.control.FilesOf(node.Registration.ID) // with their names, which may contain keys
+	}
+	return writeJSON(w, http.StatusOK, shown)
 }
 
 // beatNode answers POST /v1/nodes/{id}/beat.
@@ -152,6 +159,9 @@ func (s *Server) beatNode(w http.ResponseWriter, r *http.Request) error {
 	}
 	limitMoves(beat.Moves)
 	limitAlarms(beat.Alarms)
+	if beat.Files != nil {
+		*beat.Files = beat.Files.Limited()
+	}
 	if beat.Links != nil {
 		beat.Links.Lost = beat.Links.Lost[:min(len(beat.Links.Lost), api.LinksLostMax)]
 	}

@@ -55,6 +55,7 @@ type nodeRecord struct {
 	probed   bool
 	load     *api.Load
 	alarms   alarmsReport
+	files    filesReport
 	crash    crashWatch
 	// unhealthy is the reason in the latest heartbeat, if it said that the node cannot serve, and unhealthyBeat its time.
 	unhealthy     string

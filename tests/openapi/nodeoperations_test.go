@@ -53,6 +53,8 @@ var nodeOperations = []operation{
 			{path: "/v1/nodes/n1/beat", body: `{"load":{"requests":7,"keys":2,"bytes":99}}`, status: 200},
 			{path: "/v1/nodes/n1/beat", status: 200, body: `{"alarms":{"waiting":7,"late":0,"failing":0,"dead":1,"paused":0,` +
 				`"examples":[{"name":"expire","key":"acme","path":"/carts/7","status":"dead","failures":3,"attempts":3,"error":"status 500"}]}}`},
+			{path: "/v1/nodes/n1/beat", status: 200, body: `{"files":{"kinds":[{"kind":"unmatched","count":1}],"examples":[{"kind":"unmatched",` +
+				`"path":"/data/users.db","reason":"no pattern covers it","remedy":"use --local","time":"2030-01-31T08:00:00Z"}]}}`},
 			{path: "/v1/nodes/n1/beat", body: `{"session":"0-0"}`, status: 409},
 			{path: "/v1/nodes/n9/beat", status: 404},
 		},

@@ -5,6 +5,7 @@ import { clock, count, counted, duration, size } from '../lib/format.js'
 import { h } from '../lib/view.js'
 import { changeList } from '../parts/changes.js'
 import { facts } from '../parts/facts.js'
+import { fileList } from '../parts/files.js'
 import { findingList } from '../parts/findings.js'
 import { mark } from '../parts/mark.js'
 import { findingsAbout } from '../parts/mentions.js'
@@ -46,6 +47,7 @@ export function node(app, id) {
         traffic?.slow && !findings.length && h('p', { class: 'note warn' }, `This node is slow: ${traffic.slow}.`),
         found.moves?.blocked?.map(({ slot, to, reason }) => h('p', { class: 'note warn' }, `Slot ${slot} cannot move to ${to}: ${reason}.`)),
         nodeButtons(app, found),
+        fileList(found.files, app.live.now()),
         traffic && found.status !== 'down' && h('section', null, h('h2', null, 'Traffic'), figures(traffic, course)),
         h('section', null, h('h2', null, 'Facts'), facts(describe(found))),
         h('section', null, h('h2', null, 'Last changes'),

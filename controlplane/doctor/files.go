@@ -1,0 +1,87 @@
+package doctor
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+)
+
+// fileTexts say for each kind what is wrong with files, and what to do if the node's own remedy is not known.
+var fileTexts = map[api.FileWarningKind]struct{ what, do string }{
+	api.FileSetAside:  {"set aside, with writes that are not replicated", "take what you need from them, then delete them"},
+	api.FileDamaged:   {"damaged, and replaced by the replicated state", "check the disk and other programs that write there, then delete the kept files"},
+	api.FileUnwatched: {"in which the sidecar cannot see every write", "follow the remedy in the node's log"},
+	api.FileUnmatched: {"that no pattern covers, and that no other node has", "cover them with --sqlite, store them elsewhere, or declare them with --local"},
+}
+
+// askFileNames adds the examples to the nodes that report files. The list of nodes has only their numbers.
+func askFileNames(ctx context.Context, asker Asker, list *api.NodeList) {
+	if list == nil {
+		return
+	}
+	forEach(list.Nodes, func(node *api.Node) {
+		if node.Files == nil || len(node.Files.Kinds) == 0 {
+			return
+		}
+		if detailed, err := asker.Node(ctx, node.ID); err == nil && detailed.Files != nil {
+			node.Files = detailed.Files
+		}
+	})
+}
+
+// checkFiles: all files that services write are replicated, or declared as local.
+func checkFiles(f *Facts, r *report) {
+	if f.Nodes == nil || f.Cluster.Leader == "" {
+		r.ok(notKnownNow)
+		return
+	}
+	var reporting int64
+	for _, node := range f.Nodes.Nodes {
+		if node.Files != nil {
+			reporting++
+		}
+		r.findings = append(r.findings, FileFindings(node)...)
+	}
+	if reporting == 0 {
+		r.ok("no node reports about files: only sidecars with --sqlite do")
+		return
+	}
+	r.ok("no warnings about files on %s with --sqlite", counted(reporting, "node"))
+}
+
+// FileFindings returns a warning for each kind of file that a node reports as not replicated.
+func FileFindings(node api.Node) []Finding {
+	if node.Files == nil {
+		return nil
+	}
+	r, files := report{check: "files"}, node.Files.Limited()
+	for _, count := range files.Kinds {
+		text, examples := fileTexts[count.Kind], files.ExamplesOf(count.Kind)
+		if len(examples) == 0 {
+			r.warn(text.do, "node %s has %v %s", node.ID, count, text.what)
+			continue
+		}
+		var names, remedies []string
+		for _, example := range examples {
+			names = append(names, fileName(example))
+			if !slices.Contains(remedies, example.Remedy) {
+				remedies = append(remedies, example.Remedy)
+			}
+		}
+		if count.More || count.Count > len(examples) {
+			names = append(names, "and others")
+		}
+		r.warn(strings.Join(remedies, "; "), "node %s has %v %s: %s", node.ID, count, text.what, strings.Join(names, ", "))
+	}
+	return r.findings
+}
+
+// fileName says where the service had a file, and where its bytes are.
+func fileName(w api.FileWarning) string {
+	if w.KeptAt == "" {
+		return w.Path
+	}
+	return w.Path + " (kept at " + w.KeptAt + ")"
+}

@@ -1,0 +1,36 @@
+package doctor
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+)
+
+// TestCheckFiles: findings name the node, the files and the remedy. Without the names, they say what they know.
+func TestCheckFiles(t *testing.T) {
+	f := func(files *api.FileReport, want string) {
+		t.Helper()
+		facts := healthy()
+		if files != nil {
+			facts.Nodes.Nodes[1].Files = &api.FileReport{Kinds: files.Kinds}
+		}
+		askFileNames(t.Context(), fakeAsker{fakeCluster: &fakeCluster{files: map[api.NodeID]*api.FileReport{"n2": files}}}, facts.Nodes)
+		r := &report{check: "files"}
+		if checkFiles(facts, r); fmt.Sprint(r.lines()) != want {
+			t.Errorf("got  %v\nwant %s", r.lines(), want)
+		}
+	}
+	f(nil, "[{ok files no node reports about files: only sidecars with --sqlite do }]")
+	f(&api.FileReport{}, "[{ok files no warnings about files on 1 node with --sqlite }]")
+	f(&api.FileReport{Kinds: []api.FileCount{{Kind: api.FileSetAside, Count: 2}}},
+		"[{warn files node n2 has 2 files set aside, with writes that are not replicated take what you need from them, then delete them}]")
+	f(&api.FileReport{
+		Kinds: []api.FileCount{{Kind: api.FileSetAside, Count: 1}, {Kind: api.FileUnmatched, Count: 1000, More: true}},
+		Examples: []api.FileWarning{
+			{Kind: api.FileUnmatched, Path: "/d/a\x1b.png", Remedy: "use --local"}, {Kind: api.FileUnmatched, Path: "/d/b.png", Remedy: "use --local"},
+			{Kind: api.FileSetAside, Path: "/d/ann.db", KeptAt: "/aside/ann.db.1", Remedy: "import it"},
+		},
+	}, "[{warn files node n2 has 1 file set aside, with writes that are not replicated: /d/ann.db (kept at /aside/ann.db.1) import it} "+
+		`{warn files node n2 has more than 1000 files that no pattern covers, and that no other node has: /d/a\x1b.png, /d/b.png, and others use --local}]`)
+}

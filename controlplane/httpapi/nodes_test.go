@@ -1,0 +1,46 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
+)
+
+// filesControl is a leader whose nodes have one file that is not replicated.
+type filesControl struct{ Control }
+
+func (filesControl) FilesOf(api.NodeID) *api.FileReport {
+	return &api.FileReport{
+		Kinds:    []api.FileCount{{Kind: api.FileUnmatched, Count: 1}},
+		Examples: []api.FileWarning{{Kind: api.FileUnmatched, Path: "/data/acme.png"}},
+	}
+}
+
+// TestFilesOfReaders: everyone gets the number of files. Only operators get their names, for one node.
+func TestFilesOfReaders(t *testing.T) {
+	control := newFakeControl(t, 1)
+	control.register("n1", 1001)
+	s := &Server{control: filesControl{&unstableLeader{fakeControl: control}}}
+	f := func(handle handlerFunc, role transport.Role, names bool) {
+		t.Helper()
+		r := httptest.NewRequest(http.MethodGet, "/v1/nodes", nil)
+		r.SetPathValue("id", "n1")
+		if role != "" {
+			r = r.WithContext(context.WithValue(r.Context(), callerKey{}, transport.Identity{Role: role, Name: "bob"}))
+		}
+		w := httptest.NewRecorder()
+		err := handle(w, r)
+		if body := w.Body.String(); err != nil || !strings.Contains(body, `"unmatched"`) || strings.Contains(body, "acme") != names {
+			t.Errorf("%q gets %s, %v", role, body, err)
+		}
+	}
+	f(s.showNode, "", true)
+	f(s.showNode, transport.RoleOperator, true)
+	f(s.showNode, transport.RoleReader, false)
+	f(s.listNodes, transport.RoleOperator, false)
+}
