@@ -120,6 +120,9 @@ number of slots: restore the control plane's snapshot there first. Slots that ha
 		if progress.Before > 0 {
 			s.say("%s of these were restored by an earlier, interrupted run", plural(progress.Before, "slot"))
 		}
+		if len(progress.Kept) > 0 {
+			s.say("%s changed after that run and kept the newer state; to replace it, add --over", plural(len(progress.Kept), "slot"))
+		}
 		return s.print(progress, func(t *table) { t.add("restored", args[0], plural(progress.Done, "slot")) })
 	})
 	command.Flags().BoolVar(&over, "over", false, "replace the existing state of slots")

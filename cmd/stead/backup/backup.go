@@ -44,6 +44,8 @@ type Progress struct {
 	Total  int   `json:"total"`  // slots
 	Before int   `json:"before"` // slots of earlier runs
 	Bytes  int64 `json:"bytes"`  // copied in this run
+	// Kept has the slots that an earlier run restored, and whose state has changed since. Only a restore with over replaces them.
+	Kept []api.Slot `json:"kept,omitempty"`
 }
 
 // copier has the state of a run.

@@ -32,6 +32,8 @@ type fakeNode struct {
 	texts map[string]string
 	asked int
 	fail  func(asked int, r *http.Request) *api.Problem // nil: never
+	// onlyWrites: requests that read a slot are not counted and do not fail.
+	onlyWrites bool
 }
 
 func newFakeNode(t *testing.T, change func(*api.Settings)) *fakeNode {
@@ -69,8 +71,11 @@ func (f *fakeNode) config() Config {
 func (f *fakeNode) serve(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.asked++
-	if f.fail != nil {
+	isCounted := !f.onlyWrites || r.Method == http.MethodPut
+	if isCounted {
+		f.asked++
+	}
+	if f.fail != nil && isCounted {
 		if problem := f.fail(f.asked, r); problem != nil {
 			problem.WriteTo(w)
 			return
@@ -86,6 +91,9 @@ func (f *fakeNode) serve(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodGet:
 		w.Header().Set(api.HeaderEpoch, "4")
 		w.Header().Set(api.HeaderSeq, fmt.Sprint(len(text)))
+		if held && text == "" { // the slot has records, but no state
+			w.Header().Set(api.HeaderSeq, "1")
+		}
 		_, _ = io.WriteString(w, text)
 	case held && r.URL.Query().Get("over") != "true":
 		api.NewProblem(api.CodeConflict, "not empty").WriteTo(w)
@@ -153,13 +161,14 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 
 	to := newFakeNode(t, func(s *api.Settings) { s.Replicas = 3 })
+	to.onlyWrites = true
 	to.reset(failAfter(30))
 	if _, err := Restore(t.Context(), to.config(), path, false); err == nil {
 		t.Fatal("it went through")
 	}
 	to.reset(nil)
 	progress, err := Restore(t.Context(), to.config(), path, false)
-	if err != nil || progress.Before == 0 || progress.Done != 100 || progress.Total != 100 || !about(to.requests(), 70) {
+	if err != nil || progress.Before == 0 || progress.Done != 100 || progress.Total != 100 || to.requests() != 70 {
 		t.Fatalf("%v, %+v after %d requests", err, progress, to.requests())
 	}
 	for slot, text := range from.texts {
@@ -258,7 +267,7 @@ func TestMovingSlot(t *testing.T) {
 	}
 }
 
-// TestRestoreWithUnknownOutcome: a slot whose restore may have been applied is restored again, with over.
+// TestRestoreWithUnknownOutcome: a slot whose restore may have been applied is restored again if it is still empty.
 func TestRestoreWithUnknownOutcome(t *testing.T) {
 	f := newFakeNode(t, func(*api.Settings) {})
 	f.texts["7"] = "seven"
@@ -267,10 +276,10 @@ func TestRestoreWithUnknownOutcome(t *testing.T) {
 		t.Fatal(err)
 	}
 	delete(f.texts, "7")
-	f.asked = 0
+	f.asked, f.onlyWrites = 0, true
 	f.fail = func(asked int, _ *http.Request) *api.Problem {
 		if asked == 1 {
-			f.texts["7"] = "a part"
+			f.texts["7"] = "" // the node has discarded the first pieces
 			return api.NewProblem(api.CodeOutcomeUnknown, "")
 		}
 		return nil

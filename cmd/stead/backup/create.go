@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/slotclient"
 )
@@ -49,7 +51,7 @@ func Create(ctx context.Context, config Config, path string) (Manifest, error) {
 
 // openManifest creates the directory, or reads the manifest of an interrupted backup.
 func (c *copier) openManifest(view *ring.View) (Manifest, error) {
-	if err := os.MkdirAll(string(c.dir), 0o700); err != nil {
+	if err := durable.MakeDirectories(string(c.dir), 0o700); err != nil {
 		return Manifest{}, err
 	}
 	manifest, begun, err := c.dir.manifest()
@@ -64,6 +66,8 @@ func (c *copier) openManifest(view *ring.View) (Manifest, error) {
 	case manifest.Cluster != view.Table.Cluster || manifest.Geometry != geometry:
 		return Manifest{}, fmt.Errorf("it has an interrupted backup of cluster %s, and this is cluster %s", manifest.Cluster, view.Table.Cluster)
 	}
+	// A file that was lost or has changed since the interruption is copied again.
+	manifest.Slots = slices.DeleteFunc(manifest.Slots, func(slot Slot) bool { return c.dir.verify(slot) != nil })
 	return manifest, nil
 }
 
@@ -120,26 +124,36 @@ func (t *backupRun) copySlot(ctx context.Context, slot api.Slot) error {
 
 // download copies one slot's state from a node.
 func (t *backupRun) download(ctx context.Context, node ring.Node, slot api.Slot) (Slot, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, t.stateURL(node, slot), nil)
+	copied, state, err := t.openState(ctx, node, slot)
 	if err != nil {
 		return Slot{}, err
 	}
-	response, err := t.nodes.Send(request, node.ID)
+	defer state.Close()
+	copied.Bytes, copied.SHA256, err = t.dir.writeState(slot, state)
+	return copied, err
+}
+
+// openState asks a node for a slot's current state. The result has the epoch and the last record.
+func (c *copier) openState(ctx context.Context, node ring.Node, slot api.Slot) (Slot, io.ReadCloser, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.stateURL(node, slot), nil)
 	if err != nil {
-		return Slot{}, err
+		return Slot{}, nil, err
 	}
-	defer response.Body.Close()
+	response, err := c.nodes.Send(request, node.ID)
+	if err != nil {
+		return Slot{}, nil, err
+	}
 	if response.StatusCode != http.StatusOK {
-		return Slot{}, slotclient.ProblemOf(response, node.ID, unsupported)
+		defer response.Body.Close()
+		return Slot{}, nil, slotclient.ProblemOf(response, node.ID, unsupported)
 	}
 	epoch, errEpoch := strconv.ParseUint(response.Header.Get(api.HeaderEpoch), 10, 64)
 	seq, errSeq := strconv.ParseUint(response.Header.Get(api.HeaderSeq), 10, 64)
 	if err := errors.Join(errEpoch, errSeq); err != nil {
-		return Slot{}, fmt.Errorf("cannot read the response of node %s: %w", node.ID, err)
+		defer response.Body.Close()
+		return Slot{}, nil, fmt.Errorf("cannot read the response of node %s: %w", node.ID, err)
 	}
-	copied := Slot{Slot: slot, Epoch: api.Epoch(epoch), Seq: seq}
-	copied.Bytes, copied.SHA256, err = t.dir.writeState(slot, response.Body)
-	return copied, err
+	return Slot{Slot: slot, Epoch: api.Epoch(epoch), Seq: seq}, response.Body, nil
 }
 
 // recordSlot adds a copied slot to the manifest.
@@ -169,5 +183,5 @@ func (c *copier) save(name string, record any) error {
 	return c.dir.write(name, record)
 }
 
-// unsupported is why a node may refuse the requests of a backup. Restoring the same state twice does no harm.
+// unsupported is why a node may refuse the requests of a backup.
 const unsupported = "it may not support backups (state none without a service)"

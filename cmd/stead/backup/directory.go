@@ -90,7 +90,11 @@ func (f directory) read(name string, into any) (ok bool, err error) {
 	return true, nil
 }
 
+// write replaces a file with a JSON document. The names of the states reach the disk first, because a manifest lists them.
 func (f directory) write(name string, value any) error {
+	if err := durable.SyncNames(string(f)); err != nil {
+		return err
+	}
 	raw, err := json.MarshalIndent(value, "", "\t")
 	if err != nil {
 		return err

@@ -2,12 +2,9 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"os"
-	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -28,9 +25,9 @@ func Read(path string) (Manifest, error) {
 	return manifest, nil
 }
 
-// Restore replaces the state of the cluster's slots with that of a backup, slot by slot, on all replicas. Without over, slots that
-// have ever been written to are an error, and slots that are empty in the backup are skipped. After an interruption, call it again
-// to continue.
+// Restore replaces the state of the cluster's slots with that of a backup, slot by slot, on all replicas. Without over, it replaces
+// no state: slots that have been written to are an error with api.CodeConflict, and slots that are empty in the backup are skipped.
+// After an interruption, call it again to continue. The directory may be read-only.
 func Restore(ctx context.Context, config Config, path string, over bool) (Progress, error) {
 	manifest, err := Read(path)
 	if err != nil {
@@ -45,23 +42,22 @@ func Restore(ctx context.Context, config Config, path string, over bool) (Progre
 	}
 	c := newCopier(config, path, view)
 	defer c.close()
-	r := &restoreRun{copier: c, over: over, states: make(map[api.Slot]Slot)}
-	left, err := r.remaining(manifest, view)
-	if err != nil {
-		return Progress{}, err
+	r := &restoreRun{copier: c, over: over, states: make(map[api.Slot]Slot), record: c.dir.readRecord(manifest, view)}
+	left, err := r.plan(ctx, manifest)
+	if err == nil {
+		err = c.forEachSlot(ctx, left, r.verify)
 	}
-	if err := c.forEachSlot(ctx, left, r.verify); err != nil {
+	if err != nil {
 		return c.progress, fmt.Errorf("cannot restore; nothing was changed: %w", err)
 	}
-	err = c.forEachSlot(ctx, left, r.restore)
-	if err != nil {
-		err = errors.Join(err, c.dir.write(restoredName, r.record))
-	} else if err = os.Remove(c.dir.file(restoredName)); errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	if err != nil {
+	_ = c.dir.write(restoredName, r.record) // optional, see restoreRecord
+	if err := c.forEachSlot(ctx, left, r.restore); err != nil {
+		if saveErr := c.dir.write(restoredName, r.record); saveErr != nil {
+			err = fmt.Errorf("%w; the progress was not saved: %v", err, saveErr)
+		}
 		return c.progress, fmt.Errorf("cannot restore: %w", err)
 	}
+	_ = os.Remove(c.dir.file(restoredName))
 	return c.progress, nil
 }
 
@@ -87,42 +83,6 @@ type restoreRun struct {
 	record restoreRecord
 }
 
-// restoreRecord is the progress of a restore on disk. Slots whose restore was begun may be replaced without over, because their
-// state may be from the backup.
-type restoreRecord struct {
-	Cluster    api.ClusterID `json:"cluster"`
-	Generation uint64        `json:"generation"` // for another one the record is invalid: its nodes may have lost the state
-	Slots      []api.Slot    `json:"slots"`      // restored
-	Begun      []api.Slot    `json:"begun"`      // begun, including those in Slots
-}
-
-// remaining returns the slots to restore.
-func (r *restoreRun) remaining(manifest Manifest, view *ring.View) ([]api.Slot, error) {
-	if _, err := r.dir.read(restoredName, &r.record); err != nil {
-		return nil, err
-	}
-	cluster, generation := view.Table.Cluster, view.Table.Version.Generation
-	if r.record.Cluster != cluster || r.record.Generation != generation {
-		r.record = restoreRecord{Cluster: cluster, Generation: generation}
-	}
-	left := []api.Slot{}
-	for _, slot := range manifest.Slots {
-		done := slices.Contains(r.record.Slots, slot.Slot)
-		switch {
-		case slot.Seq == 0 && !r.over:
-			continue
-		case done:
-			r.progress.Done++
-			r.progress.Before++
-		default:
-			left = append(left, slot.Slot)
-			r.states[slot.Slot] = slot
-		}
-		r.progress.Total++
-	}
-	return left, nil
-}
-
 // verify checks a slot's file, before anything is replaced.
 func (r *restoreRun) verify(_ context.Context, slot api.Slot) error {
 	return r.dir.verify(r.states[slot])
@@ -130,34 +90,28 @@ func (r *restoreRun) verify(_ context.Context, slot api.Slot) error {
 
 func (r *restoreRun) restore(ctx context.Context, slot api.Slot) error {
 	state := r.states[slot]
-	over := r.markStarted(slot) || r.over
 	err := r.nodes.Retry(ctx, slot, func(node ring.Node) error {
-		err := r.upload(ctx, node, state, over)
-		refused := api.CodeOf(err) == api.CodeNotOwner || api.CodeOf(err) == api.CodeWrongNode
-		if errors.Is(err, slotclient.ErrAgain) && !refused {
-			over = true // the slot's current state may be from this attempt
+		if r.over {
+			return r.upload(ctx, node, state, true)
 		}
-		return err
+		found, err := r.inspect(ctx, node, state) // an earlier attempt or a client may have changed the slot
+		switch {
+		case err != nil, found == slotEqual:
+			return err
+		case found == slotDiffers:
+			return errHasState()
+		}
+		return r.upload(ctx, node, state, found == slotStillEmpty)
 	})
 	if err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.record.Slots = append(r.record.Slots, slot)
+	r.record.Restored[slot] = true
 	r.advance(state.Bytes)
-	return r.save(restoredName, r.record)
-}
-
-// markStarted records that the restore of a slot begins, and reports whether it had begun before.
-func (r *restoreRun) markStarted(slot api.Slot) (again bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if slices.Contains(r.record.Begun, slot) {
-		return true
-	}
-	r.record.Begun = append(r.record.Begun, slot)
-	return false
+	_ = r.save(restoredName, r.record) // optional, see restoreRecord
+	return nil
 }
 
 // upload sends one state to a node.

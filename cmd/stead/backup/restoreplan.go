@@ -1,0 +1,149 @@
+package backup
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/cmd/stead/slotclient"
+)
+
+// emptyStateMax is the limit for the state of a slot without records, in bytes. A service may write a header.
+const emptyStateMax = 1 << 20
+
+// restoreRecord is the progress of a restore, in the backup's directory. It is optional, because that may be read-only. It never
+// decides alone: a run replaces a slot, or counts it as equal, only after it has read the slot's state.
+type restoreRecord struct {
+	Backup     time.Time     `json:"backup"` // when it was begun
+	Cluster    api.ClusterID `json:"cluster"`
+	Generation uint64        `json:"generation"` // for another one the record is invalid: its nodes may have lost the state
+	// Empty has the SHA-256 of the slots that had no records. An interrupted upload adds records, but leaves this state.
+	Empty    map[api.Slot]string `json:"empty"`
+	Restored map[api.Slot]bool   `json:"restored"`
+
+	isResumed bool // an earlier run has written the record
+}
+
+// readRecord returns the record of an interrupted restore of this backup into this cluster, or else a new one.
+func (f directory) readRecord(manifest Manifest, view *ring.View) restoreRecord {
+	fresh := restoreRecord{
+		Backup: manifest.Begun, Cluster: view.Table.Cluster, Generation: view.Table.Version.Generation,
+		Empty: make(map[api.Slot]string), Restored: make(map[api.Slot]bool),
+	}
+	old := restoreRecord{isResumed: true}
+	if ok, err := f.read(restoredName, &old); !ok || err != nil || old.Empty == nil || old.Restored == nil {
+		return fresh
+	}
+	if !old.Backup.Equal(fresh.Backup) || old.Cluster != fresh.Cluster || old.Generation != fresh.Generation {
+		return fresh
+	}
+	return old
+}
+
+// slotStatus is how a slot of the cluster compares with the backup.
+type slotStatus int
+
+const (
+	slotDiffers    slotStatus = iota // it has a state that only over may replace
+	slotUnwritten                    // it has no records
+	slotStillEmpty                   // it has the same state as when this restore found it without records
+	slotEqual                        // it has the state of the backup
+)
+
+func errHasState() error { return api.NewProblem(api.CodeConflict, "the cluster has state already") }
+
+// plan returns the slots to restore. Without over, it fails if one of them has state, so that a refused restore changes nothing.
+func (r *restoreRun) plan(ctx context.Context, manifest Manifest) (left []api.Slot, err error) {
+	var slots []api.Slot
+	for _, state := range manifest.Slots {
+		if state.Seq > 0 || r.over {
+			slots, r.states[state.Slot] = append(slots, state.Slot), state
+		}
+	}
+	err = r.forEachSlot(ctx, slots, func(ctx context.Context, slot api.Slot) error {
+		isLeft, err := r.planSlot(ctx, r.states[slot])
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if isLeft {
+			left = append(left, slot)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	wasInterruptedAtEnd := r.record.isResumed && len(r.progress.Kept) == 0
+	if !r.over && len(slots) > 0 && len(left) == 0 && !wasInterruptedAtEnd {
+		return nil, errHasState()
+	}
+	slices.Sort(left)
+	slices.Sort(r.progress.Kept)
+	r.progress.Total, r.progress.Done, r.progress.Before = len(slots), len(slots)-len(left), len(slots)-len(left)
+	return left, nil
+}
+
+// planSlot reports whether a slot must be restored.
+func (r *restoreRun) planSlot(ctx context.Context, state Slot) (isLeft bool, err error) {
+	r.mu.Lock()
+	wasRestored := r.record.Restored[state.Slot]
+	r.mu.Unlock()
+	if r.over && !wasRestored {
+		return true, nil
+	}
+	var found slotStatus
+	err = r.nodes.Retry(ctx, state.Slot, func(node ring.Node) (err error) {
+		found, err = r.inspect(ctx, node, state)
+		return err
+	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case err != nil:
+		return false, err
+	case found == slotEqual:
+		r.record.Restored[state.Slot] = true
+		return false, nil
+	case r.over, found == slotUnwritten, found == slotStillEmpty && !wasRestored:
+		delete(r.record.Restored, state.Slot)
+		return true, nil
+	case wasRestored:
+		r.progress.Kept = append(r.progress.Kept, state.Slot)
+		return false, nil
+	}
+	return false, errHasState()
+}
+
+// inspect reads a slot's current state, and compares it with that of the backup.
+func (r *restoreRun) inspect(ctx context.Context, node ring.Node, state Slot) (slotStatus, error) {
+	current, body, err := r.openState(ctx, node, state.Slot)
+	if err != nil {
+		return slotDiffers, err
+	}
+	defer body.Close()
+	hash, limit := sha256.New(), max(state.Bytes, emptyStateMax)
+	size, err := io.Copy(hash, io.LimitReader(body, limit+1))
+	if err != nil {
+		return slotDiffers, fmt.Errorf("%w: the state is incomplete: %w", slotclient.ErrAgain, err)
+	}
+	digest := hex.EncodeToString(hash.Sum(nil))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case current.Seq == 0:
+		if size <= limit {
+			r.record.Empty[state.Slot] = digest
+		}
+		return slotUnwritten, nil
+	case digest == state.SHA256:
+		return slotEqual, nil
+	case digest == r.record.Empty[state.Slot]:
+		return slotStillEmpty, nil
+	}
+	return slotDiffers, nil
+}
