@@ -6,22 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"syscall"
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
-)
-
-// Locks of SQLite: bytes of the database, and of the index of its log.
-// https://sqlite.org/fileformat2.html, https://sqlite.org/walformat.html#locks
-const (
-	lockPending   = 0x40000000
-	lockReserved  = 0x40000001
-	lockShared    = 0x40000002
-	lockSharedEnd = lockShared + 510
-	lockLogReader = 127 // of the last of the log's readers: services rarely have so many
 )
 
 const (
@@ -43,77 +32,93 @@ var (
 
 // copyDatabase copies a database, with its log or journal. Other processes may use the database: they can read all the time, and
 // write except while a part of at most lockedSizeMax is copied, or, if there is a log, all the time. It changes nothing in the files.
-// SQLite has to recover the copy.
-func copyDatabase(ctx context.Context, from, to string) error {
+// SQLite has to recover the copy. doubt says why the copy may lack transactions; it is empty if the copy has all.
+func copyDatabase(ctx context.Context, from, to string) (doubt string, err error) {
 	for range copyAttemptsMax {
-		err := copyOnce(ctx, from, to)
-		if !errors.Is(err, errChanged) {
-			return err
+		if doubt, err = copyOnce(ctx, from, to); !errors.Is(err, errChanged) {
+			return doubt, err
+		}
+		for _, suffix := range journalSuffixes { // the next attempt may find none
+			if err := os.Remove(to + suffix); err != nil && !isMissing(err) {
+				return "", err
+			}
 		}
 	}
-	return fmt.Errorf("%w: a service writes to it all the time", errInUse)
+	return "", fmt.Errorf("%w: a service writes to it all the time", errInUse)
 }
 
-func copyOnce(ctx context.Context, from, to string) error {
+func copyOnce(ctx context.Context, name, to string) (doubt string, err error) {
+	from, err := resolve(name)
+	if err != nil {
+		return "", err
+	}
+	file, err := os.Stat(from)
+	if err != nil {
+		return "", err
+	}
+	defer takeTurn(file).Unlock()
 	db, err := os.Open(from)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer db.Close() // also gives back the locks
 	if err := lockForReading(ctx, db); err != nil {
-		return err
+		return "", err
 	}
+	hasLog, err := usesLog(db)
+	if err != nil {
+		return "", err
+	}
+	if doubt, err = checkOtherNames(ctx, db, file, hasLog); err != nil {
+		return "", err
+	}
+	isInterrupted, err := copyJournal(ctx, db, to)
+	switch {
+	case err != nil:
+	case hasLog:
+		err = copyWithLog(ctx, db, from, to)
+	default:
+		err = copyInParts(ctx, db, to, !isInterrupted)
+	}
+	if now, statErr := os.Stat(name); err == nil && (statErr != nil || !os.SameFile(file, now)) {
+		err = errChanged // the log may be that of the file that has replaced it
+	}
+	return doubt, err
+}
+
+// usesLog reports whether SQLite reads a database with a log: if its header says so, or if there is one.
+func usesLog(db *os.File) (bool, error) {
+	const writerFormat, withLog = 18, 2
 	head := make([]byte, dbfile.HeaderSize)
 	if _, err := db.ReadAt(head, 0); errors.Is(err, io.EOF) {
-		head = nil // it is empty, or damaged
+		return false, nil // it is empty, or damaged
 	} else if err != nil {
-		return err
+		return false, err
 	}
-	const writerFormat, withLog = 18, 2
-	if head != nil && head[writerFormat] == withLog {
-		return copyWithLog(ctx, db, from, to)
-	}
-	return copyWithJournal(ctx, db, from, to)
+	return head[writerFormat] == withLog || hasContent(db.Name()+"-wal"), nil
 }
 
-// lockForReading keeps others from writing to the database itself.
-func lockForReading(ctx context.Context, db *os.File) error {
-	err := retryLock(ctx, func() error {
-		if err := setLock(db, syscall.F_RDLCK, lockPending, lockPending+1); err != nil {
-			return err
-		}
-		err := setLock(db, syscall.F_RDLCK, lockShared, lockSharedEnd)
-		return errors.Join(err, setLock(db, syscall.F_UNLCK, lockPending, lockPending+1))
-	})
-	if errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EACCES) {
-		return fmt.Errorf("%w: a service has locked it for longer than %v", errInUse, lockWait)
+// copyJournal copies the journal of an interrupted transaction, which the next connection undoes. The caller has locked the database.
+func copyJournal(ctx context.Context, db *os.File, to string) (isInterrupted bool, err error) {
+	if isWriting, err := isLocked(db, lockReserved); err != nil || isWriting {
+		return false, err
 	}
-	return err
+	if err = copyFile(ctx, db.Name()+"-journal", to+"-journal"); isMissing(err) {
+		return false, nil
+	}
+	return true, err
 }
 
-// copyWithJournal copies a database without a log. The caller has locked it.
-func copyWithJournal(ctx context.Context, db *os.File, from, to string) error {
-	_, err := os.Stat(from + "-journal")
-	isWriting, lockErr := isLocked(db, lockReserved)
-	if lockErr != nil {
-		return lockErr
-	}
-	mayLetGo := true
-	if err == nil && !isWriting { // an interrupted transaction: the next connection undoes it
-		mayLetGo = false
-		if err := copyFile(ctx, from+"-journal", to+"-journal"); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
+// copyInParts copies a database without a log. The caller has locked it. With mayLetGo, others can write between two parts.
+func copyInParts(ctx context.Context, db *os.File, to string, mayLetGo bool) error {
 	before, err := stampOf(db)
 	if err != nil {
 		return err
 	}
 	return writeFile(to, func(copied *os.File) error {
-		for done := int64(0); ; {
-			n, err := io.CopyN(copied, db, lockedSizeMax)
-			if done += n; errors.Is(err, io.EOF) {
-				return nil
+		for {
+			if _, err := io.CopyN(copied, db, lockedSizeMax); errors.Is(err, io.EOF) {
+				return before.check(db) // programs such as cp ignore locks
 			} else if err != nil {
 				return err
 			}
@@ -126,8 +131,8 @@ func copyWithJournal(ctx context.Context, db *os.File, from, to string) error {
 			if err := lockForReading(ctx, db); err != nil {
 				return err
 			}
-			if now, err := stampOf(db); err != nil || now != before {
-				return errors.Join(errChanged, err)
+			if err := before.check(db); err != nil {
+				return err
 			}
 		}
 	})
@@ -135,8 +140,9 @@ func copyWithJournal(ctx context.Context, db *os.File, from, to string) error {
 
 // stamp differs after each transaction of a database without a log.
 type stamp struct {
-	size    int64
-	counter uint32
+	size     int64
+	counter  uint32
+	modified int64 // in nanoseconds
 }
 
 func stampOf(db *os.File) (stamp, error) {
@@ -146,12 +152,25 @@ func stampOf(db *os.File) (stamp, error) {
 	}
 	counter := make([]byte, 4)
 	_, err = db.ReadAt(counter, 24)
-	return stamp{info.Size(), binary.BigEndian.Uint32(counter)}, err
+	return stamp{info.Size(), binary.BigEndian.Uint32(counter), info.ModTime().UnixNano()}, err
+}
+
+// check returns errChanged if a database has another stamp by now.
+func (s stamp) check(db *os.File) error {
+	now, err := stampOf(db)
+	if err == nil && now != s {
+		return errChanged
+	}
+	return err
 }
 
 // copyWithLog copies a database, and then its log. A reader's lock keeps the service from restarting the log. What the service
 // copies from the log to the database meanwhile is in the copied log, too.
 func copyWithLog(ctx context.Context, db *os.File, from, to string) error {
+	before, err := stampOf(db)
+	if err != nil {
+		return err
+	}
 	index, err := os.Open(from + "-shm")
 	isUsed := err == nil
 	switch {
@@ -161,23 +180,26 @@ func copyWithLog(ctx context.Context, db *os.File, from, to string) error {
 		if err != nil {
 			return fmt.Errorf("%w: cannot lock its log: %w", errInUse, err)
 		}
-	case !errors.Is(err, fs.ErrNotExist):
+	case !isMissing(err):
 		return err
 	}
 	err = writeFile(to, func(copied *os.File) error { return copyAll(ctx, copied, db) })
 	if err == nil {
 		err = copyLog(ctx, from+"-wal", to+"-wal")
 	}
-	if _, indexErr := os.Stat(from + "-shm"); err == nil && !isUsed && indexErr == nil {
-		err = errChanged // a service has opened it
+	switch {
+	case err != nil || isUsed:
+		return err
+	case exists(from + "-shm"):
+		return errChanged // a service has opened it
 	}
-	return err
+	return before.check(db)
 }
 
 // copyLog copies a log, again if the service has restarted it before the log was locked but written to it only now.
 func copyLog(ctx context.Context, from, to string) error {
 	log, err := os.Open(from)
-	if errors.Is(err, fs.ErrNotExist) {
+	if isMissing(err) {
 		return nil
 	}
 	if err != nil {
@@ -239,31 +261,4 @@ func writeFile(path string, write func(*os.File) error) error {
 		return err
 	}
 	return errors.Join(write(file), file.Close())
-}
-
-// setLock sets or removes a lock on bytes of a file, at once or not at all. They belong to the process, so no file is opened twice.
-func setLock(file *os.File, kind int16, start, end int64) error {
-	return syscall.FcntlFlock(file.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: kind, Whence: io.SeekStart, Start: start, Len: end - start})
-}
-
-// isLocked reports whether another process has locked a byte for writing.
-func isLocked(file *os.File, at int64) (bool, error) {
-	lock := syscall.Flock_t{Type: syscall.F_RDLCK, Whence: io.SeekStart, Start: at, Len: 1}
-	err := syscall.FcntlFlock(file.Fd(), syscall.F_GETLK, &lock)
-	return lock.Type != syscall.F_UNLCK, err
-}
-
-// retryLock calls lock until another process has given the lock back, at most for lockWait.
-func retryLock(ctx context.Context, lock func() error) error {
-	for deadline := time.Now().Add(lockWait); ; {
-		err := lock()
-		if !errors.Is(err, syscall.EAGAIN) && !errors.Is(err, syscall.EACCES) || time.Now().After(deadline) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(time.Millisecond):
-		}
-	}
 }

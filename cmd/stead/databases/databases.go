@@ -47,7 +47,7 @@ type Result struct {
 	Empty     int       `json:"empty"` // files without content, which there is no need to copy
 	Bytes     int64     `json:"bytes"` // in the copied ones
 	Failed    []Failure `json:"failed"`
-	Unchecked []Failure `json:"unchecked,omitempty"` // copied, but SQLite could not check them
+	Unchecked []Failure `json:"unchecked,omitempty"` // copied, but SQLite could not check them, or they may lack transactions
 }
 
 // Failure is a database that was not copied.
@@ -107,6 +107,8 @@ type run struct {
 	mu       sync.Mutex
 	progress Progress
 	result   Result
+
+	places places // of an export
 }
 
 // item is a database to copy.

@@ -17,7 +17,6 @@ import (
 	"github.com/stead-io/stead/cmd/stead/slotclient"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/nodesvc/sqlite"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // Export copies all databases of the cluster to where the pattern says. The error says why it could not begin, or was interrupted;
@@ -102,8 +101,14 @@ func (r *run) exportOne(ctx context.Context, i item) (outcome, error) {
 		return copied, fmt.Errorf("%w: %w", errKey, err)
 	}
 	if exists(path) {
+		if path, err = resolve(path); err != nil { // a link stays, and leads to the new file
+			return copied, err
+		}
 		isEqual, err := r.isEqual(ctx, i, path)
-		if err == nil && !isEqual && !r.Replace {
+		switch {
+		case isEqual:
+			err = r.places.keep(path, i.key)
+		case err == nil && !r.Replace:
 			err = errExists
 		}
 		if err != nil || isEqual {
@@ -111,22 +116,15 @@ func (r *run) exportOne(ctx context.Context, i item) (outcome, error) {
 			return equal, err
 		}
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	part, err := createPart(filepath.Dir(path))
+	if err != nil {
 		return copied, err
 	}
-	part := path + ".part"
 	defer os.Remove(part)
 	if err := r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.download(ctx, node, i, part) }); err != nil {
 		return copied, err
 	}
-	if exists(path) || exists(path+"-wal") || exists(path+"-journal") { // a log of the old database would be played into the new one
-		if err := dbfile.Remove(path, lockWait); errors.Is(err, dbfile.ErrBusy) {
-			return copied, fmt.Errorf("%w: %w", errInUse, err)
-		} else if err != nil {
-			return copied, err
-		}
-	}
-	return copied, os.Rename(part, path)
+	return copied, r.places.put(part, path, i.key, r.Replace)
 }
 
 // pathOf returns the path for a database.
@@ -137,7 +135,11 @@ func (r *run) pathOf(i item) (string, error) {
 	case i.file == "" && r.Pattern.HasFiles():
 		return "", errors.New("a key has only one database, and the pattern has a *")
 	}
-	return r.Pattern.Path(i.slot, i.key, i.file)
+	path, err := r.Pattern.Path(i.slot, i.key, i.file)
+	if err != nil {
+		return "", err
+	}
+	return path, checkName(filepath.Base(path))
 }
 
 // isEqual reports whether a file has the content of a database in the cluster.

@@ -67,21 +67,35 @@ func (r *run) importOne(ctx context.Context, i item) (outcome, error) {
 		return copied, err
 	case isStored && stored == local.digest:
 		r.advance(i.size)
+		r.warn(i, local.doubt)
 		return equal, nil
 	case isStored && !r.Replace:
 		return copied, errExists
 	}
-	if err := local.check(); errors.Is(err, integrity.ErrUnchecked) {
-		r.mu.Lock()
-		r.result.Unchecked = append(r.result.Unchecked, Failure{i.path, string(i.key), ReasonFailed, err.Error()})
-		r.mu.Unlock()
-	} else if err != nil {
-		return copied, err
+	unchecked := local.check()
+	if unchecked != nil && !errors.Is(unchecked, integrity.ErrUnchecked) {
+		return copied, unchecked
 	}
 	if err := setLogMode(local.file, true); err != nil { // as the cluster keeps databases
 		return copied, err
 	}
-	return copied, r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.upload(ctx, node, i, local) })
+	if err := r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.upload(ctx, node, i, local) }); err != nil {
+		return copied, err
+	}
+	if unchecked != nil {
+		r.warn(i, unchecked.Error())
+	}
+	r.warn(i, local.doubt)
+	return copied, nil
+}
+
+// warn records what could not be checked of an imported database, unless detail is empty.
+func (r *run) warn(i item, detail string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if detail != "" {
+		r.result.Unchecked = append(r.result.Unchecked, Failure{i.path, string(i.key), ReasonFailed, detail})
+	}
 }
 
 // upload sends a database to a node. The node returns the digest of what it has afterwards.

@@ -17,6 +17,7 @@ type localCopy struct {
 	*sqlite.WholeFile
 	file   *os.File
 	digest sqlite.Digest
+	doubt  string // why it may lack transactions, or empty
 }
 
 // copyLocal copies a database to a temporary directory. The error is sqlite.ErrEmpty if it has no content.
@@ -31,8 +32,8 @@ func copyLocal(ctx context.Context, tempDir, path string) (_ *localCopy, err err
 			err = errors.Join(err, os.RemoveAll(dir))
 		}
 	}()
-	to := filepath.Join(dir, "copy.db")
-	if err := copyDatabase(ctx, path, to); err != nil {
+	to := filepath.Join(dir, "copy")
+	if c.doubt, err = copyDatabase(ctx, path, to); err != nil {
 		return nil, err
 	}
 	if exists(to+"-wal") || exists(to+"-journal") {
@@ -60,11 +61,6 @@ func (c *localCopy) check() error { return integrity.Check(c.file.Name()) }
 
 func (c *localCopy) close() error {
 	return errors.Join(c.file.Close(), os.RemoveAll(filepath.Dir(c.file.Name())))
-}
-
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
 }
 
 // setLogMode marks a database as one with a write-ahead log, or as one without.

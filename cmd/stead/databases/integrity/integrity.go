@@ -36,7 +36,7 @@ func Check(path string) error {
 		var found string
 		err := db.QueryRow("PRAGMA integrity_check(1)").Scan(&found)
 		switch {
-		case err != nil && strings.Contains(err.Error(), "no such "): // a collation, function or module
+		case err != nil && needsExtension(err):
 			return fmt.Errorf("%w: %w", ErrUnchecked, err)
 		case err != nil:
 			return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -46,6 +46,11 @@ func Check(path string) error {
 			return nil
 		}
 	})
+}
+
+// needsExtension reports whether SQLite misses a collation, function, module or tokenizer.
+func needsExtension(err error) bool {
+	return strings.Contains(err.Error(), "no such ") || strings.Contains(err.Error(), "unknown function")
 }
 
 func with(path string, do func(*sql.DB) error) error {
