@@ -12,7 +12,7 @@ MUTANT_TIME ?= 4m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sidecar bench-client bench-direct model sim chaos chaos-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-sidecar bench-client bench-direct model sim chaos chaos-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
@@ -173,8 +173,11 @@ bench-proxy: ## the proxy beside HAProxy, nginx and Caddy: CPU per request, abou
 	@go test -c -tags bench -o bin/bench.test ./tests/bench && cd tests/bench && \
 	../../bin/bench.test -test.run '^TestProxies$$' -test.timeout 2h $(if $(JSON),-json) $(PROXY_FLAGS)
 
-bench-sqlite: ## a Python service with SQLite files, alone and behind sidecars; with Litestream if it is installed
-	@go test -tags bench -count=1 -v -timeout 30m -run '^TestSQLite$$' ./tests/bench
+bench-sqlite: ## a Python service with SQLite files, alone and behind today's and released sidecars; with Litestream if it is installed
+	@go test -tags bench -count=1 -v -timeout 30m -run '^TestSQLite$$' ./tests/bench $(SQLITE_FLAGS)
+
+bench-tenants: ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
+	@go test -tags bench -count=1 -v -timeout 90m -run '^TestTenants$$' ./tests/bench $(TENANTS_FLAGS)
 
 bench-proxy-latency: ## how long answers take at half the rate that saturates HAProxy
 	@go test -c -tags bench -o bin/bench.test ./tests/bench && cd tests/bench && \

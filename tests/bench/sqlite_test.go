@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,49 +22,64 @@ import (
 )
 
 var (
-	sqliteRounds = flag.Int("sqlite-rounds", 5, "rounds; in each, every service gets the same requests")
-	sqliteTime   = flag.Duration("sqlite-time", 2*time.Second, "duration of each load")
+	sqliteRounds   = flag.Int("sqlite-rounds", 5, "rounds; in each, every service gets the same requests")
+	sqliteTime     = flag.Duration("sqlite-time", time.Second, "duration of each load")
+	sqliteReleased = flag.String("sqlite-released", "", "a build of commit "+sqliteRelease+"; by default it is built from the history")
 )
 
-const sqliteTenants = 20
+const (
+	sqliteTenants = 20 // of each habit
+	sqliteRelease = "67d8b195"
+)
+
+// sqliteHabits say what the service does with its connections. The name of a tenant begins with its habit.
+var sqliteHabits = []string{"kept", "closed"}
+
+// sqliteLoad is what a service is sent.
+type sqliteLoad struct {
+	habit, method string
+	clients       int
+}
 
 // sqliteService is a way to run testdata/visits.py.
 type sqliteService struct {
-	name  string
-	url   string
-	loads map[string]loaded // by what is sent
+	name     string
+	url      string
+	loads    map[sqliteLoad]loaded
+	released *sqliteService // the same behind sidecars of sqliteRelease, or nil
 }
 
 // TestSQLite measures a Python service with an SQLite database per tenant: alone, with Litestream, which copies the databases after
-// the response, and behind sidecars with one to three replicas. All run at the same time, and get requests in turn.
+// the response, and behind sidecars with one to three replicas, today's and released ones. All run at the same time, and get
+// requests in turn.
 func TestSQLite(t *testing.T) {
-	services := []*sqliteService{visitsAlone(t, "alone", nil)}
-	if litestream, err := exec.LookPath("litestream"); err == nil {
-		services = append(services, visitsAlone(t, "with Litestream, asynchronous", func(dir string) { startLitestream(t, litestream, dir) }))
-	} else {
-		t.Log("Litestream is not installed, so there is no comparison")
+	services := startSQLiteServices(t)
+	var loads []sqliteLoad
+	for _, habit := range sqliteHabits {
+		loads = append(loads, []sqliteLoad{{habit, "POST", 1}, {habit, "POST", 16}, {habit, "GET", 1}, {habit, "GET", 16}}...)
 	}
-	for replicas := 1; replicas <= 3; replicas++ {
-		services = append(services, visitsReplicated(t, replicas))
-	}
-	kinds := []struct {
-		name, method string
-		clients      int
-	}{{"writes, 1 client", "POST", 1}, {"writes, 16 clients", "POST", 16}, {"reads, 1 client", "GET", 1}, {"reads, 16 clients", "GET", 16}}
-	for range *sqliteRounds {
-		for _, kind := range kinds {
-			for _, s := range services {
-				s.load(t, kind.name, kind.method, kind.clients)
+	turns := slices.Clone(services)
+	for round := range *sqliteRounds {
+		fmt.Printf("round %d of %d\n", round+1, *sqliteRounds)
+		for _, load := range loads {
+			for _, s := range turns {
+				s.load(t, load)
 			}
 		}
+		slices.Reverse(turns) // a service may still be busy in the next one's turn
 	}
 	var table figures
-	table.add("requests", "service", "requests/s", "p50", "p99", "added to p50")
-	for _, kind := range kinds {
-		alone := services[0].loads[kind.name]
+	table.add("connections", "method", "clients", "service", "requests/s", "p50", "p99", "added to p50", "requests/s / "+sqliteRelease, "p50 / "+sqliteRelease)
+	for _, load := range loads {
+		alone := services[0].loads[load]
 		for _, s := range services {
-			l := s.loads[kind.name]
-			table.add(kind.name, s.name, fmt.Sprintf("%.0f", l.rate()), milliseconds(l.at(0.5)), milliseconds(l.at(0.99)), milliseconds(l.at(0.5)-alone.at(0.5)))
+			l, rateRatio, timeRatio := s.loads[load], "", ""
+			if s.released != nil {
+				released := s.released.loads[load]
+				rateRatio, timeRatio = fmt.Sprintf("%.2f", l.rate()/released.rate()), fmt.Sprintf("%.2f", l.at(0.5).Seconds()/released.at(0.5).Seconds())
+			}
+			table.add(load.habit, load.method, load.clients, s.name, fmt.Sprintf("%.0f", l.rate()),
+				milliseconds(l.at(0.5)), milliseconds(l.at(0.99)), milliseconds(l.at(0.5)-alone.at(0.5)), rateRatio, timeRatio)
 		}
 	}
 	synced := appendAlone(t)
@@ -71,12 +87,42 @@ func TestSQLite(t *testing.T) {
 		milliseconds(synced.at(0.5))))
 }
 
+// startSQLiteServices starts all services. The first one runs alone.
+func startSQLiteServices(t *testing.T) []*sqliteService {
+	releasedBinary := *sqliteReleased
+	if releasedBinary == "" {
+		releasedBinary = cluster.BinaryOf(t, sqliteRelease)
+	}
+	services := []*sqliteService{visitsAlone(t, "alone", nil)}
+	if litestream, err := exec.LookPath("litestream"); err == nil {
+		services = append(services, visitsAlone(t, "with Litestream, asynchronous", func(dir string) { startLitestream(t, litestream, dir) }))
+	} else {
+		t.Log("Litestream is not installed, so there is no comparison")
+	}
+	for replicas := 1; replicas <= 3; replicas++ {
+		today := visitsReplicated(t, "today", cluster.Binary(t), replicas)
+		today.released = visitsReplicated(t, sqliteRelease, releasedBinary, replicas)
+		services = append(services, today.released, today)
+	}
+	return services
+}
+
+// sqliteTenantNames returns the tenants of all habits.
+func sqliteTenantNames() (names []string) {
+	for _, habit := range sqliteHabits {
+		for number := range sqliteTenants {
+			names = append(names, fmt.Sprint(habit, number))
+		}
+	}
+	return names
+}
+
 // visitsAlone runs the service without Stead. beside is called with the directory of its databases, which exist then.
 func visitsAlone(t *testing.T, name string, beside func(dir string)) *sqliteService {
 	dir, address := t.TempDir(), cluster.FreeAddress(t)
 	_, port, _ := strings.Cut(address, ":")
 	cluster.Run(t, name, "python3", "testdata/visits.py", port, dir)
-	s := &sqliteService{name: name, url: "http://" + address, loads: map[string]loaded{}}
+	s := &sqliteService{name: name, url: "http://" + address, loads: map[sqliteLoad]loaded{}}
 	s.await(t)
 	if beside != nil {
 		beside(dir)
@@ -87,8 +133,8 @@ func visitsAlone(t *testing.T, name string, beside func(dir string)) *sqliteServ
 func startLitestream(t *testing.T, litestream, dir string) {
 	var config strings.Builder
 	config.WriteString("dbs:\n")
-	for tenant := range sqliteTenants {
-		fmt.Fprintf(&config, "  - path: %s/t%d.db\n    replica:\n      type: file\n      path: %s\n", dir, tenant, filepath.Join(t.TempDir(), fmt.Sprint(tenant)))
+	for _, tenant := range sqliteTenantNames() {
+		fmt.Fprintf(&config, "  - path: %s/%s.db\n    replica:\n      type: file\n      path: %s\n", dir, tenant, filepath.Join(t.TempDir(), tenant))
 	}
 	file := filepath.Join(t.TempDir(), "litestream.yml")
 	if err := os.WriteFile(file, []byte(config.String()), 0o600); err != nil {
@@ -98,8 +144,8 @@ func startLitestream(t *testing.T, litestream, dir string) {
 }
 
 // visitsReplicated runs the service on as many nodes as there are replicas.
-func visitsReplicated(t *testing.T, replicas int) *sqliteService {
-	command := exec.Command(cluster.Binary(t), "dev", "--ports=free", "--json", "--members=1", "--proxies=1", fmt.Sprint("--nodes=", replicas),
+func visitsReplicated(t *testing.T, name, binary string, replicas int) *sqliteService {
+	command := exec.Command(binary, "dev", "--ports=free", "--json", "--members=1", "--proxies=1", fmt.Sprint("--nodes=", replicas),
 		fmt.Sprint("--replicas=", replicas), "--keys=path:/visits/{key}", "--sqlite={key}.db", "--", "python3", "testdata/visits.py", "{port}", "{data}")
 	stdout, err := command.StdoutPipe()
 	if err != nil {
@@ -116,14 +162,14 @@ func visitsReplicated(t *testing.T, replicas int) *sqliteService {
 	if err := json.NewDecoder(bufio.NewReader(stdout)).Decode(&summary); err != nil {
 		t.Fatalf("cannot start the cluster: %v", err)
 	}
-	s := &sqliteService{name: fmt.Sprintf("behind a sidecar, R = %d", replicas), url: summary.Proxies[0].URL, loads: map[string]loaded{}}
+	s := &sqliteService{name: fmt.Sprintf("%s, R = %d", name, replicas), url: summary.Proxies[0].URL, loads: map[sqliteLoad]loaded{}}
 	s.await(t)
 	return s
 }
 
 // await waits until the service has a database for each tenant.
 func (s *sqliteService) await(t *testing.T) {
-	for tenant := range sqliteTenants {
+	for _, tenant := range sqliteTenantNames() {
 		for deadline := time.Now().Add(cluster.Timeout); ; time.Sleep(50 * time.Millisecond) {
 			err := s.send(http.DefaultClient, "POST", tenant)
 			if err == nil {
@@ -136,8 +182,8 @@ func (s *sqliteService) await(t *testing.T) {
 	}
 }
 
-func (s *sqliteService) send(client *http.Client, method string, tenant int) error {
-	request, err := http.NewRequest(method, fmt.Sprintf("%s/visits/t%d", s.url, tenant), nil)
+func (s *sqliteService) send(client *http.Client, method, tenant string) error {
+	request, err := http.NewRequest(method, s.url+"/visits/"+tenant, nil)
 	if err != nil {
 		return err
 	}
@@ -154,17 +200,17 @@ func (s *sqliteService) send(client *http.Client, method string, tenant int) err
 }
 
 // load sends requests for a while, and adds the results to those of earlier rounds.
-func (s *sqliteService) load(t *testing.T, name, method string, clients int) {
-	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clients}}
+func (s *sqliteService) load(t *testing.T, load sqliteLoad) {
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: load.clients}}
 	defer client.CloseIdleConnections()
 	var mu sync.Mutex
 	var all sync.WaitGroup
-	total, start := s.loads[name], time.Now()
-	for number := range clients {
+	total, start := s.loads[load], time.Now()
+	for number := range load.clients {
 		all.Go(func() {
 			for i := number; time.Since(start) < *sqliteTime; i++ {
 				began := time.Now()
-				err := s.send(client, method, i%sqliteTenants)
+				err := s.send(client, load.method, fmt.Sprint(load.habit, i%sqliteTenants))
 				mu.Lock()
 				if total.latencies = append(total.latencies, time.Since(began)); err != nil {
 					t.Errorf("%s: %v", s.name, err)
@@ -175,5 +221,5 @@ func (s *sqliteService) load(t *testing.T, name, method string, clients int) {
 	}
 	all.Wait()
 	total.took += time.Since(start)
-	s.loads[name] = total
+	s.loads[load] = total
 }

@@ -1,20 +1,27 @@
 """Visits of each tenant, in an SQLite database per tenant: python3 visits.py PORT DIRECTORY
 
-POST /visits/{tenant} adds one, GET returns how many there are. Each thread keeps its connections open.
+POST /visits/{tenant} adds one, GET returns how many there are. Each thread keeps its connections open, except those of tenants
+whose name begins with "closed": each of their requests opens the database and closes it.
 """
 import os, sqlite3, sys, threading
+from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Iterator
 
 port, directory = int(sys.argv[1]), sys.argv[2]
 local = threading.local()
 
 
-def database(tenant: str) -> sqlite3.Connection:
+@contextmanager
+def database(tenant: str) -> Iterator[sqlite3.Connection]:
     opened = local.__dict__.setdefault("opened", {})
     if tenant not in opened:
         opened[tenant] = sqlite3.connect(f"{directory}/{tenant}.db", timeout=30)
         opened[tenant].execute("CREATE TABLE IF NOT EXISTS visit (id INTEGER PRIMARY KEY, at TEXT)")
-    return opened[tenant]
+    with opened[tenant] as db:  # commits
+        yield db
+    if tenant.startswith("closed"):
+        opened.pop(tenant).close()
 
 
 class App(BaseHTTPRequestHandler):
@@ -38,4 +45,5 @@ class App(BaseHTTPRequestHandler):
 
 
 os.makedirs(directory, exist_ok=True)
+ThreadingHTTPServer.request_queue_size = 128  # with the default of 5, a connection can wait a second for its next attempt
 ThreadingHTTPServer(("127.0.0.1", port), App).serve_forever()

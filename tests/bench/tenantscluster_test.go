@@ -1,0 +1,185 @@
+//go:build bench && linux
+
+package bench
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/cluster"
+)
+
+const (
+	tenantsClients   = 64                     // that create databases
+	tenantsStepMax   = 10 * time.Minute       // ends a step that hangs
+	progressInterval = 10 * time.Second       // between two lines about a long step
+	peakInterval     = 250 * time.Millisecond // between two samples of what is open
+	retryInterval    = 10 * time.Millisecond
+)
+
+// tenantsCluster is two sidecars with two replicas. Each serves half of the tenants, and stores all of them.
+type tenantsCluster struct {
+	*cluster.Cluster
+	t       *testing.T
+	nodes   []*tenantsNode
+	tenants int // of both nodes together
+	client  *http.Client
+	began   time.Time
+}
+
+func startTenantsCluster(t *testing.T, binary, template string, perNode int) *tenantsCluster {
+	c := &tenantsCluster{t: t, tenants: 2 * perNode, began: time.Now()}
+	c.client = &http.Client{Timeout: cluster.Timeout, Transport: &http.Transport{MaxIdleConnsPerHost: tenantsClients}}
+	t.Cleanup(c.client.CloseIdleConnections)
+	c.Cluster = cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
+		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--plan-delay", "1s"}})
+	for _, id := range []string{"n1", "n2"} {
+		c.nodes = append(c.nodes, startTenantsNode(t, c.Cluster, binary, id, template))
+	}
+	awaitSettled(t, c.Client, len(c.nodes))
+	c.AwaitConverged()
+	return c
+}
+
+func (c *tenantsCluster) progress(format string, args ...any) {
+	fmt.Printf("%d per node, %3.0f s: %s\n", c.tenants/2, time.Since(c.began).Seconds(), fmt.Sprintf(format, args...))
+}
+
+// await polls until missing returns 0.
+func (c *tenantsCluster) await(what string, interval time.Duration, missing func() int) {
+	c.t.Helper()
+	began, reported := time.Now(), time.Now()
+	for left := missing(); left != 0; left = missing() {
+		if time.Since(began) > tenantsStepMax || c.t.Failed() {
+			c.t.Fatalf("gave up at %d %s", left, what)
+		}
+		if time.Since(reported) > progressInterval {
+			c.progress("%d %s", left, what)
+			reported = time.Now()
+		}
+		time.Sleep(interval)
+	}
+}
+
+func tenantKey(number int) string { return fmt.Sprint("t", number) }
+
+// send repeats a request until it succeeds, and returns how often it failed.
+func (c *tenantsCluster) send(method, key string) (failures int) {
+	for began := time.Now(); !c.t.Failed(); failures++ {
+		err := c.try(method, key)
+		if err == nil {
+			break
+		}
+		if time.Since(began) > tenantsStepMax/5 {
+			c.t.Errorf("%s of %s: %v", method, key, err)
+		}
+		time.Sleep(retryInterval)
+	}
+	return failures
+}
+
+func (c *tenantsCluster) try(method, key string) error {
+	request, err := http.NewRequest(method, "http://"+c.ProxyAddrs[0]+"/tenants/"+key, nil)
+	if err != nil {
+		return err
+	}
+	response, err := c.client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%d %s", response.StatusCode, body)
+	}
+	return err
+}
+
+// fill creates all databases, and returns how many requests had to be repeated.
+func (c *tenantsCluster) fill() int64 {
+	var next, created, failures atomic.Int64
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	for range tenantsClients {
+		clients.Go(func() {
+			for number := int(next.Add(1)); number <= c.tenants && !c.t.Failed(); number = int(next.Add(1)) {
+				failures.Add(int64(c.send(http.MethodPut, tenantKey(number))))
+				created.Add(1)
+			}
+		})
+	}
+	c.await("databases to create", retryInterval, func() int { return c.tenants - int(created.Load()) })
+	return failures.Load()
+}
+
+// keysOf returns the keys that a node serves.
+func (c *tenantsCluster) keysOf(n *tenantsNode) (keys []string) {
+	view, err := c.Client.Ring(c.t.Context())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	for number := 1; number <= c.tenants; number++ {
+		if _, _, primary, _ := view.Locate([]byte(tenantKey(number))); string(primary.ID) == n.Name {
+			keys = append(keys, tenantKey(number))
+		}
+	}
+	return keys
+}
+
+// sampleOf returns up to count keys that a node serves.
+func (c *tenantsCluster) sampleOf(n *tenantsNode, count int) []string {
+	keys := c.keysOf(n)
+	rand.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	return keys[:min(count, len(keys))]
+}
+
+// awaitPlaced waits until each of the nodes has as many databases in its directory as it serves. Counting them takes CPU time, so
+// large directories are read rarely.
+func (c *tenantsCluster) awaitPlaced(nodes ...*tenantsNode) {
+	for _, n := range nodes {
+		served := len(c.keysOf(n))
+		c.await("databases to place or remove on "+n.Name, lookInterval+time.Duration(c.tenants)*5*time.Microsecond, func() int {
+			missing := served - n.databases(c.t)
+			return max(missing, -missing)
+		})
+	}
+}
+
+// awaitIdle waits until the sidecars have closed all databases, and have stopped writing to their stores.
+func (c *tenantsCluster) awaitIdle() {
+	var written int64
+	for _, n := range c.nodes {
+		c.await("open databases", time.Second, func() int { return int(n.metric(c.t, openDatabasesMetric)) })
+	}
+	c.await("MiB written in a second", time.Second, func() int {
+		before := written
+		written = workOf(c.t, c.nodes[0].Process, c.nodes[1].Process).written
+		return int((written - before) >> 20)
+	})
+}
+
+// peaksDuring returns the most databases and descriptors that one sidecar had open in the samples taken while work ran.
+func (c *tenantsCluster) peaksDuring(work func()) (databases, descriptors float64) {
+	ctx, stop := context.WithCancel(c.t.Context())
+	var sampler sync.WaitGroup
+	sampler.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(peakInterval) {
+			for _, n := range c.nodes {
+				values, _ := n.metrics() // the sidecar may be down
+				databases, descriptors = max(databases, values[openDatabasesMetric]), max(descriptors, values["process_open_fds"])
+			}
+		}
+	})
+	defer sampler.Wait()
+	defer stop()
+	work()
+	return
+}
