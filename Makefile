@@ -12,7 +12,7 @@ MUTANT_TIME ?= 4m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-sidecar bench-client bench-direct model sim chaos chaos-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-sidecar bench-client bench-direct model sim chaos chaos-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
@@ -69,6 +69,15 @@ api/js/node_modules: api/js/package-lock.json
 e2e: ## the tests that run real binaries: kill -9, restarts, real input
 	@go test -tags e2e -count=1 -timeout 20m -parallel 3 ./tests/e2e ./tests/units ./tests/install
 	@$(MAKE) --no-print-directory kubernetes
+
+programs: tests/programs/testdata/node/node_modules ## Fossil, Django, Hocuspocus and Socket.IO behind sidecars, under faults: about three minutes
+	@go test -tags e2e -count=1 -v -timeout 30m ./tests/programs $(PROGRAMS_FLAGS)
+
+# better-sqlite3 is compiled here, which takes a few minutes: its own script would download a binary.
+tests/programs/testdata/node/node_modules: tests/programs/testdata/node/package-lock.json
+	@echo 'installing the programs from npm, and compiling better-sqlite3'
+	@npm ci --prefix $(@D) --ignore-scripts --silent --no-audit --no-fund && \
+	npm run --prefix $@/better-sqlite3 --silent build-release >/dev/null && touch $@ || { rm -rf $@; exit 1; }
 
 units: ## the units of docs/systemd under a systemd of their own, with each fault: a part of e2e, about a minute, root on Linux
 	@go test -tags e2e -count=1 -v -timeout 5m ./tests/units

@@ -1,0 +1,1 @@
+"""A Django project with an SQLite database for each tenant. It knows nothing of Stead."""

@@ -1,0 +1,6 @@
+"""What a tenant stores, beside Django's users."""
+from django.db import models
+
+
+class Note(models.Model):
+    text = models.TextField()
