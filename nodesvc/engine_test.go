@@ -164,6 +164,14 @@ func (f *fakeEngine) Restore(_ context.Context, _ api.Slot, state io.Reader, ove
 	return err
 }
 
+func (f *fakeEngine) BeginHold(ctx context.Context, _ api.Slot) (context.Context, func(), error) {
+	return ctx, func() {}, nil
+}
+
+func (f *fakeEngine) DelayHandover(context.Context, api.Slot) (*replication.HandoverDelay, error) {
+	return nil, api.NewProblem(api.CodeNotOwner, "the fake engine delays no handover")
+}
+
 func (f *fakeEngine) HoldForAlarm(context.Context, api.Slot, func(context.Context)) bool {
 	return false
 }

@@ -47,6 +47,7 @@ health, rejects requests for keys of other nodes, and stops it without losing re
 	flags.StringVar(&config.StateListen, "state-listen", config.StateListen, "loopback `address` for the server's own requests: for alarms and, with --memory-state, its state; the command finds the URL in STEAD_SIDECAR")
 	flags.BoolVar(&config.Hooks, "hooks", config.Hooks, "the server can export, import and delete slots; for clusters with --state hooks")
 	flags.DurationVar(&config.MovePauseMax, "move-pause-max", config.MovePauseMax, "time limit for exporting a slot, with --hooks")
+	flags.DurationVar(&config.MoveGrace, "move-grace", config.MoveGrace, "how long a planned move waits for writes of a key after its WebSockets have closed; 0 does not wait")
 	flags.DurationVar(&config.TunnelIdle, "tunnel-idle-timeout", config.TunnelIdle, "time without data in either direction after which a WebSocket is closed")
 	flags.DurationVar(&config.StopTimeout, "command-stop-timeout", config.StopTimeout, "time limit for the command to stop before it is killed")
 	return command

@@ -1,7 +1,7 @@
 // Package memorystate replicates what a service behind a sidecar keeps in memory for each sharding key: a game room, a cart, a
 // session. docs/api/state.md describes the headers and requests.
 //
-//	proxy ──► States.Handler ──► the service ──► States.Local (GET, PUT, POST /state)
+//	proxy ──► the gate, with States as a keeper ──► the service ──► States.Local (GET, PUT, POST /state)
 //
 // The service has a copy of the key's state. The package counts the copies: every request tells the service the number of the copy
 // that it must have. If the service has another one, it gets the state first. It returns the new state with its response, or

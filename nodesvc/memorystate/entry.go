@@ -1,6 +1,7 @@
 package memorystate
 
 import (
+	"container/list"
 	"context"
 	"strconv"
 	"strings"
@@ -47,11 +48,20 @@ type entry struct {
 	common  *content      // the common state, nil if it is not known
 	epoch   api.Epoch     // in which common is that
 	changed chan struct{} // closed when copy or change have changed
-	held    map[*hold]struct{}
-	streams map[*stream]struct{} // open tunnels and event streams
-	warming warming
-	used    time.Time
-	users   int // requests, tunnels and calls of the service that use the entry
+	written time.Time     // when a state was last replicated
+
+	interrupted bool                // the copy may have a change of a request that the gate has ended
+	replaced    chan struct{}       // see whenReplaced; nil: nothing waits for it
+	holding     map[*visit]struct{} // requests and sockets that hold the slot
+	running     map[*activity]struct{}
+	polls       pollPaths
+	warming     warming
+
+	// The lock of States guards these.
+	users int // requests, sockets and calls of the service that use the entry
+	used  time.Time
+	queue *list.List    // of unusedEntries, if there are no users
+	place *list.Element // in queue
 }
 
 func (e *entry) wake() {
@@ -61,7 +71,7 @@ func (e *entry) wake() {
 
 // renew gives the copy a new number: the service must get the state again. The entry must be locked.
 func (e *entry) renew(number uint64) {
-	e.copy, e.change, e.taken = number, 0, false
+	e.copy, e.change, e.taken, e.interrupted = number, 0, false, false
 	e.wake()
 }
 
@@ -94,27 +104,32 @@ func (e *entry) await(ctx context.Context, seen version) error {
 	}
 }
 
-// stream is a connection on which the service reports changes of its copy. It ends with the copy, so that the client connects again.
-type stream struct{ end func() }
-
-// watch calls end when ctx ends, or the copy is replaced. The caller calls stop when the stream has ended.
-func (e *entry) watch(ctx context.Context, end func()) (stop func()) {
-	st := &stream{end}
-	e.mu.Lock()
-	e.streams[st] = struct{}{}
-	e.mu.Unlock()
-	stopContext := context.AfterFunc(ctx, end)
-	return func() {
-		stopContext()
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		delete(e.streams, st)
+// endStreams ends the sockets and event streams on which the service reports changes of its copy, so that their clients connect again.
+// The entry must be locked.
+func (e *entry) endStreams() {
+	if e.replaced != nil {
+		close(e.replaced)
+		e.replaced = nil
 	}
 }
 
-// endStreams ends all streams. The entry must be locked.
-func (e *entry) endStreams() {
-	for st := range e.streams {
-		go st.end()
+// whenReplaced returns a channel that endStreams closes.
+func (e *entry) whenReplaced() <-chan struct{} {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.replaced == nil {
+		e.replaced = make(chan struct{})
 	}
+	return e.replaced
+}
+
+// within returns a context for updates of the key. If a request or socket holds the slot, they are part of it: a handover that has
+// begun waits for them.
+func (e *entry) within(ctx context.Context) context.Context {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for v := range e.holding {
+		return context.WithoutCancel(v.held)
+	}
+	return ctx
 }

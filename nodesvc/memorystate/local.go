@@ -106,7 +106,9 @@ func (s *States) get(ctx context.Context, c *call) error {
 
 // put stores the state in the body, or the record if the method is POST. It responds when that is replicated. Without the number of a
 // copy, it replaces those that the service has.
-func (s *States) put(ctx context.Context, c *call) error {
+func (s *States) put(ctx context.Context, c *call) (err error) {
+	writing := c.entry.beginActivity(true)
+	defer func() { writing.end(err == nil) }()
 	data, problem := readBody(c.w, c.r)
 	if problem != nil {
 		return problem
@@ -119,7 +121,7 @@ func (s *States) put(ctx context.Context, c *call) error {
 		from.copy = c.entry.copy
 		c.entry.mu.Unlock()
 	}
-	err := s.store(ctx, c.entry, proposal{version: from, data: data, isRecord: c.r.Method == http.MethodPost})
+	err = s.store(ctx, c.entry, proposal{version: from, data: data, isRecord: c.r.Method == http.MethodPost})
 	if errors.Is(err, errFull) {
 		return api.NewProblem(api.CodeTooLarge, "%v", err)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/tests/solo"
 )
@@ -77,8 +78,9 @@ func newHarness(t *testing.T, service http.HandlerFunc) *harness {
 	}
 	h.node = &testNode{Node: node}
 	h.states = New(Config{Node: h.node, Store: store, Set: keystate.ValueRecord, Append: keystate.AppendRecord})
+	h.states.pollAfter = time.Hour
 	h.local = httptest.NewServer(h.states.Local())
-	h.front = httptest.NewServer(node.Guard(h.states.Handler(service)))
+	h.front = httptest.NewServer(h.handler(service))
 	t.Cleanup(func() {
 		h.front.Close()
 		h.local.Close()
@@ -92,6 +94,11 @@ func newHarness(t *testing.T, service http.HandlerFunc) *harness {
 		time.Sleep(time.Millisecond)
 	}
 	return h
+}
+
+// handler returns the way of requests to a service.
+func (h *harness) handler(service http.HandlerFunc) http.Handler {
+	return h.node.Guard(gate.New(gate.Config{Node: h.node.Node, Keepers: []gate.Keeper{h.states}}).Handler(service))
 }
 
 type answer struct {

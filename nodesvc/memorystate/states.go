@@ -12,17 +12,18 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
 // Headers between the sidecar and the service.
 const (
 	// HeaderState is the number of the copy of the key's state that the service must have, in a request to the service. In a response
 	// and in requests of the service, it is the copy that the service has used, and after a dot how often the service has changed it.
-	HeaderState = "Stead-State"
+	HeaderState = gate.HeaderState
 	// HeaderStateLength is how many of a response's first bytes are the new state of the key.
-	HeaderStateLength = "Stead-State-Length"
+	HeaderStateLength = gate.HeaderStateLength
 	// HeaderRecordLength is how many of a response's first bytes are a record, which is appended to the state of the key.
-	HeaderRecordLength = "Stead-Record-Length"
+	HeaderRecordLength = gate.HeaderRecordLength
 )
 
 // SizeMax is the limit of a state with its records, in bytes.
@@ -33,8 +34,8 @@ const (
 	storeTimeout = 30 * time.Second
 	// abandonedMax is how long a request still runs after its client has gone: its response has the state that it has changed.
 	abandonedMax = 30 * time.Second
-	// idleMax is how long an unused entry is kept. After that, the service gets the state again.
-	idleMax = 10 * time.Minute
+	// attemptsMax is how often a call of the node is made if the node has lost the slot for a moment.
+	attemptsMax = 3
 )
 
 var (
@@ -53,7 +54,6 @@ func (e unusableError) Error() string { return string(e) }
 
 // Node is what a States needs of a *nodesvc.Node.
 type Node interface {
-	HoldSlot(ctx context.Context, key []byte, during func(context.Context)) error
 	Update(ctx context.Context, key []byte, propose func() ([]byte, error)) (any, error)
 	Read(ctx context.Context, key []byte, read func() error) error
 	Epoch(slot api.Slot) (api.Epoch, bool)
@@ -83,11 +83,12 @@ type Config struct {
 // States replicates the states that a service keeps in memory.
 type States struct {
 	Config
-	copies atomic.Uint64 // the number of the last copy
+	copies    atomic.Uint64 // the number of the last copy
+	pollAfter time.Duration // the constant; tests change it
 
 	mu      sync.Mutex
 	entries map[string]*entry
-	swept   time.Time // when unused entries were removed
+	unused  unusedEntries
 
 	warmer warmer
 	count  counters
@@ -98,7 +99,7 @@ func New(config Config) *States {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &States{Config: config, entries: make(map[string]*entry), swept: time.Now()}
+	s := &States{Config: config, entries: make(map[string]*entry), pollAfter: pollAfter}
 	s.warmer.open()
 	s.copies.Store(uint64(time.Now().UnixMicro())) // higher than what an earlier process has told the service
 	return s
@@ -118,44 +119,6 @@ func (s *States) SlotChanged(slot api.Slot) {
 	}
 }
 
-// use returns the entry of a key. The caller calls leave when it no longer needs it.
-func (s *States) use(slot api.Slot, key []byte) *entry {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.sweep()
-	e := s.entries[string(key)]
-	if e == nil {
-		e = &entry{
-			slot: slot, key: key, storing: make(chan struct{}, 1), changed: make(chan struct{}), held: make(map[*hold]struct{}), streams: make(map[*stream]struct{}),
-			copy: s.copies.Add(1),
-		}
-		s.entries[string(key)] = e
-	}
-	e.users++
-	return e
-}
-
-func (s *States) leave(e *entry) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	e.users--
-	e.used = time.Now()
-}
-
-// sweep removes unused entries. s must be locked.
-func (s *States) sweep() {
-	now := time.Now()
-	if now.Sub(s.swept) < idleMax/2 {
-		return
-	}
-	s.swept = now
-	for key, e := range s.entries {
-		if e.users == 0 && now.Sub(e.used) > idleMax {
-			delete(s.entries, key)
-		}
-	}
-}
-
 // refresh compares what the service had last with the common state, if the slot may have been elsewhere. The node must serve the slot.
 func (s *States) refresh(e *entry) error {
 	epoch, _ := s.Node.Epoch(e.slot)
@@ -169,8 +132,9 @@ func (s *States) refresh(e *entry) error {
 	if err != nil {
 		return err
 	}
-	if now := contentOf(state); !now.equals(e.common) || e.warming.calling {
-		if e.common != nil || e.warming.calling {
+	isUnsure := e.warming.calling || e.interrupted
+	if now := contentOf(state); !now.equals(e.common) || isUnsure {
+		if e.common != nil || isUnsure {
 			e.renew(s.copies.Add(1))
 			e.endStreams()
 		}
@@ -240,6 +204,7 @@ func (s *States) store(ctx context.Context, e *entry, p proposal) error {
 		s.count.bytes.Add(uint64(len(p.data)))
 	}
 	e.stored++
+	e.written = time.Now()
 	e.common = next
 	if e.copy == p.copy { // otherwise, the copy was replaced just after the change was stored
 		e.change = p.change
@@ -303,6 +268,15 @@ func (s *States) proposeRecord(e *entry, data []byte) (next *content, change []b
 	default:
 		return next, s.Append(e.key, data), nil
 	}
+}
+
+// awaitChange waits until a change of the copy is replicated. If that takes too long, the change is undone.
+func (s *States) awaitChange(ctx context.Context, e *entry, seen version) error {
+	err := e.await(ctx, seen)
+	if errors.Is(err, errNotStored) {
+		return s.undo(e, seen.copy, err)
+	}
+	return err
 }
 
 // ServiceEnded says that the service's process has ended. Changes that it has not sent are undone, so that no response waits for them.

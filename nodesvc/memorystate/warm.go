@@ -1,7 +1,6 @@
 package memorystate
 
 import (
-	"bytes"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -55,10 +54,11 @@ func (w *warmer) open() {
 	w.ctx, w.stop = context.WithCancel(context.Background())
 }
 
-// Close ends the calls of Warm. Changed must not be called any more.
+// Close ends the calls of Warm, and the expiry of entries. Changed must not be called afterwards.
 func (s *States) Close() {
 	s.warmer.stop()
 	s.warmer.running.Wait()
+	s.stopExpiry()
 }
 
 // Changed says that a record has changed the state of a key. Data returns what was appended to the state. Changed is called for one
@@ -70,7 +70,7 @@ func (s *States) Changed(slot api.Slot, key []byte, isRecord bool, data func() (
 	if _, serves := s.Node.Epoch(slot); serves {
 		return // the service itself has made the change
 	}
-	e := s.use(slot, bytes.Clone(key))
+	e := s.use(slot, key)
 	defer s.leave(e)
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -66,7 +66,7 @@ func (s *slot) maySendAlarms() bool {
 
 // hasStoppedAlarms reports whether the slot begins no alarms because it is about to be handed over.
 func (s *slot) hasStoppedAlarms(now time.Time) bool {
-	return s.primary != nil && now.Before(s.primary.alarms.stoppedUntil)
+	return s.primary != nil && (now.Before(s.primary.alarms.stoppedUntil) || now.Before(s.primary.delays.nearUntil))
 }
 
 func (p *primary) isWritable() bool {

@@ -38,13 +38,14 @@ const (
 
 // Engine keeps the slots of one store. Its methods are safe for concurrent use.
 type Engine struct {
-	options Config
-	logger  *slog.Logger
-	states  *serviceStates
-	mover   mover
-	cluster cluster
-	disk    diskSpace
-	leaving atomic.Bool // HandOverAll was called
+	options   Config
+	logger    *slog.Logger
+	states    *serviceStates
+	mover     mover
+	cluster   cluster
+	disk      diskSpace
+	leaving   atomic.Bool               // HandOverAll was called
+	delaysEnd atomic.Pointer[time.Time] // from then on, handovers wait for no HandoverDelay; nil: there is no such time
 
 	creating sync.Mutex // held while a slot is created
 	slots    []atomic.Pointer[slot]

@@ -51,7 +51,7 @@ func (r *handoverRetry) backOff(now time.Time) {
 // startHandover makes new requests wait. The slot is handed to the other store once the operations in progress have ended.
 func (p *primary) startHandover(to api.Replica, now time.Time) {
 	s := p.slot
-	if p.awaitsAlarms(now) || now.Before(s.retry.at) {
+	if p.awaitsAlarms(now) || p.awaitsDelays(now) || now.Before(s.retry.at) {
 		return
 	}
 	release := p.engine.limits.handovers.acquire(s)
@@ -74,6 +74,7 @@ func (p *primary) endHandover() {
 	if p.handover.state == handoverSealed {
 		p.slot.retry.at = time.Now().Add(sealRetryDelay)
 	}
+	p.delays.stayNear(p.handover, time.Now())
 	p.handover.release()
 	p.handover = nil
 	p.slot.notifyStatus()

@@ -37,6 +37,7 @@ type primary struct {
 	idleOps       int              // how many of them are idle, see Engine.HoldIdle
 	lastOpEnded   time.Time        // when the last of the others ended
 	alarms        alarmHolds       // those of them that send alarms
+	delays        handoverDelays   // what must end before a handover begins
 	waiting       []*pendingUpdate // updates whose record is in the log and not applied, in order
 	handover      *handover        // nil: none is in progress
 	releaseJoin   func()           // gives back the place in changeLimits of a replica that is being added; nil: none is

@@ -48,6 +48,15 @@ func (e *Engine) HoldIdle(ctx context.Context, number api.Slot, during func(cont
 	return e.hold(ctx, number, during, true)
 }
 
+// BeginHold is Hold as a value: it returns the context of the hold, and a function that ends it.
+func (e *Engine) BeginHold(ctx context.Context, number api.Slot) (held context.Context, end func(), err error) {
+	op, err := e.slot(number).beginOp(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	return context.WithValue(ctx, heldKey{}, op), op.end, nil
+}
+
 func (e *Engine) hold(ctx context.Context, number api.Slot, during func(context.Context), idle bool) error {
 	op, err := e.slot(number).beginOp(ctx)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 // HandOverAll hands over every slot that another replica in sync can take, before the node stops. It returns when no such slot is
 // left, or ctx ends.
 func (e *Engine) HandOverAll(ctx context.Context) error {
+	e.limitDelays(ctx)
 	e.leaving.Store(true)
 	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/tunnel"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
@@ -22,6 +23,7 @@ const (
 	HealthIntervalDefault = time.Second
 	HealthFailuresDefault = 3
 	StopTimeoutDefault    = 10 * time.Second
+	MoveGraceDefault      = 3 * time.Second
 	MovePauseMaxDefault   = 2 * time.Second
 )
 
@@ -62,6 +64,9 @@ type Config struct {
 	Hooks bool
 	// MovePauseMax is how long exporting a slot may take. Its requests wait for that long. A slot that takes longer is not moved.
 	MovePauseMax time.Duration
+	// MoveGrace is how long a planned move waits for writes of a key after the key's sockets have closed, if slots have state. 0: it
+	// does not wait, and what the service saves then may stay behind.
+	MoveGrace time.Duration
 	// TunnelIdle is how long a connection that has switched protocols, for example to WebSocket, may be idle before it is closed.
 	TunnelIdle time.Duration
 	// Command is the command that starts the service, with its arguments. If it is empty, the service is running already.
@@ -84,6 +89,7 @@ func NewConfig() Config {
 		HealthFailures: HealthFailuresDefault,
 		StopTimeout:    StopTimeoutDefault,
 		MovePauseMax:   MovePauseMaxDefault,
+		MoveGrace:      MoveGraceDefault,
 		StateListen:    StateListenDefault,
 		TunnelIdle:     tunnel.IdleDefault,
 	}
@@ -137,6 +143,9 @@ func (c Config) Validate() error {
 	}
 	if c.MovePauseMax <= 0 {
 		return fmt.Errorf("longest pause of a move %v is not positive", c.MovePauseMax)
+	}
+	if c.MoveGrace < 0 || c.MoveGrace > gate.MoveGraceMax {
+		return fmt.Errorf("grace of a move %v is not between 0s and %v", c.MoveGrace, gate.MoveGraceMax)
 	}
 	if c.TunnelIdle <= 0 {
 		return fmt.Errorf("idle timeout of tunnels %v is not positive", c.TunnelIdle)

@@ -2,13 +2,13 @@ package sidecar
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"path/filepath"
 	"strconv"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
@@ -24,99 +24,76 @@ func (s *Sidecar) openDatabases() {
 	})
 }
 
-// replicateDatabases passes requests with a key to the service when the key's databases are in place, and holds each response back
-// until everything that the service has written or read is replicated.
-func (s *Sidecar) replicateDatabases(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		route, found := nodesvc.RouteOf(r.Context())
-		if !found {
-			next.ServeHTTP(w, r)
-			return
-		}
-		err := s.node.HoldSlot(r.Context(), route.Key, func(held context.Context) {
-			settle, leave, err := s.enterDatabases(held, r, route)
-			if err != nil {
-				nodesvc.WriteError(w, r, err)
-				return
-			}
-			defer leave()
-			response := &heldResponse{ResponseWriter: w, request: r, settle: settle}
-			response.serve(next)
-			s.pattern.responded(r.Method, response.status, route)
-		})
-		if err != nil {
-			nodesvc.WriteError(w, r, err)
-		}
-	})
+// databaseKeeper is the gate's keeper of SQLite databases.
+type databaseKeeper struct {
+	databases *sqlite.Replicator
+	pattern   *patternCheck
 }
 
-// enterDatabases admits a request to the service. settle returns when everything that it has written or read is replicated.
-func (s *Sidecar) enterDatabases(held context.Context, r *http.Request, route nodesvc.Route) (settle func() error, leave func(), err error) {
-	visit, err := s.databases.Enter(held, route.Slot, route.Key)
-	if err != nil {
-		return nil, nil, err
+// Options implements gate.Keeper.
+func (databaseKeeper) Options() gate.Options { return gate.Options{} }
+
+// Begin implements gate.Keeper.
+func (k databaseKeeper) Begin(r *gate.Request) (gate.Visit, error) {
+	if r.Key == nil {
+		return nil, nil
 	}
-	r.Header.Set(api.HeaderSlot, strconv.Itoa(int(route.Slot)))
-	lasting := s.databases.Lasting(held)
-	settle = func() error {
-		err := visit.Settle(lasting)
-		if err != nil && visit.Replicated() && !isSafe(r.Method) {
-			return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %v", err)
-		}
-		if err == nil {
-			err = s.pattern.checkName(r, route)
-		}
+	return &databaseVisit{keeper: k, request: r}, nil
+}
+
+// databaseVisit adapts a sqlite.Visit to the gate.
+type databaseVisit struct {
+	*sqlite.Visit // nil before Enter has succeeded
+	keeper        databaseKeeper
+	request       *gate.Request
+	lasting       context.Context // of the hold; does not end with the request
+	status        int             // of the response
+}
+
+// Enter implements gate.Visit.
+func (v *databaseVisit) Enter(held context.Context) (err error) {
+	if v.Visit, err = v.keeper.databases.Enter(held, v.request.Slot, v.request.Key); err != nil {
 		return err
 	}
-	return settle, visit.Leave, nil
+	v.lasting = v.keeper.databases.Lasting(held)
+	v.request.HTTP.Header.Set(gate.HeaderState, strconv.FormatUint(v.State(), 10))
+	return nil
+}
+
+// Head implements gate.Visit.
+func (v *databaseVisit) Head(status int, _ http.Header) int {
+	v.status = status
+	return 0
+}
+
+// Settle implements gate.Visit.
+func (v *databaseVisit) Settle([]byte) error {
+	err := v.Visit.Settle(v.lasting)
+	if err != nil && v.Replicated() && !v.request.IsSafe() {
+		return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %v", err)
+	}
+	if err == nil {
+		err = v.keeper.pattern.checkName(v.request.HTTP, v.route())
+	}
+	return err
+}
+
+// Leave implements gate.Visit.
+func (v *databaseVisit) Leave(outcome gate.Outcome) {
+	if v.Visit == nil {
+		return
+	}
+	v.Visit.Leave()
+	if outcome == gate.Responded {
+		v.keeper.pattern.responded(v.request.HTTP.Method, v.status, v.route())
+	}
+}
+
+func (v *databaseVisit) route() nodesvc.Route {
+	return nodesvc.Route{Key: v.request.Key, Slot: v.request.Slot}
 }
 
 // isSafe reports whether a request with the method changes nothing (RFC 9110, section 9.2.1), so that it may be sent again.
 func isSafe(method string) bool {
 	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
-}
-
-// replicate returns a function that calls during when the databases of the request's key are in place. What the service sends is then
-// held back until everything that it has written or read is replicated.
-func (u *upgrade) replicate(w http.ResponseWriter, r *http.Request, during func(context.Context)) func(context.Context) {
-	route, found := nodesvc.RouteOf(r.Context())
-	if !found {
-		return during
-	}
-	return func(held context.Context) {
-		settle, leave, err := u.sidecar.enterDatabases(held, r, route)
-		if err != nil {
-			nodesvc.WriteError(w, r, err)
-			return
-		}
-		defer leave()
-		u.settle = settle
-		during(held)
-	}
-}
-
-// settledConn is a connection to the service that has switched to another protocol. What the service sends is returned when
-// everything that it may depend on is replicated.
-type settledConn struct {
-	net.Conn
-	settle func() error
-}
-
-// Read implements net.Conn.
-func (c settledConn) Read(data []byte) (int, error) {
-	n, err := c.Conn.Read(data)
-	if n > 0 {
-		if problem := c.settle(); problem != nil {
-			return 0, problem
-		}
-	}
-	return n, err
-}
-
-// CloseWrite ends the stream to the service, which may still send.
-func (c settledConn) CloseWrite() error {
-	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
-		return half.CloseWrite()
-	}
-	return nil
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/memorystate"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
 // flushDelay is how long the service may pause within a response whose length is known, before what has arrived is flushed.
@@ -146,7 +146,9 @@ func (x *exchange) send() (upstream.Response, error) {
 // client notices it.
 func (x *exchange) finish(response upstream.Response, err error) {
 	if err != nil {
-		memorystate.Broken(x.incoming)
+		if delayed, ok := x.writer.(*gate.Response); ok {
+			delayed.Break()
+		}
 		problem := x.problem(err)
 		if problem.Code == api.CodeServiceUnhealthy && x.forwarder.ends != nil && x.forwarder.ends() {
 			nodesvc.SendAgain(x.writer, x.incoming, problem)

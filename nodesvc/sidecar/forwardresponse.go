@@ -4,13 +4,14 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/h1"
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
-	"github.com/stead-io/stead/nodesvc/memorystate"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
 // relay writes the response to the client as it arrives. The error is that of reading or writing it.
@@ -38,11 +39,12 @@ func (x *exchange) relay(response upstream.Response) error {
 	return nil
 }
 
-// copyState adds those of Stead's fields that the node and package memorystate read, and do not pass on.
+// copyState adds those of Stead's fields that the node and the gate read, and do not pass on.
 func (x *exchange) copyState(header http.Header, head *wire.Head) {
+	_, isDelayed := x.writer.(*gate.Response)
 	for i := range head.Fields {
 		if field := &head.Fields[i]; field.Kind == wire.Stead {
-			if name := http.CanonicalHeaderKey(string(field.Name)); name == api.HeaderDirect || memorystate.Reads(x.incoming, name) {
+			if name := http.CanonicalHeaderKey(string(field.Name)); name == api.HeaderDirect || isDelayed && slices.Contains(gate.StateFields, name) {
 				header[name] = append(header[name], string(field.Value))
 			}
 		}
@@ -88,7 +90,7 @@ func (x *exchange) writeTrailers(lines []byte) error {
 	if err := http.NewResponseController(x.writer).Flush(); err != nil {
 		return err
 	}
-	header := x.writer.Header() // another one than before the response began, if its state was taken off
+	header := x.writer.Header() // another one than before the response began, behind the gate
 	return wire.EachTrailer(lines, func(name, value []byte) {
 		key := http.CanonicalHeaderKey(string(name))
 		if !isListed(header["Trailer"], key) {

@@ -7,13 +7,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/memorystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -34,6 +34,7 @@ type Sidecar struct {
 	databases *sqlite.Replicator  // nil: the service has none
 	pattern   *patternCheck       // of databases
 	memory    *memorystate.States // nil: the service keeps nothing in memory that is replicated
+	gate      *gate.Gate          // nil: slots have no state
 	local     *localPort          // nil: slots have no state
 	command   *command            // nil: the sidecar has not started the service
 	tunnels   tunnelCounts
@@ -135,6 +136,7 @@ func (s *Sidecar) open() error {
 		s.openMemory()
 	}
 	if s.config.keepsState() {
+		s.openGate()
 		if err := s.openLocal(); err != nil {
 			return errors.Join(err, node.Close(context.Background()), s.closeState())
 		}
@@ -153,18 +155,16 @@ func (s *Sidecar) open() error {
 // routes passes requests for the health path to the service, and others only if the service is healthy and the guard accepts them.
 // If slots have state, it also accepts connections of other nodes.
 func (s *Sidecar) routes() http.Handler {
-	s.forwarder.sameContext = !s.config.replicates()
-	proxy := s.forwarder
-	service, internal := http.Handler(proxy), http.Handler(nil)
-	if s.config.Hooks {
-		service, internal = s.holdSlot(proxy), s.node.Internal()
+	s.forwarder.sameContext = s.gate == nil
+	plain, upgrading, internal := http.Handler(s.forwarder), s.upgradeHandler(s.forwarder), http.Handler(nil)
+	if s.gate != nil {
+		plain, upgrading, internal = s.gate.Handler(plain), s.gate.Handler(upgrading), s.operatorRoutes(s.node.Internal())
 	}
 	if s.config.replicates() {
 		s.forwarder.ends = s.endsNow
-		service, internal = s.replicateState(proxy), s.operatorRoutes(s.node.Internal())
 	}
-	s.node.Guard(s.whileHealthy(service)) // the first handler also gets the requests of alarms, which come from the node
-	guarded := s.node.Guard(s.upgradeHandler(service))
+	s.node.Guard(s.whileHealthy(plain)) // the first handler also gets the requests of alarms, which come from the node
+	guarded := s.node.Guard(upgrading)
 	leaving, whenHealthy := s.node.Guard(http.HandlerFunc(s.awaitHandover)), s.whileHealthy(guarded)
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.node.RefuseWrongNode(w, r) {
@@ -179,7 +179,7 @@ func (s *Sidecar) routes() http.Handler {
 			return
 		}
 		if rawPath(r.RequestURI) == s.config.HealthPath {
-			proxy.ServeHTTP(w, r)
+			plain.ServeHTTP(w, r)
 			return
 		}
 		if s.handsOver() {
@@ -215,28 +215,6 @@ type transientHandler struct{ http.Handler }
 
 // KeepsNothing implements mux.Transient.
 func (transientHandler) KeepsNothing() {}
-
-// holdSlot keeps the slot of a request on this node until the service has responded, and adds the slot to the request. Requests of
-// the same key run concurrently.
-func (s *Sidecar) holdSlot(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		route, found := nodesvc.RouteOf(r.Context())
-		if !found {
-			next.ServeHTTP(w, r)
-			return
-		}
-		begun := false
-		err := s.node.Read(r.Context(), route.Key, func() error {
-			begun = true
-			r.Header.Set(api.HeaderSlot, strconv.Itoa(int(route.Slot)))
-			next.ServeHTTP(w, r)
-			return nil
-		})
-		if err != nil && !begun {
-			nodesvc.WriteError(w, r, err)
-		}
-	})
-}
 
 func (s *Sidecar) serve() {
 	if err := s.http.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
@@ -296,6 +274,7 @@ func (s *Sidecar) close(ctx context.Context) error {
 	if shutdownErr != nil {
 		_ = s.http.Close()
 	}
+	s.closeGate(ctx)
 	s.stopChecks()
 	_ = s.closeLocal()
 	if s.admin != nil {

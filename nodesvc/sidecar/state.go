@@ -3,11 +3,12 @@ package sidecar
 import (
 	"context"
 	"errors"
-	"net/http"
 	"path/filepath"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -33,15 +34,33 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	return nil
 }
 
-// replicateState passes requests on, and replicates what the service has changed before it releases the responses.
-func (s *Sidecar) replicateState(next http.Handler) http.Handler {
+// openGate builds the gate with a keeper for each kind of state. The node is open. Memory comes last: its number in Stead-State
+// replaces that of the databases, and its state is stored only if they are replicated.
+func (s *Sidecar) openGate() {
+	var keepers []gate.Keeper
+	if s.config.Hooks {
+		keepers = append(keepers, hooksKeeper{s.node})
+	}
 	if s.databases != nil {
-		next = s.replicateDatabases(next)
+		keepers = append(keepers, databaseKeeper{s.databases, s.pattern})
 	}
 	if s.memory != nil {
-		next = s.memory.Handler(next)
+		keepers = append(keepers, s.memory)
 	}
-	return next
+	s.gate = gate.New(gate.Config{Node: s.node, Keepers: keepers, MoveGrace: s.config.MoveGrace, Stopping: s.stopping, Logger: s.logger})
+}
+
+// closeGate gives the service time to save the rooms whose sockets have closed. It leaves half of the time to the rest of the stop.
+func (s *Sidecar) closeGate(ctx context.Context) {
+	if s.gate == nil {
+		return
+	}
+	if deadline, bounded := ctx.Deadline(); bounded {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	s.gate.Close(ctx)
 }
 
 func (s *Sidecar) closeState() error {

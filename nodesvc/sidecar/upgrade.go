@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"strconv"
 	"strings"
 	"sync/atomic"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
 // tunnelCounts count the connections that have switched to another protocol.
@@ -26,7 +26,7 @@ type tunnelCounts struct {
 // service agrees, the connection becomes a tunnel, which ends when its slot moves to another node, or the sidecar stops.
 func (s *Sidecar) upgradeHandler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		protocols := requestedProtocols(r)
+		protocols := gate.RequestedProtocols(r)
 		if len(protocols) == 0 {
 			next.ServeHTTP(w, r)
 			return
@@ -38,36 +38,19 @@ func (s *Sidecar) upgradeHandler(next http.Handler) http.Handler {
 		s.running.Add(1)
 		defer s.running.Done()
 		u := &upgrade{sidecar: s, protocols: protocols}
-		during := func(ctx context.Context) { u.serve(w, r.WithContext(ctx)) }
-		if s.databases != nil {
-			during = u.replicate(w, r, during)
-		}
-		if err := s.holdForTunnel(r, during); err != nil {
+		defer u.lingerClose()
+		if s.gate != nil { // it holds the slot, and ends the request's context
+			u.serve(w, r)
+		} else if err := s.holdForTunnel(r, func(ctx context.Context) { u.serve(w, r.WithContext(ctx)) }); err != nil {
 			nodesvc.WriteError(w, r, err)
 		}
-		u.lingerClose()
 	})
-}
-
-// requestedProtocols returns the protocols to which a request may switch.
-func requestedProtocols(r *http.Request) []string {
-	if r.ProtoMajor != 1 || r.ProtoMinor != 1 || !tunnel.HasUpgradeOption(r.Header["Connection"]) {
-		return nil
-	}
-	return tunnel.RequestedProtocols(r.Header["Upgrade"]...)
 }
 
 // holdForTunnel calls during, and keeps the slot of the request on this node until it returns. The context of during ends when the
 // slot is to move or, for a request without a key, when the sidecar stops.
 func (s *Sidecar) holdForTunnel(r *http.Request, during func(context.Context)) error {
-	route, found := nodesvc.RouteOf(r.Context())
-	if found && s.memory != nil {
-		return s.memory.Tunnel(r, during)
-	}
-	if found {
-		if s.config.Hooks {
-			r.Header.Set(api.HeaderSlot, strconv.Itoa(int(route.Slot)))
-		}
+	if route, found := nodesvc.RouteOf(r.Context()); found {
 		return s.node.HoldSlot(r.Context(), route.Key, during)
 	}
 	ctx, cancel := context.WithCancel(r.Context())
@@ -86,8 +69,7 @@ func (s *Sidecar) holdForTunnel(r *http.Request, during func(context.Context)) e
 // upgrade is one request to switch to another protocol.
 type upgrade struct {
 	sidecar   *Sidecar
-	protocols []string     // requested
-	settle    func() error // returns when what the service has sent may be passed on; nil: at once
+	protocols []string // requested
 
 	client net.Conn       // set when the service has agreed
 	tunnel *tunnel.Tunnel // set when the client has received the response
@@ -103,14 +85,15 @@ func (u *upgrade) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	service, early, protocol := h1.TakeUpgraded(response)
+	x.copyState(w.Header(), &response.Head().Head)
 	x.release()
-	if u.settle != nil {
-		if err := u.settle(); err != nil {
-			_ = service.Close()
-			nodesvc.WriteError(w, r, err)
+	if delayed, ok := w.(*gate.Response); ok {
+		socket, ok := delayed.Switch(service, early)
+		if !ok {
 			return
 		}
-		service = settledConn{service, u.settle}
+		socket.Refused = func() { u.tunnel.End(tunnel.Moved) }
+		service, early = socket, nil
 	}
 	if u.newTunnel(w, response.Head(), tunnel.Endpoint{Conn: service, Early: early}, protocol) {
 		u.runTunnel(r.Context())

@@ -82,11 +82,11 @@ func TestUndo(t *testing.T) {
 		{"the same header twice", "1 1", "", "ab", 500, "several headers Stead-State-Length"},
 		{"too many records", "", itoa(SizeMax), strings.Repeat("x", SizeMax), 500, "must return the whole state"},
 	} {
-		h.front.Config.Handler = h.node.Guard(h.states.Handler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		h.front.Config.Handler = h.handler(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header()[HeaderStateLength] = strings.Fields(bad.state)
 			w.Header().Set(HeaderRecordLength, bad.record)
 			_, _ = io.WriteString(w, bad.body)
-		})))
+		})
 		before := h.states.entries["acme"].copy
 		if got := h.client("POST", "/", ""); got.status != bad.status || !strings.Contains(got.body, bad.want) {
 			t.Errorf("%s: %+v", bad.name, got)

@@ -1,0 +1,192 @@
+package gate
+
+import (
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// Some requests do not end by themselves. The gate ends them when their slot is to move, or their key's state is replaced: sockets
+// and event streams at once, and polls when the service is silent. A poll is a safe request without a body; only its silence tells
+// it from one that is slow.
+const (
+	// pollWatchDelay is from when on the gate watches the slot of a request. Most have ended by then.
+	pollWatchDelay = 50 * time.Millisecond
+	// pollSilence is how long the service must have been silent. stopSilence replaces it if the node stops and keeps the slot: no
+	// other node can respond then.
+	pollSilence = time.Second
+	stopSilence = 5 * time.Second
+	// finishTime is how long any request may continue after a handover has begun. It is less than nodesvc.Config.DrainTimeout.
+	finishTime = 100 * time.Millisecond
+	// polledTime is for how long after a poll others of its slot get only finishTime. Otherwise new polls would fail each handover.
+	polledTime = 10 * time.Second
+)
+
+// continues is called before the client gets the header of a response whose end has not arrived.
+func (p *passage) continues(header http.Header) {
+	isEventStream := IsEventStream(header)
+	if header["Content-Length"] != nil || !p.isRepeatable() {
+		p.silence.ignore()
+	}
+	p.begin(isEventStream)
+	if !isEventStream && p.gate.options.ReleasesEarly {
+		p.releaseSlot()
+	}
+}
+
+// begin is called before the client gets the header of a stream or socket. One that is endless ends with the slot.
+func (p *passage) begin(endless bool) {
+	p.outcome = Responded
+	p.begun.Store(true)
+	if p.HTTP.Context().Err() != nil {
+		p.cancel()
+	}
+	for _, v := range p.visits {
+		switch undone := v.Undone(); {
+		case undone == nil:
+		case endless:
+			go p.after(undone, nil, p.cancel)
+		case !p.silence.isIgnored():
+			go p.after(undone, nil, func() { p.endWhenSilent(pollSilence, errIncomplete) })
+		}
+	}
+	if endless {
+		p.silence.ignore()
+		go p.afterMove(p.cancel)
+	}
+}
+
+// after calls do when one of two channels is closed, unless the request has ended.
+func (p *passage) after(one, other <-chan struct{}, do func()) {
+	select {
+	case <-one:
+	case <-other:
+	case <-p.forwarded.Done():
+		return
+	}
+	do()
+}
+
+// afterMove calls do when the slot is about to move or, without a key, when the sidecar stops.
+func (p *passage) afterMove(do func()) {
+	moving, notice := p.gate.config.Stopping, (<-chan struct{})(nil)
+	if p.hold != nil {
+		moving = p.hold.Moving()
+	}
+	if p.delay != nil {
+		notice = p.delay.Notice()
+	}
+	p.after(moving, notice, func() {
+		if !p.unheld.Load() {
+			do()
+		}
+	})
+}
+
+// watchPoll ends a request that waits when its slot is to move.
+func (p *passage) watchPoll() {
+	if p.silence.isIgnored() {
+		return
+	}
+	p.afterMove(func() {
+		_, serves := p.gate.config.Node.Epoch(p.Slot)
+		switch polled := &p.gate.polled; {
+		case p.Key == nil || serves && isClosed(p.gate.config.Stopping):
+			p.endWhenSilent(stopSilence, errStopped)
+		case polled.has(p.Slot) && !p.begun.Load():
+			p.endWhenSilent(0, errInterrupted)
+		case p.endWhenSilent(pollSilence, errInterrupted):
+			polled.add(p.Slot)
+		}
+	})
+}
+
+// endWhenSilent ends the request once the service has been silent for the given time. It returns false if the request ends before.
+func (p *passage) endWhenSilent(limit time.Duration, cause error) bool {
+	for wait := finishTime; ; {
+		select {
+		case <-time.After(wait):
+		case <-p.forwarded.Done():
+			return false
+		}
+		left, interrupted := p.silence.interrupt(limit, cause)
+		if interrupted {
+			p.cancel()
+			return true
+		}
+		wait = max(left, finishTime)
+	}
+}
+
+// silence measures for how long the service has sent nothing.
+type silence struct {
+	mu      sync.Mutex
+	since   time.Time // zero: the gate waits for replicas or the client, not for the service
+	ignored bool      // the response is known not to be that of a poll
+	cause   error     // of the interruption; nil: there was none
+}
+
+func (s *silence) begin() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.since = time.Now()
+}
+
+// end returns the cause if the request was interrupted. Otherwise it is not interrupted before the next begin.
+func (s *silence) end() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.since = time.Time{}
+	return s.cause
+}
+
+func (s *silence) ignore() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ignored = true
+}
+
+func (s *silence) isIgnored() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ignored
+}
+
+// interrupt records cause if the silence has reached limit. Otherwise it returns when that can be at the earliest.
+func (s *silence) interrupt(limit time.Duration, cause error) (left time.Duration, interrupted bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ignored || s.since.IsZero() {
+		return limit, false
+	}
+	if left = limit - time.Since(s.since); left > 0 {
+		return left, false
+	}
+	s.cause = cause
+	return 0, true
+}
+
+// polledSlots are the slots in which a poll was ended within polledTime.
+type polledSlots struct {
+	mu    sync.Mutex
+	ended map[api.Slot]time.Time
+}
+
+func (s *polledSlots) add(slot api.Slot) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ended == nil {
+		s.ended = make(map[api.Slot]time.Time)
+	}
+	maps.DeleteFunc(s.ended, func(_ api.Slot, at time.Time) bool { return time.Since(at) > polledTime })
+	s.ended[slot] = time.Now()
+}
+
+func (s *polledSlots) has(slot api.Slot) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.ended[slot]) <= polledTime
+}

@@ -1,0 +1,110 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
+)
+
+// attemptsMax is how often a safe request is sent to the service if what it has read was undone. interruptionsMax is the same for a
+// poll whose slot is to move, and stays.
+const (
+	attemptsMax      = 3
+	interruptionsMax = 10
+)
+
+// Config configures a Gate.
+type Config struct {
+	Node *nodesvc.Node
+	// Keepers are entered and settled in this order. If one fails to settle, those after it do not settle, and undo their part.
+	Keepers []Keeper
+	// MoveGrace is how long a planned move waits for writes of a key after its sockets have closed. 0: it does not wait.
+	MoveGrace time.Duration
+	// Stopping is closed when the sidecar stops. That ends sockets, event streams and polls without a key.
+	Stopping <-chan struct{}
+	Logger   *slog.Logger
+}
+
+// Gate passes requests to a service, and delays what it sends until the state behind that is replicated.
+type Gate struct {
+	config  Config
+	options Options // of all keepers together
+	polled  polledSlots
+	open    context.Context // ends with Close
+	close   context.CancelFunc
+
+	mu      sync.Mutex
+	closing bool           // no grace begins
+	graces  sync.WaitGroup // of closed sockets
+}
+
+// New returns a Gate.
+func New(config Config) *Gate {
+	g := &Gate{config: config, options: Options{ReleasesEarly: true}}
+	g.open, g.close = context.WithCancel(context.Background())
+	for _, keeper := range config.Keepers {
+		options := keeper.Options()
+		g.options.StateInResponse = g.options.StateInResponse || options.StateInResponse
+		g.options.Outlasts = max(g.options.Outlasts, options.Outlasts)
+		g.options.ReleasesEarly = g.options.ReleasesEarly && options.ReleasesEarly
+	}
+	return g
+}
+
+// Handler returns a handler that passes requests through the gate to service. The node's guard has found their keys.
+//
+// service gets a *Response as its writer. It calls Break if it responds with an error of its own, Switch if the service switches
+// protocols, and flushes before it sets trailers. It panics with http.ErrAbortHandler if the response is incomplete.
+func (g *Gate) Handler(service http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		for attempt := 1; ; attempt++ {
+			p := g.newPassage(w, r)
+			err := p.run(service)
+			switch {
+			case err == nil:
+				return
+			case p.response.state == released:
+				panic(http.ErrAbortHandler) // the client must notice that its response is incomplete
+			case !p.mayRepeat(err, attempt):
+				nodesvc.WriteError(w, r, err)
+				return
+			}
+		}
+	})
+}
+
+// mayRepeat reports whether a request that has failed passes the gate again. If its slot has moved by then, it is redirected.
+func (p *passage) mayRepeat(err error, attempt int) bool {
+	if !p.isRepeatable() || p.HTTP.Context().Err() != nil {
+		return false
+	}
+	if errors.Is(err, errInterrupted) {
+		return attempt < interruptionsMax
+	}
+	return attempt < attemptsMax && errors.As(err, new(Repeatable))
+}
+
+func (p *passage) isRepeatable() bool { return p.IsSafe() && p.HTTP.ContentLength == 0 }
+
+// Close waits until the service has had its grace for the sockets that have closed, or until ctx ends. Requests have ended before.
+func (g *Gate) Close(ctx context.Context) {
+	defer g.close()
+	defer context.AfterFunc(ctx, g.close)()
+	g.mu.Lock()
+	g.closing = true
+	g.mu.Unlock()
+	g.graces.Wait()
+}
+
+// Errors for requests that the service has not completed.
+var (
+	errIncomplete  = api.NewProblem(api.CodeOwnerFailed, "the service did not respond completely")
+	errInterrupted = api.NewProblem(api.CodeSlotMoving, "the request was ended while it waited, because its slot moves")
+	errStopped     = api.NewProblem(api.CodeDraining, "the request was ended while it waited, because the node stops")
+)

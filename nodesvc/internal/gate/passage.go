@@ -1,0 +1,192 @@
+package gate
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
+)
+
+// passage is one attempt of a request to pass the gate.
+type passage struct {
+	Request
+	gate     *Gate
+	response Response
+
+	visits  []visit
+	outcome Outcome
+	hold    *nodesvc.Hold          // nil: the request has no key, or its slot is not held yet
+	delay   *nodesvc.HandoverDelay // nil: the request cannot become a socket with a grace
+
+	forwarded context.Context // of the request to the service
+	cancel    context.CancelFunc
+	begun     atomic.Bool // the client has the header
+	unheld    atomic.Bool // the response continues without the slot
+	silence   silence
+}
+
+// visit is a Visit with what the service sends for it.
+type visit struct {
+	Visit
+	own     []byte
+	missing int // bytes of own
+}
+
+func (g *Gate) newPassage(w http.ResponseWriter, r *http.Request) *passage {
+	route, _ := nodesvc.RouteOf(r.Context())
+	p := &passage{Request: Request{HTTP: r, Key: route.Key, Slot: route.Slot}, gate: g}
+	p.response = Response{passage: p, client: w, header: make(http.Header)}
+	return p
+}
+
+// run is the way through the gate. If it returns an error, the client has not got the whole response.
+func (p *passage) run(service http.Handler) error {
+	defer p.leave()
+	if err := p.delayHandover(); err != nil {
+		return err
+	}
+	if err := p.enter(); err != nil {
+		return err
+	}
+	complete := p.forward(service)
+	return p.response.finish(complete)
+}
+
+// enter returns when the slot is held, and the state of every keeper is in place.
+func (p *passage) enter() error {
+	for _, keeper := range p.gate.config.Keepers {
+		begun, err := keeper.Begin(&p.Request)
+		if err != nil {
+			return err
+		}
+		if begun != nil {
+			p.visits = append(p.visits, visit{Visit: begun})
+		}
+	}
+	held := p.HTTP.Context()
+	if p.Key != nil {
+		hold, err := p.gate.config.Node.BeginHold(held, p.Key)
+		if err != nil {
+			return err
+		}
+		p.hold, held = hold, hold.Context()
+		p.HTTP.Header.Set(api.HeaderSlot, strconv.Itoa(int(p.Slot)))
+	}
+	for _, v := range p.visits {
+		if err := v.Enter(held); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// forward has the service respond. It returns false if the response is incomplete.
+func (p *passage) forward(service http.Handler) (complete bool) {
+	p.outcome = Failed
+	ctx := p.HTTP.Context()
+	if p.gate.options.Outlasts > 0 && p.Key != nil {
+		p.forwarded, p.cancel = context.WithCancel(context.WithoutCancel(ctx))
+		defer context.AfterFunc(ctx, p.clientGone)()
+	} else {
+		p.forwarded, p.cancel = context.WithCancel(ctx)
+	}
+	defer p.cancel()
+	p.silence.begin()
+	if p.isRepeatable() && p.HTTP.Header[api.HeaderAlarm] == nil {
+		defer time.AfterFunc(pollWatchDelay, p.watchPoll).Stop()
+	}
+	defer func() {
+		if cause := recover(); cause != nil && cause != http.ErrAbortHandler {
+			panic(cause)
+		}
+	}()
+	service.ServeHTTP(&p.response, p.HTTP.WithContext(p.forwarded))
+	return true
+}
+
+// clientGone ends a request that outlasts its client: its response may have the state that it has changed.
+func (p *passage) clientGone() {
+	if p.begun.Load() {
+		p.cancel()
+		return
+	}
+	timer := time.AfterFunc(p.gate.options.Outlasts, p.cancel)
+	context.AfterFunc(p.forwarded, func() { timer.Stop() })
+}
+
+// head shows the keepers the header of the response, and removes what is for them. It returns how many bytes of the body are.
+func (p *passage) head(status int, header http.Header) (own int) {
+	for i := range p.visits {
+		v := &p.visits[i]
+		v.missing = v.Head(status, header)
+		own += v.missing
+	}
+	for _, name := range StateFields {
+		delete(header, name)
+	}
+	return own
+}
+
+// take gives the keepers their bytes from the start of data, and returns the rest.
+func (p *passage) take(data []byte) (rest []byte) {
+	for i := range p.visits {
+		v := &p.visits[i]
+		n := min(v.missing, len(data))
+		v.own, v.missing, data = append(v.own, data[:n]...), v.missing-n, data[n:]
+	}
+	return data
+}
+
+// missing returns how many bytes the keepers have yet to get.
+func (p *passage) missing() (n int) {
+	for _, v := range p.visits {
+		n += v.missing
+	}
+	return n
+}
+
+// settle returns when everything is replicated that the bytes which have arrived may depend on.
+func (p *passage) settle() error {
+	for i := range p.visits {
+		v := &p.visits[i]
+		err := v.Settle(v.own)
+		v.own = nil
+		if err != nil {
+			return p.afterPartial(p.visits[:i], err)
+		}
+	}
+	return nil
+}
+
+// afterPartial returns the error for a request that one keeper has failed after others have settled. A client must not be told that it
+// may repeat a request of which a part is replicated.
+func (p *passage) afterPartial(settled []visit, err error) error {
+	for _, v := range settled {
+		if !p.IsSafe() && v.Replicated() && api.CodeOf(err) != api.CodeStateUnusable {
+			return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %v", err)
+		}
+	}
+	return err
+}
+
+// leave ends the visits, and releases the slot. Calls after the first do nothing.
+func (p *passage) leave() {
+	for i := len(p.visits) - 1; i >= 0; i-- {
+		p.visits[i].Leave(p.outcome)
+	}
+	p.visits = nil
+	p.releaseSlot()
+	if p.delay != nil {
+		p.delay.End()
+	}
+}
+
+func (p *passage) releaseSlot() {
+	if p.hold != nil && !p.unheld.Swap(true) {
+		p.hold.Release()
+	}
+}

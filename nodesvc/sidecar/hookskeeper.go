@@ -1,0 +1,52 @@
+package sidecar
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
+)
+
+// hooksKeeper is the gate's keeper for a service with hooks. The service keeps its state itself, so there is nothing to replicate. The
+// keeper only confirms that the slot is still on this node. Requests of the same key run concurrently.
+type hooksKeeper struct{ node *nodesvc.Node }
+
+// Options implements gate.Keeper.
+func (hooksKeeper) Options() gate.Options { return gate.Options{} }
+
+// Begin implements gate.Keeper.
+func (k hooksKeeper) Begin(r *gate.Request) (gate.Visit, error) {
+	if r.Key == nil {
+		return nil, nil
+	}
+	return &hooksVisit{node: k.node, request: r}, nil
+}
+
+// hooksVisit implements gate.Visit.
+type hooksVisit struct {
+	node    *nodesvc.Node
+	request *gate.Request
+	lasting context.Context // of the hold; does not end with the request
+}
+
+func (v *hooksVisit) Enter(held context.Context) error {
+	v.lasting = context.WithoutCancel(held)
+	return nil
+}
+
+func (v *hooksVisit) Settle([]byte) error {
+	err := v.node.Read(v.lasting, v.request.Key, func() error { return nil })
+	if err != nil && !v.request.IsSafe() {
+		return api.NewProblem(api.CodeOutcomeUnknown, "the node lost the slot while the service handled the request: %v", err)
+	}
+	return err
+}
+
+func (*hooksVisit) Head(int, http.Header) int { return 0 }
+func (*hooksVisit) Replicated() bool          { return true }
+func (*hooksVisit) Undone() <-chan struct{}   { return nil }
+func (*hooksVisit) LastWrite() time.Time      { return time.Time{} }
+func (*hooksVisit) Leave(gate.Outcome)        {}
