@@ -69,6 +69,16 @@ func (c FileCount) String() string {
 	return text
 }
 
+// CountOf returns the number of files of one kind.
+func (r FileReport) CountOf(kind FileWarningKind) FileCount {
+	for _, count := range r.Kinds {
+		if count.Kind == kind {
+			return count
+		}
+	}
+	return FileCount{Kind: kind}
+}
+
 // ExamplesOf returns the examples of one kind.
 func (r FileReport) ExamplesOf(kind FileWarningKind) []FileWarning {
 	return slices.DeleteFunc(slices.Clone(r.Examples), func(w FileWarning) bool { return w.Kind != kind })
@@ -79,11 +89,11 @@ func (r FileReport) ExamplesOf(kind FileWarningKind) []FileWarning {
 func (r FileReport) Limited() FileReport {
 	limited := FileReport{Kinds: []FileCount{}}
 	for _, kind := range FileWarningKinds {
-		i := slices.IndexFunc(r.Kinds, func(c FileCount) bool { return c.Kind == kind && c.Count > 0 })
-		if i < 0 {
+		count := r.CountOf(kind)
+		if count.Count <= 0 {
 			continue
 		}
-		limited.Kinds = append(limited.Kinds, r.Kinds[i])
+		limited.Kinds = append(limited.Kinds, count)
 		examples := r.ExamplesOf(kind)
 		for _, w := range examples[:min(len(examples), FileExamplesMax)] {
 			for _, text := range []*string{&w.Path, &w.KeptAt, &w.Reason, &w.Remedy} {

@@ -234,6 +234,13 @@ groups:
         annotations:
           summary: The service has failed all attempts of {{ $value }} alarms.
           description: "`stead alarms` has the errors. After the repair, run `stead alarms replay --all`."
+      - alert: SteadFilesNotReplicated
+        expr: sum by (cluster, instance, kind) (stead_sidecar_unreplicated_files) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} files that are not replicated ({{ $labels.kind }})."
+          description: No other node has their bytes. `stead doctor` names the files, and says what to do.
       - alert: SteadNotScraped
         expr: up == 0 and on (cluster, job, instance) last_over_time(stead_build_info[1d])
         for: 15m

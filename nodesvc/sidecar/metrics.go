@@ -3,6 +3,7 @@ package sidecar
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/collector"
 	"github.com/stead-io/stead/nodesvc/memorystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -16,6 +17,7 @@ func (s *Sidecar) registry() *prometheus.Registry {
 	counter(registry, "stead_sidecar_tunnels_total", "Connections that changed to another protocol, such as WebSocket.",
 		func() float64 { return float64(s.tunnels.total.Load()) })
 	s.databaseMetrics(registry)
+	s.fileMetrics(registry)
 	s.memoryMetrics(registry)
 	return registry
 }
@@ -48,6 +50,31 @@ func (s *Sidecar) databaseMetrics(registry *prometheus.Registry) {
 		read(func(stats sqlite.Stats) uint64 { return stats.Placed }))
 	gauge(registry, "stead_sidecar_sqlite_open_databases", "SQLite databases that the sidecar has open.",
 		read(func(stats sqlite.Stats) uint64 { return stats.Open }))
+}
+
+// fileMetrics are 0 without --sqlite.
+func (s *Sidecar) fileMetrics(registry *prometheus.Registry) {
+	for _, kind := range api.FileWarningKinds {
+		labels := prometheus.Labels{"kind": string(kind)}
+		registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "stead_sidecar_file_warnings_total", ConstLabels: labels,
+			Help: "Warnings about files of the service that are not replicated: set_aside, damaged, unwatched or unmatched.",
+		}, func() float64 {
+			if s.warnings == nil {
+				return 0
+			}
+			return float64(s.warnings.Total(kind))
+		}))
+		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "stead_sidecar_unreplicated_files", ConstLabels: labels,
+			Help: "Files with such a warning that still exist; at most 2,000 of each kind are counted.",
+		}, func() float64 {
+			if s.warnings == nil {
+				return 0
+			}
+			return float64(s.warnings.Report().CountOf(kind).Count)
+		}))
+	}
 }
 
 // memoryMetrics are 0 without --memory-state.

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/memorystate"
@@ -33,6 +34,7 @@ type Sidecar struct {
 	state     *keystate.Store     // nil: the sidecar replicates no state
 	databases *sqlite.Replicator  // nil: the service has none
 	pattern   *patternCheck       // of databases
+	warnings  *filewarnings.List  // about files beside the databases; nil without these
 	memory    *memorystate.States // nil: the service keeps nothing in memory that is replicated
 	gate      *gate.Gate          // nil: slots have no state
 	local     *localPort          // nil: slots have no state

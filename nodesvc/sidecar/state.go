@@ -27,6 +27,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	}
 	s.state = state
 	if s.config.SQLite != "" {
+		s.openWarnings(config)
 		s.openDatabases()
 	}
 	config.Service, config.State = state, api.StateManaged
@@ -66,6 +67,9 @@ func (s *Sidecar) closeGate(ctx context.Context) {
 func (s *Sidecar) closeState() error {
 	if s.state == nil {
 		return nil
+	}
+	if s.warnings != nil {
+		s.warnings.Close()
 	}
 	return s.state.Close()
 }

@@ -42,6 +42,7 @@ tests:
       - {series: 'stead_node_beat_failures_total{cluster="a",instance="n1"}', values: '0x90'}
       - {series: 'stead_node_alarms_late{cluster="a",instance="n1"}', values: '0x40 5x5 0x50'}
       - {series: 'stead_node_alarms_dead{cluster="a",instance="n1"}', values: '0x90'}
+      - {series: 'stead_sidecar_unreplicated_files{cluster="a",instance="n1",kind="unmatched"}', values: '0x40 1x3 0x50'}
       - {series: 'stead_webhook_lag_seconds{cluster="a",webhook="w",instance="c1"}', values: '0x90'}
       - {series: 'stead_certificate_expires_timestamp_seconds{cluster="a",instance="n1"}', values: '9999999999x90'}
       - {series: 'stead_build_info{cluster="a",version="1",revision="a",instance="c1"}', values: '1x90'}
@@ -460,6 +461,16 @@ tests:
       - expr: count without (alertstate) (ALERTS{alertname="SteadAlarmsDead", alertstate="firing"})
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadAlarmsDead", cluster="a", severity="ticket"}', value: 1}]
+
+  - name: SteadFilesNotReplicated
+    interval: 1m
+    input_series:
+      - {series: 'stead_sidecar_unreplicated_files{cluster="a",instance="n1",kind="set_aside"}', values: '2x99'}
+      - {series: 'stead_sidecar_unreplicated_files{cluster="a",instance="n1",kind="unmatched"}', values: '0x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadFilesNotReplicated", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadFilesNotReplicated", cluster="a", instance="n1", kind="set_aside", severity="ticket"}', value: 1}]
 
   - name: SteadNodeBeatsFail
     interval: 1m
