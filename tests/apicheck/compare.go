@@ -2,7 +2,8 @@
 //
 // Describe writes the API of several packages as one Go file. A type has one name there, the one that programs use,
 // wherever it is defined: renaming or moving a type behind an alias changes nothing. Compare type-checks two such
-// files and has golang.org/x/exp/apidiff compare them.
+// files and has golang.org/x/exp/apidiff compare them. Record adds the import paths, so that Check notices a type that
+// has moved without an alias.
 package apicheck
 
 import (

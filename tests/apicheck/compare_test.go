@@ -98,11 +98,47 @@ func TestCompare(t *testing.T) {
 	f("what only Stead's parts use", []string{"type State struct { Slots int }", "type State struct { Places int }", "func (Stats) Merge(other Stats) {}", ""})
 }
 
+// TestCheck: a record has the import paths and the methods of all types that package service leads to.
+func TestCheck(t *testing.T) {
+	const module = "example.org/stead"
+	recorded, err := Record(module, WithReachable(module, []Package{{Types: checkSources(t, engine, service)[module+"/service"]}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := func(name string, sources []string, want ...string) {
+		t.Helper()
+		if got, err := Check(module, recorded, checkSources(t, sources...)); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: %v\n got %q\nwant %q", name, err, got, want)
+		}
+	}
+	const state, importMotor = "type State struct { Slots int }", "\nimport \"example.org/stead/motor\"\n"
+	motor, user := "package motor\n"+state, strings.NewReplacer("package service", "package service"+importMotor, "engine.State ", "motor.State ").Replace(service)
+	alias := strings.NewReplacer("package engine", "package engine"+importMotor, state, "type State = motor.State").Replace(engine)
+
+	f("nothing", []string{engine, service})
+	f("a type moved, with an alias", []string{motor, alias, user})
+	f("a type moved", []string{motor, strings.Replace(engine, state, "", 1), user}, "example.org/stead/engine: State removed")
+	f("a package renamed", []string{strings.Replace(engine, "package engine", "package motor", 1), strings.ReplaceAll(service, "engine", "motor")},
+		"example.org/stead/engine: removed")
+	f("a type copied", []string{motor, engine, user}, "(*service.Node).State: changed from func() *engine.State to func() *motor.State")
+	f("a field of a method's result removed", []string{strings.Replace(engine, "Slots int", "", 1), service}, "engine.State.Slots: removed")
+}
+
 // describeSources describes package service.
 func describeSources(t *testing.T, engine, service string) []byte {
 	t.Helper()
+	text, err := Describe("example.org/stead", []Package{{Types: checkSources(t, engine, service)["example.org/stead/service"]}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+// checkSources type-checks packages of one file each. A package comes after those that it imports.
+func checkSources(t *testing.T, sources ...string) imports {
+	t.Helper()
 	found := make(imports)
-	for _, source := range []string{engine, service} {
+	for _, source := range sources {
 		files := token.NewFileSet()
 		file, err := parser.ParseFile(files, "", source, 0)
 		if err != nil {
@@ -114,9 +150,5 @@ func describeSources(t *testing.T, engine, service string) []byte {
 			t.Fatal(err)
 		}
 	}
-	text, err := Describe("example.org/stead", []Package{{Types: found["example.org/stead/service"]}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text
+	return found
 }

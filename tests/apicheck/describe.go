@@ -44,12 +44,17 @@ func Describe(module string, packages []Package) ([]byte, error) {
 		imports:      make(map[string]string),
 	}
 	d.nameTypes(packages)
+	paths := make(map[string]string) // by public name
 	for _, p := range packages {
 		for _, name := range p.names() {
 			object := p.Types.Scope().Lookup(name)
 			if object == nil {
 				return nil, fmt.Errorf("package %s has no %s", p.Types.Path(), name)
 			}
+			if other := paths[publicName(object)]; other != "" {
+				return nil, fmt.Errorf("cannot describe %s of both %s and %s", name, other, p.Types.Path())
+			}
+			paths[publicName(object)] = p.Types.Path()
 			d.declare(object)
 		}
 	}
@@ -83,7 +88,7 @@ func (d *description) nameTypes(packages []Package) {
 					continue
 				}
 				named, ok := types.Unalias(object.Type()).(*types.Named)
-				if ok && named.TypeArgs() == nil && d.isOurs(named.Obj()) && d.names[named.Obj()] == "" {
+				if ok && (named.TypeArgs() == nil || isGenericAlias(object)) && d.isOurs(named.Obj()) && d.names[named.Obj()] == "" {
 					d.names[named.Obj()] = publicName(object)
 					d.show(named.Obj())
 				}
@@ -92,9 +97,7 @@ func (d *description) nameTypes(packages []Package) {
 	}
 }
 
-func (d *description) isOurs(object types.Object) bool {
-	return object.Pkg() != nil && strings.HasPrefix(object.Pkg().Path()+"/", d.module+"/")
-}
+func (d *description) isOurs(object types.Object) bool { return isIn(d.module, object) }
 
 func publicName(object types.Object) string {
 	name := object.Pkg().Name()
@@ -126,9 +129,26 @@ func (d *description) declare(object types.Object) {
 	case *types.TypeName:
 		aliased := types.Unalias(object.Type())
 		if named, ok := aliased.(*types.Named); !ok || d.names[named.Obj()] != name {
-			d.declarations[name] = "type " + name + " = " + d.typeOf(aliased, true)
+			d.declarations[name] = "type " + name + d.parametersOf(object) + " = " + d.typeOf(aliased, true)
 		}
 	}
+}
+
+// parametersOf writes the type parameters of a generic alias.
+func (d *description) parametersOf(object *types.TypeName) string {
+	if !isGenericAlias(object) {
+		return ""
+	}
+	var list []string
+	for parameter := range object.Type().(*types.Alias).TypeParams().TypeParams() {
+		list = append(list, parameter.Obj().Name()+" "+d.typeOf(parameter.Constraint(), true))
+	}
+	return "[" + strings.Join(list, ", ") + "]"
+}
+
+func isGenericAlias(object *types.TypeName) bool {
+	alias, ok := object.Type().(*types.Alias)
+	return ok && alias.TypeParams().Len() > 0
 }
 
 // signature writes what follows the name of a function. Generic ones must have a body.
@@ -165,6 +185,9 @@ func (d *description) typeOf(t types.Type, visible bool) string {
 // qualifiedName matches the names of types as replaceNames has go/types write them.
 var qualifiedName = regexp.MustCompile(`<([^<>\s]+)>\.(\w+)`)
 
+// generatedName matches the names that the compiler gives to results.
+var generatedName = regexp.MustCompile(`#rv\d+`)
+
 // replaceNames writes a type with other names for the types that it mentions.
 func replaceNames(t types.Type, replace func(*types.TypeName) string) string {
 	packages := make(map[string]*types.Package)
@@ -172,6 +195,7 @@ func replaceNames(t types.Type, replace func(*types.TypeName) string) string {
 		packages[p.Path()] = p
 		return "<" + p.Path() + ">"
 	})
+	text = generatedName.ReplaceAllString(text, "_")
 	return qualifiedName.ReplaceAllStringFunc(text, func(found string) string {
 		parts := qualifiedName.FindStringSubmatch(found)
 		if object, ok := packages[parts[1]].Scope().Lookup(parts[2]).(*types.TypeName); ok {

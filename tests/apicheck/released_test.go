@@ -3,11 +3,10 @@ package apicheck
 import (
 	"flag"
 	"fmt"
-	"go/parser"
-	"go/token"
 	"go/types"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -16,24 +15,12 @@ import (
 
 var record = flag.String("record", "", "record the API of the work tree in this directory as released")
 
-const (
-	module   = "github.com/stead-io/stead"
-	released = "testdata/released.go"
-)
+const module = "github.com/stead-io/stead"
 
-// promised are the packages whose exported API must stay compatible, some with only a few names.
-var promised = []struct {
-	path string
-	only []string
-}{
-	{path: "api"},
-	{path: "api/client"},
-	{path: "api/ring"},
-	{path: "nodesvc"},
-	{path: "controlplane"},
-	{path: "dataplane"},
-	{path: "api/ownership", only: []string{"Seq"}},                                 // to implement nodesvc.Durable
-	{path: "api/transport", only: []string{"Files", "LoadCertificate", "LoadTLS"}}, // to fill in the Security of a Config
+// promised are the packages whose exported API must stay compatible, with all types that it leads to.
+var promised = []string{
+	"api", "api/client", "api/ownership", "api/ring", "api/slotfeed", "api/transport", "controlplane", "dataplane",
+	"nodesvc", "nodesvc/collector", "nodesvc/kv", "nodesvc/slotstore", "tests/solo",
 }
 
 const header = `// Package released is the exported API as of commit %s, for TestReleasedAPI to compare with.
@@ -41,38 +28,40 @@ const header = `// Package released is the exported API as of commit %s, for Tes
 //
 // Nodesvc_Open is what programs call nodesvc.Open. Names that begin with a lower-case letter are those of types that
 // programs meet without naming them.
+//
 `
 
-// TestReleasedAPI fails if a program that was written against the released API may no longer compile.
+// TestReleasedAPI fails if a program that was written against a released API may no longer compile.
 func TestReleasedAPI(t *testing.T) {
 	if *record != "" {
 		recordAPI(t, *record)
 		return
 	}
-	before, err := os.ReadFile(released)
-	if err != nil {
-		t.Fatal(err)
+	releases, err := filepath.Glob("testdata/*.go")
+	if err != nil || len(releases) == 0 {
+		t.Fatalf("no release is recorded: %v", err)
 	}
-	parsed, err := parser.ParseFile(token.NewFileSet(), released, before, parser.ImportsOnly)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var imported []string
-	for _, spec := range parsed.Imports {
-		imported = append(imported, strings.Trim(spec.Path.Value, `"`))
-	}
-	after, importer := describe(t, "../..", imported...)
-	broken, err := Compare(before, after, importer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(broken) > 0 {
-		t.Errorf(`programs written against the released API may no longer compile:
+	for _, file := range releases {
+		recorded, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		paths, err := ImportPaths(recorded)
+		if err != nil {
+			t.Fatal(err)
+		}
+		broken, err := Check(module, recorded, load(t, "../..", paths))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(broken) > 0 {
+			t.Errorf(`programs written against a released API may no longer compile:
 
   %s
 
-Bring back what is missing. If it has a better name now, keep the old one beside it, as an alias or a function that calls
-the new one, marked "// Deprecated: use X." What was released is in tests/apicheck/%s.`, strings.Join(broken, "\n  "), released)
+Bring back what is missing. If it has a better name or place now, keep the old one beside it, as an alias or a function that
+calls the new one, marked "// Deprecated: use X." What was released is in tests/apicheck/%s.`, strings.Join(broken, "\n  "), file)
+		}
 	}
 }
 
@@ -82,44 +71,45 @@ func recordAPI(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, _ := describe(t, dir)
+	var paths []string
+	for _, path := range promised {
+		paths = append(paths, module+"/"+path)
+	}
+	found := load(t, dir, paths)
+	var described []Package
+	for _, path := range paths {
+		if found[path] == nil {
+			t.Fatalf("cannot load %s", path)
+		}
+		described = append(described, Package{Types: found[path]})
+	}
+	text, err := Record(module, WithReachable(module, described))
+	if err != nil {
+		t.Fatal(err)
+	}
 	name := strings.TrimSpace(string(commit))
-	if err := os.WriteFile(released, append(fmt.Appendf(nil, header, name, name), text...), 0o644); err != nil {
+	if err := os.WriteFile("testdata/"+name+".go", append(fmt.Appendf(nil, header, name, name), text...), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// describe writes the API of the work tree in a directory. The importer finds all packages that it mentions, and others.
-func describe(t *testing.T, dir string, others ...string) ([]byte, types.Importer) {
+// load returns packages of the work tree in a directory, and those that they import. It leaves out those that it cannot load.
+func load(t *testing.T, dir string, paths []string) imports {
 	t.Helper()
-	patterns := others
-	for _, p := range promised {
-		patterns = append(patterns, module+"/"+p.path)
-	}
 	config := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedImports | packages.NeedDeps | packages.NeedExportFile}
-	loaded, err := packages.Load(config, patterns...)
+	loaded, err := packages.Load(config, paths...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := make(imports)
 	packages.Visit(loaded, nil, func(p *packages.Package) {
-		for _, err := range p.Errors {
-			t.Error(err)
+		if len(p.Errors) > 0 {
+			t.Error(p.Errors)
+		} else {
+			found[p.PkgPath] = p.Types
 		}
-		found[p.PkgPath] = p.Types
 	})
-	if t.Failed() {
-		t.FailNow()
-	}
-	var described []Package
-	for _, p := range promised {
-		described = append(described, Package{Types: found[module+"/"+p.path], Only: p.only})
-	}
-	text, err := Describe(module, described)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return text, found
+	return found
 }
 
 // imports are packages by path.
