@@ -51,12 +51,12 @@ func extract(path string, header *tar.Header, content io.Reader) error {
 	if header.Typeflag == tar.TypeDir {
 		return os.MkdirAll(path, 0o700)
 	}
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o600)
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, header.FileInfo().Mode().Perm())
 	if err != nil {
 		return err
 	}
 	_, err = io.Copy(file, content)
-	return errors.Join(err, file.Close())
+	return errors.Join(err, file.Close(), os.Chtimes(path, header.ModTime, header.ModTime))
 }
 
 // startControl starts a control plane of one member and returns its address once it leads.

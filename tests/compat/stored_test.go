@@ -80,15 +80,17 @@ func TestStoredFiles(t *testing.T) {
 		if err := json.Unmarshal(text, &want); err != nil {
 			t.Fatal(err)
 		}
-		f := func(what string, test func(t *testing.T, dir string, want expected)) {
-			t.Run(filepath.Base(release)+"/"+what, func(t *testing.T) {
-				t.Parallel()
-				test(t, unpack(t, filepath.Join(release, "data.tar.gz")), want)
-			})
-		}
-		f("cluster", testCluster)
-		f("proxy alone", testProxyAlone)
-		f("snapshot", testSnapshot)
+		t.Run(filepath.Base(release), func(t *testing.T) { // one at a time: all releases have recorded the same addresses
+			f := func(what string, test func(t *testing.T, dir string, want expected)) {
+				t.Run(what, func(t *testing.T) {
+					t.Parallel()
+					test(t, unpack(t, filepath.Join(release, "data.tar.gz")), want)
+				})
+			}
+			f("cluster", testCluster)
+			f("proxy alone", testProxyAlone)
+			f("snapshot", testSnapshot)
+		})
 	}
 }
 

@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""Runs small clusters of sidecars and keeps their files, with what clients saw.
+
+    record_sidecars.py BINARY DIRECTORY
+
+BINARY is the stead of a release. DIRECTORY/sidecars gets an archive and a JSON file for each kind of state and way to end.
+"""
+
+import json
+import pathlib
+import socket
+import sys
+import tarfile
+import tempfile
+import urllib.parse
+from typing import Any
+
+from record import CONTROL, NODES, PROXY, RAFT, Cluster, get, request, wait_for
+
+SERVICE = pathlib.Path(__file__).parent / "testdata" / "service.py"
+SIDECARS = {"s1": NODES["n1"], "s2": NODES["n2"]}
+KEYS = [urllib.parse.quote(key) for key in (*[f"{habit}-{i}" for habit in ("open", "closed") for i in range(4)], "grüß dich", "k" * 200)]
+ALARMS: dict[str, tuple[str, dict[str, Any]]] = {  # by name: the key, and the alarm without its path
+    "waiting": ("open-0", {"in": 9 * 365 * 86400, "body": "in nine years", "headers": {"Content-Type": "text/plain"}}),
+    "paused": ("closed-0", {"body": "from the paused alarm"}),
+    "dead": ("closed-1", {"attempts": 1}),
+}
+
+
+def start_sidecar(cluster: Cluster, name: str, kind: str) -> None:
+    """Starts a sidecar with its service. Its ttl is long, so that nothing changes until the test starts it again."""
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    directory = cluster.root / f"{name}-service"
+    directory.mkdir()
+    state = ["--sqlite", f"{directory}/{{key}}.db"] if kind == "sqlite" else ["--memory-state"]
+    cluster.start(name, "sidecar", "--id", name, "--listen", SIDECARS[name], "--control", CONTROL, "--ttl", "10m", "--health", "",
+                  "--upstream", f"127.0.0.1:{port}", *state, "--", sys.executable, str(SERVICE), str(port), str(directory), kind)
+
+
+def send(method: str, path: str, body: str = "") -> str:
+    """Sends a request that must succeed through the proxy."""
+    response, said = request(PROXY, method, path, {}, body.encode())
+    if response.status not in (200, 201):
+        raise RuntimeError(f"{method} {path}: {response.status} {said!r}")
+    return said.decode()
+
+
+def write(cluster: Cluster) -> None:
+    """Writes lines, one of them longer than a page, and schedules the alarms."""
+    for number in range(3):
+        for key in KEYS:
+            send("POST", f"/{key}/add", f"line {number} of {key[:20]}")
+    send("POST", "/open-1/add", "long " * 1000)
+    cluster.run("alarms", "pause", ALARMS["paused"][0])
+    for name, (key, alarm) in ALARMS.items():
+        send("PUT", f"/.stead/alarms/{name}?key={key}", json.dumps(alarm | {"path": f"/{key}/{'fail' if name == 'dead' else 'add'}"}))
+    wait_for("the alarm to fail", lambda: get(PROXY, f"/.stead/alarms/dead?key={ALARMS['dead'][0]}")["status"] == "dead")
+
+
+def record(cluster: Cluster, kind: str, end: str) -> dict[str, Any]:
+    """Has a cluster store things, ends it, and returns what clients saw last."""
+    cluster.start("c1", "control", "--name", "c1", "--listen", CONTROL, "--raft-listen", RAFT, "--slots", "256", "--replicas", "2",
+                  "--keys", "path:/{key}/", "--plan-delay", "500ms")
+    for name in SIDECARS:
+        start_sidecar(cluster, name, kind)
+    cluster.start("p1", "proxy", "--id", "p1", "--listen", PROXY, "--control", CONTROL)
+    wait_for("the slots to settle", cluster.settled)
+    write(cluster)
+    cluster.run("backup", "--out", str(cluster.root / "backup"))
+    seen = {
+        "kind": kind,
+        "end": end,
+        "lines": {key: send("GET", f"/{key}/lines") for key in KEYS},
+        "alarms": {name: {"key": key, "shown": get(PROXY, f"/.stead/alarms/{name}?key={key}")} for name, (key, _) in ALARMS.items()},
+    }
+    for name in ("p1", *SIDECARS, "c1"):
+        (cluster.stop if end == "stopped" else cluster.kill)(name)
+    return seen
+
+
+def pack(root: pathlib.Path, path: pathlib.Path) -> None:
+    """Writes the archive. It has the times of files in nanoseconds, because a sidecar may compare them."""
+    def exact(member: tarfile.TarInfo) -> tarfile.TarInfo:
+        member.pax_headers = {"mtime": "%d.%09d" % divmod((root / member.name).stat().st_mtime_ns, 10**9)}
+        return member
+
+    with tarfile.open(path, "w:gz", format=tarfile.PAX_FORMAT) as archive:
+        for name in ("c1", "s1", "s1-service", "s2", "s2-service", "backup"):
+            archive.add(root / name, name, filter=exact)
+
+
+def main(binary: str, directory: pathlib.Path) -> None:
+    """Records each kind of state with each way to end."""
+    directory.mkdir(parents=True, exist_ok=True)
+    for kind in ("sqlite", "memory"):
+        for end in ("stopped", "killed"):
+            with tempfile.TemporaryDirectory() as root:
+                cluster = Cluster(binary, pathlib.Path(root))
+                try:
+                    seen = record(cluster, kind, end)
+                finally:
+                    for name in list(cluster.running):
+                        cluster.kill(name)
+                pack(cluster.root, directory / f"{kind}-{end}.tar.gz")
+                (directory / f"{kind}-{end}.json").write_text(json.dumps(seen, indent=1) + "\n")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    main(sys.argv[1], pathlib.Path(sys.argv[2]) / "sidecars")
