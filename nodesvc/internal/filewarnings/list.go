@@ -77,7 +77,9 @@ func (l *List) Warn(w api.FileWarning) {
 	defer l.mu.Unlock()
 	known := l.files.find(w)
 	if known != nil && known.Kind == w.Kind && known.Path == w.Path && (!isEvent(w.Kind) || now.Sub(known.added) < repeatAfter) {
-		known.repeats.Add(1)
+		if known.repeats.Add(1) == 1 && known.added.IsZero() { // only an earlier process has logged it
+			l.log.write(w, now)
+		}
 		return
 	}
 	if l.log.write(w, now) {

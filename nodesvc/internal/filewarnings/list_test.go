@@ -168,6 +168,16 @@ func TestManyFilesDoNotHideOthers(t *testing.T) {
 	})
 }
 
+func TestLoggedAgainAfterRestart(t *testing.T) {
+	withList(t, func(f *fixture) {
+		f.unmatched(f.create("users.db"))
+		f.restart()
+		f.unmatched(f.path("users.db"))
+		f.unmatched(f.path("users.db"))
+		f.expectLines("users.db", 2)
+	})
+}
+
 func TestManyDirectoriesAreLoggedAndLimited(t *testing.T) {
 	withList(t, func(f *fixture) {
 		for i := range 2 * filesFinalMax {

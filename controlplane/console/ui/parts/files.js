@@ -24,7 +24,7 @@ export function fileList(report, now) {
       rows.length ? table({
         label: titles[kind], rows, key: file => `${rows.indexOf(file)}`, columns: [
           { name: 'File', cell: name },
-          { name: 'Since', minor: true, cell: ({ time }) => clock(new Date(time), now) },
+          { name: 'Since', minor: true, cell: ({ time }) => h('div', { class: 'word' }, clock(new Date(time), now)) },
           { name: 'Why', minor: true, cell: ({ reason }) => h('div', { class: 'word' }, reason) },
           { name: 'What to do', cell: ({ remedy }) => h('div', { class: 'word' }, remedy) },
         ],
