@@ -8,4 +8,7 @@ DEFAULT_AUTO_FIELD = "django.db.models.AutoField"
 ROOT_URLCONF = "notes.views"
 ALLOWED_HOSTS = ["127.0.0.1"]
 SECRET_KEY = "only for tests"
-LOGGING = {"version": 1, "handlers": {"stderr": {"class": "logging.StreamHandler"}}, "root": {"handlers": ["stderr"]}}
+LOGGING = {  # without DEBUG, Django prints no exception
+    "version": 1, "disable_existing_loggers": False,
+    "handlers": {"stderr": {"class": "logging.StreamHandler"}}, "root": {"handlers": ["stderr"]},
+}
