@@ -10,10 +10,11 @@ import (
 // whose response is not settled, or a state that the service is sending. What the service sends on other connections meanwhile may
 // show that change, and waits.
 type activity struct {
-	entry  *entry
-	writes bool          // a change is likely; false: it is a safe request
-	done   chan struct{} // closed by end
-	failed bool          // its change is not replicated; set before done is closed
+	entry   *entry
+	writes  bool          // a change is likely; false: it is a safe request
+	done    chan struct{} // closed by end
+	failed  bool          // its change is not replicated; set before done is closed
+	awaited bool          // something has waited for it; the entry's lock guards it
 }
 
 func (e *entry) beginActivity(writes bool) *activity {
@@ -38,6 +39,15 @@ func (a *activity) end(replicated bool) {
 	}
 }
 
+func (a *activity) isAwaited() bool {
+	if a == nil {
+		return false
+	}
+	a.entry.mu.Lock()
+	defer a.entry.mu.Unlock()
+	return a.awaited
+}
+
 // awaitRunning waits for the activities that are in progress now; later ones cannot have changed what has arrived. It waits for safe
 // requests only if all is true. It returns errOutdated if a change is not replicated.
 func (e *entry) awaitRunning(ctx context.Context, all bool) error {
@@ -45,6 +55,7 @@ func (e *entry) awaitRunning(ctx context.Context, all bool) error {
 	e.mu.Lock()
 	for a := range e.running {
 		if all || a.writes {
+			a.awaited = true
 			awaited = append(awaited, a)
 		}
 	}
@@ -65,8 +76,8 @@ func (e *entry) awaitRunning(ctx context.Context, all bool) error {
 const (
 	// pollAfter is after how long a safe request counts as a long poll: other requests and streams of its key stop waiting for it.
 	pollAfter = 250 * time.Millisecond
-	// pollPathTime is for how long further requests of the key for the same path count as polls from their start. Otherwise each
-	// write would wait for the polls that the last one has woken.
+	// pollPathTime is for how long further requests of the key for the same path count as polls from their start, after one
+	// has made others wait. Otherwise each write would wait for the polls that the last one has woken.
 	pollPathTime = time.Minute
 	pollPathsMax = 4 // of a key
 )

@@ -5,12 +5,13 @@
 //
 // The service has a copy of the key's state. The package counts the copies: every request tells the service the number of the copy
 // that it must have. If the service has another one, it gets the state first. It returns the new state with its response, or
-// a record of the change, which is appended to the state. The package holds the response back until that is on all replicas in sync.
+// a record of the change, which is appended to the state. The gate holds the response back until that is on all replicas in sync.
 // If Config.Warm is set, it also passes the changes on to the services of replicas.
 //
 // Its invariants:
 //
 //   - No response is released before every state that it may depend on is replicated.
+//   - What the service sends on a socket, in a stream or to a long poll waits for the key's changes in progress.
 //   - What cannot be replicated is undone: the copy gets a new number, so that the service gets the last common state, and responses
 //     that depend on the old copy become errors.
 //

@@ -49,6 +49,13 @@ func (t *turns) end() {
 	t.beginNext()
 }
 
+// hasWaiting reports whether a request waits for its turn.
+func (t *turns) hasWaiting() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.waiting) > 0
+}
+
 func (t *turns) beginNext() {
 	for len(t.waiting) > 0 {
 		next := t.waiting[0]

@@ -85,7 +85,9 @@ func (v *visit) Enter(held context.Context) error {
 		v.running = e.beginActivity(false)
 	}
 	v.pollTime = time.AfterFunc(v.states.pollAfter, func() {
-		e.addPollPath(path)
+		if e.turns.hasWaiting() || v.running.isAwaited() {
+			e.addPollPath(path)
+		}
 		v.becomePoll()
 	})
 	return nil

@@ -71,7 +71,7 @@ func (g *Gate) awaitLastWrite(of Request, notice <-chan struct{}) {
 func (g *Gate) replicate(of Request) (lastWrite time.Time) {
 	ctx, cancel := context.WithTimeout(g.open, g.config.MoveGrace)
 	defer cancel()
-	of.HTTP = (&http.Request{Method: http.MethodGet, URL: &url.URL{Path: "/"}, Header: make(http.Header)}).WithContext(ctx)
+	of.HTTP = (&http.Request{Method: http.MethodGet, URL: new(url.URL), Header: make(http.Header)}).WithContext(ctx)
 	p := &passage{Request: of, gate: g}
 	defer p.leave()
 	if p.enter() != nil {

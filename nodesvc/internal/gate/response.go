@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"net/http"
@@ -146,9 +147,7 @@ func (r *Response) settle() error {
 	if r.err != nil {
 		return r.err
 	}
-	if r.err = r.passage.settle(); r.err == nil {
-		r.err = interruption
-	}
+	r.err = cmp.Or(interruption, r.passage.settle())
 	return r.err
 }
 

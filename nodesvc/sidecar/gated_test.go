@@ -1,0 +1,152 @@
+package sidecar
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	_ "modernc.org/sqlite"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+)
+
+// gated is a sidecar with state, in front of a service that writes its responses byte by byte.
+type gated struct {
+	keepers   keepers
+	sidecar   *Sidecar
+	control   *takingControl
+	directory string   // of the databases
+	handlers  sync.Map // by key
+	keys      int
+	slots     map[api.Slot]bool // of the keys so far
+}
+
+// takingControl is a control plane that can give slots to another node.
+type takingControl struct {
+	*hooksControl
+	mu     sync.Mutex
+	last   api.SlotFeed
+	onFeed func(api.SlotFeed)
+}
+
+func (c *takingControl) WatchSlots(ctx context.Context, onFeed func(api.SlotFeed)) error {
+	return c.hooksControl.WatchSlots(ctx, func(feed api.SlotFeed) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.last, c.onFeed = feed, onFeed
+		onFeed(feed)
+	})
+}
+
+func openGated(t *testing.T, k keepers) *gated {
+	t.Helper()
+	g := &gated{keepers: k, directory: t.TempDir(), slots: make(map[api.Slot]bool)}
+	service := httptest.NewServer(g)
+	t.Cleanup(service.Close)
+	state := api.StateManaged
+	if k.hooks {
+		state = api.StateHooks
+	}
+	g.control = &takingControl{hooksControl: newControlOf(t, state)}
+	settings := g.control.View().Settings
+	settings.Direct = api.DirectMin
+	view, err := ring.NewView(settings, g.control.View().Table)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g.control.SetView(view)
+	config := testConfig(g.control, service.Listener.Addr().String())
+	config.Node.DataDir, config.Node.PublicListen, config.HealthFailures = t.TempDir(), "127.0.0.1:0", 1000
+	config.Hooks, config.MemoryState = k.hooks, k.memory
+	if k.sqlite {
+		config.SQLite = g.database("{key}")
+	}
+	g.sidecar = openSidecar(t, config)
+	awaitStatus(t, g.sidecar, http.StatusNoContent)
+	return g
+}
+
+// ServeHTTP is the service.
+func (g *gated) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	handler, found := g.handlers.Load(r.Header.Get(api.HeaderKey))
+	if !found {
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
+	_, _ = io.Copy(io.Discard, r.Body)
+	if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+		defer conn.Close()
+		handler.(func(net.Conn, *http.Request))(conn, r)
+	}
+}
+
+// serve sets how the service responds to requests for a key.
+func (g *gated) serve(key string, respond func(net.Conn, *http.Request)) {
+	g.handlers.Store(key, respond)
+}
+
+// newKey returns a key in a slot that no earlier one has.
+func (g *gated) newKey() string {
+	for {
+		g.keys++
+		if key := fmt.Sprint("key", g.keys); !g.slots[g.slot(key)] {
+			g.slots[g.slot(key)] = true
+			return key
+		}
+	}
+}
+
+func (g *gated) slot(key string) api.Slot { return g.control.View().Slot([]byte(key)) }
+
+func (g *gated) database(key string) string { return filepath.Join(g.directory, key+".db") }
+
+// insert commits a change of the key's database.
+func (g *gated) insert(t *testing.T, key string) {
+	db, err := sql.Open("sqlite", g.database(key)+"?_pragma=busy_timeout(30000)")
+	if err == nil {
+		_, err = db.Exec("CREATE TABLE IF NOT EXISTS t (n); INSERT INTO t VALUES (1)")
+		err = errors.Join(err, db.Close())
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// isReplicated reports whether the store has each kind of state of the key. With hooks, the slot must still be on the node.
+func (g *gated) isReplicated(key string) bool {
+	_, is := g.sidecar.node.Epoch(g.slot(key))
+	if g.keepers.sqlite {
+		files, _ := g.sidecar.state.Files(g.slot(key), []byte(key))
+		is = is && len(files) == 1
+	}
+	if g.keepers.memory {
+		value, _ := g.sidecar.state.Value(g.slot(key), []byte(key))
+		is = is && string(value) == secret
+	}
+	return is
+}
+
+// takeAway gives the key's slot to another node, and returns when the sidecar knows that.
+func (g *gated) takeAway(t *testing.T, key string) {
+	c, other := g.control, api.Replica{Node: "other", Store: "0123456789abcdef0123456789abcdef"}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last.Cursor.Index++
+	c.last.Full = false
+	c.last.Nodes = append(c.last.Nodes[:1:1], api.SlotNode{ID: other.Node, Address: "127.0.0.1:1", Store: other.Store, Status: api.NodeUp})
+	c.last.Slots = []api.SlotConfig{{Slot: g.slot(key), Epoch: 9, Primary: other.Node, Want: []api.NodeID{other.Node}, ISR: []api.Replica{other}}}
+	c.onFeed(c.last)
+	awaitTrue(t, "the slot to leave", func() bool {
+		_, serves := g.sidecar.node.Epoch(g.slot(key))
+		return !serves
+	})
+}
