@@ -105,6 +105,14 @@ func SendAgain(w http.ResponseWriter, r *http.Request, problem *api.Problem) {
 	c.node.redirect(w, r, status, c.route.Slot)
 }
 
+// AllowRepeat says that a guarded request may be repeated although updates were made with its context so far: they were not its own, or
+// it is idempotent. WriteError can then redirect it.
+func AllowRepeat(r *http.Request) {
+	if c := requestContextFrom(r.Context()); c != nil {
+		c.appended.Store(false)
+	}
+}
+
 // refusedContext returns the requestContext of a request that gets an error, or nil.
 func refusedContext(r *http.Request) *requestContext {
 	c := requestContextFrom(r.Context())

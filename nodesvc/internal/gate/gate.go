@@ -75,6 +75,7 @@ func (g *Gate) Handler(service http.Handler) http.Handler {
 				nodesvc.WriteError(w, r, err)
 				return
 			}
+			nodesvc.AllowRepeat(r) // keepers replicate the changes of others with its hold, too
 		}
 	})
 }
