@@ -84,7 +84,8 @@ func newChangeLimiter(engine *Engine, pace *changePace) *changeLimiter {
 // comes before others: if it missed its turn, it would have to wait for the next alarm again.
 func (l *changeLimiter) acquire(s *slot) (release func()) {
 	now := time.Now()
-	busy := l.waitsForQuiet && !l.engine.leaving.Load() && !s.isQuiet(now, l.engine.handoverTime.load())
+	hurries := l.engine.leaving.Load() || s.primary != nil && now.Before(s.primary.delays.nearUntil) // its clients wait already
+	busy := l.waitsForQuiet && !hurries && !s.isQuiet(now, l.engine.handoverTime.load())
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	isFree, isUrgent := l.free(now) > 0, s.hasStoppedAlarms(now)
