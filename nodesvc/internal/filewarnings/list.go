@@ -88,6 +88,9 @@ func (l *List) Warn(w api.FileWarning) {
 	if known != nil {
 		l.remove(known)
 	}
+	if w.KeptAt != "" {
+		l.endInPlace(w.Path)
+	}
 	l.add(&entry{FileWarning: w, added: now, lasting: isEvent(w.Kind)})
 	l.unsaved = l.unsaved || isEvent(w.Kind)
 	select {
@@ -124,6 +127,20 @@ func (l *List) add(e *entry) bool {
 func (l *List) remove(e *entry) {
 	if l.files.remove(e) && e.lasting {
 		l.report, l.unsaved = nil, true
+	}
+}
+
+// End ends the warning about a database that was not set aside but left at its path: its writes are replicated now. It costs little if
+// there is none.
+func (l *List) End(path string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.endInPlace(absolute(path))
+}
+
+func (l *List) endInPlace(path string) {
+	if e := l.files.find(api.FileWarning{Kind: api.FileSetAside, Path: path}); e != nil && e.Path == path {
+		l.remove(e)
 	}
 }
 

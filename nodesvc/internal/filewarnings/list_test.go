@@ -178,6 +178,21 @@ func TestLoggedAgainAfterRestart(t *testing.T) {
 	})
 }
 
+// TestWarningsAboutFilesThatStay: a database stays at its path after the remedy, so its warning ends in other ways.
+func TestWarningsAboutFilesThatStay(t *testing.T) {
+	withList(t, func(f *fixture) {
+		f.Warn(api.FileWarning{Kind: api.FileSetAside, Path: f.create("ann.db")})
+		f.Warn(api.FileWarning{Kind: api.FileSetAside, Path: f.create("bob.db")})
+		f.Warn(api.FileWarning{Kind: api.FileUnwatched, Path: f.create("eve.db")})
+		f.setAside("ann.db")
+		f.expect("set_aside: 2 files, unwatched: 1 file")
+		f.End(f.path("bob.db"))
+		f.End(f.path("ann.db"))
+		f.restart()
+		f.expect("set_aside: 1 file")
+	})
+}
+
 func TestManyDirectoriesAreLoggedAndLimited(t *testing.T) {
 	withList(t, func(f *fixture) {
 		for i := range 2 * filesFinalMax {

@@ -52,6 +52,9 @@ func (l *List) takeUnsaved() (saved []savedWarning, changed bool) {
 	}
 	l.unsaved, saved = false, []savedWarning{}
 	for _, e := range l.files.lasting() {
+		if e.Kind == api.FileUnwatched {
+			continue // its cause may be gone although the file stays; if not, the next process warns again
+		}
 		w := savedWarning{e.FileWarning, l.files.hasMore(e)}
 		w.Path, w.KeptAt = strconv.Quote(w.Path), strconv.Quote(w.KeptAt)
 		saved = append(saved, w)
