@@ -43,12 +43,12 @@ var mutants = []mutant{
 	// Nodes send alarms a second before their time.
 	{"sends-early", "nodesvc/alarms/runner.go", "config.Now = time.Now", "config.Now = func() time.Time { return time.Now().Add(time.Second) }"},
 	// A sidecar relays responses before the replicas have acknowledged what the service has written.
-	{"responds-early", "nodesvc/sidecar/heldresponse.go", "if h.err = h.settle(); h.err != nil {", "go func() { _ = h.settle() }()\n\tif h.err != nil {"},
+	{"responds-early", "nodesvc/internal/gate/response.go", "r.err = cmp.Or(interruption, r.passage.settle())", "r.err = cmp.Or(interruption)"},
 }
 
 // service returns what the nodes of the run must be, see chaos.Service.
 func (m mutant) service() string {
-	if strings.HasPrefix(m.file, "nodesvc/sidecar/") {
+	if strings.HasPrefix(m.file, "nodesvc/internal/gate/") {
 		return "python"
 	}
 	return "kv"
