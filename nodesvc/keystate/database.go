@@ -77,8 +77,42 @@ func (s *Store) Names(slot api.Slot) iter.Seq2[Name, error] {
 	return s.names(slot, []byte{partDatabases})
 }
 
+// Info describes a database.
+type Info struct {
+	Name
+	// Version is another number after each change, and the same on all replicas; 0: there is no database. After a slot's state was
+	// replaced, a version may stand for other content than before.
+	Version uint64
+	Size    int64 // bytes
+}
+
+func (d database) info(name Name) Info {
+	return Info{Name: name, Version: d.version, Size: int64(d.content.pageSize) * int64(d.content.pageCount)}
+}
+
+// Info describes a database without reading its pages.
+func (s *Store) Info(name Name) (Info, error) {
+	d, err := s.database(s.Slot(name.Slot), name)
+	return d.info(name), err
+}
+
+// Infos is Names with more about each database.
+func (s *Store) Infos(slot api.Slot) iter.Seq2[Info, error] {
+	return s.infos(slot, []byte{partDatabases})
+}
+
 func (s *Store) names(slot api.Slot, prefix []byte) iter.Seq2[Name, error] {
 	return func(yield func(Name, error) bool) {
+		for info, err := range s.infos(slot, prefix) {
+			if !yield(info.Name, err) {
+				return
+			}
+		}
+	}
+}
+
+func (s *Store) infos(slot api.Slot, prefix []byte) iter.Seq2[Info, error] {
+	return func(yield func(Info, error) bool) {
 		for from := prefix; from != nil; {
 			names, next, err := s.someNames(slot, from, after(prefix))
 			for _, name := range names {
@@ -87,7 +121,7 @@ func (s *Store) names(slot api.Slot, prefix []byte) iter.Seq2[Name, error] {
 				}
 			}
 			if err != nil {
-				yield(Name{}, err)
+				yield(Info{}, err)
 				return
 			}
 			from = next
@@ -97,7 +131,7 @@ func (s *Store) names(slot api.Slot, prefix []byte) iter.Seq2[Name, error] {
 
 // someNames returns the databases with keys from from up to, not including, to. If there are more than namesMax, next is the key at
 // which to continue.
-func (s *Store) someNames(slot api.Slot, from, to []byte) (names []Name, next []byte, err error) {
+func (s *Store) someNames(slot api.Slot, from, to []byte) (names []Info, next []byte, err error) {
 	for entry, err := range s.Slot(slot).Range(from, to) {
 		if err != nil {
 			return nil, nil, err
@@ -112,7 +146,7 @@ func (s *Store) someNames(slot api.Slot, from, to []byte) (names []Name, next []
 		if d.version > 0 {
 			name, _ := readDatabaseKey(bytes.Clone(entry.Key))
 			name.Slot = slot
-			names = append(names, name)
+			names = append(names, d.info(name))
 		}
 	}
 	return names, nil, nil
@@ -154,6 +188,9 @@ func (s *Store) Database(name Name) (*Database, error) {
 	}
 	return &Database{view: view, database: d, pages: pageReader{from: view.Reader, content: content}}, nil
 }
+
+// Version returns the database's version, see Info.
+func (d *Database) Version() uint64 { return d.version }
 
 // now returns the content that the database has, although some of its pages may be elsewhere.
 func (d *Database) now() content {

@@ -50,6 +50,9 @@ type Config struct {
 	// SQLite is where the service keeps the SQLite databases of a key, such as data/{key}.db, see sqlite.ParsePattern. They are
 	// replicated, and move with their slots. Empty: there are none. It needs a cluster of state managed, and Node.DataDir.
 	SQLite string
+	// Local are patterns of the files beside the databases that need not be replicated, see sqlite.ParseLocal. The sidecar warns of all
+	// other files that the service writes there. They need SQLite.
+	Local []string
 	// MemoryState says that the service returns the state of keys with its responses, for the sidecar to replicate. It needs a cluster
 	// of state managed.
 	MemoryState bool
@@ -125,8 +128,15 @@ func (c Config) Validate() error {
 	if c.Hooks && c.replicates() {
 		return errors.New("a service with hooks keeps its state itself: its databases and memory are not replicated")
 	}
+	if c.SQLite == "" && len(c.Local) > 0 {
+		return errors.New("local files can be declared only beside SQLite databases (--sqlite)")
+	}
 	if c.SQLite != "" {
-		if _, err := sqlite.ParsePattern(c.SQLite); err != nil {
+		pattern, err := sqlite.ParsePattern(c.SQLite)
+		if err == nil {
+			_, err = sqlite.ParseLocal(pattern, c.Local)
+		}
+		if err != nil {
 			return err
 		}
 		if c.Node.DataDir == "" {

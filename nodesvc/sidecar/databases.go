@@ -16,12 +16,20 @@ import (
 const asideDir = "set-aside"
 
 // openDatabases prepares to replicate the service's databases.
-func (s *Sidecar) openDatabases() {
-	pattern, _ := sqlite.ParsePattern(s.config.SQLite) // Validate has checked it
+func (s *Sidecar) openDatabases() error {
+	pattern, _ := sqlite.ParsePattern(s.config.SQLite) // Validate has checked both
+	local, _ := sqlite.ParseLocal(pattern, s.config.Local)
+	dataDir, err := filepath.Abs(s.config.Node.DataDir)
+	if err != nil {
+		return err
+	}
+	s.warnings.Drop(func(w api.FileWarning) bool { return w.KeptAt == "" && local.Has(w.Path) })
 	s.pattern = &patternCheck{pattern: pattern, logger: s.logger}
-	s.databases = sqlite.New(sqlite.Config{
-		Pattern: pattern, Store: s.state, Aside: filepath.Join(s.config.Node.DataDir, asideDir), Logger: s.logger,
+	s.databases, err = sqlite.New(sqlite.Config{
+		Pattern: pattern, Local: local, Store: s.state, DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir),
+		Warn: s.warnings.Warn, Offer: s.offerDatabase, Logger: s.logger,
 	})
+	return err
 }
 
 // databaseKeeper is the gate's keeper of SQLite databases.
@@ -35,9 +43,6 @@ func (databaseKeeper) Options() gate.Options { return gate.Options{} }
 
 // Begin implements gate.Keeper.
 func (k databaseKeeper) Begin(r *gate.Request) (gate.Visit, error) {
-	if r.Key == nil {
-		return nil, nil
-	}
 	return &databaseVisit{keeper: k, request: r}, nil
 }
 
@@ -56,7 +61,9 @@ func (v *databaseVisit) Enter(held context.Context) (err error) {
 		return err
 	}
 	v.lasting = v.keeper.databases.Lasting(held)
-	v.request.HTTP.Header.Set(gate.HeaderState, strconv.FormatUint(v.State(), 10))
+	if v.request.Key != nil {
+		v.request.HTTP.Header.Set(gate.HeaderState, strconv.FormatUint(v.State(), 10))
+	}
 	return nil
 }
 
@@ -69,10 +76,10 @@ func (v *databaseVisit) Head(status int, _ http.Header) int {
 // Settle implements gate.Visit.
 func (v *databaseVisit) Settle([]byte) error {
 	err := v.Visit.Settle(v.lasting)
-	if err != nil && v.Replicated() && !v.request.IsSafe() {
+	if err != nil && api.CodeOf(err) != api.CodeStateUnusable && v.Replicated() && !v.request.IsSafe() {
 		return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %v", err)
 	}
-	if err == nil {
+	if err == nil && v.request.Key != nil {
 		err = v.keeper.pattern.checkName(v.request.HTTP, v.route())
 	}
 	return err
@@ -84,7 +91,7 @@ func (v *databaseVisit) Leave(outcome gate.Outcome) {
 		return
 	}
 	v.Visit.Leave()
-	if outcome == gate.Responded {
+	if outcome == gate.Responded && v.request.Key != nil {
 		v.keeper.pattern.responded(v.request.HTTP.Method, v.status, v.route())
 	}
 }

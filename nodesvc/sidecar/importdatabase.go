@@ -41,18 +41,11 @@ func (s *Sidecar) receiveDatabase(r *http.Request, key []byte, name string) (sto
 	if condition != "" && condition != "*" {
 		return stored, api.NewProblem(api.CodeInvalid, "If-None-Match can only be *")
 	}
-	file, err := s.incomingFile()
+	file, content, err := s.receiveFile(r)
 	if err != nil {
-		return stored, api.NewProblem(api.CodeStorageFailed, "%v", err)
-	}
-	defer file.Close()
-	if err := receive(file, r); err != nil {
 		return stored, err
 	}
-	content, err := sqlite.NewWholeFile(file)
-	if err != nil {
-		return stored, api.NewProblem(api.CodeInvalid, "%v", err)
-	}
+	defer file.Close()
 	received, err := sqlite.DigestOf(content, nil)
 	if err == nil && received != sent {
 		err = api.NewProblem(api.CodeInvalid, "the database was damaged on its way: %s is %s, and %s was sent", HeaderDigest, received, sent)
@@ -61,6 +54,22 @@ func (s *Sidecar) receiveDatabase(r *http.Request, key []byte, name string) (sto
 		return stored, err
 	}
 	return s.databases.Import(r.Context(), key, name, content, sent, condition == "")
+}
+
+// receiveFile returns the database in a request's body. The caller closes the file.
+func (s *Sidecar) receiveFile(r *http.Request) (*os.File, *sqlite.WholeFile, error) {
+	file, err := s.incomingFile()
+	if err != nil {
+		return nil, nil, api.NewProblem(api.CodeStorageFailed, "%v", err)
+	}
+	if err := receive(file, r); err != nil {
+		return nil, nil, errors.Join(err, file.Close())
+	}
+	content, err := sqlite.NewWholeFile(file)
+	if err != nil {
+		return nil, nil, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), file.Close())
+	}
+	return file, content, nil
 }
 
 // incomingFile returns a new file that vanishes when it is closed.

@@ -10,7 +10,11 @@ func (s *Sidecar) openMemory() {
 	states := memorystate.New(memorystate.Config{
 		Node: s.node, Store: s.state, Set: keystate.ValueRecord, Append: keystate.AppendRecord, Warm: s.warmService(), Logger: s.logger,
 	})
-	s.state.OnValue(func(c keystate.ValueChange) { states.Changed(c.Slot, c.Key, c.Appended, c.Data) })
+	s.state.OnValue(func(c keystate.ValueChange) {
+		if s.config.SQLite == "" || !keystate.IsModeKey(c.Key) {
+			states.Changed(c.Slot, c.Key, c.Appended, c.Data)
+		}
+	})
 	s.state.OnApply(func(name keystate.Name, _ []uint32) {
 		if name.Key == nil {
 			states.SlotChanged(name.Slot)

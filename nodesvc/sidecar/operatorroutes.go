@@ -30,6 +30,7 @@ const databaseType = "application/vnd.sqlite3"
 //	GET  /.stead/databases?slot=N       the databases of a slot, from its primary
 //	GET  /.stead/database?key=K&file=F  a database; with HEAD, only its digest
 //	PUT  /.stead/database?key=K&file=F  replaces a database on all replicas; with If-None-Match: *, only if the key has none
+//	PUT  /.stead/offer?key=K&file=F     for other sidecars, see offerDatabase
 func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
 	if s.databases == nil {
 		return node
@@ -38,6 +39,7 @@ func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
 	mux.Handle("GET "+DatabasesPath, nodesvc.OperatorHandler(s.listDatabases))
 	mux.Handle("GET "+DatabasePath, nodesvc.OperatorHandler(s.exportDatabase))
 	mux.Handle("PUT "+DatabasePath, nodesvc.OperatorHandler(s.importDatabase))
+	mux.HandleFunc("PUT "+offerPath, s.adoptDatabase)
 	mux.Handle("/", node)
 	return mux
 }

@@ -28,7 +28,9 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	s.state = state
 	if s.config.SQLite != "" {
 		s.openWarnings(config)
-		s.openDatabases()
+		if err := s.openDatabases(); err != nil {
+			return errors.Join(err, s.closeState())
+		}
 	}
 	config.Service, config.State = state, api.StateManaged
 	config.Healthy = func(ctx context.Context) error { return errors.Join(s.checker.healthy(ctx), state.Probe(ctx)) }
@@ -67,6 +69,9 @@ func (s *Sidecar) closeGate(ctx context.Context) {
 func (s *Sidecar) closeState() error {
 	if s.state == nil {
 		return nil
+	}
+	if s.databases != nil {
+		s.databases.Close()
 	}
 	if s.warnings != nil {
 		s.warnings.Close()

@@ -1,93 +1,141 @@
 package sqlite
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
-	"syscall"
+	"strings"
 	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// moveAside moves a database to the directory for files that are in the way: another process than this one has made it, or an earlier
-// one whose writes were not replicated. Its owner finds it there.
-func (d *database) moveAside(reason string) error {
-	r := d.key.slot.replicator
-	if err := os.MkdirAll(r.config.Aside, 0o700); err != nil {
-		return fmt.Errorf("cannot keep %s: %w", d.path, err)
-	}
-	name := url.PathEscape(filepath.Base(d.path)) + "." + time.Now().UTC().Format("20060102T150405.000000000")
-	kept := filepath.Join(r.config.Aside, name)
-	err := copyDatabase(d.path, kept)
-	if err != nil {
-		err = fmt.Errorf("cannot keep %s: %w", d.path, err)
-	} else {
-		err = d.delete()
-	}
-	if err != nil { // the next request tries again
-		for _, suffix := range copiedSuffixes {
-			_ = os.Remove(kept + suffix)
-		}
-		return err
-	}
-	r.logger.Warn("a file was in the way of a database", "reason", reason, "path", d.path, "key", string(d.name.Key), "moved_to", kept)
-	return nil
+// Why the writes in a file are not replicated.
+const (
+	reasonInTheWay  = "it was in the way: the service wrote it while this node did not have the key's current database"
+	reasonElsewhere = "the service wrote it, and another node serves its key"
+	reasonStopped   = "the service wrote it when the sidecar could no longer replicate"
+	reasonForeign   = "it was in the way: it was there before the sidecar started, and the cluster does not have it"
+)
+
+// What to do about it.
+const (
+	remedyWrites = "write a database only in a request for its key, or in an alarm; copy what you need from the file, then delete it"
+	remedyImport = "stead import brings it into the cluster; --local declares it as a file that may stay behind"
+	remedyCheck  = "copy what you need from the file, then delete it"
+	remedyDamage = "find out what has changed the file, which may be the disk; then delete the copy"
+)
+
+const (
+	// asideNameMax is how many bytes of a path are in the name of its copy.
+	asideNameMax = 180
+	// crashTime is how long after a sidecar's last note of a large database a write counts as one that its end has interrupted.
+	crashTime = 2 * time.Second
+)
+
+// errSetAside is the refusal of a file whose bytes need not be kept again.
+var errSetAside = errors.New("the file is being overwritten")
+
+// keptCopy is where the file is set aside that the service goes on writing to.
+type keptCopy struct {
+	path string // empty: nowhere
+	time time.Time
 }
 
-// copiedSuffixes are of the files that a database consists of.
-var copiedSuffixes = []string{"-journal", "-wal", ""}
-
-func copyDatabase(from, to string) error {
-	for _, suffix := range copiedSuffixes {
-		if err := linkOrCopy(from+suffix, to+suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
+// lossBy returns what the operator must be told before the locked file is overwritten or removed. That is nil if the file has nothing
+// but what was replicated, or what requests have written that have failed. content is what the store has, or nil.
+func (d *database) lossBy(content *keystate.Database, reason string) (*api.FileWarning, error) {
+	if d.refusal == errSetAside {
+		return nil, nil
+	}
+	changes, err := d.file.Changes(backgroundWait)
+	e, isKnown := d.entry()
+	switch {
+	case errors.Is(d.refusal, dbfile.ErrDamaged):
+		return d.loss(api.FileDamaged, d.refusal.Error(), remedyDamage), nil
+	case errors.Is(err, dbfile.ErrDamaged) || errors.Is(err, dbfile.ErrUnsupported):
+		return d.loss(api.FileDamaged, err.Error(), remedyDamage), nil
+	case err != nil || changes == nil || changes.IsSame() || changes.PageCount() == 0:
+		return nil, err
+	}
+	if content != nil {
+		if areIn, err := changes.AreIn(content); err != nil || areIn {
+			return nil, err
 		}
 	}
-	return nil
+	switch {
+	case d.isForeign():
+		return d.loss(api.FileSetAside, reasonForeign, remedyImport), nil
+	case d.refusal == errUnseen && d.wasInterrupted(e):
+		d.replicator.logger.Warn("a large database was in use when the last sidecar ended; writes of its last second that no response had confirmed are undone",
+			"path", d.path)
+		return nil, nil
+	case d.refusal == errUnseen:
+		return d.loss(api.FileSetAside, errUnseen.Error(), remedyCheck), nil
+	case d.hasOnlyFailedWrites() && (isKnown && !e.isOffered || isDiskFull(d.refusal)):
+		return nil, nil
+	case d.refusal != nil:
+		return d.loss(api.FileSetAside, "its writes could not be replicated, and are undone: "+d.refusal.Error(), remedyCheck), nil
+	default:
+		return d.loss(api.FileSetAside, reason, remedyWrites), nil
+	}
 }
 
-func linkOrCopy(from, to string) error {
-	if err := os.Link(from, to); err == nil || errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	source, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-	target, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(target, source)
-	return errors.Join(err, target.Close())
+func (d *database) loss(kind api.FileWarningKind, reason, remedy string) *api.FileWarning {
+	return &api.FileWarning{Kind: kind, Path: d.path, Reason: reason, Remedy: remedy, Time: time.Now()}
 }
 
-// makeDirectory creates a directory and its parents, with the mode and owner of the parent that exists.
-func makeDirectory(path string) error {
-	err := os.Mkdir(path, 0o700)
-	if errors.Is(err, fs.ErrExist) {
-		return nil
+// hasOnlyFailedWrites reports whether requests for the key were waiting for their responses at all writes that are not replicated.
+func (d *database) hasOnlyFailedWrites() bool {
+	r := d.replicator
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return d.events.all != d.covered.all && d.events.unanswered == d.covered.unanswered && !r.crossesKeys
+}
+
+// wasInterrupted reports whether a large file was last written when the former process ended. To keep a copy after each crash could
+// fill the disk.
+func (d *database) wasInterrupted(e entry) bool {
+	stamp, err := dbfile.StampOf(d.path)
+	return err == nil && stamp.Size >= standbySizeMin && stamp.Inode == e.mark.Inode && max(stamp.Written, stamp.LogWritten) < e.usedAt+int64(crashTime)
+}
+
+// setAside keeps all rows of the locked file, on the disk, and tells the operator and the requests that have written it. If mayMove is
+// set, it moves the file unless the service has it open.
+func (d *database) setAside(loss api.FileWarning, mayMove bool) (isMoved bool, err error) {
+	r := d.replicator
+	// First: the events of a move would look like writes of the requests that are in the service then.
+	d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
+	if err := durable.MakeDirectories(r.config.Aside, 0o700); err != nil {
+		return false, fmt.Errorf("cannot set %s aside: %w", d.path, err)
 	}
-	parent := filepath.Dir(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		if err := makeDirectory(parent); err != nil {
-			return err
+	if loss.KeptAt = d.kept.path; loss.KeptAt == "" {
+		loss.KeptAt = filepath.Join(r.config.Aside, asideName(strings.TrimPrefix(d.path, r.matcher.root), loss.Time))
+		if isMoved = mayMove && d.file.Move(loss.KeptAt) == nil; isMoved {
+			err = errors.Join(dbfile.Sync(loss.KeptAt), dbfile.Sync(r.config.Aside), os.Chmod(loss.KeptAt, 0o600))
 		}
-		err = os.Mkdir(path, 0o700)
 	}
-	if err != nil {
-		return err
+	if !isMoved {
+		if err = d.file.Copy(loss.KeptAt); err != nil {
+			return false, err
+		}
 	}
-	info, err := os.Stat(parent)
-	if err != nil {
-		return err
+	d.kept = keptCopy{loss.KeptAt, time.Now()}
+	r.config.Warn(loss)
+	return isMoved, err
+}
+
+// asideName returns a name that says which file was set aside and when. No other file has it, and it is short enough for every path.
+func asideName(path string, at time.Time) string {
+	name := url.PathEscape(path)
+	if len(name) > asideNameMax {
+		name = name[:asideNameMax/2] + "~" + name[len(name)-asideNameMax/2:]
 	}
-	if owner, ok := info.Sys().(*syscall.Stat_t); ok {
-		_ = os.Chown(path, int(owner.Uid), int(owner.Gid)) // only root may, and only root needs to
-	}
-	return os.Chmod(path, info.Mode().Perm())
+	return name + "." + at.UTC().Format("20060102T150405") + "." + strings.ToLower(rand.Text()[:8])
 }

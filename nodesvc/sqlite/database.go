@@ -1,7 +1,6 @@
 package sqlite
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -13,308 +12,223 @@ import (
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-const (
-	// busyWait is how long to wait for transactions of the service that are in the way. SQLite's own users usually wait for 5 s.
-	busyWait = 5 * time.Second
-	// attemptsMax is how often changes are read again that the service has overwritten in the meantime.
-	attemptsMax = 20
-	// tidyInterval is the time after which a log is emptied although requests are in the service.
-	tidyInterval = time.Second
-)
-
-// database is one of a key's databases. Only the goroutine that has the turn of the key uses the file.
+// database is one of a key's databases, whether it exists or not.
 type database struct {
-	key  *keyFiles
-	name keystate.Name
-	path string
+	replicator *Replicator
+	key        *keyFiles
+	name       keystate.Name
+	path       string
+	isLocal    bool
+	activity   *dbfile.Activity
 
-	file    *dbfile.File // nil: not open
-	warned  bool         // that the whole file is compared
-	tidied  time.Time
-	resting restingState // when the file was closed
+	// Only the goroutine that has the turn of the key uses these.
+	file          *dbfile.File // nil: not open. It is set with the Replicator's lock
+	refusal       error        // why the file's changes must not be replicated; nil: they may
+	covered       eventCounts  // the events whose writes are replicated, undone or set aside
+	mode          fs.FileMode  // that the store has; 0: not known
+	verified      uint32       // the next page to check for damage; 0: all are checked
+	offered       uint64       // the sum of what was last sent to another node, which may have taken it
+	kept          keptCopy
+	renamesAtOpen uint64
+	warned        map[string]bool // by reason
 
-	// The lock of keyFiles guards these.
-	wrong       pageSet // pages in which the file may differ from the replicated state
-	replicating bool    // changes of the file are being replicated
-	small       bool    // there is no need for a copy, see standby.go
-	discard     bool    // if the replicas do not have the database, the service has just made it on a full disk
-	known       bool    // the replicas have had the database: the file may be removed when another node serves it
+	// The Replicator's lock guards these.
+	events       eventCounts
+	wrong        pageSet // in which the store may differ from what was last accepted from the file, or put into it or its standby
+	applies      int     // records that have changed it in the store
+	isOutdated   bool    // one of these was not made from the file
+	isSending    bool    // records are being replicated that were
+	isLarge      bool    // it needs a standby
+	isUnverified bool    // it is open, and too large to be checked for damage at once
+	isUnsettled  bool    // the file has changes that wait for the slot, or the ledger does not know all about it
 }
 
-// pageSet is a set of pages.
-type pageSet struct {
-	all     bool
-	numbers []uint32
+// eventCounts count what the service has done to a database.
+type eventCounts struct {
+	all        uint64
+	unanswered uint64 // writes while no request for the key was waiting for its response
+	unvisited  uint64 // writes while no request or socket of the key was in the service
+	attributes uint64 // changes of its mode or times
+	renames    uint64 // a file has come to the path, or left it
+	removals   uint64 // it has left
+	deletions  uint64 // of the file, while the node served the key
 }
 
-// pagesMax is how many pages are remembered one by one.
-const pagesMax = 1 << 20
-
-// add adds pages; nil adds all.
-func (s *pageSet) add(numbers []uint32) {
-	if numbers == nil || len(s.numbers)+len(numbers) > pagesMax {
-		*s = pageSet{all: true}
-	}
-	if !s.all {
-		s.numbers = append(s.numbers, numbers...)
-	}
-}
-
-// sorted returns the pages in ascending order, or nil for all.
-func (s pageSet) sorted() []uint32 {
-	if s.all {
-		return nil
-	}
-	slices.Sort(s.numbers)
-	return append([]uint32{}, slices.Compact(s.numbers)...)
-}
-
+// newDatabase returns a database whose file is as the ledger says. The Replicator is locked.
 func newDatabase(k *keyFiles, file string) *database {
-	slot := k.slot.number
-	return &database{
-		key: k, name: keystate.Name{Slot: slot, Key: k.key, File: file},
-		path: k.slot.replicator.config.Pattern.path(slot, k.key, file), wrong: pageSet{all: true},
+	r := k.replicator
+	d := &database{
+		replicator: r, key: k, name: keystate.Name{Slot: k.slot.number, Key: k.key, File: file},
+		path: r.config.Pattern.path(k.slot.number, k.key, file), wrong: pageSet{all: true}, verified: 1,
+	}
+	d.isLocal = r.config.Local.Has(d.path)
+	e, _ := d.entry()
+	d.activity = dbfile.NewActivity(e.mark.Stamp, r.tree.Drain)
+	if e.isUnseen {
+		d.refusal = errUnseen
+		d.activity.Lose()
+	}
+	return d
+}
+
+func (d *database) entry() (entry, bool) { return d.replicator.ledger.get(d.name) }
+
+// applied records that a record has changed the database. The Replicator is locked.
+func (d *database) applied(numbers []uint32, isLarge bool) {
+	d.applies++
+	d.wrong.add(numbers)
+	if d.isLarge = d.isLarge || isLarge; d.isLarge {
+		d.key.slot.preparation.isBehind = true
+	}
+	if !d.isSending {
+		d.isOutdated = true
+		d.key.invalidate(errUndone())
 	}
 }
 
-// replicate replicates what the service has committed, and reports whether there was anything.
-func (d *database) replicate(ctx context.Context) (replicated bool, err error) {
-	for range attemptsMax {
-		replicated, err = d.replicateOnce(ctx)
-		if !errors.Is(err, dbfile.ErrChanged) {
-			break
-		}
-	}
-	return replicated, err
+func (d *database) eventsSoFar() eventCounts {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	return d.events
 }
 
-func (d *database) replicateOnce(ctx context.Context) (replicated bool, err error) {
-	switch err := d.open(); {
-	case errors.Is(err, fs.ErrNotExist):
-		if err := d.checkDeleted(); err != nil {
-			return false, err
-		}
-		return d.send(ctx, nil)
-	case err != nil:
-		return false, err
+// isUntouched reports whether the file is closed and as the ledger says, or missing as it says.
+func (d *database) isUntouched() bool {
+	if d.file != nil || d.refusal != nil || !d.activity.IsUnchanged() {
+		return false
 	}
-	changes, err := d.file.Changes()
-	if err != nil || changes == nil {
-		return false, err
+	e, isKnown := d.entry()
+	stamp, err := dbfile.StampOf(d.path)
+	if !isKnown {
+		return errors.Is(err, fs.ErrNotExist) && !isLink(d.path)
 	}
-	if replicated, err = d.send(ctx, changes); err == nil {
-		d.file.Accept(changes)
-		d.setKnown()
-	}
-	return replicated, err
-}
-
-func (d *database) setKnown() {
-	d.key.mu.Lock()
-	defer d.key.mu.Unlock()
-	d.known = true
-}
-
-func (d *database) takeDiscard() bool {
-	d.key.mu.Lock()
-	defer d.key.mu.Unlock()
-	discard := d.discard
-	d.discard = false
-	return discard
-}
-
-func (d *database) isKnown() bool {
-	d.key.mu.Lock()
-	defer d.key.mu.Unlock()
-	return d.known
+	events := d.eventsSoFar()
+	return err == nil && stamp == e.mark.Stamp && events.removals == d.covered.removals && (events.renames == d.covered.renames || !isLink(d.path))
 }
 
 // open opens the file that is at the path now.
-func (d *database) open() (err error) {
-	if d.file != nil && !d.file.Replaced() {
+func (d *database) open() error {
+	events := d.eventsSoFar()
+	if d.file != nil && events.renames == d.renamesAtOpen && !d.file.Replaced() {
 		return nil
 	}
 	d.close()
-	if d.file, err = dbfile.Open(d.path, busyWait); err != nil {
-		d.file = nil
+	r := d.replicator
+	if err := r.watchLink(d.path); err != nil {
 		return err
 	}
-	d.key.slot.replicator.openFiles.Add(1)
-	d.key.slot.replicator.directory.watch()
-	if err := d.keepLog(); err != nil {
-		d.close()
-		return err
+	e, _ := d.entry()
+	if d.renamesAtOpen = events.renames; events.removals != d.covered.removals {
+		e.mark.Inode = 0 // a new file may have the inode of the deleted one, and the same file may have been written by another name
 	}
-	if reason := d.file.Compared(); reason != "" && !d.warned {
-		d.warned = true
-		d.key.slot.replicator.logger.Warn("a database is compared as a whole after each write", "path", d.path, "reason", reason)
-	}
-	return nil
-}
-
-// openUnchanged opens a file that was as replicated in a state. If it has not changed since, it is not read again.
-func (d *database) openUnchanged(before restingState) error {
-	isSame := newestOf(d.path) == before
-	err := d.open() // it writes to the log, but if there is something in the log it reads that
-	if err == nil && isSame && stateOf(d.path) == before.database {
-		d.file.Unchanged()
-	}
-	return err
-}
-
-// keepLog keeps the log of a large database from the start if the service has written to the database with one. To compare all pages
-// would take long.
-func (d *database) keepLog() error {
-	if stateOf(d.path).size < standbySizeMin {
-		return nil
-	}
-	content, err := d.key.slot.replicator.config.Store.Database(d.name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	file, err := dbfile.Open(d.path, d.activity, e.mark)
 	if err != nil {
 		return err
 	}
-	defer content.Close()
-	first := make([]byte, content.PageSize())
-	if err := content.ReadPage(1, first); err != nil || !dbfile.HasLogMode(first) {
-		return err
+	r.openFiles.Add(1)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d.file = file
+	d.key.touch()
+	return nil
+}
+
+func (d *database) close() {
+	if d.file == nil {
+		return
 	}
-	return d.file.KeepLog()
+	_ = d.file.Close() // it has written nothing that must be durable
+	r := d.replicator
+	r.openFiles.Add(-1)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d.file = nil
+	if k := d.key; !slices.ContainsFunc(k.databases, func(d *database) bool { return d.file != nil }) {
+		r.recent.Remove(k.inRecent)
+		k.inRecent = nil
+	}
 }
 
-// send replicates changes; nil: the database was deleted.
-func (d *database) send(ctx context.Context, changes keystate.Changes) (sent bool, err error) {
-	r := d.key.slot.replicator
-	d.setReplicating(true)
-	defer d.setReplicating(false)
-	err = r.node.UpdateParts(ctx, d.name.Key, func(yield func([]byte, error) bool) {
-		for record, err := range r.config.Store.Records(d.name, changes) {
-			if err == nil {
-				sent = true
-				r.stats.records.Add(1)
-				r.stats.bytes.Add(uint64(len(record)))
-			}
-			if !yield(record, err) {
-				return
-			}
+// record writes into the ledger that the open file has a version of the store's.
+func (d *database) record(version uint64) {
+	r := d.replicator
+	e, _ := d.entry()
+	r.mu.Lock()
+	state := max(e.state, d.key.state)
+	r.mu.Unlock()
+	r.ledger.put(d.name, entry{mark: d.file.Mark(), version: version, usedAt: time.Now().UnixNano(), state: state, createdAt: e.createdAt})
+	d.refusal = nil
+}
+
+// forget says that there is no file.
+func (d *database) forget() {
+	d.close()
+	d.replicator.ledger.remove(d.name)
+	d.replicator.forgetForeign(d.name)
+	d.refusal, d.kept, d.offered = nil, keptCopy{}, 0
+	d.activity.Forget()
+}
+
+// stored returns the database as the store has it, or nil. The caller calls done when it has read it.
+func (d *database) stored() (content *keystate.Database, done func(), err error) {
+	content, err = d.replicator.config.Store.Database(d.name)
+	if err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			err = nil
 		}
-	})
-	return sent && err == nil, err
-}
-
-func (d *database) setReplicating(replicating bool) {
-	d.key.mu.Lock()
-	defer d.key.mu.Unlock()
-	d.replicating = replicating
+		return nil, func() {}, err
+	}
+	return content, func() { _ = content.Close() }, nil
 }
 
 // takeWrong returns the pages in which the file may be wrong. The caller corrects them, or calls setWrong.
-func (d *database) takeWrong() pageSet {
-	d.key.mu.Lock()
-	defer d.key.mu.Unlock()
-	wrong := d.wrong
-	d.wrong = pageSet{}
-	return wrong
+func (d *database) takeWrong() (wrong pageSet, isOutdated bool) {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	wrong, isOutdated = d.wrong, d.isOutdated
+	d.wrong, d.isOutdated = pageSet{}, false
+	return wrong, isOutdated
 }
 
 // setWrong says that any page of the file may be wrong.
 func (d *database) setWrong() {
-	d.key.mu.Lock()
-	defer d.key.mu.Unlock()
-	d.wrong = pageSet{all: true}
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	d.wrong, d.isOutdated = pageSet{all: true}, true
 }
 
-// place makes the file equal to the replicated state.
-func (d *database) place() error {
-	err := d.placePages(d.takeWrong())
-	if err != nil {
-		d.setWrong()
-	}
-	return err
+func (d *database) setUnsettled(isUnsettled bool) {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	d.isUnsettled = isUnsettled
 }
 
-func (d *database) placePages(wrong pageSet) error {
-	content, err := d.key.slot.replicator.config.Store.Database(d.name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return d.remove()
-	}
-	if err != nil {
-		return err
-	}
-	defer content.Close()
-	err = d.open()
-	if errors.Is(err, dbfile.ErrDamaged) {
-		if err := d.moveAside(err.Error()); err != nil {
-			return err
-		}
-		err = fs.ErrNotExist
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		if err := d.create(content, wrong); err != nil {
-			return err
-		}
-		wrong = pageSet{}
-		err = d.openUnchanged(newestOf(d.path))
-	}
-	if err != nil {
-		return err
-	}
-	if _, err = d.file.Put(content, wrong.sorted(), busyWait); err == nil {
-		d.setKnown()
-	}
-	return err
+func isLink(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.Mode()&fs.ModeSymlink != 0
 }
 
-// create makes the file: from the copy that is kept of a large database, if there is one.
-func (d *database) create(content dbfile.Content, wrong pageSet) error {
-	if err := makeDirectory(filepath.Dir(d.path)); err != nil {
-		return err
-	}
-	err := d.moveFromStandby(content, wrong)
-	if errors.Is(err, fs.ErrNotExist) {
-		return dbfile.Create(d.path, "", content)
-	}
-	return err
-}
-
-// remove deletes a file that is not on the replicas. If its origin is unknown it is kept elsewhere.
-func (d *database) remove() error {
-	d.close()
-	if _, err := os.Lstat(d.path); errors.Is(err, fs.ErrNotExist) {
+// makeDirectory creates a directory and its parents, with the mode and owner of the parent that exists.
+func makeDirectory(path string) error {
+	err := os.Mkdir(path, 0o700)
+	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
-	if !d.isKnown() && !d.takeDiscard() {
-		return d.moveAside("the cluster does not have it; stead import brings it into the cluster")
+	if errors.Is(err, fs.ErrNotExist) {
+		if err := makeDirectory(filepath.Dir(path)); err != nil {
+			return err
+		}
+		if err = os.Mkdir(path, 0o700); errors.Is(err, fs.ErrExist) {
+			return nil
+		}
 	}
-	return d.delete()
-}
-
-// tidy keeps the log short.
-func (d *database) tidy() {
-	if d.file == nil || time.Since(d.tidied) < tidyInterval {
-		return
+	parent, statErr := os.Stat(filepath.Dir(path))
+	if err = errors.Join(err, statErr); err != nil {
+		return err
 	}
-	d.tidied = time.Now()
-	if err := d.file.Tidy(); err != nil {
-		d.key.slot.replicator.logger.Warn("cannot shorten a log", "path", d.path, "error", err)
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
 	}
-}
-
-// allowCheckpoint lets a checkpoint finish for which the service may be waiting.
-func (d *database) allowCheckpoint(done <-chan struct{}) {
-	if d.file == nil {
-		return
-	}
-	if err := d.file.AllowCheckpoint(done); err != nil {
-		d.key.slot.replicator.logger.Warn("cannot let a checkpoint finish", "path", d.path, "error", err)
-	}
-}
-
-func (d *database) close() {
-	if d.file != nil {
-		_ = d.file.Close()
-		d.file = nil
-		d.key.slot.replicator.openFiles.Add(-1)
-	}
+	return errors.Join(dbfile.SetOwner(dir, parent, parent.Mode().Perm()), dir.Close())
 }

@@ -1,14 +1,19 @@
 // Package sqlite replicates the SQLite databases of a service that knows nothing of it. A sidecar, which sees every request of the
-// service, holds each response back until what the service has committed is on all replicas in sync (output commit: Nightingale et
-// al., Rethink the Sync, OSDI 2006).
+// service, delays each response until what the service has committed is on all replicas in sync (output commit: Nightingale et al.,
+// Rethink the Sync, OSDI 2006).
 //
-// The package owns the service's files: which files belong to a key, when they are put in place, when changes are captured, and
-// what happens to changes that could not be replicated. Package dbfile reads and writes a file while the service has it open.
-// Package keystate stores the pages on every replica. The invariants:
+// The package owns the service's directory. Package dirwatch reports every write to it (events.go). An event marks a key as changed
+// (change.go), and a round then works on the key's files (round.go), at once if a response waits, otherwise within a second:
+//
+//	the node serves the key ──► place: make the files equal to the store, unless they only have new commits (place.go)
+//	                        ──► replicate these commits (replicate.go)
+//	another node does       ──► offer a new database to that node (adopt.go), or set the file aside (dismiss.go)
+//
+// Only keys in use are in memory. Of the others, a ledger says which version each file has (ledger.go). Package dbfile reads and writes a
+// file while the service has it open. Package keystate stores the pages on every replica. The invariants:
 //
 //   - A response leaves only after everything that it may depend on is replicated.
-//   - The service sees a database only while it equals the replicated state, except for changes of the service's own that are being
-//     replicated.
-//   - What cannot be replicated is undone before the next request for the key is let in.
-//   - No file is deleted that is not on the replicas, too.
+//   - A request finds its key's databases equal to the replicated state, except for commits of the service that are being replicated.
+//   - Bytes that the replicas do not have are overwritten or deleted only if the requests that wrote them have failed, or after they
+//     were set aside and the operator was told.
 package sqlite

@@ -2,8 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -18,19 +16,11 @@ type Stored struct {
 
 // Databases returns the databases of a slot. The node may have an old replica of it: the caller checks that the node serves the slot.
 func (r *Replicator) Databases(slot api.Slot) (all []Stored, err error) {
-	for name, err := range r.config.Store.Names(slot) {
+	for info, err := range r.config.Store.Infos(slot) {
 		if err != nil {
 			return nil, err
 		}
-		database, err := r.config.Store.Database(name)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // it was deleted meanwhile
-		}
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, Stored{Key: name.Key, File: name.File, Bytes: int64(database.PageSize()) * int64(database.PageCount())})
-		_ = database.Close()
+		all = append(all, Stored{Key: info.Key, File: info.File, Bytes: info.Size})
 	}
 	return all, nil
 }

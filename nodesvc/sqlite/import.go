@@ -16,18 +16,23 @@ import (
 // digest is that of content. If the key has another database there already, it is kept and the error is api.CodePrecondition, unless
 // replace is set. Import returns the digest of what the replicas have.
 func (r *Replicator) Import(ctx context.Context, key []byte, file string, content dbfile.Content, digest Digest, replace bool) (Digest, error) {
-	if err := r.checkName(key, file); err != nil {
-		return Digest{}, err
-	}
-	var stored Digest
-	var importErr error
-	err := r.node.HoldSlot(ctx, key, func(held context.Context) {
-		slot := r.slot(r.node.View().Slot(key))
-		for importErr = errForgotten; importErr == errForgotten; {
-			stored, importErr = slot.key(key).importDatabase(held, file, content, digest, replace)
+	with := replacement{name: keystate.Name{Key: key, File: file}, content: content}
+	with.before = func(stored *keystate.Database) (isNeeded bool, err error) {
+		if stored == nil {
+			return true, nil
 		}
-	})
-	return stored, errors.Join(err, importErr)
+		found, err := DigestOf(stored, nil)
+		if err == nil && found != digest && !replace {
+			err = api.NewProblem(api.CodePrecondition, "the key has a database with other content")
+		}
+		return found != digest, err
+	}
+	with.after = func(stored *keystate.Database) (err error) {
+		digest, err = DigestOf(stored, nil)
+		return err
+	}
+	err := r.replace(ctx, with)
+	return digest, err
 }
 
 func errImportMoving() *api.Problem {
@@ -35,60 +40,105 @@ func errImportMoving() *api.Problem {
 }
 
 // checkName returns an error if a key cannot have a database.
-func (r *Replicator) checkName(key []byte, file string) error {
+func (r *Replicator) checkName(name keystate.Name) error {
 	pattern := r.config.Pattern
-	if err := checkKey(key); err != nil {
+	if err := pattern.check(name.Slot, name.Key, "x"); err != nil {
 		return api.NewProblem(api.CodeBadKey, "%v; the service's databases are %s", err, pattern)
 	}
-	switch hasFile := pattern.wildcard != ""; {
-	case !hasFile && file != "":
+	switch file := name.File; {
+	case !pattern.HasFiles() && file != "":
 		return api.NewProblem(api.CodeInvalid, "a key has only one database here, not %q: the service's databases are %s", file, pattern).InField("file")
-	case hasFile && (file == "" || checkKey([]byte(file)) != nil || isAuxiliary(pattern.path(0, key, file))):
+	case pattern.HasFiles() && (file == "" || checkKey([]byte(file)) != nil || pattern.check(name.Slot, name.Key, file) != nil):
 		return api.NewProblem(api.CodeInvalid, "%q cannot stand for the * in %s, where the service's databases are", file, pattern).InField("file")
+	case r.config.Local.Has(pattern.path(name.Slot, name.Key, file)):
+		return api.NewProblem(api.CodeInvalid, "%s is a local file here (--local), so it is not replicated", pattern.path(name.Slot, name.Key, file))
 	}
 	return nil
 }
 
-// importDatabase makes a database equal to content. The error may be errForgotten.
-func (k *keyFiles) importDatabase(ctx context.Context, file string, content dbfile.Content, digest Digest, replace bool) (Digest, error) {
-	select {
-	case k.turn <- struct{}{}:
-		defer k.endTurn()
-	case <-ctx.Done():
-		return Digest{}, errImportMoving()
+// replacement is a database that comes from elsewhere than the service's directory.
+type replacement struct {
+	name    keystate.Name  // without the slot
+	content dbfile.Content // nil: the database is deleted
+	mode    fs.FileMode    // 0: it stays
+	// before gets what the store has, or nil, and says whether it is to be replaced.
+	before func(stored *keystate.Database) (isNeeded bool, err error)
+	// after gets what the store has afterwards, if it was. It may be nil.
+	after func(stored *keystate.Database) error
+}
+
+// replace replaces a database on all replicas, and puts it in place.
+func (r *Replicator) replace(ctx context.Context, with replacement) (err error) {
+	view := r.node.View()
+	if view == nil {
+		return api.NewProblem(api.CodeNoRing, "")
 	}
-	r := k.slot.replicator
-	k.mu.Lock()
-	inPlace, forgotten := k.inPlace, k.forgotten
-	k.mu.Unlock()
-	if forgotten {
-		return Digest{}, errForgotten
+	with.name.Slot = view.Slot(with.name.Key)
+	if err := r.checkName(with.name); err != nil {
+		return err
 	}
-	if inPlace { // the replicas may lack what the service has just written
-		if err := k.prepare(); err != nil {
-			return Digest{}, err
+	k := r.use(with.name.Slot, with.name.Key)
+	defer k.release()
+	holdErr := r.node.HoldSlot(ctx, k.key, func(held context.Context) {
+		if err = errImportMoving(); k.awaitTurn(held) {
+			defer k.endTurn()
+			err = k.replace(held, with)
 		}
-		if _, err := k.replicate(ctx); err != nil {
-			return Digest{}, err
+	})
+	return errors.Join(holdErr, err)
+}
+
+func (k *keyFiles) replace(ctx context.Context, with replacement) error {
+	r := k.replicator
+	r.tree.Drain()
+	r.mu.Lock()
+	d, mayHaveWrites := k.add(with.name.File), k.change != nil || k.phase != keyUnplaced
+	r.mu.Unlock()
+	if mayHaveWrites { // the replicas may lack what the service has just written
+		if _, err := k.serve(ctx, busyWait); err != nil {
+			return err
 		}
 	}
-	d := k.add(file)
-	stored, err := r.storedDigest(d.name)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		if err := d.remove(); err != nil { // a file of unknown origin is kept elsewhere
-			return Digest{}, api.NewProblem(api.CodeStateUnusable, "%v", err)
-		}
-	case err != nil || stored == digest:
-		return stored, err
-	case !replace:
-		return Digest{}, api.NewProblem(api.CodePrecondition, "the key has a database with other content")
+	stored, done, err := d.stored()
+	isNeeded := false
+	if err == nil {
+		isNeeded, err = with.before(stored)
 	}
-	if err := r.sendImport(ctx, d.name, content); err != nil {
-		return Digest{}, err
+	if done(); err != nil || !isNeeded {
+		return err
 	}
-	_ = k.place() // it logs errors, and the next request tries again
-	return r.storedDigest(d.name)
+	if err := r.sendReplacement(ctx, with); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	delete(r.refused, string(k.key))
+	k.slot.watchHandover(k.key)
+	if k.phase != keyUnplaced { // only the mode may have changed
+		k.invalidate(errUndone())
+	}
+	r.mu.Unlock()
+	if k.place(busyWait) == nil { // it logs errors, and the next request tries again
+		k.rest()
+	}
+	return d.readStored(with.after)
+}
+
+func (d *database) readStored(read func(*keystate.Database) error) error {
+	if read == nil {
+		return nil
+	}
+	stored, done, err := d.stored()
+	defer done()
+	if err == nil && stored == nil {
+		err = fs.ErrNotExist
+	}
+	if err == nil {
+		err = read(stored)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot read a database: %w", err)
+	}
+	return nil
 }
 
 // wholeChanges are changes after which a database has some content.
@@ -97,10 +147,14 @@ type wholeChanges struct{ dbfile.Content }
 // Numbers says that any page may have changed.
 func (wholeChanges) Numbers() []uint32 { return nil }
 
-// sendImport replicates content. If the slot is to move, it stops, and nothing has changed.
-func (r *Replicator) sendImport(ctx context.Context, name keystate.Name, content dbfile.Content) error {
-	return r.node.UpdateParts(ctx, name.Key, func(yield func([]byte, error) bool) {
-		for record, err := range r.config.Store.Records(name, wholeChanges{content}) {
+// sendReplacement replicates a database. If the slot is to move, it stops, and nothing has changed.
+func (r *Replicator) sendReplacement(ctx context.Context, with replacement) error {
+	var changes keystate.Changes
+	if with.content != nil {
+		changes = wholeChanges{with.content}
+	}
+	return r.node.UpdateParts(ctx, with.name.Key, func(yield func([]byte, error) bool) {
+		for record, err := range r.config.Store.Records(with.name, changes) {
 			if err == nil && ctx.Err() != nil {
 				record, err = nil, errImportMoving()
 			}
@@ -108,19 +162,8 @@ func (r *Replicator) sendImport(ctx context.Context, name keystate.Name, content
 				return
 			}
 		}
+		if with.mode != 0 || with.content == nil {
+			yield(keystate.ModeRecord(with.name, with.mode), nil)
+		}
 	})
-}
-
-// storedDigest returns the digest of what this node's replica has. The error is fs.ErrNotExist if there is no such database.
-func (r *Replicator) storedDigest(name keystate.Name) (Digest, error) {
-	stored, err := r.config.Store.Database(name)
-	if err != nil {
-		return Digest{}, err
-	}
-	defer stored.Close()
-	digest, err := DigestOf(stored, nil)
-	if err != nil {
-		err = fmt.Errorf("cannot read a database: %w", err)
-	}
-	return digest, err
 }

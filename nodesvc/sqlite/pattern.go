@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // Parts of a pattern.
@@ -70,14 +71,37 @@ var errKey = errors.New("the key cannot be part of a file's name")
 
 // checkKey returns errKey if the key cannot be part of a file's name.
 func checkKey(key []byte) error {
-	if name := string(key); name == "." || name == ".." || strings.ContainsAny(name, "/\x00") || len(name) > nameMax {
+	if len(key) > nameMax {
+		return fmt.Errorf("%w, which can have %d bytes", errKey, nameMax)
+	}
+	if name := string(key); name == "." || name == ".." || strings.ContainsAny(name, "/\x00") {
 		return errKey
 	}
 	return nil
 }
 
+// check returns an error if a key cannot have a database at the path to which the pattern leads.
+func (p Pattern) check(slot api.Slot, key []byte, file string) error {
+	if err := checkKey(key); err != nil {
+		return err
+	}
+	path := p.path(slot, key, file)
+	if len(filepath.Base(path)) > nameMax {
+		return fmt.Errorf("%w, which can have %d bytes", errKey, nameMax)
+	}
+	for name := range strings.SplitSeq(strings.TrimPrefix(path, p.Root()), "/") {
+		if len(name) > 255 || isReserved(name) {
+			return errKey
+		}
+	}
+	if isAuxiliary(path) {
+		return fmt.Errorf("%w: SQLite keeps a file of that name beside another database", errKey)
+	}
+	return nil
+}
+
 func (p Pattern) expand(text string, slot api.Slot, key []byte) string {
-	return strings.NewReplacer(keyPart, string(key), slotPart, strconv.Itoa(int(slot))).Replace(text)
+	return strings.Replace(strings.Replace(text, slotPart, strconv.Itoa(int(slot)), 1), keyPart, string(key), 1)
 }
 
 // path returns the path of a key's database. file is what stands for the *.
@@ -115,7 +139,7 @@ func (p Pattern) files(slot api.Slot, key []byte) ([]string, error) {
 	for _, entry := range entries {
 		name, isMatch := strings.CutPrefix(entry.Name(), before)
 		name, hasSuffix := strings.CutSuffix(name, after)
-		if isMatch && hasSuffix && entry.Type().IsRegular() && !isAuxiliary(entry.Name()) {
+		if isMatch && hasSuffix && !entry.IsDir() && !isAuxiliary(entry.Name()) {
 			files = append(files, name)
 		}
 	}
@@ -125,5 +149,6 @@ func (p Pattern) files(slot api.Slot, key []byte) ([]string, error) {
 
 // isAuxiliary reports whether a file is one that SQLite keeps beside a database.
 func isAuxiliary(name string) bool {
-	return strings.HasSuffix(name, "-wal") || strings.HasSuffix(name, "-shm") || strings.HasSuffix(name, "-journal")
+	_, suffix := dbfile.Split(name)
+	return suffix != ""
 }

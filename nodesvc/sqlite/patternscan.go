@@ -53,20 +53,11 @@ func findFiles(at Found, elements []string) (found []Found, err error) {
 	}
 	expression := elementExpression(elements[0])
 	for _, entry := range entries {
-		match := expression.FindStringSubmatch(entry.Name())
-		if match == nil || isAuxiliary(entry.Name()) {
+		next := at
+		if !next.read(expression, entry.Name()) || isReserved(entry.Name()) || len(elements) == 1 && isAuxiliary(entry.Name()) {
 			continue
 		}
-		next := at
 		next.Path = filepath.Join(at.Path, entry.Name())
-		for i, name := range expression.SubexpNames() {
-			switch name {
-			case "key":
-				next.Key = []byte(match[i])
-			case "file":
-				next.File = match[i]
-			}
-		}
 		info, err := os.Stat(next.Path) // follows links
 		switch isLast := len(elements) == 1; {
 		case err != nil && isGone(next.Path):
@@ -83,6 +74,20 @@ func findFiles(at Found, elements []string) (found []Found, err error) {
 		}
 	}
 	return found, nil
+}
+
+// read takes the key and the file from an element of a path, and reports whether it matches an element of the pattern.
+func (f *Found) read(expression *regexp.Regexp, element string) bool {
+	match := expression.FindStringSubmatch(element)
+	for i := range match {
+		switch expression.SubexpNames()[i] {
+		case "key":
+			f.Key = []byte(match[i])
+		case "file":
+			f.File = match[i]
+		}
+	}
+	return match != nil
 }
 
 // isGone reports whether a service has deleted a file or directory since it was listed.

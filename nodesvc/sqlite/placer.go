@@ -2,6 +2,8 @@ package sqlite
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -10,25 +12,73 @@ import (
 const (
 	// placeInterval is the time between two looks at which slots the node serves.
 	placeInterval = time.Second
-	// removeDelay is how long the node must not have served a slot before its files are removed.
+	// removeDelay is how long the node must not have served a slot, and the service not have written a file, before it is removed.
 	removeDelay = 5 * time.Second
+	// removeDelayMax is the longest time between two attempts to remove a file that the service keeps open.
+	removeDelayMax = 20 * time.Second
+	// returnWait is how long after a restart the files of a slot stay, for as long as the node holds a replica of it. Slots usually
+	// return to the node that had them.
+	returnWait = time.Minute
 )
+
+// tenure says whether the files of a slot belong in the service's directory. The Replicator's lock guards it.
+type tenure struct {
+	phase    slotPhase
+	removeAt time.Time // in phaseLeft
+	attempts int       // to remove them
+}
+
+type slotPhase uint8
+
+const (
+	phaseExpected slotPhase = iota // the last process may have served it, and it has not returned yet
+	phaseAbsent                    // another node serves it, and none of its files is here
+	phaseLeft                      // some may be
+	phaseArrived                   // this node serves it
+	phasePlaced                    // and all of its files are here
+)
+
+// hasFiles says that a slot that is not served has files to remove.
+func (t *tenure) hasFiles() {
+	if t.phase == phaseAbsent {
+		*t = tenure{phase: phaseLeft, removeAt: time.Now().Add(removeDelay)}
+	}
+}
 
 // placer keeps the service's directory complete: it has the databases of all slots that this node serves, and if possible no others.
 // So the service can go through the directory, and the first request after a move rarely waits.
 type placer struct {
 	replicator *Replicator
-	served     map[api.Slot]bool
-	left       map[api.Slot]time.Time // when the node stopped serving slots whose files may still be here
+	began      time.Time // when the node first knew the ring
 }
 
-func (p *placer) run(ctx context.Context) {
+// AwaitPlaced returns when the files of all slots that the node serves are in place, or ctx has ended.
+func (r *Replicator) AwaitPlaced(ctx context.Context) error {
+	done := make(chan struct{})
+	select {
+	case r.placeNow <- done:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (p *placer) run() {
+	r := p.replicator
 	tick := time.NewTicker(placeInterval)
 	defer tick.Stop()
 	for {
 		select {
-		case <-ctx.Done():
+		case <-r.ctx.Done():
 			return
+		case done := <-r.placeNow:
+			p.compare()
+			close(done)
 		case <-tick.C:
 			p.compare()
 		}
@@ -38,105 +88,177 @@ func (p *placer) run(ctx context.Context) {
 // compare acts on the slots that the node has begun or stopped to serve.
 func (p *placer) compare() {
 	r := p.replicator
-	if p.served == nil && !p.begin() {
+	view := r.node.View()
+	if view == nil {
 		return
 	}
-	now := make(map[api.Slot]bool)
+	if r.noteEarly(); p.began.IsZero() {
+		p.began = time.Now()
+	}
+	served := make([]bool, view.Table.Bits.Slots())
 	for _, slot := range r.node.Slots() {
-		now[slot.Slot] = true
-		delete(p.left, slot.Slot)
-		if !p.served[slot.Slot] {
-			r.placeSlot(slot.Slot)
+		served[slot.Slot] = true
+	}
+	var arrived, left []*slotFiles
+	r.mu.Lock()
+	for number, isServed := range served {
+		s := r.slot(api.Slot(number))
+		if p.advance(s, isServed); s.tenure.phase == phaseArrived {
+			arrived = append(arrived, s)
+		} else if s.tenure.phase == phaseLeft && time.Now().After(s.tenure.removeAt) {
+			left = append(left, s)
 		}
 	}
-	for slot := range p.served {
-		if !now[slot] {
-			p.left[slot] = time.Now()
-		}
+	r.mu.Unlock()
+	for _, s := range arrived {
+		s.place()
 	}
-	p.served = now
-	for slot, stopped := range p.left {
-		if time.Since(stopped) > removeDelay && r.removeSlot(slot) {
-			delete(p.left, slot)
-		}
+	for _, s := range left {
+		s.remove()
 	}
 }
 
-// begin treats all slots as if the node had just stopped serving them: the last process may have. It reports whether the node knows
-// how many there are.
-func (p *placer) begin() bool {
-	view := p.replicator.node.View()
-	if view == nil {
-		return false
+// advance changes the phase of a slot. The Replicator is locked.
+func (p *placer) advance(s *slotFiles, isServed bool) {
+	t, waited := &s.tenure, time.Since(p.began)
+	switch {
+	case isServed:
+		t.phase = max(t.phase, phaseArrived)
+	case t.phase >= phaseArrived:
+		*t = tenure{phase: phaseLeft, removeAt: time.Now().Add(removeDelay)}
+		s.isOutdated = true
+	case t.phase == phaseExpected && (waited > returnWait || waited > removeDelay && !s.preparation.hasReplica):
+		*t = tenure{phase: phaseLeft}
 	}
-	p.served, p.left = make(map[api.Slot]bool), make(map[api.Slot]time.Time)
-	for slot := range view.Table.Bits.Slots() {
-		p.left[api.Slot(slot)] = time.Now()
-		p.replicator.slot(api.Slot(slot))
-	}
-	return true
 }
 
-// placeSlot puts all databases of a slot in place.
-func (r *Replicator) placeSlot(slot api.Slot) {
-	var last []byte
-	for name, err := range r.config.Store.Names(slot) {
-		if err != nil || r.ctx.Err() != nil {
+// place puts all databases of a slot in place. It opens only those that are not as the ledger says, or have changed in the store.
+func (s *slotFiles) place() {
+	r := s.replicator
+	r.mu.Lock()
+	s.tenure.phase = phasePlaced
+	keys := slices.Collect(maps.Keys(s.keys))
+	s.currentState()
+	r.mu.Unlock()
+	outdated, example, err := s.outdatedKeys()
+	if example != nil {
+		r.mu.Lock()
+		s.watchHandover(example)
+		r.mu.Unlock()
+	}
+	for _, key := range append(keys, outdated...) {
+		if err == nil {
+			err = s.placeKey([]byte(key))
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err != nil {
+		s.tenure.phase = phaseArrived
+	}
+}
+
+// outdatedKeys returns the keys of the slot whose files are not what the store has, and any key that has a database.
+func (s *slotFiles) outdatedKeys() (outdated []string, example []byte, err error) {
+	r := s.replicator
+	current := map[string]int{} // databases of each key
+	for info, err := range r.config.Store.Infos(s.number) {
+		if err != nil {
+			return nil, nil, err
+		}
+		if e, isKnown := r.ledger.get(info.Name); isKnown && e.version == info.Version && !e.isUnseen {
+			current[string(info.Key)]++
+		} else {
+			outdated = append(outdated, string(info.Key))
+		}
+		example = info.Key
+	}
+	for _, key := range r.ledger.keys(s.number) {
+		if len(r.ledger.ofKey(s.number, []byte(key))) != current[key] {
+			outdated = append(outdated, key)
+		}
+	}
+	slices.Sort(outdated)
+	return slices.Compact(outdated), example, nil
+}
+
+// placeKey puts the databases of a key in place, and closes them again. It returns an error if the node does not serve the key.
+func (s *slotFiles) placeKey(key []byte) error {
+	r := s.replicator
+	if r.config.Pattern.check(s.number, key, "x") != nil || r.ctx.Err() != nil {
+		return r.ctx.Err() // requests for such a key are refused
+	}
+	k := r.use(s.number, key)
+	defer k.release()
+	return r.node.HoldSlot(r.ctx, key, func(held context.Context) {
+		k.takeTurn()
+		defer k.endTurn()
+		if k.currentPhase() != keyUnplaced {
 			return
 		}
-		if string(name.Key) == string(last) {
-			continue
+		if _, err := k.serve(r.Lasting(held), backgroundWait); err == nil && k.currentPhase() == keyPlaced {
+			k.rest()
 		}
-		last = name.Key
-		r.awaitFewOpen()
-		err := r.node.HoldSlot(r.ctx, name.Key, func(held context.Context) {
-			if visit, err := r.Enter(held, slot, name.Key); err == nil {
-				visit.Leave()
-			}
-		})
-		if err != nil {
-			return // another node serves the slot
+	})
+}
+
+// remove removes the files of a slot that another node serves, except those that the service uses. For these it tries again later.
+func (s *slotFiles) remove() {
+	r := s.replicator
+	r.mu.Lock()
+	if s.tenure.phase != phaseLeft {
+		r.mu.Unlock()
+		return
+	}
+	s.tenure.phase = phaseAbsent
+	keys := slices.Collect(maps.Keys(s.keys))
+	r.mu.Unlock()
+	keys = append(keys, r.ledger.keys(s.number)...)
+	slices.Sort(keys)
+	isDone := true
+	for _, key := range slices.Compact(keys) {
+		if r.ctx.Err() != nil {
+			return
 		}
+		k := r.use(s.number, []byte(key))
+		wasFree := k.ifFree(func() { isDone = k.remove() && isDone })
+		isDone = isDone && wasFree
+		k.release()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if t := &s.tenure; !isDone && t.phase <= phaseLeft {
+		t.phase, t.removeAt = phaseLeft, time.Now().Add(min(placeInterval<<min(t.attempts, 8), removeDelayMax))
+		t.attempts++
 	}
 }
 
-// awaitFewOpen waits until the sweep has closed enough of the files that were put in place.
-func (r *Replicator) awaitFewOpen() {
-	for r.openFiles.Load() > 2*openFilesMax && r.ctx.Err() == nil {
-		time.Sleep(sweepIntervalMin)
-	}
-}
-
-// removeSlot removes the files of a slot that another node serves. It reports whether none is left.
-func (r *Replicator) removeSlot(number api.Slot) (done bool) {
-	s := r.slot(number)
-	for name, err := range r.config.Store.Names(number) {
-		if err != nil {
-			return false
-		}
-		s.key(name.Key).add(name.File).setKnown()
-	}
-	done = true
-	for _, k := range s.list() {
-		done = k.remove() && done
-	}
-	return done
-}
-
-// remove removes the files of a key that another node serves, except those that the service has open. It reports whether none is
-// left.
-func (k *keyFiles) remove() (done bool) {
-	if !k.tryTurn() {
-		return false
-	}
-	defer k.endTurn()
-	if _, serves := k.slot.replicator.node.Epoch(k.slot.number); serves {
+// remove removes the files of a key that another node serves, and reports whether none is left. The caller has the turn.
+func (k *keyFiles) remove() (isDone bool) {
+	r := k.replicator
+	if k.slot.isServed() {
 		return true
 	}
-	k.invalidate(false)
-	done = true
-	for _, d := range k.list() {
-		done = d.putAway() == nil && done
+	entries := r.ledger.ofKey(k.slot.number, k.key)
+	r.tree.Drain()
+	r.mu.Lock()
+	for _, e := range entries {
+		k.add(e.file)
 	}
-	return done
+	isUsed := k.change != nil || slices.ContainsFunc(entries, func(e entry) bool { return e.isOffered }) && time.Since(k.lastUsed) < removeDelay
+	if !isUsed && k.phase != keyUnplaced {
+		k.invalidate(errUndone())
+	}
+	r.mu.Unlock()
+	if isUsed {
+		return false
+	}
+	isDone = true
+	for _, d := range k.list() {
+		if _, isKnown := r.ledger.get(d.name); isKnown {
+			isDone = d.dismiss(dismissal{reason: reasonElsewhere, removes: true}) == nil && isDone
+		}
+	}
+	k.rest()
+	return isDone
 }

@@ -3,7 +3,6 @@ package sqlite
 import (
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"syscall"
 	"testing"
 
@@ -11,39 +10,18 @@ import (
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// TestProblemOf: a client may repeat a request if the service only was slow.
-func TestProblemOf(t *testing.T) {
-	if got := problemOf(fmt.Errorf("cannot open x.db: %w", dbfile.ErrBusy), api.CodeWriteUndone); got.Code != api.CodeWriteUndone || !got.Retryable() {
-		t.Error(got)
+// TestProblems: a client may repeat a request if the service only was slow or the disk full, and not if it can never succeed.
+func TestProblems(t *testing.T) {
+	f := func(cause error, ofPlacing, ofUndoing api.Code) {
+		t.Helper()
+		err := fmt.Errorf("cannot open x.db: %w", cause)
+		if placing, undoing := placeProblem(err).Code, undoneProblem(err).Code; placing != ofPlacing || undoing != ofUndoing {
+			t.Errorf("%v: got %s and %s, want %s and %s", cause, placing, undoing, ofPlacing, ofUndoing)
+		}
 	}
-	if got := problemOf(fmt.Errorf("cannot open x.db: %w", dbfile.ErrUnsupported), api.CodeWriteUndone); got.Code != api.CodeStateUnusable {
-		t.Error(got)
-	}
-}
-
-// A full disk is not the fault of the service.
-func TestProblemOfFullDisk(t *testing.T) {
-	full := &fs.PathError{Op: "write", Path: "x.db", Err: syscall.ENOSPC}
-	if got := problemOf(full, api.CodeServiceUnhealthy); got.Code != api.CodeStorageFull {
-		t.Error(got)
-	}
-	if got := undoneProblem(full); got.Code != api.CodeWriteUndone {
-		t.Error(got)
-	}
-}
-
-// A request learns why its writes are undone, even if another one or the sweep has noticed it first.
-func TestUndoneNamesTheCause(t *testing.T) {
-	r := &Replicator{logger: slog.New(slog.DiscardHandler)}
-	k := newKeyFiles(&slotFiles{replicator: r}, []byte("acme"))
-	if got := k.errUndone(); got.Code != api.CodeWriteUndone {
-		t.Error(got)
-	}
-	if got := k.undo(fmt.Errorf("cannot open x.db: %w", dbfile.ErrDamaged)); api.CodeOf(got) != api.CodeWriteUndone {
-		t.Error(got) // the file is put back before the next request
-	}
-	_ = k.undo(fmt.Errorf("cannot open x.db: %w", dbfile.ErrUnsupported))
-	if got := k.errUndone(); got.Code != api.CodeStateUnusable {
-		t.Error(got)
-	}
+	f(dbfile.ErrBusy, api.CodeServiceUnhealthy, api.CodeWriteUndone)
+	f(&fs.PathError{Op: "write", Path: "x.db", Err: syscall.ENOSPC}, api.CodeStorageFull, api.CodeWriteUndone)
+	f(syscall.EMFILE, api.CodeServiceUnhealthy, api.CodeWriteUndone)
+	f(dbfile.ErrUnsupported, api.CodeStateUnusable, api.CodeStateUnusable)
+	f(dbfile.ErrEncrypted, api.CodeStateUnusable, api.CodeStateUnusable)
 }

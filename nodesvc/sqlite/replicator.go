@@ -1,19 +1,25 @@
 package sqlite
 
 import (
+	"container/list"
 	"context"
+	"fmt"
 	"iter"
 	"log/slog"
-	"maps"
-	"slices"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
+
+// ledgerName is the file of the ledger in the sidecar's data directory.
+const ledgerName = "databases"
 
 // Node is the part of a nodesvc.Node that a Replicator uses.
 type Node interface {
@@ -29,20 +35,32 @@ type Node interface {
 // Config configures a Replicator.
 type Config struct {
 	Pattern Pattern
+	Local   Local
 	Store   *keystate.Store // the node's Service
-	Aside   string          // directory for files that are in the way and not on the replicas
-	Logger  *slog.Logger
+	DataDir string          // the sidecar's; it is left out if it is in the service's directory
+	Aside   string          // directory for files whose bytes the replicas do not have
+	// Warn tells the operator of a file whose bytes are not replicated. It is called often, and must not wait.
+	Warn func(api.FileWarning)
+	// Offer calls Adopt on the node that serves a key, and returns its error. If that node cannot be reached, the error is retryable.
+	Offer  func(context.Context, Offer) error
+	Logger *slog.Logger
 }
 
 // Replicator replicates the databases of a service.
 type Replicator struct {
-	config Config
-	node   Node
-	logger *slog.Logger
-	stats  counters
+	config  Config
+	node    Node
+	logger  *slog.Logger
+	stats   counters
+	matcher matcher
+	tree    *dirwatch.Tree
+	ledger  *ledger
+	started time.Time
 
 	openFiles atomic.Int64
-	directory directory
+	openMax   int64
+	rounds    chan struct{}      // has one for each round that runs in the background
+	placeNow  chan chan struct{} // see AwaitPlaced
 
 	ctx     context.Context // ends with Close
 	stop    context.CancelFunc
@@ -52,36 +70,91 @@ type Replicator struct {
 	Abandon context.CancelFunc
 	running sync.WaitGroup
 
-	mu    sync.RWMutex
-	slots map[api.Slot]*slotFiles
+	// mu also guards the fields of slots, keys, databases, changes and visits that say so. Events are handled with the tree's lock, so
+	// no method of the tree or of a file is called with this one.
+	mu       sync.Mutex
+	slots    map[api.Slot]*slotFiles
+	paths    map[string]*database // of the keys in memory
+	recent   list.List            // of the keys that have open files, the one that was used longest ago first
+	refused  map[string]refusal   // by key
+	state    uint64               // the highest so far, see Visit.State
+	isClosed bool
+	changes
+	directory
 }
 
-// New returns a Replicator that learns what changes in the store. The node is opened after that, and then Start is called.
-func New(config Config) *Replicator {
-	ctx, stop := context.WithCancel(context.Background())
-	r := &Replicator{config: config, logger: config.Logger, ctx: ctx, stop: stop, slots: make(map[api.Slot]*slotFiles)}
+// New returns a Replicator that learns what changes in the store and in the service's directory. The node is opened after that, and then
+// Start is called. The service is started after New, so that its first writes are seen.
+func New(config Config) (_ *Replicator, err error) {
+	r := &Replicator{
+		config: config, logger: config.Logger, matcher: newMatcher(config.Pattern), started: time.Now(),
+		openMax: openMax(), rounds: make(chan struct{}, roundsMax), placeNow: make(chan chan struct{}),
+		slots: make(map[api.Slot]*slotFiles), paths: make(map[string]*database), refused: make(map[string]refusal),
+		changes: newChanges(), directory: newDirectory(),
+	}
+	r.state = uint64(r.started.UnixMicro()) // higher than any of an earlier process
+	if r.ledger, err = openLedger(filepath.Join(config.DataDir, ledgerName)); err != nil {
+		return nil, fmt.Errorf("cannot read which databases the service's directory has: %w", err)
+	}
+	r.tree, err = dirwatch.New(dirwatch.Config{Root: config.Pattern.Root(), Handle: r.handle, Skips: r.skips, Follows: r.matcher.leadsToDatabases})
+	if err != nil {
+		r.ledger.close()
+		return nil, err
+	}
+	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.waiting, r.Abandon = context.WithCancel(context.Background())
-	r.directory.path = config.Pattern.root()
+	if err := r.takeStock(); err != nil {
+		r.Close()
+		return nil, err
+	}
 	config.Store.OnApply(r.applied)
 	config.Store.PreparedBy(r.isPrepared)
-	return r
+	return r, nil
 }
 
 // Start begins to work in the background. The service gets no requests before it.
 func (r *Replicator) Start(node Node) {
 	r.node = node
-	r.running.Go(r.sweepLoop)
-	r.running.Go(func() { (&placer{replicator: r}).run(r.ctx) })
-	r.running.Go(func() { r.standbyLoop(r.ctx) })
+	r.running.Go(r.watchLoop)
+	r.running.Go(r.changeLoop)
+	r.running.Go(func() { r.every(upkeepInterval, r.upkeep) })
+	r.running.Go(func() { r.every(placeInterval, r.standBy) })
+	r.running.Go((&placer{replicator: r}).run)
 }
 
-// Close ends the work in the background, and closes the files. Requests have ended by then, and the node still has its slots, or
-// has handed them over.
+// every calls do at intervals, until Close.
+func (r *Replicator) every(interval time.Duration, do func()) {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-tick.C:
+			do()
+		}
+	}
+}
+
+// Close ends the work in the background, and closes the files. Requests have ended by then, and the node still has its slots, or has
+// handed them over. What the service has written last is replicated or set aside.
 func (r *Replicator) Close() {
+	r.mu.Lock()
+	wasClosed := r.isClosed
+	r.isClosed = true
+	r.mu.Unlock()
+	if wasClosed {
+		return
+	}
 	r.stop()
+	r.tree.Stop()
 	r.running.Wait()
-	r.forEachKey(func(k *keyFiles) { k.close() })
-	r.directory.close()
+	if r.node != nil {
+		r.finishKeys()
+	}
+	r.Abandon()
+	_ = r.tree.Close() // nothing is lost by an error
+	r.ledger.close()
 }
 
 // Lasting returns a context with the values of ctx that only Abandon ends. It is for what is replicated after ctx has ended: what the
@@ -98,60 +171,36 @@ type lastingContext struct {
 // Value implements context.Context.
 func (l lastingContext) Value(key any) any { return l.values.Value(key) }
 
-// Enter admits a request for a key to the service, once the key's databases are in place. ctx is one that Node.HoldSlot has passed
-// on. The caller calls Leave when the service has responded.
-func (r *Replicator) Enter(ctx context.Context, slot api.Slot, key []byte) (*Visit, error) {
-	if err := checkKey(key); err != nil {
-		return nil, api.NewProblem(api.CodeBadKey, "%v, and the service keeps a file for each key", err)
-	}
-	s := r.slot(slot)
-	v, err := s.enter(ctx, key)
-	if err == nil {
-		s.guard(key)
-	}
-	return v, err
-}
-
-func (r *Replicator) slot(number api.Slot) *slotFiles {
-	r.mu.RLock()
-	s := r.slots[number]
-	r.mu.RUnlock()
-	if s != nil {
-		return s
-	}
+// State returns the highest number that Visit.State can have returned so far.
+func (r *Replicator) State() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s = r.slots[number]; s == nil {
-		s = &slotFiles{replicator: r, number: number, keys: make(map[string]*keyFiles)}
-		r.slots[number] = s
-	}
-	return s
+	return r.state
 }
 
 // applied is called after a record has changed a database of this node, see keystate.Store.OnApply.
 func (r *Replicator) applied(name keystate.Name, numbers []uint32) {
+	if name.Key == nil {
+		r.ledger.forgetVersions(name.Slot)
+	}
+	isLarge, isLargeChange := r.weigh(name, numbers)
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	s := r.slot(name.Slot)
-	if r.isLargeChange(name, numbers) {
-		s.preparation.changes.Add(1)
+	if isLargeChange {
+		s.preparation.changes++
 	}
-	s.applied(name, numbers)
-}
-
-// forEachSlot calls f with every slot that may have state.
-func (r *Replicator) forEachSlot(f func(*slotFiles)) {
-	r.mu.RLock()
-	slots := slices.Collect(maps.Values(r.slots))
-	r.mu.RUnlock()
-	for _, s := range slots {
-		f(s)
+	if name.Key == nil {
+		s.replaced()
+		return
 	}
-}
-
-// forEachKey calls f with every key that was used.
-func (r *Replicator) forEachKey(f func(*keyFiles)) {
-	r.forEachSlot(func(s *slotFiles) {
-		for _, k := range s.list() {
-			f(k)
-		}
-	})
+	k := s.keys[string(name.Key)]
+	if k == nil && isLarge {
+		k = s.key(name.Key)
+	}
+	if k == nil {
+		s.isOutdated = true
+		return
+	}
+	k.add(name.File).applied(numbers, isLarge)
 }

@@ -2,135 +2,164 @@ package sqlite
 
 import (
 	"context"
-	"sync"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
 const (
 	// lastWait is how long a slot's last changes wait for requests that are in the service. It is less than
 	// nodesvc.Config.DrainTimeout.
 	lastWait = 150 * time.Millisecond
-	// guardPause is the time between two attempts to keep a slot that is to be handed over and was not.
-	guardPause = 20 * time.Millisecond
+	// handoverPause is the time between two attempts to keep a slot that is to be handed over and was not.
+	handoverPause = 20 * time.Millisecond
 )
 
-// slotFiles are the databases of a slot.
+// slotFiles are the keys of a slot that are in memory. The Replicator's lock guards all fields.
 type slotFiles struct {
 	replicator *Replicator
 	number     api.Slot
 
+	keys        map[string]*keyFiles
+	answering   int    // visits whose responses have not begun
+	state       uint64 // of the keys that have no files, and of those whose files are placed next
+	isOutdated  bool   // such keys need a new state
+	tenure      tenure
+	isWatched   bool // for its handover
 	preparation preparation
-
-	mu      sync.Mutex
-	keys    map[string]*keyFiles
-	guarded bool
-	scanned bool // the slot's large databases are in keys
 }
 
+// slot returns a slot, which it adds if need be. The Replicator is locked.
+func (r *Replicator) slot(number api.Slot) *slotFiles {
+	s := r.slots[number]
+	if s == nil {
+		s = &slotFiles{replicator: r, number: number, isOutdated: true}
+		r.slots[number] = s
+	}
+	return s
+}
+
+// key returns a key, which it adds if need be. The Replicator is locked.
 func (s *slotFiles) key(key []byte) *keyFiles {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	k := s.keys[string(key)]
 	if k == nil {
-		k = newKeyFiles(s, append([]byte(nil), key...))
+		if s.keys == nil {
+			s.keys = make(map[string]*keyFiles)
+		}
+		k = newKeyFiles(s, slices.Clone(key))
 		s.keys[string(key)] = k
 	}
 	return k
 }
 
-// enter admits a request for a key, once the key's databases are in place.
-func (s *slotFiles) enter(ctx context.Context, key []byte) (*Visit, error) {
-	for {
-		v, err := s.key(key).enter(ctx)
-		if err != errForgotten {
-			return v, err
-		}
-	}
+// use returns a key, which stays in memory until its method release is called.
+func (r *Replicator) use(slot api.Slot, key []byte) *keyFiles {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	k := r.slot(slot).key(key)
+	k.users++
+	return k
 }
 
-// forget frees the memory of a key that has no databases, unless it is in use. The caller has the turn.
-func (s *slotFiles) forget(k *keyFiles) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.visits == 0 && k.next == nil {
-		k.forgotten = true
-		delete(s.keys, string(k.key))
+// keysInMemory returns the keys of all slots that are in memory now.
+func (r *Replicator) keysInMemory() (keys []*keyFiles) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.slots {
+		keys = slices.AppendSeq(keys, maps.Values(s.keys))
 	}
+	return keys
 }
 
-func (s *slotFiles) list() []*keyFiles {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	list := make([]*keyFiles, 0, len(s.keys))
+// currentState returns the state for a key whose files the sidecar has just changed. The keys of a slot that has arrived share one, so
+// that a service has to drop its caches only once. The Replicator is locked.
+func (s *slotFiles) currentState() uint64 {
+	if s.isOutdated {
+		s.replicator.state++
+		s.state, s.isOutdated = s.replicator.state, false
+	}
+	return s.state
+}
+
+// replaced says that any database of the slot may have changed. The Replicator is locked.
+func (s *slotFiles) replaced() {
+	s.isOutdated, s.preparation.isScanned = true, false
+	if s.tenure.phase == phasePlaced {
+		s.tenure.phase = phaseArrived
+	}
 	for _, k := range s.keys {
-		list = append(list, k)
+		for _, d := range k.databases {
+			d.wrong, d.isOutdated = pageSet{all: true}, true
+		}
+		k.invalidate(errUndone())
 	}
-	return list
 }
 
-// applied records that a database has changed. Without a key, any of the slot has.
-func (s *slotFiles) applied(name keystate.Name, numbers []uint32) {
-	if name.Key == nil {
-		s.mu.Lock()
-		s.scanned = false
-		s.mu.Unlock()
-		for _, k := range s.list() {
-			k.invalidate(true)
-		}
+// watchHandover has the slot's last changes replicated before the slot is handed over: those that the service makes outside of requests.
+// key is any of its keys. The Replicator is locked.
+func (s *slotFiles) watchHandover(key []byte) {
+	r := s.replicator
+	if s.tenure.phase < phaseArrived {
+		s.tenure.phase = phaseArrived
+	}
+	if s.isWatched || r.isClosed {
 		return
 	}
-	s.mu.Lock()
-	k := s.keys[string(name.Key)]
-	s.mu.Unlock()
-	if k == nil && mayBeLarge(numbers) {
-		k = s.key(name.Key)
-	}
-	if k != nil {
-		k.applied(name.File, numbers)
-	}
+	s.isWatched = true
+	r.running.Go(func() {
+		for r.node.BeforeHandover(r.ctx, key, func(held context.Context) { s.replicateLast(r.Lasting(held)) }) == nil && r.pause(handoverPause) {
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		s.isWatched = false
+	})
 }
 
-// guard has the slot's last changes replicated before the slot is handed over: those that the service makes outside of requests.
-func (s *slotFiles) guard(key []byte) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := s.replicator
-	if s.guarded || r.ctx.Err() != nil {
-		return
+// pause waits, and returns false if the Replicator is closed.
+func (r *Replicator) pause(duration time.Duration) bool {
+	timer := time.NewTimer(duration)
+	defer timer.Stop()
+	select {
+	case <-r.ctx.Done():
+		return false
+	case <-timer.C:
+		return true
 	}
-	s.guarded = true
-	r.running.Go(func() { s.runGuard(key) })
-}
-
-func (s *slotFiles) runGuard(key []byte) {
-	r := s.replicator
-	for r.ctx.Err() == nil {
-		err := r.node.BeforeHandover(r.ctx, key, func(held context.Context) { s.replicateLast(r.Lasting(held)) })
-		if err != nil {
-			break // another node serves the slot
-		}
-		select {
-		case <-r.ctx.Done():
-		case <-time.After(guardPause):
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.guarded = false
 }
 
 // replicateLast replicates what has changed since the last response of each key.
 func (s *slotFiles) replicateLast(ctx context.Context) {
-	deadline := time.Now().Add(lastWait)
-	for _, k := range s.list() {
-		for k.isVisited() && time.Now().Before(deadline) {
-			time.Sleep(time.Millisecond)
-		}
-		k.replicateNow(ctx)
+	r := s.replicator
+	for deadline := time.Now().Add(lastWait); s.isAnswering() && time.Now().Before(deadline); {
+		time.Sleep(time.Millisecond)
 	}
+	r.tree.Drain()
+	r.mu.Lock()
+	var changed []*keyFiles
+	for _, k := range s.keys {
+		if k.change != nil || k.running != nil {
+			k.users++
+			changed = append(changed, k)
+		}
+	}
+	r.mu.Unlock()
+	for _, k := range changed {
+		k.takeTurn()
+		_, _ = k.serve(ctx, backgroundWait) // it tells those whom an error concerns
+		k.endTurn()
+		k.release()
+	}
+}
+
+func (s *slotFiles) isAnswering() bool {
+	s.replicator.mu.Lock()
+	defer s.replicator.mu.Unlock()
+	return s.answering > 0
+}
+
+func (s *slotFiles) isServed() bool {
+	_, serves := s.replicator.node.Epoch(s.number)
+	return serves
 }

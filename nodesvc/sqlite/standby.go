@@ -3,19 +3,21 @@ package sqlite
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// A large database takes long to be written. So a node that holds a replica keeps a copy of it beside the place where the service
-// would look for it, and keeps the copy current. When the node begins to serve the database, it only moves the file.
+// A large database takes long to be written. So a node that holds a replica keeps a file of it, the standby, beside the place where the
+// service would look for it, and keeps it current. When the node begins to serve the database, it only moves the file.
 
 const (
-	// standbyDir is the directory of such copies, beside the databases.
+	// standbyDir is the directory of standbys, beside the databases.
 	standbyDir = ".stead"
 	// standbySizeMin is how large a database must be, in bytes. A smaller one is written in a fraction of a second.
 	standbySizeMin = 32 << 20
@@ -23,192 +25,214 @@ const (
 	standbyPageMin = standbySizeMin / keystate.PageSizeMax
 )
 
+// preparation says whether this node could serve a slot at once. The Replicator's lock guards it.
+type preparation struct {
+	changes    uint64 // after which a standby has to be compared or written as a whole, since the process has started
+	covered    uint64 // how many of them the standbys include, plus one
+	isScanned  bool   // the keys with large databases are in memory
+	hasReplica bool   // the store had databases of the slot then
+	isBehind   bool   // a large database has changed since the standbys were last updated
+}
+
+func isLarge(content dbfile.Content) bool { return dbfile.SizeOf(content) >= standbySizeMin }
+
+// isPrepared reports whether a request for the slot would not have to wait until large files are written, see nodesvc.Preparer.
+func (r *Replicator) isPrepared(number api.Slot) bool {
+	r.mu.Lock()
+	p := r.slot(number).preparation
+	r.mu.Unlock()
+	if p.covered > 0 || p.changes > 0 {
+		return p.covered == p.changes+1
+	}
+	return r.config.Store.Size(number) < standbySizeMin // nothing has looked at the slot's files yet
+}
+
+// weigh reports whether a database is large after a change of these pages, as far as the change tells, and whether its standby has to be
+// compared or written as a whole. Other changes do not keep the node from serving the slot: they could follow each other all the time.
+func (r *Replicator) weigh(name keystate.Name, numbers []uint32) (isLarge, isLargeChange bool) {
+	switch {
+	case name.Key == nil:
+		return false, r.config.Store.Size(name.Slot) >= standbySizeMin
+	case numbers != nil && (len(numbers) == 0 || slices.Max(numbers) < standbyPageMin):
+		return false, false
+	}
+	info, _ := r.config.Store.Info(name) // after an error the node stops
+	return info.Size >= standbySizeMin, info.Size >= standbySizeMin && numbers == nil
+}
+
+// standBy brings the standbys up to date.
+func (r *Replicator) standBy() {
+	var behind []*slotFiles
+	r.mu.Lock()
+	for _, s := range r.slots {
+		if p := s.preparation; !p.isScanned || p.isBehind || p.covered != p.changes+1 {
+			behind = append(behind, s)
+		}
+	}
+	r.mu.Unlock()
+	for _, s := range behind {
+		if r.ctx.Err() == nil {
+			s.standBy()
+		}
+	}
+}
+
+func (s *slotFiles) standBy() {
+	r := s.replicator
+	r.mu.Lock()
+	before := s.preparation
+	s.preparation.isScanned, s.preparation.isBehind = true, false
+	r.mu.Unlock()
+	if !before.isScanned {
+		s.findLarge()
+	}
+	r.mu.Lock()
+	keys := slices.Collect(maps.Values(s.keys))
+	keys = slices.DeleteFunc(keys, func(k *keyFiles) bool {
+		return !slices.ContainsFunc(k.databases, func(d *database) bool { return d.isLarge })
+	})
+	r.mu.Unlock()
+	isDone := true
+	for _, k := range keys {
+		isDone = (s.isServed() || k.ifFree(k.standBy)) && isDone
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s.preparation.isBehind = s.preparation.isBehind || !isDone; isDone {
+		s.preparation.covered = before.changes + 1
+	}
+}
+
+// findLarge brings the keys with large databases into memory.
+func (s *slotFiles) findLarge() {
+	r, hasReplica := s.replicator, false
+	for info, err := range r.config.Store.Infos(s.number) {
+		if hasReplica = true; err == nil && info.Size >= standbySizeMin {
+			r.mu.Lock()
+			s.key(info.Key).add(info.File).isLarge = true
+			r.mu.Unlock()
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s.preparation.hasReplica = hasReplica
+}
+
+// standBy keeps a key's large databases current while another node serves them. The caller has the turn.
+func (k *keyFiles) standBy() {
+	if k.slot.isServed() {
+		return
+	}
+	for _, d := range k.list() {
+		if err := d.standBy(); err != nil { // the node may have to serve the database all the same
+			d.setWrong()
+			if d.isFirst(err.Error()) {
+				k.replicator.logger.Warn("cannot keep a copy of a large database", "path", d.path, "error", err)
+			}
+		}
+	}
+}
+
+func (d *database) standBy() error {
+	r := d.replicator
+	r.mu.Lock()
+	isNeeded := d.isLarge && !d.wrong.isEmpty() && d.key.change == nil && !d.isUnsettled
+	r.mu.Unlock()
+	if !isNeeded || d.kept.path != "" || d.isForeign() {
+		return nil
+	}
+	wrong, isOutdated := d.takeWrong()
+	content, done, err := d.stored()
+	defer done()
+	if err != nil {
+		return err
+	}
+	if content == nil || !isLarge(content) {
+		d.setWrong()
+		defer d.setLarge(content)
+		return d.removeStandby()
+	}
+	if e, isKnown := d.entry(); isKnown { // the file is still in its place
+		if e.isOffered {
+			d.setWrong()
+			return nil
+		}
+		if isCurrent, err := d.isCurrent(content, isOutdated); err != nil || isCurrent {
+			return err
+		}
+		return d.restore(content, wrong, 0)
+	}
+	return d.writeStandby(content, wrong, func(*dbfile.File) error { return nil })
+}
+
+func (d *database) setLarge(content *keystate.Database) {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	d.isLarge = content != nil && isLarge(content)
+}
+
 func (d *database) standbyPath() string {
 	return filepath.Join(filepath.Dir(d.path), standbyDir, filepath.Base(d.path))
 }
 
-func isLarge(content dbfile.Content) bool {
-	return int64(content.PageCount())*int64(content.PageSize()) >= standbySizeMin
-}
+func (d *database) removeStandby() error { return dbfile.Remove(d.standbyPath(), 0) }
 
-// mayBeLarge reports whether a database with these changed pages may be large.
-func mayBeLarge(numbers []uint32) bool {
-	return numbers == nil || len(numbers) > 0 && slices.Max(numbers) >= standbyPageMin
-}
-
-// findLarge adds the large databases of a slot, if it has others than before.
-func (s *slotFiles) findLarge() {
-	s.mu.Lock()
-	isKnown := s.scanned
-	s.scanned = true
-	s.mu.Unlock()
-	if isKnown {
-		return
-	}
-	store := s.replicator.config.Store
-	for name, err := range store.Names(s.number) {
-		if err != nil {
-			return
-		}
-		if content, err := store.Database(name); err == nil {
-			if isLarge(content) {
-				s.key(name.Key).add(name.File)
-			}
-			_ = content.Close()
-		}
-	}
-}
-
-// standBy keeps the copies of a key's large databases current while another node serves them. It reports whether they are.
-func (k *keyFiles) standBy() bool {
-	if !k.tryTurn() {
-		return k.isForgotten()
-	}
-	defer k.endTurn()
-	if _, serves := k.slot.replicator.node.Epoch(k.slot.number); serves {
-		return true
-	}
-	for _, d := range k.list() {
-		if err := d.standBy(); err != nil {
-			k.slot.replicator.logger.Warn("cannot keep a copy of a large database", "path", d.path, "error", err)
-		}
-	}
-	return true // also after an error: the node may have to serve the database all the same
-}
-
-func (d *database) standBy() error {
-	if d.isSmall() {
-		return nil
-	}
-	wrong := d.takeWrong()
-	if !wrong.all && len(wrong.numbers) == 0 {
-		return nil
-	}
-	err := d.updateStandby(wrong)
-	if err != nil {
-		d.setWrong()
-	}
-	return err
-}
-
-func (d *database) updateStandby(wrong pageSet) error {
-	content, err := d.key.slot.replicator.config.Store.Database(d.name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return dbfile.Remove(d.standbyPath(), 0)
-	}
-	if err != nil {
-		return err
-	}
-	defer content.Close()
-	if !isLarge(content) {
-		d.setSmall()
-		return dbfile.Remove(d.standbyPath(), 0)
-	}
-	if _, err := os.Lstat(d.path); err == nil {
-		return d.placePages(wrong) // the service has it open
-	}
-	return d.writeStandby(content, wrong)
-}
-
-// isSmall reports whether the database was small when it last changed, so that there is no copy.
-func (d *database) isSmall() bool {
-	d.key.mu.Lock()
-	defer d.key.mu.Unlock()
-	return d.small
-}
-
-func (d *database) setSmall() {
-	d.key.mu.Lock()
-	defer d.key.mu.Unlock()
-	d.small, d.wrong = true, pageSet{all: true}
-}
-
-// writeStandby makes the copy equal to content.
-func (d *database) writeStandby(content dbfile.Content, wrong pageSet) error {
+// writeStandby makes the standby equal to content, and calls then with it, locked.
+func (d *database) writeStandby(content dbfile.Content, wrong pageSet, then func(*dbfile.File) error) error {
 	path := d.standbyPath()
-	file, err := dbfile.Open(path, 0)
+	stamp, err := dbfile.StampOf(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err := makeDirectory(filepath.Dir(path)); err != nil {
-			return err
+		if err = makeDirectory(filepath.Dir(path)); err == nil {
+			_, err = dbfile.Create(path, 0, content)
 		}
-		return dbfile.Create(path, "", content)
+		return err
 	}
+	file, err := dbfile.Open(path, dbfile.NewActivity(stamp, func() {}), dbfile.Mark{Stamp: stamp}) // no other program uses it
 	if err != nil {
 		return err
 	}
-	file.Unchanged() // no other program uses it
-	_, err = file.Put(content, wrong.sorted(), 0)
-	return errors.Join(err, file.Close())
+	defer file.Close()
+	if err := file.Lock(0); err != nil {
+		return err
+	}
+	if err := file.Put(content, wrong.sorted()); err != nil {
+		return err
+	}
+	return then(file)
 }
 
-// moveFromStandby puts the copy in place. The error is fs.ErrNotExist if there is none.
-func (d *database) moveFromStandby(content dbfile.Content, wrong pageSet) error {
+// moveFromStandby puts the standby in place. The error is fs.ErrNotExist if there is none.
+func (d *database) moveFromStandby(content dbfile.Content, wrong pageSet, mode fs.FileMode) (mark dbfile.Mark, err error) {
 	if _, err := os.Lstat(d.standbyPath()); err != nil {
-		return err
+		return mark, err
 	}
-	if err := d.writeStandby(content, wrong); err != nil {
-		return err
-	}
-	return dbfile.Move(d.standbyPath(), d.path, 0)
-}
-
-var (
-	errNotCompared = errors.New("the file may differ from the replicated state; the next call of standBy compares it")
-	errNotSettled  = errors.New("the file has just changed")
-)
-
-// putAway removes the file of a database that another node serves, or keeps it as a copy if it is large. After an error the caller
-// calls it again.
-func (d *database) putAway() error {
-	if !d.isKnown() {
-		return nil
-	}
-	content, err := d.key.slot.replicator.config.Store.Database(d.name)
-	if err == nil {
-		defer content.Close()
-	}
-	if err == nil && isLarge(content) {
-		return d.moveToStandby()
-	}
-	d.close()
-	d.setWrong()
-	return dbfile.Remove(d.path, 0)
-}
-
-// moveToStandby makes the file the copy. The service may have it open for long, so a file that was compared once is not compared again.
-func (d *database) moveToStandby() error {
-	if _, err := os.Lstat(d.path); errors.Is(err, fs.ErrNotExist) {
-		if d.file != nil {
-			d.close()
-			d.setWrong()
+	err = d.writeStandby(content, wrong, func(file *dbfile.File) error {
+		if mark = file.Mark(); mode != 0 {
+			_ = os.Chmod(d.standbyPath(), mode) // only the file's owner may
 		}
-		return nil
-	}
-	if err := d.wake(); err != nil {
-		return err
-	}
-	wrong := d.takeWrong()
-	if d.file == nil || wrong.all {
+		return file.Move(d.path)
+	})
+	return mark, err
+}
+
+// moveToStandby makes the locked file the standby. It has nothing that the replicas lack.
+func (d *database) moveToStandby(content *keystate.Database) (isGone bool, err error) {
+	wrong, _ := d.takeWrong()
+	d.refusal, d.kept = errSetAside, keptCopy{}
+	if err := d.put(content, wrong); err != nil {
 		d.setWrong()
-		return errNotCompared
+		return false, err
 	}
-	if len(wrong.numbers) > 0 || d.hasChanged() {
-		if err := d.placePages(wrong); err != nil {
-			d.setWrong()
-			return err
-		}
+	if isLink(d.path) {
+		return false, nil
 	}
-	if d.rest(); d.file != nil {
-		return errNotSettled
-	}
+	d.setLarge(content)
 	if err := makeDirectory(filepath.Dir(d.standbyPath())); err != nil {
-		return err
+		return false, err
 	}
-	if err := dbfile.Move(d.path, d.standbyPath(), 0); err != nil {
-		return err
-	}
-	if stateOf(d.standbyPath()) != d.resting.database { // the service has written to it at the last moment
+	if err = d.file.Move(d.standbyPath()); errors.Is(err, errors.ErrUnsupported) { // it has another name
 		d.setWrong()
+		err = d.file.Remove()
 	}
-	return nil
+	return err == nil, err
 }

@@ -7,98 +7,213 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// Visit is a request that is in the service.
+// Visit is a request, a stream or a socket that is in the service.
 type Visit struct {
-	files      *keyFiles
-	generation uint64
-	commits    uint64
-	undone     chan struct{}
-	checkpoint *time.Timer // starts to help the service with checkpoints
+	files   *keyFiles
+	state   uint64
+	commits uint64 // of the key, when it entered
+	entered uint64 // the clock of events then
+	undone  chan struct{}
+
+	// The Replicator's lock guards these.
+	settled     uint64 // the clock when Settle was last called
+	isAnswering bool   // it was not
+	isUndone    bool
+	failure     *api.Problem
+}
+
+// Enter admits a request to the service, once its key's databases are in place. ctx is one that Node.HoldSlot has passed on. If the
+// request has no key, key is nil. The caller calls Leave when the service has responded.
+func (r *Replicator) Enter(ctx context.Context, slot api.Slot, key []byte) (*Visit, error) {
+	r.tree.Verify() // earlier writes are not those of this request
+	r.noteEarly()
+	if key == nil {
+		return r.enterWithoutKey(), nil
+	}
+	k := r.use(slot, key)
+	v, err := k.enter(ctx)
+	if err != nil {
+		k.release()
+	}
+	return v, err
+}
+
+func (r *Replicator) enterWithoutKey() *Visit {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.keyless == nil {
+		r.keyless = newKeyFiles(&slotFiles{replicator: r}, nil)
+	}
+	r.keyless.users++
+	return r.keyless.admit()
+}
+
+func (k *keyFiles) enter(ctx context.Context) (*Visit, error) {
+	for range attemptsMax {
+		if v, err := k.tryEnter(); v != nil || err != nil {
+			return v, err
+		}
+		if !k.awaitTurn(ctx) {
+			return nil, api.NewProblem(api.CodeSlotMoving, "the key's databases are being put in place")
+		}
+		err := k.wake()
+		k.endTurn()
+		if err != nil {
+			return nil, err
+		}
+	}
+	return nil, api.NewProblem(api.CodeServiceUnhealthy, "the key's databases change again each time that they are put in place")
+}
+
+// tryEnter admits a request if the files are ready; otherwise it returns nil.
+func (k *keyFiles) tryEnter() (*Visit, error) {
+	r := k.replicator
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if refusal := r.refused[string(k.key)]; refusal.isRepeated {
+		return nil, refusal.problem
+	}
+	if k.phase != keyAwake {
+		return nil, nil
+	}
+	k.slot.watchHandover(k.key)
+	return k.admit(), nil
+}
+
+// admit adds a visit. The Replicator is locked.
+func (k *keyFiles) admit() *Visit {
+	r := k.replicator
+	v := &Visit{files: k, state: k.state, commits: k.commits, entered: r.clock, settled: r.clock, undone: make(chan struct{}), isAnswering: true}
+	if k.visits == nil {
+		k.visits = make(map[*Visit]struct{})
+	}
+	k.visits[v], r.visited[k] = struct{}{}, struct{}{}
+	k.answering++
+	k.slot.answering++
+	return v
+}
+
+// round is a replication for which responses wait.
+type round struct {
+	done chan struct{} // closed when err is set
+	err  error
+}
+
+// Settle returns once everything is replicated that the request may have written or read. After an error its response must not be
+// sent. ctx belongs to the hold of the request, and does not end with the request.
+func (v *Visit) Settle(ctx context.Context) (err error) {
+	k, r := v.files, v.files.replicator
+	r.tree.Verify()
+	r.mu.Lock()
+	v.endAnswering()
+	others := r.changesSince(v.settled, k)
+	v.settled = r.clock
+	if k.next == nil && k.key != nil {
+		k.next = &round{done: make(chan struct{})}
+	}
+	own := k.next
+	r.mu.Unlock()
+	if own != nil {
+		err = k.await(ctx, own)
+	}
+	r.reportUnmatched()
+	for _, done := range others {
+		select {
+		case <-done:
+		case <-r.ctx.Done():
+			return api.NewProblem(api.CodeOutcomeUnknown, "the sidecar stops")
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if v.failure != nil {
+		return v.failure
+	}
+	return err
+}
+
+// await returns the error of a round. The first response that gets the turn runs it for all.
+func (k *keyFiles) await(ctx context.Context, own *round) error {
+	select {
+	case <-own.done:
+		return own.err
+	case k.turn <- struct{}{}:
+	}
+	defer k.endTurn()
+	select {
+	case <-own.done: // by another request, before this one got the turn
+		return own.err
+	default:
+	}
+	r := k.replicator
+	r.mu.Lock()
+	k.next = nil
+	r.mu.Unlock()
+	defer close(own.done)
+	replicated, err := k.serve(ctx, busyWait)
+	if err == nil && !replicated {
+		err = r.node.Read(ctx, k.key, func() error { return nil })
+	}
+	own.err = err
+	return err
+}
+
+// endAnswering says that the service has begun to respond. The Replicator is locked.
+func (v *Visit) endAnswering() {
+	if v.isAnswering {
+		v.isAnswering = false
+		v.files.answering--
+		v.files.slot.answering--
+	}
+}
+
+// fail has Settle return a problem, unless it has one already. The Replicator is locked.
+func (v *Visit) fail(problem *api.Problem) {
+	if v.failure == nil {
+		v.failure = problem
+	}
+}
+
+// undo closes the channel of Undone. The Replicator is locked.
+func (v *Visit) undo() {
+	if !v.isUndone {
+		v.isUndone = true
+		close(v.undone)
+	}
 }
 
 // Leave says that the service has responded.
 func (v *Visit) Leave() {
-	v.checkpoint.Stop()
-	v.files.mu.Lock()
-	defer v.files.mu.Unlock()
-	v.files.visits--
-	v.files.lastUsed = time.Now()
+	k, r := v.files, v.files.replicator
+	r.mu.Lock()
+	v.endAnswering()
+	if delete(k.visits, v); len(k.visits) == 0 {
+		delete(r.visited, k)
+	}
+	if k.inRecent != nil {
+		k.touch()
+	}
+	r.mu.Unlock()
+	k.release()
 }
 
 // Replicated reports whether something of the key was replicated since the request was admitted, or may have been. It may be a part of
 // what the request has written.
 func (v *Visit) Replicated() bool {
-	v.files.mu.Lock()
-	defer v.files.mu.Unlock()
+	v.files.replicator.mu.Lock()
+	defer v.files.replicator.mu.Unlock()
 	return v.files.commits != v.commits
 }
 
-// State returns a number that grows whenever the sidecar has changed the key's files.
-func (v *Visit) State() uint64 { return v.generation }
+// State returns a number that is another one whenever the sidecar has changed the key's files. It is 0 for a request without a key.
+func (v *Visit) State() uint64 { return v.state }
 
 // Undone returns a channel that is closed when the key's files are put back under the request.
 func (v *Visit) Undone() <-chan struct{} { return v.undone }
 
-// LastWrite returns when the service last wrote to the key's files, as far as that was replicated.
+// LastWrite returns when a change of the key was last replicated.
 func (v *Visit) LastWrite() time.Time {
-	v.files.mu.Lock()
-	defer v.files.mu.Unlock()
-	return v.files.written
-}
-
-// round is a replication for which responses wait.
-type round struct {
-	done       chan struct{} // closed when the fields below are set
-	generation uint64
-	err        error
-}
-
-// Settle returns once everything is replicated that the request may have written or read. After an error its response must not be
-// sent. ctx belongs to the hold of the request, and does not end with the request.
-func (v *Visit) Settle(ctx context.Context) error {
-	k := v.files
-	k.mu.Lock()
-	if k.next == nil {
-		k.next = &round{done: make(chan struct{})}
-	}
-	r := k.next
-	k.mu.Unlock()
-	select {
-	case <-r.done:
-	case k.turn <- struct{}{}:
-		select {
-		case <-r.done: // by another request, before this one got the turn
-		default:
-			k.run(ctx, r)
-			k.restartLogs()
-		}
-		k.endTurn()
-	}
-	if r.err == nil && r.generation != v.generation {
-		return k.errUndone()
-	}
-	return r.err
-}
-
-func errUndone() *api.Problem {
-	return api.NewProblem(api.CodeWriteUndone, "the state of the key was put back to what all replicas have")
-}
-
-// run replicates for the responses that wait for r. The caller has the turn.
-func (k *keyFiles) run(ctx context.Context, r *round) {
-	k.mu.Lock()
-	k.next = nil
-	r.generation = k.generation
-	inPlace := k.inPlace
-	k.mu.Unlock()
-	defer close(r.done)
-	if !inPlace {
-		r.err = k.errUndone()
-		return
-	}
-	replicated, err := k.replicate(ctx)
-	if err == nil && !replicated {
-		err = k.slot.replicator.node.Read(ctx, k.key, func() error { return nil })
-	}
-	r.err = err
+	v.files.replicator.mu.Lock()
+	defer v.files.replicator.mu.Unlock()
+	return v.files.lastWrite
 }

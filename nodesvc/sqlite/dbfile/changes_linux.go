@@ -1,181 +1,272 @@
 package dbfile
 
 import (
+	"errors"
 	"fmt"
-	"io"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// Changes are the pages that others have changed since the last Accept, as they were after the newest commit. They can
-// be read until the next call of Changes, Accept, Put or Close.
+// patience is for how long others may change the database while it is read. Then they have to wait.
+const patience = 50 * time.Millisecond
+
+var errOwnTime = fmt.Errorf("%w: its bytes have changed, and its time has not", ErrDamaged)
+
+// Changes are the pages that may differ from the state that was accepted last, as they were after the newest commit. It is a Content
+// of which only these pages can be read, until the next call of a method of the File.
 type Changes struct {
-	file      *File
-	position  uint64
-	pageSize  int
-	pageCount uint32
-	numbers   []uint32
+	file    *File
+	covered pending
+	next    accepted // without hashes
+	numbers []uint32
+	hashes  []uint64 // of these pages
+	isSame  bool
+
+	pages    []byte    // all of them, or none if they are too many
+	snapshot *snapshot // nil: they are in pages
 }
 
-// Changes returns what others have committed since the last Accept, or nil. It costs one small read if that is nothing.
-// Calling it again without Accept returns the same and what was committed since.
-func (f *File) Changes() (*Changes, error) {
+// Changes returns what others have committed since the last Accept, or nil. It costs one small system call if nothing was written.
+// Calling it again without Accept returns the same and what was committed since. It waits for others only if they write to the database
+// without a journal, or all the time. The error wraps ErrDamaged if bytes have changed without SQLite and are no sound database.
+func (f *File) Changes(wait time.Duration) (*Changes, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	began := time.Now()
+	if f.current != nil && f.current.snapshot != nil { // reading them has failed
+		began = began.Add(-patience)
+	}
 	f.endReading()
-	err := f.follow()
-	count := uint32(0)
-	if err == nil && !f.pending.empty() {
-		count, err = f.snapshot()
+	err := retry(wait, func() (err error) {
+		if time.Since(began) >= patience {
+			f.holdReader()
+		}
+		if f.current, err = f.readChanges(); errors.Is(err, ErrChanged) {
+			return errLocked
+		}
+		return err
+	})
+	if f.current == nil || f.current.snapshot == nil {
+		f.releaseReader()
 	}
 	if err != nil {
-		f.endReading()
-		return nil, fmt.Errorf("cannot read what has changed in %s: %w", f.path, err)
+		return nil, fmt.Errorf("cannot read what has changed in %s: %w", f.name, err)
 	}
-	if f.pending.empty() {
-		return nil, nil
+	if f.hold == holdNone && (f.current == nil || f.current.snapshot == nil) {
+		f.awaitLog()
 	}
-	f.current = &Changes{file: f, position: f.pending.position, pageSize: f.pageSize, pageCount: count, numbers: f.pending.numbers(count)}
 	return f.current, nil
 }
 
-// follow reads which pages were committed since the last call.
-func (f *File) follow() error {
-	if f.comparison.reason != "" {
-		return f.compare()
+func (f *File) readChanges() (*Changes, error) {
+	now, err := f.follow()
+	if err != nil || f.pending.isEmpty() {
+		return nil, err
 	}
-	if f.wal == nil {
-		if err := f.attach(); err != nil || f.wal == nil {
-			return err
-		}
+	if f.pending.damage != nil {
+		return nil, f.pending.damage
 	}
-	if !f.isPresent() {
-		return f.followAbsent()
+	s, err := f.snapshot(now)
+	var c *Changes
+	if err == nil {
+		c, err = f.compare(s)
 	}
-	if f.wal.mark == 0 {
-		if err := retry(f.wait, func() error { return f.wal.hold(markUnused) }); err != nil {
-			return err
-		}
+	if checkErr := s.check(); checkErr != nil { // what looks like damage may be a write in progress
+		err = checkErr
 	}
-	return f.wal.follow(&f.pending, false)
-}
-
-// snapshot makes sure that all pending pages can be read as they are now, and returns how many the database has.
-func (f *File) snapshot() (pageCount uint32, err error) {
-	if f.wal == nil {
-		return uint32((f.comparison.stamp.size + int64(f.pageSize) - 1) / int64(f.pageSize)), nil
+	if err != nil || c.snapshot == nil {
+		s.close()
 	}
-	if f.pending.inDatabase() {
-		if f.interruptions >= interruptionsMax && !f.isPresent() {
-			f.reading = true
-			if err := f.join(); err != nil {
-				return 0, err
-			}
-			if f.wal == nil { // the service has left WAL mode
-				return f.snapshot()
-			}
-		}
-		if f.isPresent() {
-			if err := f.holdDatabase(); err != nil {
-				return 0, err
-			}
-		}
-	}
-	if f.wal.frames.count > 0 {
-		return f.wal.frames.pageCount, nil
-	}
-	info, err := f.db.Stat()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	return uint32((info.Size() + int64(f.pageSize) - 1) / int64(f.pageSize)), nil
+	c.covered, f.pending = f.pending, pending{}
+	if s.journal != nil {
+		f.pending.widen(extentAny) // the transaction may have written all its pages by now
+	} else {
+		f.endJournal()
+	}
+	if len(c.numbers) == 0 && s.pageCount == f.accepted.pageCount && s.pageCount > 0 {
+		f.accept(c)
+		return nil, nil
+	}
+	return c, nil
 }
 
-// holdDatabase keeps checkpoints from copying later commits into the database.
-func (f *File) holdDatabase() error {
-	for range 1000 {
-		if f.wal.mark > 0 && f.wal.marked == f.wal.frames.count {
-			return nil
+// endJournal says that a journal that is kept between transactions explains no further writes, unless a transaction is open.
+func (f *File) endJournal() {
+	a := f.activity
+	a.update(func() {
+		if a.writer == writerJournal && lockedBy(f.db, exclusive, lockReserved) == unix.F_UNLCK {
+			a.writer = writerNone
 		}
-		if err := retry(f.wait, func() error { return f.wal.hold(f.wal.frames.count) }); err != nil {
-			return err
+	})
+}
+
+// compare reads the pages that may have changed, and keeps those that have.
+func (f *File) compare(s *snapshot) (*Changes, error) {
+	old := &f.accepted
+	if old.pageSize != s.pageSize && old.pageSize != 0 {
+		old.hashes = hashes{}
+		f.pending.widen(extentAny)
+	}
+	isKnown := old.hashes.sum() != 0
+	if !isKnown && SizeOf(s) <= SmallMax {
+		f.pending.widen(extentAny)
+	}
+	before := old.pageCount
+	if before == 0 {
+		before = s.pageCount
+	}
+	c := &Changes{file: f, next: accepted{Mark: Mark{Stamp: stampOf(&s.stat)}, pageSize: s.pageSize, pageCount: s.pageCount, head: old.head}}
+	sum, isNamed, err := c.read(s, f.pending.numbers(before, s.pageCount, nil))
+	if err != nil {
+		return nil, err
+	}
+	extent := f.pending.extent
+	c.isSame = extent != extentNamed && max(sum, 1) == old.Sum || len(c.numbers) == 0 && s.pageCount == old.pageCount
+	isForeign := extent == extentForeign || extent == extentCheckpoints && !isNamed
+	switch {
+	case c.isSame || s.pageCount == 0:
+	case isForeign && old.Sum != 0 && old.LogSize == 0 && s.log == nil && f.hasOldTime(s):
+		err = errOwnTime
+	case isForeign || extent == extentAny && !isKnown:
+		err = CheckStructure(s)
+	}
+	return c, err
+}
+
+// hasOldTime reports whether the file has the inode and time of the accepted state, although it was changed much later than that.
+func (f *File) hasOldTime(s *snapshot) bool {
+	const stepMax = 2 * time.Second // of the times that a file system keeps
+	now := stampOf(&s.stat)
+	if now.Inode != f.accepted.Inode || now.Written != f.accepted.Written {
+		return false
+	}
+	later := time.Duration(s.stat.Ctim.Nano() - now.Written)
+	return later > stepMax || later > patience && s.stat.Mtim.Nsec != 0
+}
+
+// read reads pages, and keeps those that differ. It returns the sum of their hashes, and whether the log has named all that differ.
+func (c *Changes) read(s *snapshot, numbers []uint32) (sum uint64, isNamed bool, err error) {
+	f, page := c.file, make([]byte, s.pageSize)
+	c.numbers, isNamed = numbers[:0], true
+	for _, number := range numbers {
+		if err := s.ReadPage(number, page); err != nil {
+			return 0, false, err
 		}
-		// A checkpoint that began before may copy what was committed before the mark was set.
-		if err := f.wal.follow(&f.pending, false); err != nil {
-			return err
+		hash := hashPage(number, page)
+		if sum += hash; number == 1 {
+			c.next.head = head(page)
+		}
+		if hash == f.accepted.hashes.of(number) && (number > 1 || c.next.head == f.accepted.head) {
+			continue
+		}
+		c.numbers, c.hashes, isNamed = append(c.numbers, number), append(c.hashes, hash), isNamed && f.pending.has(number)
+		if len(c.numbers)*len(page) <= SmallMax {
+			c.pages = append(c.pages, page...)
+		} else {
+			c.pages, c.snapshot = nil, s
 		}
 	}
-	return ErrBusy
+	return sum, isNamed, nil
+}
+
+// Forget has the next call of Changes return every page.
+func (f *File) Forget() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.endReading()
+	f.accepted.hashes = hashes{}
+	f.pending.widen(extentAny)
 }
 
 // Accept says that c is replicated: later calls of Changes return what follows.
 func (f *File) Accept(c *Changes) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.accept(c)
+	c.covered = pending{}
 	f.endReading()
-	f.pending.accept(c.position)
-	f.interruptions = 0
-	f.unmark()
 }
 
-// unmark lets checkpoints copy the whole log again.
-func (f *File) unmark() {
-	if f.wal != nil && f.wal.mark > 0 && f.wal.marked != markUnused && !f.pending.inDatabase() {
-		_ = f.wal.hold(markUnused) // a reader may share the mark: the next call tries again
+func (f *File) accept(c *Changes) {
+	known := f.accepted.hashes
+	known.resize(c.next.pageCount)
+	for i, number := range c.numbers {
+		known.set(number, c.hashes[i])
 	}
+	if c.next.Sum = known.sum(); c.next.Sum == 0 && c.isSame {
+		c.next.Sum = f.accepted.Sum
+	}
+	f.accepted = c.next
+	f.accepted.hashes = known
+}
+
+// endReading ends the changes that can be read. Unless they were accepted, they are pending again.
+func (f *File) endReading() {
+	if c := f.current; c != nil {
+		if f.pending.merge(c.covered); c.snapshot != nil {
+			c.snapshot.close()
+		}
+		f.current = nil
+	}
+	f.releaseReader()
 }
 
 // PageSize returns the bytes of a page.
-func (c *Changes) PageSize() int { return c.pageSize }
+func (c *Changes) PageSize() int { return c.next.pageSize }
 
-// PageCount returns how many pages the database has after the changes.
-func (c *Changes) PageCount() uint32 { return c.pageCount }
+// PageCount returns how many pages the database has after the changes. It is 0 if the file is empty.
+func (c *Changes) PageCount() uint32 { return c.next.pageCount }
 
-// Numbers returns the changed pages in ascending order. It is nil if any may have changed, from 1 to PageCount.
-func (c *Changes) Numbers() []uint32 { return c.numbers }
+// Numbers returns the pages that may have changed, in ascending order.
+func (c *Changes) Numbers() []uint32 {
+	if c.numbers == nil {
+		return []uint32{}
+	}
+	return c.numbers
+}
 
-// ReadPage reads a page as it was after the newest commit. It returns ErrChanged if that is not possible any more.
+// IsSame reports whether SQLite is known to find the same content as in the state that was accepted last.
+func (c *Changes) IsSame() bool { return c.isSame }
+
+// AreIn reports whether a database has all of these pages already, and no others.
+func (c *Changes) AreIn(content Content) (bool, error) {
+	if content.PageSize() != c.PageSize() || content.PageCount() != c.PageCount() {
+		return false, nil
+	}
+	page := make([]byte, content.PageSize())
+	for i, number := range c.numbers {
+		if err := content.ReadPage(number, page); err != nil || hashPage(number, page) != c.hashes[i] {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// AreWhole reports whether every page can be read.
+func (c *Changes) AreWhole() bool { return len(c.numbers) == int(c.PageCount()) }
+
+// ReadPage reads one of the pages.
 func (c *Changes) ReadPage(number uint32, dst []byte) error {
-	f := c.file
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.current != c {
-		return ErrChanged
+	if c.snapshot != nil {
+		return c.snapshot.ReadPage(number, dst)
 	}
-	if number == 0 || number > c.pageCount || len(dst) != c.pageSize {
-		return fmt.Errorf("cannot read page %d of %d with %d bytes", number, c.pageCount, len(dst))
+	i, found := slices.BinarySearch(c.numbers, number)
+	if !found || len(dst) != c.next.pageSize {
+		return fmt.Errorf("cannot read page %d of %s with %d bytes: it has not changed", number, c.file.name, len(dst))
 	}
-	if err := f.readPage(number, dst); err != nil {
-		return fmt.Errorf("cannot read page %d of %s: %w", number, f.path, err)
-	}
+	copy(dst, c.pages[i*len(dst):])
 	return nil
 }
 
-func (f *File) readPage(number uint32, dst []byte) error {
-	if f.wal == nil {
-		return f.readComparedPage(number, dst)
-	}
-	if frame, ok := f.wal.newest[number]; ok {
-		return f.wal.readPage(frame, dst)
-	}
-	if err := readFilePage(f.db, number, dst); err != nil || f.isPresent() {
-		return err
-	}
-	copied, err := readNumber(f.wal.index, attemptedAt)
-	if ignoreEOF(err) != nil {
-		return err
-	}
-	if copied > f.wal.frames.count || !f.lastWritten().Equal(f.written) {
-		f.interruptions++
-		return ErrChanged
-	}
-	return nil
-}
-
-// readFilePage reads a page of the database. One that was never written is empty.
-func readFilePage(db io.ReaderAt, number uint32, dst []byte) error {
-	n, err := db.ReadAt(dst, int64(number-1)*int64(len(dst)))
-	if err == io.EOF {
-		clear(dst[n:])
+// Check returns ErrChanged if the pages that were read so far may not be of one state. The caller calls it before it relies on them.
+func (c *Changes) Check() error {
+	if c.snapshot == nil {
 		return nil
 	}
-	return err
+	return c.snapshot.check()
 }

@@ -6,18 +6,24 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
 
-// Connections write at the same time as their changes are read, the log is emptied, and checkpoints are let through.
+// Connections write at the same time as their changes are read, and the log is copied back.
 func TestConcurrentWriters(t *testing.T) {
-	for _, kind := range []string{"plain", "close", "vacuum", "checkpoint", "large", "truncate"} {
-		t.Run(kind, func(t *testing.T) {
+	for _, name := range []string{
+		"plain WAL", "close WAL", "vacuum WAL", "checkpoint WAL", "large WAL", "truncate TRUNCATE", "plain DELETE", "close DELETE",
+		"plain WAL enlarged", "close WAL enlarged", "checkpoint WAL enlarged", "plain DELETE enlarged",
+	} {
+		t.Run(name, func(t *testing.T) {
+			kind := strings.Fields(name)[0]
 			path := filepath.Join(t.TempDir(), "x.db")
 			c := startService(t).connect(path, 20*time.Second)
-			if kind == "truncate" {
-				c.do("PRAGMA journal_mode=TRUNCATE")
+			c.do("PRAGMA journal_mode=" + strings.Fields(name)[1])
+			if strings.HasSuffix(name, "enlarged") {
+				c.enlarge()
 			}
 			c.do("CREATE TABLE t(who, a)")
 			c.do("CREATE TABLE sums(bytes)")
@@ -38,8 +44,8 @@ func TestConcurrentWriters(t *testing.T) {
 				default:
 				}
 				replica.follow(t, f)
-				if err := f.AllowCheckpoint(nil); err != nil {
-					t.Fatal(err)
+				if err := CheckStructure(replica); err != nil {
+					t.Fatalf("what was read is of no single commit: %v", err)
 				}
 				if calls%20 == 0 {
 					if err := f.Tidy(); err != nil {

@@ -6,103 +6,85 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// besides are the files that SQLite keeps beside a database.
-var besides = []string{"-journal", "-wal", "-shm"}
-
-// Create writes a new database. It gets the owner and mode of the file like, or if that is "", those of its directory.
-// If path is an empty file, it is filled: connections that the service has opened before there was a database find it. If path exists
-// otherwise, the error is fs.ErrExist.
-func Create(path, like string, content Content) error {
-	if err := create(path, like, content); err != nil {
-		return fmt.Errorf("cannot create %s: %w", path, err)
+// Create writes a new database, with the owner of its directory. If mode is 0, it gets the directory's, too. If path exists, the error
+// is fs.ErrExist.
+func Create(path string, mode fs.FileMode, content Content) (Mark, error) {
+	mark, err := create(path, mode, content)
+	if err != nil {
+		return Mark{}, fmt.Errorf("cannot create %s: %w", path, err)
 	}
-	return nil
+	return mark, nil
 }
 
-func create(path, like string, content Content) (err error) {
-	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() == 0 {
-		return fillEmpty(path, content)
-	}
-	if _, err := os.Lstat(path); err == nil {
-		return fs.ErrExist
-	}
-	if like == "" {
-		like = filepath.Dir(path)
-	}
-	info, err := os.Stat(like)
+func create(path string, mode fs.FileMode, content Content) (Mark, error) {
+	dir, err := os.Stat(filepath.Dir(path))
 	if err != nil {
-		return err
+		return Mark{}, err
 	}
-	unfinished := path + "-new"
-	file, err := os.OpenFile(unfinished, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
+	if mode == 0 {
+		mode = dir.Mode().Perm() &^ 0o111
 	}
-	defer os.Remove(unfinished)
-	defer file.Close()
-	setOwner(file, info)
-	if err := writePages(file, content); err != nil {
-		return err
-	}
-	// A log that a crash has left would be played into the new file.
-	if err := removeBesides(path); err != nil {
-		return err
-	}
-	return renameNew(unfinished, path)
-}
-
-// fillWait is how long to wait for a transaction on an empty file.
-const fillWait = 5 * time.Second
-
-// fillEmpty writes a database into an empty file, which connections may have open.
-func fillEmpty(path string, content Content) error {
-	return whileLocked(path, fillWait, lockDatabase, func(real string, file *os.File) error {
-		if info, err := file.Stat(); err != nil || info.Size() != 0 {
-			return errors.Join(err, fs.ErrExist)
-		}
-		if err := removeBesides(real); err != nil {
+	summed := summing{Content: content}
+	var stat unix.Stat_t
+	unfinished, err := writeTemporary(path, func(file *os.File) error {
+		if err := errors.Join(SetOwner(file, dir, mode), writePages(file, &summed, allPages(content))); err != nil {
 			return err
 		}
-		err := writePages(file, content)
-		if err != nil {
-			err = errors.Join(err, file.Truncate(0))
-		}
-		return err
+		return unix.Fstat(int(file.Fd()), &stat)
 	})
+	if err != nil {
+		return Mark{}, err
+	}
+	if err := moveNew(unfinished, path); err != nil {
+		return Mark{}, errors.Join(err, remove(unfinished))
+	}
+	return Mark{Stamp: stampOf(&stat), Sum: max(summed.sum, 1)}, nil
 }
 
-// writePages writes the first page last: without it, a file that a crash has left does not look like a database.
-func writePages(file *os.File, content Content) error {
-	page, out := make([]byte, content.PageSize()), newPageWriter(file, content.PageSize())
-	for written, count := uint32(1), content.PageCount(); written <= count; written++ {
-		number := written%count + 1
-		if err := content.ReadPage(number, page); err != nil {
-			return err
-		}
-		if err := out.write(number, page); err != nil {
-			return err
-		}
+// writeTemporary writes a new file beside path, and returns its name. After an error nothing is left.
+func writeTemporary(path string, write func(*os.File) error) (string, error) {
+	temporary := temporaryPath(path)
+	file, err := openFile(temporary, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL, 0o600)
+	if err != nil {
+		return "", err
 	}
-	return out.flush()
+	if err := errors.Join(write(file), file.Close()); err != nil {
+		return "", errors.Join(err, remove(temporary))
+	}
+	return temporary, nil
 }
 
-// renameNew renames a file unless the new name is taken.
-func renameNew(from, to string) error {
-	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
-	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) {
-		return os.Link(from, to) // not all file systems know the flag
-	}
+// summing is a Content that adds up the hashes of the pages that are read.
+type summing struct {
+	Content
+	sum uint64
+}
+
+// ReadPage implements Content.
+func (s *summing) ReadPage(number uint32, dst []byte) error {
+	err := s.Content.ReadPage(number, dst)
+	s.sum += hashPage(number, dst)
 	return err
 }
 
-func remove(path string) error {
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+// moveNew renames a database that is one file, unless the new name is taken.
+func moveNew(from, to string) error {
+	if _, err := os.Lstat(to); err == nil {
+		return fs.ErrExist
+	}
+	// A log that a crash has left would be played into the new file.
+	if err := removeBesides(to); err != nil {
 		return err
 	}
-	return nil
+	err := unix.Renameat2(unix.AT_FDCWD, from, unix.AT_FDCWD, to, unix.RENAME_NOREPLACE)
+	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOSYS) { // not all file systems know the flag
+		if err = os.Link(from, to); err == nil {
+			err = remove(from)
+		}
+	}
+	return err
 }

@@ -2,24 +2,34 @@
 // connections. It reads, writes and locks by SQLite's documented formats and uses no SQLite library:
 // https://sqlite.org/fileformat2.html, https://sqlite.org/walformat.html.
 //
-// A File holds three descriptors. The only locks that last are those that every connection has: of the database, of the
-// index of its log, and of a reader. They keep the log in place. All others are held while a few pages are written.
+// A File holds at most three descriptors, and no lock between calls. So SQLite behaves as it does alone: the last connection copies the
+// log back and deletes it, and logs restart. A File reads without locks, and checks afterwards that nothing was overwritten meanwhile.
+// An Activity, which the caller feeds with the events of the files, says whether the log names all changed pages. Whenever it may not,
+// the File compares all pages.
 //
 // It works on Linux, where locks can belong to an open file instead of a process. SQLite's own locks vanish when any
 // descriptor of the file is closed in the process.
 package dbfile
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+)
 
 var (
 	// ErrBusy says that a transaction of another process is open for longer than the caller wanted to wait.
 	ErrBusy = errors.New("a transaction is open")
+	// ErrOpen says that another process has the database open.
+	ErrOpen = errors.New("another process has the database open")
 	// ErrChanged says that the database has changed while it was read: the caller calls Changes again.
 	ErrChanged = errors.New("the database has changed while it was read; read its changes again")
 	// ErrUnsupported is wrapped by errors that name the cause and the way out.
 	ErrUnsupported = errors.New("cannot follow this database")
 	// ErrDamaged says that a file does not have SQLite's format.
 	ErrDamaged = errors.New("the file does not read as SQLite's")
+	// ErrEncrypted is the ErrDamaged of a file that does not even begin like a database.
+	ErrEncrypted = fmt.Errorf("%w: it is no SQLite database, or an encrypted one; encrypt the disk instead", ErrDamaged)
 )
 
 // Content is a database as it should be. Pages have numbers from 1.
@@ -27,4 +37,30 @@ type Content interface {
 	PageSize() int
 	PageCount() uint32
 	ReadPage(number uint32, dst []byte) error // len(dst) == PageSize()
+}
+
+// SmallMax is the size up to which reading all pages of a database is cheap, in bytes: it takes about a millisecond.
+const SmallMax = 4 << 20
+
+// SizeOf returns the bytes of a database.
+func SizeOf(content Content) int64 { return int64(content.PageSize()) * int64(content.PageCount()) }
+
+// Stamp is what the file system says about a database and its log. A write changes it.
+type Stamp struct {
+	Inode               uint64
+	Size, Written       int64 // bytes; nanoseconds since 1970
+	LogSize, LogWritten int64 // 0 if the log is empty or missing
+}
+
+// Mark identifies a state of a database's files, so that a later File knows whether they have changed.
+type Mark struct {
+	Stamp
+	Sum uint64 // see SumOf; 0: not all pages were read
+}
+
+// Info describes a database's file.
+type Info struct {
+	Mode  fs.FileMode
+	Size  int64
+	Names int // more than one: it has hard links
 }

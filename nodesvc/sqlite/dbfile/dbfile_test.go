@@ -6,11 +6,46 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 )
 
-func open(t testing.TB, path string) *File {
+// patientWait only ends tests that hang.
+const patientWait = time.Minute
+
+// watch returns the activity of a database from now on.
+func watch(t testing.TB, path string) *Activity {
 	t.Helper()
-	f, err := Open(path, time.Second)
+	path, err := Target(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var activity *Activity
+	tree, err := dirwatch.New(dirwatch.Config{
+		Root: filepath.Dir(path), Skips: func(string) bool { return true }, Follows: func(string) bool { return false },
+		Handle: func(e dirwatch.Event) {
+			if database, suffix := Split(e.Path); e.Op == dirwatch.Overflow {
+				activity.Lose()
+			} else if database == path && e.Op != dirwatch.Found {
+				activity.Note(suffix, e.Op)
+			}
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = tree.Close() })
+	stamp, _ := StampOf(path)
+	activity = NewActivity(stamp, tree.Drain)
+	tree.Drain()
+	return activity
+}
+
+func open(t testing.TB, path string) *File { return openKnown(t, path, watch(t, path), Mark{}) }
+
+func openKnown(t testing.TB, path string, activity *Activity, known Mark) *File {
+	t.Helper()
+	f, err := Open(path, activity, known)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -18,71 +53,53 @@ func open(t testing.TB, path string) *File {
 	return f
 }
 
-func newDatabase(t testing.TB) (path string, c connection) {
+// reopen closes a file as one that is idle, and opens it again.
+func reopen(t testing.TB, f *File) *File {
+	t.Helper()
+	if err := f.Tidy(); err != nil {
+		t.Fatal(err)
+	}
+	mark := f.Mark()
+	mark.Stamp, _ = StampOf(f.name)
+	if err := f.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return openKnown(t, f.name, f.activity, mark)
+}
+
+func put(t testing.TB, f *File, content Content, differing []uint32) {
+	t.Helper()
+	if err := f.Lock(patientWait); err != nil {
+		t.Fatal(err)
+	}
+	defer f.Unlock()
+	if err := f.Put(content, differing); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newDatabase returns a database with one row, and a connection that has first run the pragmas.
+func newDatabase(t testing.TB, pragmas ...string) (path string, c connection) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "x.db")
 	c = startService(t).connect(path, 5*time.Second)
+	for _, pragma := range pragmas {
+		c.do(pragma)
+	}
 	c.do("CREATE TABLE t(a)")
 	c.do("INSERT INTO t VALUES (1)")
 	return path, c
 }
 
-func TestFollowsCommits(t *testing.T) {
-	path, c := newDatabase(t)
-	f := open(t, path)
-	var replica copyOf
-	if !replica.follow(t, f) {
-		t.Fatal("the first changes are not there")
-	}
-	replica.check(t, c)
-	c.want("PRAGMA journal_mode", `[["wal"]]`)
-	if replica.follow(t, f) {
-		t.Fatal("there are changes, though nothing was committed")
-	}
-	c.do("INSERT INTO t VALUES (2)")
-	changes, err := f.Changes()
-	if err != nil || len(changes.Numbers()) != 1 {
-		t.Fatalf("pages %v have changed (%v), want one", changes.Numbers(), err)
-	}
-	c.do("CREATE TABLE u(a)")
-	replica.follow(t, f)
-	replica.check(t, c)
+// newLogged is newDatabase in WAL mode.
+func newLogged(t testing.TB, pragmas ...string) (path string, c connection) {
+	t.Helper()
+	return newDatabase(t, append(pragmas, "PRAGMA journal_mode=WAL")...)
 }
 
-func TestPutFollowedByOpenConnections(t *testing.T) {
-	path, c := newDatabase(t)
-	f := open(t, path)
-	var replica copyOf
-	replica.follow(t, f)
-	c.do("INSERT INTO t VALUES (2)")
-	c.want("SELECT count(*) FROM t", "[[2]]")
-	if n, err := f.Put(&replica, []uint32{2}, time.Second); err != nil || n != 1 { // the version of the schema
-		t.Fatal(n, err)
-	}
-	c.want("SELECT count(*) FROM t", "[[1]]")
-	c.do("INSERT INTO t VALUES (3)")
-	replica.follow(t, f)
-	replica.check(t, c)
-	c.want("SELECT a FROM t", "[[1], [3]]")
-}
-
-func TestTidyEmptiesTheLog(t *testing.T) {
-	path, c := newDatabase(t)
-	f := open(t, path)
-	var replica copyOf
-	replica.follow(t, f)
-	for range 3 {
-		c.do("INSERT INTO t VALUES (2)")
-		if err := f.Tidy(); err != nil {
-			t.Fatal(err)
-		}
-		replica.follow(t, f)
-		if err := f.Tidy(); err != nil {
-			t.Fatal(err)
-		}
-		if f.wal.frames.count != 0 {
-			t.Fatal("the log is not empty")
-		}
-		replica.check(t, c)
-	}
+// enlarge makes the database too large to be compared after each checkpoint, by pages that are free.
+func (c connection) enlarge() {
+	c.do("CREATE TABLE filler AS SELECT zeroblob(?)", SmallMax)
+	c.do("DROP TABLE filler")
+	c.do("PRAGMA wal_checkpoint(TRUNCATE)")
 }

@@ -3,122 +3,156 @@ package dbfile
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// File is a database that other processes have open. It is safe for concurrent use.
+// File is a database that other processes have open. Follow may be called at any time; the other methods, one at a time.
 type File struct {
-	name string // as the service calls it
-	path string // without symbolic links: the log is beside this one
-	wait time.Duration
+	name     string // as the service calls it
+	path     string // without a symbolic link as its last element: the log is beside this one
+	activity *Activity
 
-	mu         sync.Mutex
-	db         *os.File
-	pageSize   int
-	wal        *wal // nil: the database has a rollback journal, or is being opened again
-	wasWAL     bool // the log was followed before
-	comparison comparison
-	pending    pending
-	current    *Changes // the only one that can be read
+	mu          sync.Mutex
+	db          *os.File
+	stat        unix.Stat_t // when Replaced was last called
+	wal         wal
+	hold        hold
+	readerIndex *os.File // has a lock of holdReader
+	habits      habits
 
-	presence
+	accepted accepted
+	pending  pending
+	current  *Changes // that were returned, and are not accepted yet
 }
 
-// Open opens the database at path to follow what others commit. A database in rollback mode is switched to WAL mode.
-// The first call of Changes returns every page. Open waits for transactions that are in the way.
-// It returns fs.ErrNotExist if there is no file or an empty one.
-func Open(path string, wait time.Duration) (*File, error) {
-	real, err := filepath.EvalSymlinks(path)
+// accepted is what is known of the state that was accepted or put last.
+type accepted struct {
+	Mark
+	pageSize  int
+	pageCount uint32 // 0: not known
+	head      head
+	hashes    hashes
+}
+
+// Open opens the database at path to follow what others commit. It changes nothing. known is what the files were like when the
+// activity began or a File was last closed; if it is zero, the first call of Changes returns every page. The error is fs.ErrNotExist
+// if there is no file.
+func Open(path string, activity *Activity, known Mark) (*File, error) {
+	real, err := Target(path)
 	if err != nil {
 		return nil, err
 	}
-	db, err := os.OpenFile(real, os.O_RDWR, 0)
+	db, err := openWritable(real)
 	if err != nil {
 		return nil, err
 	}
-	f := &File{name: path, path: real, wait: wait, db: db}
-	f.pending.addAll()
-	if err := f.open(); err != nil {
-		f.Close()
-		return nil, fmt.Errorf("cannot open %s: %w", path, err)
+	f := &File{name: path, path: real, activity: activity, db: db, wal: wal{path: real, db: db, activity: activity}}
+	if err := f.open(known); err != nil {
+		return nil, errors.Join(fmt.Errorf("cannot open %s: %w", path, err), f.Close())
 	}
 	return f, nil
 }
 
-// Unchanged says that the database has not been changed between the time when the caller knew what is in it and Open. So Changes and Put
-// need not read all of it.
-func (f *File) Unchanged() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.pending.forgetFirst()
+// Target returns the file to which a symbolic link leads, or path if it is none.
+func Target(path string) (string, error) {
+	info, err := os.Lstat(path)
+	if err != nil || info.Mode()&fs.ModeSymlink == 0 {
+		return path, err
+	}
+	return filepath.EvalSymlinks(path)
 }
 
-func (f *File) open() error {
-	info, err := f.db.Stat()
-	if err != nil {
+func (f *File) open(known Mark) error {
+	if err := unix.Fstat(int(f.db.Fd()), &f.stat); err != nil {
 		return err
 	}
-	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%w: it is no regular file", ErrDamaged)
-	}
-	if info.Size() == 0 {
-		return fs.ErrNotExist
+	if f.stat.Mode&unix.S_IFMT != unix.S_IFREG {
+		return fmt.Errorf("%w: it is no regular file", ErrUnsupported)
 	}
 	if err := checkFileSystem(f.db); err != nil {
 		return err
 	}
-	if err := f.attach(); !errors.Is(err, errInterrupted) {
-		return err
-	}
-	return nil // Put can still repair it
-}
-
-// attach begins to follow the log, or a rollback journal if the service insists on it.
-func (f *File) attach() error {
-	h, err := f.readHeader()
+	stamp, err := StampOf(f.name) // before the events: one follows each change of it
 	if err != nil {
 		return err
 	}
-	if !h.wal {
-		if f.comparison.reason, err = f.insistsOnJournal(); err != nil {
-			return err
-		}
-		if f.comparison.reason != "" {
-			f.comparison.stamp = stamp{}
-			return f.compare()
-		}
-		if err := switchToWAL(f.db, f.path, f.wait); err != nil {
-			return err
-		}
+	now := f.activity.read()
+	f.activity.update(func() { f.wal.seen = f.activity.seen })
+	f.accepted.Mark, f.habits.closes = known, now.closes
+	seen := f.wal.seen
+	isLogOld := now.logWrites == seen.logWrites && now.logs == seen.logs
+	if known.Inode != f.stat.Ino || stamp != known.Stamp && isLogOld && now.writes() == seen.writes() {
+		f.pending.widen(extentForeign)
 	}
-	if err := f.lockShared(); err != nil {
-		return err
+	if isLogOld {
+		f.skipOldFrames(now)
 	}
-	defer f.letGo()
-	if h, err = f.readHeader(); err != nil {
-		return err
+	return nil
+}
+
+// skipOldFrames reads the frames that the known state has already.
+func (f *File) skipOldFrames(now counts) {
+	var old pending
+	if err := f.wal.follow(now, &old); err != nil || f.activity.read().logWrites != now.logWrites {
+		f.pending.merge(old) // the next call of Changes returns the error
 	}
-	if !h.wal {
-		f.wasWAL = true // the service has left WAL mode just now
-		return f.attach()
+}
+
+// follow adds to the pending pages what has happened since the last call, and returns the events up to then.
+func (f *File) follow() (counts, error) {
+	now := f.activity.read()
+	var seen counts
+	f.activity.update(func() { seen, f.activity.seen = f.activity.seen, now })
+	isSmall := f.stat.Size <= SmallMax
+	switch {
+	case now.unexplained != seen.unexplained:
+		f.pending.widen(extentForeign)
+	case now.journaled != seen.journaled:
+		f.pending.widen(extentAny)
+	case now.checkpoints != seen.checkpoints && isSmall:
+		f.pending.widen(extentCheckpoints)
+	case f.stat.Nlink > 1 && now.checkpoints == seen.checkpoints && f.stat.Mtim.Nano() != f.accepted.Written:
+		f.pending.widen(extentForeign) // by its other name
 	}
-	f.pageSize, f.wasWAL = h.pageSize, true
-	if f.wal, err = openWAL(f.db, f.path, f.pageSize); err != nil {
-		return err
+	return now, f.wal.follow(now, &f.pending)
+}
+
+// Follow reads which pages the log names, before it restarts or is deleted. It saves Changes the comparison of all pages. It does
+// nothing if the File is in use. It reports whether that comparison would take long, so that it pays to call it again soon.
+func (f *File) Follow() (isUrgent bool) {
+	if !f.mu.TryLock() {
+		return false
 	}
-	return f.join()
+	defer f.mu.Unlock()
+	if f.db == nil || f.hold != holdNone || f.current != nil && f.current.snapshot != nil {
+		return false
+	}
+	if f.habits.observe(f.db); f.stat.Size <= SmallMax {
+		return false
+	}
+	_, _ = f.follow() // the next call of Changes returns the error
+	f.awaitLog()
+	return true
+}
+
+// awaitLog creates the next log of a large database, as SQLite would. So the File has it open, however briefly it exists.
+func (f *File) awaitLog() {
+	if f.stat.Size <= SmallMax || f.wal.log != nil {
+		return
+	}
+	if h, err := f.readHeader(); err == nil && h.wal && !f.replaced() && createBeside(f.path+logSuffix, f.db) == nil {
+		_, _ = f.follow() // without the log, all pages are compared
+	}
 }
 
 func (f *File) readHeader() (header, error) {
-	var page [headerSize]byte
-	if _, err := f.db.ReadAt(page[:], 0); err != nil && err != io.EOF {
+	var page head
+	if _, err := f.db.ReadAt(page[:], 0); ignoreEOF(err) != nil {
 		return header{}, err
 	}
 	return parseHeader(page[:])
@@ -132,33 +166,61 @@ func (f *File) Replaced() bool {
 }
 
 func (f *File) replaced() bool {
-	var now, open unix.Stat_t
-	return unix.Stat(f.name, &now) != nil || unix.Fstat(int(f.db.Fd()), &open) != nil || !sameFile(&now, &open)
+	var now unix.Stat_t
+	if unix.Stat(f.name, &now) != nil || now.Ino != f.stat.Ino || now.Dev != f.stat.Dev {
+		return true
+	}
+	f.stat = now
+	return false
 }
 
-// Compared returns why the whole file is compared after each change: the service insists on a rollback journal. It is
-// empty if changes are read from the log.
-func (f *File) Compared() (reason string) {
+// Info describes the file as it was when it was opened, or Replaced was last called.
+func (f *File) Info() Info {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.comparison.reason
+	return Info{Mode: fs.FileMode(f.stat.Mode).Perm(), Size: f.stat.Size, Names: int(f.stat.Nlink)}
 }
 
-// Close gives back all locks. The service's connections stay open.
+// PageSize returns the size of the database's pages, or SQLite's default if the file does not say.
+func (f *File) PageSize() int {
+	if h, err := f.readHeader(); err == nil {
+		return h.pageSize
+	}
+	return 4096
+}
+
+// IsOpenElsewhere reports whether another process has the database open. It may be false if that process is another user's.
+func (f *File) IsOpenElsewhere() bool { return isOpenElsewhere(f.db) }
+
+// IsWriting reports whether a transaction was open at the last call of Changes that can commit without another event.
+func (f *File) IsWriting() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.wal.isWriting
+}
+
+// Mark returns the mark of the state that was accepted or put last. Its stamp leaves the log out, and is outdated after a checkpoint:
+// StampOf returns a whole one.
+func (f *File) Mark() Mark {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.accepted.Mark
+}
+
+// Close closes the files. The service's connections stay open.
 func (f *File) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.db == nil {
+		return fs.ErrClosed
+	}
 	f.endReading()
-	f.detach()
-	if f.comparison.reason == journalLeftWAL && !f.replaced() {
-		_ = markJournal(f.db, f.path) // without it the next Open tries WAL mode again
+	if !f.pending.isEmpty() || f.wal.isWriting {
+		f.activity.Lose()
 	}
-	return f.db.Close()
-}
-
-func (f *File) detach() {
-	if f.wal != nil {
-		f.wal.close()
-		f.wal = nil
-	}
+	f.wal.close()
+	f.activity.update(func() { f.activity.isMuted = false })
+	db := f.db
+	f.db = nil
+	return db.Close()
 }

@@ -1,37 +1,103 @@
 package dbfile
 
 import (
-	"encoding/binary"
-	"io"
+	"errors"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// openLike opens a file beside the database. If it makes it, it gives it the database's owner and mode.
-func openLike(path string, db *os.File) (*os.File, error) {
-	file, err := os.OpenFile(path, os.O_RDWR, 0)
-	if !os.IsNotExist(err) {
-		return file, err
+// openFile opens a file that Go's poller need not know.
+func openFile(path string, flags int, mode fs.FileMode) (*os.File, error) {
+	for {
+		fd, err := unix.Open(path, flags|unix.O_CLOEXEC, uint32(mode))
+		if err == nil {
+			return os.NewFile(uintptr(fd), path), nil
+		} else if err != unix.EINTR {
+			return nil, &fs.PathError{Op: "open", Path: path, Err: err}
+		}
 	}
-	info, err := db.Stat()
-	if err != nil {
-		return nil, err
-	}
-	if file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, info.Mode().Perm()); err != nil {
-		return nil, err
-	}
-	setOwner(file, info)
-	return file, nil
 }
 
-// setOwner gives a file the owner and mode of another. Only root can change the owner; for others it is theirs already.
-func setOwner(file *os.File, like os.FileInfo) {
-	owner := like.Sys().(*syscall.Stat_t)
-	_ = file.Chown(int(owner.Uid), int(owner.Gid))
-	_ = file.Chmod(like.Mode().Perm() &^ 0o111)
+// openWritable opens a file to read and write, also if its owner, who is this process, has made it read-only.
+func openWritable(path string) (*os.File, error) {
+	file, err := openFile(path, unix.O_RDWR, 0)
+	if !errors.Is(err, fs.ErrPermission) {
+		return file, err
+	}
+	info, statErr := os.Stat(path)
+	if statErr != nil || os.Chmod(path, info.Mode()|0o600) != nil {
+		return nil, err
+	}
+	defer os.Chmod(path, info.Mode())
+	return openFile(path, unix.O_RDWR, 0)
 }
+
+// openBeside opens a file that SQLite keeps beside a database. It returns nil if there is none.
+func openBeside(path string) (*os.File, error) {
+	file, err := openWritable(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return file, err
+}
+
+// createBeside creates an empty file with the owner and mode of a database, as SQLite does, unless it exists.
+func createBeside(path string, db *os.File) error {
+	info, err := db.Stat()
+	if err != nil {
+		return err
+	}
+	file, err := openFile(path, unix.O_RDONLY|unix.O_CREAT|unix.O_EXCL, info.Mode().Perm())
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return errors.Join(SetOwner(file, info, info.Mode().Perm()), file.Close())
+}
+
+// SetOwner gives a new file the owner of another one, and a mode. Only root can change an owner, and only root tries: a system call
+// filter may kill others for it.
+func SetOwner(file *os.File, like fs.FileInfo, mode fs.FileMode) error {
+	owner := like.Sys().(*syscall.Stat_t)
+	if os.Geteuid() == 0 && (owner.Uid != 0 || int(owner.Gid) != os.Getegid()) {
+		_ = file.Chown(int(owner.Uid), int(owner.Gid)) // the root of a container may not either
+	}
+	return file.Chmod(mode)
+}
+
+// StampOf returns the stamp of a database. The error is fs.ErrNotExist if there is none.
+func StampOf(path string) (Stamp, error) {
+	var s unix.Stat_t
+	err := unix.Lstat(path, &s)
+	if err == nil && s.Mode&unix.S_IFMT == unix.S_IFLNK {
+		if path, err = filepath.EvalSymlinks(path); err == nil {
+			err = unix.Stat(path, &s)
+		}
+	}
+	if err != nil {
+		return Stamp{}, err
+	}
+	stamp := stampOf(&s)
+	if unix.Stat(path+logSuffix, &s) == nil && s.Size > 0 {
+		stamp.LogSize, stamp.LogWritten = s.Size, s.Mtim.Nano()
+	}
+	return stamp, nil
+}
+
+// ChangedAt returns when a file was last written, renamed or otherwise changed. Programs cannot set that time.
+func ChangedAt(path string) (time.Time, error) {
+	var s unix.Stat_t
+	err := unix.Lstat(path, &s)
+	return time.Unix(s.Ctim.Unix()), err
+}
+
+func stampOf(s *unix.Stat_t) Stamp { return Stamp{Inode: s.Ino, Size: s.Size, Written: s.Mtim.Nano()} }
 
 func truncate(file *os.File, size int64) error {
 	if info, err := file.Stat(); err != nil || info.Size() == size {
@@ -40,24 +106,20 @@ func truncate(file *os.File, size int64) error {
 	return file.Truncate(size)
 }
 
-func writeNumber(file *os.File, at int64, value uint32) error {
-	var b [4]byte
-	binary.NativeEndian.PutUint32(b[:], value)
-	_, err := file.WriteAt(b[:], at)
-	return err
-}
-
-func readNumber(file *os.File, at int64) (uint32, error) {
-	var b [4]byte
-	_, err := file.ReadAt(b[:], at)
-	return binary.NativeEndian.Uint32(b[:]), err
-}
-
-func sameFile(a, b *unix.Stat_t) bool { return a.Ino == b.Ino && a.Dev == b.Dev }
-
-func ignoreEOF(err error) error {
-	if err == io.EOF {
-		return nil
+func remove(path string) error {
+	if err := unix.Unlink(path); err != nil && err != unix.ENOENT {
+		return &fs.PathError{Op: "remove", Path: path, Err: err}
 	}
-	return err
+	return nil
+}
+
+func removeBesides(path string) error {
+	return errors.Join(remove(path+journalSuffix), remove(path+indexSuffix), remove(path+logSuffix))
+}
+
+func closeFile(file **os.File) {
+	if *file != nil {
+		_ = (*file).Close() // nothing of it needs to be durable
+		*file = nil
+	}
 }

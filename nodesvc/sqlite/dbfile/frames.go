@@ -1,97 +1,144 @@
 package dbfile
 
 import (
+	"cmp"
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"io"
-	"sync"
+	"slices"
 )
 
 const (
 	logHeaderSize   = 32
 	frameHeaderSize = 24
 	logMagic        = 0x377f0682 // the last bit says that checksums are of big-endian numbers
+	logVersion      = 3007000
 )
 
-// frames reads a log forwards. Each frame holds a page; a transaction ends with a frame that also has the size of the database.
+// frameHeader precedes a page in the log. A transaction ends with a frame that also has the size of the database.
+type frameHeader [frameHeaderSize]byte
+
+func (h *frameHeader) page() uint32      { return binary.BigEndian.Uint32(h[:]) }
+func (h *frameHeader) pageCount() uint32 { return binary.BigEndian.Uint32(h[4:]) }
+func (h *frameHeader) salt() [8]byte     { return [8]byte(h[8:]) }
+func (h *frameHeader) sum() [2]uint32    { return readSum(h[16:]) }
+
+// frames reads a log forwards, from its last restart on.
 type frames struct {
-	pageSize  int
+	pageSize  int // 0: the log has no header, so it is empty
 	bigEndian bool
 	salt      [8]byte
+	lacksSums bool // a committed frame has no checksum
 
 	// up to the last commit that was read:
 	count     uint32
+	last      frameHeader
 	sum       [2]uint32
 	pageCount uint32 // of the database
 	commits   uint32
 }
 
-// readBuffers hold some frames each, so that a small transaction costs one read and a large one no memory.
-var readBuffers = sync.Pool{New: func() any { b := make([]byte, 256<<10); return &b }}
-
-// begin reads the header of the log. It returns false if there is none: the log is empty then.
-func (l *frames) begin(log io.ReaderAt) (bool, error) {
+// beginFrames reads the header of a log.
+func beginFrames(log io.ReaderAt) (frames, error) {
 	var header [logHeaderSize]byte
 	if n, err := log.ReadAt(header[:], 0); n < len(header) {
-		if err == io.EOF {
-			return false, nil
-		}
-		return false, err
+		return frames{}, ignoreEOF(err)
 	}
-	kind := binary.BigEndian.Uint32(header[:])
-	if kind&^1 != logMagic {
-		return false, nil
+	kind, size := binary.BigEndian.Uint32(header[:]), int(binary.BigEndian.Uint32(header[8:]))
+	l := frames{pageSize: size, bigEndian: kind&1 == 1, salt: [8]byte(header[16:]), sum: readSum(header[24:])}
+	if kind&^1 != logMagic || !validPageSize(size) || l.add([2]uint32{}, header[:24]) != l.sum {
+		return frames{}, nil
 	}
-	l.bigEndian = kind&1 == 1
-	l.salt = [8]byte(header[16:24])
-	l.count, l.pageCount, l.commits = 0, 0, 0
-	l.sum = l.add([2]uint32{}, header[:24])
-	if l.sum != [2]uint32{binary.BigEndian.Uint32(header[24:]), binary.BigEndian.Uint32(header[28:])} {
-		return false, nil
-	}
-	if size := binary.BigEndian.Uint32(header[8:]); size != uint32(l.pageSize) {
-		return false, fmt.Errorf("%w: pages of the log have %d bytes, those of the database %d", ErrDamaged, size, l.pageSize)
-	}
-	return true, nil
+	return l, nil
 }
 
-// read goes on up to frame number last, or up to the first one that was not written completely. It calls each with the
-// pages, also with those of a transaction that is not committed.
-func (l *frames) read(log io.ReaderAt, last uint32, each func(page, frame uint32)) error {
-	pooled := readBuffers.Get().(*[]byte)
-	defer readBuffers.Put(pooled)
-	size := frameHeaderSize + l.pageSize
-	number, sum, commits := l.count, l.sum, l.commits
-	for number < last {
-		want := min(len(*pooled)/size, int(min(last-number, 1<<20)))
-		n, err := log.ReadAt((*pooled)[:want*size], l.offset(number+1))
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
+// readCommitted goes on up to a frame that the index names as committed, and calls each with the pages. The error is ErrChanged if the
+// log does not have these frames. After a large savepoint was rolled back, some versions of SQLite commit frames without salt and
+// checksum, and its readers trust the index. In a log with such frames, no checksum counts.
+func (l *frames) readCommitted(log io.ReaderAt, last uint32, each func(page, frame uint32)) error {
+	buffer := buffers.Get().(*[pageBufferSize]byte)
+	defer buffers.Put(buffer)
+	size, isSound := frameHeaderSize+l.pageSize, true
+	for l.count < last {
+		read := buffer[:size*int(min(last-l.count, uint32(len(buffer)/size)))]
+		if n, err := log.ReadAt(read, l.offset(l.count+1)); n < len(read) {
+			return cmp.Or(ignoreEOF(err), ErrChanged)
 		}
-		if n < size {
-			return nil
-		}
-		for frame := (*pooled)[:n]; len(frame) >= size; frame = frame[size:] {
-			if [8]byte(frame[8:]) != l.salt {
-				return nil
+		for frame := range slices.Chunk(read, size) {
+			h := frameHeader(frame)
+			if !l.owns(&h) {
+				return ErrChanged
 			}
-			sum = l.add(l.add(sum, frame[:8]), frame[frameHeaderSize:size])
-			page, pageCount := binary.BigEndian.Uint32(frame), binary.BigEndian.Uint32(frame[4:])
-			if page == 0 || sum != [2]uint32{binary.BigEndian.Uint32(frame[16:]), binary.BigEndian.Uint32(frame[20:])} {
-				return nil
-			}
-			number++
-			if each != nil {
-				each(page, number)
-			}
-			if pageCount > 0 {
-				commits++
-				l.count, l.sum, l.pageCount, l.commits = number, sum, pageCount, commits
+			l.lacksSums = l.lacksSums || h.salt() != l.salt
+			isSound = isSound && l.add(l.add(l.sum, frame[:8]), frame[frameHeaderSize:]) == h.sum()
+			l.count, l.last, l.sum = l.count+1, h, h.sum()
+			if each(h.page(), l.count); h.pageCount() > 0 {
+				l.pageCount = h.pageCount()
+				l.commits++
 			}
 		}
 	}
+	if !isSound && !l.lacksSums {
+		return ErrChanged
+	}
 	return nil
+}
+
+// readValid goes on up to the last commit whose checksums are right, as SQLite does when it recovers a log.
+func (l *frames) readValid(log io.ReaderAt, each func(page, frame uint32)) error {
+	if l.pageSize == 0 {
+		return nil
+	}
+	frame, sum := make([]byte, frameHeaderSize+l.pageSize), l.sum
+	var pages []uint32 // of the transaction
+	for {
+		if n, err := log.ReadAt(frame, l.offset(l.count+uint32(len(pages))+1)); n < len(frame) {
+			return ignoreEOF(err)
+		}
+		h := frameHeader(frame)
+		if sum = l.add(l.add(sum, frame[:8]), frame[frameHeaderSize:]); h.salt() != l.salt || h.page() == 0 || h.sum() != sum {
+			return nil
+		}
+		if pages = append(pages, h.page()); h.pageCount() == 0 {
+			continue
+		}
+		for _, page := range pages {
+			l.count++
+			each(page, l.count)
+		}
+		l.last, l.sum, l.pageCount, pages = h, sum, h.pageCount(), pages[:0]
+		l.commits++
+	}
+}
+
+// readRest calls each with the frames after the last commit that was read, whether they are committed or not.
+func (l *frames) readRest(log io.ReaderAt, each func(*frameHeader)) error {
+	for number := l.count + 1; l.pageSize > 0; number++ {
+		h, isThere, err := l.header(log, number)
+		if !isThere || !l.owns(&h) {
+			return err
+		}
+		each(&h)
+	}
+	return nil
+}
+
+// isIntact reports whether the log still has the last frame that was read.
+func (l *frames) isIntact(log io.ReaderAt) (bool, error) {
+	if l.count == 0 {
+		return true, nil
+	}
+	h, isThere, err := l.header(log, l.count)
+	return isThere && h == l.last, err
+}
+
+func (l *frames) header(log io.ReaderAt, number uint32) (h frameHeader, isThere bool, err error) {
+	n, err := log.ReadAt(h[:], l.offset(number))
+	return h, n == len(h), ignoreEOF(err)
+}
+
+// owns reports whether a frame may be of this log, and not left from before its restart.
+func (l *frames) owns(h *frameHeader) bool {
+	return h.page() > 0 && (h.salt() == l.salt || h.salt() == [8]byte{})
 }
 
 // offset is where a frame begins. Frames have numbers from 1.
@@ -100,6 +147,17 @@ func (l *frames) offset(number uint32) int64 {
 }
 
 func (l *frames) add(sum [2]uint32, data []byte) [2]uint32 { return checksum(l.bigEndian, sum, data) }
+
+func readSum(raw []byte) [2]uint32 {
+	return [2]uint32{binary.BigEndian.Uint32(raw), binary.BigEndian.Uint32(raw[4:])}
+}
+
+func ignoreEOF(err error) error {
+	if err == io.EOF {
+		return nil
+	}
+	return err
+}
 
 // checksum continues a checksum as SQLite's log and index have it. It takes 8 bytes at a time.
 func checksum(bigEndian bool, sum [2]uint32, data []byte) [2]uint32 {

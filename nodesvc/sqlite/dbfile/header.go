@@ -10,7 +10,10 @@ const (
 	headerSize      = 100
 	magic           = "SQLite format 3\x00"
 	formatAt        = 18 // two bytes: what writers and readers have to know
+	reservedAt      = 20 // bytes at the end of each page that are an extension's
 	counterAt       = 24 // raised by each commit in rollback mode
+	pageCountAt     = 28
+	freeListAt      = 32
 	schemaAt        = 40
 	counterOfSizeAt = 92 // the counter when the size at byte 28 was written
 )
@@ -30,7 +33,7 @@ type header struct {
 
 func parseHeader(page []byte) (header, error) {
 	if len(page) < headerSize || string(page[:len(magic)]) != magic {
-		return header{}, fmt.Errorf("%w: it is no SQLite database, or an encrypted one", ErrDamaged)
+		return header{}, ErrEncrypted
 	}
 	size := int(binary.BigEndian.Uint16(page[16:]))
 	if size == 1 {
@@ -47,13 +50,26 @@ func parseHeader(page []byte) (header, error) {
 	}, nil
 }
 
+// declaredPages returns how many pages the header says that the database has, or 0 if a very old SQLite has written it last.
+func declaredPages(page []byte) uint32 {
+	if [4]byte(page[counterAt:]) != [4]byte(page[counterOfSizeAt:]) {
+		return 0
+	}
+	return binary.BigEndian.Uint32(page[pageCountAt:])
+}
+
 func validPageSize(size int) bool { return size >= 512 && size <= 65536 && size&(size-1) == 0 }
 
 func setFormat(page []byte, format byte) { page[formatAt], page[formatAt+1] = format, format }
 
+// setCounter sets the change counter. The number of pages in the header stays as valid or invalid as it was.
 func setCounter(page []byte, counter uint32) {
+	ofSize := counter
+	if declaredPages(page) == 0 {
+		ofSize--
+	}
 	binary.BigEndian.PutUint32(page[counterAt:], counter)
-	binary.BigEndian.PutUint32(page[counterOfSizeAt:], counter)
+	binary.BigEndian.PutUint32(page[counterOfSizeAt:], ofSize)
 }
 
 func setSchema(page []byte, schema uint32) { binary.BigEndian.PutUint32(page[schemaAt:], schema) }
@@ -80,4 +96,25 @@ func SetLogMode(page []byte, log bool) {
 	} else {
 		setFormat(page, formatJournal)
 	}
+}
+
+// Empty returns a database without tables.
+func Empty(pageSize int) Content { return empty(pageSize) }
+
+// empty is a database without tables, with pages of that size.
+type empty int
+
+func (e empty) PageSize() int   { return int(e) }
+func (empty) PageCount() uint32 { return 1 }
+
+// ReadPage returns the page as SQLite writes it.
+func (e empty) ReadPage(_ uint32, page []byte) error {
+	clear(page)
+	copy(page, magic)
+	binary.BigEndian.PutUint16(page[16:], uint16(e)|uint16(e>>16))
+	copy(page[formatAt:], []byte{formatJournal, formatJournal, 0, 64, 32, 32}) // fractions of pages that are fixed
+	binary.BigEndian.PutUint32(page[pageCountAt:], 1)
+	page[headerSize] = tableLeaf
+	binary.BigEndian.PutUint16(page[headerSize+5:], uint16(e)) // where its content begins
+	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// span is a range of bytes that stands for a lock.
+// span is a range of bytes that stands for a lock. The zero span is the whole file.
 type span struct{ start, length int64 }
 
 // Locks of the database.
@@ -23,14 +23,11 @@ var (
 // Locks of the log, on bytes of its index.
 var (
 	lockWriter         = span{120, 1}
-	lockCheckpoint     = span{121, 1}
-	lockDatabaseReader = span{123, 1} // of readers that need nothing from the log
+	lockWriters        = span{120, 2} // the writer's and the checkpoint's
+	lockDatabaseReader = span{123, 1} // of readers that need nothing from the log: no checkpoint writes to the database
 	lockAll            = span{120, 8}
 	lockInUse          = span{128, 1} // without it the index is rebuilt
 )
-
-// lockReader is the lock of a read mark, from 1 to 4.
-func lockReader(mark int64) span { return span{123 + mark, 1} }
 
 const (
 	shared    = unix.F_RDLCK
@@ -42,9 +39,6 @@ var errLocked = errors.New("locked by another process")
 
 // lock takes a lock or changes its kind, at once or not at all.
 func lock(file *os.File, kind int16, s span) error {
-	if s.length == 0 {
-		return nil // to the system, it would be all that follows
-	}
 	l := unix.Flock_t{Type: kind, Whence: io.SeekStart, Start: s.start, Len: s.length}
 	for {
 		switch err := unix.FcntlFlock(file.Fd(), unix.F_OFD_SETLK, &l); err {
@@ -61,6 +55,9 @@ func lock(file *os.File, kind int16, s span) error {
 
 func unlock(file *os.File, s span) { _ = lock(file, unix.F_UNLCK, s) }
 
+// unlockAll gives back all locks of a file.
+func unlockAll(file *os.File) { unlock(file, span{}) }
+
 // lockedBy returns the kind of a lock that another process holds, or unix.F_UNLCK. kind is the lock that one would like to have.
 func lockedBy(file *os.File, kind int16, s span) int16 {
 	l := unix.Flock_t{Type: kind, Whence: io.SeekStart, Start: s.start, Len: s.length}
@@ -68,6 +65,22 @@ func lockedBy(file *os.File, kind int16, s span) int16 {
 		return unix.F_UNLCK
 	}
 	return l.Type
+}
+
+// lockDatabase keeps out everyone who reads or writes the database itself, at once or not at all. It fails while a connection has the
+// database open in WAL mode.
+func lockDatabase(db *os.File) error {
+	return lock(db, exclusive, span{lockPending.start, lockPending.length + lockReserved.length + lockShared.length})
+}
+
+// isOpenElsewhere reports whether the file is open besides this descriptor: only then does the kernel refuse a write lease. Locks do not
+// show idle connections with a rollback journal. If the process may not take a lease, the result is false.
+func isOpenElsewhere(db *os.File) bool {
+	_, err := unix.FcntlInt(db.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
+	if err == nil {
+		_, _ = unix.FcntlInt(db.Fd(), unix.F_SETLEASE, unix.F_UNLCK) // cannot fail for a lease that is held
+	}
+	return errors.Is(err, unix.EAGAIN)
 }
 
 // retry calls f until it returns something else than errLocked. After wait it returns ErrBusy.

@@ -11,10 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 )
 
-func TestOpenNamesTheCause(t *testing.T) {
+func TestChangesNameTheCause(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name string, content []byte) string {
 		path := filepath.Join(dir, name)
@@ -25,15 +24,13 @@ func TestOpenNamesTheCause(t *testing.T) {
 	}
 	f := func(path string, want error, cause string) {
 		t.Helper()
-		if file, err := Open(path, 0); !errors.Is(err, want) || !strings.Contains(err.Error(), cause) {
+		if _, err := open(t, path).Changes(patientWait); !errors.Is(err, want) || !strings.Contains(err.Error(), cause) {
 			t.Errorf("%s: got %v, want %v that names %q", path, err, want, cause)
-			if err == nil {
-				file.Close()
-			}
 		}
 	}
-	f(filepath.Join(dir, "none.db"), fs.ErrNotExist, "none.db")
-	f(write("empty.db", nil), fs.ErrNotExist, "empty.db")
+	if _, err := Open(filepath.Join(dir, "none.db"), nil, Mark{}); !errors.Is(err, fs.ErrNotExist) {
+		t.Error(err)
+	}
 	f(write("text.db", bytes.Repeat([]byte("text "), 1000)), ErrDamaged, "no SQLite database")
 	f(write("short.db", []byte(magic)), ErrDamaged, "0 bytes")
 	odd := make([]byte, 4096)
@@ -41,15 +38,10 @@ func TestOpenNamesTheCause(t *testing.T) {
 	odd[16] = 3
 	f(write("odd.db", odd), ErrDamaged, "768 bytes")
 
-	path, c := newDatabase(t)
+	path, c := newLogged(t)
 	c.do("PRAGMA journal_mode=WAL")
 	c.close()
-	log := make([]byte, 5000)
-	copy(log, "\x37\x7f\x06\x82\x00\x2d\xe2\x18\x00\x00\x02\x00") // pages of 512 bytes
-	sum := checksum(false, [2]uint32{}, log[:24])
-	for i, part := range sum {
-		log[24+4*i], log[25+4*i], log[26+4*i], log[27+4*i] = byte(part>>24), byte(part>>16), byte(part>>8), byte(part)
-	}
+	log := logOf(512, false, []uint32{2})
 	if err := os.WriteFile(path+"-wal", log, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -57,9 +49,11 @@ func TestOpenNamesTheCause(t *testing.T) {
 }
 
 func TestDamagedLogIsRepairedByPut(t *testing.T) {
-	path, c := newDatabase(t)
+	path, c := newLogged(t)
 	f := open(t, path)
 	var replica copyOf
+	replica.follow(t, f)
+	c.do("PRAGMA wal_checkpoint(TRUNCATE)")
 	replica.follow(t, f)
 	c.do("INSERT INTO t VALUES (2)")
 	log, err := os.OpenFile(path+"-wal", os.O_WRONLY, 0)
@@ -70,12 +64,10 @@ func TestDamagedLogIsRepairedByPut(t *testing.T) {
 	if _, err := log.WriteAt([]byte("not what it was"), 200); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.Changes(); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "-wal") {
+	if _, err := f.Changes(patientWait); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "-wal") {
 		t.Fatal(err)
 	}
-	if _, err := f.Put(&replica, nil, time.Second); err != nil {
-		t.Fatal(err)
-	}
+	put(t, f, &replica, nil)
 	c.want("SELECT a FROM t", "[[1]]")
 	c.do("INSERT INTO t VALUES (3)")
 	replica.follow(t, f)
@@ -84,7 +76,7 @@ func TestDamagedLogIsRepairedByPut(t *testing.T) {
 
 // The log of a service that was killed is in no database and no index.
 func TestOpenReadsTheLogOfACrash(t *testing.T) {
-	path, c := newDatabase(t)
+	path, c := newLogged(t)
 	c.do("PRAGMA journal_mode=WAL")
 	c.do("INSERT INTO t VALUES (2)")
 	c.do("CREATE TABLE u(a)")
@@ -112,7 +104,7 @@ func TestOpenReadsTheLogOfACrash(t *testing.T) {
 
 // The next process rebuilds the index and needs locks for that.
 func TestServiceStartsAgainAfterACrash(t *testing.T) {
-	path, c := newDatabase(t)
+	path, c := newLogged(t)
 	f := open(t, path)
 	var replica copyOf
 	replica.follow(t, f)
@@ -123,22 +115,8 @@ func TestServiceStartsAgainAfterACrash(t *testing.T) {
 		if err := c.service.kill(); err != nil {
 			t.Fatal(err)
 		}
-		service, started := startService(t), make(chan struct{})
-		go func() {
-			defer close(started)
-			c = service.connect(path, 0)
-			c.do("INSERT INTO t VALUES (4)")
-		}()
-		for waits := true; waits; {
-			if err := f.AllowCheckpoint(started); err != nil {
-				t.Fatal(err)
-			}
-			select {
-			case <-started:
-				waits = false
-			case <-time.After(time.Millisecond):
-			}
-		}
+		c = startService(t).connect(path, 0)
+		c.do("INSERT INTO t VALUES (4)")
 		replica.follow(t, f)
 		replica.check(t, c)
 	}
@@ -147,7 +125,7 @@ func TestServiceStartsAgainAfterACrash(t *testing.T) {
 
 // SQLite keeps the log beside the file that a symbolic link leads to.
 func TestSymbolicLink(t *testing.T) {
-	path, c := newDatabase(t)
+	path, c := newLogged(t)
 	link := filepath.Join(t.TempDir(), "link.db")
 	if err := os.Symlink(path, link); err != nil {
 		t.Fatal(err)
@@ -166,7 +144,7 @@ func TestSymbolicLink(t *testing.T) {
 
 // A backup of links, as cp -al makes it, keeps a log that is deleted.
 func TestBackupOfLinks(t *testing.T) {
-	path, c := newDatabase(t)
+	path, c := newLogged(t)
 	f := open(t, path)
 	var replica copyOf
 	replica.follow(t, f)
@@ -184,7 +162,7 @@ func TestBackupOfLinks(t *testing.T) {
 }
 
 func TestThreeDescriptors(t *testing.T) {
-	path, c := newDatabase(t)
+	path, c := newLogged(t)
 	count := func() int {
 		descriptors, err := os.ReadDir("/proc/self/fd")
 		if err != nil {
@@ -192,8 +170,12 @@ func TestThreeDescriptors(t *testing.T) {
 		}
 		return len(descriptors)
 	}
+	activity := watch(t, path)
 	before := count()
-	f := open(t, path)
+	f, err := Open(path, activity, Mark{})
+	if err != nil {
+		t.Fatal(err)
+	}
 	var replica copyOf
 	for range 5 {
 		replica.follow(t, f)

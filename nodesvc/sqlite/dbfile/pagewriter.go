@@ -1,9 +1,15 @@
 package dbfile
 
-import "io"
+import (
+	"io"
+	"iter"
+	"sync"
+)
 
-// pageBufferSize is how many bytes of pages are read or written at once, at least one page.
+// pageBufferSize is how many bytes of pages are read or written at once. It is a multiple of every page size.
 const pageBufferSize = 256 << 10
+
+var buffers = sync.Pool{New: func() any { return new([pageBufferSize]byte) }}
 
 // pageWriter writes pages. Those that follow each other are written together.
 type pageWriter struct {
@@ -12,8 +18,29 @@ type pageWriter struct {
 	end    int64 // where the next page goes that is written together with those in the buffer
 }
 
-func newPageWriter(db io.WriterAt, pageSize int) *pageWriter {
-	return &pageWriter{db: db, buffer: make([]byte, 0, max(pageBufferSize, pageSize))}
+// writePages writes some pages of content, in that order.
+func writePages(db io.WriterAt, content Content, numbers iter.Seq[uint32]) error {
+	buffer := buffers.Get().(*[pageBufferSize]byte)
+	defer buffers.Put(buffer)
+	w, page := pageWriter{db: db, buffer: buffer[:0]}, make([]byte, content.PageSize())
+	for number := range numbers {
+		if err := content.ReadPage(number, page); err != nil {
+			return err
+		}
+		if err := w.write(number, page); err != nil {
+			return err
+		}
+	}
+	return w.flush()
+}
+
+// allPages yields the numbers of all pages.
+func allPages(content Content) iter.Seq[uint32] {
+	return func(yield func(uint32) bool) {
+		for number := uint32(1); number <= content.PageCount() && yield(number); {
+			number++
+		}
+	}
 }
 
 func (w *pageWriter) write(number uint32, page []byte) error {

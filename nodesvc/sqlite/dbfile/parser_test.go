@@ -3,6 +3,8 @@ package dbfile
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
+	"slices"
 	"testing"
 )
 
@@ -43,11 +45,11 @@ func TestFramesReadUpToTheLastCommit(t *testing.T) {
 		log := logOf(512, bigEndian, []uint32{1, 2}, []uint32{2, 3, 4})
 		f := func(log []byte, want uint32) {
 			t.Helper()
-			l := frames{pageSize: 512}
-			if there, err := l.begin(bytes.NewReader(log)); !there || err != nil {
-				t.Fatal(there, err)
+			l, err := beginFrames(bytes.NewReader(log))
+			if l.pageSize != 512 || err != nil {
+				t.Fatal(l, err)
 			}
-			if err := l.read(bytes.NewReader(log), ^uint32(0), nil); err != nil || l.count != want {
+			if err := l.readValid(bytes.NewReader(log), func(_, _ uint32) {}); err != nil || l.count != want {
 				t.Fatalf("%d frames are committed (%v), want %d", l.count, err, want)
 			}
 		}
@@ -66,14 +68,17 @@ func FuzzFrames(f *testing.F) {
 	f.Add(logOf(512, true, []uint32{3}), uint8(0))
 	f.Add(logOf(1024, false, []uint32{3}), uint8(1))
 	f.Add([]byte("7\x7f\x06\x82"), uint8(3))
-	f.Fuzz(func(t *testing.T, log []byte, size uint8) {
-		l := frames{pageSize: 512 << (size % 8)}
-		there, err := l.begin(bytes.NewReader(log))
-		if !there || err != nil {
+	f.Fuzz(func(t *testing.T, log []byte, count uint8) {
+		l, err := beginFrames(bytes.NewReader(log))
+		if l.pageSize == 0 || err != nil {
 			return
 		}
+		trusting := l
+		if err := trusting.readCommitted(bytes.NewReader(log), uint32(count), func(_, _ uint32) {}); err == nil && trusting.count != uint32(count) {
+			t.Fatalf("%d frames were read, want %d", trusting.count, count)
+		}
 		last := uint32(0)
-		err = l.read(bytes.NewReader(log), ^uint32(0), func(page, frame uint32) {
+		err = l.readValid(bytes.NewReader(log), func(page, frame uint32) {
 			if page == 0 || frame != last+1 {
 				t.Fatalf("page %d in frame %d comes after frame %d", page, frame, last)
 			}
@@ -101,6 +106,39 @@ func FuzzHeaders(f *testing.F) {
 			if parsed, ok := parseIndex(empty[:]); !ok || parsed.salt() != h.salt() || parsed.commits() != h.commits() || parsed.frames() != 0 {
 				t.Fatalf("an empty index like %x is %x", h, empty)
 			}
+		}
+	})
+}
+
+func FuzzJournal(f *testing.F) {
+	header := append([]byte(journalMagic), 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 2, 0, 0, 0, 2, 0)
+	f.Add(append(append(append(header, make([]byte, 512-len(header))...), 0, 0, 0, 2), make([]byte, 516)...))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		j, err := readJournal(bytes.NewReader(data))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if j == nil {
+			return
+		}
+		for number, at := range j.pages {
+			if number == 0 || number > j.pageCount || at+int64(j.pageSize) > int64(len(data)) {
+				t.Fatalf("page %d of %d is at %d of %d bytes", number, j.pageCount, at, len(data))
+			}
+		}
+	})
+}
+
+func FuzzStructure(f *testing.F) {
+	page := make([]byte, 512)
+	if err := Empty(512).ReadPage(1, page); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(page)
+	f.Fuzz(func(t *testing.T, data []byte) {
+		content := &copyOf{pageSize: 512, pages: slices.Collect(slices.Chunk(append(data, 0), 512))}
+		if err := CheckStructure(content); err != nil && !errors.Is(err, ErrDamaged) {
+			t.Fatal(err)
 		}
 	})
 }

@@ -5,78 +5,65 @@ import (
 	"slices"
 )
 
-// pending are the pages that were committed and are not accepted yet.
+// pending is what may differ from the state that was accepted last.
 type pending struct {
-	pages    map[uint32]uint64 // page → position of its last change
-	position uint64            // counts changes
-	whole    uint64            // position at which any page may have changed; 0: no such
-	carried  bool              // some of the pages are not in the log any more, only in the database
+	pages  map[uint32]struct{}
+	extent extent
+	damage error // commits have vanished from the log
 }
+
+// extent says which pages may have changed.
+type extent uint8
+
+const (
+	extentNamed       extent = iota // those that the log has named
+	extentCheckpoints               // the same, unless what looked like a checkpoint was another program
+	extentAny                       // SQLite may have changed any
+	extentForeign                   // another program may have changed any
+)
 
 func (p *pending) add(page uint32) {
 	if p.pages == nil {
-		p.pages = map[uint32]uint64{}
+		p.pages = map[uint32]struct{}{}
 	}
-	p.position++
-	p.pages[page] = p.position
+	p.pages[page] = struct{}{}
 }
 
-// addAll says that any page may have changed.
-func (p *pending) addAll() {
-	p.position++
-	p.whole = p.position
+func (p *pending) has(page uint32) bool {
+	_, found := p.pages[page]
+	return found
 }
 
-// forgetFirst forgets the first call of addAll.
-func (p *pending) forgetFirst() {
-	if p.whole == 1 {
-		p.whole = 0
+func (p *pending) widen(to extent) { p.extent = max(p.extent, to) }
+
+// merge adds what another one has.
+func (p *pending) merge(other pending) {
+	for page := range other.pages {
+		p.add(page)
+	}
+	if p.widen(other.extent); p.damage == nil {
+		p.damage = other.damage
 	}
 }
 
-// with returns pages, and those that have changed. It is nil if any may differ: if pages is nil, or any page may have changed.
-func (p *pending) with(pages []uint32) []uint32 {
-	if pages == nil || p.whole > 0 {
-		return nil
-	}
-	return slices.AppendSeq(slices.Clip(pages), maps.Keys(p.pages))
+func (p *pending) isEmpty() bool {
+	return p.extent == extentNamed && len(p.pages) == 0 && p.damage == nil
 }
 
-// clear forgets all changes.
-func (p *pending) clear() { *p = pending{position: p.position} }
-
-func (p *pending) empty() bool { return p.whole == 0 && len(p.pages) == 0 }
-
-// carry says that the log has restarted.
-func (p *pending) carry() { p.carried = len(p.pages) > 0 }
-
-// inDatabase reports whether pages have to be read from the database instead of the log.
-func (p *pending) inDatabase() bool { return p.whole > 0 || p.carried }
-
-// accept forgets the changes up to a position.
-func (p *pending) accept(position uint64) {
-	defer func() { p.carried = p.carried && len(p.pages) > 0 }()
-	if p.whole <= position {
-		p.whole = 0
+// numbers returns the pages to look at in a database of count pages, in ascending order. more are further ones. If it has grown from
+// before pages, all new ones are among them.
+func (p *pending) numbers(before, count uint32, more []uint32) []uint32 {
+	var numbers []uint32
+	if p.extent == extentNamed {
+		numbers = slices.AppendSeq(slices.Clone(more), maps.Keys(p.pages))
+		numbers = slices.DeleteFunc(numbers, func(number uint32) bool { return number == 0 || number > min(before, count) })
+		slices.Sort(numbers)
+		numbers = slices.Compact(numbers)
+	} else {
+		before = 0
 	}
-	if position == p.position && len(p.pages) > 1000 {
-		p.pages = nil // a map keeps its memory when it is emptied
-		return
+	for number := before + 1; number <= count; number++ {
+		numbers = append(numbers, number)
 	}
-	maps.DeleteFunc(p.pages, func(_ uint32, changed uint64) bool { return changed <= position })
-}
-
-// numbers are the pages up to count in ascending order, or nil if any may have changed.
-func (p *pending) numbers(count uint32) []uint32 {
-	if p.whole > 0 {
-		return nil
-	}
-	numbers := make([]uint32, 0, len(p.pages))
-	for page := range p.pages {
-		if page <= count {
-			numbers = append(numbers, page)
-		}
-	}
-	slices.Sort(numbers)
 	return numbers
 }

@@ -1,127 +1,169 @@
 package dbfile
 
 import (
+	"bytes"
+	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
-	"os"
 	"slices"
-	"time"
 )
 
-// Put makes the database equal to content, in place: open connections, caches and mmaps follow as if another connection
-// had committed. differing are the pages in which content differs from what was accepted last, or put; nil: any. What was
-// committed since is gone afterwards, and Changes starts from there. It returns ErrBusy if a transaction is open for longer
-// than wait. After another error the database may be half written: the caller calls Put again before the service uses it.
-func (f *File) Put(content Content, differing []uint32, wait time.Duration) (written int, err error) {
+// Put makes the database equal to content, in place: open connections, caches and mmaps follow as if another connection had committed,
+// and readers keep their state. The caller has called Lock. differing are the pages in which content differs from what was accepted or
+// put last; nil: any. What was committed since is gone afterwards, and Changes starts from there. After an error the database may be
+// half written: the caller calls Put again before the service uses it.
+func (f *File) Put(content Content, differing []uint32) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
-	leave, err := f.enter()
-	defer leave()
-	if errors.Is(err, errInterrupted) || f.wal != nil && errors.Is(err, ErrDamaged) {
-		differing, err = nil, nil // that is repaired too
+	if err := f.put(content, differing); err != nil {
+		f.pending.widen(extentForeign)
+		f.accepted = accepted{}
+		return fmt.Errorf("cannot put pages into %s: %w", f.name, err)
 	}
+	return nil
+}
+
+func (f *File) put(content Content, differing []uint32) error {
+	s, err := f.snapshotToReplace(content)
+	defer s.close()
+	if err != nil {
+		return err
+	}
+	if differing == nil || SizeOf(content) <= SmallMax || f.pending.damage != nil || s.pageSize != f.accepted.pageSize && f.accepted.pageSize != 0 {
+		f.pending.widen(extentAny)
+		f.accepted.hashes = hashes{}
+	}
+	p := placement{Content: content}
+	if err := p.compare(s, f.pending.numbers(s.pageCount, content.PageCount(), append(slices.Clip(differing), 1)), &f.accepted.hashes); err != nil {
+		return err
+	}
+	if f.hold != holdAlone {
+		setFormat(p.head[:], formatWAL) // open connections rely on it
+	}
+	switch {
+	case f.hold != holdWriters:
+		err = f.overwrite(s, &p)
+	case len(p.numbers) > 0:
+		err = f.wal.append(&p, p.numbers)
+	}
+	if err != nil {
+		return err
+	}
+	a := &f.accepted
+	a.Sum, a.pageSize, a.pageCount, a.head, f.pending = a.hashes.sum(), content.PageSize(), content.PageCount(), p.head, pending{}
+	return f.resume()
+}
+
+// snapshotToReplace returns the newest state. If it is damaged or has pages of another size, that is the file as it is, in pages of
+// content's size.
+func (f *File) snapshotToReplace(content Content) (*snapshot, error) {
+	s := &snapshot{file: f}
+	now, err := f.follow()
 	if err == nil {
-		if f.wal != nil {
-			written, err = f.putUnderLog(content, differing, wait)
-		} else {
-			written, err = f.putUnderJournal(content, differing, wait)
-		}
+		s, err = f.snapshot(now)
 	}
+	switch {
+	case err == nil && s.pageSize == content.PageSize():
+		return s, nil
+	case err != nil && !errors.Is(err, ErrDamaged):
+		return s, err
+	case f.hold == holdWriters:
+		return s, ErrBusy // the log cannot repair that, so the readers have to end
+	}
+	s.close()
+	f.pending.widen(extentForeign)
+	f.accepted.hashes = hashes{}
+	info, err := f.db.Stat()
 	if err != nil {
-		return written, fmt.Errorf("cannot put pages into %s: %w", f.path, err)
+		return s, err
 	}
-	return written, nil
+	return &snapshot{file: f, pageSize: content.PageSize(), pageCount: uint32(info.Size() / int64(content.PageSize()))}, nil
 }
 
-// putUnderLog writes pages into a database in WAL mode.
-func (f *File) putUnderLog(content Content, differing []uint32, wait time.Duration) (int, error) {
-	p := newPlacer(content, f.db, formatWAL)
-	differing = f.pending.with(differing)
-	if differing == nil || content.PageSize() != f.pageSize {
-		// It takes long for a large database, so it comes before the locks.
-		var err error
-		if differing, err = p.differing(); err != nil {
-			return 0, err
-		}
-	}
-	if err := f.wal.lockAll(wait); err != nil {
-		return 0, err
-	}
-	err := f.wal.follow(&f.pending, false)
-	if err == nil || errors.Is(err, ErrDamaged) {
-		pages := slices.AppendSeq(slices.Clone(differing), maps.Keys(f.pending.pages))
-		for page := range f.wal.newest { // a checkpoint may have copied them into the database
-			pages = append(pages, page)
-		}
-		p.undoes = f.wal.frames.count > 0
-		if p.schema, err = f.wal.schema(); err == nil {
-			err = p.replace(pages)
-		}
-	}
-	if err == nil {
-		f.pageSize, f.wal.frames.pageSize = content.PageSize(), content.PageSize()
-		f.pending.clear()
-		err = f.wal.empty()
-	}
-	return p.written, errors.Join(err, f.wal.unlockAll())
+// placement is a Content as it is written into a file that connections have open. They keep what they have read for as long as the
+// counters in the header stay the same, so these only go up. Otherwise a connection could take the schema of an undone transaction for
+// the one that another transaction has made since.
+type placement struct {
+	Content
+	head    head
+	numbers []uint32 // of the pages to write, in ascending order
 }
 
-// putUnderJournal writes pages into a database in rollback mode, and switches it to WAL mode unless the service insists.
-func (f *File) putUnderJournal(content Content, differing []uint32, wait time.Duration) (int, error) {
-	written, err := f.replaceUnderJournal(content, differing, wait)
-	if err == nil && f.comparison.reason == "" {
-		err = f.attach()
+// compare finds out which of some pages differ. The first page is one of them. It sets their hashes.
+func (p *placement) compare(s *snapshot, numbers []uint32, known *hashes) error {
+	known.resize(p.PageCount())
+	var old head
+	is, shouldBe := make([]byte, p.PageSize()), make([]byte, p.PageSize())
+	for _, number := range numbers {
+		if err := p.Content.ReadPage(number, shouldBe); err != nil {
+			return err
+		}
+		known.set(number, hashPage(number, shouldBe))
+		if number <= s.pageCount {
+			if err := s.ReadPage(number, is); err != nil {
+				return err
+			}
+		}
+		if number == 1 {
+			if old, p.head = head(is), head(shouldBe); old.essence() == p.head.essence() {
+				copy(is, p.head[:])
+			}
+		}
+		if number > s.pageCount || !bytes.Equal(is, shouldBe) {
+			p.numbers = append(p.numbers, number)
+		}
 	}
-	return written, err
+	if len(p.numbers) == 0 && s.pageCount == p.PageCount() {
+		p.head = old
+		return nil
+	}
+	if len(p.numbers) == 0 || p.numbers[0] != 1 {
+		p.numbers = slices.Insert(p.numbers, 0, 1)
+	}
+	return p.raiseCounters(old)
 }
 
-func (f *File) replaceUnderJournal(content Content, differing []uint32, wait time.Duration) (int, error) {
-	format := byte(formatJournal)
-	if f.comparison.reason == "" {
-		format = formatWAL
+func (p *placement) raiseCounters(old head) error {
+	shouldBe, err := parseHeader(p.head[:])
+	is, _ := parseHeader(old[:]) // zero if it is damaged
+	setSchema(p.head[:], max(is.schema, shouldBe.schema)+1)
+	setCounter(p.head[:], max(is.counter, shouldBe.counter)+1)
+	return err
+}
+
+// ReadPage implements Content.
+func (p *placement) ReadPage(number uint32, dst []byte) error {
+	err := p.Content.ReadPage(number, dst)
+	if number == 1 {
+		copy(dst, p.head[:])
 	}
-	p := newPlacer(content, f.db, format)
-	p.rollback = true
-	differing = f.pending.with(differing)
-	if differing == nil || content.PageSize() != f.pageSize {
-		var err error
-		if differing, err = p.differing(); err != nil {
-			return 0, err
-		}
+	return err
+}
+
+// overwrite writes pages into the database itself, and ends its log or journal. It begins with new pages: if the disk is full, nothing
+// has changed yet that a connection reads.
+func (f *File) overwrite(s *snapshot, p *placement) error {
+	if err := s.flatten(); err != nil {
+		return err
 	}
-	before, _, err := f.readStamp()
-	if err != nil {
-		return 0, err
+	added, _ := slices.BinarySearch(p.numbers, max(s.pageCount, 1)+1)
+	if err := writePages(f.db, p, slices.Values(slices.Concat(p.numbers[added:], p.numbers[:added]))); err != nil {
+		return err
 	}
-	if err := retry(wait, func() error { return lockDatabase(f.db) }); err != nil {
-		return 0, err
+	if err := truncate(f.db, SizeOf(p)); err != nil {
+		return err
 	}
-	defer unlockDatabase(f.db)
-	found, err := readJournal(f.path)
-	if err != nil {
-		return 0, err
+	if f.hold == holdAlone {
+		return removeBesides(f.path)
 	}
-	now, _, err := f.readStamp()
-	if err != nil {
-		return 0, err
+	// The index goes first: if the process ends after it, no connection reads the old log.
+	var random [12]byte
+	rand.Read(random[:])
+	info := emptyIndex([8]byte(random[:]), binary.NativeEndian.Uint32(random[8:]))
+	if _, err := f.wal.index.WriteAt(info[:], 0); err != nil || f.wal.log == nil {
+		return err
 	}
-	if now != before || found == hotJournal { // others have written since the comparison
-		if differing, err = p.differing(); err != nil {
-			return 0, err
-		}
-	}
-	if err := p.replace(slices.Clone(differing)); err != nil {
-		return p.written, err
-	}
-	if found == hotJournal {
-		if err := os.Remove(f.path + "-journal"); err != nil {
-			return p.written, err
-		}
-	}
-	f.pageSize = content.PageSize()
-	f.pending.clear()
-	f.comparison.stamp, _, err = f.readStamp()
-	return p.written, err
+	return f.wal.log.Truncate(0)
 }

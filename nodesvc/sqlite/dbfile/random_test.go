@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"testing"
-	"time"
 )
 
 var seedFlag = flag.Uint64("seed", 0, "of TestRandomTransactions; 0 is a random one")
@@ -18,14 +18,14 @@ var seedFlag = flag.Uint64("seed", 0, "of TestRandomTransactions; 0 is a random 
 // TestRandomTransactions has several connections of two services do random things, while the file is followed, tidied
 // and put back to older states. Replicas always are what the connections see.
 func TestRandomTransactions(t *testing.T) {
-	for _, pageSize := range []int{512, 1024, 4096, 65536} {
-		t.Run(fmt.Sprint(pageSize), func(t *testing.T) {
+	for _, kind := range []randomKind{{512, "WAL", false}, {1024, "DELETE", false}, {4096, "WAL", true}, {4096, "PERSIST", true}, {65536, "WAL", false}} {
+		t.Run(fmt.Sprint(kind), func(t *testing.T) {
 			seed := *seedFlag
 			if seed == 0 {
 				seed = rand.Uint64()
 			}
 			t.Logf("seed %d", seed)
-			r := newRandomRun(t, seed, pageSize)
+			r := newRandomRun(t, seed, kind)
 			for range 150 {
 				r.step()
 			}
@@ -34,7 +34,14 @@ func TestRandomTransactions(t *testing.T) {
 	}
 }
 
+type randomKind struct {
+	pageSize int
+	journal  string
+	isLarge  bool // so only the pages are read that the log names
+}
+
 type randomRun struct {
+	kind        randomKind
 	t           *testing.T
 	random      *rand.Rand
 	path        string
@@ -50,13 +57,17 @@ type olderState struct {
 	dump    string
 }
 
-func newRandomRun(t *testing.T, seed uint64, pageSize int) *randomRun {
-	r := &randomRun{t: t, random: rand.New(rand.NewPCG(seed, 0)), path: filepath.Join(t.TempDir(), "x.db"), replica: &copyOf{}}
+func newRandomRun(t *testing.T, seed uint64, kind randomKind) *randomRun {
+	r := &randomRun{kind: kind, t: t, random: rand.New(rand.NewPCG(seed, 0)), path: filepath.Join(t.TempDir(), "x.db"), replica: &copyOf{}}
 	r.services = []*service{startService(t), startService(t)}
 	r.connect()
-	r.connections[0].do(fmt.Sprintf("PRAGMA page_size=%d", pageSize))
+	r.connections[0].do(fmt.Sprintf("PRAGMA page_size=%d", kind.pageSize))
+	r.connections[0].do("PRAGMA journal_mode=" + kind.journal)
 	r.connections[0].do("CREATE TABLE t(id INTEGER PRIMARY KEY, a)")
 	r.connections[0].do("CREATE INDEX i ON t(a)")
+	if kind.isLarge {
+		r.connections[0].enlarge()
+	}
 	r.file = open(t, r.path)
 	return r
 }
@@ -72,7 +83,7 @@ func (r *randomRun) step() {
 	}
 	at := r.random.IntN(len(r.connections))
 	c := r.connections[at]
-	switch r.random.IntN(16) {
+	switch r.random.IntN(20) {
 	case 0:
 		if len(r.connections) < 5 {
 			r.connect()
@@ -92,9 +103,30 @@ func (r *randomRun) step() {
 		}
 	case 6:
 		r.putOlder()
+	case 7:
+		r.file.Follow()
+	case 8:
+		r.reopen()
+	case 9:
+		r.crash(c.service)
 	default:
 		r.run(c)
 	}
+}
+
+// reopen closes the file as if it were idle, and opens it again.
+func (r *randomRun) reopen() {
+	r.replica.follow(r.t, r.file)
+	r.file = reopen(r.t, r.file)
+}
+
+// crash kills a service, in whatever transactions its connections are, and starts another one.
+func (r *randomRun) crash(s *service) {
+	if err := s.kill(); err != nil {
+		r.t.Fatal(err)
+	}
+	r.connections = slices.DeleteFunc(r.connections, func(c connection) bool { return c.service == s })
+	r.services[slices.Index(r.services, s)] = startService(r.t)
 }
 
 // run has a connection do something. Another one may have locked the database.
@@ -110,11 +142,13 @@ func (r *randomRun) run(c connection) {
 		{"DELETE FROM t WHERE id % 3 = 1"},
 		{"UPDATE t SET a = randomblob(length(a) / 2) WHERE id % 5 = 1"},
 		{"DROP TABLE IF EXISTS u", "CREATE TABLE u AS SELECT * FROM t"},
-		{"VACUUM"},
+		{map[bool]string{false: "VACUUM", true: "PRAGMA wal_autocheckpoint=5"}[r.kind.isLarge]},
+		{"PRAGMA cache_size=5", "BEGIN IMMEDIATE", "UPDATE t SET a = randomblob(length(a))"}, // spills, and stays open
+		{"PRAGMA journal_size_limit=10000"},
 		{"PRAGMA wal_checkpoint(" + []string{"PASSIVE", "FULL", "RESTART", "TRUNCATE"}[r.random.IntN(4)] + ")"},
 		{"PRAGMA mmap_size=100000000"},
 		{"PRAGMA synchronous=OFF"},
-	}[r.random.IntN(13)] {
+	}[r.random.IntN(15)] {
 		if _, err := c.try(sql); err != nil {
 			return
 		}
@@ -123,7 +157,7 @@ func (r *randomRun) run(c connection) {
 
 // readWithoutAccept reads changes that come again, as if they could not be replicated.
 func (r *randomRun) readWithoutAccept() {
-	changes, err := r.file.Changes()
+	changes, err := r.file.Changes(patientWait)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -175,9 +209,16 @@ func (r *randomRun) putOlder() {
 	if r.random.IntN(2) == 0 {
 		differing = r.replica.differing(state.content)
 	}
-	if _, err := r.file.Put(state.content, differing, time.Second); err != nil {
-		r.t.Fatal(err)
+	reader, before := r.connections[0], ""
+	if r.kind.journal == "WAL" && r.random.IntN(2) == 0 {
+		reader.do("BEGIN")
+		before = reader.dump()
 	}
+	put(r.t, r.file, state.content, differing)
+	if before != "" && reader.dump() != before {
+		r.t.Fatal("a reader has lost its state")
+	}
+	r.endTransactions()
 	r.replica = state.content.clone()
 	for _, c := range r.connections {
 		if c.dump() != state.dump {

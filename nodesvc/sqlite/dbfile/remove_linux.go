@@ -3,7 +3,9 @@ package dbfile
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"time"
@@ -11,106 +13,149 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Remove deletes a database and the files beside it. It returns ErrBusy if a connection has it open.
+// Remove deletes a database that no File follows, and the files beside it. Of a symbolic link it deletes only the link.
+// It returns ErrBusy if a connection has it open for longer than wait.
 func Remove(path string, wait time.Duration) error {
-	err := whileUnused(path, wait, func(real string, _ *os.File) error {
-		return errors.Join(removeBesides(real), remove(real), remove(path))
-	})
+	f, err := Open(path, NewActivity(Stamp{}, func() {}), Mark{})
 	if errors.Is(err, fs.ErrNotExist) {
-		err = errors.Join(removeBesides(path), remove(path))
-	}
-	if err != nil {
-		return fmt.Errorf("cannot remove %s: %w", path, err)
-	}
-	return nil
-}
-
-// Move renames a database. It replaces a database at the new path. It returns ErrBusy if a connection has one of them open.
-func Move(from, to string, wait time.Duration) error {
-	err := whileUnused(from, wait, func(real string, db *os.File) error {
-		if err := finishJournals(db, real); err != nil {
-			return err
-		}
-		if err := Remove(to, wait); err != nil {
-			return err
-		}
-		return errors.Join(os.Rename(real, to), removeBesides(real))
-	})
-	if err != nil {
-		return fmt.Errorf("cannot move %s: %w", from, err)
-	}
-	return nil
-}
-
-// whileUnused calls f while no connection has a database open. real is its path without symbolic links.
-func whileUnused(path string, wait time.Duration, f func(real string, db *os.File) error) error {
-	return whileLocked(path, wait, lockUnopened, f)
-}
-
-// whileLocked calls f while lock locks a database.
-func whileLocked(path string, wait time.Duration, lock func(*os.File) error, f func(real string, db *os.File) error) error {
-	real, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return err
-	}
-	db, err := os.OpenFile(real, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	if err := retry(wait, func() error { return lock(db) }); err != nil {
-		return err
-	}
-	return f(real, db)
-}
-
-// lockUnopened locks a database that no other process has open. Locks alone do not show connections that have been idle since the
-// database had a rollback journal. They would go on with the deleted file. A write lease is only given if no other process has the file
-// open for writing.
-func lockUnopened(db *os.File) error {
-	if err := lockDatabase(db); err != nil {
-		return err
-	}
-	if _, err := unix.FcntlInt(db.Fd(), unix.F_SETLEASE, unix.F_WRLCK); errors.Is(err, unix.EAGAIN) {
-		unlockDatabase(db)
-		return errLocked
-	}
-	_, _ = unix.FcntlInt(db.Fd(), unix.F_SETLEASE, unix.F_UNLCK) // there is none if the file system has no leases
-	return nil
-}
-
-// finishJournals makes sure that the database has all that was committed, and nothing else.
-func finishJournals(db *os.File, path string) error {
-	if found, err := readJournal(path); err != nil {
-		return err
-	} else if found == hotJournal {
-		return errInterrupted
-	}
-	log, err := os.Open(path + "-wal")
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return errors.Join(removeBesides(path), remove(path))
 	} else if err != nil {
 		return err
 	}
-	defer log.Close()
-	var page [headerSize]byte
-	if _, err := db.ReadAt(page[:], 0); ignoreEOF(err) != nil {
+	defer f.Close()
+	return retry(wait, func() error {
+		err := f.Lock(0)
+		if err == nil {
+			err = f.Remove()
+			f.Unlock()
+		}
+		if errors.Is(err, ErrBusy) || errors.Is(err, ErrOpen) {
+			return errLocked
+		}
 		return err
-	}
-	h, err := parseHeader(page[:])
-	if err != nil || !h.wal {
-		return err
-	}
-	w := newWAL(h.pageSize)
-	w.log = log
-	return w.replay(db, &pending{})
+	})
 }
 
-func removeBesides(path string) error {
-	for _, beside := range besides {
-		if err := remove(path + beside); err != nil {
+// Remove deletes the database and the files beside it. Of a symbolic link it deletes only the link. The caller has called Lock. The
+// error is ErrOpen if a connection has the database open: it would go on with the deleted file.
+func (f *File) Remove() error {
+	err := f.whileUnused(func() error { return errors.Join(removeBesides(f.name), remove(f.name)) })
+	if err != nil {
+		return fmt.Errorf("cannot remove %s: %w", f.name, err)
+	}
+	return nil
+}
+
+// Move gives the database another name, which must be free. The caller has called Lock. The error is ErrOpen as for Remove, and
+// errors.ErrUnsupported unless the database is one file with one name, on the same file system.
+func (f *File) Move(to string) error {
+	err := f.whileUnused(func() error {
+		if f.name != f.path || f.stat.Nlink > 1 || hasContentBesides(f.path) {
+			return errors.ErrUnsupported
+		}
+		if err := moveNew(f.name, to); errors.Is(err, unix.EXDEV) {
+			return errors.ErrUnsupported
+		} else if err != nil {
+			return err
+		}
+		return removeBesides(f.name)
+	})
+	if err != nil {
+		return fmt.Errorf("cannot move %s: %w", f.name, err)
+	}
+	return nil
+}
+
+func hasContentBesides(path string) bool {
+	for _, suffix := range []string{logSuffix, journalSuffix} {
+		if info, err := os.Lstat(path + suffix); err == nil && info.Size() > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (f *File) whileUnused(do func() error) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case f.replaced():
+		return ErrChanged
+	case f.hold != holdAlone || isOpenElsewhere(f.db):
+		return ErrOpen
+	}
+	return do()
+}
+
+// Copy writes all that is committed to a file at another path, which it replaces, and syncs it. If the database does not read as one,
+// the copy is of its bytes, with its log and journal beside it. The caller has called Lock.
+func (f *File) Copy(to string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.endReading()
+	if err := f.copy(to); err != nil {
+		return fmt.Errorf("cannot copy %s to %s: %w", f.name, to, err)
+	}
+	return nil
+}
+
+func (f *File) copy(to string) error {
+	s := &snapshot{file: f}
+	now, err := f.follow()
+	if err == nil {
+		s, err = f.snapshot(now)
+	}
+	defer s.close()
+	if err == nil && (s.log != nil || s.journal != nil) {
+		return replaceSynced(to, func(file *os.File) error { return writePages(file, s, allPages(s)) })
+	}
+	if err := copyBytes(f.db, to); err != nil {
+		return err
+	}
+	for _, suffix := range []string{logSuffix, journalSuffix} {
+		if info, err := os.Lstat(f.path + suffix); err != nil || info.Size() == 0 {
+			continue
+		}
+		from, err := os.Open(f.path + suffix)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(copyBytes(from, to+suffix), from.Close()); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func copyBytes(from *os.File, to string) error {
+	return replaceSynced(to, func(file *os.File) error {
+		_, err := io.Copy(file, io.NewSectionReader(from, 0, math.MaxInt64))
+		return err
+	})
+}
+
+// replaceSynced writes a file that is either whole and on the disk, or as it was.
+func replaceSynced(path string, write func(*os.File) error) error {
+	temporary, err := writeTemporary(path, func(file *os.File) error {
+		if err := write(file); err != nil {
+			return err
+		}
+		return file.Sync()
+	})
+	if err != nil {
+		return err
+	}
+	if err := os.Rename(temporary, path); err != nil {
+		return errors.Join(err, remove(temporary))
+	}
+	return Sync(filepath.Dir(path))
+}
+
+// Sync makes a file or a directory durable.
+func Sync(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Close())
 }

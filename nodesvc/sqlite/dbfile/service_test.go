@@ -162,47 +162,41 @@ func (c *copyOf) ReadPage(number uint32, dst []byte) error {
 }
 
 func (c *copyOf) apply(changes *Changes) error {
-	if changes.PageSize() != c.pageSize {
-		*c = copyOf{pageSize: changes.PageSize()}
-	}
-	numbers := changes.Numbers()
-	if numbers == nil {
-		for number := uint32(1); number <= changes.PageCount(); number++ {
-			numbers = append(numbers, number)
-		}
-	}
 	pages := make([][]byte, changes.PageCount())
 	copy(pages, c.pages)
-	for _, number := range numbers {
-		pages[number-1] = make([]byte, c.pageSize)
+	for _, number := range changes.Numbers() {
+		pages[number-1] = make([]byte, changes.PageSize())
 		if err := changes.ReadPage(number, pages[number-1]); err != nil {
 			return err
 		}
 	}
-	c.pages = pages
+	if err := changes.Check(); err != nil {
+		return err
+	}
+	c.pageSize, c.pages = changes.PageSize(), pages
 	return nil
 }
 
 func (c *copyOf) clone() *copyOf { return &copyOf{c.pageSize, append([][]byte{}, c.pages...)} }
 
 // follow applies what has changed, as often as it changes while it is read.
-func (c *copyOf) follow(t testing.TB, f *File) (changed bool) {
+func (c *copyOf) follow(t testing.TB, f *File) (hasChanged bool) {
 	t.Helper()
 	for {
-		changes, err := f.Changes()
+		changes, err := f.Changes(patientWait)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if changes == nil {
-			return changed
+			return false
 		}
 		if err := c.apply(changes); errors.Is(err, ErrChanged) {
 			continue
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		changed = true
 		f.Accept(changes)
+		return true
 	}
 }
 
@@ -210,7 +204,10 @@ func (c *copyOf) follow(t testing.TB, f *File) (changed bool) {
 func (c *copyOf) check(t testing.TB, live connection) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "copy.db")
-	if err := Create(path, "", c); err != nil {
+	if err := CheckStructure(c); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Create(path, 0, c); err != nil {
 		t.Fatal(err)
 	}
 	read := live.service.connect(path, time.Second)

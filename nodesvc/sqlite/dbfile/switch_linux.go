@@ -1,58 +1,104 @@
 package dbfile
 
 import (
-	"fmt"
 	"os"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
-// errExclusive says that a connection keeps the database for itself.
-var errExclusive = fmt.Errorf("%w: a connection keeps it locked; remove PRAGMA locking_mode=EXCLUSIVE from the service", ErrUnsupported)
+// A database keeps its kind of journal, unless a rollback journal costs too much: then the File does what PRAGMA journal_mode=WAL does.
+const (
+	// largeMin is the size from which a database always gets a log, in bytes. With a rollback journal all pages are read after each commit.
+	largeMin = 32 << 20
+	// busyCommits within busyTime, by connections that stay open, make a database busy. A log saves each commit two syncs.
+	busyCommits = 20
+	busyTime    = 10 * time.Second
+)
 
-// errInterrupted says that a process died in a transaction. The next one that opens the database undoes it.
-var errInterrupted = fmt.Errorf("%w: it was interrupted, and is undone when the service opens the database", ErrBusy)
+// habits is how the service uses a database with a rollback journal.
+type habits struct {
+	usesLocks bool // unlike nolock=1 and some other VFS, which cannot open a database with a log
+	hadLog    bool // if it has none now, the service has left WAL mode
 
-// switchToWAL does what PRAGMA journal_mode=WAL does. Open connections follow with their next transaction.
-func switchToWAL(db *os.File, path string, wait time.Duration) error {
-	if err := retry(wait, func() error { return lockDatabase(db) }); err != nil {
-		if found, _ := readJournal(path); found != hotJournal && lockedBy(db, shared, lockShared) == exclusive {
-			return errExclusive // a transaction would have a journal
-		}
-		return err
+	closes  uint64 // of the activity, at since
+	since   time.Time
+	commits int
+}
+
+// observe looks for the locks of a transaction.
+func (h *habits) observe(db *os.File) {
+	h.usesLocks = h.usesLocks || lockedBy(db, exclusive, lockReserved) != unix.F_UNLCK
+}
+
+// isBusy counts a commit, and reports whether connections that stay open have made many.
+func (h *habits) isBusy(closes uint64) bool {
+	if closes != h.closes || time.Since(h.since) > busyTime {
+		h.closes, h.since, h.commits = closes, time.Now(), 0
 	}
-	defer unlockDatabase(db)
-	if found, err := readJournal(path); err != nil {
-		return err
-	} else if found == hotJournal {
-		return errInterrupted
+	h.commits++
+	return h.commits >= busyCommits
+}
+
+// PreferLog switches a database with a rollback journal to WAL mode if it is large, or busy while the service keeps it open. It does not
+// wait for transactions, and leaves the database alone if the service has chosen its kind of journal. Open connections follow with their
+// next transaction. The caller calls it when it has opened the File, and after each commit that it has accepted.
+func (f *File) PreferLog() (switched bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	h := &f.habits
+	if h.hadLog = h.hadLog || f.wal.frames.count > 0; h.hadLog || f.hold != holdNone {
+		return false
 	}
-	var page [headerSize]byte
-	if _, err := db.ReadAt(page[:], 0); err != nil {
+	var closes uint64
+	f.activity.update(func() { closes = f.activity.now.closes })
+	if isBusy := h.isBusy(closes); f.stat.Size < largeMin && !(h.usesLocks && (isBusy || f.stat.Size > SmallMax)) {
+		return false
+	}
+	if header, err := f.readHeader(); err != nil || header.wal {
+		h.hadLog = header.wal
+		return false
+	}
+	if hasBesides(f.path) || f.tryLock() != nil {
+		return false
+	}
+	h.hadLog = f.hold == holdAlone && !hasBesides(f.path) && f.switchToLog() == nil
+	f.unlock()
+	f.awaitLog()
+	return h.hadLog
+}
+
+func (f *File) switchToLog() error {
+	var page head
+	if _, err := f.db.ReadAt(page[:], 0); err != nil {
 		return err
 	}
 	h, err := parseHeader(page[:])
-	if err != nil || h.wal {
+	if err != nil {
 		return err
 	}
+	isAccepted := page == f.accepted.head
 	setFormat(page[:], formatWAL)
 	setCounter(page[:], h.counter+1)
-	_, err = db.WriteAt(page[:], 0)
-	return err
-}
-
-// lockDatabase keeps out everyone who reads or writes the database itself, at once or not at all.
-func lockDatabase(db *os.File) error {
-	for _, s := range []span{lockReserved, lockPending, lockShared} {
-		if err := lock(db, exclusive, s); err != nil {
-			unlockDatabase(db)
-			return err
-		}
+	if _, err := f.db.WriteAt(page[:], 0); err != nil {
+		return err
+	}
+	if isAccepted {
+		f.accepted.head = page
+	}
+	if !f.replaced() {
+		f.accepted.Written = f.stat.Mtim.Nano()
 	}
 	return nil
 }
 
-func unlockDatabase(db *os.File) {
-	for _, s := range []span{lockShared, lockPending, lockReserved} {
-		unlock(db, s)
+// IsCompared reports whether a large database is read as a whole after each commit, because the service wants a rollback journal.
+func (f *File) IsCompared() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.stat.Size < largeMin || f.wal.log != nil {
+		return false
 	}
+	h, err := f.readHeader()
+	return err == nil && !h.wal
 }

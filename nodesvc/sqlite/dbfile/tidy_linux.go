@@ -3,99 +3,86 @@ package dbfile
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 )
 
-// lockedCopyMax is how many pages are copied back while everyone is locked out, which takes some microseconds.
-const lockedCopyMax = 10
-
-// HasLongLog reports whether the log is longer than SQLite usually lets it become.
-func (f *File) HasLongLog() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.wal != nil && f.wal.frames.offset(f.wal.frames.count+1) > logKeptMax
-}
-
-// Tidy copies the log back into the database and empties it, if all is accepted and no transaction is open; otherwise
-// it does nothing.
+// Tidy leaves the database as one file, as SQLite's last connection does, unless a connection has it open. Nothing is lost by it.
 func (f *File) Tidy() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.wal == nil || f.current != nil || !f.pending.empty() || f.wal.frames.count == 0 {
-		return nil
-	}
-	if err := f.tidy(); err != nil && !errors.Is(err, ErrBusy) && !errors.Is(err, errLocked) {
-		return fmt.Errorf("cannot copy the log of %s back: %w", f.path, err)
+	f.endReading()
+	if err := f.tidy(); err != nil {
+		return fmt.Errorf("cannot copy the log of %s back: %w", f.name, err)
 	}
 	return nil
 }
 
 func (f *File) tidy() error {
-	leave, err := f.enter()
-	defer leave()
-	if err != nil || f.wal == nil || !f.pending.empty() || f.wal.frames.count == 0 {
+	if !hasBesides(f.path) || isOpenElsewhere(f.db) || f.replaced() || lockDatabase(f.db) != nil {
+		return nil
+	}
+	f.hold = holdAlone
+	f.activity.drain()
+	f.activity.update(func() { f.activity.isMuted = true })
+	defer f.unlock()
+	now, err := f.follow()
+	if err != nil || f.pending.damage != nil {
 		return err
 	}
-	if len(f.wal.newest) > lockedCopyMax {
-		if err := f.wal.checkpoint(f.db); err != nil {
+	s, err := f.snapshot(now)
+	defer s.close()
+	if err != nil || s.journal != nil || s.pageCount == 0 { // SQLite decides what becomes of an interrupted transaction
+		return err
+	}
+	if err := s.flatten(); err != nil {
+		return err
+	}
+	if s.log != nil {
+		if err := f.db.Sync(); err != nil {
 			return err
 		}
 	}
-	if err := f.wal.lockAll(0); err != nil {
-		return err
-	}
-	if err = f.wal.follow(&f.pending, false); err == nil && f.pending.empty() {
-		err = f.wal.copyAll(f.db)
-	}
-	return errors.Join(err, f.wal.unlockAll())
+	return errors.Join(removeBesides(f.path), f.resume())
 }
 
-// copyAll copies the rest of the log back and empties it. The caller has locked everyone out.
-func (w *wal) copyAll(db *os.File) error {
-	copied, err := readNumber(w.index, backfilledAt)
-	if err != nil {
-		return err
-	}
-	if err := w.copyBack(db, copied); err != nil {
-		return err
-	}
-	return w.empty()
+func hasBesides(path string) bool {
+	return slices.ContainsFunc(Suffixes[:], func(suffix string) bool {
+		if suffix == "" {
+			return false
+		}
+		_, err := os.Lstat(path + suffix)
+		return err == nil
+	})
 }
 
-// checkpoint copies the log back while others read and write, unless a reader needs an older state.
-func (w *wal) checkpoint(db *os.File) error {
-	for _, s := range []span{lockCheckpoint, lockDatabaseReader} {
-		if err := lock(w.index, exclusive, s); err != nil {
-			return err
-		}
-		defer unlock(w.index, s)
+// flatten copies the pages of the log or the journal into the database. The caller has locked everyone out.
+func (s *snapshot) flatten() error {
+	if s.log == nil && s.journal == nil {
+		return nil
 	}
-	for mark := int64(1); mark < readMarkCount; mark++ {
-		value, err := readNumber(w.index, readMarksAt+4*mark)
-		if err != nil {
-			return err
-		}
-		if value >= w.frames.count || mark == w.mark {
-			continue
-		}
-		if err := lock(w.index, exclusive, lockReader(mark)); err != nil {
-			return err
-		}
-		err = w.setMark(mark, markUnused)
-		unlock(w.index, lockReader(mark))
-		if err != nil {
-			return err
-		}
+	numbers := slices.Collect(maps.Keys(s.newest))
+	if s.journal != nil {
+		numbers = slices.Collect(maps.Keys(s.journal.pages))
 	}
-	copied, err := readNumber(w.index, backfilledAt)
-	if err != nil {
+	numbers = slices.DeleteFunc(numbers, func(number uint32) bool { return number > s.pageCount })
+	slices.Sort(numbers)
+	if err := writePages(s.file.db, s, slices.Values(numbers)); err != nil {
 		return err
 	}
-	if err := writeNumber(w.index, attemptedAt, w.frames.count); err != nil {
-		return err
+	return truncate(s.file.db, SizeOf(s))
+}
+
+// resume follows the files from their present state on, which is the File's own work. It has others locked out.
+func (f *File) resume() error {
+	f.wal.forget()
+	now := f.activity.read()
+	f.activity.update(func() { f.activity.seen, f.activity.writer = now, writerNone })
+	f.wal.seen, f.wal.isBegun = now, false
+	if f.replaced() {
+		return nil
 	}
-	if err := w.copyBack(db, copied); err != nil {
-		return err
-	}
-	return writeNumber(w.index, backfilledAt, w.frames.count)
+	f.accepted.Stamp = stampOf(&f.stat)
+	return f.wal.follow(now, &pending{})
 }

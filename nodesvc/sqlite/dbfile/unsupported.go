@@ -4,6 +4,8 @@ package dbfile
 
 import (
 	"fmt"
+	"io/fs"
+	"os"
 	"time"
 )
 
@@ -13,61 +15,57 @@ var errLinux = fmt.Errorf("%w: it needs Linux, whose file locks can belong to an
 type File struct{}
 
 // Changes exist on Linux only.
-type Changes struct{}
+type Changes struct{ Content }
 
 // Open returns ErrUnsupported.
-func Open(string, time.Duration) (*File, error) { return nil, errLinux }
+func Open(string, *Activity, Mark) (*File, error) { return nil, errLinux }
 
-// Unchanged does nothing.
-func (*File) Unchanged() {}
+// Target returns ErrUnsupported.
+func Target(string) (string, error) { return "", errLinux }
 
-// KeepLog returns ErrUnsupported.
-func (*File) KeepLog() error { return errLinux }
+// StampOf returns ErrUnsupported.
+func StampOf(string) (Stamp, error) { return Stamp{}, errLinux }
 
-// Changes returns ErrUnsupported.
-func (*File) Changes() (*Changes, error) { return nil, errLinux }
-
-// Accept does nothing.
-func (*File) Accept(*Changes) {}
-
-// Put returns ErrUnsupported.
-func (*File) Put(Content, []uint32, time.Duration) (int, error) { return 0, errLinux }
-
-// HasLongLog returns false.
-func (*File) HasLongLog() bool { return false }
-
-// Tidy returns ErrUnsupported.
-func (*File) Tidy() error { return errLinux }
-
-// AllowCheckpoint returns ErrUnsupported.
-func (*File) AllowCheckpoint(<-chan struct{}) error { return errLinux }
-
-// Replaced returns false.
-func (*File) Replaced() bool { return false }
-
-// Compared returns no reason.
-func (*File) Compared() string { return "" }
-
-// Close does nothing.
-func (*File) Close() error { return nil }
-
-// PageSize returns 0.
-func (*Changes) PageSize() int { return 0 }
-
-// PageCount returns 0.
-func (*Changes) PageCount() uint32 { return 0 }
-
-// Numbers returns no pages.
-func (*Changes) Numbers() []uint32 { return nil }
-
-// ReadPage returns ErrUnsupported.
-func (*Changes) ReadPage(uint32, []byte) error { return errLinux }
+// ChangedAt returns ErrUnsupported.
+func ChangedAt(string) (time.Time, error) { return time.Time{}, errLinux }
 
 // Create returns ErrUnsupported.
-func Create(string, string, Content) error { return errLinux }
+func Create(string, fs.FileMode, Content) (Mark, error) { return Mark{}, errLinux }
 
 // Remove returns ErrUnsupported.
 func Remove(string, time.Duration) error { return errLinux }
 
-// Move returns ErrUnsupported.
-func Move(string, string, time.Duration) error { return errLinux }
+// SetOwner returns ErrUnsupported.
+func SetOwner(*os.File, fs.FileInfo, fs.FileMode) error { return errLinux }
+
+// Sync returns ErrUnsupported.
+func Sync(string) error { return errLinux }
+
+// The methods are never called, because Open fails.
+
+func (*File) Changes(time.Duration) (*Changes, error)        { return nil, errLinux }
+func (*File) Verify(Content, uint32, uint32) (uint32, error) { return 0, errLinux }
+func (*File) Put(Content, []uint32) error                    { return errLinux }
+func (*File) Lock(time.Duration) error                       { return errLinux }
+func (*File) Move(string) error                              { return errLinux }
+func (*File) Copy(string) error                              { return errLinux }
+func (*File) Remove() error                                  { return errLinux }
+func (*File) Tidy() error                                    { return errLinux }
+func (*File) Close() error                                   { return errLinux }
+func (*File) Accept(*Changes)                                {}
+func (*File) PageSize() int                                  { return 0 }
+func (*File) Forget()                                        {}
+func (*Changes) AreIn(Content) (bool, error)                 { return false, errLinux }
+func (*Changes) AreWhole() bool                              { return false }
+func (*File) Follow() bool                                   { return false }
+func (*File) Unlock()                                        {}
+func (*File) Replaced() bool                                 { return false }
+func (*File) IsOpenElsewhere() bool                          { return false }
+func (*File) IsWriting() bool                                { return false }
+func (*File) IsCompared() bool                               { return false }
+func (*File) PreferLog() bool                                { return false }
+func (*File) Info() Info                                     { return Info{} }
+func (*File) Mark() Mark                                     { return Mark{} }
+func (*Changes) Numbers() []uint32                           { return nil }
+func (*Changes) IsSame() bool                                { return false }
+func (*Changes) Check() error                                { return errLinux }

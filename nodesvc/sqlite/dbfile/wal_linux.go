@@ -1,162 +1,285 @@
 package dbfile
 
 import (
+	"errors"
 	"fmt"
-	"io"
 	"os"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// wal is the log of a database in WAL mode.
+var (
+	errLostCommits = fmt.Errorf("%w: its log (-wal) was removed or has lost commits that no checkpoint had copied", ErrDamaged)
+	errLogHeader   = fmt.Errorf("%w: its log (-wal) is not what the index (-shm) says", ErrDamaged)
+	errNoChecksums = fmt.Errorf("%w: SQLite has committed frames without checksums, which only an index (-shm) tells from others; "+
+		"remove PRAGMA locking_mode=EXCLUSIVE from the service", ErrUnsupported)
+)
+
+// indexWait is how long a connection may need to write the header of the index. After that it may have died meanwhile.
+const indexWait = 100 * time.Millisecond
+
+// wal follows the logs of a database: one after another, because the last connection deletes each.
 type wal struct {
-	log, index *os.File
-	seen       unix.Stat_t // of the log, when it was last looked at
-	header     indexHeader // of the index, when the log was last read
-	frames     frames
-	newest     map[uint32]uint32 // page → its newest frame
-	joined     bool              // the lock is held that says that the index is in use
-	mark       int64             // the read mark whose lock is held: no process restarts the log; 0: none
-	marked     uint32            // its value: checkpoints copy the log up to there
+	path     string // of the database
+	db       *os.File
+	activity *Activity
+
+	log, index *os.File // nil: there is none
+	isJoined   bool     // the File counts as a connection, so the index is valid
+	isOpened   bool     // the files were looked for
+	isBegun    bool     // follow has succeeded: frames that it finds from now on are new
+
+	seen      counts      // before the last read
+	header    indexHeader // at the last read, if connections were using the index
+	isWriting bool        // a transaction was open then: it can commit without another event
+	frames    frames
+	newest    map[uint32]uint32 // page → its newest frame
+	// uncopied is one more than the count of checkpoints at a time when only the log had the last commit; 0: there was no such time.
+	uncopied uint64
 }
 
-// openWAL opens the log, or makes an empty one. The caller holds a shared lock of the database.
-func openWAL(db *os.File, path string, pageSize int) (_ *wal, err error) {
-	w := newWAL(pageSize)
-	if w.index, err = openLike(path+"-shm", db); err != nil {
-		return nil, err
+// follow reads what was committed since the last call, and adds its pages to p. now are the events so far.
+func (w *wal) follow(now counts, p *pending) error {
+	if now.lostLogs != w.seen.lostLogs {
+		p.widen(extentAny)
 	}
-	if w.log, err = openLike(path+"-wal", db); err != nil {
-		w.close()
-		return nil, err
+	isNew := !w.isOpened || now.logs != w.seen.logs
+	if !isNew && !w.isWriting && now.logWrites == w.seen.logWrites && now.indexEvents == w.seen.indexEvents {
+		w.seen = now
+		return nil
 	}
-	return w, unix.Fstat(int(w.log.Fd()), &w.seen)
-}
-
-func newWAL(pageSize int) *wal {
-	return &wal{frames: frames{pageSize: pageSize}, newest: map[uint32]uint32{}}
-}
-
-func (w *wal) close() {
-	for _, file := range []*os.File{w.log, w.index} {
-		if file != nil {
-			file.Close()
-		}
+	err := w.reopen(now, isNew, p)
+	before := w.frames.last
+	if err == nil && w.log != nil {
+		err = w.read(p)
 	}
-}
-
-// read goes on in the log up to a frame, and adds its pages to p.
-func (w *wal) read(last uint32, p *pending) error {
-	return w.frames.read(w.log, last, func(page, frame uint32) {
-		w.newest[page] = frame
-		p.add(page)
-	})
-}
-
-// errNoIndex says that the index has no valid header.
-var errNoIndex = fmt.Errorf("%w: the index of the log (-shm) has no header", ErrDamaged)
-
-// indexWait is how long others may need to write the header of the index.
-const indexWait = time.Second
-
-// readHeader returns the header of the index.
-func (w *wal) readHeader() (indexHeader, error) {
-	var info [2 * indexHeaderSize]byte
-	var deadline time.Time
-	for {
-		if _, err := w.index.ReadAt(info[:], 0); err != nil && err != io.EOF {
-			return indexHeader{}, err
-		}
-		if h, ok := parseIndex(info[:]); ok {
-			return h, nil
-		}
-		if !w.joined && w.mark > 0 {
-			w.release() // a connection rebuilds the index; SQLite before 3.32 needs all locks for that
-		}
-		if now := time.Now(); deadline.IsZero() {
-			deadline = now.Add(indexWait)
-		} else if now.After(deadline) || !w.joined && !w.inUse() {
-			return indexHeader{}, errNoIndex
-		}
-	}
-}
-
-// isSame reports whether no connection has written to the log or deleted it since the last call.
-func (w *wal) isSame() (bool, error) {
-	before := w.seen
-	if err := unix.Fstat(int(w.log.Fd()), &w.seen); err != nil || w.seen.Ctim != before.Ctim || w.seen.Nlink == 0 {
-		return false, err
-	}
-	// Times have steps of up to 4 ms, so they do not tell everything.
-	header, err := w.readHeader()
-	return header == w.header, err
-}
-
-// follow reads what was committed since the last call, and adds its pages to p. untouched says that nothing was copied
-// into the database since.
-func (w *wal) follow(p *pending, untouched bool) error {
-	header, err := w.readHeader()
-	if err != nil || header == w.header {
+	if err != nil {
+		w.isWriting = true // the next call reads again
 		return err
 	}
-	begun := header.salt() != w.header.salt() || header.frames() < w.frames.count
-	if begun {
-		clear(w.newest)
-		w.frames.count, w.frames.commits = 0, 0
-		p.carry()
-	}
-	if w.frames.count == 0 && header.frames() > 0 {
-		if there, err := w.frames.begin(w.log); err != nil {
-			return err
-		} else if !there {
-			return fmt.Errorf("%w: the log (-wal) has no header", ErrDamaged)
-		}
-	}
-	if err := w.read(header.frames(), p); err != nil {
-		return err
-	}
-	if w.frames.count != header.frames() || w.frames.count > 0 && w.frames.sum != header.sum() {
-		return fmt.Errorf("%w: frame %d of %d in the log (-wal) is not what its checksum says", ErrDamaged, w.frames.count+1, header.frames())
-	}
-	// The index counts commits, from 0 if it was rebuilt. If the log has fewer, there was another one in between.
-	counted := header.commits()-w.header.commits() == w.frames.commits || untouched && header.commits() == w.frames.commits
-	if begun && !counted {
-		p.addAll()
-	}
-	w.header = header
+	w.tellActivity(now, w.frames.last != before)
+	w.seen, w.isBegun = now, true
 	return nil
 }
 
-func (w *wal) readPage(frame uint32, dst []byte) error {
-	_, err := w.log.ReadAt(dst, w.frames.offset(frame)+frameHeaderSize)
+// reopen opens the files that are beside the database now.
+func (w *wal) reopen(now counts, isNew bool, p *pending) (err error) {
+	if isNew {
+		if err := w.finish(now, p); err != nil {
+			return err
+		}
+		if w.log, err = openBeside(w.path + logSuffix); err != nil {
+			return err
+		}
+		if w.log != nil && !w.activity.holdLog(now) {
+			closeFile(&w.log)
+			return ErrChanged
+		}
+		w.isOpened = true
+	}
+	if w.isJoined || w.index != nil && !isNew && now.indexEvents == w.seen.indexEvents {
+		return nil
+	}
+	if closeFile(&w.index); w.log != nil {
+		w.index, err = openBeside(w.path + indexSuffix)
+	}
 	return err
 }
 
-// schema returns the newest version of the schema in the log, or 0.
-func (w *wal) schema() (uint32, error) {
-	frame, ok := w.newest[1]
-	if !ok {
-		return 0, nil
+// finish reads the rest of a log that was deleted. Its pages are in the database by now.
+func (w *wal) finish(now counts, p *pending) error {
+	if w.log == nil {
+		return nil
 	}
-	page := make([]byte, w.frames.pageSize)
-	if err := w.readPage(frame, page); err != nil {
-		return 0, err
+	defer w.forget()
+	begun, err := beginFrames(w.log)
+	continues, continuesErr := w.continues(begun)
+	if w.lostCommits(now) {
+		p.damage = errLostCommits
 	}
-	h, err := parseHeader(page)
-	return h.schema, err
+	if !continues {
+		if w.frames = begun; w.mayHaveRestarted(now) {
+			p.widen(extentAny)
+		}
+	}
+	if err = errors.Join(err, continuesErr, w.frames.readRest(w.log, func(h *frameHeader) { p.add(h.page()) })); err != nil {
+		p.widen(extentAny)
+	}
+	return err
 }
 
-// deletion returns when the last connection closed and deleted the log, or the zero time.
-func (w *wal) deletion() (time.Time, error) {
-	var now, index unix.Stat_t
-	// The number of links does not tell: a backup can have made another one.
-	if err := unix.Stat(w.log.Name(), &now); err == nil && sameFile(&w.seen, &now) {
-		return time.Time{}, nil
+// forget closes the log. The next call of follow reads the one that is there from its beginning.
+func (w *wal) forget() {
+	closeFile(&w.log)
+	w.activity.update(func() { w.activity.isLogHeld = false })
+	w.isOpened, w.isWriting, w.header, w.frames, w.newest, w.uncopied = false, false, indexHeader{}, frames{}, nil, 0
+}
+
+// continues reports whether the log with this header still has the frames that were read, of which there are some.
+func (w *wal) continues(begun frames) (bool, error) {
+	if w.frames.count == 0 || begun.salt != w.frames.salt {
+		return false, nil
 	}
-	// The index goes first. It stays if the connection had locked the database exclusively and did not use it.
-	if err := unix.Fstat(int(w.index.Fd()), &index); err != nil || index.Nlink > 0 {
-		return time.Unix(0, 1), err
+	return w.frames.isIntact(w.log)
+}
+
+// mayHaveRestarted reports whether frames may have been overwritten before they were read. That takes a checkpoint, and a write after it.
+func (w *wal) mayHaveRestarted(now counts) bool {
+	return now.checkpoints != w.seen.checkpoints && now.rewrites != w.seen.rewrites
+}
+
+// lostCommits reports whether the frames that were read, and are gone now, had the only copy of a commit.
+func (w *wal) lostCommits(now counts) bool {
+	return w.frames.count > 0 && now.checkpoints+1 == w.uncopied
+}
+
+// read reads the open log as far as it is committed.
+func (w *wal) read(p *pending) error {
+	w.isWriting = w.index != nil && lockedBy(w.index, shared, lockWriter) == exclusive // first: a commit ends before the lock does
+	header, err := w.liveHeader()
+	if err != nil || header.isValid() && header == w.header {
+		return err
 	}
-	return time.Unix(index.Ctim.Unix()), nil
+	begun, err := w.begin(header)
+	if err != nil {
+		return err
+	}
+	continues, err := w.continues(begun)
+	switch {
+	case err != nil:
+		return err
+	case continues && header.isValid() && header.frames() < w.frames.count && w.isWriting:
+		return nil // a commit was read by its checksums before it has reached the index
+	case continues && (!header.isValid() || header.frames() >= w.frames.count):
+		err = w.readFrames(header, p)
+	default:
+		err = w.readRestarted(begun, header, p)
+	}
+	if w.header = header; err != nil {
+		w.header, w.frames, w.newest = indexHeader{}, frames{}, nil
+		p.widen(extentAny)
+	}
+	return err
+}
+
+// liveHeader returns the header of the index if connections use it. Otherwise it may be from before a crash, and the result is zero.
+func (w *wal) liveHeader() (header indexHeader, err error) {
+	if w.index == nil {
+		return header, nil
+	}
+	err = retry(indexWait, func() error {
+		if !w.isJoined && lockedBy(w.index, exclusive, lockInUse) != shared {
+			return nil
+		}
+		var info [2 * indexHeaderSize]byte
+		if _, err := w.index.ReadAt(info[:], 0); ignoreEOF(err) != nil {
+			return err
+		}
+		h, ok := parseIndex(info[:])
+		if ok {
+			header = h
+		} else if info != [len(info)]byte{} { // zeros: the first connection is about to read the log by its checksums
+			return errLocked
+		}
+		return nil
+	})
+	if err == ErrBusy {
+		return header, nil
+	}
+	return header, err
+}
+
+// begin returns the beginning of the log that a header of the index is about.
+func (w *wal) begin(header indexHeader) (frames, error) {
+	if header.isValid() && header.frames() == 0 {
+		return frames{}, nil
+	}
+	begun, err := beginFrames(w.log)
+	if err == nil && header.isValid() && (begun.pageSize == 0 || begun.salt != header.salt()) {
+		err = w.mismatch(header)
+	}
+	return begun, err
+}
+
+// mismatch returns the error for a log that does not have what a header of the index says.
+func (w *wal) mismatch(header indexHeader) error {
+	var log unix.Stat_t
+	if again, err := w.liveHeader(); err != nil || again != header || unix.Fstat(int(w.log.Fd()), &log) != nil || log.Nlink == 0 {
+		return errors.Join(ErrChanged, err)
+	}
+	return errLogHeader
+}
+
+// readRestarted reads a log from its beginning. Commits before the restart that were not read yet are usually still there, after the new
+// frames. The index counts commits, which shows whether all were found.
+func (w *wal) readRestarted(begun frames, header indexHeader, p *pending) error {
+	old, before := w.frames, w.frames.commits
+	if w.lostCommits(w.activity.read()) {
+		p.damage = errLostCommits
+	}
+	if isIntact, err := old.isIntact(w.log); err == nil && isIntact && old.count > 0 && old.salt != begun.salt {
+		_ = old.readValid(w.log, func(page, _ uint32) { p.add(page) }) // after an error the commits do not add up
+	}
+	w.frames, w.newest, w.uncopied = begun, nil, 0
+	if err := w.readFrames(header, p); err != nil {
+		return err
+	}
+	now := w.activity.read()
+	isCounted := header.isValid() && w.header.isValid() && now.indexEvents == w.seen.indexEvents &&
+		header.commits()-w.header.commits() == old.commits-before+w.frames.commits
+	if w.mayHaveRestarted(now) && !isCounted {
+		p.widen(extentAny)
+	}
+	return nil
+}
+
+// readFrames reads on to the last commit.
+func (w *wal) readFrames(header indexHeader, p *pending) (err error) {
+	if w.newest == nil {
+		w.newest = map[uint32]uint32{}
+	}
+	each := func(page, frame uint32) {
+		w.newest[page] = frame
+		p.add(page)
+	}
+	if !header.isValid() {
+		err = errors.Join(w.frames.readValid(w.log, each), w.checkRest())
+	} else if err = w.frames.readCommitted(w.log, header.frames(), each); err == ErrChanged {
+		err = w.mismatch(header)
+	}
+	return err
+}
+
+// checkRest returns an error if a connection that needs no index has a commit after the last one with checksums.
+func (w *wal) checkRest() error {
+	isCommitted := false
+	err := w.frames.readRest(w.log, func(h *frameHeader) {
+		isCommitted = isCommitted || h.salt() == [8]byte{} && h.pageCount() > 0
+	})
+	if isCommitted && w.index == nil && lockedBy(w.db, shared, lockShared) == exclusive {
+		return errNoChecksums
+	}
+	return err
+}
+
+// tellActivity says whether there are frames that a checkpoint could copy, unless the log has been written since now.
+func (w *wal) tellActivity(now counts, hasNewCommits bool) {
+	a := w.activity
+	a.update(func() {
+		switch {
+		case a.now.logWrites != now.logWrites || a.now.logs != now.logs || w.isWriting:
+		case w.frames.count == 0:
+			a.log = logEmpty
+		case a.log == logEmpty:
+			a.log = logOld
+		case a.log == logWritten && hasNewCommits && w.isBegun && a.now.checkpoints == w.seen.checkpoints:
+			w.uncopied = a.now.checkpoints + 1
+		}
+	})
+}
+
+func (w *wal) close() {
+	w.forget()
+	closeFile(&w.index)
 }

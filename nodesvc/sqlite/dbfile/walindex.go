@@ -5,15 +5,14 @@ import "encoding/binary"
 // Parts of the index of the log (the file -shm). Its numbers have the machine's byte order.
 const (
 	indexHeaderSize = 48 // it is there twice
-	backfilledAt    = 96 // frames that are copied into the database
 	readMarksAt     = 100
 	readMarkCount   = 5
-	attemptedAt     = 128 // frames that a checkpoint may have copied
 	indexInfoSize   = 136 // the two headers, and what checkpoints and readers write
 	indexBlockSize  = 32768
+	blockFrames     = 4096 // a block has the page number of each, and a hash table of twice that size
 )
 
-// markUnused in a read mark lets checkpoints copy the whole log, though the mark's lock is held.
+// markUnused is the value of a read mark that no reader has set.
 const markUnused = ^uint32(0)
 
 // indexHeader says up to where the log is committed. It changes with each commit.
@@ -21,6 +20,7 @@ type indexHeader [indexHeaderSize]byte
 
 func (h *indexHeader) field(at int) uint32 { return binary.NativeEndian.Uint32(h[at:]) }
 
+func (h *indexHeader) isValid() bool   { return h[12] != 0 }
 func (h *indexHeader) commits() uint32 { return h.field(8) } // since the index was made; it may wrap
 func (h *indexHeader) frames() uint32  { return h.field(16) }
 func (h *indexHeader) sum() [2]uint32  { return [2]uint32{h.field(24), h.field(28)} }
@@ -35,24 +35,81 @@ func parseIndex(info []byte) (h indexHeader, ok bool) {
 	}
 	h = indexHeader(info)
 	sum := checksum(nativeBigEndian, [2]uint32{}, h[:40])
-	return h, h[12] != 0 && sum == [2]uint32{h.field(40), h.field(44)}
+	return h, h.isValid() && sum == [2]uint32{h.field(40), h.field(44)}
 }
 
-// emptyIndex is the first part of an index whose log is empty. Connections drop what they have cached when the salt is
-// another one. Commits are counted on from a number that is not that of an index that others have rebuilt. The size of
-// the database is left open: it is the file's.
-func emptyIndex(salt [8]byte, commits uint32) (info [indexInfoSize]byte) {
+// newIndexHeader returns the header for a log that is committed as far as it was read. Connections drop what they have cached when the
+// header is another one. If the log is empty, the size of the database is the file's.
+func newIndexHeader(l *frames, commits uint32) (h indexHeader) {
 	order := binary.NativeEndian
-	order.PutUint32(info[0:], 3007000)
-	order.PutUint32(info[8:], commits)
-	info[12] = 1
-	copy(info[32:], salt[:])
-	sum := checksum(nativeBigEndian, [2]uint32{}, info[:40])
-	order.PutUint32(info[40:], sum[0])
-	order.PutUint32(info[44:], sum[1])
-	copy(info[indexHeaderSize:], info[:indexHeaderSize])
+	order.PutUint32(h[0:], logVersion)
+	order.PutUint32(h[8:], commits)
+	if h[12] = 1; l.bigEndian {
+		h[13] = 1
+	}
+	order.PutUint16(h[14:], uint16(l.pageSize)|uint16(l.pageSize>>16))
+	order.PutUint32(h[16:], l.count)
+	order.PutUint32(h[20:], l.pageCount)
+	order.PutUint32(h[24:], l.sum[0])
+	order.PutUint32(h[28:], l.sum[1])
+	copy(h[32:], l.salt[:])
+	sum := checksum(nativeBigEndian, [2]uint32{}, h[:40])
+	order.PutUint32(h[40:], sum[0])
+	order.PutUint32(h[44:], sum[1])
+	return h
+}
+
+// emptyIndex is the first part of an index whose log is empty.
+func emptyIndex(salt [8]byte, commits uint32) (info [indexInfoSize]byte) {
+	h := newIndexHeader(&frames{salt: salt}, commits)
+	copy(info[:], h[:])
+	copy(info[indexHeaderSize:], h[:])
 	for i := 1; i < readMarkCount; i++ {
-		order.PutUint32(info[readMarksAt+4*i:], markUnused)
+		binary.NativeEndian.PutUint32(info[readMarksAt+4*i:], markUnused)
 	}
 	return info
+}
+
+// indexBlock is the part of the index in which connections look up the frames of pages, for up to blockFrames frames.
+type indexBlock struct {
+	number int
+	data   [indexBlockSize]byte
+}
+
+// blockOf returns the number of the block that has a frame. The first one has fewer, because the header is in it.
+func blockOf(frame uint32) int { return int((frame + indexInfoSize/4 - 1) / blockFrames) }
+
+// start returns where the page numbers begin in the block, and the number of the frame before its first.
+func (b *indexBlock) start() (at int, before uint32) {
+	if b.number == 0 {
+		return indexInfoSize, 0
+	}
+	return 0, uint32(b.number)*blockFrames - indexInfoSize/4
+}
+
+// slot returns a place of the hash table. It has the position of a frame in the block, from 1, or 0.
+func (b *indexBlock) slot(i uint32) []byte { return b.data[4*blockFrames+2*(i%(2*blockFrames)):][:2] }
+
+// truncate removes the frames after one, which a transaction has left that was rolled back.
+func (b *indexBlock) truncate(last uint32) {
+	at, before := b.start()
+	kept := max(last, before) - before
+	clear(b.data[at+4*int(kept) : 4*blockFrames])
+	for i := range uint32(2 * blockFrames) {
+		if uint32(binary.NativeEndian.Uint16(b.slot(i))) > kept {
+			clear(b.slot(i))
+		}
+	}
+}
+
+// add enters the next frame.
+func (b *indexBlock) add(frame, page uint32) {
+	at, before := b.start()
+	binary.NativeEndian.PutUint32(b.data[at+4*int(frame-before-1):], page)
+	for i := page * 383; i != page*383+2*blockFrames; i++ {
+		if binary.NativeEndian.Uint16(b.slot(i)) == 0 {
+			binary.NativeEndian.PutUint16(b.slot(i), uint16(frame-before))
+			return
+		}
+	}
 }

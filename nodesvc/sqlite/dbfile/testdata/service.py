@@ -6,7 +6,7 @@ connections = {}
 
 def do(name, path=None, timeout=5, sql=None, dump=False, parameters=()):
     if path is not None:
-        connections[name] = sqlite3.connect(path, isolation_level=None, timeout=timeout)
+        connections[name] = sqlite3.connect(path, isolation_level=None, timeout=timeout, uri=True)
     elif dump:
         return hashlib.sha256("\n".join(connections[name].iterdump()).encode()).hexdigest()
     elif sql is not None:

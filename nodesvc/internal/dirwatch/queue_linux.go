@@ -1,0 +1,115 @@
+package dirwatch
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"golang.org/x/sys/unix"
+)
+
+// eventMax is the size of the longest event. A read that leaves room for it has emptied the queue.
+const eventMax = unix.SizeofInotifyEvent + unix.NAME_MAX + 1
+
+// readsMax is how many full buffers are read at once. They hold more events than the queue does by far, and the limit lets Drain end
+// while files are written faster than their events are handled.
+const readsMax = 1024
+
+// readQueue handles the events that are queued.
+func (t *Tree) readQueue() {
+	for range readsMax {
+		n, err := unix.Read(t.queue, t.buffer)
+		switch err {
+		case nil:
+		case unix.EINTR:
+			continue
+		case unix.EAGAIN:
+			return
+		default:
+			t.overflow()
+			return
+		}
+		for rest := t.buffer[:n]; len(rest) > 0; {
+			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(rest[12:])
+			name := bytes.TrimRight(rest[unix.SizeofInotifyEvent:end], "\x00")
+			t.handle(int32(binary.NativeEndian.Uint32(rest)), binary.NativeEndian.Uint32(rest[4:]), string(name))
+			rest = rest[end:]
+		}
+		if n <= len(t.buffer)-eventMax {
+			return
+		}
+	}
+}
+
+func (t *Tree) overflow() {
+	if t.root == nil {
+		return
+	}
+	if t.isRootReplaced() {
+		t.loseRoot()
+		return
+	}
+	t.config.Handle(Event{Op: Overflow})
+	t.watch(t.config.Root, Found)
+}
+
+func (t *Tree) handle(watch int32, event uint32, name string) {
+	dir, isWatched := t.dirs[watch]
+	switch {
+	case event&unix.IN_Q_OVERFLOW != 0:
+		t.overflow()
+	case dir == t.config.Root && event&(unix.IN_IGNORED|unix.IN_MOVE_SELF) != 0:
+		t.loseRoot()
+	case event&unix.IN_IGNORED != 0:
+		delete(t.dirs, watch)
+	case name != "":
+		links := t.links.byTarget[target{watch, name}]
+		for _, link := range links {
+			t.config.Handle(Event{Op: opOf(event), Path: link.path + link.suffix})
+		}
+		if isWatched {
+			t.handleEntry(event, join(dir, name), len(links) > 0)
+		}
+	}
+}
+
+// handleEntry handles the event of a file or directory.
+func (t *Tree) handleEntry(event uint32, path string, isLinked bool) {
+	op, isDir := opOf(event), event&unix.IN_ISDIR != 0
+	if op == Created || op == Removed {
+		t.links.remove(path)
+	}
+	mayHaveFiles := isDir && event&unix.IN_MOVED_FROM != 0 || !isDir && op == Removed && t.config.Follows(path)
+	switch {
+	case op == Created && !isLinked:
+		t.add(path, isDir, Created)
+	case mayHaveFiles && t.unwatch(path):
+		t.config.Handle(Event{Op: DirectoryMoved, Path: path})
+	case isDir && op == Removed:
+		delete(t.unwatched, path)
+	case !isDir:
+		t.config.Handle(Event{Op: op, Path: path, IsLinked: isLinked})
+	}
+}
+
+func opOf(event uint32) Op {
+	switch {
+	case event&(unix.IN_CREATE|unix.IN_MOVED_TO) != 0:
+		return Created
+	case event&(unix.IN_DELETE|unix.IN_MOVED_FROM) != 0:
+		return Removed
+	case event&unix.IN_MODIFY != 0:
+		return Written
+	case event&unix.IN_CLOSE_WRITE != 0:
+		return Closed
+	default:
+		return Attributes
+	}
+}
+
+// join is filepath.Join for a clean directory and a name.
+func join(dir, name string) string {
+	if dir == "/" {
+		return dir + name
+	}
+	return dir + "/" + name
+}

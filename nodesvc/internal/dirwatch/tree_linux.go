@@ -1,0 +1,209 @@
+package dirwatch
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"golang.org/x/sys/unix"
+)
+
+const mask = unix.IN_CREATE | unix.IN_MODIFY | unix.IN_CLOSE_WRITE | unix.IN_ATTRIB | unix.IN_DELETE | unix.IN_MOVE |
+	unix.IN_MOVE_SELF | unix.IN_ONLYDIR | unix.IN_EXCL_UNLINK
+
+var (
+	errNoWatches = errors.New("no inotify watches are left; raise the sysctl fs.inotify.max_user_watches")
+	errTwoNames  = errors.New("it is the same directory as another one; remove the symbolic link")
+)
+
+// Tree watches a directory and those below it.
+type Tree struct {
+	config  Config
+	queue   int // inotify
+	stopped int // an eventfd that ends Wait
+
+	mu        sync.Mutex
+	isClosed  bool
+	buffer    []byte
+	root      fs.FileInfo // nil: it is not watched
+	dirs      map[int32]string
+	links     links
+	unwatched map[string]error
+}
+
+// New returns a Tree. The watch begins with the first call of Drain.
+func New(config Config) (*Tree, error) {
+	queue, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("cannot watch %s: %w; the sysctl fs.inotify.max_user_instances may be too low", config.Root, err)
+	}
+	stopped, err := unix.Eventfd(0, unix.EFD_CLOEXEC)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("cannot watch %s: %w", config.Root, err), unix.Close(queue))
+	}
+	return &Tree{
+		config: config, queue: queue, stopped: stopped, buffer: make([]byte, 64<<10),
+		dirs: make(map[int32]string), links: newLinks(), unwatched: make(map[string]error),
+	}, nil
+}
+
+// Drain handles the events of everything that has happened before the call.
+func (t *Tree) Drain() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.isClosed {
+		return
+	}
+	t.readQueue()
+	if t.root == nil {
+		t.watchRoot()
+	}
+}
+
+// Verify is Drain, and also notices what has no event: a file system that was mounted over the root, or a parent that was renamed.
+func (t *Tree) Verify() {
+	t.mu.Lock()
+	if t.root != nil && !t.isClosed && t.isRootReplaced() {
+		t.loseRoot()
+	}
+	t.mu.Unlock()
+	t.Drain()
+}
+
+// Wait returns true when there are events, and false after Stop. It blocks a thread: Go's poller would wake up for each event.
+func (t *Tree) Wait() bool {
+	for {
+		fds := []unix.PollFd{{Fd: int32(t.queue), Events: unix.POLLIN}, {Fd: int32(t.stopped), Events: unix.POLLIN}}
+		if _, err := unix.Poll(fds, -1); err != unix.EINTR {
+			return fds[1].Revents == 0
+		}
+	}
+}
+
+// Check returns why the writes to a file are not seen, or nil. It tries again to watch the file's directory.
+func (t *Tree) Check(path string) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for dir := filepath.Dir(path); len(t.unwatched) > 0 && len(dir) >= len(t.config.Root) && dir != "/"; dir = filepath.Dir(dir) {
+		if t.unwatched[dir] == nil {
+			continue
+		}
+		if t.watch(dir, Created); t.unwatched[dir] != nil {
+			return fmt.Errorf("cannot watch %s: %w", dir, t.unwatched[dir])
+		}
+	}
+	return nil
+}
+
+// Stop ends Wait.
+func (t *Tree) Stop() { _, _ = unix.Write(t.stopped, []byte{1, 0, 0, 0, 0, 0, 0, 1}) }
+
+// Close ends the watch. Wait has returned by then.
+func (t *Tree) Close() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.isClosed {
+		return nil
+	}
+	t.isClosed = true
+	return errors.Join(unix.Close(t.queue), unix.Close(t.stopped))
+}
+
+func (t *Tree) watchRoot() {
+	if info, err := os.Stat(t.config.Root); err == nil {
+		t.root = info
+		t.watch(t.config.Root, Found)
+	}
+}
+
+func (t *Tree) isRootReplaced() bool {
+	now, err := os.Stat(t.config.Root)
+	return err != nil || !os.SameFile(now, t.root)
+}
+
+func (t *Tree) loseRoot() {
+	t.unwatch(t.config.Root)
+	t.root = nil
+	t.config.Handle(Event{Op: RootLost, Path: t.config.Root})
+}
+
+// watch watches a directory and those below it, and reports their files with op. It adds the watch before it lists, so that each file
+// is in the list or has an event.
+func (t *Tree) watch(dir string, op Op) {
+	wasReported := t.unwatched[dir] != nil
+	delete(t.unwatched, dir)
+	entries, err := t.addDirectory(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, unix.ENOTDIR) {
+		if t.unwatched[dir] = err; !wasReported {
+			t.config.Handle(Event{Op: Unwatched, Path: dir, Err: err})
+		}
+	}
+	for _, entry := range entries {
+		t.add(filepath.Join(dir, entry.Name()), entry.IsDir(), op)
+	}
+}
+
+func (t *Tree) addDirectory(dir string) ([]os.DirEntry, error) {
+	watch, err := t.addWatch(dir)
+	if err != nil {
+		return nil, err
+	}
+	if other, isKnown := t.dirs[watch]; isKnown && other != dir {
+		if isSameFile(other, dir) {
+			return nil, errTwoNames
+		}
+		t.config.Handle(Event{Op: DirectoryMoved, Path: other}) // it has kept its watch, and the event of its move is still to come
+	}
+	t.dirs[watch] = dir
+	return os.ReadDir(dir)
+}
+
+func (t *Tree) addWatch(dir string) (int32, error) {
+	watch, err := unix.InotifyAddWatch(t.queue, dir, mask)
+	if err == unix.ENOSPC {
+		err = errNoWatches
+	}
+	return int32(watch), err
+}
+
+// add watches a new directory, or reports a new file.
+func (t *Tree) add(path string, isDir bool, op Op) {
+	if !isDir && t.config.Follows(path) {
+		info, err := os.Stat(path)
+		isDir = err == nil && info.IsDir()
+	}
+	switch {
+	case !isDir:
+		t.config.Handle(Event{Op: op, Path: path})
+	case !t.config.Skips(path):
+		t.watch(path, op)
+	}
+}
+
+// unwatch forgets a directory and those below it, and reports whether it was watched.
+func (t *Tree) unwatch(dir string) (wasWatched bool) {
+	below := dir + "/"
+	for watch, path := range t.dirs {
+		if path == dir || strings.HasPrefix(path, below) {
+			wasWatched = true
+			delete(t.dirs, watch)
+			if !t.links.uses(watch) {
+				_, _ = unix.InotifyRmWatch(t.queue, uint32(watch)) // it may have ended with its directory
+			}
+		}
+	}
+	return wasWatched
+}
+
+func isSameFile(a, b string) bool {
+	first, err := os.Stat(a)
+	if err != nil {
+		return false
+	}
+	second, err := os.Stat(b)
+	return err == nil && os.SameFile(first, second)
+}

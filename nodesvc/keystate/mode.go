@@ -1,0 +1,42 @@
+package keystate
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io/fs"
+)
+
+// The mode of a database's file is a value, so that every version of a node can replicate it:
+//
+//	modePrefix | key | 0x00 | file → permission bits u16
+//
+// No key that has databases contains a zero byte.
+const modePrefix = "\x00mode\x00"
+
+func modeKey(name Name) []byte {
+	return append(append(append([]byte(modePrefix), name.Key...), 0), name.File...)
+}
+
+// IsModeKey reports whether the value of a key is the mode of a database's file.
+func IsModeKey(key []byte) bool { return bytes.HasPrefix(key, []byte(modePrefix)) }
+
+// ModeRecord returns the record that sets the permission bits of a database's file. With 0 it deletes them.
+func ModeRecord(name Name, mode fs.FileMode) []byte {
+	if mode == 0 {
+		return ValueRecord(modeKey(name), nil)
+	}
+	return ValueRecord(modeKey(name), binary.BigEndian.AppendUint16(nil, uint16(mode.Perm())))
+}
+
+// Mode returns the permission bits of a database's file, or 0 if they are not known.
+func (s *Store) Mode(name Name) (fs.FileMode, error) {
+	value, err := s.Value(name.Slot, modeKey(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil || len(value) != 2 {
+		return 0, err
+	}
+	return fs.FileMode(binary.BigEndian.Uint16(value)).Perm(), nil
+}

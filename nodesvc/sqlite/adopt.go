@@ -1,0 +1,161 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+const (
+	// offerPause is the time between two attempts to reach the node that is to take a database.
+	offerPause = 50 * time.Millisecond
+	// youthMax is for how long after the service has created a database it may go on writing to it although the key has moved away: the
+	// request that creates a tenant does not hold the tenant's slot.
+	youthMax = time.Minute
+	// offerRateMin is how many bytes that node must take each second.
+	offerRateMin = 1 << 20
+)
+
+// errArrived says that the slot has come to this node during a round that began without it.
+var errArrived = errors.New("this node serves the key by now")
+
+// Offer is a database that the service has created on a node that does not serve its key, as a sign-up does. The service may go on
+// writing to it, so offers follow each other.
+type Offer struct {
+	Key     []byte
+	File    string         // what stands for the * in the pattern
+	Content dbfile.Content // nil: the service has deleted it again
+	Sum     uint64         // of Content, see dbfile.SumOf
+	Mode    fs.FileMode
+	// The key's node takes the offer only if it has what the service has gone on from. Base is the sum of that, or 0 if there was no such
+	// database. Unconfirmed is the sum of an offer since then whose outcome is not known.
+	Base, Unconfirmed uint64
+}
+
+// Adopt makes an offered database the key's, on all replicas. The error is api.CodePrecondition if the key has another one.
+func (r *Replicator) Adopt(ctx context.Context, offer Offer) error {
+	with := replacement{name: keystate.Name{Key: offer.Key, File: offer.File}, content: offer.Content, mode: offer.Mode}
+	with.before = func(stored *keystate.Database) (isNeeded bool, err error) {
+		sum := uint64(0)
+		if stored != nil {
+			sum, err = dbfile.SumOf(stored)
+		}
+		if err == nil && sum != offer.Sum && sum != offer.Base && (sum != offer.Unconfirmed || sum == 0) {
+			err = api.NewProblem(api.CodePrecondition, "the key's database has changed, or was deleted")
+		}
+		return stored != nil || offer.Content != nil, err
+	}
+	return r.replace(ctx, with)
+}
+
+// mayBeOffered reports whether the service has created the file, and no other node's service has had it for long.
+func (d *database) mayBeOffered() bool {
+	e, isKnown := d.entry()
+	isYoung := time.Since(time.Unix(0, e.createdAt)) < youthMax && e.mark.Sum != 0
+	return d.refusal == nil && (!isKnown || e.isOffered || isYoung)
+}
+
+// offer sends a file that the service has created to the node that serves its key. If that node refuses it, it is set aside.
+func (d *database) offer(ctx context.Context, c *change) error {
+	r := d.replicator
+	for {
+		events := d.eventsSoFar()
+		err := d.offerOnce()
+		var problem *api.Problem
+		mayPass := errors.Is(err, dbfile.ErrChanged) || errors.As(err, &problem) && (problem.Retryable() || problem.Code == api.CodeOutcomeUnknown)
+		switch {
+		case err == nil:
+			d.cover(events)
+			return nil
+		case errors.Is(err, dbfile.ErrBusy):
+			return err
+		case d.key.slot.isServed():
+			return errArrived
+		case !mayPass:
+			return d.dismissOffered(err)
+		case ctx.Err() != nil || !r.pause(offerPause):
+			return d.offerLater(c, err)
+		}
+	}
+}
+
+func (d *database) offerOnce() error {
+	r := d.replicator
+	e, _ := d.entry()
+	offer := Offer{Key: d.name.Key, File: d.name.File, Base: e.mark.Sum, Unconfirmed: d.offered}
+	changes, err := d.changes(backgroundWait, true)
+	isMissing := errors.Is(err, fs.ErrNotExist)
+	switch {
+	case isMissing && d.eventsSoFar().removals == d.covered.removals:
+		d.forget()
+		return nil
+	case isMissing || changes != nil && changes.PageCount() == 0:
+	case err != nil || changes == nil:
+		return err
+	default:
+		offer.Content, offer.Mode = changes, d.file.Info().Mode
+		if offer.Sum, err = dbfile.SumOf(changes); err == nil {
+			err = changes.Check() // the node that gets the pages checks the sum
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if offer.Content != nil || e.mark.Sum != 0 || d.offered != 0 {
+		d.offered = max(offer.Sum, 1)
+		if err := r.sendOffer(offer); err != nil {
+			return errors.Join(err, checkOf(changes))
+		}
+	}
+	if d.offered = 0; isMissing {
+		d.forget()
+		return nil
+	}
+	if e.mark.Sum == 0 && offer.Content != nil {
+		r.logger.Info("the service has created a database for a key of another node, which has taken it", "path", d.path)
+	}
+	d.file.Accept(changes)
+	r.ledger.put(d.name, entry{mark: d.file.Mark(), version: versionUnknown, usedAt: time.Now().UnixNano(), isOffered: true})
+	return nil
+}
+
+func (r *Replicator) sendOffer(offer Offer) error {
+	timeout := holdWait
+	if offer.Content != nil {
+		timeout += time.Duration(dbfile.SizeOf(offer.Content)/offerRateMin) * time.Second
+	}
+	ctx, cancel := context.WithTimeout(r.waiting, timeout)
+	defer cancel()
+	return r.config.Offer(ctx, offer)
+}
+
+func checkOf(changes *dbfile.Changes) error {
+	if changes == nil {
+		return nil
+	}
+	return changes.Check()
+}
+
+// dismissOffered sets a file aside that its key's node has refused.
+func (d *database) dismissOffered(cause error) error {
+	reason := reasonElsewhere + " and has other content for it"
+	if api.CodeOf(cause) != api.CodePrecondition {
+		reason = reasonElsewhere + " and has not taken it: " + cause.Error()
+	}
+	return d.dismiss(dismissal{reason: reason})
+}
+
+// offerLater tells those who wait that a file is not replicated yet.
+func (d *database) offerLater(c *change, cause error) error {
+	d.key.blame(d.key.errPending(cause))
+	if c.author == nil && d.isFirst("offer") {
+		d.replicator.warnInPlace(d.path, "the service created it for a key of another node, which cannot take it now: "+cause.Error(),
+			"the sidecar tries again; keep this node running until the file has left")
+	}
+	return cause
+}

@@ -1,0 +1,186 @@
+package sqlite
+
+import (
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+const (
+	// changeInterval is the time between two looks for changes that no response waits for.
+	changeInterval = 200 * time.Millisecond
+	// answerWait is for how long a change is left to a request for its key that is in the service.
+	answerWait = 600 * time.Millisecond
+	// roundsMax is how many rounds run in the background at a time.
+	roundsMax = 32
+)
+
+// changes are the keys whose files have had events, and the requests that may have caused them. The Replicator's lock guards them.
+type changes struct {
+	clock   uint64 // counts events
+	changed map[*keyFiles]struct{}
+	visited map[*keyFiles]struct{}
+	keyless *keyFiles
+	// crossesKeys says that the service has written to a key without a request for it, while there were requests for others.
+	crossesKeys bool
+}
+
+func newChanges() changes {
+	return changes{changed: make(map[*keyFiles]struct{}), visited: make(map[*keyFiles]struct{})}
+}
+
+// change stands for the events of a key's files since its last round.
+type change struct {
+	began time.Time
+	last  uint64          // the clock of its last event
+	done  chan struct{}   // closed when a round has worked on it
+	also  []chan struct{} // of earlier changes that it includes
+
+	hasWrites   bool
+	wasTried    bool // a round has left it to a later one
+	isUnclaimed bool // no request for the key was waiting for its response at one of the events
+	isCrossing  bool // at a write there were requests, but none for the key
+	// author is the key of all requests that were in the service at the writes. It is nil if there were none, or if isShared.
+	author   *keyFiles
+	isShared bool
+}
+
+// changed records an event. The Replicator is locked.
+func (k *keyFiles) changed(isWrite bool) {
+	r := k.replicator
+	r.clock++
+	c := &change{last: r.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0}
+	if isWrite {
+		c.isCrossing, c.isShared = len(k.visits) == 0 && len(r.visited) > 0, len(r.visited) > 1
+		for visited := range r.visited {
+			c.author = visited
+			break
+		}
+	}
+	k.queue(c)
+}
+
+// queue adds a change to those that the next round works on. The Replicator is locked.
+func (k *keyFiles) queue(more *change) {
+	c := k.change
+	if c == nil {
+		c = &change{began: time.Now(), done: make(chan struct{})}
+		k.change, k.replicator.changed[k] = c, struct{}{}
+	}
+	c.last, c.wasTried = max(c.last, more.last), false
+	c.hasWrites, c.isUnclaimed, c.isCrossing = c.hasWrites || more.hasWrites, c.isUnclaimed || more.isUnclaimed, c.isCrossing || more.isCrossing
+	c.isShared = c.isShared || more.isShared || c.author != nil && more.author != nil && c.author != more.author
+	if c.isShared {
+		c.author = nil
+	} else if more.author != nil {
+		c.author = more.author
+	}
+}
+
+// takeChange begins a round. The caller has the turn, and calls endChange.
+func (k *keyFiles) takeChange() *change {
+	r := k.replicator
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if k.running, k.change = k.change, nil; k.running == nil {
+		k.running = &change{began: time.Now(), done: make(chan struct{})}
+	}
+	return k.running
+}
+
+// endChange ends a round. If again is set, another one follows.
+func (k *keyFiles) endChange(again bool) {
+	r := k.replicator
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c := k.running
+	if k.running = nil; again {
+		isAlone := k.change == nil
+		k.queue(c)
+		k.change.wasTried = isAlone
+	} else if k.change == nil {
+		delete(r.changed, k)
+	}
+	for _, done := range append(c.also, c.done) {
+		close(done)
+	}
+}
+
+// returnChange ends a round that has done nothing. Those who wait for it wait for the next one.
+func (k *keyFiles) returnChange() {
+	k.replicator.mu.Lock()
+	defer k.replicator.mu.Unlock()
+	c := k.running
+	k.running = nil
+	k.queue(c)
+	k.change.also = append(append(k.change.also, c.also...), c.done)
+}
+
+// blame fails the requests that must have made the key's last writes, if they are all for one key.
+func (k *keyFiles) blame(problem *api.Problem) {
+	k.replicator.mu.Lock()
+	defer k.replicator.mu.Unlock()
+	for _, c := range []*change{k.running, k.change} {
+		if c == nil || c.author == nil {
+			continue
+		}
+		for v := range c.author.visits {
+			if v.entered < c.last {
+				v.fail(problem)
+			}
+		}
+	}
+}
+
+// changesSince has the changes of other keys worked on that a request may have made or read, and returns the channels that say when that is
+// done. A key's own requests answer for its changes, so that one large transaction does not delay every tenant, unless the service is
+// known to write across keys. The Replicator is locked.
+func (r *Replicator) changesSince(clock uint64, own *keyFiles) (done []chan struct{}) {
+	for k := range r.changed {
+		for _, c := range [...]*change{k.running, k.change} {
+			if k != own && c != nil && (c.last > clock || c.hasWrites && !c.wasTried) && (c.isUnclaimed || r.crossesKeys) {
+				if done = append(done, c.done); c == k.change {
+					k.start()
+				}
+			}
+		}
+	}
+	return done
+}
+
+// changeLoop has the changes worked on that no response waits for.
+func (r *Replicator) changeLoop() {
+	r.every(changeInterval, func() {
+		r.noteEarly()
+		r.reportUnmatched()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		for k := range r.changed {
+			if c := k.change; c != nil && (k.answering == 0 || time.Since(c.began) > answerWait) {
+				k.start()
+			}
+		}
+	})
+}
+
+// start has a round run in the background. The Replicator is locked.
+func (k *keyFiles) start() {
+	r := k.replicator
+	if k.isStarted || r.isClosed {
+		return
+	}
+	k.isStarted = true
+	k.users++
+	r.running.Go(func() {
+		r.rounds <- struct{}{}
+		defer func() { <-r.rounds }()
+		defer k.release()
+		r.mu.Lock()
+		k.isStarted = false
+		isNeeded := k.change != nil && !r.isClosed
+		r.mu.Unlock()
+		if isNeeded {
+			k.work(r.ctx)
+		}
+	})
+}

@@ -1,0 +1,148 @@
+package dbfile
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// hold says which locks a File has.
+type hold uint8
+
+const (
+	holdNone    hold = iota
+	holdReader       // others cannot write to the database itself
+	holdWriters      // others can only read, in WAL mode
+	holdIdle         // connections in WAL mode are open, and can neither read nor write
+	holdAlone        // no connection can use the database, and none has it open in WAL mode
+)
+
+// errExclusive says that a connection keeps the database for itself.
+var errExclusive = fmt.Errorf("%w: a connection keeps it locked; remove PRAGMA locking_mode=EXCLUSIVE from the service", ErrUnsupported)
+
+// holdReader takes the locks of a reader, if that is possible at once.
+func (f *File) holdReader() {
+	if f.hold != holdNone {
+		return
+	}
+	if lockedBy(f.db, shared, lockPending) == exclusive || lock(f.db, shared, lockShared) != nil {
+		return
+	}
+	f.hold = holdReader
+	if h, err := f.readHeader(); err != nil || !h.wal {
+		return
+	}
+	// The lock is on a descriptor of its own, because the index is opened again after each of its events.
+	if createBeside(f.path+indexSuffix, f.db) == nil {
+		f.readerIndex, _ = openBeside(f.path + indexSuffix)
+	}
+	if f.readerIndex == nil || retry(patience, func() error { return lock(f.readerIndex, shared, lockDatabaseReader) }) != nil {
+		f.releaseReader()
+	}
+}
+
+func (f *File) releaseReader() {
+	if f.hold == holdReader {
+		hadLog := f.readerIndex != nil
+		closeFile(&f.readerIndex)
+		f.release(hadLog)
+	}
+}
+
+// Lock keeps others from writing until Unlock is called. It returns ErrBusy if a transaction that writes, or one with a rollback journal,
+// is open for longer than wait.
+func (f *File) Lock(wait time.Duration) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.endReading()
+	err := retry(wait, f.tryLock)
+	if err == ErrBusy && wait > 0 && f.isKeptLocked() {
+		err = errExclusive
+	}
+	if err != nil {
+		return fmt.Errorf("cannot lock %s: %w", f.name, err)
+	}
+	return nil
+}
+
+func (f *File) tryLock() error {
+	err := lockDatabase(f.db)
+	if err == nil {
+		f.hold = holdAlone
+	} else if errors.Is(err, errLocked) {
+		err = f.lockLog()
+	}
+	if err != nil {
+		return err
+	}
+	f.activity.drain()
+	f.activity.update(func() { f.activity.isMuted = true })
+	return nil
+}
+
+// lockLog joins the connections that use the log, and keeps them from writing. If none reads, it keeps them from that too.
+func (f *File) lockLog() (err error) {
+	if err := lock(f.db, shared, lockShared); err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			f.release(false)
+		}
+	}()
+	w := &f.wal
+	closeFile(&w.index)
+	if w.index, err = openBeside(f.path + indexSuffix); err != nil {
+		return err
+	}
+	if w.index == nil || lockedBy(w.index, exclusive, lockInUse) != shared {
+		return errLocked
+	}
+	if err := lock(w.index, shared, lockInUse); err != nil {
+		return err
+	}
+	if w.isJoined, f.hold = true, holdIdle; lock(w.index, exclusive, lockAll) == nil {
+		return nil
+	}
+	f.hold = holdWriters
+	if err := lock(w.index, exclusive, lockWriters); err != nil {
+		return err
+	}
+	if header, err := w.liveHeader(); err != nil || !header.isValid() {
+		return errors.Join(errLocked, err)
+	}
+	return nil
+}
+
+// isKeptLocked reports whether a connection has the database to itself without being in a transaction.
+func (f *File) isKeptLocked() bool {
+	s := snapshot{file: f}
+	defer s.close()
+	return lockedBy(f.db, shared, lockShared) == exclusive && s.openJournal() == nil && s.journal == nil
+}
+
+// Unlock lets others write again.
+func (f *File) Unlock() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.endReading()
+	f.unlock()
+}
+
+func (f *File) unlock() {
+	f.activity.drain()
+	f.activity.update(func() { f.activity.isMuted = false })
+	f.release(f.wal.isJoined)
+}
+
+// release gives back all locks. If they were those of a connection in WAL mode, they may have kept the service's last connection from
+// completing the database. Then release does that.
+func (f *File) release(wasConnection bool) {
+	if f.wal.isJoined {
+		unlockAll(f.wal.index)
+	}
+	unlockAll(f.db)
+	if f.hold, f.wal.isJoined = holdNone, false; wasConnection {
+		_ = f.tidy() // the next connection does it
+	}
+}

@@ -1,0 +1,68 @@
+package dbfile
+
+import (
+	"encoding/binary"
+	"io"
+)
+
+const (
+	journalMagic      = "\xd9\xd5\x05\xf9\x20\xa1\x63\xd7"
+	journalHeaderSize = 28
+)
+
+// journal is a rollback journal that holds a transaction: one that is being written, or that a crash has interrupted. With its pages in
+// their places, the database is as it was after the last commit.
+type journal struct {
+	pageSize  int
+	pageCount uint32           // of the database before the transaction
+	pages     map[uint32]int64 // where the former content of each page is
+}
+
+// readJournal reads a journal as SQLite does when it rolls back. It returns nil if there is no transaction in it.
+func readJournal(file io.ReaderAt) (*journal, error) {
+	var header [journalHeaderSize]byte
+	if n, err := file.ReadAt(header[:], 0); n < len(header) || string(header[:8]) != journalMagic {
+		return nil, ignoreEOF(err)
+	}
+	sector := int64(binary.BigEndian.Uint32(header[20:]))
+	j := &journal{pageSize: int(binary.BigEndian.Uint32(header[24:])), pageCount: binary.BigEndian.Uint32(header[16:]), pages: map[uint32]int64{}}
+	if !validPageSize(j.pageSize) || sector < 32 || sector > 65536 || sector&(sector-1) != 0 {
+		return nil, nil
+	}
+	// Each time that SQLite spills its cache, it begins another segment with a header of its own.
+	for at := int64(0); ; {
+		end, err := j.readSegment(file, at+sector, binary.BigEndian.Uint32(header[8:]), binary.BigEndian.Uint32(header[12:]))
+		if err != nil || end == 0 {
+			return j, err
+		}
+		at = (end + sector - 1) / sector * sector
+		if n, err := file.ReadAt(header[:], at); n < len(header) || string(header[:8]) != journalMagic {
+			return j, ignoreEOF(err)
+		}
+	}
+}
+
+// readSegment reads records, and returns where they end; 0: the journal ends there.
+func (j *journal) readSegment(file io.ReaderAt, at int64, count, nonce uint32) (end int64, err error) {
+	record := make([]byte, 4+j.pageSize+4)
+	for ; count > 0; count-- {
+		if n, err := file.ReadAt(record, at); n < len(record) {
+			return 0, ignoreEOF(err)
+		}
+		number, page, sum := binary.BigEndian.Uint32(record), record[4:4+j.pageSize], nonce
+		for i := j.pageSize - 200; i > 0; i -= 200 {
+			sum += uint32(page[i])
+		}
+		if number == 0 || number == lockPage(j.pageSize) || sum != binary.BigEndian.Uint32(record[4+j.pageSize:]) {
+			return 0, nil
+		}
+		if _, isKnown := j.pages[number]; !isKnown && number <= j.pageCount {
+			j.pages[number] = at + 4
+		}
+		at += int64(len(record))
+	}
+	return at, nil
+}
+
+// lockPage returns the page that has the bytes of the locks. SQLite never uses it.
+func lockPage(pageSize int) uint32 { return uint32(0x40000000/pageSize) + 1 }

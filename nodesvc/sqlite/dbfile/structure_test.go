@@ -1,0 +1,41 @@
+//go:build linux
+
+package dbfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+)
+
+// TestCheckStructure accepts all that SQLite writes, and finds garbage in any page of a b-tree.
+func TestCheckStructure(t *testing.T) {
+	for _, pragma := range []string{"page_size=512", "page_size=65536", "auto_vacuum=FULL", "auto_vacuum=INCREMENTAL", "encoding='UTF-16be'"} {
+		path, c := newDatabase(t, "PRAGMA synchronous=OFF", "PRAGMA "+pragma)
+		for _, sql := range []string{
+			"CREATE TABLE keyed(k PRIMARY KEY, v) WITHOUT ROWID", "CREATE INDEX i ON t(a)", "CREATE VIEW v AS SELECT 1",
+			"CREATE VIRTUAL TABLE words USING fts5(text)", "CREATE TRIGGER r AFTER INSERT ON t BEGIN SELECT 1; END",
+			fmt.Sprintf("CREATE TABLE %s(a)", bytes.Repeat([]byte("long"), 2000)),
+			"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900) INSERT INTO t SELECT randomblob(i * i % 5003) FROM n",
+			"INSERT INTO keyed SELECT hex(a) || rowid, a FROM t", "INSERT INTO words SELECT hex(a) FROM t LIMIT 50", "DELETE FROM t WHERE rowid % 3 = 0",
+		} {
+			c.do(sql)
+		}
+		replica := &copyOf{}
+		replica.follow(t, open(t, path))
+		replica.check(t, c)
+		var root int
+		if _, err := fmt.Sscanf(c.do("SELECT rootpage FROM sqlite_schema WHERE name = 'keyed'"), "[[%d]]", &root); err != nil {
+			t.Fatal(err)
+		}
+		for _, damaged := range []*copyOf{replica.clone(), {replica.pageSize, replica.pages[:len(replica.pages)-1]}} {
+			if len(damaged.pages) == len(replica.pages) {
+				damaged.pages[root-1] = make([]byte, replica.pageSize)
+			}
+			if err := CheckStructure(damaged); !errors.Is(err, ErrDamaged) {
+				t.Errorf("%s: %v", pragma, err)
+			}
+		}
+	}
+}

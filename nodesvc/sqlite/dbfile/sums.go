@@ -1,0 +1,81 @@
+package dbfile
+
+import "github.com/cespare/xxhash/v2"
+
+// incidental are the parts of the first page that differ between files with the same content: the kind of journal, the counters that
+// tell connections to drop their caches, and the version of SQLite.
+var incidental = [][2]int{{formatAt, formatAt + 2}, {counterAt, counterAt + 4}, {schemaAt, schemaAt + 4}, {counterOfSizeAt, headerSize}}
+
+// head is the header of a database.
+type head [headerSize]byte
+
+// essence returns the header without what is incidental.
+func (h head) essence() head {
+	for _, part := range incidental {
+		clear(h[part[0]:part[1]])
+	}
+	return h
+}
+
+// hashPage returns the hash of a page and its number, which is never 0. That of the first page leaves out what is incidental.
+func hashPage(number uint32, page []byte) uint64 {
+	var digest xxhash.Digest
+	digest.ResetWithSeed(uint64(number))
+	if number == 1 {
+		h := head(page).essence()
+		_, _ = digest.Write(h[:]) // never fails
+		page = page[headerSize:]
+	}
+	_, _ = digest.Write(page)
+	return max(digest.Sum64(), 1)
+}
+
+// hashes are those of the pages of a database, as far as they are known.
+type hashes struct {
+	list  []uint64 // from page 1 on; 0: not known
+	known int
+	total uint64
+}
+
+func (h *hashes) of(number uint32) uint64 {
+	if int(number) > len(h.list) {
+		return 0
+	}
+	return h.list[number-1]
+}
+
+func (h *hashes) set(number uint32, hash uint64) {
+	old := h.list[number-1]
+	h.list[number-1] = hash
+	h.total += hash - old
+	h.known += int(min(hash, 1)) - int(min(old, 1))
+}
+
+// resize sets the number of pages.
+func (h *hashes) resize(count uint32) {
+	for number := uint32(len(h.list)); number > count; number-- {
+		h.set(number, 0)
+	}
+	kept := min(len(h.list), int(count))
+	h.list = append(h.list[:kept], make([]uint64, int(count)-kept)...)
+}
+
+// sum returns a hash of all pages, or 0 if one is not known.
+func (h *hashes) sum() uint64 {
+	if h.known == 0 || h.known < len(h.list) {
+		return 0
+	}
+	return max(h.total, 1)
+}
+
+// SumOf reads a database and returns a hash of it that is never 0. Files in which SQLite finds the same content have the same sum.
+func SumOf(content Content) (sum uint64, err error) {
+	page := make([]byte, content.PageSize())
+	for number := uint32(1); number <= content.PageCount(); number++ {
+		if err := content.ReadPage(number, page); err != nil {
+			return 0, err
+		}
+		sum += hashPage(number, page)
+	}
+	return max(sum, 1), nil
+}

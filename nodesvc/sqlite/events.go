@@ -1,0 +1,261 @@
+package sqlite
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+const (
+	// watchPause is the time between two looks at the events while the service writes. Responses do not wait for it. With the log of a
+	// large database to follow it is followPause.
+	watchPause  = 10 * time.Millisecond
+	followPause = 200 * time.Microsecond
+	// stampStep is how long after a write another one can leave the same time.
+	stampStep = 2 * time.Second
+)
+
+// directory is what is known about the service's directory besides the ledger. The Replicator's lock guards it.
+type directory struct {
+	foreign     map[string][]string // by key: files that are not in the ledger, and were there before this process
+	early       map[string]bool     // paths of databases that have changed before the node knew the slots of keys
+	unmatched   map[string]bool     // paths that were written, and are not reported yet
+	logged      map[*database]bool  // whose logs or journals were written, and are not followed yet
+	stock       []Found             // the databases that were there at the start; nil afterwards
+	lastDeleted time.Time           // when the service has deleted a database last
+}
+
+func newDirectory() directory {
+	return directory{
+		foreign: make(map[string][]string), early: make(map[string]bool), unmatched: make(map[string]bool), logged: make(map[*database]bool),
+	}
+}
+
+// watchLoop handles events that no response has asked for, and follows logs before they are overwritten.
+func (r *Replicator) watchLoop() {
+	for r.tree.Wait() {
+		r.tree.Drain()
+		r.mu.Lock()
+		var files []*dbfile.File
+		for d := range r.logged {
+			if d.file != nil {
+				files = append(files, d.file)
+			}
+		}
+		clear(r.logged)
+		r.mu.Unlock()
+		pause := watchPause
+		for _, file := range files {
+			if file.Follow() {
+				pause = followPause
+			}
+		}
+		time.Sleep(pause)
+	}
+}
+
+// skips reports whether a directory is not watched.
+func (r *Replicator) skips(dir string) bool {
+	name := filepath.Base(dir)
+	isOwn := dir == r.config.DataDir || filepath.Dir(dir) == r.config.DataDir && !r.matcher.leadsToDatabases(dir)
+	return isOwn || name == standbyDir || name == "lost+found" && !r.matcher.leadsToDatabases(dir) || r.config.Local.Has(dir)
+}
+
+// handle handles an event of the service's directory.
+func (r *Replicator) handle(e dirwatch.Event) {
+	switch e.Op {
+	case dirwatch.Overflow:
+		r.overflowed()
+	case dirwatch.RootLost:
+		r.rootLost()
+	case dirwatch.DirectoryMoved:
+		r.directoryMoved(e.Path)
+	case dirwatch.Unwatched:
+		r.warnUnwatched(e.Path, e.Err)
+	case dirwatch.Found:
+		r.found(e.Path)
+	default:
+		path, suffix := dbfile.Split(e.Path)
+		if !r.note(path, suffix, e.Op) && !e.IsLinked && e.Op != dirwatch.Removed && e.Op != dirwatch.Attributes {
+			r.noteUnmatched(e.Path)
+		}
+	}
+}
+
+// note records an event of a database's files. It returns false if the path is not that of a database.
+func (r *Replicator) note(path, suffix string, op dirwatch.Op) (isDatabase bool) {
+	r.mu.Lock()
+	d := r.paths[path]
+	isDeletion := suffix == "" && op == dirwatch.Removed
+	if d != nil && !isDeletion {
+		defer r.mu.Unlock()
+		d.note(suffix, op)
+		return true
+	}
+	r.mu.Unlock()
+	name, isDatabase := r.nameOf(path)
+	if !isDatabase || name.Key == nil || op == dirwatch.Closed {
+		return isDatabase
+	}
+	_, isKnown := r.ledger.get(name)
+	_, isServed := r.node.Epoch(name.Slot)
+	if isDeletion {
+		r.forgetForeign(name)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if op == dirwatch.Removed && !isKnown && r.paths[path] == nil {
+		return true
+	}
+	d = r.slot(name.Slot).key(name.Key).add(name.File)
+	if isDeletion && isServed {
+		d.events.deletions++
+		r.lastDeleted = time.Now()
+	}
+	d.note(suffix, op)
+	d.key.forgetIfIdle()
+	return true
+}
+
+// nameOf returns the name of the database at a path. While the node does not know the slots of keys, the name has no key, and the path is
+// looked at later.
+func (r *Replicator) nameOf(path string) (name keystate.Name, isDatabase bool) {
+	found, isDatabase := r.matcher.database(path)
+	if !isDatabase || isReserved(filepath.Base(path)) || r.config.Local.Has(path) {
+		return name, false
+	}
+	if r.node == nil || r.node.View() == nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.early[path] = true
+		return name, true
+	}
+	name = keystate.Name{Slot: r.node.View().Slot(found.Key), Key: found.Key, File: found.File}
+	return name, r.config.Pattern.check(name.Slot, name.Key, name.File) == nil && r.config.Pattern.path(name.Slot, name.Key, name.File) == path
+}
+
+// note records an event. The Replicator is locked.
+func (d *database) note(suffix string, op dirwatch.Op) {
+	effect := d.activity.Note(suffix, op)
+	if effect == dbfile.NoEffect || d.isLocal {
+		return
+	}
+	k := d.key
+	if d.events.all++; effect == dbfile.Write && k.answering == 0 {
+		if d.events.unanswered++; len(k.visits) == 0 {
+			d.events.unvisited++
+		}
+	}
+	switch {
+	case suffix != "":
+		d.replicator.logged[d] = true
+	case op == dirwatch.Attributes:
+		d.events.attributes++
+	case op == dirwatch.Created:
+		d.events.renames++
+	case op == dirwatch.Removed:
+		d.events.renames++
+		d.events.removals++
+	}
+	k.changed(effect == dbfile.Write)
+}
+
+// noteUnknown records that anything may have happened to a database.
+func (r *Replicator) noteUnknown(path string) {
+	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
+		r.note(path, "", dirwatch.Removed)
+		return
+	}
+	if !r.note(path, "", dirwatch.Created) {
+		r.noteUnmatched(path)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if d := r.paths[path]; d != nil {
+		d.activity.Lose()
+	}
+}
+
+// noteEarly handles the events that came before the node knew the slots of keys.
+func (r *Replicator) noteEarly() {
+	r.mu.Lock()
+	if len(r.early) == 0 || r.node.View() == nil {
+		r.mu.Unlock()
+		return
+	}
+	paths := slices.Collect(maps.Keys(r.early))
+	r.mu.Unlock()
+	for _, path := range paths {
+		r.noteUnknown(path)
+		r.mu.Lock()
+		delete(r.early, path) // only now: a request that finds none of them relies on that they were handled
+		r.mu.Unlock()
+	}
+}
+
+// overflowed looks at all known databases after events were lost. The tree then reports every file as found.
+func (r *Replicator) overflowed() {
+	r.mu.Lock()
+	paths := slices.Collect(maps.Keys(r.paths))
+	r.mu.Unlock()
+	r.logger.Info("the service has written faster than its writes could be noted; all of its files are looked at")
+	recent := time.Now().Add(-stampStep).UnixNano()
+	r.ledger.each(func(name keystate.Name, e entry) {
+		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
+		if stamp, err := dbfile.StampOf(path); err != nil || stamp != e.mark.Stamp || max(stamp.Written, stamp.LogWritten) > recent {
+			paths = append(paths, path)
+		}
+	})
+	for _, path := range paths {
+		r.noteUnknown(path)
+	}
+}
+
+// directoryMoved handles the databases of a directory that the service has renamed as deleted.
+func (r *Replicator) directoryMoved(dir string) {
+	if !r.matcher.leadsToDatabases(dir) {
+		return
+	}
+	r.ledger.each(func(name keystate.Name, _ entry) {
+		if path := r.config.Pattern.path(name.Slot, name.Key, name.File); strings.HasPrefix(path, dir+"/") {
+			r.note(path, "", dirwatch.Removed)
+		}
+	})
+}
+
+// rootLost has all databases put back: the service has not deleted them.
+func (r *Replicator) rootLost() {
+	r.logger.Error("the directory of the databases was removed or replaced; they are put back", "path", r.config.Pattern.Root())
+	r.ledger.each(func(name keystate.Name, _ entry) { r.ledger.remove(name) })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	clear(r.foreign)
+	for _, s := range r.slots {
+		s.replaced()
+	}
+}
+
+// watchLink has the writes reported to the file to which a symbolic link leads, if path is one.
+func (r *Replicator) watchLink(path string) error {
+	target, err := os.Readlink(path)
+	if err != nil {
+		return nil
+	}
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		target = real
+	} else if !filepath.IsAbs(target) {
+		target = filepath.Dir(path) + "/" + target
+	}
+	if err := r.tree.Link(target, path, dbfile.Suffixes[:]); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil
+}

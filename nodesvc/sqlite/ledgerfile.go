@@ -1,0 +1,151 @@
+package sqlite
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io/fs"
+	"os"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+// The file of a ledger is ledgerMagic, and then records; a later one replaces an earlier one. Numbers are big-endian.
+//
+//	length u16 | slot u32 | length u16 | key | length u16 | file | the entry's numbers, 8 × u64, unless it was removed | CRC-32
+//
+// It is not synced: after a loss of power, the files that it describes are no more certain.
+const (
+	ledgerMagic = "stead-databases\x01"
+	// outdatedMax is how many more records than entries the file may have besides as many again, before it is written afresh.
+	outdatedMax = 10000
+)
+
+// ledgerFile is where a ledger is saved.
+type ledgerFile struct {
+	path    string
+	file    *os.File // nil: a write has failed, and the file is written afresh later
+	records int
+	buffer  []byte
+}
+
+// openLedger reads a ledger, up to the first record that is incomplete.
+func openLedger(path string) (*ledger, error) {
+	l := &ledger{slots: make(map[api.Slot]map[string][]entry), saved: ledgerFile{path: path}}
+	raw, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	raw, isLedger := bytes.CutPrefix(raw, []byte(ledgerMagic))
+	for isLedger {
+		name, e, rest, ok := readLedgerRecord(raw)
+		if !ok {
+			break
+		}
+		if raw = rest; e == nil {
+			l.unset(name)
+		} else {
+			l.set(name, *e)
+		}
+	}
+	l.rewrite()
+	return l, nil
+}
+
+// save appends a record; e is nil if the entry was removed. The ledger is locked.
+func (l *ledger) save(name keystate.Name, e *entry) {
+	s := &l.saved
+	if s.records++; s.records > 2*l.count+outdatedMax {
+		l.rewrite()
+	} else if s.file != nil {
+		s.buffer = appendLedgerRecord(s.buffer[:0], name, e)
+		if _, err := s.file.Write(s.buffer); err != nil {
+			s.close()
+		}
+	}
+}
+
+// rewrite replaces the file by one with only the present entries. If the disk is full, the outdated file stays.
+func (l *ledger) rewrite() {
+	s := &l.saved
+	s.close()
+	raw := []byte(ledgerMagic)
+	for slot, keys := range l.slots {
+		for key, entries := range keys {
+			for i := range entries {
+				raw = appendLedgerRecord(raw, keystate.Name{Slot: slot, Key: []byte(key), File: entries[i].file}, &entries[i])
+			}
+		}
+	}
+	s.records = l.count
+	if err := os.WriteFile(s.path+".new", raw, 0o600); err != nil || os.Rename(s.path+".new", s.path) != nil {
+		_ = os.Remove(s.path + ".new")
+		return
+	}
+	s.file, _ = os.OpenFile(s.path, os.O_WRONLY|os.O_APPEND, 0)
+}
+
+func (s *ledgerFile) close() {
+	if s.file != nil {
+		_ = s.file.Close()
+		s.file = nil
+	}
+}
+
+// close saves what is not saved yet.
+func (l *ledger) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.saved.file == nil {
+		l.rewrite()
+	}
+	l.saved.close()
+}
+
+// ledgerNumbers are the saved numbers of an entry.
+type ledgerNumbers struct {
+	Inode, Sum, Version                        uint64
+	Size, Written, LogSize, LogWritten, UsedAt int64
+}
+
+func appendLedgerRecord(dst []byte, name keystate.Name, e *entry) []byte {
+	order, start := binary.BigEndian, len(dst)
+	dst = order.AppendUint32(append(dst, 0, 0), uint32(name.Slot))
+	dst = append(order.AppendUint16(dst, uint16(len(name.Key))), name.Key...)
+	dst = append(order.AppendUint16(dst, uint16(len(name.File))), name.File...)
+	if e != nil {
+		m := e.mark
+		dst, _ = binary.Append(dst, order, ledgerNumbers{m.Inode, m.Sum, e.version, m.Size, m.Written, m.LogSize, m.LogWritten, e.usedAt})
+	}
+	order.PutUint16(dst[start:], uint16(len(dst)-start-2))
+	return order.AppendUint32(dst, crc32.ChecksumIEEE(dst[start:]))
+}
+
+func readLedgerRecord(raw []byte) (name keystate.Name, e *entry, rest []byte, ok bool) {
+	record, rest, ok := cutField(raw)
+	if !ok || len(record) < 4 || len(rest) < 4 || binary.BigEndian.Uint32(rest) != crc32.ChecksumIEEE(raw[:2+len(record)]) {
+		return name, nil, nil, false
+	}
+	key, afterKey, hasKey := cutField(record[4:])
+	file, numbers, hasFile := cutField(afterKey)
+	name = keystate.Name{Slot: api.Slot(binary.BigEndian.Uint32(record)), Key: key, File: string(file)}
+	if len(numbers) == 0 {
+		return name, nil, rest[4:], hasKey && hasFile
+	}
+	var n ledgerNumbers
+	_, err := binary.Decode(numbers, binary.BigEndian, &n)
+	e = &entry{file: name.File, version: n.Version, usedAt: n.UsedAt}
+	e.mark.Inode, e.mark.Size, e.mark.Written, e.mark.LogSize, e.mark.LogWritten, e.mark.Sum = n.Inode, n.Size, n.Written, n.LogSize, n.LogWritten, n.Sum
+	return name, e, rest[4:], err == nil
+}
+
+// cutField returns the bytes that follow their length, and the rest.
+func cutField(raw []byte) (field, rest []byte, ok bool) {
+	if len(raw) < 2 || len(raw)-2 < int(binary.BigEndian.Uint16(raw)) {
+		return nil, nil, false
+	}
+	end := 2 + int(binary.BigEndian.Uint16(raw))
+	return raw[2:end], raw[end:], true
+}

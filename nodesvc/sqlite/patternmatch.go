@@ -1,0 +1,126 @@
+package sqlite
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// Root returns the directory in which the paths of all keys are. The sidecar watches all that is below it.
+func (p Pattern) Root() string {
+	return filepath.Dir(p.text[:strings.IndexAny(p.text, "{*")] + "x")
+}
+
+// matcher finds out whose database a path is.
+type matcher struct {
+	root     string           // with a slash at its end
+	elements []*regexp.Regexp // of the pattern below the root
+	keyAt    int              // the element that has the key
+}
+
+func newMatcher(p Pattern) matcher {
+	m := matcher{root: strings.TrimSuffix(p.Root(), "/") + "/"}
+	for i, element := range strings.Split(strings.TrimPrefix(p.text, m.root), "/") {
+		if m.elements = append(m.elements, elementExpression(element)); strings.Contains(element, keyPart) {
+			m.keyAt = i
+		}
+	}
+	return m
+}
+
+// match returns how many elements of a path match those of the pattern, and what these say.
+func (m matcher) match(path string) (found Found, matching, all int) {
+	elements := strings.Split(strings.TrimPrefix(path, m.root), "/")
+	for found.Path = path; matching < min(len(elements), len(m.elements)); matching++ {
+		if !found.read(m.elements[matching], elements[matching]) {
+			break
+		}
+	}
+	return found, matching, len(elements)
+}
+
+// database returns the database that a path is, if it is one. A number in the place of {slot} may be the wrong one.
+func (m matcher) database(path string) (found Found, isDatabase bool) {
+	found, matching, all := m.match(path)
+	return found, matching == all && all == len(m.elements) && checkKey(found.Key) == nil
+}
+
+// leadsToDatabases reports whether the pattern has a directory at a path.
+func (m matcher) leadsToDatabases(path string) bool {
+	if len(m.elements) == 1 {
+		return false
+	}
+	_, matching, all := m.match(path)
+	return matching == all && all < len(m.elements)
+}
+
+// isOfKey reports whether a path is in a directory that belongs to a key.
+func (m matcher) isOfKey(path string) bool {
+	_, matching, all := m.match(path)
+	return matching > m.keyAt && m.keyAt < min(all, len(m.elements))-1
+}
+
+// isReserved reports whether a name in the service's directory is the sidecar's own.
+func isReserved(name string) bool { return name == standbyDir || dbfile.IsTemporary(name) }
+
+// LocalMax is how many patterns of local files there may be.
+const LocalMax = 100
+
+// Local are the files that need not be replicated. They stay behind when keys move.
+type Local struct {
+	patterns []localPattern
+}
+
+type localPattern struct {
+	text   string
+	isName bool // it has no slash, and is compared with each element of a path
+	root   string
+}
+
+// ParseLocal returns the files that patterns describe, as filepath.Match reads them; {key} and {slot} stand for *. A pattern without a
+// slash is a name, in any directory. Others begin at the root of the pattern of the databases, unless they are absolute. A pattern
+// that describes a directory covers all that is in it.
+func ParseLocal(databases Pattern, patterns []string) (local Local, err error) {
+	if len(patterns) > LocalMax {
+		return Local{}, fmt.Errorf("there are %d patterns of local files, and there can be %d", len(patterns), LocalMax)
+	}
+	root := databases.Root()
+	for _, text := range patterns {
+		clean := filepath.Clean(strings.NewReplacer(keyPart, "*", slotPart, "*").Replace(text))
+		if _, err := filepath.Match(clean, ""); err != nil || text == "" {
+			return Local{}, fmt.Errorf("%q is no pattern of local files, such as 'cache/' or '*.log'", text)
+		}
+		p := localPattern{text: clean, isName: !strings.Contains(strings.TrimSuffix(text, "/"), "/"), root: root}
+		if filepath.IsAbs(clean) {
+			p.text, _ = filepath.Rel(root, clean) // cannot fail: both are absolute
+		}
+		if p.text == "." || p.text == ".." || strings.HasPrefix(p.text, "../") {
+			return Local{}, fmt.Errorf("the pattern of local files %q is not below %s, where the databases are", text, root)
+		}
+		local.patterns = append(local.patterns, p)
+	}
+	if example := databases.path(1, []byte("\x01"), "\x01"); local.Has(example) {
+		return Local{}, fmt.Errorf("the patterns of local files cover all of %s, so no database would be replicated", databases)
+	}
+	return local, nil
+}
+
+// Has reports whether a file or directory is local.
+func (l Local) Has(path string) bool {
+	for _, p := range l.patterns {
+		relative, isBelow := strings.CutPrefix(path, strings.TrimSuffix(p.root, "/")+"/")
+		for ; isBelow && relative != "."; relative = filepath.Dir(relative) {
+			part := relative
+			if p.isName {
+				part = filepath.Base(relative)
+			}
+			if isMatch, _ := filepath.Match(p.text, part); isMatch {
+				return true
+			}
+		}
+	}
+	return false
+}

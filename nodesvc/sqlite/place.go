@@ -1,0 +1,299 @@
+package sqlite
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// wake makes the files ready for requests: it puts them in place, and checks small ones for damage. The caller has the turn.
+func (k *keyFiles) wake() error {
+	r := k.replicator
+	if err := r.config.Pattern.check(k.slot.number, k.key, "x"); err != nil {
+		return api.NewProblem(api.CodeBadKey, "%v, and the service keeps a file for each key", err)
+	}
+	if k.currentPhase() == keyUnplaced {
+		if err := k.place(busyWait); err != nil {
+			return err
+		}
+	}
+	if k.currentPhase() != keyPlaced {
+		return nil
+	}
+	for _, d := range k.list() {
+		if err := d.wake(); errors.Is(err, dbfile.ErrDamaged) {
+			d.damaged(err)
+			return nil // the caller tries again
+		} else if err != nil {
+			return placeProblem(err)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if k.phase == keyPlaced {
+		k.phase = keyAwake
+	}
+	return nil
+}
+
+func (d *database) wake() error {
+	if e, isKnown := d.entry(); !isKnown || e.version == 0 {
+		return nil
+	}
+	if err := d.open(); errors.Is(err, fs.ErrNotExist) {
+		return nil // the next round finds out why
+	} else if err != nil {
+		return err
+	}
+	if d.verified == 0 {
+		d.verified = 1
+	}
+	if d.file.Info().Size > dbfile.SmallMax {
+		d.file.PreferLog()
+		d.file.Follow()
+		d.setUnverified(true)
+		return nil // upkeep checks it
+	}
+	err := d.verify(dbfile.SmallMax)
+	if r := d.replicator; r.openFiles.Load() > 2*r.openMax {
+		d.rest()
+	}
+	return err
+}
+
+// place makes the files equal to the replicated state, except for new commits. The caller has the turn.
+func (k *keyFiles) place(wait time.Duration) error {
+	r := k.replicator
+	r.mu.Lock()
+	generation := k.generation
+	r.mu.Unlock()
+	if err := k.find(); err != nil {
+		return placeProblem(err)
+	}
+	hasChanged := false
+	for _, d := range k.list() {
+		changed, err := d.place(wait)
+		if hasChanged = hasChanged || changed; err != nil {
+			d.setWrong()
+			if d.isFirst(err.Error()) {
+				r.logger.Error("cannot put a database in place", "path", d.path, "error", err)
+			}
+			return placeProblem(err)
+		}
+		if d.setUnsettled(false); r.openFiles.Load() > 2*r.openMax {
+			d.rest()
+		}
+	}
+	if hasChanged {
+		r.stats.placed.Add(1)
+	}
+	k.placed(generation, hasChanged)
+	return nil
+}
+
+// placed ends the placing that began in a generation, and gives the key its state.
+func (k *keyFiles) placed(generation uint64, hasChanged bool) {
+	r := k.replicator
+	entries := r.ledger.ofKey(k.slot.number, k.key)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if k.generation == generation {
+		k.phase = keyPlaced
+	}
+	state := uint64(0)
+	for _, e := range entries {
+		state = max(state, e.state)
+	}
+	if hasChanged && k.slot.state <= max(state, k.state) {
+		k.slot.isOutdated = true
+	}
+	if hasChanged || state == 0 || k.state != 0 { // it was unplaced while in memory, which has ended its requests
+		state = k.slot.currentState()
+	}
+	k.state = state
+	for _, e := range entries {
+		r.ledger.update(keystate.Name{Slot: k.slot.number, Key: k.key, File: e.file}, func(e *entry) { e.state = state })
+	}
+}
+
+// place makes the file equal to the replicated state, unless all that differs are new commits. It reports whether it has changed it.
+func (d *database) place(wait time.Duration) (hasChanged bool, err error) {
+	wrong, isOutdated := d.takeWrong()
+	content, done, err := d.stored()
+	defer done()
+	if err != nil {
+		return false, err
+	}
+	d.mode = 0
+	d.setLarge(content)
+	if isCurrent, err := d.isCurrent(content, isOutdated); err != nil || isCurrent {
+		return false, err
+	}
+	for range attemptsMax {
+		if err = d.restore(content, wrong, wait); !errors.Is(err, fs.ErrExist) && !errors.Is(err, dbfile.ErrChanged) {
+			break // otherwise the service has made another file meanwhile
+		}
+	}
+	return true, err
+}
+
+// isCurrent reports whether the service's changes to the file, if there are any, were made to what the store has now.
+func (d *database) isCurrent(content *keystate.Database, isOutdated bool) (bool, error) {
+	e, isKnown := d.entry()
+	switch {
+	case d.refusal != nil || d.isForeign():
+		return false, nil
+	case !isKnown:
+		return content == nil, nil
+	}
+	if _, err := os.Stat(d.path); errors.Is(err, fs.ErrNotExist) && d.eventsSoFar().deletions == d.covered.deletions {
+		return false, nil
+	}
+	version := uint64(0)
+	switch {
+	case content == nil && (e.version == 0 || e.isOffered && e.mark.Sum == 0):
+	case content == nil:
+		return false, nil
+	case e.version == content.Version() && !isOutdated:
+		return true, nil
+	case e.mark.Sum == 0 || dbfile.SizeOf(content) > dbfile.SmallMax && d.activity.IsUnchanged():
+		return false, nil
+	default:
+		if sum, err := dbfile.SumOf(content); err != nil || sum != e.mark.Sum {
+			return false, err
+		}
+		version = content.Version()
+	}
+	d.replicator.ledger.update(d.name, func(e *entry) { e.version, e.isOffered = version, false })
+	return true, nil
+}
+
+// restore makes the file equal to content, or removes it if that is nil. What the replicas lack is set aside before.
+func (d *database) restore(content *keystate.Database, wrong pageSet, wait time.Duration) error {
+	_, isKnown := d.entry()
+	if err := d.open(); errors.Is(err, fs.ErrNotExist) {
+		if isKnown {
+			wrong = pageSet{all: true} // those were of the file, not of a standby
+		}
+		return d.create(content, wrong)
+	} else if err != nil {
+		return err
+	}
+	if err := d.file.Lock(wait); err != nil {
+		return err
+	}
+	isGone, err := d.overwrite(content, wrong, isKnown)
+	if d.file.Unlock(); !isGone || err != nil {
+		return err
+	}
+	return d.create(content, pageSet{all: true})
+}
+
+// overwrite writes content into the locked file. It removes the file instead if that is not to be overwritten and no connection has it
+// open. A connection would go on with the removed file, so for it the database is emptied.
+func (d *database) overwrite(content *keystate.Database, wrong pageSet, isKnown bool) (isGone bool, err error) {
+	events := d.eventsSoFar()
+	loss, err := d.lossBy(content, reasonInTheWay)
+	if err != nil {
+		return false, err
+	}
+	mayGo := content == nil || !isKnown && loss != nil
+	if loss != nil {
+		if isGone, err = d.setAside(*loss, mayGo); err != nil {
+			return false, err
+		}
+	}
+	d.covered, d.kept, d.refusal = events, keptCopy{}, errSetAside
+	if mayGo && !isGone {
+		if err = d.file.Remove(); !errors.Is(err, dbfile.ErrOpen) {
+			return err == nil, err
+		}
+	}
+	if isGone {
+		return true, nil
+	}
+	if !isKnown || loss != nil && loss.Kind == api.FileDamaged {
+		wrong = pageSet{all: true}
+	}
+	return false, d.put(content, wrong)
+}
+
+// put makes the locked file equal to content, or empties it.
+func (d *database) put(content *keystate.Database, wrong pageSet) error {
+	if content == nil {
+		if err := d.file.Put(dbfile.Empty(d.file.PageSize()), nil); err != nil {
+			return err
+		}
+		d.record(0)
+	} else {
+		mode, err := d.replicator.config.Store.Mode(d.name)
+		if err == nil {
+			err = d.file.Put(content, wrong.sorted())
+		}
+		if err != nil {
+			return err
+		}
+		if mode != 0 && mode != d.file.Info().Mode {
+			_ = os.Chmod(d.path, mode) // only the file's owner may
+		}
+		d.record(content.Version())
+	}
+	d.replicator.forgetForeign(d.name)
+	return d.removeStandby()
+}
+
+// create makes the file, which does not exist: from the standby of a large database, if there is one.
+func (d *database) create(content *keystate.Database, wrong pageSet) error {
+	r := d.replicator
+	if isLink(d.path) { // it leads nowhere
+		if err := os.Remove(d.path); err != nil {
+			return err
+		}
+	}
+	r.tree.Drain()
+	d.covered = d.eventsSoFar()
+	if d.forget(); content == nil {
+		return d.removeStandby()
+	}
+	mode, err := r.config.Store.Mode(d.name)
+	if err = errors.Join(err, makeDirectory(filepath.Dir(d.path))); err != nil {
+		return err
+	}
+	mark, err := d.moveFromStandby(content, wrong, mode)
+	if errors.Is(err, fs.ErrNotExist) {
+		mark, err = dbfile.Create(d.path, mode, content)
+	}
+	if err == nil {
+		r.ledger.put(d.name, entry{mark: mark, version: content.Version()})
+	}
+	return err
+}
+
+// verify checks about so many bytes of the open file for damage.
+func (d *database) verify(size int) error {
+	content, done, err := d.stored()
+	defer done()
+	if e, _ := d.entry(); err != nil || content == nil || content.Version() != e.version {
+		d.verified = 0
+		return err
+	}
+	d.verified, err = d.file.Verify(content, d.verified, uint32(size/content.PageSize()))
+	return err
+}
+
+// damaged has a file set aside and put back in which verify has found damage.
+func (d *database) damaged(err error) {
+	d.refusal, d.verified = err, 0
+	d.setWrong()
+	r := d.replicator
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d.key.invalidate(errUndone())
+	d.key.queue(&change{})
+}

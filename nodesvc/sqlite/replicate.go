@@ -1,0 +1,198 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+const (
+	// attemptsMax is how often changes are read again that the service has overwritten in the meantime.
+	attemptsMax = 20
+	// A file that is no sound database counts as damaged when nothing has written it for quietClosed, or for quietOpen if the writer
+	// still has it open. Until then it may be on its way to become one.
+	quietClosed = 200 * time.Millisecond
+	quietOpen   = 10 * time.Second
+	// A database that no request is for counts as deleted when no other one was deleted for deletionQuiet, and after deletionWaitMax.
+	// Until then the whole directory may be on its way out.
+	deletionQuiet   = 100 * time.Millisecond
+	deletionWaitMax = 5 * time.Second
+)
+
+var (
+	errUnfinished = fmt.Errorf("%w: the file is being written", dbfile.ErrBusy)
+	errEmptied    = fmt.Errorf("%w: it was cut to 0 bytes; to empty a database, delete it", dbfile.ErrDamaged)
+)
+
+// replicate replicates what the service has committed, and reports whether there was anything.
+func (d *database) replicate(ctx context.Context, c *change, wait time.Duration) (replicated bool, err error) {
+	if err := d.replicator.tree.Check(d.path); err != nil {
+		return false, fmt.Errorf("%w: %w", dbfile.ErrUnsupported, err)
+	}
+	for range attemptsMax {
+		events := d.eventsSoFar()
+		if events.attributes == d.covered.attributes && d.isUntouched() {
+			d.covered = events
+			return false, nil
+		}
+		replicated, err = d.replicateOnce(ctx, c, events, wait)
+		if err == nil {
+			d.cover(events)
+		}
+		if !errors.Is(err, dbfile.ErrChanged) {
+			return replicated, err
+		}
+	}
+	return false, errUnfinished
+}
+
+func (d *database) replicateOnce(ctx context.Context, c *change, events eventCounts, wait time.Duration) (replicated bool, err error) {
+	e, isKnown := d.entry()
+	isStored := isKnown && e.version != 0
+	changes, err := d.changes(wait, !isStored)
+	switch isMissing := errors.Is(err, fs.ErrNotExist); {
+	case err != nil && !isMissing:
+		return false, err
+	case !isMissing && (changes == nil || changes.PageCount() > 0):
+		replicated, err = d.replicateChanges(ctx, changes, e.version, events.all != d.covered.all)
+		if replicated && !isStored && c.isUnclaimed {
+			d.replicator.ledger.update(d.name, func(e *entry) { e.createdAt = time.Now().UnixNano() })
+		}
+		return replicated, err
+	case !isStored:
+		d.forgetEmpty(isMissing)
+		return false, nil
+	case d.eventsSoFar().deletions != d.covered.deletions:
+		return d.replicateDeletion(ctx, c)
+	case isMissing:
+		return false, errVanished
+	default:
+		return false, fmt.Errorf("cannot replicate %s: %w", d.path, errEmptied)
+	}
+}
+
+// changes returns what the service has committed, or nil. If whole is set and there is anything, every page can be read. It waits for a
+// file that is being written without SQLite.
+func (d *database) changes(wait time.Duration, whole bool) (*dbfile.Changes, error) {
+	for deadline := time.Now().Add(wait); ; {
+		if err := d.open(); err != nil {
+			return nil, err
+		}
+		changes, err := d.file.Changes(wait)
+		if whole && changes != nil && !changes.AreWhole() {
+			d.file.Forget()
+			continue
+		}
+		e, _ := d.entry()
+		isEmptied := changes != nil && changes.PageCount() == 0 && e.mark.Size > 0 && d.eventsSoFar().deletions == d.covered.deletions
+		if !isEmptied && !errors.Is(err, dbfile.ErrDamaged) {
+			return changes, err
+		}
+		isOpen, quiet := d.activity.IsBeingWritten() && d.file.IsOpenElsewhere(), d.activity.Quiet()
+		switch isAnswering := d.key.isAnswering(); {
+		case !isAnswering && quiet > quietClosed && (!isOpen || quiet > quietOpen):
+			return changes, err
+		case time.Now().After(deadline) || wait < busyWait && (isOpen || isAnswering):
+			return nil, errUnfinished
+		}
+		time.Sleep(quietClosed / 10)
+	}
+}
+
+func (k *keyFiles) isAnswering() bool {
+	k.replicator.mu.Lock()
+	defer k.replicator.mu.Unlock()
+	return k.answering > 0
+}
+
+// replicateChanges replicates pages, which may be nil, and the mode of the file. version is the store's before.
+func (d *database) replicateChanges(ctx context.Context, changes *dbfile.Changes, version uint64, hadEvents bool) (replicated bool, err error) {
+	store, info := d.replicator.config.Store, d.file.Info()
+	if changes == nil && (!hadEvents || version == 0) {
+		return false, nil
+	}
+	if d.mode == 0 {
+		if d.mode, err = store.Mode(d.name); err != nil {
+			return false, err
+		}
+	}
+	if changes != nil || info.Mode != d.mode {
+		if version, replicated, err = d.send(ctx, changes, info.Mode); err != nil {
+			return false, err
+		}
+	}
+	if changes != nil {
+		d.file.Accept(changes)
+		d.examine()
+	}
+	if changes != nil || info.Size >= standbySizeMin {
+		d.record(version)
+	}
+	return replicated, nil
+}
+
+// examine looks at how the service uses a database that it has written.
+func (d *database) examine() {
+	if d.file.PreferLog() {
+		d.replicator.logger.Debug("a database that is large or busy is switched to WAL mode", "path", d.path)
+	}
+	if d.file.IsCompared() && d.isFirst("compared") {
+		d.replicator.logger.Warn("a large database is read as a whole after each write; remove PRAGMA journal_mode from the service, or set it to WAL",
+			"path", d.path)
+	}
+	if d.file.Info().Names > 1 && d.isFirst("names") {
+		d.replicator.warnNames(d.path)
+	}
+}
+
+// replicateDeletion deletes the database on all replicas, unless it has vanished with its directory.
+func (d *database) replicateDeletion(ctx context.Context, c *change) (replicated bool, err error) {
+	r := d.replicator
+	for c.isUnclaimed && time.Since(c.began) < deletionWaitMax {
+		r.tree.Drain()
+		r.mu.Lock()
+		rest := deletionQuiet - time.Since(r.lastDeleted)
+		r.mu.Unlock()
+		if rest <= 0 {
+			break
+		}
+		time.Sleep(rest)
+	}
+	if r.tree.Verify(); d.key.currentPhase() == keyUnplaced {
+		return false, errVanished
+	}
+	if stamp, err := dbfile.StampOf(d.path); err == nil && stamp.Size > 0 {
+		return false, dbfile.ErrChanged // another file has taken its place
+	}
+	if _, replicated, err = d.send(ctx, nil, 0); err == nil {
+		d.forget()
+	}
+	return replicated, err
+}
+
+// forgetEmpty handles a file that is missing or has 0 bytes, of a database that the store does not have either.
+func (d *database) forgetEmpty(isMissing bool) {
+	if isMissing {
+		d.forget()
+		return
+	}
+	if changes, err := d.file.Changes(0); err == nil && changes != nil && changes.PageCount() == 0 {
+		d.file.Accept(changes)
+		d.record(0)
+		d.replicator.ledger.update(d.name, func(e *entry) { e.isOffered = true }) // it may be written after the key has moved
+	}
+}
+
+// cover says that the writes of these events need nothing more, except those of a transaction that is still open.
+func (d *database) cover(events eventCounts) {
+	if d.file != nil && d.file.IsWriting() {
+		events.unanswered, events.unvisited = d.covered.unanswered, d.covered.unvisited
+	}
+	d.covered = events
+}
+
+func (d *database) hasWritesOfJob() bool { return d.eventsSoFar().unvisited != d.covered.unvisited }

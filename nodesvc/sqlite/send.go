@@ -1,0 +1,95 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"iter"
+
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// send replicates pages, which may be nil, and the mode of the file. With mode 0 it deletes the database. It returns the new version.
+func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) (version uint64, sent bool, err error) {
+	r := d.replicator
+	r.mu.Lock()
+	d.isSending = true
+	applies, isOutdated := d.applies, d.isOutdated
+	r.mu.Unlock()
+	hasPages := false
+	if err = errUndone(); !isOutdated {
+		err = r.node.UpdateParts(ctx, d.name.Key, r.counted(d.records(changes, mode, &hasPages), &sent))
+	}
+	info, infoErr := r.config.Store.Info(d.name)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d.isSending = false
+	if err == nil && hasPages {
+		applies++
+	}
+	if err = errors.Join(err, infoErr); d.applies != applies { // the store has a change that is not known to be this one
+		d.isOutdated = true
+		return 0, false, errors.Join(ignoreChanged(err), errUndone())
+	}
+	if err == nil {
+		d.wrong, d.mode = pageSet{}, mode
+	}
+	return info.Version, sent && err == nil, err
+}
+
+func ignoreChanged(err error) error {
+	if errors.Is(err, dbfile.ErrChanged) {
+		return nil
+	}
+	return err
+}
+
+// records yields the records of a change. hasPages is set if some of them are about the database itself.
+func (d *database) records(changes *dbfile.Changes, mode fs.FileMode, hasPages *bool) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		if changes != nil || mode == 0 {
+			for record, err := range d.replicator.config.Store.Records(d.name, orNil(changes)) {
+				if err == nil && changes != nil {
+					err = changes.Check()
+				}
+				if *hasPages = true; !yield(record, err) || err != nil {
+					return
+				}
+			}
+		}
+		if changes != nil && !*hasPages {
+			if err := changes.Check(); err != nil {
+				yield(nil, err)
+				return
+			}
+		}
+		if mode != d.mode || mode == 0 && *hasPages {
+			yield(keystate.ModeRecord(d.name, mode), nil)
+		}
+	}
+}
+
+// orNil returns changes as an interface that is nil if they are.
+func orNil(changes *dbfile.Changes) keystate.Changes {
+	if changes == nil {
+		return nil
+	}
+	return changes
+}
+
+// counted counts the records that are replicated, and sets sent if there are any.
+func (r *Replicator) counted(records iter.Seq2[[]byte, error], sent *bool) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for record, err := range records {
+			if err == nil {
+				*sent = true
+				r.stats.records.Add(1)
+				r.stats.bytes.Add(uint64(len(record)))
+			}
+			if !yield(record, err) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,159 @@
+package sqlite
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// progressInterval is the time between two messages about work that takes long.
+const progressInterval = 10 * time.Second
+
+// takeStock compares the service's directory with the ledger, when the process starts. It opens no database.
+func (r *Replicator) takeStock() error {
+	r.stock = []Found{}
+	r.tree.Drain()
+	unknown := make(map[string]Found, len(r.stock))
+	for _, found := range r.stock {
+		unknown[found.Path] = found
+	}
+	r.stock = nil
+	r.ledger.each(func(name keystate.Name, e entry) {
+		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
+		_, wasFound := unknown[path]
+		stamp, err := dbfile.StampOf(path)
+		if !wasFound || errors.Is(err, fs.ErrNotExist) {
+			r.ledger.remove(name)
+			return
+		}
+		delete(unknown, path)
+		if err := r.watchLink(path); err != nil {
+			r.warnUnwatched(path, err)
+		}
+		e.state, e.isUnseen = r.state, e.usedAt != 0 || stamp != e.mark.Stamp
+		r.ledger.put(name, e)
+	})
+	if err := r.recognize(unknown); err != nil {
+		return fmt.Errorf("cannot compare the service's directory with the replicated state: %w", err)
+	}
+	for _, found := range unknown {
+		r.foreign[string(found.Key)] = append(r.foreign[string(found.Key)], found.File)
+	}
+	if len(unknown) > 0 {
+		r.logger.Warn("the service's directory has databases that the sidecar did not put there; bring them into the cluster with stead import, "+
+			"or each is set aside when its key is used", "count", len(unknown), "pattern", r.config.Pattern)
+	}
+	return nil
+}
+
+// recognize enters those of the unknown files into the ledger that the store has a database for. A version without a ledger has left
+// them. The sum of the stored database shows later whether the file had anything else, even if other nodes have changed it by then.
+func (r *Replicator) recognize(unknown map[string]Found) error {
+	if len(unknown) == 0 {
+		return nil
+	}
+	headers, err := r.config.Store.Headers()
+	if err != nil {
+		return err
+	}
+	reported := time.Now()
+	for slot := range headers {
+		for name, err := range r.config.Store.Names(slot) {
+			path := r.config.Pattern.path(slot, name.Key, name.File)
+			if _, isUnknown := unknown[path]; err == nil && isUnknown {
+				delete(unknown, path)
+				err = r.enterUnseen(name)
+			}
+			if err != nil {
+				return err
+			}
+			if time.Since(reported) > progressInterval {
+				reported = time.Now()
+				r.logger.Info("reading the databases that an earlier version has left", "left", len(unknown))
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Replicator) enterUnseen(name keystate.Name) error {
+	content, err := r.config.Store.Database(name)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	sum, err := dbfile.SumOf(content)
+	if err == nil {
+		r.ledger.put(name, entry{mark: dbfile.Mark{Sum: sum}, version: content.Version(), state: r.state, isUnseen: true})
+	}
+	return err
+}
+
+// found handles a file that has no event, because it was there when the watch began: at the start, in a directory that has taken the
+// place of the former one, or after events were lost.
+func (r *Replicator) found(file string) {
+	path, suffix := dbfile.Split(file)
+	found, isDatabase := r.matcher.database(path)
+	isDatabase = isDatabase && !isReserved(filepath.Base(path)) && !r.config.Local.Has(path)
+	switch {
+	case r.stock != nil && dbfile.IsTemporary(filepath.Base(file)):
+		_ = os.Remove(file) // a crash has left it
+	case !isDatabase:
+		if r.matcher.isOfKey(file) || r.stock == nil && r.isNew(file) {
+			r.noteUnmatched(file)
+		}
+	case suffix != "":
+	case r.stock != nil:
+		r.stock = append(r.stock, found)
+	default:
+		r.foundDatabase(found)
+	}
+}
+
+func (r *Replicator) foundDatabase(found Found) {
+	if r.node != nil && r.node.View() != nil {
+		if _, isKnown := r.ledger.get(keystate.Name{Slot: r.node.View().Slot(found.Key), Key: found.Key, File: found.File}); isKnown {
+			return
+		}
+	}
+	if r.isNew(found.Path) {
+		r.noteUnknown(found.Path)
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if files := r.foreign[string(found.Key)]; !slices.Contains(files, found.File) {
+		r.foreign[string(found.Key)] = append(files, found.File)
+	}
+}
+
+// isNew reports whether a file was created, renamed or written since this process has started.
+func (r *Replicator) isNew(path string) bool {
+	changed, err := dbfile.ChangedAt(path)
+	return err == nil && changed.After(r.started.Add(-watchPause))
+}
+
+// isForeign reports whether the file was there before this process, and is not in the ledger.
+func (d *database) isForeign() bool {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	return slices.Contains(d.replicator.foreign[string(d.name.Key)], d.name.File)
+}
+
+func (r *Replicator) forgetForeign(name keystate.Name) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if files, found := r.foreign[string(name.Key)]; found {
+		files = slices.DeleteFunc(slices.Clone(files), func(file string) bool { return file == name.File })
+		if r.foreign[string(name.Key)] = files; len(files) == 0 {
+			delete(r.foreign, string(name.Key))
+		}
+	}
+}

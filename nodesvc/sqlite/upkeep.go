@@ -1,0 +1,181 @@
+package sqlite
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+const (
+	upkeepInterval = time.Second
+	// idleMax is how long a file that is not used stays open.
+	idleMax = time.Minute
+	// openFilesMax is how many databases stay open at most. Each needs up to three descriptors, so they also take at most one in
+	// descriptorShare of the limit of the process.
+	openFilesMax    = 1000
+	descriptorShare = 10
+	// verifyStep is how many bytes of a large database are checked for damage at once, verifySteps times in each upkeepInterval.
+	verifyStep  = 1 << 20
+	verifySteps = 8
+)
+
+// openMax returns how many databases may stay open.
+func openMax() int64 {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		return openFilesMax
+	}
+	return int64(max(1, min(openFilesMax, limit.Cur/descriptorShare)))
+}
+
+// touch says that a key with open files is in use. The Replicator is locked.
+func (k *keyFiles) touch() {
+	recent := &k.replicator.recent
+	if k.lastUsed = time.Now(); k.inRecent == nil {
+		k.inRecent = recent.PushBack(k)
+	} else {
+		recent.MoveToBack(k.inRecent)
+	}
+}
+
+// upkeep closes idle files, and checks large ones for damage.
+func (r *Replicator) upkeep() {
+	r.tree.Verify()
+	r.mu.Lock()
+	maps.DeleteFunc(r.refused, func(_ string, refusal refusal) bool { return time.Now().After(refusal.until) })
+	var idle, unverified []*keyFiles
+	for e := r.recent.Front(); e != nil; e = e.Next() {
+		switch k := e.Value.(*keyFiles); {
+		case len(k.visits) == 0 && time.Since(k.lastUsed) > idleMax:
+			idle = append(idle, k)
+		case k.phase == keyAwake && slices.ContainsFunc(k.databases, func(d *database) bool { return d.isUnverified }):
+			unverified = append(unverified, k)
+		}
+	}
+	r.mu.Unlock()
+	for _, k := range idle {
+		k.ifFree(k.rest)
+	}
+	for i := 0; i < verifySteps && len(unverified) > 0; i++ {
+		k := unverified[i%len(unverified)]
+		k.ifFree(k.verify)
+	}
+}
+
+// closeSome closes the files that were used longest ago, while too many are open.
+func (r *Replicator) closeSome() {
+	for range roundsMax {
+		if r.openFiles.Load() <= r.openMax {
+			return
+		}
+		r.mu.Lock()
+		oldest := r.recent.Front()
+		if oldest != nil {
+			r.recent.MoveToBack(oldest) // if it is busy, the next one is tried
+		}
+		r.mu.Unlock()
+		if oldest != nil {
+			k := oldest.Value.(*keyFiles)
+			k.ifFree(k.rest)
+		}
+	}
+}
+
+// ifFree calls do with the turn, if that is free and the key is in memory.
+func (k *keyFiles) ifFree(do func()) (wasFree bool) {
+	r := k.replicator
+	r.mu.Lock()
+	if k.slot.keys[string(k.key)] != k || !k.tryTurn() {
+		r.mu.Unlock()
+		return false
+	}
+	k.users++
+	r.mu.Unlock()
+	do()
+	k.endTurn()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	k.users--
+	k.forgetIfIdle()
+	return true
+}
+
+// rest closes the files. The caller has the turn.
+func (k *keyFiles) rest() {
+	r, isSettled := k.replicator, true
+	for _, d := range k.list() {
+		d.rest()
+	}
+	r.tree.Drain()
+	k.takeChange()
+	for _, d := range k.list() {
+		events := d.eventsSoFar()
+		if events.attributes == d.covered.attributes && d.isUntouched() {
+			d.covered = events
+		} else if events.all != d.covered.all || !d.isForeign() {
+			isSettled = isSettled && d.isWaiting()
+		}
+	}
+	r.mu.Lock()
+	if k.phase == keyAwake && len(k.visits) == 0 {
+		k.phase = keyPlaced
+	}
+	r.mu.Unlock()
+	if isSettled {
+		k.endChange(false)
+	} else {
+		k.returnChange()
+	}
+}
+
+func (d *database) isWaiting() bool {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	return d.isUnsettled
+}
+
+// rest closes the file, and leaves it as one file unless the service has it open. If all in it is replicated, the ledger says so.
+func (d *database) rest() {
+	if d.file == nil {
+		return
+	}
+	r := d.replicator
+	_, isKnown := d.entry()
+	if isKnown && d.refusal == nil {
+		if err := d.file.Tidy(); err != nil && !errors.Is(err, dbfile.ErrDamaged) && !errors.Is(err, dbfile.ErrChanged) {
+			r.logger.Warn("cannot leave an idle database as one file", "error", err)
+		}
+	}
+	mark := d.file.Mark()
+	stamp, err := dbfile.StampOf(d.path)
+	d.close()
+	r.tree.Drain()
+	if err == nil && stamp.Inode == mark.Inode && d.refusal == nil && d.activity.IsUnchanged() {
+		mark.Stamp = stamp
+		r.ledger.update(d.name, func(e *entry) { e.mark, e.usedAt = mark, 0 })
+	}
+}
+
+// verify checks the next part of a large database for damage. The caller has the turn.
+func (k *keyFiles) verify() {
+	for _, d := range k.list() {
+		if d.file == nil || d.verified == 0 || k.currentPhase() != keyAwake {
+			d.setUnverified(false)
+			continue
+		}
+		if err := d.verify(verifyStep); errors.Is(err, dbfile.ErrDamaged) {
+			d.damaged(err)
+		}
+		return
+	}
+}
+
+func (d *database) setUnverified(isUnverified bool) {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	d.isUnverified = isUnverified
+}
