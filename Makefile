@@ -8,11 +8,12 @@ BENCHCOUNT ?= 3
 CHAOS_TIME ?= 60s
 PYTHON ?= python3
 MUTANT_TIME ?= 4m
+TWIN_TIME ?= 5m
 # No file is left out for having one of these.
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-sidecar bench-client bench-direct model sim chaos chaos-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-sidecar bench-client bench-direct model sim chaos chaos-mutants twin twin-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
@@ -114,6 +115,22 @@ chaos-mutants: ## chaos with nodes whose protocol is broken, MUTANT_TIME (4m) ea
 		CHAOS_EXPECT=violation CHAOS_SERVICE=$$service CHAOS_NODE_BINARY=bin/stead-$$mutant $(MAKE) --no-print-directory chaos \
 			CHAOS_TIME=$(MUTANT_TIME) CHAOS_FOLDER=$(CHAOS_FOLDER)-$$mutant >/dev/null; \
 		echo "$$mutant: $$(grep -hoE 'found, as expected:.*|no violation was found.*' $(CHAOS_FOLDER)-$$mutant/log)"; \
+	done
+
+# docs/testing.md names the other variables.
+twin: export TWIN_STEPS := $(value TWIN_STEPS)
+twin: export TWIN_SKIP := $(value TWIN_SKIP)
+twin: ## the same requests to a service with SQLite files, alone and behind sidecars under faults: TWIN_TIME (5m)
+	@cd tests/twin && go test -count=1 -v -timeout 0 -parallel 2 -run '^TestTwins$$' -twin-time $(TWIN_TIME) -twin-seed $(or $(TWIN_SEED),0) \
+		-twin-binary '$(abspath $(TWIN_BINARY))' -twin-steps "$$TWIN_STEPS" -twin-skip "$$TWIN_SKIP" $(TWIN_FLAGS)
+
+twin-mutants: ## the twin test with sidecars that are broken on purpose, at most MUTANT_TIME (4m) each: fails unless it finds them all
+	@for mutant in $${MUTANTS:-$$(go run ./tests/chaos/mutants twin)}; do \
+		go run ./tests/chaos/mutants $$mutant bin/stead-$$mutant >/dev/null || exit 1; \
+		$(MAKE) --no-print-directory twin TWIN_BINARY=bin/stead-$$mutant TWIN_TIME=$(MUTANT_TIME) \
+			TWIN_FLAGS=-twin-shrink-time=1m >bin/twin-$$mutant.log 2>&1; \
+		echo "== $$mutant"; grep -m 1 -A 100 'the shortest sequence' bin/twin-$$mutant.log | sed '1d; /fails with/q' | grep . || \
+			{ echo "no difference was found: bin/twin-$$mutant.log"; exit 1; }; \
 	done
 
 fuzz: ## every fuzz target, FUZZTIME each (60s)

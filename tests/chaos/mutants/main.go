@@ -1,7 +1,8 @@
-// Command mutants builds stead with one rule of the ownership protocol broken, for chaos runs that must find a
+// Command mutants builds stead with one rule broken, for chaos runs and twin tests that must find a
 // violation. It does not change the source files: the compiler reads modified copies (go build -overlay).
 //
-//	mutants                list the mutants
+//	mutants                list the mutants for chaos runs
+//	mutants twin           list those for the twin test
 //	mutants NAME OUTPUT    build one, and print the CHAOS_SERVICE to run it with
 package main
 
@@ -12,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -46,6 +48,15 @@ var mutants = []mutant{
 	{"responds-early", "nodesvc/internal/gate/response.go", "r.err = cmp.Or(interruption, r.passage.settle())", "r.err = cmp.Or(interruption)"},
 }
 
+var twinMutants = []mutant{
+	// A sidecar does not see that a file or directory was renamed.
+	{"ignores-renames", "nodesvc/internal/dirwatch/queue_linux.go", `case name != "":`, `case name != "" && event&unix.IN_MOVE == 0:`},
+	// A sidecar takes the response to every request with Upgrade for a tunnel, and relays it at once.
+	{"releases-upgrades", "nodesvc/internal/gate/response.go", "interruption := r.passage.silence.end()\n\tif r.err != nil {", "interruption := r.passage.silence.end()\n\tif r.err != nil || r.passage.HTTP.Header[\"Upgrade\"] != nil {"},
+	// A sidecar does not see what a request writes to the databases of other keys.
+	{"skips-other-keys", "nodesvc/sqlite/events.go", "k.changed(effect == dbfile.Write)", "if len(k.visits) > 0 || len(d.replicator.visited) == 0 {\n\t\tk.changed(effect == dbfile.Write)\n\t}"},
+}
+
 // service returns what the nodes of the run must be, see chaos.Service.
 func (m mutant) service() string {
 	if strings.HasPrefix(m.file, "nodesvc/internal/gate/") {
@@ -62,14 +73,15 @@ func main() {
 }
 
 func run(args []string) error {
-	switch len(args) {
-	case 0:
-		for _, m := range mutants {
-			fmt.Println(m.name)
-		}
+	switch {
+	case len(args) == 0:
+		list(mutants)
 		return nil
-	case 2:
-		for _, m := range mutants {
+	case len(args) == 1 && args[0] == "twin":
+		list(twinMutants)
+		return nil
+	case len(args) == 2:
+		for _, m := range slices.Concat(mutants, twinMutants) {
 			if m.name == args[0] {
 				fmt.Println(m.service())
 				return m.build(args[1])
@@ -77,7 +89,13 @@ func run(args []string) error {
 		}
 		return fmt.Errorf("there is no mutant %q", args[0])
 	default:
-		return errors.New("usage: mutants [NAME OUTPUT]")
+		return errors.New("usage: mutants [twin | NAME OUTPUT]")
+	}
+}
+
+func list(mutants []mutant) {
+	for _, m := range mutants {
+		fmt.Println(m.name)
 	}
 }
 

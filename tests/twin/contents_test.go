@@ -1,0 +1,82 @@
+//go:build linux
+
+package twin
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// compareAll compares the databases of all keys with those of the service alone: each after its node was killed, and in an export.
+func (r *trial) compareAll() error {
+	for left := slices.Clone(r.keys); len(left) > 0; {
+		if err := r.bringBack(); err != nil {
+			return err
+		}
+		n := r.primaryOf(left[0])
+		var moved []string
+		left = slices.DeleteFunc(left, func(key string) bool {
+			if r.primaryOf(key) == n {
+				moved = append(moved, key)
+			}
+			return r.primaryOf(key) == n
+		})
+		if err := r.fault(kill, n); err != nil {
+			return err
+		}
+		for _, key := range moved {
+			if err := r.compare(key, "after a fail-over from "+string(n.id), r.throughProxy(contentsOf(key).withKey(key)), nil); err != nil {
+				return err
+			}
+		}
+	}
+	if err := r.compareExport(); err != nil {
+		return err
+	}
+	return r.checkNoOtherWarnings()
+}
+
+func contentsOf(key string) call { return call{action: "contents", query: url.Values{"owner": {key}}} }
+
+// fileMode is left out for exports, whose files belong to the operator.
+var fileMode = regexp.MustCompile(`"mode": "\w+", `)
+
+func (r *trial) compareExport() error {
+	dir := r.t.TempDir()
+	defer os.RemoveAll(dir)
+	pattern := filepath.Join(dir, r.pattern)
+	output, err := exec.CommandContext(r.t.Context(), r.binary, "export", "--control", r.cluster.APIs[0], "--sqlite", pattern).CombinedOutput()
+	if err != nil && strings.Contains(string(output), r.prefix) { // not for what an earlier trial has damaged
+		return differs("export", "%v: %s", err, output)
+	}
+	for _, key := range r.keys {
+		read := contentsOf(key)
+		read.query.Set("pattern", pattern)
+		if err := r.compare(key, "in an export", read.send(r.alone.address), fileMode); err != nil {
+			return fmt.Errorf("%w\nthe export said: %s", err, output)
+		}
+	}
+	return nil
+}
+
+// compare compares the contents of a key with those of the service alone, except for what matches ignored, which may be nil.
+func (r *trial) compare(key, where string, got response, ignored *regexp.Regexp) error {
+	want := contentsOf(key).send(r.alone.address)
+	if want.status != http.StatusOK || strings.Count(want.body, `"integrity_check"`) != strings.Count(want.body, `"integrity_check": "ok"`) {
+		return fmt.Errorf("the databases of %q are damaged without a cluster: %v", key, want)
+	}
+	if ignored != nil {
+		got.body, want.body = ignored.ReplaceAllString(got.body, ""), ignored.ReplaceAllString(want.body, "")
+	}
+	if got.status != want.status || got.body != want.body {
+		return differs("contents", "key %q %s:\n  got   %v\n  alone %v", key, where, got, want)
+	}
+	return nil
+}

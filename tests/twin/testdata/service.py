@@ -1,0 +1,69 @@
+"""The service of the twin test. It knows nothing of Stead.
+
+Usage: service.py PORT PATTERN OUTSIDE
+
+GET  /habits                                    lists the habits
+POST /HABIT?owner=KEY&file=&n=&tag=&new_key=    runs one on a database of the key
+POST /contents?owner=KEY[&pattern=]             returns what the key's databases have; with a pattern, those of an export
+POST /exists?owner=KEY&file=                    returns whether the database exists
+POST /nothing                                   touches no file"""
+import json, os, stat, sys, traceback
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+from urllib.parse import parse_qsl, urlsplit
+
+from database import Database
+from habits import HABITS
+
+PORT, PATTERN, OUTSIDE = sys.argv[1:]
+
+
+def contents(d: Database) -> dict[str, Any]:
+    found = {}
+    for each in d.all_of_key():
+        if has := each.contents():
+            found[os.path.basename(each.path)] = {"mode": oct(stat.S_IMODE(os.stat(each.path).st_mode)), **has}
+    return found
+
+
+def run(action: str, query: dict[str, str]) -> Any:
+    if action == "nothing":
+        return None
+    d = Database(query.get("pattern", PATTERN), OUTSIDE, query["owner"], int(query.get("file", 0)), int(query.get("n", 0)),
+                 query.get("tag", ""), query.get("new_key", ""))
+    if action == "exists":
+        return os.path.exists(d.path) and os.path.getsize(d.path) > 0
+    result = contents(d) if action == "contents" else HABITS[action].run(d)
+    return None if isinstance(result, Database) else result
+
+
+class Handler(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_GET(self) -> None:
+        self.respond(200, [{**vars(habit), "run": None, "name": name} for name, habit in HABITS.items()])
+
+    def do_POST(self) -> None:
+        url = urlsplit(self.path)
+        try:
+            status, result = 200, run(url.path[1:], dict(parse_qsl(url.query)))
+        except Exception:
+            status, result = 500, traceback.format_exc(-3)
+        self.respond(status, result)
+
+    def respond(self, status: int, result: Any) -> None:
+        body = json.dumps(result, default=lambda _: None).encode()
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *args: Any) -> None:
+        pass
+
+
+os.umask(0o022)
+os.makedirs(OUTSIDE, exist_ok=True)
+os.makedirs(PATTERN.partition("{key}")[0], exist_ok=True)
+ThreadingHTTPServer(("127.0.0.1", int(PORT)), Handler).serve_forever()
