@@ -69,6 +69,7 @@ api/js/node_modules: api/js/package-lock.json
 # Three at a time of those that call t.Parallel, for they mostly wait.
 e2e: ## the tests that run real binaries: kill -9, restarts, real input
 	@go test -tags e2e -count=1 -timeout 20m -parallel 3 ./tests/e2e ./tests/units ./tests/install
+	@go test -tags e2e -count=1 -timeout 10m -run '^TestFossil$$' ./tests/programs -programs-writes 2
 	@$(MAKE) --no-print-directory kubernetes
 
 programs: tests/programs/testdata/node/node_modules ## Fossil, Django, Hocuspocus and Socket.IO behind sidecars, under faults: about three minutes
@@ -78,7 +79,7 @@ programs: tests/programs/testdata/node/node_modules ## Fossil, Django, Hocuspocu
 tests/programs/testdata/node/node_modules: tests/programs/testdata/node/package-lock.json
 	@echo 'installing the programs from npm, and compiling better-sqlite3'
 	@npm ci --prefix $(@D) --ignore-scripts --silent --no-audit --no-fund && \
-	npm run --prefix $@/better-sqlite3 --silent build-release >/dev/null && touch $@ || { rm -rf $@; exit 1; }
+	CXXFLAGS="$$CXXFLAGS -w" npm run --prefix $@/better-sqlite3 --silent build-release >/dev/null && touch $@ || { rm -rf $@; exit 1; }
 
 units: ## the units of docs/systemd under a systemd of their own, with each fault: a part of e2e, about a minute, root on Linux
 	@go test -tags e2e -count=1 -v -timeout 5m ./tests/units
