@@ -5,6 +5,7 @@ package programs
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -67,7 +68,12 @@ func (u fossilUsers) inClone(key string, commands ...string) (string, error) {
 	if err := os.WriteFile(filepath.Join(dir, "notes.txt"), []byte(dir+"\n"), 0o600); err != nil {
 		return "", err
 	}
-	return fossil(dir, append([]string{"clone --once " + u.url + "/" + key + " clone.fossil"}, commands...)...)
+	output, err := fossil(dir, append([]string{"clone --once " + u.url + "/" + key + " clone.fossil"}, commands...)...)
+	if err != nil && strings.Contains(err.Error(), "server says: 500") {
+		_, page := send(http.MethodGet, u.url+"/"+key+"/timeline", "") // fossil does not print the body of an error
+		err = fmt.Errorf("%w; the timeline's error: %v", err, page)
+	}
+	return output, err
 }
 
 var (
