@@ -27,7 +27,7 @@ func (s *Sidecar) openDatabases() error {
 	s.pattern = &patternCheck{pattern: pattern, logger: s.logger}
 	s.databases, err = sqlite.New(sqlite.Config{
 		Pattern: pattern, Local: local, Store: s.state, DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir),
-		Warn: s.warnings.Warn, Offer: s.offerDatabase, Logger: s.logger,
+		Warn: s.warnings.Warn, Resolve: s.warnings.End, Offer: s.offerDatabase, Logger: s.logger,
 	})
 	return err
 }

@@ -17,6 +17,8 @@ const (
 	// youthMax is for how long after the service has created a database it may go on writing to it although the key has moved away: the
 	// request that creates a tenant does not hold the tenant's slot.
 	youthMax = time.Minute
+	// warnedOfOffer is in database.warned while the operator is told that an offer has not been taken yet.
+	warnedOfOffer = "offer"
 	// offerRateMin is how many bytes that node must take each second.
 	offerRateMin = 1 << 20
 )
@@ -71,6 +73,10 @@ func (d *database) offer(ctx context.Context, c *change) error {
 		switch {
 		case err == nil:
 			d.cover(events)
+			if d.warned[warnedOfOffer] {
+				delete(d.warned, warnedOfOffer)
+				r.config.Resolve(d.path)
+			}
 			return nil
 		case errors.Is(err, dbfile.ErrBusy):
 			return err
@@ -153,7 +159,7 @@ func (d *database) dismissOffered(cause error) error {
 // offerLater tells those who wait that a file is not replicated yet.
 func (d *database) offerLater(c *change, cause error) error {
 	d.key.blame(d.key.errPending(cause))
-	if c.author == nil && d.isFirst("offer") {
+	if c.author == nil && d.isFirst(warnedOfOffer) {
 		d.replicator.warnInPlace(d.path, "the service created it for a key of another node, which cannot take it now: "+cause.Error(),
 			"the sidecar tries again; keep this node running until the file has left")
 	}

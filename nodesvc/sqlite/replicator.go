@@ -41,6 +41,8 @@ type Config struct {
 	Aside   string          // directory for files whose bytes the replicas do not have
 	// Warn tells the operator of a file whose bytes are not replicated. It is called often, and must not wait.
 	Warn func(api.FileWarning)
+	// Resolve says that the writes in a file are replicated by now, of which Warn was told while the file stayed in its place.
+	Resolve func(path string)
 	// Offer calls Adopt on the node that serves a key, and returns its error. If that node cannot be reached, the error is retryable.
 	Offer  func(context.Context, Offer) error
 	Logger *slog.Logger

@@ -1,0 +1,91 @@
+//go:build linux
+
+package sqlite
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+)
+
+// TestSignUp: a database that is created for another node's key is there before the response, also if other responses pass while it is
+// built, or if its slot moves away meanwhile.
+func TestSignUp(t *testing.T) {
+	for _, movesLate := range []bool{false, true} {
+		c := newCluster(t, "{key}.db")
+		c.move("acme", !movesLate)
+		c.here.succeed("www", func() {
+			for range 3 {
+				c.here.succeed("bob", c.here.adding("acme.db"))
+				c.move("acme", true)
+			}
+			c.here.adding("acme.db")()
+		})
+		c.there.wantRows("acme", 4)
+		c.here.wantNoWarnings()
+	}
+}
+
+// TestSignUpIsWithdrawn: a file that the service deletes again leaves nothing.
+func TestSignUpIsWithdrawn(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.move("acme", true)
+	c.here.succeed("www", c.here.adding("acme.db"))
+	c.here.succeed("www", func() { check(t, os.Remove(c.here.path("acme.db"))) })
+	c.there.wantRows("acme", 0)
+}
+
+// TestKeyOfAnotherNode: a write to a database that another node has changed or deleted is set aside. The request fails if it must have
+// made the write. Other tenants never fail for it.
+func TestKeyOfAnotherNode(t *testing.T) {
+	f := func(name string, isAlone bool, kept, left int, before func(c *cluster)) {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, "{key}.db")
+			c.move("acme", true)
+			before(c)
+			if !isAlone {
+				other := c.here.enter("bob")
+				defer func() { check(t, other.Settle(t.Context())); other.Leave() }()
+			}
+			err := c.here.request("www", c.here.adding("acme.db"))
+			if isAlone != (api.CodeOf(err) == api.CodeStateUnusable && strings.Contains(err.Error(), c.here.path("acme.db"))) {
+				t.Error(err)
+			}
+			c.here.wantKept(api.FileSetAside, "acme.db", kept)
+			c.there.wantRows("acme", left)
+		})
+	}
+	exists := func(c *cluster) {
+		c.there.succeed("acme", func() { c.there.adding("acme.db")(); c.there.adding("acme.db")() })
+	}
+	f("exists", true, 1, 2, exists)
+	f("beside another tenant", false, 1, 2, exists)
+	f("deleted after its sign-up", true, 2, 0, func(c *cluster) {
+		c.here.succeed("www", c.here.adding("acme.db"))
+		c.there.succeed("acme", func() { check(c.t, os.Remove(c.there.path("acme.db"))) })
+	})
+}
+
+// TestOpenDatabaseOfAnotherNode: a service that goes on writing fills one copy, not the disk.
+func TestOpenDatabaseOfAnotherNode(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	db := connect(t, c.here.path("ann.db"))
+	defer db.Close()
+	c.here.succeed("ann", func() { execute(t, db, insertRow) })
+	c.move("ann", true)
+	for range 3 {
+		if err := c.here.request("www", func() { execute(t, db, insertRow) }); api.CodeOf(err) != api.CodeStateUnusable {
+			t.Fatal(err)
+		}
+	}
+	c.here.Close()
+	warnings := c.here.warningsSoFar()
+	for _, w := range warnings {
+		if w.KeptAt != warnings[0].KeptAt || countRows(t, w.KeptAt) != 4 {
+			t.Fatalf("%+v", warnings)
+		}
+	}
+	c.there.wantRows("ann", 1)
+}

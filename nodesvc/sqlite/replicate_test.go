@@ -1,0 +1,231 @@
+//go:build linux
+
+package sqlite
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// TestClosedFiles: what a service does to a closed database has the same result on the next node.
+func TestClosedFiles(t *testing.T) {
+	f := func(name string, rows int, do func(t *testing.T, path, other string)) {
+		t.Run(name, func(t *testing.T) {
+			c, other := newCluster(t, "{key}.db"), filepath.Join(t.TempDir(), "other")
+			for range 3 {
+				addRow(t, other)
+			}
+			c.here.succeed("ann", c.here.adding("ann.db"))
+			c.here.succeed("ann", func() { do(t, c.here.path("ann.db"), other) })
+			c.wantReplicated("ann", rows)
+			c.here.wantNoWarnings()
+		})
+	}
+	f("renamed over", 3, func(t *testing.T, path, other string) { check(t, os.Rename(other, path)) })
+	f("copied over", 3, func(t *testing.T, path, other string) {
+		content, err := os.ReadFile(other)
+		check(t, err, os.WriteFile(path, content, 0o600))
+	})
+	f("deleted", 0, func(t *testing.T, path, _ string) { check(t, os.Remove(path)) })
+	f("deleted and created", 1, func(t *testing.T, path, _ string) {
+		addRow(t, path)
+		check(t, os.Remove(path))
+		addRow(t, path)
+	})
+	f("written by another name", 2, func(t *testing.T, path, other string) {
+		check(t, os.Rename(path, other))
+		addRow(t, other)
+		check(t, os.Rename(other, path))
+	})
+	f("linked", 4, func(t *testing.T, path, other string) {
+		check(t, os.Remove(path), os.Symlink(other, path))
+		addRow(t, path)
+	})
+}
+
+// TestLinkedDatabase: writes to the file to which a link leads are seen, also after the link was renamed.
+func TestLinkedDatabase(t *testing.T) {
+	c, target := newCluster(t, "{key}.db"), filepath.Join(t.TempDir(), "large")
+	path := c.here.path("ann.db")
+	c.here.succeed("ann", func() { check(t, os.Symlink(target, path)); addRow(t, path) })
+	c.here.succeed("ann", func() { check(t, os.Rename(path, path+"-away"), os.Rename(path+"-away", path)) })
+	c.here.restAll()
+	c.here.succeed("bob", func() { addRow(t, target) })
+	c.wantReplicated("ann", 2)
+}
+
+// TestRenamedDirectory: the databases of a key whose directory is renamed become those of the new key.
+func TestRenamedDirectory(t *testing.T) {
+	c := newCluster(t, "{key}/*.db")
+	c.here.succeed("ann", c.here.adding("ann/main.db"))
+	c.here.succeed("ann", func() {
+		check(t, os.Mkdir(c.here.path("bob"), 0o700), syscall.Rename(c.here.path("ann"), c.here.path("bob")))
+	})
+	for key, want := range map[string]int{"ann": 0, "bob": 1} {
+		c.move(key, true)
+		c.there.succeed(key, func() {
+			if got := countRows(t, c.there.path(key+"/main.db")); got != want {
+				t.Errorf("%s has %d rows, want %d", key, got, want)
+			}
+		})
+	}
+}
+
+func TestModeMoves(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	c.here.succeed("ann", func() { check(t, os.Chmod(c.here.path("ann.db"), 0o604)) })
+	c.wantReplicated("ann", 1)
+	if info, err := os.Stat(c.there.path("ann.db")); err != nil || info.Mode() != 0o604 {
+		t.Error(info.Mode(), err)
+	}
+}
+
+// TestOtherKeys: a response waits for the databases of other keys, also if its request has no key.
+func TestOtherKeys(t *testing.T) {
+	for _, key := range []string{"office", ""} {
+		c := newCluster(t, "{key}.db")
+		c.here.succeed("ann", c.here.adding("ann.db"))
+		c.here.restAll()
+		c.here.succeed(key, func() { c.here.adding("ann.db")(); c.here.adding("bob.db")() })
+		c.wantReplicated("ann", 2)
+		c.wantReplicated("bob", 1)
+	}
+}
+
+// TestUndo: the writes of a request that fails are gone before the next one, which is told by its state. Sockets end.
+func TestUndo(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	c.here.restAll()
+	first, socket := c.here.enter("ann"), c.here.enter("ann")
+	first.Leave()
+	check(t, socket.Settle(t.Context()))
+	defer socket.Leave()
+	c.refuses.Store(api.NewProblem(api.CodeTooFewInSync, ""))
+	if err := c.here.request("ann", c.here.adding("ann.db")); api.CodeOf(err) != api.CodeWriteUndone {
+		t.Fatal(err)
+	}
+	c.refuses.Store(nil)
+	<-socket.Undone()
+	next := c.here.enter("ann")
+	next.Leave()
+	if first.State() != socket.State() || next.State() <= first.State() {
+		t.Errorf("the states are %d, %d and %d", first.State(), socket.State(), next.State())
+	}
+	c.here.wantRows("ann", 1)
+	c.here.wantNoWarnings()
+}
+
+// TestUndoNewFile: a new database that cannot be replicated is kept elsewhere, unless the disk is full: each attempt would fill it further.
+func TestUndoNewFile(t *testing.T) {
+	for code, isKept := range map[api.Code]bool{api.CodeTooFewInSync: true, api.CodeStorageFull: false} {
+		c := newCluster(t, "{key}.db")
+		c.refuses.Store(api.NewProblem(code, ""))
+		if err := c.here.request("ann", c.here.adding("ann.db")); err == nil {
+			t.Errorf("%s: the request succeeds", code)
+		}
+		c.refuses.Store(nil)
+		if c.here.wantRows("ann", 0); isKept {
+			c.here.wantKept(api.FileSetAside, "ann.db", 1)
+		} else {
+			c.here.wantNoWarnings()
+		}
+	}
+}
+
+// TestJobWaitsForReplicas: no request can tell a job that its write is undone, so the write waits.
+func TestJobWaitsForReplicas(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	c.refuses.Store(api.NewProblem(api.CodeTooFewInSync, ""))
+	c.here.adding("ann.db")()
+	if err := c.here.request("ann", func() {}); api.CodeOf(err) != api.CodeOutcomeUnknown {
+		t.Fatal(err)
+	}
+	c.refuses.Store(nil)
+	c.here.wantRows("ann", 2)
+	c.wantReplicated("ann", 2)
+}
+
+// TestDamage: bytes that change without SQLite are kept and reported, and the replicas stay as they are.
+func TestDamage(t *testing.T) {
+	f := func(name string, damage func(content []byte) []byte) {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, "{key}.db")
+			path, old := c.here.path("ann.db"), time.Now().Add(-time.Hour)
+			c.here.succeed("ann", func() { addRow(t, path); check(t, os.Chtimes(path, old, old)) })
+			c.here.restAll()
+			content, err := os.ReadFile(path)
+			check(t, err, os.WriteFile(path, damage(content), 0o600))
+			if name == "bit" {
+				check(t, os.Chtimes(path, old, old))
+			}
+			c.here.wantKept(api.FileDamaged, "ann.db", -1)
+			c.here.wantRows("ann", 1)
+			c.wantReplicated("ann", 1)
+		})
+	}
+	f("garbage", func(content []byte) []byte { return append(content[:4096], bytes.Repeat([]byte{0xa5}, 4096)...) })
+	f("cut", func(content []byte) []byte { return content[:4096] })
+	f("emptied", func([]byte) []byte { return nil })
+	f("bit", func(content []byte) []byte { return bytes.Replace(content, []byte("=1000"), []byte("=9000"), 1) })
+}
+
+// TestDamageWithoutEvent is found when the key is used again.
+func TestDamageWithoutEvent(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	c.here.Close()
+	path := c.here.path("ann.db")
+	before, err := os.Stat(path)
+	content, readErr := os.ReadFile(path)
+	check(t, err, readErr, os.WriteFile(path, bytes.Replace(content, []byte("=1000"), []byte("=9000"), 1), 0o600))
+	check(t, os.Chtimes(path, time.Time{}, before.ModTime()))
+	c.here.start()
+	c.here.wantRows("ann", 1)
+	c.here.wantKept(api.FileDamaged, "ann.db", 0)
+}
+
+// TestEncrypted: the error names the file, and is none after which a client tries again. Attempts do not fill the disk.
+func TestEncrypted(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	for range 2 {
+		err := c.here.request("ann", func() { check(t, os.WriteFile(c.here.path("ann.db"), bytes.Repeat([]byte("secret"), 2000), 0o600)) })
+		if api.CodeOf(err) != api.CodeStateUnusable || !strings.Contains(err.Error(), c.here.path("ann.db")) {
+			t.Fatal(err)
+		}
+	}
+	if _, err := c.here.Enter(t.Context(), c.view.Slot([]byte("ann")), []byte("ann")); api.CodeOf(err) != api.CodeStateUnusable {
+		t.Fatal(err)
+	}
+}
+
+// TestAbandon: a process that stops does not wait for replicas that are gone. A response that did must not be sent.
+func TestAbandon(t *testing.T) {
+	c := newCluster(t, "{key}.db", func(n *testNode) { n.stalls = make(chan struct{}, 100) })
+	ctx, clientGone := context.WithCancel(t.Context())
+	visit, other, settled := c.here.enter("ann"), c.here.enter("ann"), make(chan error)
+	defer visit.Leave()
+	defer other.Leave()
+	c.here.adding("ann.db")()
+	go func() { settled <- visit.Settle(c.here.Lasting(ctx)) }()
+	<-c.stalls
+	clientGone() // changes nothing
+	c.here.Abandon()
+	if err := <-settled; api.CodeOf(err) != api.CodeOutcomeUnknown {
+		t.Errorf("the response is released with %v", err)
+	}
+	// What was sent to the replicas may have writes of all requests that were in the service.
+	if err := other.Settle(c.here.Lasting(t.Context())); err == nil || !other.Replicated() {
+		t.Errorf("another request could be sent again after %v", err)
+	}
+}

@@ -1,0 +1,40 @@
+//go:build linux
+
+package sqlite
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// TestStandby: a node that holds a replica has a file of a large database before it says that it is prepared, and only moves it when it
+// takes over. The file that the first node has served becomes its standby.
+func TestStandby(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	slot, standby := c.view.Slot([]byte("acme")), standbyDir+"/acme.db"
+	c.here.succeed("acme", func() {
+		db := connect(t, c.here.path("acme.db"))
+		defer db.Close()
+		execute(t, db, "PRAGMA page_size=65536; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
+	})
+	await(t, "the second node to be prepared", func() bool { return c.there.store.IsPrepared(slot) })
+	before, err := dbfile.StampOf(c.there.path(standby))
+	served, servedErr := dbfile.StampOf(c.here.path("acme.db"))
+	check(t, err, servedErr)
+	c.here.succeed("acme", c.here.adding("acme.db"))
+	c.wantReplicated("acme", 2)
+	if now, err := dbfile.StampOf(c.there.path("acme.db")); err != nil || now.Inode != before.Inode {
+		t.Errorf("the file was written again (%v)", err)
+	}
+	c.there.succeed("acme", c.there.adding("acme.db"))
+	await(t, "the file to leave", func() bool { _, err := os.Stat(c.here.path("acme.db")); return err != nil })
+	if now, err := dbfile.StampOf(c.here.path(standby)); err != nil || now.Inode != served.Inode {
+		t.Errorf("the standby is another file (%v)", err)
+	}
+	c.move("acme", false)
+	c.here.wantRows("acme", 3)
+	c.here.wantNoWarnings()
+	c.there.wantNoWarnings()
+}
