@@ -59,6 +59,7 @@ type Replicator struct {
 	ledger  *ledger
 	started time.Time
 
+	fence     atomic.Uint64 // see Fence
 	openFiles atomic.Int64
 	openMax   int64
 	rounds    chan struct{}      // has one for each round that runs in the background

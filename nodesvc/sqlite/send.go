@@ -14,6 +14,10 @@ import (
 func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) (version uint64, sent bool, err error) {
 	r := d.replicator
 	r.mu.Lock()
+	if d.key.isFenced() {
+		r.mu.Unlock()
+		return 0, false, errFenced
+	}
 	d.isSending = true
 	applies, isOutdated := d.applies, d.isOutdated
 	r.mu.Unlock()

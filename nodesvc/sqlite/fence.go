@@ -1,0 +1,54 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+)
+
+// errFenced is why the writes of a process with an outdated cache are set aside.
+var errFenced = errors.New("the key has changed since the service started, so the service may have saved an outdated copy from its memory")
+
+// Fence has writes set aside and undone, not replicated, if their key's state is higher than the given one. It protects keys from a
+// process that started before their files changed. With 0, it protects none.
+func (r *Replicator) Fence(state uint64) { r.fence.Store(state) }
+
+// isFenced reports whether the key's writes must not be replicated. The Replicator is locked.
+func (k *keyFiles) isFenced() bool {
+	fence := k.replicator.fence.Load()
+	return fence != 0 && k.state > fence
+}
+
+// Flush returns when every write so far has had a round, and the files of fenced keys are put back, or when ctx ends.
+func (r *Replicator) Flush(ctx context.Context) error {
+	r.tree.Drain()
+	for rounds := r.startRounds(false); len(rounds) > 0; rounds = r.startRounds(true) {
+		for _, done := range rounds {
+			select {
+			case <-done:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+		r.pause(handoverPause) // a round that fails at once must not be repeated at once
+	}
+	return nil
+}
+
+// startRounds has the changed keys worked on, and returns the channels that say when that is done.
+func (r *Replicator) startRounds(onlyFenced bool) (rounds []chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for k := range r.changed {
+		if onlyFenced && !k.isFenced() {
+			continue
+		}
+		if k.running != nil {
+			rounds = append(rounds, k.running.done)
+		}
+		if k.change != nil {
+			rounds = append(rounds, k.change.done)
+			k.start()
+		}
+	}
+	return rounds
+}
