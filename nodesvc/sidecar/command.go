@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -17,6 +18,8 @@ const (
 	outputDelay = time.Second
 	// killDelay is how long to wait for a command that was killed.
 	killDelay = 2 * time.Second
+	// groupInterval is the time between two checks for processes that the command has left. Their end causes no event here.
+	groupInterval = 20 * time.Millisecond
 )
 
 // command is a child process, with all processes in its process group.
@@ -24,6 +27,9 @@ type command struct {
 	process *os.Process
 	ended   chan struct{}
 	err     error // of Wait; written before ended is closed
+
+	terminated atomic.Bool // it was told to end
+	killed     bool
 }
 
 // startCommand starts a command in its own process group. So a Ctrl-C in the terminal reaches only the sidecar, which drains the
@@ -70,25 +76,45 @@ func (c *command) exit() error {
 	return fmt.Errorf("the command has ended: %w", c.err)
 }
 
-// stop sends SIGTERM to the process group, and SIGKILL after grace or when ctx ends. It returns when the command has ended.
-func (c *command) stop(ctx context.Context, grace time.Duration) {
-	select {
-	case <-c.ended:
-	default:
+// terminate sends SIGTERM to the process group, once. It returns when all its processes have ended, after grace, or when ctx ends.
+// If the command has ended by itself, it does nothing.
+func (c *command) terminate(ctx context.Context, grace time.Duration) {
+	if !c.terminated.Load() {
+		select {
+		case <-c.ended:
+			return
+		default:
+		}
+		c.terminated.Store(true)
 		c.signal(syscall.SIGTERM)
 	}
-	ctx, cancel := context.WithTimeout(ctx, grace)
+	c.awaitGroup(ctx, grace)
+}
+
+// stop is terminate, followed by SIGKILL. It returns when the command has ended.
+func (c *command) stop(ctx context.Context, grace time.Duration) {
+	if c.killed {
+		return // another process may have its id by now
+	}
+	c.terminate(ctx, grace)
+	c.killed = true
+	c.signal(syscall.SIGKILL) // also to processes that the command started and did not wait for
+	c.awaitGroup(context.WithoutCancel(ctx), killDelay)
+}
+
+// awaitGroup waits for the command and the processes that it has started: a shell ends at SIGTERM while its server still saves.
+func (c *command) awaitGroup(ctx context.Context, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	select {
 	case <-c.ended:
 	case <-ctx.Done():
 	}
-	c.signal(syscall.SIGKILL) // also to processes that the command started and did not wait for
-	timeout := time.NewTimer(killDelay)
-	defer timeout.Stop()
-	select {
-	case <-c.ended:
-	case <-timeout.C:
+	for ctx.Err() == nil && groupRuns(c.process.Pid) {
+		select {
+		case <-time.After(groupInterval):
+		case <-ctx.Done():
+		}
 	}
 }
 

@@ -53,6 +53,9 @@ type Config struct {
 	// Local are patterns of the files beside the databases that need not be replicated, see sqlite.ParseLocal. The sidecar warns of all
 	// other files that the service writes there. They need SQLite.
 	Local []string
+	// Caches says that the service keeps data of its databases in memory. It is then restarted before it gets a request for a key whose
+	// files the sidecar has changed since its start. It needs SQLite and Command.
+	Caches bool
 	// MemoryState says that the service returns the state of keys with its responses, for the sidecar to replicate. It needs a cluster
 	// of state managed.
 	MemoryState bool
@@ -147,6 +150,9 @@ func (c Config) Validate() error {
 		if err := validateStateListen(c.StateListen); err != nil {
 			return err
 		}
+	}
+	if c.Caches && (c.SQLite == "" || len(c.Command) == 0) {
+		return errors.New("--caches restarts the service when its databases have changed: it needs --sqlite, and the service's command after --")
 	}
 	if c.WarmReplicas && !c.MemoryState {
 		return errors.New("replicas can be kept warm only if the service returns the state of its memory (--memory-state)")

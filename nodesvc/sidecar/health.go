@@ -22,6 +22,8 @@ const (
 	// firstInterval is the time between the first two checks. It grows by a quarter up to the configured interval, so that a node
 	// registers soon after its service has started.
 	firstInterval = 50 * time.Millisecond
+	// startMax is how long a service that is restarted may take to pass a check. Until then its node counts as healthy.
+	startMax = 30 * time.Second
 )
 
 var (
@@ -42,6 +44,7 @@ type healthChecker struct {
 
 	mu      sync.Mutex
 	problem error // nil: the service is healthy
+	pauses  int   // how often pause and resume were called: odd while the service is being restarted
 	warned  bool  // about a service that has not been healthy yet
 }
 
@@ -69,12 +72,13 @@ func (c *healthChecker) run(ctx context.Context) {
 	defer ticker.Stop()
 	failed := 0
 	for {
+		pauses := c.pauseCount()
 		err := c.check(ctx)
 		if ctx.Err() != nil {
 			return
 		}
 		switch {
-		case err == nil:
+		case err == nil || pauses%2 == 1 || pauses != c.pauseCount():
 			failed = 0
 		case interval == c.interval: // before that, the service is still starting
 			failed++
@@ -154,6 +158,42 @@ func (c *healthChecker) recordResult(err error, failures int) {
 	case err != nil && c.problem == nil && failures >= c.failures:
 		c.logger.Warn("the service is unhealthy", "error", err, "failures", failures)
 		c.problem = err
+	}
+}
+
+// pause has failed checks not count until resume is called.
+func (c *healthChecker) pause() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pauses++
+}
+
+func (c *healthChecker) pauseCount() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pauses
+}
+
+// resume returns when a service that has just started passes a check. If it has not after startMax, it is unhealthy. resume
+// also returns when ended is closed.
+func (c *healthChecker) resume(ctx context.Context, ended <-chan struct{}) {
+	defer c.pause() // makes the count even
+	timeout := time.After(startMax)
+	for {
+		err := c.check(ctx)
+		if err == nil {
+			c.recordResult(nil, 0)
+			return
+		}
+		select {
+		case <-time.After(firstInterval):
+			continue
+		case <-timeout:
+			c.recordResult(err, c.failures)
+		case <-ended:
+		case <-ctx.Done():
+		}
+		return
 	}
 }
 

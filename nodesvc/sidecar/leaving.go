@@ -11,15 +11,7 @@ import (
 
 // handsOver reports whether the command has ended, and other nodes have the state. The node then hands over its slots.
 func (s *Sidecar) handsOver() bool {
-	if s.command == nil || !s.config.replicates() {
-		return false
-	}
-	select {
-	case <-s.command.ended:
-		return true
-	default:
-		return false
-	}
+	return s.command != nil && s.config.replicates() && s.command.hasEnded()
 }
 
 // endDelay is how long the end of a command may stay unnoticed after its port was closed.
@@ -37,21 +29,20 @@ func (s *Sidecar) endsNow() bool {
 	return s.handsOver()
 }
 
-// awaitHandover has a request wait until its slot is on another node, and redirects it there. If no other node can take the slot, the
-// request fails when the node stops.
+// awaitHandover has a request wait until its slot is on another node, and redirects it there.
 func (s *Sidecar) awaitHandover(w http.ResponseWriter, r *http.Request) {
-	route, hasKey := nodesvc.RouteOf(r.Context())
-	if !hasKey {
-		s.commandEnded().WriteTo(w)
-		return
-	}
-	err := s.node.HoldSlot(r.Context(), route.Key, func(held context.Context) { <-held.Done() })
-	if err == nil { // the slot is about to move, and Read returns when it has moved; or the node stops
-		err = s.node.Read(r.Context(), route.Key, func() error { return s.commandEnded() })
-	}
-	nodesvc.WriteError(w, r, err)
+	route, _ := nodesvc.RouteOf(r.Context())
+	nodesvc.WriteError(w, r, awaitMove(r.Context(), s.node, route.Key, api.NewProblem(api.CodeServiceUnhealthy, "%v", s.command.exit())))
 }
 
-func (s *Sidecar) commandEnded() *api.Problem {
-	return api.NewProblem(api.CodeServiceUnhealthy, "%v", s.command.exit())
+// awaitMove waits until the slot of a key is on another node, and returns the error that redirects a request there. It returns
+// otherwise if there is no key, or if no other node can take the slot before this one stops.
+func awaitMove(ctx context.Context, node *nodesvc.Node, key []byte, otherwise error) error {
+	if key == nil {
+		return otherwise
+	}
+	if err := node.HoldSlot(ctx, key, func(held context.Context) { <-held.Done() }); err != nil {
+		return err
+	}
+	return node.Read(ctx, key, func() error { return otherwise }) // the slot is about to move, and Read returns when it has moved
 }

@@ -16,6 +16,13 @@ func (s *Sidecar) registry() *prometheus.Registry {
 		func() float64 { return float64(s.tunnels.open.Load()) })
 	counter(registry, "stead_sidecar_tunnels_total", "Connections that changed to another protocol, such as WebSocket.",
 		func() float64 { return float64(s.tunnels.total.Load()) })
+	counter(registry, "stead_sidecar_restarts_total", "Times that the service was restarted because its memory may have had outdated copies of its databases.",
+		func() float64 {
+			if s.restarter == nil {
+				return 0
+			}
+			return float64(s.restarter.Total())
+		})
 	s.databaseMetrics(registry)
 	s.fileMetrics(registry)
 	s.memoryMetrics(registry)

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/restarts"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/memorystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -38,7 +39,8 @@ type Sidecar struct {
 	memory    *memorystate.States // nil: the service keeps nothing in memory that is replicated
 	gate      *gate.Gate          // nil: slots have no state
 	local     *localPort          // nil: slots have no state
-	command   *command            // nil: the sidecar has not started the service
+	command   *supervisor         // nil: the sidecar has not started the service
+	restarter *restarts.Restarter // of the service; nil without databases
 	tunnels   tunnelCounts
 	http      *nodesvc.Server
 	admin     *nodesvc.Server // nil: there is no admin port
@@ -96,6 +98,9 @@ func Open(config Config) (*Sidecar, error) {
 	s.http = nodesvc.NewServer(handler, s.logger)
 	s.node.ServePublic(handler)
 	s.running.Go(func() { s.checker.run(ctx) })
+	if s.restarter != nil {
+		s.running.Go(func() { s.restarter.Run(ctx) })
+	}
 	s.running.Go(s.serve)
 	s.serveAdmin()
 	s.running.Go(s.watch)
@@ -146,11 +151,10 @@ func (s *Sidecar) open() error {
 	if len(s.config.Command) == 0 {
 		return nil
 	}
-	s.command, err = startCommand(s.config.Command, s.environment(), s.config.Stdout, s.config.Stderr)
-	if err != nil {
+	s.command = newSupervisor(s.config, s.environment(), s.logger)
+	if err := s.command.start(); err != nil {
 		return errors.Join(err, s.closeLocal(), node.Close(context.Background()), s.closeState())
 	}
-	s.logger.Info("started the command", "command", s.config.Command[0], "pid", s.command.process.Pid)
 	return nil
 }
 

@@ -45,7 +45,7 @@ func (s *Sidecar) openGate() {
 		keepers = append(keepers, hooksKeeper{s.node})
 	}
 	if s.databases != nil {
-		keepers = append(keepers, databaseKeeper{s.databases, s.pattern})
+		keepers = append(keepers, s.withRestarts(databaseKeeper{s.databases, s.pattern}))
 	}
 	if s.memory != nil {
 		keepers = append(keepers, s.memory)

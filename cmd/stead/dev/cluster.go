@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -120,6 +121,9 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 	}
 	for _, p := range c.processes {
 		c.reporters.Go(func() { c.reportUnexpectedEnd(p) })
+		if p.spec.service != "" && config.Service.SQLite != "" {
+			c.reporters.Go(func() { c.followService(p) })
+		}
 	}
 	return c, nil
 }
@@ -190,6 +194,29 @@ func (c *Cluster) reportUnexpectedEnd(p *process) {
 	case <-c.stopping:
 	case <-p.ended:
 		c.printer.printf("\n%s\nto restart it: %s", p.unexpectedEnd(), p.restartLine())
+	}
+}
+
+// followService reports when a sidecar has restarted its service, and keeps the process id up to date.
+func (c *Cluster) followService(p *process) {
+	ticker := time.NewTicker(serviceInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-c.stopping:
+			return
+		case <-p.ended:
+			return
+		case <-ticker.C:
+		}
+		known := int(p.servicePID.Load())
+		if known != 0 && syscall.Kill(known, 0) == nil {
+			continue
+		}
+		if pid := childOf(p.pid()); pid != 0 && pid != known {
+			p.servicePID.Store(int64(pid))
+			c.printer.printf("%s has restarted its service, whose memory may have been outdated: pid %d", p.spec.id, pid)
+		}
 	}
 }
 

@@ -19,6 +19,8 @@ const (
 	// serviceStopTimeout is how long a service may take to end after SIGTERM. It is shorter than stopTimeout, so that the sidecar
 	// can kill all processes of the service.
 	serviceStopTimeout = 5 * time.Second
+	// serviceInterval is the time between two checks whether a sidecar has restarted its service.
+	serviceInterval = 250 * time.Millisecond
 )
 
 // Service is an HTTP server that runs on each node, behind a sidecar.

@@ -21,8 +21,9 @@ type Service interface {
 	// Stop returns when the process has ended, and what it has saved is replicated. It must not replicate what the process saves for
 	// keys whose state number is higher than known.
 	Stop(ctx context.Context, known uint64)
-	// Start starts the process again. It returns when the process accepts requests, or when it is clear that it does not.
-	Start(ctx context.Context)
+	// Start starts the process again; known is the highest state number now. It returns when the process accepts requests, or when it
+	// is clear that it does not.
+	Start(ctx context.Context, known uint64)
 }
 
 // Files are the databases of the service.

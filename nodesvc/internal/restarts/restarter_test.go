@@ -55,7 +55,7 @@ func withNode(t *testing.T, edit func(*Config), test func(*node)) {
 }
 
 func (n *node) Stop(context.Context, uint64)      { n.stops.Add(1); n.running.Store(false) }
-func (n *node) Start(context.Context)             { time.Sleep(startTime); n.running.Store(true) }
+func (n *node) Start(context.Context, uint64)     { time.Sleep(startTime); n.running.Store(true) }
 func (n *node) State() uint64                     { return n.highest.Load() }
 func (n *node) AwaitPlaced(context.Context) error { return nil }
 func (n *node) Served() int                       { return int(n.slots.Load()) }
@@ -170,6 +170,17 @@ func TestOneRestartForChangedKeys(t *testing.T) {
 		clients.Wait()
 		n.request("ann")
 		n.expectStops(time.Minute, 1)
+	})
+}
+
+func TestRestartWithoutRequests(t *testing.T) {
+	withNode(t, nil, func(n *node) {
+		for range 100 {
+			n.change("ann")
+			n.expectStops(time.Second, 0)
+		}
+		n.expectStops(quietTime, 1)
+		n.expectStops(time.Hour, 1)
 	})
 }
 

@@ -15,6 +15,9 @@ const (
 	pauseMin   = 500 * time.Millisecond
 	pauseMax   = 4 * time.Second
 	pauseReset = 30 * time.Second
+	// quietTime is after how long without a new state number a service with caches is restarted although no request waits. Its jobs
+	// cannot write to the keys that have changed before that.
+	quietTime = 5 * time.Second
 	// placedMax is how long a restart waits until the files of all slots are in place. Files that come later need another restart.
 	placedMax = time.Second
 	// drainMax is how long a restart waits for the requests in progress, or longer for the grace of sockets. After that, they have
@@ -28,6 +31,7 @@ func (r *Restarter) Run(ctx context.Context) {
 	ticker := time.NewTicker(slotsInterval)
 	defer ticker.Stop()
 	var pace pace
+	var quiet quiet
 	hadSlots := false
 	for ctx.Err() == nil && !isClosed(r.config.Stopping) {
 		select {
@@ -38,7 +42,10 @@ func (r *Restarter) Run(ctx context.Context) {
 			hadSlots = r.config.Slots.Served() > 0
 			r.restart(ctx, "the files of keys have changed under it")
 			pace.record(time.Now())
-		case <-ticker.C:
+		case now := <-ticker.C:
+			if p, state := r.current.Load(), r.config.Files.State(); r.config.Caches && state > p.known && quiet.lasts(state, now) {
+				p.wantEnd()
+			}
 			hasSlots := r.config.Slots.Served() > 0
 			if hadSlots && !hasSlots {
 				r.restart(ctx, "it has lost all its slots")
@@ -92,7 +99,7 @@ func (r *Restarter) restart(ctx context.Context, reason string) {
 		return
 	}
 	next := newProcess(r.config.Files.State()) // before the process can read a file
-	r.config.Service.Start(ctx)
+	r.config.Service.Start(ctx, next.known)
 	r.total.Add(1)
 	r.current.Store(next)
 	close(old.replaced)
@@ -112,4 +119,18 @@ func (p *pace) record(now time.Time) {
 		p.pause = 0
 	}
 	p.last, p.pause = now, min(max(2*p.pause, pauseMin), pauseMax)
+}
+
+// quiet finds out when the highest state number has stopped growing.
+type quiet struct {
+	state uint64
+	since time.Time
+}
+
+// lasts reports whether it has been called with this number for quietTime.
+func (q *quiet) lasts(state uint64, now time.Time) bool {
+	if state != q.state {
+		q.state, q.since = state, now
+	}
+	return now.Sub(q.since) >= quietTime
 }

@@ -1,0 +1,82 @@
+package sidecar
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/tests/cluster"
+)
+
+func TestCachesNeedDatabasesAndCommand(t *testing.T) {
+	f := func(pattern string, command []string, want string) {
+		t.Helper()
+		config := testConfig(newTestControl(), "127.0.0.1:1")
+		config.Caches, config.SQLite, config.Command, config.Node.DataDir = true, pattern, command, t.TempDir()
+		if got := fmt.Sprint(config.Validate()); !strings.Contains(got, want) {
+			t.Errorf("%q, %q: %s", pattern, command, got)
+		}
+	}
+	f("{key}.db", []string{"app"}, "<nil>")
+	f("{key}.db", nil, "the service's command")
+	f("", []string{"app"}, "it needs --sqlite")
+}
+
+// TestRestartKeepsTheNodeHealthy: failed checks do not count during a restart. An end of the new process ends the sidecar, as that of
+// the first would.
+func TestRestartKeepsTheNodeHealthy(t *testing.T) {
+	t.Setenv(role, "service")
+	upstream := cluster.FreeAddress(t)
+	config := testConfig(newManagedControl(t), upstream)
+	config.Node.DataDir, config.SQLite, config.HealthFailures = t.TempDir(), filepath.Join(t.TempDir(), "{key}.db"), 1
+	config.Command = []string{"sh", "-c", `sleep 0.5; exec "$@"`, "sh", os.Args[0], upstream}
+	config.Stdout = io.Discard
+	sidecar := openSidecar(t, config)
+	<-sidecar.checker.passed
+	restarted := make(chan struct{})
+	go func() {
+		defer close(restarted)
+		restartedService{sidecar}.Stop(t.Context(), 0)
+		restartedService{sidecar}.Start(t.Context(), 0)
+	}()
+	for done := false; !done; {
+		select {
+		case <-restarted:
+			done = true
+		case <-time.After(10 * time.Millisecond):
+		}
+		if healthy, failed := sidecar.checker.healthy(t.Context()), sidecar.Err(); healthy != nil || failed != nil {
+			t.Errorf("health: %v, failure: %v", healthy, failed)
+		}
+	}
+	_, _ = try(http.MethodGet, upstream, "/exit", nil)
+	if <-sidecar.Done(); !strings.Contains(sidecar.Err().Error(), "exit status 7") {
+		t.Error(sidecar.Err())
+	}
+}
+
+// TestStopWaitsForTheGroup: a shell ends at SIGTERM while the server that it has started still saves.
+func TestStopWaitsForTheGroup(t *testing.T) {
+	saved := filepath.Join(t.TempDir(), "saved")
+	ready, output, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ready.Close()
+	defer output.Close()
+	const script = `(trap 'sleep 0.3; touch "$1"; exit' TERM; echo; while :; do sleep 0.05; done) & wait`
+	started, err := startCommand([]string{"sh", "-c", script, "sh", saved}, nil, output, output)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _ = ready.Read(make([]byte, 1))
+	started.stop(t.Context(), time.Minute)
+	if _, err := os.Stat(saved); err != nil {
+		t.Error(err)
+	}
+}

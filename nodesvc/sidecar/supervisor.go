@@ -1,0 +1,71 @@
+package sidecar
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+// supervisor runs the command of the service. The command may be stopped and started again; any other end of it is final.
+type supervisor struct {
+	launch func() (*command, error)
+	logger *slog.Logger
+	name   string
+
+	ended chan struct{} // closed when the command has ended by itself, or could not be started again
+	err   error         // why; written before ended is closed
+	end   sync.Once
+
+	current *command // start and stop are never called at the same time
+}
+
+// newSupervisor returns a supervisor that has not started its command.
+func newSupervisor(config Config, environment []string, logger *slog.Logger) *supervisor {
+	return &supervisor{
+		launch: func() (*command, error) {
+			return startCommand(config.Command, environment, config.Stdout, config.Stderr)
+		},
+		logger: logger, name: config.Command[0], ended: make(chan struct{}),
+	}
+}
+
+// start starts the command, for the first time or after stop.
+func (s *supervisor) start() error {
+	started, err := s.launch()
+	if err != nil {
+		s.fail(err)
+		return err
+	}
+	s.current = started
+	s.logger.Info("started the command", "command", s.name, "pid", started.process.Pid)
+	go func() {
+		if <-started.ended; !started.terminated.Load() {
+			s.fail(started.exit())
+		}
+	}()
+	return nil
+}
+
+func (s *supervisor) fail(err error) {
+	s.end.Do(func() {
+		s.err = err
+		close(s.ended)
+	})
+}
+
+// hasEnded reports whether the command has ended for good.
+func (s *supervisor) hasEnded() bool {
+	select {
+	case <-s.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// exit returns why the command has ended for good. It must have ended.
+func (s *supervisor) exit() error { return s.err }
+
+// stop ends the command, see command.stop. That does not count as an end for good.
+func (s *supervisor) stop(ctx context.Context, grace time.Duration) { s.current.stop(ctx, grace) }
