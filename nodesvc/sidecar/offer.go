@@ -21,7 +21,7 @@ import (
 
 // offerPath is where a sidecar gets the databases that the services of other nodes have created for its keys, see sqlite.Offer. The
 // body is the database; without one, the service has deleted it again. The parameters are key_hex, file, and in hexadecimal digits sum,
-// base, unconfirmed and mode.
+// base, mode and any number of unconfirmed.
 const offerPath = nodesvc.InternalPrefix + "offer"
 
 // problemSizeMax is how many bytes of another node's error are read.
@@ -65,8 +65,11 @@ func (s *Sidecar) offerDatabase(ctx context.Context, offer sqlite.Offer) error {
 
 func offerRequest(ctx context.Context, node string, offer sqlite.Offer) (*http.Request, error) {
 	query := url.Values{"key_hex": {hex.EncodeToString(offer.Key)}, "file": {offer.File}}
-	for name, number := range map[string]uint64{"sum": offer.Sum, "base": offer.Base, "unconfirmed": offer.Unconfirmed, "mode": uint64(offer.Mode)} {
+	for name, number := range map[string]uint64{"sum": offer.Sum, "base": offer.Base, "mode": uint64(offer.Mode)} {
 		query.Set(name, strconv.FormatUint(number, 16))
+	}
+	for _, sum := range offer.Unconfirmed {
+		query.Add("unconfirmed", strconv.FormatUint(sum, 16))
 	}
 	return http.NewRequestWithContext(ctx, http.MethodPut, node+offerPath+"?"+query.Encode(), nil)
 }
@@ -149,10 +152,17 @@ func parseOffer(r *http.Request) (offer sqlite.Offer, err error) {
 		return offer, err
 	}
 	var mode uint64
-	for name, number := range map[string]*uint64{"sum": &offer.Sum, "base": &offer.Base, "unconfirmed": &offer.Unconfirmed, "mode": &mode} {
+	for name, number := range map[string]*uint64{"sum": &offer.Sum, "base": &offer.Base, "mode": &mode} {
 		if *number, err = strconv.ParseUint(r.URL.Query().Get(name), 16, 64); err != nil {
 			return offer, api.NewProblem(api.CodeInvalid, "%s is no hexadecimal number", name).InField(name)
 		}
+	}
+	for _, text := range r.URL.Query()["unconfirmed"] {
+		sum, err := strconv.ParseUint(text, 16, 64)
+		if err != nil {
+			return offer, api.NewProblem(api.CodeInvalid, "unconfirmed is no hexadecimal number").InField("unconfirmed")
+		}
+		offer.Unconfirmed = append(offer.Unconfirmed, sum)
 	}
 	offer.Mode = fs.FileMode(mode).Perm()
 	return offer, nil

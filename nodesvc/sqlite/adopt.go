@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -19,6 +20,8 @@ const (
 	youthMax = time.Minute
 	// warnedOfOffer is in database.warned while the operator is told that an offer has not been taken yet.
 	warnedOfOffer = "offer"
+	// unconfirmedMax is how many offers in a row are remembered that may have been taken.
+	unconfirmedMax = 200
 	// offerRateMin is how many bytes that node must take each second.
 	offerRateMin = 1 << 20
 )
@@ -35,8 +38,9 @@ type Offer struct {
 	Sum     uint64         // of Content, see dbfile.SumOf
 	Mode    fs.FileMode
 	// The key's node takes the offer only if it has what the service has gone on from. Base is the sum of that, or 0 if there was no such
-	// database. Unconfirmed is the sum of an offer since then whose outcome is not known.
-	Base, Unconfirmed uint64
+	// database. Unconfirmed are the sums of the offers since then whose outcome is not known.
+	Base        uint64
+	Unconfirmed []uint64
 }
 
 // Adopt makes an offered database the key's, on all replicas. The error is api.CodePrecondition if the key has another one.
@@ -47,7 +51,7 @@ func (r *Replicator) Adopt(ctx context.Context, offer Offer) error {
 		if stored != nil {
 			sum, err = dbfile.SumOf(stored)
 		}
-		if err == nil && sum != offer.Sum && sum != offer.Base && (sum != offer.Unconfirmed || sum == 0) {
+		if err == nil && sum != offer.Sum && sum != offer.Base && !slices.Contains(offer.Unconfirmed, sum) {
 			err = api.NewProblem(api.CodePrecondition, "the key's database has changed, or was deleted")
 		}
 		return stored != nil || offer.Content != nil, err
@@ -112,13 +116,15 @@ func (d *database) offerOnce() error {
 			return err
 		}
 	}
-	if offer.Content != nil || e.mark.Sum != 0 || d.offered != 0 {
-		d.offered = max(offer.Sum, 1)
+	if offer.Content != nil || e.mark.Sum != 0 || len(d.offered) > 0 {
 		if err := r.sendOffer(offer); err != nil {
+			if !slices.Contains(d.offered, offer.Sum) && len(d.offered) < unconfirmedMax {
+				d.offered = append(d.offered, offer.Sum)
+			}
 			return errors.Join(err, checkOf(changes))
 		}
 	}
-	if d.offered = 0; isMissing {
+	if d.offered = nil; isMissing {
 		d.forget()
 		return nil
 	}
@@ -159,7 +165,7 @@ func (d *database) dismissOffered(cause error) error {
 // offerLater tells those who wait that a file is not replicated yet.
 func (d *database) offerLater(c *change, cause error) error {
 	d.key.blame(d.key.errPending(cause))
-	if c.author == nil && d.isFirst(warnedOfOffer) {
+	if c.isAnonymous && d.isFirst(warnedOfOffer) {
 		d.replicator.warnInPlace(d.path, "the service created it for a key of another node, which cannot take it now: "+cause.Error(),
 			"the sidecar tries again; keep this node running until the file has left")
 	}

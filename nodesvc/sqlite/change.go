@@ -1,6 +1,8 @@
 package sqlite
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -39,25 +41,26 @@ type change struct {
 	hasWrites   bool
 	wasTried    bool // a round has left it to a later one
 	isUnclaimed bool // no request for the key was waiting for its response at one of the events
-	isCrossing  bool // at a write there were requests, but none for the key
-	// author is the key of all requests that were in the service at the writes. It is nil if there were none, or if isShared.
-	author   *keyFiles
-	isShared bool
+	hadVisits   bool // there were requests at a write
+	isCrossing  bool // and none for the key
+	isAnonymous bool // there were none at a write, or some for several keys
+	// authors are the keys that had all requests in the service at one of the other writes.
+	authors []*keyFiles
 }
 
 // changed records an event. The Replicator is locked.
 func (k *keyFiles) changed(isWrite bool) {
 	r := k.replicator
 	r.clock++
-	c := &change{last: r.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0}
+	c := change{last: r.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0}
 	if isWrite {
-		c.isCrossing, c.isShared = len(k.visits) == 0 && len(r.visited) > 0, len(r.visited) > 1
-		for visited := range r.visited {
-			c.author = visited
-			break
-		}
+		c.hadVisits, c.isAnonymous = len(r.visited) > 0, len(r.visited) != 1
+		c.isCrossing = c.hadVisits && len(k.visits) == 0
 	}
-	k.queue(c)
+	if isWrite && !c.isAnonymous {
+		c.authors = slices.Collect(maps.Keys(r.visited))
+	}
+	k.queue(&c)
 }
 
 // queue adds a change to those that the next round works on. The Replicator is locked.
@@ -68,12 +71,12 @@ func (k *keyFiles) queue(more *change) {
 		k.change, k.replicator.changed[k] = c, struct{}{}
 	}
 	c.last, c.wasTried = max(c.last, more.last), false
-	c.hasWrites, c.isUnclaimed, c.isCrossing = c.hasWrites || more.hasWrites, c.isUnclaimed || more.isUnclaimed, c.isCrossing || more.isCrossing
-	c.isShared = c.isShared || more.isShared || c.author != nil && more.author != nil && c.author != more.author
-	if c.isShared {
-		c.author = nil
-	} else if more.author != nil {
-		c.author = more.author
+	c.hasWrites, c.isUnclaimed, c.hadVisits = c.hasWrites || more.hasWrites, c.isUnclaimed || more.isUnclaimed, c.hadVisits || more.hadVisits
+	c.isCrossing, c.isAnonymous = c.isCrossing || more.isCrossing, c.isAnonymous || more.isAnonymous
+	for _, author := range more.authors {
+		if !slices.Contains(c.authors, author) {
+			c.authors = append(slices.DeleteFunc(c.authors, func(k *keyFiles) bool { return len(k.visits) == 0 }), author)
+		}
 	}
 }
 
@@ -121,12 +124,11 @@ func (k *keyFiles) blame(problem *api.Problem) {
 	k.replicator.mu.Lock()
 	defer k.replicator.mu.Unlock()
 	for _, c := range []*change{k.running, k.change} {
-		if c == nil || c.author == nil {
-			continue
-		}
-		for v := range c.author.visits {
-			if v.entered < c.last {
-				v.fail(problem)
+		for i := 0; c != nil && i < len(c.authors); i++ {
+			for v := range c.authors[i].visits {
+				if v.entered < c.last {
+					v.fail(problem)
+				}
 			}
 		}
 	}

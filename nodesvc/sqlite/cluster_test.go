@@ -55,7 +55,7 @@ type testNode struct {
 func newCluster(t *testing.T, pattern string, before ...func(*testNode)) *cluster {
 	t.Helper()
 	settings := api.Settings{SlotBits: api.SlotBitsMin, Replicas: 1, Hash: api.HashSipHash24, HashKey: "000102030405060708090a0b0c0d0e0f"}
-	view, err := ring.NewView(settings, ring.NewTable("0123456789abcdef", api.SlotBitsMin, 1))
+	view, err := ring.NewView(settings, ring.NewTable("0123456789abcdef0123456789abcdef", api.SlotBitsMin, 1))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ type database struct {
 	covered       eventCounts  // the events whose writes are replicated, undone or set aside
 	mode          fs.FileMode  // that the store has; 0: not known
 	verified      uint32       // the next page to check for damage; 0: all are checked
-	offered       uint64       // the sum of what was last sent to another node, which may have taken it
+	offered       []uint64     // the sums of what was sent to another node, which may have taken it
 	kept          keptCopy
 	renamesAtOpen uint64
 	warned        map[string]bool // by reason
@@ -165,7 +165,7 @@ func (d *database) forget() {
 	d.close()
 	d.replicator.ledger.remove(d.name)
 	d.replicator.forgetForeign(d.name)
-	d.refusal, d.kept, d.offered = nil, keptCopy{}, 0
+	d.refusal, d.kept, d.offered = nil, keptCopy{}, nil
 	d.activity.Forget()
 }
 

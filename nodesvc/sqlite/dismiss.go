@@ -28,7 +28,7 @@ func (k *keyFiles) divert(ctx context.Context, c *change) (again, hasArrived boo
 	if k.phase != keyUnplaced {
 		k.invalidate(errUndone())
 	}
-	mayWait := k.slot.tenure.phase == phaseExpected && c.author == nil && !c.isShared && !r.isClosed
+	mayWait := k.slot.tenure.phase == phaseExpected && !c.hadVisits && !r.isClosed
 	r.mu.Unlock()
 	for _, d := range k.list() {
 		events := d.eventsSoFar()
