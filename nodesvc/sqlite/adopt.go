@@ -18,8 +18,6 @@ const (
 	// youthMax is for how long after the service has created a database it may go on writing to it although the key has moved away: the
 	// request that creates a tenant does not hold the tenant's slot.
 	youthMax = time.Minute
-	// warnedOfOffer is in database.warned while the operator is told that an offer has not been taken yet.
-	warnedOfOffer = "offer"
 	// unconfirmedMax is how many offers in a row are remembered that may have been taken.
 	unconfirmedMax = 200
 	// offerRateMin is how many bytes that node must take each second.
@@ -77,19 +75,17 @@ func (d *database) offer(ctx context.Context, c *change) error {
 		switch {
 		case err == nil:
 			d.cover(events)
-			if d.warned[warnedOfOffer] {
-				delete(d.warned, warnedOfOffer)
-				r.config.Resolve(d.path)
-			}
 			return nil
 		case errors.Is(err, dbfile.ErrBusy):
+			d.key.delayed(c, err)
 			return err
 		case d.key.slot.isServed():
 			return errArrived
 		case !mayPass:
 			return d.dismissOffered(err)
 		case ctx.Err() != nil || !r.pause(offerPause):
-			return d.offerLater(c, err)
+			d.key.delayed(c, err)
+			return err
 		}
 	}
 }
@@ -160,14 +156,4 @@ func (d *database) dismissOffered(cause error) error {
 		reason = reasonElsewhere + " and has not taken it: " + cause.Error()
 	}
 	return d.dismiss(dismissal{reason: reason})
-}
-
-// offerLater tells those who wait that a file is not replicated yet.
-func (d *database) offerLater(c *change, cause error) error {
-	d.key.blame(d.key.errPending(cause))
-	if c.isAnonymous && d.isFirst(warnedOfOffer) {
-		d.replicator.warnInPlace(d.path, "the service created it for a key of another node, which cannot take it now: "+cause.Error(),
-			"the sidecar tries again; keep this node running until the file has left")
-	}
-	return cause
 }

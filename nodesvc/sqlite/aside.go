@@ -51,7 +51,7 @@ type keptCopy struct {
 // lossBy returns what the operator must be told before the locked file is overwritten or removed. That is nil if the file has nothing
 // but what was replicated, or what requests have written that have failed. content is what the store has, or nil.
 func (d *database) lossBy(content *keystate.Database, reason string) (*api.FileWarning, error) {
-	if d.refusal == errSetAside {
+	if events := d.eventsSoFar(); d.refusal == errSetAside && events.unanswered == d.covered.unanswered && events.renames == d.covered.renames {
 		return nil, nil
 	}
 	changes, err := d.file.Changes(backgroundWait)
@@ -86,6 +86,9 @@ func (d *database) lossBy(content *keystate.Database, reason string) (*api.FileW
 		return d.loss(api.FileSetAside, reason, remedyWrites), nil
 	}
 }
+
+// giveUp says that what the locked file has now need not be kept any more, also if overwriting it fails halfway.
+func (d *database) giveUp() { d.covered, d.kept, d.refusal = d.eventsSoFar(), keptCopy{}, errSetAside }
 
 func (d *database) loss(kind api.FileWarningKind, reason, remedy string) *api.FileWarning {
 	return &api.FileWarning{Kind: kind, Path: d.path, Reason: reason, Remedy: remedy, Time: time.Now()}

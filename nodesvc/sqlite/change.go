@@ -100,7 +100,7 @@ func (k *keyFiles) endChange(again bool) {
 	if k.running = nil; again {
 		isAlone := k.change == nil
 		k.queue(c)
-		k.change.wasTried = isAlone
+		k.change.wasTried, k.change.began = isAlone, c.began
 	} else if k.change == nil {
 		delete(r.changed, k)
 	}

@@ -169,7 +169,7 @@ func (d *database) dismissLocked(content *keystate.Database, how dismissal) (isG
 func (d *database) keepStale(content *keystate.Database) error {
 	changes, err := d.file.Changes(backgroundWait)
 	if errors.Is(err, dbfile.ErrDamaged) || errors.Is(d.refusal, dbfile.ErrDamaged) {
-		d.kept, d.refusal = keptCopy{}, errSetAside
+		d.giveUp()
 		return d.put(content, pageSet{all: true})
 	}
 	if err != nil {

@@ -102,7 +102,7 @@ func (r *Replicator) note(path, suffix string, op dirwatch.Op) (isDatabase bool)
 	}
 	r.mu.Unlock()
 	name, isDatabase := r.nameOf(path)
-	if !isDatabase || name.Key == nil || op == dirwatch.Closed {
+	if !isDatabase || name.Key == nil || op == dirwatch.Closed { // it matters only after a write, which has brought the key into memory
 		return isDatabase
 	}
 	_, isKnown := r.ledger.get(name)

@@ -10,13 +10,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// The file of a ledger is ledgerMagic, and then records; a later one replaces an earlier one. Numbers are big-endian.
+// The file of a ledger is ledgerMagic, the kernel's boot id, and then records; a later one replaces an earlier one. Numbers are big-endian.
 //
 //	length u16 | slot u32 | length u16 | key | length u16 | file | the entry's numbers, 8 × u64, unless it was removed | CRC-32
 //
-// It is not synced: after a loss of power, the files that it describes are no more certain.
+// Neither it nor the files that it describes are synced. So after a boot, which may follow a loss of power, it vouches for no content.
 const (
 	ledgerMagic = "stead-databases\x01"
 	// outdatedMax is how many more records than entries the file may have besides as many again, before it is written afresh.
@@ -26,6 +27,7 @@ const (
 // ledgerFile is where a ledger is saved.
 type ledgerFile struct {
 	path    string
+	boot    []byte
 	file    *os.File // nil: a write has failed, and the file is written afresh later
 	records int
 	buffer  []byte
@@ -34,11 +36,13 @@ type ledgerFile struct {
 // openLedger reads a ledger, up to the first record that is incomplete.
 func openLedger(path string) (*ledger, error) {
 	l := &ledger{slots: make(map[api.Slot]map[string][]entry), saved: ledgerFile{path: path}}
+	l.saved.boot, _ = os.ReadFile("/proc/sys/kernel/random/boot_id") // if there is none, no boot is noticed
 	raw, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	raw, isLedger := bytes.CutPrefix(raw, []byte(ledgerMagic))
+	boot, raw, _ := cutField(raw)
 	for isLedger {
 		name, e, rest, ok := readLedgerRecord(raw)
 		if !ok {
@@ -46,9 +50,12 @@ func openLedger(path string) (*ledger, error) {
 		}
 		if raw = rest; e == nil {
 			l.unset(name)
-		} else {
-			l.set(name, *e)
+			continue
 		}
+		if !bytes.Equal(boot, l.saved.boot) && e.mark.Size > dbfile.SmallMax { // smaller ones are compared whenever they are opened
+			e.version, e.mark.Sum = versionUnknown, 0
+		}
+		l.set(name, *e)
 	}
 	l.rewrite()
 	return l, nil
@@ -71,7 +78,7 @@ func (l *ledger) save(name keystate.Name, e *entry) {
 func (l *ledger) rewrite() {
 	s := &l.saved
 	s.close()
-	raw := []byte(ledgerMagic)
+	raw := append(binary.BigEndian.AppendUint16([]byte(ledgerMagic), uint16(len(s.boot))), s.boot...)
 	for slot, keys := range l.slots {
 		for key, entries := range keys {
 			for i := range entries {

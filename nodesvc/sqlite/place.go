@@ -18,6 +18,9 @@ func (k *keyFiles) wake() error {
 	if err := r.config.Pattern.check(k.slot.number, k.key, "x"); err != nil {
 		return api.NewProblem(api.CodeBadKey, "%v, and the service keeps a file for each key", err)
 	}
+	if err := k.checkWatched(); err != nil {
+		return err
+	}
 	if k.currentPhase() == keyUnplaced {
 		if err := k.place(busyWait); err != nil {
 			return err
@@ -55,7 +58,7 @@ func (d *database) wake() error {
 		d.verified = 1
 	}
 	if d.file.Info().Size > dbfile.SmallMax {
-		d.file.PreferLog()
+		d.preferLog()
 		d.file.Follow()
 		d.setUnverified(true)
 		return nil // upkeep checks it
@@ -198,7 +201,6 @@ func (d *database) restore(content *keystate.Database, wrong pageSet, wait time.
 // overwrite writes content into the locked file. It removes the file instead if that is not to be overwritten and no connection has it
 // open. A connection would go on with the removed file, so for it the database is emptied.
 func (d *database) overwrite(content *keystate.Database, wrong pageSet, isKnown bool) (isGone bool, err error) {
-	events := d.eventsSoFar()
 	loss, err := d.lossBy(content, reasonInTheWay)
 	if err != nil {
 		return false, err
@@ -209,7 +211,7 @@ func (d *database) overwrite(content *keystate.Database, wrong pageSet, isKnown 
 			return false, err
 		}
 	}
-	d.covered, d.kept, d.refusal = events, keptCopy{}, errSetAside
+	d.giveUp()
 	if mayGo && !isGone {
 		if err = d.file.Remove(); !errors.Is(err, dbfile.ErrOpen) {
 			return err == nil, err
@@ -257,7 +259,7 @@ func (d *database) create(content *keystate.Database, wrong pageSet) error {
 		}
 	}
 	r.tree.Drain()
-	d.covered = d.eventsSoFar()
+	d.cover(d.eventsSoFar())
 	if d.forget(); content == nil {
 		return d.removeStandby()
 	}

@@ -32,7 +32,11 @@ func errUndone() *api.Problem {
 
 // errPending returns the error for a request whose writes are neither replicated nor undone yet.
 func (k *keyFiles) errPending(cause error) *api.Problem {
-	return api.NewProblem(api.CodeOutcomeUnknown, "what was written to the databases of key %q is not replicated yet: %v", api.Truncate(string(k.key)), cause)
+	code := api.CodeOutcomeUnknown
+	if errors.Is(cause, dbfile.ErrUnsupported) {
+		code = api.CodeStateUnusable
+	}
+	return api.NewProblem(code, "what was written to the databases of key %q is not replicated yet: %v", api.Truncate(string(k.key)), cause)
 }
 
 func isDiskFull(err error) bool {
@@ -46,7 +50,7 @@ func placeProblem(err error) *api.Problem {
 		return api.NewProblem(api.CodeStorageFull, "%v", err)
 	case errors.Is(err, dbfile.ErrBusy): // the service may be paused, or its disk slow
 		return api.NewProblem(api.CodeServiceUnhealthy, "%v; the service must end every transaction before it responds", err)
-	case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
+	case errors.Is(err, dbfile.ErrChanged) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
 		return api.NewProblem(api.CodeServiceUnhealthy, "%v", err)
 	default:
 		return api.NewProblem(api.CodeStateUnusable, "%v", err)

@@ -30,13 +30,10 @@ var (
 
 // replicate replicates what the service has committed, and reports whether there was anything.
 func (d *database) replicate(ctx context.Context, c *change, wait time.Duration) (replicated bool, err error) {
-	if err := d.replicator.tree.Check(d.path); err != nil {
-		return false, fmt.Errorf("%w: %w", dbfile.ErrUnsupported, err)
-	}
 	for range attemptsMax {
 		events := d.eventsSoFar()
 		if events.attributes == d.covered.attributes && d.isUntouched() {
-			d.covered = events
+			d.cover(events)
 			return false, nil
 		}
 		replicated, err = d.replicateOnce(ctx, c, events, wait)
@@ -137,15 +134,23 @@ func (d *database) replicateChanges(ctx context.Context, changes *dbfile.Changes
 
 // examine looks at how the service uses a database that it has written.
 func (d *database) examine() {
-	if d.file.PreferLog() {
-		d.replicator.logger.Debug("a database that is large or busy is switched to WAL mode", "path", d.path)
-	}
+	d.preferLog()
 	if d.file.IsCompared() && d.isFirst("compared") {
 		d.replicator.logger.Warn("a large database is read as a whole after each write; remove PRAGMA journal_mode from the service, or set it to WAL",
 			"path", d.path)
 	}
 	if d.file.Info().Names > 1 && d.isFirst("names") {
 		d.replicator.warnNames(d.path)
+	}
+}
+
+func (d *database) preferLog() {
+	r := d.replicator
+	if d.file.UsesLocks() {
+		r.usesLocks.Store(true)
+	}
+	if d.file.PreferLog(r.usesLocks.Load()) && !r.hasSwitched.Swap(true) {
+		r.logger.Info("a database that is large or busy is switched to WAL mode; others may follow", "path", d.path)
 	}
 }
 
@@ -170,6 +175,7 @@ func (d *database) replicateDeletion(ctx context.Context, c *change) (replicated
 	}
 	if _, replicated, err = d.send(ctx, nil, 0); err == nil {
 		d.forget()
+		dbfile.RemoveEmptyLog(d.path)
 	}
 	return replicated, err
 }
@@ -193,6 +199,10 @@ func (d *database) cover(events eventCounts) {
 		events.unanswered, events.unvisited = d.covered.unanswered, d.covered.unvisited
 	}
 	d.covered = events
+	if d.warned[warnedOfDelay] {
+		delete(d.warned, warnedOfDelay)
+		d.replicator.config.Resolve(d.path)
+	}
 }
 
 func (d *database) hasWritesOfJob() bool { return d.eventsSoFar().unvisited != d.covered.unvisited }

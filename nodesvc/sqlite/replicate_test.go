@@ -229,3 +229,27 @@ func TestAbandon(t *testing.T) {
 		t.Errorf("another request could be sent again after %v", err)
 	}
 }
+
+// TestLinkedDirectory: a key's directory may be a link, also one that leads nowhere at first.
+func TestLinkedDirectory(t *testing.T) {
+	c, target := newCluster(t, "{key}/*.db"), filepath.Join(t.TempDir(), "ann")
+	c.here.succeed("ann", func() { check(t, os.Symlink(target, c.here.path("ann"))) })
+	c.here.succeed("ann", func() { addRow(t, target+"/main.db") })
+	if files, err := c.there.store.Files(c.view.Slot([]byte("ann")), []byte("ann")); err != nil || len(files) != 1 {
+		t.Error(files, err)
+	}
+}
+
+// TestDelayedWriteIsNamed: if no request can be failed for a write that has to wait, the operator is told before the response.
+func TestDelayedWriteIsNamed(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	other := c.here.enter("bob")
+	defer other.Leave()
+	c.refuses.Store(api.NewProblem(api.CodeTooFewInSync, ""))
+	c.here.succeed("www", c.here.adding("acme.db"))
+	if warnings := c.here.warningsSoFar(); len(warnings) != 1 || warnings[0].Path != c.here.path("acme.db") {
+		t.Errorf("%+v", warnings)
+	}
+	c.refuses.Store(nil)
+	c.here.wantRows("acme", 1)
+}

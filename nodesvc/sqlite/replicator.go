@@ -59,11 +59,12 @@ type Replicator struct {
 	ledger  *ledger
 	started time.Time
 
-	fence     atomic.Uint64 // see Fence
-	openFiles atomic.Int64
-	openMax   int64
-	rounds    chan struct{}      // has one for each round that runs in the background
-	placeNow  chan chan struct{} // see AwaitPlaced
+	fence                  atomic.Uint64 // see Fence
+	usesLocks, hasSwitched atomic.Bool   // see preferLog
+	openFiles              atomic.Int64
+	openMax                int64
+	rounds                 chan struct{}      // has one for each round that runs in the background
+	placeNow               chan chan struct{} // see AwaitPlaced
 
 	ctx     context.Context // ends with Close
 	stop    context.CancelFunc

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -17,6 +18,10 @@ const (
 	backgroundWait = time.Second
 	// holdWait is how long a round waits for a slot that is changing hands, and for the node that is to take a new database.
 	holdWait = 5 * time.Second
+	// delayMax is how long writes may wait for a round that succeeds before the operator is told.
+	delayMax = 15 * time.Second
+	// warnedOfDelay is in database.warned while the operator is told of them.
+	warnedOfDelay = "delay"
 )
 
 // work runs a round for which no request holds the slot.
@@ -49,8 +54,8 @@ func (k *keyFiles) tryWork(ctx context.Context) (hasArrived bool) {
 			return true
 		}
 	}
-	if c.hasWrites && (hasArrived || api.CodeOf(err) != api.CodeNotOwner) {
-		k.blame(k.errPending(err))
+	if hasArrived || api.CodeOf(err) != api.CodeNotOwner {
+		k.delayed(c, err)
 	}
 	k.endChange(again)
 	return false
@@ -62,14 +67,16 @@ func (k *keyFiles) serve(ctx context.Context, wait time.Duration) (replicated bo
 	r := k.replicator
 	c, again := k.takeChange(), false
 	defer func() { k.endChange(again) }()
+	if err := k.checkWatched(); err != nil {
+		return false, err
+	}
 	if k.currentPhase() == keyUnplaced {
 		if isLeftAlone, err := k.leavesAlone(c); isLeftAlone || err != nil {
 			return false, err
 		}
 		if err := k.place(wait); err != nil {
-			if again = true; c.hasWrites {
-				k.blame(k.errPending(err))
-			}
+			again = true
+			k.delayed(c, err)
 			return false, err
 		}
 	}
@@ -81,7 +88,7 @@ func (k *keyFiles) serve(ctx context.Context, wait time.Duration) (replicated bo
 		}
 		if err != nil {
 			again = true
-			return replicated, k.failed(d, err)
+			return replicated, k.failed(d, c, err)
 		}
 		if again = again || d.file != nil && d.file.IsWriting(); r.openFiles.Load() > 2*r.openMax {
 			d.rest() // the key has very many databases
@@ -91,6 +98,36 @@ func (k *keyFiles) serve(ctx context.Context, wait time.Duration) (replicated bo
 	defer r.mu.Unlock()
 	k.slot.watchHandover(k.key)
 	return replicated, nil
+}
+
+// checkWatched returns a problem if writes to the key's databases would have no events.
+func (k *keyFiles) checkWatched() error {
+	r := k.replicator
+	if err := r.tree.Check(r.config.Pattern.path(k.slot.number, k.key, "x")); err != nil {
+		return api.NewProblem(api.CodeStateUnusable, "%v", err)
+	}
+	return nil
+}
+
+// delayed tells of writes that are left to a later round: the requests that must have made them, and otherwise the operator. A file that
+// is still being written, or a job that no response may depend on, gets some time.
+func (k *keyFiles) delayed(c *change, cause error) {
+	if !c.hasWrites {
+		return
+	}
+	isBusy := errors.Is(cause, dbfile.ErrBusy)
+	if !isBusy {
+		k.blame(k.errPending(cause))
+	}
+	if isUrgent := !isBusy && c.hadVisits && c.isAnonymous; !c.isUnclaimed || !isUrgent && time.Since(c.began) < delayMax {
+		return
+	}
+	for _, d := range k.list() {
+		if d.eventsSoFar().unanswered != d.covered.unanswered && d.isFirst(warnedOfDelay) {
+			k.replicator.warnInPlace(d.path, "it has writes that are not replicated yet: "+cause.Error(),
+				"the sidecar tries again; keep this node running until this warning has ended")
+		}
+	}
 }
 
 // leavesAlone reports whether all that the key has are files from before the start, which no request has asked for. They stay as they
@@ -124,14 +161,15 @@ func (k *keyFiles) committed(c *change) {
 
 // failed decides what becomes of changes that were not replicated, and returns the error for the requests that wait for them. Usually
 // they are undone. Those of a job, which could not be told, wait for the replicas instead, and so does a transaction that is still open.
-func (k *keyFiles) failed(d *database, err error) error {
+func (k *keyFiles) failed(d *database, c *change, err error) error {
 	r := k.replicator
 	var problem *api.Problem
 	mayPass := errors.As(err, &problem) && problem.Retryable() && problem.Code != api.CodeWriteUndone && k.slot.isServed()
 	if errors.Is(err, dbfile.ErrBusy) || mayPass && slices.ContainsFunc(k.list(), (*database).hasWritesOfJob) {
-		if !errors.Is(err, dbfile.ErrBusy) {
-			k.blame(k.errPending(err))
+		if errors.Is(err, dbfile.ErrBusy) && d.file != nil && d.activity.Quiet() > busyWait {
+			err = cmp.Or(d.file.KeptLocked(), err)
 		}
+		k.delayed(c, err)
 		return k.errPending(err)
 	}
 	r.stats.undone.Add(1)

@@ -175,7 +175,13 @@ func (d *database) standbyPath() string {
 	return filepath.Join(filepath.Dir(d.path), standbyDir, filepath.Base(d.path))
 }
 
-func (d *database) removeStandby() error { return dbfile.Remove(d.standbyPath(), 0) }
+func (d *database) removeStandby() error {
+	err := dbfile.Remove(d.standbyPath(), 0)
+	if d.replicator.matcher.isOfKey(d.path) {
+		_ = os.Remove(filepath.Dir(d.standbyPath())) // if it is empty: the service may want to remove the key's directory
+	}
+	return err
+}
 
 // writeStandby makes the standby equal to content, and calls then with it, locked.
 func (d *database) writeStandby(content dbfile.Content, wrong pageSet, then func(*dbfile.File) error) error {
@@ -212,13 +218,16 @@ func (d *database) moveFromStandby(content dbfile.Content, wrong pageSet, mode f
 		}
 		return file.Move(d.path)
 	})
+	if err == nil {
+		err = d.removeStandby()
+	}
 	return mark, err
 }
 
 // moveToStandby makes the locked file the standby. It has nothing that the replicas lack.
 func (d *database) moveToStandby(content *keystate.Database) (isGone bool, err error) {
 	wrong, _ := d.takeWrong()
-	d.refusal, d.kept = errSetAside, keptCopy{}
+	d.giveUp()
 	if err := d.put(content, wrong); err != nil {
 		d.setWrong()
 		return false, err

@@ -3,6 +3,7 @@ package dirwatch
 import (
 	"bytes"
 	"encoding/binary"
+	"os"
 
 	"golang.org/x/sys/unix"
 )
@@ -60,7 +61,12 @@ func (t *Tree) handle(watch int32, event uint32, name string) {
 	case dir == t.config.Root && event&(unix.IN_IGNORED|unix.IN_MOVE_SELF) != 0:
 		t.loseRoot()
 	case event&unix.IN_IGNORED != 0:
-		delete(t.dirs, watch)
+		if delete(t.dirs, watch); isWatched && t.config.Follows(dir) {
+			t.awaited[dir] = true
+		}
+	case event&unix.IN_MOVE_SELF != 0 && isWatched && isLink(dir):
+		t.unwatch(dir)
+		t.awaited[dir] = true
 	case name != "":
 		links := t.links.byTarget[target{watch, name}]
 		for _, link := range links {
@@ -89,6 +95,11 @@ func (t *Tree) handleEntry(event uint32, path string, isLinked bool) {
 	case !isDir:
 		t.config.Handle(Event{Op: op, Path: path, IsLinked: isLinked})
 	}
+}
+
+func isLink(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.Mode()&os.ModeSymlink != 0
 }
 
 func opOf(event uint32) Op {

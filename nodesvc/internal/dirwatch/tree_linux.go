@@ -33,6 +33,7 @@ type Tree struct {
 	dirs      map[int32]string
 	links     links
 	unwatched map[string]error
+	awaited   map[string]bool // links and mount points whose directories are missing: no event says when one comes
 }
 
 // New returns a Tree. The watch begins with the first call of Drain.
@@ -47,7 +48,7 @@ func New(config Config) (*Tree, error) {
 	}
 	return &Tree{
 		config: config, queue: queue, stopped: stopped, buffer: make([]byte, 64<<10),
-		dirs: make(map[int32]string), links: newLinks(), unwatched: make(map[string]error),
+		dirs: make(map[int32]string), links: newLinks(), unwatched: make(map[string]error), awaited: make(map[string]bool),
 	}, nil
 }
 
@@ -55,6 +56,10 @@ func New(config Config) (*Tree, error) {
 func (t *Tree) Drain() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.drain()
+}
+
+func (t *Tree) drain() {
 	if t.isClosed {
 		return
 	}
@@ -64,14 +69,23 @@ func (t *Tree) Drain() {
 	}
 }
 
-// Verify is Drain, and also notices what has no event: a file system that was mounted over the root, or a parent that was renamed.
+// Verify is Drain, and also notices what has no event: a file system that was mounted over the root, a parent that was renamed, and a
+// directory that has come for a symbolic link.
 func (t *Tree) Verify() {
 	t.mu.Lock()
+	defer t.mu.Unlock()
 	if t.root != nil && !t.isClosed && t.isRootReplaced() {
 		t.loseRoot()
 	}
-	t.mu.Unlock()
-	t.Drain()
+	t.drain()
+	for path := range t.awaited {
+		if _, err := os.Lstat(path); err != nil || t.isClosed {
+			delete(t.awaited, path)
+		} else if _, err := os.Stat(path); err == nil {
+			delete(t.awaited, path)
+			t.add(path, false, Created)
+		}
+	}
 }
 
 // Wait returns true when there are events, and false after Stop. It blocks a thread: Go's poller would wake up for each event.
@@ -174,7 +188,9 @@ func (t *Tree) addWatch(dir string) (int32, error) {
 func (t *Tree) add(path string, isDir bool, op Op) {
 	if !isDir && t.config.Follows(path) {
 		info, err := os.Stat(path)
-		isDir = err == nil && info.IsDir()
+		if isDir = err == nil && info.IsDir(); err != nil {
+			t.awaited[path] = true
+		}
 	}
 	switch {
 	case !isDir:

@@ -33,19 +33,22 @@ func Split(path string) (database, suffix string) {
 type Activity struct {
 	drain func()
 
-	mu        sync.Mutex
-	now       counts
-	seen      counts // by the last File that has read the database
-	lastWrite time.Time
-	writer    writer
-	log       logState
-	isLogHeld bool // a File has the current log open
-	isMuted   bool // the writes are those of a File
+	mu           sync.Mutex
+	now          counts
+	seen         counts // by the last File that has read the database
+	lastWrite    time.Time
+	writer       writer
+	log          logState
+	isCopying    bool // the database was written beside the present log, and not closed since
+	lacksJournal bool // the database was written without a journal, and no journal since
+	isLogHeld    bool // a File has the current log open
+	isMuted      bool // the writes are those of a File
 }
 
 // counts count events.
 type counts struct {
 	journaled, checkpoints, unexplained uint64 // writes to the database, by their cause
+	suspects                            uint64 // closes after what looked like a checkpoint: the last connection would have removed the log before
 	closes                              uint64 // of the database
 	journalEnds                         uint64 // events of the journal that follow a write to the database: each may be a commit
 
@@ -56,7 +59,7 @@ type counts struct {
 	indexEvents uint64 // the index was created, removed, emptied or extended
 }
 
-func (c counts) writes() uint64 { return c.journaled + c.checkpoints + c.unexplained }
+func (c counts) writes() uint64 { return c.journaled + c.checkpoints + c.unexplained + c.suspects }
 
 // writer says who writes to the database itself.
 type writer uint8
@@ -118,7 +121,7 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 	if a.writer == writerCommitting {
 		a.now.journalEnds++
 	}
-	if a.writer = writerJournal; op == dirwatch.Removed {
+	if a.writer, a.lacksJournal = writerJournal, false; op == dirwatch.Removed {
 		a.writer = writerNone
 	}
 	return Upkeep
@@ -131,7 +134,12 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 		if a.writer == writerUnknown {
 			a.writer = writerNone
 		}
-		return NoEffect
+		if !a.isCopying {
+			return NoEffect
+		}
+		a.now.suspects++
+		a.isCopying = false
+		return Upkeep
 	case dirwatch.Attributes:
 		return Upkeep
 	case dirwatch.Written:
@@ -143,7 +151,7 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 	switch {
 	case a.log != logEmpty:
 		a.now.checkpoints++
-		if a.log == logWritten {
+		if a.isCopying = true; a.log == logWritten {
 			a.log = logCopied
 		}
 		return Upkeep
@@ -152,7 +160,7 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 		a.writer = writerCommitting
 	default:
 		a.now.unexplained++
-		a.writer = writerUnknown
+		a.writer, a.lacksJournal = writerUnknown, true
 	}
 	return Write
 }
@@ -171,7 +179,7 @@ func (a *Activity) noteLog(op dirwatch.Op) Effect {
 		if a.log >= logWritten && !a.isLogHeld {
 			a.now.lostLogs++
 		}
-		a.log, a.isLogHeld = logEmpty, false
+		a.log, a.isLogHeld, a.isCopying = logEmpty, false, false
 	}
 	return Upkeep
 }
@@ -184,7 +192,7 @@ func (a *Activity) Lose() {
 	a.now.logWrites++
 	a.now.logs++
 	a.now.indexEvents++
-	a.isLogHeld, a.lastWrite = false, time.Now()
+	a.isLogHeld, a.lacksJournal, a.lastWrite = false, true, time.Now()
 }
 
 // Forget says that the file is gone whose writes were noted so far. A File that is opened later reads all pages.

@@ -3,6 +3,7 @@
 package dbfile
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"strings"
@@ -68,7 +69,8 @@ func TestHabits(t *testing.T) {
 // the end of its last connection. The service's checkpoints never wait.
 func TestOnlyNamedPagesAreRead(t *testing.T) {
 	path, c := newLogged(t)
-	c.enlarge()
+	c.do("CREATE TABLE filler AS SELECT zeroblob(?)", largeMin)
+	c.do("DROP TABLE filler")
 	c.do("PRAGMA busy_timeout=0")
 	f, replica := open(t, path), &copyOf{}
 	replica.follow(t, f)
@@ -263,4 +265,41 @@ func TestVerify(t *testing.T) {
 	if _, err := f.Verify(replica, 1, 100); !errors.Is(err, ErrDamaged) {
 		t.Fatal(err)
 	}
+}
+
+// TestCopyBesideLog: a program that overwrites a large database is no checkpoint, although the log has frames.
+func TestCopyBesideLog(t *testing.T) {
+	path, c := newLogged(t)
+	c.do("CREATE TABLE u AS SELECT 'old' AS v")
+	c.enlarge()
+	f, replica := open(t, path), &copyOf{}
+	replica.follow(t, f)
+	c.do("INSERT INTO t VALUES (2)")
+	c.do("PRAGMA wal_checkpoint(FULL)")
+	content, err := os.ReadFile(path)
+	if err = errors.Join(err, os.WriteFile(path, bytes.ReplaceAll(content, []byte("old"), []byte("new")), 0)); err != nil {
+		t.Fatal(err)
+	}
+	c.close()
+	c = c.service.connect(path, 0)
+	c.want("SELECT v FROM u", `[["new"]]`)
+	replica.follow(t, f)
+	replica.check(t, c)
+}
+
+// TestOpenTransactionWithoutJournal is not read, also after another descriptor of the file was closed.
+func TestOpenTransactionWithoutJournal(t *testing.T) {
+	path, c := newDatabase(t, "PRAGMA journal_mode=MEMORY", "PRAGMA cache_size=5")
+	c.do("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) INSERT INTO t SELECT zeroblob(3000) FROM n")
+	f, replica := open(t, path), &copyOf{}
+	replica.follow(t, f)
+	c.do("BEGIN")
+	c.do("UPDATE t SET a = randomblob(length(a))")
+	startService(t).connect(path, 0).close()
+	if _, err := f.Changes(0); !errors.Is(err, ErrBusy) {
+		t.Fatal(err)
+	}
+	c.do("COMMIT")
+	replica.follow(t, f)
+	replica.check(t, c)
 }

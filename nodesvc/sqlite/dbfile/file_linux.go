@@ -114,7 +114,7 @@ func (f *File) follow() (counts, error) {
 		f.pending.widen(extentForeign)
 	case now.journaled != seen.journaled:
 		f.pending.widen(extentAny)
-	case now.checkpoints != seen.checkpoints && isSmall:
+	case now.checkpoints != seen.checkpoints && isSmall, now.suspects != seen.suspects:
 		f.pending.widen(extentCheckpoints)
 	case f.stat.Nlink > 1 && now.checkpoints == seen.checkpoints && f.stat.Mtim.Nano() != f.accepted.Written:
 		f.pending.widen(extentForeign) // by its other name
@@ -142,7 +142,7 @@ func (f *File) Follow() (isUrgent bool) {
 
 // awaitLog creates the next log of a large database, as SQLite would. So the File has it open, however briefly it exists.
 func (f *File) awaitLog() {
-	if f.stat.Size <= SmallMax || f.wal.log != nil {
+	if f.stat.Size < largeMin || f.wal.log != nil {
 		return
 	}
 	if h, err := f.readHeader(); err == nil && h.wal && !f.replaced() && createBeside(f.path+logSuffix, f.db) == nil {
@@ -190,7 +190,10 @@ func (f *File) PageSize() int {
 }
 
 // IsOpenElsewhere reports whether another process has the database open. It may be false if that process is another user's.
-func (f *File) IsOpenElsewhere() bool { return isOpenElsewhere(f.db) }
+func (f *File) IsOpenElsewhere() bool {
+	isOpen, _ := isOpenElsewhere(f.db)
+	return isOpen
+}
 
 // IsWriting reports whether a transaction was open at the last call of Changes that can commit without another event.
 func (f *File) IsWriting() bool {
@@ -219,7 +222,7 @@ func (f *File) Close() error {
 		f.activity.Lose()
 	}
 	f.wal.close()
-	f.activity.update(func() { f.activity.isMuted = false })
+	f.activity.update(func() { f.activity.isMuted, f.activity.isCopying = false, false })
 	db := f.db
 	f.db = nil
 	return db.Close()

@@ -114,6 +114,14 @@ func (f *File) lockLog() (err error) {
 	return nil
 }
 
+// KeptLocked returns an error with the remedy if a connection has the database to itself, and is in no transaction with a journal.
+func (f *File) KeptLocked() error {
+	if f.isKeptLocked() {
+		return fmt.Errorf("%s: %w", f.name, errExclusive)
+	}
+	return nil
+}
+
 // isKeptLocked reports whether a connection has the database to itself without being in a transaction.
 func (f *File) isKeptLocked() bool {
 	s := snapshot{file: f}

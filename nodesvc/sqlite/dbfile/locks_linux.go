@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -74,13 +75,26 @@ func lockDatabase(db *os.File) error {
 }
 
 // isOpenElsewhere reports whether the file is open besides this descriptor: only then does the kernel refuse a write lease. Locks do not
-// show idle connections with a rollback journal. If the process may not take a lease, the result is false.
-func isOpenElsewhere(db *os.File) bool {
+// show idle connections with a rollback journal. Only the file's owner and root can know.
+func isOpenElsewhere(db *os.File) (isOpen, isKnown bool) {
+	err := tryLease(db)
+	var s unix.Stat_t
+	if err == unix.EACCES && os.Geteuid() == 0 && unix.Fstat(int(db.Fd()), &s) == nil { // the root of a container acts as the owner
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		_ = unix.Setfsuid(int(s.Uid)) // for this thread; it reports no errors
+		err = tryLease(db)
+		_ = unix.Setfsuid(0)
+	}
+	return err == unix.EAGAIN, err == nil || err == unix.EAGAIN
+}
+
+func tryLease(db *os.File) error {
 	_, err := unix.FcntlInt(db.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
 	if err == nil {
 		_, _ = unix.FcntlInt(db.Fd(), unix.F_SETLEASE, unix.F_UNLCK) // cannot fail for a lease that is held
 	}
-	return errors.Is(err, unix.EAGAIN)
+	return err
 }
 
 // retry calls f until it returns something else than errLocked. After wait it returns ErrBusy.

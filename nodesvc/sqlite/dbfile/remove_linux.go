@@ -66,6 +66,14 @@ func (f *File) Move(to string) error {
 	return nil
 }
 
+// RemoveEmptyLog removes the empty log that a File has created for a database, if the database is gone.
+func RemoveEmptyLog(path string) {
+	log, err := os.Lstat(path + logSuffix)
+	if _, gone := os.Lstat(path); err == nil && log.Size() == 0 && gone != nil {
+		_ = remove(path + logSuffix) // it does no harm if it stays
+	}
+}
+
 func hasContentBesides(path string) bool {
 	for _, suffix := range []string{logSuffix, journalSuffix} {
 		if info, err := os.Lstat(path + suffix); err == nil && info.Size() > 0 {
@@ -81,7 +89,11 @@ func (f *File) whileUnused(do func() error) error {
 	switch {
 	case f.replaced():
 		return ErrChanged
-	case f.hold != holdAlone || isOpenElsewhere(f.db):
+	case f.hold != holdAlone:
+		return ErrOpen
+	}
+	isOpen, isKnown := isOpenElsewhere(f.db)
+	if h, err := f.readHeader(); isOpen || !isKnown && (err != nil || !h.wal) { // in WAL mode a connection would have a lock
 		return ErrOpen
 	}
 	return do()

@@ -1,6 +1,7 @@
 package dbfile
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -80,6 +81,12 @@ func (s *snapshot) ReadPage(number uint32, dst []byte) error {
 	if from, at := s.placeOf(number); from != nil {
 		if n, err := from.ReadAt(dst, at); n < len(dst) {
 			return errors.Join(ErrChanged, ignoreEOF(err))
+		}
+		if from == s.journalFile { // the next transaction may have rewritten it, which only shows in the page's number
+			var before [4]byte
+			if _, err := from.ReadAt(before[:], at-4); err != nil || binary.BigEndian.Uint32(before[:]) != number {
+				return errors.Join(ErrChanged, ignoreEOF(err))
+			}
 		}
 		return nil
 	}
@@ -163,9 +170,9 @@ func (s *snapshot) isWriting() bool {
 		return s.frames.readRest(s.log, func(h *frameHeader) { rest = rest || h.pageCount() > 0 }) != nil || rest
 	}
 	// The connection has no journal: it has committed, or it is one that writes without.
-	isUnknown := false
-	f.activity.update(func() { isUnknown = f.activity.writer == writerUnknown })
-	return isUnknown || s.journal != nil
+	lacksJournal := false
+	f.activity.update(func() { lacksJournal = f.activity.lacksJournal })
+	return lacksJournal || s.journal != nil
 }
 
 func (s *snapshot) close() {

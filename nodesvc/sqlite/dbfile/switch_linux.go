@@ -9,7 +9,7 @@ import (
 
 // A database keeps its kind of journal, unless a rollback journal costs too much: then the File does what PRAGMA journal_mode=WAL does.
 const (
-	// largeMin is the size from which a database always gets a log, in bytes. With a rollback journal all pages are read after each commit.
+	// largeMin is the size from which reading all pages after a commit is worth avoiding even once, in bytes.
 	largeMin = 32 << 20
 	// busyCommits within busyTime, by connections that stay open, make a database busy. A log saves each commit two syncs.
 	busyCommits = 20
@@ -42,8 +42,9 @@ func (h *habits) isBusy(closes uint64) bool {
 
 // PreferLog switches a database with a rollback journal to WAL mode if it is large, or busy while the service keeps it open. It does not
 // wait for transactions, and leaves the database alone if the service has chosen its kind of journal. Open connections follow with their
-// next transaction. The caller calls it when it has opened the File, and after each commit that it has accepted.
-func (f *File) PreferLog() (switched bool) {
+// next transaction. The caller calls it when it has opened the File, and after each commit that it has accepted. othersUseLocks says
+// that UsesLocks was true of other databases of the service.
+func (f *File) PreferLog(othersUseLocks bool) (switched bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	h := &f.habits
@@ -52,7 +53,8 @@ func (f *File) PreferLog() (switched bool) {
 	}
 	var closes uint64
 	f.activity.update(func() { closes = f.activity.now.closes })
-	if isBusy := h.isBusy(closes); f.stat.Size < largeMin && !(h.usesLocks && (isBusy || f.stat.Size > SmallMax)) {
+	pays := h.isBusy(closes) || f.stat.Size > SmallMax
+	if mayHaveLog := h.usesLocks || othersUseLocks && f.stat.Size >= largeMin; !pays || !mayHaveLog {
 		return false
 	}
 	if header, err := f.readHeader(); err != nil || header.wal {
@@ -66,6 +68,13 @@ func (f *File) PreferLog() (switched bool) {
 	f.unlock()
 	f.awaitLog()
 	return h.hadLog
+}
+
+// UsesLocks reports whether the service was seen to use SQLite's usual locks on the database. Without them it cannot use a log.
+func (f *File) UsesLocks() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.habits.usesLocks
 }
 
 func (f *File) switchToLog() error {

@@ -30,7 +30,7 @@ func TestPreferLog(t *testing.T) {
 				c.do("COMMIT")
 				replica.follow(t, file)
 				file.habits.since = time.Now() // however slow the machine is
-				file.PreferLog()
+				file.PreferLog(false)
 			}
 			c.want("PRAGMA journal_mode", `[["`+want+`"]]`)
 			replica.check(t, c)

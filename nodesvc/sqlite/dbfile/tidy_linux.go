@@ -20,7 +20,7 @@ func (f *File) Tidy() error {
 }
 
 func (f *File) tidy() error {
-	if !hasBesides(f.path) || isOpenElsewhere(f.db) || f.replaced() || lockDatabase(f.db) != nil {
+	if !hasBesides(f.path) || f.IsOpenElsewhere() || f.replaced() || lockDatabase(f.db) != nil {
 		return nil
 	}
 	f.hold = holdAlone

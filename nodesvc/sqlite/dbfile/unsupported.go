@@ -38,6 +38,9 @@ func Remove(string, time.Duration) error { return errLinux }
 // SetOwner returns ErrUnsupported.
 func SetOwner(*os.File, fs.FileInfo, fs.FileMode) error { return errLinux }
 
+// RemoveEmptyLog does nothing.
+func RemoveEmptyLog(string) {}
+
 // Sync returns ErrUnsupported.
 func Sync(string) error { return errLinux }
 
@@ -54,6 +57,8 @@ func (*File) Tidy() error                                    { return errLinux }
 func (*File) Close() error                                   { return errLinux }
 func (*File) Accept(*Changes)                                {}
 func (*File) PageSize() int                                  { return 0 }
+func (*File) UsesLocks() bool                                { return false }
+func (*File) KeptLocked() error                              { return nil }
 func (*File) Forget()                                        {}
 func (*Changes) AreIn(Content) (bool, error)                 { return false, errLinux }
 func (*Changes) AreWhole() bool                              { return false }
@@ -63,7 +68,7 @@ func (*File) Replaced() bool                                 { return false }
 func (*File) IsOpenElsewhere() bool                          { return false }
 func (*File) IsWriting() bool                                { return false }
 func (*File) IsCompared() bool                               { return false }
-func (*File) PreferLog() bool                                { return false }
+func (*File) PreferLog(bool) bool                            { return false }
 func (*File) Info() Info                                     { return Info{} }
 func (*File) Mark() Mark                                     { return Mark{} }
 func (*Changes) Numbers() []uint32                           { return nil }
