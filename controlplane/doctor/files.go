@@ -78,10 +78,14 @@ func FileFindings(node api.Node) []Finding {
 	return r.findings
 }
 
-// fileName says where the service had a file, and where its bytes are.
+// fileName says where the bytes of a file are. Nobody must take the service's own file for a copy that may be deleted.
 func fileName(w api.FileWarning) string {
-	if w.KeptAt == "" {
+	switch {
+	case w.KeptAt == "" && w.Kind == api.FileSetAside:
+		return w.Path + " (still in its place, do not delete it: " + w.Reason + ")"
+	case w.KeptAt == "" || w.KeptAt == w.Path:
 		return w.Path
+	default:
+		return w.KeptAt + " (a copy of " + w.Path + ")"
 	}
-	return w.Path + " (kept at " + w.KeptAt + ")"
 }

@@ -31,6 +31,6 @@ func TestCheckFiles(t *testing.T) {
 			{Kind: api.FileUnmatched, Path: "/d/a\x1b.png", Remedy: "use --local"}, {Kind: api.FileUnmatched, Path: "/d/b.png", Remedy: "use --local"},
 			{Kind: api.FileSetAside, Path: "/d/ann.db", KeptAt: "/aside/ann.db.1", Remedy: "import it"},
 		},
-	}, "[{warn files node n2 has 1 file set aside, with writes that are not replicated: /d/ann.db (kept at /aside/ann.db.1) import it} "+
+	}, "[{warn files node n2 has 1 file set aside, with writes that are not replicated: /aside/ann.db.1 (a copy of /d/ann.db) import it} "+
 		`{warn files node n2 has more than 1000 files that no pattern covers, and that no other node has: /d/a\x1b.png, /d/b.png, and others use --local}]`)
 }

@@ -34,6 +34,9 @@ func (s *Sidecar) offerDatabase(ctx context.Context, offer sqlite.Offer) error {
 	if !isServed {
 		return api.NewProblem(api.CodeOwnerDown, "no node serves the key")
 	}
+	if primary.ID == s.node.ID() { // its own offer would wait for the round that has made it
+		return api.NewProblem(api.CodeSlotMoving, "the key is on its way to this node, or away from it")
+	}
 	security := s.config.Node.Security
 	request, err := offerRequest(ctx, security.Scheme()+"://"+primary.Address, offer)
 	if err != nil {

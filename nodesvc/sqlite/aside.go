@@ -26,9 +26,10 @@ const (
 
 // What to do about it.
 const (
-	remedyWrites = "write a database only in a request for its key, or in an alarm; copy what you need from the file, then delete it"
+	remedyWrites = "write a database only in a request for its key, or in an alarm; take what you need from the copy, then delete the copy"
 	remedyImport = "stead import brings it into the cluster; --local declares it as a file that may stay behind"
-	remedyCheck  = "copy what you need from the file, then delete it"
+	remedyCheck  = "take what you need from the copy, then delete the copy"
+	remedyUnseen = "after a crash, these are usually the writes of requests that got an error; " + remedyCheck
 	remedyDamage = "find out what has changed the file, which may be the disk; then delete the copy"
 )
 
@@ -77,7 +78,7 @@ func (d *database) lossBy(content *keystate.Database, reason string) (*api.FileW
 			"path", d.path)
 		return nil, nil
 	case d.refusal == errUnseen:
-		return d.loss(api.FileSetAside, errUnseen.Error(), remedyCheck), nil
+		return d.loss(api.FileSetAside, errUnseen.Error(), remedyUnseen), nil
 	case d.hasOnlyFailedWrites() && (isKnown && !e.isOffered || isDiskFull(d.refusal)):
 		return nil, nil
 	case d.refusal != nil:
@@ -99,7 +100,8 @@ func (d *database) hasOnlyFailedWrites() bool {
 	r := d.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return d.events.all != d.covered.all && d.events.unanswered == d.covered.unanswered && !r.crossesKeys
+	now, before := d.events, d.covered
+	return now.all != before.all && now.unanswered == before.unanswered && now.doubtful == before.doubtful && !r.crossesKeys
 }
 
 // wasInterrupted reports whether a large file was last written when the former process ended. To keep a copy after each crash could

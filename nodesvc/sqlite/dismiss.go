@@ -89,7 +89,8 @@ func (d *database) dismiss(how dismissal) error {
 			return nil
 		}
 	case err != errLater && !errors.Is(err, dbfile.ErrChanged) && (!errors.Is(err, dbfile.ErrBusy) || how.isLast) && d.isFirst(err.Error()):
-		d.replicator.warnInPlace(d.path, "it may have writes that are not replicated, and cannot be set aside: "+err.Error(), remedyCheck)
+		d.replicator.warnInPlace(d.path, "it may have writes that are not replicated, and cannot be set aside: "+err.Error(),
+			"remove that cause, and keep this node running until this warning has ended")
 		fallthrough
 	case errors.Is(err, dbfile.ErrBusy) || errors.Is(err, dbfile.ErrUnsupported):
 		if events.unanswered != d.covered.unanswered {

@@ -30,6 +30,7 @@ type directory struct {
 	unmatched   map[string]bool     // paths that were written, and are not reported yet
 	logged      map[*database]bool  // whose logs or journals were written, and are not followed yet
 	stock       []Found             // the databases that were there at the start; nil afterwards
+	orphans     []orphan            // see findOrphans
 	lastDeleted time.Time           // when the service has deleted a database last
 }
 
@@ -116,7 +117,7 @@ func (r *Replicator) note(path, suffix string, op dirwatch.Op) (isDatabase bool)
 		return true
 	}
 	d = r.slot(name.Slot).key(name.Key).add(name.File)
-	if isDeletion && isServed {
+	if isDeletion && (isServed || d.key.slot.tenure.phase >= phaseArrived) { // also during a handover
 		d.events.deletions++
 		r.lastDeleted = time.Now()
 	}
@@ -153,6 +154,8 @@ func (d *database) note(suffix string, op dirwatch.Op) {
 		if d.events.unanswered++; len(k.visits) == 0 {
 			d.events.unvisited++
 		}
+	} else if effect == dbfile.Write && len(d.replicator.visited) > 1 && time.Since(k.lastEntered) > answerWait {
+		d.events.doubtful++
 	}
 	switch {
 	case suffix != "":
@@ -233,10 +236,13 @@ func (r *Replicator) directoryMoved(dir string) {
 
 // rootLost has all databases put back: the service has not deleted them.
 func (r *Replicator) rootLost() {
-	r.logger.Error("the directory of the databases was removed or replaced; they are put back", "path", r.config.Pattern.Root())
+	r.logger.Error("the directory of the databases was removed or replaced; they are put back. Restart the service if it keeps connections open",
+		"path", r.config.Pattern.Root())
+	orphans := r.findOrphans()
 	r.ledger.each(func(name keystate.Name, _ entry) { r.ledger.remove(name) })
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.orphans = append(r.orphans, orphans...)
 	clear(r.foreign)
 	for _, s := range r.slots {
 		s.replaced()

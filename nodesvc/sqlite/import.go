@@ -95,7 +95,7 @@ func (k *keyFiles) replace(ctx context.Context, with replacement) error {
 	d, mayHaveWrites := k.add(with.name.File), k.change != nil || k.phase != keyUnplaced
 	r.mu.Unlock()
 	if mayHaveWrites { // the replicas may lack what the service has just written
-		if _, err := k.serve(ctx, busyWait); err != nil {
+		if _, err := k.serve(r.Lasting(ctx), busyWait); err != nil {
 			return err
 		}
 	}

@@ -27,17 +27,18 @@ type keyFiles struct {
 	turn       chan struct{} // holds one while the files are being worked on
 
 	// The Replicator's lock guards these.
-	databases  []*database // in the order of their names
-	phase      keyPhase
-	generation uint64 // grows when the key becomes unplaced
-	state      uint64 // see Visit.State; 0: the key was not placed yet
-	users      int    // calls of use without release
-	visits     map[*Visit]struct{}
-	answering  int    // visits whose responses have not begun
-	commits    uint64 // how often something was replicated, or may have been
-	lastWrite  time.Time
-	lastUsed   time.Time
-	inRecent   *list.Element // nil: it has no open files
+	databases   []*database // in the order of their names
+	phase       keyPhase
+	generation  uint64 // grows when the key becomes unplaced
+	state       uint64 // see Visit.State; 0: the key was not placed yet
+	users       int    // calls of use without release
+	visits      map[*Visit]struct{}
+	answering   int       // visits whose responses have not begun
+	commits     uint64    // how often something was replicated, or may have been
+	lastEntered time.Time // by a request
+	lastWrite   time.Time
+	lastUsed    time.Time
+	inRecent    *list.Element // nil: it has no open files
 
 	next      *round  // of the responses that wait for the next replication; nil: none does
 	change    *change // that no round has taken yet

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -18,7 +19,7 @@ func (k *keyFiles) wake() error {
 	if err := r.config.Pattern.check(k.slot.number, k.key, "x"); err != nil {
 		return api.NewProblem(api.CodeBadKey, "%v, and the service keeps a file for each key", err)
 	}
-	if err := k.checkWatched(); err != nil {
+	if err := cmp.Or(k.checkWatched(), k.checkOrphans()); err != nil {
 		return err
 	}
 	if k.currentPhase() == keyUnplaced {
@@ -188,7 +189,7 @@ func (d *database) restore(content *keystate.Database, wrong pageSet, wait time.
 	} else if err != nil {
 		return err
 	}
-	if err := d.file.Lock(wait); err != nil {
+	if err := d.lock(wait); err != nil {
 		return err
 	}
 	isGone, err := d.overwrite(content, wrong, isKnown)
@@ -196,6 +197,20 @@ func (d *database) restore(content *keystate.Database, wrong pageSet, wait time.
 		return err
 	}
 	return d.create(content, pageSet{all: true})
+}
+
+// lock locks the open file. For a connection that keeps its lock between transactions it waits only once.
+func (d *database) lock(wait time.Duration) error {
+	if d.warned[warnedOfLock] {
+		if err := d.file.KeptLocked(); err != nil {
+			return err
+		}
+	}
+	err := d.file.Lock(wait)
+	if errors.Is(err, dbfile.ErrUnsupported) && wait >= busyWait && d.isFirst(warnedOfLock) {
+		d.replicator.warnInPlace(d.path, "it is outdated, and requests for its key fail: "+err.Error(), "remove that cause, and restart the service")
+	}
+	return err
 }
 
 // overwrite writes content into the locked file. It removes the file instead if that is not to be overwritten and no connection has it

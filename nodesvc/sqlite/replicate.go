@@ -200,8 +200,7 @@ func (d *database) cover(events eventCounts) {
 	}
 	d.covered = events
 	if d.warned[warnedOfDelay] {
-		delete(d.warned, warnedOfDelay)
-		d.replicator.config.Resolve(d.path)
+		d.resolve()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -252,4 +253,23 @@ func TestDelayedWriteIsNamed(t *testing.T) {
 	}
 	c.refuses.Store(nil)
 	c.here.wantRows("acme", 1)
+}
+
+// TestOrphan: a process that still has a database open after its directory has vanished would write where nobody looks.
+func TestOrphan(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	c.here.succeed("bob", c.here.adding("bob.db"))
+	file, err := os.Open(c.here.path("ann.db"))
+	check(t, err)
+	service := exec.CommandContext(t.Context(), "sleep", "60")
+	service.Stdin = file
+	check(t, service.Start(), file.Close(), os.RemoveAll(c.here.data), os.Mkdir(c.here.data, 0o700))
+	c.here.wantRows("bob", 1)
+	if _, err := c.here.Enter(t.Context(), c.view.Slot([]byte("ann")), []byte("ann")); api.CodeOf(err) != api.CodeStateUnusable {
+		t.Error("a request for the open database:", err)
+	}
+	check(t, service.Process.Kill())
+	_ = service.Wait() // it was killed
+	c.here.wantRows("ann", 1)
 }

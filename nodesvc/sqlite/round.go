@@ -20,8 +20,6 @@ const (
 	holdWait = 5 * time.Second
 	// delayMax is how long writes may wait for a round that succeeds before the operator is told.
 	delayMax = 15 * time.Second
-	// warnedOfDelay is in database.warned while the operator is told of them.
-	warnedOfDelay = "delay"
 )
 
 // work runs a round for which no request holds the slot.
@@ -174,7 +172,9 @@ func (k *keyFiles) failed(d *database, c *change, err error) error {
 	}
 	r.stats.undone.Add(1)
 	problem = undoneProblem(err)
-	if api.CodeOf(err) == "" && !errors.Is(err, dbfile.ErrDamaged) {
+	if err == errVanished {
+		r.logger.Warn("a database has vanished, and is put back", "path", d.path)
+	} else if api.CodeOf(err) == "" && !errors.Is(err, dbfile.ErrDamaged) {
 		r.logger.Error("cannot replicate a database", "path", d.path, "error", err)
 	}
 	for _, other := range k.list() {

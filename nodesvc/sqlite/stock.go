@@ -48,7 +48,7 @@ func (r *Replicator) takeStock() error {
 	}
 	if len(unknown) > 0 {
 		r.logger.Warn("the service's directory has databases that the sidecar did not put there; bring them into the cluster with stead import, "+
-			"or each is set aside when its key is used", "count", len(unknown), "pattern", r.config.Pattern)
+			"or each is set aside when its key is used", "count", len(unknown), "pattern", r.config.Pattern.String())
 	}
 	return nil
 }

@@ -88,6 +88,7 @@ func (k *keyFiles) admit() *Visit {
 		k.visits = make(map[*Visit]struct{})
 	}
 	k.visits[v], r.visited[k] = struct{}{}, struct{}{}
+	k.lastEntered = time.Now()
 	k.answering++
 	k.slot.answering++
 	return v

@@ -15,6 +15,12 @@ import (
 // unmatchedMax is how many files that match no pattern wait to be reported. Waiting leaves out those that vanish at once.
 const unmatchedMax = 10000
 
+// These are in database.warned for as long as a warning lasts.
+const (
+	warnedOfDelay = "delay" // writes wait for a round that succeeds
+	warnedOfLock  = "lock"  // a connection keeps the file from being put in place
+)
+
 // superJournal is the end of a file that SQLite keeps while it commits to several databases.
 var superJournal = regexp.MustCompile(`-mj[0-9A-F]{6}9[0-9A-F]{2}$`)
 
@@ -66,6 +72,13 @@ func isFile(path string) bool {
 // warnInPlace tells of a database with writes that are not replicated, and that stays where it is.
 func (r *Replicator) warnInPlace(path, reason, remedy string) {
 	r.config.Warn(api.FileWarning{Kind: api.FileSetAside, Path: path, Reason: reason, Remedy: remedy, Time: time.Now()})
+}
+
+// resolve ends what warnInPlace has said about the database, also in an earlier process.
+func (d *database) resolve() {
+	delete(d.warned, warnedOfDelay)
+	delete(d.warned, warnedOfLock)
+	d.replicator.config.Resolve(d.path)
 }
 
 func (r *Replicator) warnUnwatched(path string, err error) {

@@ -131,7 +131,7 @@ func (l *List) addAside(path string) bool {
 		return true
 	}
 	w := api.FileWarning{
-		Kind: api.FileSetAside, Path: path, Time: info.ModTime(),
+		Kind: api.FileSetAside, Path: path, KeptAt: path, Time: info.ModTime(),
 		Reason: "the sidecar has set this file aside; the log of that time says why",
 		Remedy: "take what you need from it, then delete it",
 	}

@@ -90,6 +90,13 @@ func StampOf(path string) (Stamp, error) {
 	return stamp, nil
 }
 
+// InodeOf returns the inode of the file to which a path leads, or 0. The path may be that of a descriptor of a deleted file.
+func InodeOf(path string) uint64 {
+	var s unix.Stat_t
+	_ = unix.Stat(path, &s)
+	return s.Ino
+}
+
 // ChangedAt returns when a file was last written, renamed or otherwise changed. Programs cannot set that time.
 func ChangedAt(path string) (time.Time, error) {
 	var s unix.Stat_t

@@ -29,6 +29,9 @@ func StampOf(string) (Stamp, error) { return Stamp{}, errLinux }
 // ChangedAt returns ErrUnsupported.
 func ChangedAt(string) (time.Time, error) { return time.Time{}, errLinux }
 
+// InodeOf returns 0.
+func InodeOf(string) uint64 { return 0 }
+
 // Create returns ErrUnsupported.
 func Create(string, fs.FileMode, Content) (Mark, error) { return Mark{}, errLinux }
 
