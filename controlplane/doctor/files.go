@@ -78,7 +78,7 @@ func FileFindings(node api.Node) []Finding {
 	return r.findings
 }
 
-// fileName says where the bytes of a file are. Nobody must take the service's own file for a copy that may be deleted.
+// fileName says where the bytes of a file are. The service's own file must not look like a copy that may be deleted.
 func fileName(w api.FileWarning) string {
 	switch {
 	case w.KeptAt == "" && w.Kind == api.FileSetAside:
