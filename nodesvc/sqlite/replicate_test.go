@@ -255,7 +255,7 @@ func TestDelayedWriteIsNamed(t *testing.T) {
 	c.here.wantRows("acme", 1)
 }
 
-// TestOrphan: a process that still has a database open after its directory has vanished would write where nobody looks.
+// TestOrphan: a process that still has a database open after its directory has vanished would write to a file that is not watched.
 func TestOrphan(t *testing.T) {
 	c := newCluster(t, "{key}.db")
 	c.here.succeed("ann", c.here.adding("ann.db"))
