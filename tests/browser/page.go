@@ -91,11 +91,16 @@ func (p *Page) Click(name string) {
 	}()
 	p.await(name, func() bool {
 		p.evaluate("("+find+")("+string(quoted)+")", &found)
-		return found.Problem == ""
+		if found.Problem != "" {
+			return false
+		}
+		for _, event := range []string{"mousePressed", "mouseReleased"} {
+			p.call("Input.dispatchMouseEvent", map[string]any{"type": event, "x": found.X, "y": found.Y, "button": "left", "clickCount": 1}, nil)
+		}
+		missed := false
+		p.evaluate("document.guardClick?.abort(), document.missedClick === true", &missed)
+		return !missed
 	})
-	for _, event := range []string{"mousePressed", "mouseReleased"} {
-		p.call("Input.dispatchMouseEvent", map[string]any{"type": event, "x": found.X, "y": found.Y, "button": "left", "clickCount": 1}, nil)
-	}
 }
 
 // Type types text into a field, instead of what it has, and presses Enter.

@@ -12,11 +12,12 @@ const fillName = "fill"
 // FillDisk leaves no free space on the disk at a directory.
 func FillDisk(t testing.TB, dir string) {
 	t.Helper()
-	file, err := os.Create(filepath.Join(dir, fillName))
+	file, err := os.OpenFile(filepath.Join(dir, fillName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
+	allocateFree(file)
 	page := make([]byte, 4096)
 	for err == nil {
 		_, err = file.Write(page)

@@ -22,3 +22,12 @@ func SmallDisk(t testing.TB, dir string, size string) {
 		}
 	})
 }
+
+// allocateFree gives an empty file the free space of its disk. That is much faster than to write it, so a process that checks the disk
+// at intervals is still taken by surprise on a busy machine.
+func allocateFree(file *os.File) {
+	var disk syscall.Statfs_t
+	if syscall.Fstatfs(int(file.Fd()), &disk) == nil {
+		_ = syscall.Fallocate(int(file.Fd()), 0, 0, int64(disk.Bavail)*int64(disk.Bsize)-1<<20) // the caller writes the rest
+	}
+}
