@@ -13,6 +13,8 @@ const (
 	changeInterval = 200 * time.Millisecond
 	// answerWait is for how long a change is left to a request for its key that is in the service.
 	answerWait = 600 * time.Millisecond
+	// jobMemory is for how long after a write without requests the next ones count as those of the same job.
+	jobMemory = 10 * time.Second
 	// roundsMax is how many rounds run in the background at a time.
 	roundsMax = 32
 )
@@ -57,10 +59,19 @@ func (k *keyFiles) changed(isWrite bool) {
 		c.hadVisits, c.isAnonymous = len(r.visited) > 0, len(r.visited) != 1
 		c.isCrossing = c.hadVisits && len(k.visits) == 0
 	}
-	if isWrite && !c.isAnonymous {
+	if isWrite && !c.hadVisits && k.slot.tenure.phase < phaseArrived {
+		k.lastJob = time.Now()
+	}
+	if isWrite && !c.isAnonymous && !k.isWrittenByJob() {
 		c.authors = slices.Collect(maps.Keys(r.visited))
 	}
 	k.queue(&c)
+}
+
+// isWrittenByJob reports whether something keeps writing to a key that another node serves, also without any request in the service.
+// The requests that happen to be there at its next write are not its authors. The Replicator is locked.
+func (k *keyFiles) isWrittenByJob() bool {
+	return k.slot.tenure.phase < phaseArrived && time.Since(k.lastJob) < jobMemory
 }
 
 // queue adds a change to those that the next round works on. The Replicator is locked.

@@ -36,6 +36,7 @@ type keyFiles struct {
 	answering   int       // visits whose responses have not begun
 	commits     uint64    // how often something was replicated, or may have been
 	lastEntered time.Time // by a request
+	lastJob     time.Time // a write without any request in the service
 	lastWrite   time.Time
 	lastUsed    time.Time
 	inRecent    *list.Element // nil: it has no open files

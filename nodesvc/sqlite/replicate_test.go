@@ -273,3 +273,19 @@ func TestOrphan(t *testing.T) {
 	_ = service.Wait() // it was killed
 	c.here.wantRows("ann", 1)
 }
+
+// TestJobFailsNoRequest: a job that goes on writing to a key that has moved away is named, and other keys are served.
+func TestJobFailsNoRequest(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	job, err := os.Open(c.here.path("ann.db"))
+	check(t, err)
+	defer job.Close()
+	c.move("ann", true)
+	c.there.succeed("ann", c.there.adding("ann.db"))
+	c.here.placeAll()
+	addRow(t, c.here.path("ann.db"))
+	addRow(t, c.here.path("ann.db"))
+	await(t, "the warning", func() bool { return len(c.here.warningsSoFar()) > 0 })
+	c.here.succeed("bob", c.here.adding("ann.db"))
+}

@@ -18,8 +18,8 @@ import (
 
 const fossilRepositories = 4 // fewer than clients, so that some push to the same one
 
-// TestFossil serves a directory with a repository for each tenant. Fossil forks a process for each request, uses a rollback
-// journal, and leaves a process behind that writes to the repository a minute later: its backoffice.
+// TestFossil serves a directory with a repository for each tenant. Fossil forks a process for each request, and uses a rollback
+// journal. Its backoffice is disabled: that process stays after a request, and writes to the repository also after the key has moved.
 func TestFossil(t *testing.T) {
 	need(t, "install the package fossil", "fossil", "version")
 	s := startSite(t, setup{
@@ -29,7 +29,7 @@ func TestFossil(t *testing.T) {
 	existing := t.TempDir()
 	for number := range fossilRepositories {
 		file := fmt.Sprintf("project%d.fossil", number)
-		if _, err := fossil(existing, "init "+file, "user password ann secret -R "+file); err != nil {
+		if _, err := fossil(existing, "init "+file, "user password ann secret -R "+file, "settings backoffice-disable on -R "+file); err != nil {
 			t.Fatal(err)
 		}
 	}
