@@ -1,0 +1,148 @@
+package sidecar
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/resolver"
+)
+
+// A service can listen on a Unix socket: for health checks, requests and WebSockets.
+func TestUnixSocket(t *testing.T) {
+	address := "unix:" + filepath.Join(t.TempDir(), "service.sock")
+	listener, err := net.Listen("unix", strings.TrimPrefix(address, "unix:"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	service := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Upgrade") == "" {
+			body, _ := io.ReadAll(r.Body)
+			_, _ = fmt.Fprintf(w, "%s %s %d", r.Host, r.URL.Path, len(body))
+			return
+		}
+		conn, buffered, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		_, _ = io.WriteString(conn, switching+"\r\n")
+		_, _ = io.Copy(conn, buffered)
+		_ = conn.Close()
+	})}
+	go func() { _ = service.Serve(listener) }()
+	t.Cleanup(func() { _ = service.Close() })
+	control := newTestControl()
+	sidecar := openSidecar(t, testConfig(control, address))
+	control.await(t, "beat")
+	for range 3 {
+		if got := get(t, sidecar.Addr(), "/a"); got.body != sidecar.Addr()+" /a 0" {
+			t.Errorf("%+v", got)
+		}
+		for _, length := range []int{10, 1 << 20} {
+			got, err := try(http.MethodPost, sidecar.Addr(), "/b", strings.NewReader(strings.Repeat("x", length)))
+			if want := fmt.Sprint(sidecar.Addr(), " /b ", length); err != nil || got.body != want {
+				t.Errorf("%+v, %v, want %s", got, err, want)
+			}
+		}
+	}
+	conn := connect(t, sidecar, "GET /"+upgradeHead+"\r\nhello")
+	expect(t, conn, switching+"\r\nhello")
+	_ = conn.Close()
+	_ = service.Close()
+	if got := get(t, sidecar.Addr(), "/"); got.status != 503 || !strings.Contains(got.body, string(api.CodeServiceUnhealthy)) {
+		t.Errorf("after the service has closed its socket: %+v", got)
+	}
+}
+
+// A service may close idle connections at any moment. No write fails or arrives twice because of it, and each response is that of
+// its own request.
+func TestServiceClosesConnections(t *testing.T) {
+	var mu sync.Mutex
+	received := make(map[string]int)
+	service := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != HealthPathDefault {
+			mu.Lock()
+			received[r.URL.Path]++
+			mu.Unlock()
+		}
+		_, _ = io.WriteString(w, r.URL.Path)
+	}))
+	idle := make(chan net.Conn, 100)
+	service.Config.ConnState = func(conn net.Conn, state http.ConnState) {
+		if state == http.StateIdle {
+			select {
+			case idle <- conn:
+			default:
+			}
+		}
+	}
+	service.Start()
+	t.Cleanup(service.Close)
+	control := newTestControl()
+	sidecar := openSidecar(t, testConfig(control, strings.TrimPrefix(service.URL, "http://")))
+	control.await(t, "beat")
+	const requests = 200
+	for i := range requests {
+		path := fmt.Sprint("/", i)
+		got, err := try(http.MethodPost, sidecar.Addr(), path, strings.NewReader("write"))
+		if err != nil || got.status != 200 || got.body != path {
+			t.Fatalf("request %d: %+v, %v", i, got, err)
+		}
+		for len(idle) > 0 {
+			_ = (<-idle).Close()
+		}
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	for path, times := range received {
+		if times != 1 {
+			t.Errorf("%s arrived %d times", path, times)
+		}
+	}
+}
+
+// The sidecar's own requests use the connections of clients' requests: a service that handles one connection at a time would
+// otherwise wait until the other one is closed.
+func TestConnectionsAreShared(t *testing.T) {
+	var connections atomic.Int32
+	service := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		_, _ = fmt.Fprint(w, r.Method, r.URL.Path, string(body))
+	}))
+	service.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			connections.Add(1)
+		}
+	}
+	service.Start()
+	defer service.Close()
+	f := newForwarder(strings.TrimPrefix(service.URL, "http://"), resolver.New(nil))
+	defer f.close()
+	own := http.Client{Transport: f}
+	const rounds = 20
+	for range rounds {
+		w := httptest.NewRecorder()
+		f.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/client", nil))
+		response, err := own.Post(service.URL+"/own", "text/plain", strings.NewReader("body"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(response.Body)
+		_ = response.Body.Close()
+		if w.Body.String() != "GET/client" || string(body) != "POST/ownbody" || response.ContentLength != int64(len(body)) || err != nil {
+			t.Fatalf("the client got %s, the sidecar %s, %v", w.Body, body, err)
+		}
+	}
+	if opened := connections.Load(); opened > rounds/2 { // more than one only if a round takes longer than idleTimeout
+		t.Errorf("%d connections for %d rounds", opened, rounds)
+	}
+}
