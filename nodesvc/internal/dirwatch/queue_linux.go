@@ -90,6 +90,9 @@ func (t *Tree) handleEntry(event uint32, path string, isLinked bool) {
 		t.add(path, isDir, Created)
 	case mayHaveFiles && t.unwatch(path):
 		t.config.Handle(Event{Op: DirectoryMoved, Path: path})
+		if info, err := os.Lstat(path); err == nil { // after RENAME_EXCHANGE, the event of its arrival has come first
+			t.add(path, info.IsDir(), Created)
+		}
 	case isDir && op == Removed:
 		delete(t.unwatched, path)
 	case !isDir:

@@ -13,7 +13,8 @@ import (
 )
 
 const mask = unix.IN_CREATE | unix.IN_MODIFY | unix.IN_CLOSE_WRITE | unix.IN_ATTRIB | unix.IN_DELETE | unix.IN_MOVE |
-	unix.IN_MOVE_SELF | unix.IN_ONLYDIR | unix.IN_EXCL_UNLINK
+	unix.IN_MOVE_SELF | unix.IN_ONLYDIR | unix.IN_EXCL_UNLINK |
+	unix.IN_MASK_ADD // without it, Linux drops events for a moment when a watch is added again
 
 var (
 	errNoWatches = errors.New("no inotify watches are left; raise the sysctl fs.inotify.max_user_watches")
@@ -102,6 +103,7 @@ func (t *Tree) Wait() bool {
 func (t *Tree) Check(path string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.renew(filepath.Dir(path))
 	for dir := filepath.Dir(path); len(t.unwatched) > 0 && len(dir) >= len(t.config.Root) && dir != "/"; dir = filepath.Dir(dir) {
 		if t.unwatched[dir] == nil {
 			continue
@@ -111,6 +113,21 @@ func (t *Tree) Check(path string) error {
 		}
 	}
 	return nil
+}
+
+// renew watches a directory again if it is another one by now. A file system that is mounted on it causes no event.
+func (t *Tree) renew(dir string) {
+	isOther := func() bool {
+		watch, err := t.addWatch(dir)
+		return err == nil && t.dirs[watch] != dir || err == errNoWatches
+	}
+	if t.isClosed || dir == t.config.Root || t.unwatched[dir] != nil || t.config.Skips(dir) || !isOther() {
+		return
+	}
+	if t.drain(); t.root != nil && t.unwatched[dir] == nil && isOther() {
+		t.unwatch(dir)
+		t.watch(dir, Created)
+	}
 }
 
 // Stop ends Wait.

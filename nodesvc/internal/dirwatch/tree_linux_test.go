@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 // watched is a Tree, and the events that it has handled.
@@ -72,6 +74,31 @@ func TestDirectories(t *testing.T) {
 	if w.Drain(); len(w.events) > 0 {
 		t.Error("events of a directory that is left out:", w.events)
 	}
+}
+
+func TestExchangedDirectories(t *testing.T) {
+	w := watch(t, "old/a.db", "new/a.db")
+	w.want(Found, "old/a.db")
+	w.check(unix.Renameat2(unix.AT_FDCWD, w.path("new"), unix.AT_FDCWD, w.path("old"), unix.RENAME_EXCHANGE))
+	w.want(Created, "old/a.db")
+	for _, name := range []string{"old/a.db", "new/a.db"} {
+		w.write(name)
+		w.want(Written, name)
+	}
+}
+
+func TestMountedDirectory(t *testing.T) {
+	w := watch(t, "ann/a.db")
+	w.want(Found, "ann/a.db")
+	if err := unix.Mount("tmpfs", w.path("ann"), "tmpfs", 0, "size=1m"); err != nil {
+		t.Skip("cannot mount a file system:", err)
+	}
+	t.Cleanup(func() { w.check(unix.Unmount(w.path("ann"), 0)) })
+	w.write("ann/b.db")
+	w.check(w.Check(w.path("ann/b.db")))
+	w.want(Created, "ann/b.db")
+	w.write("ann/b.db")
+	w.want(Written, "ann/b.db")
 }
 
 func TestRootReturns(t *testing.T) {
