@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// patience is for how long others may change the database while it is read. Then they have to wait.
-const patience = 50 * time.Millisecond
+// patience is for how long others may change the database while it is read. Then they have to wait, which fails a connection without a busy
+// timeout. Writes of requests usually end before, because their clients wait for the responses.
+const patience = 250 * time.Millisecond
 
 var errOwnTime = fmt.Errorf("%w: its bytes have changed, and its time has not", ErrDamaged)
 
@@ -132,6 +133,8 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 	case c.isSame || s.pageCount == 0:
 	case isForeign && old.Sum != 0 && old.LogSize == 0 && s.log == nil && f.hasOldTime(s):
 		err = errOwnTime
+	case isForeign && s.log == nil && s.journal == nil && int64(declaredPages(c.next.head[:]))*int64(s.pageSize) > s.stat.Size:
+		err = fmt.Errorf("%w: its end is cut off", ErrDamaged)
 	case isForeign || extent == extentAny && !isKnown:
 		err = CheckStructure(s)
 	}
@@ -140,13 +143,13 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 
 // hasOldTime reports whether the file has the inode and time of the accepted state, although it was changed much later than that.
 func (f *File) hasOldTime(s *snapshot) bool {
-	const stepMax = 2 * time.Second // of the times that a file system keeps
+	const stepMax, fineStepMax = 2 * time.Second, 50 * time.Millisecond // of the times that a file system keeps
 	now := stampOf(&s.stat)
 	if now.Inode != f.accepted.Inode || now.Written != f.accepted.Written {
 		return false
 	}
 	later := time.Duration(s.stat.Ctim.Nano() - now.Written)
-	return later > stepMax || later > patience && s.stat.Mtim.Nsec != 0
+	return later > stepMax || later > fineStepMax && s.stat.Mtim.Nsec != 0
 }
 
 // read reads pages, and keeps those that differ. It returns the sum of their hashes, and whether the log has named all that differ.
@@ -159,7 +162,9 @@ func (c *Changes) read(s *snapshot, numbers []uint32) (sum uint64, isNamed bool,
 		}
 		hash := hashPage(number, page)
 		if sum += hash; number == 1 {
-			c.next.head = head(page)
+			if c.next.head = head(page); hasChecksum(page) {
+				return 0, false, errChecksumVFS
+			}
 		}
 		if hash == f.accepted.hashes.of(number) && (number > 1 || c.next.head == f.accepted.head) {
 			continue

@@ -4,8 +4,10 @@ package dbfile
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +26,7 @@ func TestHabits(t *testing.T) {
 		"exclusive":          {"PRAGMA locking_mode=EXCLUSIVE", insert},
 		"log":                {"PRAGMA journal_mode=WAL", insert},
 		"exclusive log":      {"PRAGMA locking_mode=EXCLUSIVE", "PRAGMA journal_mode=WAL", insert},
+		"exclusive later":    {"PRAGMA journal_mode=WAL", insert, "PRAGMA locking_mode=EXCLUSIVE", insert},
 		"log and back":       {"PRAGMA journal_mode=WAL", insert, "PRAGMA journal_mode=DELETE", insert},
 		"truncated log":      {"PRAGMA journal_mode=WAL", insert, "PRAGMA wal_checkpoint(TRUNCATE)"},
 		"restarted log":      {"PRAGMA journal_mode=WAL", insert, "PRAGMA wal_checkpoint(RESTART)", "PRAGMA user_version=7"},
@@ -227,6 +230,11 @@ func TestDamageIsNoChange(t *testing.T) {
 		f(journal, "header", garbage(0))
 		f(journal, "page", garbage(4096))
 		f(journal, "cut", func(file *os.File, _ os.FileInfo) error { return file.Truncate(4096) })
+		f(journal, "last byte", func(file *os.File, before os.FileInfo) error { return file.Truncate(before.Size() - 1) })
+		f(journal, "empty sector", func(file *os.File, before os.FileInfo) error {
+			_, err := file.WriteAt(make([]byte, 512), before.Size()-512)
+			return err
+		})
 		f(journal, "bit", func(file *os.File, before os.FileInfo) error {
 			_, err := file.WriteAt([]byte{8}, 8191) // the row's value becomes 0
 			return errors.Join(err, os.Chtimes(file.Name(), time.Time{}, before.ModTime()))
@@ -302,4 +310,19 @@ func TestOpenTransactionWithoutJournal(t *testing.T) {
 	c.do("COMMIT")
 	replica.follow(t, f)
 	replica.check(t, c)
+}
+
+// TestChecksumVFS is refused before a change of the header makes the database unreadable.
+func TestChecksumVFS(t *testing.T) {
+	page, path := make([]byte, 4096), filepath.Join(t.TempDir(), "x.db")
+	err := Empty(len(page)).ReadPage(1, page)
+	page[reservedAt] = 8
+	sum := checksum(false, [2]uint32{}, page[:len(page)-8])
+	page = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(page[:len(page)-8], sum[0]), sum[1])
+	if err = errors.Join(err, os.WriteFile(path, page, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := open(t, path).Changes(0); !errors.Is(err, errChecksumVFS) {
+		t.Error(err)
+	}
 }

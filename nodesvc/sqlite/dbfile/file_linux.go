@@ -20,6 +20,7 @@ type File struct {
 	mu          sync.Mutex
 	db          *os.File
 	stat        unix.Stat_t // when Replaced was last called
+	written     int64       // the time of the file after the writes that were followed
 	wal         wal
 	hold        hold
 	readerIndex *os.File // has a lock of holdReader
@@ -83,7 +84,7 @@ func (f *File) open(known Mark) error {
 	}
 	now := f.activity.read()
 	f.activity.update(func() { f.wal.seen = f.activity.seen })
-	f.accepted.Mark, f.habits.closes = known, now.closes
+	f.accepted.Mark, f.habits.closes, f.written = known, now.closes, f.timeNow()
 	seen := f.wal.seen
 	isLogOld := now.logWrites == seen.logWrites && now.logs == seen.logs
 	if known.Inode != f.stat.Ino || stamp != known.Stamp && isLogOld && now.writes() == seen.writes() {
@@ -105,7 +106,7 @@ func (f *File) skipOldFrames(now counts) {
 
 // follow adds to the pending pages what has happened since the last call, and returns the events up to then.
 func (f *File) follow() (counts, error) {
-	now := f.activity.read()
+	written, now := f.timeNow(), f.activity.read()
 	var seen counts
 	f.activity.update(func() { seen, f.activity.seen = f.activity.seen, now })
 	isSmall := f.stat.Size <= SmallMax
@@ -116,10 +117,30 @@ func (f *File) follow() (counts, error) {
 		f.pending.widen(extentAny)
 	case now.checkpoints != seen.checkpoints && isSmall, now.suspects != seen.suspects:
 		f.pending.widen(extentCheckpoints)
-	case f.stat.Nlink > 1 && now.checkpoints == seen.checkpoints && f.stat.Mtim.Nano() != f.accepted.Written:
-		f.pending.widen(extentForeign) // by its other name
+	}
+	if now.writes() != seen.writes() {
+		f.written = f.timeNow()
+	} else if written != f.written && !f.isEventDue(now) { // by another name, through a mapping, or by splice before Linux 6.4
+		f.written = written
+		f.pending.widen(extentForeign)
 	}
 	return now, f.wal.follow(now, &f.pending)
+}
+
+// timeNow returns when the file was last written.
+func (f *File) timeNow() int64 {
+	var s unix.Stat_t
+	_ = unix.Fstat(int(f.db.Fd()), &s) // the descriptor is valid
+	return s.Mtim.Nano()
+}
+
+// isEventDue reports whether SQLite may have begun a write whose event is not among those of now. The file's time changes before that.
+func (f *File) isEventDue(now counts) bool {
+	return f.isCheckpointing() || lockedBy(f.db, shared, lockShared) == exclusive || f.activity.read().writes() != now.writes()
+}
+
+func (f *File) isCheckpointing() bool {
+	return f.wal.index != nil && lockedBy(f.wal.index, shared, lockDatabaseReader) == exclusive
 }
 
 // Follow reads which pages the log names, before it restarts or is deleted. It saves Changes the comparison of all pages. It does

@@ -35,6 +35,7 @@ type frames struct {
 	sum       [2]uint32
 	pageCount uint32 // of the database
 	commits   uint32
+	lastPage  uint64 // the hash of the page with which it has ended
 }
 
 // beginFrames reads the header of a log.
@@ -70,11 +71,11 @@ func (l *frames) readCommitted(log io.ReaderAt, last uint32, each func(page, fra
 			}
 			l.lacksSums = l.lacksSums || h.salt() != l.salt
 			isSound = isSound && l.add(l.add(l.sum, frame[:8]), frame[frameHeaderSize:]) == h.sum()
-			l.count, l.last, l.sum = l.count+1, h, h.sum()
-			if each(h.page(), l.count); h.pageCount() > 0 {
-				l.pageCount = h.pageCount()
-				l.commits++
+			if h.pageCount() > 0 {
+				l.commit(frame, l.last.pageCount() > 0)
 			}
+			l.count, l.last, l.sum = l.count+1, h, h.sum()
+			each(h.page(), l.count)
 		}
 	}
 	if !isSound && !l.lacksSums {
@@ -101,13 +102,23 @@ func (l *frames) readValid(log io.ReaderAt, each func(page, frame uint32)) error
 		if pages = append(pages, h.page()); h.pageCount() == 0 {
 			continue
 		}
+		l.commit(frame, len(pages) == 1)
 		for _, page := range pages {
 			l.count++
 			each(page, l.count)
 		}
-		l.last, l.sum, l.pageCount, pages = h, sum, h.pageCount(), pages[:0]
+		l.last, l.sum, pages = h, sum, pages[:0]
+	}
+}
+
+// commit counts a frame that ends a transaction. SQLite may repeat that frame to fill a sector, which is no further commit.
+func (l *frames) commit(frame []byte, followsCommit bool) {
+	h := frameHeader(frame)
+	hash := hashPage(h.page(), frame[frameHeaderSize:])
+	if !followsCommit || hash != l.lastPage {
 		l.commits++
 	}
+	l.pageCount, l.lastPage = h.pageCount(), hash
 }
 
 // readRest calls each with the frames after the last commit that was read, whether they are committed or not.

@@ -11,6 +11,7 @@ const (
 	magic           = "SQLite format 3\x00"
 	formatAt        = 18 // two bytes: what writers and readers have to know
 	reservedAt      = 20 // bytes at the end of each page that are an extension's
+	fractionsAt     = 21
 	counterAt       = 24 // raised by each commit in rollback mode
 	pageCountAt     = 28
 	freeListAt      = 32
@@ -22,6 +23,9 @@ const (
 	formatJournal = 1
 	formatWAL     = 2
 )
+
+// fractions say how much of a page a cell may take. They are fixed.
+var fractions = [3]byte{64, 32, 32}
 
 // header is what the first page says about a database.
 type header struct {
@@ -56,6 +60,16 @@ func declaredPages(page []byte) uint32 {
 		return 0
 	}
 	return binary.BigEndian.Uint32(page[pageCountAt:])
+}
+
+// errChecksumVFS: a File changes headers and copies pages from the log, and that VFS would take both for damage.
+var errChecksumVFS = fmt.Errorf("%w: its pages end in checksums; open it without the checksum VFS (cksumvfs)", ErrUnsupported)
+
+// hasChecksum reports whether SQLite's checksum VFS has written a first page.
+func hasChecksum(page []byte) bool {
+	end := len(page) - 8
+	return page[reservedAt] == 8 &&
+		checksum(false, [2]uint32{}, page[:end]) == [2]uint32{binary.LittleEndian.Uint32(page[end:]), binary.LittleEndian.Uint32(page[end+4:])}
 }
 
 func validPageSize(size int) bool { return size >= 512 && size <= 65536 && size&(size-1) == 0 }
@@ -112,7 +126,8 @@ func (e empty) ReadPage(_ uint32, page []byte) error {
 	clear(page)
 	copy(page, magic)
 	binary.BigEndian.PutUint16(page[16:], uint16(e)|uint16(e>>16))
-	copy(page[formatAt:], []byte{formatJournal, formatJournal, 0, 64, 32, 32}) // fractions of pages that are fixed
+	setFormat(page, formatJournal)
+	copy(page[fractionsAt:], fractions[:])
 	binary.BigEndian.PutUint32(page[pageCountAt:], 1)
 	page[headerSize] = tableLeaf
 	binary.BigEndian.PutUint16(page[headerSize+5:], uint16(e)) // where its content begins

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // hold says which locks a File has.
@@ -66,7 +68,7 @@ func (f *File) Lock(wait time.Duration) error {
 }
 
 func (f *File) tryLock() error {
-	err := lockDatabase(f.db)
+	err := f.lockAlone()
 	if err == nil {
 		f.hold = holdAlone
 	} else if errors.Is(err, errLocked) {
@@ -78,6 +80,35 @@ func (f *File) tryLock() error {
 	f.activity.drain()
 	f.activity.update(func() { f.activity.isMuted = true })
 	return nil
+}
+
+// lockAlone locks the database if no connection has it open in WAL mode. Its lock does not prove that: a process loses its locks on a file
+// when it closes any descriptor of it, for example after it has read the file for a download.
+func (f *File) lockAlone() (err error) {
+	if err := lockDatabase(f.db); err != nil {
+		return err
+	}
+	w := &f.wal
+	closeFile(&w.index)
+	if w.index, err = openBeside(f.path + indexSuffix); err == nil && w.isIndexUsed() {
+		err = errLocked
+	}
+	if err != nil {
+		unlockAll(f.db)
+	}
+	return err
+}
+
+// isIndexUsed reports whether a connection has the index open, with its lock or after it has lost that.
+func (w *wal) isIndexUsed() bool {
+	if w.index == nil {
+		return false
+	}
+	if kind := lockedBy(w.index, exclusive, lockInUse); kind != unix.F_UNLCK {
+		return kind == shared // otherwise the first connection is about to rebuild it
+	}
+	isOpen, _ := isOpenElsewhere(w.index)
+	return isOpen
 }
 
 // lockLog joins the connections that use the log, and keeps them from writing. If none reads, it keeps them from that too.
@@ -95,7 +126,7 @@ func (f *File) lockLog() (err error) {
 	if w.index, err = openBeside(f.path + indexSuffix); err != nil {
 		return err
 	}
-	if w.index == nil || lockedBy(w.index, exclusive, lockInUse) != shared {
+	if !w.isIndexUsed() {
 		return errLocked
 	}
 	if err := lock(w.index, shared, lockInUse); err != nil {

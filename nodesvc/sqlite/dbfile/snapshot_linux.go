@@ -154,8 +154,8 @@ func (s *snapshot) check() error {
 // isWriting reports whether a connection may be writing pages to the database that the snapshot does not have from elsewhere.
 func (s *snapshot) isWriting() bool {
 	f := s.file
-	if f.wal.index != nil && lockedBy(f.wal.index, shared, lockDatabaseReader) == exclusive {
-		return true // a checkpoint
+	if f.isCheckpointing() {
+		return true
 	}
 	if lockedBy(f.db, shared, lockShared) != exclusive {
 		return false

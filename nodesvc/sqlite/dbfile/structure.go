@@ -28,6 +28,9 @@ func CheckStructure(content Content) error {
 	if _, err := parseHeader(first); err != nil {
 		return err
 	}
+	if first[formatAt+1] > formatWAL || [3]byte(first[fractionsAt:]) != fractions {
+		return damagedPage(1, "has a header that SQLite does not accept")
+	}
 	w := walker{content: content, usable: len(first) - int(first[reservedAt]), used: make([]bool, content.PageCount()+1)}
 	if count := declaredPages(first); count > content.PageCount() || w.usable < 480 {
 		return fmt.Errorf("%w: it has %d pages of %d", ErrDamaged, content.PageCount(), count)
@@ -130,7 +133,7 @@ func (w *walker) cell(kind byte, cell []byte, depth int, isSchema bool) error {
 		_, cell = varint(cell)
 	}
 	local := w.localSize(kind, size)
-	if cell == nil || size > 1<<31 || local > len(cell) || uint64(local) < size && local+4 > len(cell) {
+	if cell == nil || size == 0 || size > 1<<31 || local > len(cell) || uint64(local) < size && local+4 > len(cell) {
 		return errCell
 	}
 	var row []byte

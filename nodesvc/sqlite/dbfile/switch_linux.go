@@ -21,9 +21,9 @@ type habits struct {
 	usesLocks bool // unlike nolock=1 and some other VFS, which cannot open a database with a log
 	hadLog    bool // if it has none now, the service has left WAL mode
 
-	closes  uint64 // of the activity, at since
+	closes  uint64 // of the activity, at the last commit
 	since   time.Time
-	commits int
+	commits int // since then, that have followed no close, less those that have
 }
 
 // observe looks for the locks of a transaction.
@@ -31,12 +31,16 @@ func (h *habits) observe(db *os.File) {
 	h.usesLocks = h.usesLocks || lockedBy(db, exclusive, lockReserved) != unix.F_UNLCK
 }
 
-// isBusy counts a commit, and reports whether connections that stay open have made many.
+// isBusy counts a commit, and reports whether connections that stay open have made many. A pool closes one now and then.
 func (h *habits) isBusy(closes uint64) bool {
-	if closes != h.closes || time.Since(h.since) > busyTime {
-		h.closes, h.since, h.commits = closes, time.Now(), 0
+	if time.Since(h.since) > busyTime {
+		h.since, h.commits = time.Now(), 0
 	}
-	h.commits++
+	if closes == h.closes {
+		h.commits++
+	} else {
+		h.closes, h.commits = closes, max(0, h.commits-1)
+	}
 	return h.commits >= busyCommits
 }
 
@@ -95,7 +99,7 @@ func (f *File) switchToLog() error {
 	if isAccepted {
 		f.accepted.head = page
 	}
-	if !f.replaced() {
+	if f.written = f.timeNow(); !f.replaced() {
 		f.accepted.Written = f.stat.Mtim.Nano()
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 
 // TestPreferLog: a database gets a log only if that pays, and if the service can use one.
 func TestPreferLog(t *testing.T) {
-	f := func(name, options, pragma string, isLarge, closes bool, want string) {
+	f := func(name, options, pragma string, isLarge bool, closesEvery int, want string) {
 		t.Run(name, func(t *testing.T) {
 			path, c := newDatabase(t)
 			if isLarge {
@@ -19,7 +19,7 @@ func TestPreferLog(t *testing.T) {
 			}
 			file, replica := open(t, path), &copyOf{}
 			for i := range 3 * busyCommits {
-				if i == 0 || closes {
+				if i%closesEvery == 0 {
 					c.close()
 					c = c.service.connect("file:"+path+options, 0)
 					c.do(pragma)
@@ -36,13 +36,14 @@ func TestPreferLog(t *testing.T) {
 			replica.check(t, c)
 		})
 	}
-	const none = "SELECT 1"
-	f("kept open", "", none, false, false, "wal")
-	f("closed each time", "", none, false, true, "delete")
-	f("large", "", none, true, true, "wal")
-	f("without locks", "?nolock=1", none, true, false, "delete")
-	f("kept journal", "", "PRAGMA journal_mode=TRUNCATE", true, false, "truncate")
-	f("leaves WAL mode", "", "PRAGMA journal_mode=DELETE", true, true, "delete")
+	const none, never = "SELECT 1", 1000
+	f("kept open", "", none, false, never, "wal")
+	f("closed now and then", "", none, false, busyCommits/2, "wal")
+	f("closed each time", "", none, false, 1, "delete")
+	f("large", "", none, true, 1, "wal")
+	f("without locks", "?nolock=1", none, true, never, "delete")
+	f("kept journal", "", "PRAGMA journal_mode=TRUNCATE", true, never, "truncate")
+	f("leaves WAL mode", "", "PRAGMA journal_mode=DELETE", true, 1, "delete")
 }
 
 // TestExclusiveLockingPreventsPut: the error names the remedy.

@@ -20,7 +20,7 @@ func (f *File) Tidy() error {
 }
 
 func (f *File) tidy() error {
-	if !hasBesides(f.path) || f.IsOpenElsewhere() || f.replaced() || lockDatabase(f.db) != nil {
+	if !hasBesides(f.path) || f.IsOpenElsewhere() || f.replaced() || f.lockAlone() != nil {
 		return nil
 	}
 	f.hold = holdAlone
@@ -79,7 +79,7 @@ func (f *File) resume() error {
 	f.wal.forget()
 	now := f.activity.read()
 	f.activity.update(func() { f.activity.seen, f.activity.writer = now, writerNone })
-	f.wal.seen, f.wal.isBegun = now, false
+	f.wal.seen, f.wal.isBegun, f.written = now, false, f.timeNow()
 	if f.replaced() {
 		return nil
 	}

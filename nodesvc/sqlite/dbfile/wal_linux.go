@@ -16,8 +16,12 @@ var (
 		"remove PRAGMA locking_mode=EXCLUSIVE from the service", ErrUnsupported)
 )
 
-// indexWait is how long a connection may need to write the header of the index. After that it may have died meanwhile.
-const indexWait = 100 * time.Millisecond
+const (
+	// indexWait is how long a connection may need to write the header of the index. After that it may have died meanwhile.
+	indexWait = 100 * time.Millisecond
+	// checksumWait is how long it may pause while it adds the checksums of a transaction that has overwritten its own frames.
+	checksumWait = time.Second
+)
 
 // wal follows the logs of a database: one after another, because the last connection deletes each.
 type wal struct {
@@ -138,6 +142,9 @@ func (w *wal) lostCommits(now counts) bool {
 func (w *wal) read(p *pending) error {
 	w.isWriting = w.index != nil && lockedBy(w.index, shared, lockWriter) == exclusive // first: a commit ends before the lock does
 	header, err := w.liveHeader()
+	if err == nil && header.isValid() && !w.isWriting {
+		w.isWriting, err = w.isCommittingAlone(header)
+	}
 	if err != nil || header.isValid() && header == w.header {
 		return err
 	}
@@ -161,6 +168,19 @@ func (w *wal) read(p *pending) error {
 		p.widen(extentAny)
 	}
 	return err
+}
+
+// isCommittingAlone reports whether a commit is in the log and not yet in a header of the index. A connection that has turned to
+// locking_mode=EXCLUSIVE keeps the index, but does not take the writer's lock.
+func (w *wal) isCommittingAlone(header indexHeader) (isCommitting bool, err error) {
+	if lockedBy(w.db, shared, lockShared) != exclusive {
+		return false, nil
+	}
+	rest, err := beginFrames(w.log)
+	if rest.count = header.frames(); err == nil {
+		err = rest.readRest(w.log, func(h *frameHeader) { isCommitting = isCommitting || h.pageCount() > 0 && h.salt() == rest.salt })
+	}
+	return isCommitting, err
 }
 
 // liveHeader returns the header of the index if connections use it. Otherwise it may be from before a crash, and the result is zero.
@@ -257,10 +277,13 @@ func (w *wal) checkRest() error {
 	err := w.frames.readRest(w.log, func(h *frameHeader) {
 		isCommitted = isCommitted || h.salt() == [8]byte{} && h.pageCount() > 0
 	})
-	if isCommitted && w.index == nil && lockedBy(w.db, shared, lockShared) == exclusive {
-		return errNoChecksums
+	if !isCommitted || w.index != nil || lockedBy(w.db, shared, lockShared) != exclusive {
+		return err
 	}
-	return err
+	if info, err := w.log.Stat(); err != nil || time.Since(info.ModTime()).Abs() < checksumWait {
+		return errors.Join(ErrChanged, err)
+	}
+	return errNoChecksums
 }
 
 // tellActivity says whether there are frames that a checkpoint could copy, unless the log has been written since now.

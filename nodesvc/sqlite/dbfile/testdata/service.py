@@ -4,9 +4,11 @@ import hashlib, json, sqlite3, sys
 connections = {}
 
 
-def do(name, path=None, timeout=5, sql=None, dump=False, parameters=()):
+def do(name, path=None, timeout=5, sql=None, dump=False, read=None, parameters=()):
     if path is not None:
         connections[name] = sqlite3.connect(path, isolation_level=None, timeout=timeout, uri=True)
+    elif read is not None:
+        open(read, "rb").close()
     elif dump:
         return hashlib.sha256("\n".join(connections[name].iterdump()).encode()).hexdigest()
     elif sql is not None:
