@@ -61,6 +61,9 @@ func (v *databaseVisit) Enter(held context.Context) (err error) {
 		return err
 	}
 	v.lasting = v.keeper.databases.Lasting(held)
+	if v.request.IsSafe() {
+		v.MarkSafe()
+	}
 	if v.request.Key != nil {
 		v.request.HTTP.Header.Set(gate.HeaderState, strconv.FormatUint(v.State(), 10))
 	}

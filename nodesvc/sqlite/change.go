@@ -43,6 +43,7 @@ type change struct {
 	hasWrites   bool
 	wasTried    bool // a round has left it to a later one
 	isUnclaimed bool // no request for the key was waiting for its response at one of the events
+	isAwaited   bool // none but safe ones were, so the responses of other keys wait for it
 	hadVisits   bool // there were requests at a write
 	isCrossing  bool // and none for the key
 	isAnonymous bool // there were none at a write, or some for several keys
@@ -54,7 +55,7 @@ type change struct {
 func (k *keyFiles) changed(isWrite bool) {
 	r := k.replicator
 	r.clock++
-	c := change{last: r.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0}
+	c := change{last: r.clock, hasWrites: isWrite, isUnclaimed: k.answering == 0, isAwaited: k.changing == 0}
 	if isWrite {
 		c.hadVisits, c.isAnonymous = len(r.visited) > 0, len(r.visited) != 1
 		c.isCrossing = c.hadVisits && len(k.visits) == 0
@@ -83,7 +84,7 @@ func (k *keyFiles) queue(more *change) {
 	}
 	c.last, c.wasTried = max(c.last, more.last), false
 	c.hasWrites, c.isUnclaimed, c.hadVisits = c.hasWrites || more.hasWrites, c.isUnclaimed || more.isUnclaimed, c.hadVisits || more.hadVisits
-	c.isCrossing, c.isAnonymous = c.isCrossing || more.isCrossing, c.isAnonymous || more.isAnonymous
+	c.isAwaited, c.isCrossing, c.isAnonymous = c.isAwaited || more.isAwaited, c.isCrossing || more.isCrossing, c.isAnonymous || more.isAnonymous
 	for _, author := range more.authors {
 		if !slices.Contains(c.authors, author) {
 			c.authors = append(slices.DeleteFunc(c.authors, func(k *keyFiles) bool { return len(k.visits) == 0 }), author)
@@ -146,12 +147,12 @@ func (k *keyFiles) blame(problem *api.Problem) {
 }
 
 // changesSince has the changes of other keys worked on that a request may have made or read, and returns the channels that say when that is
-// done. A key's own requests answer for its changes, so that one large transaction does not delay every tenant, unless the service is
-// known to write across keys. The Replicator is locked.
+// done. A key's own unsafe requests answer for its changes, so that one large transaction does not delay every tenant, unless the service
+// is known to write across keys. The Replicator is locked.
 func (r *Replicator) changesSince(clock uint64, own *keyFiles) (done []chan struct{}) {
 	for k := range r.changed {
 		for _, c := range [...]*change{k.running, k.change} {
-			if k != own && c != nil && (c.last > clock || c.hasWrites && !c.wasTried) && (c.isUnclaimed || r.crossesKeys) {
+			if k != own && c != nil && (c.last > clock || c.hasWrites && !c.wasTried) && (c.isAwaited || r.crossesKeys) {
 				if done = append(done, c.done); c == k.change {
 					k.start()
 				}

@@ -48,7 +48,7 @@ type eventCounts struct {
 	all        uint64
 	unanswered uint64 // writes while no request for the key was waiting for its response
 	unvisited  uint64 // writes while no request or socket of the key was in the service
-	doubtful   uint64 // writes while all such requests were old, like long polls, and there were some for other keys
+	doubtful   uint64 // writes while all such requests were safe or old, like long polls, and there were some for other keys
 	attributes uint64 // changes of its mode or times
 	renames    uint64 // a file has come to the path, or left it
 	removals   uint64 // it has left

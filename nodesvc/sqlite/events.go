@@ -154,7 +154,7 @@ func (d *database) note(suffix string, op dirwatch.Op) {
 		if d.events.unanswered++; len(k.visits) == 0 {
 			d.events.unvisited++
 		}
-	} else if effect == dbfile.Write && len(d.replicator.visited) > 1 && time.Since(k.lastEntered) > answerWait {
+	} else if effect == dbfile.Write && len(d.replicator.visited) > 1 && (k.changing == 0 || time.Since(k.lastEntered) > answerWait) {
 		d.events.doubtful++
 	}
 	switch {

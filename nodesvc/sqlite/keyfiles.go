@@ -34,6 +34,7 @@ type keyFiles struct {
 	users       int    // calls of use without release
 	visits      map[*Visit]struct{}
 	answering   int       // visits whose responses have not begun
+	changing    int       // those of them that are not safe
 	commits     uint64    // how often something was replicated, or may have been
 	lastEntered time.Time // by a request
 	lastJob     time.Time // a write without any request in the service

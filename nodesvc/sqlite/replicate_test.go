@@ -102,6 +102,22 @@ func TestOtherKeys(t *testing.T) {
 	}
 }
 
+// TestOtherKeyWithPoll: a long poll does not answer for what a request for another key writes.
+func TestOtherKeyWithPoll(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	poll := c.here.enter("ann")
+	defer poll.Leave()
+	poll.MarkSafe()
+	c.here.succeed("office", c.here.adding("ann.db"))
+	if !poll.Replicated() {
+		t.Error("the response has not waited for the write")
+	}
+	c.refuses.Store(api.NewProblem(api.CodeTooFewInSync, ""))
+	c.here.succeed("office", c.here.adding("ann.db"))
+	c.here.wantKept(api.FileSetAside, "ann.db", 3)
+}
+
 // TestUndo: the writes of a request that fails are gone before the next one, which is told by its state. Sockets end.
 func TestUndo(t *testing.T) {
 	c := newCluster(t, "{key}.db")

@@ -117,11 +117,11 @@ func (k *keyFiles) delayed(c *change, cause error) {
 	if !isBusy {
 		k.blame(k.errPending(cause))
 	}
-	if isUrgent := !isBusy && c.hadVisits && c.isAnonymous; !c.isUnclaimed || !isUrgent && time.Since(c.began) < delayMax {
+	if isUrgent := !isBusy && c.hadVisits && c.isAnonymous; !c.isAwaited || !isUrgent && time.Since(c.began) < delayMax {
 		return
 	}
 	for _, d := range k.list() {
-		if d.eventsSoFar().unanswered != d.covered.unanswered && d.isFirst(warnedOfDelay) {
+		if events := d.eventsSoFar(); (events.unanswered != d.covered.unanswered || events.doubtful != d.covered.doubtful) && d.isFirst(warnedOfDelay) {
 			k.replicator.warnInPlace(d.path, "it has writes that are not replicated yet: "+cause.Error(),
 				"the sidecar tries again; keep this node running until this warning has ended")
 		}
@@ -191,7 +191,7 @@ func (k *keyFiles) failed(d *database, c *change, err error) error {
 // undo fails the requests that may have written to the key, and has its files put back.
 func (k *keyFiles) undo(d *database, problem *api.Problem) {
 	r := k.replicator
-	_, isKnown := d.entry()
+	e, _ := d.entry()
 	r.mu.Lock()
 	c := k.running
 	for v := range k.visits {
@@ -202,7 +202,7 @@ func (k *keyFiles) undo(d *database, problem *api.Problem) {
 	if problem.Code == api.CodeOutcomeUnknown {
 		k.commits++
 	}
-	if problem.Code == api.CodeStateUnusable && !isKnown && len(k.visits) > 0 && !r.config.Pattern.HasFiles() && errors.Is(d.refusal, dbfile.ErrEncrypted) {
+	if problem.Code == api.CodeStateUnusable && e.version == 0 && len(k.visits) > 0 && !r.config.Pattern.HasFiles() && errors.Is(d.refusal, dbfile.ErrEncrypted) {
 		_, isRepeated := r.refused[string(k.key)]
 		r.refused[string(k.key)] = refusal{problem, isRepeated, time.Now().Add(refusalTime)}
 	}

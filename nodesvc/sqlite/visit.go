@@ -18,6 +18,7 @@ type Visit struct {
 	// The Replicator's lock guards these.
 	settled     uint64 // the clock when Settle was last called
 	isAnswering bool   // it was not
+	isSafe      bool
 	isUndone    bool
 	failure     *api.Problem
 }
@@ -90,8 +91,18 @@ func (k *keyFiles) admit() *Visit {
 	k.visits[v], r.visited[k] = struct{}{}, struct{}{}
 	k.lastEntered = time.Now()
 	k.answering++
+	k.changing++
 	k.slot.answering++
 	return v
+}
+
+// MarkSafe says that the request is not meant to change anything, like a long poll. A write to its key may then be that of a request for
+// another key, whose response waits for it. Call it at most once, before the service gets the request.
+func (v *Visit) MarkSafe() {
+	v.files.replicator.mu.Lock()
+	defer v.files.replicator.mu.Unlock()
+	v.isSafe = true
+	v.files.changing--
 }
 
 // round is a replication for which responses wait.
@@ -161,10 +172,14 @@ func (k *keyFiles) await(ctx context.Context, own *round) error {
 
 // endAnswering says that the service has begun to respond. The Replicator is locked.
 func (v *Visit) endAnswering() {
-	if v.isAnswering {
-		v.isAnswering = false
-		v.files.answering--
-		v.files.slot.answering--
+	if !v.isAnswering {
+		return
+	}
+	v.isAnswering = false
+	v.files.answering--
+	v.files.slot.answering--
+	if !v.isSafe {
+		v.files.changing--
 	}
 }
 
