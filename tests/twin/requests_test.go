@@ -77,9 +77,25 @@ func (w *twins) throughProxy(c call) (r response) {
 	w.eventually(func() bool {
 		r = c.send(w.cluster.ProxyAddrs[0])
 		w.counts.add("requests", "")
-		return !slices.Contains(notYet, r.problem.Code)
+		return !slices.Contains(notYet, r.problem.Code) && !w.unlock(c.query.Get("key"), r)
 	})
 	return r
+}
+
+// unlock follows the remedy if a request was refused because its key has returned to a service that still has a connection with
+// locking_mode=EXCLUSIVE. The refusal must name the file, and there must be such a connection.
+func (w *twins) unlock(key string, r response) (wasLocked bool) {
+	if key == "" || r.problem.Code != api.CodeStateUnusable || !strings.Contains(r.problem.Detail, "locking_mode=EXCLUSIVE") {
+		return false
+	}
+	n := w.primaryOf(key)
+	if !strings.HasPrefix(r.problem.Detail, "cannot lock "+n.startOf(key)) {
+		return false
+	}
+	if wasLocked = (call{action: "unlock", query: url.Values{"owner": {key}}}).send(n.address).body == "true"; wasLocked {
+		w.counts.add("refusals", "locked")
+	}
+	return wasLocked
 }
 
 // habits returns the rows of testdata/habits.py.

@@ -218,6 +218,36 @@ def pragma_beside_kept(d: Database) -> Any:
     return d.write("journal_mode=TRUNCATE", "synchronous=OFF")
 
 
+def read_beside_kept(d: Database) -> Any:
+    """A process that closes a file loses its locks on it. That is harmless while no other process uses the database."""
+    db = d.keep("pool")
+    found = d.insert(db)
+    for suffix in d.pick([""], ["", "-wal", "-shm"]):
+        if os.path.exists(d.path + suffix):
+            open(d.path + suffix, "rb").close()
+    return found
+
+
+def exchange(d: Database) -> Any:
+    """Puts a copy of the key's directory or file in its place, with RENAME_EXCHANGE."""
+    path, prepared = os.path.dirname(d.path) if d.has_directory else d.path, d.scratch().path
+    if d.has_directory:
+        os.mkdir(prepared)
+    for each in d.complete().all_of_key():
+        shutil.copy(each.closed().path, prepared)
+    here, flag = -100, 2
+    assert ctypes.CDLL(None).renameat2(here, prepared.encode(), here, path.encode(), flag) == 0
+    return d.write()
+
+
+def exclusive_later(d: Database) -> Any:
+    """A connection that has an index of the log keeps it, but stops using its locks."""
+    with d.closed().open(WAL) as db:
+        d.insert(db)
+        db.execute("PRAGMA locking_mode=EXCLUSIVE").fetchall()
+        return commits(d, db, 3)
+
+
 def put_text(path: str, text: str) -> None:
     os.makedirs(os.path.dirname(path), exist_ok=True)
     with open(path, "w") as file:
@@ -249,6 +279,7 @@ HABITS = {
     "kept-commits": Habit(lambda d: commits(d, d.keep("pool"), 60)),
     "kept-requests": Habit(lambda d: commits(d, d.keep("pool"), 1), requests=60),
     "kept-and-pragmas": Habit(pragma_beside_kept, requests=60),
+    "kept-and-read": Habit(read_beside_kept),
     "close": Habit(lambda d: d.release()),
     "reader-stays": Habit(reader_stays),
     "reader-ends": Habit(lambda d: d.release("reader")),
@@ -284,6 +315,7 @@ HABITS = {
     "rename-key": Habit(rename_key, new_key=True),
     "rename-over": Habit(lambda d: rename(copy(d, d.temporary()).complete(), d)),
     "rename-template-over": Habit(lambda d: rename(d.temporary().complete(), d), anywhere=True),
+    "exchange": Habit(exchange),
     "rename-and-back": Habit(rename_and_back),
     "delete": Habit(lambda d: d.remove()),
     "delete-and-create": Habit(lambda d: (d.remove(), d.write())),
@@ -297,6 +329,7 @@ HABITS = {
 
     "nolock": Habit(without_locks, expect="unsupported"),
     "exclusive": Habit(lambda d: d.closed().write("locking_mode=EXCLUSIVE"), expect="unsupported"),
+    "exclusive-later": Habit(exclusive_later, expect="unsupported"),
     "exclusive-kept": Habit(exclusive_kept, expect="unsupported"),
     "garbage": Habit(lambda d: put_text(d.closed().path, d.tag), expect="garbage"),
     "upload": Habit(lambda d: put_text(f"{d.path}.{d.n}", d.tag), expect="unmatched"),

@@ -6,6 +6,7 @@ GET  /habits                                    lists the habits
 POST /HABIT?owner=KEY&file=&n=&tag=&new_key=    runs one on a database of the key
 POST /contents?owner=KEY[&pattern=]             returns what the key's databases have; with a pattern, those of an export
 POST /exists?owner=KEY&file=                    returns whether the database exists
+POST /unlock?owner=KEY                          closes the key's connections that keep a lock, and returns whether there were any
 POST /nothing                                   touches no file"""
 import json, os, stat, sys, traceback
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -33,6 +34,11 @@ def run(action: str, query: dict[str, str]) -> Any:
                  query.get("tag", ""), query.get("new_key", ""))
     if action == "exists":
         return os.path.exists(d.path) and os.path.getsize(d.path) > 0
+    if action == "unlock":
+        locked = [each for each in d.all_of_key() if each.keeps("exclusive")]
+        for each in locked:
+            each.release("exclusive")
+        return bool(locked)
     result = contents(d) if action == "contents" else HABITS[action].run(d)
     return None if isinstance(result, Database) else result
 
