@@ -29,6 +29,7 @@ var (
 
 const (
 	sqliteTenants = 20 // of each habit
+	sqliteWarmUp  = 40 // writes to each, before the first round
 	sqliteRelease = "67d8b195"
 )
 
@@ -57,6 +58,9 @@ func TestSQLite(t *testing.T) {
 	var loads []sqliteLoad
 	for _, habit := range sqliteHabits {
 		loads = append(loads, []sqliteLoad{{habit, "POST", 1}, {habit, "POST", 16}, {habit, "GET", 1}, {habit, "GET", 16}}...)
+	}
+	for _, s := range services {
+		s.warmUp(t)
 	}
 	turns := slices.Clone(services)
 	for round := range *sqliteRounds {
@@ -176,6 +180,17 @@ func (s *sqliteService) await(t *testing.T) {
 				break
 			}
 			if time.Now().After(deadline) {
+				t.Fatalf("%s: %v", s.name, err)
+			}
+		}
+	}
+}
+
+// warmUp writes to each database for a while. Sidecars choose its kind of journal meanwhile.
+func (s *sqliteService) warmUp(t *testing.T) {
+	for _, tenant := range sqliteTenantNames() {
+		for range sqliteWarmUp {
+			if err := s.send(http.DefaultClient, "POST", tenant); err != nil {
 				t.Fatalf("%s: %v", s.name, err)
 			}
 		}

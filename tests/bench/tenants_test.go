@@ -62,7 +62,7 @@ func TestTenants(t *testing.T) {
 	var empty tenantsMemory
 	for _, size := range table.sizes {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
-			r := &tenantsRun{tenantsCluster: startTenantsCluster(t, binary, template, size), table: table, perNode: size}
+			r := &tenantsRun{tenantsCluster: startTenantsCluster(t, binary, tenantsCommand(t, template), size), table: table, perNode: size}
 			r.measureFill()
 			r.measureIdle(&empty)
 			r.measureDisk(float64(bytes))

@@ -35,14 +35,14 @@ type tenantsCluster struct {
 	began   time.Time
 }
 
-func startTenantsCluster(t *testing.T, binary, template string, perNode int) *tenantsCluster {
+func startTenantsCluster(t *testing.T, binary string, service serviceCommand, perNode int) *tenantsCluster {
 	c := &tenantsCluster{t: t, tenants: 2 * perNode, began: time.Now()}
 	c.client = &http.Client{Timeout: cluster.Timeout, Transport: &http.Transport{MaxIdleConnsPerHost: tenantsClients}}
 	t.Cleanup(c.client.CloseIdleConnections)
 	c.Cluster = cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
 		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--plan-delay", "1s"}})
 	for _, id := range []string{"n1", "n2"} {
-		c.nodes = append(c.nodes, startTenantsNode(t, c.Cluster, binary, id, template))
+		c.nodes = append(c.nodes, startTenantsNode(t, c.Cluster, binary, id, service))
 	}
 	awaitSettled(t, c.Client, len(c.nodes))
 	c.AwaitConverged()
@@ -155,10 +155,15 @@ func (c *tenantsCluster) awaitPlaced(nodes ...*tenantsNode) {
 
 // awaitIdle waits until the sidecars have closed all databases, and have stopped writing to their stores.
 func (c *tenantsCluster) awaitIdle() {
-	var written int64
 	for _, n := range c.nodes {
 		c.await("open databases", time.Second, func() int { return int(n.metric(c.t, openDatabasesMetric)) })
 	}
+	c.awaitQuietStores()
+}
+
+// awaitQuietStores waits until the sidecars have stopped writing to their stores.
+func (c *tenantsCluster) awaitQuietStores() {
+	var written int64
 	c.await("MiB written in a second", time.Second, func() int {
 		before := written
 		written = workOf(c.t, c.nodes[0].Process, c.nodes[1].Process).written

@@ -22,23 +22,33 @@ const (
 	openDatabasesMetric = "stead_sidecar_sqlite_open_databases"
 )
 
-// tenantsNode is a sidecar that runs tenantsMain.
+// tenantsNode is a sidecar with SQLite files.
 type tenantsNode struct {
 	*cluster.Process
 	admin        string // address
 	files, store string // directories of the service and of the sidecar
 }
 
-func startTenantsNode(t *testing.T, c *cluster.Cluster, binary, id, template string) *tenantsNode {
+// serviceCommand returns the command of a service that listens on an address, and has its databases in a directory.
+type serviceCommand func(address, dir string) []string
+
+// tenantsCommand runs tenantsMain.
+func tenantsCommand(t *testing.T, template string) serviceCommand {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
+	return func(address, dir string) []string {
+		return []string{"env", roleVariable + "=" + roleTenants, self, address, dir, template}
+	}
+}
+
+func startTenantsNode(t *testing.T, c *cluster.Cluster, binary, id string, service serviceCommand) *tenantsNode {
 	n, upstream := &tenantsNode{admin: cluster.FreeAddress(t), files: t.TempDir(), store: t.TempDir()}, cluster.FreeAddress(t)
-	n.Process = cluster.Run(t, id, "sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$@"`, tenantsOpenFilesMax), "sh",
+	n.Process = cluster.Run(t, id, "sh", append([]string{"-c", fmt.Sprintf(`ulimit -n %d && exec "$@"`, tenantsOpenFilesMax), "sh",
 		binary, "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--admin-listen", n.admin, "--control", c.APIs[0],
-		"--data-dir", n.store, "--sqlite", filepath.Join(n.files, "{key}.db"), "--health", "", "--upstream", upstream,
-		"--", "env", roleVariable+"="+roleTenants, self, upstream, n.files, template)
+		"--data-dir", n.store, "--sqlite", filepath.Join(n.files, "{key}.db"), "--health", "", "--upstream", upstream, "--"},
+		service(upstream, n.files)...)...)
 	return n
 }
 

@@ -1,7 +1,7 @@
 """Visits of each tenant, in an SQLite database per tenant: python3 visits.py PORT DIRECTORY
 
-POST /visits/{tenant} adds one, GET returns how many there are. Each thread keeps its connections open, except those of tenants
-whose name begins with "closed": each of their requests opens the database and closes it.
+POST /visits/{tenant} adds one, GET returns how many there are, and PUT makes the database 32 MB larger. Each thread keeps its
+connections open, except those of tenants whose name begins with "closed": each of their requests opens the database and closes it.
 """
 import os, sqlite3, sys, threading
 from contextlib import contextmanager
@@ -32,6 +32,9 @@ class App(BaseHTTPRequestHandler):
         with database(os.path.basename(self.path)) as db:
             if self.command == "POST":
                 db.execute("INSERT INTO visit (at) VALUES (datetime())")
+            if self.command == "PUT":
+                db.execute("CREATE TABLE IF NOT EXISTS photo (bytes BLOB)")
+                db.executemany("INSERT INTO photo VALUES (randomblob(100000))", [()] * 320)
             count = str(db.execute("SELECT max(id) FROM visit").fetchone()[0]).encode()
         self.send_response(200)
         self.send_header("Content-Length", str(len(count)))
@@ -41,7 +44,7 @@ class App(BaseHTTPRequestHandler):
     def log_message(self, format: str, *args: object) -> None:
         pass
 
-    do_GET = do_POST = handle_request
+    do_GET = do_POST = do_PUT = handle_request
 
 
 os.makedirs(directory, exist_ok=True)
