@@ -91,7 +91,7 @@ func (k *keyFiles) release() {
 
 // forgetIfIdle frees the memory of a key of which the ledger knows everything. The Replicator is locked.
 func (k *keyFiles) forgetIfIdle() {
-	isNeeded := func(d *database) bool { return d.isLarge || d.isUnsettled }
+	isNeeded := func(d *database) bool { return d.isLarge || d.isUnsettled || d.kept.path != "" } // without users, none has the turn
 	if k.key == nil || k.users > 0 || k.change != nil || k.inRecent != nil || slices.ContainsFunc(k.databases, isNeeded) {
 		return
 	}

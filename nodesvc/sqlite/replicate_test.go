@@ -303,5 +303,10 @@ func TestJobFailsNoRequest(t *testing.T) {
 	addRow(t, c.here.path("ann.db"))
 	addRow(t, c.here.path("ann.db"))
 	await(t, "the warning", func() bool { return len(c.here.warningsSoFar()) > 0 })
+	c.here.restAll()
 	c.here.succeed("bob", c.here.adding("ann.db"))
+	await(t, "the next warning", func() bool { return len(c.here.warningsSoFar()) > 1 })
+	if copies, err := os.ReadDir(filepath.Join(c.here.dir, "aside")); err != nil || len(copies) != 1 {
+		t.Error("each write leaves another copy:", copies, err)
+	}
 }
