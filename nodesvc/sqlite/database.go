@@ -118,12 +118,15 @@ func (d *database) open() error {
 	if err := r.watchLink(d.path); err != nil {
 		return err
 	}
-	e, _ := d.entry()
+	e, isKnown := d.entry()
 	if d.renamesAtOpen = events.renames; events.removals != d.covered.removals {
 		e.mark.Inode = 0 // a new file may have the inode of the deleted one, and the same file may have been written by another name
 	}
 	file, err := dbfile.Open(d.path, d.activity, e.mark)
 	if err != nil {
+		if isKnown && errors.Is(err, fs.ErrNotExist) {
+			r.tree.DrainRemoval(d.path) // the caller asks whether the service has deleted it
+		}
 		return err
 	}
 	r.openFiles.Add(1)

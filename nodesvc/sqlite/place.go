@@ -156,8 +156,10 @@ func (d *database) isCurrent(content *keystate.Database, isOutdated bool) (bool,
 	case !isKnown:
 		return content == nil, nil
 	}
-	if _, err := os.Stat(d.path); errors.Is(err, fs.ErrNotExist) && d.eventsSoFar().deletions == d.covered.deletions {
-		return false, nil
+	if _, err := os.Stat(d.path); errors.Is(err, fs.ErrNotExist) {
+		if d.replicator.tree.DrainRemoval(d.path); d.eventsSoFar().deletions == d.covered.deletions {
+			return false, nil
+		}
 	}
 	version := uint64(0)
 	switch {

@@ -52,6 +52,18 @@ func TestClosedFiles(t *testing.T) {
 	})
 }
 
+// TestRemovalBeforeItsEvent: a round that finds a file missing before it has read the event replicates the deletion.
+func TestRemovalBeforeItsEvent(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.tree.Stop() // only responses and upkeep read events
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	defer k.release()
+	check(t, os.Remove(c.here.path("ann.db")))
+	k.work(t.Context())
+	c.wantReplicated("ann", 0)
+}
+
 // TestLinkedDatabase: writes to the file to which a link leads are seen, also after the link was renamed.
 func TestLinkedDatabase(t *testing.T) {
 	c, target := newCluster(t, "{key}.db"), filepath.Join(t.TempDir(), "large")

@@ -60,6 +60,18 @@ func (t *Tree) Drain() {
 	t.drain()
 }
 
+// DrainRemoval is Drain for a caller that has found a file missing. A name vanishes a moment before its event is queued. Its directory
+// stays locked until then, so reading the directory waits for the event.
+func (t *Tree) DrainRemoval(path string) {
+	for dir := filepath.Dir(path); len(dir) >= len(t.config.Root) && dir != "/"; dir = filepath.Dir(dir) {
+		if file, err := os.Open(dir); err == nil {
+			_, _ = file.Readdirnames(1)
+			_ = file.Close()
+		}
+	}
+	t.Drain()
+}
+
 func (t *Tree) drain() {
 	if t.isClosed {
 		return

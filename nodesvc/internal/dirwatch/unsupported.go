@@ -32,3 +32,6 @@ func (*Tree) Stop() {}
 
 // Close does nothing.
 func (*Tree) Close() error { return nil }
+
+// DrainRemoval does nothing.
+func (*Tree) DrainRemoval(string) {}
