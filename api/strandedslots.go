@@ -43,3 +43,13 @@ func (s StrandedSlots) String() string {
 	}
 	return strings.Join(words, ", ")
 }
+
+// LostSlotsAdvice says what to do about slots whose stores have all been replaced.
+const LostSlotsAdvice = "restore a backup with `stead restore DIRECTORY --over`, or let a slot begin empty with `stead slots force`"
+
+// WithoutReplaced returns the configuration without the in-sync replicas whose nodes have other stores. If a slot that has a
+// primary has none left, it is lost.
+func (c SlotConfig) WithoutReplaced(storeOf func(NodeID) StoreID) SlotConfig {
+	c.ISR = slices.DeleteFunc(slices.Clone(c.ISR), func(r Replica) bool { return r.Store != "" && r.Store != storeOf(r.Node) })
+	return c
+}

@@ -57,6 +57,8 @@ type engine interface {
 	Backup(ctx context.Context, slot api.Slot, begin func(api.Epoch, ownership.Seq) (io.Writer, error)) error
 	// Restore replaces the slot's state on all replicas. Unless over is true, the slot must be empty.
 	Restore(ctx context.Context, slot api.Slot, state io.Reader, over bool) error
+	// CheckRestore returns why Restore would refuse a state now, and changes nothing.
+	CheckRestore(slot api.Slot, state io.Reader) error
 
 	// Failed returns a channel that is closed when the node must stop. Err then returns the reason.
 	Failed() <-chan struct{}

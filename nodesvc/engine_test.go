@@ -144,6 +144,8 @@ func (f *fakeEngine) Digest(api.Slot) (ownership.Seq, [32]byte, error) {
 	return 9, [32]byte{1, 2}, nil
 }
 
+func (f *fakeEngine) CheckRestore(api.Slot, io.Reader) error { return nil }
+
 func (f *fakeEngine) Backup(_ context.Context, _ api.Slot, begin func(api.Epoch, ownership.Seq) (io.Writer, error)) error {
 	if f.SlotStatus(0).State != replication.Serving {
 		return api.NewProblem(api.CodeNotOwner, "")

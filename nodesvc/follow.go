@@ -22,6 +22,10 @@ func (n *Node) updateRing(view *ring.View) {
 			"control_cluster", view.Table.Cluster, "next", "restore the cluster's snapshot, or correct --control")
 		return
 	}
+	if n.dir.isRebuilt(view.Table.Cluster, view.Settings) {
+		n.fail(ErrRebuilt)
+		return
+	}
 	if err := n.dir.bindCluster(view); err != nil {
 		n.fail(err)
 		return

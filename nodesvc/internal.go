@@ -34,6 +34,7 @@ const stateType = "application/octet-stream"
 //	GET /.stead/slots/{slot}/digest  digest of the slot's state; replicas with the same records have the same one
 //	GET /.stead/slots/{slot}/state   the slot's state, from its primary
 //	PUT /.stead/slots/{slot}/state   replaces the state on all replicas; over=true is required if the slot is not empty
+//	POST /.stead/slots/{slot}/check  responds as PUT would for the state in the body, and changes nothing
 //	GET, POST /.stead/alarms         lists and changes the alarms of all slots that the node serves
 //
 // All but the first are for operators. Reading or replacing a state, and all that concerns alarms, require the header Stead-Actor, which
@@ -46,6 +47,7 @@ func (n *Node) Internal() http.Handler {
 	mux.HandleFunc("GET /.stead/slots/{slot}/digest", forOperators(n.slotHandler(n.serveDigest)))
 	mux.HandleFunc("GET /.stead/slots/{slot}/state", forActors(n.slotHandler(n.serveState)))
 	mux.HandleFunc("PUT /.stead/slots/{slot}/state", forActors(n.slotHandler(n.restoreState)))
+	mux.HandleFunc("POST /.stead/slots/{slot}/check", forActors(n.slotHandler(checkState)))
 	mux.HandleFunc("GET "+api.AlarmsPath, forActors(n.operatorAlarms))
 	mux.HandleFunc("POST "+api.AlarmsPath, forActors(n.changeAlarms))
 	clients := n.guard(n.clientAlarms())
@@ -202,6 +204,17 @@ func (n *Node) restoreState(r slotRequest) error {
 		return err
 	}
 	n.logger.Warn("state restored", "slot", r.slot, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
+	r.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// checkState checks the state in the request's body.
+func checkState(r slotRequest) error {
+	in := &stallReader{Reader: r.Body, limits: http.NewResponseController(r.w)}
+	refusal := r.engine.CheckRestore(r.slot, in)
+	if _, err := io.Copy(io.Discard, in); err != nil || refusal != nil { // a client that still sends may not get the response
+		return errors.Join(refusal, err)
+	}
 	r.w.WriteHeader(http.StatusNoContent)
 	return nil
 }

@@ -76,6 +76,8 @@ func TestOperatorRequests(t *testing.T) {
 	run("GET", "/.stead/slots/3/state", 200, "the state", actor)
 	run("PUT", "/.stead/slots/3/state", 409, "not empty", actor)
 	run("PUT", "/.stead/slots/3/state?over=true", 204, "", actor)
+	run("POST", "/.stead/slots/3/check", 204, "", actor)
+	run("POST", "/.stead/slots/3/check", 403, "does not name the operator")
 	if f.restored != "a state" {
 		t.Errorf("restored %q", f.restored)
 	}

@@ -309,7 +309,7 @@ func (n *Node) close(ctx context.Context) error {
 	stopped := make(chan error, 1)
 	go func() {
 		n.running.Wait()
-		closed := n.closeReplicator()
+		closed := errors.Join(n.closeReplicator(), n.releaseIfRebuilt())
 		n.closeControl()
 		n.closeResolver()
 		n.dir.close()

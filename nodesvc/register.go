@@ -84,10 +84,11 @@ func lacksReports(err error) bool {
 
 // isFinal reports whether it is pointless to register again after having tried for some time. A node that replaces one
 // that died has to wait until the control plane marks that one as down. A node that was registered knows that its
-// cluster exists: if it reaches another one, the addresses of the control plane are wrong, not the node.
+// cluster exists: if it reaches another one, the addresses of the control plane are wrong, not the node. If the
+// cluster has another number of slots, it was rebuilt, and the next ring says so.
 func (m *membership) isFinal(err error, tried time.Duration) bool {
 	code := api.CodeOf(err)
-	if code == api.CodeWrongCluster && m.current.Load() != nil {
+	if (code == api.CodeWrongCluster || code == api.CodeRingGeometry) && m.current.Load() != nil {
 		return false
 	}
 	if slices.Contains(predecessorRefusals, code) || code == api.CodeNodeIDInUse && m.registration.Replace {

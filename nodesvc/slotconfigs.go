@@ -14,6 +14,10 @@ func (n *Node) applySlotFeed(feed api.SlotFeed) {
 		n.logger.Error("ignoring slot configurations of another cluster", "cluster", feed.Cluster)
 		return
 	}
+	if n.dir.isRebuilt(feed.Cluster, feed.Settings) {
+		n.fail(ErrRebuilt)
+		return
+	}
 	n.replicator.Load().engine.ApplyConfigs(feed)
 }
 

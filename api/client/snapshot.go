@@ -48,10 +48,21 @@ func (b *cancelOnClose) Close() error {
 // Restore replaces the state of the control plane with a snapshot of size bytes. With force, the snapshot can be from
 // another cluster. Restore does not try another member after one may have begun to restore.
 func (c *Client) Restore(ctx context.Context, snapshot io.ReadSeeker, size int64, force bool) (api.ChangeResponse, error) {
-	req := request{aim: "restore the snapshot", method: http.MethodPut, path: "/v1/snapshot"}
+	var query url.Values
 	if force {
-		req.query = url.Values{"force": {"other-cluster"}}
+		query = url.Values{"force": {"other-cluster"}}
 	}
+	return c.putSnapshot(ctx, snapshot, size, query)
+}
+
+// Rebuild gives the cluster the settings and the history in the snapshot of a lost one, so that its backups can be restored. The
+// cluster has no nodes afterwards. Those without data register again, and the others stop: make sure first that all are empty.
+func (c *Client) Rebuild(ctx context.Context, snapshot io.ReadSeeker, size int64) (api.ChangeResponse, error) {
+	return c.putSnapshot(ctx, snapshot, size, url.Values{"force": {"new-cluster"}})
+}
+
+func (c *Client) putSnapshot(ctx context.Context, snapshot io.ReadSeeker, size int64, query url.Values) (api.ChangeResponse, error) {
+	req := request{aim: "restore the snapshot", method: http.MethodPut, path: "/v1/snapshot", query: query}
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	response, err := c.stream(ctx, req, func(sent *http.Request) error {

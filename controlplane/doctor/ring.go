@@ -156,7 +156,7 @@ func checkNodes(f *Facts, r *report) {
 	if len(suspect) > 0 {
 		r.warn("look again in a few seconds", "no beats for half their ttl: %s", joinLimited(suspect))
 	}
-	if len(empty) > 0 {
+	if len(empty) > 0 && f.Cluster.Recovering == 0 { // slots that recover have no node yet
 		r.warn("stead ring rebalance gives them some", "up, but without slots: %s", joinLimited(empty))
 	}
 	if f.Cluster.Leader == "" {

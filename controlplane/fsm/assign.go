@@ -49,7 +49,7 @@ func (t *txn) initialReplicas(slot Slot, row []ring.NodeIndex) []Replica {
 			isr = append(isr, node.replica())
 		}
 	}
-	if slot.Epoch > 0 && len(isr) > 1 {
+	if slot.Epoch > 0 && slot.Kind != KindNone && len(isr) > 1 {
 		isr = isr[:1]
 	}
 	return isr

@@ -43,6 +43,9 @@ var commands = [...]commandSpec{
 	22: handoverSpec[Evict](),
 	23: handoverSpec[Force](),
 	24: handoverSpec[MarkOut](),
+	25: spec[RecordData](DataLevel),
+	26: spec[Rebuild](DataLevel),
+	27: spec[RecreateLost](DataLevel),
 }
 
 // commandSpec describes a type of command.

@@ -23,8 +23,10 @@ const (
 	StopsLevel = 7
 	// DirectLevel is the level from which on clients and nodes can exchange large bodies directly.
 	DirectLevel = 8
+	// DataLevel is the level from which on the history has what operators do to data, and a backup can rebuild a cluster.
+	DataLevel = 10
 	// LevelSupported is the highest level that this program supports.
-	LevelSupported = api.AlarmsLevel
+	LevelSupported = DataLevel
 )
 
 // originLevel is needed by commands with an idempotency key or a base.

@@ -61,7 +61,8 @@ func (s *State) CheckRestore(from *State, force bool) *api.Problem {
 			WithNext("run a version that supports it, then: stead cluster set level=%d", from.Level)
 	case from.Cluster != s.Cluster && !s.Fresh() && !force:
 		return api.NewProblem(api.CodeWrongCluster, "the snapshot is of cluster %s, and this is cluster %s, which is in use", from.Cluster, s.Cluster).
-			WithNext("restore it into a new cluster, or add --force to replace this one")
+			WithNext("restore it into a new cluster before its nodes start, or add --force to replace this one; " +
+				"if the nodes' disks are lost too: stead restore DIRECTORY --new-cluster")
 	}
 	return nil
 }

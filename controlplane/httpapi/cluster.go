@@ -65,9 +65,7 @@ func alarms(state *fsm.State) []string {
 		list = append(list, fmt.Sprintf(
 			"change %d (%s) is held: too many nodes went down at once; `stead nodes drain %s` reassigns its slots", change.ID, change.API().Cause, change.Node))
 	}
-	if stranded := countSlotStates(state)[api.SlotStranded]; stranded > 0 && state.HandsOver() {
-		list = append(list, fmt.Sprintf("slots whose state is only on nodes that are down: %d (%s); start those nodes, or accept the loss of a slot with `stead slots force`", stranded, strandedSlots(state)))
-	}
+	list = append(list, strandedAlarms(state)...)
 	for _, node := range state.Nodes() {
 		if id := node.Registration.ID; node.Held && !node.Draining && !listed[id] {
 			list = append(list, fmt.Sprintf("node %s is held: too many nodes went down at once; `stead nodes drain %s` reassigns its slots", id, id))

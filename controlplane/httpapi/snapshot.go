@@ -101,8 +101,8 @@ func (s *Server) saveSnapshot(w http.ResponseWriter, r *http.Request) error {
 // restoreSnapshot answers PUT /v1/snapshot.
 func (s *Server) restoreSnapshot(w http.ResponseWriter, r *http.Request) error {
 	force := r.URL.Query().Get("force")
-	if force != "" && force != "other-cluster" {
-		return api.NewProblem(api.CodeInvalid, "%q is not other-cluster", api.Truncate(force)).InField("force")
+	if force != "" && force != "other-cluster" && force != "new-cluster" {
+		return api.NewProblem(api.CodeInvalid, "%q is neither other-cluster nor new-cluster", api.Truncate(force)).InField("force")
 	}
 	release, problem := s.acquireDecoder(r.Context())
 	if problem != nil {
@@ -118,6 +118,8 @@ func (s *Server) restoreSnapshot(w http.ResponseWriter, r *http.Request) error {
 		return api.NewProblem(api.CodeSnapshotDamaged, "%v", err).WithNext("check it with: stead snapshot inspect FILE")
 	case state.Level > fsm.LevelSupported:
 		return api.NewProblem(api.CodeUnsupported, "the snapshot is of level %d, this version supports %d", state.Level, fsm.LevelSupported)
+	case force == "new-cluster":
+		return s.rebuild(w, r, state)
 	}
 	changed, err := s.control.Restore(r.Context(), actor(r), state, force != "")
 	if err != nil {

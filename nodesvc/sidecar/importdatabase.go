@@ -31,6 +31,19 @@ func (s *Sidecar) importDatabase(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, struct{}{})
 }
 
+// checkImport responds with 204 if the key can have the database.
+func (s *Sidecar) checkImport(w http.ResponseWriter, r *http.Request) {
+	key, file, err := findDatabase(r)
+	if err == nil {
+		err = s.databases.CheckImport(key, file)
+	}
+	if err != nil {
+		s.refuseOperator(w, r, err)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
 // receiveDatabase returns the digest of what the replicas have afterwards.
 func (s *Sidecar) receiveDatabase(r *http.Request, key []byte, name string) (stored sqlite.Digest, err error) {
 	sent, err := sqlite.ParseDigest(r.Header.Get(HeaderDigest))

@@ -15,8 +15,9 @@ import (
 
 // Paths for operators who move databases in or out. Clients cannot use them, see nodesvc.OperatorHandler.
 const (
-	DatabasesPath = nodesvc.InternalPrefix + "databases"
-	DatabasePath  = nodesvc.InternalPrefix + "database"
+	DatabasesPath     = nodesvc.InternalPrefix + "databases"
+	DatabasePath      = nodesvc.InternalPrefix + "database"
+	DatabaseCheckPath = DatabasePath + "/check"
 )
 
 // HeaderDigest has the digest of a database, see sqlite.Digest.
@@ -30,6 +31,7 @@ const databaseType = "application/vnd.sqlite3"
 //	GET  /.stead/databases?slot=N       the databases of a slot, from its primary
 //	GET  /.stead/database?key=K&file=F  a database; with HEAD, only its digest
 //	PUT  /.stead/database?key=K&file=F  replaces a database on all replicas; with If-None-Match: *, only if the key has none
+//	GET  /.stead/database/check?key=K&file=F  refuses the names that PUT refuses
 //	PUT  /.stead/offer?key=K&file=F     for other sidecars, see offerDatabase
 func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
 	if s.databases == nil {
@@ -39,6 +41,7 @@ func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
 	mux.Handle("GET "+DatabasesPath, nodesvc.OperatorHandler(s.listDatabases))
 	mux.Handle("GET "+DatabasePath, nodesvc.OperatorHandler(s.exportDatabase))
 	mux.Handle("PUT "+DatabasePath, nodesvc.OperatorHandler(s.importDatabase))
+	mux.Handle("GET "+DatabaseCheckPath, nodesvc.OperatorHandler(s.checkImport))
 	mux.HandleFunc("PUT "+offerPath, s.adoptDatabase)
 	mux.Handle("/", node)
 	return mux

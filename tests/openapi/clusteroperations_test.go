@@ -129,8 +129,8 @@ var clusterOperations = []operation{
 	{
 		endpoint: "PUT /v1/snapshot", id: "restoreSnapshot", tag: clusterTag, query: []string{"other"}, data: api.TypeSnapshot,
 		summary:   "Replace the whole state by a snapshot. This starts a new generation, in which slots wait for their nodes' reports.",
-		responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeSnapshotDamaged, api.CodeWrongCluster, api.CodeUnsupported, api.CodeOverloaded},
-		requests: []apiRequest{{body: "no snapshot", status: 400}, {body: "@/v1/snapshot", status: 200}},
+		responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeSnapshotDamaged, api.CodeWrongCluster, api.CodeConflict, api.CodeServiceMismatch, api.CodeUnsupported, api.CodeOverloaded},
+		requests: []apiRequest{{body: "no snapshot", status: 400}, {path: "/v1/snapshot?force=new-cluster", body: "@/v1/snapshot", status: 409}, {body: "@/v1/snapshot", status: 200}},
 	},
 	{
 		endpoint: "GET /livez", id: "livez", tag: processTag, summary: "Respond if the process runs.",

@@ -81,7 +81,7 @@ var parameters = map[string]parameter{
 	"ids":     {Name: "nodes", Description: "Only these nodes: ids, separated by commas.", Schema: &schema{Type: "string"}},
 	"busiest": {Description: "Only so many nodes, and so many proxies: the slow ones, then the busiest; all by default.", Schema: integerRange(1, integerMax)},
 	"session": {Description: "The node's session.", Schema: &schema{Type: "string"}},
-	"other":   {Name: "force", Description: "other-cluster accepts a snapshot of another cluster.", Schema: &schema{Type: "string", Enum: []string{"other-cluster"}}},
+	"other":   {Name: "force", Description: "other-cluster accepts a snapshot of another cluster. new-cluster takes only its settings and history, and removes all nodes.", Schema: &schema{Type: "string", Enum: []string{"other-cluster", "new-cluster"}}},
 	"from":    {Description: "A version (7 or 1-7), or a change (c3), which means the ring after that change.", Schema: versionOrChange()},
 	"to":      {Description: "As from; by default the present ring.", Schema: versionOrChange()},
 	"after":   {Description: "Wait for something newer than this: a ring version (1-7 or 7), the version of a roster, or the id of an event.", Schema: &schema{Type: "string", Pattern: `^([0-9]+-)?[0-9]+$`}},

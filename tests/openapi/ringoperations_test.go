@@ -104,6 +104,13 @@ var ringOperations = []operation{
 		requests: []apiRequest{{body: `{"change":2,"dry_run":true}`, status: 200}, {body: `{"change":9999}`, status: 404}},
 	},
 	{
+		endpoint: "POST /v1/ring/changes", id: "recordDataChange", tag: ringTag, write: true,
+		summary: "Put into the history what an operator does to the data on the nodes: first the cause, then the result.",
+		body:    api.DataChange{}, responses: responses{200: jsonOf(api.ChangeResponse{})},
+		codes:    []api.Code{api.CodeChangeUnknown, api.CodeChangeGone, api.CodeConflict},
+		requests: []apiRequest{{body: `{"cause":"import"}`, status: 200}, {body: `{"change":2,"result":"failed"}`, status: 409}, {body: `{}`, status: 400}},
+	},
+	{
 		endpoint: "GET /v1/events", id: "streamEvents", tag: ringTag, query: []string{"after", "Last-Event-ID"},
 		summary:   "Stream what happens to changes, as server-sent events (docs/api/events.md). data is an Event. Every member responds.",
 		responses: responses{200: {api.TypeEvents: api.Event{}}}, codes: []api.Code{api.CodeUnsupported, api.CodeOverloaded},
@@ -137,6 +144,12 @@ var ringOperations = []operation{
 				`{"slot":7,"base":9,"kind":"abort","primary":"n1","isr":[{"node":"n1"}]}]}`, status: 409},
 			{body: `{"node":"n1","session":"1-1","generation":1,"slot_bits":12,"proposals":[]}`, status: 400},
 		},
+	},
+	{
+		endpoint: "POST /v1/slots/recreate", id: "recreateSlots", tag: slotsTag, write: true, managed: true,
+		summary:   "Let all slots begin empty whose stores have all been replaced. The history marks the change as lossy.",
+		responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeConflict},
+		requests: []apiRequest{{status: 200}},
 	},
 	{
 		endpoint: "POST /v1/slots/{slot}/force", id: "forceSlot", tag: slotsTag, write: true, managed: true,

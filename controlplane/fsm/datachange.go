@@ -1,0 +1,32 @@
+package fsm
+
+import "github.com/stead-io/stead/api"
+
+// withoutResult is the detail of a data change until its command reports the result. It stays if the command is killed.
+const withoutResult = "begun; the command has not reported its end"
+
+// RecordData puts into the history what an operator does to the data on the nodes. It changes nothing else.
+type RecordData struct {
+	api.DataChange
+}
+
+func (c RecordData) apply(t *txn) *api.Problem {
+	if problem := c.Validate(); problem != nil {
+		return problem
+	}
+	if c.Change == 0 {
+		change := t.addChange(api.ChangeKindData, "", api.ChangeDone)
+		change.Words, change.Detail, change.Finished = c.Cause, withoutResult, 0
+		return nil
+	}
+	begun, problem := t.state.Change(c.Change)
+	if problem != nil {
+		return problem
+	}
+	if begun.Kind != api.ChangeKindData || begun.Finished != 0 || begun.Actor != t.header.Actor {
+		return api.NewProblem(api.CodeConflict, "change %d waits for no result of %s", c.Change, t.header.Actor).InField("change")
+	}
+	t.editChange(c.Change, func(change *Change) { change.Detail, change.Finished = c.Result, t.header.Time })
+	t.result.Change = c.Change
+	return nil
+}

@@ -1,0 +1,56 @@
+package nodesvc
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/nodesvc/replication"
+)
+
+// writtenEngine has one slot, whose log ends with a record.
+type writtenEngine struct {
+	*fakeEngine
+	last ownership.Seq
+}
+
+func (e writtenEngine) Slots() []replication.Holding {
+	return []replication.Holding{{Slot: 1, Last: e.last}}
+}
+
+// TestRebuiltCluster: only a node without writes leaves its directory to a cluster that has got another hash key.
+func TestRebuiltCluster(t *testing.T) {
+	f := func(last ownership.Seq, want error) {
+		t.Helper()
+		dir := t.TempDir()
+		node, _ := serveEngine(t, newFakeEngine(replication.Serving), func(config *Config) {
+			config.DataDir = dir
+			config.openEngine = func(replication.Config) (engine, error) {
+				return writtenEngine{newFakeEngine(replication.Serving), last}, nil
+			}
+		})
+		settings := node.View().Settings
+		settings.HashKey = strings.Repeat("77", 16)
+		rebuilt, err := ring.NewView(settings, node.View().Table)
+		if err != nil {
+			t.Fatal(err)
+		}
+		node.updateRing(rebuilt)
+		if err := node.Close(t.Context()); !errors.Is(node.Err(), ErrRebuilt) || !errors.Is(err, want) {
+			t.Errorf("with %d records: %v, and Close returns %v", last, node.Err(), err)
+		}
+		node.closeErr = nil // for the cleanup
+		again, err := openDir(dir, node.ID(), layoutSlots)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer again.close()
+		if err := again.bindCluster(rebuilt); !errors.Is(err, want) {
+			t.Errorf("with %d records, the next start: %v", last, err)
+		}
+	}
+	f(0, nil)
+	f(1, ErrForeignDirectory)
+}
