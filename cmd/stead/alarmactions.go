@@ -98,6 +98,7 @@ func (s *clientCommand) changeAlarms(nodes alarms.Client, do string, list []api.
 }
 
 func (s *clientCommand) printAlarmsChanged(do string, changed alarms.Changed) error {
+	s.record.result = pastOf[do] + " " + plural(changed.Alarms, "alarm")
 	err := s.print(changed, func(t *table) { t.add(pastOf[do], plural(changed.Alarms, "alarm")) })
 	if err != nil {
 		return err
@@ -125,6 +126,7 @@ func (f *alarmFlags) pauseCommand(do, short, long string) *cobra.Command {
 			return usage("give either a KEY or --all")
 		}
 		ctx := s.command.Context()
+		s.record.isOptional = true
 		if all {
 			return s.pauseSlots(nodes, do)
 		}

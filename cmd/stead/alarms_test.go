@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -23,6 +24,9 @@ type alarmNode struct {
 	mu      sync.Mutex
 	actions []nodesvc.AlarmAction
 	clients map[string]bool // addresses
+
+	history      []string // what the control plane was told, in the first node
+	historyError api.Code // with which it refuses that
 }
 
 func (n *alarmNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -57,6 +61,19 @@ func (n *alarmNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	response(w, api.Alarms{Alarms: list, Counts: &api.AlarmCounts{Waiting: 7, Late: 1, Dead: 1}})
 }
 
+func (n *alarmNode) serveHistory(w http.ResponseWriter, r *http.Request) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.historyError != "" {
+		api.NewProblem(n.historyError, "").WriteTo(w)
+		return
+	}
+	var change api.DataChange
+	_ = json.NewDecoder(r.Body).Decode(&change)
+	n.history = append(n.history, fmt.Sprintf("%s after %d writes: %s", r.Header.Get(api.HeaderActor), len(n.actions), change.Cause+change.Result))
+	response(w, api.ChangeResponse{Change: 7})
+}
+
 // runAlarms runs a command about alarms in a cluster whose slots are on n1 and n2. n2 does not respond if it has no slots to pause.
 func runAlarms(t *testing.T, n1, n2 *alarmNode, args ...string) (code int, output string) {
 	t.Helper()
@@ -80,7 +97,11 @@ func runAlarms(t *testing.T, n1, n2 *alarmNode, args ...string) (code int, outpu
 	if err != nil {
 		t.Fatal(err)
 	}
-	control := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	control := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			n1.serveHistory(w, r)
+			return
+		}
 		w.Header().Set("Content-Type", api.TypeRing)
 		_, _ = w.Write(managed.Encode())
 	}))
@@ -176,6 +197,25 @@ func TestAlarmsReplay(t *testing.T) {
 	f("replay acme expire", "replayed  1 alarm", "replay", "--all")
 	f("delete acme expire", "deleted  1 alarm", "delete", "--all", "--yes")
 	f("pause %00%FF", `paused  key "\x00\xff"`, "pause", "--hex", "00ff")
+}
+
+// TestDataHistory: a command is in the history before its first write, and does not write if that fails.
+func TestDataHistory(t *testing.T) {
+	f := func(refusal api.Code, history string, writes, code int, args ...string) {
+		t.Helper()
+		node := &alarmNode{historyError: refusal}
+		got, output := runAlarms(t, node, node, append(args, "--actor", "ann")...)
+		if strings.Join(node.history, "; ") != history || len(node.actions) != writes || got != code {
+			t.Errorf("%v: %q, %d writes, exit code %d\n%s", args, node.history, len(node.actions), got, output)
+		}
+	}
+	f("", "ann after 0 writes: alarms delete acme; ann after 2 writes: deleted 2 alarms", 2, exitDone, "delete", "acme")
+	f("", "ann after 0 writes: alarms delete --all; ann after 1 writes: deleted 1 alarm", 1, exitDone, "delete", "--all", "--yes")
+	f("", "", 0, exitDone, "--key", "acme")
+	f(api.CodeInternal, "", 0, exitFailed, "delete", "acme")
+	f(api.CodeInternal, "", 1, exitDone, "pause", "acme")
+	f(api.CodeUnsupported, "", 2, exitDone, "delete", "acme")
+	f(api.CodeMethodNotAllowed, "", 2, exitDone, "delete", "acme")
 }
 
 // TestAlarmsPauseAll: slots that move in the meantime are paused later.

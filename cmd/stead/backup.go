@@ -26,8 +26,8 @@ func backupCommand() *cobra.Command {
 but not all slots are from the same time. If the command is interrupted, run it again with the same directory to
 continue.
 
-The directory has one file per slot, and manifest.json with the epoch and the last log record of each. To save the
-control plane's own state, use stead snapshot.`,
+The directory has one file per slot, manifest.json with the epoch and the last log record of each, and a snapshot of
+the control plane. That is all that stead restore --new-cluster needs. Keep it secret: it contains the cluster's hash key.`,
 		Example: "  stead backup --out /backups/monday",
 		Args:    cobra.NoArgs,
 	}
@@ -79,58 +79,6 @@ func sizeOf(manifest backup.Manifest) string {
 	return plural(int(bytes), "byte")
 }
 
-const stateWarning = `The backup of %s, cluster %s, replaces the current state of service %s, slot by slot, on all replicas.
-Writes by clients during the restore may be overwritten.`
-
-func restoreCommand() *cobra.Command {
-	var over, yes bool
-	var parallel int
-	command := &cobra.Command{
-		Use:   "restore DIRECTORY",
-		Short: "Restore the state of all slots from a backup",
-		Long: `Restore the state of all slots from a backup, into the same cluster or into another one with the same hash key and
-number of slots: restore the control plane's snapshot there first. Slots that have any state are not replaced without
---over. If the command is interrupted, run it again with the same directory to continue.`,
-		Args: cobra.ExactArgs(1),
-	}
-	o := newOperator(command)
-	command.RunE = o.run(func(s *clientCommand, args []string) error {
-		manifest, err := backup.Read(args[0])
-		if err != nil {
-			return err
-		}
-		s.say(stateWarning, formatTime(manifest.Begun), manifest.Cluster, manifest.Service)
-		if err := confirm(command, "Restore it?", yes); err != nil {
-			return err
-		}
-		line := newProgressLine(command.ErrOrStderr())
-		config, closeResolver, err := o.backupConfig(s, parallel, line)
-		if err != nil {
-			return err
-		}
-		defer closeResolver()
-		progress, err := backup.Restore(command.Context(), config, args[0], over)
-		line.end()
-		if api.CodeOf(err) == api.CodeConflict {
-			return advisedError{err, "to replace the existing state, add --over"}
-		}
-		if err != nil {
-			return resumeHint(command.Context(), err)
-		}
-		if progress.Before > 0 {
-			s.say("%s of these were restored by an earlier, interrupted run", plural(progress.Before, "slot"))
-		}
-		if len(progress.Kept) > 0 {
-			s.say("%s changed after that run and kept the newer state; to replace it, add --over", plural(len(progress.Kept), "slot"))
-		}
-		return s.print(progress, func(t *table) { t.add("restored", args[0], plural(progress.Done, "slot")) })
-	})
-	command.Flags().BoolVar(&over, "over", false, "replace the existing state of slots")
-	command.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	addParallelFlag(command, &parallel)
-	return command
-}
-
 // backupConfig returns the configuration for copying slots, with the operator's certificate. closeResolver stops looking up
 // the names of nodes.
 func (o *clientFlags) backupConfig(s *clientCommand, parallel int, line *progressLine) (config backup.Config, closeResolver func(), err error) {
@@ -139,13 +87,12 @@ func (o *clientFlags) backupConfig(s *clientCommand, parallel int, line *progres
 	}
 	nodes, closeResolver, err := o.nodesConfig(s)
 	return backup.Config{
-		Cluster: nodes.Cluster, Scheme: nodes.Scheme, Actor: nodes.Actor, Node: nodes.Node,
-		Parallel: parallel, Now: time.Now, Progress: s.showCopied(line),
+		Cluster: s.Client, Nodes: nodes, Say: s.say, Parallel: parallel, Now: time.Now, Progress: s.showCopied(line),
 	}, closeResolver, err
 }
 
 // nodesConfig returns the configuration for requests to nodes, with the operator's certificate. closeResolver stops looking up the
-// names of nodes.
+// names of nodes. The first request that changes something puts the command into the history.
 func (o *clientFlags) nodesConfig(s *clientCommand) (config slotclient.Config, closeResolver func(), err error) {
 	warnings := slog.New(slog.NewTextHandler(s.command.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	loaded, err := o.tls.load(warnings)
@@ -158,7 +105,7 @@ func (o *clientFlags) nodesConfig(s *clientCommand) (config slotclient.Config, c
 		actor = defaultActor()
 	}
 	return slotclient.Config{
-		Cluster: s.Client, Scheme: security.Scheme(), Actor: actor,
+		Cluster: s.Client, Scheme: security.Scheme(), Actor: actor, BeforeWrite: s.beginRecord,
 		Node: func(id api.NodeID) *http.Transport {
 			return security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
 		},
@@ -171,10 +118,13 @@ func (s *clientCommand) showCopied(line *progressLine) func(backup.Progress) {
 		return nil
 	}
 	var mu sync.Mutex
-	begun, last := time.Now(), time.Time{}
+	var begun, last time.Time
 	return func(p backup.Progress) {
 		mu.Lock()
 		defer mu.Unlock()
+		if begun.IsZero() {
+			begun = time.Now() // checks and waits before the first slot say nothing about the rest
+		}
 		if now := time.Now(); now.Sub(last) >= drawInterval || p.Done == p.Total {
 			last = now
 			line.show(p.Done, p.Total, ", "+megabytes(p.Bytes)+remaining(now.Sub(begun), p.Done-p.Before, p.Total-p.Done))

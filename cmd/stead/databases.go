@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +15,9 @@ import (
 	"github.com/stead-io/stead/cmd/stead/slotclient"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
+
+// listedMax is how many files of one kind a table names.
+const listedMax = 100
 
 // drawInterval is the time between two updates of a progress bar.
 const drawInterval = 100 * time.Millisecond
@@ -25,19 +30,24 @@ sent. Nothing changes in the old files.
 
 A database that the cluster has already is skipped if it is equal, and otherwise kept, unless you add --replace. So you
 can run the command again: after an interruption, or for what has changed since. At the end it lists the databases that
-it has not imported, and the exit code is 1 if there are any.
+it has not imported, and the exit code is 1 if there are any. It also names the files beside them that the pattern does
+not match. With --dry-run it does all of this, but changes nothing.
 
 In the pattern, {key} stands for the sharding key, {slot} for a slot, and * for the name of one of a key's databases.
 Each database is first copied to a temporary directory: set TMPDIR if the usual one is too small.`
 
 func importCommand() *cobra.Command {
-	return databasesCommand(&cobra.Command{
+	config := &databases.Config{}
+	command := databasesCommand(config, &cobra.Command{
 		Use:   "import --sqlite PATTERN",
 		Short: "Bring SQLite databases into the cluster",
 		Long:  importLong,
-		Example: `  stead import --sqlite 'old/{key}.db'
+		Example: `  stead import --sqlite 'old/{key}.db' --dry-run
+  stead import --sqlite 'old/{key}.db'
   stead import --sqlite 'old/{key}/*.db' --replace`,
 	}, "imported", "`pattern` of the files, such as 'old/{key}.db' or 'old/{key}/*.db'", databases.Import)
+	command.Flags().BoolVar(&config.DryRun, "dry-run", false, "check everything and say what would be imported, but change nothing")
+	return command
 }
 
 const exportLong = `Copy the SQLite databases of all keys out of the cluster, while it is in use. Each file has its database as of one moment,
@@ -50,7 +60,7 @@ are any.
 In the pattern, {key} stands for the sharding key, {slot} for its slot, and * for the name of one of a key's databases.`
 
 func exportCommand() *cobra.Command {
-	return databasesCommand(&cobra.Command{
+	return databasesCommand(&databases.Config{}, &cobra.Command{
 		Use:     "export --sqlite PATTERN",
 		Short:   "Copy SQLite databases out of the cluster",
 		Long:    exportLong,
@@ -60,10 +70,10 @@ func exportCommand() *cobra.Command {
 
 // databasesCommand completes a command that copies databases. verb says what it has done with them.
 func databasesCommand(
-	command *cobra.Command, verb, patternUsage string, move func(context.Context, databases.Config) (databases.Result, error),
+	config *databases.Config, command *cobra.Command, verb, patternUsage string,
+	move func(context.Context, databases.Config) (databases.Result, error),
 ) *cobra.Command {
 	var text string
-	config := databases.Config{Parallel: databases.ParallelDefault}
 	command.Args = cobra.NoArgs
 	o := newOperator(command)
 	command.RunE = o.run(func(s *clientCommand, _ []string) (err error) {
@@ -91,52 +101,86 @@ func databasesCommand(
 		if !s.json {
 			config.Progress = showDatabases(line)
 		}
-		result, err := move(command.Context(), config)
+		result, err := move(command.Context(), *config)
 		line.end()
-		if err != nil && command.Context().Err() == nil {
-			return fmt.Errorf("nothing was %s: %w", verb, err)
-		}
-		return errors.Join(s.printDatabases(result, verb), s.databasesError(result, verb))
+		return s.reportDatabases(result, verb, err)
 	})
 	flags := command.Flags()
 	flags.StringVar(&text, "sqlite", "", patternUsage)
 	flags.BoolVar(&config.Replace, "replace", false, "replace databases that exist with other content")
-	flags.IntVar(&config.Parallel, "parallel", config.Parallel, "number of databases that are copied at once")
+	flags.IntVar(&config.Parallel, "parallel", databases.ParallelDefault, "number of databases that are copied at once")
 	return command
 }
 
-// databasesError returns an error if databases are missing.
-func (s *clientCommand) databasesError(result databases.Result, verb string) error {
-	if s.command.Context().Err() != nil {
-		return advisedError{errors.New("interrupted"), "to continue, run the command again"}
+// reportDatabases prints the result of an import or export, and returns an error if databases are missing.
+func (s *clientCommand) reportDatabases(result databases.Result, verb string, err error) error {
+	isInterrupted := s.command.Context().Err() != nil
+	if err != nil && !isInterrupted {
+		var skipped table
+		addSkipped(&skipped, result.Skipped)
+		return errors.Join(fmt.Errorf("nothing was %s: %w", verb, err), skipped.write(s.command.ErrOrStderr()))
 	}
-	if missing := len(result.Failed); missing > 0 {
+	s.record.result = fmt.Sprintf("%s %s, replaced %d", verb, plural(result.Copied, "database"), len(result.Replaced))
+	was := "was"
+	if result.DryRun {
+		was = "would be"
+		defer s.say("this was a dry run: nothing was changed")
+	}
+	for _, d := range result.Unchecked {
+		s.say("%s", strings.Map(withoutControls, fmt.Sprintf("%s %s %s, but %s", d.Path, was, verb, d.Detail)))
+	}
+	if err := s.print(result, func(t *table) { drawDatabases(t, result, verb) }); err != nil {
+		return err
+	}
+	switch missing := len(result.Failed); {
+	case isInterrupted:
+		return advisedError{errors.New("interrupted"), "to continue, run the command again"}
+	case missing > 0 && result.DryRun:
+		return fmt.Errorf("%s would not be %s", plural(missing, "database"), verb)
+	case missing > 0:
 		return fmt.Errorf("%s not %s", plural(missing, "database"), verb)
 	}
 	return nil
 }
 
-// printDatabases prints what was done, and what was not and why.
-func (s *clientCommand) printDatabases(result databases.Result, verb string) error {
-	for _, d := range result.Unchecked {
-		s.say("%s was %s, but %s", d.Path, verb, d.Detail)
+// drawDatabases lists what was done, and what was not and why.
+func drawDatabases(t *table, result databases.Result, verb string) {
+	done, notDone, replaced := verb, "not "+verb, "replaced"
+	if result.DryRun {
+		done, notDone, replaced = "would be "+verb, "would not be "+verb, "would replace"
 	}
-	return s.print(result, func(t *table) {
-		t.add(verb, plural(result.Copied, "database"), megabytes(result.Bytes))
-		if result.Equal > 0 {
-			t.add("equal", plural(result.Equal, "database"), "there already")
+	t.add(done, plural(result.Copied, "database"), megabytes(result.Bytes))
+	if result.Equal > 0 {
+		t.add("equal", plural(result.Equal, "database"), "there already")
+	}
+	if result.Empty > 0 {
+		t.add("empty", plural(result.Empty, "database"), "nothing to copy")
+	}
+	for _, path := range result.Replaced[:min(len(result.Replaced), listedMax)] {
+		t.add(replaced, path, "the cluster's database with other content")
+	}
+	if more := len(result.Replaced) - listedMax; more > 0 {
+		t.add(replaced, fmt.Sprintf("%d more", more), "-o json lists them")
+	}
+	addSkipped(t, result.Skipped)
+	for _, failure := range result.Failed {
+		t.add(notDone, cmp.Or(failure.Path, fmt.Sprintf("key %q", failure.Key)), failure.Detail)
+	}
+}
+
+// addSkipped names the files that an import has left out: all databases, and some of the others.
+func addSkipped(t *table, skipped []databases.Skipped) {
+	for i, file := range skipped {
+		switch {
+		case file.Database:
+			t.add("skipped", file.Path, "an SQLite database, but the pattern does not match it")
+		case i >= listedMax:
+			t.add("skipped", fmt.Sprintf("at least %d more", len(skipped)-i), fmt.Sprintf("-o json lists up to %d", databases.SkippedMax))
+			return
+		default:
+			t.add("skipped", file.Path, "the pattern does not match it")
 		}
-		if result.Empty > 0 {
-			t.add("empty", plural(result.Empty, "database"), "nothing to copy")
-		}
-		for _, failure := range result.Failed {
-			place := failure.Path
-			if place == "" {
-				place = fmt.Sprintf("key %q", failure.Key)
-			}
-			t.add("not "+verb, place, failure.Detail)
-		}
-	})
+	}
 }
 
 // showDatabases returns a function that updates the progress.

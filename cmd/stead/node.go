@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"log/slog"
 
 	"github.com/spf13/cobra"
@@ -81,6 +82,20 @@ func (f *membershipFlags) publicCertificate(logger *slog.Logger) (*transport.Cer
 	return loaded, nil
 }
 
+// serveNode is serve for nodes. It opens a node without data again after a backup has rebuilt its cluster.
+func serveNode[C config, S service](command *cobra.Command, f *serverFlags, configuration C, open func(C) (S, error)) error {
+	for {
+		err := serve(command, f, configuration, open)
+		switch {
+		case !errors.Is(err, nodesvc.ErrRebuilt) || errors.Is(err, nodesvc.ErrForeignDirectory):
+			return err
+		case command.Context().Err() != nil:
+			return nil
+		}
+		f.log.Info("the cluster was rebuilt from a backup: the node starts again")
+	}
+}
+
 // addCopyFlags adds the limits on copying slots between nodes.
 func addCopyFlags(flags *pflag.FlagSet, config *nodesvc.Config) {
 	flags.Uint64Var(&config.CopyOut, "copy-out", config.CopyOut, "`bytes` per second for copying slots to other nodes; 0: no limit")
@@ -112,7 +127,7 @@ func nodeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return serve(command, &f.serverFlags, config, kv.Open)
+			return serveNode(command, &f.serverFlags, config, kv.Open)
 		},
 	}
 	f.membershipFlags.add(command, &f.config.Listen)

@@ -82,6 +82,7 @@ type clientCommand struct {
 	json    bool
 	named   bool   // --idempotency-key is set, so the command may be a repetition
 	sort    string // the column by which tables are sorted; see table.sort
+	record  dataRecord
 }
 
 // run returns a RunE function that opens a client and calls do. If no member can be reached, its error says what to do.
@@ -102,7 +103,9 @@ func (o *clientFlags) run(do func(*clientCommand, []string) error) func(*cobra.C
 		}
 		defer c.Close()
 		command.SetContext(o.conditions(command.Context()))
-		err = do(&clientCommand{Client: c, command: command, json: o.output == outputJSON, named: o.key != ""}, args)
+		s := &clientCommand{Client: c, command: command, json: o.output == outputJSON, named: o.key != ""}
+		err = do(s, args)
+		s.endRecord(err)
 		if errors.Is(err, client.ErrUnreachable) {
 			return o.unreachable(err)
 		}

@@ -29,12 +29,6 @@ type table struct {
 
 // add appends a row. Values are formatted by fmt.Sprint; empty ones become "-", and control characters spaces.
 func (t *table) add(values ...any) {
-	withoutControls := func(r rune) rune {
-		if unicode.IsControl(r) {
-			return ' '
-		}
-		return r
-	}
 	row := make([]string, len(values))
 	for i, value := range values {
 		if row[i] = strings.Map(withoutControls, fmt.Sprint(value)); row[i] == "" {
@@ -42,6 +36,14 @@ func (t *table) add(values ...any) {
 		}
 	}
 	t.rows = append(t.rows, row)
+}
+
+// withoutControls replaces a character that a terminal would obey by a space.
+func withoutControls(r rune) rune {
+	if unicode.IsControl(r) {
+		return ' '
+	}
+	return r
 }
 
 // cellMax is how many characters a cell has at most that widens its column. A longer one only moves the rest of its row.

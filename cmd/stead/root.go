@@ -54,8 +54,11 @@ func rootCommand() (root *cobra.Command, started *bool) {
 		Long:          rootLong,
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		PersistentPreRunE: func(command *cobra.Command, _ []string) error {
+		PersistentPreRunE: func(command *cobra.Command, args []string) error {
 			if err := bindEnvironment(command.Flags(), os.Getenv); err != nil {
+				return err
+			}
+			if err := refuseURLs(command, args); err != nil {
 				return err
 			}
 			*started = true

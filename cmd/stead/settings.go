@@ -109,6 +109,9 @@ func readSetting(flags *pflag.FlagSet, line, name, text string) error {
 	if flag.Changed {
 		return nil
 	}
+	if err := refuseURLIn(flag, value); err != nil {
+		return err
+	}
 	if list, ok := flag.Value.(pflag.SliceValue); ok {
 		_ = list.Replace(nil) // Set appends to a list that was set before
 	}

@@ -30,7 +30,7 @@ health, rejects requests for keys of other nodes, and stops it without losing re
 				return err
 			}
 			config.Command, config.Logger = args, config.Node.Logger
-			return serve(command, &f.serverFlags, config, sidecar.Open)
+			return serveNode(command, &f.serverFlags, config, sidecar.Open)
 		},
 	}
 	f.membershipFlags.add(command, &f.config.Listen)

@@ -132,6 +132,15 @@ func testCluster(t *testing.T, dir string, want expected) {
 	}
 	stead(t, "restore", filepath.Join(dir, "backup"), "--over", "--yes", "--control", control)
 	sameEntries(t, proxy, want)
+	restoreIntoNewCluster(t, dir, want)
+}
+
+// restoreIntoNewCluster restores the backup and the snapshot of a release into a new cluster with one node.
+func restoreIntoNewCluster(t *testing.T, dir string, want expected) {
+	control := startControl(t, t.TempDir(), "--slots", "256", "--plan-delay", "100ms")
+	cluster.Run(t, "new", cluster.Binary(t), "node", "--id", "new", "--data-dir", t.TempDir(), "--control", control, "--listen", cluster.FreeAddress(t))
+	stead(t, "restore", filepath.Join(dir, "backup"), "--new-cluster", "--snapshot", filepath.Join(dir, "snapshot"), "--yes", "--control", control)
+	sameEntries(t, startProxy(t, t.TempDir(), control), want)
 }
 
 // missedEvents are the ids of the events that the webhook had not taken yet, oldest first.

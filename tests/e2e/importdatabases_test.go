@@ -29,12 +29,12 @@ func databasesCommand(t *testing.T, args ...string) {
 }
 
 // startNotes starts a node with examples/notes-python, whose databases are replicated, and in dir/id.
-func startNotes(t *testing.T, c *cluster.Cluster, id, dir string) *cluster.Process {
+func startNotes(t *testing.T, c *cluster.Cluster, id, dir string, flags ...string) *cluster.Process {
 	t.Helper()
 	upstream, dir := cluster.FreeAddress(t), filepath.Join(dir, id)
-	return cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
-		"--data-dir", t.TempDir(), "--sqlite", dir+"/{key}.db", "--health", "", "--upstream", upstream, "--",
-		"python3", "../../examples/notes-python/app.py", port(upstream), dir)
+	args := append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
+		"--data-dir", t.TempDir(), "--sqlite", dir + "/{key}.db", "--health", "", "--upstream", upstream}, flags...)
+	return cluster.Run(t, id, cluster.Binary(t), append(args, "--", "python3", "../../examples/notes-python/app.py", port(upstream), dir)...)
 }
 
 // runImport runs stead import and returns what it reports.

@@ -26,7 +26,7 @@ var notRun = map[string][]string{
 	"docs/api/events.md":                   {"does not end", "needs a webhook"},
 	"docs/api/state.md":                    {"does not end; TestSessionsSurvive runs the example", "needs a service behind a sidecar", "needs a service behind a sidecar"},
 	"docs/operating/alarms.md":             slices.Repeat([]string{"needs a cluster of state managed"}, 3),
-	"docs/operating/backup.md":             {"undoes what is shown elsewhere", "needs a majority that is lost"},
+	"docs/operating/backup.md":             {"TestTotalLoss runs it", "undoes what is shown elsewhere", "needs a majority that is lost"},
 	"docs/operating/changes.md":            {"exit codes of its own", "exit codes of its own"},
 	"docs/operating/console.md":            {"does not end"},
 	"docs/operating/databases.md":          {"needs the files of an old service", "needs a cluster with databases"},

@@ -2,13 +2,14 @@
 // the state is up to the service.
 //
 // Each slot is consistent, but the slots are copied at different times. So the state of one key is consistent; that of several
-// keys may be from different times. A backup can be restored into any cluster in which the same keys have the same slots.
+// keys may be from different times. A backup can be restored into any cluster in which the same keys have the same slots. It has
+// a snapshot of the control plane, with which an empty cluster can become such a one.
 package backup
 
 import (
 	"context"
 	"fmt"
-	"net/http"
+	"io"
 	"sync"
 	"time"
 
@@ -23,13 +24,23 @@ const (
 	saveInterval    = time.Second // between two records of progress; a later run repeats what followed the last one
 )
 
+// Cluster is the control plane. *client.Client implements it.
+type Cluster interface {
+	Ring(context.Context) (*ring.View, error)
+	Slots(context.Context) (api.SlotFeed, error)
+	Snapshot(context.Context) (io.ReadCloser, error)
+	Rebuild(ctx context.Context, snapshot io.ReadSeeker, size int64) (api.ChangeResponse, error)
+	RecreateSlots(context.Context) (api.ChangeResponse, error)
+}
+
 // Config configures Create and Restore.
 type Config struct {
-	Cluster slotclient.Cluster
-	// Node returns a transport for requests to a node. With TLS, it verifies the node's id.
-	Node   func(api.NodeID) *http.Transport
-	Scheme string // of the nodes' URLs: http or https
-	Actor  string // the operator's name; nodes reject requests without one
+	Cluster Cluster
+	Nodes   slotclient.Config
+	// RecordDir is where a restore saves its progress; empty: nowhere.
+	RecordDir string
+	// Say, if not nil, tells the operator what a restore does or waits for.
+	Say func(format string, args ...any)
 	// Parallel is the number of slots that are copied at once; 0 means ParallelDefault.
 	Parallel int
 	// Progress, if not nil, is called after each slot. It must not block.
@@ -63,8 +74,13 @@ func newCopier(config Config, path string, view *ring.View) *copier {
 	if config.Parallel == 0 {
 		config.Parallel = ParallelDefault
 	}
-	nodes := slotclient.New(slotclient.Config{Cluster: config.Cluster, Node: config.Node, Scheme: config.Scheme, Actor: config.Actor}, view)
-	return &copier{Config: config, dir: directory(path), nodes: nodes}
+	return &copier{Config: config, dir: directory(path), nodes: slotclient.New(config.Nodes, view)}
+}
+
+func (c *copier) say(format string, args ...any) {
+	if c.Say != nil {
+		c.Say(format, args...)
+	}
 }
 
 func (c *copier) close() { c.nodes.Close() }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/cmd/stead/slotclient"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -34,11 +35,15 @@ type fakeNode struct {
 	fail  func(asked int, r *http.Request) *api.Problem // nil: never
 	// onlyWrites: requests that read a slot are not counted and do not fail.
 	onlyWrites bool
+	refused    string // a state that does not pass the check
+	isLost     bool   // slot 3 was in another store
+	recordErr  error  // of the entry in the history
+	recordDir  string
 }
 
 func newFakeNode(t *testing.T, change func(*api.Settings)) *fakeNode {
 	t.Helper()
-	f := &fakeNode{t: t, texts: make(map[string]string)}
+	f := &fakeNode{t: t, texts: make(map[string]string), recordDir: t.TempDir()}
 	f.server = httptest.NewServer(http.HandlerFunc(f.serve))
 	t.Cleanup(func() { f.server.Close() })
 	settings := api.Settings{
@@ -63,14 +68,21 @@ func (f *fakeNode) Ring(context.Context) (*ring.View, error) { return f.view, ni
 
 func (f *fakeNode) config() Config {
 	return Config{
-		Cluster: f, Scheme: "http", Actor: "ann", Now: func() time.Time { return time.Unix(1, 0) },
-		Node: func(api.NodeID) *http.Transport { return &http.Transport{} },
+		Cluster: f, RecordDir: f.recordDir, Now: func() time.Time { return time.Unix(1, 0) },
+		Nodes: slotclient.Config{
+			Cluster: f, Scheme: "http", Actor: "ann", BeforeWrite: func() error { return f.recordErr },
+			Node: func(api.NodeID) *http.Transport { return &http.Transport{} },
+		},
 	}
 }
 
 func (f *fakeNode) serve(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if !strings.HasSuffix(r.URL.Path, "/state") {
+		f.serveChecks(w, r)
+		return
+	}
 	isCounted := !f.onlyWrites || r.Method == http.MethodPut
 	if isCounted {
 		f.asked++
@@ -94,12 +106,27 @@ func (f *fakeNode) serve(w http.ResponseWriter, r *http.Request) {
 		if held && text == "" { // the slot has records, but no state
 			w.Header().Set(api.HeaderSeq, "1")
 		}
+		if f.view.Settings.State == api.StateHooks {
+			w.Header().Set(api.HeaderSeq, "0")
+		}
 		_, _ = io.WriteString(w, text)
 	case held && r.URL.Query().Get("over") != "true":
 		api.NewProblem(api.CodeConflict, "not empty").WriteTo(w)
 	default:
 		whole, _ := io.ReadAll(r.Body)
 		f.texts[slot] = string(whole)
+		w.WriteHeader(http.StatusNoContent)
+	}
+}
+
+// serveChecks responds to the requests with which a restore checks the node.
+func (f *fakeNode) serveChecks(w http.ResponseWriter, r *http.Request) {
+	switch state, _ := io.ReadAll(r.Body); {
+	case r.Method == http.MethodGet:
+		fmt.Fprintf(w, `[{"slot": 0, "last": %d}]`, len(f.texts))
+	case f.refused != "" && string(state) == f.refused:
+		api.NewProblem(api.CodeInvalid, "the state is of another service").WriteTo(w)
+	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
 }
@@ -163,11 +190,11 @@ func TestBackupAndRestore(t *testing.T) {
 	to := newFakeNode(t, func(s *api.Settings) { s.Replicas = 3 })
 	to.onlyWrites = true
 	to.reset(failAfter(30))
-	if _, err := Restore(t.Context(), to.config(), path, false); err == nil {
+	if _, err := Restore(t.Context(), to.config(), path, Options{}); err == nil {
 		t.Fatal("it went through")
 	}
 	to.reset(nil)
-	progress, err := Restore(t.Context(), to.config(), path, false)
+	progress, err := Restore(t.Context(), to.config(), path, Options{})
 	if err != nil || progress.Before == 0 || progress.Done != 100 || progress.Total != 100 || to.requests() != 70 {
 		t.Fatalf("%v, %+v after %d requests", err, progress, to.requests())
 	}
@@ -176,10 +203,10 @@ func TestBackupAndRestore(t *testing.T) {
 			t.Errorf("slot %s came back with %d bytes, not %d", slot, len(to.texts[slot]), len(text))
 		}
 	}
-	if _, err := Restore(t.Context(), to.config(), path, false); api.CodeOf(err) != api.CodeConflict {
+	if _, err := Restore(t.Context(), to.config(), path, Options{}); api.CodeOf(err) != api.CodeConflict {
 		t.Errorf("over what is there: %v", err)
 	}
-	if progress, err := Restore(t.Context(), to.config(), path, true); err != nil || progress.Total != 256 {
+	if progress, err := Restore(t.Context(), to.config(), path, Options{Over: true}); err != nil || progress.Total != 256 {
 		t.Errorf("over what is there, as asked: %v, %+v", err, progress)
 	}
 }
@@ -240,13 +267,13 @@ func TestRestoreInNewGeneration(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.reset(failAfter(100))
-	if _, err := Restore(t.Context(), f.config(), path, true); err == nil {
+	if _, err := Restore(t.Context(), f.config(), path, Options{Over: true}); err == nil {
 		t.Fatal("it went through")
 	}
 	f.reset(nil)
 	f.texts = make(map[string]string)
 	f.view.Table.Version.Generation++
-	if progress, err := Restore(t.Context(), f.config(), path, false); err != nil || progress.Before != 0 || f.texts["7"] != "seven" {
+	if progress, err := Restore(t.Context(), f.config(), path, Options{}); err != nil || progress.Before != 0 || f.texts["7"] != "seven" {
 		t.Errorf("%v, %+v, slot 7 holds %q", err, progress, f.texts["7"])
 	}
 }
@@ -284,7 +311,7 @@ func TestRestoreWithUnknownOutcome(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err := Restore(t.Context(), f.config(), path, false); err != nil || f.texts["7"] != "seven" {
+	if _, err := Restore(t.Context(), f.config(), path, Options{}); err != nil || f.texts["7"] != "seven" {
 		t.Errorf("%v, slot 7 holds %q", err, f.texts["7"])
 	}
 }
@@ -305,7 +332,7 @@ func TestRestoreAtWrongNode(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err := Restore(t.Context(), f.config(), path, false); api.CodeOf(err) != api.CodeConflict || f.asked != 2 || f.texts["7"] != "newer" {
+	if _, err := Restore(t.Context(), f.config(), path, Options{}); api.CodeOf(err) != api.CodeConflict || f.asked != 2 || f.texts["7"] != "newer" {
 		t.Errorf("%v after %d requests, slot 7 holds %q", err, f.asked, f.texts["7"])
 	}
 }
@@ -321,21 +348,21 @@ func TestRestoreRefuses(t *testing.T) {
 	run := func(want string, change func(*api.Settings)) {
 		t.Helper()
 		to := newFakeNode(t, change)
-		if _, err := Restore(t.Context(), to.config(), path, true); err == nil || !strings.Contains(err.Error(), want) || to.asked != 0 {
+		if _, err := Restore(t.Context(), to.config(), path, Options{Over: true}); err == nil || !strings.Contains(err.Error(), want) || to.asked != 0 {
 			t.Errorf("%v after %d requests, want %q", err, to.asked, want)
 		}
 	}
 	run("another hash key", func(s *api.Settings) { s.HashKey = strings.Repeat("5b", 16) })
 	run("2^9", func(s *api.Settings) { s.SlotBits++ })
 	run("service", func(s *api.Settings) { s.Service = "sessions" })
-	if _, err := Restore(t.Context(), from.config(), t.TempDir(), true); err == nil || !strings.Contains(err.Error(), "has no backup") {
+	if _, err := Restore(t.Context(), from.config(), t.TempDir(), Options{Over: true}); err == nil || !strings.Contains(err.Error(), "has no backup") {
 		t.Errorf("from an empty directory: %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(path, "00007.state"), []byte("eleven"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	from.reset(nil)
-	if _, err := Restore(t.Context(), from.config(), path, true); err == nil || !strings.Contains(err.Error(), "has changed") || from.requests() != 0 {
+	if _, err := Restore(t.Context(), from.config(), path, Options{Over: true}); err == nil || !strings.Contains(err.Error(), "has changed") || from.requests() != 0 {
 		t.Errorf("from an altered file: %v, after %d requests", err, from.requests())
 	}
 }

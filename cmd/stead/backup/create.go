@@ -24,7 +24,7 @@ var (
 	ErrForeign  = errors.New("the directory is neither empty nor an interrupted backup")
 )
 
-// Create copies the state of all slots into a directory, which it creates if necessary. If the directory has an interrupted
+// Create copies the control plane's state and that of all slots into a directory, which it creates if necessary. If the directory has an interrupted
 // backup, it copies only the missing slots.
 func Create(ctx context.Context, config Config, path string) (Manifest, error) {
 	view, err := config.Cluster.Ring(ctx)
@@ -38,7 +38,9 @@ func Create(ctx context.Context, config Config, path string) (Manifest, error) {
 		return Manifest{}, fmt.Errorf("cannot back up to %s: %w", path, err)
 	}
 	t := &backupRun{copier: c, manifest: manifest}
-	err = c.forEachSlot(ctx, t.remaining(view.Table.Bits), t.copySlot)
+	if err = t.saveSnapshot(ctx); err == nil {
+		err = c.forEachSlot(ctx, t.remaining(view.Table.Bits), t.copySlot)
+	}
 	slices.SortFunc(t.manifest.Slots, func(a, b Slot) int { return cmp.Compare(a.Slot, b.Slot) })
 	if err == nil {
 		t.manifest.Finished = c.Now().UTC()
@@ -162,7 +164,10 @@ func (t *backupRun) recordSlot(slot Slot) error {
 	defer t.mu.Unlock()
 	t.manifest.Slots = append(t.manifest.Slots, slot)
 	t.advance(slot.Bytes)
-	return t.save(manifestName, t.manifest)
+	if !t.isSaveDue() {
+		return nil
+	}
+	return t.dir.write(manifestName, t.manifest)
 }
 
 // advance counts and reports a completed slot. The caller must hold mu.
@@ -174,13 +179,13 @@ func (c *copier) advance(bytes int64) {
 	}
 }
 
-// save writes a record of the progress, at most once per saveInterval. The caller must hold mu.
-func (c *copier) save(name string, record any) error {
+// isSaveDue reports, once per saveInterval, that the progress is to be saved. The caller must hold mu.
+func (c *copier) isSaveDue() bool {
 	if time.Since(c.saved) < saveInterval {
-		return nil
+		return false
 	}
 	c.saved = time.Now()
-	return c.dir.write(name, record)
+	return true
 }
 
 // unsupported is why a node may refuse the requests of a backup.

@@ -20,7 +20,7 @@ import (
 // Files in the directory of a backup, in addition to one for each slot.
 const (
 	manifestName = "manifest.json"
-	restoredName = "restored.json" // the progress of a restore; deleted at its end
+	snapshotName = "snapshot" // as stead snapshot save writes it
 )
 
 // layout is the version of the directory's layout.
@@ -34,7 +34,9 @@ type Manifest struct {
 	Geometry Geometry      `json:"geometry"`
 	Begun    time.Time     `json:"begun"`
 	Finished time.Time     `json:"finished,omitzero"` // zero: it is not complete
-	Slots    []Slot        `json:"slots"`             // those copied so far
+	// Snapshot is the SHA-256 of the control plane's state in the directory. Backups of earlier versions have none.
+	Snapshot string `json:"snapshot_sha256,omitempty"`
+	Slots    []Slot `json:"slots"` // those copied so far
 }
 
 // Geometry has the settings that decide which slot a key has.
@@ -58,6 +60,46 @@ type Slot struct {
 func geometryOf(settings api.Settings) Geometry {
 	digest := sha256.Sum256([]byte(settings.HashKey))
 	return Geometry{SlotBits: settings.SlotBits, Hash: settings.Hash, HashKey: hex.EncodeToString(digest[:])}
+}
+
+// fits reports whether a cluster has the backup's service, and the same slots for its keys.
+func (m Manifest) fits(settings api.Settings) bool {
+	return m.Service == settings.Service && m.Geometry == geometryOf(settings)
+}
+
+// numbers returns the numbers of all slots.
+func (m Manifest) numbers() (slots []api.Slot) {
+	for _, slot := range m.Slots {
+		slots = append(slots, slot.Slot)
+	}
+	return slots
+}
+
+// Read returns the manifest of a complete backup.
+func Read(path string) (Manifest, error) {
+	manifest, ok, err := directory(path).manifest()
+	switch {
+	case err != nil:
+		return Manifest{}, err
+	case !ok:
+		return Manifest{}, fmt.Errorf("%s has no backup: %s is missing", path, manifestName)
+	case manifest.Finished.IsZero():
+		return Manifest{}, fmt.Errorf("the backup in %s is not complete: to continue it, run stead backup again with the same directory", path)
+	}
+	return manifest, nil
+}
+
+// checkSlots returns an error unless the manifest has every slot, in ascending order.
+func (m Manifest) checkSlots() error {
+	if bits := m.Geometry.SlotBits; bits < api.SlotBitsMin || bits > api.SlotBitsMax || len(m.Slots) != 1<<bits {
+		return fmt.Errorf("%s is damaged: it lists %d of 2^%d slots", manifestName, len(m.Slots), bits)
+	}
+	for i, slot := range m.Slots {
+		if int(slot.Slot) != i {
+			return fmt.Errorf("%s is damaged: it lacks slot %d", manifestName, i)
+		}
+	}
+	return nil
 }
 
 // directory is the path of a backup.
@@ -129,8 +171,12 @@ func (f directory) verify(slot Slot) error {
 	}
 	defer file.Close()
 	hash := sha256.New()
-	if _, err := io.Copy(hash, file); err != nil {
+	size, err := io.Copy(hash, file)
+	if err != nil {
 		return err
+	}
+	if size != slot.Bytes {
+		return fmt.Errorf("%s has changed: it has %d bytes, in the manifest it has %d", file.Name(), size, slot.Bytes)
 	}
 	if got := hex.EncodeToString(hash.Sum(nil)); got != slot.SHA256 {
 		return fmt.Errorf("%s has changed: its SHA-256 is %s, in the manifest it is %s", file.Name(), got, slot.SHA256)

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -11,24 +12,38 @@ import (
 	"github.com/stead-io/stead/cmd/stead/slotclient"
 )
 
-// Read returns the manifest of a complete backup.
-func Read(path string) (Manifest, error) {
-	manifest, ok, err := directory(path).manifest()
-	switch {
-	case err != nil:
-		return Manifest{}, err
-	case !ok:
-		return Manifest{}, fmt.Errorf("%s has no backup: %s is missing", path, manifestName)
-	case manifest.Finished.IsZero():
-		return Manifest{}, fmt.Errorf("the backup in %s is not complete: to continue it, run stead backup again with the same directory", path)
-	}
-	return manifest, nil
+// Options say what a restore may do.
+type Options struct {
+	// Over replaces the state that slots have. Without it, slots that have been written to are an error with api.CodeConflict, and
+	// slots that are empty in the backup are skipped.
+	Over bool
+	// NewCluster first gives a cluster whose nodes are empty the settings of the backup's, unless it has them.
+	NewCluster bool
+	// Snapshot is a file that NewCluster uses instead of the backup's snapshot.
+	Snapshot string
 }
 
-// Restore replaces the state of the cluster's slots with that of a backup, slot by slot, on all replicas. Without over, it replaces
-// no state: slots that have been written to are an error with api.CodeConflict, and slots that are empty in the backup are skipped.
-// After an interruption, call it again to continue. The directory may be read-only.
-func Restore(ctx context.Context, config Config, path string, over bool) (Progress, error) {
+// Refusal is why a restore cannot go on, and what the operator can do.
+type Refusal struct{ Reason, Next string }
+
+func (r *Refusal) Error() string { return r.Reason }
+
+// restoreRun is a running restore. The copier's mutex guards record.
+type restoreRun struct {
+	*copier
+	Options
+	manifest Manifest
+	record   restoreRecord
+
+	expected   []api.SlotNode    // the nodes that a rebuilt cluster had
+	generation uint64            // of the rebuilt cluster, or 0
+	lost       map[api.Slot]bool // slots whose stores have all been replaced
+	isChanged  bool              // the run may have changed the cluster
+}
+
+// Restore replaces the state of the cluster's slots with that of a backup, slot by slot, on all replicas. It only reads the
+// directory, and checks all that it can before the first change. After an interruption, call it again to continue.
+func Restore(ctx context.Context, config Config, path string, options Options) (Progress, error) {
 	manifest, err := Read(path)
 	if err != nil {
 		return Progress{}, err
@@ -37,61 +52,107 @@ func Restore(ctx context.Context, config Config, path string, over bool) (Progre
 	if err != nil {
 		return Progress{}, err
 	}
-	if err := checkCompatible(manifest, view); err != nil {
-		return Progress{}, fmt.Errorf("cannot restore %s: %w", path, err)
-	}
-	c := newCopier(config, path, view)
-	defer c.close()
-	r := &restoreRun{copier: c, over: over, states: make(map[api.Slot]Slot), record: c.dir.readRecord(manifest, view)}
-	left, err := r.plan(ctx, manifest)
+	r := &restoreRun{copier: newCopier(config, path, view), Options: options, manifest: manifest, lost: make(map[api.Slot]bool)}
+	defer r.close()
+	left, err := r.prepare(ctx)
 	if err == nil {
-		err = c.forEachSlot(ctx, left, r.verify)
+		err = r.restoreAll(ctx, left)
 	}
-	if err != nil {
-		return c.progress, fmt.Errorf("cannot restore; nothing was changed: %w", err)
+	switch {
+	case err == nil:
+		return r.progress, nil
+	case r.isChanged:
+		return r.progress, fmt.Errorf("the restore is not complete: %w", err)
 	}
-	_ = c.dir.write(restoredName, r.record) // optional, see restoreRecord
-	if err := c.forEachSlot(ctx, left, r.restore); err != nil {
-		if saveErr := c.dir.write(restoredName, r.record); saveErr != nil {
-			err = fmt.Errorf("%w; the progress was not saved: %v", err, saveErr)
+	return r.progress, fmt.Errorf("cannot restore; nothing was changed: %w", err)
+}
+
+// prepare checks the backup and the cluster, and returns the slots to restore.
+func (r *restoreRun) prepare(ctx context.Context) (left []api.Slot, err error) {
+	fits := r.manifest.fits(r.nodes.View().Settings)
+	if !fits && !r.NewCluster {
+		return nil, misfit(r.manifest, r.nodes.View())
+	}
+	if err := r.manifest.checkSlots(); err != nil {
+		return nil, err
+	}
+	if err := r.forEachSlot(ctx, r.manifest.numbers(), r.verify); err != nil {
+		return nil, err
+	}
+	if !fits {
+		if err := r.rebuild(ctx); err != nil {
+			return nil, err
 		}
-		return c.progress, fmt.Errorf("cannot restore: %w", err)
 	}
-	_ = os.Remove(c.dir.file(restoredName))
-	return c.progress, nil
+	if err := r.awaitSlots(ctx); err != nil {
+		return nil, err
+	}
+	if len(r.lost) > 0 && !r.Over && !r.NewCluster {
+		reason := fmt.Sprintf("%d slots had their state only in data directories that were replaced", len(r.lost))
+		return nil, &Refusal{reason, "to force them to their new stores, and replace all state, add --over"}
+	}
+	r.readRecord()
+	if left, err = r.plan(ctx); err != nil {
+		return nil, err
+	}
+	return left, r.forEachSlot(ctx, left, r.check)
 }
 
-// checkCompatible returns an error unless keys have the same slots in the cluster as in the backup.
-func checkCompatible(manifest Manifest, view *ring.View) error {
+// misfit says why keys have other slots in the cluster than in the backup.
+func misfit(manifest Manifest, view *ring.View) error {
+	const next = "check --control; if the backup's cluster is lost and this one is empty, add --new-cluster"
 	if manifest.Service != view.Settings.Service {
-		return fmt.Errorf("it is of service %q, and the cluster is for %q", manifest.Service, view.Settings.Service)
+		return &Refusal{fmt.Sprintf("the backup is of service %q, and the cluster is for %q", manifest.Service, view.Settings.Service), next}
 	}
-	own := geometryOf(view.Settings)
-	if manifest.Geometry == own {
-		return nil
-	}
-	return fmt.Errorf("it is of cluster %s with 2^%d slots and %s, this cluster %s has 2^%d with %s, or another hash key: "+
-		"its keys would not be found; restore the control plane's snapshot first", manifest.Cluster,
-		manifest.Geometry.SlotBits, manifest.Geometry.Hash, view.Table.Cluster, own.SlotBits, own.Hash)
+	return &Refusal{fmt.Sprintf("the backup is of cluster %s with 2^%d slots, and this cluster %s has 2^%d slots and another hash key: "+
+		"its keys would not be found", manifest.Cluster, manifest.Geometry.SlotBits, view.Table.Cluster, view.Settings.SlotBits), next}
 }
 
-// restoreRun is a running restore. The copier's mutex guards record.
-type restoreRun struct {
-	*copier
-	over   bool
-	states map[api.Slot]Slot
-	record restoreRecord
-}
-
-// verify checks a slot's file, before anything is replaced.
+// verify checks a slot's file.
 func (r *restoreRun) verify(_ context.Context, slot api.Slot) error {
-	return r.dir.verify(r.states[slot])
+	return r.dir.verify(r.manifest.Slots[slot])
+}
+
+// check asks a slot's primary whether it would accept the state now.
+func (r *restoreRun) check(ctx context.Context, slot api.Slot) error {
+	return r.nodes.Retry(ctx, slot, func(node ring.Node) error { return r.checkAt(ctx, node, r.manifest.Slots[slot], slot) })
+}
+
+// checkAt asks a node whether it would accept a state for a slot. Nodes of earlier versions cannot say.
+func (r *restoreRun) checkAt(ctx context.Context, node ring.Node, state Slot, slot api.Slot) error {
+	err := r.sendState(ctx, r.nodes.Ask, http.MethodPost, r.nodes.URL(node, fmt.Sprintf("/.stead/slots/%d/check", slot)), node, state)
+	switch api.CodeOf(err) {
+	case api.CodeNotFound:
+		return nil
+	case api.CodeInvalid:
+		return &Refusal{err.Error(), "run the same service on the nodes as the backup's cluster did"}
+	}
+	return err
+}
+
+func (r *restoreRun) restoreAll(ctx context.Context, slots []api.Slot) error {
+	if err := r.recreateLost(ctx); err != nil {
+		return err
+	}
+	if len(slots) > 0 {
+		if err := r.nodes.BeginWrites(); err != nil {
+			return err
+		}
+	}
+	r.isChanged = true
+	r.saveRecord()
+	if err := r.forEachSlot(ctx, slots, r.restore); err != nil {
+		r.saveRecord()
+		return err
+	}
+	r.deleteRecord()
+	return nil
 }
 
 func (r *restoreRun) restore(ctx context.Context, slot api.Slot) error {
-	state := r.states[slot]
+	state := r.manifest.Slots[slot]
 	err := r.nodes.Retry(ctx, slot, func(node ring.Node) error {
-		if r.over {
+		if r.Over {
 			return r.upload(ctx, node, state, true)
 		}
 		found, err := r.inspect(ctx, node, state) // an earlier attempt or a client may have changed the slot
@@ -110,24 +171,32 @@ func (r *restoreRun) restore(ctx context.Context, slot api.Slot) error {
 	defer r.mu.Unlock()
 	r.record.Restored[slot] = true
 	r.advance(state.Bytes)
-	_ = r.save(restoredName, r.record) // optional, see restoreRecord
+	if r.isSaveDue() {
+		r.saveRecord()
+	}
 	return nil
 }
 
-// upload sends one state to a node.
 func (r *restoreRun) upload(ctx context.Context, node ring.Node, state Slot, over bool) error {
+	return r.sendState(ctx, r.nodes.Send, http.MethodPut, fmt.Sprintf("%s?over=%t", r.stateURL(node, state.Slot), over), node, state)
+}
+
+// sender is a method of slotclient.Client that sends a request.
+type sender func(*http.Request, api.NodeID) (*http.Response, error)
+
+// sendState sends one state to a node.
+func (r *restoreRun) sendState(ctx context.Context, send sender, method, url string, node ring.Node, state Slot) error {
 	file, err := os.Open(r.dir.state(state.Slot))
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	url := fmt.Sprintf("%s?over=%t", r.stateURL(node, state.Slot), over)
-	request, err := http.NewRequestWithContext(ctx, http.MethodPut, url, file)
+	request, err := http.NewRequestWithContext(ctx, method, url, file)
 	if err != nil {
 		return err
 	}
 	request.ContentLength = state.Bytes
-	response, err := r.nodes.Send(request, node.ID)
+	response, err := send(request, node.ID)
 	if err != nil {
 		return err
 	}
@@ -136,4 +205,13 @@ func (r *restoreRun) upload(ctx context.Context, node ring.Node, state Slot, ove
 		return slotclient.ProblemOf(response, node.ID, unsupported)
 	}
 	return nil
+}
+
+// statusOf returns the HTTP status of a problem, or 0.
+func statusOf(err error) int {
+	var problem *api.Problem
+	if errors.As(err, &problem) {
+		return problem.Status
+	}
+	return 0
 }

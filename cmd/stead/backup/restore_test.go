@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 )
@@ -35,7 +36,7 @@ func interruptRestore(t *testing.T, to *fakeNode, path string, over bool) {
 	config := to.config()
 	config.Parallel = 1
 	to.reset(failAfter(5))
-	if _, err := Restore(t.Context(), config, path, over); err == nil || len(to.texts) != 5 {
+	if _, err := Restore(t.Context(), config, path, Options{Over: over}); err == nil || len(to.texts) != 5 {
 		t.Fatalf("%v, with %d slots", err, len(to.texts))
 	}
 	to.reset(nil)
@@ -46,7 +47,7 @@ func expectRefusals(t *testing.T, to *fakeNode, path string) {
 	t.Helper()
 	before := maps.Clone(to.texts)
 	for run := range 3 {
-		if _, err := Restore(t.Context(), to.config(), path, false); api.CodeOf(err) != api.CodeConflict || !maps.Equal(to.texts, before) {
+		if _, err := Restore(t.Context(), to.config(), path, Options{}); api.CodeOf(err) != api.CodeConflict || !maps.Equal(to.texts, before) {
 			t.Fatalf("run %d: %v, the slots have %q", run, err, to.texts)
 		}
 	}
@@ -74,13 +75,6 @@ func TestRestoreRefusesEachTime(t *testing.T) {
 		interruptRestore(t, to, path, false)
 		to.view.Table.Cluster, to.texts = api.ClusterID(strings.Repeat("0b", 16)), map[string]string{"0": "other", "5": ""}
 	})
-	f("the progress is of an earlier release", func(t *testing.T, to *fakeNode, path string) {
-		to.texts["0"] = "newer"
-		record := fmt.Sprintf(`{"cluster": %q, "generation": 1, "slots": null, "begun": [0]}`, to.view.Table.Cluster)
-		if err := os.WriteFile(filepath.Join(path, restoredName), []byte(record), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	})
 }
 
 // TestRestoreAfterLostResponse: the next attempt does not replace what a client has written in between.
@@ -93,7 +87,7 @@ func TestRestoreAfterLostResponse(t *testing.T) {
 		to.texts["7"] = "newer"
 		return api.NewProblem(api.CodeOutcomeUnknown, "")
 	})
-	if _, err := Restore(t.Context(), to.config(), path, false); api.CodeOf(err) != api.CodeConflict || to.texts["7"] != "newer" {
+	if _, err := Restore(t.Context(), to.config(), path, Options{}); api.CodeOf(err) != api.CodeConflict || to.texts["7"] != "newer" {
 		t.Errorf("%v, slot 7 holds %q", err, to.texts["7"])
 	}
 }
@@ -106,7 +100,7 @@ func TestResumedRestore(t *testing.T) {
 		interruptRestore(t, to, path, over)
 		to.texts["1"], to.texts["5"], want["1"] = "newer", "", slot1
 		delete(to.texts, "2")
-		progress, err := Restore(t.Context(), to.config(), path, over)
+		progress, err := Restore(t.Context(), to.config(), path, Options{Over: over})
 		maps.DeleteFunc(to.texts, func(_, text string) bool { return text == "" })
 		if err != nil || !maps.Equal(to.texts, want) || !slices.Equal(progress.Kept, kept) || progress.Before != 3+len(kept) {
 			t.Errorf("over %t: %v, %+v, the slots have %q", over, err, progress, to.texts)
@@ -116,14 +110,21 @@ func TestResumedRestore(t *testing.T) {
 	f(true, "saved 1")
 }
 
-// TestRestoreWithoutRecord: a restore works and continues if it cannot write to the backup's directory.
-func TestRestoreWithoutRecord(t *testing.T) {
+// TestRestoreOnlyReads: a restore writes nothing to the backup's directory, and continues without a record of its progress.
+func TestRestoreOnlyReads(t *testing.T) {
 	path, want, to := backUpTen(t)
-	if err := os.MkdirAll(filepath.Join(path, restoredName, "x"), 0o700); err != nil { // unlike a mode, this also stops root
+	to.recordDir = filepath.Join(os.DevNull, "unwritable")
+	past := time.Unix(1, 0)
+	if err := os.Chtimes(path, past, past); err != nil {
 		t.Fatal(err)
 	}
+	defer func() {
+		if info, err := os.Stat(path); err != nil || !info.ModTime().Equal(past) {
+			t.Errorf("the directory has changed: %v", err)
+		}
+	}()
 	interruptRestore(t, to, path, false)
-	if progress, err := Restore(t.Context(), to.config(), path, false); err != nil || progress.Before != 5 || !maps.Equal(to.texts, want) {
+	if progress, err := Restore(t.Context(), to.config(), path, Options{}); err != nil || progress.Before != 5 || !maps.Equal(to.texts, want) {
 		t.Errorf("%v, %+v, the slots have %q", err, progress, to.texts)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -16,35 +15,6 @@ import (
 
 // emptyStateMax is the limit for the state of a slot without records, in bytes. A service may write a header.
 const emptyStateMax = 1 << 20
-
-// restoreRecord is the progress of a restore, in the backup's directory. It is optional, because that may be read-only. It never
-// decides alone: a run replaces a slot, or counts it as equal, only after it has read the slot's state.
-type restoreRecord struct {
-	Backup     time.Time     `json:"backup"` // when it was begun
-	Cluster    api.ClusterID `json:"cluster"`
-	Generation uint64        `json:"generation"` // for another one the record is invalid: its nodes may have lost the state
-	// Empty has the SHA-256 of the slots that had no records. An interrupted upload adds records, but leaves this state.
-	Empty    map[api.Slot]string `json:"empty"`
-	Restored map[api.Slot]bool   `json:"restored"`
-
-	isResumed bool // an earlier run has written the record
-}
-
-// readRecord returns the record of an interrupted restore of this backup into this cluster, or else a new one.
-func (f directory) readRecord(manifest Manifest, view *ring.View) restoreRecord {
-	fresh := restoreRecord{
-		Backup: manifest.Begun, Cluster: view.Table.Cluster, Generation: view.Table.Version.Generation,
-		Empty: make(map[api.Slot]string), Restored: make(map[api.Slot]bool),
-	}
-	old := restoreRecord{isResumed: true}
-	if ok, err := f.read(restoredName, &old); !ok || err != nil || old.Empty == nil || old.Restored == nil {
-		return fresh
-	}
-	if !old.Backup.Equal(fresh.Backup) || old.Cluster != fresh.Cluster || old.Generation != fresh.Generation {
-		return fresh
-	}
-	return old
-}
 
 // slotStatus is how a slot of the cluster compares with the backup.
 type slotStatus int
@@ -59,15 +29,15 @@ const (
 func errHasState() error { return api.NewProblem(api.CodeConflict, "the cluster has state already") }
 
 // plan returns the slots to restore. Without over, it fails if one of them has state, so that a refused restore changes nothing.
-func (r *restoreRun) plan(ctx context.Context, manifest Manifest) (left []api.Slot, err error) {
+func (r *restoreRun) plan(ctx context.Context) (left []api.Slot, err error) {
 	var slots []api.Slot
-	for _, state := range manifest.Slots {
-		if state.Seq > 0 || r.over {
-			slots, r.states[state.Slot] = append(slots, state.Slot), state
+	for _, state := range r.manifest.Slots {
+		if r.Over || !r.isUnwritten(state) {
+			slots = append(slots, state.Slot)
 		}
 	}
 	err = r.forEachSlot(ctx, slots, func(ctx context.Context, slot api.Slot) error {
-		isLeft, err := r.planSlot(ctx, r.states[slot])
+		isLeft, err := r.planSlot(ctx, r.manifest.Slots[slot])
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if isLeft {
@@ -79,7 +49,7 @@ func (r *restoreRun) plan(ctx context.Context, manifest Manifest) (left []api.Sl
 		return nil, err
 	}
 	wasInterruptedAtEnd := r.record.isResumed && len(r.progress.Kept) == 0
-	if !r.over && len(slots) > 0 && len(left) == 0 && !wasInterruptedAtEnd {
+	if !r.Over && len(slots) > 0 && len(left) == 0 && !wasInterruptedAtEnd {
 		return nil, errHasState()
 	}
 	slices.Sort(left)
@@ -93,7 +63,7 @@ func (r *restoreRun) planSlot(ctx context.Context, state Slot) (isLeft bool, err
 	r.mu.Lock()
 	wasRestored := r.record.Restored[state.Slot]
 	r.mu.Unlock()
-	if r.over && !wasRestored {
+	if r.Over && !wasRestored || r.lost[state.Slot] {
 		return true, nil
 	}
 	var found slotStatus
@@ -109,7 +79,7 @@ func (r *restoreRun) planSlot(ctx context.Context, state Slot) (isLeft bool, err
 	case found == slotEqual:
 		r.record.Restored[state.Slot] = true
 		return false, nil
-	case r.over, found == slotUnwritten, found == slotStillEmpty && !wasRestored:
+	case r.Over, found == slotUnwritten, found == slotStillEmpty && !wasRestored:
 		delete(r.record.Restored, state.Slot)
 		return true, nil
 	case wasRestored:
@@ -117,6 +87,11 @@ func (r *restoreRun) planSlot(ctx context.Context, state Slot) (isLeft bool, err
 		return false, nil
 	}
 	return false, errHasState()
+}
+
+// isUnwritten reports whether a slot has never had a write. A service with hooks writes without records.
+func (r *restoreRun) isUnwritten(state Slot) bool {
+	return state.Seq == 0 && (state.Bytes == 0 || r.nodes.View().Settings.State != api.StateHooks)
 }
 
 // inspect reads a slot's current state, and compares it with that of the backup.
@@ -134,8 +109,8 @@ func (r *restoreRun) inspect(ctx context.Context, node ring.Node, state Slot) (s
 	digest := hex.EncodeToString(hash.Sum(nil))
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case current.Seq == 0:
+	switch current.Bytes = size; {
+	case r.isUnwritten(current):
 		if size <= limit {
 			r.record.Empty[state.Slot] = digest
 		}

@@ -75,6 +75,8 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		_ = json.NewEncoder(w).Encode(map[string]any{"databases": list})
+	case r.URL.Path == sidecar.DatabaseCheckPath:
+		w.WriteHeader(http.StatusNoContent)
 	case r.Method == http.MethodPut:
 		content, _ := io.ReadAll(r.Body)
 		c.databases[key] = storedDatabase{content, r.Header.Get(sidecar.HeaderDigest)}
@@ -122,6 +124,10 @@ const service = `
 import sqlite3, sys
 db = sqlite3.connect(sys.argv[1], isolation_level=None)
 db.create_function("slug", 1, str, deterministic=True)
+db.create_function("upper", 1, str.title, deterministic=True)
+db.create_function("lower", 2, lambda text, _: text, deterministic=True)
+for name in "backwards", "RTRIM":
+    db.create_collation(name, lambda a, b: (a < b) - (a > b))
 db.executescript(sys.argv[2])
 print(flush=True)
 sys.stdin.read()

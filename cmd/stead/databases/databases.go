@@ -29,6 +29,7 @@ type Config struct {
 	Pattern  sqlite.Pattern // of the files outside of the cluster
 	Parallel int            // databases that are copied at once
 	Replace  bool           // databases that exist with other content
+	DryRun   bool           // an import checks everything, and changes nothing
 	TempDir  string         // for a copy of each database; empty: the system's
 	// Progress, if not nil, is called when something was copied. It must not block.
 	Progress func(Progress)
@@ -48,6 +49,10 @@ type Result struct {
 	Bytes     int64     `json:"bytes"` // in the copied ones
 	Failed    []Failure `json:"failed"`
 	Unchecked []Failure `json:"unchecked,omitempty"` // copied, but SQLite could not check them, or they may lack transactions
+	// These are only for imports.
+	Replaced []string  `json:"replaced,omitempty"` // the paths of the copied ones that took the place of other databases
+	Skipped  []Skipped `json:"skipped,omitempty"`
+	DryRun   bool      `json:"dry_run,omitempty"` // nothing was copied: the result says what an import would do
 }
 
 // Failure is a database that was not copied.
@@ -145,6 +150,7 @@ func (r *run) copyAll(ctx context.Context, items []item, do func(context.Context
 	}
 	workers.Wait()
 	slices.SortFunc(r.result.Failed, func(a, b Failure) int { return strings.Compare(a.Path, b.Path) })
+	slices.Sort(r.result.Replaced)
 	return r.result, context.Cause(ctx)
 }
 
@@ -198,16 +204,16 @@ func (c *countingReader) Read(part []byte) (int, error) {
 // unsupported is why a node may refuse the requests of this package.
 const unsupported = "it does not replicate SQLite databases; start the nodes with stead sidecar --sqlite"
 
-// url returns the URL of a database on a node.
-func (r *run) url(node ring.Node, i item) string {
+// url returns the URL of a path on a node, for a database.
+func (r *run) url(node ring.Node, path string, i item) string {
 	query := fmt.Sprintf("?key_hex=%x&file=%s", i.key, api.EncodeKey([]byte(i.file)))
-	return r.Nodes.URL(node, sidecar.DatabasePath+query)
+	return r.Nodes.URL(node, path+query)
 }
 
 // storedDigest returns the digest of a database in the cluster. ok is false if there is none.
 func (r *run) storedDigest(ctx context.Context, i item) (digest sqlite.Digest, ok bool, err error) {
 	err = r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error {
-		request, err := http.NewRequestWithContext(ctx, http.MethodHead, r.url(node, i), nil)
+		request, err := http.NewRequestWithContext(ctx, http.MethodHead, r.url(node, sidecar.DatabasePath, i), nil)
 		if err != nil {
 			return err
 		}

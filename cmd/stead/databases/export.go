@@ -158,7 +158,7 @@ func (r *run) isEqual(ctx context.Context, i item, path string) (bool, error) {
 
 // download copies a database from a node to a file.
 func (r *run) download(ctx context.Context, node ring.Node, i item, path string) (err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url(node, i), nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url(node, sidecar.DatabasePath, i), nil)
 	if err != nil {
 		return err
 	}

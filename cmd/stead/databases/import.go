@@ -20,16 +20,16 @@ import (
 var ErrNoFiles = errors.New("there is no such file")
 
 // Import copies all databases that the pattern leads to into the cluster. A service may be using them. The error says why it could not
-// begin, or was interrupted; databases that were not copied are in the result.
+// begin, or was interrupted; databases that were not copied are in the result. With ErrNoFiles, it has the skipped files.
 func Import(ctx context.Context, config Config) (Result, error) {
 	files, err := config.Pattern.FindAll()
 	if err != nil {
 		return Result{}, err
 	}
+	r := &run{Config: config, result: Result{Failed: []Failure{}, Skipped: findSkipped(config.Pattern, files), DryRun: config.DryRun}}
 	if len(files) == 0 {
-		return Result{}, fmt.Errorf("%w as %s", ErrNoFiles, config.Pattern)
+		return r.result, fmt.Errorf("%w as %s", ErrNoFiles, config.Pattern)
 	}
-	r := &run{Config: config, result: Result{Failed: []Failure{}}}
 	items, view := make([]item, 0, len(files)), config.Nodes.View()
 	seen := make(map[string]string, len(files))
 	for _, found := range files {
@@ -76,17 +76,48 @@ func (r *run) importOne(ctx context.Context, i item) (outcome, error) {
 	if unchecked != nil && !errors.Is(unchecked, integrity.ErrUnchecked) {
 		return copied, unchecked
 	}
-	if err := setLogMode(local.file, true); err != nil { // as the cluster keeps databases
-		return copied, err
-	}
-	if err := r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.upload(ctx, node, i, local) }); err != nil {
+	if err := r.send(ctx, i, local); err != nil {
 		return copied, err
 	}
 	if unchecked != nil {
 		r.warn(i, unchecked.Error())
 	}
 	r.warn(i, local.doubt)
+	if isStored {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.result.Replaced = append(r.result.Replaced, i.path)
+	}
 	return copied, nil
+}
+
+// send sends a database to the node that serves its key. A dry run only asks whether the node would take it.
+func (r *run) send(ctx context.Context, i item, local *localCopy) error {
+	if r.DryRun {
+		r.advance(i.size)
+		return r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.checkName(ctx, node, i) })
+	}
+	if err := setLogMode(local.file, true); err != nil { // as the cluster keeps databases
+		return err
+	}
+	return r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.upload(ctx, node, i, local) })
+}
+
+// checkName asks a node whether a key can have a database. Nodes of earlier versions cannot say.
+func (r *run) checkName(ctx context.Context, node ring.Node, i item) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url(node, sidecar.DatabaseCheckPath, i), nil)
+	if err != nil {
+		return err
+	}
+	response, err := r.Nodes.Send(request, node.ID)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode == http.StatusNoContent || response.StatusCode == http.StatusNotFound {
+		return nil
+	}
+	return slotclient.ProblemOf(response, node.ID, unsupported)
 }
 
 // warn records what could not be checked of an imported database, unless detail is empty.
@@ -106,7 +137,7 @@ func (r *run) upload(ctx context.Context, node ring.Node, i item, local *localCo
 			r.advance(-body.read)
 		}
 	}()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPut, r.url(node, i), io.NopCloser(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPut, r.url(node, sidecar.DatabasePath, i), io.NopCloser(body))
 	if err != nil {
 		return err
 	}

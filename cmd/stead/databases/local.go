@@ -2,6 +2,7 @@ package databases
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -44,7 +45,10 @@ func copyLocal(ctx context.Context, tempDir, path string) (_ *localCopy, err err
 	if c.file, err = os.OpenFile(to, os.O_RDWR, 0); err != nil {
 		return nil, err
 	}
-	if c.WholeFile, err = sqlite.NewWholeFile(c.file); err == nil {
+	if err = trimTail(c.file); err == nil {
+		c.WholeFile, err = sqlite.NewWholeFile(c.file)
+	}
+	if err == nil {
 		c.digest, err = sqlite.DigestOf(c.WholeFile, nil)
 	}
 	if errors.Is(err, dbfile.ErrDamaged) {
@@ -54,6 +58,30 @@ func copyLocal(ctx context.Context, tempDir, path string) (_ *localCopy, err err
 		return nil, errors.Join(err, c.file.Close())
 	}
 	return c, nil
+}
+
+// trimTail cuts off what follows the last page, if the file does not end with a page. SQLite ignores these bytes if the header has
+// the number of pages.
+func trimTail(file *os.File) error {
+	const counterAt, pagesAt, validForAt = 24, 28, 92
+	head := make([]byte, dbfile.HeaderSize)
+	info, err := file.Stat()
+	if err != nil || info.Size() < dbfile.HeaderSize {
+		return err
+	}
+	if _, err := file.ReadAt(head, 0); err != nil {
+		return err
+	}
+	pageSize, err := dbfile.PageSizeOf(head)
+	if err != nil {
+		return err
+	}
+	size := int64(binary.BigEndian.Uint32(head[pagesAt:])) * int64(pageSize)
+	isValid := size > 0 && binary.BigEndian.Uint32(head[counterAt:]) == binary.BigEndian.Uint32(head[validForAt:])
+	if !isValid || info.Size() < size || info.Size()%int64(pageSize) == 0 {
+		return nil
+	}
+	return file.Truncate(size)
 }
 
 // check returns what SQLite finds wrong.

@@ -35,6 +35,8 @@ type Config struct {
 	Node   func(api.NodeID) *http.Transport
 	Scheme string // of the nodes' URLs: http or https
 	Actor  string // the operator's name; nodes reject requests without one
+	// BeforeWrite, if not nil, is called before each request that changes something. If it fails, the request is not sent.
+	BeforeWrite func() error
 }
 
 // Client sends requests to nodes. Its methods can be called from several goroutines.
@@ -96,6 +98,13 @@ func (c *Client) View() *ring.View {
 	return c.view
 }
 
+// SetView replaces the ring.
+func (c *Client) SetView(view *ring.View) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.view = view
+}
+
 // refresh gets the current ring, unless another goroutine has replaced the old one already.
 func (c *Client) refresh(ctx context.Context, old *ring.View) error {
 	c.mu.Lock()
@@ -115,8 +124,26 @@ func (c *Client) URL(node ring.Node, path string) string {
 	return fmt.Sprintf("%s://%s%s", c.config.Scheme, node.Address, path)
 }
 
-// Send sends a request to a node. Another node refuses it, if the node's address leads there by now.
+// Send sends a request to a node. Unless its method is GET or HEAD, it counts as a write.
 func (c *Client) Send(request *http.Request, node api.NodeID) (*http.Response, error) {
+	if request.Method != http.MethodGet && request.Method != http.MethodHead {
+		if err := c.BeginWrites(); err != nil {
+			return nil, err
+		}
+	}
+	return c.Ask(request, node)
+}
+
+// BeginWrites calls Config.BeforeWrite, as Send does.
+func (c *Client) BeginWrites() error {
+	if c.config.BeforeWrite == nil {
+		return nil
+	}
+	return c.config.BeforeWrite()
+}
+
+// Ask sends a request that changes nothing. Another node refuses it, if the node's address leads there by now.
+func (c *Client) Ask(request *http.Request, node api.NodeID) (*http.Response, error) {
 	request.Header.Set(api.HeaderActor, c.config.Actor)
 	request.Header.Set(api.HeaderNode, string(node))
 	request.Header.Set(api.HeaderCluster, string(c.View().Table.Cluster))

@@ -1,0 +1,176 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+const (
+	// nodesWait is how long a restore waits for nodes to start and to get their slots.
+	nodesWait = time.Minute
+	// failoverWait is how long it waits for slots of nodes that are down, or have not reported.
+	failoverWait = 5 * time.Second
+	lookInterval = 250 * time.Millisecond
+	// namedMax is how many nodes a message names.
+	namedMax = 5
+)
+
+// obstacle is why a restore cannot begin yet.
+type obstacle struct {
+	Refusal
+	wait time.Duration // how long it may last
+}
+
+// awaitSlots waits until every slot is served or lost, and then takes the current ring. It says what it waits for.
+func (r *restoreRun) awaitSlots(ctx context.Context) error {
+	said := ""
+	for begun := time.Now(); ; {
+		found, err := r.look(ctx)
+		switch {
+		case err != nil || found == nil:
+			return err
+		case time.Since(begun) > found.wait:
+			return &found.Refusal
+		case found.Reason != said && time.Since(begun) > time.Second:
+			said = found.Reason
+			r.say("waiting: %s", said)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(lookInterval):
+		}
+	}
+}
+
+// look returns what is in the way now, or nil.
+func (r *restoreRun) look(ctx context.Context) (*obstacle, error) {
+	feed, err := r.Cluster.Slots(ctx)
+	if err != nil {
+		return nil, err
+	}
+	view, err := r.Cluster.Ring(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if min(feed.Version.Generation, view.Table.Version.Generation) < r.generation {
+		return &obstacle{Refusal{"a member lags behind", "run the command again"}, nodesWait}, nil
+	}
+	r.nodes.SetView(view)
+	nodes := make(map[api.NodeID]api.SlotNode)
+	for _, node := range feed.Nodes {
+		nodes[node.ID] = node
+	}
+	if found := r.missingNodes(nodes, feed.Settings); found != nil {
+		return found, nil
+	}
+	return r.unservedSlots(feed, nodes), nil
+}
+
+// missingNodes returns an obstacle if there are too few nodes, or if those of a rebuilt cluster are not back yet.
+func (r *restoreRun) missingNodes(nodes map[api.NodeID]api.SlotNode, settings api.Settings) *obstacle {
+	var missing []api.NodeID
+	for _, node := range r.expected {
+		if nodes[node.ID].Status != api.NodeUp {
+			missing = append(missing, node.ID)
+		}
+	}
+	const next = "start the nodes, and run the command again"
+	switch {
+	case len(missing) > 0:
+		return &obstacle{Refusal{"nodes have not started again: " + names(missing), next}, nodesWait}
+	case len(nodes) == 0:
+		return &obstacle{Refusal{"the cluster has no nodes; start them now", next}, nodesWait}
+	case len(nodes) < settings.MinInSync:
+		return &obstacle{Refusal{fmt.Sprintf("writes need %d nodes (min-in-sync); start more", settings.MinInSync), next}, nodesWait}
+	}
+	return nil
+}
+
+// unservedSlots finds the lost slots, and returns an obstacle if others are not served.
+func (r *restoreRun) unservedSlots(feed api.SlotFeed, nodes map[api.NodeID]api.SlotNode) *obstacle {
+	counts, down := make(map[api.SlotHealth]int), []api.NodeID{}
+	clear(r.lost)
+	for _, slot := range feed.Slots {
+		health := slot.Health(func(r api.Replica) bool { return nodes[r.Node].IsUp(r) })
+		if health == api.SlotStranded {
+			awaited := slot.WithoutReplaced(func(id api.NodeID) api.StoreID { return nodes[id].Store }).ISR
+			if len(awaited) == 0 && nodes[slot.Primary].Status != api.NodeDown {
+				r.lost[slot.Slot] = true
+				continue
+			}
+			if len(awaited) == 0 {
+				awaited = []api.Replica{slot.PrimaryReplica()}
+			}
+			for _, replica := range awaited {
+				down = append(down, replica.Node)
+			}
+		}
+		counts[health]++
+	}
+	switch {
+	case counts[api.SlotRecovering] > 0:
+		return awaitedReports(counts[api.SlotRecovering], feed.Nodes)
+	case counts[api.SlotStranded] > 0:
+		reason := fmt.Sprintf("%d slots are not served: they wait for %s", counts[api.SlotStranded], names(down))
+		return &obstacle{Refusal{reason, giveUp(down)}, failoverWait}
+	case counts[api.SlotUnassigned] > 0:
+		return &obstacle{Refusal{"slots have no node yet", "see why: stead doctor"}, nodesWait}
+	}
+	return nil
+}
+
+// awaitedReports returns the obstacle of slots that recover after a restore of the control plane.
+func awaitedReports(slots int, nodes []api.SlotNode) *obstacle {
+	var down []api.NodeID
+	for _, node := range nodes {
+		if node.Status == api.NodeDown {
+			down = append(down, node.ID)
+		}
+	}
+	reason := fmt.Sprintf("%d slots wait for the reports of nodes", slots)
+	if len(down) == 0 {
+		return &obstacle{Refusal{reason, "stead doctor names them; for each one that is lost: stead nodes remove ID --force"}, failoverWait}
+	}
+	return &obstacle{Refusal{reason + ", and these are down: " + names(down), giveUp(down)}, failoverWait}
+}
+
+// giveUp says what to do about nodes that slots wait for.
+func giveUp(nodes []api.NodeID) string {
+	return fmt.Sprintf("start these nodes; for each one that is lost: stead nodes remove %s --force; then run this command again", slices.Min(nodes))
+}
+
+// names lists nodes, each once.
+func names(ids []api.NodeID) string {
+	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	var words []string
+	for _, id := range ids[:min(len(ids), namedMax)] {
+		words = append(words, string(id))
+	}
+	if more := len(ids) - len(words); more > 0 {
+		words = append(words, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(words, ", ")
+}
+
+// recreateLost makes the lost slots begin empty, so that they can be restored.
+func (r *restoreRun) recreateLost(ctx context.Context) error {
+	if len(r.lost) == 0 {
+		return nil
+	}
+	r.say("%d slots have lost all copies; they are forced to their new stores", len(r.lost))
+	_, err := r.Cluster.RecreateSlots(ctx)
+	if code := api.CodeOf(err); code == api.CodeUnsupported || code == api.CodeMethodNotAllowed {
+		return &Refusal{
+			fmt.Sprintf("%d slots have lost all copies, and the cluster's level is too low to force them at once", len(r.lost)),
+			"finish the upgrade and raise the level, or run for each slot: stead slots force SLOT --node ID --yes",
+		}
+	}
+	r.isChanged = true
+	return err
+}

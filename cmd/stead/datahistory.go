@@ -1,0 +1,99 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/api"
+)
+
+// recordTimeout limits a write to the history.
+const recordTimeout = 15 * time.Second
+
+// dataRecord is a command's entry in the history, if the command changes data on the nodes. A command needs no code for it: the
+// client of nodesConfig calls beginRecord before its first write, and clientFlags.run calls endRecord.
+type dataRecord struct {
+	once   sync.Once
+	err    error        // why the entry was not begun
+	change api.ChangeID // 0: there is no entry
+	result string       // what the command has done, if it says so
+	// isOptional is for a command that loses no data, and may be urgent: it also works while the control plane has no leader.
+	isOptional bool
+}
+
+// beginRecord puts the command into the history, once. If it returns an error, the command must change nothing. A cluster that
+// does not support such entries yet only causes a warning, so that commands work during an upgrade.
+func (s *clientCommand) beginRecord() error {
+	s.record.once.Do(func() {
+		begun, err := s.writeRecord(api.DataChange{Cause: historyText(commandWords(s.command))})
+		switch code := api.CodeOf(err); {
+		case code == api.CodeUnsupported, code == api.CodeMethodNotAllowed:
+			s.say("the history will not show this command: finish the upgrade of the members, and raise the cluster's level")
+		case err != nil && s.record.isOptional && code != api.CodeForbidden:
+			s.say("the history will not show this command: %v", err)
+		default:
+			s.record.change, s.record.err = begun.Change, err
+		}
+	})
+	return s.record.err
+}
+
+// endRecord adds the command's result to its entry, if it has one. err is the command's error.
+func (s *clientCommand) endRecord(err error) {
+	if s.record.change == 0 {
+		return
+	}
+	result := cmp.Or(s.record.result, "succeeded")
+	if err != nil {
+		result = "failed"
+		if !errors.As(err, new(resultCode)) {
+			result += ": " + err.Error()
+		}
+		if s.record.result != "" {
+			result = s.record.result + "; " + result
+		}
+	}
+	if _, err := s.writeRecord(api.DataChange{Change: s.record.change, Result: historyText(result)}); err != nil {
+		s.say("change %d in the history lacks the result: %v", s.record.change, err)
+	}
+}
+
+// writeRecord does not use the command's context: that has the conditions for one write, and may have ended.
+func (s *clientCommand) writeRecord(change api.DataChange) (api.ChangeResponse, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout)
+	defer cancel()
+	return s.RecordDataChange(ctx, change)
+}
+
+// commandWords returns a command line without the flags that all commands have, and without those that do not change its effect.
+func commandWords(command *cobra.Command) string {
+	words := append(strings.Fields(command.CommandPath())[1:], command.Flags().Args()...)
+	command.LocalNonPersistentFlags().VisitAll(func(flag *pflag.Flag) {
+		switch value := flag.Value.String(); {
+		case !flag.Changed || flag.Name == "yes" || flag.Name == "parallel" || value == "false":
+		case value == "true":
+			words = append(words, "--"+flag.Name)
+		default:
+			words = append(words, fmt.Sprintf("--%s %s", flag.Name, value))
+		}
+	})
+	return strings.Join(words, " ")
+}
+
+// historyText returns a text on one line, and within the limit.
+func historyText(text string) string {
+	const more = "..."
+	text = strings.ToValidUTF8(strings.Join(strings.Fields(text), " "), "?")
+	if len(text) <= api.DataChangeTextMax {
+		return text
+	}
+	return strings.ToValidUTF8(text[:api.DataChangeTextMax-len(more)], "") + more
+}

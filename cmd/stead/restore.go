@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/backup"
+)
+
+const restoreLong = `Restore the state of all slots from a backup. The command only reads the backup. It checks all files, and has the nodes
+check each state, before it changes anything. Slots that have any state are not replaced without --over. If the command
+is interrupted, run it again to continue.
+
+If all machines are lost, start new members and empty nodes, of any names and number, and add --new-cluster. The new
+cluster then gets the settings and the history of the lost one, and its data. Start the proxies afterwards.`
+
+const stateWarning = `The backup of %s, cluster %s, replaces the current state of service %s, slot by slot, on all replicas.
+Writes by clients during the restore may be overwritten.`
+
+const newClusterWarning = `This cluster gets the settings, the history and the data in the backup of %s, cluster %s,
+service %s. Its nodes must be empty; they start again by themselves.`
+
+type restoreFlags struct {
+	*clientFlags
+	options  backup.Options
+	yes      bool
+	parallel int
+}
+
+func restoreCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:     "restore DIRECTORY",
+		Short:   "Restore the state of all slots from a backup",
+		Long:    restoreLong,
+		Example: "  stead restore /backups/monday --over\n  stead restore /backups/monday --new-cluster",
+		Args:    cobra.ExactArgs(1),
+	}
+	f := &restoreFlags{clientFlags: newOperator(command)}
+	command.RunE = f.run(func(s *clientCommand, args []string) error { return f.restore(s, args[0]) })
+	flags := command.Flags()
+	flags.BoolVar(&f.options.Over, "over", false, "replace the existing state of slots")
+	flags.BoolVar(&f.options.NewCluster, "new-cluster", false, "make this cluster, whose nodes are empty, the successor of the backup's")
+	flags.StringVar(&f.options.Snapshot, "snapshot", "", "`file` of stead snapshot save, for --new-cluster with a backup that has no snapshot")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
+	addParallelFlag(command, &f.parallel)
+	return command
+}
+
+func (f *restoreFlags) restore(s *clientCommand, path string) error {
+	if err := f.confirm(s, path); err != nil {
+		return err
+	}
+	line := newProgressLine(s.command.ErrOrStderr())
+	config, closeResolver, err := f.backupConfig(s, f.parallel, line)
+	if err != nil {
+		return err
+	}
+	defer closeResolver()
+	if cache, err := os.UserCacheDir(); err == nil {
+		config.RecordDir = filepath.Join(cache, "stead")
+	}
+	progress, err := backup.Restore(s.command.Context(), config, path, f.options)
+	line.end()
+	s.record.result = "restored " + plural(progress.Done-progress.Before, "slot")
+	if err != nil {
+		return restoreAdvice(s.command.Context(), err)
+	}
+	if progress.Before > 0 {
+		s.say("%s of these had been restored before", plural(progress.Before, "slot"))
+	}
+	if len(progress.Kept) > 0 {
+		s.say("%s changed after that run and kept the newer state; to replace it, add --over", plural(len(progress.Kept), "slot"))
+	}
+	return s.print(progress, func(t *table) { t.add("restored", path, plural(progress.Done, "slot")) })
+}
+
+// confirm says what will happen, and asks.
+func (f *restoreFlags) confirm(s *clientCommand, path string) error {
+	if f.options.Snapshot != "" && !f.options.NewCluster {
+		return usage("--snapshot is for --new-cluster")
+	}
+	manifest, err := backup.Read(path)
+	if err != nil {
+		return err
+	}
+	warning := stateWarning
+	if f.options.NewCluster && !f.options.Over {
+		warning = newClusterWarning
+	}
+	s.say(warning, formatTime(manifest.Begun), manifest.Cluster, manifest.Service)
+	return confirm(s.command, "Restore it?", f.yes)
+}
+
+// restoreAdvice adds to the error of a restore what to run next.
+func restoreAdvice(ctx context.Context, err error) error {
+	var refusal *backup.Refusal
+	switch {
+	case errors.As(err, &refusal):
+		return advisedError{err, refusal.Next}
+	case api.CodeOf(err) == api.CodeConflict:
+		return advisedError{err, "to replace the existing state, add --over"}
+	}
+	return resumeHint(ctx, err)
+}
