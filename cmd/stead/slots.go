@@ -72,13 +72,10 @@ func listSlots(s *clientCommand, _ []string) error {
 	if s.json {
 		return writeJSON(s.stdout(), feed)
 	}
-	up, counts, stranded := upIn(feed.Nodes), countSlots(feed), api.StrandedSlots{}
+	up, counts := upIn(feed.Nodes), countSlots(feed)
 	unsettled := table{header: []string{"SLOT", "STATE", "EPOCH", "PRIMARY", "IN SYNC", "WANT"}}
 	for _, slot := range feed.Slots {
 		health := slot.HealthOf(copiesNeeded(feed), up)
-		if health == api.SlotStranded {
-			stranded.Add(slot)
-		}
 		if health != api.SlotSettled && health != api.SlotUnassigned && len(unsettled.rows) < slotRowsMax {
 			unsettled.add(slot.Slot, health, slot.Epoch, slot.Primary, memberNames(slot.ISR), nodeNames(slot.Want))
 		}
@@ -90,15 +87,37 @@ func listSlots(s *clientCommand, _ []string) error {
 	if err := summary.write(s.stdout()); err != nil || len(unsettled.rows) == 0 {
 		return err
 	}
-	if len(stranded) > 0 {
-		fmt.Fprintf(s.stdout(), "\nslots that are not served: %s\n", stranded)
-	}
+	s.explainStranded(feed)
 	if counts[api.SlotDegraded] > 0 {
 		s.explainDegraded()
 	}
 	s.explainChanges()
 	fmt.Fprintln(s.stdout())
 	return unsettled.write(s.stdout())
+}
+
+// explainStranded prints which nodes the stranded slots wait for, and how many are lost.
+func (s *clientCommand) explainStranded(feed api.SlotFeed) {
+	up, stores, stranded, lost := upIn(feed.Nodes), map[api.NodeID]api.StoreID{}, api.StrandedSlots{}, 0
+	for _, node := range feed.Nodes {
+		stores[node.ID] = node.Store
+	}
+	for _, slot := range feed.Slots {
+		if slot.Health(up) != api.SlotStranded {
+			continue
+		}
+		if slot = slot.WithoutReplaced(func(id api.NodeID) api.StoreID { return stores[id] }); len(slot.ISR) > 0 {
+			stranded.Add(slot)
+		} else {
+			lost++
+		}
+	}
+	if len(stranded) > 0 {
+		fmt.Fprintf(s.stdout(), "\nslots that are not served: %s\n", stranded)
+	}
+	if lost > 0 {
+		fmt.Fprintf(s.stdout(), "\nslots whose data directories were all replaced: %d; %s\n", lost, api.LostSlotsAdvice)
+	}
 }
 
 // explainDegraded prints how many copies the degraded slots have, and when they get new ones. Control planes of earlier

@@ -80,7 +80,7 @@ func checkRing(f *Facts, r *report) {
 			worst, skew = node, ratio
 		}
 	}
-	if skew > skewMax && !anyDown(f) {
+	if skew > skewMax && !anyDown(f) && !slotsWait(f) {
 		r.warn(rebalanceAdvice(f), "%s holds %d slots, %.2f times its share by weight", worst.ID, worst.Slots, skew)
 	}
 	if each := slots / len(f.Nodes.Nodes); each < slotsFew {
@@ -156,7 +156,7 @@ func checkNodes(f *Facts, r *report) {
 	if len(suspect) > 0 {
 		r.warn("look again in a few seconds", "no beats for half their ttl: %s", joinLimited(suspect))
 	}
-	if len(empty) > 0 && f.Cluster.Recovering == 0 { // slots that recover have no node yet
+	if len(empty) > 0 && !slotsWait(f) { // slots that are not served cannot move
 		r.warn("stead ring rebalance gives them some", "up, but without slots: %s", joinLimited(empty))
 	}
 	if f.Cluster.Leader == "" {

@@ -42,6 +42,9 @@ func TestTotalLoss(t *testing.T) {
 		if found, _ := steadTry(t, c, "doctor"); strings.Contains(found, "are down") || !strings.Contains(found, "stead restore") {
 			t.Errorf("stead doctor says:\n%s", found)
 		}
+		if found := stead(t, c, "slots"); strings.Contains(found, "wait for s") || !strings.Contains(found, "stead restore") {
+			t.Errorf("stead slots says:\n%s", found)
+		}
 		failsWith(t, c, "--over", "restore", backup, "--yes")
 		stead(t, c, "restore", backup, "--over", "--yes")
 		c.AddProxy()
