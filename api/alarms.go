@@ -6,11 +6,12 @@ import (
 	"math"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/stead-io/stead/api/wire"
 )
 
 // AlarmsLevel is the cluster level that alarms need: nodes of earlier versions cannot read a log that has them.
@@ -139,8 +140,11 @@ func ValidateAlarmName(name string) *Problem {
 	return nil
 }
 
-// reservedAlarmHeaders are those that the sender of a request sets itself.
-var reservedAlarmHeaders = []string{"Connection", "Content-Length", "Expect", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
+// IsAlarmHeader reports whether the request of an alarm can have a header: whether a proxy would pass it on.
+func IsAlarmHeader(name string) bool {
+	kind := wire.KindOf(name)
+	return kind == wire.Host || kind.IsEndToEnd() && kind != wire.ForwardedAlias
+}
 
 func (a *Alarm) normalizeRequest() *Problem {
 	if a.Method != "" && !isToken(a.Method) || strings.EqualFold(a.Method, http.MethodConnect) {
@@ -163,7 +167,7 @@ func (a *Alarm) normalizeRequest() *Problem {
 		switch {
 		case !isToken(name) || strings.ContainsFunc(value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }):
 			return NewProblem(CodeInvalid, "%q is not a header that can be sent", Truncate(name)).InField("headers")
-		case strings.HasPrefix(canonical, "Stead-"), slices.Contains(reservedAlarmHeaders, canonical):
+		case !IsAlarmHeader(name):
 			return NewProblem(CodeInvalid, "an alarm cannot set the header %s", Truncate(name)).InField("headers")
 		}
 		headers[canonical] = strings.TrimSpace(value)

@@ -25,7 +25,7 @@ func (d *directTransfer) appendHeader(dst []byte) []byte {
 // allowDirect decides whether the node may redirect the client. If direct transfers are off in the cluster, it does nothing.
 func (x *exchange) allowDirect() {
 	size := x.ring.View.Settings.Direct
-	if size == 0 || x.head.Minor == 0 || len(x.protocols) > 0 || x.longRunning.isCall || x.sticky.key != nil {
+	if size == 0 || x.head.Minor == 0 || len(x.protocols) > 0 || x.longRunning.isCall || x.sticky.key != nil || x.returned != nil {
 		return
 	}
 	client := readDirectClient(&x.head.Head)

@@ -35,8 +35,9 @@ type exchange struct {
 	deadline    time.Time        // for finding a node that serves the request
 	longRunning longRunning
 	direct      directTransfer
-	protocols   []string      // the client offers to upgrade to
-	upgraded    *upgradedConn // set if the node switched protocols
+	returned    *returnedRequest // nil unless a page has come back from a direct transfer
+	protocols   []string         // the client offers to upgrade to
+	upgraded    *upgradedConn    // set if the node switched protocols
 
 	retries     int // how often the request was sent again
 	misdirected int // how many of these retries followed a 421
@@ -58,6 +59,7 @@ func (p *Proxy) newExchange(conn *inbound.Conn) *exchange {
 	x.initForwarding()
 	x.response.begin(conn, p, x.forwarding.id)
 	if x.hasHead() {
+		x.recognizeReturn()
 		x.trace.begin(p.tracer, &x.head.Head)
 	} else {
 		x.trace.begin(p.tracer, nil)
@@ -78,7 +80,7 @@ func (x *exchange) end() {
 	x.body.Reset(nil, 0, 0)
 	x.request = upstream.Request{Head: reuseBuffer(x.request.Head)}
 	x.protocols, x.upgraded, x.longRunning = nil, nil, longRunning{}
-	x.direct = directTransfer{base: x.direct.base[:0]}
+	x.direct, x.returned = directTransfer{base: x.direct.base[:0]}, nil
 	x.retries, x.misdirected = 0, 0
 	x.response = responseWriter{out: reuseBuffer(x.response.out)}
 	exchanges.Put(x)
@@ -114,6 +116,11 @@ func (p *Proxy) handle(conn *inbound.Conn) *upgradedConn {
 	defer x.end()
 	if p.isProbe(x.head) {
 		x.respondToProbe()
+		return nil
+	}
+	if x.returned != nil && x.returned.isPreflight {
+		x.allowReturn()
+		x.record()
 		return nil
 	}
 	problem := x.admit()
@@ -191,7 +198,7 @@ func (x *exchange) relay(response upstream.Response) {
 	status := head.Status
 	x.allowQuietEvents(response)
 	x.protectStickyCookie(head)
-	x.extra = x.appendExtra(x.extra[:0])
+	x.extra = x.appendForReturn(x.appendExtra(x.extra[:0]), head)
 	via := x.proxy.forwarding.viaClient[x.responseVersion(head)]
 	if status != 101 {
 		x.response.relay(response, via, x.extra)

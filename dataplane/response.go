@@ -22,6 +22,7 @@ type responseWriter struct {
 	pipes     *socket.PipePool
 	replaced  wire.Kinds // fields of the node's response that the proxy replaces
 	requestID []byte     // nil: none
+	added     string     // header lines of every final response
 	out       []byte     // not sent yet
 	interims  int        // interim responses that were forwarded
 	attempt   attempt    // the current or last one
@@ -132,6 +133,7 @@ func (w *responseWriter) appendLength(head *wire.Response) {
 
 // endHead ends the head, with a Connection field if the client would otherwise expect the opposite.
 func (w *responseWriter) endHead() {
+	w.out = append(w.out, w.added...)
 	switch keepAlive := w.conn.ShouldKeepAlive(); {
 	case !keepAlive:
 		w.out = append(w.out, "Connection: close\r\n"...)

@@ -97,7 +97,7 @@ func (n *Node) putAlarm(w http.ResponseWriter, r *http.Request, key []byte, by s
 		return api.NewProblem(api.CodeInvalid, "the name differs from that in the path").InField("name")
 	}
 	alarm.Name = name
-	stored, isNew, err := n.schedule(r.Context(), key, alarm, by)
+	stored, isNew, err := n.schedule(r.Context(), key, alarm, by, r.Header)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"net/http"
 	"path/filepath"
 	"strings"
 	"time"
@@ -37,7 +38,9 @@ func (n *Node) openAlarms(layout storeLayout) (*nodeAlarms, error) {
 }
 
 func (n *Node) newAlarmRunner(r *replicator) *alarms.Runner {
-	return alarms.NewRunner(alarms.RunnerConfig{Store: r.alarms.store, Engine: r.engine, Send: n.sendAlarm, Logger: n.logger})
+	return alarms.NewRunner(alarms.RunnerConfig{
+		Store: r.alarms.store, Engine: r.engine, Send: n.sendAlarm, IsQueued: n.alarmsQueued.Load, Logger: n.logger,
+	})
 }
 
 // Schedule has the service get a request for a key at a later time, see [api.Alarm]. One that is due now is sent while the caller continues.
@@ -48,7 +51,7 @@ func (n *Node) newAlarmRunner(r *replicator) *alarms.Runner {
 //
 // Errors are *api.Problem, as those of [Node.Update].
 func (n *Node) Schedule(ctx context.Context, key []byte, alarm api.Alarm) error {
-	_, _, err := n.schedule(ctx, key, alarm, byService)
+	_, _, err := n.schedule(ctx, key, alarm, byService, nil)
 	return err
 }
 
@@ -60,8 +63,8 @@ const (
 	byService                  // may be handling the alarm that it replaces
 )
 
-// schedule returns the alarm as it is stored, and whether the key had none of its name.
-func (n *Node) schedule(ctx context.Context, key []byte, alarm api.Alarm, by scheduler) (stored api.Alarm, isNew bool, err error) {
+// schedule returns the alarm as it is shown, and whether the key had none of its name. header is that of a client's request.
+func (n *Node) schedule(ctx context.Context, key []byte, alarm api.Alarm, by scheduler, header http.Header) (stored api.Alarm, isNew bool, err error) {
 	if problem := n.checkAlarms(); problem != nil {
 		return stored, false, problem
 	}
@@ -69,7 +72,11 @@ func (n *Node) schedule(ctx context.Context, key []byte, alarm api.Alarm, by sch
 	if problem := alarm.Normalize(now); problem != nil {
 		return stored, false, problem
 	}
-	if problem := addKey(n.View(), key, &alarm); problem != nil {
+	problem := addKey(n.View(), key, &alarm)
+	if problem == nil && by == byClient {
+		problem = inheritHeaders(n.View(), key, &alarm, header)
+	}
+	if problem != nil {
 		return stored, false, problem
 	}
 	var record []byte
@@ -82,7 +89,7 @@ func (n *Node) schedule(ctx context.Context, key []byte, alarm api.Alarm, by sch
 	if err != nil {
 		return stored, false, err
 	}
-	return alarm, result == true, nil
+	return alarms.WithoutHidden(alarm), result == true, nil
 }
 
 // Unschedule deletes an alarm. It does nothing if there is none of that name.

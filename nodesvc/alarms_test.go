@@ -138,7 +138,9 @@ func TestInvalidAlarms(t *testing.T) {
 	f(at, "{\"path\": \"/\", \"body\": \"\xff\"}", 400, "not UTF-8")
 	f(at, `[]`, 400, "a JSON array")
 	f(at, `{"after": 5, "path": "/"}`, 400, "no such field")
-	f(at, `{"path": "/", "headers": {"Stead-Key": "x"}}`, 400, "cannot set the header")
+	for _, name := range []string{"Stead-Key", "stead_key", "STEAD.Alarm", "Content_Length", "Proxy-Authorization", "X_Forwarded_For"} {
+		f(at, `{"path": "/", "headers": {"`+name+`": "x"}}`, 400, "cannot set the header")
+	}
 	f(at, `{"path": "/", "headers": {"A B": "x"}}`, 400, "not a header")
 	f(at, `{"path": "/%zz"}`, 400, "path must begin with a slash")
 	f(at, `{"path": "/.stead/slots/7", "method": "DELETE"}`, 400, "cannot have a path below /.stead/")

@@ -2,10 +2,7 @@ package nodesvc
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
-	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -17,15 +14,13 @@ import (
 // another request: see [Node.ServePublic]. Nothing more needs to be written, and the handler should return.
 var ErrDirectTransfer = errors.New("the client gets the response directly, with another request")
 
-// linkedHeaders are fields that a client does not send again to another host, or that proxies have added. A link holds them.
-var linkedHeaders = []string{"Authorization", "Cookie", "Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Request-Id"}
-
 // directTransfer is a request whose client can transfer the body directly.
 type directTransfer struct {
 	server  *publicServer
 	request *http.Request
-	base    string // scheme and host to which the client has sent the request
-	from    int64  // the length from which on bodies are transferred directly
+	header  http.Header // for the link; the handler may change that of the request
+	base    string      // scheme and host to which the client has sent the request
+	from    int64       // the length from which on bodies are transferred directly
 }
 
 // directTransferOf returns nil unless the proxy says that the client of the request can transfer its body directly, and the node and the
@@ -39,7 +34,7 @@ func (n *Node) directTransferOf(r *http.Request) *directTransfer {
 	if from <= 0 || n.public.scheme == "http" && !strings.HasPrefix(bases[0], "http://") { // no way back to unencrypted connections
 		return nil
 	}
-	return &directTransfer{server: n.public, request: r, base: bases[0], from: from}
+	return &directTransfer{server: n.public, request: r, header: linkedHeader(r), base: bases[0], from: from}
 }
 
 // isUpload reports whether the client should send the request's body directly.
@@ -75,12 +70,7 @@ func (d *directTransfer) isPlayed(header http.Header) bool {
 // redirect sends the client to the node itself. It reports false if no link can be made; nothing is written then.
 func (d *directTransfer) redirect(w http.ResponseWriter) bool {
 	r := d.request
-	link := directlink.Request{Method: r.Method, Target: r.RequestURI, Base: d.base, Host: r.Host, Header: make(http.Header)}
-	for _, name := range append(linkedHeaders[:len(linkedHeaders):len(linkedHeaders)], api.HeaderKey) {
-		if values := r.Header[name]; values != nil {
-			link.Header[name] = values
-		}
-	}
+	link := directlink.Request{Method: r.Method, Target: r.RequestURI, Base: d.base, Host: r.Host, Length: r.ContentLength, Header: d.header}
 	target, err := d.server.links.Seal(link)
 	if err != nil {
 		return false
@@ -113,25 +103,4 @@ func (d *directTransfer) redirectUpload(w http.ResponseWriter, epoch api.Epoch) 
 	respondBeforeBody(w, d.request)
 	w.Header().Set(api.HeaderEpoch, formatEpoch(epoch))
 	return d.redirect(w)
-}
-
-// publicRequest returns the request for the service: what the client has first sent to a proxy, with the body that it sends now.
-func publicRequest(r *http.Request, link directlink.Request) (*http.Request, error) {
-	target, err := url.ParseRequestURI(link.Target)
-	if err != nil {
-		return nil, fmt.Errorf("cannot parse the target of a link: %w", err)
-	}
-	restored := r.WithContext(r.Context()) // a copy
-	restored.URL, restored.RequestURI, restored.Host = target, link.Target, link.Host
-	restored.TLS = nil // checkCaller is for the cluster's certificates
-	restored.Header = make(http.Header, len(r.Header)+len(link.Header))
-	for name, values := range r.Header {
-		if !strings.HasPrefix(name, "Stead-") && name != "Upgrade" && !slices.Contains(linkedHeaders, name) {
-			restored.Header[name] = values
-		}
-	}
-	for name, values := range link.Header {
-		restored.Header[name] = values
-	}
-	return restored, nil
 }

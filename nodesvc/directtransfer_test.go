@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/linktoken"
 	"github.com/stead-io/stead/nodesvc/directlink"
 )
 
@@ -149,7 +150,7 @@ func TestDirectDownload(t *testing.T) {
 	f("/1?Stead-Direct=yes", 307)
 	f("/65536", 200, "Cookie: "+strings.Repeat("c", 8<<10)) // the URL would be too long
 	f("/65536", 200, api.HeaderDirect+": https://shop.example")
-	redirect := f("/65536?x=1", 307, "Authorization: Bearer secret", "X-Forwarded-For: 192.0.2.1")
+	redirect := f("/65536?x=1", 307, "Authorization: Bearer secret", "X-Forwarded-For: 192.0.2.1", "X-Own: 1")
 	if cookie := redirect.Header.Get("Set-Cookie"); cookie != "a=b" {
 		t.Errorf("the redirect has the cookie %q", cookie)
 	}
@@ -253,6 +254,15 @@ func TestDirectTransferAfterMove(t *testing.T) {
 	if got, _ := n.directly("GET", withLogin, 0, "Sec-Fetch-Mode: no-cors"); got.StatusCode != 307 {
 		t.Errorf("a browser with credentials: %d", got.StatusCode)
 	}
+	if got, _ := n.directly("GET", withLogin, 0, "Sec-Fetch-Mode: cors"); got.StatusCode != 503 {
+		t.Errorf("fetch in Node.js with credentials: %d", got.StatusCode)
+	}
+	// A page's script loses them too, and the proxy restores them.
+	got, _ = n.directly("GET", withLogin, 0, "Origin: "+directBase)
+	token, target, _ := linktoken.CutReturn(settings.HashKey, got.Header.Get("Location"))
+	if got.StatusCode != 307 || target != directBase+"/65536?x=1" || token.Header.Get("Authorization") != "Bearer secret" {
+		t.Errorf("a page with credentials: %d to %s with %+v", got.StatusCode, target, token)
+	}
 }
 
 // TestExpiredLink: a client that returns to a link later, such as a browser that resumes a download, is sent to the proxy.
@@ -278,7 +288,7 @@ func TestDirectTransferWhileLeaving(t *testing.T) {
 	f := func(epoch string, want int) {
 		t.Helper()
 		links, gate := directlink.NewMaker(), new(drainGate)
-		target, err := links.Seal(directlink.Request{Method: "POST", Target: "/a", Base: directBase})
+		target, err := links.Seal(directlink.Request{Method: "POST", Target: "/a", Base: directBase, Length: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -305,7 +315,7 @@ func TestDirectLocation(t *testing.T) {
 	f := func(location, want string) {
 		t.Helper()
 		links := directlink.NewMaker()
-		target, err := links.Seal(directlink.Request{Method: "POST", Target: "/albums/7/photos?x=1", Base: directBase})
+		target, err := links.Seal(directlink.Request{Method: "POST", Target: "/albums/7/photos?x=1", Base: directBase, Length: 1})
 		if err != nil {
 			t.Fatal(err)
 		}

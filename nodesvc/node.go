@@ -45,6 +45,7 @@ type Node struct {
 	replicator      atomic.Pointer[replicator]   // nil until opened; always nil without a Service
 	replicatorReady chan struct{}                // closed once replicator is set
 	alarmHandler    atomic.Pointer[http.Handler] // gets the alarms; nil before the first call of Guard
+	alarmsQueued    atomic.Bool                  // see QueueAlarms
 
 	leaveOnce sync.Once
 	leaveErr  error

@@ -18,6 +18,14 @@ import (
 	"github.com/stead-io/stead/nodesvc/alarms"
 )
 
+// QueueAlarms says that the handler makes the requests of alarms wait before the service acts on them, for example for other requests of
+// their key. When the wait is over, the handler must call [BeginAlarm]. Call QueueAlarms before [Node.Guard].
+func (n *Node) QueueAlarms() { n.alarmsQueued.Store(true) }
+
+// BeginAlarm says that the service gets a request now, see [Node.QueueAlarms]. It returns an error if that is the request of an alarm
+// which was deleted, replaced or paused while it waited: the handler must then only pass the error to [WriteError].
+func BeginAlarm(r *http.Request) error { return alarms.Begin(r.Context()) }
+
 // sendAlarm passes the request of an alarm to the service. The caller has confirmed that this node serves the slot, and holds it.
 func (n *Node) sendAlarm(ctx context.Context, slot api.Slot, key []byte, alarm api.Alarm, attempt int) (err error) {
 	handler, view := n.alarmHandler.Load(), n.View()
@@ -87,7 +95,7 @@ func alarmRequest(ctx context.Context, alarm api.Alarm) (*http.Request, error) {
 	for name, value := range alarm.Headers {
 		if name == "Host" {
 			r.Host = value
-		} else {
+		} else if api.IsAlarmHeader(name) { // earlier versions have stored others
 			r.Header.Set(name, value)
 		}
 	}

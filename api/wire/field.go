@@ -202,6 +202,16 @@ const (
 	realIPPrefix    = "x-real-ip"
 )
 
+// KindOf returns the kind of the field with a name, in any spelling: see SameName.
+func KindOf(name string) FieldKind { return kindOf([]byte(name)) }
+
+// IsEndToEnd reports whether a proxy may forward a field of this kind as it is. Other fields belong to one connection, frame the message, or
+// are Stead's own.
+func (k FieldKind) IsEndToEnd() bool { return k == Other || k >= ForwardedFor }
+
+// DescribesClient reports whether fields of this kind say who has sent a request. A proxy accepts them only from proxies that it trusts.
+func (k FieldKind) DescribesClient() bool { return ForwardedFor <= k && k <= RequestID }
+
 func kindOf(name []byte) FieldKind {
 	kind := Other
 	if len(name) < len(known) {

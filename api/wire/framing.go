@@ -150,7 +150,7 @@ func (h *Head) HopByHop(field *Field) bool {
 	switch {
 	case field.Kind == Host:
 		return false
-	case field.Kind == Other || field.Kind >= ForwardedFor:
+	case field.Kind.IsEndToEnd():
 		return h.names && h.Names(field.Name)
 	case field.Kind == Trailer:
 		return h.Length != Chunked || !trailersOnly(field.Value) || h.names && h.Names(field.Name)

@@ -36,6 +36,9 @@ func isDescription(name []byte) bool {
 // headOnlyPrefixes are prefixes of further such names.
 var headOnlyPrefixes = [...]string{"if-"}
 
+// IsTrailer reports whether a proxy forwards a trailer with a name.
+func IsTrailer(name string) bool { return isTrailerField([]byte(name)) }
+
 // isTrailerField reports whether a field may be a trailer.
 func isTrailerField(name []byte) bool {
 	if kindOf(name) != Other {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -18,6 +19,8 @@ type attempt struct {
 	slot   api.Slot
 	key    []byte
 	alarm  entry
+
+	isWithdrawn atomic.Bool // Begin has found that the alarm must not be sent
 }
 
 // errIdle says that a key has no alarm that is due, or that this node can no longer send it.
@@ -36,11 +39,12 @@ func (a *attempt) run(ctx context.Context) error {
 	if err != nil || !found {
 		return errIdle
 	}
-	busy := busyKey{a.slot, string(a.key)}
-	r.setSent(busy, sentAlarm{a.alarm.Name, a.alarm.Order})
-	defer r.setSent(busy, sentAlarm{})
+	defer r.setSent(busyKey{a.slot, string(a.key)}, sentAlarm{})
 	begun := r.config.Now()
 	outcome := a.send(ctx)
+	if a.isWithdrawn.Load() {
+		return nil
+	}
 	if errors.Is(outcome, ErrNotSent) {
 		return outcome
 	}
@@ -53,8 +57,11 @@ func (a *attempt) run(ctx context.Context) error {
 
 // send returns the result of Send. It cancels the request when another node serves the slot, or this one stops.
 func (a *attempt) send(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, attemptKey{}, a), sendTimeout)
 	defer cancel()
+	if isQueued := a.runner.config.IsQueued; (isQueued == nil || !isQueued()) && a.begin(ctx) != nil {
+		return ErrNotSent
+	}
 	done := make(chan error, 1)
 	go func() { done <- a.runner.config.Send(ctx, a.slot, a.key, a.alarm.Alarm, a.alarm.Failures+1) }()
 	outcome, ended := a.await(done)

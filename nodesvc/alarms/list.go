@@ -148,5 +148,5 @@ func (s *Store) firstPaused(slot api.Slot, key, rawInfo []byte) (api.Alarm, erro
 	}
 	e, _, err := firstOf(s.slots.Load().Slot(slot), key, 0)
 	e.Status = api.AlarmPaused
-	return e.Alarm, err
+	return WithoutHidden(e.Alarm), err
 }

@@ -33,7 +33,7 @@ func (e *entry) latest() *entry {
 
 // shown returns the alarm with its present status.
 func (e *entry) shown(paused bool, now time.Time) api.Alarm {
-	alarm := e.Alarm
+	alarm := WithoutHidden(e.Alarm)
 	switch {
 	case e.Status == api.AlarmDead:
 	case paused:

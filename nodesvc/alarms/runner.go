@@ -55,8 +55,10 @@ type RunnerConfig struct {
 	Store  *Store
 	Engine Engine
 	Send   Send
-	Logger *slog.Logger
-	Now    func() time.Time // nil: time.Now
+	// IsQueued reports whether alarms wait within Send, which calls Begin when the service gets one. Nil: they do not.
+	IsQueued func() bool
+	Logger   *slog.Logger
+	Now      func() time.Time // nil: time.Now
 }
 
 // Runner sends the alarms that are due in the slots that this node serves.

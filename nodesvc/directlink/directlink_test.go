@@ -12,7 +12,8 @@ import (
 func TestLinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		maker := NewMaker()
-		want := Request{Method: "GET", Target: "/files/a%2fb's?x=1|2", Base: "https://shop.example", Header: http.Header{"Authorization": {"secret"}}}
+		want := Request{Method: "GET", Target: "/files/a%2fb's?x=1|2", Base: "https://shop.example", Length: 7}
+		want.Header = http.Header{"Authorization": {"secret"}, "X-User": {"Jos\xe9", ""}} // not UTF-8
 		target, err := maker.Seal(want)
 		if err != nil {
 			t.Fatal(err)
@@ -102,7 +103,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add(target)
 	f.Add("/?stead-token=AA")
 	f.Fuzz(func(t *testing.T, other string) {
-		if got, err := maker.Open("GET", other); err == nil && string(normalize(got.Target)) != "/a?b=c" {
+		if got, err := maker.Open("GET", other); err == nil && got.Target != "/a?b=c" {
 			t.Errorf("%q opens %+v", other, got)
 		}
 	})

@@ -47,6 +47,7 @@ type Gate struct {
 // New returns a Gate.
 func New(config Config) *Gate {
 	g := &Gate{config: config, options: Options{ReleasesEarly: true}}
+	config.Node.QueueAlarms()
 	g.open, g.close = context.WithCancel(context.Background())
 	for _, keeper := range config.Keepers {
 		options := keeper.Options()

@@ -52,6 +52,9 @@ func (p *passage) run(service http.Handler) error {
 	if err := p.enter(); err != nil {
 		return err
 	}
+	if err := nodesvc.BeginAlarm(p.HTTP); err != nil {
+		return err
+	}
 	complete := p.forward(service)
 	return p.response.finish(complete)
 }
