@@ -2,10 +2,12 @@ package memorystate
 
 import (
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"strconv"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
 // announcement is what the header of a response says about the key's state.
@@ -13,8 +15,9 @@ type announcement struct {
 	version   string // the copy that the service has used; empty: it does not say
 	hasChange bool   // a state or record precedes the body
 	isRecord  bool
-	length    int   // of the state or record, in bytes
-	err       error // why the header cannot be used
+	length    int    // of the state or record, in bytes
+	checksum  string // their CRC-32, in decimal; empty: the service does not say
+	err       error  // why the header cannot be used
 }
 
 func announcementIn(header http.Header) announcement {
@@ -40,8 +43,23 @@ func announcementIn(header http.Header) announcement {
 	case length > SizeMax:
 		return announcement{err: unusable("%s is %d, more than %d", name, length, SizeMax)}
 	default:
-		return announcement{version: header.Get(HeaderState), hasChange: true, isRecord: name == HeaderRecordLength, length: int(length)}
+		return announcement{
+			version: header.Get(HeaderState), hasChange: true, isRecord: name == HeaderRecordLength, length: int(length),
+			checksum: header.Get(gate.HeaderChecksum),
+		}
 	}
+}
+
+// check returns an error unless the start of the body is the state or record that the service has announced.
+func (a announcement) check(change []byte) error {
+	if len(change) < a.length {
+		return fmt.Errorf("%w: %d of %d bytes of the key's state", errIncomplete, len(change), a.length)
+	}
+	if a.checksum != "" && a.checksum != strconv.FormatUint(uint64(crc32.ChecksumIEEE(change)), 10) {
+		return unusable("the start of the body does not match %s: a middleware that changes bodies, such as by compression, "+
+			"must run inside the one that adds the state", gate.HeaderChecksum)
+	}
+	return nil
 }
 
 // changes reports whether the service has changed the state, or may have.

@@ -87,6 +87,9 @@ func (s *States) get(ctx context.Context, c *call) error {
 		defer e.mu.Unlock()
 		if c.hasCopy && e.taken {
 			e.renew(s.copies.Add(1))
+			if c.r.Header.Get(headerUndone) != "" {
+				e.endStreams() // the service has given up the copy that they show
+			}
 		}
 		e.taken = e.taken || c.hasCopy
 		e.common = contentOf(state)

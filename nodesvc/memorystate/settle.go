@@ -3,7 +3,6 @@ package memorystate
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -18,8 +17,8 @@ func (v *visit) settleHead(change []byte) error {
 	if err == nil && a.version != "" {
 		from, err = parseVersion(a.version)
 	}
-	if err == nil && len(change) < a.length {
-		err = fmt.Errorf("%w: %d of %d bytes of the key's state", errIncomplete, len(change), a.length)
+	if err == nil {
+		err = a.check(change)
 	}
 	if err != nil {
 		return s.undo(e, v.sent.copy, err)

@@ -24,6 +24,8 @@ const (
 	HeaderStateLength = gate.HeaderStateLength
 	// HeaderRecordLength is how many of a response's first bytes are a record, which is appended to the state of the key.
 	HeaderRecordLength = gate.HeaderRecordLength
+	// headerUndone says that the service gets the state again because it has given up a change.
+	headerUndone = "Stead-Undone"
 )
 
 // SizeMax is the limit of a state with its records, in bytes.

@@ -226,6 +226,16 @@ func TestStatesWithoutOrder(t *testing.T) {
 
 // An event stream lets other requests run. It ends when the copy on which it reports is undone.
 func TestEventStream(t *testing.T) {
+	t.Run("replaced", func(t *testing.T) { testEventStream(t, func(h *harness) { h.call("PUT", "other") }) })
+	t.Run("given up", func(t *testing.T) {
+		testEventStream(t, func(h *harness) {
+			h.call("GET", "", HeaderState+": 1")
+			h.call("GET", "", HeaderState+": 1", headerUndone+": yes")
+		})
+	})
+}
+
+func testEventStream(t *testing.T, undo func(*harness)) {
 	h := newHarness(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == "POST" {
 			respond(w, "", "x", "ok")
@@ -256,8 +266,22 @@ func TestEventStream(t *testing.T) {
 	if got := h.client("POST", "/", ""); got.status != 200 {
 		t.Errorf("beside an event stream: %+v", got)
 	}
-	h.call("PUT", "other")
+	undo(h)
 	<-ended
+}
+
+// A state that was changed on its way, as by a middleware that compresses, is not stored.
+func TestChecksum(t *testing.T) {
+	h := newHarness(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Stead-State-Checksum", "3421780262") // of 123456789
+		respond(w, r.Header.Get(HeaderState), r.URL.Path[1:], "ok")
+	})
+	if got := h.client("POST", "/123456789", ""); got.status != 200 || got.header.Get("Stead-State-Checksum") != "" {
+		t.Errorf("the right state: %+v", got)
+	}
+	if got := h.client("POST", "/987654321", ""); got.status != 500 || h.common() != "123456789" {
+		t.Errorf("another state: %+v, and %q is stored", got, h.common())
+	}
 }
 
 // A client that has gone does not undo what the service has changed.

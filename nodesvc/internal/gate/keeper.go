@@ -86,10 +86,11 @@ const (
 	HeaderState        = "Stead-State"
 	HeaderStateLength  = "Stead-State-Length"
 	HeaderRecordLength = "Stead-Record-Length"
+	HeaderChecksum     = "Stead-State-Checksum"
 )
 
 // StateFields are the names of these fields.
-var StateFields = []string{HeaderState, HeaderStateLength, HeaderRecordLength}
+var StateFields = []string{HeaderState, HeaderStateLength, HeaderRecordLength, HeaderChecksum}
 
 // Repeatable is an error of Settle after which the request may succeed at once. The gate sends a safe request without a body to the
 // service again. Other clients get the problem.
