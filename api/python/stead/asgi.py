@@ -2,37 +2,49 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 from typing import Any, Awaitable, Callable
 
+from .failures import undoing, watch_frameworks
 from .keystate import KeyState
 from .records import Records
 from .replica import PATH, warm
-from .requests import find
+from .requests import aload
+from .response import Fields, Response
 
 Message = dict  # of ASGI
 Send = Callable[[Message], Awaitable[None]]
+
+BODY = "http.response.body"
+FILES = ("http.response.pathsend", "http.response.zerocopysend")  # extensions that send a body, too
 
 
 class ASGI:
     """Wraps an application. scope["stead.state"] is the State of the request's sharding key, or, with records, the RecordState.
 
-    What a request changes is replicated before its response begins. For WebSockets, await asave() before you send what has changed.
+    What a request changes is replicated before its response begins, or undone if it raises an exception. For WebSockets, await asave()
+    before you send what has changed.
     """
 
     def __init__(self, app: Callable[..., Awaitable[None]], records: Records | None = None) -> None:
         self.app, self.records = app, records
+        watch_frameworks()
 
     async def __call__(self, scope: dict[str, Any], receive: Callable[[], Awaitable[Message]], send: Send) -> None:
-        headers = dict(scope.get("headers", []))
+        headers = {name.lower(): value for name, value in scope.get("headers", [])}
         if b"stead-key" not in headers:
             return await self.app(scope, receive, send)  # for example a health check
-        if scope.get("path") == PATH:
+        if scope["type"] == "http" and scope.get("path") in (PATH, scope.get("root_path", "") + PATH):
             return await self.warm(headers, receive, send)
-        state = find(headers[b"stead-key"].decode(), headers.get(b"stead-state", b"").decode(), self.records)
-        await asyncio.to_thread(state.load)
-        if scope["type"] == "http":
-            send = Response(state, send, scope["method"]).send
-        await self.app({**scope, "stead.state": state}, receive, send)
+        state = await aload(headers[b"stead-key"].decode(), headers.get(b"stead-state", b"").decode(), self.records)
+        scope = {**scope, "stead.state": state}
+        with undoing(state):
+            if scope["type"] != "http":
+                return await self.app(scope, receive, send)
+            response = ASGIResponse(state, scope["method"], send)
+            await self.app(scope, receive, response.send)
+            if not response.has_begun:
+                state.undo()  # the server responds with an error
 
     async def warm(self, headers: dict[bytes, bytes], receive: Callable[[], Awaitable[Message]], send: Send) -> None:
         body, more = bytearray(), True
@@ -43,40 +55,65 @@ class ASGI:
         names = {name.decode().title(): value.decode() for name, value in headers.items() if name.startswith(b"stead-")}
         status = await asyncio.to_thread(warm, names, bytes(body), self.records)
         await send({"type": "http.response.start", "status": status, "headers": []})
-        await send({"type": "http.response.body"})
+        await send({"type": BODY})
 
 
-class Response:
+class ASGIResponse(Response):
     """Puts a change of the state in front of the body."""
 
-    def __init__(self, state: KeyState, send: Send, method: str) -> None:
-        self.state, self.relay, self.method = state, send, method
-        self.start: Message | None = None  # held back until the body begins
+    def __init__(self, state: KeyState, method: str, send: Send) -> None:
+        super().__init__(state, method)
+        self.relay = send
+        self.start: Message = {}  # held back until the body begins
+        self.fields: Fields = []  # its headers
+        self.has_begun = False
+        self.is_early = False  # the response has begun before the application's first part
 
     async def send(self, message: Message) -> None:
-        if message["type"] == "http.response.start":
-            self.start = message
-            return
-        if self.start:
-            start, self.start = self.start, None
-            message = await self.begin(start, message)
-        elif not message.get("more_body") and self.state.has_changed():
-            await self.state.asave()
-        await self.relay(message)
-
-    async def begin(self, start: Message, message: Message) -> Message:
-        """Sends the headers, and returns the first message of the body with the change."""
-        headers = list(start.get("headers", []))
-        if self.method == "HEAD" or start["status"] in (204, 304) or message["type"] != "http.response.body":
-            await self.state.asave()
+        """Is the application's send."""
+        if message["type"] == "http.response.start" and not self.start:
+            await self.hold(message)
+        elif self.start and not self.has_begun:
+            self.count(message.get("body", b""))
+            await self.begin(message)
         else:
-            change = self.state.take()
-            if change:
-                prefix = bytes(change.text)
-                headers = [(name, b"%d" % (int(value) + len(prefix)) if name.lower() == b"content-length" else value)
-                           for name, value in headers]
-                headers.append((change.header.lower().encode(), b"%d" % len(prefix)))
-                message = {**message, "body": prefix + message.get("body", b"")}
-        headers.append((b"stead-state", self.state.version.encode()))
-        await self.relay({**start, "headers": headers})
-        return message
+            if self.has_begun and message["type"] in (BODY, *FILES):
+                await self.save_before(message)
+            await self.relay(message)
+
+    async def hold(self, start: Message) -> None:
+        """Keeps the headers. Those of an event stream leave at once: its first event may come much later."""
+        if start["status"] == 500 and sys.exc_info()[0]:
+            self.state.undo()  # Starlette sends its error page before it raises the exception again
+        self.start = start
+        self.fields = [(name.decode("latin-1"), value.decode("latin-1")) for name, value in start.get("headers", [])]
+        self.measure(start["status"], self.fields)
+        if self.has_body and any(name.lower() == "content-type" and value.startswith("text/event-stream") for name, value in self.fields):
+            self.is_early = True
+            await self.begin({"type": BODY, "body": b"", "more_body": True})
+
+    async def begin(self, message: Message) -> None:
+        """Sends the headers, and the first message after them with the change."""
+        carries_change = self.has_body and message["type"] == BODY
+        if not carries_change and not self.state.is_undone:
+            await self.state.asave()
+        fields = self.announce(self.fields, carries_change)
+        if self.reports_undo and self.start["status"] < 400:
+            fields.append(("Stead-State", "0"))  # changes of this request are undone with those of another: the sidecar refuses it
+        headers = [((name.lower() if name.startswith("Stead-") else name).encode("latin-1"), value.encode("latin-1"))
+                   for name, value in fields]
+        try:
+            await self.relay({**self.start, "headers": headers})
+            self.has_begun = True
+            await self.relay({**message, "body": self.prefix + message.get("body", b"")} if self.prefix else message)
+        except BaseException:
+            if self.prefix:
+                self.state.abandon()  # the change may not reach the sidecar
+            raise
+
+    async def save_before(self, message: Message) -> None:
+        """Replicates later changes before the first part of the body, and before the last one."""
+        is_awaited, is_first, self.is_early = self.missing > 0, self.is_early, False
+        is_last = self.count(message.get("body", b"")) or not message.get("more_body")
+        if (is_first or is_last) and self.has_late_change(is_awaited):
+            await self.state.asave()

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import threading
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -43,9 +44,13 @@ class KeyState:
         self.lock = threading.RLock()  # held by the thread that uses the value
         self.used = 0.0
         self.is_lost = False  # changes could not be replicated: the next request gets another KeyState
+        self.is_undone = False  # it is lost because the service has given changes up
+        self.is_unusable = False  # JSON could not express the value when it was last compared
         self.is_opened = False  # by a request
-        self._is_loaded = False
+        self.is_loaded = False
+        self.follows_undo = False  # the key's former state was undone
         self._text = bytearray()  # the state as it is stored when all changes are
+        self._kept = self._text, 0  # the text and its length without what undo gives up
         self._storing = threading.Lock()
         self._stored = 0  # the number of the last change that is known to be replicated
 
@@ -57,9 +62,9 @@ class KeyState:
     def load(self) -> None:
         """Gets the value from the sidecar, unless that has been done."""
         with self.lock:
-            if self._is_loaded:
+            if self.is_loaded:
                 return
-            text, copy = call("GET", self.key, str(self.copy))
+            text, copy = call("GET", self.key, str(self.copy), follows_undo=self.follows_undo)
             self.copy = max(self.copy, copy)
             self.restore(text)
 
@@ -72,7 +77,15 @@ class KeyState:
         except Exception as error:
             self._text.clear()  # as if nothing had changed: the stored state remains
             raise ValueError(f"cannot read the stored state of the key {self.key}: {error!r}") from error
-        self._is_loaded = True
+        self._kept = self._text, len(text)
+        self.is_loaded = True
+
+    def succeed(self, former: KeyState) -> None:
+        """Takes the place of a state that was undone. Without a sidecar, only that one has the last value."""
+        self.follows_undo = True
+        if not os.environ.get("STEAD_SIDECAR"):
+            text, length = former._kept
+            self.restore(bytes(text[:length]))
 
     def extend(self, text: bytes) -> None:
         """Applies records that other nodes have appended to the stored state."""
@@ -118,7 +131,22 @@ class KeyState:
         with self._changing:
             change, self._next = self._next, None
             self._taken = change or self._taken
+            self._kept = self._text, len(self._text)
             return change
+
+    def undo(self) -> None:
+        """Gives up what has changed since the last save or response. If there is any, the next request gets another object."""
+        with self.lock:
+            try:
+                is_clean = self.is_undone or not self.has_changed()
+            except Exception:
+                is_clean = False
+            if not is_clean:
+                self.abandon()
+
+    def abandon(self) -> None:
+        """Has the next request get the last replicated state. Nothing more of this one is stored."""
+        self.is_undone = self.is_lost = True
 
     @property
     def version(self) -> str:
@@ -138,7 +166,7 @@ class KeyState:
     def _store(self, number: int) -> None:
         with self._storing:
             if self.is_lost:
-                raise Refused("an earlier change of the state was refused")
+                raise Refused(f"an earlier change of the state was {'undone' if self.is_undone else 'refused'}")
             if self._stored >= number:
                 return
             change = self._take() or self._taken  # a response may have taken it: the sidecar notices changes that it gets twice

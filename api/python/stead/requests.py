@@ -8,8 +8,10 @@ import os
 import threading
 import time
 import weakref
-from typing import TYPE_CHECKING, Any, Callable, Mapping, Protocol
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Protocol
 
+from .failures import undoing
 from .keystate import KeyState
 from .state import State
 
@@ -39,14 +41,40 @@ def find(key: str | None, copy: str | None, records: Records | None = None) -> A
         key = ""
     number = int(copy or 0)
     with _lock:
-        state = _known.get(key)
+        state = former = _known.get(key)
+        if state is not None and state.is_unusable:
+            state.abandon()
         if state is None or state.is_lost or number > state.copy or (state.records is not records and not state.is_opened):
             state = create(key, number, records)
+            if former is not None and former.is_undone and number <= former.copy:
+                state.succeed(former)
         if state.records is not records:
             raise ValueError("the state of the key is in use in another way: use either open or the same Records for all of it")
         state.is_opened = True
         _keep(state)
         return state
+
+
+@contextmanager
+def locked(key: str | None, copy: str | None, records: Records | None = None) -> Iterator[Any]:
+    """Is find for a thread that uses the state alone. The state is loaded."""
+    while True:
+        state = find(key, copy, records)
+        with state.lock:
+            if not state.is_lost:  # by the thread that had the lock
+                state.load()
+                yield state
+                return
+
+
+async def aload(key: str | None, copy: str | None, records: Records | None = None) -> Any:
+    """Is find for async functions. The state is loaded."""
+    while True:
+        state = find(key, copy, records)
+        if not state.is_loaded:
+            await asyncio.to_thread(state.load)
+        if not state.is_lost:
+            return state
 
 
 def create(key: str, copy: int, records: Records | None) -> KeyState:
@@ -97,22 +125,24 @@ def open(headers: Headers | Mapping[str, str]) -> State:
 def stateful(function: Callable[..., Any]) -> Callable[..., Any]:
     """Gives a function that takes a request and returns the response the value of the key's state as its second argument.
 
-    The request is any object with headers. Changes of the value are replicated before the function returns.
+    The request is any object with headers. Changes of the value are replicated before the function returns, or undone if it raises an
+    exception.
     """
     if inspect.iscoroutinefunction(function):
         @functools.wraps(function)
         async def awaiting(request: Any, *args: Any, **kwargs: Any) -> Any:
-            state = await asyncio.to_thread(open, request.headers)
-            response = await function(request, state.value, *args, **kwargs)
+            state = await aload(request.headers.get("Stead-Key"), request.headers.get("Stead-State"))
+            with undoing(state):
+                response = await function(request, state.value, *args, **kwargs)
             await state.asave()
             return response
         return awaiting
 
     @functools.wraps(function)
     def calling(request: Any, *args: Any, **kwargs: Any) -> Any:
-        state = open(request.headers)
-        with state.lock:
+        with locked(request.headers.get("Stead-Key"), request.headers.get("Stead-State")) as state, undoing(state):
             response = function(request, state.value, *args, **kwargs)
+            state.has_changed()  # before another thread changes the value
         state.save()
         return response
     return calling

@@ -15,13 +15,14 @@ class Refused(Exception):
 _idle: list[http.client.HTTPConnection] = []
 
 
-def call(method: str, key: str, copy: str, text: bytes = b"") -> tuple[bytes, int]:
+def call(method: str, key: str, copy: str, text: bytes = b"", follows_undo: bool = False) -> tuple[bytes, int]:
     """Reads or writes the state of a key; POST appends to it. Returns the state, and the number of its copy."""
     if not os.environ.get("STEAD_SIDECAR"):
         warnings.warn("STEAD_SIDECAR is not set: all requests share one state, which is only in the memory of this process. "
                       "Start the service with: stead sidecar --memory-state ... -- python3 ...", stacklevel=2)
         return b"", 0
-    status, headers, content = send(method, "/state", {"Stead-Key": key, "Stead-State": copy}, text)
+    fields = {"Stead-Key": key, "Stead-State": copy, **({"Stead-Undone": "yes"} if follows_undo else {})}
+    status, headers, content = send(method, "/state", fields, text)
     if status >= 300:
         raise Refused(f"the sidecar has refused the state: {content.decode()}")
     return content, int(headers.get("Stead-State") or 0)

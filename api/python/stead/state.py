@@ -19,7 +19,12 @@ class State(KeyState):
 
     def _compare(self) -> None:
         with self.lock:
-            text = dump(self.value)
+            try:
+                text = dump(self.value)
+            except Exception:
+                self.is_unusable = True
+                raise
+            self.is_unusable = False
             if text == b"{}":
                 text = b""
             if text != self._text:

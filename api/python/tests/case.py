@@ -21,6 +21,13 @@ class Test(unittest.TestCase):
     def request(self) -> Any:
         return types.SimpleNamespace(headers=self.sidecar.headers())
 
+    def environ(self) -> dict[str, str]:
+        return {"HTTP_" + name.upper().replace("-", "_"): value for name, value in self.sidecar.headers().items()}
+
+    def scope(self, method: str = "GET") -> dict[str, Any]:
+        headers = [(name.lower().encode(), value.encode()) for name, value in self.sidecar.headers().items()]
+        return {"type": "http", "method": method, "headers": headers}
+
     def wsgi(self, app: Any, method: str = "GET", headers: dict[str, str] | None = None) -> tuple[str, bytes]:
         """Sends a request to a WSGI application, and returns what the client gets."""
         environ = {"REQUEST_METHOD": method}
@@ -46,6 +53,5 @@ class Test(unittest.TestCase):
             else:
                 parts.append(message["body"])
 
-        headers = [(name.lower().encode(), value.encode()) for name, value in self.sidecar.headers().items()]
-        asyncio.run(app({"type": "http", "method": method, "headers": headers}, None, send))
+        asyncio.run(app(self.scope(method), None, send))
         return start["status"], b"".join(parts)

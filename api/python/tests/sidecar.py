@@ -4,6 +4,7 @@ from __future__ import annotations
 import json
 import os
 import threading
+import zlib
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
@@ -57,6 +58,7 @@ class Sidecar:
         assert not (is_record and "stead-state-length" in headers), headers
         length = int(headers["stead-record-length"] if is_record else headers.get("stead-state-length", -1))
         if length >= 0:
+            assert int(headers["stead-state-checksum"]) == zlib.crc32(body[:length]), headers
             assert self.store(headers["stead-state"], body[:length].decode(), is_record), "the state was refused"
         if "content-length" in headers:
             assert int(headers["content-length"]) == len(body), headers
