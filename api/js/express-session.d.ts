@@ -7,5 +7,6 @@ export class SessionStore extends Store {
   get(id: string, callback: (error: unknown, session?: SessionData | null) => void): void
   set(id: string, session: SessionData, callback?: (error?: unknown) => void): void
   touch(id: string, session: SessionData, callback?: (error?: unknown) => void): void
+  /** Fails with the code not_found for a session that is neither the request's own nor stored under its key. */
   destroy(id: string, callback?: (error?: unknown) => void): void
 }

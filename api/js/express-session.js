@@ -1,9 +1,12 @@
 'use strict'
 // A session store for Express: app.use(session({ store: new SessionStore(), … }))
 const { Store } = require('express-session')
-const { open, keyOf, requests, responses } = require('./requests')
+const { open, keyOf, requests } = require('./requests')
+const { responses } = require('./responses')
+const { own, owns, requestsFor, watchRequests } = require('./sessionrequests')
 require('./replica')
 
+/** @typedef {import('node:http').IncomingMessage} Request */
 /** @typedef {import('express-session').SessionData} SessionData */
 /** @typedef {Record<string, {expires: number, session: SessionData}>} Sessions by id */
 
@@ -24,7 +27,7 @@ class SessionStore extends Store {
    * @param {(error: unknown, session?: SessionData | null) => void} callback
    */
   get(id, callback) {
-    run(undefined, (sessions) => {
+    run(requestOf(id), (sessions) => {
       const found = sessions[id]
       return found && found.expires > Date.now() ? copyOf(found.session) : null
     }).then((session) => callback(null, session), callback)
@@ -36,84 +39,105 @@ class SessionStore extends Store {
    * @param {(error?: unknown) => void} [callback]
    */
   set(id, session, callback) {
-    this.#change(session, callback, (sessions) => {
-      sessions[id] = { expires: this.#expires(session), session: copyOf(session) }
-    })
+    const request = requestOf(id, session)
+    const copy = copyOf(session)
+    if (request) own(request, id)
+    report(change(request, (sessions) => { sessions[id] = { expires: this.#expires(copy.cookie), session: copy } }), callback)
   }
 
   /**
-   * Stores when the session ends, unless that has changed by less than a hundredth of the remaining time.
+   * Stores the session's cookie, unless it only ends later, by less than a hundredth of the remaining time.
    * @param {string} id
    * @param {SessionData} session
    * @param {(error?: unknown) => void} [callback]
    */
   touch(id, session, callback) {
-    this.#change(session, callback, (sessions) => {
+    const { cookie } = copyOf({ cookie: session.cookie })
+    report(change(requestOf(id, session), (sessions) => {
       const found = sessions[id]
-      const expires = this.#expires(session)
-      if (found && expires - found.expires > (expires - Date.now()) / 100) {
-        sessions[id] = { expires, session: { ...found.session, cookie: copyOf(session.cookie) } }
+      if (!found || found.expires <= Date.now()) return
+      const expires = this.#expires(cookie)
+      const isSame = JSON.stringify({ ...cookie, expires }) === JSON.stringify({ ...found.session.cookie, expires })
+      if (!isSame || expires < found.expires || expires - found.expires > (expires - Date.now()) / 100) {
+        sessions[id] = { expires, session: { ...found.session, cookie } }
       }
-    })
+    }), callback)
   }
 
   /**
+   * Fails for the session of another sharding key, which may be on another machine.
    * @param {string} id
    * @param {(error?: unknown) => void} [callback]
    */
   destroy(id, callback) {
-    this.#change(undefined, callback, (sessions) => { delete sessions[id] })
-  }
-
-  /**
-   * Changes sessions, and calls back when that is replicated. No byte of the response is sent before.
-   * @param {SessionData | undefined} session
-   * @param {((error?: unknown) => void) | undefined} callback
-   * @param {(sessions: Sessions) => void} change
-   */
-  #change(session, callback, change) {
-    const request = requestOf(session)
-    const response = request && responses.get(request)
-    response?.cork()
-    run(request, change).then(() => {
-      response?.uncork()
-      callback?.()
-    }, (error) => {
-      response?.destroy(error) // express-session would send it nevertheless
-      callback?.(error)
+    const known = requestsFor(id)
+    const destroying = (known.length > 0 ? known : [requests.getStore()]).map(async (request) => {
+      await change(request, (sessions) => {
+        if (id in sessions) own(request, id)
+        delete sessions[id]
+      })
+      if (owns(request, id) || !process.env.STEAD_SIDECAR) return
+      throw Object.assign(new Error('cannot destroy the session: it has ended, or belongs to another sharding key'), { code: 'not_found' })
     })
+    report(Promise.all(destroying), callback)
   }
 
-  /** @param {SessionData} session */
-  #expires(session) {
-    const { expires } = session.cookie
-    return expires ? new Date(expires).getTime() : Date.now() + this.ttl * 1000
+  /** @param {SessionData['cookie'] | undefined} cookie */
+  #expires(cookie) {
+    return cookie?.expires ? new Date(cookie.expires).getTime() : Math.min(Date.now() + this.ttl * 1000, Number.MAX_SAFE_INTEGER)
   }
 }
 
+watchRequests(SessionStore)
+
 /**
  * Returns the request of a session, or the one that is being handled.
+ * @param {string} id
  * @param {SessionData} [session]
- * @returns {import('node:http').IncomingMessage | undefined}
+ * @returns {Request | undefined}
  */
-function requestOf(session) {
-  return /** @type {any} */ (session)?.req ?? requests.getStore()
+function requestOf(id, session) {
+  const request = /** @type {any} */ (session)?.req // Store.load makes up one without headers
+  return request?.headers ? request : requestsFor(id).at(-1) ?? requests.getStore()
+}
+
+/**
+ * @param {Promise<unknown>} done
+ * @param {(error?: any) => void} [callback]
+ */
+function report(done, callback) { done.then(() => callback?.(), callback ?? ((error) => process.emitWarning(error))) }
+
+/**
+ * Changes sessions. The promise is resolved when that is replicated. No byte of the response is sent before.
+ * @param {Request | undefined} request
+ * @param {(sessions: Sessions) => void} use
+ */
+async function change(request, use) {
+  const response = request && responses.get(request)
+  response?.cork()
+  try {
+    await run(request, use)
+  } catch (error) {
+    response?.destroy(/** @type {Error} */ (error)) // express-session would send it nevertheless
+    throw error
+  }
+  response?.uncork()
 }
 
 /**
  * Calls use with the sessions of a request's sharding key, and replicates what it changes.
  * @template T
- * @param {import('node:http').IncomingMessage | undefined} request
+ * @param {Request | undefined} request
  * @param {(sessions: Sessions) => T} use
  * @returns {Promise<T>}
  */
-async function run(request = requestOf(), use) {
+async function run(request, use) {
   if (!request) throw new Error('a session is used outside of a request')
   if (keyOf(request) === undefined) return use(withoutKey(request))
   for (let attempt = 1; ; attempt++) {
     const state = await open(request)
     /** @type {Sessions} */
-    const sessions = state.value[property] ?? {}
+    const sessions = Object.assign(Object.create(null), state.value[property]) // an id may be any text
     const result = use(sessions)
     for (const [id, { expires }] of Object.entries(sessions)) if (expires <= Date.now()) delete sessions[id]
     if (Object.keys(sessions).length > 0) state.value[property] = sessions
@@ -129,7 +153,7 @@ async function run(request = requestOf(), use) {
 
 /**
  * Returns no sessions: there is no key to which they could belong.
- * @param {import('node:http').IncomingMessage} request
+ * @param {Request} request
  * @returns {Sessions}
  */
 function withoutKey(request) {
@@ -137,7 +161,7 @@ function withoutKey(request) {
     hasWarned = true
     process.emitWarning('requests without a sharding key have no sessions: found the cluster with --no-key sticky')
   }
-  return {}
+  return Object.create(null)
 }
 
 /**

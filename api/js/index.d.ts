@@ -8,6 +8,8 @@ export interface State<T = any> {
   readonly key: string
   /** Replicates changes that were not made in the course of a request. Resolved when all replicas have them. */
   save(): Promise<void>
+  /** Gives up what has changed since the last save or response. Respond with an error then. */
+  undo(): void
 }
 
 /** Returns the state of a request's sharding key. */
@@ -27,6 +29,8 @@ export interface RecordState<T, R = any> {
   add(record: R): void
   /** Replicates records that were not added in the course of a request. Resolved when all replicas have them. */
   save(): Promise<void>
+  /** Gives up the records since the last save or response. Respond with an error then. */
+  undo(): void
 }
 
 /** The states of a service that change by records. */

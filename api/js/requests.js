@@ -2,6 +2,8 @@
 // Which state belongs to a request.
 const { AsyncLocalStorage } = require('node:async_hooks')
 const { subscribe } = require('node:diagnostics_channel')
+const { watchErrors } = require('./errors')
+const { fail, opened, watch } = require('./responses')
 const { State } = require('./state')
 
 /** @typedef {import('node:http').IncomingMessage} Request */
@@ -14,10 +16,6 @@ const idleMax = 10 * 60 * 1000 // ms; after that, a state that nothing refers to
 const recent = new Map()
 /** @type {Map<string, WeakRef<KeyState>>} all that something may still refer to */
 const known = new Map()
-/** @type {WeakMap<Request, KeyState>} what the handler of a request has opened */
-const opened = new WeakMap()
-/** @type {WeakMap<Request, Response>} */
-const responses = new WeakMap()
 /** @type {AsyncLocalStorage<Request>} the request that the running code belongs to */
 const requests = new AsyncLocalStorage()
 
@@ -33,12 +31,14 @@ async function open(request, Type = /** @type {any} */ (State)) {
   if (key === undefined) throw new Error('the request has no sharding key: no key rule of the cluster applies to it')
   const copy = Number(request.headers['stead-state'] ?? 0)
   let state = known.get(key)?.deref()
-  if (!state || state.isLost || copy > state.copy) state = new Type(key, copy)
+  if (state?.isUnusable) state.undo()
+  if (!state || state.isLost || copy > state.copy) state = new Type(key, copy, state?.isUndone && copy <= state.copy ? state.reload() : undefined)
   else if (!state.isOpened && !(state instanceof Type)) state = new Type(key, copy, state)
   if (!(state instanceof Type)) throw new Error('the state of the key is in use in another way: use either open or the same records for all of it')
   state.isOpened = true
   keep(state)
   opened.set(request, state)
+  watchErrors(request, fail)
   try {
     await state.ready
   } catch (error) {
@@ -82,24 +82,10 @@ setInterval(() => {
   for (const [key, state] of known) if (!state.deref()) known.delete(key)
 }, idleMax / 10).unref()
 
-// Every response says which change of the state it has seen. The sidecar holds it back until that is replicated.
 subscribe('http.server.request.start', (message) => {
   const { request, response } = /** @type {{request: Request, response: Response}} */ (message)
   requests.enterWith(request)
-  responses.set(request, response)
-  const { writeHead, end } = response
-  response.writeHead = /** @type {typeof writeHead} */ (function (...args) {
-    const state = opened.get(request)
-    if (state && !response.headersSent) response.setHeader('Stead-State', state.saveChanges())
-    return writeHead.apply(response, /** @type {any} */ (args))
-  })
-  response.end = /** @type {typeof end} */ (function (...args) {
-    const state = opened.get(request)
-    const finish = () => end.apply(response, /** @type {any} */ (args))
-    if (!response.headersSent || !state?.hasChanged()) return finish()
-    state.save().then(finish, (error) => response.destroy(error)) // it has changed after the response had begun
-    return response
-  })
+  watch(request, response)
 })
 
-module.exports = { open, keep, forget, keyOf, known, responses, requests }
+module.exports = { open, keep, forget, keyOf, known, requests }

@@ -10,15 +10,16 @@ let hasWarned = false
  * @param {string} key as in the header Stead-Key
  * @param {string} copy as in the header Stead-State
  * @param {string} [body] of PUT and POST
+ * @param {Record<string, string>} [fields] further headers
  * @returns {Promise<{text: string, copy: number}>}
  */
-async function call(method, key, copy, body = '') {
+async function call(method, key, copy, body = '', fields = {}) {
   if (!process.env.STEAD_SIDECAR) {
     if (!hasWarned) process.emitWarning('STEAD_SIDECAR is not set: all requests share one state, which is only in the memory of this process. Start the service with: stead sidecar --memory-state … -- node …')
     hasWarned = true
     return { text: '', copy: 0 }
   }
-  const { status, headers, text } = await send(method, '/state', { 'Stead-Key': key, 'Stead-State': copy }, body)
+  const { status, headers, text } = await send(method, '/state', { 'Stead-Key': key, 'Stead-State': copy, ...fields }, body)
   if (status >= 300) throw problem('state', text)
   return { text, copy: Number(headers['stead-state'] ?? 0) }
 }

@@ -9,7 +9,9 @@ class State extends KeyState {
   read() { this.value = JSON.parse(this.text) }
 
   compare() {
+    this.isUnusable = true // if this throws
     const json = JSON.stringify(this.value) ?? ''
+    this.isUnusable = false
     const text = json === '{}' ? '' : json
     if (text !== this.text) this.replace(text)
   }

@@ -1,0 +1,110 @@
+'use strict'
+// A request that fails leaves the state as it was, and the key's next request is served.
+const assert = require('node:assert/strict')
+const { test } = require('node:test')
+const express = require('express')
+const session = require('express-session')
+const { open, middleware, records } = require('stead')
+const { SessionStore } = require('stead/express-session')
+const { Sidecar, serve } = require('./sidecar')
+
+process.removeAllListeners('warning')
+
+/** Returns a sidecar whose state is an account. */
+async function withAccount() { return Object.assign(await new Sidecar().listen(), { text: '{"a":100}' }) }
+
+/** @type {Record<string, (request: any, response: any, next: any) => unknown>} */
+const failing = {
+  throws: () => { throw new Error('halfway') },
+  rejects: async () => { throw new Error('halfway') },
+  passes: (_request, _response, next) => setImmediate(next, new Error('halfway')),
+  bigint: (request, response) => { response.json(Object.assign(request.state, { n: 1n }).a) },
+  cycle: (request, response) => { response.writeHead(200, 'Fine', { 'X-Own': (request.state.all = request.state).a }).end() },
+}
+
+for (const setup of ['alone', 'with an error handler', 'with sessions']) {
+  test(`Express ${setup}: the change of a handler that fails is undone`, async (t) => {
+    const sidecar = await withAccount()
+    const app = express().set('env', 'test').use(middleware)
+    if (setup === 'with sessions') app.use(session({ store: new SessionStore(), secret: 'test', resave: false, saveUninitialized: true }))
+    app.get('/', (/** @type {any} */ request, response) => { response.json(request.state.a) })
+    app.use('/fail', express.Router().get('/:how', (/** @type {any} */ request, response, next) => {
+      request.state.a -= 30
+      return failing[request.params.how](request, response, next)
+    }))
+    if (setup === 'with an error handler') app.use((error, _request, response, next) => error ? response.sendStatus(500) : next())
+    const send = await serve(t, sidecar, app)
+    for (const how of Object.keys(failing)) {
+      assert.equal((await send(`/fail/${how}`)).status, 500, how)
+      assert.equal((await send()).text, '100', how)
+      assert.equal(JSON.parse(sidecar.text).a, 100, how)
+    }
+  })
+}
+
+test('Express: a refusal, and an error status without an error, keep the change', async (t) => {
+  const sidecar = await withAccount()
+  const app = express().set('env', 'test').use(middleware).use((/** @type {any} */ request, response, next) => {
+    request.state.a++
+    if (request.url === '/refuse') next(Object.assign(new Error('wrong password'), { status: 401 }))
+    else response.sendStatus(500)
+  })
+  const send = await serve(t, sidecar, app)
+  assert.deepEqual([(await send('/refuse')).status, (await send()).status, sidecar.text], [401, 500, '{"a":102}'])
+})
+
+test('a value without a JSON form fails only its own request', async (t) => {
+  const sidecar = await withAccount()
+  const send = await serve(t, sidecar, async (request, response) => {
+    const state = await open(request)
+    if (request.url === '/late') response.write('begun')
+    if (request.url !== '/') state.value.a = 1n
+    if (request.url === '/save') await assert.rejects(state.save(), TypeError)
+    response.end(String(state.value.a))
+  })
+  for (const path of ['/early', '/save', '/late']) {
+    assert.equal(await send(path).then(({ status }) => status, () => 'broken'), path === '/late' ? 'broken' : 500)
+    assert.equal((await send()).text, '100')
+  }
+  assert.equal(sidecar.writes, 0)
+})
+
+test('a request whose changes another one has undone reports no success', async (t) => {
+  const sidecar = await new Sidecar().listen()
+  const log = records((lines, line) => { lines.push(line) }, [])
+  const send = await serve(t, sidecar, async (request, response) => {
+    const state = await log.open(request)
+    if (request.url !== '/') state.add(request.url)
+    if (request.url === '/first') await send('/second')
+    if (request.url === '/second') state.undo()
+    response.writeHead(request.url === '/second' ? 400 : 200).end(JSON.stringify(state.value))
+  })
+  assert.equal((await send('/first')).headers.get('stead-state'), '0')
+  assert.equal((await send()).text, '[]')
+})
+
+test('without a sidecar, undo returns to the last value', async (t) => {
+  const sidecar = await new Sidecar().listen()
+  delete process.env.STEAD_SIDECAR
+  t.after(() => sidecar.close())
+  const request = /** @type {any} */ ({ headers: {} })
+  const state = await open(request)
+  state.value.a = 100
+  await state.save()
+  state.value.a = 70
+  state.undo()
+  assert.deepEqual((await open(request)).value, { a: 100 })
+})
+
+test('a list of headers keeps fields of the same name', async (t) => {
+  const sidecar = await new Sidecar().listen()
+  const pairs = [['Set-Cookie', 'a=1'], ['Set-Cookie', 'b=2']]
+  const send = await serve(t, sidecar, async (request, response) => {
+    await open(request)
+    response.writeHead(200, request.url === '/flat' ? pairs.flat() : pairs).end()
+  })
+  for (const path of ['/flat', '/pairs']) {
+    const { headers } = await send(path)
+    assert.deepEqual([headers.get('set-cookie'), headers.get('stead-state')], ['a=1, b=2', `${sidecar.copy}.0`])
+  }
+})
