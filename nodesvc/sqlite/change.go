@@ -60,9 +60,6 @@ func (k *keyFiles) changed(isWrite bool) {
 		c.hadVisits, c.isAnonymous = len(r.visited) > 0, len(r.visited) != 1
 		c.isCrossing = c.hadVisits && len(k.visits) == 0
 	}
-	if isWrite && !c.hadVisits && k.slot.tenure.phase < phaseArrived {
-		k.lastJob = time.Now()
-	}
 	if isWrite && !c.isAnonymous && !k.isWrittenByJob() {
 		c.authors = slices.Collect(maps.Keys(r.visited))
 	}

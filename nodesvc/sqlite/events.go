@@ -168,6 +168,10 @@ func (d *database) note(suffix string, op dirwatch.Op) {
 		d.events.renames++
 		d.events.removals++
 	}
+	// Other events may be those of the sidecar, which creates and removes files without requests.
+	if op == dirwatch.Written && effect == dbfile.Write && len(d.replicator.visited) == 0 && k.slot.tenure.phase < phaseArrived {
+		k.lastJob = time.Now()
+	}
 	k.changed(effect == dbfile.Write)
 }
 

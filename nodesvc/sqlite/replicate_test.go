@@ -322,3 +322,16 @@ func TestJobFailsNoRequest(t *testing.T) {
 		t.Error("each write leaves another copy:", copies, err)
 	}
 }
+
+// TestOwnRemovalIsNoJob: a request that writes to a key of another node fails, also just after the sidecar has removed the key's file.
+func TestOwnRemovalIsNoJob(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.move("ann", true)
+	c.there.succeed("ann", c.there.adding("ann.db"))
+	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	defer k.release()
+	check(t, os.WriteFile(c.here.path("ann.db"), nil, 0o600), os.Remove(c.here.path("ann.db")))
+	if err := c.here.request("bob", func() { c.here.adding("ann.db")(); c.here.adding("ann.db")() }); api.CodeOf(err) != api.CodeStateUnusable {
+		t.Error(err)
+	}
+}

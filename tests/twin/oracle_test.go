@@ -31,7 +31,8 @@ const (
 	expectUnmatched expectation = "unmatched"
 	// A refusal and a warning that name the file. Its bytes are set aside.
 	expectGarbage expectation = "garbage"
-	// The same, for a database of a key that exists on another node. A job gets no refusal, and a request without a key need not.
+	// The same, for a database of a key that exists on another node. A job gets no refusal. A request need not
+	// if it has no key, or follows such a job.
 	expectForeign expectation = "foreign"
 	// Like expectEqual or like expectForeign: on another node, the service adds a database to a key that has or had some, or goes
 	// on writing one that it has created there.
@@ -92,10 +93,12 @@ func (r *trial) judge(a *action) (err error) {
 	if expect != expectEqual {
 		r.excused[a.key] = true
 	}
+	where := place{r.ranOn(a), a.key}
+	r.farJobs[where] = r.farJobs[where] || a.route == byFarJob && a.job != nil
 	switch {
 	case a.early != nil && (a.route == byUpgrade || a.habit.Anywhere): // other habits may only read the database of a neighbour
 		err = a.early
-	case expect == expectForeign && a.carrier == "" && got.status == http.StatusOK:
+	case expect == expectForeign && (a.carrier == "" || r.farJobs[where]) && got.status == http.StatusOK:
 		err = r.checkSetAside(a)
 	case expect == expectForeign || expect == expectGarbage:
 		if err = r.checkRefusal(a, expect); err == nil {

@@ -17,6 +17,7 @@ type trial struct {
 	prefix  string          // of all keys
 	keys    []string        // whose databases the steps have touched
 	jobs    map[place]bool  // a job has written there last
+	farJobs map[place]bool  // a job has written there, and another node served the key
 	created map[place]bool  // the service has created a database there, for another node
 	excused map[string]bool // keys about whose files the cluster may warn
 	placed  map[string]bool // keys that have had a request since slots last moved
@@ -33,7 +34,8 @@ type place struct {
 func (w *twins) try(q sequence, habits []habit) (steps int, err error) {
 	w.trials++
 	r := &trial{twins: w, habits: map[string]habit{}, prefix: w.keyPrefix(),
-		jobs: map[place]bool{}, created: map[place]bool{}, placed: map[string]bool{}, excused: map[string]bool{}}
+		jobs: map[place]bool{}, farJobs: map[place]bool{}, created: map[place]bool{},
+		placed: map[string]bool{}, excused: map[string]bool{}}
 	for _, h := range habits {
 		r.habits[h.Name] = h
 	}
