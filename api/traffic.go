@@ -32,6 +32,8 @@ type RequestCounts struct {
 	Errors uint64 `json:"errors,omitempty"`
 	// NodeErrors counts responses of nodes with a status of 500 or higher.
 	NodeErrors uint64 `json:"node_errors,omitempty"`
+	// Rejected counts responses of nodes with a status of 4xx. Proxies of earlier versions leave it out.
+	Rejected uint64 `json:"rejected,omitempty"`
 }
 
 // NodeRequests counts the requests for one node.
@@ -92,6 +94,8 @@ type NodeTraffic struct {
 	TrafficRates
 	// Slow says how much slower the node is than the others; empty if it is not.
 	Slow string `json:"slow,omitempty"`
+	// Failing says how many of the node's responses are errors; empty if few are.
+	Failing string `json:"failing,omitempty"`
 }
 
 // ProxyTraffic describes the requests through one proxy.

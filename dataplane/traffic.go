@@ -32,6 +32,8 @@ func (x *exchange) outcome() traffic.Outcome {
 			return traffic.Failed
 		case x.response.status >= 500:
 			return traffic.NodeError
+		case x.response.status >= 400:
+			return traffic.Rejected
 		}
 		return traffic.Served
 	}

@@ -18,6 +18,8 @@ func TestTrafficReport(t *testing.T) {
 		switch {
 		case strings.Contains(request.raw, "X-Fail"):
 			response = strings.Replace(okResponse, "200 OK", "500 Internal Server Error", 1)
+		case strings.Contains(request.raw, "X-Missing"):
+			response = strings.Replace(okResponse, "200 OK", "404 Not Found", 1)
 		case strings.Contains(request.raw, "X-Wait"):
 			time.Sleep(delay)
 		}
@@ -28,7 +30,7 @@ func TestTrafficReport(t *testing.T) {
 	proxy, fake := start(t, view)
 	key := keyAt(view, "n1")
 	at := "GET /kv/" + key + " HTTP/1.1\r\nHost: h\r\n"
-	served(t, proxy, at+"\r\n", "ok")
+	ask(t, proxy, at+"X-Missing: 1\r\n\r\n")
 	served(t, proxy, at+"X-Wait: 1\r\n\r\n", "ok")
 	ask(t, proxy, at+"X-Fail: 1\r\n\r\n")
 	refused(t, proxy, "GET /kv/"+keyAt(view, "n2")+" HTTP/1.1\r\nHost: h\r\n\r\n", 503, "owner_down")
@@ -49,6 +51,7 @@ func TestTrafficReport(t *testing.T) {
 			sum.Requests += counted.Requests
 			sum.Errors += counted.Errors
 			sum.NodeErrors += counted.NodeErrors
+			sum.Rejected += counted.Rejected
 			for _, latency := range counted.Latencies {
 				latencies.Add(latency.Bucket, latency.Count)
 			}
@@ -67,7 +70,7 @@ func TestTrafficReport(t *testing.T) {
 		elsewhere.Requests += beat.Traffic.Elsewhere.Requests
 		return n1.Requests+n2.Requests+elsewhere.Requests == 5
 	})
-	if n1 != (api.RequestCounts{Requests: 3, NodeErrors: 1}) || n2 != (api.RequestCounts{Requests: 1, Errors: 1}) || ofKey != 3 || ofSlot < 3 {
+	if n1 != (api.RequestCounts{Requests: 3, NodeErrors: 1, Rejected: 1}) || n2 != (api.RequestCounts{Requests: 1, Errors: 1}) || ofKey != 3 || ofSlot < 3 {
 		t.Errorf("n1: %+v, n2: %+v, key %d, slot %d", n1, n2, ofKey, ofSlot)
 	}
 	if latencies.Total() != 3 || latencies.Quantile(1) < delay*9/10 {

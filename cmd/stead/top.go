@@ -28,7 +28,7 @@ func topCommand() *cobra.Command {
 		Use:   "top",
 		Short: "Show the requests now: by node and proxy, and the busiest slots and keys",
 		Long: `Show the requests through all proxies: rate, errors and latency by node and proxy, and the busiest slots, with their
-busiest keys if you are an operator. Nodes that are slower than the others come first.
+busiest keys if you are an operator. Nodes that respond with errors, or are slower than the others, come first.
 
 On a terminal the table is updated every second, until Ctrl-C. Otherwise, it is printed once. Latency is the time until
 the node's response began. The figures are about 3 s old.`,
@@ -108,13 +108,13 @@ func topRows(traffic *api.Traffic, lines int) [][]string {
 	room := divideLines(lines-headings, len(traffic.Nodes), len(traffic.Proxies), len(traffic.Slots))
 	var nodes, proxies []topEntry
 	for _, node := range traffic.Nodes {
-		nodes = append(nodes, topEntry{string(node.ID), node.TrafficRates, node.Slow})
+		nodes = append(nodes, topEntry{string(node.ID), node.TrafficRates, node.Failing, node.Slow})
 	}
 	for _, proxy := range traffic.Proxies {
-		proxies = append(proxies, topEntry{string(proxy.ID), proxy.TrafficRates, proxy.Slow})
+		proxies = append(proxies, topEntry{string(proxy.ID), proxy.TrafficRates, "", proxy.Slow})
 	}
 	section := func(name string) []string { return []string{name, "REQUESTS/S", "ERRORS/S", "P50", "P99"} }
-	rows := [][]string{section("LAST " + topWindow(traffic)), topEntry{"all", traffic.TrafficRates, ""}.row(), {""}, section("NODE")}
+	rows := [][]string{section("LAST " + topWindow(traffic)), topEntry{"all", traffic.TrafficRates, "", ""}.row(), {""}, section("NODE")}
 	rows = append(rows, topEntries(nodes, room[0])...)
 	rows = append(rows, []string{""}, section("PROXY"))
 	rows = append(rows, topEntries(proxies, room[1])...)
@@ -127,23 +127,28 @@ func topRows(traffic *api.Traffic, lines int) [][]string {
 
 // topEntry is a node or a proxy.
 type topEntry struct {
-	id    string
-	rates api.TrafficRates
-	slow  string
+	id            string
+	rates         api.TrafficRates
+	failing, slow string
 }
 
 func (e topEntry) row() []string {
 	row := []string{e.id, formatRate(e.rates.Rate), formatRate(e.rates.Errors), formatLatency(e.rates.P50), formatLatency(e.rates.P99)}
-	if e.slow != "" {
+	switch {
+	case e.failing != "" && e.slow != "":
+		row = append(row, "failing: "+e.failing+"; slow: "+e.slow)
+	case e.failing != "":
+		row = append(row, "failing: "+e.failing)
+	case e.slow != "":
 		row = append(row, "slow: "+e.slow)
 	}
 	return row
 }
 
-// topEntries returns the first rows: those of slow nodes or proxies, then the busiest.
+// topEntries returns the first rows: those of failing nodes, of slow nodes or proxies, then the busiest.
 func topEntries(entries []topEntry, count int) (rows [][]string) {
 	slices.SortStableFunc(entries, func(a, b topEntry) int {
-		return cmp.Or(min(len(b.slow), 1)-min(len(a.slow), 1), cmp.Compare(b.rates.Rate, a.rates.Rate))
+		return cmp.Or(min(len(b.failing), 1)-min(len(a.failing), 1), min(len(b.slow), 1)-min(len(a.slow), 1), cmp.Compare(b.rates.Rate, a.rates.Rate))
 	})
 	for _, entry := range entries[:count] {
 		rows = append(rows, entry.row())

@@ -19,6 +19,7 @@ func fakeTraffic() api.Traffic {
 		Window: api.Duration(10 * time.Second), Measured: api.Duration(10 * time.Second), TrafficRates: rates(812.5),
 		Nodes: []api.NodeTraffic{
 			{ID: "n1", TrafficRates: rates(400)}, {ID: "n2"}, {ID: "n3", TrafficRates: rates(112.5), Slow: "p99 is 14 times that of the other nodes"}, {ID: "n4", TrafficRates: rates(300)},
+			{ID: "n5", TrafficRates: rates(100), Failing: "1 % of its responses have a status of 500 or higher"},
 		},
 		Proxies: []api.ProxyTraffic{{ID: "p1", TrafficRates: rates(12.5)}, {ID: "p2", TrafficRates: rates(800)}},
 		Slots:   []api.SlotTraffic{{Slot: 17, Node: "n1", Rate: 120}, {Slot: 3, Rate: 1}},

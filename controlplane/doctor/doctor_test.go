@@ -173,6 +173,12 @@ func TestExamine(t *testing.T) {
 		f.Traffic = &api.Traffic{Nodes: []api.NodeTraffic{{ID: "n1"}, {ID: "n2", Slow: "p99 is 14 times that of the other nodes"}}}
 	}, "warn traffic: node n2 is slow: p99 is 14 times that of the other nodes")
 	f(func(f *Facts) {
+		failing := func(id api.NodeID, errors float64) api.NodeTraffic {
+			return api.NodeTraffic{ID: id, TrafficRates: api.TrafficRates{Rate: 100, NodeErrors: errors}, Failing: "so many"}
+		}
+		f.Traffic = &api.Traffic{Nodes: []api.NodeTraffic{failing("n1", 100), failing("n2", 3), failing("removed", 100)}}
+	}, "fail traffic: node n1 has responded with errors in the last minute: so many", "warn traffic: node n2 has responded with errors")
+	f(func(f *Facts) {
 		f.Traffic = &api.Traffic{TrafficRates: api.TrafficRates{Rate: 100}, Nodes: []api.NodeTraffic{{ID: "n1"}}}
 	})
 	f(func(f *Facts) {

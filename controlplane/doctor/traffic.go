@@ -1,8 +1,15 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
 
-// checkTraffic: no node and no proxy is slower than the others.
+	"github.com/stead-io/stead/api"
+)
+
+// failedShareMin is the share of a node's requests from which on its errors are a failure, not a warning.
+const failedShareMin = 0.25
+
+// checkTraffic: no node responds with errors, and no node or proxy is slower than the others.
 func checkTraffic(f *Facts, r *report) {
 	traffic := f.Traffic
 	if traffic == nil {
@@ -10,6 +17,7 @@ func checkTraffic(f *Facts, r *report) {
 		return
 	}
 	for _, node := range traffic.Nodes {
+		checkFailing(f, r, node)
 		if node.Slow != "" {
 			r.warn(fmt.Sprintf("check CPU, disk and network of its machine, and its busiest keys (stead top); stead nodes drain %s moves its slots away", node.ID),
 				"node %s is slow: %s", node.ID, node.Slow)
@@ -25,4 +33,17 @@ func checkTraffic(f *Facts, r *report) {
 		return
 	}
 	r.ok("%.1f requests/s, %.1f errors/s, p99 %.1f ms; no node or proxy is slower than the others", traffic.Rate, traffic.Errors, traffic.P99)
+}
+
+// checkFailing reports a node that responds with errors, unless it is down or removed: then it gets no more requests.
+func checkFailing(f *Facts, r *report, node api.NodeTraffic) {
+	if _, up := addressOf(f, node.ID); node.Failing == "" || !up && f.Nodes != nil {
+		return
+	}
+	level := Warn
+	if node.NodeErrors >= failedShareMin*node.Rate {
+		level = Fail
+	}
+	r.add(level, fmt.Sprintf("read the logs of the node and its service, and check their version and settings; if the other nodes work, stead nodes drain %s moves its slots there", node.ID),
+		"node %s has responded with errors in the last minute: %s", node.ID, node.Failing)
 }

@@ -102,16 +102,17 @@ func (busyControl) Traffic(time.Duration, time.Time) (*api.Traffic, *api.Problem
 		traffic.Proxies = append(traffic.Proxies, api.ProxyTraffic{ID: api.ProxyID(fmt.Sprintf("p%d", i)), TrafficRates: rates})
 	}
 	traffic.Nodes[7].Slow, traffic.Proxies[8].Slow = "p99 is 14 times that of the other nodes", "p99 is 14 times that of the other proxies"
+	traffic.Nodes[3].Failing = "100 % of its responses have a status of 500 or higher"
 	return traffic, nil
 }
 
-// TestOverviewTraffic: the slow ones come first, then the busiest ones. There are no keys, which only operators may see.
+// TestOverviewTraffic: the failing and the slow ones come first, then the busiest ones. There are no keys, which only operators may see.
 func TestOverviewTraffic(t *testing.T) {
 	traffic := (&Server{control: busyControl{}}).overviewTraffic(time.Now())
 	if traffic.Keys != nil || len(traffic.Nodes) != api.OverviewTrafficMax || len(traffic.Proxies) != api.OverviewTrafficMax {
 		t.Errorf("got %d nodes, %d proxies and the keys %v", len(traffic.Nodes), len(traffic.Proxies), traffic.Keys)
 	}
-	if traffic.Nodes[0].ID != "n7" || traffic.Nodes[1].ID != "n99" || traffic.Proxies[0].ID != "p8" || traffic.Proxies[1].ID != "p99" {
-		t.Errorf("first are %v and %v", traffic.Nodes[:2], traffic.Proxies[:2])
+	if traffic.Nodes[0].ID != "n3" || traffic.Nodes[1].ID != "n7" || traffic.Nodes[2].ID != "n99" || traffic.Proxies[0].ID != "p8" || traffic.Proxies[1].ID != "p99" {
+		t.Errorf("first are %v and %v", traffic.Nodes[:3], traffic.Proxies[:2])
 	}
 }

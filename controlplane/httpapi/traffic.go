@@ -57,19 +57,22 @@ func trafficOf(nodes []api.NodeTraffic, ids []string) []api.NodeTraffic {
 	return selected
 }
 
-// busiestTraffic keeps at most limit nodes and proxies: the slow ones, then the busiest.
+// busiestTraffic keeps at most limit nodes and proxies: the failing ones, the slow ones, then the busiest.
 func busiestTraffic(traffic api.Traffic, limit int) api.Traffic {
 	traffic.Nodes, traffic.Proxies = slices.Clone(traffic.Nodes), slices.Clone(traffic.Proxies)
 	slices.SortFunc(traffic.Nodes, func(a, b api.NodeTraffic) int {
-		return cmp.Or(-cmp.Compare(min(1, len(a.Slow)), min(1, len(b.Slow))), -cmp.Compare(a.Rate, b.Rate), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(setFirst(a.Failing, b.Failing), setFirst(a.Slow, b.Slow), -cmp.Compare(a.Rate, b.Rate), cmp.Compare(a.ID, b.ID))
 	})
 	slices.SortFunc(traffic.Proxies, func(a, b api.ProxyTraffic) int {
-		return cmp.Or(-cmp.Compare(min(1, len(a.Slow)), min(1, len(b.Slow))), -cmp.Compare(a.Rate, b.Rate), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(setFirst(a.Slow, b.Slow), -cmp.Compare(a.Rate, b.Rate), cmp.Compare(a.ID, b.ID))
 	})
 	traffic.Nodes = traffic.Nodes[:min(len(traffic.Nodes), limit)]
 	traffic.Proxies = traffic.Proxies[:min(len(traffic.Proxies), limit)]
 	return traffic
 }
+
+// setFirst orders a text before an empty one.
+func setFirst(a, b string) int { return min(len(b), 1) - min(len(a), 1) }
 
 // trafficWindow parses ?window=. The default is the shortest one.
 func trafficWindow(text string) (time.Duration, *api.Problem) {

@@ -64,16 +64,17 @@ func findSlow[ID comparable](all map[ID]*counts, peers string, measured time.Dur
 	var p99s, means, paused []time.Duration
 	for _, one := range all {
 		paused = append(paused, one.pauses.total)
-		if one.latencies.Total() >= peerRequests {
-			p99s = append(p99s, one.latencies.Quantile(.99))
-			means = append(means, one.latencies.Mean())
-		}
+	}
+	compared := withUsualLatencies(all)
+	for _, one := range compared {
+		p99s = append(p99s, one.latencies.Quantile(.99))
+		means = append(means, one.latencies.Mean())
 	}
 	slices.Sort(p99s)
 	slices.Sort(means)
 	slices.Sort(paused)
 	for id, one := range all {
-		if text := one.slowerThan(p99s, means, peers); text != "" {
+		if text := one.slowerThan(p99s, means, peers); text != "" && compared[id] != nil {
 			found[id] = text
 		} else if p := one.pauses; p.count >= pausesMin && p.total.Seconds() >= pausedShareMin*measured.Seconds() && p.total >= pausedFactor*ofOthers(paused, p.total) {
 			found[id] = fmt.Sprintf("it pauses again and again, for up to %v", p.longest.Round(10*time.Millisecond))
@@ -105,7 +106,7 @@ func (c *counts) slowerThan(p99s, means []time.Duration, peers string) string {
 
 // ofOthers returns the median of a sorted list without one of its values; of two in the middle, the lower one. So a slow node is
 // found even if another one is slow, too. It returns 0 if there is no other value.
-func ofOthers(sorted []time.Duration, own time.Duration) time.Duration {
+func ofOthers[T time.Duration | float64](sorted []T, own T) T {
 	if len(sorted) < 2 {
 		return 0
 	}

@@ -31,8 +31,12 @@ func (w *Windows) Sum(length time.Duration, now time.Time) *api.Traffic {
 	measured := to.Sub(from)
 	result.Measured = api.Duration(measured.Round(time.Millisecond))
 	slowNodes, slowProxies := findSlow(total.nodes, "nodes", measured), findSlow(total.proxies, "proxies", measured)
+	failing := findFailing(total.nodes)
+	if length < failingMemory {
+		w.addRecentlyFailing(failing, total.nodes, end)
+	}
 	for _, id := range slices.Sorted(maps.Keys(total.nodes)) {
-		result.Nodes = append(result.Nodes, api.NodeTraffic{ID: id, TrafficRates: total.nodes[id].rates(measured), Slow: slowNodes[id]})
+		result.Nodes = append(result.Nodes, api.NodeTraffic{ID: id, TrafficRates: total.nodes[id].rates(measured), Slow: slowNodes[id], Failing: failing[id]})
 	}
 	var all counts
 	for _, id := range slices.Sorted(maps.Keys(total.proxies)) {

@@ -1,5 +1,5 @@
-// Package traffic sums up the proxies' reports about requests, over recent windows of time, and finds nodes that are slower than
-// the others.
+// Package traffic sums up the proxies' reports about requests, over recent windows of time, and finds nodes that respond with
+// errors, or are slower than the others.
 //
 // The package is pure: the clock is an argument. Its data exists only in the leader's memory. Its invariant: a window only has
 // times for which every proxy has had the time to report.
@@ -161,6 +161,7 @@ func (c *counts) add(item *api.NodeRequests, part part) {
 	c.Requests += part.of(item.Requests)
 	c.Errors += part.of(item.Errors)
 	c.NodeErrors += part.of(item.NodeErrors)
+	c.Rejected += part.of(item.Rejected)
 	c.addLatencies(item.Latencies, part)
 }
 
@@ -190,6 +191,7 @@ func (c *counts) merge(other *counts) {
 	c.Requests += other.Requests
 	c.Errors += other.Errors
 	c.NodeErrors += other.NodeErrors
+	c.Rejected += other.Rejected
 	c.pauses.merge(other.pauses)
 	c.addLatencies(other.latencies, whole)
 }

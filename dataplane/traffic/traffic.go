@@ -19,15 +19,16 @@ type Outcome int
 
 // Outcomes.
 const (
-	Served    Outcome = iota // with a status below 500, or a refusal of the proxy that is not an error
+	Served    Outcome = iota // with a status below 400, or a refusal of the proxy that is not an error
 	NodeError                // the node responded with a status of 500 or higher
 	Failed                   // the proxy responded with 502, 503 or 504
+	Rejected                 // the node responded with a status of 4xx
 )
 
 // Node counts the requests for one node. The zero value is ready to use.
 type Node struct {
-	requests, errors, nodeErrors atomic.Uint64
-	latencies                    [api.LatencyBuckets]atomic.Uint32
+	requests, errors, nodeErrors, rejected atomic.Uint64
+	latencies                              [api.LatencyBuckets]atomic.Uint32
 }
 
 // Count counts a request that has ended.
@@ -38,6 +39,8 @@ func (n *Node) Count(outcome Outcome) {
 		n.nodeErrors.Add(1)
 	case Failed:
 		n.errors.Add(1)
+	case Rejected:
+		n.rejected.Add(1)
 	}
 }
 
@@ -46,7 +49,7 @@ func (n *Node) Observe(latency time.Duration) { n.latencies[api.LatencyBucket(la
 
 // take returns the counts since the last call.
 func (n *Node) take() (counts api.RequestCounts, latencies api.Latencies) {
-	counts = api.RequestCounts{Requests: n.requests.Swap(0), Errors: n.errors.Swap(0), NodeErrors: n.nodeErrors.Swap(0)}
+	counts = api.RequestCounts{Requests: n.requests.Swap(0), Errors: n.errors.Swap(0), NodeErrors: n.nodeErrors.Swap(0), Rejected: n.rejected.Swap(0)}
 	used := 0
 	for i := range n.latencies {
 		if n.latencies[i].Load() > 0 {

@@ -79,7 +79,7 @@ var parameters = map[string]parameter{
 	"force":   {Description: "lossy gives up state that no other node has.", Schema: &schema{Type: "string", Enum: []string{"lossy"}}},
 	"window":  {Description: "The time that is summed up; 10s by default.", Schema: &schema{Type: "string", Enum: []string{"10s", "1m", "10m"}}},
 	"ids":     {Name: "nodes", Description: "Only these nodes: ids, separated by commas.", Schema: &schema{Type: "string"}},
-	"busiest": {Description: "Only so many nodes, and so many proxies: the slow ones, then the busiest; all by default.", Schema: integerRange(1, integerMax)},
+	"busiest": {Description: "Only so many nodes, and so many proxies: the failing ones, the slow ones, then the busiest; all by default.", Schema: integerRange(1, integerMax)},
 	"session": {Description: "The node's session.", Schema: &schema{Type: "string"}},
 	"other":   {Name: "force", Description: "other-cluster accepts a snapshot of another cluster. new-cluster takes only its settings and history, and removes all nodes.", Schema: &schema{Type: "string", Enum: []string{"other-cluster", "new-cluster"}}},
 	"from":    {Description: "A version (7 or 1-7), or a change (c3), which means the ring after that change.", Schema: versionOrChange()},

@@ -6,7 +6,7 @@
  * @typedef {{ level: 'warn' | 'fail', check: string, what: string, do?: string }} Finding
  *
  * @typedef {{ rate: number, errors: number, node_errors?: number, p50: number, p99: number }} Rates  per second, and in ms
- * @typedef {Rates & { id: string, slow?: string }} TrafficOf
+ * @typedef {Rates & { id: string, slow?: string, failing?: string }} TrafficOf
  * @typedef {{ slot: number, node?: string, rate: number }} BusySlot
  * @typedef {Rates & { window: string, measured: string, nodes: TrafficOf[], proxies: TrafficOf[], slots: BusySlot[],
  *   keys?: (BusySlot & { key: string })[] }} Traffic

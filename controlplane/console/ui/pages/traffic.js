@@ -51,7 +51,7 @@ export function traffic(app) {
   function processes(title, path, list) {
     const link = path === 'nodes' ? nodeLink : proxyLink
     const down = new Set(app.live.overview?.[path].names.down)
-    const state = (/** @type {TrafficOf} */ { id, slow }) => briefState(down.has(id), slow)
+    const state = (/** @type {TrafficOf} */ row) => briefState(down.has(row.id), row)
     /** @type {import('../parts/table.js').Column<TrafficOf>[]} */
     const columns = [
       { name: 'Name', by: ({ id }) => id, cell: ({ id }) => link(id) },
@@ -62,7 +62,7 @@ export function traffic(app) {
     const total = app.live.overview?.[path].total ?? 0
     return h('section', null, h('h2', null, title), list.length
       ? [table({ label: title, columns, rows, key: ({ id }) => id, order: orders[path], ordered: () => app.update() }),
-        total > rows.length && h('p', { class: 'quiet' }, `The slow and the busiest of ${count(total)}.`)]
+        total > rows.length && h('p', { class: 'quiet' }, `The failing, the slow and the busiest of ${count(total)}.`)]
       : h('p', { class: 'quiet' }, 'No requests.'))
   }
 

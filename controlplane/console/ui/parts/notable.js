@@ -1,4 +1,4 @@
-// The few nodes or proxies that one should know of: those that are down, then the slow ones, then the busiest.
+// The few nodes or proxies that one should know of: those that are down, then the failing and the slow ones, then the busiest.
 
 import { count } from '../lib/format.js'
 import { h } from '../lib/view.js'
@@ -23,17 +23,17 @@ const names = new Intl.Collator('en', { numeric: true })
 export function notable(title, path, { total, up, names: { down } }, traffic = [], idle, heard) {
   const isDown = new Set(down)
   const figures = byID(traffic.filter(({ id }) => !isDown.has(id)))
-  const slow = [...figures.values()].filter(row => row.slow).map(({ id }) => id)
+  const troubled = [...figures.values()].filter(row => row.failing || row.slow).map(({ id }) => id)
   const busiest = [...figures.values()].toSorted((a, b) => b.rate - a.rate).map(({ id }) => id)
-  const rest = new Set([...busiest, ...idle].filter(id => !slow.includes(id) && !isDown.has(id)))
-  const first = [...down, ...slow].slice(0, notableMax)
+  const rest = new Set([...busiest, ...idle].filter(id => !troubled.includes(id) && !isDown.has(id)))
+  const first = [...down, ...troubled].slice(0, notableMax)
   const rows = heard ? [...first, ...[...rest].slice(0, notableMax - first.length).toSorted(names.compare)] : [] // by name, so that they don't jump
   const summary = !heard ? 'not known without a leader' : total ? `${count(up)} of ${count(total)} up` : 'none yet'
   return h('section', null, h('h2', null, title, ' ', h('small', null, summary)),
     rows.length > 0 && table({
       label: title, rows, key: id => id, columns: [
         { name: 'Name', cell: id => (path === 'nodes' ? nodeLink : proxyLink)(id) },
-        { name: 'State', cell: id => mark(...briefState(isDown.has(id), figures.get(id)?.slow)) },
+        { name: 'State', cell: id => mark(...briefState(isDown.has(id), figures.get(id))) },
         ...(figures.size ? trafficColumns((/** @type {string} */ id) => figures.get(id)) : []),
       ],
     }),

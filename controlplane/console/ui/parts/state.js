@@ -13,6 +13,7 @@ export function nodeState(node, traffic) {
   const maintenance = node.maintenance && new Date(node.maintenance) > new Date()
   if (node.status === 'down') return node.draining && !node.slots ? ['off', 'drained, down'] : maintenance ? ['warn', 'down, in maintenance'] : ['bad', 'down']
   if (node.status === 'suspect') return ['warn', 'silent']
+  if (traffic?.failing) return ['bad', 'failing']
   if (node.stopping) return ['busy', 'stopping']
   if (node.draining) return node.slots ? ['busy', 'draining'] : ['off', 'drained']
   if (traffic?.slow) return ['warn', 'slow']
@@ -22,10 +23,14 @@ export function nodeState(node, traffic) {
 /**
  * The state of a node or a proxy, as far as the overview has it.
  * @param {boolean} down
- * @param {string} [slow]
+ * @param {import('../lib/types.js').TrafficOf} [traffic]
  * @returns {[import('./mark.js').Mood, string]}
  */
-export const briefState = (down, slow) => down ? ['bad', 'down'] : slow ? ['warn', 'slow'] : ['good', 'up']
+export function briefState(down, traffic) {
+  if (down) return ['bad', 'down']
+  if (traffic?.failing) return ['bad', 'failing']
+  return traffic?.slow ? ['warn', 'slow'] : ['good', 'up']
+}
 
 /** How bad a condition is; the worst come first in lists. @type {Record<import('./mark.js').Mood, number>} */
 export const severity = { bad: 0, warn: 1, busy: 2, off: 3, good: 4 }
