@@ -188,8 +188,9 @@ type SettingsPatch struct {
 	MinInSync  *int        `json:"min_in_sync,omitempty"`
 	OnLastCopy *OnLastCopy `json:"on_last_copy,omitempty"`
 	Direct     *int64      `json:"direct,omitempty"` // 0 turns direct answers off
+	Kind       *Kind       `json:"kind,omitempty"`   // of service that new nodes must have
 	Level      *int        `json:"level,omitempty"`  // a higher cluster level, after an upgrade of all members
-	Force      bool        `json:"force,omitempty"`  // change Keys or NoKey even if requests no longer find their state
+	Force      bool        `json:"force,omitempty"`  // change Keys, NoKey or Kind even if requests no longer find their state
 }
 
 // Cluster is the response to GET /v1/cluster.
@@ -205,6 +206,8 @@ type Cluster struct {
 	Nodes      NodeCount `json:"nodes"`
 	Unassigned int       `json:"unassigned"` // slots without a node
 	Recovering int       `json:"recovering"` // slots that wait for the reports of nodes after a restore
+	// Kinds are the kinds of service that new nodes may have: the one that was set, or else those of the nodes. Empty: any.
+	Kinds []Kind `json:"kinds,omitempty"`
 	// Slots has the number of slots by condition: settled, moving, degraded, stranded, recovering or unassigned. Control
 	// planes of earlier versions leave it out.
 	Slots map[SlotHealth]int `json:"slots,omitempty"`

@@ -66,7 +66,7 @@ type Check struct {
 
 // Registration is the body of POST /v1/nodes. Only ID and Address are required.
 //
-// The control plane rejects a node whose Cluster, Service, State or SlotBits differ from its own.
+// The control plane rejects a node whose Cluster, Service, Kind, State or SlotBits differ from its own.
 type Registration struct {
 	ID            NodeID            `json:"id"`
 	Address       string            `json:"address"`                  // host:port for proxies and other nodes; h2c://host:port if the node needs HTTP/2
@@ -87,7 +87,7 @@ type Registration struct {
 	SlotBits      int               `json:"slot_bits,omitempty"`      // k if the store is for 2^k slots
 	Replace       bool              `json:"replace,omitempty"`        // take over the id of a node that is down, with another store; or register again after being removed
 	Reports       bool              `json:"reports,omitempty"`        // the node can send a report if the response requests one
-	Meta          map[string]string `json:"meta,omitempty"`           // free text, for operators
+	Meta          map[string]string `json:"meta,omitempty"`           // free text, for operators; and the node's kind, under MetaKind
 }
 
 // WithDefaults returns the registration with defaults for the fields that are not set.

@@ -125,7 +125,7 @@ var Codes = map[Code]CodeInfo{
 	CodeAddressRefused:   {400, false, "the address is not host:port, or the cluster does not allow it"},
 	CodeStaleBoot:        {409, false, "a later start of the same node has registered already"},
 	CodeUnknownSession:   {409, false, "the session has been superseded; register again"},
-	CodeServiceMismatch:  {409, false, "the cluster is for another service, or another kind of state"},
+	CodeServiceMismatch:  {409, false, "the cluster is for another service, another kind of service, or another kind of state"},
 	CodeRingGeometry:     {409, false, "slot_bits or hash differ from the cluster's"},
 	CodeLastCopy:         {409, false, "the node holds the last copy of some state; force=lossy gives it up"},
 	CodeSlotServed:       {409, false, "the slot's primary is up; only a slot that no node serves can be forced"},

@@ -12,9 +12,13 @@ import (
 // storeSilenceMin is how long a node must have been silent before its store may be registered at another address.
 const storeSilenceMin = time.Second
 
-// CheckNode refuses a registration whose address is outside the allow-list, or whose store is a copy of a running node's.
+// CheckNode refuses a registration whose address is outside the allow-list, whose kind is not the cluster's, or whose store is a copy
+// of a running node's.
 func (m *Member) CheckNode(registration api.Registration) *api.Problem {
 	if problem := checkAddress(registration, m.config.NodeCIDRs); problem != nil {
+		return problem
+	}
+	if problem := m.State().CheckKind(registration); problem != nil {
 		return problem
 	}
 	return m.checkCopy(registration, time.Now())

@@ -76,6 +76,9 @@ type Config struct {
 	TTL time.Duration
 	// ServiceName is the name of the service. A cluster of another service refuses the node. Empty matches any.
 	ServiceName string
+	// Kind is the kind of service. A cluster whose nodes are of another kind refuses the node. Empty means api.KindGo; the packages
+	// kv and sidecar set their own.
+	Kind api.Kind
 	// Service holds the replicated state. If it is nil, the node only routes requests, and nothing is replicated.
 	// With a Service, the names store.json, ring, log, lock and canary in DataDir belong to the node.
 	Service Service
@@ -162,6 +165,9 @@ func (c Config) Validate() error {
 	if problem := c.registration().Validate(); problem != nil {
 		return problem
 	}
+	if problem := c.kind().Validate(); problem != nil {
+		return problem
+	}
 	if err := c.Security.CheckIdentity(transport.Identity{Role: transport.RoleNode, Name: string(c.ID)}); err != nil {
 		return err
 	}
@@ -230,7 +236,7 @@ func (c Config) stateIn(cluster api.State) api.State {
 
 // registration returns the part of the node's registration that comes from its configuration.
 func (c Config) registration() api.Registration {
-	return api.Registration{
+	return c.withKind(api.Registration{
 		ID:            c.ID,
 		Address:       c.Advertise,
 		PublicAddress: c.PublicAddress,
@@ -243,5 +249,5 @@ func (c Config) registration() api.Registration {
 		Volatile:      c.DataDir == "",
 		Replace:       c.Replace,
 		Meta:          c.Meta,
-	}
+	})
 }

@@ -44,6 +44,8 @@ type identity struct {
 	Boot    uint64      `json:"boot"` // number of starts, including this one
 	// Home is the cluster whose keys are stored here. It is nil until the node has received a ring.
 	Home *storeLayout `json:"home,omitempty"`
+	// Kind is the kind of service whose slots are stored here. It is empty until the node has registered.
+	Kind api.Kind `json:"kind,omitempty"`
 }
 
 // storeLayout is what the layout of stored keys depends on. Once set, it does not change.
@@ -76,9 +78,9 @@ type dataDir struct {
 	path     string
 	layout   int // required by this node
 	lock     *durable.Lock
-	identity identity // only Home changes while the directory is open
+	identity identity // only Home and Kind change while the directory is open
 
-	mu sync.Mutex // guards identity.Home
+	mu sync.Mutex // guards identity.Home and identity.Kind
 }
 
 // storedLayout returns the layout of the cluster that the store belongs to; known is false if it belongs to none yet.

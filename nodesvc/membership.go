@@ -32,6 +32,7 @@ type membership struct {
 	ring         *ringHolder
 	replicator   *atomic.Pointer[replicator]
 	unhealthy    func(time.Time) string // why the node must not count as alive; "" if it may
+	accepted     func()                 // is called after each registration, before the session begins
 	lost         *lostPeers
 	stats        *counters
 	logger       *slog.Logger

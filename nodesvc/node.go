@@ -71,11 +71,7 @@ func Open(config Config) (*Node, error) {
 	if err := n.connect(); err != nil {
 		return nil, err
 	}
-	layout := layoutPlain
-	if config.Service != nil {
-		layout = layoutSlots
-	}
-	dir, err := openDir(config.DataDir, config.ID, layout)
+	dir, err := config.openDir()
 	if err != nil {
 		n.closeControl()
 		return nil, err
@@ -98,6 +94,23 @@ func Open(config Config) (*Node, error) {
 	n.membership = n.newMembership()
 	n.start()
 	return n, nil
+}
+
+// openDir opens the data directory, if it is one for this node.
+func (c Config) openDir() (*dataDir, error) {
+	layout := layoutPlain
+	if c.Service != nil {
+		layout = layoutSlots
+	}
+	dir, err := openDir(c.DataDir, c.ID, layout)
+	if err != nil {
+		return nil, err
+	}
+	if err := dir.checkKind(c.kind()); err != nil {
+		dir.close()
+		return nil, err
+	}
+	return dir, nil
 }
 
 // newNode returns a node that has no data directory yet.
@@ -155,6 +168,7 @@ func (n *Node) newMembership() *membership {
 		ring:         n.ring,
 		replicator:   &n.replicator,
 		unhealthy:    n.unhealthyReason,
+		accepted:     n.recordKind,
 		lost:         newLostPeers(),
 		alarms:       alarmsReport{read: n.reportAlarms},
 		files:        filesReport{read: n.config.Files},

@@ -38,6 +38,7 @@ func (m *membership) register(ctx context.Context) (memberState, error) {
 		registered, err := m.registerOnce(ctx, registration)
 		switch {
 		case err == nil:
+			m.accepted()
 			return m.beginSession(ctx, registered), nil
 		case lacksReports(err):
 			registration.Reports = false

@@ -39,6 +39,9 @@ func showCluster(s *clientCommand, _ []string) error {
 	var facts table
 	facts.add("cluster", cluster.Cluster)
 	facts.add("service", fmt.Sprintf("%s (state %s)", settings.Service, settings.State))
+	for _, kind := range cluster.Kinds {
+		facts.add("kind", kind.Describe())
+	}
 	facts.add("keys", strings.Join(settings.Keys, ", "))
 	facts.add("no key", settings.NoKey)
 	facts.add("ring", fmt.Sprintf("%s, %d slots, %s each, %s", cluster.Version, 1<<settings.SlotBits,

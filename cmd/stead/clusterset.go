@@ -24,6 +24,7 @@ func clusterSetCommand(o *clientFlags) *cobra.Command {
   min-in-sync=N                 in-sync replicas that a slot needs to accept writes
   on-last-copy=wait|recreate    what to do with a slot whose last copy is lost
   direct=SIZE|off               size from which on bodies go directly between client and node, such as 8MiB
+  kind=KIND                     kind of service that new nodes must have: kv, sqlite, memory, sqlite+memory, hooks, plain, go
   level=N                       cluster level, after an upgrade of all processes
 
 service, state and slots are fixed when the cluster is founded. While nodes hold slots, a change of keys, or of no-key
@@ -49,7 +50,7 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
   stead cluster set direct=8MiB
   stead cluster set --dry-run --file requests.txt keys=path:/tenants/{key}/`,
 		Args:      cobra.MinimumNArgs(1),
-		ValidArgs: []string{"service=", "state=", "keys=", "no-key=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "direct=", "level="},
+		ValidArgs: []string{"service=", "state=", "keys=", "no-key=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "direct=", "kind=", "level="},
 	}
 	set := o.run(func(s *clientCommand, args []string) error {
 		patch, err := parseSettings(args)
@@ -77,7 +78,7 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
 			return set(command, args)
 		}
 	}
-	command.Flags().BoolVar(&force, "force", false, "change keys and no-key even if requests no longer find their state")
+	command.Flags().BoolVar(&force, "force", false, "change keys, no-key and kind even if requests no longer find their state")
 	command.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; say which keys or replicas would change")
 	command.Flags().StringVar(&trial.file, "file", "", "`file` with a request per line, for --dry-run; - for stdin")
 	command.Flags().StringVar(&trial.cookie, "sticky-cookie", api.KeyCookie, "`name` that the proxies have with the same flag, for --dry-run")
@@ -128,10 +129,12 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 		patch.OnLastCopy = (*api.OnLastCopy)(&value)
 	case "direct":
 		patch.Direct, err = directSize(value)
+	case "kind":
+		patch.Kind = (*api.Kind)(&value)
 	case "level":
 		patch.Level, err = number(name, value)
 	default:
-		return usage("%q is none of service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, direct, level", name)
+		return usage("%q is none of service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, direct, kind, level", name)
 	}
 	return err
 }

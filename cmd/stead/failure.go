@@ -42,11 +42,12 @@ type finalError struct{ error }
 
 func (e finalError) Unwrap() error { return e.error }
 
-// markFinal returns a finalError if the cluster has removed a server, or if its directory is damaged. Everything else may pass, or
-// can be corrected while the server is restarted again and again: an address that is missing, a file, a setting.
+// markFinal returns a finalError if the cluster has removed a server or is for another service, or if the server's directory is
+// damaged. Everything else may pass, or can be corrected while the server is restarted again and again: an address that
+// is missing, a file, a setting.
 func markFinal(err error) error {
 	switch api.CodeOf(err) {
-	case api.CodeNodeRemoved, api.CodeNotAMember, api.CodeStorageFailed:
+	case api.CodeNodeRemoved, api.CodeNotAMember, api.CodeServiceMismatch, api.CodeStorageFailed:
 		return finalError{err}
 	}
 	if errors.Is(err, peers.ErrRecovered) {

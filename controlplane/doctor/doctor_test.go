@@ -168,6 +168,19 @@ func TestExamine(t *testing.T) {
 		f.Proxies.Proxies = append(f.Proxies.Proxies, api.Proxy{ID: "p2", Address: "p2:1", Status: api.ProxyDown})
 		f.Ports = append(f.Ports, Port{Owner: "proxy p2", Address: "p2:1", Err: errors.New("refused")})
 	}, "warn proxies: proxy p2 has sent no beats")
+	withKinds := func(cluster []api.Kind, nodes ...api.Kind) func(*Facts) {
+		return func(f *Facts) {
+			f.Cluster.Kinds = cluster
+			for i, kind := range nodes {
+				f.Nodes.Nodes[i].Registration = f.Nodes.Nodes[i].WithKind(kind)
+			}
+		}
+	}
+	f(withKinds([]api.Kind{api.KindSQLite}, api.KindSQLite))
+	f(withKinds([]api.Kind{api.KindKV, api.KindGo}, api.KindKV, api.KindGo),
+		"warn nodes: nodes run different kinds of service: go (a service on the Go SDK) on n2; kv (stead node) on n1")
+	f(withKinds([]api.Kind{api.KindGo}, api.KindKV, api.KindGo),
+		"warn nodes: the cluster's kind of service is go (a service on the Go SDK), but nodes run kv (stead node) on n1")
 	f(func(f *Facts) { f.Proxies = nil }, "warn proxies: the proxies are not known")
 	f(func(f *Facts) {
 		f.Traffic = &api.Traffic{Nodes: []api.NodeTraffic{{ID: "n1"}, {ID: "n2", Slow: "p99 is 14 times that of the other nodes"}}}

@@ -137,6 +137,7 @@ func checkNodes(f *Facts, r *report) {
 		r.warn(notKnownHere, "the nodes are not known")
 		return
 	}
+	checkKinds(f, r)
 	var suspect, empty []string
 	for _, node := range f.Nodes.Nodes {
 		name := string(node.ID)

@@ -46,6 +46,7 @@ var commands = [...]commandSpec{
 	25: spec[RecordData](DataLevel),
 	26: spec[Rebuild](DataLevel),
 	27: spec[RecreateLost](DataLevel),
+	28: spec[SetKind](KindLevel),
 }
 
 // commandSpec describes a type of command.

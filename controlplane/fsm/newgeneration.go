@@ -43,7 +43,7 @@ func (g GenerationStart) apply(t *txn, from *State) {
 	if g.Members != nil {
 		next.Members, next.RequestedMembers = g.Members, nil
 	}
-	next.Cluster, next.Settings = from.Cluster, from.Settings
+	next.Cluster, next.Settings, next.kind = from.Cluster, from.Settings, from.kind
 	next.Generation = max(was.Generation, from.Generation) + 1
 	next.Number = max(was.Number, from.Number) + 1
 	next.versions, next.history = sharedList[*versionRecord]{}, 0

@@ -47,11 +47,16 @@ func (c Register) apply(t *txn) *api.Problem {
 	return nil
 }
 
-// checkRegistration refuses a node that cannot be part of this cluster: one with another service, state or number of
+// checkRegistration refuses a node that cannot be part of this cluster: one with another service, kind, state or number of
 // slots, one at the address of another node, or one at an address that members of an earlier version do not understand.
 func (s *State) checkRegistration(r api.Registration) *api.Problem {
 	if usesH2C(r) && s.Level < H2CLevel {
 		return api.NewProblem(api.CodeUnsupported, "addresses with %s need level %d, the cluster is at level %d", api.SchemeH2C, H2CLevel, s.Level).InField("address")
+	}
+	if s.Level >= KindLevel {
+		if problem := s.CheckKind(r); problem != nil {
+			return problem
+		}
 	}
 	if problem := s.checkStateKind(r); problem != nil {
 		return problem
@@ -86,7 +91,7 @@ func (s *State) checkStateKind(r api.Registration) *api.Problem {
 	switch {
 	case kind != s.Settings.State && kind == api.StateNone:
 		return api.NewProblem(api.CodeServiceMismatch, "in this cluster nodes hand over their state (%s), and this node does not", s.Settings.State).InField("state").
-			WithNext("run the service on the SDK or behind the sidecar's hooks, or use a cluster founded with --state none")
+			WithNext("start the sidecar with --sqlite or --memory-state (state managed) or with --hooks (state hooks), or use a cluster founded with --state none")
 	case kind != s.Settings.State:
 		return api.NewProblem(api.CodeServiceMismatch, "this cluster has state %s, the node %s", s.Settings.State, api.Truncate(string(kind))).InField("state").
 			WithNext("found a cluster for it: stead control --state %s", api.Truncate(string(kind)))

@@ -51,6 +51,7 @@ type snapshotDocument struct {
 	Forgotten        uint64            `json:"forgotten,omitempty"`
 	Deliveries       []Delivery        `json:"deliveries,omitempty"`
 	Removed          []Removed         `json:"removed,omitempty"`
+	Kind             api.Kind          `json:"kind,omitempty"`
 	SlotsIndex       uint64            `json:"slots_index,omitempty"`
 	PlanIndex        uint64            `json:"plan_index,omitempty"`
 }
@@ -99,7 +100,7 @@ func (s *State) document() *snapshotDocument {
 		Level: s.Level, Clock: s.Clock, Settings: s.Settings, Members: s.Members, RequestedMembers: s.RequestedMembers,
 		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
 		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
-		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex,
+		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))

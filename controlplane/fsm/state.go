@@ -34,6 +34,7 @@ type State struct {
 	lastDropped uint64
 	deliveries  []Delivery
 	removed     []Removed // the oldest first
+	kind        api.Kind  // that an operator has set; see Kinds
 
 	versions sharedList[*versionRecord]
 	results  sharedList[*keyedResult] // the oldest first

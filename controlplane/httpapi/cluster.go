@@ -22,7 +22,7 @@ func (s *Server) cluster() api.Cluster {
 	state := s.control.State()
 	cluster := api.Cluster{
 		Cluster: state.Cluster, Settings: state.Settings, Version: state.Version(),
-		Change: state.NewestChange(), Level: state.Level,
+		Change: state.NewestChange(), Level: state.Level, Kinds: state.Kinds(),
 		Leader: s.control.Leader(), Term: s.control.Term(), Members: s.control.Members(),
 		Time: time.Now().UTC(),
 	}
@@ -90,6 +90,9 @@ func (s *Server) setCluster(w http.ResponseWriter, r *http.Request) error {
 	var patch api.SettingsPatch
 	if problem := decodeStrict(r, &patch); problem != nil {
 		return problem
+	}
+	if patch.Kind != nil {
+		return s.setKind(w, r, patch)
 	}
 	settings := s.control.State().Settings
 	if problem := checkFixed(patch, settings); problem != nil {

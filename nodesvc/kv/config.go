@@ -28,7 +28,7 @@ const storeDir = "kv"
 // Config configures a Server. NewConfig returns one with defaults.
 type Config struct {
 	// Node configures the node. If Advertise is empty, the node advertises the address on which it listens. The server replaces
-	// Service and Healthy, and ignores DataDir if the store is in memory.
+	// Kind, Service and Healthy, and ignores DataDir if the store is in memory.
 	Node nodesvc.Config
 	// Listen is the host:port to serve on. With port 0 the system chooses a free port.
 	Listen string

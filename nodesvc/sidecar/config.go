@@ -30,7 +30,7 @@ const (
 // Config configures a Sidecar. NewConfig returns one with defaults.
 type Config struct {
 	// Node configures the node. If Advertise is empty, the node advertises the address on which it listens. The sidecar replaces
-	// Healthy and, with Hooks, Service and State.
+	// Kind, Healthy and, with Hooks, Service and State.
 	Node nodesvc.Config
 	// Listen is the host:port to serve on. With port 0 the system chooses a free port.
 	Listen string
@@ -170,6 +170,22 @@ func (c Config) Validate() error {
 		return fmt.Errorf("stop timeout %v is not positive", c.StopTimeout)
 	}
 	return nil
+}
+
+// kind returns the kind of service with which the node registers.
+func (c Config) kind() api.Kind {
+	switch {
+	case c.Hooks:
+		return api.KindHooks
+	case c.SQLite != "" && c.MemoryState:
+		return api.KindSQLiteMemory
+	case c.SQLite != "":
+		return api.KindSQLite
+	case c.MemoryState:
+		return api.KindMemory
+	default:
+		return api.KindPlain
+	}
 }
 
 // keepsState reports whether slots have state, which moves with them.

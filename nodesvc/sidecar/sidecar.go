@@ -112,7 +112,7 @@ func Open(config Config) (*Sidecar, error) {
 // must not start another.
 func (s *Sidecar) open() error {
 	config := s.config.Node
-	config.Healthy = s.checker.healthy
+	config.Kind, config.Healthy = s.config.kind(), s.checker.healthy
 	if config.Advertise == "" {
 		config.Advertise = s.listener.Addr().String()
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/cmd/stead/pki"
@@ -62,9 +63,6 @@ func startFaultsCluster(t *testing.T) *faultsCluster {
 		path, args := network.Command(name, "python3", "-m", "http.server", "--bind", network.Address(name), "--directory", t.TempDir(), "8000")
 		c.processes[name] = cluster.Run(t, name, path, args...)
 	}
-	for _, name := range faultNodes {
-		c.start(name, transport.RoleNode, "node", "--id", name, "--listen", c.at(name, 7500), "--control", c.members())
-	}
 	for i, name := range faultSidecars {
 		c.start(name, transport.RoleNode, "sidecar", "--id", name, "--listen", c.at(name, 7500), "--admin-listen", c.at(name, 7501), "--control", c.members(),
 			"--upstream", c.at(faultServices[i], 8000), "--health", "/")
@@ -81,11 +79,31 @@ func startFaultsCluster(t *testing.T) *faultsCluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.client.Close)
+	c.addNodes()
 	c.awaitHealthy()
 	if _, err := c.client.Rebalance(t.Context()); err != nil { // the first node has all slots
 		t.Fatal(err)
 	}
 	return c
+}
+
+// addNodes adds nodes of the key-value store to the sidecars. The cluster has both kinds only while it changes from one to the other.
+func (c *faultsCluster) addNodes() {
+	c.Helper()
+	for start := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		if known, err := c.client.Cluster(c.Context()); err == nil && known.Nodes.Up == len(faultSidecars) {
+			break
+		} else if time.Since(start) > cluster.Timeout {
+			c.Fatalf("timed out waiting for the sidecars: %v", err)
+		}
+	}
+	kind := api.KindKV
+	if _, err := c.client.SetCluster(c.Context(), api.SettingsPatch{Kind: &kind}); err != nil {
+		c.Fatal(err)
+	}
+	for _, name := range faultNodes {
+		c.start(name, transport.RoleNode, "node", "--id", name, "--listen", c.at(name, 7500), "--control", c.members())
+	}
 }
 
 func (c *faultsCluster) pki() string { return filepath.Join(c.dir, "pki") }

@@ -18,6 +18,7 @@ import (
 func TestStartWithFullDisk(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Nodes: 1, ControlArgs: planAtOnce})
+	ofSidecars := cluster.Start(t, cluster.Options{Members: 1})
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") }))
 	defer service.Close()
 	disk := filepath.Join(t.TempDir(), "disk")
@@ -37,7 +38,7 @@ func TestStartWithFullDisk(t *testing.T) {
 		proxy,
 		run("control", "--name", "alone", "--raft-listen", "127.0.0.1:0", "--state", "none"),
 		run("node", "--id", "full", "--control", c.APIs[0]),
-		run("sidecar", "--id", "web", "--control", c.APIs[0], "--upstream", service.Listener.Addr().String()),
+		run("sidecar", "--id", "web", "--control", ofSidecars.APIs[0], "--upstream", service.Listener.Addr().String()),
 	}
 	for kind, address := range health {
 		c.Await(kind+" to say why it is not ready", func(ctx context.Context) bool {

@@ -97,6 +97,7 @@ func startCluster(t *testing.T) []process {
 	own(t, store, err)
 	await(t, as, store.Addr(), "/readyz")
 
+	admitSidecars(t, ca, member.APIAddr())
 	upstream := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(upstream.Close)
 	sidecarConfig := sidecar.NewConfig()
@@ -154,6 +155,27 @@ func startMembers(t *testing.T, ca authority.Authority, config controlplane.Conf
 	}
 	t.Fatal("timed out waiting for a leader")
 	return nil
+}
+
+// admitSidecars changes the cluster's kind of service, after the node of the key-value store has registered.
+func admitSidecars(t *testing.T, ca authority.Authority, member string) {
+	t.Helper()
+	control, err := client.New(client.Config{Members: []string{member}, Security: ca.Security(transport.RoleOperator, "ann")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer control.Close()
+	for deadline := time.Now().Add(timeout); ; time.Sleep(5 * time.Millisecond) {
+		if _, err := control.Node(t.Context(), "n1"); err == nil {
+			break
+		} else if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
+	kind := api.KindPlain
+	if _, err := control.SetCluster(t.Context(), api.SettingsPatch{Kind: &kind, Force: true}); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // loseNode registers a node that gets slots, and then stops with them.
