@@ -12,7 +12,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Taken reports whether another machine of the network responds to an address before ctx ends: with an ARP probe (RFC 5227), or for IPv6
+// A packet or its response can be lost, so Taken asks three times, as RFC 5227 does. The RFC's pauses of one to two seconds would leave
+// clients without the address for too long.
+const (
+	probes        = 3
+	probeInterval = 40 * time.Millisecond
+)
+
+// Taken reports whether another machine of the network responds to an address before ctx ends: with ARP probes (RFC 5227), or for IPv6
 // like duplicate address detection (RFC 4862). If it cannot ask, the address counts as free.
 func (i *Interface) Taken(ctx context.Context, address netip.Addr) bool {
 	index, flags, err := i.find()
@@ -33,11 +40,12 @@ func (i *Interface) Taken(ctx context.Context, address netip.Addr) bool {
 		return false
 	}
 	defer unix.Close(responses)
-	if i.send(index, protocol, to, question) != nil {
-		return false
-	}
 	buffer := make([]byte, 1500)
-	for ctx.Err() == nil {
+	for sent, began := 0, time.Now(); ctx.Err() == nil; {
+		if sent < probes && time.Since(began) >= time.Duration(sent)*probeInterval {
+			_ = i.send(index, protocol, to, question) // like a packet that is lost
+			sent++
+		}
 		size, _, err := unix.Recvfrom(responses, buffer, 0)
 		if err != nil && !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EINTR) {
 			return false
