@@ -3,6 +3,7 @@
 package kubernetes
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -57,6 +58,34 @@ func TestChart(t *testing.T) {
 	refused(ownService, "set service.sqlite")
 	refused("cluster.state=hooks", "set service.image")
 	refused("nodes.replicas=1", "1 nodes cannot hold 2 replicas")
+}
+
+// TestNamesFit: Kubernetes accepts the names of all objects, up to the longest name of a release that Helm allows.
+func TestNamesFit(t *testing.T) {
+	needHelm(t)
+	for _, length := range []int{33, 34, 38, 39, 53} {
+		output, err := helm("template", strings.Repeat("a", length), chartDir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := decode(output)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := func(kind string, names iter.Seq[string], limit int) {
+			t.Helper()
+			for name := range names {
+				if len(name) > limit {
+					t.Errorf("the %s %s has %d characters, at most %d work", kind, name, len(name), limit)
+				}
+			}
+		}
+		f("CronJob", maps.Keys(r.cronJobs), 52)
+		f("StatefulSet", maps.Keys(r.statefulSets), 52) // a label of its pods adds a hash
+		f("Job", maps.Keys(r.jobs), 63)
+		f("Service", maps.Keys(r.services), 63)
+		checkReferences(t, "a long name", r)
+	}
 }
 
 // checkReferences checks what the API does not: names that objects use for each other.

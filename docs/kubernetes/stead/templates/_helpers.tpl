@@ -1,7 +1,17 @@
-{{/* The name of the release's objects: the release's name, with the chart's if it lacks that. */}}
+{{/* The name of the release's objects: the release's name, with the chart's if it lacks that. With -control, it must fit
+into the 52 characters of a StatefulSet. */}}
 {{- define "stead.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-stead" .Release.Name) (contains "stead" .Release.Name) -}}
-{{- $name | trunc 45 | trimSuffix "-" -}}
+{{- $name | trunc 44 | trimSuffix "-" -}}
+{{- end }}
+
+{{/* The name of the CronJob for certificates, which may have 52 characters. A hash keeps long names of releases apart. */}}
+{{- define "stead.certificatesJobName" -}}
+{{- $name := include "stead.name" . -}}
+{{- if gt (len $name) 39 -}}
+{{- $name = printf "%s-%s" ($name | trunc 32 | trimSuffix "-") ($name | sha256sum | trunc 6) -}}
+{{- end -}}
+{{ $name }}-certificates
 {{- end }}
 
 {{- define "stead.image" -}}

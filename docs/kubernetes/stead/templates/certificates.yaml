@@ -75,7 +75,7 @@ subjects:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-{{ include "stead.certificatesJob" . | sha256sum | trunc 8 }}
+  name: {{ include "stead.certificatesJobName" . }}-{{ include "stead.certificatesJob" . | sha256sum | trunc 8 }}
   labels:
     {{- include "stead.labels" (list . "certificates") | nindent 4 }}
 spec:
@@ -85,7 +85,7 @@ spec:
 apiVersion: batch/v1
 kind: CronJob
 metadata:
-  name: {{ $name }}
+  name: {{ include "stead.certificatesJobName" . }}
   labels:
     {{- include "stead.labels" (list . "certificates") | nindent 4 }}
 spec:
