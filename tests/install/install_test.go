@@ -37,6 +37,9 @@ func TestInstall(t *testing.T) {
 	// The directories are open, so that sidecars can run as other users. The files are not.
 	l.machines[2].run(t, `cd / && runuser -u nobody -- ls /etc/stead/tls
 		! runuser -u nobody -- cat /etc/stead/control.env && ! runuser -u nobody -- cat /etc/stead/tls/member-c3-key.pem`)
+	l.machines[2].run(t, `dpkg-query --show --showformat='${Depends}' stead | grep -x 'passwd, procps' &&
+		zgrep -q '^stead (0.1.0-1) ' /usr/share/doc/stead/changelog.Debian.gz && test -e /usr/share/zsh/vendor-completions/_stead &&
+		systemctl reload stead-proxy`)
 	l.machines[2].removes(t)
 }
 

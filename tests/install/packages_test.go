@@ -30,9 +30,13 @@ func pack(t *testing.T, binary, units, version, path string) {
 	for _, name := range []string{"man/stead.1.gz", "completions/stead.bash", "completions/_stead", "completions/stead.fish"} {
 		writeFile(t, filepath.Join(content, name), "")
 	}
+	environment := append(os.Environ(), "STEAD_FOLDER="+content, "ARCH=amd64", "VERSION="+version)
+	changelogs := exec.Command(absolute(t, "../../.ci/release/changelogs"), content)
+	changelogs.Env = environment
+	output(t, changelogs)
 	nfpm := exec.Command("go", "tool", "-modfile=.ci/release/tools.mod", "nfpm", "package", "--config", ".ci/release/nfpm.yaml", "--packager", "deb", "--target", path)
 	nfpm.Dir = absolute(t, "../..")
-	nfpm.Env = append(os.Environ(), "STEAD_FOLDER="+content, "ARCH=amd64", "VERSION="+version)
+	nfpm.Env = environment
 	output(t, nfpm)
 }
 
