@@ -23,6 +23,7 @@ func underSystemd(t *testing.T) bool {
 	if os.Getenv(bootedVariable) != "" {
 		return true
 	}
+	t.Parallel()
 	if _, err := os.Stat("/lib/systemd/systemd"); err != nil {
 		t.Skipf("systemd is not installed: %v", err)
 	}
@@ -35,7 +36,7 @@ func underSystemd(t *testing.T) bool {
 		t.Fatal(err)
 	}
 	machine := hosts.Boot(t, absolute(t, "testdata/boot.sh"), t.TempDir(), absolute(t, "../../docs/systemd"), cluster.Binary(t), named)
-	inside := machine.Command("/usr/local/bin/units.test", "-test.run=^"+t.Name()+"$", fmt.Sprintf("-test.v=%v", testing.Verbose()))
+	inside := machine.Command("/usr/local/bin/units.test", "-test.run=^"+t.Name()+"$", "-test.parallel=3", fmt.Sprintf("-test.v=%v", testing.Verbose()))
 	inside.Env = append(os.Environ(), bootedVariable+"=1", "STEAD_TEST_BINARY=/usr/local/bin/stead",
 		"SYSTEMD_UNIT_PATH=/etc/systemd/system", "TMPDIR=/tmp")
 	inside.Stdout, inside.Stderr = os.Stdout, os.Stderr

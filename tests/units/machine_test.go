@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -56,6 +57,9 @@ func startOthers(t *testing.T) {
 	configure(t, "/etc/stead/proxy.env", "STEAD_ACCESS_LOG=json", "STEAD_ACCESS_LOG_FILE="+accessLog)
 	configure(t, "/etc/stead/sidecar-app1.env", "STEAD_CONTROL=10.0.0.4:7400", "STEAD_SQLITE=/var/lib/app1/{key}.db")
 	run(t, "install", "-D", "-m", "644", "/tmp/systemd/stead-sidecar@.service.d/databases.conf", "-t", "/etc/systemd/system/stead-sidecar@app1.service.d")
+	for _, unit := range []string{member, proxy, node, sidecar} {
+		killOnDeniedCalls(t, unit)
+	}
 	run(t, "systemctl", "daemon-reload")
 }
 
@@ -73,6 +77,14 @@ func configure(t *testing.T, path string, settings ...string) {
 		err = errors.Join(err, file.Close())
 	}
 	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// write writes a file, and makes its directory.
+func write(t *testing.T, path, content string) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -100,6 +112,9 @@ func logOf(t *testing.T, unit string) string {
 // signal sends a signal to the main process of a unit.
 func signal(t *testing.T, unit string, signal syscall.Signal) {
 	t.Helper()
+	if signal == syscall.SIGKILL || signal == syscall.SIGSTOP {
+		restarts.kills(unit)
+	}
 	pid, err := strconv.Atoi(property(t, unit, "MainPID"))
 	if err == nil && pid > 0 {
 		err = syscall.Kill(pid, signal)
@@ -109,7 +124,8 @@ func signal(t *testing.T, unit string, signal syscall.Signal) {
 	}
 }
 
-// recovers causes a fault, and logs how long it takes until the units serve, by other processes than before.
+// recovers causes a fault, and logs how long it takes until the units serve, by other processes than before. No unit may
+// restart for another reason.
 func recovers(t *testing.T, fault string, cause func(), units ...string) {
 	t.Helper()
 	former := map[string]string{}
@@ -134,6 +150,7 @@ func recovers(t *testing.T, fault string, cause func(), units ...string) {
 		})
 	}
 	all.Wait()
+	restarts.check(t, fault)
 }
 
 func serves(unit string) bool {

@@ -12,6 +12,7 @@ import (
 
 	_ "modernc.org/sqlite"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -20,7 +21,11 @@ const serviceVariable = "STEAD_TEST_SERVICE"
 
 func TestMain(m *testing.M) {
 	if address := os.Getenv(serviceVariable); address != "" {
-		fmt.Fprintln(os.Stderr, serve(address))
+		if kind := os.Getenv(kindVariable); kind != "" {
+			fmt.Fprintln(os.Stderr, serveCounter(address, api.Kind(kind)))
+		} else {
+			fmt.Fprintln(os.Stderr, serve(address))
+		}
 		os.Exit(1)
 	}
 	code := m.Run()

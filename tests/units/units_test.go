@@ -46,6 +46,7 @@ func TestUnitsRecover(t *testing.T) {
 // lateAddresses starts everything on a machine whose network comes up later than systemd expects.
 func lateAddresses(t *testing.T) {
 	all := []string{member, node, proxy, sidecar, service}
+	restarts.blocks(member, node, proxy, sidecar)
 	run(t, "systemctl", append([]string{"enable"}, all...)...)
 	run(t, "systemctl", append([]string{"start", "--no-block"}, all...)...)
 	const late = 15 * time.Second
@@ -61,6 +62,7 @@ func lateAddresses(t *testing.T) {
 // portInUse has another process take the port of a proxy that has crashed.
 func portInUse(t *testing.T) {
 	const taken = 3 * time.Second
+	restarts.blocks(proxy)
 	recovers(t, fmt.Sprintf("kill -9, then another process has its port for %v", taken), func() {
 		signal(t, proxy, syscall.SIGKILL)
 		var listener net.Listener
@@ -102,6 +104,7 @@ func restartUnderLoad(t *testing.T) {
 
 // emptyDisk has a member lose its directory: it must not vote before an operator has run the command that its log names.
 func emptyDisk(t *testing.T) {
+	restarts.blocks(member)
 	run(t, "systemctl", "stop", member)
 	if err := os.RemoveAll("/var/lib/stead/control"); err != nil {
 		t.Fatal(err)
@@ -156,6 +159,7 @@ func lateCertificate(t *testing.T) {
 	configure(t, "/etc/stead/proxy.env", "STEAD_CLIENT_TLS_CERT=/etc/stead/proxy-p1.pem", "STEAD_CLIENT_TLS_KEY=/etc/stead/proxy-p1-key.pem")
 	urls[proxy] = "https://10.0.0.100:8080/kv/greeting"
 	const late = 3 * time.Second
+	restarts.blocks(proxy)
 	recovers(t, fmt.Sprintf("kill -9, and its certificate comes %v late", late), func() {
 		signal(t, proxy, syscall.SIGKILL)
 		time.Sleep(late)
