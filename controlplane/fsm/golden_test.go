@@ -65,10 +65,10 @@ func goldenCommands() map[byte]Command {
 		22: Evict{Node: "n1"},
 		23: Force{Slot: 17, Node: "n2"},
 		24: MarkOut{Node: "n1", Session: "1-3"},
-		28: SetKind{Kind: api.KindSQLiteMemory, Force: true},
 		25: RecordData{api.DataChange{Cause: "import --replace", Change: 7, Result: "imported 2 databases"}},
 		26: Rebuild{Snapshot: []byte("gzip")},
 		27: RecreateLost{},
+		28: SetKind{Kind: api.KindSQLiteMemory, Force: true},
 	}
 }
 

@@ -69,6 +69,15 @@ func (s *State) keepsKind(r api.Registration) bool {
 	return was.Kind() == r.Kind() || was.Kind() == "" && (was.StoreID == r.StoreID || was.Volatile && r.Volatile)
 }
 
+// checkServedBy refuses a kind whose nodes could not serve the state of this cluster, if they got it from a backup.
+func (s *State) checkServedBy(kind api.Kind) *api.Problem {
+	had := s.Kinds()
+	if kind == "" || len(had) == 0 || slices.ContainsFunc(had, kind.Serves) {
+		return nil
+	}
+	return api.NewProblem(api.CodeServiceMismatch, "it is of kind %s, and the state is of kind %s", kind.Describe(), had[0].Describe())
+}
+
 // SetKind sets the kind of service that new nodes must have. Registered nodes keep their kind, or change to this one.
 type SetKind struct {
 	Kind api.Kind `json:"kind"`

@@ -107,3 +107,21 @@ func TestSetKind(t *testing.T) {
 		t.Errorf("after a restore: %v", kinds)
 	}
 }
+
+func TestRebuildNeedsNodesThatServeTheState(t *testing.T) {
+	lost := managed(t, 2)
+	lost.must(ofKind(api.KindSQLite, "n1", 1))
+	lost.state.Settings.HashKey = strings.Repeat("7", 32)
+	f := func(kind api.Kind, fits bool) {
+		t.Helper()
+		h := managed(t, 2)
+		h.must(ofKind(kind, "n2", 1))
+		if problem := h.state.checkRebuild(lost.state); (problem == nil) != fits {
+			t.Errorf("%s: got %v", kind, problem)
+		}
+	}
+	f(api.KindSQLite, true)
+	f(api.KindSQLiteMemory, true)
+	f(api.KindMemory, false)
+	f(api.KindKV, false)
+}

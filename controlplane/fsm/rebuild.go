@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -60,7 +61,7 @@ func (s *State) checkRebuild(from *State) *api.Problem {
 	for _, node := range s.Nodes() {
 		again := node.Registration
 		again.SlotBits = 0
-		if problem := rebuilt.checkRegistration(again); problem != nil {
+		if problem := cmp.Or(from.checkServedBy(again.Kind()), rebuilt.checkRegistration(again)); problem != nil {
 			return api.NewProblem(api.CodeServiceMismatch, "node %s does not fit the snapshot: %s", again.ID, problem.Detail).
 				WithNext("start new members and nodes of the kind that the lost cluster had; stead snapshot inspect shows its settings")
 		}

@@ -50,9 +50,9 @@ func TestFailingNodeIsNamed(t *testing.T) {
 			t.Errorf("a healthy node is called slow:\n%s", command.Output())
 		}
 	}
+	page := browser.Open(t, "http://"+c.APIs[0]+"/")
 	names("node broken has responded with errors", 2, "doctor")
 	names("failing: 100 % of its responses", 0, "top")
-	page := browser.Open(t, "http://"+c.APIs[0]+"/")
 	page.Await("Node broken has responded with errors", "✕failing")
 	page.Click("broken")
 	page.Await("Node broken", "Drain …", "has responded with errors")
