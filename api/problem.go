@@ -156,7 +156,7 @@ var Codes = map[Code]CodeInfo{
 	CodeOverloaded:       {503, true, "too many requests are waiting"},
 	CodeInternal:         {500, false, "an internal error; the log has the cause"},
 
-	CodeOutcomeUnknown: {503, false, "the slot moved while the write was in progress; it may or may not have been applied"},
+	CodeOutcomeUnknown: {503, false, "the slot moved, or lost a replica that it needs, while the write was in progress; it may or may not have been applied"},
 	CodeTooFewInSync:   {503, true, "fewer replicas of the slot are in sync than the cluster requires for writes"},
 	CodeStorageFull:    {507, true, "a disk that holds the slot is nearly full; reads are served, writes are not"},
 	CodeNotConfirmed:   {503, true, "the slot's replicas could not confirm that the response would be current; nothing was applied"},

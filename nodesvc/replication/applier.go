@@ -174,6 +174,10 @@ func (a *applier) finish(at seq, result any, err error) {
 	if s.primary != nil {
 		done = s.primary.takeWaiting(at)
 	}
+	if done != nil && done.tooFew != nil {
+		s.engine.count.unknown.Add(1)
+		result, err = nil, done.tooFew
+	}
 	s.mu.Unlock()
 	if done != nil {
 		done.resolve(result, err)

@@ -135,6 +135,7 @@ func (p *primary) updateCommit() {
 	}
 	commit := ownership.Committed(p.log.commit, p.log.durable, p.mustAcknowledge(), p.replicas.acked)
 	if commit > p.log.commit {
+		p.failTooFew(commit)
 		p.log.commit = commit
 		p.engine.commits.add(p.slot)
 	}

@@ -27,6 +27,8 @@ type pendingUpdate struct {
 	once   sync.Once
 	done   chan struct{} // closed when result and err are set
 	free   func()        // ends the operation and unlocks its key
+	// tooFew is not nil if the record was committed by fewer replicas than writes need. The slot's lock guards it.
+	tooFew error
 }
 
 func (u *pendingUpdate) resolve(result any, err error) {
@@ -128,6 +130,20 @@ func (o *slotOp) checkWritable() error {
 		return api.NewProblem(api.CodeStorageFull, "a disk of the slot's replicas is nearly full")
 	default:
 		return nil
+	}
+}
+
+// failTooFew makes the updates up to a record fail if too few replicas have committed them: a replica left the in-sync set after
+// checkWritable. The records are applied nevertheless, because reads and the next updates of their keys would wait for them.
+func (p *primary) failTooFew(commit seq) {
+	inSync, needed := len(p.slot.config.ISR), p.engine.cluster.minInSync()
+	if inSync >= needed {
+		return
+	}
+	for _, update := range p.waiting {
+		if update.seq > p.log.commit && update.seq <= commit {
+			update.tooFew = api.NewProblem(api.CodeOutcomeUnknown, "the write has reached only %d of at least %d replicas, and may be lost", inSync, needed)
+		}
 	}
 }
 

@@ -68,3 +68,27 @@ func TestUpdateParts(t *testing.T) {
 }
 
 var errMade = errors.New("the record cannot be made")
+
+// A write that is in progress while the follower leaves the in-sync set succeeds only if enough replicas remain.
+func TestMinInSyncHoldsForWriteInProgress(t *testing.T) {
+	f := func(replicas int, want api.Code) {
+		t.Helper()
+		tc := newTestCluster(t, replicas)
+		defer tc.stopAll()
+		tc.settings.MinInSync = 2
+		nodes := startNodes(tc, replicas)
+		n1 := nodes[0]
+		tc.want(7, []api.NodeID{"n1", "n2", "n3"}[:replicas]...)
+		n1.put(t, 7, "a", "1")
+		_, err := n1.Update(t.Context(), 7, []byte("a"), func() ([]byte, error) {
+			tc.disconnect(n1, nodes[1])
+			return []byte("a=2"), nil
+		})
+		if api.CodeOf(err) != want || (err == nil) != (want == "") {
+			t.Errorf("with %d replicas: got %v, want %q", replicas, err, want)
+		}
+		n1.get(t, 7, "a", "2")
+	}
+	f(2, api.CodeOutcomeUnknown)
+	f(3, "")
+}
