@@ -80,6 +80,7 @@ type Registration struct {
 	StoreID       StoreID           `json:"store_id,omitempty"`       // the store that has the node's state
 	Volatile      bool              `json:"volatile,omitempty"`       // the store is in memory, so it is lost when the process ends
 	Boot          uint64            `json:"boot,omitempty"`           // how many times the node has started with this store
+	Mark          uint64            `json:"mark,omitempty"`           // grows with what the store writes: one below the last reported shows an older copy of the store
 	Nonce         string            `json:"nonce,omitempty"`          // random, one per process: repeating a registration has no further effect
 	Cluster       ClusterID         `json:"cluster,omitempty"`        // the cluster to which the store belongs
 	Service       string            `json:"service,omitempty"`        // name of the service
@@ -160,6 +161,9 @@ func (r Registration) Validate() *Problem {
 	if r.Boot > 1<<53-1 {
 		return NewProblem(CodeInvalid, "%d is past 2^53-1", r.Boot).InField("boot")
 	}
+	if r.Mark > MarkMax {
+		return NewProblem(CodeInvalid, "%d is past 2^53-1", r.Mark).InField("mark")
+	}
 	if len(r.Nonce) > MetaTextMax {
 		return NewProblem(CodeInvalid, "longer than %d bytes", MetaTextMax).InField("nonce")
 	}
@@ -234,6 +238,7 @@ type RegisterResponse struct {
 	// session.
 	Cursor SlotCursor `json:"cursor"`
 	Level  int        `json:"level,omitempty"` // of the cluster; earlier versions leave it out
+	Mark   uint64     `json:"mark,omitempty"`  // the highest that the store has reported; it continues above it
 }
 
 // Node is a registered node.
@@ -277,6 +282,8 @@ type Load struct {
 type Beat struct {
 	Session SessionID `json:"session,omitempty"`
 	Load    *Load     `json:"load,omitempty"`
+	// Mark is the mark of the node's store, as in the registration.
+	Mark uint64 `json:"mark,omitempty"`
 	// Leaving means that the process is stopping as intended. The node is down at once.
 	Leaving bool `json:"leaving,omitempty"`
 	// Stopping means that the process was told to stop. It is up until it sends Leaving: it hands its slots over.

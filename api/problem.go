@@ -200,6 +200,7 @@ type Problem struct {
 	Detail     string        `json:"detail,omitempty"` // what went wrong, for people
 	Field      string        `json:"field,omitempty"`  // the field of the request that is invalid
 	Oldest     string        `json:"oldest,omitempty"` // with CodeVersionGone and CodeChangeGone: the oldest one that is available
+	Boot       uint64        `json:"boot,omitempty"`   // with CodeStaleBoot, if the cluster accepts older disks: the start that has registered
 	Next       string        `json:"next,omitempty"`   // what to do about it, usually a command
 	RetryAfter time.Duration `json:"-"`                // from the header Retry-After
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Replica is a copy of a slot: a node and its store. A node that has lost its store is another replica.
+// Replica is a copy of a slot: a node and its store. A node that has lost its store is another replica. See also [StoreCompared].
 type Replica struct {
 	Node  NodeID  `json:"node"`
 	Store StoreID `json:"store,omitempty"`
@@ -165,10 +165,11 @@ const (
 type SlotProposal struct {
 	Slot    Slot      `json:"slot"`
 	Base    Epoch     `json:"base"`
-	Kind    string    `json:"kind"`             // expand, shrink, transfer, abort or yield; for operators also force
+	Kind    string    `json:"kind"`             // expand, shrink, transfer, abort, yield, dispute, diverge or compare; for operators also force
 	Primary NodeID    `json:"primary"`          // the next primary
 	ISR     []Replica `json:"isr"`              // the next in-sync set
 	Silent  bool      `json:"silent,omitempty"` // for shrink: the replicas that leave did not respond
+	Log     *LogEnd   `json:"log,omitempty"`    // for dispute, diverge and compare: that of the proposer
 }
 
 // SlotProposals is the body of POST /v1/slots/cas. Each proposal is accepted or refused independently of the others.

@@ -9,7 +9,7 @@ import (
 )
 
 // StrandedSlots counts slots with [SlotStranded] by the nodes that have all of their state, joined by " or ". A slot is served again
-// once one of its nodes is back with its store.
+// once one of its nodes is back with its store. Slots with [StoreCompared] or [StoreDiverged] are counted by what they wait for.
 type StrandedSlots map[string]int
 
 // Add counts a stranded slot.
@@ -19,7 +19,14 @@ func (s StrandedSlots) Add(slot SlotConfig) {
 		names[i] = string(replica.Node)
 	}
 	slices.Sort(names)
-	s[strings.Join(names, " or ")]++
+	switch slot.PrimaryReplica().Store {
+	case StoreCompared:
+		s["the logs of "+strings.Join(names, " and ")]++
+	case StoreDiverged:
+		s["an operator to choose between "+strings.Join(names, " and ")]++
+	default:
+		s[strings.Join(names, " or ")]++
+	}
 }
 
 // String says which nodes the slots wait for, such as "40 wait for n3, 2 for n1 or n2". It names at most eight groups of nodes.
@@ -50,6 +57,9 @@ const LostSlotsAdvice = "restore a backup with `stead restore DIRECTORY --over`,
 // WithoutReplaced returns the configuration without the in-sync replicas whose nodes have other stores. If a slot that has a
 // primary has none left, it is lost.
 func (c SlotConfig) WithoutReplaced(storeOf func(NodeID) StoreID) SlotConfig {
+	if c.IsUndecided() {
+		return c
+	}
 	c.ISR = slices.DeleteFunc(slices.Clone(c.ISR), func(r Replica) bool { return r.Store != "" && r.Store != storeOf(r.Node) })
 	return c
 }

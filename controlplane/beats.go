@@ -70,6 +70,7 @@ func (m *Member) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem 
 	if !leads {
 		return noLeader()
 	}
+	m.noteMark(node, beat)
 	if late > 0 {
 		m.useTraffic(func(windows *traffic.Windows) { windows.RecordNodePause(id, late, now) })
 	}

@@ -47,6 +47,7 @@ type leader struct {
 	trackers *trackers
 	traffic  *trafficWindows
 	slow     slowLog
+	marks    newMarks
 	probes   *probes
 	connects sync.WaitGroup // attempts to connect to nodes whose processes may have ended
 	wake     chan struct{}  // capacity 1: the next round starts now
@@ -168,6 +169,7 @@ func (l *leader) repeatTasks(ctx context.Context) {
 		l.publishRoster(now)
 		l.connectToLostNodes(ctx, now)
 		l.runLeaderTasks(ctx, now)
+		l.recordMarks(ctx, now, marksInterval)
 		if now.Sub(lastRecord) >= progressInterval {
 			l.trackers.recordProgress(l.State(), now)
 			lastRecord = now

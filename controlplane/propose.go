@@ -13,7 +13,8 @@ import (
 )
 
 // Propose replicates a command and returns its result, or the problem for which the state machine refused it.
-func (m *Member) Propose(_ context.Context, origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
+func (m *Member) Propose(ctx context.Context, origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
+	m.recordMarksBefore(ctx, command)
 	m.proposing.RLock()
 	defer m.proposing.RUnlock()
 	return m.replicate(origin, command)

@@ -78,9 +78,9 @@ type dataDir struct {
 	path     string
 	layout   int // required by this node
 	lock     *durable.Lock
-	identity identity // only Home and Kind change while the directory is open
+	identity identity // only Home, Kind and Boot change while the directory is open
 
-	mu sync.Mutex // guards identity.Home and identity.Kind
+	mu sync.Mutex // guards these three
 }
 
 // storedLayout returns the layout of the cluster that the store belongs to; known is false if it belongs to none yet.

@@ -43,6 +43,13 @@ func (h *Hold) Context() context.Context { return &h.held }
 // and by Release. Unlike Context, it does not depend on the context that BeginHold got.
 func (h *Hold) Moving() <-chan struct{} { return h.moving.Done() }
 
+// LacksCopies reports whether the slot's state includes a write that fewer replicas have than the cluster requires. A client that
+// repeats such a write changes nothing, and must not be told that it has succeeded.
+func (h *Hold) LacksCopies() bool {
+	opened := h.held.node.replicator.Load()
+	return opened != nil && opened.engine.SlotStatus(h.held.slot).LacksCopies
+}
+
 // Release lets the slot move. Calls after the first do nothing.
 func (h *Hold) Release() {
 	h.held.stop()

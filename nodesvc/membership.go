@@ -29,6 +29,7 @@ const (
 type membership struct {
 	control      ControlPlane
 	registration api.Registration // without the fields that depend on the ring
+	dir          *dataDir
 	ring         *ringHolder
 	replicator   *atomic.Pointer[replicator]
 	unhealthy    func(time.Time) string // why the node must not count as alive; "" if it may
@@ -45,6 +46,7 @@ type membership struct {
 	moves   movesReport
 	alarms  alarmsReport
 	files   filesReport
+	marks   markReport
 	wakeUps chan struct{} // holds a token after wake
 	leaving chan struct{} // closed by stop
 	// stopping is set when the node was told to stop, and the heartbeats say so. The node may hand over slots for a while
@@ -131,6 +133,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 		beat.Alarms = m.alarms.next(time.Now())
 	}
 	beat.Files = m.files.next(time.Now())
+	beat.Mark = m.marks.next(m.mark())
 	if reason := m.unhealthy(time.Now()); reason != "" {
 		beat.Unhealthy = api.Truncate(reason)
 	}
@@ -250,7 +253,7 @@ func (m *membership) deregister(ctx context.Context, empty bool) {
 	}
 	bounded, cancel := context.WithTimeout(ctx, leaveCallTimeout)
 	defer cancel()
-	leave := api.Beat{Session: m.current.Load().Session, Leaving: true}
+	leave := api.Beat{Session: m.current.Load().Session, Leaving: true, Mark: m.mark().Value()}
 	if _, err := m.control.Beat(bounded, m.registration.ID, leave); err != nil {
 		m.logger.Warn("cannot announce that the node is leaving", "error", err)
 		return

@@ -165,6 +165,7 @@ func (n *Node) newMembership() *membership {
 	m := &membership{
 		control:      n.control,
 		registration: n.registration,
+		dir:          n.dir,
 		ring:         n.ring,
 		replicator:   &n.replicator,
 		unhealthy:    n.unhealthyReason,

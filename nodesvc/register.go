@@ -43,6 +43,14 @@ func (m *membership) register(ctx context.Context) (memberState, error) {
 		case lacksReports(err):
 			registration.Reports = false
 			continue
+		case lacksMarks(err):
+			registration.Mark = 0
+			continue
+		case m.isOlderStart(registration, err):
+			if err := m.skipStarts(&registration, err); err != nil {
+				return memberStopped, err
+			}
+			continue
 		case m.isFinal(err, time.Since(began)):
 			return memberStopped, fmt.Errorf("cannot join as node %s: %w", registration.ID, err)
 		}
@@ -56,7 +64,7 @@ func (m *membership) register(ctx context.Context) (memberState, error) {
 // newRegistration completes the registration by what is known of the cluster.
 func (m *membership) newRegistration() api.Registration {
 	registration := m.registration
-	registration.Reports = true
+	registration.Reports, registration.Mark = true, m.mark().Value()
 	if opened := m.replicator.Load(); opened.replicates() {
 		registration.State = opened.state
 	}
@@ -119,6 +127,9 @@ func (m *membership) beginSession(ctx context.Context, registered api.RegisterRe
 	if err := m.report(ctx, registered); err != nil {
 		m.logger.Warn("report failed, registering again", "error", err)
 		return m.registerAfter(ctx, registerDelay(0))
+	}
+	if err := m.continueMark(registered); err != nil {
+		return memberStopped // the log has failed, and with it the node
 	}
 	if opened := m.replicator.Load(); opened.replicates() {
 		opened.engine.Registered(registered.Cursor)

@@ -95,6 +95,7 @@ func (n *Node) openParts(r *replicator, layout storeLayout) (err error) {
 		r.peers = n.openPeers(layout, r.state, handler, r.alarms.store)
 		config.Network, config.Control = r.peers, proposer{n}
 		config.Alarms = r.alarms.store
+		config.ComparesLogs = func() bool { return r.state == api.StateManaged && n.membership.level.Load() >= api.OlderDisksLevel }
 	}
 	if r.engine, err = n.config.openEngine(config); err != nil {
 		return err

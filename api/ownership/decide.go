@@ -26,13 +26,24 @@ const (
 	Yield ProposalKind = 15
 	// Force makes a registered store the only replica, whatever state it has. Operators propose it; state may be lost.
 	Force ProposalKind = 16
+	// Dispute says that the primary lacks records which the proposer knows to be committed. The logs are then compared.
+	Dispute ProposalKind = 17
+	// Diverge is Dispute if the primary has committed other records in their place. An operator must then choose a log.
+	Diverge ProposalKind = 18
+	// Compare reports where the proposer's log ends. After the last report, the store with the best log is the only replica.
+	Compare ProposalKind = 19
 )
 
 var kindNames = map[ProposalKind]string{
 	Expand: "expand", Shrink: "shrink", Transfer: "transfer", Abort: "abort", Promote: "promote", Yield: "yield", Force: "force",
+	Dispute: "dispute", Diverge: "diverge", Compare: "compare",
 }
 
 func (k ProposalKind) String() string { return kindNames[k] }
+
+// IsAboutLog reports whether a proposal of this kind has the end of the proposer's log instead of a configuration. Decide refuses
+// it.
+func (k ProposalKind) IsAboutLog() bool { return k == Dispute || k == Diverge || k == Compare }
 
 // ParseKind returns the kind with a name. ok is false if there is none.
 func ParseKind(name string) (kind ProposalKind, ok bool) {
@@ -79,6 +90,7 @@ const (
 	NotUp         Refusal = "not_up"         // the new primary is down
 	NotDown       Refusal = "not_down"       // a replica would be removed although it is up
 	StillNeeded   Refusal = "still_needed"   // the slot would have too few replicas
+	GivenUp       Refusal = "given_up"       // the slot has given up the state that the proposer's log belongs to
 	Malformed     Refusal = "malformed"      // this kind of proposal may not make such a change
 )
 

@@ -20,6 +20,8 @@ type bounds struct {
 	memory        bool  // stores are in memory
 	noRestart     bool  // crashed nodes do not restart, and only they are marked as down
 	stops         bool  // nodes that are marked as down may have said that they stop, or their processes may have ended
+	olderDisk     bool  // a snapshot of a node's disk is restored
+	unnoticed     bool  // the control plane does not notice that: only invariant 13 holds
 	reads         bool
 	isr           set  // at the start; the first one is the primary
 	awaitAllNodes bool // a recovery waits for the reports of all nodes, not only for those of the known in-sync set
@@ -62,6 +64,10 @@ const (
 	reports
 	isRecovered
 	wantChanges
+	isCopied
+	isRolledBack
+	disputes
+	isChosen
 	misbehaves // only mutants do this
 	actionCount
 )
@@ -106,6 +112,10 @@ var stepWords = [actionCount]string{
 	reports:       "n{node} registers in the new generation and reports",
 	isRecovered:   "slot {slot} is recovered",
 	wantChanges:   "the wanted replicas of slot {slot} change",
+	isCopied:      "a snapshot is taken of n{node}'s disk",
+	isRolledBack:  "the snapshot of n{node}'s disk is restored",
+	disputes:      "n{other} objects that n{node} lacks committed records",
+	isChosen:      "the logs are compared, and that of n{node} is the best",
 	misbehaves:    "n{node} breaks a rule for slot {slot}, because of the mutant",
 }
 
@@ -128,6 +138,7 @@ type emit func(next *state, taken step, broken string)
 func (m *model) each(s *state, to emit) {
 	for node := range m.nodes {
 		m.processSteps(s, node, to)
+		m.diskSteps(s, node, to)
 		for index := range m.slots {
 			m.replicaSteps(s, index, node, to)
 			if s.nodes[node].up && s.slots[index].replicas[node].leads() {

@@ -11,6 +11,8 @@ func (m *model) controlSteps(s *state, to emit) {
 		at := &s.slots[index]
 		switch {
 		case at.lost:
+		case m.isCompared(at):
+			m.endComparison(s, to)
 		case at.recovering:
 			m.recover(s, index, to)
 		default:

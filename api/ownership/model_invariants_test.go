@@ -27,6 +27,12 @@ func (m *model) brokenSlot(s *state, at *slot) string {
 			continue // the store was lost with its process, and leaves the set when the next process registers
 		}
 		r := &at.replicas[x.node()]
+		if m.isCompared(at) || s.nodes[x.node()].older {
+			if at.seen&^at.surviving() != 0 {
+				return lostWrite
+			}
+			continue
+		}
 		if at.seen&^r.values(r.last) != 0 {
 			return lostWrite
 		}
@@ -82,7 +88,7 @@ func (m *model) brokenStep(before, after *state, taken step) string {
 
 func (m *model) brokenReplica(before, after *state, index, node int) string {
 	was, is := &before.slots[index].replicas[node], &after.slots[index].replicas[node]
-	if before.member(node) != after.member(node) || m.memory && !after.nodes[node].up {
+	if before.member(node) != after.member(node) || m.memory && !after.nodes[node].up || before.snapshot.restored != after.snapshot.restored {
 		return ""
 	}
 	if is.adopted < was.adopted || is.acked < was.acked {
@@ -107,7 +113,7 @@ func brokenOpening(s *state, index, node int) string {
 		return "8: a primary serves before it has applied its log"
 	}
 	for _, x := range at.config(r.adopted).Others() {
-		if s.silent(x) {
+		if s.silent(x) || s.nodes[x.node()].older || s.snapshot.restored && r.adopted < at.epoch { // an older disk has taken its ack back
 			continue
 		}
 		seq, known := at.sent[x.node()][r.adopted].of(x)
@@ -139,7 +145,7 @@ func (m *model) brokenDecision(s *state, at *slot, p proposal, next membership) 
 	joined := member(p)
 	primary := at.history[at.epoch].primary
 	r := &at.replicas[primary.node()]
-	if s.silent(joined) || s.silent(primary) || r.adopted != at.epoch || !r.leads() {
+	if s.silent(joined) || s.nodes[joined.node()].older || s.silent(primary) || r.adopted != at.epoch || !r.leads() {
 		return ""
 	}
 	seq, known := at.sent[joined.node()][at.epoch].of(joined)

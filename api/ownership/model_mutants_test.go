@@ -46,6 +46,10 @@ const (
 	confirmationKept        // a read is confirmed by responses from before it began
 	staleBoot               // a process can register after a later process of its node
 	dropsEarly              // unwanted replicas are removed before the wanted ones are in sync
+	trustsOlderDisk         // a store that registers with an older disk stays in sync
+	trustsSoleDisk          // it does if no other replica is in sync
+	joinsByLostAcks         // the epoch does not end for a slot that it is joining
+	neverObjects            // a replica follows a primary that lacks committed records
 
 	// These mutants lose nothing, but slots are no longer served.
 	takesOverDown  // a transfer to a node that is down is accepted
@@ -137,6 +141,7 @@ var (
 	stopped     = bounds{nodes: 3, slots: 1, epochs: 2, writes: 1, suspicions: 1, stops: true, isr: twoNodes()}
 	restored    = bounds{nodes: 2, slots: 1, epochs: 4, writes: 1, suspicions: 1, restores: 1,
 		isr: twoNodes(), awaitAllNodes: true}
+	olderJoins   = bounds{nodes: 2, slots: 1, epochs: 3, writes: 1, crashes: 1, olderDisk: true, isr: oneNode(), guided: true, wants: [][]int{{0, 1}}}
 	restoredSole = bounds{nodes: 2, slots: 1, epochs: 4, writes: 1, suspicions: 1, restores: 1,
 		isr: oneNode(), awaitAllNodes: true}
 )
@@ -176,7 +181,7 @@ func TestMutantsAreFound(t *testing.T) {
 	f("acks of lower epochs count", lowerAcks, pairDisk, lostWrite, 12)
 	f("messages of lower epochs are accepted", lowerEpochs, pairDisk, lostWrite, 6)
 	f("the epoch is not durable", adoptedForgotten, pairDisk, lostWrite, 8)
-	f("followers apply uncommitted records", applyUncommitted, threeCopies, "an applied record is truncated", 5)
+	f("followers apply uncommitted records", applyUncommitted, threeCopies, truncatesApplied, 5)
 	f("promoted outside the in-sync set", promoteOutside, soleCut, lostWrite, 3)
 	f("in sync after a stop without having been before", stoppedOutside, stopped, lostWrite, 5)
 	f("proposals are decided in any epoch", casWithoutEpoch, soleDisk, lostWrite, 10)
@@ -187,6 +192,10 @@ func TestMutantsAreFound(t *testing.T) {
 	f("a read is confirmed by earlier responses", confirmationKept, pairRead, staleRead, 10)
 	f("surplus is removed early", dropsEarly, resized, "11: a replica left the in-sync set although too few remain", 4)
 	f("a previous process registers late", staleBoot, pairTwice, "a process has the session of an earlier one that has ended", 6)
+	f("an older disk is trusted", trustsOlderDisk, olderDisk, lostWrite, 9)
+	f("an older disk is trusted if it is alone in sync", trustsSoleDisk, olderDisk, lostWrite, 10)
+	f("an older disk joins by what it has lost", joinsByLostAcks, olderJoins, lostWrite, 13)
+	f("a replica follows a primary with an older disk", neverObjects, unnoticedDisk, truncatesApplied, 12)
 }
 
 // TestMutantsThatStopServiceAreFound: the search finds every mutant that loses nothing but leaves a slot unserved.

@@ -60,12 +60,15 @@ func (m *model) startEpoch(s *state, index, node, other int, to emit) {
 	next := *s
 	from, at := &s.slots[index].replicas[node], &next.slots[index].replicas[other]
 	common := uint8(m.mutant.commonPrefix(at.log(), ownership.Seq(at.last), from.log(), ownership.Seq(from.last)))
+	if m.object(s, node, other, common, to) {
+		return
+	}
 	if at.adopted != from.adopted {
 		at.adopt(from.adopted)
 	}
 	broken := ""
 	if common < at.applied {
-		broken = "an applied record is truncated"
+		broken = truncatesApplied
 	}
 	if m.mutant != noTruncation {
 		at.truncate(common)

@@ -64,6 +64,9 @@ func (m *model) register(s *state, node int, boot, store uint8, taken step, to e
 		n := &next.nodes[node]
 		n.known, n.knownBoot, n.down = store, boot, false
 		broken, ok := m.restartSlots(&next, was, is, preferred)
+		if ok && broken == "" && n.older && n.boot == boot && n.up {
+			broken, ok = m.registerOlder(&next, node, preferred)
+		}
 		if !ok {
 			continue
 		}

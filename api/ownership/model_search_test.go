@@ -134,6 +134,12 @@ func (s *search) expand(front []state) (next []state) {
 
 // check returns what a step broke, or "".
 func (s *search) check(before, after *state, taken step, broken string) string {
+	if s.model.unnoticed && after.snapshot.restored {
+		if broken != truncatesApplied {
+			return ""
+		}
+		return broken
+	}
 	state := s.model.broken(after)
 	if !s.promises {
 		return cmp.Or(state, broken, s.model.brokenStep(before, after, taken))

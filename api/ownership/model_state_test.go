@@ -113,6 +113,7 @@ type node struct {
 	knownBoot uint8
 	late      uint8 // boot of a process that ended while its registration was in flight
 	lateStore uint8
+	older     bool // its disk was restored, and no process has registered with it yet
 	down      bool // whether the control plane has marked the node as down
 }
 
@@ -125,6 +126,7 @@ type state struct {
 	crashes    uint8
 	suspicions uint8
 	replans    uint8 // how often the wanted replicas have changed
+	snapshot   snapshot
 }
 
 // config returns the configuration in the form that the functions under test take.

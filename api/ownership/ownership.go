@@ -9,7 +9,7 @@
 // The model and the simulation check these invariants:
 //
 //  1. A slot has one configuration in each epoch, and only compare-and-set changes it.
-//  2. The primary is in sync. Except after Force, a new primary was in sync in the previous configuration.
+//  2. The primary is in sync. Except after Force and Compare, a new primary was in sync in the previous configuration.
 //  3. Every replica in the in-sync set has every acknowledged write in its log.
 //  4. A store that has accepted an epoch rejects all lower ones.
 //  5. Commits and read confirmations need isr ∪ pending, which only grows within an epoch.
@@ -21,6 +21,9 @@
 //  10. A store deletes a slot only after it has durably adopted a configuration without it, whose epoch is higher than every
 //     epoch in which it acknowledged a record of the slot.
 //  11. A replica that responds leaves the in-sync set only if as many remain as the slot should have.
+//  12. A store that registers with less than it once reported is in no in-sync set until it has caught up, or its log has been
+//     compared with all that may be better. Until it has registered, invariants 3 and 4 do not hold for it.
+//  13. A store does not give up records that it knows to be committed for a primary that lacks them, except after Force.
 package ownership
 
 import (

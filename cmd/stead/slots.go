@@ -211,20 +211,22 @@ func showSlot(s *clientCommand, args []string) error {
 
 func forceCommand(o *clientFlags) *cobra.Command {
 	var node string
-	var sure bool
+	var sure, diverged bool
 	command := &cobra.Command{
-		Use:   "force SLOT --node ID --yes",
+		Use:   "force {SLOT | --diverged} --node ID --yes",
 		Short: "Make a node the only replica of a slot that no node serves",
 		Long: `Make a node the only replica of a slot that no node serves, even if the node has none of the slot's state. This is
 the last resort for a slot whose nodes will not come back. The state on other nodes is lost, including writes
 that a node has acknowledged while it was cut off. The history marks the change as lossy.
 
-If the primary is up, use stead nodes drain or stead ring plan, which move the slot with its state.`,
-		Example:           "  stead slots force 1234 --node n3 --yes",
-		Args:              cobra.ExactArgs(1),
+If the primary is up, use stead nodes drain or stead ring plan, which move the slot with its state.
+
+With --diverged, force every slot in which the node and another one each have writes that the other lacks.`,
+		Example:           "  stead slots force 1234 --node n3 --yes\n  stead slots force --diverged --node n2 --yes",
+		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: o.complete(1, slotWords),
 		RunE: o.run(func(s *clientCommand, args []string) error {
-			slot, err := slotArgument(args[0])
+			slot, err := slotToForce(args, diverged)
 			if err != nil {
 				return err
 			}
@@ -238,6 +240,9 @@ If the primary is up, use stead nodes drain or stead ring plan, which move the s
 			if !sure {
 				return usage("state may be lost: to do it anyway, add --yes")
 			}
+			if diverged {
+				return forceDiverged(s, id)
+			}
 			changed, err := s.ForceSlot(s.command.Context(), slot, id)
 			if err != nil {
 				return err
@@ -246,6 +251,7 @@ If the primary is up, use stead nodes drain or stead ring plan, which move the s
 		}),
 	}
 	command.Flags().StringVar(&node, "node", "", "`id` of the node that gets the slot")
+	command.Flags().BoolVar(&diverged, "diverged", false, "force all slots in which the node's writes and those of another node have diverged")
 	command.Flags().BoolVar(&sure, "yes", false, "lose the slot's state on other nodes")
 	return command
 }

@@ -64,6 +64,7 @@ var checks = []check{
 	{"files", checkFiles},
 	{"key-alarms", checkKeyAlarms},
 	{"alarms", checkAlarms},
+	{"old-disks", checkOlderDisks},
 	{"history", checkHistory},
 }
 

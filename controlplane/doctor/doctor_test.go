@@ -205,6 +205,10 @@ func TestExamine(t *testing.T) {
 	}, "warn key-alarms: the service has failed all attempts of 2 alarms, such as expire of key acme on n2: status 500: no disk",
 		"warn key-alarms: 1 key got no alarm for more than 10s after it was due", "warn key-alarms: the service fails 3 alarms, which will be sent again",
 		"warn key-alarms: paused slots and keys: 1")
+	f(func(f *Facts) {
+		older := api.Change{ID: 9, Kind: api.ChangeOlderDisk, Node: "n1", Time: f.Cluster.Time, Detail: "it gets 170 slots back"}
+		f.Changes = []api.Change{older, older, {ID: 2, Kind: api.ChangeOlderDisk, Node: "n2", Time: f.Cluster.Time.Add(-historySpan)}}
+	}, "warn old-disks: node n1 has returned with an older disk (change 9): it gets 170 slots back")
 	troubled := func(down bool, troubles ...api.NodeErrors) func(*Facts) {
 		return func(f *Facts) {
 			f.Proxies.Proxies[0].Troubles = troubles

@@ -47,6 +47,7 @@ var commands = [...]commandSpec{
 	26: spec[Rebuild](DataLevel),
 	27: spec[RecreateLost](DataLevel),
 	28: spec[SetKind](KindLevel),
+	29: spec[Marks](api.OlderDisksLevel),
 }
 
 // commandSpec describes a type of command.

@@ -69,6 +69,7 @@ func goldenCommands() map[byte]Command {
 		26: Rebuild{Snapshot: []byte("gzip")},
 		27: RecreateLost{},
 		28: SetKind{Kind: api.KindSQLiteMemory, Force: true},
+		29: Marks{[]NodeMark{{Node: "n1", Session: "1-3", Mark: 57}}},
 	}
 }
 

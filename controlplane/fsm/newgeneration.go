@@ -93,7 +93,7 @@ func (s *State) adoptSlots(from, replaced *State) {
 		}
 		slot.Known = known
 		slot.Epoch, slot.Kind, slot.Proposer, slot.Proposal = floor+1, KindReport, "", 0
-		slot.WantedBy = 0
+		slot.WantedBy, slot.Former, slot.Reports = 0, nil, nil
 		if s.HandsOver() {
 			slot.Updated = s.Index
 			slot = s.awaitReports(slot, claim)

@@ -19,6 +19,13 @@ type ProposeSlots struct {
 	Proposals  []api.SlotProposal `json:"proposals"`
 }
 
+func (c ProposeSlots) fieldLevel() int {
+	if slices.ContainsFunc(c.Proposals, func(p api.SlotProposal) bool { return p.Log != nil }) {
+		return api.OlderDisksLevel
+	}
+	return 1
+}
+
 func (c ProposeSlots) apply(t *txn) *api.Problem {
 	by, problem := c.check(&t.state)
 	if problem != nil {
@@ -60,6 +67,9 @@ func sessionEnded(node api.NodeID) *api.Problem {
 // propose decides a proposal, and returns why it is refused. A proposal that already led to the present configuration is
 // accepted again, because the node may not have received the response.
 func (c ProposeSlots) propose(t *txn, by *Node, asked api.SlotProposal) ownership.Refusal {
+	if refusal, ok := t.proposeLog(by, asked); ok {
+		return refusal
+	}
 	slot := t.state.slots.at(asked.Slot)
 	proposal, refusal := t.state.resolveProposal(by, asked)
 	switch {

@@ -56,7 +56,7 @@ func TestRandomManaged(t *testing.T) {
 }
 
 // checkSlotChanges checks that every change of a primary or in-sync set has a higher epoch, and that a new primary was in
-// sync before. The latter does not apply to Force, and to slots that were unassigned, assigned or recovered. A primary that is marked
+// sync before. The latter does not apply to Force and Compare, and to slots that were unassigned, assigned or recovered. A primary that is marked
 // as down may have added the new one in the same command.
 func checkSlotChanges(t *testing.T, before, after *State, command Command) {
 	t.Helper()
@@ -67,7 +67,7 @@ func checkSlotChanges(t *testing.T, before, after *State, command Command) {
 		if is.Epoch < was.Epoch || is.Epoch == was.Epoch && !same {
 			t.Fatalf("slot %d went from %+v to %+v", i, was, is)
 		}
-		if same || is.Primary == ring.NoNode || is.Kind == 16 || is.Kind < 10 {
+		if same || is.Primary == ring.NoNode || is.Kind == 16 || is.Kind == 19 || is.Kind < 10 {
 			continue
 		}
 		isAdded := slices.ContainsFunc(proposed.Proposals, func(p api.SlotProposal) bool {
@@ -91,7 +91,9 @@ func randomManaged(random *rand.Rand, state *State) Command {
 	if known != nil {
 		session = known.Session
 	}
-	switch random.IntN(22) {
+	switch random.IntN(24) {
+	case 22, 23:
+		return randomLogs(random, state, id, session)
 	case 0, 1:
 		boot := uint64(random.IntN(4))
 		if known != nil {
@@ -101,6 +103,7 @@ func randomManaged(random *rand.Rand, state *State) Command {
 		command.Registration.Volatile = n%3 == 0
 		command.Registration.Replace = random.IntN(2) == 0
 		command.Registration.Reports = random.IntN(4) > 0
+		command.Registration.Mark = uint64(random.IntN(4))
 		return command
 	case 2, 3, 4:
 		statuses := []api.NodeStatus{api.NodeUp, api.NodeSuspect, api.NodeDown}
@@ -189,4 +192,15 @@ func randomConfigs(random *rand.Rand, state *State) (configs []api.SlotConfig) {
 		configs = append(configs, config)
 	}
 	return configs
+}
+
+// randomLogs returns proposals about a node's logs of the first slots.
+func randomLogs(random *rand.Rand, state *State, id api.NodeID, session api.SessionID) Command {
+	command := ProposeSlots{Node: id, Session: session, Generation: state.Generation}
+	for slot := range ring.Slot(16) {
+		epoch, kind := state.Slot(slot).Epoch, []string{"dispute", "diverge", "compare", "compare", "compare"}[random.IntN(5)]
+		log := api.LogEnd{Seq: uint64(random.IntN(3)), Epoch: 1, Followed: epoch / ring.Epoch(1+random.IntN(2))}
+		command.Proposals = append(command.Proposals, api.SlotProposal{Slot: slot, Base: epoch, Kind: kind, Primary: id, Log: &log})
+	}
+	return command
 }

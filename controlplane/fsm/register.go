@@ -18,6 +18,9 @@ func (c Register) fieldLevel() int { return registrationLevel(c.Registration) }
 func (c Register) apply(t *txn) *api.Problem {
 	c.Registration = c.Registration.WithDefaults()
 	c.Registration.Reports = c.Registration.Reports && t.state.Level >= 2
+	if !t.state.ChecksDisks() {
+		c.Registration.Mark = 0
+	}
 	if t.state.HandsOver() {
 		c.Registration.OnDown = api.OnDownWait // a node that is down still has its state
 	}
@@ -29,6 +32,9 @@ func (c Register) apply(t *txn) *api.Problem {
 	}
 	if known := t.state.Node(c.Registration.ID); known != nil {
 		if problem := checkReregister(known, c.Registration); problem != nil {
+			if problem.Code == api.CodeStaleBoot && c.Registration.Mark != 0 {
+				problem.Boot = known.Registration.Boot
+			}
 			return problem
 		}
 		c.renew(t, known)
@@ -160,6 +166,7 @@ func (t *txn) addNode(r api.Registration) (*Node, *api.Problem) {
 		Index: index, Registration: r, Session: t.newSession(),
 		Status: api.NodeUp, Since: t.header.Time, Registered: t.header.Time,
 	}
+	node.keepMark(nil)
 	i, _ := t.state.searchID(r.ID)
 	t.setNode(index, node)
 	t.state.byID = slices.Insert(slices.Clone(t.state.byID), i, uint16(index))
@@ -185,6 +192,7 @@ func (c Register) renew(t *txn, known *Node) {
 	is.Replace = false
 	node := *known
 	node.Registration = is
+	isOlder := node.keepMark(known)
 	node.Session, node.Left, node.Out = t.newSession(), false, false
 	if known.Status != api.NodeUp {
 		node.Status, node.Since, node.Held = api.NodeUp, t.header.Time, false
@@ -193,7 +201,7 @@ func (c Register) renew(t *txn, known *Node) {
 	t.result.Node = &node
 	switch {
 	case t.state.HandsOver():
-		c.renewManaged(t, known, &node)
+		c.renewManaged(t, known, &node, isOlder)
 	case was.StoreID != is.StoreID && was.StoreID != "":
 		c.replaceStore(t, &node, !known.notSeenSinceRestore())
 	case known.Status == api.NodeDown:

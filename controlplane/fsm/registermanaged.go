@@ -11,7 +11,7 @@ import (
 
 // renewManaged updates the slots of a node that registered again, in a managed cluster. A new process does not know what
 // the previous one promised, so it can only be primary in epochs that begin now. A new store is empty.
-func (c Register) renewManaged(t *txn, was, is *Node) {
+func (c Register) renewManaged(t *txn, was, is *Node, isOlder bool) {
 	before, after := was.Registration, is.Registration
 	sameProcess := after.Nonce != "" && after.Nonce == before.Nonce && after.StoreID == before.StoreID
 	var restarted restartCount
@@ -29,17 +29,24 @@ func (c Register) renewManaged(t *txn, was, is *Node) {
 	default:
 		t.cause = "register " + string(after.ID)
 	}
+	if isOlder {
+		t.returnOlder(is)
+	}
 	t.failOver(t.state.up, noneStopped)
 }
 
 // restartCount counts the slots whose only copy was lost with the previous process or store, and those among them that
-// were created again, empty.
-type restartCount struct{ lost, recreated int }
+// were created again, empty, or continue with the log of a former replica.
+type restartCount struct{ lost, recreated, compared int }
 
 func (c Register) restartSlots(t *txn, node *Node) (count restartCount) {
 	for number, slot := range t.state.slots.all() {
 		member, holds := slot.holds(node.Index)
 		if !holds {
+			continue
+		}
+		if how := slot.Undecided(); how != "" {
+			t.compare(number, how, t.state.pastHolders(slot)) // the node's report may no longer be true
 			continue
 		}
 		next, outcome := ownership.Reregistered(slot.config(), member, node.replica(), t.state.up, t.state.preferredPrimary(number))
@@ -52,6 +59,10 @@ func (c Register) restartSlots(t *txn, node *Node) (count restartCount) {
 		case ownership.Lost:
 			count.lost++
 			if t.state.Settings.OnLastCopy == api.OnLastCopyRecreate {
+				if t.compareFormer(number) {
+					count.compared++
+					continue
+				}
 				c.recreate(t, number, node)
 				count.recreated++
 			}
@@ -74,8 +85,11 @@ func (Register) recordReplacement(t *txn, was, is *Node, count restartCount) {
 	}
 	change := t.addChange("replace", is.Registration.ID, status)
 	change.Detail = "another store"
-	change.Lossy = count.recreated > 0
-	if waiting := count.lost - count.recreated; waiting > 0 {
+	change.Lossy = count.recreated+count.compared > 0
+	if count.compared > 0 {
+		change.Detail += fmt.Sprintf("; %d slots continue with what replicas have that were in sync earlier", count.compared)
+	}
+	if waiting := count.lost - count.recreated - count.compared; waiting > 0 {
 		change.Detail += fmt.Sprintf("; the only copy of %d slots was in the old one: they wait to be forced", waiting)
 	}
 	if count.recreated > 0 {

@@ -122,6 +122,12 @@ func (t *txn) removeFromISRs(node *Node) (lost int) {
 		member, holds := slot.holds(node.Index)
 		switch {
 		case !holds:
+		case len(slot.ISR) == 1 && node.Status == api.NodeDown && t.compareFormer(number):
+			lost++
+		case len(slot.ISR) > 1 && slot.Undecided() != "":
+			others := slices.DeleteFunc(t.state.pastHolders(slot), func(index ring.NodeIndex) bool { return index == node.Index })
+			t.compare(number, api.StoreCompared, others)
+			lost++
 		case len(slot.ISR) == 1:
 			t.setSlot(number, slot.unassigned())
 			lost++

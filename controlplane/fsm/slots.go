@@ -65,12 +65,22 @@ type Slot struct {
 	// Claim is the in-sync set that the slot will have after its recovery, the primary first. It contains node IDs,
 	// because some of the nodes may not be registered.
 	Claim []api.Replica `json:"claim,omitempty"`
+
+	// The following fields are only used if State.ChecksDisks, see comparison.go.
+
+	// Former are the nodes that have left the in-sync set since it last had all replicas.
+	Former []api.NodeID `json:"former,omitempty"`
+	// GivenUp is the last epoch that began without the state of the one before, as after Force. 0: there was none.
+	GivenUp ring.Epoch `json:"given_up,omitempty"`
+	// Reports are those of this epoch, while the logs are compared.
+	Reports []LogReport `json:"reports,omitempty"`
 }
 
 // Recovering reports whether the slot waits for reports.
 func (s Slot) Recovering() bool { return s.Awaits != "" }
 
-// replicas returns the slot's row in the ring table: the primary, then the followers. It is empty while the slot recovers.
+// replicas returns the slot's row in the ring table: the primary, then the followers. It is empty while the slot recovers
+// or is undecided.
 func (s Slot) replicas(width int) []ring.NodeIndex {
 	row := make([]ring.NodeIndex, width)
 	s.putReplicas(row)
@@ -82,7 +92,7 @@ func (s *Slot) putReplicas(row []ring.NodeIndex) {
 	for i := range row {
 		row[i] = ring.NoNode
 	}
-	if s.Recovering() {
+	if s.Recovering() || s.Undecided() != "" {
 		return
 	}
 	row[0] = s.Primary

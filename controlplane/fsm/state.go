@@ -69,6 +69,8 @@ type Node struct {
 	Awaited bool `json:",omitempty"`
 	// Maintenance is the end of the last maintenance by the state's clock, in milliseconds. 0: there was none.
 	Maintenance int64 `json:",omitempty"`
+	// Mark is the highest mark that the node's store has reported, see Marks.
+	Mark uint64 `json:",omitempty"`
 }
 
 // New returns the state before the first command.

@@ -71,6 +71,7 @@ func (t *txn) setSlot(slot ring.Slot, config Slot) {
 	if t.state.HandsOver() {
 		row := t.state.want.row(slot)
 		was := t.state.slots.at(slot)
+		config = t.state.trackHistory(was, config)
 		t.countMoves(config.WantedBy, tally{done: countIf(config.isAsWanted(row)) - countIf(was.isAsWanted(row))})
 		config.Updated, t.state.slotsIndex = t.state.Index, t.state.Index
 	} else {

@@ -65,6 +65,7 @@ func alarms(state *fsm.State) []string {
 		list = append(list, fmt.Sprintf(
 			"change %d (%s) is held: too many nodes went down at once; `stead nodes drain %s` reassigns its slots", change.ID, change.API().Cause, change.Node))
 	}
+	list = append(list, undecidedAlarms(state)...)
 	list = append(list, strandedAlarms(state)...)
 	for _, node := range state.Nodes() {
 		if id := node.Registration.ID; node.Held && !node.Draining && !listed[id] {

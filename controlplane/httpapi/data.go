@@ -53,7 +53,7 @@ func strandedAlarms(state *fsm.State) (list []string) {
 	waiting, lost, by := 0, 0, api.StrandedSlots{}
 	for i := range state.SlotCount() {
 		switch slot := ring.Slot(i); {
-		case state.SlotHealth(slot, 0) != api.SlotStranded:
+		case state.SlotHealth(slot, 0) != api.SlotStranded || state.Slot(slot).Undecided() != "":
 		case state.IsLost(slot):
 			lost++
 		default:

@@ -55,6 +55,7 @@ func (s *Server) registerNode(w http.ResponseWriter, r *http.Request) error {
 		Session: result.Node.Session, BeatEvery: beatEvery(asked),
 		Change: result.Change, Version: result.Version, Note: s.joinNote(result),
 		Report: asked.Reports && s.control.State().InRecovery(), Cursor: cursor, Level: s.control.State().Level,
+		Mark: result.Node.Mark,
 	})
 }
 

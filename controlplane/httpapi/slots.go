@@ -34,6 +34,7 @@ func slotOf(r *http.Request, state *fsm.State) (api.Slot, *api.Problem) {
 // nodeKinds are the changes that nodes may propose. The others are for the control plane and for operators.
 var nodeKinds = map[ownership.ProposalKind]bool{
 	ownership.Expand: true, ownership.Shrink: true, ownership.Transfer: true, ownership.Abort: true, ownership.Yield: true,
+	ownership.Dispute: true, ownership.Diverge: true, ownership.Compare: true,
 }
 
 // proposeSlots answers POST /v1/slots/cas. All proposals go into one log entry, and each is accepted or refused on its own.

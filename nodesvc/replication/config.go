@@ -20,6 +20,9 @@ type Config struct {
 	Network peer.Network // nil: there are no other replicas
 	Control Control      // nil: slots change by ApplyConfigs alone, and nothing is proposed (state none)
 	Logger  *slog.Logger // nil: nothing is logged
+	// ComparesLogs reports whether the control plane decides between logs that differ in committed records. If it does not, or
+	// ComparesLogs is nil, the primary's log counts.
+	ComparesLogs func() bool
 	// Volatile says that log and state are in memory and lost with the process.
 	Volatile bool
 	// WithoutLog says that updates are not in the log (state hooks): requests of a slot wait while it is copied.

@@ -121,6 +121,9 @@ func (p *configProposer) send(ctx context.Context, batch []proposal) {
 			p.engine.count.refused.Add(1)
 			p.engine.logger.Debug("proposal refused", "slot", one.Slot, "kind", one.Kind, "refusal", verdict.Refusal)
 		}
+		if one.Log != nil {
+			one.slot.logDecided(one.SlotProposal, ownership.Refusal(verdict.Refusal))
+		}
 		one.slot.proposalDone()
 		one.slot.applyConfig(verdict.Config, positionOf(verdicts.Cursor))
 	}

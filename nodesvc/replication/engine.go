@@ -60,6 +60,7 @@ type Engine struct {
 	acked        *ackTimes
 	suspensions  suspensions
 	commits      *commitNotifier
+	commitSaver  commitSaver
 	trimmer      *logTrimmer
 	copies       *copyManager
 	bulk         *bulkSender
@@ -86,7 +87,7 @@ func Open(config Config) (*Engine, error) {
 		mover:  managedMover{}, disk: diskSpace{log: config.Log, reserve: config.Reserve},
 		work: newWorkQueue(0), stateChanges: newWorkQueue(max(stateWorkersMin, 2*runtime.GOMAXPROCS(0))),
 		reconciles: newReconcileQueue(), stopping: newStoppingPeers(), acked: newAckTimes(),
-		closing: make(chan struct{}), failure: sticky.New(),
+		closing: make(chan struct{}), failure: sticky.New(), commitSaver: newCommitSaver(config),
 	}
 	if config.WithoutLog {
 		e.mover = hooksMover{}
@@ -137,6 +138,7 @@ func (e *Engine) start() {
 	e.running.Go(func() { e.notifyLoop(ctx) })
 	e.running.Go(func() { e.maintenanceLoop(ctx) })
 	e.running.Go(func() { e.watchLog(ctx) })
+	e.running.Go(func() { e.commitSaver.run(ctx) })
 	if e.options.Control != nil {
 		for range proposalsInFlight {
 			e.running.Go(func() { e.proposer.run(ctx) })

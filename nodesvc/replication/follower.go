@@ -16,6 +16,9 @@ type follower struct {
 	seal     *receivedSeal // not nil: this store is to take over. It stays until the slot is served here or the epoch has passed
 	incoming *incomingCopy // nil: no copy is being received
 	work     stateWork     // what is being done to this store's state of the slot
+
+	dispute    dispute   // the last one; zero: there was none
+	reportedIn api.Epoch // the last epoch in which the control plane has got the end of the log
 }
 
 // followState is what a follower and its primary have sent each other on the present connection.
@@ -53,7 +56,7 @@ func (f *follower) slotEpoch() SlotEpoch {
 }
 
 // onStart begins to follow the primary of an epoch. It truncates the log to the records that both logs have. If this store has
-// applied more than those, which cannot be undone, it needs a copy. A store that is not in sync and has a full disk must not
+// committed more than those, it objects, and needs a copy if they are given up. A store that is not in sync and has a full disk must not
 // join: it says that it needs a copy, and refuses it when it is offered.
 func (f *follower) onStart(from api.Replica, m Start) {
 	s := f.slot
@@ -71,8 +74,13 @@ func (f *follower) onStart(from api.Replica, m Start) {
 	}
 	s.stepDown()
 	shared := ownership.CommonPrefix(f.log.meta.History, f.log.last, m.History, m.Last)
+	if f.objectsTo(m, shared) {
+		f.followState = followState{}
+		f.log.persistEpoch(next, nil)
+		return
+	}
 	f.log.meta.AckedEpoch = max(f.log.meta.AckedEpoch, m.Epoch)
-	needsCopy := shared < s.applier.reached() || shared < f.log.meta.Base || f.incoming != nil ||
+	needsCopy := shared < max(s.applier.reached(), f.log.knownCommit()) || shared < f.log.meta.Base || f.incoming != nil ||
 		f.engine.disk.isFull() && !next.InSync(f.engine.options.Self)
 	f.followState = followState{following: from, logsAgree: !needsCopy}
 	if needsCopy {

@@ -31,6 +31,7 @@ type primary struct {
 	open           bool          // the in-sync set has acknowledged the log
 	pending        []api.Replica // replicas that are joining the in-sync set: commits wait for them too
 	replicas       replicas      // the others, as they are in this epoch
+	hasTooFew      bool          // a record was committed by too few replicas, and they have been too few since
 	abortedRestore seq           // first record of the partial restore that this epoch has aborted, see abortPartialRestore
 
 	opsInProgress int              // updates, reads and holds in progress
@@ -52,6 +53,7 @@ func (p *primary) beginEpoch(next slotConfig) {
 		p.endHandover()
 	}
 	p.endJoin()
+	p.hasTooFew = p.hasTooFew && len(next.ISR) < p.engine.cluster.minInSync()
 	p.epoch, p.start, p.pending, p.abortedRestore = next.Epoch, p.log.last, nil, 0
 	p.replicas = make(replicas)
 	for _, replica := range next.Others() {

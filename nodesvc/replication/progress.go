@@ -32,6 +32,7 @@ type progress struct {
 	live      bool      // it was sent all records but a few: new ones are sent at once
 	owesSince time.Time // since when an acknowledgement is due; zero: none is
 	full      bool      // its disk is nearly full
+	hasLost   bool      // it lacks records that it has acknowledged
 	preparing bool      // its service needs time before it can serve the slot
 
 	blocked      string // why the slot is not given to it until blockedUntil
@@ -155,6 +156,7 @@ func (p *primary) onStarted(from api.Replica, m Started) {
 	if r == nil {
 		return
 	}
+	p.noteLoss(r, m)
 	r.started, r.state, r.sent, r.live = true, stateReplicate, m.Last, m.Last == p.log.last
 	if m.Need || r.copy != nil {
 		r.state = stateCopy
@@ -226,7 +228,7 @@ func (p *primary) replicaStatus(replica api.Replica, now time.Time) ownership.Re
 	is.Acked, is.Known = r.acked, r.known
 	is.CaughtUp = allSent && r.known && p.log.last-r.acked <= joinLagMax
 	is.Blocked = p.blockedReason(r, now) != ""
-	is.Silent = r.state == stateCopy && p.slot.config.InSync(replica) ||
+	is.Silent = r.hasLost || r.state == stateCopy && p.slot.config.InSync(replica) ||
 		!connected && (e.cluster.hasFailed(replica.Node) || p.goesOnWithout(r)) ||
 		p.isSilent(r, now) || e.isSilent(replica.Node, e.confirms.oldestPending(replica.Node), now)
 	return is

@@ -118,6 +118,9 @@ func (l *replicaLog) learnCommit(upTo seq) {
 	}
 }
 
+// knownCommit is the last record that this process or an earlier one knew to be committed.
+func (l *replicaLog) knownCommit() seq { return max(l.commit, l.meta.Commit) }
+
 // applyLimit is the last record that may be applied: it is committed, and on this store's disk. A replica that
 // catches up learns of commits that did not wait for it. If it applied records that its own disk can still lose, the
 // service's state could be ahead of the log after a crash.
@@ -184,7 +187,7 @@ func (l *replicaLog) truncateMemory(last seq) {
 // record at, with which the log begins. done is called once that is on disk.
 func (l *replicaLog) reset(hasState bool, at seq, digest uint64, history []ownership.EpochStart, done func(error)) {
 	l.meta.HasState, l.meta.History, l.meta.Base, l.meta.Digest = hasState, history, at, digest
-	l.last, l.tip, l.commit, l.durable, l.tail = at, digest, at, at, nil
+	l.last, l.tip, l.commit, l.meta.Commit, l.durable, l.tail = at, digest, at, at, at, nil
 	truncations, epoch := l.mark.truncated(0), l.meta.AdoptedEpoch
 	l.store.Reset(l.number, l.metaCopy(), func(err error) {
 		if err == nil {

@@ -38,6 +38,7 @@ type slot struct {
 	releaseChange func() // gives back the proposal's place in a changeLimiter; nil: it took none
 	awaitsPlace   bool   // the last step had no place in a changeLimiter, which reconciles the slot again
 	retry         handoverRetry
+	savesCommit   bool             // the commitSaver has it in its queue
 	restoring     bool             // a call of Restore is in progress
 	abandoned     []*pendingUpdate // updates whose outcome is unknown, for a worker to resolve
 }
@@ -69,6 +70,7 @@ func (s *slot) process() (changesState bool) {
 	} else {
 		s.follower.sendAcks()
 	}
+	s.engine.commitSaver.add(s)
 	abandoned := s.abandoned
 	s.abandoned = nil
 	changesState = s.applier.applied < s.log.applyLimit() || s.follower.work == workDeleting

@@ -17,6 +17,8 @@ type SlotStatus struct {
 	Epoch   api.Epoch
 	Owner   api.NodeID    // the primary; empty: not known
 	Changed chan struct{} // closed when the status may have changed
+	// LacksCopies says that the state includes a write that has failed because too few replicas have it, and they still are too few.
+	LacksCopies bool
 }
 
 // SlotStatus returns the present status of a slot.
@@ -32,11 +34,12 @@ func (s *slot) status() SlotStatus {
 	switch {
 	case s.primary != nil && s.primary.state() == primaryServing:
 		status.State = Serving
+		status.LacksCopies = s.primary.hasTooFew && len(s.config.ISR) < s.engine.cluster.minInSync()
 	case s.primary != nil,
 		s.isAssignedPrimary() && s.follower.work != workNone,
 		s.config.Epoch == 0 && !s.engine.cluster.configured.Load(): // no configuration has arrived since the start
 		status.State = ServingSoon
-	case s.recovering:
+	case s.recovering, s.config.Primary.Store == api.StoreCompared, s.config.Primary.Store == api.StoreDiverged:
 		status.Owner = ""
 	}
 	return status

@@ -28,13 +28,17 @@ func (f *follower) onSeal(from api.Replica, m Seal) {
 	}
 }
 
-// reconcile takes a follower's next step: to take over a slot that the primary has sealed, or to delete state that this store
-// should no longer have. It reports whether to call it again soon.
+// reconcile takes a follower's next step: to tell the control plane about its log, to take over a slot that the primary has sealed,
+// or to delete state that this store should no longer have. It reports whether to call it again soon.
 func (f *follower) reconcile() (again bool) {
-	if f.seal != nil {
+	switch {
+	case f.owesReport():
+		return f.reportLog()
+	case f.isDisputing():
+		return f.proposeDispute()
+	case f.seal != nil:
 		return f.takeOver()
-	}
-	if f.mayDeleteState() {
+	case f.mayDeleteState():
 		f.work = workDeleting
 		f.engine.scheduleWork(f.slot)
 	}

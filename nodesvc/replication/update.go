@@ -142,6 +142,7 @@ func (p *primary) failTooFew(commit seq) {
 	}
 	for _, update := range p.waiting {
 		if update.seq > p.log.commit && update.seq <= commit {
+			p.hasTooFew = true
 			update.tooFew = api.NewProblem(api.CodeOutcomeUnknown, "the write has reached only %d of at least %d replicas, and may be lost", inSync, needed)
 		}
 	}

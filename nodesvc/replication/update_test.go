@@ -88,6 +88,11 @@ func TestMinInSyncHoldsForWriteInProgress(t *testing.T) {
 			t.Errorf("with %d replicas: got %v, want %q", replicas, err, want)
 		}
 		n1.get(t, 7, "a", "2")
+		if lacks := n1.SlotStatus(7).LacksCopies; lacks != (want != "") {
+			t.Errorf("with %d replicas: the slot lacks copies: %v", replicas, lacks)
+		}
+		tc.reconnect(n1, nodes[1])
+		waitFor(t, "the write to have its copies", func() bool { return !n1.SlotStatus(7).LacksCopies })
 	}
 	f(2, api.CodeOutcomeUnknown)
 	f(3, "")

@@ -29,6 +29,8 @@ type scenario struct {
 	Length   time.Duration // duration of the faults, in simulated time
 	// Forgetful disks lose everything at a crash. The protocol does not tolerate that, so the run must fail.
 	Forgetful bool `json:",omitempty"`
+	// TrustsDisks keeps nodes from reporting marks, so a run with an older disk must fail.
+	TrustsDisks bool `json:",omitempty"`
 	// BrokenAlarms breaks a rule of alarms, so the run must fail.
 	BrokenAlarms alarmsRule `json:",omitempty"`
 }
@@ -51,6 +53,8 @@ type cluster struct {
 	nodes        []*node
 	history      *operations
 	alarms       *alarmHistory
+	// sparingCopies is held while a disk is restored, and by the faults that could take the other copies of its writes away.
+	sparingCopies sync.Mutex
 }
 
 func newCluster(t *testing.T, scenario scenario) *cluster {
@@ -97,10 +101,10 @@ func (c *cluster) mustPropose(command fsm.Command) {
 	}
 }
 
-// observerOf returns the log observer of a replica, or nil if it does not run.
+// observerOf returns the log observer of a replica, or nil if it does not run, or has an older disk and has yet to register.
 func (c *cluster) observerOf(member api.Replica) *logObserver {
 	for _, n := range c.nodes {
-		if p := n.process(); p != nil && p.self == member {
+		if p := n.process(); p != nil && p.self == member && !n.hasOlderDisk.Load() {
 			return p.log
 		}
 	}
@@ -119,6 +123,7 @@ func (c *cluster) sample() {
 		}
 		for slot := range api.Slot(1) << slotBits {
 			if where := p.engine.SlotStatus(slot); where.State == replication.Serving && p.alive() {
+				c.checker.checkHasAcked(slot, where.Epoch, p)
 				c.checker.checkServing(slot, where.Epoch, server{p.self, p.boot})
 			}
 		}
@@ -146,7 +151,7 @@ func (c *cluster) fullyReplicated() bool {
 		}
 	}
 	for _, config := range state.SlotsSince(0, true) {
-		if config.Primary == "" || len(config.ISR) < state.Settings.Replicas {
+		if config.Primary == "" || state.Slot(config.Slot).Undecided() != "" || len(config.ISR) < state.Settings.Replicas {
 			return false
 		}
 	}
@@ -157,7 +162,7 @@ func (c *cluster) fullyReplicated() bool {
 func (c *cluster) settled() bool {
 	state := c.controlPlane.newest()
 	for _, config := range state.SlotsSince(0, true) {
-		if config.Primary == "" || len(config.ISR) != state.Settings.Replicas || config.Primary != config.Want[0] {
+		if config.Primary == "" || state.Slot(config.Slot).Undecided() != "" || len(config.ISR) != state.Settings.Replicas || config.Primary != config.Want[0] {
 			return false
 		}
 	}

@@ -30,6 +30,7 @@ var nodeFaults = []fault{
 	{"firewall", 3, (*nemesis).wallOff},
 	{"disk nearly full", 2, (*nemesis).fillDisk},
 	{"disk full", 2, (*nemesis).breakDisk},
+	{"restored disk", 3, (*nemesis).restoreOne},
 }
 
 // These move slots or affect the control plane. They occur one after another, at the same time as the others.
@@ -272,14 +273,15 @@ func (n *nemesis) drainOne() {
 	n.emptyForAWhile(at, fsm.Drain{Node: at.id, On: true})
 }
 
-// evictOne removes a node from all in-sync sets at once. With stores in memory it drains the node instead: the
-// remaining replica could have crashed just before.
+// evictOne removes a node from all in-sync sets at once. With stores in memory, or while a disk is restored, it drains the
+// node instead: the remaining replica could have crashed just before.
 func (n *nemesis) evictOne() {
 	at := n.one()
-	if n.scenario.Memory {
+	if n.scenario.Memory || !n.sparingCopies.TryLock() {
 		n.emptyForAWhile(at, fsm.Drain{Node: at.id, On: true})
 		return
 	}
+	defer n.sparingCopies.Unlock()
 	n.emptyForAWhile(at, fsm.Evict{Node: at.id})
 }
 
@@ -327,6 +329,10 @@ func (n *nemesis) restore() {
 	if n.scenario.Memory {
 		return // the cluster would wait for the report of a store in memory that has ended
 	}
+	if !until(time.Minute, n.sparingCopies.TryLock) { // Lock would stop the simulated clock
+		return
+	}
+	defer n.sparingCopies.Unlock()
 	if n.controlPlane.restore() {
 		n.checker.count(func(c *counts) { c.Restores++ })
 		_ = until(30*time.Second, func() bool { return !n.controlPlane.newest().InRecovery() })

@@ -34,6 +34,7 @@ type counts struct {
 	Shrinks, Restores, Reports     int
 	Crashes, Restarts, Elections   int
 	Faults, Resizes, Cancelled     int
+	OlderDisks                     int
 	DiskFailures, Copies           uint64
 
 	Alarms         int // that the service got
@@ -152,7 +153,7 @@ func (c *checker) checkConfig(next api.SlotConfig) {
 // keepsState reports whether a change of this kind keeps the slot's state.
 func keepsState(kind string) bool {
 	_, ours := ownership.ParseKind(kind)
-	return ours && kind != ownership.Force.String()
+	return ours && kind != ownership.Force.String() && kind != ownership.Compare.String()
 }
 
 func (c *checker) countKind(kind string) {

@@ -35,14 +35,15 @@ const (
 // node is a machine with a disk, an address and at most one process.
 type node struct {
 	*cluster
-	id         api.NodeID
-	memory     bool
-	disk       *vfs.MemFS
-	diskBroken atomic.Bool // the disk accepts no writes
-	boot       uint64
-	store      api.StoreID
-	last       *logObserver
-	skew       atomic.Int64 // error of the wall clock, in nanoseconds
+	id           api.NodeID
+	memory       bool
+	disk         *vfs.MemFS
+	diskBroken   atomic.Bool // the disk accepts no writes
+	hasOlderDisk atomic.Bool // until a process has registered with it
+	boot         uint64
+	store        api.StoreID
+	last         *logObserver
+	skew         atomic.Int64 // error of the wall clock, in nanoseconds
 
 	mu  sync.Mutex
 	now *process // nil while it is down
@@ -139,6 +140,7 @@ func (p *process) open() error {
 		p.engine, err = replication.Open(replication.Config{
 			Self: p.self, Bits: slotBits, Service: p.entries, Alarms: p.keptAlarms(), Log: p.log, Network: p.links, Control: p, Volatile: p.memory,
 			AckTimeout: p.byClock(ackTimeout), DrainTimeout: p.byClock(replication.DrainTimeoutDefault), LogBytes: logBytes, Reserve: reserve,
+			ComparesLogs: func() bool { return true },
 		})
 	}
 	if err != nil {

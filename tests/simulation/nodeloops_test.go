@@ -56,6 +56,7 @@ func (p *process) registerAndBeat() {
 			continue
 		}
 		p.session.Store(&registered)
+		p.continueMark(registered)
 		p.engine.Registered(registered.Cursor)
 		for !p.leaving.Load() && p.beat(registered.Session) && !p.generationChanged(registered) {
 			pause(p.ctx, p.byClock(api.NodeBeatInterval))
@@ -75,6 +76,7 @@ func (p *process) register() (api.RegisterResponse, error) {
 		return s.register(ctx, api.Registration{
 			ID: p.id, Address: string(p.id) + ":1", TTL: api.Duration(api.TTLDefault), StoreID: p.store, Volatile: p.memory,
 			Boot: p.boot, Nonce: p.nonce, Cluster: clusterID, State: api.StateManaged, SlotBits: slotBits, Reports: true,
+			Mark: p.mark().Value(),
 		})
 	})
 	if err != nil {
@@ -95,7 +97,7 @@ func (p *process) beat(session api.SessionID) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, api.TTLDefault)
 	defer cancel()
 	_, err := callLeader(ctx, p, func(_ context.Context, s *raftMember) (struct{}, error) {
-		return struct{}{}, s.beat(p.id, api.Beat{Session: session})
+		return struct{}{}, s.beat(p.id, api.Beat{Session: session, Mark: p.mark().Value()})
 	})
 	code := api.CodeOf(err)
 	return p.ctx.Err() == nil && code != api.CodeNodeUnknown && code != api.CodeUnknownSession

@@ -18,6 +18,7 @@ import (
 // The values of package controlplane, except for replaceAfter and unblockAfter, which are much shorter.
 const (
 	taskInterval        = 50 * time.Millisecond
+	marksInterval       = 500 * time.Millisecond
 	replanAfterElection = 2 * api.TTLDefault
 	reportTimeout       = 5 * time.Second
 	replaceAfter        = 8 * time.Second
@@ -39,8 +40,10 @@ type raftMember struct {
 	elected    time.Time
 	generation uint64
 	seen       map[api.ChangeID]time.Time
-	skew       time.Duration // error of the wall clock
-	rate       float64       // speed of the monotonic clock
+	marks      map[api.NodeID]fsm.NodeMark // as reported
+	marked     time.Time                   // when marks were proposed last
+	skew       time.Duration               // error of the wall clock
+	rate       float64                     // speed of the monotonic clock
 }
 
 // startLeading starts a term, with random clock errors.
@@ -49,7 +52,7 @@ func (m *raftMember) startLeading(random *rand.Rand) {
 	m.skew = time.Duration(random.Int64N(int64(20*time.Minute))) - 10*time.Minute
 	m.rate = 0.7 + 0.6*random.Float64()
 	m.elected, m.seen = now, make(map[api.ChangeID]time.Time)
-	m.tracker = liveness.NewTracker(now)
+	m.tracker, m.marks, m.marked = liveness.NewTracker(now), make(map[api.NodeID]fsm.NodeMark), time.Time{}
 }
 
 func (m *raftMember) state() *fsm.State { return m.controlPlane.states[m.applied] }
@@ -87,6 +90,10 @@ func (m *raftMember) nextCommand() fsm.Command {
 	}
 	if transitions := m.findTransitions(state, now); len(transitions) > 0 {
 		return fsm.Status{Transitions: transitions}
+	}
+	if marks := m.newMarks(state); len(marks) > 0 && now.Sub(m.marked) >= marksInterval {
+		m.marked = now
+		return fsm.Marks{Marks: marks}
 	}
 	ledFor := now.Sub(m.elected)
 	if ledFor >= replanAfterElection {
@@ -165,6 +172,7 @@ func (m *raftMember) register(ctx context.Context, asked api.Registration) (api.
 	}
 	return api.RegisterResponse{
 		Session: result.Node.Session, Version: result.Version, Report: m.state().InRecovery(), Cursor: cursorIn(result.Node.Session),
+		Mark: result.Node.Mark,
 	}, nil
 }
 
@@ -196,6 +204,7 @@ func (m *raftMember) beat(id api.NodeID, beat api.Beat) error {
 		m.tracker.RecordStop(id)
 	default:
 		m.tracker.RecordBeat(id, m.monotonicClock(), nil)
+		m.marks[id] = fsm.NodeMark{Node: id, Session: beat.Session, Mark: beat.Mark}
 	}
 	return nil
 }

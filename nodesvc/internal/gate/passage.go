@@ -78,6 +78,9 @@ func (p *passage) enter() error {
 		}
 		p.hold, held = hold, hold.Context()
 		p.HTTP.Header.Set(api.HeaderSlot, strconv.Itoa(int(p.Slot)))
+		if !p.IsSafe() && hold.LacksCopies() {
+			return api.NewProblem(api.CodeTooFewInSync, "too few replicas are in sync, and an earlier write to the slot lacks copies")
+		}
 	}
 	for _, v := range p.visits {
 		if err := v.Enter(held); err != nil {

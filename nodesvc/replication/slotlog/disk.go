@@ -63,11 +63,13 @@ type disk struct {
 	*sticky.Error
 	db        *pebble.DB
 	reclaimer *reclaim.Reclaimer
+	mark      *Mark
 }
 
 type diskStore struct {
 	*writeQueue
 	*stateDir
+	mark *Mark
 }
 
 // OpenDisk opens the store in a directory, and creates it if need be. It locks the directory: no other process can open it.
@@ -89,7 +91,7 @@ func OpenDisk(path string, options DiskOptions) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot open log %s: %w", path, err)
 	}
-	return &diskStore{writeQueue: newWriteQueue(backend, trimSize, failed), stateDir: files}, nil
+	return &diskStore{writeQueue: newWriteQueue(backend, trimSize, failed), stateDir: files, mark: backend.mark}, nil
 }
 
 func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, error) {
@@ -103,6 +105,9 @@ func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, er
 	d := &disk{Error: failed, db: db}
 	if err := d.checkLayout(); err != nil {
 		return nil, errors.Join(err, sticky.ClosePebble(db))
+	}
+	if d.mark, err = loadMark(d); err != nil {
+		return nil, errors.Join(sticky.OpenError(err), sticky.ClosePebble(db))
 	}
 	d.reclaimer = reclaim.New(reclaim.Config{
 		Sync: func() error { return db.LogData(nil, pebble.Sync) }, Flush: db.AsyncFlush,
@@ -180,7 +185,7 @@ func (d *disk) commit(writes []*write) (err error) {
 			return fmt.Errorf("cannot write log of slot %d: %w", w.slot, err)
 		}
 	}
-	if err := batch.Commit(sync); err != nil {
+	if err := d.mark.commit(batch, writes, sync); err != nil {
 		return fmt.Errorf("cannot write log: %w", err)
 	}
 	if removes {
@@ -216,6 +221,9 @@ func put(batch *pebble.Batch, w *write) error {
 	}
 	if w.meta == nil {
 		return nil
+	}
+	if err := batch.Set(commitKey(w.slot), appendCommit(nil, w.meta), nil); err != nil {
+		return err
 	}
 	return batch.Set(metaKey(w.slot), appendMeta(nil, w.meta), nil)
 }

@@ -25,7 +25,28 @@ func (d *disk) load() (found map[api.Slot]LoadedSlot, counted map[api.Slot]count
 	if err := d.loadEnds(found, counted); err != nil {
 		return nil, nil, fmt.Errorf("cannot read log: %w", err)
 	}
+	if err := d.loadCommits(found); err != nil {
+		return nil, nil, fmt.Errorf("cannot read log: %w", err)
+	}
 	return found, counted, nil
+}
+
+// loadCommits completes the meta of the slots that were found.
+func (d *disk) loadCommits(found map[api.Slot]LoadedSlot) error {
+	return d.iterate([]byte{ownKeys, 'c'}, []byte{ownKeys, 'c' + 1}, func(records *pebble.Iterator) error {
+		for valid := records.First(); valid; valid = records.Next() {
+			key, value := records.Key(), records.Value()
+			if len(key) != commitKeySize || len(value) != commitSize {
+				return fmt.Errorf("entry %x: %w", key, errMalformed)
+			}
+			slot := api.Slot(binary.BigEndian.Uint16(key[2:]))
+			if loaded, ok := found[slot]; ok && loaded.AdoptedEpoch == api.Epoch(binary.BigEndian.Uint64(value)) {
+				loaded.Commit = min(loaded.Last, ownership.Seq(binary.BigEndian.Uint64(value[8:])))
+				found[slot] = loaded
+			}
+		}
+		return nil
+	})
 }
 
 func (d *disk) loadMeta(found map[api.Slot]LoadedSlot) error {

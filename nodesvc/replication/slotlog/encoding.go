@@ -11,6 +11,9 @@ import (
 // storeLayout is the version of the layout on disk. The name of a field ends with its size in bits. Numbers are big-endian.
 //
 //	0 "layout"       → storeLayout
+//	0 "mark"         → mark64, see Mark. It may be missing
+//	0 "c" slot16     → adopted64 commit64: Meta.Commit. It counts only with the meta of that epoch, because earlier versions leave it
+//	                   as it is
 //	1 slot16 seq64   → record: epoch64 kind8 digest64 total64, then the service's bytes. If kind has flagPieces: pieces32, the
 //	                   number of bytes that are in pieces, then those after them
 //	1 slot16 seq64 number16
@@ -40,6 +43,8 @@ const (
 	piecesSize     = 4
 	pieceKeySize   = recordKeySize + 2
 	metaKeySize    = 1 + 2
+	commitKeySize  = 2 + 2
+	commitSize     = 8 + 8
 	metaHeadSize   = 4*8 + 1
 	epochStartSize = 8 + 8
 )
@@ -74,6 +79,14 @@ func readRecordKey(key []byte) (slot api.Slot, seq ownership.Seq, err error) {
 
 func metaKey(slot api.Slot) []byte {
 	return binary.BigEndian.AppendUint16([]byte{metaKeys}, uint16(slot))
+}
+
+func commitKey(slot api.Slot) []byte {
+	return binary.BigEndian.AppendUint16([]byte{ownKeys, 'c'}, uint16(slot))
+}
+
+func appendCommit(dst []byte, meta *Meta) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(meta.AdoptedEpoch)), uint64(meta.Commit))
 }
 
 func pieceKey(slot api.Slot, seq ownership.Seq, number int) []byte {

@@ -45,6 +45,7 @@ type write struct {
 	before   uint64 // bytes of the slot's records before entries
 	meta     *Meta
 	lazy     bool // need not be durable
+	restores bool // the store has got a copy of the slot's state
 	done     func(error)
 
 	piece    *piece // of record from
@@ -138,7 +139,7 @@ func (q *writeQueue) Truncate(slot api.Slot, last ownership.Seq, meta Meta, done
 }
 
 func (q *writeQueue) Reset(slot api.Slot, meta Meta, done func(error)) {
-	q.enqueue(&write{slot: slot, meta: &meta, done: done}, func(index *logIndex, w *write) error {
+	q.enqueue(&write{slot: slot, meta: &meta, restores: meta.HasState, done: done}, func(index *logIndex, w *write) error {
 		w.from, w.to = index.removed.seq+1, index.last+1
 		index.reset(meta.Base)
 		return nil

@@ -39,6 +39,7 @@ type Meta struct {
 	History      []ownership.EpochStart // of the records, ascending
 	Base         ownership.Seq          // last record that the state restored last includes: the log follows it
 	Digest       uint64                 // of the log up to Base
+	Commit       ownership.Seq          // a record that is known to be committed; later ones may be, too
 	HasState     bool                   // the store has state of the slot, which may be empty
 	// Config is the configuration adopted last, of epoch AdoptedEpoch. It is zero if it is not known.
 	Config ownership.Config[api.Replica]

@@ -1,0 +1,174 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/api/ring"
+)
+
+// A slot is undecided if no store is known to have all of its state. Its in-sync set then has the nodes that may have the most,
+// with api.StoreCompared or api.StoreDiverged in place of their stores. No such replica is up, so the slot is stranded, and no store
+// finds itself in the set.
+
+// LogReport is where a node's log of a slot ends.
+type LogReport struct {
+	Node api.NodeID `json:"node"`
+	Log  api.LogEnd `json:"log"`
+}
+
+// Undecided returns api.StoreCompared or api.StoreDiverged if the slot is undecided, and otherwise "".
+func (s Slot) Undecided() api.StoreID {
+	if len(s.ISR) > 0 && (s.ISR[0].Store == api.StoreCompared || s.ISR[0].Store == api.StoreDiverged) {
+		return s.ISR[0].Store
+	}
+	return ""
+}
+
+// Unreported returns the nodes whose logs the comparison of a slot waits for.
+func (s *State) Unreported(number ring.Slot) (nodes []api.NodeID) {
+	slot := s.slots.at(number)
+	for _, replica := range slot.ISR {
+		id := s.nodes[replica.Node].Registration.ID
+		if !slices.ContainsFunc(slot.Reports, func(r LogReport) bool { return r.Node == id }) {
+			nodes = append(nodes, id)
+		}
+	}
+	return nodes
+}
+
+// trackHistory completes a slot that gets a new epoch by what a comparison needs to know of the earlier ones.
+func (s *State) trackHistory(was, next Slot) Slot {
+	if !s.ChecksDisks() || next.Epoch == was.Epoch {
+		return next
+	}
+	next.Reports, next.Former = nil, nil
+	switch {
+	case next.Undecided() != "" || next.Recovering() || was.Epoch == 0:
+	case next.Kind == SlotKind(ownership.Force) || next.Kind == KindAssign || next.Kind == KindVacate || next.Kind == KindReport:
+		next.GivenUp = next.Epoch
+	case len(next.ISR) < s.Settings.Replicas:
+		for _, index := range s.pastHolders(was) {
+			if _, holds := next.holds(index); !holds {
+				next.Former = append(next.Former, s.nodes[index].Registration.ID)
+			}
+		}
+	}
+	return next
+}
+
+// pastHolders returns the nodes that are in sync, then those that were since the slot last had all of its replicas.
+func (s *State) pastHolders(slot Slot) (nodes []ring.NodeIndex) {
+	for _, replica := range slot.ISR {
+		nodes = append(nodes, replica.Node)
+	}
+	for _, id := range slot.Former {
+		if node := s.Node(id); node != nil && len(nodes) < isrMax {
+			nodes = append(nodes, node.Index)
+		}
+	}
+	return nodes
+}
+
+// mayHaveState returns the nodes that have a slot, had it, or are getting it. A node that is down with its store in memory has
+// nothing.
+func (s *State) mayHaveState(number ring.Slot) []ring.NodeIndex {
+	return slices.DeleteFunc(append(s.pastHolders(s.slots.at(number)), s.Wanted(number)...), func(index ring.NodeIndex) bool {
+		return s.nodes[index].Status == api.NodeDown && s.nodes[index].Registration.Volatile
+	})
+}
+
+// compare makes a slot undecided between nodes, in a new epoch. The list may have a node more than once.
+func (t *txn) compare(number ring.Slot, how api.StoreID, nodes []ring.NodeIndex) {
+	slot := t.state.slots.at(number)
+	next := ownership.Config[Replica]{Epoch: slot.Epoch + 1, Primary: Replica{Node: nodes[0], Store: how}}
+	for _, index := range nodes {
+		if replica := (Replica{Node: index, Store: how}); !next.InSync(replica) && len(next.ISR) < isrMax {
+			next.ISR = append(next.ISR, replica)
+		}
+	}
+	t.setSlot(number, slot.with(next, SlotKind(ownership.Compare), ""))
+}
+
+// compareFormer is for a slot whose last replica in sync is gone. If nodes that were in sync before have a disk, the slot continues
+// with the best of their logs instead of an empty one. It reports whether there are any.
+func (t *txn) compareFormer(number ring.Slot) bool {
+	var nodes []ring.NodeIndex
+	for _, id := range t.state.slots.at(number).Former {
+		if node := t.state.Node(id); node != nil && !node.Registration.Volatile && !t.isLeaving(node.Index) {
+			nodes = append(nodes, node.Index)
+		}
+	}
+	if len(nodes) > 0 {
+		t.compare(number, api.StoreCompared, nodes)
+	}
+	return len(nodes) > 0
+}
+
+// proposeLog decides a proposal that is about a node's own log. It reports in ok whether the proposal is of such a kind.
+func (t *txn) proposeLog(by *Node, asked api.SlotProposal) (refusal ownership.Refusal, ok bool) {
+	kind, _ := ownership.ParseKind(asked.Kind)
+	slot := t.state.slots.at(asked.Slot)
+	switch {
+	case !kind.IsAboutLog():
+		return "", false
+	case asked.Log == nil || !t.state.ChecksDisks():
+		return ownership.Malformed, true
+	case asked.Base != slot.Epoch:
+		return ownership.StaleEpoch, true
+	case kind == ownership.Compare:
+		return t.reportLog(asked.Slot, by, *asked.Log), true
+	case slot.Primary == ring.NoNode || slot.Undecided() != "":
+		return ownership.Malformed, true
+	case ownership.IsGivenUp(*asked.Log, slot.GivenUp):
+		return ownership.GivenUp, true
+	}
+	how, nodes := api.StoreID(api.StoreCompared), append([]ring.NodeIndex{slot.Primary, by.Index}, t.state.mayHaveState(asked.Slot)...)
+	if kind == ownership.Diverge {
+		how, nodes = api.StoreDiverged, nodes[:2]
+	}
+	t.recordDispute(t.state.nodes[slot.Primary], by)
+	t.compare(asked.Slot, how, nodes)
+	return ownership.Accepted, true
+}
+
+// recordDispute records that a primary lacks committed records. Disputes in a row share a change, because one disk causes many.
+func (t *txn) recordDispute(primary, by *Node) {
+	const sharedFor = 60_000 // milliseconds
+	id := primary.Registration.ID
+	last, problem := t.state.Change(t.state.lastID)
+	if problem == nil && last.Kind == api.ChangeOlderDisk && last.Node == id && t.header.Time-last.Time < sharedFor {
+		return
+	}
+	change := t.addChange(api.ChangeOlderDisk, id, api.ChangeDone)
+	change.Words = "older disk of " + string(id)
+	change.Detail = "it was primary without writes that " + string(by.Registration.ID) + " has, and may have served outdated state"
+}
+
+// reportLog records a node's log. After the last one, the node with the best log becomes the only replica in sync.
+func (t *txn) reportLog(number ring.Slot, by *Node, log api.LogEnd) ownership.Refusal {
+	slot, id := t.state.slots.at(number), by.Registration.ID
+	if _, holds := slot.holds(by.Index); !holds || slot.Undecided() != api.StoreCompared {
+		return ownership.NotInSync
+	}
+	if !slices.Contains(t.state.Unreported(number), id) {
+		return ownership.Accepted // the node has not received the response
+	}
+	slot.Reports = append(slices.Clone(slot.Reports), LogReport{Node: id, Log: log})
+	if len(slot.Reports) < len(slot.ISR) {
+		t.setSlot(number, slot)
+		return ownership.Accepted
+	}
+	most := slices.MaxFunc(slot.Reports, func(a, b LogReport) int { return ownership.CompareLogs(a.Log, b.Log, slot.GivenUp) })
+	var best []Replica
+	for _, report := range slot.Reports {
+		if ownership.CompareLogs(report.Log, most.Log, slot.GivenUp) == 0 {
+			best = append(best, t.state.Node(report.Node).replica())
+		}
+	}
+	primary := t.state.preferredPrimary(number)(best)
+	next := ownership.Config[Replica]{Epoch: slot.Epoch + 1, Primary: primary, ISR: []Replica{primary}}
+	t.setSlot(number, slot.with(next, SlotKind(ownership.Compare), id))
+	return ownership.Accepted
+}

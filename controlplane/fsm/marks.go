@@ -1,0 +1,78 @@
+package fsm
+
+import (
+	"fmt"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
+)
+
+// Marks records how far the stores of nodes have written, as their beats say. A store that registers with a lower mark later has
+// lost writes.
+type Marks struct {
+	Marks []NodeMark `json:"marks"`
+}
+
+// NodeMark is the mark of a node's store. It is ignored if the node has another session by now.
+type NodeMark struct {
+	Node    api.NodeID    `json:"node"`
+	Session api.SessionID `json:"session"`
+	Mark    uint64        `json:"mark"`
+}
+
+func (c Marks) apply(t *txn) *api.Problem {
+	for _, reported := range c.Marks {
+		if known := t.state.Node(reported.Node); known != nil && known.Session == reported.Session && known.Mark < reported.Mark {
+			node := *known
+			node.Mark = reported.Mark
+			t.setNode(node.Index, &node)
+		}
+	}
+	t.state.planIndex = t.before.planIndex // no plan depends on marks
+	return nil
+}
+
+// ChecksDisks reports whether the cluster recognizes older disks. It needs logs for that.
+func (s *State) ChecksDisks() bool {
+	return s.Level >= api.OlderDisksLevel && s.Settings.State == api.StateManaged
+}
+
+// keepMark moves the mark of a registration to the node. It reports whether the store has less than it once reported. was is nil
+// for a new node.
+func (n *Node) keepMark(was *Node) (isOlder bool) {
+	mark := n.Registration.Mark
+	n.Registration.Mark, n.Mark = 0, mark
+	if was == nil || was.Registration.StoreID != n.Registration.StoreID {
+		return false
+	}
+	n.Mark = max(mark, was.Mark)
+	return 0 < mark && mark < was.Mark && was.Registration.Nonce != n.Registration.Nonce
+}
+
+// returnOlder takes a node that has returned with an older disk out of all in-sync sets, and records that.
+func (t *txn) returnOlder(node *Node) {
+	shared, sole := 0, 0
+	for number, slot := range t.state.slots.all() {
+		if slot.Recovering() || slot.Undecided() != "" {
+			continue
+		}
+		now := slot.config()
+		switch next, outcome := ownership.WithoutOlder(now, node.replica(), t.state.up, t.state.preferredPrimary(number)); {
+		case outcome == ownership.Lost:
+			t.compare(number, api.StoreCompared, t.state.mayHaveState(number))
+			sole++
+		case outcome == ownership.Moved && now.InSync(node.replica()):
+			t.setSlot(number, slot.with(next, SlotKind(ownership.Promote), ""))
+			shared++
+		case outcome == ownership.Moved:
+			t.setSlot(number, slot.with(next, SlotKind(ownership.Abort), ""))
+		}
+	}
+	id := node.Registration.ID
+	change := t.addChange(api.ChangeOlderDisk, id, api.ChangeDone)
+	change.Words = fmt.Sprintf("older disk of %s", id)
+	change.Detail = fmt.Sprintf("it gets %d slots back from replicas in sync", shared)
+	if change.Lossy = sole > 0; change.Lossy {
+		change.Detail += fmt.Sprintf("; %d slots had no other replica in sync: they continue with the best log; if there were writes that only %s had, they are lost", sole, id)
+	}
+}

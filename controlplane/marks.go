@@ -1,0 +1,75 @@
+package controlplane
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+)
+
+// marksInterval is the least time between two entries in the log with marks. Nodes report a new one with every beat while clients
+// write.
+const marksInterval = 500 * time.Millisecond
+
+// newMarks are the marks that nodes have reported to the leader, and that are not in the log yet.
+type newMarks struct {
+	mu       sync.Mutex
+	byNode   map[api.NodeID]fsm.NodeMark
+	proposed time.Time
+}
+
+// add remembers a mark, unless the node's session has reported a higher one.
+func (n *newMarks) add(mark fsm.NodeMark) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.byNode == nil {
+		n.byNode = make(map[api.NodeID]fsm.NodeMark)
+	}
+	if known := n.byNode[mark.Node]; known.Session != mark.Session || known.Mark < mark.Mark {
+		n.byNode[mark.Node] = mark
+	}
+}
+
+// due returns the marks that a state lacks, and forgets the others. It returns none for an interval after it has returned some.
+func (n *newMarks) due(state *fsm.State, now time.Time, interval time.Duration) []fsm.NodeMark {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if interval > 0 && now.Sub(n.proposed) < interval {
+		return nil
+	}
+	maps.DeleteFunc(n.byNode, func(id api.NodeID, mark fsm.NodeMark) bool {
+		node := state.Node(id)
+		return node == nil || node.Session != mark.Session || node.Mark >= mark.Mark
+	})
+	if len(n.byNode) > 0 {
+		n.proposed = now
+	}
+	return slices.Collect(maps.Values(n.byNode))
+}
+
+// noteMark remembers the mark in a node's beat, if it is new.
+func (m *Member) noteMark(node *fsm.Node, beat api.Beat) {
+	leader := m.leading.Load()
+	if leader != nil && beat.Mark > node.Mark && beat.Mark <= api.MarkMax && m.State().ChecksDisks() {
+		leader.marks.add(fsm.NodeMark{Node: node.Registration.ID, Session: beat.Session, Mark: beat.Mark})
+	}
+}
+
+// recordMarks puts the new marks into the log, unless it has done so within an interval.
+func (l *leader) recordMarks(ctx context.Context, now time.Time, interval time.Duration) {
+	if marks := l.marks.due(l.State(), now, interval); len(marks) > 0 {
+		l.proposeTask(ctx, fsm.Marks{Marks: marks})
+	}
+}
+
+// recordMarksBefore puts the new marks into the log at once if the command is a registration, which is compared with them.
+func (m *Member) recordMarksBefore(ctx context.Context, command fsm.Command) {
+	register, ok := command.(fsm.Register)
+	if leader := m.leading.Load(); ok && leader != nil && register.Registration.Mark != 0 {
+		leader.recordMarks(ctx, time.Now(), 0)
+	}
+}
