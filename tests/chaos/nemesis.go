@@ -70,6 +70,8 @@ func (n *nemesis) inject(ctx context.Context, s Fault) error {
 		return n.fill(ctx, s)
 	case ReuseAddress:
 		return n.reuseAddress(ctx, s)
+	case RestoredDisk:
+		return n.restoreDisk(ctx, s)
 	case KillService:
 		return n.killService(ctx, s)
 	case KillBoth:

@@ -107,7 +107,7 @@ func (o *observer) missingReplicas() string {
 		return fmt.Sprintf("%d slots, %d are known", o.cluster.config.Slots, len(o.slots))
 	}
 	for _, slot := range o.slots {
-		if slot.Primary == "" || len(slot.ISR) < o.replicas || slot.Recovering {
+		if slot.Primary == "" || len(slot.ISR) < o.replicas || slot.Recovering || !o.nodes[slot.Primary].IsUp(slot.PrimaryReplica()) {
 			return fmt.Sprintf("slot %d to be whole: %+v", slot.Slot, slot)
 		}
 	}

@@ -23,6 +23,7 @@ const (
 	RollingRestart FaultKind = "rolling-restart" // of every process, one after another
 	DiskFull       FaultKind = "disk-full"       // completely, or up to less than the node's reserve
 	ReuseAddress   FaultKind = "reuse-address"   // a process is killed, and one of another cluster has its address for a while
+	RestoredDisk   FaultKind = "restored-disk"   // a node is killed, and returns with its directory as it was some seconds before
 
 	// Of services behind sidecars. The other faults concern the sidecar, if they name a node.
 	KillService  FaultKind = "kill-service"  // SIGKILL of the service alone
@@ -37,7 +38,7 @@ const (
 // Kinds of faults that happen one after another, and of those that happen beside them.
 var (
 	mainKinds = []FaultKind{Kill, Pause, CutPair, CutOneWay, CutControl, Isolate, Partition, CutAndKill,
-		TransferLeader, RollingRestart, DiskFull, ReuseAddress}
+		TransferLeader, RollingRestart, DiskFull, ReuseAddress, RestoredDisk}
 	serviceKinds = []FaultKind{KillService, KillBoth, PauseService}
 	lateKinds    = []FaultKind{SendAgain, KeepPackets}
 )
@@ -79,6 +80,7 @@ type Fault struct {
 	Victim, Other string // names of processes, or empty
 	Length        time.Duration
 	Low           bool // for DiskFull: a little space is left
+	PowerCut      bool // for RestoredDisk: all nodes are killed, and the victim returns first
 }
 
 // String describes the fault in one line.
@@ -89,6 +91,9 @@ func (s Fault) String() string {
 	}
 	if s.Other != "" {
 		text += " " + s.Other
+	}
+	if s.PowerCut {
+		text += " after a power cut"
 	}
 	return fmt.Sprintf("%s for %v", text, s.Length.Round(time.Millisecond))
 }
@@ -163,6 +168,10 @@ func (s *Schedule) chooseVictims(fault *Fault) {
 		fault.Victim, fault.Low = s.fleet.Small, s.random.IntN(2) == 0
 	case ReuseAddress:
 		fault.Victim, fault.Length = s.anyOf(s.fleet.Nodes, s.fleet.Nodes, s.fleet.Nodes, s.fleet.Members), reuseLength
+	case RestoredDisk: // the directory of the small disk cannot be replaced
+		fault.Victim = s.one(slices.DeleteFunc(slices.Clone(s.fleet.Nodes), func(name string) bool { return name == s.fleet.Small }))
+		fault.Length = time.Duration(1 + s.random.Int64N(int64(lengthMax))) // it may return within its ttl
+		fault.PowerCut = s.random.IntN(2) == 0
 	case SendAgain, KeepPackets:
 		fault.Victim, fault.Length = s.fleet.Late, lateMin+time.Duration(s.random.Int64N(int64(lateMax-lateMin)))
 	case TransferLeader, RollingRestart:

@@ -44,6 +44,8 @@ var mutants = []mutant{
 	{"forgets-alarms", "nodesvc/replication/servicestates.go", "if err != nil || s.alarms == nil {\n\t\treturn state, err", "if err != nil || s.alarms != nil {\n\t\treturn state, err"},
 	// Nodes send alarms a second before their time.
 	{"sends-early", "nodesvc/alarms/runner.go", "config.Now = time.Now", "config.Now = func() time.Time { return time.Now().Add(time.Second) }"},
+	// Nodes report no marks, so the control plane trusts a disk that was restored. Its node serves outdated state.
+	{"trusts-old-disk", "nodesvc/olderdisk.go", "opened != nil && opened.state == api.StateManaged {", "opened != nil && opened.state == api.StateNone && opened.replicates() {"},
 	// A sidecar relays responses before the replicas have acknowledged what the service has written.
 	{"responds-early", "nodesvc/internal/gate/response.go", "r.err = cmp.Or(interruption, r.passage.settle())", "r.err = cmp.Or(interruption)"},
 }
