@@ -171,3 +171,19 @@ func recordStops(t testing.TB) *history {
 	}
 	return h
 }
+
+// TestReturnFillsVacancies: a node that returns causes a plan if one that was made without it has left slots with too few replicas.
+func TestReturnFillsVacancies(t *testing.T) {
+	f := func(row string, want api.ChangeStatus) {
+		t.Helper()
+		h := threeNodes(t, 2)
+		h.status("n1", api.NodeDown)
+		h.want(h.rows(row))
+		h.must(onDisk("n1", 1, 'a', 2))
+		if change := h.newest(); change.Kind != "return" || change.Status != want {
+			t.Errorf("with %q wanted, history says %+v", row, change)
+		}
+	}
+	f("n3", api.ChangePending)
+	f("n3 n2", api.ChangeDone)
+}

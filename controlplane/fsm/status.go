@@ -125,10 +125,23 @@ func (t *txn) nodeBack(node *Node) {
 func (t *txn) nodeBackManaged(was *Node) {
 	t.supersedeExpiries(was)
 	status := api.ChangeDone
-	if was.Out || was.Draining {
+	if was.Out || was.Draining || t.state.hasVacancyFor(was) {
 		status = api.ChangePending
 	}
 	t.addChange("return", was.Registration.ID, status)
+}
+
+// hasVacancyFor reports whether a slot has too few wanted replicas, and the node could be one more: a plan was made while it was down.
+func (s *State) hasVacancyFor(node *Node) bool {
+	if !s.ChecksDisks() { // members below that level make no plan
+		return false
+	}
+	for number := range s.slots.each() {
+		if wanted := s.Wanted(number); 0 < len(wanted) && len(wanted) < s.Settings.Replicas && !slices.Contains(wanted, node.Index) {
+			return true
+		}
+	}
+	return false
 }
 
 // failOver fails over the slots of all nodes that are down, and adds the numbers to the changes that recorded these
