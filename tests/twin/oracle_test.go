@@ -93,6 +93,9 @@ func (r *trial) judge(a *action) (err error) {
 	if expect != expectEqual {
 		r.excused[a.key] = true
 	}
+	if a.habit.Name == "rename-key" { // the files keep their links
+		r.excused[a.newKey] = r.excused[a.key]
+	}
 	where := place{r.ranOn(a), a.key}
 	r.farJobs[where] = r.farJobs[where] || a.route == byFarJob && a.job != nil
 	switch {
