@@ -261,6 +261,10 @@ type Node struct {
 	// Files is what the node said last about files of its service that are not replicated. Only sidecars with SQLite databases report
 	// that, and only the leader knows.
 	Files *FileReport `json:"files,omitempty"`
+	// Store is what the node said last about its data directory and its disks. Only the leader knows.
+	Store *StoreReport `json:"store,omitempty"`
+	// DiskFull says that the node is draining because a disk was nearly full. It gets slots again when it has room.
+	DiskFull bool `json:"disk_full,omitempty"`
 }
 
 // NodeList is the response to GET /v1/nodes.
@@ -298,6 +302,8 @@ type Beat struct {
 	Alarms *AlarmReport `json:"alarms,omitempty"`
 	// Files is about files of the service that are not replicated. Beats have it when it has changed, and every few seconds.
 	Files *FileReport `json:"files,omitempty"`
+	// Store is about the data directory and the disks. Beats have it every few seconds.
+	Store *StoreReport `json:"store,omitempty"`
 }
 
 // Links says what a node knows of its connections with other nodes.

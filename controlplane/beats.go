@@ -63,6 +63,9 @@ func (m *Member) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem 
 		if beat.Files != nil {
 			nodes.RecordFiles(id, now, *beat.Files)
 		}
+		if beat.Store != nil {
+			nodes.RecordStore(id, node.Session, now, beat.Store.Limited())
+		}
 		for _, other := range lost {
 			nodes.RecordDisconnected(other)
 		}

@@ -55,6 +55,7 @@ type leader struct {
 	// is measured by one clock only.
 	pendingSince map[api.ChangeID]time.Time
 	detours      detours
+	storesSeen   time.Time // when relieveStores last did its work
 }
 
 // monitorLeadership runs leaderLoop from each election of this member until it loses leadership.
@@ -207,6 +208,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 		l.logTransitions(before, transitions)
 	}
 	l.markNodesOut(ctx, now)
+	l.relieveStores(ctx, now)
 	state, leadingFor := l.State(), l.trackers.leadingFor(now)
 	l.pendingSince = planner.FirstSeen(state, l.pendingSince, now)
 	due := planner.NextActions(state, l.config.planPolicy(), l.pendingSince, now)

@@ -119,6 +119,12 @@ type Config struct {
 	// DiskReserve is how many bytes must stay free on the disk of DataDir. If there are fewer, updates fail with
 	// storage_full. 0 means 1 GiB or a twentieth of the disk, whichever is larger, but at most a quarter of the disk.
 	DiskReserve uint64
+	// ServiceDir is the directory in which the service keeps the files of the slots that it serves, if that is not DataDir. Its disk
+	// has a reserve, too. With less space, other replicas serve the slots.
+	ServiceDir string
+	// CheckEvery is how long a round of the background check takes, which reads all files and compares the replicas of all slots: 1 s to
+	// 366 days. 0 means that there is none.
+	CheckEvery time.Duration
 
 	// Healthy checks whether the service works, including its disk. It is called every 250 ms, never concurrently.
 	// The node registers after the first success. While Healthy fails or takes longer than TTL, the node does not
@@ -157,6 +163,7 @@ func NewConfig() Config {
 		CopyIn:       transfer.RateInDefault,
 		CopySlots:    replication.CopySlotsDefault,
 		LogBytes:     replication.LogBytesDefault,
+		CheckEvery:   CheckEveryDefault,
 	}
 }
 
@@ -181,6 +188,9 @@ func (c Config) Validate() error {
 	}
 	if c.Service != nil && (c.AckTimeout <= 0 || c.DrainTimeout <= 0 || c.CopySlots < 1) {
 		return errors.New("ack timeout, drain timeout and slots copied at once must be positive")
+	}
+	if c.CheckEvery != 0 && (c.CheckEvery < checkEveryMin || c.CheckEvery > checkEveryMax) {
+		return fmt.Errorf("a round of the background check takes %v to %v, or 0 for none, not %v", checkEveryMin, checkEveryMax, c.CheckEvery)
 	}
 	if c.ParkedMax < 0 {
 		return fmt.Errorf("the number of parked requests must not be negative: %d", c.ParkedMax)

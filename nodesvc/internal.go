@@ -35,9 +35,11 @@ const stateType = "application/octet-stream"
 //	GET /.stead/slots/{slot}/state   the slot's state, from its primary
 //	PUT /.stead/slots/{slot}/state   replaces the state on all replicas; over=true is required if the slot is not empty
 //	POST /.stead/slots/{slot}/check  responds as PUT would for the state in the body, and changes nothing
+//	POST /.stead/slots/{slot}/compare compares the slot's replicas, at its primary; keep=NODE names the sound one
+//	POST /.stead/check               reads the node's files; with part=I&parts=N, one of N parts
 //	GET, POST /.stead/alarms         lists and changes the alarms of all slots that the node serves
 //
-// All but the first are for operators. Reading or replacing a state, and all that concerns alarms, require the header Stead-Actor, which
+// All but the first are for operators. Checks, reading or replacing a state, and all that concerns alarms, require the header Stead-Actor, which
 // names the operator. Proxies remove that header, so such a request cannot come from a client. If a request for a path below /.stead/alarms has a
 // sharding key, it is one of a client for the alarms of that key.
 func (n *Node) Internal() http.Handler {
@@ -48,6 +50,8 @@ func (n *Node) Internal() http.Handler {
 	mux.HandleFunc("GET /.stead/slots/{slot}/state", forActors(n.slotHandler(n.serveState)))
 	mux.HandleFunc("PUT /.stead/slots/{slot}/state", forActors(n.slotHandler(n.restoreState)))
 	mux.HandleFunc("POST /.stead/slots/{slot}/check", forActors(n.slotHandler(checkState)))
+	mux.HandleFunc("POST /.stead/slots/{slot}/compare", forActors(n.checkHandler(n.checkSlot)))
+	mux.HandleFunc("POST /.stead/check", forActors(n.checkHandler(n.checkFiles)))
 	mux.HandleFunc("GET "+api.AlarmsPath, forActors(n.operatorAlarms))
 	mux.HandleFunc("POST "+api.AlarmsPath, forActors(n.changeAlarms))
 	clients := n.guard(n.clientAlarms())

@@ -34,6 +34,9 @@ func (n *Node) Leave(ctx context.Context) error {
 
 func (n *Node) leave(ctx context.Context) error {
 	n.membership.stopping.Store(true)
+	if damage := n.damage(); damage != nil {
+		return n.giveUpSlots(ctx, damage)
+	}
 	registered := n.membership.current.Load() != nil && n.Err() == nil
 	if opened := n.replicator.Load(); opened.replicates() {
 		if registered {

@@ -47,6 +47,7 @@ type membership struct {
 	alarms  alarmsReport
 	files   filesReport
 	marks   markReport
+	store   storeReport
 	wakeUps chan struct{} // holds a token after wake
 	leaving chan struct{} // closed by stop
 	// stopping is set when the node was told to stop, and the heartbeats say so. The node may hand over slots for a while
@@ -134,6 +135,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	}
 	beat.Files = m.files.next(time.Now())
 	beat.Mark = m.marks.next(m.mark())
+	beat.Store = m.store.next(time.Now())
 	if reason := m.unhealthy(time.Now()); reason != "" {
 		beat.Unhealthy = api.Truncate(reason)
 	}

@@ -38,7 +38,7 @@ func (n *Node) openPeers(layout storeLayout, state api.State, handler *peerHandl
 	return peer.Open(peer.Config{
 		Self: peer.Hello{
 			Cluster: layout.Cluster, Node: n.config.ID, Store: n.registration.StoreID, Nonce: n.registration.Nonce,
-			SlotBits: layout.SlotBits, State: state, Alarms: true,
+			SlotBits: layout.SlotBits, State: state, Alarms: true, Compares: true,
 		},
 		Handler: handler, HasAlarms: store.InUse,
 		Dial:   peer.DialHTTP(n.dialPeer),

@@ -1,6 +1,7 @@
 package nodesvc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,8 @@ type replicator struct {
 	engine engine
 	log    slotlog.Store
 	peers  *peer.Manager // nil with state none: there are no other replicas
-	alarms *nodeAlarms   // nil with state none: slots do not keep their state
+	checks *nodeChecks
+	alarms *nodeAlarms // nil with state none: slots do not keep their state
 }
 
 // replicates reports whether the slots have configurations of their own, which the node reports and can hand over.
@@ -37,7 +39,16 @@ func (n *Node) runReplicator(ctx context.Context) {
 		n.fail(err)
 		return
 	}
+	if err := n.startChecks(ctx, opened.checks); err != nil {
+		if err = errors.Join(err, opened.close()); ctx.Err() == nil {
+			n.fail(err)
+		}
+		return
+	}
 	n.replicator.Store(opened)
+	if opened.checks != nil {
+		n.running.Go(func() { n.watchStore(ctx, opened.checks) })
+	}
 	close(n.replicatorReady)
 	n.logger.Info("slots opened", "state", opened.state, "held", len(opened.engine.Slots()))
 	if opened.alarms != nil {
@@ -103,7 +114,7 @@ func (n *Node) openParts(r *replicator, layout storeLayout) (err error) {
 	if r.alarms != nil {
 		r.alarms.runner = n.newAlarmRunner(r)
 	}
-	handler.Handler = r.engine
+	handler.Handler, r.checks = r.engine, n.openChecks(r, layout)
 	return nil
 }
 
@@ -121,6 +132,8 @@ func (n *Node) engineConfig(layout storeLayout) replication.Config {
 		CopyOut:      n.config.CopyOut,
 		CopyIn:       n.config.CopyIn,
 		CopySlots:    n.config.CopySlots,
+
+		IsServiceFull: n.isServiceFull,
 	}
 }
 
@@ -141,15 +154,13 @@ const (
 
 // reserve returns how many bytes of the log's disk must stay free. For a log in memory that is 0.
 func reserve(configured uint64, log slotlog.Store) uint64 {
-	_, size, err := log.Free()
-	switch {
-	case configured != 0:
-		return configured
-	case err != nil || size == 0:
-		return 0
-	default:
-		return min(max(reserveMin, size/reservePart), size/reservePartMax)
-	}
+	_, size, _ := log.Free() // 0 after an error
+	return reserveOf(configured, size)
+}
+
+// reserveOf returns how many bytes of a disk of that size must stay free.
+func reserveOf(configured, size uint64) uint64 {
+	return cmp.Or(configured, min(max(reserveMin, size/reservePart), size/reservePartMax))
 }
 
 // close closes the parts that have been opened, in the reverse order.

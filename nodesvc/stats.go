@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
@@ -36,6 +37,11 @@ type Stats struct {
 	PeerBytesIn, PeerBytesOut uint64
 	// Canary is how long the last canary write to the data directory took, or has taken so far.
 	Canary time.Duration
+	// Comparisons counts the comparisons of replicas, in the order of api.CheckOutcomes. Differing is the number of slots whose
+	// replicas differed at the last one. CheckBehind is how far the background check is behind its schedule.
+	Comparisons [len(api.CheckOutcomes)]uint64
+	Differing   int
+	CheckBehind time.Duration
 }
 
 // Stats returns the node's statistics.
@@ -58,6 +64,9 @@ func (n *Node) Stats() Stats {
 		stats.Alarms = &alarms.Stats{}
 		if opened.alarms != nil {
 			*stats.Alarms = opened.alarms.runner.Stats(n.Owns)
+		}
+		if checks := opened.checks; checks != nil {
+			stats.Comparisons, stats.Differing, stats.CheckBehind = checks.Outcomes(), len(checks.engine.Differing()), checks.Behind(time.Now())
 		}
 		if opened.peers != nil {
 			stats.PeerBytesIn, stats.PeerBytesOut = opened.peers.Bytes()

@@ -47,7 +47,7 @@ var importRules = []importRule{
 	{from: "controlplane/dns", to: "controlplane/fsm", reason: "DNS responds from rosters and works without a leader; it does not need the replicated state"},
 	{from: "controlplane/dns", to: "controlplane/consensus", reason: "DNS responds from rosters and works without a leader; it does not need Raft"},
 	{from: "", except: []string{"dataplane/admin", "dataplane/inbound", "tests"}, to: "github.com/valyala/fasthttp", direct: true, reason: "fasthttp serves the proxy's two ports; other servers use net/http, which notices a client that disconnects"},
-	{from: "", except: []string{"nodesvc/slotstore", "nodesvc/replication/slotlog"}, to: "github.com/cockroachdb/", direct: true, reason: "Pebble stores the state of slots and the replication log; services choose their own storage"},
+	{from: "", except: []string{"nodesvc/slotstore", "nodesvc/replication/slotlog", "nodesvc/internal/scrub"}, to: "github.com/cockroachdb/", direct: true, reason: "Pebble stores the state of slots and the replication log; services choose their own storage"},
 	{from: "", except: []string{"examples/sqlite", "cmd/stead/databases/integrity", "tests/chaos"}, to: "modernc.org/", direct: true, reason: "SQLite is only for an example, and for integrity checks before an import and after a test; nodes read databases by their documented format"},
 	{from: "nodesvc/kv", to: "nodesvc/replication", direct: true, reason: "the key-value store uses only the SDK, so whatever it needs, every service gets"},
 	{from: "nodesvc/sidecar", to: "nodesvc/replication", direct: true, reason: "the sidecar uses only the SDK, like any other service"},

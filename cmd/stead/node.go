@@ -42,6 +42,7 @@ func (f *membershipFlags) add(command *cobra.Command, listen *string) {
 	flags.DurationVar(&config.TTL, "ttl", config.TTL, "time without beats after which the node is down")
 	flags.StringVar(&config.ServiceName, "service", config.ServiceName, "name of the service; a cluster with another one rejects the node")
 	flags.BoolVar(&config.Replace, "replace", config.Replace, "take over the id of a node that is down, with another data directory; or register again after being removed")
+	flags.DurationVar(&config.CheckEvery, "check-every", config.CheckEvery, "time in which the background check reads all files and compares the replicas of all slots; 0: never")
 	completeWords(command, "on-down", string(api.OnDownWait), string(api.OnDownReset))
 }
 
@@ -127,7 +128,9 @@ func nodeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return serveNode(command, &f.serverFlags, config, kv.Open)
+			err = serveNode(command, &f.serverFlags, config, kv.Open)
+			nodesvc.ReportDamage(config.Node, err)
+			return err
 		},
 	}
 	f.membershipFlags.add(command, &f.config.Listen)

@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
@@ -30,7 +31,9 @@ health, rejects requests for keys of other nodes, and stops it without losing re
 				return err
 			}
 			config.Command, config.Logger = args, config.Node.Logger
-			return serveNode(command, &f.serverFlags, config, sidecar.Open)
+			err = serveNode(command, &f.serverFlags, config, sidecar.Open)
+			nodesvc.ReportDamage(config.Node, err)
+			return err
 		},
 	}
 	f.membershipFlags.add(command, &f.config.Listen)

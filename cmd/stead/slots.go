@@ -60,6 +60,7 @@ also wait for a node that was restarted.
 	command.AddCommand(
 		&cobra.Command{Use: "show SLOT", Short: "Show one slot's configuration", Args: cobra.ExactArgs(1), RunE: o.run(showSlot), ValidArgsFunction: o.complete(1, slotWords)},
 		forceCommand(o),
+		checkCommand(o),
 	)
 	return command
 }

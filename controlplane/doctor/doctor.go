@@ -57,6 +57,7 @@ var checks = []check{
 	{"ports", checkPorts},
 	{"ring", checkRing},
 	{"copies", checkCopies},
+	{"stores", checkStores},
 	{"moves", checkMoves},
 	{"nodes", checkNodes},
 	{"proxies", checkProxies},

@@ -142,6 +142,8 @@ func checkNodes(f *Facts, r *report) {
 	for _, node := range f.Nodes.Nodes {
 		name := string(node.ID)
 		switch {
+		case node.Store != nil && node.Store.Damaged != "":
+			r.add(levelOf(node), damageAdvice, "%s is down, because its data directory is damaged", name)
 		case node.Status == api.NodeDown && node.Unhealthy != "":
 			r.add(levelOf(node), "repair its service or disk", "%s is down, because it cannot serve its %d slots. Its beats say: %s", name, node.Slots, node.Unhealthy)
 		case node.Status == api.NodeDown && node.Slots > 0:
@@ -150,7 +152,7 @@ func checkNodes(f *Facts, r *report) {
 			r.warn(returnAdvice(f, name), "%s is down; %s", name, whoServes(f))
 		case node.Status == api.NodeSuspect:
 			suspect = append(suspect, name)
-		case node.Slots == 0 && !node.Draining:
+		case node.Slots == 0 && !node.Draining && (node.Store == nil || node.Store.Full == ""):
 			empty = append(empty, name)
 		}
 	}
@@ -198,8 +200,15 @@ func whoServes(f *Facts) string {
 
 // checkNodeDisks: no node's disk is nearly full. Such a node blocks the writes of all slots of which it is an in-sync replica.
 func checkNodeDisks(f *Facts, r *report) {
+	reporting := map[api.NodeID]bool{}
+	if f.Nodes != nil {
+		for _, node := range f.Nodes.Nodes {
+			reporting[node.ID] = node.Store != nil && node.Store.Full != ""
+			checkReportedDisk(node, r)
+		}
+	}
 	for _, id := range slices.Sorted(maps.Keys(f.NodesFull)) {
-		if f.NodesFull[id] {
+		if f.NodesFull[id] && !reporting[id] {
 			r.fail(fmt.Sprintf("free disk space there, or stead nodes drain %s", id),
 				"the disk of node %s is nearly full: writes to all slots of which it has a replica are rejected (507)", id)
 		}

@@ -33,7 +33,7 @@ func (c Cancel) apply(t *txn) *api.Problem {
 	kept := c.keepSlots(t)
 	if known := t.state.Node(change.Node); known != nil && known.Draining && (change.Kind == "drain" || change.Kind == "evict") {
 		node := *known
-		node.Draining = false
+		node.Draining, node.DiskFull = false, false
 		t.setNode(node.Index, &node)
 	}
 	t.state.pending = without(t.state.pending, []api.ChangeID{change.ID})

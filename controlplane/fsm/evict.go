@@ -16,7 +16,7 @@ func (c Evict) apply(t *txn) *api.Problem {
 	if problem != nil {
 		return problem
 	}
-	if !known.Draining {
+	if !known.Draining || known.DiskFull {
 		if problem := t.setDraining(known, true); problem != nil {
 			return problem
 		}

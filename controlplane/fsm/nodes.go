@@ -10,6 +10,8 @@ import (
 type Drain struct {
 	Node api.NodeID `json:"node"`
 	On   bool       `json:"on"`
+	// DiskFull says that the leader requests this because of the node's disks. It needs FullDisksLevel.
+	DiskFull bool `json:"disk_full,omitempty"`
 }
 
 func (c Drain) apply(t *txn) *api.Problem {
@@ -17,7 +19,11 @@ func (c Drain) apply(t *txn) *api.Problem {
 	if problem != nil {
 		return problem
 	}
+	if c.DiskFull {
+		return c.applyForDisk(t, known)
+	}
 	if known.Draining == c.On {
+		t.setDiskFull(known, false) // from now on, the drain is the operator's
 		t.result.Note = "nothing to change"
 		return nil
 	}
@@ -41,7 +47,7 @@ func (t *txn) setDraining(known *Node, on bool) *api.Problem {
 	}
 	t.supersedeExpiries(known)
 	node := *known
-	node.Draining = on
+	node.Draining, node.DiskFull = on, false
 	t.setNode(node.Index, &node)
 	return nil
 }

@@ -65,6 +65,8 @@ type Node struct {
 	Left bool `json:",omitempty"`
 	// Out: the node has been down for so long that other nodes take over its share of the ring.
 	Out bool `json:",omitempty"`
+	// DiskFull: the leader has drained the node because a disk was nearly full, and ends the drain when there is room.
+	DiskFull bool `json:",omitempty"`
 	// Awaited: the state was restored, and the node has not sent its Report yet.
 	Awaited bool `json:",omitempty"`
 	// Maintenance is the end of the last maintenance by the state's clock, in milliseconds. 0: there was none.

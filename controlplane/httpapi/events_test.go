@@ -32,6 +32,8 @@ type fakeControl struct {
 
 func (p *fakeControl) Stopping(api.NodeID) bool { return false }
 
+func (p *fakeControl) StoreOf(*fsm.Node) *api.StoreReport { return nil }
+
 func (p *fakeControl) FilesOf(api.NodeID) *api.FileReport { return nil }
 
 func newFakeControl(t *testing.T, level int) *fakeControl {

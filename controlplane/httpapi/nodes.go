@@ -103,6 +103,7 @@ func (s *Server) show(node *fsm.Node, held map[uint16]int) api.Node {
 		shown.LastBeat, shown.Load = &rounded, load
 	}
 	shown.Unhealthy = s.control.Unhealthy(node, time.Now())
+	shown.Store, shown.DiskFull = s.control.StoreOf(node), node.DiskFull
 	shown.Moves = s.control.MovesOf(node.Registration.ID, time.Now())
 	if files := s.control.FilesOf(node.Registration.ID); files != nil {
 		shown.Files = &api.FileReport{Kinds: files.Kinds}

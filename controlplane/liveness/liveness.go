@@ -56,6 +56,7 @@ type nodeRecord struct {
 	load     *api.Load
 	alarms   alarmsReport
 	files    filesReport
+	store    *Store // nil: the node has said nothing about it
 	crash    crashWatch
 	// unhealthy is the reason in the latest heartbeat, if it said that the node cannot serve, and unhealthyBeat its time.
 	unhealthy     string

@@ -202,6 +202,19 @@ groups:
         annotations:
           summary: A write to the disk of node {{ $labels.instance }} takes more than a second.
           description: If the disk hangs for as long as the node's ttl, the node counts as down, so that requests do not hang.
+      - alert: SteadNodeDiskFull
+        expr: stead_node_disk_full == 1
+        labels: {severity: page}
+        annotations:
+          summary: A disk of node {{ $labels.instance }} or of its service is nearly full.
+          description: Writes may get 507 until its slots have moved. `stead doctor` names the directory.
+      - alert: SteadReplicasDiffer
+        expr: stead_node_slots_differing > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: Replicas on node {{ $labels.instance }} differ from those on other nodes.
+          description: "`stead slots check` repairs what it can, and says how to decide on the rest."
       - alert: SteadWebhookBehind
         expr: max by (cluster, webhook) (stead_webhook_lag_seconds) > 300
         labels: {severity: ticket}

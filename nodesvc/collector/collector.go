@@ -71,6 +71,7 @@ func (counters) Describe(out chan<- *prometheus.Desc) {
 	}
 	out <- freezeDesc
 	describeAlarms(out)
+	describeChecks(out)
 }
 
 // Collect implements prometheus.Collector. The metrics of replication are there once the node has opened its slots.
@@ -78,6 +79,7 @@ func (c counters) Collect(out chan<- prometheus.Metric) {
 	stats := c.node.Stats()
 	if stats.Replication != nil {
 		collectSlots(stats, out)
+		collectChecks(stats, out)
 	}
 	if stats.Alarms != nil {
 		collectAlarms(stats.Alarms, out)

@@ -49,7 +49,7 @@ var slotMetrics = []struct {
 		func(s *replication.Stats) float64 { return float64(s.Proposals) }},
 	{describe("proposals_refused_total", "Slot configurations that the control plane refused."), prometheus.CounterValue,
 		func(s *replication.Stats) float64 { return float64(s.Refused) }},
-	{describe("disk_full", "1 while the disk is nearly full and updates are refused."), prometheus.GaugeValue,
+	{describe("disk_full", "1 while a disk of the node, or that of its service's databases, is nearly full."), prometheus.GaugeValue,
 		func(s *replication.Stats) float64 {
 			if s.DiskFull {
 				return 1

@@ -95,7 +95,9 @@ func (a *applier) applyNext() error {
 	if err != nil {
 		return fmt.Errorf("cannot apply slot %d: %w", a.slot.number, err)
 	}
+	defer a.captureIfDue()
 	for _, entry := range entries {
+		a.captureIfDue()
 		result, err := a.applyOne(entry)
 		if err != nil && errors.Is(err, ErrBroken) {
 			return fmt.Errorf("cannot apply record %d of slot %d: %w", entry.Seq, a.slot.number, err)
@@ -273,6 +275,7 @@ func (a *applier) reset(hasState bool, at seq, digest uint64, history []ownershi
 	s.mu.Lock()
 	a.applied, a.ahead, a.alarmsAhead, a.tip = at, 0, 0, digest // in one step with the log
 	a.alarms, a.stored = AlarmsPosition{Service: at}, at
+	s.check.stateReplaced()
 	s.log.reset(hasState, at, digest, history, func(err error) { done <- err })
 	s.mu.Unlock()
 	if err := <-done; err != nil {

@@ -43,6 +43,9 @@ type Config struct {
 	LogBytes uint64
 	// Reserve is how many bytes of the disk stay free. With less, writes are refused.
 	Reserve uint64
+	// IsServiceFull reports whether another disk is nearly full, which the service needs to serve slots. The node then takes no writes as
+	// a primary, but as a follower. Nil: there is no such disk.
+	IsServiceFull func() bool
 }
 
 // Defaults of a Config.

@@ -129,7 +129,11 @@ func (out *outgoingCopy) captureState() error {
 	}
 	s.mu.Lock()
 	out.offer = Offer{Copy: out.id, Seq: s.applier.applied, Digest: s.applier.tip, History: s.log.metaCopy().History}
+	isUnsound := s.check.isUnsound
 	s.mu.Unlock()
+	if isUnsound {
+		return errUnsound
+	}
 	view, err := s.engine.states.view(s.number)
 	if err != nil {
 		return err

@@ -11,15 +11,19 @@ type diskSpace struct {
 	log     slotlog.Store
 	reserve uint64 // bytes that stay free
 	full    atomic.Bool
+
+	isServiceFull func() bool // see Config.IsServiceFull
+	serviceFull   atomic.Bool // its last result
 }
 
 // isFull reports whether writes are refused, as of the last update.
 func (d *diskSpace) isFull() bool { return d.full.Load() }
 
-// update checks the disk. It reports whether isFull has changed.
+// update checks the disks. It reports whether one has become full, or has room again.
 func (d *diskSpace) update() (changed bool) {
-	full := !d.fits(0)
-	return d.full.Swap(full) != full
+	full, serviceFull := !d.fits(0), d.isServiceFull != nil && d.isServiceFull()
+	changed = d.serviceFull.Swap(serviceFull) != serviceFull
+	return d.full.Swap(full) != full || changed
 }
 
 // fits reports whether the disk takes size bytes more and keeps its reserve.

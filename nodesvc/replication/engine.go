@@ -17,7 +17,6 @@ package replication
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -64,6 +63,7 @@ type Engine struct {
 	trimmer      *logTrimmer
 	copies       *copyManager
 	bulk         *bulkSender
+	paces        checkPaces
 	sizes        slotSizes
 	count        counters
 	latencies    latencies
@@ -84,10 +84,10 @@ func Open(config Config) (*Engine, error) {
 	e := &Engine{
 		options: config, logger: config.Logger, slots: make([]atomic.Pointer[slot], 1<<config.Bits),
 		states: &serviceStates{service: config.Service, alarms: config.Alarms, log: config.Log, volatile: config.Volatile, sizes: make([]atomic.Int64, 1<<config.Bits)},
-		mover:  managedMover{}, disk: diskSpace{log: config.Log, reserve: config.Reserve},
+		mover:  managedMover{}, disk: diskSpace{log: config.Log, reserve: config.Reserve, isServiceFull: config.IsServiceFull},
 		work: newWorkQueue(0), stateChanges: newWorkQueue(max(stateWorkersMin, 2*runtime.GOMAXPROCS(0))),
 		reconciles: newReconcileQueue(), stopping: newStoppingPeers(), acked: newAckTimes(),
-		closing: make(chan struct{}), failure: sticky.New(), commitSaver: newCommitSaver(config),
+		closing: make(chan struct{}), failure: sticky.New(), commitSaver: newCommitSaver(config), paces: newCheckPaces(),
 	}
 	if config.WithoutLog {
 		e.mover = hooksMover{}
@@ -101,11 +101,12 @@ func Open(config Config) (*Engine, error) {
 	if err := e.load(); err != nil {
 		return nil, fmt.Errorf("cannot open the slots: %w", err)
 	}
+	e.disk.update()
 	e.start()
 	return e, nil
 }
 
-var errNoState = errors.New("the log does not reach back to the service's state")
+var errNoState = fmt.Errorf("%w, or has lost writes: the log does not fit the service's state", sticky.ErrDamaged)
 
 // load creates the slots that the log has, and finds out which of their records the service's state includes.
 func (e *Engine) load() error {

@@ -29,6 +29,7 @@ type followState struct {
 	ackedSeq  seq         // record in the last Ack sent
 	ackedFull bool        // whether the last Ack said that the disk is nearly full
 	preparing bool        // the primary was told that the service is preparing for the slot
+	noRoom    bool        // the primary was told that a disk is nearly full
 }
 
 // stateWork is work on the state that a store has of a slot. Until it is done the store does not become primary.
@@ -80,7 +81,7 @@ func (f *follower) onStart(from api.Replica, m Start) {
 		return
 	}
 	f.log.meta.AckedEpoch = max(f.log.meta.AckedEpoch, m.Epoch)
-	needsCopy := shared < max(s.applier.reached(), f.log.knownCommit()) || shared < f.log.meta.Base || f.incoming != nil ||
+	needsCopy := shared < max(s.applier.reached(), f.log.knownCommit()) || shared < f.log.meta.Base || f.incoming != nil || s.check.isUnsound ||
 		f.engine.disk.isFull() && !next.InSync(f.engine.options.Self)
 	f.followState = followState{following: from, logsAgree: !needsCopy}
 	if needsCopy {

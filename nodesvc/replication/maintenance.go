@@ -30,6 +30,7 @@ func (e *Engine) maintenanceLoop(ctx context.Context) {
 			if e.disk.update() {
 				// Reports it to the primaries: while they refuse writes they receive no other acknowledgement.
 				e.forEachSlot(e.scheduleWork)
+				e.forEachSlot(e.scheduleReconcile)
 			}
 			p99 := e.latencies.p99()
 			e.copies.sendRate.AdjustRate(p99, e.copies.sent.Swap(false))

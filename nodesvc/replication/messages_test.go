@@ -39,6 +39,10 @@ var decoders = map[uint8]func([]byte) (message, error){
 	kindSeal:       decodeAs[Seal],
 	kindOpened:     decodeAs[Opened],
 	kindPreparing:  decodeAs[Preparing],
+	kindCompare:    decodeAs[Compare],
+	kindCompared:   decodeAs[Compared],
+	kindVerdict:    decodeAs[Verdict],
+	kindNoRoom:     decodeAs[NoRoom],
 }
 
 func decodeAs[M message, P interface {
@@ -72,6 +76,10 @@ func samples() []message {
 		Seal{SlotEpoch: atEpoch, Last: 3, Leaving: true},
 		Opened{SlotEpoch: atEpoch, ISR: []api.Replica{{Node: "n1", Store: "s1"}, {Node: "n2"}}},
 		Preparing{SlotEpoch: atEpoch, Preparing: true},
+		Compare{SlotEpoch: atEpoch, ID: 1, Seq: 2, Pace: Urgent},
+		Compared{SlotEpoch: atEpoch, ID: 1, Digest: [32]byte{2, 31: 3}, Witness: true, Refusal: "why not"},
+		Verdict{SlotEpoch: atEpoch, Standing: unsound},
+		NoRoom{SlotEpoch: atEpoch, Full: true},
 	}
 }
 

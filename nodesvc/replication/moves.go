@@ -99,7 +99,9 @@ func (s *slot) addMoves(moves *api.Moves, now time.Time) (left copyLeft) {
 			left.sent += r.copy.sent.Load()
 		}
 		why := p.blockedReason(r, now)
-		if why == "" && r.preparing {
+		if why == "" && r.noRoom {
+			why = diskNearlyFull
+		} else if why == "" && r.preparing {
 			why = stillPreparing
 		}
 		if why != "" && len(moves.Blocked) < api.MovesBlockedMax {

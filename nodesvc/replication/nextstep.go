@@ -31,16 +31,26 @@ func (p *primary) reconcile(now time.Time) (again bool) {
 			return true
 		}
 	}
+	if successor, found := p.yieldTo(); found {
+		if p.startHandover(successor, now); p.handover != nil {
+			return true
+		}
+		again = true
+	}
 	p.retryStart(now)
 	p.restartSilent(now)
 	took := p.execute(ownership.Next(p.ownershipView(now)), now)
-	return took && !p.slot.awaitsPlace || len(p.pending) > 0 || p.awaitsRequired(now) || p.awaitsAny(now)
+	return again || took && !p.slot.awaitsPlace || len(p.pending) > 0 || p.awaitsRequired(now) || p.awaitsAny(now)
 }
 
 // ownershipView is what the next step depends on.
 func (p *primary) ownershipView(now time.Time) ownership.View[api.Replica] {
 	v := ownership.View[api.Replica]{Config: p.slot.config, Pending: p.pending, Commit: p.log.commit}
-	v.Of = func(replica api.Replica) ownership.ReplicaStatus { return p.replicaStatus(replica, now) }
+	v.Of = func(replica api.Replica) ownership.ReplicaStatus {
+		is := p.replicaStatus(replica, now)
+		is.Leaving = is.Leaving || p.replicas.lacksRoom(replica) // it would hand the slot back
+		return is
+	}
 	for _, id := range p.slot.want {
 		node, known := p.engine.cluster.node(id)
 		if !known || node.Store == "" {

@@ -19,7 +19,8 @@ func (f *follower) reportPreparing() {
 	if !f.logsAgree {
 		return
 	}
-	if now := f.slot.isPreparing(); now != f.preparing {
+	f.reportRoom()
+	if now := f.slot.isPreparing() || f.noRoom; now != f.preparing {
 		f.preparing = now
 		f.engine.send(f.following.Node, Preparing{SlotEpoch: f.slotEpoch(), Preparing: now})
 	}

@@ -34,6 +34,7 @@ type progress struct {
 	full      bool      // its disk is nearly full
 	hasLost   bool      // it lacks records that it has acknowledged
 	preparing bool      // its service needs time before it can serve the slot
+	noRoom    bool      // its disk, or that of its service, is nearly full
 
 	blocked      string // why the slot is not given to it until blockedUntil
 	blockedUntil time.Time
@@ -58,7 +59,7 @@ func (r *progress) cancelCopy() {
 
 // disconnected is called when what was sent to the replica may be lost. Until it has answered Start, it is sent no records.
 func (r *progress) disconnected() {
-	r.started, r.live, r.preparing = false, false, false
+	r.started, r.live, r.preparing, r.noRoom = false, false, false, false
 	if r.state == stateReplicate {
 		r.state = stateProbe
 	}

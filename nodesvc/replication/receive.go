@@ -101,7 +101,7 @@ func (e *Engine) handle(from api.Replica, kind uint8, body []byte) error {
 			e.copies.withCopy(m.Copy, func(out *outgoingCopy) { out.onAck(m) })
 		})
 	default:
-		return nil // of a later version
+		return e.handleCheck(from, kind, body)
 	}
 }
 

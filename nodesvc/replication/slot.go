@@ -34,6 +34,8 @@ type slot struct {
 	primary  *primary // nil: this store is not primary
 	follower *follower
 
+	check slotCheck
+
 	proposing     bool   // a proposal is in flight
 	releaseChange func() // gives back the proposal's place in a changeLimiter; nil: it took none
 	awaitsPlace   bool   // the last step had no place in a changeLimiter, which reconciles the slot again

@@ -65,7 +65,7 @@ func (e *Engine) Stats() Stats {
 		Updates: c.updates.Load(), Reads: c.reads.Load(), Unknown: c.unknown.Load(), EpochsRefused: c.epochsRefused.Load(),
 		BytesOut: c.bytesOut.Load(), BytesIn: c.bytesIn.Load(), CopiesOut: c.copiesOut.Load(), CopiesIn: c.copiesIn.Load(),
 		HandOvers: c.handOvers.Load(), HandOversBacked: c.backedOff.Load(), Proposals: c.proposals.Load(), Refused: c.refused.Load(),
-		Parked: c.parked.Load(), FreezeSum: time.Duration(c.freezeSum.Load()), DiskFull: e.disk.isFull(),
+		Parked: c.parked.Load(), FreezeSum: time.Duration(c.freezeSum.Load()), DiskFull: e.hasNoRoom(),
 	}
 	for i := range c.freezes {
 		stats.Freezes[i] = c.freezes[i].Load()

@@ -25,6 +25,8 @@ type testNode struct {
 	log     slotlog.Store
 	inbox   *inbox
 
+	serviceFull atomic.Bool // what Config.IsServiceFull returns
+
 	bulkCalls atomic.Int64 // of SendBulk
 	received  atomic.Int64 // what LastReceived returns, in nanoseconds of Unix time
 }
@@ -52,7 +54,7 @@ func openTestNode(tc *testCluster, id api.NodeID) *testNode {
 	}
 	n.Engine, err = Open(Config{
 		Self: n.self, Bits: testBits, Service: service, Alarms: alarms, Log: log, Network: n, Control: n, WithoutLog: tc.withoutLog,
-		AckTimeout: tc.ackTimeout, LogBytes: tc.logBytes,
+		AckTimeout: tc.ackTimeout, LogBytes: tc.logBytes, IsServiceFull: n.serviceFull.Load,
 	})
 	if err != nil {
 		tc.t.Fatal(err)
@@ -120,7 +122,7 @@ func (in *inbox) close() {
 }
 
 func (n *testNode) hello() peer.Hello {
-	return peer.Hello{Node: n.self.Node, Store: n.self.Store, Nonce: fmt.Sprintf("%p", n)}
+	return peer.Hello{Node: n.self.Node, Store: n.self.Store, Nonce: fmt.Sprintf("%p", n), Compares: true}
 }
 
 // peerNode returns another node, or nil if it does not run or the connection to it is cut.

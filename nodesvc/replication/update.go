@@ -126,7 +126,7 @@ func (o *slotOp) checkWritable() error {
 		return api.NewProblem(api.CodeSlotMoving, "the slot is being handed over")
 	case len(isr) < e.cluster.minInSync():
 		return api.NewProblem(api.CodeTooFewInSync, "%d of at least %d replicas are in sync", len(isr), e.cluster.minInSync())
-	case e.disk.isFull() || o.primary.isAnyFull():
+	case e.hasNoRoom() || o.primary.isAnyFull():
 		return api.NewProblem(api.CodeStorageFull, "a disk of the slot's replicas is nearly full")
 	default:
 		return nil

@@ -82,6 +82,9 @@ func (v *databaseVisit) Settle([]byte) error {
 	if err != nil && api.CodeOf(err) != api.CodeStateUnusable && v.Replicated() && !v.request.IsSafe() {
 		return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %v", err)
 	}
+	if err == nil {
+		err = v.checkDisk()
+	}
 	if err == nil && v.request.Key != nil {
 		err = v.keeper.pattern.checkName(v.request.HTTP, v.route())
 	}

@@ -28,6 +28,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	s.state = state
 	if s.config.SQLite != "" {
 		s.openWarnings(config)
+		config.ServiceDir = s.config.databasesDir()
 		if err := s.openDatabases(); err != nil {
 			return errors.Join(err, s.closeState())
 		}

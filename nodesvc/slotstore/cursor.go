@@ -20,7 +20,7 @@ func (r Reader) Cursor(from, to []byte) (_ *Cursor, err error) {
 	}
 	entries, err := r.from.NewIter(&pebble.IterOptions{LowerBound: keyOf(r.slot, from), UpperBound: keyOf(r.slot, to)})
 	if err != nil {
-		return nil, r.store.Fail("read slot", err)
+		return nil, r.store.failRead(err)
 	}
 	return &Cursor{reader: r, entries: entries}, nil
 }
@@ -48,7 +48,7 @@ func (c *Cursor) move(step func() bool) (err error) {
 	}
 	if !step() {
 		if err := c.entries.Error(); err != nil {
-			return c.reader.store.Fail("read slot", err)
+			return c.reader.store.failRead(err)
 		}
 	}
 	return nil
@@ -62,7 +62,7 @@ func (c *Cursor) Entry() (e Entry, ok bool, err error) {
 	}
 	value, err := c.entries.ValueAndErr()
 	if err != nil {
-		return Entry{}, false, c.reader.store.Fail("read slot", err)
+		return Entry{}, false, c.reader.store.failRead(err)
 	}
 	return Entry{Key: c.entries.Key()[slotPrefixSize:], Value: value}, true, nil
 }

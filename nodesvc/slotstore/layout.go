@@ -105,7 +105,7 @@ func (s *Store) storedHeader(slot api.Slot) (h slotHeader, found bool, err error
 		return h, false, err
 	}
 	if h, err = s.format.readHeader(raw); err != nil {
-		return h, false, s.Fail("read slot", err)
+		return h, false, s.failRead(err)
 	}
 	return h, true, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/reclaim"
 	"github.com/stead-io/stead/nodesvc/sticky"
 )
@@ -69,6 +70,7 @@ func Open(config Config) (*Store, error) {
 	if err := s.open(dir, options); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
+	s.files = scrub.New(s.db, dir, options, s.Error)
 	s.tables.fs, s.tables.path, s.tables.sizeMin = fs, dir, cmp.Or(config.TableSize, tableSizeDefault)
 	s.tables.options = sstable.WriterOptions{TableFormat: s.db.TableFormat(), FilterPolicy: bloom.FilterPolicy(bloomBits)}
 	return s, nil
@@ -129,9 +131,7 @@ func (s *Store) options(fs vfs.FS, logger *slog.Logger) *pebble.Options {
 		CacheSize:                   cacheSize,
 		Merger:                      joinValues,
 		Logger:                      sticky.PebbleLogger{Logger: logger, Failure: s.Error, Database: "the store"},
-		EventListener: &pebble.EventListener{BackgroundError: func(err error) {
-			s.Set(fmt.Errorf("cannot write store: %w", err))
-		}},
+		EventListener:               scrub.Listener(s.Error, "store"),
 	}
 	for i := range options.Levels {
 		options.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)

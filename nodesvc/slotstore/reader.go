@@ -31,7 +31,7 @@ func (r Reader) Read(key []byte, use func(value []byte) error) (err error) {
 		return ErrAbsent
 	}
 	if err != nil {
-		return r.store.Fail("read", err)
+		return r.store.failRead(err)
 	}
 	return errors.Join(use(found), closer.Close())
 }
@@ -68,11 +68,11 @@ func (r Reader) scan(from, to []byte, each func(Entry) bool) (err error) {
 	}
 	entries, err := r.from.NewIter(&pebble.IterOptions{LowerBound: keyOf(r.slot, from), UpperBound: keyOf(r.slot, to)})
 	if err != nil {
-		return r.store.Fail("read slot", err)
+		return r.store.failRead(err)
 	}
 	defer func() {
 		if closeErr := errors.Join(entries.Error(), entries.Close()); closeErr != nil {
-			err = r.store.Fail("read slot", closeErr)
+			err = r.store.failRead(closeErr)
 		}
 	}()
 	for ok := entries.First(); ok; ok = entries.Next() {

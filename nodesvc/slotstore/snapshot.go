@@ -65,13 +65,13 @@ func (v *View) WriteTo(w io.Writer) (written int64, err error) {
 	from, to := slotRange(v.slot)
 	records, err := v.state.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 	if err != nil {
-		return 0, v.store.Fail("read slot", err)
+		return 0, v.store.failRead(err)
 	}
 	counter := &countingWriter{w: w}
 	out := bufio.NewWriterSize(counter, 64<<10)
 	err = v.write(out, records)
 	if readErr := errors.Join(records.Error(), records.Close()); readErr != nil {
-		return counter.size, v.store.Fail("read slot", readErr)
+		return counter.size, v.store.failRead(readErr)
 	}
 	if err == nil {
 		err = out.Flush()
@@ -85,7 +85,7 @@ func (v *View) write(out *bufio.Writer, records *pebble.Iterator) error {
 	if more && bytes.Equal(records.Key(), headerKey(v.slot)) {
 		h, err := v.store.format.readHeader(records.Value())
 		if err != nil {
-			return v.store.Fail("read slot", err)
+			return v.store.failRead(err)
 		}
 		header = bytes.Clone(h.user)
 		more = records.Next()

@@ -21,6 +21,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/reclaim"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/sticky"
@@ -64,6 +65,7 @@ type Store struct {
 	format  Format
 	db      *pebble.DB
 	lock    *pebble.Lock         // of the directory; nil: the store is in memory
+	files   *scrub.Database      // nil: the store is in memory
 	durably *pebble.WriteOptions // for writes that must survive a crash
 
 	tables       tableWriter
@@ -160,9 +162,15 @@ func (s *Store) Fail(doing string, err error) error {
 	if !errors.Is(err, replication.ErrBroken) {
 		err = fmt.Errorf("cannot %s: %w: %w", doing, err, replication.ErrBroken)
 	}
+	if first := s.Err(); errors.Is(first, sticky.ErrDamaged) && !errors.Is(err, sticky.ErrDamaged) {
+		err = fmt.Errorf("%w: %w", err, first) // Pebble has reported the cause
+	}
 	s.Set(err)
 	return err
 }
+
+// failRead fails the store because it cannot read, which may be due to damage.
+func (s *Store) failRead(err error) error { return s.Fail("read", scrub.ReadError(err)) }
 
 // recoverPanic fails the store after a panic. Pebble reports some failed writes by a panic, which http.Server would recover from and
 // continue to serve.

@@ -20,7 +20,7 @@ func TestProblems(t *testing.T) {
 		}
 	}
 	f(dbfile.ErrBusy, api.CodeServiceUnhealthy, api.CodeWriteUndone)
-	f(&fs.PathError{Op: "write", Path: "x.db", Err: syscall.ENOSPC}, api.CodeStorageFull, api.CodeWriteUndone)
+	f(&fs.PathError{Op: "write", Path: "x.db", Err: syscall.ENOSPC}, api.CodeStorageFull, api.CodeStorageFull)
 	f(syscall.EMFILE, api.CodeServiceUnhealthy, api.CodeWriteUndone)
 	f(dbfile.ErrUnsupported, api.CodeStateUnusable, api.CodeStateUnusable)
 	f(dbfile.ErrEncrypted, api.CodeStateUnusable, api.CodeStateUnusable)

@@ -65,6 +65,8 @@ func undoneProblem(err error) *api.Problem {
 		return errUndone()
 	case errors.As(err, &problem) && !problem.Retryable(): // the outcome is not known
 		return problem
+	case isDiskFull(err):
+		return api.NewProblem(api.CodeStorageFull, "%v; what the request has written was undone", err)
 	case problem != nil:
 		return api.NewProblem(api.CodeWriteUndone, "%s", problem.Detail)
 	case placeProblem(err).Retryable():

@@ -72,6 +72,8 @@ func (n *nemesis) inject(ctx context.Context, s Fault) error {
 		return n.reuseAddress(ctx, s)
 	case RestoredDisk:
 		return n.restoreDisk(ctx, s)
+	case FlippedBytes:
+		return n.flipBytes(ctx, s)
 	case KillService:
 		return n.killService(ctx, s)
 	case KillBoth:

@@ -24,6 +24,7 @@ const (
 	DiskFull       FaultKind = "disk-full"       // completely, or up to less than the node's reserve
 	ReuseAddress   FaultKind = "reuse-address"   // a process is killed, and one of another cluster has its address for a while
 	RestoredDisk   FaultKind = "restored-disk"   // a node is killed, and returns with its directory as it was some seconds before
+	FlippedBytes   FaultKind = "flipped-bytes"   // in files of a running node
 
 	// Of services behind sidecars. The other faults concern the sidecar, if they name a node.
 	KillService  FaultKind = "kill-service"  // SIGKILL of the service alone
@@ -38,7 +39,7 @@ const (
 // Kinds of faults that happen one after another, and of those that happen beside them.
 var (
 	mainKinds = []FaultKind{Kill, Pause, CutPair, CutOneWay, CutControl, Isolate, Partition, CutAndKill,
-		TransferLeader, RollingRestart, DiskFull, ReuseAddress, RestoredDisk}
+		TransferLeader, RollingRestart, DiskFull, ReuseAddress, RestoredDisk, FlippedBytes}
 	serviceKinds = []FaultKind{KillService, KillBoth, PauseService}
 	lateKinds    = []FaultKind{SendAgain, KeepPackets}
 )
@@ -153,7 +154,7 @@ func (s *Schedule) chooseVictims(fault *Fault) {
 		fault.Victim, fault.Other = s.two(s.fleet.Nodes)
 	case CutOneWay:
 		fault.Victim, fault.Other = s.oneWay()
-	case CutControl, KillService, KillBoth:
+	case CutControl, KillService, KillBoth, FlippedBytes:
 		fault.Victim = s.one(s.fleet.Nodes)
 	case PauseService:
 		fault.Victim, fault.Length = s.one(s.fleet.Nodes), pauseLength

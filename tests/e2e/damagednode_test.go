@@ -60,6 +60,9 @@ func TestDamagedNode(t *testing.T) {
 		}
 	}
 	f("log/log/*.blob")
+	if found := diagnose(t, c); !found.says("fail", "stores", "the data directory of node n1 is damaged") {
+		t.Errorf("stead doctor: %+v", found)
+	}
 	f("kv/*.sst")
 	f("store.json")
 }

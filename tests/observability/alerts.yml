@@ -424,6 +424,24 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadNodeDiskHangs", cluster="a", instance="n1", severity="page"}', value: 1}]
 
+  - name: SteadNodeDiskFull
+    interval: 1m
+    input_series:
+      - {series: 'stead_node_disk_full{cluster="a",instance="n1"}', values: '1x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadNodeDiskFull", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadNodeDiskFull", cluster="a", instance="n1", severity="page"}', value: 1}]
+
+  - name: SteadReplicasDiffer
+    interval: 1m
+    input_series:
+      - {series: 'stead_node_slots_differing{cluster="a",instance="n1"}', values: '1x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadReplicasDiffer", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadReplicasDiffer", cluster="a", instance="n1", severity="ticket"}', value: 1}]
+
   - name: SteadWebhookBehind
     interval: 1m
     input_series:

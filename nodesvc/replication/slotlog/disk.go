@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/reclaim"
 	"github.com/stead-io/stead/nodesvc/sticky"
 )
@@ -62,6 +63,7 @@ type DiskOptions struct {
 type disk struct {
 	*sticky.Error
 	db        *pebble.DB
+	files     *scrub.Database
 	reclaimer *reclaim.Reclaimer
 	mark      *Mark
 }
@@ -69,7 +71,8 @@ type disk struct {
 type diskStore struct {
 	*writeQueue
 	*stateDir
-	mark *Mark
+	mark  *Mark
+	files *scrub.Database
 }
 
 // OpenDisk opens the store in a directory, and creates it if need be. It locks the directory: no other process can open it.
@@ -91,18 +94,19 @@ func OpenDisk(path string, options DiskOptions) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot open log %s: %w", path, err)
 	}
-	return &diskStore{writeQueue: newWriteQueue(backend, trimSize, failed), stateDir: files, mark: backend.mark}, nil
+	return &diskStore{writeQueue: newWriteQueue(backend, trimSize, failed), stateDir: files, mark: backend.mark, files: backend.files}, nil
 }
 
 func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, error) {
 	if err := options.FS.MkdirAll(path, 0o700); err != nil {
 		return nil, err
 	}
-	db, err := pebble.Open(path, pebbleOptions(options, failed))
+	opening := pebbleOptions(options, failed)
+	db, err := pebble.Open(path, opening)
 	if err != nil {
 		return nil, sticky.OpenError(err)
 	}
-	d := &disk{Error: failed, db: db}
+	d := &disk{Error: failed, db: db, files: scrub.New(db, path, opening, failed)}
 	if err := d.checkLayout(); err != nil {
 		return nil, errors.Join(err, sticky.ClosePebble(db))
 	}
@@ -136,9 +140,7 @@ func pebbleOptions(options DiskOptions, failed *sticky.Error) *pebble.Options {
 		MemTableStopWritesThreshold: memtablesMax,
 		CacheSize:                   cacheSize,
 		Logger:                      sticky.PebbleLogger{Logger: options.Logger, Failure: failed, Database: "the log"},
-		EventListener: &pebble.EventListener{BackgroundError: func(err error) {
-			failed.Set(fmt.Errorf("cannot write log: %w", err))
-		}},
+		EventListener:               scrub.Listener(failed, "log"),
 	}
 	pebbleOptions.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy { return largeRecords }
 	return pebbleOptions

@@ -1,0 +1,73 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// checkStores: no node has found damage, the replicas of all slots were the same, and the background check keeps up.
+func checkStores(f *Facts, r *report) {
+	if f.Nodes == nil || f.Cluster.Leader == "" {
+		r.ok(notKnownNow)
+		return
+	}
+	differing, most, checking := map[api.Slot]bool{}, 0, int64(0)
+	for _, node := range f.Nodes.Nodes {
+		switch store := node.Store; {
+		case store == nil:
+		case store.Damaged != "":
+			r.add(levelOf(node), damageAdvice, "the data directory of node %s is damaged: %q", node.ID, store.Damaged)
+		case node.Status != api.NodeDown:
+			for _, slot := range store.Differing {
+				differing[slot] = true
+			}
+			most = max(most, store.DifferingCount)
+			if store.CheckEvery > 0 {
+				checking++
+			}
+			if behind := time.Duration(store.CheckBehind); behind > max(time.Duration(store.CheckEvery), time.Hour) {
+				r.warn("stead slots check; if the node is not catching up after a stop, raise its --check-every",
+					"the background check of node %s is %v behind its schedule", node.ID, behind)
+			}
+		}
+	}
+	reportDiffering(r, differing, most)
+	r.ok("no node has found damage, or replicas that differ; the background check runs on %s", counted(checking, "node"))
+}
+
+const damageAdvice = "keep the directory, and start the node with an empty --data-dir and --replace"
+
+// reportDiffering reports the slots whose replicas differ. most is the highest number that a node has: it names only some.
+func reportDiffering(r *report, slots map[api.Slot]bool, most int) {
+	if len(slots) == 0 {
+		return
+	}
+	var names []string
+	for _, slot := range slices.Sorted(maps.Keys(slots)) {
+		names = append(names, fmt.Sprint(slot))
+	}
+	count := counted(int64(len(slots)), "slot")
+	if most > api.DifferingMax {
+		count = "at least " + counted(int64(max(most, len(slots))), "slot")
+	}
+	r.fail("stead slots check repairs what it can, and says how to decide on the rest", "the replicas of %s differ: %s", count, joinLimited(names))
+}
+
+// checkReportedDisk reports a node whose beats say that a disk is nearly full, or that was drained for that reason.
+func checkReportedDisk(node api.Node, r *report) {
+	switch isFull := node.Store != nil && node.Store.Full != ""; {
+	case isFull && node.DiskFull:
+		r.warn("free disk space there: the node then gets its slots back",
+			"the disk of node %s is nearly full (%q): its slots move to other nodes, and writes may be rejected (507) until then", node.ID, node.Store.Full)
+	case isFull:
+		r.fail(fmt.Sprintf("free disk space there, or add a node: the slots of %s move when other nodes have room for them", node.ID),
+			"the disk of node %s is nearly full (%q): writes to its slots may be rejected (507)", node.ID, node.Store.Full)
+	case node.DiskFull:
+		r.warn(fmt.Sprintf("free more disk space there, or stead nodes undrain %s", node.ID),
+			"node %s was drained because its disk was nearly full, and gets slots again when it has room for its share", node.ID)
+	}
+}

@@ -1,0 +1,56 @@
+package controlplane
+
+import (
+	"context"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/controlplane/planner"
+)
+
+// storesInterval is the time between two looks at what the nodes say about their stores.
+const storesInterval = time.Second
+
+// StoreOf is what a node reported last about its data directory and its disks, nil if it reports nothing.
+func (m *Member) StoreOf(node *fsm.Node) (reported *api.StoreReport) {
+	m.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
+		if store := nodes.StoreOf(node.Registration.ID, node.Session); store != nil {
+			reported = &store.StoreReport
+		}
+	})
+	return reported
+}
+
+// relieveStores has other nodes take the places of nodes whose stores are damaged, or whose disks are nearly full.
+func (l *leader) relieveStores(ctx context.Context, now time.Time) {
+	state := l.State()
+	if now.Sub(l.storesSeen) < storesInterval || !state.HandsOver() {
+		return
+	}
+	l.storesSeen = now
+	disks := make(map[api.NodeID]planner.Disk)
+	var damaged []fsm.MarkOut
+	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
+		for _, node := range state.Nodes() {
+			switch store := nodes.StoreOf(node.Registration.ID, node.Session); {
+			case store == nil:
+			case store.Damaged != "":
+				if node.Status == api.NodeDown && !node.Out && !node.Draining { // it will not return with its state
+					damaged = append(damaged, fsm.MarkOut{Node: node.Registration.ID, Session: node.Session})
+				}
+			case store.IsFresh(now):
+				disks[node.Registration.ID] = planner.Disk{IsFull: store.Full != "", Since: store.Since, Room: store.Room, Used: store.Used}
+			}
+		}
+	})
+	for _, out := range damaged[:min(len(damaged), markedOutMax)] {
+		l.logger.Warn("the data directory of a node is damaged; other nodes take its places", "node", out.Node)
+		l.proposeTask(ctx, out)
+	}
+	if drain, found := planner.ForFullDisks(state, disks, now); found {
+		l.logger.Warn("slots move to where disks have room", "node", drain.Node, "drained", drain.On)
+		l.proposeTask(ctx, drain)
+	}
+}

@@ -1,0 +1,141 @@
+package nodesvc
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/checker"
+	"github.com/stead-io/stead/nodesvc/replication"
+)
+
+// The default of Config.CheckEvery, and its limits unless it is 0.
+const (
+	CheckEveryDefault = 7 * 24 * time.Hour
+	checkEveryMin     = time.Second
+	checkEveryMax     = 366 * 24 * time.Hour
+)
+
+const (
+	checkName = "check.json" // in the directory of the log: how far the background check is
+	partsMax  = 1 << 16      // into which an operator's check divides the files
+)
+
+// Verifier is a [Service] that can find out whether its files still have the bytes that it has written:
+//
+//	type Verifier interface {
+//		// VerifyFiles reads a part of the files from the disk. The parts from 0 to parts-1 cover all files. It calls pace before it
+//		// reads so many bytes, and ends with the error of pace.
+//		VerifyFiles(ctx context.Context, part, parts int, pace func(bytes int) error) error
+//	}
+//
+// The background check and stead slots check call it. An error that wraps [ErrDamaged] stops the node. Without it, the node only
+// reads the snapshots of the slots, and compares them with those of the other replicas.
+type Verifier = replication.Verifier
+
+// checkedEngine is an engine that can be checked. *replication.Engine implements it.
+type checkedEngine interface {
+	checker.Engine
+	Differing() []api.Slot
+	Size() uint64
+}
+
+// nodeChecks are the checks of a node's files and replicas.
+type nodeChecks struct {
+	*checker.Checker
+	engine checkedEngine
+}
+
+// openChecks returns nil if the engine cannot be checked.
+func (n *Node) openChecks(r *replicator, layout storeLayout) *nodeChecks {
+	slots, ok := r.engine.(checkedEngine)
+	if !ok {
+		return nil
+	}
+	return &nodeChecks{engine: slots, Checker: checker.New(checker.Config{
+		Engine: slots, Slots: 1 << layout.SlotBits, Every: n.config.CheckEvery, Compares: r.state == api.StateManaged,
+		Path: n.dir.besideLog(checkName), Logger: n.logger,
+	})}
+}
+
+// startChecks starts the background check. If the last process has found damage, it reads all files first.
+func (n *Node) startChecks(ctx context.Context, checks *nodeChecks) error {
+	if checks == nil {
+		return nil
+	}
+	if err := n.verifyAfterDamage(ctx, checks.engine); err != nil {
+		return err
+	}
+	n.running.Go(func() { checks.Run(ctx, func() bool { return n.membership.current.Load() != nil }) })
+	return nil
+}
+
+// checkHandler returns a handler for an operator's check. The check may take as long as it needs, but ends when the node leaves.
+func (n *Node) checkHandler(check func(context.Context, *nodeChecks, *http.Request) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		opened := n.replicator.Load()
+		if opened == nil || opened.checks == nil {
+			n.notOpenYet().WriteTo(w)
+			return
+		}
+		limits := http.NewResponseController(w)
+		_, _ = limits.SetReadDeadline(time.Time{}), limits.SetWriteDeadline(time.Time{}) // the server of a test may not support them
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		go func() {
+			select {
+			case <-n.draining:
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+		result, err := check(ctx, opened.checks, r)
+		if w = (&stallWriter{ResponseWriter: w, limits: limits}); err != nil {
+			problemOf(err).WriteTo(w)
+			return
+		}
+		writeJSON(w, result)
+	}
+}
+
+// checkFiles serves POST /.stead/check.
+func (n *Node) checkFiles(ctx context.Context, checks *nodeChecks, r *http.Request) (any, error) {
+	part, parts := 0, 1
+	if query := r.URL.Query(); query.Has("part") || query.Has("parts") {
+		parts, _ = strconv.Atoi(query.Get("parts")) // 0 is refused
+		var err error
+		if part, err = strconv.Atoi(query.Get("part")); err != nil || part < 0 || part >= parts || parts > partsMax {
+			return nil, api.NewProblem(api.CodeInvalid, "parts is 1 to %d, and part is 0 to parts-1", partsMax).InField("part")
+		}
+	}
+	err := checks.engine.VerifyFiles(ctx, part, parts, replication.Urgent)
+	if damage := n.damage(); damage != nil {
+		return api.FilesCheck{Damaged: damage.Error()}, nil
+	}
+	return api.FilesCheck{}, err
+}
+
+// checkSlot serves POST /.stead/slots/{slot}/compare.
+func (n *Node) checkSlot(ctx context.Context, checks *nodeChecks, r *http.Request) (any, error) {
+	view := n.View()
+	if view == nil {
+		return nil, noRing()
+	}
+	slot, err := strconv.ParseUint(r.PathValue("slot"), 10, 32)
+	if err != nil || slot >= uint64(view.Table.Bits.Slots()) {
+		return nil, api.NewProblem(api.CodeInvalid, "slots are numbered from 0 to %d", view.Table.Bits.Slots()-1).InField("slot")
+	}
+	keep := api.NodeID(r.URL.Query().Get("keep"))
+	if r.URL.Query().Has("keep") {
+		if err := keep.Validate(); err != nil {
+			return nil, api.NewProblem(api.CodeInvalid, "%v", err).InField("keep")
+		}
+	}
+	result, err := checks.Compare(ctx, api.Slot(slot), keep, replication.Urgent)
+	if keep != "" && result.Outcome == api.CheckRepairing {
+		n.logger.Warn("an operator has chosen the replica to keep", "slot", slot, "keep", keep, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
+	}
+	return result, err
+}

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package scrub
+
+import "github.com/cockroachdb/pebble/v2/vfs"
+
+// dropCache does nothing: reads may get what the kernel has cached.
+func dropCache(vfs.File) {}

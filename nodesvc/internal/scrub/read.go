@@ -1,0 +1,81 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2/objstorage"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/sstable/blob"
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+	"github.com/cockroachdb/pebble/v2/sstable/colblk"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// pacedFile calls pace before each read.
+type pacedFile struct {
+	vfs.File
+	pace func(bytes int) error
+}
+
+// ReadAt implements io.ReaderAt.
+func (f pacedFile) ReadAt(data []byte, offset int64) (int, error) {
+	if err := f.pace(len(data)); err != nil {
+		return 0, err
+	}
+	return f.File.ReadAt(data, offset)
+}
+
+// read reads every block of a file. Pebble's readers verify the checksums.
+func (d *Database) read(ctx context.Context, path, suffix string, pace func(int) error) error {
+	opened, err := d.fs.Open(path)
+	if err != nil {
+		return err
+	}
+	dropCache(opened)
+	readable, err := sstable.NewSimpleReadable(pacedFile{opened, pace})
+	if err != nil {
+		return errors.Join(err, opened.Close())
+	}
+	if suffix == blobSuffix {
+		return readBlobs(ctx, readable)
+	}
+	table, err := sstable.NewReader(ctx, readable, d.reading)
+	if err != nil {
+		_ = readable.Close()
+		return err
+	}
+	defer table.Close()
+	return table.ValidateBlockChecksums()
+}
+
+// The layout of the index of a file of large values, as Pebble's package blob describes it. Pebble exports no way to list the blocks.
+const (
+	indexHeaderSize = 4
+	offsetsColumn   = 1
+)
+
+func readBlobs(ctx context.Context, readable objstorage.Readable) error {
+	defer readable.Close()
+	blobs, err := blob.NewFileReader(ctx, readable, blob.FileReaderOptions{})
+	if err != nil {
+		return err
+	}
+	index, err := blobs.ReadIndexBlock(ctx, block.NoReadEnv, nil)
+	if err != nil {
+		return err
+	}
+	defer index.Release()
+	var columns colblk.BlockDecoder
+	columns.Init(index.BlockData(), indexHeaderSize)
+	offsets := colblk.DecodeColumn(&columns, offsetsColumn, columns.Rows()+1, colblk.DataTypeUint, colblk.DecodeUnsafeUints)
+	for i := range columns.Rows() {
+		from, to := offsets.At(i), offsets.At(i+1)
+		values, err := blobs.ReadValueBlock(ctx, block.NoReadEnv, nil, block.Handle{Offset: from, Length: to - from - block.TrailerLen})
+		if err != nil {
+			return err
+		}
+		values.Release()
+	}
+	return nil
+}

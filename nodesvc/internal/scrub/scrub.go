@@ -1,0 +1,140 @@
+// Package scrub finds damage in the files of a Pebble database: it reads them, past every cache, and verifies their checksums. It also
+// recognizes the errors by which Pebble and the system report damage.
+//
+// It changes no data, and does not decide what becomes of a damaged database. Its invariant: an error wraps sticky.ErrDamaged only if
+// a file that the database uses does not have the bytes that were written to it.
+package scrub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/stead-io/stead/nodesvc/sticky"
+)
+
+// ReadError adds sticky.ErrDamaged to the error of a read, if it says that a file has other bytes than were written, or that the disk
+// has lost them. File systems with checksums report damage as EIO or EBADMSG.
+func ReadError(err error) error {
+	isDamage := pebble.IsCorruptionError(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG)
+	if !isDamage || errors.Is(err, sticky.ErrDamaged) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", sticky.ErrDamaged, err)
+}
+
+// Listener returns a listener that sets failure when Pebble finds damage, or fails in the background. name names the database in errors.
+func Listener(failure *sticky.Error, name string) *pebble.EventListener {
+	return &pebble.EventListener{
+		BackgroundError: func(err error) { failure.Set(fmt.Errorf("cannot write %s: %w", name, err)) },
+		DataCorruption:  func(info pebble.DataCorruptionInfo) { failure.Set(damaged(info.Path, info.Details)) },
+	}
+}
+
+func damaged(path string, cause error) error {
+	return fmt.Errorf("%w: %s: %w", sticky.ErrDamaged, path, cause)
+}
+
+// Database is an open Pebble database.
+type Database struct {
+	db      *pebble.DB
+	fs      vfs.FS
+	dir     string
+	reading sstable.ReaderOptions
+	failure *sticky.Error
+}
+
+// New returns the database that was opened in dir with these options. Verify sets failure if it finds damage.
+func New(db *pebble.DB, dir string, options *pebble.Options, failure *sticky.Error) *Database {
+	options = options.Clone()
+	options.EnsureDefaults()
+	return &Database{db: db, fs: options.FS, dir: dir, reading: options.MakeReaderOptions(), failure: failure}
+}
+
+// file is a table, or a file of large values.
+type file struct {
+	number uint64
+	suffix string
+}
+
+const (
+	tableSuffix = ".sst"
+	blobSuffix  = ".blob"
+)
+
+// Verify reads the files whose number modulo parts is part. A file keeps its number, so the parts from 0 to parts-1 cover every file that
+// exists during all of the calls. Before each read, Verify calls pace with the number of bytes, and ends with its error.
+//
+// After the last part, the database writes what it has in memory to a table. Then it no longer needs its write-ahead log, in which damage
+// cannot be told from a write in progress. That comes last because a compaction may follow, which would hide damage of cached blocks.
+func (d *Database) Verify(ctx context.Context, part, parts int, pace func(bytes int) error) error {
+	if err := d.failure.Err(); err != nil {
+		return err
+	}
+	files, err := d.files()
+	for _, f := range files {
+		if err == nil && f.number%uint64(parts) == uint64(part) {
+			err = d.verify(ctx, f, pace)
+		}
+	}
+	if errors.Is(err, sticky.ErrDamaged) {
+		d.failure.Set(err)
+	}
+	if err != nil || part < parts-1 {
+		return err
+	}
+	return d.flush(ctx)
+}
+
+func (d *Database) flush(ctx context.Context) error {
+	flushed, err := d.db.AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+		return nil
+	case <-d.failure.Failed():
+		return d.failure.Err()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// files lists the files that the database uses. Those that it is still writing are not among them.
+func (d *Database) files() (files []file, err error) {
+	levels, err := d.db.SSTables()
+	for _, table := range slices.Concat(levels...) {
+		files = append(files, file{uint64(table.BackingSSTNum), tableSuffix})
+	}
+	for blob := range d.db.DebugCurrentVersion().BlobFiles.All() {
+		files = append(files, file{uint64(blob.Physical.FileNum), blobSuffix})
+	}
+	return files, err
+}
+
+func (d *Database) verify(ctx context.Context, f file, pace func(int) error) error {
+	path := d.fs.PathJoin(d.dir, fmt.Sprintf("%06d%s", f.number, f.suffix))
+	err := d.read(ctx, path, f.suffix, pace)
+	switch {
+	case err == nil || !d.uses(f): // a compaction may have deleted it
+		return nil
+	case errors.Is(ReadError(err), sticky.ErrDamaged) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF):
+		return damaged(path, err)
+	default:
+		return fmt.Errorf("cannot read %s: %w", path, err)
+	}
+}
+
+func (d *Database) uses(f file) bool {
+	files, _ := d.files()
+	return slices.Contains(files, f)
+}

@@ -1,0 +1,55 @@
+package replication
+
+import (
+	"errors"
+
+	"github.com/stead-io/stead/api"
+)
+
+// A primary yields its slot to a follower although it is the wanted one, if it has no room for writes or its state is unsound.
+
+var errUnsound = errors.New("the primary's state differs from that of the sound replicas")
+
+// hasNoRoom reports whether a disk of the node or of its service is nearly full.
+func (e *Engine) hasNoRoom() bool { return e.disk.isFull() || e.disk.serviceFull.Load() }
+
+// yieldTo returns the replica that is to serve the slot instead of this store. found is false if there is none, or no reason.
+func (p *primary) yieldTo() (successor api.Replica, found bool) {
+	isUnsound := p.slot.check.isUnsound
+	if !isUnsound && !p.engine.hasNoRoom() || len(p.pending) > 0 || p.engine.options.WithoutLog {
+		return successor, false
+	}
+	successor, found = p.pickSuccessor()
+	return successor, found && (isUnsound || p.replicas.isReady(successor))
+}
+
+// reportRoom tells the primary if it has changed whether this store has room.
+func (f *follower) reportRoom() {
+	if now := f.engine.hasNoRoom() && !f.engine.options.WithoutLog; now != f.noRoom {
+		f.noRoom = now
+		f.engine.send(f.following.Node, NoRoom{SlotEpoch: f.slotEpoch(), Full: now})
+	}
+}
+
+// onNoRoom handles the report of a replica.
+func (p *primary) onNoRoom(from api.Replica, m NoRoom) {
+	if r := p.replicas[from]; r != nil {
+		r.noRoom = m.Full
+		p.engine.scheduleReconcile(p.slot)
+	}
+}
+
+// lacksRoom reports whether a replica has said that it has no room.
+func (rs replicas) lacksRoom(replica api.Replica) bool {
+	return rs[replica] != nil && rs[replica].noRoom
+}
+
+// Size returns about how many bytes other nodes would have to store of this store's slots.
+func (e *Engine) Size() (bytes uint64) {
+	e.forEachSlot(func(s *slot) {
+		if _, holds := s.holding(); holds {
+			bytes += s.size()
+		}
+	})
+	return bytes
+}

@@ -1,0 +1,122 @@
+package slotstore
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stead-io/stead/nodesvc/sticky"
+)
+
+// openFilled returns a store on disk with tables and files of large values, written in each way that a store has, and its directory.
+func openFilled(t *testing.T) (*Store, string) {
+	t.Helper()
+	config := testConfig(nil)
+	config.Memory, config.Dir = false, t.TempDir()
+	s, err := Open(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = s.Close(), s.CloseFailed() })
+	random := rand.NewChaCha8([32]byte{})
+	for i, size := range []int{3 << 20, 100, 3000, 3000, 3000, 20_000, 70_000, 70_000} {
+		value := make([]byte, size)
+		_, _ = random.Read(value)
+		mustPut(t, s, 7, fmt.Sprint(i), value)
+	}
+	if err := verify(t, s, 1); err != nil {
+		t.Fatal(err)
+	}
+	return s, config.Dir
+}
+
+func verify(t *testing.T, s *Store, parts int) (err error) {
+	for part := 0; part < parts && err == nil; part++ {
+		err = s.VerifyFiles(t.Context(), part, parts, func(int) error { return nil })
+	}
+	return err
+}
+
+// damageAll changes every file with a suffix.
+func damageAll(t *testing.T, dir, suffix string, damage func([]byte) []byte) {
+	t.Helper()
+	paths, _ := filepath.Glob(filepath.Join(dir, "*"+suffix))
+	if len(paths) == 0 {
+		t.Fatalf("there is no %s file", suffix)
+	}
+	for _, path := range paths {
+		content, err := os.ReadFile(path)
+		if content = damage(content); err == nil && content == nil {
+			err = os.Remove(path)
+		} else if err == nil {
+			err = os.WriteFile(path, content, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func flipAt(share float64) func([]byte) []byte {
+	return func(content []byte) []byte {
+		content[int(share*float64(len(content)-1))] ^= 0x10
+		return content
+	}
+}
+
+// TestVerifyFiles: damage is found although the cache has the sound bytes, and fails the store.
+func TestVerifyFiles(t *testing.T) {
+	f := func(name string, damage func([]byte) []byte) {
+		t.Helper()
+		for _, suffix := range []string{".sst", ".blob"} {
+			s, dir := openFilled(t)
+			stateOf(t, s, 7)
+			damageAll(t, dir, suffix, damage)
+			if err := verify(t, s, 5); !errors.Is(err, sticky.ErrDamaged) || !strings.Contains(err.Error(), suffix) || !errors.Is(s.Err(), sticky.ErrDamaged) {
+				t.Errorf("%s of %s: %v; the store has %v", name, suffix, err, s.Err())
+			}
+		}
+	}
+	f("a bit at the start", flipAt(0))
+	f("a bit in the middle", flipAt(0.6))
+	f("a bit at the end", flipAt(1))
+	f("the end is cut off", func(content []byte) []byte { return content[:len(content)/2] })
+	f("the loss", func([]byte) []byte { return nil })
+}
+
+// TestVerifyEndsWithPace: a check that is broken off has found no damage.
+func TestVerifyEndsWithPace(t *testing.T) {
+	s, _ := openFilled(t)
+	errEnough := errors.New("enough")
+	for _, limit := range []int{0, 1 << 10, 3 << 20} {
+		err := s.VerifyFiles(t.Context(), 0, 1, func(bytes int) error {
+			if limit -= bytes; limit < 0 {
+				return errEnough
+			}
+			return nil
+		})
+		if !errors.Is(err, errEnough) || s.Err() != nil {
+			t.Errorf("got %v; the store has %v", err, s.Err())
+		}
+	}
+}
+
+// TestReadFindsDamage: the error of a read says that a file is damaged, and so does that of the store.
+func TestReadFindsDamage(t *testing.T) {
+	s, dir := openFilled(t)
+	damageAll(t, dir, ".blob", flipAt(0.6))
+	if err := s.Snapshot(7, &strings.Builder{}); !errors.Is(err, sticky.ErrDamaged) || !errors.Is(s.Err(), sticky.ErrDamaged) {
+		t.Errorf("got %v; the store has %v", err, s.Err())
+	}
+	for cause, want := range map[error]bool{syscall.EIO: true, syscall.EMFILE: false} {
+		s, _ := openFilled(t)
+		if err := s.failRead(cause); errors.Is(err, sticky.ErrDamaged) != want {
+			t.Errorf("%v: got %v", cause, err)
+		}
+	}
+}

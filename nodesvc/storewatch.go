@@ -1,0 +1,130 @@
+package nodesvc
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"math"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+)
+
+const (
+	storeInterval = time.Second     // how often the node looks at its disks
+	storeRepeat   = 2 * time.Second // how often heartbeats say what it has found, unless that has changed in a way that matters
+
+	// The node adds up the sizes of its slots after sizePause, plus sizePauseFactor times as long as that has last taken.
+	sizePause       = 5 * time.Second
+	sizePauseFactor = 1000
+)
+
+// storeReport has what heartbeats say about the data directory and the disks.
+type storeReport struct {
+	latest atomic.Pointer[api.StoreReport] // nil: they say nothing
+
+	sent   api.StoreReport
+	sentAt time.Time
+}
+
+// next returns the report for a heartbeat, or nil if a recent heartbeat had nearly the same one.
+func (r *storeReport) next(now time.Time) *api.StoreReport {
+	report := r.latest.Load()
+	if report == nil || report.Full == r.sent.Full && report.DifferingCount == r.sent.DifferingCount && now.Sub(r.sentAt) < storeRepeat {
+		return nil
+	}
+	r.sent, r.sentAt = *report, now
+	return report
+}
+
+// watchStore keeps the report for heartbeats current, and fails the node when one of its parts has found damage. A disk that hangs
+// delays only this goroutine.
+func (n *Node) watchStore(ctx context.Context, checks *nodeChecks) {
+	ticker := time.NewTicker(storeInterval)
+	defer ticker.Stop()
+	var last api.StoreReport
+	var sizeDue time.Time
+	for ctx.Err() == nil {
+		if damage := n.damage(); damage != nil {
+			n.fail(damage)
+			return
+		}
+		report, now := api.StoreReport{Used: last.Used, Differing: checks.engine.Differing()}, time.Now()
+		report.DifferingCount = len(report.Differing)
+		report.CheckEvery, report.CheckBehind = api.Duration(n.config.CheckEvery), api.Duration(checks.Behind(now))
+		report.Room, report.Full = n.room()
+		if report.Full != last.Full {
+			n.logRoom(report.Full)
+		}
+		if report.Full != last.Full || now.After(sizeDue) {
+			began := time.Now()
+			report.Used = n.usedSize(checks.engine)
+			sizeDue = now.Add(sizePause + min(sizePauseFactor*time.Since(began), time.Hour))
+		}
+		last, report = report, report.Limited()
+		n.membership.store.latest.Store(&report)
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (n *Node) logRoom(full string) {
+	if full == "" {
+		n.logger.Info("the disks have room again")
+		return
+	}
+	n.logger.Error("a disk is nearly full; other replicas serve the slots if they can, and writes may get 507", "dir", full)
+}
+
+// room returns how many bytes the node can store before a disk is nearly full, and a directory whose disk is.
+func (n *Node) room() (bytes uint64, full string) {
+	bytes = math.MaxUint64
+	for _, dir := range []string{n.config.ServiceDir, n.dir.path} {
+		left, isFull := roomIn(dir, n.config.DiskReserve)
+		if bytes = min(bytes, left); isFull {
+			full = dir
+		}
+	}
+	return bytes, full
+}
+
+// isServiceFull reports whether the disk of the service is nearly full.
+func (n *Node) isServiceFull() bool {
+	_, isFull := roomIn(n.config.ServiceDir, n.config.DiskReserve)
+	return isFull
+}
+
+// roomIn returns how many bytes the disk of a directory has free besides its reserve. The directory need not exist yet. If there is no
+// disk to measure, the room has no limit.
+func roomIn(dir string, configured uint64) (bytes uint64, isFull bool) {
+	if dir == "" {
+		return math.MaxUint64, false
+	}
+	free, size, err := durable.DiskSpace(dir)
+	if parent := filepath.Dir(dir); errors.Is(err, fs.ErrNotExist) && parent != dir {
+		return roomIn(parent, configured)
+	}
+	if err != nil || size == 0 {
+		return math.MaxUint64, false
+	}
+	kept := reserveOf(configured, size)
+	return free - min(free, kept), free < kept
+}
+
+// usedSize returns about how many bytes the node's slots take. It assumes that a service with files of its own needs as much as the
+// store: it may have too many files to list them.
+func (n *Node) usedSize(slots checkedEngine) (bytes uint64) {
+	if n.dir.path == "" {
+		return 0
+	}
+	bytes = slots.Size()
+	if n.config.ServiceDir != "" {
+		bytes *= 2
+	}
+	return bytes
+}

@@ -1,0 +1,110 @@
+//go:build chaos
+
+package chaos
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+
+	"github.com/stead-io/stead/api"
+)
+
+// flip is a bit of a file that was inverted.
+type flip struct {
+	path string
+	at   int64
+	bit  byte
+}
+
+// flipBytes damages files of a running node. The node must find that out, by a request or by its check, and end with 78. Its supervisor
+// restarts it for a while. Then the files get their bytes back, so that the run loses nothing even if a slot had no other replica.
+func (n *nemesis) flipBytes(ctx context.Context, s Fault) error {
+	random := rand.New(rand.NewPCG(uint64(s.Length), 0))
+	exits := func() int { return n.counts.snapshot().Exits[s.Victim+" exit status 78"] }
+	var flips []flip
+	var failure error
+	before := exits()
+	err := await(ctx, s.Victim+" to end because of its damaged files", func(ctx context.Context) bool {
+		if exits() == before && n.cluster.checkFiles(ctx, s.Victim) { // nothing is damaged yet, or the files were deleted in time
+			var more []flip
+			more, failure = flipSome(n.cluster.path(s.Victim), random)
+			flips = append(flips, more...)
+		}
+		return exits() > before || failure != nil
+	})
+	if err = errors.Join(err, failure); err != nil {
+		return err
+	}
+	sleep(ctx, s.Length/2)
+	process := n.cluster.processes[s.Victim]
+	process.Kill()
+	for _, f := range flips {
+		if err := f.invert(); err != nil {
+			return err
+		}
+	}
+	process.Start()
+	return n.cluster.awaitReady(ctx, s.Victim)
+}
+
+// checkFiles has a node write what it has in memory to files, and read all of them. It reports whether the node has called them sound.
+func (l *Cluster) checkFiles(ctx context.Context, node string) (isSound bool) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+l.at(node, nodePort)+"/.stead/check", nil)
+	if err != nil {
+		return false
+	}
+	request.Header.Set(api.HeaderActor, "chaos")
+	response, err := l.probe.Transport.RoundTrip(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	var found api.FilesCheck
+	return response.StatusCode == http.StatusOK && json.NewDecoder(response.Body).Decode(&found) == nil && found.Damaged == ""
+}
+
+// flipSome inverts a bit in some tables and files of large values of a data directory: of the store, the log or the alarms.
+func flipSome(dir string, random *rand.Rand) (flips []flip, err error) {
+	const filesMax = 3
+	var paths []string
+	for _, pattern := range []string{"*/*.sst", "*/*.blob", "log/*/*.sst", "log/*/*.blob"} {
+		found, _ := filepath.Glob(filepath.Join(dir, pattern)) // the patterns are valid
+		paths = append(paths, found...)
+	}
+	for _, i := range random.Perm(len(paths))[:min(len(paths), filesMax)] {
+		if info, err := os.Stat(paths[i]); err == nil && info.Size() > 0 {
+			f := flip{path: paths[i], at: random.Int64N(info.Size()), bit: 1 << random.IntN(8)}
+			if err := f.invert(); err != nil {
+				return flips, err
+			}
+			flips = append(flips, f)
+		}
+	}
+	return flips, nil
+}
+
+// invert inverts the bit, unless the node has deleted the file.
+func (f flip) invert() error {
+	file, err := os.OpenFile(f.path, os.O_RDWR, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("cannot flip a bit: %w", err)
+	}
+	var value [1]byte
+	if _, err = file.ReadAt(value[:], f.at); err == nil {
+		value[0] ^= f.bit
+		_, err = file.WriteAt(value[:], f.at)
+	}
+	return errors.Join(err, file.Close())
+}
