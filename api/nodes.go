@@ -239,6 +239,8 @@ type RegisterResponse struct {
 	Cursor SlotCursor `json:"cursor"`
 	Level  int        `json:"level,omitempty"` // of the cluster; earlier versions leave it out
 	Mark   uint64     `json:"mark,omitempty"`  // the highest that the store has reported; it continues above it
+	// Restrictions are the keys that are suspended or suspects, if there have ever been any.
+	Restrictions *Restrictions `json:"restrictions,omitempty"`
 }
 
 // Node is a registered node.
@@ -296,6 +298,8 @@ type Beat struct {
 	Unhealthy string `json:"unhealthy,omitempty"`
 	// Moves is the progress of slots that leave the node.
 	Moves *Moves `json:"moves,omitempty"`
+	// Restrictions is the revision of the suspended keys and suspects that the node has: 0 at first. Without it, the node gets none.
+	Restrictions *uint64 `json:"restrictions,omitempty"`
 	// Links is about the connections with other nodes.
 	Links *Links `json:"links,omitempty"`
 	// Alarms is about the alarms of the node's slots. Beats have it every few seconds.
@@ -341,6 +345,8 @@ type BeatResponse struct {
 	Version Version    `json:"version"`
 	Status  NodeStatus `json:"status"`
 	Level   int        `json:"level,omitempty"` // of the cluster; earlier versions leave it out
+	// Restrictions are the keys that are suspended or suspects, if the beat has named another revision of them.
+	Restrictions *Restrictions `json:"restrictions,omitempty"`
 }
 
 // NodePatch is the body of PATCH /v1/nodes/{id}.

@@ -98,6 +98,7 @@ const (
 	CodeWriteUndone        Code = "write_undone"
 	CodeStateUnusable      Code = "state_unusable"
 	CodeTooManyAlarms      Code = "too_many_alarms"
+	CodeKeySuspended       Code = "key_suspended"
 )
 
 // CodeInfo describes a [Code].
@@ -164,6 +165,7 @@ var Codes = map[Code]CodeInfo{
 	CodeStateUnusable:  {500, false, "the service keeps its state in a way that cannot be replicated; detail says what to change"},
 
 	CodeTooManyAlarms: {409, false, "the key has as many alarms as it can have"},
+	CodeKeySuspended:  {503, true, "the key is suspended on all nodes, because the service failed during a request for it; the request was not sent"},
 
 	CodeNoKey:              {400, false, "the request has no sharding key"},
 	CodeBadKey:             {400, false, "the sharding key is repeated, malformed, or not 1 to 1024 bytes long"},

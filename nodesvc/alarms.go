@@ -40,6 +40,7 @@ func (n *Node) openAlarms(layout storeLayout) (*nodeAlarms, error) {
 func (n *Node) newAlarmRunner(r *replicator) *alarms.Runner {
 	return alarms.NewRunner(alarms.RunnerConfig{
 		Store: r.alarms.store, Engine: r.engine, Send: n.sendAlarm, IsQueued: n.alarmsQueued.Load, Logger: n.logger,
+		IsSuspended: func(key []byte) bool { return n.CheckSuspended(key) != nil },
 	})
 }
 

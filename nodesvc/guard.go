@@ -141,6 +141,12 @@ func (n *Node) admit(w http.ResponseWriter, r *http.Request, next http.Handler, 
 		n.refuse(w, r, api.NewProblem(api.CodeExpired, "the request arrived after its deadline"))
 		return
 	}
+	// The service gets no request below InternalPrefix, so the alarms of a suspended key can be read and deleted.
+	if problem := n.CheckSuspended(route.Key); problem != nil && !strings.HasPrefix(r.URL.Path, InternalPrefix) {
+		w.Header().Set(api.HeaderEpoch, formatEpoch(status.Epoch))
+		n.refuse(w, r, problem)
+		return
+	}
 	route.Epoch = status.Epoch
 	direct := n.directTransferOf(r)
 	if direct != nil && direct.isUpload() && direct.redirectUpload(w, status.Epoch) {

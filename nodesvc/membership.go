@@ -35,6 +35,7 @@ type membership struct {
 	unhealthy    func(time.Time) string // why the node must not count as alive; "" if it may
 	accepted     func()                 // is called after each registration, before the session begins
 	lost         *lostPeers
+	restrictions *restrictions
 	stats        *counters
 	logger       *slog.Logger
 
@@ -136,6 +137,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	beat.Files = m.files.next(time.Now())
 	beat.Mark = m.marks.next(m.mark())
 	beat.Store = m.store.next(time.Now())
+	beat.Restrictions = m.restrictions.revision()
 	if reason := m.unhealthy(time.Now()); reason != "" {
 		beat.Unhealthy = api.Truncate(reason)
 	}
@@ -147,6 +149,9 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 		return err
 	}
 	m.level.Store(int64(response.Level))
+	if m.restrictions.replace(response.Restrictions, m.logger) {
+		m.wake() // the control plane waits until a heartbeat names the new revision
+	}
 	m.stats.beats.Add(1)
 	if beat.Unhealthy != "" {
 		return fmt.Errorf("the node is unhealthy: %s", beat.Unhealthy)

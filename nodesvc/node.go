@@ -41,6 +41,8 @@ type Node struct {
 	stats       counters
 	clock       requestClock
 
+	restrictions restrictions
+
 	parking         parking
 	replicator      atomic.Pointer[replicator]   // nil until opened; always nil without a Service
 	replicatorReady chan struct{}                // closed once replicator is set
@@ -171,6 +173,7 @@ func (n *Node) newMembership() *membership {
 		unhealthy:    n.unhealthyReason,
 		accepted:     n.recordKind,
 		lost:         newLostPeers(),
+		restrictions: &n.restrictions,
 		alarms:       alarmsReport{read: n.reportAlarms},
 		files:        filesReport{read: n.config.Files},
 		stats:        &n.stats,

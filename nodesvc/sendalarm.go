@@ -72,7 +72,7 @@ func (c *requestContext) isOwnRefusal(problem api.Problem) bool {
 		return false
 	}
 	switch problem.Code {
-	case api.CodeServiceUnhealthy, api.CodeWriteUndone, api.CodeNotConfirmed: // the state of the slot does not show these
+	case api.CodeServiceUnhealthy, api.CodeWriteUndone, api.CodeNotConfirmed, api.CodeKeySuspended: // the state of the slot does not show these
 		return true
 	default:
 		return c.misdirected.Load() != nil || !c.node.replicator.Load().engine.MaySendAlarms(c.route.Slot)

@@ -50,6 +50,8 @@ var Exceptions = map[string]Rule{
 	"POST /v1/peers":             {Self: transport.RoleMember},
 
 	"POST /v1/proxies/{id}/addresses": {Self: transport.RoleProxy}, // operators could take an address from its holder
+
+	"POST /v1/nodes/{id}/suspects": {Roles: operators, Self: transport.RoleNode},
 }
 
 // BetweenMembers are the requests that members send to each other. Members have no tokens, so without certificates these requests

@@ -63,6 +63,7 @@ var checks = []check{
 	{"proxies", checkProxies},
 	{"traffic", checkTraffic},
 	{"files", checkFiles},
+	{"keys", checkKeys},
 	{"key-alarms", checkKeyAlarms},
 	{"alarms", checkAlarms},
 	{"old-disks", checkOlderDisks},

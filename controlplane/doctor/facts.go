@@ -23,6 +23,8 @@ type Facts struct {
 	Builds    []Build // of proxies; those of members are in Members
 	Changes   []api.Change
 	Ports     []Port
+	// Restrictions are the keys that are suspended or suspects.
+	Restrictions *api.Restrictions
 	// NodesFull reports for each node whether its disk is nearly full. It lacks nodes that do not export this.
 	NodesFull map[api.NodeID]bool
 	// WrongNodes says for each node whose address another node uses which one that is.

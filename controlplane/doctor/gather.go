@@ -34,6 +34,7 @@ type Asker interface {
 	Proxies(context.Context) (api.ProxyList, error)
 	Traffic(ctx context.Context, window time.Duration) (api.Traffic, error)
 	Alarms(context.Context) (api.AlarmSummary, error)
+	Restrictions(context.Context) (api.Restrictions, error)
 	Changes(ctx context.Context, before api.ChangeID, limit int) (api.ChangeList, error)
 	Metrics(context.Context) ([]byte, error)
 	Close()
@@ -224,6 +225,9 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 			}
 			if changes, err := asker.Changes(ctx, 0, changesRead); facts.Changes == nil && err == nil {
 				facts.Changes = changes.Changes
+			}
+			if keys, err := asker.Restrictions(ctx); facts.Restrictions == nil && err == nil {
+				facts.Restrictions = &keys
 			}
 			if facts.Cluster.Leader == "" {
 				return nil // only a leader knows the proxies

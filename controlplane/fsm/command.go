@@ -48,6 +48,8 @@ var commands = [...]commandSpec{
 	27: spec[RecreateLost](DataLevel),
 	28: spec[SetKind](KindLevel),
 	29: spec[Marks](api.OlderDisksLevel),
+	30: spec[ReportSuspects](api.SuspectsLevel),
+	31: spec[ResumeKeys](api.SuspectsLevel),
 }
 
 // commandSpec describes a type of command.

@@ -70,6 +70,8 @@ func goldenCommands() map[byte]Command {
 		27: RecreateLost{},
 		28: SetKind{Kind: api.KindSQLiteMemory, Force: true},
 		29: Marks{[]NodeMark{{Node: "n1", Session: "1-3", Mark: 57}}},
+		30: ReportSuspects{Node: "n1", SuspectReport: api.SuspectReport{Failure: api.ServiceCrashed, Detail: "exit status 1", Keys: []string{"acme", "a%20b"}}},
+		31: ResumeKeys{api.KeyResume{Key: "acme"}},
 	}
 }
 

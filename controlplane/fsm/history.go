@@ -38,6 +38,8 @@ type Change struct {
 	ReplicasBefore int `json:",omitempty"`
 	// Overtaken is how many slots of a running change a later change took over before they arrived.
 	Overtaken int `json:",omitempty"`
+	// Key is the encoded key that the change is about. API leaves it out, because only operators may see it.
+	Key string `json:",omitempty"`
 
 	want wantTable // that the plan for this change led to; empty before
 }

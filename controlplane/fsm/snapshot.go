@@ -54,6 +54,7 @@ type snapshotDocument struct {
 	Kind             api.Kind          `json:"kind,omitempty"`
 	SlotsIndex       uint64            `json:"slots_index,omitempty"`
 	PlanIndex        uint64            `json:"plan_index,omitempty"`
+	Keys             keyRecords        `json:"keys,omitzero"`
 }
 
 // wantDocument is a want table. Chunks are indexes into the Chunks of the snapshot.
@@ -100,7 +101,7 @@ func (s *State) document() *snapshotDocument {
 		Level: s.Level, Clock: s.Clock, Settings: s.Settings, Members: s.Members, RequestedMembers: s.RequestedMembers,
 		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
 		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
-		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind,
+		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))

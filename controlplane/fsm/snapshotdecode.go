@@ -18,7 +18,7 @@ func (doc *snapshotDocument) state() (*State, error) {
 		Level: doc.Level, Clock: doc.Clock, Settings: doc.Settings, Members: doc.Members, RequestedMembers: doc.RequestedMembers,
 		lastID: doc.LastChange, pending: doc.Pending,
 		lastDropped: doc.Forgotten, deliveries: doc.Deliveries, removed: doc.Removed,
-		slotsIndex: doc.SlotsIndex, planIndex: doc.PlanIndex, kind: doc.Kind,
+		slotsIndex: doc.SlotsIndex, planIndex: doc.PlanIndex, kind: doc.Kind, keys: doc.Keys,
 	}
 	for _, result := range doc.Results {
 		if result == nil {

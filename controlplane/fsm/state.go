@@ -35,6 +35,7 @@ type State struct {
 	deliveries  []Delivery
 	removed     []Removed // the oldest first
 	kind        api.Kind  // that an operator has set; see Kinds
+	keys        keyRecords
 
 	versions sharedList[*versionRecord]
 	results  sharedList[*keyedResult] // the oldest first

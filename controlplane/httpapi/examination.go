@@ -117,6 +117,15 @@ func (m localMember) Alarms(context.Context) (api.AlarmSummary, error) {
 	return summary.WithoutDetails(), nil
 }
 
+// Restrictions has keys only if the cluster has no roles, because everyone who may read sees the findings.
+func (m localMember) Restrictions(context.Context) (api.Restrictions, error) {
+	list := m.server.control.State().Restrictions(time.Now())
+	if m.server.auth.disabled() {
+		return list, nil
+	}
+	return list.WithoutKeys(), nil
+}
+
 func (m localMember) Changes(_ context.Context, before api.ChangeID, limit int) (api.ChangeList, error) {
 	return m.server.changes(before, limit), nil
 }
@@ -177,6 +186,10 @@ func (m remoteMember) Traffic(context.Context, time.Duration) (api.Traffic, erro
 
 func (m remoteMember) Alarms(context.Context) (api.AlarmSummary, error) {
 	return api.AlarmSummary{}, errNotAsked
+}
+
+func (m remoteMember) Restrictions(context.Context) (api.Restrictions, error) {
+	return api.Restrictions{}, errNotAsked
 }
 
 func (m remoteMember) Changes(context.Context, api.ChangeID, int) (api.ChangeList, error) {

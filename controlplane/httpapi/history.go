@@ -64,7 +64,9 @@ func (s *Server) listChanges(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	return writeJSON(w, http.StatusOK, s.changes(api.ChangeID(before), limit))
+	list := s.changes(api.ChangeID(before), limit)
+	s.nameKeys(r, list.Changes)
+	return writeJSON(w, http.StatusOK, list)
 }
 
 func (s *Server) changes(before api.ChangeID, limit int) api.ChangeList {
@@ -90,9 +92,10 @@ func (s *Server) showChange(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	shown := s.showProgress(change.API())
-	shown.Want = change.Want()
-	return writeJSON(w, http.StatusOK, shown)
+	shown := []api.Change{s.showProgress(change.API())}
+	s.nameKeys(r, shown)
+	shown[0].Want = change.Want()
+	return writeJSON(w, http.StatusOK, shown[0])
 }
 
 func changeOf(r *http.Request) (api.ChangeID, *api.Problem) {

@@ -55,7 +55,8 @@ func (s *Server) registerNode(w http.ResponseWriter, r *http.Request) error {
 		Session: result.Node.Session, BeatEvery: beatEvery(asked),
 		Change: result.Change, Version: result.Version, Note: s.joinNote(result),
 		Report: asked.Reports && s.control.State().InRecovery(), Cursor: cursor, Level: s.control.State().Level,
-		Mark: result.Node.Mark,
+		Mark:         result.Node.Mark,
+		Restrictions: restrictionsFor(s.control.State(), 0),
 	})
 }
 
@@ -178,7 +179,7 @@ func (s *Server) beatNode(w http.ResponseWriter, r *http.Request) error {
 		})
 	}
 	state := s.control.State()
-	response := api.BeatResponse{Version: state.Version(), Level: state.Level}
+	response := api.BeatResponse{Version: state.Version(), Level: state.Level, Restrictions: s.informed.exchange(state, id, beat.Restrictions)}
 	if node := state.Node(id); node != nil {
 		response.Status = node.Status
 	}

@@ -64,6 +64,7 @@ type Server struct {
 	// outdatedTerm is a term whose leader is of a version without overviews.
 	outdatedTerm atomic.Uint64
 	recent       recentCluster
+	informed     informedNodes
 	// decoders has one element for each large body in memory.
 	decoders chan struct{}
 	// subscribers has one element for each event stream.
@@ -142,6 +143,10 @@ func (s *Server) routes() []route {
 		{"POST", "/v1/nodes/{id}/undrain", onLeader, s.undrainNode},
 		{"POST", "/v1/nodes/{id}/evict", onLeader, s.evictNode},
 		{"POST", "/v1/nodes/{id}/maintenance", onLeader, s.maintainNode},
+		{"POST", "/v1/nodes/{id}/suspects", onLeader, s.reportSuspects},
+
+		{"GET", "/v1/keys/suspended", onLeaderOrStale, s.listRestrictions},
+		{"POST", "/v1/keys/resume", onLeader, s.resumeKeys},
 
 		{"GET", "/v1/ring", anyMember, s.pollRing},
 		{"GET", "/v1/ring/versions", onLeaderOrStale, s.listVersions},

@@ -191,6 +191,9 @@ var gauges = []gauge{
 	single("stead_ring_skew_ratio", "Slots of a node, relative to its share by weight, for the node with the highest ratio. Without nodes that are down or draining.", func(r stateSample) float64 { return skew(r.state.Nodes(), r.slots) }),
 	single("stead_ring_changes_pending", "Changes that wait to be planned.", func(r stateSample) int { return len(r.state.Pending()) }),
 	single("stead_ring_changes_held", "Changes that the eviction governor holds until an operator decides.", func(r stateSample) int { return len(r.state.HeldChanges()) }),
+	single("stead_keys_suspended", "Keys that are suspended because a service has failed during their requests.", func(r stateSample) int {
+		return len(r.state.Restrictions(time.Now()).Of(api.KeySuspended))
+	}),
 	single("stead_nodes_draining", "Registered nodes that are draining.", func(r stateSample) int { return r.draining }),
 	single("stead_nodes_held", "Registered nodes that are down and keep their slots because of the eviction governor.", func(r stateSample) int { return r.held }),
 	single("stead_proxies_lag_versions", "Ring versions that the most outdated proxy lacks; only the leader knows.", stateSample.mostLag),

@@ -247,6 +247,13 @@ groups:
         annotations:
           summary: The service has failed all attempts of {{ $value }} alarms.
           description: "`stead alarms` has the errors. After the repair, run `stead alarms replay --all`."
+      - alert: SteadKeysSuspended
+        expr: max by (cluster) (stead_keys_suspended) > 0
+        for: 30s
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} keys are suspended, because the service has died or frozen during their requests."
+          description: "`stead keys suspended` names them. After the repair, run `stead keys resume KEY`."
       - alert: SteadFilesNotReplicated
         expr: sum by (cluster, instance, kind) (stead_sidecar_unreplicated_files) > 0
         for: 5m

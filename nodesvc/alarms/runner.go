@@ -59,6 +59,8 @@ type RunnerConfig struct {
 	IsQueued func() bool
 	Logger   *slog.Logger
 	Now      func() time.Time // nil: time.Now
+	// IsSuspended reports whether the alarms of a key must wait. Nil: they never do.
+	IsSuspended func(key []byte) bool
 }
 
 // Runner sends the alarms that are due in the slots that this node serves.
@@ -217,7 +219,12 @@ func (r *Runner) serveSlot(ctx context.Context, slot api.Slot, running *sync.Wai
 	}
 	now := momentOf(r.config.Now())
 	var keys []busyKey
+	suspended := false
 	next, err := r.config.Store.due(slot, now, func(key []byte, _ moment) bool {
+		if r.config.IsSuspended != nil && r.config.IsSuspended(key) {
+			suspended = true
+			return true
+		}
 		if busy := (busyKey{slot, string(key)}); r.takeKey(busy) { // if not, the runner looks again when the key is free
 			keys = append(keys, busy)
 		}
@@ -225,6 +232,9 @@ func (r *Runner) serveSlot(ctx context.Context, slot api.Slot, running *sync.Wai
 	})
 	if err != nil {
 		return // the store has failed, and with it the engine
+	}
+	if suspended {
+		r.look(slot, momentOf(r.config.Now().Add(retryDelay)))
 	}
 	if len(keys) == sendingMax {
 		next = now // there may be more

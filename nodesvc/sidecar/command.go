@@ -22,6 +22,8 @@ const (
 	groupInterval = 20 * time.Millisecond
 )
 
+var errEndedWell = errors.New("the command has ended, with status 0")
+
 // command is a child process, with all processes in its process group.
 type command struct {
 	process *os.Process
@@ -71,7 +73,7 @@ func startCommand(argv, environment []string, stdout, stderr io.Writer) (*comman
 // exit returns an error that says how the command has ended. It must have ended.
 func (c *command) exit() error {
 	if c.err == nil {
-		return errors.New("the command has ended, with status 0")
+		return errEndedWell
 	}
 	return fmt.Errorf("the command has ended: %w", c.err)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/suspects"
 )
 
 // flushDelay is how long the service may pause within a response whose length is known, before what has arrived is flushed.
@@ -31,7 +32,8 @@ type forwarder struct {
 	sameContext bool
 	// ends reports whether the service has just ended, and other nodes take over. Nil: it never does.
 	ends      func() bool
-	exchanges sync.Pool // of *exchange, to be used again
+	tracker   *suspects.Tracker // has the keys in progress; may be nil
+	exchanges sync.Pool         // of *exchange, to be used again
 }
 
 func newForwarder(address string, names *resolver.Resolver) *forwarder {
@@ -74,6 +76,8 @@ type exchange struct {
 	response  responseHeader
 	canceller canceller   // of the request; nil: its context is watched
 	detach    func() bool // from that context
+	call      suspects.Call
+	cutOff    bool // the body of the response could not be read to its end
 
 	mu        sync.Mutex
 	closer    io.Closer // what to close when the context ends; nil: nothing
@@ -84,7 +88,7 @@ type exchange struct {
 func (f *forwarder) begin(w http.ResponseWriter, r *http.Request, protocols []string) *exchange {
 	x := f.exchanges.Get().(*exchange)
 	x.forwarder, x.writer, x.incoming, x.protocols = f, w, r, protocols
-	x.closer, x.cancelled = nil, false
+	x.closer, x.cancelled, x.cutOff = nil, false, false
 	x.request = upstream.Request{
 		Head: x.request.Head[:0], HeadMax: upstreamHeaderMax, HeadOnly: r.Method == http.MethodHead, Unfold: true, Repeatable: isRepeatable(r),
 		Deadline: upstream.Never, Client: x,
@@ -136,6 +140,9 @@ func (x *exchange) send() (upstream.Response, error) {
 			return nil, &upstream.Failure{Stage: upstream.ClientFailed, Err: err}
 		}
 	}
+	if err := x.beginCall(); err != nil {
+		return nil, err
+	}
 	if x.protocols != nil {
 		return x.forwarder.transport.Upgrade(x.forwarder.target, &x.request, x.protocols)
 	}
@@ -150,6 +157,7 @@ func (x *exchange) finish(response upstream.Response, err error) {
 			delayed.Break()
 		}
 		problem := x.problem(err)
+		x.endFailedCall(problem)
 		if problem.Code == api.CodeServiceUnhealthy && x.forwarder.ends != nil && x.forwarder.ends() {
 			nodesvc.SendAgain(x.writer, x.incoming, problem)
 		} else {
@@ -159,6 +167,7 @@ func (x *exchange) finish(response upstream.Response, err error) {
 		return
 	}
 	err = x.relay(response)
+	x.endRelayedCall(response, err)
 	if !response.Uploaded() {
 		x.InterruptRead()
 	}
@@ -180,6 +189,9 @@ func (x *exchange) release() {
 
 // problem returns the problem for a request that got no response. It says whether the service may have received the request.
 func (x *exchange) problem(err error) *api.Problem {
+	if refused, isOwn := err.(*api.Problem); isOwn {
+		return refused
+	}
 	var failure *upstream.Failure
 	_ = errors.As(err, &failure) // every error of a transport is one
 	switch {

@@ -28,6 +28,7 @@ func (x *exchange) relay(response upstream.Response) error {
 	if !response.Uploaded() {
 		x.respondEarly(header)
 	}
+	x.endStreamCall(header)
 	hasLength := head.Length >= 0
 	x.writer.WriteHeader(head.Status)
 	if err := x.relayBody(response, hasLength); err != nil {
@@ -73,6 +74,7 @@ func (x *exchange) relayBody(response upstream.Response, hasLength bool) error {
 			return nil
 		}
 		if err != nil {
+			x.cutOff = true
 			return err
 		}
 		if len(piece) > 0 {

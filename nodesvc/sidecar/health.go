@@ -28,6 +28,7 @@ const (
 
 var (
 	errNotChecked = errors.New("the service has not passed a health check yet")
+	errNoResponse = errors.New("no response to the health check")
 	errNoPath     = errors.New("the service has no such path: set --health to one that it has, or to '' to only check that it accepts connections")
 )
 
@@ -41,6 +42,8 @@ type healthChecker struct {
 	client   *http.Client
 	logger   *slog.Logger
 	passed   chan struct{} // closed after the first success
+	// checked gets the result of each check, unless the service is being restarted. It may be nil.
+	checked func(began time.Time, err error)
 
 	mu      sync.Mutex
 	problem error // nil: the service is healthy
@@ -72,13 +75,17 @@ func (c *healthChecker) run(ctx context.Context) {
 	defer ticker.Stop()
 	failed := 0
 	for {
-		pauses := c.pauseCount()
+		pauses, began := c.pauseCount(), time.Now()
 		err := c.check(ctx)
 		if ctx.Err() != nil {
 			return
 		}
+		restarts := pauses%2 == 1 || pauses != c.pauseCount()
+		if c.checked != nil && !restarts {
+			c.checked(began, err)
+		}
 		switch {
-		case err == nil || pauses%2 == 1 || pauses != c.pauseCount():
+		case err == nil || restarts:
 			failed = 0
 		case interval == c.interval: // before that, the service is still starting
 			failed++
@@ -134,7 +141,7 @@ func (c *healthChecker) explain(ctx context.Context, err error) error {
 	var dial *net.OpError
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return fmt.Errorf("no response to the health check within %v", c.interval)
+		return fmt.Errorf("%w within %v", errNoResponse, c.interval)
 	case errors.As(err, &dial) && dial.Op == "dial":
 		return fmt.Errorf("cannot connect to %s: %w", c.address, dial.Err)
 	}

@@ -31,6 +31,7 @@ type Sidecar struct {
 	names     *resolver.Resolver // looks up the service's name
 	forwarder *forwarder         // has the connections to the service
 	checker   *healthChecker
+	failures  *failureWatch
 	node      *nodesvc.Node
 	state     *keystate.Store     // nil: the sidecar replicates no state
 	databases *sqlite.Replicator  // nil: the service has none
@@ -94,6 +95,8 @@ func Open(config Config) (*Sidecar, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	s.stopChecks = stop
+	s.failures = s.watchFailures()
+	s.running.Go(func() { s.failures.run(ctx) })
 	handler := s.routes()
 	s.http = nodesvc.NewServer(handler, s.logger)
 	s.node.ServePublic(handler)
@@ -248,6 +251,7 @@ func (s *Sidecar) watch() {
 		if s.memory != nil {
 			s.memory.ServiceEnded()
 		}
+		<-s.failures.done // the next nodes learn of the suspects before they get the slots
 		s.failure.Set(s.command.exit())
 	case <-s.stopping:
 	}

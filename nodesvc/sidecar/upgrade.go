@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/suspects"
 )
 
 // tunnelCounts count the connections that have switched to another protocol.
@@ -85,6 +86,10 @@ func (u *upgrade) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	service, early, protocol := h1.TakeUpgraded(response)
+	x.endCall(suspects.Answered)
+	if key := nodesvc.KeyOf(r.Context()); key != nil {
+		service = x.forwarder.tracker.Socket(r.Context(), service, key)
+	}
 	x.copyState(w.Header(), &response.Head().Head)
 	x.release()
 	if delayed, ok := w.(*gate.Response); ok {

@@ -20,6 +20,9 @@ func (e *experiment) checkFinalState(ctx context.Context) error {
 	if err := e.awaitSettled(ctx); err != nil {
 		return err
 	}
+	if err := e.cluster.resumeKeys(ctx); err != nil {
+		return err
+	}
 	keys := e.recorder.Keys()
 	e.log.Printf("reading %d keys through both proxies", len(keys))
 	if err := e.readAll(ctx, keys); err != nil {

@@ -80,6 +80,8 @@ func (n *nemesis) inject(ctx context.Context, s Fault) error {
 		return n.killBoth(ctx, s)
 	case PauseService:
 		return n.pauseService(ctx, s)
+	case CrashingKey:
+		return n.crashKey(ctx)
 	default:
 		return fmt.Errorf("cannot do %q", s.Kind)
 	}

@@ -30,6 +30,7 @@ const (
 	KillService  FaultKind = "kill-service"  // SIGKILL of the service alone
 	KillBoth     FaultKind = "kill-both"     // SIGKILL of the service and its sidecar
 	PauseService FaultKind = "pause-service" // SIGSTOP of the service, for 5 s
+	CrashingKey  FaultKind = "crashing-key"  // a client repeats a request that ends the service
 
 	// Requests that arrive after their proxy has given them up. These faults happen beside the others.
 	SendAgain   FaultKind = "send-again"   // a proxy's host loses its network; its kernel sends what was lost when that works again
@@ -40,7 +41,7 @@ const (
 var (
 	mainKinds = []FaultKind{Kill, Pause, CutPair, CutOneWay, CutControl, Isolate, Partition, CutAndKill,
 		TransferLeader, RollingRestart, DiskFull, ReuseAddress, RestoredDisk, FlippedBytes}
-	serviceKinds = []FaultKind{KillService, KillBoth, PauseService}
+	serviceKinds = []FaultKind{KillService, KillBoth, PauseService, CrashingKey}
 	lateKinds    = []FaultKind{SendAgain, KeepPackets}
 )
 
@@ -175,7 +176,7 @@ func (s *Schedule) chooseVictims(fault *Fault) {
 		fault.PowerCut = s.random.IntN(2) == 0
 	case SendAgain, KeepPackets:
 		fault.Victim, fault.Length = s.fleet.Late, lateMin+time.Duration(s.random.Int64N(int64(lateMax-lateMin)))
-	case TransferLeader, RollingRestart:
+	case TransferLeader, RollingRestart, CrashingKey:
 		fault.Length = 0
 	}
 }

@@ -104,6 +104,10 @@ class Handler(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if self.path == "/healthz":
             return self.respond(200)
+        if self.path.startswith("/kv/crashing-"):  # the body names a file that counts the crashes
+            with open(body, "a") as record:
+                record.write("crash\n")
+            os._exit(1)
         try:
             self.respond(*self.use_database(body))
         except sqlite3.Error as error:

@@ -480,6 +480,16 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadAlarmsDead", cluster="a", severity="ticket"}', value: 1}]
 
+  - name: SteadKeysSuspended
+    interval: 1m
+    input_series:
+      - {series: 'stead_keys_suspended{cluster="a",instance="c1"}', values: '1x99'}
+      - {series: 'stead_keys_suspended{cluster="b",instance="c2"}', values: '0x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadKeysSuspended", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadKeysSuspended", cluster="a", severity="ticket"}', value: 1}]
+
   - name: SteadFilesNotReplicated
     interval: 1m
     input_series:

@@ -91,6 +91,28 @@ var nodeOperations = []operation{
 		},
 	},
 	{
+		endpoint: "POST /v1/nodes/{id}/suspects", id: "reportSuspects", tag: nodesTag, write: true,
+		summary: "A node names the keys that were in progress when its service failed. The response comes when the nodes know the result.",
+		body:    api.SuspectReport{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeNodeUnknown},
+		requests: []apiRequest{
+			{path: "/v1/nodes/n1/suspects", body: `{"failure":"crashed","detail":"exit status 1","keys":["acme"]}`, status: 200},
+			{path: "/v1/nodes/n1/suspects", body: `{"failure":"crashed","keys":[]}`, status: 400},
+			{path: "/v1/nodes/n9/suspects", body: `{"failure":"froze","keys":["acme"]}`, status: 404},
+		},
+	},
+	{
+		endpoint: "GET /v1/keys/suspended", id: "listSuspendedKeys", tag: keysTag, query: []string{"consistency"},
+		summary:   "List the keys that are suspended or suspects. Only operators see the keys themselves.",
+		responses: responses{200: jsonOf(api.Restrictions{})},
+		requests:  []apiRequest{{status: 200}},
+	},
+	{
+		endpoint: "POST /v1/keys/resume", id: "resumeKeys", tag: keysTag, write: true,
+		summary: "Let a key run again that is suspended or a suspect, or all of them.",
+		body:    api.KeyResume{}, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeNotFound},
+		requests: []apiRequest{{body: `{"key":"acme"}`, status: 200}, {body: `{"key":"acme"}`, status: 404}, {body: `{}`, status: 400}},
+	},
+	{
 		endpoint: "POST /v1/nodes/{id}/report", id: "reportNode", tag: nodesTag, query: []string{"session"}, data: api.TypeRing,
 		summary:   "After a restore: the ring that the node last used, in binary form, or an empty body if it had none.",
 		responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeNodeUnknown, api.CodeUnknownSession, api.CodeWrongCluster, api.CodeRingGeometry},

@@ -49,6 +49,7 @@ const (
 	nodesTag   = "nodes"
 	ringTag    = "ring"
 	slotsTag   = "slots"
+	keysTag    = "keys"
 	proxiesTag = "proxies"
 	clusterTag = "cluster"
 	processTag = "process"
@@ -58,6 +59,7 @@ var tags = []tag{
 	{nodesTag, "The nodes of the service."},
 	{ringTag, "Which node has which slot, now and earlier."},
 	{slotsTag, "The configuration of each slot: the node that serves it, its in-sync replicas, and the planned ones."},
+	{keysTag, "Sharding keys that have made a service fail."},
 	{proxiesTag, "The proxies."},
 	{clusterTag, "Settings, members and leadership."},
 	{processTag, "One member's health and metrics."},

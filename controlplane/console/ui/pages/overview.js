@@ -9,6 +9,7 @@ import { memberLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
 import { notable, notableMax } from '../parts/notable.js'
 import { memberRole, memberState } from '../parts/state.js'
+import { restrictions, suspendedKeys } from '../parts/suspended.js'
 import { table } from '../parts/table.js'
 import { figures } from '../parts/traffic.js'
 import { verdict } from '../parts/verdict.js'
@@ -26,12 +27,15 @@ export function overview(app) {
   let nodes = []
   /** @type {string[]} those that are up */
   let proxies = []
+  /** @type {import('../parts/suspended.js').Restriction[]} */
+  let keys = []
   let title = 'Overview'
   return {
     get title() { return title },
     async refresh() {
-      const [history, someNodes, allProxies] = await Promise.all([
-        get('ring/changes', { limit: changesShown }), get('nodes', { limit: notableMax, status: 'up' }), get('proxies')])
+      const [history, someNodes, allProxies, restricted] = await Promise.all([
+        get('ring/changes', { limit: changesShown }), get('nodes', { limit: notableMax, status: 'up' }), get('proxies'), restrictions()])
+      keys = restricted
       changes = history.changes
       nodes = someNodes.nodes.map(id)
       proxies = allProxies.proxies.filter((/** @type {import('../lib/types.js').Proxy} */ { status }) => status === 'up').map(id)
@@ -44,6 +48,7 @@ export function overview(app) {
       return [
         h('h1', { tabindex: -1, class: 'verdict' }, mark(mood, text)),
         findingList(now.findings ?? [], now),
+        suspendedKeys(app, keys),
         now.traffic && h('section', null, h('h2', null, 'Traffic'), figures(now.traffic, app.live.traffic)),
         Boolean(now.moves?.total) && progress(/** @type {import('../lib/types.js').MovesSum} */ (now.moves)),
         h('div', { class: 'columns' },

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+)
+
+const suspendedLong = `List the keys that were in progress when a service died or froze:
+
+  suspended  it is to blame. Its requests get 503 key_suspended, and its alarms wait
+  suspect    it may be to blame. On each node, suspects run one at a time
+
+Both end by themselves at the time shown. Only operators see the keys.`
+
+const keysResumeLong = `Let a key run again that is suspended or a suspect, or with --all, all of them. Its alarms that are due are sent at once: if
+one of them has caused the failure, repair the service or delete the alarm first. The next offence of the key is suspended for
+longer.`
+
+var suspendedColumns = []string{"KEY", "STATUS", "UNTIL", "OFFENCES", "NODE", "REASON"}
+
+func keysCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use: "keys", Short: "List the keys that have made a service fail, and resume them", Args: cobra.NoArgs,
+		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
+	}
+	o := newOperator(command)
+	suspended := &cobra.Command{Use: "suspended", Short: "List suspended keys and suspects", Long: suspendedLong, Args: cobra.NoArgs}
+	o.list(suspended, suspendedColumns, listSuspended)
+	command.AddCommand(suspended, keysResumeCommand(o))
+	return command
+}
+
+func listSuspended(s *clientCommand, _ []string) error {
+	list, err := s.Restrictions(s.command.Context())
+	if err != nil {
+		return err
+	}
+	if len(list.Keys) == 0 && !s.json {
+		s.say("no key is suspended or a suspect")
+		return nil
+	}
+	return s.print(list, func(t *table) {
+		t.header = suspendedColumns
+		for _, key := range list.Keys {
+			t.add(keyArgument(key.Key), key.Status, formatTime(key.Until), key.Offences, key.Node, key.Reason)
+		}
+	})
+}
+
+func keysResumeCommand(o *clientFlags) *cobra.Command {
+	var all, isHex bool
+	command := &cobra.Command{
+		Use: "resume {KEY | --all}", Short: "Let a suspended key run again", Long: keysResumeLong, Args: cobra.MaximumNArgs(1),
+		Example: "  stead keys resume acme\n  stead keys resume --all", ValidArgsFunction: o.complete(1, restrictedKeys),
+	}
+	command.RunE = o.run(func(s *clientCommand, args []string) error {
+		if all != (len(args) == 0) {
+			return usage("give either a KEY or --all")
+		}
+		resume := api.KeyResume{All: all}
+		if !all {
+			key, err := parseKey(args[0], isHex)
+			if err != nil {
+				return err
+			}
+			if len(key) == 0 || len(key) > api.KeyLengthMax {
+				return usage("a key has 1 to %d bytes", api.KeyLengthMax)
+			}
+			resume.Key = api.EncodeKey(key)
+		}
+		changed, err := s.ResumeKeys(s.command.Context(), resume)
+		if err != nil {
+			return err
+		}
+		return s.printChanged(changed, "")
+	})
+	command.Flags().BoolVar(&all, "all", false, "resume all suspended keys and suspects")
+	command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
+	return command
+}
+
+// restrictedKeys returns the keys that can be resumed, for completion.
+func restrictedKeys(ctx context.Context, c *client.Client) (words []string) {
+	list, _ := c.Restrictions(ctx) // without a response there are no words
+	for _, key := range list.Keys {
+		if key.Key != "" {
+			words = append(words, printableKey(key.Key)+"\t"+string(key.Status))
+		}
+	}
+	return words
+}

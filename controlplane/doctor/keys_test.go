@@ -1,0 +1,35 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+func (fakeAsker) Restrictions(context.Context) (api.Restrictions, error) {
+	return api.Restrictions{}, nil
+}
+
+// TestCheckKeys: findings name the keys if they are known, and a command that can be pasted.
+func TestCheckKeys(t *testing.T) {
+	f := func(status api.KeyStatus, key, want string) {
+		t.Helper()
+		facts := healthy()
+		facts.Restrictions = &api.Restrictions{Keys: []api.Restriction{
+			{Key: key, Status: status, Until: time.Unix(60, 0).UTC(), Offences: 1, Node: "n2", Reason: "the service has frozen"},
+		}}
+		r := &report{check: "keys"}
+		if checkKeys(facts, r); fmt.Sprint(r.lines()) != "[{warn keys "+want+"}]" {
+			t.Errorf("got  %v\nwant %s", r.lines(), want)
+		}
+	}
+	const suspended = " is suspended until 1970-01-01T00:01:00Z (offence 1): it was in progress on node n2, and the service has frozen " +
+		"see the service's log on n2; after the repair: stead keys resume "
+	f(api.KeySuspended, "acme", "key acme"+suspended+"acme")
+	f(api.KeySuspended, "a%20b", "key a%20b"+suspended+"KEY")
+	f(api.KeySuspended, "", "a key"+suspended+"KEY")
+	f(api.KeySuspect, "acme", "the service on node n2 has failed, with 1 suspect: acme nothing: they run one at a time for a short while; to list them: stead keys suspended")
+}

@@ -1,0 +1,164 @@
+package httpapi
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/controlplane/fsm"
+)
+
+// informTimeout is how long a change of the restrictions waits until all nodes have it. Nodes send four beats in this time.
+const informTimeout = time.Second
+
+// listRestrictions answers GET /v1/keys/suspended.
+func (s *Server) listRestrictions(w http.ResponseWriter, r *http.Request) error {
+	list := s.control.State().Restrictions(time.Now())
+	if !seesKeys(r) {
+		list = list.WithoutKeys()
+	}
+	return writeJSON(w, http.StatusOK, list)
+}
+
+// seesKeys reports whether the client of a request may see sharding keys. They can be secrets, such as the ids of sessions.
+func seesKeys(r *http.Request) bool {
+	caller, known := callerOf(r)
+	return !known || caller.Role == transport.RoleOperator
+}
+
+// reportSuspects answers POST /v1/nodes/{id}/suspects. The node hands over its slots after the response, so the next nodes must know
+// the suspects before that.
+func (s *Server) reportSuspects(w http.ResponseWriter, r *http.Request) error {
+	command := fsm.ReportSuspects{Node: api.NodeID(r.PathValue("id"))}
+	if problem := decodeLenient(r, &command.SuspectReport); problem != nil {
+		return problem
+	}
+	if problem := command.Validate(); problem != nil {
+		return problem
+	}
+	result, err := s.propose(w, r, command)
+	if err != nil {
+		return err
+	}
+	if change, problem := s.control.State().Change(result.Change); problem == nil && !result.Replayed {
+		s.logger.Warn("a key is suspended", "key", change.Key, "detail", change.Detail)
+	}
+	return s.respondWhenInformed(w, r, result)
+}
+
+// resumeKeys answers POST /v1/keys/resume.
+func (s *Server) resumeKeys(w http.ResponseWriter, r *http.Request) error {
+	var command fsm.ResumeKeys
+	if problem := decodeStrict(r, &command.KeyResume); problem != nil {
+		return problem
+	}
+	if problem := command.Validate(); problem != nil {
+		return problem
+	}
+	result, err := s.propose(w, r, command)
+	if err != nil {
+		return err
+	}
+	return s.respondWhenInformed(w, r, result)
+}
+
+func (s *Server) respondWhenInformed(w http.ResponseWriter, r *http.Request, result fsm.Result) error {
+	response := api.ChangeResponse{Change: result.Change, Version: result.Version}
+	if late := s.informed.await(r.Context(), s.control); len(late) > 0 {
+		response.Note = fmt.Sprintf("recorded; nodes that learn of it with their next beat: %d, such as %s", len(late), late[0])
+	}
+	return writeJSON(w, http.StatusOK, response)
+}
+
+// restrictionsFor returns the restrictions for a node that has the given revision, or nil if that is the current one.
+func restrictionsFor(state *fsm.State, has uint64) *api.Restrictions {
+	if has == state.RestrictionsRevision() {
+		return nil
+	}
+	list := state.Restrictions(time.Now())
+	return &list
+}
+
+// informedNodes has the revision of the restrictions that each node has named in its last beat.
+type informedNodes struct {
+	mu        sync.Mutex
+	revisions map[api.NodeID]*uint64 // nil: the node knows no restrictions
+	changed   chan struct{}          // closed at the next beat; nil: no request waits
+}
+
+// exchange records the revision in a node's beat, and returns the restrictions for the response.
+func (n *informedNodes) exchange(state *fsm.State, id api.NodeID, has *uint64) *api.Restrictions {
+	n.record(state, id, has)
+	if has == nil {
+		return nil
+	}
+	return restrictionsFor(state, *has)
+}
+
+func (n *informedNodes) record(state *fsm.State, id api.NodeID, has *uint64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.revisions == nil {
+		n.revisions = make(map[api.NodeID]*uint64)
+	}
+	before := len(n.revisions)
+	n.revisions[id] = has
+	if count := len(n.revisions); count > before && count&(count-1) == 0 { // whenever the number has doubled
+		maps.DeleteFunc(n.revisions, func(id api.NodeID, _ *uint64) bool { return state.Node(id) == nil })
+	}
+	if n.changed != nil {
+		close(n.changed)
+		n.changed = nil
+	}
+}
+
+// await waits until the nodes that are up have the current restrictions. It returns those that have not after informTimeout.
+func (n *informedNodes) await(ctx context.Context, control Control) []api.NodeID {
+	ctx, cancel := context.WithTimeout(ctx, informTimeout)
+	defer cancel()
+	revision := control.State().RestrictionsRevision()
+	for {
+		late, changed := n.lacking(control.State(), revision)
+		if len(late) == 0 {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return late
+		}
+	}
+}
+
+func (n *informedNodes) lacking(state *fsm.State, revision uint64) (late []api.NodeID, changed <-chan struct{}) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, node := range state.Nodes() {
+		has, heard := n.revisions[node.Registration.ID]
+		if node.Status != api.NodeDown && !node.Static() && (!heard || has != nil && *has < revision) {
+			late = append(late, node.Registration.ID)
+		}
+	}
+	if n.changed == nil {
+		n.changed = make(chan struct{})
+	}
+	return late, n.changed
+}
+
+// nameKeys adds to changes which key they are about, if the client may see that.
+func (s *Server) nameKeys(r *http.Request, changes []api.Change) {
+	if !seesKeys(r) {
+		return
+	}
+	state := s.control.State()
+	for i := range changes {
+		if change, problem := state.Change(changes[i].ID); problem == nil && change.Key != "" {
+			changes[i].Cause = change.Kind + " key " + change.Key
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package sidecar
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+func TestFailureOf(t *testing.T) {
+	f := func(script string, want api.ServiceFailure) {
+		t.Helper()
+		ended := &command{err: exec.Command("sh", "-c", script).Run()}
+		if got, byItself := failureOf(ended.exit()); byItself != (want != "") || got != want {
+			t.Errorf("%s: got %q, %v, want %q", script, got, byItself, want)
+		}
+	}
+	f("exit 1", api.ServiceCrashed)
+	f("ulimit -c 0; kill -SEGV $$", api.ServiceCrashed)
+	f("kill -KILL $$", api.ServiceKilled)
+	f("exit 137", api.ServiceKilled)
+	f("exit 0", api.ServiceUnclear)
+	f("kill -TERM $$", "")
+	f("exit 143", "")
+}
+
+// suspectsControl is a control plane that accepts suspects.
+type suspectsControl struct {
+	*testControl
+	reports chan api.SuspectReport
+}
+
+func (c suspectsControl) Beat(context.Context, api.NodeID, api.Beat) (api.BeatResponse, error) {
+	c.record("beat")
+	return api.BeatResponse{Level: api.SuspectsLevel}, nil
+}
+
+func (c suspectsControl) Register(context.Context, api.Registration) (api.RegisterResponse, error) {
+	return api.RegisterResponse{Session: "s1", Level: api.SuspectsLevel}, nil
+}
+
+func (c suspectsControl) ReportSuspects(_ context.Context, _ api.NodeID, report api.SuspectReport) (api.ChangeResponse, error) {
+	c.reports <- report
+	return api.ChangeResponse{}, nil
+}
+
+// TestEndOfServiceThatRunsAlone: the sidecar has no command, and notices the end by the broken request.
+func TestEndOfServiceThatRunsAlone(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	service := new(http.Server)
+	service.Handler = http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/crash" {
+			_ = service.Close()
+		}
+	})
+	go func() { _ = service.Serve(listener) }()
+	defer service.Close()
+	control := suspectsControl{newTestControl(), make(chan api.SuspectReport, 1)}
+	config := testConfig(control, listener.Addr().String())
+	config.HealthInterval = time.Minute
+	sidecar := openSidecar(t, config)
+	control.await(t, "beat")
+	get(t, sidecar.Addr(), "/crash")
+	select {
+	case report := <-control.reports:
+		if got := fmt.Sprint(report.Failure, " ", report.Keys); got != "killed [acme]" || report.Validate() != nil {
+			t.Errorf("the report is %+v", report)
+		}
+	case <-time.After(20 * time.Second):
+		t.Error("there is no report")
+	}
+}
