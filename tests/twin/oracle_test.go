@@ -147,6 +147,7 @@ func (r *trial) noteWrite(a *action, key string, primary *node) error {
 	where := place{r.ranOn(a), key}
 	if where.node == primary {
 		r.jobs[where] = r.jobs[where] || a.job != nil
+		r.created[where] = r.created[where] || a.carrier != key // it may have, like a sign-up whose key moves away at once
 		return nil
 	}
 	if r.created[where] = true; a.job != nil {
