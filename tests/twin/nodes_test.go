@@ -209,8 +209,10 @@ func (w *twins) unsettled() string {
 }
 
 // eventually polls until reached returns true, and reports whether it did in time.
-func (w *twins) eventually(reached func() bool) bool {
-	for deadline := time.Now().Add(w.patience); !reached(); time.Sleep(20 * time.Millisecond) {
+func (w *twins) eventually(reached func() bool) bool { return w.within(w.patience, reached) }
+
+func (*twins) within(limit time.Duration, reached func() bool) bool {
+	for deadline := time.Now().Add(limit); !reached(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			return false
 		}

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
 )
@@ -38,6 +39,9 @@ const (
 	// on writing one that it has created there.
 	expectEither expectation = "either"
 )
+
+// returnWait is how long a sidecar that has started waits for a slot, before it sets aside what a job has written to it.
+const returnWait = time.Minute
 
 // difference is a way in which the cluster has broken its contract.
 type difference struct {
@@ -177,10 +181,11 @@ func (r *trial) checkRefusal(a *action, expect expectation) error {
 func (r *trial) checkSetAside(a *action) error {
 	n := r.ranOn(a)
 	var kept string
-	if !r.eventually(func() bool {
+	isKept := func() bool {
 		kept = findText(n.setAside(), a.tag)
 		return kept != "" && !strings.HasPrefix(filepath.Base(kept), ".") // a copy in progress
-	}) {
+	}
+	if !r.within(returnWait+r.patience, isKept) {
 		return differs("not kept", "got %v, and no file that is set aside has the write", a.got[0])
 	}
 	return r.awaitWarning(n, a.key, strings.TrimSuffix(strings.TrimSuffix(kept, "-wal"), "-journal"), "set aside")

@@ -40,6 +40,7 @@ type Activity struct {
 	writer       writer
 	log          logState
 	isCopying    bool // the database was written beside the present log, and not closed since
+	isSpilling   bool // the database was written beside a journal that has had no event since, and it was not closed either
 	lacksJournal bool // the database was written without a journal, and no journal since
 	isLogHeld    bool // a File has the current log open
 	isMuted      bool // the writes are those of a File
@@ -121,7 +122,7 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 	if a.writer == writerCommitting {
 		a.now.journalEnds++
 	}
-	if a.writer, a.lacksJournal = writerJournal, false; op == dirwatch.Removed {
+	if a.writer, a.lacksJournal, a.isSpilling = writerJournal, false, false; op == dirwatch.Removed {
 		a.writer = writerNone
 	}
 	return Upkeep
@@ -130,16 +131,7 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 	switch op {
 	case dirwatch.Closed:
-		a.now.closes++
-		if a.writer == writerUnknown {
-			a.writer = writerNone
-		}
-		if !a.isCopying {
-			return NoEffect
-		}
-		a.now.suspects++
-		a.isCopying = false
-		return Upkeep
+		return a.noteClose()
 	case dirwatch.Attributes:
 		return Upkeep
 	case dirwatch.Written:
@@ -157,12 +149,30 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 		return Upkeep
 	case a.writer == writerJournal || a.writer == writerCommitting:
 		a.now.journaled++
-		a.writer = writerCommitting
+		a.writer, a.isSpilling = writerCommitting, true
 	default:
 		a.now.unexplained++
 		a.writer, a.lacksJournal = writerUnknown, true
 	}
 	return Write
+}
+
+// noteClose doubts the writes before it, if SQLite would have ended its journal or log first. A journal that a crash has left explains none.
+func (a *Activity) noteClose() Effect {
+	a.now.closes++
+	if a.writer == writerUnknown {
+		a.writer = writerNone
+	}
+	switch {
+	case a.isSpilling:
+		a.now.unexplained++
+	case a.isCopying:
+		a.now.suspects++
+	default:
+		return NoEffect
+	}
+	a.isSpilling, a.isCopying = false, false
+	return Upkeep
 }
 
 func (a *Activity) noteLog(op dirwatch.Op) Effect {

@@ -152,6 +152,26 @@ func TestOpenTransactionIsLeftOut(t *testing.T) {
 	replica.check(t, c)
 }
 
+// TestDamageBesideJournal: the journal of a connection that has crashed does not explain what another program writes.
+func TestDamageBesideJournal(t *testing.T) {
+	path, c := newDatabase(t, "PRAGMA cache_size=5")
+	c.do("CREATE TABLE u(a)")
+	f, replica := open(t, path), &copyOf{}
+	replica.follow(t, f)
+	c.do("BEGIN")
+	c.do("INSERT INTO u VALUES (zeroblob(500000))")
+	if err := c.service.kill(); err != nil {
+		t.Fatal(err)
+	}
+	replica.follow(t, f)
+	if err := os.WriteFile(path, []byte("garbage"), 0); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := f.Changes(patientWait); !errors.Is(err, ErrDamaged) {
+		t.Fatal(err)
+	}
+}
+
 // TestFirstTransactionSpills: until it commits, the file has pages but no header. That is no damage.
 func TestFirstTransactionSpills(t *testing.T) {
 	path, c := newDatabase(t)

@@ -94,7 +94,7 @@ class Database:
     def closed(self) -> "Database":
         """Closes all connections and lets SQLite complete the file. After that it is safe to copy or to replace."""
         self.release()
-        if any(os.path.exists(self.path + suffix) for suffix in ("-wal", "-journal")):
+        if any(os.path.exists(os.path.realpath(self.path) + suffix) for suffix in ("-wal", "-journal")):
             with self.open("schema_version"):
                 pass
         return self
