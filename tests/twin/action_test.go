@@ -26,6 +26,7 @@ type action struct {
 	newKey     string // if the habit creates one
 	newPrimary *node
 
+	sent  time.Time
 	got   []response
 	early error // the response came before a replica could have the write
 }
@@ -88,6 +89,7 @@ func (r *trial) use(key string) string {
 }
 
 func (r *trial) send(a *action) {
+	a.sent = time.Now()
 	for range a.habit.Requests {
 		var got response
 		switch {

@@ -43,6 +43,9 @@ const (
 // returnWait is how long a sidecar that has started waits for a slot, before it sets aside what a job has written to it.
 const returnWait = time.Minute
 
+// jobMemory is for how long after a job's write to a key of another node a sidecar blames no request for further ones.
+const jobMemory = 10 * time.Second
+
 // difference is a way in which the cluster has broken its contract.
 type difference struct {
 	kind string // a shorter sequence must show the same kind
@@ -101,11 +104,14 @@ func (r *trial) judge(a *action) (err error) {
 		r.excused[a.newKey] = r.excused[a.key]
 	}
 	where := place{r.ranOn(a), a.key}
-	r.farJobs[where] = r.farJobs[where] || a.route == byFarJob && a.job != nil
+	followsJob := a.sent.Sub(r.farJobs[where]) < jobMemory
+	if a.route == byFarJob && a.job != nil {
+		defer func() { r.farJobs[where] = time.Now() }() // the sidecar has seen the write by then
+	}
 	switch {
 	case a.early != nil && (a.route == byUpgrade || a.habit.Anywhere): // other habits may only read the database of a neighbour
 		err = a.early
-	case expect == expectForeign && (a.carrier == "" || r.farJobs[where]) && got.status == http.StatusOK:
+	case expect == expectForeign && (a.carrier == "" || followsJob) && got.status == http.StatusOK:
 		err = r.checkSetAside(a)
 	case expect == expectForeign || expect == expectGarbage:
 		if err = r.checkRefusal(a, expect); err == nil {

@@ -8,20 +8,21 @@ import (
 	"net/url"
 	"slices"
 	"sync"
+	"time"
 )
 
 // trial is one run of a sequence, with keys that the twins have not seen before.
 type trial struct {
 	*twins
 	habits  map[string]habit
-	prefix  string          // of all keys
-	keys    []string        // whose databases the steps have touched
-	jobs    map[place]bool  // a job has written there last
-	farJobs map[place]bool  // a job has written there, and another node served the key
-	created map[place]bool  // the service has created a database there, for another node
-	excused map[string]bool // keys about whose files the cluster may warn
-	placed  map[string]bool // keys that have had a request since slots last moved
-	done    int             // steps that have begun
+	prefix  string              // of all keys
+	keys    []string            // whose databases the steps have touched
+	jobs    map[place]bool      // a job has written there last
+	farJobs map[place]time.Time // when a job has written there last, and another node served the key
+	created map[place]bool      // the service has created a database there, for another node
+	excused map[string]bool     // keys about whose files the cluster may warn
+	placed  map[string]bool     // keys that have had a request since slots last moved
+	done    int                 // steps that have begun
 }
 
 // place is where a node's service has the files of a key.
@@ -34,7 +35,7 @@ type place struct {
 func (w *twins) try(q sequence, habits []habit) (steps int, err error) {
 	w.trials++
 	r := &trial{twins: w, habits: map[string]habit{}, prefix: w.keyPrefix(),
-		jobs: map[place]bool{}, farJobs: map[place]bool{}, created: map[place]bool{},
+		jobs: map[place]bool{}, farJobs: map[place]time.Time{}, created: map[place]bool{},
 		placed: map[string]bool{}, excused: map[string]bool{}}
 	for _, h := range habits {
 		r.habits[h.Name] = h
