@@ -157,7 +157,8 @@ func (r *trial) noteWrite(a *action, key string, primary *node) error {
 	where := place{r.ranOn(a), key}
 	if where.node == primary {
 		r.jobs[where] = r.jobs[where] || a.job != nil
-		r.created[where] = r.created[where] || a.carrier != key // it may have, like a sign-up whose key moves away at once
+		mayBeNew := !a.exists || key != a.key || strings.Contains(primary.pattern, "*")
+		r.created[where] = r.created[where] || mayBeNew && a.carrier != key // like a sign-up whose key moves away at once
 		return nil
 	}
 	if r.created[where] = true; a.job != nil {
