@@ -18,8 +18,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
-// ledgerName is the file of the ledger in the sidecar's data directory.
-const ledgerName = "databases"
+// ledgerName is the file of the ledger in the sidecar's data directory. The service may have its own directory there, by any usual name.
+const ledgerName = "sqlite.ledger"
 
 // Node is the part of a nodesvc.Node that a Replicator uses.
 type Node interface {
