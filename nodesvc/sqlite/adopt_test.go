@@ -4,8 +4,10 @@ package sqlite
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 )
@@ -88,4 +90,22 @@ func TestOpenDatabaseOfAnotherNode(t *testing.T) {
 		}
 	}
 	c.there.wantRows("ann", 1)
+}
+
+// TestSlowCopyWithoutEvents: sendfile and copy_file_range have one event, at their end. A job's copy that takes long is no damage.
+func TestSlowCopyWithoutEvents(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.move("acme", true)
+	outside := filepath.Join(t.TempDir(), "copy")
+	addRow(t, outside)
+	content, err := os.ReadFile(outside)
+	check(t, err, os.Truncate(outside, int64(len(content)/2)))
+	writer, err := os.OpenFile(outside, os.O_WRONLY|os.O_APPEND, 0)
+	check(t, err, os.Rename(outside, c.here.path("acme.db")))
+	time.Sleep(3 * (changeInterval + quietClosed))
+	_, err = writer.Write(content[len(content)/2:])
+	check(t, err, writer.Close())
+	c.here.succeed("www", func() {})
+	c.there.wantRows("acme", 1)
+	c.here.wantNoWarnings()
 }

@@ -89,7 +89,9 @@ func (d *database) changes(wait time.Duration, whole bool) (*dbfile.Changes, err
 		if !isEmptied && !errors.Is(err, dbfile.ErrDamaged) {
 			return changes, err
 		}
-		isOpen, quiet := d.activity.IsBeingWritten() && d.file.IsOpenElsewhere(), d.activity.Quiet()
+		isOpen := d.activity.IsBeingWritten() && d.file.IsOpenElsewhere()
+		d.replicator.tree.Drain() // the writer may have finished just now
+		quiet := d.activity.Quiet()
 		switch isAnswering := d.key.isAnswering(); {
 		case !isAnswering && quiet > quietClosed && (!isOpen || quiet > quietOpen):
 			return changes, err

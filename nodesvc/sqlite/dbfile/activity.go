@@ -136,7 +136,9 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 		return Upkeep
 	case dirwatch.Written:
 	default:
-		a.lastWrite = time.Now()
+		if a.lastWrite = time.Now(); op == dirwatch.Created && a.writer == writerNone {
+			a.writer = writerUnknown // one system call may copy the whole file, and has its event only at the end
+		}
 		return Write // another file, or none: its inode tells
 	}
 	a.lastWrite = time.Now()
@@ -226,7 +228,7 @@ func (a *Activity) Quiet() time.Duration {
 	return time.Since(a.lastWrite)
 }
 
-// IsBeingWritten reports whether a process has written to the database without a journal, and has not closed it since.
+// IsBeingWritten reports whether a process has created the database, or written to it without a journal, and has not closed it since.
 func (a *Activity) IsBeingWritten() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
