@@ -94,7 +94,7 @@ func openMemory(config Config) (*Store, error) {
 }
 
 func (s *Store) open(path string, options *pebble.Options) error {
-	db, err := pebble.Open(path, options)
+	db, err := scrub.Open(path, options)
 	if err != nil {
 		return fmt.Errorf("cannot open store %s: %w", path, sticky.OpenError(err))
 	}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/sticky"
 )
 
@@ -89,11 +90,41 @@ func TestVerifyFiles(t *testing.T) {
 	f("the loss", func([]byte) []byte { return nil })
 }
 
+// TestDamagedManifest: Pebble alone would open the store with its newest write, and without some earlier ones.
+func TestDamagedManifest(t *testing.T) {
+	config := testConfig(nil)
+	config.Memory, config.Dir = false, t.TempDir()
+	s, err := Open(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for slot := range api.Slot(5) {
+		mustPut(t, s, slot, "a", []byte("in a table"))
+		if err := verify(t, s, 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	mustPut(t, s, 5, "a", []byte("in the write-ahead log"))
+	damageAll(t, config.Dir, "MANIFEST-000001", func(content []byte) []byte {
+		if len(content) == 0 { // the marker that names it
+			return []byte{}
+		}
+		return flipAt(0.6)(content)
+	})
+	if err := verify(t, s, 5); !errors.Is(err, sticky.ErrDamaged) || !strings.Contains(err.Error(), "MANIFEST") {
+		t.Errorf("the check: %v", err)
+	}
+	_, _ = s.Close(), s.CloseFailed()
+	if _, err := Open(config); !errors.Is(err, sticky.ErrDamaged) || !strings.Contains(err.Error(), "MANIFEST") {
+		t.Errorf("the next start: %v", err)
+	}
+}
+
 // TestVerifyEndsWithPace: a check that is broken off has found no damage.
 func TestVerifyEndsWithPace(t *testing.T) {
 	s, _ := openFilled(t)
 	errEnough := errors.New("enough")
-	for _, limit := range []int{0, 1 << 10, 3 << 20} {
+	for _, limit := range []int{0, 33 << 10, 3 << 20} {
 		err := s.VerifyFiles(t.Context(), 0, 1, func(bytes int) error {
 			if limit -= bytes; limit < 0 {
 				return errEnough

@@ -70,8 +70,9 @@ const (
 	blobSuffix  = ".blob"
 )
 
-// Verify reads the files whose number modulo parts is part. A file keeps its number, so the parts from 0 to parts-1 cover every file that
-// exists during all of the calls. Before each read, Verify calls pace with the number of bytes, and ends with its error.
+// Verify reads the files whose number modulo parts is part, and with part 0 the manifest. A file keeps its number, so the parts from 0 to
+// parts-1 cover every file that exists during all of the calls. Before each read, Verify calls pace with the number of bytes, and ends
+// with its error.
 //
 // After the last part, the database writes what it has in memory to a table. Then it no longer needs its write-ahead log, in which damage
 // cannot be told from a write in progress. That comes last because a compaction may follow, which would hide damage of cached blocks.
@@ -80,6 +81,9 @@ func (d *Database) Verify(ctx context.Context, part, parts int, pace func(bytes 
 		return err
 	}
 	files, err := d.files()
+	if err == nil && part == 0 {
+		err = d.verifyManifest(pace)
+	}
 	for _, f := range files {
 		if err == nil && f.number%uint64(parts) == uint64(part) {
 			err = d.verify(ctx, f, pace)
@@ -112,29 +116,52 @@ func (d *Database) flush(ctx context.Context) error {
 // files lists the files that the database uses. Those that it is still writing are not among them.
 func (d *Database) files() (files []file, err error) {
 	levels, err := d.db.SSTables()
+	if err != nil {
+		return nil, err
+	}
 	for _, table := range slices.Concat(levels...) {
 		files = append(files, file{uint64(table.BackingSSTNum), tableSuffix})
 	}
-	for blob := range d.db.DebugCurrentVersion().BlobFiles.All() {
-		files = append(files, file{uint64(blob.Physical.FileNum), blobSuffix})
+	blobs, err := d.blobFiles()
+	return append(files, blobs...), err
+}
+
+// blobFiles lists the files of large values. Pebble empties a version that is neither current nor used by an iterator.
+func (d *Database) blobFiles() (files []file, err error) {
+	for {
+		version := d.db.DebugCurrentVersion()
+		user, err := d.db.NewIter(nil)
+		if err != nil {
+			return nil, err
+		}
+		if version == d.db.DebugCurrentVersion() {
+			for blob := range version.BlobFiles.All() {
+				files = append(files, file{uint64(blob.Physical.FileNum), blobSuffix})
+			}
+			return files, user.Close()
+		}
+		if err := user.Close(); err != nil {
+			return nil, err
+		}
 	}
-	return files, err
 }
 
 func (d *Database) verify(ctx context.Context, f file, pace func(int) error) error {
 	path := d.fs.PathJoin(d.dir, fmt.Sprintf("%06d%s", f.number, f.suffix))
 	err := d.read(ctx, path, f.suffix, pace)
-	switch {
-	case err == nil || !d.uses(f): // a compaction may have deleted it
+	if err == nil {
 		return nil
-	case errors.Is(ReadError(err), sticky.ErrDamaged) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF):
-		return damaged(path, err)
-	default:
-		return fmt.Errorf("cannot read %s: %w", path, err)
 	}
+	if files, unknown := d.files(); unknown != nil || !slices.Contains(files, f) { // a compaction may have deleted it
+		return unknown
+	}
+	return classify(path, err)
 }
 
-func (d *Database) uses(f file) bool {
-	files, _ := d.files()
-	return slices.Contains(files, f)
+// classify returns the error for a file in use that could not be read.
+func classify(path string, err error) error {
+	if errors.Is(ReadError(err), sticky.ErrDamaged) || errors.Is(err, errChecksum) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) {
+		return damaged(path, err)
+	}
+	return fmt.Errorf("cannot read %s: %w", path, err)
 }

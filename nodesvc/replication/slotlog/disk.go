@@ -102,7 +102,7 @@ func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, er
 		return nil, err
 	}
 	opening := pebbleOptions(options, failed)
-	db, err := pebble.Open(path, opening)
+	db, err := scrub.Open(path, opening)
 	if err != nil {
 		return nil, sticky.OpenError(err)
 	}
