@@ -260,6 +260,9 @@ func (p *Problem) WriteTo(w http.ResponseWriter) {
 	if p.RetryAfter > 0 {
 		w.Header().Set("Retry-After", RetryAfterSeconds(p.RetryAfter))
 	}
+	if p.Code == CodeKeySuspended {
+		w.Header().Set(HeaderSuspended, "yes")
+	}
 	w.WriteHeader(p.Status)
 	_, _ = w.Write(append(body, '\n'))
 }

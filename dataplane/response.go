@@ -38,6 +38,8 @@ type responseWriter struct {
 	cutShort   bool
 	fault      string // why the node's response was invalid
 	bodyError  error  // why the node's response could not be read to its end
+
+	isSuspended bool // the node has refused the request because of its key
 }
 
 var _ upstream.Client = (*responseWriter)(nil)
@@ -64,7 +66,7 @@ const batchSize = 16 << 10
 // extra are header lines to add.
 func (w *responseWriter) relay(response upstream.Response, via string, extra []byte) {
 	head := response.Head()
-	w.status = head.Status
+	w.status, w.isSuspended = head.Status, isSuspended(head)
 	framing := w.chooseFraming(head)
 	if framing == byClose || !response.Uploaded() {
 		w.conn.DisableKeepAlive()

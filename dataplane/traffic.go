@@ -30,6 +30,8 @@ func (x *exchange) outcome() traffic.Outcome {
 		switch {
 		case x.response.bodyError != nil:
 			return traffic.Failed
+		case x.response.isSuspended:
+			return traffic.Served
 		case x.response.status >= 500:
 			return traffic.NodeError
 		case x.response.status >= 400:
@@ -51,12 +53,17 @@ func (x *exchange) observeLatency(began time.Time, response upstream.Response, e
 	switch {
 	case !x.longRunning.isCall && (x.longRunning.is || x.streamsBody()):
 		return
-	case err == nil && x.isMisdirected(response.Head()):
+	case err == nil && (x.isMisdirected(response.Head()) || isSuspended(response.Head())):
 		return
 	case err != nil && failureStage(err) != upstream.TimedOut && failureStage(err) != upstream.NodeDown:
 		return
 	}
 	x.nodeStats.traffic.Observe(time.Since(began))
+}
+
+// isSuspended reports whether a node has refused a request because its key is suspended. Every other node would do the same.
+func isSuspended(head *wire.Response) bool {
+	return head.Status == 503 && steadField(&head.Head, api.HeaderSuspended) != nil
 }
 
 // streamsBody reports whether the node may have had to wait for the client to send the body.

@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"net"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +21,11 @@ func TestTrafficReport(t *testing.T) {
 			response = strings.Replace(okResponse, "200 OK", "500 Internal Server Error", 1)
 		case strings.Contains(request.raw, "X-Missing"):
 			response = strings.Replace(okResponse, "200 OK", "404 Not Found", 1)
+		case strings.Contains(request.raw, "X-Suspended"):
+			refusal := httptest.NewRecorder()
+			api.NewProblem(api.CodeKeySuspended, "").WriteTo(refusal)
+			_ = refusal.Result().Write(conn)
+			return false
 		case strings.Contains(request.raw, "X-Wait"):
 			time.Sleep(delay)
 		}
@@ -33,6 +39,9 @@ func TestTrafficReport(t *testing.T) {
 	ask(t, proxy, at+"X-Missing: 1\r\n\r\n")
 	served(t, proxy, at+"X-Wait: 1\r\n\r\n", "ok")
 	ask(t, proxy, at+"X-Fail: 1\r\n\r\n")
+	if response, _ := ask(t, proxy, at+"X-Suspended: 1\r\n\r\n"); response.StatusCode != 503 || response.Header[api.HeaderSuspended] != nil {
+		t.Errorf("for a suspended key: %+v", response)
+	}
 	refused(t, proxy, "GET /kv/"+keyAt(view, "n2")+" HTTP/1.1\r\nHost: h\r\n\r\n", 503, "owner_down")
 	refused(t, proxy, "GET / HTTP/1.1\r\nHost: h\r\n\r\n", 400, "no_key")
 
@@ -68,9 +77,9 @@ func TestTrafficReport(t *testing.T) {
 			}
 		}
 		elsewhere.Requests += beat.Traffic.Elsewhere.Requests
-		return n1.Requests+n2.Requests+elsewhere.Requests == 5
+		return n1.Requests+n2.Requests+elsewhere.Requests == 6
 	})
-	if n1 != (api.RequestCounts{Requests: 3, NodeErrors: 1, Rejected: 1}) || n2 != (api.RequestCounts{Requests: 1, Errors: 1}) || ofKey != 3 || ofSlot < 3 {
+	if n1 != (api.RequestCounts{Requests: 4, NodeErrors: 1, Rejected: 1}) || n2 != (api.RequestCounts{Requests: 1, Errors: 1}) || ofKey != 4 || ofSlot < 4 {
 		t.Errorf("n1: %+v, n2: %+v, key %d, slot %d", n1, n2, ofKey, ofSlot)
 	}
 	if latencies.Total() != 3 || latencies.Quantile(1) < delay*9/10 {

@@ -19,7 +19,7 @@ type Outcome int
 
 // Outcomes.
 const (
-	Served    Outcome = iota // with a status below 400, or a refusal of the proxy that is not an error
+	Served    Outcome = iota // with a status below 400, for a suspended key, or a refusal of the proxy that is not an error
 	NodeError                // the node responded with a status of 500 or higher
 	Failed                   // the proxy responded with 502, 503 or 504
 	Rejected                 // the node responded with a status of 4xx
