@@ -23,7 +23,7 @@ import (
 func (n *Node) QueueAlarms() { n.alarmsQueued.Store(true) }
 
 // BeginAlarm says that the service gets a request now, see [Node.QueueAlarms]. It returns an error if that is the request of an alarm
-// which was deleted, replaced or paused while it waited: the handler must then only pass the error to [WriteError].
+// which was deleted, replaced or paused while it waited: the handler must then only pass the error to [WriteError]. It may be called again.
 func BeginAlarm(r *http.Request) error { return alarms.Begin(r.Context()) }
 
 // sendAlarm passes the request of an alarm to the service. The caller has confirmed that this node serves the slot, and holds it.

@@ -22,7 +22,13 @@ func (x *exchange) beginCall() error {
 	if key == nil {
 		return nil
 	}
-	return x.forwarder.tracker.Begin(x.incoming.Context(), &x.call, key)
+	if err := x.forwarder.tracker.Begin(x.incoming.Context(), &x.call, key); err != nil || x.incoming.Header[api.HeaderAlarm] == nil {
+		return err
+	}
+	if err := nodesvc.BeginAlarm(x.incoming); err != nil {
+		return api.NewProblem(api.CodeNotFound, "the alarm is not sent: %v", err)
+	}
+	return nil
 }
 
 // endCall does nothing if the request is not tracked, or has ended.

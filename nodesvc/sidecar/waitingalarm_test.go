@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -8,11 +9,39 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
 )
 
 // TestWaitingAlarm: with state in memory, an alarm waits for the request of its key that runs. If that deletes or postpones it, the service
 // does not get it.
 func TestWaitingAlarm(t *testing.T) {
+	testWaitingAlarm(t, newControlOf(t, api.StateManaged), func(key string) string { return key })
+}
+
+// TestAlarmOfSuspect: the same holds for an alarm that waits for the request of another suspect.
+func TestAlarmOfSuspect(t *testing.T) {
+	control := suspectingControl{newControlOf(t, api.StateManaged), []string{"other", "deleted", "postponed"}}
+	testWaitingAlarm(t, control, func(string) string { return "other" })
+}
+
+// suspectingControl is a control plane that suspects some keys.
+type suspectingControl struct {
+	*hooksControl
+	keys []string
+}
+
+func (c suspectingControl) Register(ctx context.Context, r api.Registration) (api.RegisterResponse, error) {
+	registered, err := c.hooksControl.Register(ctx, r)
+	list := &api.Restrictions{Revision: 1, Time: time.Now()}
+	for _, key := range c.keys {
+		list.Keys = append(list.Keys, api.Restriction{Key: key, Status: api.KeySuspect, Until: list.Time.Add(time.Hour)})
+	}
+	registered.Restrictions = list
+	return registered, err
+}
+
+// testWaitingAlarm changes alarms while they wait for a request. blocker returns the key of that request.
+func testWaitingAlarm(t *testing.T, control nodesvc.ControlPlane, blocker func(key string) string) {
 	service := &reservations{alarms: make(chan string, 10)}
 	running, proceed := make(chan struct{}, 1), make(chan struct{})
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -24,7 +53,7 @@ func TestWaitingAlarm(t *testing.T) {
 		}
 	}))
 	defer upstream.Close()
-	config := testConfig(newControlOf(t, api.StateManaged), upstream.Listener.Addr().String())
+	config := testConfig(control, upstream.Listener.Addr().String())
 	config.Node.DataDir, config.MemoryState = t.TempDir(), true
 	sidecar := openSidecar(t, config)
 	defer closeSidecar(t, sidecar)
@@ -33,7 +62,7 @@ func TestWaitingAlarm(t *testing.T) {
 	node := sidecar.node
 	f := func(key string, change func() error) {
 		t.Helper()
-		go func() { _, _ = try("POST", sidecar.Addr(), "/pay", nil, api.HeaderKey+": "+key) }()
+		go func() { _, _ = try("POST", sidecar.Addr(), "/pay", nil, api.HeaderKey+": "+blocker(key)) }()
 		<-running
 		served := node.Stats().Served
 		if err := node.Schedule(t.Context(), []byte(key), api.Alarm{Name: "expire", Path: "/"}); err != nil {
@@ -42,6 +71,7 @@ func TestWaitingAlarm(t *testing.T) {
 		for deadline := time.Now().Add(20 * time.Second); node.Stats().Served == served && time.Now().Before(deadline); {
 			time.Sleep(time.Millisecond)
 		}
+		time.Sleep(100 * time.Millisecond) // nothing shows that the alarm has reached its wait
 		if err := errors.Join(change(), node.Schedule(t.Context(), []byte(key), api.Alarm{Name: "next", Path: "/"})); err != nil {
 			t.Fatal(err)
 		}

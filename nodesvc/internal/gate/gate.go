@@ -61,7 +61,8 @@ func New(config Config) *Gate {
 // Handler returns a handler that passes requests through the gate to service. The node's guard has found their keys.
 //
 // service gets a *Response as its writer. It calls Break if it responds with an error of its own, Switch if the service switches
-// protocols, and flushes before it sets trailers. It panics with http.ErrAbortHandler if the response is incomplete.
+// protocols, and flushes before it sets trailers. It panics with http.ErrAbortHandler if the response is incomplete. It calls
+// nodesvc.BeginAlarm just before it sends an alarm.
 func (g *Gate) Handler(service http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for attempt := 1; ; attempt++ {

@@ -52,8 +52,10 @@ func (p *passage) run(service http.Handler) error {
 	if err := p.enter(); err != nil {
 		return err
 	}
-	if err := nodesvc.BeginAlarm(p.HTTP); err != nil {
-		return err
+	if !p.gate.config.Node.IsSuspect(p.Key) { // a suspect has yet to wait for its turn, after which the service handler does this
+		if err := nodesvc.BeginAlarm(p.HTTP); err != nil {
+			return err
+		}
 	}
 	complete := p.forward(service)
 	return p.response.finish(complete)
