@@ -1,0 +1,48 @@
+package sidecar
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// TestWriteLacksCopies: after a write that too few replicas have, a request that would change nothing does not succeed, unless it is safe.
+func TestWriteLacksCopies(t *testing.T) {
+	g := openGated(t, keepers{memory: true})
+	defer closeSidecar(t, g.sidecar)
+	f := func(method string, status int, code api.Code) {
+		t.Helper()
+		got, err := try(method, g.sidecar.Addr(), "/", nil)
+		if err != nil || got.status != status || !strings.Contains(got.body, string(code)) {
+			t.Errorf("%s: got %+v, %v", method, got, err)
+		}
+	}
+	g.setMinInSync(2)
+	f(http.MethodPost, http.StatusNoContent, "")
+	awaitTrue(t, "a write that is in progress when replicas become too few", func() bool {
+		g.setMinInSync(1)
+		time.AfterFunc(5*time.Millisecond, func() { g.setMinInSync(2) })
+		for {
+			if err := g.sidecar.node.Schedule(t.Context(), []byte("acme"), api.Alarm{Name: "a", Path: "/", In: 3600}); err != nil {
+				return api.CodeOf(err) == api.CodeOutcomeUnknown
+			}
+		}
+	})
+	f(http.MethodPost, http.StatusServiceUnavailable, api.CodeTooFewInSync)
+	f(http.MethodGet, http.StatusNoContent, "")
+	g.setMinInSync(1)
+	f(http.MethodPost, http.StatusNoContent, "")
+}
+
+func (g *gated) setMinInSync(replicas int) {
+	c := g.control
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.last.Cursor.Index++
+	c.last.Full, c.last.Slots = false, nil
+	c.last.Settings.Replicas, c.last.Settings.MinInSync = 2, replicas
+	c.onFeed(c.last)
+}
