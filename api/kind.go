@@ -66,6 +66,13 @@ func (k Kind) Describe() string {
 // RunsWith reports whether nodes of the kind can be part of a cluster with a state.
 func (k Kind) RunsWith(state State) bool { return slices.Contains(kinds[k].states, state) }
 
+// MixesWith reports whether nodes of the two kinds can run the same service. A service on the Go SDK can be one that ran behind a
+// sidecar, unless the sidecar replicates its state.
+func (k Kind) MixesWith(other Kind) bool {
+	replaces := func(a, b Kind) bool { return a == KindGo && (b == KindPlain || b == KindHooks) }
+	return k == other || replaces(k, other) || replaces(other, k)
+}
+
 // Reads reports whether nodes of the kind can read the records and stores of another kind.
 func (k Kind) Reads(other Kind) bool {
 	return k == other || kinds[k].format != "" && kinds[k].format == kinds[other].format

@@ -177,6 +177,7 @@ func TestExamine(t *testing.T) {
 		}
 	}
 	f(withKinds([]api.Kind{api.KindSQLite}, api.KindSQLite))
+	f(withKinds([]api.Kind{api.KindGo, api.KindPlain}, api.KindPlain, api.KindGo))
 	f(withKinds([]api.Kind{api.KindKV, api.KindGo}, api.KindKV, api.KindGo),
 		"warn nodes: nodes run different kinds of service: go (a service on the Go SDK) on n2; kv (stead node) on n1")
 	f(withKinds([]api.Kind{api.KindGo}, api.KindKV, api.KindGo),

@@ -21,13 +21,15 @@ func checkKinds(f *Facts, r *report) {
 		delete(nodes, f.Cluster.Kinds[0])
 	}
 	var found []string
-	for _, kind := range slices.Sorted(maps.Keys(nodes)) {
+	kinds := slices.Sorted(maps.Keys(nodes))
+	for _, kind := range kinds {
 		found = append(found, fmt.Sprintf("%s on %s", kind.Describe(), joinLimited(nodes[kind])))
 	}
 	switch {
 	case len(f.Cluster.Kinds) == 1 && len(found) > 0:
 		r.warn("restart these nodes as the cluster's kind, one after another",
 			"the cluster's kind of service is %s, but nodes run %s", f.Cluster.Kinds[0].Describe(), strings.Join(found, "; "))
+	case len(found) == 2 && kinds[0].MixesWith(kinds[1]):
 	case len(found) > 1:
 		r.warn("remove the nodes that do not belong here, or choose one kind: stead cluster set kind=KIND",
 			"nodes run different kinds of service: %s", strings.Join(found, "; "))

@@ -32,15 +32,16 @@ func (s *State) registeredKinds() (kinds []api.Kind) {
 	return kinds
 }
 
-// CheckKind refuses a node of another kind of service than the cluster's. The leader calls it before it proposes a registration. From
-// KindLevel on, Register calls it too, which also decides between nodes that register at the same time.
+// CheckKind refuses a node of another kind of service than the cluster's. Kinds that mix are accepted unless an operator has set one.
+// The leader calls it before it proposes a registration. From KindLevel on, Register calls it too, which also decides between nodes
+// that register at the same time.
 func (s *State) CheckKind(r api.Registration) *api.Problem {
 	kind := r.Kind()
 	if kind == "" || r.Cluster != "" && r.Cluster != s.Cluster || s.keepsKind(r) {
 		return nil
 	}
 	allowed := s.Kinds()
-	if len(allowed) == 0 || slices.Contains(allowed, kind) {
+	if len(allowed) == 0 || slices.Contains(allowed, kind) || s.kind == "" && slices.ContainsFunc(allowed, kind.MixesWith) {
 		return nil
 	}
 	var names []string

@@ -34,6 +34,29 @@ func TestFirstNodeDecidesTheKind(t *testing.T) {
 	}
 }
 
+// TestFromSidecarToSDK: a service can move between a sidecar and the Go SDK one node at a time, until an operator sets the kind.
+func TestFromSidecarToSDK(t *testing.T) {
+	f := func(state api.State, first, second api.Kind) {
+		t.Helper()
+		h, settings := &history{t: t, state: New()}, testSettings()
+		settings.State = state
+		h.must(Bootstrap{Cluster: testCluster, Settings: settings, Level: LevelSupported})
+		register := func(kind api.Kind, id string) Register {
+			command := ofKind(kind, id, 1)
+			command.Registration.State = state
+			return command
+		}
+		h.must(register(first, "n1"))
+		h.must(register(second, "n2"))
+		h.refuse(api.CodeServiceMismatch, register(api.KindKV, "n3"))
+		h.must(SetKind{Kind: first, Force: true})
+		h.refuse(api.CodeServiceMismatch, register(second, "n3"))
+	}
+	f(api.StateNone, api.KindPlain, api.KindGo)
+	f(api.StateNone, api.KindGo, api.KindPlain)
+	f(api.StateHooks, api.KindHooks, api.KindGo)
+}
+
 func TestKindAfterAllNodesAreRemoved(t *testing.T) {
 	h := managed(t, 2)
 	h.must(ofKind(api.KindKV, "n1", 1))
