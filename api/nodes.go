@@ -263,7 +263,7 @@ type Node struct {
 	// Files is what the node said last about files of its service that are not replicated. Only sidecars with SQLite databases report
 	// that, and only the leader knows.
 	Files *FileReport `json:"files,omitempty"`
-	// Store is what the node said last about its data directory and its disks. Only the leader knows.
+	// Store is what the node said last about its data directory and its disks. Only the leader knows, except for damage.
 	Store *StoreReport `json:"store,omitempty"`
 	// DiskFull says that the node is draining because a disk was nearly full. It gets slots again when it has room.
 	DiskFull bool `json:"disk_full,omitempty"`

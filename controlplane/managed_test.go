@@ -53,6 +53,25 @@ func TestManagedNodesAreReplaced(t *testing.T) {
 	}
 }
 
+// TestDamageOutlastsLeader: a leader that has not got a node's report knows of the damage, too.
+func TestDamageOutlastsLeader(t *testing.T) {
+	l := newLone(t, func(config *Config) {
+		config.Settings.State, config.Settings.SlotBits = api.StateManaged, api.SlotBitsMin
+	})
+	registration := api.Registration{
+		ID: "n1", Address: "127.0.0.1:1", State: api.StateManaged, StoreID: api.StoreID(strings.Repeat("a", 32)), Boot: 1, Nonce: "x",
+	}
+	if _, err := l.Propose(t.Context(), fsm.By("test"), fsm.Register{Registration: registration}); err != nil {
+		t.Fatal(err)
+	}
+	l.await(func() bool {
+		return l.Beat("n1", api.Beat{Leaving: true, Store: &api.StoreReport{Damaged: "7.sst"}}, time.Now()) == nil && l.State().Node("n1").Out
+	})
+	if report := new(Member).StoreOf(l.State().Node("n1")); report == nil || report.Damaged != "7.sst" {
+		t.Errorf("another member reports %+v", report)
+	}
+}
+
 // TestCopyOfStoreIsRefused: a copy of a node's data directory cannot replace the node while the node sends beats. The same
 // process can register at another address, and so can a new process after the old one has been silent.
 func TestCopyOfStoreIsRefused(t *testing.T) {

@@ -15,6 +15,9 @@ const storesInterval = time.Second
 
 // StoreOf is what a node reported last about its data directory and its disks, nil if it reports nothing.
 func (m *Member) StoreOf(node *fsm.Node) (reported *api.StoreReport) {
+	if node.Damaged != "" && node.Status == api.NodeDown { // it may have told an earlier leader
+		return &api.StoreReport{Damaged: node.Damaged}
+	}
 	m.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
 		if store := nodes.StoreOf(node.Registration.ID, node.Session); store != nil {
 			reported = &store.StoreReport
@@ -37,8 +40,8 @@ func (l *leader) relieveStores(ctx context.Context, now time.Time) {
 			switch store := nodes.StoreOf(node.Registration.ID, node.Session); {
 			case store == nil:
 			case store.Damaged != "":
-				if node.Status == api.NodeDown && !node.Out && !node.Draining { // it will not return with its state
-					damaged = append(damaged, fsm.MarkOut{Node: node.Registration.ID, Session: node.Session})
+				if out, isDue := markDamaged(state, node, store.Damaged); isDue {
+					damaged = append(damaged, out)
 				}
 			case store.IsFresh(now):
 				disks[node.Registration.ID] = planner.Disk{IsFull: store.Full != "", Since: store.Since, Room: store.Room, Used: store.Used}
@@ -53,4 +56,14 @@ func (l *leader) relieveStores(ctx context.Context, now time.Time) {
 		l.logger.Warn("slots move to where disks have room", "node", drain.Node, "drained", drain.On)
 		l.proposeTask(ctx, drain)
 	}
+}
+
+// markDamaged returns the command for a node that has reported a damaged file. Such a node will not return with its state.
+func markDamaged(state *fsm.State, node *fsm.Node, file string) (out fsm.MarkOut, isDue bool) {
+	out = fsm.MarkOut{Node: node.Registration.ID, Session: node.Session}
+	if state.Level < fsm.DamageLevel {
+		return out, node.Status == api.NodeDown && !node.Out && !node.Draining
+	}
+	out.Damaged = file
+	return out, node.Status == api.NodeDown && node.Damaged == ""
 }

@@ -49,6 +49,19 @@ func (s *State) StuckSlots(node *Node) []api.MoveBlocked {
 type MarkOut struct {
 	Node    api.NodeID    `json:"node"`
 	Session api.SessionID `json:"session"` // the command is refused if the node has a newer one
+	// Damaged is set if the reason is a damaged file, and names it. It is recorded also if the node is out or draining already, and needs
+	// DamageLevel.
+	Damaged string `json:"damaged,omitempty"`
+}
+
+// DamageLevel is the level from which on the state says which nodes have ended because of a damaged file.
+const DamageLevel = 10
+
+func (c MarkOut) fieldLevel() int {
+	if c.Damaged != "" {
+		return DamageLevel
+	}
+	return 1
 }
 
 func (c MarkOut) apply(t *txn) *api.Problem {
@@ -58,13 +71,19 @@ func (c MarkOut) apply(t *txn) *api.Problem {
 		return problem
 	case known.Session != c.Session:
 		return sessionEnded(c.Node)
-	case known.Status != api.NodeDown || known.Out:
+	case known.Status != api.NodeDown || known.Out && c.Damaged == "":
 		t.result.Note = "the node is up, or out already"
 		return nil
 	}
 	node := *known
 	node.Out = true
+	reason := "down for long"
+	if c.Damaged != "" {
+		node.Damaged, node.Out, reason = c.Damaged, known.Out || !known.Draining, "its data directory is damaged"
+	}
 	t.setNode(node.Index, &node)
-	t.addChange("out", c.Node, api.ChangePending).Detail = "down for long; others take over its part of the ring"
+	if node.Out != known.Out {
+		t.addChange("out", c.Node, api.ChangePending).Detail = reason + "; others take over its part of the ring"
+	}
 	return nil
 }

@@ -193,7 +193,7 @@ func (c Register) renew(t *txn, known *Node) {
 	node := *known
 	node.Registration = is
 	isOlder := node.keepMark(known)
-	node.Session, node.Left, node.Out = t.newSession(), false, false
+	node.Session, node.Left, node.Out, node.Damaged = t.newSession(), false, false, ""
 	if known.Status != api.NodeUp {
 		node.Status, node.Since, node.Held = api.NodeUp, t.header.Time, false
 	}

@@ -66,6 +66,8 @@ type Node struct {
 	Left bool `json:",omitempty"`
 	// Out: the node has been down for so long that other nodes take over its share of the ring.
 	Out bool `json:",omitempty"`
+	// Damaged names the damaged file because of which the node's session has ended.
+	Damaged string `json:",omitempty"`
 	// DiskFull: the leader has drained the node because a disk was nearly full, and ends the drain when there is room.
 	DiskFull bool `json:",omitempty"`
 	// Awaited: the state was restored, and the node has not sent its Report yet.

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -29,6 +30,25 @@ func TestExpiryOfNodesThatReset(t *testing.T) {
 	if h.state.Node("cache").Held || len(h.state.HeldChanges()) != 0 {
 		t.Fatal("a node that returned is still held")
 	}
+}
+
+func TestMarkOutOfDamagedNode(t *testing.T) {
+	f := func(before func(*history), out bool, detail string) {
+		t.Helper()
+		h := threeNodes(t, 2)
+		h.status("n1", api.NodeDown)
+		before(h)
+		h.must(MarkOut{Node: "n1", Session: h.state.Node("n1").Session, Damaged: "7.sst"})
+		if node := h.state.Node("n1"); node.Damaged != "7.sst" || node.Out != out || !strings.HasPrefix(h.newest().Detail, detail) {
+			t.Errorf("the node is %+v, and history says %+v", node, h.newest())
+		}
+		if h.must(onDisk("n1", 1, 'a', 2)); h.state.Node("n1").Damaged != "" {
+			t.Error("a node that has registered again is damaged")
+		}
+	}
+	f(func(*history) {}, true, "its data directory is damaged")
+	f(func(h *history) { h.must(MarkOut{Node: "n1", Session: h.state.Node("n1").Session}) }, true, "down for long")
+	f(func(h *history) { h.must(Drain{Node: "n1", On: true}) }, false, "")
 }
 
 func TestMarkOut(t *testing.T) {

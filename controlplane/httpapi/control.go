@@ -58,7 +58,7 @@ type Control interface {
 	MoveRate(since, now time.Time) liveness.Pace
 	// FilesOf is what a node reports about files that are not replicated. Only the leader knows.
 	FilesOf(id api.NodeID) *api.FileReport
-	// StoreOf is what a node reports about its data directory and its disks. Only the leader knows.
+	// StoreOf is what a node reports about its data directory and its disks. Only the leader knows, except for damage.
 	StoreOf(node *fsm.Node) *api.StoreReport
 	// KeyAlarms sums up what the nodes report about the alarms of their keys. Only the leader knows. Alarms is about something else.
 	KeyAlarms(now time.Time) (api.AlarmSummary, *api.Problem)
