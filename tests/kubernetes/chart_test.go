@@ -3,11 +3,17 @@
 package kubernetes
 
 import (
+	"io"
+	"io/fs"
 	"iter"
 	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -86,6 +92,47 @@ func TestNamesFit(t *testing.T) {
 		f("Service", maps.Keys(r.services), 63)
 		checkReferences(t, "a long name", r)
 	}
+}
+
+// TestLongNameStays: a release that an earlier chart has installed with a name of 45 characters keeps its volumes.
+func TestLongNameStays(t *testing.T) {
+	needHelm(t)
+	name := strings.Repeat("a", 45)
+	responses := map[string]string{
+		"/version":      `{"major": "1", "minor": "33", "gitVersion": "v1.33.0"}`,
+		"/api":          `{"versions": []}`,
+		"/apis":         `{"groups": [{"name": "apps", "versions": [{"groupVersion": "apps/v1", "version": "v1"}]}]}`,
+		"/apis/apps/v1": `{"groupVersion": "apps/v1", "resources": [{"name": "statefulsets", "kind": "StatefulSet", "namespaced": true}]}`,
+		"/apis/apps/v1/namespaces/earlier/statefulsets/" + name + "-control": `{"apiVersion": "apps/v1", "kind": "StatefulSet"}`,
+	}
+	kubernetes := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, found := responses[r.URL.Path]
+		if w.Header().Set("Content-Type", "application/json"); !found {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		_, _ = io.WriteString(w, body)
+	}))
+	defer kubernetes.Close()
+	chart := t.TempDir() // with one object, because the server knows no other kind
+	own := os.DirFS(chartDir)
+	description, _ := fs.ReadFile(own, "Chart.yaml")
+	helpers, _ := fs.ReadFile(own, "templates/_helpers.tpl")
+	object := `{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: {{ include "stead.name" . }}-control}}`
+	if err := os.CopyFS(chart, fstest.MapFS{
+		"Chart.yaml": {Data: description}, "templates/_helpers.tpl": {Data: helpers}, "templates/control.yaml": {Data: []byte(object)},
+	}); err != nil {
+		t.Fatal(err)
+	}
+	f := func(namespace, want string) {
+		t.Helper()
+		output, err := helm("template", name, chart, "--namespace", namespace, "--dry-run=server", "--disable-openapi-validation", "--take-ownership",
+			"--kube-apiserver", kubernetes.URL, "--kubeconfig", os.DevNull)
+		if err != nil || !strings.Contains(string(output), "name: "+want+"-control}") {
+			t.Errorf("in namespace %s: got %s, %v", namespace, output, err)
+		}
+	}
+	f("earlier", name)
+	f("new", name[:44])
 }
 
 // checkReferences checks what the API does not: names that objects use for each other.

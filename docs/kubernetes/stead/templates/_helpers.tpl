@@ -1,8 +1,14 @@
 {{/* The name of the release's objects: the release's name, with the chart's if it lacks that. With -control, it must fit
-into the 52 characters of a StatefulSet. */}}
+into the 52 characters of a StatefulSet. Earlier versions allowed 45 characters. A release that has such a name keeps it, because
+its volumes are found by it. */}}
 {{- define "stead.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-stead" .Release.Name) (contains "stead" .Release.Name) -}}
+{{- $earlier := $name | trunc 45 | trimSuffix "-" -}}
+{{- if and (eq (len $earlier) 45) (lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-control" $earlier)) -}}
+{{- $earlier -}}
+{{- else -}}
 {{- $name | trunc 44 | trimSuffix "-" -}}
+{{- end -}}
 {{- end }}
 
 {{/* The name of the CronJob for certificates, which may have 52 characters. A hash keeps long names of releases apart. */}}
