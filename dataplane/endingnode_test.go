@@ -17,14 +17,22 @@ func TestEndingNode(t *testing.T) {
 		t.Run(method+" "+fields, func(t *testing.T) {
 			t.Parallel()
 			var asked atomic.Int32
+			ended := make(chan struct{}, 10)
 			ending := startConnNode(t, func(n *rawNode, conn net.Conn) {
 				_, _ = conn.Read(make([]byte, 1000))
 				asked.Add(1)
-				time.AfterFunc(20*time.Millisecond, func() { _ = n.listener.Close() })
+				time.AfterFunc(20*time.Millisecond, func() {
+					_ = n.listener.Close()
+					ended <- struct{}{}
+				})
 			})
 			other := startNode(t, resp(okResponse))
 			proxy, fake := start(t, ringOf(t, 1, 1, up("n1", ending.address())))
-			time.AfterFunc(200*time.Millisecond, func() { fake.publish(ringOf(t, 2, 2, up("n2", other.address()))) })
+			next := ringOf(t, 2, 2, up("n2", other.address()))
+			go func() {
+				<-ended
+				time.AfterFunc(2*endingDelay, func() { fake.publish(next) })
+			}()
 			response, body := ask(t, proxy, method+" /kv/a HTTP/1.1\r\nHost: h\r\n"+fields+"\r\n")
 			if response.StatusCode != want || asked.Load() != 1 {
 				t.Errorf("got %v %q after %d requests", response.Status, body, asked.Load())

@@ -71,10 +71,24 @@ func TestRefusedAfterHEAD(t *testing.T) {
 	f("GET /kv/a HTTP/1.1\nHost: h\r\n\r\n", "400", "bad_request")
 }
 
+// noticedConn calls arrived after each read.
+type noticedConn struct {
+	net.Conn
+	arrived func()
+}
+
+func (c noticedConn) Read(data []byte) (int, error) {
+	defer c.arrived()
+	return c.Conn.Read(data)
+}
+
 // TestTruncatedUpload checks that a truncated upload does not look complete to the node.
 func TestTruncatedUpload(t *testing.T) {
 	t.Parallel()
-	node := startNode(t, resp(okResponse))
+	begun := make(chan struct{}, 10)
+	node := startConnNode(t, func(n *rawNode, conn net.Conn) {
+		n.serve(noticedConn{conn, sync.OnceFunc(func() { begun <- struct{}{} })}, resp(okResponse))
+	})
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())))
 	long := strings.Repeat("x", 200<<10)
 	f := func(name, data string, reaches bool) {
@@ -82,6 +96,13 @@ func TestTruncatedUpload(t *testing.T) {
 			conn := dial(t, proxy)
 			if _, err := io.WriteString(conn, data); err != nil {
 				t.Fatal(err)
+			}
+			if reaches { // a proxy that sees the client's end before it has sent the request need not send it
+				select {
+				case <-begun:
+				case <-time.After(waitTimeout):
+					t.Fatal("the request has not reached the node")
+				}
 			}
 			if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
 				t.Fatal(err)

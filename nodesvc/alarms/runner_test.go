@@ -147,12 +147,14 @@ func (r *testRunner) await(n int) []string {
 }
 
 func TestRunnerSendsInOrder(t *testing.T) {
-	r := startRunner(t, nil)
-	now := time.Now()
-	r.schedule(1, "a", alarmAt("3", now.Add(60*time.Millisecond)), alarmAt("2", now.Add(30*time.Millisecond)), alarmAt("1", now))
-	if got := r.await(3); !slices.Equal(got, []string{"a 1 1", "a 2 1", "a 3 1"}) {
-		t.Errorf("sent %v", got)
-	}
+	synctest.Test(t, func(t *testing.T) { // no time passes while the alarms are scheduled
+		r := startRunner(t, nil)
+		now := time.Now()
+		r.schedule(1, "a", alarmAt("3", now.Add(60*time.Millisecond)), alarmAt("2", now.Add(30*time.Millisecond)), alarmAt("1", now))
+		if got := r.await(3); !slices.Equal(got, []string{"a 1 1", "a 2 1", "a 3 1"}) {
+			t.Errorf("sent %v", got)
+		}
+	})
 }
 
 func TestRunnerManyKeys(t *testing.T) {
