@@ -186,13 +186,22 @@ func (d *database) stored() (content *keystate.Database, done func(), err error)
 	return content, func() { _ = content.Close() }, nil
 }
 
-// takeWrong returns the pages in which the file may be wrong. The caller corrects them, or calls setWrong.
-func (d *database) takeWrong() (wrong pageSet, isOutdated bool) {
+// takeWrong calls correct with the pages in which the file may be wrong, and with what the store has, or nil. The store is read second:
+// a record in between would otherwise count as corrected. After an error, any page may be wrong.
+func (d *database) takeWrong(correct func(content *keystate.Database, wrong pageSet, isOutdated bool) error) error {
 	d.replicator.mu.Lock()
-	defer d.replicator.mu.Unlock()
-	wrong, isOutdated = d.wrong, d.isOutdated
+	wrong, isOutdated := d.wrong, d.isOutdated
 	d.wrong, d.isOutdated = pageSet{}, false
-	return wrong, isOutdated
+	d.replicator.mu.Unlock()
+	content, done, err := d.stored()
+	defer done()
+	if err == nil {
+		err = correct(content, wrong, isOutdated)
+	}
+	if err != nil {
+		d.setWrong()
+	}
+	return err
 }
 
 // setWrong says that any page of the file may be wrong.

@@ -155,7 +155,7 @@ func (d *database) dismissLocked(content *keystate.Database, how dismissal) (isG
 		}
 	}
 	if loss == nil && content != nil && isLarge(content) && how.removes {
-		return d.moveToStandby(content)
+		return d.moveToStandby()
 	}
 	if !isLink(d.path) && (loss != nil || d.refusal != nil || how.removes) { // a link stays, for the file to return to its disk
 		if err = d.file.Remove(); !errors.Is(err, dbfile.ErrOpen) {

@@ -80,19 +80,23 @@ func (k *keyFiles) place(wait time.Duration) error {
 	if err := k.find(); err != nil {
 		return placeProblem(err)
 	}
-	hasChanged := false
+	hasChanged, failure := false, error(nil)
 	for _, d := range k.list() {
-		changed, err := d.place(wait)
-		if hasChanged = hasChanged || changed; err != nil {
-			d.setWrong()
-			if d.isFirst(err.Error()) {
+		err := d.takeWrong(func(content *keystate.Database, wrong pageSet, isOutdated bool) error {
+			changed, err := d.place(content, wrong, isOutdated, wait)
+			hasChanged = hasChanged || changed
+			return err
+		})
+		if err != nil { // the others may have writes to be set aside
+			if failure = cmp.Or(failure, err); d.isFirst(err.Error()) {
 				r.logger.Error("cannot put a database in place", "path", d.path, "error", err)
 			}
-			return placeProblem(err)
-		}
-		if d.setUnsettled(false); r.openFiles.Load() > 2*r.openMax {
+		} else if d.setUnsettled(false); r.openFiles.Load() > 2*r.openMax {
 			d.rest()
 		}
+	}
+	if failure != nil {
+		return placeProblem(failure)
 	}
 	if hasChanged {
 		r.stats.placed.Add(1)
@@ -127,17 +131,13 @@ func (k *keyFiles) placed(generation uint64, hasChanged bool) {
 }
 
 // place makes the file equal to the replicated state, unless all that differs are new commits. It reports whether it has changed it.
-func (d *database) place(wait time.Duration) (hasChanged bool, err error) {
-	wrong, isOutdated := d.takeWrong()
-	content, done, err := d.stored()
-	defer done()
-	if err != nil {
-		return false, err
-	}
+func (d *database) place(content *keystate.Database, wrong pageSet, isOutdated bool, wait time.Duration) (hasChanged bool, err error) {
 	d.mode = 0
 	d.setLarge(content)
-	if isCurrent, err := d.isCurrent(content, isOutdated); err != nil || isCurrent {
+	if isCurrent, err := d.isCurrent(content, isOutdated); err != nil {
 		return false, err
+	} else if isCurrent {
+		return false, d.placeMode()
 	}
 	for range attemptsMax {
 		if err = d.restore(content, wrong, wait); !errors.Is(err, fs.ErrExist) && !errors.Is(err, dbfile.ErrChanged) {
@@ -145,6 +145,20 @@ func (d *database) place(wait time.Duration) (hasChanged bool, err error) {
 		}
 	}
 	return true, err
+}
+
+// placeMode gives a file whose content is current the store's mode, unless the service has just set another one. A change of the mode
+// alone does not change the version.
+func (d *database) placeMode() error {
+	info, err := os.Stat(d.path)
+	if err != nil || d.eventsSoFar().attributes != d.covered.attributes {
+		return nil
+	}
+	mode, err := d.replicator.config.Store.Mode(d.name)
+	if mode != 0 && mode != info.Mode().Perm() {
+		_ = os.Chmod(d.path, mode) // only the file's owner may
+	}
+	return err
 }
 
 // isCurrent reports whether the service's changes to the file, if there are any, were made to what the store has now.

@@ -125,7 +125,6 @@ func (k *keyFiles) standBy() {
 	}
 	for _, d := range k.list() {
 		if err := d.standBy(); err != nil { // the node may have to serve the database all the same
-			d.setWrong()
 			if d.isFirst(err.Error()) {
 				k.replicator.logger.Warn("cannot keep a copy of a large database", "path", d.path, "error", err)
 			}
@@ -141,12 +140,10 @@ func (d *database) standBy() error {
 	if !isNeeded || d.kept.path != "" || d.isForeign() {
 		return nil
 	}
-	wrong, isOutdated := d.takeWrong()
-	content, done, err := d.stored()
-	defer done()
-	if err != nil {
-		return err
-	}
+	return d.takeWrong(d.updateStandby)
+}
+
+func (d *database) updateStandby(content *keystate.Database, wrong pageSet, isOutdated bool) error {
 	if content == nil || !isLarge(content) {
 		d.setWrong()
 		defer d.setLarge(content)
@@ -225,17 +222,15 @@ func (d *database) moveFromStandby(content dbfile.Content, wrong pageSet, mode f
 }
 
 // moveToStandby makes the locked file the standby. It has nothing that the replicas lack.
-func (d *database) moveToStandby(content *keystate.Database) (isGone bool, err error) {
-	wrong, _ := d.takeWrong()
+func (d *database) moveToStandby() (isGone bool, err error) {
 	d.giveUp()
-	if err := d.put(content, wrong); err != nil {
-		d.setWrong()
+	err = d.takeWrong(func(content *keystate.Database, wrong pageSet, _ bool) error {
+		d.setLarge(content)
+		return d.put(content, wrong)
+	})
+	if err != nil || isLink(d.path) {
 		return false, err
 	}
-	if isLink(d.path) {
-		return false, nil
-	}
-	d.setLarge(content)
 	if err := makeDirectory(filepath.Dir(d.standbyPath())); err != nil {
 		return false, err
 	}

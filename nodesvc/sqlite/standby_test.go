@@ -38,3 +38,52 @@ func TestStandby(t *testing.T) {
 	c.here.wantNoWarnings()
 	c.there.wantNoWarnings()
 }
+
+// TestWriteWhileFileBecomesStandby: a record that is applied while the former primary examines its file is in the standby afterwards.
+func TestWriteWhileFileBecomesStandby(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("acme", func() {
+		db := connect(t, c.here.path("acme.db"))
+		defer db.Close()
+		execute(t, db, "PRAGMA page_size=65536; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
+	})
+	k := c.here.use(c.view.Slot([]byte("acme")), []byte("acme"))
+	k.takeTurn()
+	d := k.list()[0]
+	content, done, err := d.stored()
+	check(t, err, d.open(), d.file.Lock(busyWait))
+	c.move("acme", true)
+	c.there.succeed("acme", c.there.adding("acme.db"))
+	isGone, err := d.dismissLocked(content, dismissal{removes: true})
+	done()
+	d.file.Unlock()
+	d.forget()
+	k.endTurn()
+	k.release()
+	if err != nil || !isGone {
+		t.Fatal(isGone, err)
+	}
+	c.move("acme", false)
+	c.here.wantRows("acme", 2)
+}
+
+// TestModeChangesElsewhere: a file whose content is still current gets the mode that it was given on another node.
+func TestModeChangesElsewhere(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("acme", c.here.adding("acme.db"))
+	open := connect(t, c.here.path("acme.db")) // so the file stays
+	defer open.Close()
+	check(t, open.Ping())
+	c.move("acme", true)
+	c.there.succeed("acme", func() { check(t, os.Chmod(c.there.path("acme.db"), 0o604)) })
+	await(t, "the key to leave", func() bool {
+		k := c.here.use(c.view.Slot([]byte("acme")), []byte("acme"))
+		defer k.release()
+		return k.currentPhase() == keyUnplaced
+	})
+	c.move("acme", false)
+	c.here.wantRows("acme", 1)
+	if info, err := os.Stat(c.here.path("acme.db")); err != nil || info.Mode().Perm() != 0o604 {
+		t.Errorf("%v, %v", info.Mode(), err)
+	}
+}

@@ -58,7 +58,7 @@ def checkpoint(mode: str) -> Habit:
 def read_only(d: Database) -> Any:
     if not os.path.exists(d.path):
         return []
-    if os.path.exists(d.path + "-journal"):  # only a writer can roll it back
+    if os.path.exists(os.path.realpath(d.path) + "-journal"):  # only a writer can roll it back
         d.closed()
     with d.open(options="mode=ro") as db:
         return summary(db)
