@@ -26,7 +26,12 @@ class Pool:
             self.idle.put(None)
 
     def connect(self) -> sqlite3.Connection:
-        db = sqlite3.connect(self.path, timeout=20, isolation_level=None, check_same_thread=False)
+        return sqlite3.connect(self.path, timeout=20, isolation_level=None, check_same_thread=False)
+
+    @staticmethod
+    def migrate(db: sqlite3.Connection) -> sqlite3.Connection:
+        """Runs for each request: the one that has created the tables may have been undone."""
+        db.execute("SELECT 1 FROM sqlite_schema").fetchall()  # reads the schema again
         db.execute("CREATE TABLE IF NOT EXISTS entry (id INTEGER PRIMARY KEY, value BLOB, tag TEXT UNIQUE)")
         db.execute("CREATE TABLE IF NOT EXISTS beside (id INTEGER PRIMARY KEY, text TEXT, filler BLOB)")
         return db
@@ -37,7 +42,7 @@ class Pool:
             db = self.idle.get()
         try:
             db = db or self.connect()
-            yield db
+            yield self.migrate(db)
         finally:
             if db and db.in_transaction:
                 db.rollback()
@@ -55,7 +60,7 @@ class Pool:
                     db.close()
             try:
                 db = self.connect()
-                yield db
+                yield self.migrate(db)
                 db.close()
                 for suffix in "", "-wal", "-shm", "-journal":
                     if os.path.exists(self.path + suffix):
