@@ -169,7 +169,8 @@ func (c *connection) Close() {
 	}
 	reusable := c.protocols == nil && c.sent && c.finished && c.start == c.end && c.response.ShouldKeepAlive() &&
 		c.response.Length != wire.UntilClose && !c.ambiguous && !c.chunks.Ambiguous()
-	if !reusable || !c.pool.put(c) {
+	mayBeClosed := c.pool.config.CloseAfterError && c.response.Status >= 500
+	if !reusable || mayBeClosed || !c.pool.put(c) {
 		c.discard()
 	}
 }

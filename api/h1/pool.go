@@ -15,8 +15,8 @@ var errClosed = errors.New("the transport is closed")
 // pool holds the connections to one node. The idle ones are a stack: the connection used last is the least likely to have
 // been closed by the node, and the ones below it can expire.
 type pool struct {
-	target  upstream.Target
-	idleMax int
+	target upstream.Target
+	config Config
 
 	mu     sync.Mutex
 	idle   []*connection            // in order of their last use
@@ -24,8 +24,8 @@ type pool struct {
 	closed bool
 }
 
-func newPool(target upstream.Target, idleMax int) *pool {
-	return &pool{target: target, idleMax: idleMax, open: make(map[*connection]struct{})}
+func newPool(target upstream.Target, config Config) *pool {
+	return &pool{target: target, config: config, open: make(map[*connection]struct{})}
 }
 
 // add adds a new connection, which is in use.
@@ -64,7 +64,7 @@ func (p *pool) put(c *connection) bool {
 	c.returnBuffer()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || len(p.idle) >= p.idleMax {
+	if p.closed || len(p.idle) >= p.config.IdleMax {
 		return false
 	}
 	p.idle = append(p.idle, c)

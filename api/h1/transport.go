@@ -26,6 +26,9 @@ type Config struct {
 	IdleMax int
 	// IdleTimeout is how long an idle connection is kept. It should be less than the nodes' own idle timeout.
 	IdleTimeout time.Duration
+	// CloseAfterError has a connection closed after a response with status 500 or more. Some servers, such as uvicorn, close it
+	// themselves a moment later without announcing that, and the next request on it would fail.
+	CloseAfterError bool
 }
 
 // Transport sends requests over pooled connections. It is safe for concurrent use.
@@ -144,7 +147,7 @@ func (t *Transport) pool(to upstream.Target) *pool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p = t.pools[to]; p == nil {
-		p = newPool(to, t.config.IdleMax)
+		p = newPool(to, t.config)
 		t.pools[to] = p
 	}
 	return p

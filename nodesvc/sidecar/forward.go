@@ -43,7 +43,7 @@ func newForwarder(address string, names *resolver.Resolver) *forwarder {
 			Dial: func(ctx context.Context, to upstream.Target) (net.Conn, error) {
 				return dialService(ctx, names, to.Address)
 			},
-			IdleMax: idleUpstreamMax, IdleTimeout: idleTimeout,
+			IdleMax: idleUpstreamMax, IdleTimeout: idleTimeout, CloseAfterError: true,
 		}),
 		flushDelay: flushDelay,
 		exchanges:  sync.Pool{New: func() any { return new(exchange) }},

@@ -110,6 +110,25 @@ func TestServiceClosesConnections(t *testing.T) {
 	}
 }
 
+// After a handler's exception, uvicorn sends the error page, logs, and then closes the connection. The next write does not use it.
+func TestServiceClosesAfterError(t *testing.T) {
+	var failed sync.Map // the sidecar's ends of connections that had an error
+	sidecar := openInFrontOf(t, func(w http.ResponseWriter, r *http.Request) {
+		if _, found := failed.Load(r.RemoteAddr); found {
+			panic(http.ErrAbortHandler)
+		}
+		if r.URL.Path == "/500" {
+			failed.Store(r.RemoteAddr, true)
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	})
+	for _, status := range []int{200, 500, 200, 500, 500, 200} {
+		if got, err := try(http.MethodPost, sidecar.Addr(), fmt.Sprint("/", status), strings.NewReader("write")); err != nil || got.status != status {
+			t.Fatalf("%+v, %v, want %d", got, err, status)
+		}
+	}
+}
+
 // The sidecar's own requests use the connections of clients' requests: a service that handles one connection at a time would
 // otherwise wait until the other one is closed.
 func TestConnectionsAreShared(t *testing.T) {
