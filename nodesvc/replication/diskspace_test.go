@@ -24,6 +24,35 @@ func TestWritesResumeWhenReplicaHasSpaceAgain(t *testing.T) {
 	n1.put(t, 7, "a", "2")
 }
 
+// A replica whose disk is full leaves the in-sync set if its node is down, although it still responds. The slot takes writes again.
+func TestFullDiskOfNodeThatIsDown(t *testing.T) {
+	f := func(isDownFirst bool) {
+		t.Helper()
+		tc := newTestCluster(t, 2)
+		defer tc.stopAll()
+		nodes := startNodes(tc, 2)
+		n1, n2 := nodes[0], nodes[1]
+		tc.want(7, "n1", "n2")
+		tc.await(7, "both replicas to be in sync", func(c api.SlotConfig) bool { return len(c.ISR) == 2 })
+		n1.put(t, 7, "a", "1")
+		if isDownFirst {
+			tc.markDown(n2)
+		}
+		s := n1.slot(7)
+		s.mu.Lock()
+		ack := Ack{SlotEpoch: s.primary.slotEpoch(), Seq: s.log.last, Digest: s.log.tip, Full: true}
+		s.mu.Unlock()
+		n1.receive(n2.self, ack)
+		if !isDownFirst {
+			tc.markDown(n2)
+		}
+		tc.await(7, "the replica to leave", func(c api.SlotConfig) bool { return len(c.ISR) == 1 })
+		n1.put(t, 7, "a", "2")
+	}
+	f(false)
+	f(true)
+}
+
 // A replica whose disk is full follows a primary only if it is in sync. If it joined, the slot would take no writes.
 func TestFullDiskFollowsOnlyInSync(t *testing.T) {
 	tc := newTestCluster(t, 2)

@@ -179,8 +179,8 @@ func (p *primary) onAck(from api.Replica, m Ack) {
 		p.engine.acked.add(from.Node, time.Now())
 		p.engine.bulk.onAck(from.Node)
 		p.engine.scheduleWork(p.slot)
-		if !p.slot.config.InSync(from) {
-			p.engine.scheduleReconcile(p.slot) // it may be able to join now
+		if !p.slot.config.InSync(from) || m.Full {
+			p.engine.scheduleReconcile(p.slot) // it may be able to join now, or have to leave
 		}
 	}
 }
@@ -230,6 +230,7 @@ func (p *primary) replicaStatus(replica api.Replica, now time.Time) ownership.Re
 	is.CaughtUp = allSent && r.known && p.log.last-r.acked <= joinLagMax
 	is.Blocked = p.blockedReason(r, now) != ""
 	is.Silent = r.hasLost || r.state == stateCopy && p.slot.config.InSync(replica) ||
+		r.full && e.cluster.hasFailed(replica.Node) || // it still responds, but no write succeeds while it is in sync
 		!connected && (e.cluster.hasFailed(replica.Node) || p.goesOnWithout(r)) ||
 		p.isSilent(r, now) || e.isSilent(replica.Node, e.confirms.oldestPending(replica.Node), now)
 	return is

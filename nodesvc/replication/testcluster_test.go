@@ -123,6 +123,11 @@ func (tc *testCluster) stop(n *testNode) {
 // kill stops a node, and has the control plane notice.
 func (tc *testCluster) kill(n *testNode) {
 	tc.stop(n)
+	tc.markDown(n)
+}
+
+// markDown has the control plane count a node as down.
+func (tc *testCluster) markDown(n *testNode) {
 	tc.mu.Lock()
 	tc.index++
 	node := tc.nodes[n.self.Node]
