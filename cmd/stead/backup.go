@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,6 +62,9 @@ the control plane. That is all that stead restore --new-cluster needs. Keep it s
 
 // resumeHint adds to the error of an interrupted command how to continue.
 func resumeHint(ctx context.Context, err error) error {
+	if errors.Is(err, syscall.ENOSPC) {
+		return advisedError{err, "free disk space, and run the command again with the same directory"}
+	}
 	if ctx.Err() == nil {
 		return err
 	}

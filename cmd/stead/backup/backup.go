@@ -27,6 +27,7 @@ const (
 // Cluster is the control plane. *client.Client implements it.
 type Cluster interface {
 	Ring(context.Context) (*ring.View, error)
+	Nodes(context.Context) (api.NodeList, error)
 	Slots(context.Context) (api.SlotFeed, error)
 	Snapshot(context.Context) (io.ReadCloser, error)
 	Rebuild(ctx context.Context, snapshot io.ReadSeeker, size int64) (api.ChangeResponse, error)
@@ -77,7 +78,7 @@ func newCopier(config Config, path string, view *ring.View) *copier {
 	return &copier{Config: config, dir: directory(path), nodes: slotclient.New(config.Nodes, view)}
 }
 
-func (c *copier) say(format string, args ...any) {
+func (c Config) say(format string, args ...any) {
 	if c.Say != nil {
 		c.Say(format, args...)
 	}

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/slotclient"
 )
@@ -39,6 +40,8 @@ type fakeNode struct {
 	isLost     bool   // slot 3 was in another store
 	recordErr  error  // of the entry in the history
 	recordDir  string
+	absences   int                               // how often the control plane is still unreachable
+	store      func(written int) api.StoreReport // by the number of slots with a text; nil: the disk is large
 }
 
 func newFakeNode(t *testing.T, change func(*api.Settings)) *fakeNode {
@@ -64,7 +67,13 @@ func newFakeNode(t *testing.T, change func(*api.Settings)) *fakeNode {
 	return f
 }
 
-func (f *fakeNode) Ring(context.Context) (*ring.View, error) { return f.view, nil }
+func (f *fakeNode) Ring(context.Context) (*ring.View, error) {
+	if f.absences > 0 {
+		f.absences--
+		return nil, client.ErrUnreachable
+	}
+	return f.view, nil
+}
 
 func (f *fakeNode) config() Config {
 	return Config{

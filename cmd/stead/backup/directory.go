@@ -153,7 +153,7 @@ func (f directory) writeState(slot api.Slot, state io.Reader) (bytes int64, dige
 	}
 	hash := sha256.New()
 	if bytes, err = io.Copy(io.MultiWriter(file, hash), state); err != nil {
-		err = fmt.Errorf("%w: the state is incomplete: %w", slotclient.ErrAgain, err)
+		err = slotclient.CopyError("the state", err)
 	} else {
 		err = file.Sync()
 	}

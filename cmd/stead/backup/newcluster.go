@@ -68,9 +68,11 @@ func (r *restoreRun) checkNewCluster(ctx context.Context, feed api.SlotFeed, nex
 		}
 	}
 	if feed.Settings.State == api.StateHooks {
-		return r.checkExports(ctx, feed)
+		if err := r.checkExports(ctx, feed); err != nil {
+			return err
+		}
 	}
-	return nil
+	return r.checkSpace(ctx, next.Replicas)
 }
 
 // checkUnwritten returns an error if a slot on a node has had a write.

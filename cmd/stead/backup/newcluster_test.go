@@ -58,7 +58,7 @@ var otherKey = strings.Repeat("77", 16)
 
 func TestRestoreIntoNewCluster(t *testing.T) {
 	path, want, to := backUpTen(t)
-	to.view.Settings.HashKey = otherKey
+	to.view.Settings.HashKey, to.absences = otherKey, 2 // the members were started a moment ago
 	if _, err := Restore(t.Context(), to.config(), path, Options{NewCluster: true}); err != nil || !maps.Equal(to.texts, want) {
 		t.Errorf("%v, the slots have %q", err, to.texts)
 	}
@@ -102,6 +102,8 @@ func TestRestoreChecksFirst(t *testing.T) {
 	f("lacks slot 9", over, manifest(func(m *Manifest) { m.Slots[9] = m.Slots[8] }))
 	f("of another service", over, func(_ string, to *fakeNode) { to.refused, to.isLost = "saved 9", true })
 	f("were replaced", Options{}, func(_ string, to *fakeNode) { to.isLost = true })
+	f("needs about", fresh, func(_ string, to *fakeNode) { to.store = withRoom(100, 0) })
+	f("needs about", over, func(_ string, to *fakeNode) { to.store = withRoom(100, 30) })
 	f("no history", over, func(_ string, to *fakeNode) { to.recordErr = errors.New("no history") })
 }
 

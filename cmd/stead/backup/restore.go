@@ -21,6 +21,8 @@ type Options struct {
 	NewCluster bool
 	// Snapshot is a file that NewCluster uses instead of the backup's snapshot.
 	Snapshot string
+	// IgnoreSpace begins although a node seems to have no room for its share.
+	IgnoreSpace bool
 }
 
 // Refusal is why a restore cannot go on, and what the operator can do.
@@ -48,7 +50,7 @@ func Restore(ctx context.Context, config Config, path string, options Options) (
 	if err != nil {
 		return Progress{}, err
 	}
-	view, err := config.Cluster.Ring(ctx)
+	view, err := awaitRing(ctx, config, options)
 	if err != nil {
 		return Progress{}, err
 	}
@@ -90,6 +92,9 @@ func (r *restoreRun) prepare(ctx context.Context) (left []api.Slot, err error) {
 	if len(r.lost) > 0 && !r.Over && !r.NewCluster {
 		reason := fmt.Sprintf("%d slots had their state only in data directories that were replaced", len(r.lost))
 		return nil, &Refusal{reason, "to force them to their new stores, and replace all state, add --over"}
+	}
+	if err := r.checkSpace(ctx, r.nodes.View().Settings.Replicas); err != nil {
+		return nil, err
 	}
 	r.readRecord()
 	if left, err = r.plan(ctx); err != nil {
@@ -141,7 +146,7 @@ func (r *restoreRun) restoreAll(ctx context.Context, slots []api.Slot) error {
 	}
 	r.isChanged = true
 	r.saveRecord()
-	if err := r.forEachSlot(ctx, slots, r.restore); err != nil {
+	if err := r.whileDisksHaveRoom(ctx, func(ctx context.Context) error { return r.forEachSlot(ctx, slots, r.restore) }); err != nil {
 		r.saveRecord()
 		return err
 	}

@@ -2,16 +2,19 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/api/ring"
 )
 
 const (
-	// nodesWait is how long a restore waits for nodes to start and to get their slots.
+	// nodesWait is how long a restore waits for members and nodes to start, and for nodes to get their slots.
 	nodesWait = time.Minute
 	// failoverWait is how long it waits for slots of nodes that are down, or have not reported.
 	failoverWait = 5 * time.Second
@@ -24,6 +27,23 @@ const (
 type obstacle struct {
 	Refusal
 	wait time.Duration // how long it may last
+}
+
+// awaitRing returns the ring. It waits for the members of a new cluster, which may have been started a moment ago.
+func awaitRing(ctx context.Context, config Config, options Options) (*ring.View, error) {
+	for begun, said := time.Now(), false; ; said = true {
+		view, err := config.Cluster.Ring(ctx)
+		isAbsent := errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrUntrusted) || api.CodeOf(err) == api.CodeNoLeader
+		if !isAbsent || !options.NewCluster || time.Since(begun) > nodesWait {
+			return view, err
+		}
+		if !said {
+			config.say("waiting for the control plane: %v", err)
+		}
+		if err := sleep(ctx, lookInterval); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // awaitSlots waits until every slot is served or lost, and then takes the current ring. It says what it waits for.
@@ -40,11 +60,18 @@ func (r *restoreRun) awaitSlots(ctx context.Context) error {
 			said = found.Reason
 			r.say("waiting: %s", said)
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(lookInterval):
+		if err := sleep(ctx, lookInterval); err != nil {
+			return err
 		}
+	}
+}
+
+func sleep(ctx context.Context, duration time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(duration):
+		return nil
 	}
 }
 

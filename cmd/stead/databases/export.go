@@ -181,7 +181,7 @@ func (r *run) download(ctx context.Context, node ring.Node, i item, path string)
 		return err
 	}
 	if _, err = io.Copy(file, body); err != nil {
-		err = fmt.Errorf("%w: the database is incomplete: %w", slotclient.ErrAgain, err)
+		err = slotclient.CopyError("the database", err)
 	} else if err = finishExport(file, response.Trailer.Get(sidecar.HeaderDigest)); err == nil {
 		err = file.Sync()
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"sync"
 	"time"
@@ -41,7 +42,8 @@ type Config struct {
 
 // Client sends requests to nodes. Its methods can be called from several goroutines.
 type Client struct {
-	config Config
+	config        Config
+	watchInterval time.Duration
 
 	mu         sync.Mutex
 	view       *ring.View
@@ -50,7 +52,7 @@ type Client struct {
 
 // New returns a client that begins with a version of the ring.
 func New(config Config, view *ring.View) *Client {
-	return &Client{config: config, view: view, transports: make(map[api.NodeID]*http.Transport)}
+	return &Client{config: config, watchInterval: watchInterval, view: view, transports: make(map[api.NodeID]*http.Transport)}
 }
 
 // Close closes the connections that are not in use.
@@ -142,15 +144,19 @@ func (c *Client) BeginWrites() error {
 	return c.config.BeforeWrite()
 }
 
-// Ask sends a request that changes nothing. Another node refuses it, if the node's address leads there by now.
+// Ask sends a request that changes nothing. Another node refuses it, if the node's address leads there by now. The
+// request fails if it takes long while the node is down.
 func (c *Client) Ask(request *http.Request, node api.NodeID) (*http.Response, error) {
 	request.Header.Set(api.HeaderActor, c.config.Actor)
 	request.Header.Set(api.HeaderNode, string(node))
 	request.Header.Set(api.HeaderCluster, string(c.View().Table.Cluster))
-	response, err := c.transport(node).RoundTrip(request)
+	ctx, stop := c.watch(request.Context(), node)
+	response, err := c.transport(node).RoundTrip(request.WithContext(ctx))
 	if err != nil {
+		stop()
 		return nil, fmt.Errorf("%w: cannot reach node %s: %w", ErrAgain, node, err)
 	}
+	response.Body = watchedBody{response.Body, stop}
 	return response, nil
 }
 
@@ -176,6 +182,14 @@ func ProblemOf(response *http.Response, node api.NodeID, unsupported string) err
 		return fmt.Errorf("%w: node %s: %w", ErrAgain, node, problem)
 	}
 	return fmt.Errorf("node %s: %w", node, problem)
+}
+
+// CopyError describes the error of copying a response to a file. It wraps ErrAgain unless the file is at fault, as on a full disk.
+func CopyError(what string, err error) error {
+	if _, isLocal := errors.AsType[*fs.PathError](err); isLocal {
+		return err
+	}
+	return fmt.Errorf("%w: %s is incomplete: %w", ErrAgain, what, err)
 }
 
 func sleep(ctx context.Context, duration time.Duration) error {

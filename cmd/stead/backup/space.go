@@ -1,0 +1,111 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+const (
+	// reportAgeMax is how long it takes until the control plane knows that a node's disk is full.
+	reportAgeMax = 3 * time.Second
+	// ampleFactor: a disk with room for so many times the whole backup cannot become full by a restore. A node may have each state
+	// in its log, in its store, and as a file of the service.
+	ampleFactor = 4
+)
+
+// bytes returns the size of all states.
+func (m Manifest) bytes() (sum float64) {
+	for _, slot := range m.Slots {
+		sum += float64(slot.Bytes)
+	}
+	return sum
+}
+
+// takers returns the nodes that get slots.
+func (r *restoreRun) takers(ctx context.Context) ([]api.Node, error) {
+	list, err := r.Cluster.Nodes(ctx)
+	return slices.DeleteFunc(list.Nodes, func(n api.Node) bool { return n.Status == api.NodeDown || n.Draining }), err
+}
+
+// checkSpace returns an error if a node has no room for its share of the backup, in a cluster with so many replicas. The share is an
+// estimate: slots differ in size, and stores compress them.
+func (r *restoreRun) checkSpace(ctx context.Context, replicas int) error {
+	if r.IgnoreSpace {
+		return nil
+	}
+	nodes, err := r.takers(ctx)
+	if err != nil {
+		return err
+	}
+	weights := 0
+	for _, node := range nodes {
+		weights += node.Weight
+	}
+	for _, node := range nodes {
+		if node.Store == nil {
+			continue // it has not reported yet, or is of an earlier version
+		}
+		served := float64(node.Weight) / float64(weights)
+		copies := min(served*float64(replicas), 1)
+		if node.Kind().Serves(api.KindSQLite) {
+			copies += served
+		}
+		if needed := copies*r.manifest.bytes() - float64(node.Store.Used); needed > float64(node.Store.Room) {
+			return &Refusal{
+				fmt.Sprintf("node %s needs about %.0f MB for its share of the backup, and has room for %d MB", node.ID, needed/1e6, node.Store.Room/1e6),
+				"free disk space there, or add nodes, and run the command again; to try it anyway, add --ignore-space",
+			}
+		}
+	}
+	return nil
+}
+
+// whileDisksHaveRoom calls write, and cancels it if a disk becomes nearly full. A node that continued would fill its disk completely.
+// Sidecars write the service's files later, so the disks are also watched for a moment after write, unless they have ample room.
+func (r *restoreRun) whileDisksHaveRoom(ctx context.Context, write func(context.Context) error) error {
+	nodes, err := r.takers(ctx)
+	if err != nil {
+		return err
+	}
+	tight := make(map[api.NodeID]bool)
+	for _, node := range nodes {
+		if node.Store == nil || node.Store.Full == "" && float64(node.Store.Room) < ampleFactor*r.manifest.bytes() {
+			tight[node.ID] = true
+		}
+	}
+	if len(tight) == 0 {
+		return write(ctx)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel(nil)
+	watcher.Go(func() { cancel(r.awaitFullDisk(ctx, tight)) })
+	if err := write(ctx); err != nil {
+		return err
+	}
+	return sleep(ctx, reportAgeMax)
+}
+
+// awaitFullDisk returns an error when one of the nodes reports a full disk, or ctx ends.
+func (r *restoreRun) awaitFullDisk(ctx context.Context, watched map[api.NodeID]bool) error {
+	for {
+		list, _ := r.Cluster.Nodes(ctx) // the restore itself needs no control plane
+		for _, node := range list.Nodes {
+			if watched[node.ID] && node.Store != nil && node.Store.Full != "" {
+				return &Refusal{
+					fmt.Sprintf("the disk of node %s is nearly full (%q)", node.ID, node.Store.Full),
+					"free disk space there, or add nodes, and run the command again",
+				}
+			}
+		}
+		if err := sleep(ctx, lookInterval); err != nil {
+			return err
+		}
+	}
+}
