@@ -13,6 +13,8 @@ type StoreReport struct {
 	// DifferingCount counts all of them.
 	Differing      []Slot `json:"differing,omitempty"`
 	DifferingCount int    `json:"differing_count,omitempty"`
+	// LostRing is a version of the ring that the node had seen when the control plane had a lower one: the members have lost changes.
+	LostRing *Version `json:"lost_ring,omitempty"`
 	// CheckEvery is how long a round of the background check takes; 0: there is none. CheckBehind is how far it is behind its schedule.
 	CheckEvery  Duration `json:"check_every,omitempty"`
 	CheckBehind Duration `json:"check_behind,omitempty"`

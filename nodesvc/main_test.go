@@ -61,6 +61,7 @@ type fakeControl struct {
 	mu            sync.Mutex
 	onRegister    func(api.Registration) error
 	onBeat        func(api.Beat) error
+	beatVersion   api.Version // in the responses to beats
 	onDrain       func() error
 	maintenance   *time.Time // end of the node's maintenance
 	calls         []string
@@ -214,7 +215,7 @@ func (f *fakeControl) Beat(ctx context.Context, _ api.NodeID, beat api.Beat) (ap
 	if f.onBeat != nil {
 		return api.BeatResponse{}, f.onBeat(beat)
 	}
-	return api.BeatResponse{}, ctx.Err()
+	return api.BeatResponse{Version: f.beatVersion}, ctx.Err()
 }
 
 func (f *fakeControl) Node(ctx context.Context, id api.NodeID) (api.Node, error) {

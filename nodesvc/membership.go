@@ -2,6 +2,7 @@ package nodesvc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -49,6 +50,7 @@ type membership struct {
 	files   filesReport
 	marks   markReport
 	store   storeReport
+	older   controlWatch
 	wakeUps chan struct{} // holds a token after wake
 	leaving chan struct{} // closed by stop
 	// stopping is set when the node was told to stop, and the heartbeats say so. The node may hand over slots for a while
@@ -111,6 +113,9 @@ func (m *membership) sendBeats(ctx context.Context) memberState {
 		case isSessionLost(err):
 			m.logger.Warn("control plane does not know the session, registering again", "error", err)
 			return m.registerAfter(ctx, registerDelay(0))
+		case errors.Is(err, errOlderRing):
+			m.logger.Info("registering again", "reason", err)
+			return m.registerAfter(ctx, registerDelay(0))
 		case err != nil:
 			m.logRepeated("heartbeat failed", failures, err)
 			failures++
@@ -136,13 +141,14 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	}
 	beat.Files = m.files.next(time.Now())
 	beat.Mark = m.marks.next(m.mark())
-	beat.Store = m.store.next(time.Now())
+	beat.Store = m.withLostRing(m.store.next(time.Now()))
 	beat.Restrictions = m.restrictions.revision()
 	if reason := m.unhealthy(time.Now()); reason != "" {
 		beat.Unhealthy = api.Truncate(reason)
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.ttl())
 	defer cancel()
+	seen := m.seenVersion()
 	response, err := m.control.Beat(ctx, m.registration.ID, beat)
 	if err != nil {
 		m.stats.beatFailures.Add(1)
@@ -153,6 +159,9 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 		m.wake() // the control plane waits until a heartbeat names the new revision
 	}
 	m.stats.beats.Add(1)
+	if m.older.isNews(response.Version, seen) {
+		return errOlderRing
+	}
 	if beat.Unhealthy != "" {
 		return fmt.Errorf("the node is unhealthy: %s", beat.Unhealthy)
 	}

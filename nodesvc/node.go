@@ -202,6 +202,9 @@ func (n *Node) start() {
 	if n.savesRings() {
 		saved := n.savedRing() // read before the watch below replaces it
 		n.ring.setFormer(saved)
+		if saved != nil {
+			n.membership.older.saved = saved.Table.Version
+		}
 		n.running.Go(func() { n.startFromSavedRing(ctx, saved) })
 		n.running.Go(func() { n.saveRings(ctx) })
 	}

@@ -33,11 +33,12 @@ var predecessorRefusals = []api.Code{api.CodeNodeAlive, api.CodeAddressInUse}
 // register registers the node and sends the report that the control plane may ask for.
 func (m *membership) register(ctx context.Context) (memberState, error) {
 	registration := m.newRegistration()
-	began := time.Now()
+	began, seen := time.Now(), m.seenVersion()
 	for attempt := 0; ; attempt++ {
 		registered, err := m.registerOnce(ctx, registration)
 		switch {
 		case err == nil:
+			m.compareRegistered(registered.Version, seen)
 			m.accepted()
 			return m.beginSession(ctx, registered), nil
 		case lacksReports(err):

@@ -210,6 +210,12 @@ func TestExamine(t *testing.T) {
 		older := api.Change{ID: 9, Kind: api.ChangeOlderDisk, Node: "n1", Time: f.Cluster.Time, Detail: "it gets 170 slots back"}
 		f.Changes = []api.Change{older, older, {ID: 2, Kind: api.ChangeOlderDisk, Node: "n2", Time: f.Cluster.Time.Add(-historySpan)}}
 	}, "warn old-disks: node n1 has returned with an older disk (change 9): it gets 170 slots back")
+	f(func(f *Facts) {
+		f.Nodes.Version, f.Nodes.Nodes[0].Store = api.Version{Generation: 1}, &api.StoreReport{LostRing: &api.Version{Generation: 1, Number: 90}}
+	}, "fail old-disks: the members have returned with older disks, and lack changes up to ring 1-90 that node n1 has seen")
+	f(func(f *Facts) {
+		f.Nodes.Version, f.Nodes.Nodes[0].Store = api.Version{Generation: 2}, &api.StoreReport{LostRing: &api.Version{Generation: 1, Number: 90}}
+	})
 	troubled := func(down bool, troubles ...api.NodeErrors) func(*Facts) {
 		return func(f *Facts) {
 			f.Proxies.Proxies[0].Troubles = troubles

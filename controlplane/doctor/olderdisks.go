@@ -2,8 +2,10 @@ package doctor
 
 import "github.com/stead-io/stead/api"
 
-// checkOlderDisks: no node has recently returned with less than it had. checkAlarms reports the slots that wait because of that.
+// checkOlderDisks: neither the members nor a node have recently returned with less than they had. checkAlarms reports the slots that
+// wait because of that.
 func checkOlderDisks(f *Facts, r *report) {
+	reportOlderMembers(f, r)
 	named := map[api.NodeID]bool{}
 	for _, change := range f.Changes {
 		if change.Kind == api.ChangeOlderDisk && f.Cluster.Time.Sub(change.Time) < historySpan && !named[change.Node] {
@@ -19,5 +21,20 @@ func checkOlderDisks(f *Facts, r *report) {
 		r.ok("not known: this needs level %d", api.OlderDisksLevel)
 	default:
 		r.ok("no node has returned with an older disk in the last 24 hours")
+	}
+}
+
+// reportOlderMembers reports the first node that has seen a ring which the control plane has lost.
+func reportOlderMembers(f *Facts, r *report) {
+	if f.Nodes == nil {
+		return
+	}
+	for _, node := range f.Nodes.Nodes {
+		if node.Store != nil && node.Store.LostRing != nil && node.Store.LostRing.Generation == f.Nodes.Version.Generation {
+			r.fail("stop the proxies, and start all nodes; then have them report what they hold: stead snapshot save now && stead snapshot restore now",
+				"the members have returned with older disks, and lack changes up to ring %s that node %s has seen: keys may have outdated state",
+				node.Store.LostRing, node.ID)
+			return
+		}
 	}
 }
