@@ -61,7 +61,7 @@ func markFinal(err error) error {
 
 // damagedNode says how a node gets its state back. The damaged directory may have the only copy of some slots.
 const damagedNode = "keep the damaged directory, and start the node with an empty --data-dir and --replace: the other replicas send it copies; " +
-	"if slots had their only copy here, restore a backup: stead restore"
+	"if slots wait for this node, first do what stead doctor says"
 
 // usage returns a usageError.
 func usage(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }

@@ -143,7 +143,7 @@ func checkNodes(f *Facts, r *report) {
 		name := string(node.ID)
 		switch {
 		case node.Store != nil && node.Store.Damaged != "":
-			r.add(levelOf(node), damageAdvice, "%s is down, because its data directory is damaged", name)
+			r.add(levelOf(node), damageAdvice(node), "%s is down, because its data directory is damaged", name)
 		case node.Status == api.NodeDown && node.Unhealthy != "":
 			r.add(levelOf(node), "repair its service or disk", "%s is down, because it cannot serve its %d slots. Its beats say: %s", name, node.Slots, node.Unhealthy)
 		case node.Status == api.NodeDown && node.Slots > 0:

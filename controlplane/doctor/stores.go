@@ -20,7 +20,7 @@ func checkStores(f *Facts, r *report) {
 		switch store := node.Store; {
 		case store == nil:
 		case store.Damaged != "":
-			r.add(levelOf(node), damageAdvice, "the data directory of node %s is damaged: %q", node.ID, store.Damaged)
+			r.add(levelOf(node), damageAdvice(node), "the data directory of node %s is damaged: %q", node.ID, store.Damaged)
 		case node.Status != api.NodeDown:
 			for _, slot := range store.Differing {
 				differing[slot] = true
@@ -39,7 +39,16 @@ func checkStores(f *Facts, r *report) {
 	r.ok("no node has found damage, or replicas that differ; the background check runs on %s", counted(checking, "node"))
 }
 
-const damageAdvice = "keep the directory, and start the node with an empty --data-dir and --replace"
+// damageAdvice says how a node with damage returns. Slots that wait for it may have all their writes on other nodes: after a power
+// cut, the nodes leave the in-sync sets one after another.
+func damageAdvice(node api.Node) string {
+	const replace = "keep the directory, and start the node with an empty --data-dir and --replace"
+	if node.Slots == 0 {
+		return replace
+	}
+	return fmt.Sprintf("start all other nodes; if slots still wait for this one, stead nodes remove %s --force lets them continue with what nodes have "+
+		"that were in sync earlier, or else empty until you restore a backup; then %s", node.ID, replace)
+}
 
 // reportDiffering reports the slots whose replicas differ. most is the highest number that a node has: it names only some.
 func reportDiffering(r *report, slots map[api.Slot]bool, most int) {

@@ -35,3 +35,13 @@ func TestStores(t *testing.T) {
 	f(api.Node{DiskFull: true, Store: &api.StoreReport{Full: "/db"}}, `warn disks: the disk of node n1 is nearly full ("/db"): its slots move`)
 	f(api.Node{DiskFull: true, Store: &api.StoreReport{}}, "warn disks: node n1 was drained because its disk was nearly full")
 }
+
+// TestDamageAdvice: an empty directory alone would leave the node's slots stranded, although former replicas may have all writes.
+func TestDamageAdvice(t *testing.T) {
+	for slots, want := range []bool{false, true} {
+		advice := damageAdvice(api.Node{Registration: api.Registration{ID: "n1"}, Slots: slots})
+		if strings.Contains(advice, "stead nodes remove n1 --force") != want || !strings.Contains(advice, "--replace") {
+			t.Errorf("with %d slots: %s", slots, advice)
+		}
+	}
+}

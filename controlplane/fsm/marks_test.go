@@ -132,6 +132,19 @@ func TestFormerReplicaOutlivesLastCopy(t *testing.T) {
 	}
 }
 
+// TestFormerReplicaOutlivesReplacement: api.LostSlotsAdvice works.
+func TestFormerReplicaOutlivesReplacement(t *testing.T) {
+	empty := onDisk("n1", 1, 'b', 1)
+	empty.Registration.Replace = true
+	h := marked(t)
+	h.end("n2")
+	h.end("n1")
+	h.must(empty)
+	h.end("n1")
+	h.must(Remove{Node: "n1", Force: true})
+	h.expectUndecided(0, api.StoreCompared, "n2")
+}
+
 func TestDisputes(t *testing.T) {
 	h := marked(t)
 	h.proposeLog("n2", 0, "dispute", logAt(5))
