@@ -13,9 +13,10 @@ import (
 const (
 	// reportAgeMax is how long it takes until the control plane knows that a node's disk is full.
 	reportAgeMax = 3 * time.Second
-	// ampleFactor: a disk with room for so many times the whole backup cannot become full by a restore. A node may have each state
-	// in its log, in its store, and as a file of the service.
+	// A restore cannot fill a disk that has room for ampleFactor times the whole backup, plus ampleBytes. A node may have each state in
+	// its log, in its store, and as a file of the service. Log and store also allocate files ahead.
 	ampleFactor = 4
+	ampleBytes  = 1 << 30
 )
 
 // bytes returns the size of all states.
@@ -50,6 +51,9 @@ func (r *restoreRun) checkSpace(ctx context.Context, replicas int) error {
 		if node.Store == nil {
 			continue // it has not reported yet, or is of an earlier version
 		}
+		if node.Store.Full != "" {
+			return fullDisk(node)
+		}
 		served := float64(node.Weight) / float64(weights)
 		copies := min(served*float64(replicas), 1)
 		if node.Kind().Serves(api.KindSQLite) {
@@ -65,6 +69,13 @@ func (r *restoreRun) checkSpace(ctx context.Context, replicas int) error {
 	return nil
 }
 
+func fullDisk(node api.Node) error {
+	return &Refusal{
+		fmt.Sprintf("the disk of node %s is nearly full (%q)", node.ID, node.Store.Full),
+		"free disk space there, or add nodes, and run the command again",
+	}
+}
+
 // whileDisksHaveRoom calls write, and cancels it if a disk becomes nearly full. A node that continued would fill its disk completely.
 // Sidecars write the service's files later, so the disks are also watched for a moment after write, unless they have ample room.
 func (r *restoreRun) whileDisksHaveRoom(ctx context.Context, write func(context.Context) error) error {
@@ -74,7 +85,7 @@ func (r *restoreRun) whileDisksHaveRoom(ctx context.Context, write func(context.
 	}
 	tight := make(map[api.NodeID]bool)
 	for _, node := range nodes {
-		if node.Store == nil || node.Store.Full == "" && float64(node.Store.Room) < ampleFactor*r.manifest.bytes() {
+		if node.Store == nil || node.Store.Full == "" && float64(node.Store.Room) < ampleFactor*r.manifest.bytes()+ampleBytes {
 			tight[node.ID] = true
 		}
 	}
@@ -98,10 +109,7 @@ func (r *restoreRun) awaitFullDisk(ctx context.Context, watched map[api.NodeID]b
 		list, _ := r.Cluster.Nodes(ctx) // the restore itself needs no control plane
 		for _, node := range list.Nodes {
 			if watched[node.ID] && node.Store != nil && node.Store.Full != "" {
-				return &Refusal{
-					fmt.Sprintf("the disk of node %s is nearly full (%q)", node.ID, node.Store.Full),
-					"free disk space there, or add nodes, and run the command again",
-				}
+				return fullDisk(node)
 			}
 		}
 		if err := sleep(ctx, lookInterval); err != nil {

@@ -55,6 +55,7 @@ func TestRestoreOnSmallDisk(t *testing.T) {
 	f("it does not fit", Options{}, withRoom(139, 0), "nothing was changed")
 	f("it replaces as much", Options{Over: true}, withRoom(10, 140), "")
 	f("the estimate is ignored", Options{IgnoreSpace: true}, withRoom(10, 0), "")
+	f("the disk is full already", Options{}, func(int) api.StoreReport { return api.StoreReport{Full: "data", Used: 140} }, "nothing was changed")
 	f("the disk is full after the last slot", Options{}, func(written int) api.StoreReport {
 		if written == 10 {
 			return api.StoreReport{Full: "data"}
