@@ -24,4 +24,7 @@ func TestProblems(t *testing.T) {
 	f(syscall.EMFILE, api.CodeServiceUnhealthy, api.CodeWriteUndone)
 	f(dbfile.ErrUnsupported, api.CodeStateUnusable, api.CodeStateUnusable)
 	f(dbfile.ErrEncrypted, api.CodeStateUnusable, api.CodeStateUnusable)
+	if code := new(keyFiles).errPending(placeProblem(dbfile.ErrUnsupported)).Code; code != api.CodeStateUnusable {
+		t.Errorf("writes that wait for a database that can never be placed: got %s", code)
+	}
 }

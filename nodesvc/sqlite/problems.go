@@ -33,7 +33,7 @@ func errUndone() *api.Problem {
 // errPending returns the error for a request whose writes are neither replicated nor undone yet.
 func (k *keyFiles) errPending(cause error) *api.Problem {
 	code := api.CodeOutcomeUnknown
-	if errors.Is(cause, dbfile.ErrUnsupported) {
+	if errors.Is(cause, dbfile.ErrUnsupported) || api.CodeOf(cause) == api.CodeStateUnusable {
 		code = api.CodeStateUnusable
 	}
 	return api.NewProblem(code, "what was written to the databases of key %q is not replicated yet: %v", api.Truncate(string(k.key)), cause)
