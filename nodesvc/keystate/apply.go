@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/slotstore"
 )
@@ -26,15 +27,17 @@ type applier struct {
 	numbers    []uint32
 }
 
+func (s *Store) newApplier(slot api.Slot, seq ownership.Seq, r record) applier {
+	return applier{store: s, name: Name{Slot: slot, Key: r.key, File: string(r.file)}, seq: seq, record: r}
+}
+
 func (a *applier) apply() error {
 	d, err := a.store.database(a.store.Slot(a.name.Slot), a.name)
 	if err != nil {
 		return err
 	}
 	r := a.record
-	isStale := r.base != d.version || r.kind == changePart && r.part > 0 && !d.staged.continues(r) ||
-		r.kind == changeComplete && r.part != d.staged.parts
-	if isStale {
+	if d.isStale(r) {
 		return errors.Join(ErrStale, a.update(func(*slotstore.Batch) error { return nil }))
 	}
 	a.hasChanged = r.kind != changePart
@@ -54,6 +57,12 @@ func (a *applier) apply() error {
 			return nil
 		})
 	}
+}
+
+// isStale reports whether a record was made for another state of the database.
+func (d database) isStale(r record) bool {
+	return r.base != d.version || r.kind == changePart && r.part > 0 && !d.staged.continues(r) ||
+		r.kind == changeComplete && r.part != d.staged.parts
 }
 
 // continues reports whether a part follows those that have been staged.

@@ -40,6 +40,7 @@ type recordWriter struct {
 	store   slotstore.Reader
 	changes Changes
 	yield   func([]byte, error) bool
+	stages  bool // also a small change
 
 	record  record
 	old     content // pages with which the new ones are compared
@@ -77,7 +78,7 @@ func (w *recordWriter) write(s *Store, name Name) error {
 		return err
 	}
 	switch {
-	case w.record.part > 0 || w.size > max(changeMax, w.record.pageSize):
+	case w.record.part > 0 || w.size > max(changeMax, w.record.pageSize) || w.stages && w.size > 0:
 		if err := w.emitPart(); err != nil {
 			return err
 		}

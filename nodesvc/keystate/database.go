@@ -143,8 +143,7 @@ func (s *Store) someNames(slot api.Slot, from, to []byte) (names []Info, next []
 		if err != nil {
 			return nil, nil, s.Fail("read database", err)
 		}
-		if d.version > 0 {
-			name, _ := readDatabaseKey(bytes.Clone(entry.Key))
+		if name, _ := readDatabaseKey(bytes.Clone(entry.Key)); d.version > 0 && !isFileName(name.File) {
 			name.Slot = slot
 			names = append(names, d.info(name))
 		}
@@ -164,7 +163,8 @@ func after(prefix []byte) []byte {
 
 // Database is a database at one moment. Later records do not change it. Its methods can be called from several goroutines.
 type Database struct {
-	view *slotstore.View
+	view    *slotstore.View
+	hasView bool // as its own, to be closed
 	database
 	pages pageReader
 }
@@ -175,12 +175,21 @@ func (s *Store) Database(name Name) (*Database, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := s.database(view.Reader, name)
-	if err == nil && d.version == 0 {
-		err = fs.ErrNotExist
-	}
+	d, err := s.databaseIn(view, name)
 	if err != nil {
 		return nil, errors.Join(err, view.Close())
+	}
+	d.hasView = true
+	return d, nil
+}
+
+func (s *Store) databaseIn(view *slotstore.View, name Name) (*Database, error) {
+	d, err := s.database(view.Reader, name)
+	if err != nil {
+		return nil, err
+	}
+	if d.version == 0 {
+		return nil, fs.ErrNotExist
 	}
 	content := d.content
 	if d.staged.moving {
@@ -224,7 +233,12 @@ func (d *Database) ReadPage(number uint32, dst []byte) error {
 }
 
 // Close releases the database.
-func (d *Database) Close() error { return errors.Join(d.pages.close(), d.view.Close()) }
+func (d *Database) Close() error {
+	if !d.hasView {
+		return d.pages.close()
+	}
+	return errors.Join(d.pages.close(), d.view.Close())
+}
 
 func numberOfPage(key []byte) uint32 { return binary.BigEndian.Uint32(key[pageKeySize-4:]) }
 func readNumber(raw []byte) uint64   { return binary.BigEndian.Uint64(raw) }

@@ -1,10 +1,11 @@
-// Package keystate keeps the replicated state of keys behind a sidecar: the pages of their SQLite databases, and for each key one
-// value, an opaque byte string. It is the nodesvc.Service that the sidecar's node replicates.
+// Package keystate keeps the replicated state of keys behind a sidecar: the pages of their SQLite databases or of the files in their
+// directories, and for each key one value, an opaque byte string. It is the nodesvc.Service that the sidecar's node replicates.
 //
 // The package owns the records of changes, and how pages and values are stored. It knows nothing of the files that the service has
 // open, nor of requests. The invariants:
 //
 //   - A database changes as a whole: no reader sees a part of a change, however large it is.
+//   - The files of a directory change together.
 //   - A record that was made for an earlier state of its database changes nothing.
 //   - Memory does not grow with the size of a database or change.
 package keystate
@@ -35,6 +36,9 @@ type Name struct {
 // Store keeps the state of all slots. It implements nodesvc.Durable, Viewer, Checker, Sizer and Preparer.
 type Store struct {
 	*slotstore.Store
+
+	// committing keeps a Directory from being opened while a commit is applied. Slots share them.
+	committing [64]sync.Mutex
 
 	mu             sync.RWMutex
 	observers      []func(name Name, numbers []uint32) // see OnApply
@@ -109,7 +113,10 @@ func (s *Store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, erro
 	if r.kind == valueSet || r.kind == valueAppended || r.kind == valueDeleted {
 		return nil, s.applyValue(slot, seq, r)
 	}
-	a := applier{store: s, name: Name{Slot: slot, Key: r.key, File: string(r.file)}, seq: seq, record: r}
+	if r.kind == filesCommitted {
+		return nil, s.applyCommit(slot, seq, r.files)
+	}
+	a := s.newApplier(slot, seq, r)
 	if err := a.apply(); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 //	changeComplete   … length u16 | file | base u64 | number of parts u32
 //	databaseDeleted  … length u16 | file | base u64
 //	valueAppended    … a part, see value.go
+//	filesCommitted   … for each file, and last for the index: length u32 | kind u8 | what follows the key in a record of that kind
 //
 // base is the version of the database for which the record was made, 0 if there was none. The page count is that of the whole
 // database after the change. The parts of a change take effect with changeComplete.
@@ -33,6 +34,8 @@ type record struct {
 	pageCount uint32
 	part      uint32 // or the number of parts
 	patches   patches
+
+	files []record // that change together
 }
 
 type recordKind uint8
@@ -46,6 +49,7 @@ const (
 	changeComplete  recordKind = 5
 	databaseDeleted recordKind = 6
 	valueAppended   recordKind = 7
+	filesCommitted  recordKind = 8
 )
 
 const recordForm byte = 0x01
@@ -86,6 +90,10 @@ func readRecord(raw []byte) (record, error) {
 	case valueDeleted:
 	case databaseChanged, changePart, changeComplete, databaseDeleted:
 		r.readDatabase(&in)
+	case filesCommitted:
+		if !r.readFiles(&in) {
+			return record{}, errRecord
+		}
 	default:
 		return record{}, fmt.Errorf("%w: kind %d", errRecord, r.kind)
 	}
@@ -107,6 +115,24 @@ func (r *record) readDatabase(in *decoder) {
 	if r.kind == databaseChanged || r.kind == changePart {
 		r.patches, in.rest = in.rest, nil
 	}
+}
+
+func (r *record) readFiles(in *decoder) (ok bool) {
+	for len(in.rest) > 0 {
+		length := in.number()
+		if uint64(length) > uint64(len(in.rest)) {
+			return false
+		}
+		one := decoder{rest: in.bytes(int(length))}
+		file := record{kind: recordKind(one.byte()), key: r.key}
+		file.readDatabase(&one)
+		isLast := file.kind == databaseChanged || file.kind == changeComplete || file.kind == databaseDeleted
+		if !isLast || one.short || len(one.rest) > 0 || !file.isValid() {
+			return false
+		}
+		r.files = append(r.files, file)
+	}
+	return len(r.files) > 0
 }
 
 func (r *record) isValid() bool {
