@@ -1,10 +1,8 @@
 package sqlite
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -33,12 +32,8 @@ const (
 	remedyDamage = "find out what has changed the file, which may be the disk; then delete the copy"
 )
 
-const (
-	// asideNameMax is how many bytes of a path are in the name of its copy.
-	asideNameMax = 180
-	// crashTime is how long after a sidecar's last note of a large database a write counts as one that its end has interrupted.
-	crashTime = 2 * time.Second
-)
+// crashTime is how long after a sidecar's last note of a large database a write counts as one that its end has interrupted.
+const crashTime = 2 * time.Second
 
 // errSetAside is the refusal of a file whose bytes need not be kept again.
 var errSetAside = errors.New("the file is being overwritten")
@@ -121,7 +116,7 @@ func (d *database) setAside(loss api.FileWarning, mayMove bool) (isMoved bool, e
 		return false, fmt.Errorf("cannot set %s aside: %w", d.path, err)
 	}
 	if loss.KeptAt = d.kept.path; loss.KeptAt == "" {
-		loss.KeptAt = filepath.Join(r.config.Aside, asideName(strings.TrimPrefix(d.path, r.matcher.root), loss.Time))
+		loss.KeptAt = filepath.Join(r.config.Aside, filewarnings.AsideName(strings.TrimPrefix(d.path, r.matcher.root), loss.Time))
 		if isMoved = mayMove && d.file.Move(loss.KeptAt) == nil; isMoved {
 			err = errors.Join(dbfile.Sync(loss.KeptAt), dbfile.Sync(r.config.Aside), os.Chmod(loss.KeptAt, 0o600))
 		}
@@ -134,13 +129,4 @@ func (d *database) setAside(loss api.FileWarning, mayMove bool) (isMoved bool, e
 	d.kept = keptCopy{loss.KeptAt, time.Now()}
 	r.config.Warn(loss)
 	return isMoved, err
-}
-
-// asideName returns a name that says which file was set aside and when. No other file has it, and it is short enough for every path.
-func asideName(path string, at time.Time) string {
-	name := url.PathEscape(path)
-	if len(name) > asideNameMax {
-		name = name[:asideNameMax/2] + "~" + name[len(name)-asideNameMax/2:]
-	}
-	return name + "." + at.UTC().Format("20060102T150405") + "." + strings.ToLower(rand.Text()[:8])
 }

@@ -34,7 +34,12 @@ func (p Pattern) HasFiles() bool { return p.wildcard != "" }
 
 // FindAll returns all files that are where the pattern says, in the order of their paths. A link that leads nowhere is one of them:
 // a program that opens it learns why it cannot be read.
-func (p Pattern) FindAll() ([]Found, error) {
+func (p Pattern) FindAll() ([]Found, error) { return p.find(0) }
+
+// FindDirectories is FindAll for directories.
+func (p Pattern) FindDirectories() ([]Found, error) { return p.find(os.ModeDir) }
+
+func (p Pattern) find(kind fs.FileMode) ([]Found, error) {
 	root := string(filepath.Separator)
 	elements := strings.Split(strings.TrimPrefix(p.text, root), root)
 	fixed := 0
@@ -42,11 +47,11 @@ func (p Pattern) FindAll() ([]Found, error) {
 		fixed++
 	}
 	directory := root + filepath.Join(elements[:fixed]...)
-	return findFiles(Found{Path: directory}, elements[fixed:])
+	return findFiles(Found{Path: directory}, elements[fixed:], kind)
 }
 
 // findFiles returns the files below a directory that match the rest of a pattern.
-func findFiles(at Found, elements []string) (found []Found, err error) {
+func findFiles(at Found, elements []string, kind fs.FileMode) (found []Found, err error) {
 	entries, err := os.ReadDir(at.Path)
 	if err != nil {
 		return nil, err
@@ -54,19 +59,19 @@ func findFiles(at Found, elements []string) (found []Found, err error) {
 	expression := elementExpression(elements[0])
 	for _, entry := range entries {
 		next := at
-		if !next.read(expression, entry.Name()) || isReserved(entry.Name()) || len(elements) == 1 && isAuxiliary(entry.Name()) {
+		if !next.read(expression, entry.Name()) || isReserved(entry.Name()) || len(elements) == 1 && kind == 0 && isAuxiliary(entry.Name()) {
 			continue
 		}
 		next.Path = filepath.Join(at.Path, entry.Name())
 		info, err := os.Stat(next.Path) // follows links
 		switch isLast := len(elements) == 1; {
 		case err != nil && isGone(next.Path):
-		case isLast && (err != nil || info.Mode().IsRegular()):
+		case isLast && (err != nil || info.Mode().Type() == kind):
 			found = append(found, next)
 		case err != nil:
 			return nil, err
 		case !isLast && info.IsDir():
-			below, err := findFiles(next, elements[1:])
+			below, err := findFiles(next, elements[1:], kind)
 			if err != nil && !isGone(next.Path) {
 				return nil, err
 			}

@@ -24,6 +24,8 @@ const (
 	RootLost
 	// Unwatched is a directory that cannot be watched.
 	Unwatched
+	// Opened is reported by a Set only. From then on, the file may change through a memory mapping.
+	Opened
 )
 
 // Event is something that has happened to a file.

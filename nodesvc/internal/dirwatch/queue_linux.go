@@ -3,7 +3,8 @@ package dirwatch
 import (
 	"bytes"
 	"encoding/binary"
-	"os"
+	"errors"
+	"fmt"
 
 	"golang.org/x/sys/unix"
 )
@@ -15,10 +16,41 @@ const eventMax = unix.SizeofInotifyEvent + unix.NAME_MAX + 1
 // while files are written faster than their events are handled.
 const readsMax = 1024
 
-// readQueue handles the events that are queued.
-func (t *Tree) readQueue() {
+// queue is an instance of inotify. Its user has a lock for all methods but Wait and Stop.
+type queue struct {
+	events  int
+	stopped int // an eventfd that ends Wait
+	buffer  []byte
+}
+
+func newQueue() (*queue, error) {
+	events, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("%w; the sysctl fs.inotify.max_user_instances may be too low", err)
+	}
+	stopped, err := unix.Eventfd(0, unix.EFD_CLOEXEC)
+	if err != nil {
+		return nil, errors.Join(err, unix.Close(events))
+	}
+	return &queue{events: events, stopped: stopped, buffer: make([]byte, 64<<10)}, nil
+}
+
+func (q *queue) add(dir string, mask uint32) (int32, error) {
+	watch, err := unix.InotifyAddWatch(q.events, dir, mask)
+	if err == unix.ENOSPC {
+		err = errNoWatches
+	}
+	return int32(watch), err
+}
+
+func (q *queue) remove(watch int32) {
+	_, _ = unix.InotifyRmWatch(q.events, uint32(watch)) // it may have ended with its directory
+}
+
+// read handles the events that are queued. An error counts as an overflow.
+func (q *queue) read(handle func(watch int32, event uint32, name string)) {
 	for range readsMax {
-		n, err := unix.Read(t.queue, t.buffer)
+		n, err := unix.Read(q.events, q.buffer)
 		switch err {
 		case nil:
 		case unix.EINTR:
@@ -26,104 +58,32 @@ func (t *Tree) readQueue() {
 		case unix.EAGAIN:
 			return
 		default:
-			t.overflow()
+			handle(-1, unix.IN_Q_OVERFLOW, "")
 			return
 		}
-		for rest := t.buffer[:n]; len(rest) > 0; {
+		for rest := q.buffer[:n]; len(rest) > 0; {
 			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(rest[12:])
 			name := bytes.TrimRight(rest[unix.SizeofInotifyEvent:end], "\x00")
-			t.handle(int32(binary.NativeEndian.Uint32(rest)), binary.NativeEndian.Uint32(rest[4:]), string(name))
+			handle(int32(binary.NativeEndian.Uint32(rest)), binary.NativeEndian.Uint32(rest[4:]), string(name))
 			rest = rest[end:]
 		}
-		if n <= len(t.buffer)-eventMax {
+		if n <= len(q.buffer)-eventMax {
 			return
 		}
 	}
 }
 
-func (t *Tree) overflow() {
-	if t.root == nil {
-		return
-	}
-	if t.isRootReplaced() {
-		t.loseRoot()
-		return
-	}
-	t.config.Handle(Event{Op: Overflow})
-	t.watch(t.config.Root, Found)
-}
-
-func (t *Tree) handle(watch int32, event uint32, name string) {
-	dir, isWatched := t.dirs[watch]
-	switch {
-	case event&unix.IN_Q_OVERFLOW != 0:
-		t.overflow()
-	case dir == t.config.Root && event&(unix.IN_IGNORED|unix.IN_MOVE_SELF) != 0:
-		t.loseRoot()
-	case event&unix.IN_IGNORED != 0:
-		if delete(t.dirs, watch); isWatched && t.config.Follows(dir) {
-			t.awaited[dir] = true
-		}
-	case event&unix.IN_MOVE_SELF != 0 && isWatched && isLink(dir):
-		t.unwatch(dir)
-		t.awaited[dir] = true
-	case name != "":
-		links := t.links.byTarget[target{watch, name}]
-		for _, link := range links {
-			t.config.Handle(Event{Op: opOf(event), Path: link.path + link.suffix})
-		}
-		if isWatched {
-			t.handleEntry(event, join(dir, name), len(links) > 0)
+// Wait returns true when there are events, and false after Stop. It blocks a thread: Go's poller would wake up for each event.
+func (q *queue) Wait() bool {
+	for {
+		fds := []unix.PollFd{{Fd: int32(q.events), Events: unix.POLLIN}, {Fd: int32(q.stopped), Events: unix.POLLIN}}
+		if _, err := unix.Poll(fds, -1); err != unix.EINTR {
+			return fds[1].Revents == 0
 		}
 	}
 }
 
-// handleEntry handles the event of a file or directory.
-func (t *Tree) handleEntry(event uint32, path string, isLinked bool) {
-	op, isDir := opOf(event), event&unix.IN_ISDIR != 0
-	if op == Created || op == Removed {
-		t.links.remove(path)
-	}
-	mayHaveFiles := isDir && event&unix.IN_MOVED_FROM != 0 || !isDir && op == Removed && t.config.Follows(path)
-	switch {
-	case op == Created && !isLinked:
-		t.add(path, isDir, Created)
-	case mayHaveFiles && t.unwatch(path):
-		t.config.Handle(Event{Op: DirectoryMoved, Path: path})
-		if info, err := os.Lstat(path); err == nil { // after RENAME_EXCHANGE, the event of its arrival has come first
-			t.add(path, info.IsDir(), Created)
-		}
-	case isDir && op == Removed:
-		delete(t.unwatched, path)
-	case !isDir:
-		t.config.Handle(Event{Op: op, Path: path, IsLinked: isLinked})
-	}
-}
+// Stop ends Wait.
+func (q *queue) Stop() { _, _ = unix.Write(q.stopped, []byte{1, 0, 0, 0, 0, 0, 0, 1}) }
 
-func isLink(path string) bool {
-	info, err := os.Lstat(path)
-	return err == nil && info.Mode()&os.ModeSymlink != 0
-}
-
-func opOf(event uint32) Op {
-	switch {
-	case event&(unix.IN_CREATE|unix.IN_MOVED_TO) != 0:
-		return Created
-	case event&(unix.IN_DELETE|unix.IN_MOVED_FROM) != 0:
-		return Removed
-	case event&unix.IN_MODIFY != 0:
-		return Written
-	case event&unix.IN_CLOSE_WRITE != 0:
-		return Closed
-	default:
-		return Attributes
-	}
-}
-
-// join is filepath.Join for a clean directory and a name.
-func join(dir, name string) string {
-	if dir == "/" {
-		return dir + name
-	}
-	return dir + "/" + name
-}
+func (q *queue) close() error { return errors.Join(unix.Close(q.events), unix.Close(q.stopped)) }

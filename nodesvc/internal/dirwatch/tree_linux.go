@@ -23,13 +23,11 @@ var (
 
 // Tree watches a directory and those below it.
 type Tree struct {
-	config  Config
-	queue   int // inotify
-	stopped int // an eventfd that ends Wait
+	*queue
+	config Config
 
 	mu        sync.Mutex
 	isClosed  bool
-	buffer    []byte
 	root      fs.FileInfo // nil: it is not watched
 	dirs      map[int32]string
 	links     links
@@ -39,16 +37,12 @@ type Tree struct {
 
 // New returns a Tree. The watch begins with the first call of Drain.
 func New(config Config) (*Tree, error) {
-	queue, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
+	queue, err := newQueue()
 	if err != nil {
-		return nil, fmt.Errorf("cannot watch %s: %w; the sysctl fs.inotify.max_user_instances may be too low", config.Root, err)
-	}
-	stopped, err := unix.Eventfd(0, unix.EFD_CLOEXEC)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("cannot watch %s: %w", config.Root, err), unix.Close(queue))
+		return nil, fmt.Errorf("cannot watch %s: %w", config.Root, err)
 	}
 	return &Tree{
-		config: config, queue: queue, stopped: stopped, buffer: make([]byte, 64<<10),
+		config: config, queue: queue,
 		dirs: make(map[int32]string), links: newLinks(), unwatched: make(map[string]error), awaited: make(map[string]bool),
 	}, nil
 }
@@ -101,16 +95,6 @@ func (t *Tree) Verify() {
 	}
 }
 
-// Wait returns true when there are events, and false after Stop. It blocks a thread: Go's poller would wake up for each event.
-func (t *Tree) Wait() bool {
-	for {
-		fds := []unix.PollFd{{Fd: int32(t.queue), Events: unix.POLLIN}, {Fd: int32(t.stopped), Events: unix.POLLIN}}
-		if _, err := unix.Poll(fds, -1); err != unix.EINTR {
-			return fds[1].Revents == 0
-		}
-	}
-}
-
 // Check returns why the writes to a file are not seen, or nil. It tries again to watch the file's directory.
 func (t *Tree) Check(path string) error {
 	t.mu.Lock()
@@ -142,9 +126,6 @@ func (t *Tree) renew(dir string) {
 	}
 }
 
-// Stop ends Wait.
-func (t *Tree) Stop() { _, _ = unix.Write(t.stopped, []byte{1, 0, 0, 0, 0, 0, 0, 1}) }
-
 // Close ends the watch. Wait has returned by then.
 func (t *Tree) Close() error {
 	t.mu.Lock()
@@ -153,7 +134,7 @@ func (t *Tree) Close() error {
 		return nil
 	}
 	t.isClosed = true
-	return errors.Join(unix.Close(t.queue), unix.Close(t.stopped))
+	return t.queue.close()
 }
 
 func (t *Tree) watchRoot() {
@@ -205,13 +186,7 @@ func (t *Tree) addDirectory(dir string) ([]os.DirEntry, error) {
 	return os.ReadDir(dir)
 }
 
-func (t *Tree) addWatch(dir string) (int32, error) {
-	watch, err := unix.InotifyAddWatch(t.queue, dir, mask)
-	if err == unix.ENOSPC {
-		err = errNoWatches
-	}
-	return int32(watch), err
-}
+func (t *Tree) addWatch(dir string) (int32, error) { return t.queue.add(dir, mask) }
 
 // add watches a new directory, or reports a new file.
 func (t *Tree) add(path string, isDir bool, op Op) {
@@ -237,7 +212,7 @@ func (t *Tree) unwatch(dir string) (wasWatched bool) {
 			wasWatched = true
 			delete(t.dirs, watch)
 			if !t.links.uses(watch) {
-				_, _ = unix.InotifyRmWatch(t.queue, uint32(watch)) // it may have ended with its directory
+				t.queue.remove(watch)
 			}
 		}
 	}

@@ -2,7 +2,10 @@
 
 package dirwatch
 
-import "errors"
+import (
+	"errors"
+	"os"
+)
 
 var errLinux = errors.New("only Linux reports every write to a directory")
 
@@ -35,3 +38,18 @@ func (*Tree) Close() error { return nil }
 
 // DrainRemoval does nothing.
 func (*Tree) DrainRemoval(string) {}
+
+// Set exists on Linux only.
+type Set struct{ Tree }
+
+// Watch exists on Linux only.
+type Watch struct{}
+
+// NewSet returns an error.
+func NewSet() (*Set, error) { return nil, errLinux }
+
+// Add returns an error.
+func (*Set) Add(*os.File, func(string, Op)) (*Watch, error) { return nil, errLinux }
+
+// Remove does nothing.
+func (*Set) Remove(*Watch) {}

@@ -252,6 +252,12 @@ func (c *Changes) AreIn(content Content) (bool, error) {
 	return true, nil
 }
 
+// Equal reports whether other changes since the same accepted state lead to the same pages. They need not be readable any more.
+func (c *Changes) Equal(other *Changes) bool {
+	return other != nil && c.next.pageCount == other.next.pageCount && c.next.head == other.next.head &&
+		slices.Equal(c.numbers, other.numbers) && slices.Equal(c.hashes, other.hashes)
+}
+
 // AreWhole reports whether every page can be read.
 func (c *Changes) AreWhole() bool { return len(c.numbers) == int(c.PageCount()) }
 

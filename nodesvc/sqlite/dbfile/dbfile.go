@@ -61,6 +61,7 @@ type Mark struct {
 // Info describes a database's file.
 type Info struct {
 	Mode  fs.FileMode
+	Inode uint64
 	Size  int64
 	Names int // more than one: it has hard links
 }

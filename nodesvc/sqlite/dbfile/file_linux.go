@@ -75,7 +75,7 @@ func (f *File) open(known Mark) error {
 	if f.stat.Mode&unix.S_IFMT != unix.S_IFREG {
 		return fmt.Errorf("%w: it is no regular file", ErrUnsupported)
 	}
-	if err := checkFileSystem(f.db); err != nil {
+	if err := CheckFileSystem(f.db); err != nil {
 		return err
 	}
 	stamp, err := StampOf(f.name) // before the events: one follows each change of it
@@ -199,7 +199,7 @@ func (f *File) replaced() bool {
 func (f *File) Info() Info {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return Info{Mode: fs.FileMode(f.stat.Mode).Perm(), Size: f.stat.Size, Names: int(f.stat.Nlink)}
+	return Info{Mode: fs.FileMode(f.stat.Mode).Perm(), Size: f.stat.Size, Names: int(f.stat.Nlink), Inode: f.stat.Ino}
 }
 
 // PageSize returns the size of the database's pages, or SQLite's default if the file does not say.

@@ -23,9 +23,10 @@ func openFile(path string, flags int, mode fs.FileMode) (*os.File, error) {
 	}
 }
 
-// openWritable opens a file to read and write, also if its owner, who is this process, has made it read-only.
+// openWritable opens a file to read and write, also if its owner, who is this process, has made it read-only. Like SQLite, it does not
+// follow a symbolic link.
 func openWritable(path string) (*os.File, error) {
-	file, err := openFile(path, unix.O_RDWR, 0)
+	file, err := openFile(path, unix.O_RDWR|unix.O_NOFOLLOW, 0)
 	if !errors.Is(err, fs.ErrPermission) {
 		return file, err
 	}
@@ -34,7 +35,7 @@ func openWritable(path string) (*os.File, error) {
 		return nil, err
 	}
 	defer os.Chmod(path, info.Mode())
-	return openFile(path, unix.O_RDWR, 0)
+	return openFile(path, unix.O_RDWR|unix.O_NOFOLLOW, 0)
 }
 
 // openBeside opens a file that SQLite keeps beside a database. It returns nil if there is none.

@@ -23,7 +23,8 @@ var networkFileSystems = map[int64]string{
 	0x01161970:            "GFS2",
 }
 
-func checkFileSystem(file *os.File) error {
+// CheckFileSystem returns an error if a file or directory is on a network file system.
+func CheckFileSystem(file *os.File) error {
 	var s unix.Statfs_t
 	if err := unix.Fstatfs(int(file.Fd()), &s); err != nil {
 		return err

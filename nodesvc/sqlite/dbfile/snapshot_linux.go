@@ -57,7 +57,7 @@ func (f *File) snapshot(now counts) (*snapshot, error) {
 }
 
 func (s *snapshot) openJournal() (err error) {
-	s.journalFile, err = openFile(s.file.path+journalSuffix, unix.O_RDONLY, 0)
+	s.journalFile, err = openFile(s.file.path+journalSuffix, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	} else if err != nil {

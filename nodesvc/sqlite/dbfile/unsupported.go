@@ -41,6 +41,9 @@ func Remove(string, time.Duration) error { return errLinux }
 // SetOwner returns ErrUnsupported.
 func SetOwner(*os.File, fs.FileInfo, fs.FileMode) error { return errLinux }
 
+// CheckFileSystem returns ErrUnsupported.
+func CheckFileSystem(*os.File) error { return errLinux }
+
 // RemoveEmptyLog does nothing.
 func RemoveEmptyLog(string) {}
 
@@ -64,6 +67,7 @@ func (*File) UsesLocks() bool                                { return false }
 func (*File) KeptLocked() error                              { return nil }
 func (*File) Forget()                                        {}
 func (*Changes) AreIn(Content) (bool, error)                 { return false, errLinux }
+func (*Changes) Equal(*Changes) bool                         { return false }
 func (*Changes) AreWhole() bool                              { return false }
 func (*File) Follow() bool                                   { return false }
 func (*File) Unlock()                                        {}
