@@ -34,6 +34,9 @@ const (
 	// follows redirects, and sends a body only when it is asked for or to where it is redirected; [DirectNo] forbids them. In
 	// the response of a service, the two overrule [Settings].Direct.
 	HeaderDirect = "Stead-Direct"
+	// HeaderStarting in a node's 421 says that the key's program is starting. The proxy sends the request again at once, and lets its
+	// deadline begin again, for at most as many milliseconds as the value says.
+	HeaderStarting = "Stead-Starting"
 	// HeaderSuspended in a node's response tells the proxy that the status is that of [CodeKeySuspended], and no error of the node.
 	HeaderSuspended = "Stead-Suspended"
 	// HeaderMux is the version in a proxy's request to use the stead-mux protocol on a connection.

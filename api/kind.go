@@ -15,6 +15,7 @@ const (
 	KindSQLite       Kind = "sqlite"        // a sidecar that replicates SQLite files
 	KindMemory       Kind = "memory"        // a sidecar that replicates state in memory
 	KindSQLiteMemory Kind = "sqlite+memory" // a sidecar that replicates both
+	KindPerKey       Kind = "per-key"       // a sidecar that runs a program for each key, and replicates its directory
 	KindHooks        Kind = "hooks"         // a sidecar whose service exports and imports slots
 	KindPlain        Kind = "plain"         // a sidecar without state
 	KindGo           Kind = "go"            // any other program on package nodesvc
@@ -37,6 +38,7 @@ var kinds = map[Kind]kindInfo{
 	KindSQLite:       {"stead sidecar --sqlite", []State{StateManaged}, "keystate", nil},
 	KindMemory:       {"stead sidecar --memory-state", []State{StateManaged}, "keystate", nil},
 	KindSQLiteMemory: {"stead sidecar --sqlite --memory-state", []State{StateManaged}, "keystate", []Kind{KindSQLite, KindMemory}},
+	KindPerKey:       {"stead sidecar --per-key", []State{StateManaged}, "directories", nil},
 	KindHooks:        {"stead sidecar --hooks", []State{StateHooks}, "hooks", nil},
 	KindPlain:        {"stead sidecar without state", []State{StateNone}, "", nil},
 	KindGo:           {"a service on the Go SDK", []State{StateManaged, StateHooks, StateNone}, "go", nil},

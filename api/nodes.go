@@ -282,6 +282,8 @@ type Load struct {
 	Requests uint64 `json:"requests,omitempty"` // since it started
 	Keys     uint64 `json:"keys,omitempty"`
 	Bytes    uint64 `json:"bytes,omitempty"`
+	// Programs is only for sidecars that run a program for each key.
+	Programs *ProgramReport `json:"programs,omitempty"`
 }
 
 // Beat is the body of POST /v1/nodes/{id}/beat. Every field is optional; unknown fields are ignored.

@@ -99,6 +99,7 @@ const (
 	CodeStateUnusable      Code = "state_unusable"
 	CodeTooManyAlarms      Code = "too_many_alarms"
 	CodeKeySuspended       Code = "key_suspended"
+	CodeKeyUnknown         Code = "key_unknown"
 )
 
 // CodeInfo describes a [Code].
@@ -165,7 +166,8 @@ var Codes = map[Code]CodeInfo{
 	CodeStateUnusable:  {500, false, "the service keeps its state in a way that cannot be replicated; detail says what to change"},
 
 	CodeTooManyAlarms: {409, false, "the key has as many alarms as it can have"},
-	CodeKeySuspended:  {503, true, "the key is suspended on all nodes, because the service failed during a request for it; the request was not sent"},
+	CodeKeySuspended:  {503, true, "the key is suspended, because the service failed during a request for it, or its own program failed; the request was not sent"},
+	CodeKeyUnknown:    {404, false, "each key has a program of its own, and this key was not created"},
 
 	CodeNoKey:              {400, false, "the request has no sharding key"},
 	CodeBadKey:             {400, false, "the sharding key is repeated, malformed, or not 1 to 1024 bytes long"},

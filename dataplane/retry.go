@@ -216,6 +216,21 @@ func (s *retryState) retryMisdirected(response upstream.Response) *api.Problem {
 	return problem
 }
 
+// retryStarting has a request sent again that has waited in its node for the program of its key. The node has not passed it on, so its
+// deadline can begin again.
+func (s *retryState) retryStarting(response upstream.Response) *api.Problem {
+	milliseconds, _ := parseEpoch(steadField(&response.Head().Head, api.HeaderStarting)) // a number, like an epoch
+	s.closeRefused(response)
+	config, now := s.proxy.currentConfig(), time.Now()
+	if waited := now.Sub(s.started); waited.Milliseconds() < int64(milliseconds) && waited < config.LongRunningTimeout {
+		s.setDeadlines(config, now)
+	}
+	if s.bodyLost() || !s.wait(time.Millisecond, nil) {
+		return api.NewProblem(api.CodeSlotMoving, "the key's program is still starting; the request was not passed on")
+	}
+	return s.reroute()
+}
+
 // closeRefused ends a request that its node refused. If the client sends the rest of the body soon, it can be sent again.
 func (x *exchange) closeRefused(response upstream.Response) {
 	stopWaiting := x.request.AbandonBodyAfter(quietBodyMax)

@@ -45,6 +45,10 @@ func (x *exchange) sendWithRetries() *api.Problem {
 		case !x.isMisdirected(response.Head()):
 			x.relay(response)
 			return nil
+		case steadField(&response.Head().Head, api.HeaderStarting) != nil:
+			if problem = state.retryStarting(response); problem == nil {
+				continue
+			}
 		default:
 			x.renewDeadlines(began)
 			problem = state.retryMisdirected(response)

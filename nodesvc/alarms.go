@@ -105,6 +105,24 @@ func (n *Node) Unschedule(ctx context.Context, key []byte, name string) error {
 	return err
 }
 
+// UnscheduleAll deletes all alarms of a key.
+func (n *Node) UnscheduleAll(ctx context.Context, key []byte) error {
+	for n.checkAlarms() == nil { // otherwise there are none
+		var found []api.Alarm
+		err := n.readAlarms(ctx, key, func(store *alarms.Store, slot api.Slot) (err error) {
+			found, err = store.OfKey(slot, key, "", alarmsMax, time.Now())
+			return err
+		})
+		for i := 0; err == nil && i < len(found); i++ {
+			err = n.Unschedule(ctx, key, found[i].Name)
+		}
+		if err != nil || len(found) == 0 {
+			return err
+		}
+	}
+	return nil
+}
+
 // Scheduled returns an alarm of a key; found is false if there is none of that name.
 func (n *Node) Scheduled(ctx context.Context, key []byte, name string) (alarm api.Alarm, found bool, err error) {
 	err = n.readAlarms(ctx, key, func(store *alarms.Store, slot api.Slot) (err error) {

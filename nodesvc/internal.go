@@ -237,6 +237,9 @@ func (s *stallWriter) Write(part []byte) (int, error) {
 	return s.ResponseWriter.Write(part)
 }
 
+// Unwrap lets http.ResponseController reach the connection.
+func (s *stallWriter) Unwrap() http.ResponseWriter { return s.ResponseWriter }
+
 // stallReader has a deadline for each read instead of one for the whole request.
 type stallReader struct {
 	io.Reader

@@ -43,16 +43,17 @@ type membership struct {
 	conditions []<-chan struct{} // all are closed before the node registers
 	failed     <-chan struct{}   // closed when the node has failed
 
-	current atomic.Pointer[api.RegisterResponse] // the last registration that was accepted; nil before the first
-	level   atomic.Int64                         // of the cluster, as far as it is known
-	moves   movesReport
-	alarms  alarmsReport
-	files   filesReport
-	marks   markReport
-	store   storeReport
-	older   controlWatch
-	wakeUps chan struct{} // holds a token after wake
-	leaving chan struct{} // closed by stop
+	current  atomic.Pointer[api.RegisterResponse] // the last registration that was accepted; nil before the first
+	level    atomic.Int64                         // of the cluster, as far as it is known
+	moves    movesReport
+	alarms   alarmsReport
+	files    filesReport
+	programs func() api.ProgramReport // may be nil
+	marks    markReport
+	store    storeReport
+	older    controlWatch
+	wakeUps  chan struct{} // holds a token after wake
+	leaving  chan struct{} // closed by stop
 	// stopping is set when the node was told to stop, and the heartbeats say so. The node may hand over slots for a while
 	// before leaving is closed.
 	stopping atomic.Bool
@@ -138,6 +139,9 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	if opened := m.replicator.Load(); opened != nil {
 		beat.Moves = m.moves.of(opened.engine, time.Now())
 		beat.Alarms = m.alarms.next(time.Now())
+	}
+	if m.programs != nil {
+		beat.Load.Programs = new(m.programs())
 	}
 	beat.Files = m.files.next(time.Now())
 	beat.Mark = m.marks.next(m.mark())

@@ -176,6 +176,7 @@ func (n *Node) newMembership() *membership {
 		restrictions: &n.restrictions,
 		alarms:       alarmsReport{read: n.reportAlarms},
 		files:        filesReport{read: n.config.Files},
+		programs:     n.config.Programs,
 		stats:        &n.stats,
 		logger:       n.logger,
 		conditions:   []<-chan struct{}{n.ringArrived, n.health.firstSuccess},

@@ -39,13 +39,19 @@ func (c *requestClock) now() int64 { return c.start + time.Since(c.origin).Milli
 // late as well. It counts as expired if the proxy can send it again.
 func (c *requestClock) expired(response http.Header, request *http.Request) bool {
 	now := c.now()
-	expires, err := strconv.ParseInt(request.Header.Get(api.HeaderExpires), 10, 64)
-	known := err == nil && now-clockRestart < expires && expires < now+clockRestart
+	expires, known := c.expiry(request)
 	expired := known && expires < now || !known && isRepeatableWrite(request)
 	if !known || expired || rand.IntN(clockInterval) == 0 {
 		response.Set(api.HeaderClock, strconv.FormatInt(now, 10))
 	}
 	return expired
+}
+
+// expiry returns when a request's proxy stops waiting, if it has said so by this clock.
+func (c *requestClock) expiry(request *http.Request) (expires int64, known bool) {
+	now := c.now()
+	expires, err := strconv.ParseInt(request.Header.Get(api.HeaderExpires), 10, 64)
+	return expires, err == nil && now-clockRestart < expires && expires < now+clockRestart
 }
 
 // isRepeatableWrite reports whether a request may change something, and is sent again by its proxy if it is refused. The

@@ -2,6 +2,7 @@ package nodesvc
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"sync/atomic"
 
@@ -74,6 +75,10 @@ func (c *requestContext) redirectTarget() *replication.SlotStatus {
 //   - Other problems are written as they are.
 //   - Any error that wraps no *api.Problem is a fault of the service. It is logged, and the client gets 500.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
+	if starting, isStarting := errors.AsType[Starting](err); isStarting {
+		starting.respond(w, r)
+		return
+	}
 	c := refusedContext(r)
 	switch code := api.CodeOf(err); {
 	case code == "":

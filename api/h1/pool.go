@@ -95,6 +95,17 @@ func (p *pool) closeIdle(before time.Time) {
 
 // close closes all connections, and resets those in use. From then on add fails.
 func (p *pool) close() {
+	p.retire()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c := range p.open {
+		_ = c.abort.Close()
+	}
+	clear(p.open)
+}
+
+// retire closes the idle connections, and the others when their requests end.
+func (p *pool) retire() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
@@ -103,8 +114,4 @@ func (p *pool) close() {
 		_ = c.socket.Close()
 	}
 	p.idle = nil
-	for c := range p.open {
-		_ = c.abort.Close()
-	}
-	clear(p.open)
 }

@@ -61,6 +61,17 @@ func (t *Transport) Close() {
 	}
 }
 
+// Forget closes the connections to a target that is gone for good.
+func (t *Transport) Forget(to upstream.Target) {
+	t.mu.Lock()
+	p := t.pools[to]
+	delete(t.pools, to)
+	t.mu.Unlock()
+	if p != nil {
+		p.retire()
+	}
+}
+
 // Send sends a request to a node and returns when the head of the response has arrived. If a reused connection turns out
 // to be closed, the request is sent once more, over a new connection, provided that mayRetry allows it. The error is an
 // *upstream.Failure.

@@ -56,6 +56,9 @@ type Config struct {
 	// Caches says that the service keeps data of its databases in memory. It is then restarted before it gets a request for a key whose
 	// files the sidecar has changed since its start. It needs SQLite and Command.
 	Caches bool
+	// PerKey has Command started for each key, in a directory of its own that is replicated. Nil: one service has all keys. It needs a
+	// cluster of state managed, Node.DataDir, and a call of RunHelper. Upstream is not used then, and HealthPath only at each start.
+	PerKey *PerKey
 	// MemoryState says that the service returns the state of keys with its responses, for the sidecar to replicate. It needs a cluster
 	// of state managed.
 	MemoryState bool
@@ -113,8 +116,8 @@ func (c Config) Validate() error {
 	if err := node.ValidateAt(c.Listen); err != nil {
 		return err
 	}
-	if err := validateUpstream(c.Upstream); err != nil {
-		return fmt.Errorf("upstream %w", err)
+	if err := c.validateService(); err != nil {
+		return err
 	}
 	if c.HealthPath != "" && (!strings.HasPrefix(c.HealthPath, "/") || strings.ContainsAny(c.HealthPath, "?# ")) {
 		return fmt.Errorf("health path %q is not a path such as %s", c.HealthPath, HealthPathDefault)
@@ -172,9 +175,26 @@ func (c Config) Validate() error {
 	return nil
 }
 
+func (c Config) validateService() error {
+	switch {
+	case c.PerKey == nil:
+		if err := validateUpstream(c.Upstream); err != nil {
+			return fmt.Errorf("upstream %w", err)
+		}
+		return nil
+	case c.Hooks || c.SQLite != "" || c.MemoryState || c.Upstream != "":
+		return errors.New("--per-key replicates the whole directory of each key, and starts its program itself: leave out --sqlite, --memory-state, --hooks and --upstream")
+	case len(c.Command) == 0 || c.Node.DataDir == "":
+		return errors.New("--per-key needs --data-dir, and the command of the program after --")
+	}
+	return c.PerKey.Validate()
+}
+
 // kind returns the kind of service with which the node registers.
 func (c Config) kind() api.Kind {
 	switch {
+	case c.PerKey != nil:
+		return api.KindPerKey
 	case c.Hooks:
 		return api.KindHooks
 	case c.SQLite != "" && c.MemoryState:
@@ -192,4 +212,4 @@ func (c Config) kind() api.Kind {
 func (c Config) keepsState() bool { return c.Hooks || c.replicates() }
 
 // replicates reports whether the sidecar replicates the service's state.
-func (c Config) replicates() bool { return c.SQLite != "" || c.MemoryState }
+func (c Config) replicates() bool { return c.SQLite != "" || c.MemoryState || c.PerKey != nil }

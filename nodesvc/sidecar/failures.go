@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/process"
 	"github.com/stead-io/stead/nodesvc/internal/suspects"
 )
 
@@ -133,7 +134,7 @@ func passes(ctx context.Context, wait time.Duration, event <-chan struct{}) bool
 func failureOf(err error) (failure api.ServiceFailure, byItself bool) {
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {
-		return api.ServiceUnclear, errors.Is(err, errEndedWell) || errors.Is(err, exec.ErrWaitDelay)
+		return api.ServiceUnclear, errors.Is(err, process.ErrEndedWell) || errors.Is(err, exec.ErrWaitDelay)
 	}
 	signal := syscall.Signal(exit.ExitCode() - 128) // as shells pass it on
 	if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {

@@ -10,13 +10,18 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/process"
 )
 
 func TestFailureOf(t *testing.T) {
 	f := func(script string, want api.ServiceFailure) {
 		t.Helper()
-		ended := &command{err: exec.Command("sh", "-c", script).Run()}
-		if got, byItself := failureOf(ended.exit()); byItself != (want != "") || got != want {
+		ended, err := process.Start(exec.Command("sh", "-c", script))
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-ended.Ended()
+		if got, byItself := failureOf(ended.Exit()); byItself != (want != "") || got != want {
 			t.Errorf("%s: got %q, %v, want %q", script, got, byItself, want)
 		}
 	}

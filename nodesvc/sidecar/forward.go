@@ -25,7 +25,7 @@ const flushDelay = 5 * time.Millisecond
 
 // forwarder is an http.Handler that sends requests to the service, and relays the responses. It streams both.
 type forwarder struct {
-	target     upstream.Target
+	target     upstream.Target // without an address: the gate names one for each request
 	transport  *h1.Transport
 	flushDelay time.Duration
 	// sameContext says that the context of requests ends only with the client's request.
@@ -67,6 +67,7 @@ var noBudget = upstream.NewBudget(0)
 // exchange is a request and its response. It implements upstream.Client.
 type exchange struct {
 	forwarder *forwarder
+	target    upstream.Target
 	writer    http.ResponseWriter
 	incoming  *http.Request
 	request   upstream.Request
@@ -88,7 +89,10 @@ type exchange struct {
 func (f *forwarder) begin(w http.ResponseWriter, r *http.Request, protocols []string) *exchange {
 	x := f.exchanges.Get().(*exchange)
 	x.forwarder, x.writer, x.incoming, x.protocols = f, w, r, protocols
-	x.closer, x.cancelled, x.cutOff = nil, false, false
+	x.target, x.closer, x.cancelled, x.cutOff = f.target, nil, false, false
+	if delayed, ok := w.(*gate.Response); ok && f.target.Address == "" {
+		x.target = delayed.Target()
+	}
 	x.request = upstream.Request{
 		Head: x.request.Head[:0], HeadMax: upstreamHeaderMax, HeadOnly: r.Method == http.MethodHead, Unfold: true, Repeatable: isRepeatable(r),
 		Deadline: upstream.Never, Client: x,
@@ -144,9 +148,9 @@ func (x *exchange) send() (upstream.Response, error) {
 		return nil, err
 	}
 	if x.protocols != nil {
-		return x.forwarder.transport.Upgrade(x.forwarder.target, &x.request, x.protocols)
+		return x.forwarder.transport.Upgrade(x.target, &x.request, x.protocols)
 	}
-	return x.forwarder.transport.Send(x.forwarder.target, &x.request)
+	return x.forwarder.transport.Send(x.target, &x.request)
 }
 
 // finish relays the response, or writes the problem. It panics with http.ErrAbortHandler if the response is incomplete, so that the

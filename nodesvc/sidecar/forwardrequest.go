@@ -16,7 +16,7 @@ func (x *exchange) appendHead() {
 	head = append(head, " HTTP/1.1\r\n"...)
 	host := r.Host
 	if host == "" {
-		host = serviceHost(x.forwarder.target.Address)
+		host = serviceHost(x.target.Address)
 	}
 	head = appendField(head, "Host", host)
 	head = x.appendEndToEnd(head)

@@ -31,19 +31,14 @@ func validateStateListen(address string) error {
 	return nil
 }
 
-// openLocal listens for requests of the service.
-func (s *Sidecar) openLocal() error {
-	listener, err := net.Listen("tcp", s.config.StateListen)
-	if err != nil {
-		return fmt.Errorf("cannot listen for the service's requests: %w", err)
-	}
+// serveLocal serves the requests of the service.
+func (s *Sidecar) serveLocal(listener net.Listener) {
 	s.local = &localPort{listener: listener, server: nodesvc.NewServer(s.localRoutes(), s.logger)}
 	s.running.Go(func() {
 		if err := s.local.server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 			s.failure.Set(fmt.Errorf("cannot serve the service's requests: %w", err))
 		}
 	})
-	return nil
 }
 
 func (s *Sidecar) localRoutes() http.Handler {
@@ -58,6 +53,9 @@ func (s *Sidecar) localRoutes() http.Handler {
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(api.CodeNotFound, "%s %s is not served here; there is only %s", api.Truncate(r.Method), api.Truncate(r.URL.Path), served).WriteTo(w)
 	})
+	if s.programs != nil {
+		return s.programs.Local(mux)
+	}
 	return mux
 }
 

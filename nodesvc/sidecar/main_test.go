@@ -27,7 +27,10 @@ import (
 const role = "STEAD_TEST_ROLE"
 
 func TestMain(m *testing.M) {
+	RunHelper()
 	switch os.Getenv(role) {
+	case "program":
+		programMain(os.Args[1])
 	case "service":
 		serviceMain(os.Args[1], os.Args[2:])
 	case "sidecar":

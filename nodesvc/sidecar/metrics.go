@@ -26,6 +26,7 @@ func (s *Sidecar) registry() *prometheus.Registry {
 	s.databaseMetrics(registry)
 	s.fileMetrics(registry)
 	s.memoryMetrics(registry)
+	s.programMetrics(registry)
 	return registry
 }
 

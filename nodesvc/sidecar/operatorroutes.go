@@ -34,6 +34,9 @@ const databaseType = "application/vnd.sqlite3"
 //	GET  /.stead/database/check?key=K&file=F  refuses the names that PUT refuses
 //	PUT  /.stead/offer?key=K&file=F     for other sidecars, see offerDatabase
 func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
+	if s.programs != nil {
+		return s.keyRoutes(node)
+	}
 	if s.databases == nil {
 		return node
 	}
@@ -85,6 +88,18 @@ func (s *Sidecar) refuseOperator(w http.ResponseWriter, r *http.Request, err err
 }
 
 func (s *Sidecar) listDatabases(w http.ResponseWriter, r *http.Request) {
+	s.listSlot(w, r, func(slot api.Slot) (any, error) {
+		databases, err := s.databases.Databases(slot)
+		list := DatabaseList{Databases: make([]DatabaseInfo, len(databases))}
+		for i, d := range databases {
+			list.Databases[i] = DatabaseInfo{KeyHex: fmt.Sprintf("%x", d.Key), File: d.File, Bytes: d.Bytes}
+		}
+		return list, err
+	})
+}
+
+// listSlot responds with what a slot has, if this node serves it.
+func (s *Sidecar) listSlot(w http.ResponseWriter, r *http.Request, read func(api.Slot) (list any, err error)) {
 	view := s.node.View()
 	slot, err := strconv.ParseUint(r.URL.Query().Get("slot"), 10, 32)
 	switch {
@@ -97,17 +112,13 @@ func (s *Sidecar) listDatabases(w http.ResponseWriter, r *http.Request) {
 		s.refuseOperator(w, r, err)
 		return
 	}
-	databases, err := s.databases.Databases(api.Slot(slot))
+	list, err := read(api.Slot(slot))
 	if _, serves := s.node.Epoch(api.Slot(slot)); !serves { // checked afterwards: it may have left meanwhile
 		err = api.NewProblem(api.CodeNotOwner, "this node does not serve slot %d", slot)
 	}
 	if err != nil {
 		s.refuseOperator(w, r, err)
 		return
-	}
-	list := DatabaseList{Databases: make([]DatabaseInfo, len(databases))}
-	for i, d := range databases {
-		list.Databases[i] = DatabaseInfo{KeyHex: fmt.Sprintf("%x", d.Key), File: d.File, Bytes: d.Bytes}
 	}
 	writeJSON(w, list)
 }

@@ -44,7 +44,7 @@ type restartedService struct{ *Sidecar }
 func (s restartedService) Stop(ctx context.Context, known uint64) {
 	s.checker.pause()
 	s.databases.Fence(known)
-	if s.command.current.terminate(ctx, s.config.StopTimeout); ctx.Err() != nil {
+	if s.command.current.Terminate(ctx, s.config.StopTimeout); ctx.Err() != nil {
 		return // the command keeps its time: Close stops it
 	}
 	s.command.stop(ctx, 0)

@@ -59,24 +59,3 @@ func TestRestartKeepsTheNodeHealthy(t *testing.T) {
 		t.Error(sidecar.Err())
 	}
 }
-
-// TestStopWaitsForTheGroup: a shell ends at SIGTERM while the server that it has started still saves.
-func TestStopWaitsForTheGroup(t *testing.T) {
-	saved := filepath.Join(t.TempDir(), "saved")
-	ready, output, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ready.Close()
-	defer output.Close()
-	const script = `(trap 'sleep 0.3; touch "$1"; exit' TERM; echo; while :; do sleep 0.05; done) & wait`
-	started, err := startCommand([]string{"sh", "-c", script, "sh", saved}, nil, output, output)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, _ = ready.Read(make([]byte, 1))
-	started.stop(t.Context(), time.Minute)
-	if _, err := os.Stat(saved); err != nil {
-		t.Error(err)
-	}
-}

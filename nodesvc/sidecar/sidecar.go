@@ -9,12 +9,14 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/restarts"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/memorystate"
@@ -33,15 +35,17 @@ type Sidecar struct {
 	checker   *healthChecker
 	failures  *failureWatch
 	node      *nodesvc.Node
-	state     *keystate.Store     // nil: the sidecar replicates no state
-	databases *sqlite.Replicator  // nil: the service has none
-	pattern   *patternCheck       // of databases
-	warnings  *filewarnings.List  // about files beside the databases; nil without these
-	memory    *memorystate.States // nil: the service keeps nothing in memory that is replicated
-	gate      *gate.Gate          // nil: slots have no state
-	local     *localPort          // nil: slots have no state
-	command   *supervisor         // nil: the sidecar has not started the service
-	restarter *restarts.Restarter // of the service; nil without databases
+	state     *keystate.Store               // nil: the sidecar replicates no state
+	databases *sqlite.Replicator            // nil: the service has none
+	pattern   *patternCheck                 // of databases
+	warnings  *filewarnings.List            // about files beside the databases; nil without these
+	memory    *memorystate.States           // nil: the service keeps nothing in memory that is replicated
+	programs  *perkey.Keeper                // nil: one service has all keys
+	reported  atomic.Pointer[perkey.Keeper] // the same, for heartbeats, which begin before it is open
+	gate      *gate.Gate                    // nil: slots have no state
+	local     *localPort                    // nil: slots have no state
+	command   *supervisor                   // nil: the sidecar has not started the service
+	restarter *restarts.Restarter           // of the service; nil without databases
 	tunnels   tunnelCounts
 	http      *nodesvc.Server
 	admin     *nodesvc.Server // nil: there is no admin port
@@ -95,12 +99,14 @@ func Open(config Config) (*Sidecar, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	s.stopChecks = stop
-	s.failures = s.watchFailures()
-	s.running.Go(func() { s.failures.run(ctx) })
+	if s.programs == nil {
+		s.failures = s.watchFailures()
+		s.running.Go(func() { s.failures.run(ctx) })
+		s.running.Go(func() { s.checker.run(ctx) })
+	}
 	handler := s.routes()
 	s.http = nodesvc.NewServer(handler, s.logger)
 	s.node.ServePublic(handler)
-	s.running.Go(func() { s.checker.run(ctx) })
 	if s.restarter != nil {
 		s.running.Go(func() { s.restarter.Run(ctx) })
 	}
@@ -146,12 +152,11 @@ func (s *Sidecar) open() error {
 		s.openMemory()
 	}
 	if s.config.keepsState() {
-		s.openGate()
-		if err := s.openLocal(); err != nil {
+		if err := s.openKeepers(); err != nil {
 			return errors.Join(err, node.Close(context.Background()), s.closeState())
 		}
 	}
-	if len(s.config.Command) == 0 {
+	if len(s.config.Command) == 0 || s.programs != nil {
 		return nil
 	}
 	s.command = newSupervisor(s.config, s.environment(), s.logger)
@@ -187,7 +192,7 @@ func (s *Sidecar) routes() http.Handler {
 			refuseReserved(w, r)
 			return
 		}
-		if rawPath(r.RequestURI) == s.config.HealthPath {
+		if rawPath(r.RequestURI) == s.config.HealthPath && s.programs == nil {
 			plain.ServeHTTP(w, r)
 			return
 		}
@@ -279,12 +284,18 @@ func (s *Sidecar) close(ctx context.Context) error {
 	if s.databases != nil {
 		defer context.AfterFunc(ctx, s.databases.Abandon)()
 	}
+	if s.programs != nil {
+		defer context.AfterFunc(ctx, s.programs.Abandon)()
+	}
 	leaveErr := s.node.Leave(ctx)
 	shutdownErr := s.http.Shutdown(ctx)
 	if shutdownErr != nil {
 		_ = s.http.Close()
 	}
 	s.closeGate(ctx)
+	if s.programs != nil {
+		s.programs.Close()
+	}
 	s.stopChecks()
 	_ = s.closeLocal()
 	if s.admin != nil {

@@ -3,6 +3,8 @@ package sidecar
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net"
 	"path/filepath"
 	"time"
 
@@ -26,6 +28,11 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 		return err
 	}
 	s.state = state
+	if s.config.PerKey != nil {
+		s.openWarnings(config)
+		s.checker.problem = nil // the programs of keys do not count for the node's health
+		config.Programs = s.programReport
+	}
 	if s.config.SQLite != "" {
 		s.openWarnings(config)
 		config.ServiceDir = s.config.databasesDir()
@@ -35,6 +42,22 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	}
 	config.Service, config.State = state, api.StateManaged
 	config.Healthy = func(ctx context.Context) error { return errors.Join(s.checker.healthy(ctx), state.Probe(ctx)) }
+	return nil
+}
+
+// openKeepers opens the local port and the gate. The node is open.
+func (s *Sidecar) openKeepers() error {
+	listener, err := net.Listen("tcp", s.config.StateListen)
+	if err != nil {
+		return fmt.Errorf("cannot listen for the service's requests: %w", err)
+	}
+	if s.config.PerKey != nil {
+		if err := s.openPrograms(listener.Addr().String()); err != nil {
+			return errors.Join(err, listener.Close())
+		}
+	}
+	s.openGate()
+	s.serveLocal(listener)
 	return nil
 }
 
@@ -51,7 +74,11 @@ func (s *Sidecar) openGate() {
 	if s.memory != nil {
 		keepers = append(keepers, s.memory)
 	}
-	s.gate = gate.New(gate.Config{Node: s.node, Keepers: keepers, MoveGrace: s.config.MoveGrace, Stopping: s.stopping, Logger: s.logger})
+	grace := s.config.MoveGrace
+	if s.programs != nil {
+		keepers, grace = append(keepers, s.programs), 0 // it gives each program that time itself
+	}
+	s.gate = gate.New(gate.Config{Node: s.node, Keepers: keepers, MoveGrace: grace, Stopping: s.stopping, Logger: s.logger})
 }
 
 // closeGate gives the service time to save the rooms whose sockets have closed. It leaves half of the time to the rest of the stop.

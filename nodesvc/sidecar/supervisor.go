@@ -1,15 +1,21 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
+	"io"
 	"log/slog"
+	"os"
+	"os/exec"
 	"sync"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/process"
 )
 
 // supervisor runs the command of the service. The command may be stopped and started again; any other end of it is final.
 type supervisor struct {
-	launch func() (*command, error)
+	launch func() *exec.Cmd
 	logger *slog.Logger
 	name   string
 
@@ -17,14 +23,17 @@ type supervisor struct {
 	err   error         // why; written before ended is closed
 	end   sync.Once
 
-	current *command // start and stop are never called at the same time
+	current *process.Process // start and stop are never called at the same time
 }
 
 // newSupervisor returns a supervisor that has not started its command.
 func newSupervisor(config Config, environment []string, logger *slog.Logger) *supervisor {
 	return &supervisor{
-		launch: func() (*command, error) {
-			return startCommand(config.Command, environment, config.Stdout, config.Stderr)
+		launch: func() *exec.Cmd {
+			child := exec.Command(config.Command[0], config.Command[1:]...)
+			child.Stdout, child.Stderr = cmp.Or[io.Writer](config.Stdout, os.Stdout), cmp.Or[io.Writer](config.Stderr, os.Stderr)
+			child.Env = append(os.Environ(), environment...)
+			return child
 		},
 		logger: logger, name: config.Command[0], ended: make(chan struct{}),
 	}
@@ -32,16 +41,16 @@ func newSupervisor(config Config, environment []string, logger *slog.Logger) *su
 
 // start starts the command, for the first time or after stop.
 func (s *supervisor) start() error {
-	started, err := s.launch()
+	started, err := process.Start(s.launch())
 	if err != nil {
 		s.fail(err)
 		return err
 	}
 	s.current = started
-	s.logger.Info("started the command", "command", s.name, "pid", started.process.Pid)
+	s.logger.Info("started the command", "command", s.name, "pid", started.PID())
 	go func() {
-		if <-started.ended; !started.terminated.Load() {
-			s.fail(started.exit())
+		if <-started.Ended(); !started.WasTerminated() {
+			s.fail(started.Exit())
 		}
 	}()
 	return nil
@@ -67,5 +76,5 @@ func (s *supervisor) hasEnded() bool {
 // exit returns why the command has ended for good. It must have ended.
 func (s *supervisor) exit() error { return s.err }
 
-// stop ends the command, see command.stop. That does not count as an end for good.
-func (s *supervisor) stop(ctx context.Context, grace time.Duration) { s.current.stop(ctx, grace) }
+// stop ends the command, see process.Process.Stop. That does not count as an end for good.
+func (s *supervisor) stop(ctx context.Context, grace time.Duration) { s.current.Stop(ctx, grace) }

@@ -87,7 +87,7 @@ func (u *upgrade) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	service, early, protocol := h1.TakeUpgraded(response)
 	x.endCall(suspects.Answered)
-	if key := nodesvc.KeyOf(r.Context()); key != nil {
+	if key := nodesvc.KeyOf(r.Context()); key != nil && x.forwarder.tracker != nil {
 		service = x.forwarder.tracker.Socket(r.Context(), service, key)
 	}
 	x.copyState(w.Header(), &response.Head().Head)

@@ -30,13 +30,14 @@ def call(method: str, key: str, copy: str, text: bytes = b"", follows_undo: bool
 
 def send(method: str, path: str, headers: dict[str, str], body: bytes) -> tuple[int, Message, bytes]:
     """Sends a request that may arrive twice. Returns the status, the headers and the body of the response."""
+    base = urllib.parse.urlsplit(os.environ["STEAD_SIDECAR"])
     while True:
         try:
             connection, is_used = _idle.pop(), True
         except IndexError:
-            connection, is_used = http.client.HTTPConnection(urllib.parse.urlsplit(os.environ["STEAD_SIDECAR"]).netloc), False
+            connection, is_used = http.client.HTTPConnection(base.netloc), False
         try:
-            connection.request(method, path, body or None, headers)
+            connection.request(method, base.path + path, body or None, headers)
             response = connection.getresponse()
             content = response.read()
         except (http.client.HTTPException, OSError):

@@ -72,7 +72,7 @@ func (p *passage) after(one, other <-chan struct{}, do func()) {
 
 // afterMove calls do when the slot is about to move or, without a key, when the sidecar stops.
 func (p *passage) afterMove(do func()) {
-	moving, notice := p.gate.config.Stopping, (<-chan struct{})(nil)
+	moving, notice := p.gate.config.Stopping, p.Ending
 	if p.hold != nil {
 		moving = p.hold.Moving()
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/upstream"
 )
 
 // A Keeper keeps one kind of state of keys.
@@ -36,6 +37,11 @@ type Request struct {
 	// Key is nil if the request has none. Slot has no meaning then.
 	Key  []byte
 	Slot api.Slot
+
+	// A keeper that runs a service for each key sets these in Begin. Target is where the service listens. Ending is closed when it is to
+	// stop, which ends sockets, event streams and polls as a move does.
+	Target upstream.Target
+	Ending <-chan struct{}
 }
 
 // IsSafe reports whether the request's method changes nothing (RFC 9110, section 9.2.1), so that it may be sent again.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/nodesvc"
 )
 
@@ -55,6 +56,9 @@ func (r *Response) Header() http.Header {
 	}
 	return r.header
 }
+
+// Target returns Request.Target.
+func (r *Response) Target() upstream.Target { return r.passage.Target }
 
 // Break says that the service has not responded. What is written afterwards is the sidecar's own error.
 func (r *Response) Break() { r.state = broken }

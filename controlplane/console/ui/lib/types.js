@@ -27,7 +27,9 @@
  * @typedef {{ id: string, address: string, public_address?: string, zone?: string, weight?: number, status: 'up' | 'suspect' | 'down',
  *   draining: boolean, stopping?: boolean, slots: number, registered: string, since: string, maintenance?: string, last_beat?: string,
  *   ttl?: string, lease?: string, on_down?: string, volatile?: boolean, meta?: Record<string, string>,
- *   load?: { requests?: number, keys?: number, bytes?: number }, moves?: NodeMoves, files?: FileReport }} Node
+ *   load?: { requests?: number, keys?: number, bytes?: number,
+ *     programs?: { awake: number, starts: number, crashes: number, memory_bytes: number } },
+ *   moves?: NodeMoves, files?: FileReport }} Node
  * @typedef {{ kind: string, path: string, kept_at?: string, reason: string, remedy: string, time: string }} FileWarning
  * @typedef {{ kinds: { kind: string, count: number, more?: boolean }[], examples?: FileWarning[] }} FileReport
  *

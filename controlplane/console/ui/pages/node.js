@@ -70,6 +70,8 @@ export function node(app, id) {
       ['Serves', h('a', { href: `#/ring?node=${encodeURIComponent(id)}` }, counted(node.slots, 'slot'))],
       ['Keys', load?.keys && count(load.keys)],
       ['State', load?.bytes && size(load.bytes)],
+      ['Awake', load?.programs && `${counted(load.programs.awake, 'key')}, with ${size(load.programs.memory_bytes)} of memory`],
+      ['Programs', load?.programs && `${count(load.programs.starts)} started, ${count(load.programs.crashes)} failed`],
       ['Moving', moves?.running && [counted(moves.running, 'slot'), moves.bytes_left && `, ${size(moves.bytes_left)} to copy`]],
       ['Waits to move', moves?.waiting && counted(moves.waiting, 'slot')],
       ['Address', node.address],

@@ -1,0 +1,296 @@
+package keydir
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+const (
+	// freezeAfter is after how many passes the program is stopped, so that a pass can find nothing new.
+	freezeAfter = 5
+	// waitPause is the time between two passes while a file is half written.
+	waitPause = 500 * time.Microsecond
+	// A cut gives up after passesMax passes, but not before timeMax.
+	passesMax = 50
+	timeMax   = 10 * time.Second
+	// attemptsMax is how often a path is read before its error counts: the program may have replaced it meanwhile.
+	attemptsMax = 3
+	// stagedMax is how many bytes of a large cut are replicated at once.
+	stagedMax = 16 << 20
+)
+
+// Errors of a cut that has replicated nothing.
+var (
+	// ErrRestless says that a later cut may succeed.
+	ErrRestless = errors.New("the program has not stopped changing its files for a moment")
+	// ErrEnded says that the program has ended by itself, perhaps in the middle of a file.
+	ErrEnded = errors.New("the program has ended")
+)
+
+// Program is what uses a directory.
+type Program interface {
+	Signal(syscall.Signal)
+	// IsEnding reports whether it is ending, or has ended.
+	IsEnding() bool
+	// WasTerminated reports whether it was told to end.
+	WasTerminated() bool
+}
+
+// Cut says how a directory is replicated.
+type Cut struct {
+	// Replicate returns when all replicas have applied some records.
+	Replicate func(records [][]byte) error
+	// Program is nil if none runs. The cut then looks at every file.
+	Program Program
+	// IsFirst says that the program has just become ready. What it has open for writing now, it keeps open.
+	IsFirst bool
+	Origin  Origin
+}
+
+// cut is a Cut in progress.
+type cut struct {
+	Cut
+	*Directory
+	commit *keystate.Commit
+	staged [][]byte
+	size   int   // of these
+	failed error // of Replicate
+
+	taken    map[string]mark     // all marks so far
+	next     map[string]*version // what the cut has found
+	claims   map[keystate.FileID]string
+	lastID   keystate.FileID
+	attempts map[string]int
+	anchor   string // the database that is read last, see pass
+
+	// Of the present pass.
+	isChanged, isWaiting bool
+}
+
+// version is what a cut has found at a path.
+type version struct {
+	entry    // of kind none: nothing
+	stamp    stamp
+	basePath string // of the stored entry whose pages it changes
+	// accept is called when the store has this version. It may be nil.
+	accept func()
+
+	hashes        []uint64 // of a plain file
+	isOverwritten bool     // and it lacks some of its former bytes
+	database      databaseVersion
+}
+
+// Cut replicates the directory as it is at one moment after the call, and reports whether it had changed. After an error of Replicate
+// that may have had an effect, or one that wraps ErrOutdated or a Refusal, the caller stops the program, and places the directory again.
+// After other errors, the next cut has these changes, too.
+func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
+	c := &cut{
+		Cut: how, Directory: d, taken: make(map[string]mark), next: make(map[string]*version), claims: make(map[keystate.FileID]string),
+		lastID: d.index.lastID, attempts: make(map[string]int),
+	}
+	c.commit = d.host.config.Store.NewCommit(d.slot, d.key, c.stage)
+	d.host.watches.Drain()
+	wasUnanswered := d.swapUnanswered(false)
+	if how.Program == nil {
+		d.addMark(".", markNamed)
+	}
+	if err = d.Check(); err == nil {
+		err = c.capture()
+	}
+	if err == nil {
+		isChanged, err = c.replicate()
+	}
+	if err != nil {
+		for name, m := range c.taken {
+			d.addMark(name, m)
+		}
+		if wasUnanswered {
+			d.swapUnanswered(true)
+		}
+	}
+	if errors.Is(err, keystate.ErrStale) {
+		err = ErrOutdated
+	}
+	return isChanged, err
+}
+
+// capture reads what has changed, until a pass finds that nothing more has.
+func (c *cut) capture() error {
+	isFrozen := false
+	freeze := func(is bool) {
+		if is != isFrozen && c.Program != nil {
+			isFrozen = is
+			c.Program.Signal(map[bool]syscall.Signal{true: syscall.SIGSTOP, false: syscall.SIGCONT}[is])
+		}
+	}
+	defer freeze(false)
+	for began, passes, restless := time.Now(), 0, 0; ; passes++ {
+		c.isChanged, c.isWaiting = false, false
+		if err := c.pass(passes == 0); err != nil {
+			return err
+		}
+		switch {
+		case !c.isChanged && !c.isWaiting:
+			return c.checkRoot()
+		case passes > passesMax && time.Since(began) > timeMax:
+			return ErrRestless
+		case c.isWaiting:
+			freeze(false)
+			time.Sleep(waitPause)
+		default:
+			restless++
+			freeze(restless >= freezeAfter)
+		}
+	}
+}
+
+func (c *cut) checkRoot() error {
+	if now, err := os.Lstat(c.path); err != nil || !os.SameFile(now, c.rootInfo) {
+		return &Refusal{".", errors.New("the key's directory itself was removed or replaced"), "change only what is in it"}
+	}
+	return nil
+}
+
+// pass reads the paths that may have changed. If none has, the cut is the directory as it was when the last pass ended.
+//
+// One busy database is enough to make every pass find something. So a pass reads one of them, the anchor, after all else, and the next
+// one only has to find that all else was unchanged until then.
+func (c *cut) pass(isFirst bool) error {
+	marks := c.takeMarks()
+	if marks == nil {
+		marks = make(map[string]mark)
+	}
+	for name, m := range marks {
+		c.taken[name] |= m
+		if isFirst && c.databaseAt(name) != nil {
+			c.anchor = name
+		}
+	}
+	for name := range c.writers {
+		marks[name] |= markPolled
+	}
+	for _, db := range c.openDatabases() {
+		if isFirst || db.isWriting() {
+			marks[db.name] |= markPolled
+		}
+	}
+	anchor, postponed := c.anchor, mark(0)
+	if marks[anchor]&markChanged == 0 && c.databaseAt(anchor) != nil {
+		postponed = marks[anchor]
+		delete(marks, anchor)
+	}
+	if err := c.read(marks); err != nil || postponed == 0 {
+		return err
+	}
+	if !isFirst && !c.isChanged && !c.isWaiting && c.attempts[anchor] == 0 {
+		c.addMark(anchor, postponed)
+		return nil
+	}
+	return c.read(map[string]mark{anchor: postponed})
+}
+
+// stage sends records that have no effect without the last one.
+func (c *cut) stage(record []byte) error {
+	c.staged, c.size = append(c.staged, record), c.size+len(record)
+	if c.size >= stagedMax {
+		c.failed = c.Replicate(c.staged)
+		c.staged, c.size = nil, 0
+	}
+	return c.failed
+}
+
+// replicate replicates what the cut has found, if it differs from the store.
+func (c *cut) replicate() (isChanged bool, err error) {
+	draft, err := c.draft()
+	if err != nil {
+		return false, err
+	}
+	if isChanged = len(draft.entries) > 0 || c.index.version == 0 || c.Origin != (Origin{}); isChanged {
+		if err := c.send(draft); err != nil {
+			return false, err
+		}
+		c.stamps.set(".", stamped{tag: c.index.tag})
+	}
+	for name, v := range c.next {
+		if v.accept != nil {
+			v.accept()
+		}
+		if v.kind == kindNone {
+			delete(c.stamps.files, name)
+		} else {
+			c.stamps.set(name, stamped{stamp: v.stamp, tag: v.tag})
+		}
+	}
+	c.stamps.flush()
+	c.closeSomeDatabases()
+	return isChanged, nil
+}
+
+// draft returns the change of the index, and has the pages deleted that no path has any more.
+func (c *cut) draft() (*draft, error) {
+	c.noteParents()
+	draft, count := c.index.newDraft(c.lastID, c.Origin), len(c.index.entries)
+	for name, v := range c.next {
+		old, existed := c.index.entries[name]
+		if v.entry == old.entry || v.kind == kindNone && !existed {
+			continue
+		}
+		if draft.set(v.entry); v.kind == kindNone {
+			count--
+		} else if !existed {
+			count++
+		}
+		if _, isClaimed := c.claims[old.id]; old.kind.hasContent() && !isClaimed {
+			delete(c.hashes, old.id)
+			if _, err := c.commit.Set(old.id, nil); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for id := c.index.lastID + 1; id <= c.lastID; id++ { // of files that came and went: some of their pages may be staged
+		if _, isClaimed := c.claims[id]; !isClaimed {
+			if _, err := c.commit.Set(id, nil); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if count > max(FilesMax, len(c.index.entries)) {
+		return nil, &Refusal{".", fmt.Errorf("it has more than %d files", FilesMax), "keep fewer, or leave some out with --exclude"}
+	}
+	return draft, nil
+}
+
+func (c *cut) send(draft *draft) error {
+	for v := range maps.Values(c.next) {
+		if v.isOverwritten && c.Program != nil {
+			if !c.Program.WasTerminated() && c.Program.IsEnding() {
+				return ErrEnded
+			}
+			break
+		}
+	}
+	if _, err := c.commit.Set(keystate.Index, draft); err != nil {
+		return err
+	}
+	record, err := c.commit.Finish(c.index.version)
+	if err == nil {
+		err = c.Check()
+	}
+	if err != nil {
+		return err
+	}
+	c.setVersion(versionPending)
+	defer func() { c.setVersion(c.index.version) }()
+	if err := c.Replicate(append(c.staged, record)); err != nil {
+		return err
+	}
+	version, _ := c.host.config.Store.DirectoryVersion(c.slot, c.key) // after an error, Check fails
+	draft.accept(version)
+	return nil
+}

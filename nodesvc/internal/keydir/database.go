@@ -1,0 +1,298 @@
+package keydir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// openDatabasesMax is how many databases of a key stay open after a cut. Each takes four descriptors.
+const openDatabasesMax = 8
+
+// database is a file that SQLite writes. A header does not make one: a file counts from when a log or journal was beside it.
+type database struct {
+	name     string
+	activity *dbfile.Activity
+	known    dbfile.Mark // of the stored state, while the file is closed; zero: every page has to be compared
+
+	dir  *os.File     // in which the file is opened, so that no link is followed to it
+	file *dbfile.File // nil: it is closed. It is set with the Directory's lock
+}
+
+// databaseVersion is what a cut has read of a database.
+type databaseVersion struct {
+	of      *database
+	changes *dbfile.Changes // nil: there are none
+}
+
+func (db *database) isWriting() bool { return db.file.IsWriting() }
+
+// databaseStamp returns the stamp of a database with its log. It has no time of the last change, unlike that of a plain file.
+func databaseStamp(full string) stamp {
+	s, _ := dbfile.StampOf(full) // a stamp of zeros fits no file
+	return stamp{inode: s.Inode, size: s.Size, written: s.Written, logSize: s.LogSize, logWrittenLast: s.LogWritten}
+}
+
+func (s stamp) ofDatabase() dbfile.Stamp {
+	return dbfile.Stamp{Inode: s.inode, Size: s.size, Written: s.written, LogSize: s.logSize, LogWritten: s.logWrittenLast}
+}
+
+// addDatabase begins to follow a database. isStored says that the store has what it holds with this stamp.
+func (d *Directory) addDatabase(name string, now stamp, isStored bool) *database {
+	db := &database{name: name, activity: dbfile.NewActivity(now.ofDatabase(), d.host.watches.Drain)}
+	if isStored {
+		db.known.Stamp = now.ofDatabase()
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.databases[name] = db
+	return db
+}
+
+// dropDatabase ends that, if the path is one. The files beside it are plain files from then on.
+func (d *Directory) dropDatabase(name string) {
+	if db := d.databaseAt(name); db != nil {
+		d.closeDatabase(db)
+		d.mu.Lock()
+		delete(d.databases, name)
+		d.mu.Unlock()
+		d.markBesides(name)
+	}
+}
+
+func (d *Directory) markBesides(name string) {
+	for _, suffix := range dbfile.Suffixes {
+		if suffix != "" {
+			d.addMark(name+suffix, markPolled)
+		}
+	}
+}
+
+func (d *Directory) databaseAt(name string) *database {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.databases[name]
+}
+
+func (d *Directory) allDatabases() []*database {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Collect(maps.Values(d.databases))
+}
+
+func (d *Directory) openDatabases() []*database {
+	return slices.DeleteFunc(d.allDatabases(), func(db *database) bool { return db.file == nil })
+}
+
+func (d *Directory) openDatabase(db *database, seen fs.FileInfo) (err error) {
+	if db.dir, err = d.root.OpenFile(path.Dir(db.name), os.O_RDONLY|syscall.O_DIRECTORY, 0); err != nil {
+		return err
+	}
+	file, err := dbfile.Open(db.pathInDir(), db.activity, db.known)
+	if err == nil && file.Info().Inode != stampOf(seen).inode {
+		err = errors.Join(fs.ErrNotExist, file.Close())
+	}
+	if err != nil {
+		return errors.Join(err, db.dir.Close())
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	db.file = file
+	return nil
+}
+
+func (db *database) pathInDir() string {
+	return fmt.Sprint("/proc/self/fd/", db.dir.Fd(), "/", path.Base(db.name))
+}
+
+func (d *Directory) closeDatabase(db *database) {
+	d.mu.Lock()
+	file := db.file
+	db.file = nil
+	d.mu.Unlock()
+	if file != nil {
+		db.known = file.Mark()
+		_, _ = file.Close(), db.dir.Close() // nothing was written
+	}
+}
+
+// closeSomeDatabases closes those that the cut has not changed, while too many are open.
+func (c *cut) closeSomeDatabases() {
+	open := c.openDatabases()
+	for i, count := 0, len(open); i < len(open) && count > openDatabasesMax; i++ {
+		if db := open[i]; !db.isWriting() && (len(open) > 2*openDatabasesMax || c.next[db.name] == nil || c.next[db.name].database.changes == nil) {
+			now := databaseStamp(db.pathInDir())
+			c.closeDatabase(db)
+			db.known.Stamp = now.ofDatabase() // a later write has an event
+			count--
+		}
+	}
+}
+
+// isDatabase reports whether a file is to be read as a database. If it has become one, it is followed from now on.
+func (s *survey) isDatabase(name string, found sighting) (bool, error) {
+	db, inode := s.databaseAt(name), stampOf(found.info).inode
+	if found.mark&markNamed != 0 {
+		delete(s.opaque, name)
+	}
+	if db != nil && found.mark&(markNamed|markLost) == 0 && s.stampAt(name).inode == inode && found.info.Size() > 0 {
+		return true, nil
+	}
+	wasOne := db != nil || s.kindAt(name) == kindDatabase || s.index.entries[name].kind == kindDatabase || s.index.entries[s.former[inode]].kind == kindDatabase
+	if s.opaque[name] || !wasOne && found.mark&markJournaled == 0 && !s.hasJournal(name, found) {
+		return false, nil
+	}
+	file, _, err := s.open(name, found.info)
+	if err != nil {
+		return false, err
+	}
+	defer file.Close()
+	header := make([]byte, dbfile.HeaderSize)
+	if err := readAt(file, header, 0); err != nil {
+		return false, err
+	}
+	if _, err := dbfile.PageSizeOf(header); err != nil {
+		return false, nil
+	}
+	s.dropDatabase(name)
+	s.addDatabase(name, databaseStamp(s.path+"/"+name), false)
+	s.markBesides(name)
+	delete(s.writers, name)
+	return true, nil
+}
+
+// hasJournal reports whether a file that was written has a log or journal beside it, from before it had a header.
+func (s *survey) hasJournal(name string, found sighting) bool {
+	return found.mark&markWritten != 0 && (s.kindAt(name+"-wal") == kindPlain || s.kindAt(name+"-journal") == kindPlain)
+}
+
+// readDatabase adds a database to the cut. It returns false if the file has to be read as a plain one.
+func (s *survey) readDatabase(name string, found sighting) (isDatabase bool, err error) {
+	db, before, earlier := s.databaseAt(name), s.entryAt(name), s.next[name]
+	now := databaseStamp(s.path + "/" + name)
+	if db.file == nil {
+		if db.activity.IsUnchanged() && now.ofDatabase() == db.known.Stamp && found.mark&markChanged == 0 && earlier == nil {
+			return true, nil
+		}
+		if err := s.openDatabase(db, found.info); err != nil {
+			return true, err
+		}
+	}
+	changes, err := db.file.Changes(0)
+	if err != nil {
+		return s.judge(db, found, err)
+	}
+	isSame := earlier != nil && earlier.database.of == db && (changes == earlier.database.changes || changes != nil && changes.Equal(earlier.database.changes))
+	v := earlier
+	if !isSame {
+		if v, err = s.newDatabaseVersion(db, found.info, changes); err != nil {
+			return s.judge(db, found, err)
+		}
+	}
+	if v.mode = found.info.Mode().Perm(); found.mark&markAttributes != 0 {
+		v.modified = found.info.ModTime().UnixNano()
+	}
+	if v.stamp, v.database, v.accept = now, (databaseVersion{db, changes}), nil; changes != nil {
+		v.accept = func() { db.file.Accept(changes) }
+	}
+	if !isSame && earlier != nil && name != s.anchor {
+		s.anchor = name // it is the busy one
+	}
+	delete(s.attempts, name)
+	s.set(v, before, found.mark)
+	return true, nil
+}
+
+func (s *survey) newDatabaseVersion(db *database, info fs.FileInfo, changes *dbfile.Changes) (*version, error) {
+	v, base := s.claim(db.name, info)
+	v.kind, v.size = kindDatabase, base.size
+	if isOwn := base.path == db.name && base.kind == kindDatabase; !isOwn && (changes == nil || !changes.AreWhole()) {
+		db.file.Forget()
+		return nil, dbfile.ErrChanged
+	}
+	if changes != nil {
+		v.size = dbfile.SizeOf(changes)
+		if err := errors.Join(s.setContent(v, base, changes), changes.Check()); err != nil {
+			return nil, err
+		}
+	}
+	if v.tag == base.tag && base.path == db.name {
+		v.modified = base.modified // a checkpoint is no change
+	} else {
+		delete(s.hashes, v.id)
+	}
+	return v, nil
+}
+
+// judge decides what becomes of a database that cannot be read now. Its results are those of readDatabase.
+func (s *survey) judge(db *database, found sighting, err error) (isDatabase bool, _ error) {
+	if earlier := s.next[db.name]; earlier != nil {
+		earlier.database = databaseVersion{}
+	}
+	isRecent := s.Program != nil && time.Since(time.Unix(0, stampOf(found.info).changed)).Abs() < patience
+	isDamaged, stored := errors.Is(err, dbfile.ErrDamaged), s.stamps.files[db.name]
+	switch {
+	case s.failed != nil:
+		return true, err
+	case errors.Is(err, dbfile.ErrBusy) || errors.Is(err, dbfile.ErrChanged) || isDamaged && isRecent: // it may be in the middle of a copy
+		s.attempts[db.name] = 1
+		s.wait(db.name, found.mark&^(markNamed|markLost))
+		return true, nil
+	case isDamaged && s.index.entries[db.name].kind == kindDatabase && stored.inode == stampOf(found.info).inode:
+		err = errors.New(strings.ReplaceAll(err.Error(), db.pathInDir(), db.name))
+		return true, &Refusal{db.name, err, "change a database only with SQLite, or replace the whole file"}
+	case isDamaged || errors.Is(err, dbfile.ErrUnsupported):
+		s.opaque[db.name] = true
+		return false, nil
+	}
+	return true, err
+}
+
+// tidyDatabase leaves a database that no process has open as one file, and reports whether that has worked.
+func tidyDatabase(full string) bool {
+	isAlone := func() bool {
+		return !slices.ContainsFunc(dbfile.Suffixes[:], func(suffix string) bool {
+			_, err := os.Lstat(full + suffix)
+			return suffix != "" && err == nil
+		})
+	}
+	if isAlone() {
+		return true
+	}
+	file, err := openAlone(full)
+	return err == nil && errors.Join(file.Tidy(), file.Close()) == nil && isAlone()
+}
+
+func openAlone(full string) (*dbfile.File, error) {
+	return dbfile.Open(full, dbfile.NewActivity(databaseStamp(full).ofDatabase(), func() {}), dbfile.Mark{})
+}
+
+// isEqualDatabase reports whether SQLite finds the content of an entry in a database that no process has open.
+func isEqualDatabase(full string, files *keystate.Directory, wanted entry) bool {
+	content, err := files.File(wanted.id)
+	if err != nil {
+		return false
+	}
+	defer content.Close()
+	file, err := openAlone(full)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	changes, err := file.Changes(0)
+	if err != nil || changes == nil {
+		return false
+	}
+	areIn, err := changes.AreIn(content)
+	return err == nil && areIn
+}

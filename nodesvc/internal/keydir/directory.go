@@ -1,0 +1,186 @@
+package keydir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+// ErrOutdated says that the store has another state of the key than the one from which the directory has changed.
+var ErrOutdated = errors.New("the state of the key was changed elsewhere")
+
+// Refusal is the error for a path that cannot be replicated.
+type Refusal struct {
+	Path   string // below the key's directory
+	Reason error
+	Remedy string
+}
+
+func (r *Refusal) Error() string {
+	return fmt.Sprintf("%s cannot be replicated: %v; %s", r.Path, r.Reason, r.Remedy)
+}
+
+func (r *Refusal) Unwrap() error { return r.Reason }
+
+const remedyExclude = "change that, or leave it out with --exclude"
+
+// Directory is the directory of a key while a program may use it. Cut, Fill, MayChange and Close are called one at a time; the other
+// methods, at any time.
+type Directory struct {
+	host     *Host
+	slot     api.Slot
+	key      []byte
+	path     string
+	root     *os.Root
+	rootInfo fs.FileInfo
+	restores uint64 // of the slot, before the directory was placed
+
+	index    *index
+	stamps   *stamps
+	hashes   map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
+	watches  map[string]*dirwatch.Watch
+	writers  map[string]*writer // of the plain files that are open for writing
+	opaque   map[string]bool    // files that look like databases, and have to be replicated byte by byte
+	appended map[string]bool    // append-only files of which only the end was read
+
+	events
+}
+
+// writer says that a file is open for writing.
+type writer struct {
+	since     time.Time
+	isLasting bool // the program keeps it open, so no cut waits for its close
+}
+
+// Place makes a key's directory equal to the store, and begins to watch it. It is empty if the store has none. The caller calls Close.
+func (h *Host) Place(slot api.Slot, key []byte) (_ *Directory, err error) {
+	restores := h.restoresOf(slot)
+	p, err := h.newPlacement(slot, key, Leftovers{})
+	if err != nil {
+		return nil, err
+	}
+	defer p.stored.Close()
+	if err := p.run(); err != nil {
+		return nil, err
+	}
+	d := &Directory{
+		host: h, slot: slot, key: key, path: p.data, restores: restores, index: p.stored.index, stamps: p.stamps,
+		hashes: make(map[keystate.FileID][]uint64), watches: make(map[string]*dirwatch.Watch), writers: make(map[string]*writer),
+		opaque: make(map[string]bool), appended: make(map[string]bool), events: newEvents(p.stored.index.version),
+	}
+	if d.root, err = os.OpenRoot(d.path); err != nil {
+		return nil, err
+	}
+	if err := d.watchAll(); err != nil {
+		d.Close()
+		return nil, err
+	}
+	return d, nil
+}
+
+func (d *Directory) watchAll() (err error) {
+	if d.rootInfo, err = d.root.Stat("."); err != nil {
+		return err
+	}
+	for name, placed := range d.stamps.files {
+		switch kind := d.index.entries[name].kind; {
+		case kind == kindDatabase:
+			d.addDatabase(name, placed.stamp, true)
+		case kind == kindDirectory || name == ".":
+			dir, err := d.watch(name)
+			if err != nil {
+				return &Refusal{name, err, remedyExclude}
+			}
+			_ = dir.Close()
+		}
+	}
+	return nil
+}
+
+// Path returns the path of the directory.
+func (d *Directory) Path() string { return d.path }
+
+// Check returns ErrOutdated unless the store has what the directory was placed with, or its last cut.
+func (d *Directory) Check() error {
+	d.mu.Lock()
+	before := d.version
+	d.mu.Unlock()
+	version, err := d.host.config.Store.DirectoryVersion(d.slot, d.key)
+	if err != nil {
+		return err
+	}
+	d.mu.Lock()
+	isOwn := before == versionPending || before != d.version || before == version
+	d.mu.Unlock()
+	if !isOwn || d.host.restoresOf(d.slot) != d.restores {
+		return ErrOutdated
+	}
+	return nil
+}
+
+// MayChange reports whether a cut may find something although Changed has not said so.
+func (d *Directory) MayChange() bool {
+	d.mu.Lock()
+	isMarked := len(d.marks) > 0
+	d.mu.Unlock()
+	return isMarked || len(d.writers) > 0 || slices.ContainsFunc(d.openDatabases(), (*database).isWriting)
+}
+
+// Fill replaces all files by those that are in another directory of the same file system, which is gone afterwards. No program runs.
+func (d *Directory) Fill(from string) error {
+	d.unwatchAll()
+	if err := errors.Join(d.root.Close(), dirtar.RemoveAll(d.path), os.Rename(from, d.path)); err != nil {
+		return err
+	}
+	var err error
+	if d.root, err = os.OpenRoot(d.path); err == nil {
+		d.rootInfo, err = d.root.Stat(".")
+	}
+	d.note(".", "", dirwatch.Overflow)
+	return err
+}
+
+func (d *Directory) unwatchAll() {
+	for _, watch := range d.watches {
+		d.host.watches.Remove(watch)
+	}
+	clear(d.watches)
+	for _, db := range d.allDatabases() {
+		d.dropDatabase(db.name)
+	}
+}
+
+// Sleep is Close for a directory whose program has ended, and that the last cut has replicated. The next Place then reads no file.
+func (d *Directory) Sleep() {
+	databases := d.allDatabases()
+	d.Close()
+	for name, known := range d.stamps.files {
+		known.isExact = true
+		d.stamps.files[name] = known
+	}
+	for _, db := range databases {
+		full, known := filepath.Join(d.path, db.name), d.stamps.files[db.name]
+		known.isExact = tidyDatabase(full)
+		known.stamp = databaseStamp(full)
+		d.stamps.files[db.name] = known
+	}
+	_ = d.stamps.save() // otherwise files are compared
+}
+
+// Close ends the watch. The caller then calls Host.Clean, unless nothing has changed since the last cut.
+func (d *Directory) Close() {
+	d.unwatchAll()
+	d.stamps.close()
+	if d.root != nil {
+		_ = d.root.Close()
+	}
+}

@@ -1,0 +1,14 @@
+// Package keydir keeps the directory of a key equal to its replicated state. It knows nothing of requests, and starts no process.
+//
+// While no program runs, Place makes the directory equal to the store (place.go). While one does, events mark the paths that it touches
+// (events.go), and a cut replicates them (cut.go): it reads what is marked, and again what has changed meanwhile, until it has the
+// directory as it was at one moment. A kill -9 could have left that state, so the program can start from it.
+//
+// In the store, an index has an entry for each path (index.go), and package keystate has the pages. Plain files are compared by the
+// hashes of their pages (plain.go), SQLite databases are read by package dbfile (database.go). The invariants:
+//
+//   - All files of a cut take effect together, or none does.
+//   - Bytes that the replicas do not have are deleted only if the caller says that no client relies on them. Otherwise they are set
+//     aside, and the operator is told.
+//   - No symbolic link leads a read or write to outside of the directory.
+package keydir

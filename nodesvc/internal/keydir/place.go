@@ -1,0 +1,374 @@
+package keydir
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+const (
+	dataName = "data"
+	// checkMax is how many bytes are compared with the store at each wake although their stamps are right, because a disk may have
+	// changed them. Each file counts as checkMin at least.
+	checkMax = 1 << 20
+	checkMin = 32 << 10
+
+	reasonUnknown = "it has writes from just before its program or the sidecar ended, or from while neither was running"
+	remedyCheck   = "no response has confirmed them; take what you need from the copy, then delete the copy"
+)
+
+// Leftovers says what becomes of files with bytes that were never replicated.
+type Leftovers struct {
+	// Discard deletes them, because no client relies on them. Otherwise they are set aside.
+	Discard bool
+	// Reason says why they were not replicated. It may be empty.
+	Reason string
+}
+
+// placement makes a directory equal to the store. No process uses the directory meanwhile.
+type placement struct {
+	host      *Host
+	base      string
+	data      string
+	stored    *Stored
+	leftovers Leftovers
+
+	before     map[string]stamped
+	stamps     *stamps           // of the files that are right
+	linked     map[uint64]string // a file that is right, for each group of hard links
+	linkStamps map[uint64]stamp  // of files with hard links, by inode: removing one name changes the stamp of the others
+	excluded   []string
+	isChanged  bool
+	checkLeft  int64
+}
+
+func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*placement, error) {
+	stored, err := h.Stored(slot, key)
+	if err != nil {
+		return nil, err
+	}
+	base := h.baseOf(slot, key)
+	p := &placement{
+		host: h, base: base, data: filepath.Join(base, dataName), stored: stored, leftovers: leftovers,
+		stamps: readStamps(filepath.Join(base, stampsName), key, h.boot), linked: make(map[uint64]string), linkStamps: make(map[uint64]stamp),
+	}
+	p.before, p.stamps.files = p.stamps.files, map[string]stamped{".": {tag: stored.index.tag, isExact: true}}
+	return p, nil
+}
+
+// Clean removes from a key's directory whatever differs from the store.
+func (h *Host) Clean(slot api.Slot, key []byte, leftovers Leftovers) error {
+	p, err := h.newPlacement(slot, key, leftovers)
+	if err != nil {
+		return err
+	}
+	defer p.stored.Close()
+	if err := p.removeWrong(); err != nil || !p.stored.Exists() {
+		return errors.Join(err, p.removeIf(err == nil))
+	}
+	p.removeExcluded()
+	for name := range p.stamps.files {
+		if e := p.stored.index.entries[name]; e.kind.hasContent() {
+			err = errors.Join(err, p.finish(e.entry))
+		}
+	}
+	return errors.Join(err, ignoreMissing(p.stamps.save()))
+}
+
+// Remove removes a key's directory from this node. The store keeps what it has.
+func (h *Host) Remove(slot api.Slot, key []byte, leftovers Leftovers) error {
+	p, err := h.newPlacement(slot, key, leftovers)
+	if err != nil {
+		return err
+	}
+	defer p.stored.Close()
+	err = p.removeWrong()
+	return errors.Join(err, p.removeIf(err == nil))
+}
+
+func (p *placement) removeIf(isSafe bool) error {
+	if !isSafe {
+		return nil
+	}
+	return dirtar.RemoveAll(p.base)
+}
+
+func ignoreMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// run makes the directory equal to the store.
+func (p *placement) run() error {
+	p.checkLeft = checkMax
+	if err := p.removeWrong(); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(p.data, 0o700); err != nil {
+		return err
+	}
+	paths := slices.DeleteFunc(p.stored.index.paths(), p.host.config.Exclude.have)
+	for _, name := range paths {
+		if _, isRight := p.stamps.files[name]; !isRight {
+			p.isChanged = true
+			if err := p.create(p.stored.index.entries[name].entry); err != nil {
+				return errors.Join(err, p.stamps.save())
+			}
+		}
+	}
+	p.removeExcluded()
+	for _, name := range slices.Backward(paths) { // directories last: they may be read-only, and new entries change their times
+		if err := p.finish(p.stored.index.entries[name].entry); err != nil {
+			return err
+		}
+	}
+	if maps.Equal(p.before, p.stamps.files) {
+		return nil
+	}
+	return p.stamps.save()
+}
+
+// removeExcluded removes the files that are not replicated, unless the directory is as the program has left it: they may be caches of
+// what has changed since.
+func (p *placement) removeExcluded() {
+	if p.isChanged || p.before["."].tag != p.stored.index.tag {
+		for _, name := range p.excluded {
+			_ = dirtar.RemoveAll(filepath.Join(p.data, name)) // it may have gone with its directory
+		}
+	}
+}
+
+func (p *placement) removeWrong() error {
+	info, err := os.Lstat(p.data)
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	if !info.IsDir() {
+		return p.examine(".", info)
+	}
+	return p.examineDirectory(".", info)
+}
+
+func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
+	full := filepath.Join(p.data, dir)
+	if info.Mode()&0o700 != 0o700 {
+		_ = os.Chmod(full, info.Mode()|0o700) // otherwise the next call fails
+	}
+	entries, err := os.ReadDir(full)
+	for i := 0; err == nil && i < len(entries); i++ {
+		name := path.Join(dir, entries[i].Name())
+		if p.host.config.Exclude.have(name) {
+			p.excluded = append(p.excluded, name)
+		} else if info, statErr := entries[i].Info(); statErr == nil {
+			err = p.examine(name, info)
+		} else {
+			err = ignoreMissing(statErr) // it has gone with its database
+		}
+	}
+	return err
+}
+
+// examine removes a path unless it is right.
+func (p *placement) examine(name string, info fs.FileInfo) error {
+	full, wanted := filepath.Join(p.data, name), p.stored.index.entries[name].entry
+	isRight := false
+	switch {
+	case info.Mode().IsRegular():
+		return p.examineFile(name, info, wanted)
+	case info.IsDir():
+		if err := p.examineDirectory(name, info); err != nil {
+			return err
+		}
+		isRight = wanted.kind == kindDirectory
+	case wanted.kind == kindLink:
+		target, _ := os.Readlink(full)
+		isRight = target == p.targetOf(wanted)
+	}
+	if isRight {
+		p.stamps.files[name] = stamped{isExact: true}
+		return nil
+	}
+	p.isChanged = p.isChanged || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) == 0
+	return dirtar.RemoveAll(full)
+}
+
+func (p *placement) targetOf(link entry) string {
+	return strings.Replace(link.target, rootMark, p.data, 1)
+}
+
+func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) error {
+	full, before := filepath.Join(p.data, name), p.before[name]
+	suffixes := []string{""}
+	if wanted.kind == kindDatabase || before.inode != 0 && before.changed == 0 { // see databaseStamp
+		suffixes = dbfile.Suffixes[:]
+	}
+	now := stampOf(info)
+	if first, isSeen := p.linkStamps[now.inode]; isSeen {
+		now = first
+	} else if namesOf(info) > 1 {
+		p.linkStamps[now.inode] = now
+	}
+	isKnown := now == before.stamp || len(suffixes) > 1 && databaseStamp(full) == before.stamp
+	isCurrent := isKnown && wanted.kind.hasContent() && before.tag == wanted.tag
+	isRight, loss := isCurrent && before.isExact, api.FileWarning{Kind: api.FileSetAside, Reason: p.leftovers.Reason, Remedy: remedyCheck}
+	switch cost := max(now.size, checkMin); {
+	case isRight && cost <= p.checkLeft:
+		p.checkLeft -= cost
+		if isRight = p.isEqual(full, wanted); !isRight {
+			isKnown, loss.Kind, loss.Reason = false, api.FileDamaged, "its bytes have changed while its key was asleep, and its times have not"
+			loss.Remedy = "find out what has changed the file, which may be the disk; then delete the copy"
+		}
+	case !isRight && (isCurrent || !isKnown && !p.leftovers.Discard):
+		isRight = p.isEqual(full, wanted)
+	}
+	if isRight && p.keep(full, info, wanted) {
+		return nil
+	}
+	if p.isChanged = true; !isRight && !isKnown && !p.leftovers.Discard && (now.size > 0 || len(suffixes) > 1) {
+		return p.setAside(full, suffixes, loss)
+	}
+	for _, suffix := range suffixes {
+		if err := ignoreMissing(os.Remove(full + suffix)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keep counts a file with the right content as right, unless it has other hard links than it should, or a database cannot be made one file.
+func (p *placement) keep(full string, info fs.FileInfo, wanted entry) bool {
+	first, hasFirst := p.linked[wanted.links]
+	if hasFirst && dbfile.InodeOf(first) != stampOf(info).inode || wanted.links == 0 && namesOf(info) > 1 {
+		return false
+	}
+	if wanted.kind == kindDatabase && !tidyDatabase(full) {
+		return false
+	}
+	if p.stamps.files[wanted.path] = (stamped{tag: wanted.tag, isExact: true}); wanted.links != 0 {
+		p.linked[wanted.links] = full
+	}
+	return true
+}
+
+// isEqual reports whether a file has the content of an entry.
+func (p *placement) isEqual(full string, wanted entry) bool {
+	if wanted.kind == kindDatabase {
+		return isEqualDatabase(full, p.stored.files, wanted)
+	}
+	file, err := os.Open(full)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	rest := bufio.NewReaderSize(file, int(min(wanted.size+1, readSize)))
+	if wanted.kind != kindPlain || writeContent(&comparer{from: rest}, p.stored.files, wanted) != nil {
+		return false
+	}
+	_, err = rest.ReadByte()
+	return err == io.EOF
+}
+
+// comparer is a writer that fails unless it gets what it reads.
+type comparer struct {
+	from   io.Reader
+	buffer []byte
+}
+
+func (c *comparer) Write(data []byte) (int, error) {
+	c.buffer = slices.Grow(c.buffer[:0], len(data))[:len(data)]
+	if _, err := io.ReadFull(c.from, c.buffer); err != nil || !bytes.Equal(c.buffer, data) {
+		return 0, errors.New("the file differs")
+	}
+	return len(data), nil
+}
+
+// setAside moves a file with those beside it to where the operator finds them, and syncs them.
+func (p *placement) setAside(full string, suffixes []string, loss api.FileWarning) error {
+	config := p.host.config
+	if loss.Path, loss.Time = full, time.Now(); loss.Reason == "" {
+		loss.Reason = reasonUnknown
+	}
+	loss.KeptAt = filepath.Join(config.Aside, filewarnings.AsideName(strings.TrimPrefix(full, config.Root+"/"), loss.Time))
+	err := durable.MakeDirectories(config.Aside, 0o700)
+	for i := 0; err == nil && i < len(suffixes); i++ {
+		kept := loss.KeptAt + suffixes[i]
+		if err = os.Rename(full+suffixes[i], kept); err == nil {
+			err = errors.Join(os.Chmod(kept, 0o600), dbfile.Sync(kept))
+		}
+		err = ignoreMissing(err)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot set %s aside: %w", full, err)
+	}
+	config.Warn(loss)
+	return dbfile.Sync(config.Aside)
+}
+
+// create makes a path that is missing. A file appears whole, so that the next placement does not set half of it aside.
+func (p *placement) create(e entry) (err error) {
+	full, unfinished := filepath.Join(p.data, e.path), filepath.Join(p.base, "unfinished")
+	switch first, hasFirst := p.linked[e.links]; {
+	case e.kind == kindDirectory:
+		return os.Mkdir(full, 0o700)
+	case e.kind == kindLink:
+		return os.Symlink(p.targetOf(e), full)
+	case hasFirst:
+		return os.Link(first, full)
+	case e.links != 0:
+		p.linked[e.links] = full
+	}
+	file, err := os.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	buffered := bufio.NewWriterSize(file, int(min(e.size+1, readSize)))
+	if err := errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush(), file.Close()); err != nil {
+		return errors.Join(err, os.Remove(unfinished))
+	}
+	return os.Rename(unfinished, full)
+}
+
+// finish gives a path its mode and time, and notes its stamp.
+func (p *placement) finish(e entry) error {
+	full := filepath.Join(p.data, e.path)
+	info, err := os.Lstat(full)
+	if err == nil && e.kind != kindLink && (info.Mode().Perm() != e.mode || info.ModTime().UnixNano() != e.modified) {
+		if err = errors.Join(os.Chmod(full, e.mode), os.Chtimes(full, time.Time{}, time.Unix(0, e.modified))); err == nil {
+			info, err = os.Lstat(full)
+		}
+	}
+	if err == nil {
+		p.stamps.files[e.path] = stamped{stampFor(e.kind, full, info), e.tag, true}
+	}
+	return err
+}
+
+// stampFor returns the stamp that is kept for a path.
+func stampFor(k kind, full string, info fs.FileInfo) stamp {
+	switch k {
+	case kindPlain:
+		return stampOf(info)
+	case kindDatabase:
+		return databaseStamp(full)
+	default:
+		return stamp{}
+	}
+}

@@ -1,0 +1,213 @@
+package keydir
+
+import (
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"io"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+const (
+	// readSize is how many bytes of a file are read at once.
+	readSize = 64 << 10
+	// openMax is the size up to which a program may keep a file open and overwrite it. All of it is read before each response.
+	openMax = 64 << 20
+)
+
+var buffers = sync.Pool{New: func() any { return new([readSize]byte) }}
+
+// open opens the regular file that a pass has seen.
+func (c *cut) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error) {
+	file, err := c.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	c.forgetOpen(name)
+	info, err := file.Stat()
+	if err != nil || !os.SameFile(info, seen) {
+		return nil, nil, errors.Join(fs.ErrNotExist, file.Close())
+	}
+	return file, info, nil
+}
+
+// readPlain adds a plain file to the cut, if it may have changed.
+func (s *survey) readPlain(name string, found sighting) error {
+	before, m := s.entryAt(name), found.mark
+	isTouched := m&^(markOpened|markJournaled) != 0 || before.kind != kindPlain || stampOf(found.info) != s.stampAt(name) ||
+		before.links != s.links[stampOf(found.info).inode] || s.Program == nil && s.appended[name]
+	if !isTouched && m&markOpened == 0 {
+		return nil
+	}
+	file, info, err := s.open(name, found.info)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if !isTouched {
+		if isOpen, err := hasWriter(file); err != nil || !isOpen {
+			return err
+		}
+	}
+	earlier := s.next[name]
+	v, base := s.claim(name, info)
+	v.kind, v.size, v.stamp = kindPlain, info.Size(), stampOf(info)
+	changes, err := s.comparePlain(file, v, base)
+	if err != nil {
+		return err
+	}
+	if isHalf, err := s.isHalfWritten(file, v, m); isHalf || err != nil {
+		return err
+	}
+	if earlier != nil && earlier.kind == kindPlain && earlier.id == v.id && earlier.size == v.size && slices.Equal(earlier.hashes, v.hashes) {
+		v.tag = earlier.tag
+	} else if err := s.setContent(v, base, changes); err != nil {
+		return err
+	}
+	v.accept = func() {
+		if s.hashes[v.id] = v.hashes; changes.skipped > 0 {
+			delete(s.hashes, v.id)
+			s.appended[name] = true
+		}
+	}
+	s.set(v, before, m)
+	return nil
+}
+
+// isHalfWritten reports whether the cut has to wait for a file that it has just compared: the file lacks some of its former bytes, and
+// is still open. If it has no writer now, every write so far has its event.
+func (s *survey) isHalfWritten(file *os.File, v *version, m mark) (bool, error) {
+	isOpen, err := hasWriter(file)
+	if err != nil || !isOpen {
+		delete(s.writers, v.path)
+		return false, err
+	}
+	w := s.writers[v.path]
+	if w == nil || m&(markClosed|markNamed) != 0 {
+		w = &writer{}
+		s.writers[v.path] = w
+	}
+	if v.isOverwritten && w.since.IsZero() {
+		w.since = time.Now()
+	}
+	w.isLasting = w.isLasting || s.IsFirst || s.Program == nil || v.isOverwritten && time.Since(w.since) > patience
+	switch {
+	case v.isOverwritten && !w.isLasting:
+		s.wait(v.path, m)
+		return true, nil
+	case v.isOverwritten && v.size > openMax:
+		return false, &Refusal{v.path, fmt.Errorf("it has more than %d MiB, stays open, and is overwritten in place", openMax>>20),
+			"keep such data in SQLite or in smaller files, or leave it out with --exclude"}
+	}
+	return false, nil
+}
+
+// plainChanges are the pages in which a file differs from the store. It implements keystate.Changes.
+type plainChanges struct {
+	file    *os.File
+	version *version
+	seed    maphash.Seed
+	skipped int // pages at its beginning that were not read, and have no hashes
+	numbers []uint32
+}
+
+// comparePlain reads a file, and sets the hashes of its version.
+func (s *survey) comparePlain(file *os.File, v *version, base entry) (*plainChanges, error) {
+	c := &plainChanges{file: file, version: v, seed: s.host.seed, numbers: []uint32{}}
+	isAppendOnly := base.kind == kindPlain && v.size >= base.size && s.stamps.files[base.path].inode == v.stamp.inode && s.host.config.AppendOnly.have(v.path)
+	var stored []uint64
+	var err error
+	if isAppendOnly && s.Program != nil {
+		c.skipped = int(base.size / pageSize)
+	} else if stored, err = s.hashesOf(base); err != nil {
+		return nil, err
+	}
+	v.isOverwritten = v.size < base.size || base.kind == kindDatabase
+	buffer := buffers.Get().(*[readSize]byte)
+	defer buffers.Put(buffer)
+	for at := int64(c.skipped) * pageSize; at < v.size; {
+		chunk := buffer[:min(readSize, v.size-at)]
+		if err := readAt(file, chunk, at); err != nil {
+			return nil, err
+		}
+		for page := range slices.Chunk(chunk, pageSize) {
+			i, hash := int(at/pageSize), maphash.Bytes(c.seed, page)
+			if v.hashes = append(v.hashes, hash); i >= len(stored) || stored[i] != hash {
+				c.numbers = append(c.numbers, uint32(i+1))
+				v.isOverwritten = v.isOverwritten || i < len(stored) && stored[i] != maphash.Bytes(c.seed, page[:min(int64(len(page)), base.size-at)])
+			}
+			at += int64(len(page))
+		}
+	}
+	if isAppendOnly && v.isOverwritten && s.appended[v.path] {
+		s.host.config.Warn(api.FileWarning{
+			Kind: api.FileUnwatched, Path: s.path + "/" + v.path, Remedy: "remove it from --append-only",
+			Reason: "it is declared as append-only, and was overwritten; such writes are replicated only when its program has stopped",
+		})
+	}
+	return c, nil
+}
+
+// readAt fills a buffer, with zeros if the file has shrunk. An event follows then.
+func readAt(file *os.File, buffer []byte, at int64) error {
+	n, err := file.ReadAt(buffer, at)
+	if clear(buffer[n:]); err == io.EOF {
+		return nil
+	}
+	return err
+}
+
+// hashesOf returns the hashes of the pages that the store has of a plain file.
+func (d *Directory) hashesOf(stored entry) ([]uint64, error) {
+	if hashes, areKnown := d.hashes[stored.id]; areKnown || stored.kind != kindPlain {
+		return hashes, nil
+	}
+	files, err := d.host.config.Store.Directory(d.slot, d.key)
+	if err != nil {
+		return nil, err
+	}
+	defer files.Close()
+	pages := hasher{seed: d.host.seed}
+	if err := writeContent(&pages, files, stored); err != nil {
+		return nil, err
+	}
+	d.hashes[stored.id] = pages.hashes
+	return pages.hashes, nil
+}
+
+// hasher keeps the hash of each write.
+type hasher struct {
+	seed   maphash.Seed
+	hashes []uint64
+}
+
+func (h *hasher) Write(page []byte) (int, error) {
+	h.hashes = append(h.hashes, maphash.Bytes(h.seed, page))
+	return len(page), nil
+}
+
+// PageSize implements keystate.Changes.
+func (c *plainChanges) PageSize() int { return pageSize }
+
+// PageCount implements keystate.Changes.
+func (c *plainChanges) PageCount() uint32 { return uint32((c.version.size + pageSize - 1) / pageSize) }
+
+// Numbers implements keystate.Changes.
+func (c *plainChanges) Numbers() []uint32 { return c.numbers }
+
+// ReadPage implements keystate.Changes. The page may have changed since it was compared, so its hash becomes that of what is sent.
+func (c *plainChanges) ReadPage(number uint32, dst []byte) error {
+	at := int64(number-1) * pageSize
+	page := dst[:min(pageSize, c.version.size-at)]
+	clear(dst[len(page):])
+	err := readAt(c.file, page, at)
+	c.version.hashes[int(number)-1-c.skipped] = maphash.Bytes(c.seed, page)
+	return err
+}

@@ -1,0 +1,103 @@
+package keydir
+
+import (
+	"archive/tar"
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+// Stored is a key's directory as the store has it at one moment.
+type Stored struct {
+	files *keystate.Directory
+	index *index
+}
+
+// Stored returns what the store has of a key, which may be nothing. The caller closes it.
+func (h *Host) Stored(slot api.Slot, key []byte) (*Stored, error) {
+	files, err := h.config.Store.Directory(slot, key)
+	if err != nil {
+		return nil, err
+	}
+	index, err := readIndex(files)
+	if err != nil {
+		return nil, errors.Join(err, files.Close())
+	}
+	return &Stored{files, index}, nil
+}
+
+// Exists reports whether the key has a directory.
+func (s *Stored) Exists() bool { return s.index.version != 0 }
+
+// Origin returns the origin of the directory.
+func (s *Stored) Origin() Origin { return s.index.origin }
+
+// Close releases the directory.
+func (s *Stored) Close() { _ = s.files.Close() }
+
+// WriteArchive writes the directory as a tar archive, as dirtar.Write would. Absolute links become relative.
+func (s *Stored) WriteArchive(w io.Writer) error {
+	buffered := bufio.NewWriterSize(w, readSize)
+	archive, paths := tar.NewWriter(buffered), s.index.paths()
+	slices.SortFunc(paths, func(a, b string) int { return slices.Compare(strings.Split(a, "/"), strings.Split(b, "/")) })
+	for _, name := range paths {
+		e := s.index.entries[name].entry
+		mode := e.mode | map[kind]fs.FileMode{kindDirectory: fs.ModeDir, kindLink: fs.ModeSymlink}[e.kind]
+		if below, isAbsolute := strings.CutPrefix(e.target, rootMark); isAbsolute {
+			e.target, _ = filepath.Rel("/"+path.Dir(name), "/"+below) // cannot fail: both are absolute
+		}
+		if err := archive.WriteHeader(dirtar.Header(name, mode, time.Unix(0, e.modified), e.size, e.target)); err != nil {
+			return err
+		}
+		if err := writeContent(archive, s.files, e); err != nil {
+			return err
+		}
+	}
+	return errors.Join(archive.Close(), buffered.Flush())
+}
+
+// writeContent writes the bytes of a file, one page with each call.
+func writeContent(w io.Writer, files *keystate.Directory, e entry) error {
+	if e.size == 0 {
+		return nil
+	}
+	content, err := files.File(e.id)
+	if err != nil {
+		return fmt.Errorf("cannot read the pages of %s: %v", e.path, err) // not %w: it must not count as a file that is missing
+	}
+	defer content.Close()
+	page := make([]byte, content.PageSize())
+	for number, left := uint32(1), e.size; left > 0; number, left = number+1, left-int64(len(page)) {
+		if err := content.ReadPage(number, page); err != nil {
+			return err
+		}
+		if _, err := w.Write(page[:min(left, int64(len(page)))]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Deletion returns the record that deletes the directory, which exists.
+func (h *Host) Deletion(slot api.Slot, key []byte, s *Stored) ([]byte, error) {
+	ids, err := s.files.IDs()
+	commit := h.config.Store.NewCommit(slot, key, nil)
+	for i := 0; err == nil && i < len(ids); i++ {
+		_, err = commit.Set(ids[i], nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return commit.Finish(s.index.version)
+}

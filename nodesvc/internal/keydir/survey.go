@@ -1,0 +1,237 @@
+package keydir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"syscall"
+
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// sighting is what a pass has found at a path, before it reads any content.
+type sighting struct {
+	info fs.FileInfo // nil: there is nothing
+	mark mark
+}
+
+// survey finds out what is at the marked paths, and below them.
+type survey struct {
+	*cut
+	seen   map[string]sighting
+	listed map[string]bool   // paths that were directories, and have been listed or are gone
+	inodes map[uint64]int    // how many of the files that were seen have each inode
+	former map[uint64]string // the paths that had inodes at the last cut, and have no longer
+	links  map[uint64]uint64 // entry.links, by inode
+}
+
+// read reads the marked paths.
+func (c *cut) read(marks map[string]mark) error {
+	if len(marks) == 0 {
+		return nil
+	}
+	s := &survey{
+		cut: c, seen: make(map[string]sighting), listed: make(map[string]bool),
+		inodes: make(map[uint64]int), former: make(map[uint64]string), links: make(map[uint64]uint64),
+	}
+	for _, name := range slices.Sorted(maps.Keys(marks)) { // each directory before what is in it
+		if err := s.see(name, marks[name]); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(s.seeVanished(), s.seeLinks()); err != nil {
+		return err
+	}
+	for name, found := range s.seen {
+		if inode := c.stamps.files[name].inode; inode != 0 && (found.info == nil || stampOf(found.info).inode != inode) {
+			s.former[inode] = name
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.seen)) { // and each database before its log
+		if err := s.retried(name, s.seen[name].mark, s.readPath(name, s.seen[name])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// retried returns the error of reading a path, unless the next pass is to try again.
+func (s *survey) retried(name string, m mark, err error) error {
+	var refusal *Refusal
+	switch {
+	case err == nil || s.failed != nil:
+		return s.failed
+	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR): // it has gone since it was seen
+	case s.attempts[name] < attemptsMax:
+		s.attempts[name]++
+	case errors.As(err, &refusal):
+		return err
+	case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
+		return fmt.Errorf("%w: cannot read %s: %w", ErrRestless, name, err)
+	default:
+		return &Refusal{name, err, remedyExclude}
+	}
+	s.addMark(name, m|markPolled)
+	s.isChanged = true
+	return nil
+}
+
+// kindAt returns what the cut has at a path so far.
+func (c *cut) kindAt(name string) kind {
+	if name == "." {
+		return kindDirectory
+	}
+	return c.entryAt(name).kind
+}
+
+func (c *cut) entryAt(name string) entry {
+	if v := c.next[name]; v != nil {
+		return v.entry
+	}
+	return c.index.entries[name].entry
+}
+
+func (s *survey) isDirectory(name string) bool {
+	if found, isSeen := s.seen[name]; isSeen {
+		return found.info != nil && found.info.IsDir()
+	}
+	return s.kindAt(name) == kindDirectory
+}
+
+func (s *survey) see(name string, m mark) error {
+	found, isSeen := s.seen[name]
+	if found.mark |= m; isSeen || s.host.config.Exclude.have(name) {
+		if isSeen {
+			s.seen[name] = found
+		}
+		return nil
+	}
+	if name == "." || s.isDirectory(path.Dir(name)) {
+		info, err := s.root.Lstat(name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
+			return s.retried(name, m, err)
+		}
+		found.info = info
+	}
+	s.seen[name] = found
+	isDirectory, wasDirectory := s.isDirectory(name), s.kindAt(name) == kindDirectory
+	if isDirectory && (m&(markNamed|markLost) != 0 || s.watches[name] == nil) {
+		return s.list(name, m, wasDirectory)
+	}
+	if !isDirectory && wasDirectory {
+		s.listed[name] = true
+	}
+	if found.info != nil && found.info.Mode().IsRegular() {
+		s.inodes[stampOf(found.info).inode]++
+	}
+	return nil
+}
+
+// list sees all that is in a directory.
+func (s *survey) list(name string, m mark, wasDirectory bool) error {
+	dir, err := s.watch(name)
+	var names []string
+	if err == nil {
+		names, err = dir.Readdirnames(0)
+		err = errors.Join(err, dir.Close())
+	}
+	if err != nil {
+		return s.retried(name, m|markNamed, err)
+	}
+	if wasDirectory {
+		s.listed[name] = true
+	}
+	slices.Sort(names)
+	for _, entry := range names {
+		child, inherited := path.Join(name, entry), m&markLost
+		if info, err := s.root.Lstat(child); err == nil && info.IsDir() {
+			inherited |= markNamed
+		} else if s.Program != nil {
+			inherited |= markOpened
+		}
+		if err := s.see(child, inherited); err != nil {
+			return err
+		}
+		if base, suffix := dbfile.Split(child); suffix != "" && s.seen[base].info != nil {
+			s.seen[base] = sighting{s.seen[base].info, s.seen[base].mark | markJournaled}
+		}
+	}
+	return nil
+}
+
+// eachPath yields the paths that the cut has so far, and some that it has not.
+func (c *cut) eachPath(yield func(string) bool) {
+	for name := range c.index.entries {
+		if !yield(name) {
+			return
+		}
+	}
+	for name := range c.next {
+		if _, isStored := c.index.entries[name]; !isStored && !yield(name) {
+			return
+		}
+	}
+}
+
+// seeVanished adds the paths that have left with their directories, which have no events of their own.
+func (s *survey) seeVanished() error {
+	if len(s.listed) == 0 {
+		return nil
+	}
+	var missing []string
+	for name := range s.eachPath {
+		_, isSeen := s.seen[name]
+		for dir := name; !isSeen && dir != "."; {
+			if dir = path.Dir(dir); s.listed[dir] {
+				missing, isSeen = append(missing, name), true
+			}
+		}
+	}
+	slices.Sort(missing)
+	for _, name := range missing {
+		if !s.isDirectory(path.Dir(name)) {
+			s.seen[name] = sighting{} // also one that is excluded by now
+		} else if err := s.see(name, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// seeLinks adds the other names of files that have hard links: an event has only the name by which a file was opened.
+func (s *survey) seeLinks() error {
+	wanted := make(map[uint64]mark)
+	for _, found := range s.seen {
+		if found.info != nil && found.info.Mode().IsRegular() && namesOf(found.info) > 1 {
+			wanted[stampOf(found.info).inode] |= found.mark
+		}
+	}
+	if len(wanted) == 0 {
+		return nil
+	}
+	for _, name := range slices.Collect(s.eachPath) {
+		inode := s.stampAt(name).inode
+		if m, isWanted := wanted[inode]; isWanted {
+			s.links[inode] = max(s.links[inode], s.entryAt(name).links)
+			if err := s.see(name, m&^markNamed); err != nil {
+				return err
+			}
+		}
+	}
+	for inode := range wanted {
+		s.links[inode] = cmp.Or(s.links[inode], rand.Uint64())
+	}
+	return nil
+}
+
+func (c *cut) stampAt(name string) stamp {
+	if v := c.next[name]; v != nil {
+		return v.stamp
+	}
+	return c.stamps.files[name].stamp
+}

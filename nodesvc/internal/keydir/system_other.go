@@ -1,0 +1,14 @@
+//go:build !linux
+
+package keydir
+
+import (
+	"io/fs"
+	"os"
+)
+
+// These are never called, because Open fails.
+
+func stampOf(fs.FileInfo) stamp        { return stamp{} }
+func namesOf(fs.FileInfo) int          { return 1 }
+func hasWriter(*os.File) (bool, error) { return true, nil }

@@ -1,0 +1,16 @@
+// Package perkey runs a program for each key, with a directory of its own, and is the gate's keeper of these directories. The program
+// knows nothing of it: it is written for one tenant.
+//
+// A key is asleep, and costs nothing, or has a life (life.go): one goroutine that keeps the key's slot on this node while it does one job.
+// The usual job is to serve (serve.go):
+//
+//	place the directory ──► start ──► ready ──► requests, each with a cut ──► finish them ──► SIGTERM ──► last cut
+//	                                   └──────── a crash, or a cut that fails ──► SIGKILL ──► undo
+//
+// Operators' jobs create and delete a key, or run a command in its directory (keys.go, exec.go). Package keydir replicates the files, and
+// package process runs the programs. The invariants:
+//
+//   - A key has at most one life on a node, and its directory is changed only in that life.
+//   - A program runs only on the state that it has started from, with its own changes. Its files are never put back under it.
+//   - Whatever becomes of a key's program, the node stays healthy.
+package perkey

@@ -1,0 +1,131 @@
+package perkey
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/process"
+)
+
+// Subdirectories of the sidecar's data directory.
+const (
+	keysDir = "keys" // see keydir.Config.Root
+	runDir  = "run"  // has one for each program that runs, with its socket and temporary files
+)
+
+// Keeper runs the programs of keys, and replicates their directories.
+type Keeper struct {
+	config   Config
+	dirs     *keydir.Host
+	family   *process.Family
+	starting chan struct{} // has one for each program that is starting
+
+	runs, starts, crashes, cuts, undone atomic.Uint64
+
+	open      context.Context // ends with Close; lives stop then
+	close     context.CancelFunc
+	patient   context.Context // ends with Abandon; lives wait for nothing then
+	abandon   context.CancelFunc
+	running   sync.WaitGroup
+	measuring chan struct{} // has one after a program has started
+
+	mu       sync.Mutex
+	lives    map[string]*life // by key
+	tokens   map[string]*life // see Local
+	ports    map[int]bool     // that programs were given
+	awaited  map[string]int   // how many jobs of operators wait for a key
+	backoffs map[string]backoff
+	memory   uint64 // bytes, of all programs
+}
+
+// Open returns a Keeper. The node is open, and has the lock of the data directory.
+func Open(config Config) (*Keeper, error) {
+	if err := errors.Join(config.check(), checkCommand(config)); err != nil {
+		return nil, err
+	}
+	k := &Keeper{
+		config: config, starting: make(chan struct{}, runtime.GOMAXPROCS(0)), measuring: make(chan struct{}, 1),
+		lives: make(map[string]*life), tokens: make(map[string]*life), ports: make(map[int]bool), backoffs: make(map[string]backoff),
+		awaited: make(map[string]int),
+	}
+	var err error
+	if k.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger); err != nil {
+		return nil, err
+	}
+	run := filepath.Join(config.DataDir, runDir)
+	if err = errors.Join(dirtar.RemoveAll(run), os.Mkdir(run, 0o700)); err == nil {
+		k.dirs, err = keydir.Open(keydir.Config{
+			Root: filepath.Join(config.DataDir, keysDir), Aside: config.Aside, Store: config.Store,
+			Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn,
+		})
+	}
+	if err != nil {
+		k.family.Close()
+		return nil, err
+	}
+	if config.Template != "" {
+		config.Logger.Warn("each new key gets a copy of the template, with any secrets in it: a token that one key signs may be valid for all",
+			"template", config.Template)
+	}
+	k.patient, k.abandon = context.WithCancel(context.Background())
+	k.open, k.close = context.WithCancel(k.patient)
+	k.running.Go(k.measure)
+	k.running.Go(k.sweep)
+	return k, nil
+}
+
+// checkCommand returns an error if no key could start its program.
+func checkCommand(config Config) error {
+	const socketPathMax = 107
+	if !strings.Contains(config.Command[0], "{") {
+		if _, err := exec.LookPath(config.Command[0]); err != nil {
+			return fmt.Errorf("cannot start the program of keys: %w", err)
+		}
+	}
+	if longest := filepath.Join(config.DataDir, runDir, "1000000000", socketName); config.mentions(socketPart) && len(longest) > socketPathMax {
+		return fmt.Errorf("the path of a socket can have %d bytes, and %s has more: use %s, or a shorter --data-dir", socketPathMax, longest, portPart)
+	}
+	return nil
+}
+
+// Abandon kills all programs, and ends everything that waits for replicas. What is not replicated then is set aside.
+func (k *Keeper) Abandon() { k.abandon() }
+
+// Close stops all programs, and replicates what they save then.
+func (k *Keeper) Close() {
+	k.mu.Lock()
+	k.close()
+	k.mu.Unlock()
+	k.running.Wait()
+	k.abandon()
+	k.dirs.Close()
+	k.family.Close()
+}
+
+// Report returns the numbers of the node's programs.
+func (k *Keeper) Report() api.ProgramReport {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memory}
+	for _, l := range k.lives {
+		if l.serves {
+			report.Awake++
+		}
+	}
+	return report
+}
+
+// Cuts returns how often changes of a directory were replicated, and how often they were undone.
+func (k *Keeper) Cuts() (replicated, undone uint64) { return k.cuts.Load(), k.undone.Load() }

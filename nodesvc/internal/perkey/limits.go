@@ -1,0 +1,165 @@
+package perkey
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/process"
+)
+
+const (
+	// measureInterval is the time between two measurements of the programs' memory.
+	measureInterval = 2 * time.Second
+	// idleMin is how long a program has to be unused before it makes room for another key: the request that has woken it may be on its way back.
+	idleMin = 50 * time.Millisecond
+
+	// After a crash, a key's next start waits: not at all the first time, then from backoffMin, and twice as long each time.
+	backoffMin = time.Second
+	backoffMax = 5 * time.Minute
+	// soundAfter is how long a program has to run for its earlier crashes to be forgotten.
+	soundAfter = time.Minute
+)
+
+// wake gives a sleeping key a life that runs its program. The Keeper is locked.
+func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool) (*life, error) {
+	if b := k.backoffs[string(key)]; time.Now().Before(b.until) {
+		return nil, b.problem()
+	}
+	leaving, err := k.makeRoom()
+	if err != nil {
+		return nil, err
+	}
+	l, err := k.begin(key, slot, func(l *life) error {
+		if leaving != nil {
+			<-leaving.ended
+		}
+		return holding(func(l *life) error { return l.serve(mayCreate) })(l)
+	})
+	if err == nil {
+		l.serves = true
+	}
+	return l, err
+}
+
+// makeRoom returns the life that has to end before another program may start, or nil. The Keeper is locked.
+func (k *Keeper) makeRoom() (*life, error) {
+	var awake []*life
+	for _, l := range k.lives {
+		if l.serves && !l.hasSuccessor {
+			awake = append(awake, l)
+		}
+	}
+	lacksMemory := k.config.MemoryMax > 0 && k.memory > k.config.MemoryMax
+	if len(awake) < k.config.AwakeMax && !lacksMemory || len(awake) == 0 {
+		return nil, nil
+	}
+	i := slices.IndexFunc(awake, func(l *life) bool { return l.stopping.Err() != nil })
+	if i < 0 {
+		if awake = idleFirst(awake); len(awake) == 0 {
+			return nil, api.NewProblem(api.CodeOverloaded, "the node runs as many programs as --awake-max and --memory-max allow, and none is idle")
+		}
+		i = 0
+	}
+	awake[i].stop()
+	awake[i].hasSuccessor = true
+	return awake[i], nil
+}
+
+// idleFirst returns those lives that are idle, the one that was used longest ago first. The Keeper is locked.
+func idleFirst(lives []*life) []*life {
+	lives = slices.DeleteFunc(lives, func(l *life) bool { return l.visits > 0 || !isClosed(l.ready) || time.Since(l.lastUsed) < idleMin })
+	slices.SortFunc(lives, func(a, b *life) int { return a.lastUsed.Compare(b.lastUsed) })
+	return lives
+}
+
+// measure keeps the programs within their memory. It does nothing while none runs.
+func (k *Keeper) measure() {
+	for {
+		select {
+		case <-k.open.Done():
+			return
+		case <-k.measuring:
+		}
+		for pause(k.open, measureInterval) && k.measureOnce() {
+		}
+	}
+}
+
+func (k *Keeper) measureOnce() (hasPrograms bool) {
+	groups := make(map[int]uint64)
+	k.mu.Lock()
+	for _, l := range k.tokens {
+		groups[l.pid] = 0
+	}
+	k.mu.Unlock()
+	process.MemoryOf(groups)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.memory = 0
+	staying := uint64(0)
+	for _, l := range k.tokens {
+		if k.memory += groups[l.pid]; l.stopping.Err() == nil {
+			staying += groups[l.pid]
+		}
+	}
+	for _, l := range idleFirst(slices.Collect(maps.Values(k.tokens))) {
+		if k.config.MemoryMax > 0 && staying > k.config.MemoryMax && l.stopping.Err() == nil {
+			staying -= groups[l.pid]
+			l.stop()
+		}
+	}
+	return len(k.tokens) > 0
+}
+
+// backoff is why a key's program is not started for a while.
+type backoff struct {
+	crashes int // in a row
+	until   time.Time
+	refusal error // nil: the program has ended
+}
+
+func (b backoff) problem() *api.Problem {
+	if b.refusal != nil {
+		return problemOf(b.refusal)
+	}
+	return api.NewProblem(api.CodeKeySuspended, "the key's program has failed, and is started again in %v; the node's log says why",
+		max(time.Until(b.until), time.Second).Round(time.Second)).WithNext("to try at once: stead keys restart KEY")
+}
+
+// crashed has the key back off, and returns the error for its requests. ranFor is 0 if the program has not become ready.
+func (l *life) crashed(cause error, ranFor time.Duration) error {
+	l.crashes.Add(1)
+	l.mu.Lock()
+	b := backoff{crashes: l.backoffs[string(l.key)].crashes + 1}
+	if ranFor > soundAfter {
+		b.crashes = 1
+	}
+	if b.crashes == 1 && ranFor == 0 {
+		b.crashes++ // a start that fails at once would be repeated at once
+	}
+	wait := min(backoffMin<<min(b.crashes, 20)/4, backoffMax)
+	if b.crashes == 1 {
+		wait = 0
+	}
+	if b.until = time.Now().Add(wait); errors.As(cause, new(*keydir.Refusal)) {
+		b.refusal = cause
+	}
+	l.backoffs[string(l.key)] = b
+	l.mu.Unlock()
+	l.config.Logger.Warn("a key's program has failed", "key", string(l.key), "reason", cause, "output", l.lastOutput(), "next_start_in", wait,
+		"remedy", "remove the cause; stead keys restart lets it start at once")
+	return b.problem()
+}
+
+// forgive forgets the crashes of a key whose program has run well.
+func (l *life) forgive(ranFor time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if ranFor > min(soundAfter, l.config.Idle) {
+		delete(l.backoffs, string(l.key))
+	}
+}

@@ -1,0 +1,85 @@
+package perkey
+
+import (
+	"bufio"
+	"log/slog"
+	"os"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Limits of a program's output. A key that writes more cannot fill the node's log.
+const (
+	lineMax        = 4 << 10 // bytes; a longer line continues in the next entry
+	linesPerWindow = 500
+	outputWindow   = 10 * time.Second
+	// linesKept is how many of the last lines the warning about a crash repeats.
+	linesKept = 5
+	// outputDelay is how long output is read after a program has ended.
+	outputDelay = 100 * time.Millisecond
+)
+
+// output logs what a program writes to stdout and stderr.
+type output struct {
+	reader, writer *os.File
+	done           chan struct{}
+
+	mu   sync.Mutex
+	last []string
+}
+
+func newOutput(logger *slog.Logger) (*output, error) {
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	o := &output{reader: reader, writer: writer, done: make(chan struct{})}
+	go o.copy(logger)
+	return o, nil
+}
+
+func (o *output) copy(logger *slog.Logger) {
+	defer close(o.done)
+	count, since := 0, time.Now()
+	endWindow := func() {
+		if count > linesPerWindow {
+			logger.Warn("a key's program writes too much; lines were left out", "count", count-linesPerWindow)
+		}
+		count, since = 0, time.Now()
+	}
+	defer endWindow()
+	for lines := bufio.NewReaderSize(o.reader, lineMax); ; {
+		line, _, err := lines.ReadLine()
+		if err != nil {
+			return
+		}
+		if time.Since(since) > outputWindow {
+			endWindow()
+		}
+		if count++; count <= linesPerWindow {
+			logger.Info("output", "line", string(line))
+		}
+		o.mu.Lock()
+		o.last = append(o.last[max(0, len(o.last)+1-linesKept):], string(line))
+		o.mu.Unlock()
+	}
+}
+
+// close returns when the output has been logged.
+func (o *output) close() {
+	_ = o.reader.SetReadDeadline(time.Now().Add(outputDelay))
+	<-o.done
+	_ = o.reader.Close()
+}
+
+// lastOutput returns the last lines that the key's program has written.
+func (l *life) lastOutput() string {
+	if l.program == nil || l.program.output == nil {
+		return ""
+	}
+	o := l.program.output
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return strings.Join(o.last, "\n")
+}

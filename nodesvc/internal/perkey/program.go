@@ -1,0 +1,205 @@
+package perkey
+
+import (
+	"crypto/rand"
+	"errors"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/process"
+)
+
+// Placeholders in a command and its variables.
+const (
+	portPart   = "{port}"
+	socketPart = "{socket}"
+	dataPart   = "{data}"
+	keyPart    = "{key}"
+)
+
+// Names in the directory of a run.
+const (
+	socketName    = "socket"
+	temporaryName = "tmp"
+)
+
+// inherited are the variables that programs get from the sidecar. Others may be secrets.
+var inherited = []string{
+	"PATH", "LANG", "LANGUAGE", "LC_ALL", "LC_CTYPE", "TZ", "USER", "LOGNAME", "SSL_CERT_DIR", "SSL_CERT_FILE",
+	"LD_LIBRARY_PATH", "NODE_PATH", "PYTHONPATH", "VIRTUAL_ENV",
+}
+
+func (c Config) mentions(placeholder string) bool {
+	return slices.ContainsFunc(slices.Concat(c.Command, c.Env), func(word string) bool { return strings.Contains(word, placeholder) })
+}
+
+// program is a process that runs in a key's directory.
+type program struct {
+	*process.Process
+	run    string // its directory below runDir
+	port   int    // 0: it listens on its socket, or not at all
+	token  string
+	target upstream.Target
+	output *output // nil: it goes to an operator
+}
+
+// hasEndedWell reports whether the program has ended with status 0, or after it was told to. It must have ended.
+func (p *program) hasEndedWell() bool {
+	return p.WasTerminated() || errors.Is(p.Exit(), process.ErrEndedWell)
+}
+
+func (p *program) awaitEnd(limit time.Duration) {
+	select {
+	case <-p.Ended():
+	case <-time.After(limit):
+	}
+}
+
+func (k *Keeper) newRun() string {
+	return filepath.Join(k.config.DataDir, runDir, strconv.FormatUint(k.runs.Add(1), 10))
+}
+
+// launch starts a command in the key's directory. prepare completes the command. If launch succeeds, the caller calls endProgram.
+func (l *life) launch(command []string, port int, prepare func(*exec.Cmd)) error {
+	p := &program{run: l.newRun(), port: port, token: rand.Text()}
+	socket, temporary := filepath.Join(p.run, socketName), filepath.Join(p.run, temporaryName)
+	if p.target = (upstream.Target{Node: api.NodeID(p.token), Address: "unix:" + socket}); port != 0 {
+		p.target.Address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+	}
+	parts := strings.NewReplacer(portPart, strconv.Itoa(port), socketPart, socket, dataPart, l.dir.Path(), keyPart, string(l.key))
+	var argv []string
+	for _, word := range command {
+		argv = append(argv, parts.Replace(word))
+	}
+	child := exec.Command(argv[0], argv[1:]...)
+	child.Path, _ = filepath.Abs(child.Path) // after an error, the start fails
+	child.Env = l.environment(p, temporary, parts)
+	prepare(child)
+	err := os.MkdirAll(temporary, 0o700)
+	if err == nil {
+		l.register(p)
+		p.Process, err = l.family.Start(child, l.confinement(p))
+	}
+	if err != nil {
+		l.release(p)
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.program, l.pid = p, p.PID()
+	return nil
+}
+
+func (l *life) environment(p *program, temporary string, parts *strings.Replacer) (variables []string) {
+	for _, name := range inherited {
+		if value, isSet := os.LookupEnv(name); isSet {
+			variables = append(variables, name+"="+value)
+		}
+	}
+	variables = append(variables, "DATA="+l.dir.Path(), "HOME="+l.dir.Path(), "TMPDIR="+temporary, "STEAD_KEY="+api.EncodeKey(l.key),
+		"STEAD_SIDECAR=http://"+l.config.LocalPort+"/"+p.token)
+	if p.port != 0 {
+		variables = append(variables, "PORT="+strconv.Itoa(p.port))
+	}
+	for _, variable := range l.config.Env {
+		variables = append(variables, parts.Replace(variable))
+	}
+	return variables
+}
+
+func (l *life) confinement(p *program) *process.Confinement {
+	if !l.config.Confine {
+		return nil
+	}
+	_, local, _ := net.SplitHostPort(l.config.LocalPort)
+	localPort, _ := strconv.Atoi(local)
+	c := &process.Confinement{
+		Writable: []string{l.dir.Path(), p.run}, Readable: l.config.Shared, Hidden: append(slices.Clone(l.config.Hidden), l.config.DataDir),
+		Listen: p.port, Connect: append(slices.Clone(l.config.AllowPorts), localPort),
+	}
+	if p.port != 0 {
+		c.Connect = append(c.Connect, p.port)
+	}
+	return c
+}
+
+func (l *life) register(p *program) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.tokens[p.token] = l
+	select {
+	case l.measuring <- struct{}{}:
+	default:
+	}
+}
+
+func (l *life) release(p *program) {
+	l.mu.Lock()
+	delete(l.tokens, p.token)
+	delete(l.ports, p.port)
+	l.mu.Unlock()
+	l.config.Forget(p.target)
+	if err := dirtar.RemoveAll(p.run); err != nil {
+		l.config.Logger.Warn("cannot remove the temporary files of a key's program", "error", err)
+	}
+}
+
+// endProgram kills what is left of the program, and returns when that has ended.
+func (l *life) endProgram() {
+	p := l.program
+	if p == nil {
+		return
+	}
+	if strays := l.family.End(p.Process); strays > 0 {
+		l.config.Logger.Warn("killed processes that had left the process group of a key's program; they get no SIGTERM", "key", string(l.key), "count", strays)
+	}
+	if p.output != nil {
+		p.output.close()
+	}
+	l.release(p)
+}
+
+// Local returns a handler that passes the requests of programs on to next, each for the key of its program. The first segment of the
+// path says which one that is.
+func (k *Keeper) Local(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		token, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+		k.mu.Lock()
+		l := k.tokens[token]
+		k.mu.Unlock()
+		if l == nil {
+			api.NewProblem(api.CodeForbidden, "the URL does not begin with the variable STEAD_SIDECAR of a program that runs").WriteTo(w)
+			return
+		}
+		if named := r.Header.Get(api.HeaderKey); named != "" {
+			if key, _ := api.DecodeKey(named); string(key) != string(l.key) {
+				api.NewProblem(api.CodeForbidden, "a program can act only for its own key").WriteTo(w)
+				return
+			}
+		}
+		r.Header.Set(api.HeaderKey, api.EncodeKey(l.key))
+		http.StripPrefix("/"+token, next).ServeHTTP(w, r)
+	})
+}
+
+// checkKey returns an error if a key cannot stand in a command. A shell, or the program's parser of flags, would read more into it.
+func (k *Keeper) checkKey(key []byte, command []string) error {
+	isPlain := func(c rune) bool {
+		return c == '-' || c == '_' || c == '.' || c == '@' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	}
+	hasPart := Config{Command: command, Settings: k.config.Settings}.mentions(keyPart)
+	if hasPart && (key[0] == '-' || key[0] == '.' || strings.ContainsFunc(string(key), func(c rune) bool { return !isPlain(c) })) {
+		return api.NewProblem(api.CodeBadKey, "the command has %s, so a key has only letters, digits and -_.@, and does not begin with - or .", keyPart)
+	}
+	return nil
+}

@@ -1,0 +1,215 @@
+package perkey
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/keydir"
+)
+
+const (
+	// cutDelay is how long a change waits for a response, whose cut would replicate it.
+	cutDelay = 500 * time.Millisecond
+	// pollInterval is the time between two cuts while files can change without events, or changes wait for the replicas.
+	pollInterval = time.Second
+	// lastCutWait is how long the cut after a program's end waits for replicas that refuse it.
+	lastCutWait = 5 * time.Second
+)
+
+// serve is the job of running the key's program.
+func (l *life) serve(mayCreate bool) error {
+	began := time.Now()
+	if err := l.checkKey(l.key, l.config.Command); err != nil {
+		return err
+	}
+	if err := l.place(mayCreate); err != nil {
+		return err
+	}
+	err := l.start()
+	if err == nil {
+		l.cutting.Lock()
+		l.cutWhileRunning(false, true)
+		l.cutting.Unlock()
+		if failed := l.failure.Load(); failed != nil {
+			err = failed.error
+		}
+	}
+	if err != nil {
+		return l.abortStart(err)
+	}
+	l.mu.Lock()
+	l.lastUsed = time.Now()
+	l.mu.Unlock()
+	close(l.ready)
+	l.config.Logger.Debug("a key is awake", "key", string(l.key), "pid", l.program.PID(), "after", time.Since(began))
+	l.watch()
+	l.finishRequests()
+	hasCrashed := l.program.HasEnded() && !l.program.hasEndedWell() && (l.failure.Load() == nil || l.failure.Load().error == errCrashed)
+	if hasCrashed {
+		l.fail(errCrashed, false)
+		l.crashed(l.program.Exit(), time.Since(began))
+	} else if l.failure.Load() == nil {
+		_, _ = l.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
+		l.program.Terminate(l.hurried, l.config.StopTimeout)
+	}
+	if l.finish(false) == nil {
+		l.forgive(time.Since(began))
+	}
+	return nil
+}
+
+// place puts the key's directory in place.
+func (l *life) place(mayCreate bool) (err error) {
+	version, err := l.config.Store.DirectoryVersion(l.slot, l.key)
+	switch {
+	case err != nil:
+		return err
+	case version == 0 && !mayCreate:
+		return errUnknown()
+	case version == 0:
+		if err := l.createFromTemplate(); err != nil {
+			return err
+		}
+	}
+	if l.dir, err = l.dirs.Place(l.slot, l.key); err != nil {
+		l.config.Logger.Error("cannot put a key's directory in place", "key", string(l.key), "error", err)
+		if problem := problemOf(err); problem.Code != api.CodeWriteUndone {
+			return problem
+		}
+		return api.NewProblem(api.CodeServiceUnhealthy, "cannot put the key's directory in place; the node's log says why")
+	}
+	return nil
+}
+
+// abortStart undoes what a program has written that did not become ready, and returns the error for the requests that have waited.
+func (l *life) abortStart(cause error) error {
+	isInterrupted := errors.Is(cause, context.Canceled)
+	if !isInterrupted && l.failure.Load() == nil || errors.Is(cause, errCrashed) {
+		cause = fmt.Errorf("%w: %w", errCrashed, cause)
+	}
+	l.failure.Store(&failure{cause, true})
+	_ = l.finish(true)
+	_, isRefusal := errors.AsType[*keydir.Refusal](cause)
+	switch {
+	case isInterrupted || errors.Is(cause, keydir.ErrOutdated):
+		return nil // they wait for the next life
+	case isRefusal || errors.Is(cause, errCrashed):
+		return l.crashed(cause, 0)
+	}
+	return problemOf(cause)
+}
+
+// watch replicates what the program writes outside of requests, until it is idle, has ended, or is to stop.
+func (l *life) watch() {
+	idle, due := time.NewTimer(l.config.Idle), time.NewTimer(pollInterval)
+	defer idle.Stop()
+	defer due.Stop()
+	for changed, warned := (<-chan struct{})(nil), false; ; {
+		select {
+		case <-l.stopping.Done():
+			return
+		case <-l.program.Ended():
+			l.stop()
+		case <-idle.C:
+			idle.Reset(l.stopIfIdle())
+		case <-changed:
+			changed = nil
+			due.Reset(cutDelay)
+		case <-due.C:
+			mayChange, err := l.cutInBackground()
+			if changed = l.dir.Changed(); mayChange {
+				due.Reset(pollInterval)
+				changed = nil
+			}
+			if err != nil && !warned && l.failure.Load() == nil {
+				l.config.Logger.Warn("a key's writes wait to be replicated", "key", string(l.key), "error", err)
+			}
+			warned = err != nil
+		}
+	}
+}
+
+func (l *life) cutInBackground() (mayChange bool, err error) {
+	l.cutting.Lock()
+	defer l.cutting.Unlock()
+	if l.dir.MayChange() {
+		l.cutWhileRunning(false, false)
+		err = l.last.err
+	}
+	return l.dir.MayChange(), err
+}
+
+// stopIfIdle returns after what time to ask again.
+func (l *life) stopIfIdle() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	left := l.config.Idle - time.Since(l.lastUsed)
+	if l.visits > 0 {
+		return l.config.Idle
+	} else if left <= 0 {
+		l.stop()
+	}
+	return left
+}
+
+// finishRequests waits for the requests in progress. The gate ends sockets and streams. Many programs save a room a moment after its
+// last socket has closed, and end at once at SIGTERM, so the program gets that moment.
+func (l *life) finishRequests() {
+	timeout := time.NewTimer(l.config.StopTimeout)
+	defer timeout.Stop()
+	for {
+		l.mu.Lock()
+		visits, lastSocket := l.visits, l.lastSocket
+		l.mu.Unlock()
+		var grace <-chan time.Time
+		if visits == 0 {
+			grace = time.After(l.config.MoveGrace - time.Since(lastSocket))
+		}
+		select {
+		case <-l.unused:
+			continue
+		case <-grace:
+		case <-l.program.Ended():
+			if visits > 0 && l.failure.Load() == nil { // those that it has broken off say whether they were waiting for its writes
+				pause(l.hurried, endDelay)
+			}
+		case <-timeout.C:
+		case <-l.hurried.Done():
+		}
+		return
+	}
+}
+
+// finish ends the program if there is one, and replicates the directory for the last time. After a failure it undoes the writes instead,
+// and returns the error. isUnused says that no client has used the program.
+func (l *life) finish(isUnused bool) error {
+	l.endProgram()
+	l.cutting.Lock()
+	defer l.cutting.Unlock()
+	l.begun.Add(1)
+	if l.failure.Load() == nil {
+		if l.last = l.lastCut(keydir.Origin{}); l.last.err != nil {
+			l.fail(l.last.err, isUnused)
+		}
+	}
+	if failed := l.failure.Load(); failed != nil {
+		l.last = outcome{err: failed.error}
+		l.undo(isUnused)
+		return failed.error
+	}
+	l.dir.Sleep()
+	l.isClosed = true
+	return nil
+}
+
+func (l *life) lastCut(origin keydir.Origin) outcome {
+	for deadline := time.Now().Add(lastCutWait); ; {
+		o := l.cut(keydir.Cut{Origin: origin})
+		if !l.mayPass(o.err) || time.Now().After(deadline) || !pause(l.hurried, lastCutWait/50) {
+			return o
+		}
+	}
+}

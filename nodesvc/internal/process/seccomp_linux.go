@@ -1,0 +1,50 @@
+package process
+
+import (
+	"runtime"
+	"unsafe"
+
+	"golang.org/x/net/bpf"
+	"golang.org/x/sys/unix"
+)
+
+// architectures are those for which the filter is right, with their ids in seccomp.
+var architectures = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}
+
+// closeDetours keeps this thread from connecting in the ways that Landlock does not check: by Multipath TCP or SMC, which fall back to
+// TCP, by TCP Fast Open, and by io_uring or the calls of another architecture, which the filter cannot read. Programs take the errors
+// for those of a kernel without these features.
+func closeDetours() error {
+	const x32Calls, protocolSMC = 0x40000000, 256
+	load := func(offset uint32) bpf.Instruction { return bpf.LoadAbsolute{Off: offset, Size: 4} }
+	call, architecture := load(0), load(4)
+	refuse := func(errno unix.Errno) bpf.Instruction {
+		return bpf.RetConstant{Val: unix.SECCOMP_RET_ERRNO | uint32(errno)}
+	}
+	refuseIf := func(number, argument uint32, test bpf.JumpTest, value uint32, errno unix.Errno) []bpf.Instruction {
+		return []bpf.Instruction{
+			call, bpf.JumpIf{Cond: bpf.JumpEqual, Val: number, SkipFalse: 3},
+			load(16 + 8*argument), bpf.JumpIf{Cond: test, Val: value, SkipFalse: 1}, refuse(errno),
+		}
+	}
+	filter := []bpf.Instruction{
+		architecture, bpf.JumpIf{Cond: bpf.JumpEqual, Val: architectures[runtime.GOARCH], SkipFalse: 3},
+		call, bpf.JumpIf{Cond: bpf.JumpGreaterOrEqual, Val: x32Calls, SkipTrue: 1},
+		bpf.JumpIf{Cond: bpf.JumpEqual, Val: unix.SYS_IO_URING_SETUP, SkipFalse: 1}, refuse(unix.ENOSYS),
+	}
+	filter = append(filter, refuseIf(unix.SYS_SOCKET, 0, bpf.JumpEqual, unix.AF_SMC, unix.EAFNOSUPPORT)...)
+	filter = append(filter, refuseIf(unix.SYS_SOCKET, 2, bpf.JumpEqual, protocolSMC, unix.EPROTONOSUPPORT)...)
+	filter = append(filter, refuseIf(unix.SYS_SOCKET, 2, bpf.JumpEqual, unix.IPPROTO_MPTCP, unix.EPROTONOSUPPORT)...)
+	filter = append(filter, refuseIf(unix.SYS_SENDTO, 3, bpf.JumpBitsSet, unix.MSG_FASTOPEN, unix.EOPNOTSUPP)...)
+	filter = append(filter, refuseIf(unix.SYS_SENDMSG, 2, bpf.JumpBitsSet, unix.MSG_FASTOPEN, unix.EOPNOTSUPP)...)
+	filter = append(filter, refuseIf(unix.SYS_SENDMMSG, 3, bpf.JumpBitsSet, unix.MSG_FASTOPEN, unix.EOPNOTSUPP)...)
+	raw, err := bpf.Assemble(append(filter, bpf.RetConstant{Val: unix.SECCOMP_RET_ALLOW}))
+	if err != nil {
+		return err
+	}
+	program := unix.SockFprog{Len: uint16(len(raw)), Filter: (*unix.SockFilter)(unsafe.Pointer(&raw[0]))}
+	if _, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, uintptr(unsafe.Pointer(&program))); errno != 0 {
+		return errno
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+package sidecar
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"io"
+	"net/http"
+	"strconv"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/perkey"
+)
+
+// Paths for operators of a cluster that runs a program for each key. Clients cannot use them, see nodesvc.OperatorHandler.
+const (
+	KeysPath       = nodesvc.InternalPrefix + "keys"
+	KeyPath        = nodesvc.InternalPrefix + "key"
+	KeyFilesPath   = KeyPath + "/files"
+	KeyRestartPath = KeyPath + "/restart"
+	KeyExecPath    = KeyPath + "/exec"
+)
+
+// keyRoutes adds the paths for keys to those of the node. Another node than the key's redirects to that one.
+//
+//	GET    /.stead/keys?slot=N       the keys of a slot, from its primary; without a slot, those that are awake on this node
+//	PUT    /.stead/key?key=K         creates a key
+//	DELETE /.stead/key?key=K         deletes it
+//	GET    /.stead/key/files?key=K   its directory, as a tar archive
+//	PUT    /.stead/key/files?key=K   creates it from an archive; with replace=true, also if it exists; with dry_run=true, only checks
+//	POST   /.stead/key/restart?key=K stops its program
+//	POST   /.stead/key/exec?key=K    runs a command in its directory
+func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET "+KeysPath, nodesvc.OperatorHandler(s.listKeys))
+	mux.Handle("PUT "+KeyPath, s.forKey(s.createKey))
+	mux.Handle("DELETE "+KeyPath, s.forKey(s.deleteKey))
+	mux.Handle("GET "+KeyFilesPath, s.forKey(s.exportKey))
+	mux.Handle("PUT "+KeyFilesPath, s.forKey(s.importKey))
+	mux.Handle("POST "+KeyRestartPath, s.forKey(s.restartKey))
+	mux.Handle("POST "+KeyExecPath, s.forKey(s.execInKey))
+	mux.Handle("/", node)
+	return mux
+}
+
+// forKey returns a handler for a request about one key. serve responds itself, or returns the result for a api.KeyChange.
+func (s *Sidecar) forKey(serve func(w http.ResponseWriter, r *http.Request, key []byte) (result string, err error)) http.Handler {
+	return nodesvc.OperatorHandler(func(w http.ResponseWriter, r *http.Request) {
+		key, problem := api.LookupKey(r.URL.Query())
+		if problem != nil {
+			problem.WriteTo(w)
+			return
+		}
+		result, err := serve(w, r, key)
+		switch {
+		case api.CodeOf(err) == api.CodeNotOwner && s.redirectToPrimary(w, r, key):
+		case err != nil:
+			s.refuseOperator(w, r, err)
+		case result != "":
+			s.logger.Info("an operator's request for a key", "key", string(key), "result", result, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
+			writeJSON(w, api.KeyChange{Key: api.EncodeKey(key), Result: result})
+		}
+	})
+}
+
+// redirectToPrimary does nothing for a caller that has named this node: it has a ring of its own.
+func (s *Sidecar) redirectToPrimary(w http.ResponseWriter, r *http.Request, key []byte) bool {
+	view := s.node.View()
+	primary, hasPrimary := view.Table.Node(view.Table.Primary(view.Slot(key)))
+	if !hasPrimary || primary.ID == s.node.ID() || r.Header.Get(api.HeaderNode) != "" {
+		return false
+	}
+	target := *r.URL
+	if target.Scheme, target.Host = "http", primary.Address; r.TLS != nil {
+		target.Scheme = "https"
+	}
+	http.Redirect(w, r, target.String(), http.StatusTemporaryRedirect)
+	return true
+}
+
+func (s *Sidecar) listKeys(w http.ResponseWriter, r *http.Request) {
+	list := api.KeyList{Keys: []string{}}
+	if !r.URL.Query().Has("slot") {
+		for _, key := range s.programs.Awake() {
+			list.Keys = append(list.Keys, api.EncodeKey([]byte(key)))
+		}
+		writeJSON(w, list)
+		return
+	}
+	s.listSlot(w, r, func(slot api.Slot) (any, error) {
+		keys, err := s.state.DirectoryKeys(slot)
+		for _, key := range keys {
+			list.Keys = append(list.Keys, api.EncodeKey(key))
+		}
+		return list, err
+	})
+}
+
+func (s *Sidecar) createKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	return "created", s.programs.Create(r.Context(), key)
+}
+
+func (s *Sidecar) deleteKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	return "deleted", s.programs.Delete(r.Context(), key)
+}
+
+func (s *Sidecar) restartKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	return "restarted", s.programs.Restart(r.Context(), key)
+}
+
+func (s *Sidecar) importKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	what := perkey.Import{Archive: r.Body}
+	for name, value := range map[string]*bool{"replace": &what.Replace, "dry_run": &what.DryRun} {
+		var err error
+		if *value, err = strconv.ParseBool(r.URL.Query().Get(name)); err != nil && r.URL.Query().Has(name) {
+			return "", api.NewProblem(api.CodeInvalid, "%s must be true or false", name).InField(name)
+		}
+	}
+	if text := r.Header.Get(HeaderDigest); text != "" {
+		digest, err := hex.DecodeString(text)
+		if err != nil || len(digest) != sha256.Size {
+			return "", api.NewProblem(api.CodeInvalid, "%s is the SHA-256 of the archive, in hex", HeaderDigest)
+		}
+		what.Digest = (*keydir.Origin)(digest)
+	}
+	result, err := s.programs.Import(r.Context(), key, what)
+	return map[perkey.Imported]string{perkey.Created: "created", perkey.Replaced: "replaced", perkey.Equal: "equal"}[result], err
+}
+
+// exportKey streams an archive. Its digest follows as a trailer. If it fails after the header was sent it aborts the connection, so that
+// no client mistakes a part for the whole.
+func (s *Sidecar) exportKey(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	stored, err := s.programs.Export(r.Context(), key)
+	if err != nil {
+		return "", err
+	}
+	defer stored.Close()
+	w.Header().Set("Content-Type", "application/x-tar")
+	w.Header().Set("Trailer", HeaderDigest)
+	digest := sha256.New()
+	if err := stored.WriteArchive(io.MultiWriter(w, digest)); err != nil {
+		s.logger.Warn("a directory was sent incompletely", "key", string(key), "error", err)
+		panic(http.ErrAbortHandler)
+	}
+	w.Header().Set(HeaderDigest, hex.EncodeToString(digest.Sum(nil)))
+	return "", nil
+}

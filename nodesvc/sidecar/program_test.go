@@ -1,0 +1,98 @@
+package sidecar
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// programMain is a program for one tenant. Files in its directory say how it starts, and the first segment of a path what it does.
+func programMain(address string) {
+	dir := os.Getenv("DATA")
+	has := func(name string) bool { _, err := os.Stat(filepath.Join(dir, name)); return err == nil }
+	write := func(name, content string) error { return os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644) }
+	_ = write("started", strconv.Itoa(os.Getpid()))
+	if has("fails") {
+		fmt.Println("the settings are wrong")
+		os.Exit(3)
+	}
+	if has("slow") {
+		time.Sleep(3 * time.Second)
+	}
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM)
+	go func() {
+		<-signals
+		_ = write("saved", "at SIGTERM")
+		os.Exit(0)
+	}()
+	listener, err := net.Listen(map[bool]string{true: "unix", false: "tcp"}[strings.HasPrefix(address, "/")], address)
+	if err == nil {
+		err = http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			verb, name, _ := strings.Cut(r.URL.Path[1:], "/")
+			body, _ := io.ReadAll(r.Body)
+			result, err := programDoes(verb, name, string(body), write, w, r)
+			if err != nil {
+				http.Error(w, err.Error(), http.StatusConflict)
+			}
+			_, _ = io.WriteString(w, result)
+		}))
+	}
+	fmt.Println(err)
+	os.Exit(1)
+}
+
+func programDoes(verb, name, body string, write func(name, content string) error, w http.ResponseWriter, r *http.Request) (string, error) {
+	full := name
+	if !filepath.IsAbs(name) {
+		full = filepath.Join(os.Getenv("DATA"), name)
+	}
+	switch verb {
+	case "read":
+		content, err := os.ReadFile(full)
+		return string(content), err
+	case "write":
+		return "", write(name, body)
+	case "later":
+		time.AfterFunc(50*time.Millisecond, func() { _ = write(name, body) })
+	case "link":
+		return "", os.Symlink(body, full)
+	case "crash":
+		_ = write(name, "")
+		os.Exit(2)
+	case "env":
+		return os.Getenv(name), nil
+	case "stream":
+		w.Header().Set("Content-Type", "text/event-stream")
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	case "daemon":
+		child := exec.Command("sleep", "600")
+		child.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+		if err := child.Start(); err != nil {
+			return "", err
+		}
+		return strconv.Itoa(child.Process.Pid), nil
+	case "connect":
+		var dialer net.Dialer
+		dialer.SetMultipathTCP(true) // which Landlock does not check
+		conn, err := dialer.Dial("tcp", name)
+		if err != nil {
+			return "", err
+		}
+		return "", conn.Close()
+	case "signal":
+		pid, _ := strconv.Atoi(name)
+		return "", syscall.Kill(pid, 0)
+	}
+	return strconv.Itoa(os.Getpid()), nil
+}

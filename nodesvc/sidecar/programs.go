@@ -1,0 +1,66 @@
+package sidecar
+
+import (
+	"path/filepath"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/process"
+)
+
+// PerKey says how the program of each key runs. NewPerKey returns one with defaults.
+type PerKey = perkey.Settings
+
+// NewPerKey returns a PerKey with every default filled in.
+func NewPerKey() PerKey { return perkey.NewSettings() }
+
+// RunHelper does not return if a sidecar has started this process as its helper. A program that uses PerKey calls it first in main.
+func RunHelper() { process.RunHelper() }
+
+// openPrograms prepares to run a program for each key. The node is open.
+func (s *Sidecar) openPrograms(localPort string) error {
+	dataDir, err := filepath.Abs(s.config.Node.DataDir)
+	if err != nil {
+		return err
+	}
+	s.programs, err = perkey.Open(perkey.Config{
+		Settings: *s.config.PerKey, Command: s.config.Command, HealthPath: s.config.HealthPath,
+		StopTimeout: s.config.StopTimeout, MoveGrace: s.config.MoveGrace,
+		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: s.node, Store: s.state, LocalPort: localPort,
+		Warn: s.warnings.Warn, Forget: s.forwarder.transport.Forget, Logger: s.logger,
+	})
+	s.reported.Store(s.programs)
+	return err
+}
+
+// programReport may be called before the programs are open.
+func (s *Sidecar) programReport() api.ProgramReport {
+	if programs := s.reported.Load(); programs != nil {
+		return programs.Report()
+	}
+	return api.ProgramReport{}
+}
+
+// programMetrics are 0 without --per-key.
+func (s *Sidecar) programMetrics(registry *prometheus.Registry) {
+	gauge(registry, "stead_sidecar_programs_awake", "Keys whose programs run.",
+		func() float64 { return float64(s.programReport().Awake) })
+	counter(registry, "stead_sidecar_program_starts_total", "Times that the program of a key was started.",
+		func() float64 { return float64(s.programReport().Starts) })
+	counter(registry, "stead_sidecar_program_crashes_total", "Times that the program of a key failed, or did not become ready.",
+		func() float64 { return float64(s.programReport().Crashes) })
+	gauge(registry, "stead_sidecar_program_memory_bytes", "Resident memory of the programs of keys, without what files back.",
+		func() float64 { return float64(s.programReport().MemoryBytes) })
+	cuts := func() (replicated, undone uint64) {
+		if s.programs == nil {
+			return 0, 0
+		}
+		return s.programs.Cuts()
+	}
+	counter(registry, "stead_sidecar_directory_changes_total", "Times that changes of a key's directory were replicated.",
+		func() float64 { replicated, _ := cuts(); return float64(replicated) })
+	counter(registry, "stead_sidecar_directory_undone_total", "Times that the program of a key was killed, and its last writes were undone.",
+		func() float64 { _, undone := cuts(); return float64(undone) })
+}

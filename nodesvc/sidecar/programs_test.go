@@ -1,0 +1,266 @@
+//go:build linux
+
+package sidecar
+
+import (
+	"archive/tar"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/process"
+)
+
+// perKey is a sidecar that runs programMain for each key.
+type perKey struct {
+	*gated
+	t *testing.T
+}
+
+func openPerKey(t *testing.T, change func(*Config), keys ...string) perKey {
+	t.Helper()
+	p := perKey{&gated{control: &takingControl{hooksControl: newControlOf(t, api.StateManaged)}}, t}
+	config := testConfig(p.control, "")
+	config.PerKey, config.HealthPath, config.Node.DataDir = new(NewPerKey()), "", t.TempDir()
+	config.Command, config.PerKey.Env = []string{os.Args[0], "127.0.0.1:{port}"}, []string{role + "=program", "GORACE=atexit_sleep_ms=0"}
+	if change != nil {
+		change(&config)
+	}
+	p.sidecar = openSidecar(t, config)
+	awaitTrue(t, "the slots", func() bool { return p.sidecar.Ready() == nil && p.sidecar.node.Owns(p.slot("acme")) })
+	for _, key := range keys {
+		p.want(p.operate("PUT", KeyPath, key, ""), http.StatusOK, "created")
+	}
+	return p
+}
+
+func (p perKey) send(key, path, body string, header ...string) response {
+	p.t.Helper()
+	got, err := try(http.MethodPost, p.sidecar.Addr(), path, strings.NewReader(body), append(header, api.HeaderKey+": "+key)...)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return got
+}
+
+func (p perKey) operate(method, path, key, body string) response {
+	p.t.Helper()
+	got, err := try(method, p.sidecar.Addr(), path+"?key="+key, strings.NewReader(body), api.HeaderKey+": ", api.HeaderActor+": ann")
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return got
+}
+
+func (p perKey) want(got response, status int, text string) string {
+	p.t.Helper()
+	if got.status != status || !strings.Contains(got.body, text) {
+		p.t.Fatalf("got %d %s, want %d %s", got.status, got.body, status, text)
+	}
+	return got.body
+}
+
+func (p perKey) succeed(key, path, body string) string {
+	p.t.Helper()
+	return p.want(p.send(key, path, body), http.StatusOK, "")
+}
+
+// stored returns the files that are replicated of a key.
+func (p perKey) stored(key string) map[string]string {
+	p.t.Helper()
+	files := make(map[string]string)
+	for archive := tar.NewReader(strings.NewReader(p.want(p.operate("GET", KeyFilesPath, key, ""), http.StatusOK, ""))); ; {
+		header, err := archive.Next()
+		if err != nil {
+			return files
+		}
+		content, _ := io.ReadAll(archive)
+		files[header.Name] = string(content)
+	}
+}
+
+func hasEnded(pid string) bool {
+	stat, err := os.ReadFile("/proc/" + pid + "/stat")
+	return err != nil || bytes.Contains(stat, []byte(") Z "))
+}
+
+// TestProgramLives: a key exists on purpose, wakes, has its writes replicated, and sleeps.
+func TestProgramLives(t *testing.T) {
+	for _, address := range []string{"127.0.0.1:{port}", "{socket}"} {
+		t.Setenv("STEAD_TOKEN", "secret")
+		template := t.TempDir()
+		if err := os.WriteFile(filepath.Join(template, ".seed"), []byte("sown"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p := openPerKey(t, func(c *Config) {
+			c.Command[1], c.PerKey.Idle, c.PerKey.Template = address, 2*time.Second, template
+			c.PerKey.Env = append(c.PerKey.Env, "NAME={key}")
+		}, "acme")
+		p.want(p.send("other", "/", ""), http.StatusNotFound, string(api.CodeKeyUnknown))
+		p.want(p.operate("PUT", KeyPath, "acme", ""), http.StatusPreconditionFailed, "exists")
+		p.want(p.operate("PUT", KeyPath, "a%3Brm", ""), http.StatusBadRequest, "{key}")
+		if name, token := p.succeed("acme", "/env/NAME", ""), p.succeed("acme", "/env/STEAD_TOKEN", ""); name != "acme" || token != "" {
+			t.Errorf("the variables are %q and %q", name, token)
+		}
+		pid, daemon := p.succeed("acme", "/", ""), p.succeed("acme", "/daemon", "")
+		p.succeed("acme", "/write/page", "text")
+		if files := p.stored("acme"); files["page"] != "text" || files["started"] != pid || files[".seed"] != "sown" {
+			t.Fatal(files)
+		}
+		p.succeed("acme", "/later/job", "done")
+		awaitTrue(t, "a job's write", func() bool { return p.stored("acme")["job"] == "done" })
+		awaitTrue(t, "the last write", func() bool { return p.stored("acme")["saved"] == "at SIGTERM" })
+		if !hasEnded(pid) || !hasEnded(daemon) || p.succeed("acme", "/read/page", "") != "text" {
+			t.Error("a process is left, or the page is gone")
+		}
+		dir := p.succeed("acme", "/env/DATA", "")
+		p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
+		p.want(p.send("acme", "/", ""), http.StatusNotFound, string(api.CodeKeyUnknown))
+		if _, err := os.Stat(filepath.Dir(dir)); err == nil {
+			t.Error("the directory is left")
+		}
+	}
+}
+
+// TestProgramFails: half a write is undone, and the key backs off alone.
+func TestProgramFails(t *testing.T) {
+	p := openPerKey(t, nil, "acme", "bob")
+	p.succeed("acme", "/write/page", "text")
+	p.want(p.send("acme", "/crash/page", ""), http.StatusServiceUnavailable, string(api.CodeWriteUndone))
+	if page := p.succeed("acme", "/read/page", ""); page != "text" {
+		t.Fatalf("the page is %q", page)
+	}
+	p.want(p.send("acme", "/link/out", "/etc"), http.StatusInternalServerError, "out cannot be replicated")
+	p.succeed("acme", "/write/fails", "")
+	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	for range 3 {
+		p.want(p.send("acme", "/", ""), http.StatusServiceUnavailable, string(api.CodeKeySuspended))
+	}
+	p.succeed("bob", "/", "")
+	if report := p.sidecar.programReport(); report.Crashes < 2 || report.Awake != 1 || p.sidecar.Ready() != nil {
+		t.Errorf("%+v, %v", report, p.sidecar.Ready())
+	}
+	if kept, _ := os.ReadDir(filepath.Join(p.sidecar.config.Node.DataDir, asideDir)); len(kept) > 0 {
+		t.Errorf("writes of requests that failed were set aside: %v", kept)
+	}
+}
+
+// TestProgramStartsSlowly: a request of a proxy is sent back before its deadline, and does not reach the program.
+func TestProgramStartsSlowly(t *testing.T) {
+	p := openPerKey(t, func(c *Config) { c.PerKey.CreateOnRequest = true })
+	p.succeed("acme", "/write/slow", "")
+	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	node := api.HeaderNode + ": " + string(p.sidecar.node.ID())
+	var clock int64
+	_, _ = fmt.Sscan(p.send("acme", "/", "", node).header.Get(api.HeaderClock), &clock)
+	got := p.send("acme", "/write/late", "", node, fmt.Sprint(api.HeaderExpires, ": ", clock+2000))
+	if got.status != http.StatusMisdirectedRequest || got.header.Get(api.HeaderStarting) == "" {
+		t.Fatalf("%+v", got)
+	}
+	p.want(p.send("acme", "/read/late", ""), http.StatusConflict, "no such file")
+}
+
+// TestAwakeMax: an idle program makes room. One with a stream is not idle.
+func TestAwakeMax(t *testing.T) {
+	p := openPerKey(t, func(c *Config) { c.PerKey.AwakeMax = 1 }, "acme", "bob")
+	first := p.succeed("acme", "/", "")
+	awaitTrue(t, "room", func() bool { return p.send("bob", "/", "").status == http.StatusOK })
+	if !hasEnded(first) || p.stored("acme")["saved"] == "" {
+		t.Error("the first program has not been stopped well")
+	}
+	request, _ := http.NewRequest(http.MethodGet, "http://"+p.sidecar.Addr()+"/stream", nil)
+	request.Header.Set(api.HeaderKey, "bob")
+	stream, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stream.Body.Close()
+	time.Sleep(100 * time.Millisecond)
+	p.want(p.send("acme", "/", ""), http.StatusServiceUnavailable, string(api.CodeOverloaded))
+	second := p.succeed("bob", "/", "")
+	p.takeAway(t, "bob")
+	_, _ = io.Copy(io.Discard, stream.Body)
+	awaitTrue(t, "the program of a key that has left to end", func() bool { return hasEnded(second) })
+}
+
+// TestProgramActsForItsKey: an alarm wakes a key. No program can set one for another key, and a deleted key has none.
+func TestProgramActsForItsKey(t *testing.T) {
+	p := openPerKey(t, nil, "acme", "bob")
+	local, token, _ := strings.Cut(strings.TrimPrefix(p.succeed("acme", "/env/STEAD_SIDECAR", ""), "http://"), "/")
+	f := func(path, key string, seconds, status int) {
+		t.Helper()
+		alarm := fmt.Sprintf(`{"path": "/write/woken", "body": "yes", "in": %d}`, seconds)
+		got, err := try(http.MethodPut, local, path, strings.NewReader(alarm), api.HeaderKey+": "+key)
+		if err != nil || got.status != status {
+			t.Fatalf("%s: %+v, %v", path, got, err)
+		}
+	}
+	f("/alarms/x", "bob", 1, http.StatusForbidden)
+	f("/"+token+"/alarms/x", "bob", 1, http.StatusForbidden)
+	f("/"+token+"/alarms/never", "acme", 3600, http.StatusCreated)
+	f("/"+token+"/alarms/soon", "", 1, http.StatusCreated)
+	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	awaitTrue(t, "the alarm", func() bool { return p.stored("acme")["woken"] == "yes" })
+	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
+	if _, found, err := p.sidecar.node.Scheduled(t.Context(), []byte("acme"), "never"); found || err != nil {
+		t.Error(found, err)
+	}
+}
+
+func TestExec(t *testing.T) {
+	command := func(script string) string {
+		body, _ := json.Marshal(api.Exec{Command: []string{"sh", "-c", script}, Stdin: []byte("input")})
+		return string(body)
+	}
+	p := openPerKey(t, nil, "acme")
+	p.want(p.operate("POST", KeyExecPath, "acme", command("touch x")), http.StatusOK, "--allow-exec")
+	p = openPerKey(t, func(c *Config) { c.PerKey.AllowExec = true }, "acme")
+	before := p.succeed("acme", "/", "")
+	p.want(p.operate("POST", KeyExecPath, "acme", command("cat > {key}; exit 4")), http.StatusOK, `{"status":4}`)
+	p.want(p.operate("POST", KeyExecPath, "acme", command("echo half > acme; kill -9 $$")), http.StatusOK, string(api.CodeWriteUndone))
+	p.want(p.operate("POST", KeyExecPath, "bob", command("true")), http.StatusOK, string(api.CodeKeyUnknown))
+	if p.stored("acme")["acme"] != "input" || p.succeed("acme", "/read/acme", "") != "input" || !hasEnded(before) {
+		t.Error(p.stored("acme"))
+	}
+}
+
+// TestConfine: a program reaches its own files and port, and none of another key or of the sidecar.
+func TestConfine(t *testing.T) {
+	if err := process.CheckConfinement(); err != nil {
+		t.Skip(err)
+	}
+	shared := t.TempDir()
+	for _, name := range []string{"code", "secret"} {
+		if err := os.WriteFile(filepath.Join(shared, name), nil, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, isConfined := range []bool{false, true} {
+		p := openPerKey(t, func(c *Config) {
+			if c.PerKey.Confine = isConfined; isConfined {
+				c.PerKey.Shared, c.PerKey.Hidden = []string{filepath.Dir(shared)}, []string{shared + "/secret"}
+			}
+		}, "acme", "bob")
+		pid, dir, port := p.succeed("bob", "/", ""), p.succeed("bob", "/env/DATA", ""), p.succeed("bob", "/env/PORT", "")
+		for _, path := range []string{"/write/own", "/read/" + shared + "/code", "/connect/127.0.0.1:" + p.succeed("acme", "/env/PORT", "")} {
+			p.succeed("acme", path, "")
+		}
+		for _, path := range []string{
+			"/read/" + dir + "/started", "/read//proc/" + pid + "/environ", "/read//proc/" + pid + "/root" + dir + "/started",
+			"/read/" + shared + "/secret", fmt.Sprint("/read//proc/", os.Getpid(), "/environ"),
+			"/connect/127.0.0.1:" + port, "/connect/" + p.sidecar.Addr(), "/signal/" + pid,
+		} {
+			if got := p.send("acme", path, ""); (got.status != http.StatusOK) != isConfined {
+				t.Errorf("confined %v: %s: %d %.100s", isConfined, path, got.status, got.body)
+			}
+		}
+	}
+}
