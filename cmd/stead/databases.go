@@ -34,18 +34,22 @@ it has not imported, and the exit code is 1 if there are any. It also names the 
 not match. With --dry-run it does all of this, but changes nothing.
 
 In the pattern, {key} stands for the sharding key, {slot} for a slot, and * for the name of one of a key's databases.
-Each database is first copied to a temporary directory: set TMPDIR if the usual one is too small.`
+Each database is first copied to a temporary directory: set TMPDIR if the usual one is too small.
+
+With --directories, each directory becomes a key of a cluster whose nodes run "stead sidecar --per-key". Stop the old programs
+first: a directory that changes while it is read is not imported. A key counts as equal until its program has changed it.`
 
 func importCommand() *cobra.Command {
 	config := &databases.Config{}
 	command := databasesCommand(config, &cobra.Command{
-		Use:   "import --sqlite PATTERN",
-		Short: "Bring SQLite databases into the cluster",
+		Use:   "import {--sqlite | --directories} PATTERN",
+		Short: "Bring SQLite databases, or the directories of keys, into the cluster",
 		Long:  importLong,
 		Example: `  stead import --sqlite 'old/{key}.db' --dry-run
   stead import --sqlite 'old/{key}.db'
-  stead import --sqlite 'old/{key}/*.db' --replace`,
-	}, "imported", "`pattern` of the files, such as 'old/{key}.db' or 'old/{key}/*.db'", databases.Import)
+  stead import --sqlite 'old/{key}/*.db' --replace
+  stead import --directories 'old/{key}/'`,
+	}, "imported", "`pattern` of the files, such as 'old/{key}.db' or 'old/{key}/*.db'", databases.Import, databases.ImportDirectories)
 	command.Flags().BoolVar(&config.DryRun, "dry-run", false, "check everything and say what would be imported, but change nothing")
 	return command
 }
@@ -57,33 +61,43 @@ A file that exists is skipped if it is equal, and otherwise kept, unless you add
 again after an interruption. At the end it lists the databases that it has not exported, and the exit code is 1 if there
 are any.
 
-In the pattern, {key} stands for the sharding key, {slot} for its slot, and * for the name of one of a key's databases.`
+In the pattern, {key} stands for the sharding key, {slot} for its slot, and * for the name of one of a key's databases.
+
+With --directories, it copies the whole directory of each key, as of one moment, from nodes that run "stead sidecar --per-key".`
 
 func exportCommand() *cobra.Command {
 	return databasesCommand(&databases.Config{}, &cobra.Command{
-		Use:     "export --sqlite PATTERN",
-		Short:   "Copy SQLite databases out of the cluster",
-		Long:    exportLong,
-		Example: `  stead export --sqlite 'out/{key}.db'`,
-	}, "exported", "`pattern` for the files, such as 'out/{key}.db' or 'out/{key}/*.db'", databases.Export)
+		Use:   "export {--sqlite | --directories} PATTERN",
+		Short: "Copy SQLite databases, or the directories of keys, out of the cluster",
+		Long:  exportLong,
+		Example: `  stead export --sqlite 'out/{key}.db'
+  stead export --directories 'out/{key}/'`,
+	}, "exported", "`pattern` for the files, such as 'out/{key}.db' or 'out/{key}/*.db'", databases.Export, databases.ExportDirectories)
 }
 
 // databasesCommand completes a command that copies databases. verb says what it has done with them.
 func databasesCommand(
 	config *databases.Config, command *cobra.Command, verb, patternUsage string,
-	move func(context.Context, databases.Config) (databases.Result, error),
+	moveDatabases, moveDirectories func(context.Context, databases.Config) (databases.Result, error),
 ) *cobra.Command {
-	var text string
+	var text, directories string
 	command.Args = cobra.NoArgs
 	o := newOperator(command)
 	command.RunE = o.run(func(s *clientCommand, _ []string) (err error) {
-		if text == "" {
-			return usage("--sqlite is required")
+		if (text == "") == (directories == "") {
+			return usage("either --sqlite or --directories is required")
+		}
+		if strings.Contains(directories, "*") {
+			return usage("the pattern of directories has no *: all files of a key are copied")
+		}
+		move, noun := moveDatabases, "database"
+		if directories != "" {
+			move, noun = moveDirectories, "key"
 		}
 		if config.Parallel < 1 {
 			return usage("--parallel is at least 1, not %d", config.Parallel)
 		}
-		if config.Pattern, err = sqlite.ParsePattern(text); err != nil {
+		if config.Pattern, err = sqlite.ParsePattern(text + directories); err != nil {
 			return usageError{err}
 		}
 		nodes, closeResolver, err := o.nodesConfig(s)
@@ -99,28 +113,29 @@ func databasesCommand(
 		defer config.Nodes.Close()
 		line := newProgressLine(command.ErrOrStderr())
 		if !s.json {
-			config.Progress = showDatabases(line)
+			config.Progress = showDatabases(line, noun)
 		}
 		result, err := move(command.Context(), *config)
 		line.end()
-		return s.reportDatabases(result, verb, err)
+		return s.reportDatabases(result, verb, noun, err)
 	})
 	flags := command.Flags()
 	flags.StringVar(&text, "sqlite", "", patternUsage)
+	flags.StringVar(&directories, "directories", "", "`pattern` of the directories of keys, such as 'tenants/{key}/'")
 	flags.BoolVar(&config.Replace, "replace", false, "replace databases that exist with other content")
 	flags.IntVar(&config.Parallel, "parallel", databases.ParallelDefault, "number of databases that are copied at once")
 	return command
 }
 
 // reportDatabases prints the result of an import or export, and returns an error if databases are missing.
-func (s *clientCommand) reportDatabases(result databases.Result, verb string, err error) error {
+func (s *clientCommand) reportDatabases(result databases.Result, verb, noun string, err error) error {
 	isInterrupted := s.command.Context().Err() != nil
 	if err != nil && !isInterrupted {
 		var skipped table
 		addSkipped(&skipped, result.Skipped)
 		return errors.Join(fmt.Errorf("nothing was %s: %w", verb, err), skipped.write(s.command.ErrOrStderr()))
 	}
-	s.record.result = fmt.Sprintf("%s %s, replaced %d", verb, plural(result.Copied, "database"), len(result.Replaced))
+	s.record.result = fmt.Sprintf("%s %s, replaced %d", verb, plural(result.Copied, noun), len(result.Replaced))
 	was := "was"
 	if result.DryRun {
 		was = "would be"
@@ -129,35 +144,35 @@ func (s *clientCommand) reportDatabases(result databases.Result, verb string, er
 	for _, d := range result.Unchecked {
 		s.say("%s", strings.Map(withoutControls, fmt.Sprintf("%s %s %s, but %s", d.Path, was, verb, d.Detail)))
 	}
-	if err := s.print(result, func(t *table) { drawDatabases(t, result, verb) }); err != nil {
+	if err := s.print(result, func(t *table) { drawDatabases(t, result, verb, noun) }); err != nil {
 		return err
 	}
 	switch missing := len(result.Failed); {
 	case isInterrupted:
 		return advisedError{errors.New("interrupted"), "to continue, run the command again"}
 	case missing > 0 && result.DryRun:
-		return fmt.Errorf("%s would not be %s", plural(missing, "database"), verb)
+		return fmt.Errorf("%s would not be %s", plural(missing, noun), verb)
 	case missing > 0:
-		return fmt.Errorf("%s not %s", plural(missing, "database"), verb)
+		return fmt.Errorf("%s not %s", plural(missing, noun), verb)
 	}
 	return nil
 }
 
 // drawDatabases lists what was done, and what was not and why.
-func drawDatabases(t *table, result databases.Result, verb string) {
+func drawDatabases(t *table, result databases.Result, verb, noun string) {
 	done, notDone, replaced := verb, "not "+verb, "replaced"
 	if result.DryRun {
 		done, notDone, replaced = "would be "+verb, "would not be "+verb, "would replace"
 	}
-	t.add(done, plural(result.Copied, "database"), megabytes(result.Bytes))
+	t.add(done, plural(result.Copied, noun), megabytes(result.Bytes))
 	if result.Equal > 0 {
-		t.add("equal", plural(result.Equal, "database"), "there already")
+		t.add("equal", plural(result.Equal, noun), "there already")
 	}
 	if result.Empty > 0 {
-		t.add("empty", plural(result.Empty, "database"), "nothing to copy")
+		t.add("empty", plural(result.Empty, noun), "nothing to copy")
 	}
 	for _, path := range result.Replaced[:min(len(result.Replaced), listedMax)] {
-		t.add(replaced, path, "the cluster's database with other content")
+		t.add(replaced, path, "the cluster's "+noun+" with other content")
 	}
 	if more := len(result.Replaced) - listedMax; more > 0 {
 		t.add(replaced, fmt.Sprintf("%d more", more), "-o json lists them")
@@ -184,7 +199,7 @@ func addSkipped(t *table, skipped []databases.Skipped) {
 }
 
 // showDatabases returns a function that updates the progress.
-func showDatabases(line *progressLine) func(databases.Progress) {
+func showDatabases(line *progressLine, noun string) func(databases.Progress) {
 	var mu sync.Mutex
 	begun, last := time.Now(), time.Time{}
 	return func(p databases.Progress) {
@@ -193,7 +208,7 @@ func showDatabases(line *progressLine) func(databases.Progress) {
 		if now := time.Now(); now.Sub(last) >= drawInterval || p.Done == p.Total {
 			last = now
 			const unit = 1 << 10 // so that the numbers fit on all systems
-			text := fmt.Sprintf("%d of %s, %s of %s", p.Done, plural(p.Total, "database"), megabytes(p.Bytes), megabytes(p.TotalBytes))
+			text := fmt.Sprintf("%d of %s, %s of %s", p.Done, plural(p.Total, noun), megabytes(p.Bytes), megabytes(p.TotalBytes))
 			text += remaining(now.Sub(begun), int(p.Bytes/unit), int((p.TotalBytes-p.Bytes)/unit))
 			line.draw(int(min(p.Bytes, p.TotalBytes)/unit), int(p.TotalBytes/unit), text)
 		}

@@ -24,6 +24,7 @@ type dataRecord struct {
 	once   sync.Once
 	err    error        // why the entry was not begun
 	change api.ChangeID // 0: there is no entry
+	cause  string       // instead of the command line
 	result string       // what the command has done, if it says so
 	// isOptional is for a command that loses no data, and may be urgent: it also works while the control plane has no leader.
 	isOptional bool
@@ -33,7 +34,7 @@ type dataRecord struct {
 // does not support such entries yet only causes a warning, so that commands work during an upgrade.
 func (s *clientCommand) beginRecord() error {
 	s.record.once.Do(func() {
-		begun, err := s.writeRecord(api.DataChange{Cause: historyText(commandWords(s.command))})
+		begun, err := s.writeRecord(api.DataChange{Cause: historyText(cmp.Or(s.record.cause, commandWords(s.command)))})
 		switch code := api.CodeOf(err); {
 		case code == api.CodeUnsupported, code == api.CodeMethodNotAllowed:
 			s.say("the history will not show this command: finish the upgrade of the members, and raise the cluster's level")

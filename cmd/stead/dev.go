@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/dev"
+	"github.com/stead-io/stead/controlplane"
 )
 
 // Values of --ports.
@@ -31,9 +32,10 @@ Without a command, the nodes are key-value nodes. With one, each node runs it be
 replaced by the port on which it must listen, {data} by a directory for its files, and {id} by the id of the node. The
 variables PORT, DATA and STEAD_ID have the same values.
 
-With --sqlite, Stead replicates the SQLite databases of your service; with --memory-state, the state that it returns with
-its responses. With --hooks, the state moves with its slots. Without any of them, it stays where it is. --state follows
-from these flags.
+With --per-key, each key gets a process and a directory of its own, and Stead replicates the directory; the command can also
+have {socket} and {key}. With --sqlite, Stead replicates the SQLite databases of your service; with --memory-state, the
+state that it returns with its responses. With --hooks, the state moves with its slots. Without any of them, it stays where
+it is. --state follows from these flags.
 
 A process that ends is reported and not restarted, so you can try out failures with kill -9. With
 --replicas 2, no write is lost when one node fails.
@@ -47,6 +49,8 @@ type devFlags struct {
 	state     stateFlags
 	ports     string
 	json      bool
+	perKey    perKeyFlags
+	slots     slotsFlag
 }
 
 func devCommand() *cobra.Command {
@@ -56,6 +60,7 @@ func devCommand() *cobra.Command {
 		Short: "Run a whole cluster on this machine",
 		Long:  devLong,
 		Example: `  stead dev
+  stead dev --per-key --keys 'host:{key}.localhost' -- pocketbase serve --http 127.0.0.1:{port} --dir {data}
   stead dev --keys 'path:/notes/{key}' --sqlite '{key}.db' -- python3 app.py {port} {data}`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(command *cobra.Command, args []string) error {
@@ -69,6 +74,8 @@ func devCommand() *cobra.Command {
 	set.IntVar(&flags.config.Members, "members", 3, "control-plane members")
 	set.IntVar(&flags.config.Proxies, "proxies", 2, "proxies")
 	set.IntVar(&flags.config.Nodes, "nodes", 3, "nodes")
+	flags.slots.bits = controlplane.NewConfig().Settings.SlotBits
+	set.Var(&flags.slots, "slots", "number of slots of a new cluster, a power of two from 256 to 65536")
 	flags.state.addKind(command)
 	flags.addService(command)
 	set.StringVar(&flags.ports, "ports", portsDefault, "default: the usual ports if they are free; free: any free ports")
@@ -113,6 +120,7 @@ func devConfig(flags devFlags, stderr io.Writer) (dev.Config, error) {
 	if flags.ports != portsDefault && flags.ports != portsFree {
 		return config, usage("--ports is default or free, not %q", flags.ports)
 	}
+	config.Slots = 1 << flags.slots.bits
 	config.FreePorts = flags.ports == portsFree
 	if _, err := newLogger(io.Discard, config.LogLevel, logText); err != nil {
 		return config, err
@@ -160,6 +168,7 @@ func devHints(summary dev.Summary, keys []string, program string) string {
 	var hints strings.Builder
 	switch proxies := summary.Proxies; {
 	case len(proxies) == 0 || len(keys) == 0 || len(summary.Nodes) == 0:
+	case summary.IsPerKey:
 	case len(summary.Nodes) > 0 && summary.Nodes[0].Service != nil:
 		if rule, err := api.ParseKeyRule(keys[0]); err == nil {
 			fmt.Fprintln(&hints, dev.CurlLine(rule, proxies[0].URL, "acme"))
@@ -174,5 +183,10 @@ func devHints(summary dev.Summary, keys []string, program string) string {
 		members = append(members, strings.TrimPrefix(member.API, "http://"))
 	}
 	fmt.Fprintf(&hints, "export STEAD_CONTROL=%s\n%s nodes\n", strings.Join(members, ","), program)
+	if summary.IsPerKey && len(summary.Proxies) > 0 && len(keys) > 0 {
+		if rule, err := api.ParseKeyRule(keys[0]); err == nil {
+			fmt.Fprintf(&hints, "%s keys create acme\n%s\n", program, dev.CurlLine(rule, summary.Proxies[0].URL, "acme"))
+		}
+	}
 	return hints.String()
 }

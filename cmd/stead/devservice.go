@@ -8,7 +8,7 @@ import (
 )
 
 // serviceFlags are the flags of `stead dev` that describe a service. Without a command they have no meaning.
-var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "local", "caches", "move-grace", "memory-state", "warm-replicas", "hooks"}
+var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "local", "caches", "move-grace", "memory-state", "warm-replicas", "hooks", "per-key"}
 
 func (f *devFlags) addService(command *cobra.Command) {
 	set, service := command.Flags(), &f.config.Service
@@ -22,12 +22,18 @@ func (f *devFlags) addService(command *cobra.Command) {
 	set.BoolVar(&service.MemoryState, "memory-state", false, "the service returns the state of keys with its responses: it is replicated")
 	set.BoolVar(&service.WarmReplicas, "warm-replicas", false, "with --memory-state, the service accepts the state of keys for which its node is a replica: POST /.stead/apply")
 	set.BoolVar(&service.Hooks, "hooks", false, "the service can export, import and delete slots")
+	f.perKey.add(set)
 	completeWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
 }
 
 // readService reads the command of the service, and what state the cluster has.
 func (f *devFlags) readService(command *cobra.Command, args []string) error {
 	config, set := &f.config, command.Flags()
+	if settings, err := f.perKey.read(); err != nil {
+		return err
+	} else if settings != nil && len(args) > 0 {
+		config.Service.PerKey = f.perKey.arguments()
+	}
 	if len(args) == 0 {
 		for _, name := range serviceFlags {
 			if sourceOf(set.Lookup(name)) == sourceFlag {

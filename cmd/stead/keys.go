@@ -24,12 +24,13 @@ var suspendedColumns = []string{"KEY", "STATUS", "UNTIL", "OFFENCES", "NODE", "R
 
 func keysCommand() *cobra.Command {
 	command := &cobra.Command{
-		Use: "keys", Short: "List the keys that have made a service fail, and resume them", Args: cobra.NoArgs,
+		Use: "keys", Short: "Create, delete and restart keys that get a program each; list and resume keys that have made a service fail", Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
 	}
 	o := newOperator(command)
 	suspended := &cobra.Command{Use: "suspended", Short: "List suspended keys and suspects", Long: suspendedLong, Args: cobra.NoArgs}
 	o.list(suspended, suspendedColumns, listSuspended)
+	command.AddCommand(keyChangeCommands(o)...)
 	command.AddCommand(suspended, keysResumeCommand(o))
 	return command
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/nodesvc"
@@ -10,6 +12,7 @@ import (
 type sidecarFlags struct {
 	membershipFlags
 	config sidecar.Config
+	perKey perKeyFlags
 }
 
 func sidecarCommand() *cobra.Command {
@@ -19,15 +22,22 @@ func sidecarCommand() *cobra.Command {
 		Use:   "sidecar [flags] [-- COMMAND...]",
 		Short: "Make any HTTP server a node",
 		Long: `Make any HTTP server a node. The sidecar starts the server if a command is given, registers it, checks its
-health, rejects requests for keys of other nodes, and stops it without losing requests.`,
-		Example: `  stead sidecar --id app1 --upstream 127.0.0.1:8000 --health /healthz -- python3 app.py`,
-		Args:    cobra.ArbitraryArgs,
+health, rejects requests for keys of other nodes, and stops it without losing requests.
+
+With --per-key, it runs the command once for each key: from the key's first request until it is idle, in a directory that is
+replicated before each response.`,
+		Example: `  stead sidecar --id app1 --upstream 127.0.0.1:8000 --health /healthz -- python3 app.py
+  stead sidecar --id n1 --data-dir n1 --per-key -- pocketbase serve --http 127.0.0.1:{port} --dir {data}`,
+		Args: cobra.ArbitraryArgs,
 		RunE: func(command *cobra.Command, args []string) (err error) {
 			if len(args) > 0 && command.ArgsLenAtDash() != 0 {
 				return usage("the command to run must follow --, not %q", args[0])
 			}
 			config := f.config
 			if config.Node, err = f.complete(command); err != nil {
+				return err
+			}
+			if err := f.readPerKey(command, &config); err != nil {
 				return err
 			}
 			config.Command, config.Logger = args, config.Node.Logger
@@ -41,7 +51,7 @@ health, rejects requests for keys of other nodes, and stops it without losing re
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&config.Upstream, "upstream", config.Upstream, "`address` of the server: host:port, or unix: with the path of a socket")
 	flags.StringVar(&config.AdminListen, "admin-listen", config.AdminListen, "`address` for health and metrics; by default there is none")
-	flags.StringVar(&config.HealthPath, "health", config.HealthPath, "`path` for health checks; the server is healthy if it responds with a 2xx status. With --health '' it is healthy if it accepts connections")
+	flags.StringVar(&config.HealthPath, "health", config.HealthPath, "`path` for health checks; the server is healthy if it responds with a 2xx status. With --health '' it is healthy if it accepts connections. With --per-key there is none by default, and it says when a program is ready")
 	flags.DurationVar(&config.HealthInterval, "health-interval", config.HealthInterval, "time between health checks")
 	flags.IntVar(&config.HealthFailures, "health-failures", config.HealthFailures, "number of failures in a row after which the server is unhealthy")
 	flags.StringVar(&config.SQLite, "sqlite", config.SQLite, "`pattern` of the server's SQLite databases, such as 'data/{key}.db' or 'data/{key}/*.db': they are replicated; for clusters with --state managed")
@@ -55,5 +65,19 @@ health, rejects requests for keys of other nodes, and stops it without losing re
 	flags.DurationVar(&config.MoveGrace, "move-grace", config.MoveGrace, "how long a planned move waits for writes of a key after its WebSockets have closed; 0 does not wait")
 	flags.DurationVar(&config.TunnelIdle, "tunnel-idle-timeout", config.TunnelIdle, "time without data in either direction after which a WebSocket is closed")
 	flags.DurationVar(&config.StopTimeout, "command-stop-timeout", config.StopTimeout, "time limit for the command to stop before it is killed")
+	f.perKey.add(flags)
 	return command
+}
+
+// readPerKey completes the configuration with --per-key.
+func (f *sidecarFlags) readPerKey(command *cobra.Command, config *sidecar.Config) (err error) {
+	if config.PerKey, err = f.perKey.read(); config.PerKey == nil {
+		return err
+	}
+	if !command.Flags().Changed("health") {
+		config.HealthPath = ""
+	}
+	secrets := []string{"/etc/stead", f.tokenFile, f.tls.dir, f.tls.files.Key}
+	config.PerKey.Hidden = slices.DeleteFunc(secrets, func(path string) bool { return path == "" })
+	return nil
 }

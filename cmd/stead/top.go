@@ -55,7 +55,7 @@ func (f *topFlags) run(s *clientCommand) error {
 			if err != nil {
 				return err
 			}
-			return s.print(traffic, func(t *table) { t.rows = topRows(&traffic, unlimited) })
+			return s.print(traffic, func(t *table) { t.rows = topRows(&traffic, s.programRows(), unlimited) })
 		})
 	}
 	if _, err := s.Traffic(s.command.Context(), f.window); err != nil { // an error that is there from the beginning ends the command
@@ -71,7 +71,8 @@ func (f *topFlags) run(s *clientCommand) error {
 		} else {
 			failure = err.Error()
 		}
-		screen.draw(func(lines int) []string { return topLines(&latest, failure, lines) })
+		programs := s.programRows()
+		screen.draw(func(lines int) []string { return topLines(&latest, programs, failure, lines) })
 		return nil
 	})
 }
@@ -92,9 +93,9 @@ func (f *topFlags) repeat(s *clientCommand, count int, show func(api.Traffic, er
 const unlimited = 1 << 30
 
 // topLines returns what fits on a screen with a number of lines.
-func topLines(traffic *api.Traffic, failure string, lines int) []string {
+func topLines(traffic *api.Traffic, programs [][]string, failure string, lines int) []string {
 	var text strings.Builder
-	t := table{rows: topRows(traffic, lines)}
+	t := table{rows: topRows(traffic, programs, lines)}
 	_ = t.write(&text) // a strings.Builder returns no error
 	if failure != "" {
 		return append([]string{failure}, strings.Split(text.String(), "\n")...)
@@ -102,10 +103,10 @@ func topLines(traffic *api.Traffic, failure string, lines int) []string {
 	return strings.Split(text.String(), "\n")
 }
 
-// topRows returns the summary, and a section each for nodes, proxies and slots, which share the lines.
-func topRows(traffic *api.Traffic, lines int) [][]string {
-	const headings = 8
-	room := divideLines(lines-headings, len(traffic.Nodes), len(traffic.Proxies), len(traffic.Slots))
+// topRows returns the summary, and a section each for nodes, programs if there are any, proxies and slots, which share the lines.
+func topRows(traffic *api.Traffic, programs [][]string, lines int) [][]string {
+	headings := 8 + 2*min(len(programs), 1)
+	room := divideLines(lines-headings, len(traffic.Nodes), len(traffic.Proxies), len(traffic.Slots), len(programs))
 	var nodes, proxies []topEntry
 	for _, node := range traffic.Nodes {
 		nodes = append(nodes, topEntry{string(node.ID), node.TrafficRates, node.Failing, node.Slow})
@@ -116,11 +117,26 @@ func topRows(traffic *api.Traffic, lines int) [][]string {
 	section := func(name string) []string { return []string{name, "REQUESTS/S", "ERRORS/S", "P50", "P99"} }
 	rows := [][]string{section("LAST " + topWindow(traffic)), topEntry{"all", traffic.TrafficRates, "", ""}.row(), {""}, section("NODE")}
 	rows = append(rows, topEntries(nodes, room[0])...)
+	if len(programs) > 0 {
+		rows = append(append(rows, []string{""}, []string{"PROGRAMS ON", "AWAKE", "STARTS", "CRASHES", "MEMORY"}), programs[:room[3]]...)
+	}
 	rows = append(rows, []string{""}, section("PROXY"))
 	rows = append(rows, topEntries(proxies, room[1])...)
 	rows = append(rows, []string{""}, []string{"SLOT", "REQUESTS/S", "NODE", "KEYS"})
 	for _, slot := range traffic.Slots[:room[2]] {
 		rows = append(rows, []string{strconv.Itoa(int(slot.Slot)), formatRate(slot.Rate), string(slot.Node), keysOfSlot(traffic, slot.Slot)})
+	}
+	return rows
+}
+
+// programRows returns a row for each node that runs a program for each key.
+func (s *clientCommand) programRows() (rows [][]string) {
+	list, _ := s.Nodes(s.command.Context()) // an error shows in the traffic, too
+	for _, node := range list.Nodes {
+		if node.Load != nil && node.Load.Programs != nil && node.Status != api.NodeDown {
+			p := node.Load.Programs
+			rows = append(rows, []string{string(node.ID), fmt.Sprint(p.Awake), fmt.Sprint(p.Starts), fmt.Sprint(p.Crashes), megabytes(int64(p.MemoryBytes))})
+		}
 	}
 	return rows
 }

@@ -64,7 +64,7 @@ func TestLiveScreen(t *testing.T) {
 	for height := range 40 {
 		screen.size = func() (width, _ int) { return 20, height }
 		out.Reset()
-		screen.draw(func(lines int) []string { return topLines(&traffic, "no member responds", lines) })
+		screen.draw(func(lines int) []string { return topLines(&traffic, nil, "no member responds", lines) })
 		lines := strings.Split(out.String(), "\r\n")
 		if len(lines) > max(height, 1) {
 			t.Fatalf("%d lines on a terminal with %d", len(lines), height)

@@ -1,5 +1,6 @@
 // Package databases copies SQLite databases between files and a cluster whose sidecars replicate them: into the cluster from a machine
 // that a service leaves, and out of it. Both ways can be repeated: databases that are equal are skipped.
+// It does the same for the directories of keys that get a program each (directories.go).
 package databases
 
 import (
@@ -92,7 +93,7 @@ var errKey = errors.New("the key cannot have this database")
 
 func reasonOf(err error) Reason {
 	switch {
-	case errors.Is(err, errExists):
+	case errors.Is(err, errExists), errors.Is(err, errOtherFiles), errors.Is(err, errKeyExists):
 		return ReasonExists
 	case errors.Is(err, integrity.ErrDamaged):
 		return ReasonDamaged

@@ -23,15 +23,15 @@ import (
 // databases that were not copied are in the result.
 func Export(ctx context.Context, config Config) (Result, error) {
 	r := &run{Config: config, result: Result{Failed: []Failure{}}}
-	items, err := r.listAll(ctx)
+	items, err := r.listAll(ctx, r.list)
 	if err != nil {
 		return Result{}, err
 	}
 	return r.copyAll(ctx, items, r.exportOne)
 }
 
-// listAll returns the databases of all slots.
-func (r *run) listAll(ctx context.Context) (items []item, err error) {
+// listAll returns what all slots have.
+func (r *run) listAll(ctx context.Context, list func(context.Context, api.Slot) ([]item, error)) (items []item, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	slots := make(chan api.Slot)
@@ -40,7 +40,7 @@ func (r *run) listAll(ctx context.Context) (items []item, err error) {
 	for range max(1, r.Parallel) {
 		workers.Go(func() {
 			for slot := range slots {
-				found, err := r.list(ctx, slot)
+				found, err := list(ctx, slot)
 				if err != nil {
 					cancel(fmt.Errorf("slot %d: %w", slot, err))
 				}

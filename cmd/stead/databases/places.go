@@ -62,6 +62,28 @@ func (p *places) put(part, path string, key []byte, replace bool) error {
 	return durable.SyncNames(filepath.Dir(path))
 }
 
+// putDirectory is put for a directory. One that it replaces is moved to old.
+func (p *places) putDirectory(part, path, old string, key []byte, replace bool) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if info, err := os.Lstat(path); err == nil {
+		if other := p.keys[inodeOf(info)]; other != nil {
+			return fmt.Errorf("%w: %s is the directory of key %q", errKey, path, other)
+		}
+		if !replace {
+			return errOtherFiles
+		}
+		if err := os.Rename(path, old); err != nil {
+			return err
+		}
+	}
+	if err := os.Rename(part, path); err != nil {
+		_ = os.Rename(old, path) // there may be none
+		return err
+	}
+	return errors.Join(p.claim(path, key), durable.SyncNames(filepath.Dir(path)))
+}
+
 // clear deletes the database at a path, with its log: SQLite would apply that to the new one. The caller must hold mu.
 func (p *places) clear(path string, replace bool) error {
 	file, err := os.Stat(path)

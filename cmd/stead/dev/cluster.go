@@ -25,10 +25,11 @@ const (
 type Config struct {
 	// Members, Proxies and Nodes are numbers of processes. At least one member is needed; an odd number is best.
 	Members, Proxies, Nodes int
-	// State, Replicas, Keys and NoKey configure a new cluster. An existing one keeps its own. Without Keys and NoKey, it gets the
-	// defaults.
+	// State, Replicas, Slots, Keys and NoKey configure a new cluster. An existing one keeps its own. Without the last three, it gets
+	// the defaults.
 	State    api.State
 	Replicas int
+	Slots    int
 	Keys     []string
 	NoKey    api.NoKey
 	// Service runs on the nodes. Without one, they are key-value nodes.

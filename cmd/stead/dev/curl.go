@@ -21,6 +21,10 @@ func CurlLine(rule api.KeyRule, base, key string, options ...string) string {
 	case api.KeyFromCookie:
 		words = append(words, "-H", "Cookie: "+rule.Name+"="+key)
 	case api.KeyFromHost:
+		if port, isLocal := strings.CutPrefix(base, "http://"+loopback+":"); isLocal && strings.HasSuffix(rule.Suffix, ".localhost") {
+			base = "http://" + key + rule.Suffix + ":" + port
+			break
+		}
 		words = append(words, "-H", "Host: "+key+rule.Suffix)
 	case api.KeyFromJSON:
 		words = append(words, "-H", "Content-Type: "+api.TypeJSON, "-d", jsonWith(rule.Name, key))

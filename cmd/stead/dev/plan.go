@@ -87,13 +87,13 @@ func layOut(config Config, ports *ports) (specs []processSpec, err error) {
 	}
 	for i := range config.Nodes {
 		made := processSpec{role: roleNode, id: fmt.Sprintf("n%d", i+1), address: pick(portNode + i)}
-		if config.Service.exists() {
+		if config.Service.exists() && config.Service.PerKey == nil {
 			made.service, made.data = pick(portService+i), filepath.Join(config.DataDir, made.id+"-data")
 			made.env = config.Service.environment(made)
 		}
 		specs = append(specs, made)
 	}
-	common := commonAddresses(config.Proxies, ports)
+	common := commonAddresses(config, ports)
 	for i := range config.Proxies {
 		made := processSpec{role: roleProxy, id: fmt.Sprintf("p%d", i+1)}
 		if made.address = common[i]; made.address == "" {
@@ -107,10 +107,14 @@ func layOut(config Config, ports *ports) (specs []processSpec, err error) {
 
 // commonAddresses returns different addresses with the same port for the proxies. The addresses are empty if they are not available:
 // macOS has only 127.0.0.1.
-func commonAddresses(proxies int, ports *ports) []string {
+func commonAddresses(config Config, ports *ports) []string {
+	proxies := config.Proxies
 	hosts := make([]string, proxies)
 	for i := range hosts {
 		hosts[i] = fmt.Sprintf("127.0.0.%d", proxyHosts+i)
+	}
+	if proxies > 0 && strings.Contains(strings.Join(config.Keys, " "), ".localhost") {
+		hosts[0] = loopback // where these names lead
 	}
 	if addresses, err := ports.pickCommon(hosts, portProxy); err == nil {
 		return addresses
@@ -129,6 +133,9 @@ func arguments(config Config, s processSpec, members string) []string {
 			"--state", string(config.State), "--replicas", fmt.Sprint(config.Replicas)}
 		if len(config.Keys) > 0 {
 			args = append(args, "--keys", commaSeparated(config.Keys))
+		}
+		if config.Slots != 0 {
+			args = append(args, "--slots", fmt.Sprint(config.Slots))
 		}
 		if config.NoKey != "" {
 			args = append(args, "--no-key", string(config.NoKey))

@@ -59,7 +59,7 @@ func TestCommonPort(t *testing.T) {
 	if err := p.release(); err != nil {
 		t.Fatal(err)
 	}
-	got := commonAddresses(2, p)
+	got := commonAddresses(Config{Proxies: 2}, p)
 	if got[0] == "" {
 		t.Skip("the loopback interface has no other addresses here")
 	}

@@ -77,7 +77,7 @@ func (c *Cluster) launch(spec processSpec) (*process, error) {
 	}
 	p.command.Stdout, p.command.Stderr = log.File, log.File
 	printed := &lineWriter{file: log, onLine: func(line []byte) { c.show(p, line) }}
-	if c.config.Verbose || spec.service != "" && c.config.Service.SQLite != "" {
+	if c.config.Verbose || spec.role == roleNode && c.config.Service.hasWarnings() {
 		p.command.Stdout, p.command.Stderr = printed, printed
 	}
 	p.command.Env = append(withoutPrefix(os.Environ(), "STEAD_"), spec.env...)

@@ -51,7 +51,7 @@ func (c *Cluster) awaitReady(ctx context.Context) error {
 		missing func(context.Context) string
 	}{
 		{"control plane ready", true, r.controlNotReady},
-		{"services ready", c.config.Service.exists() && c.config.Nodes > 0, r.serviceNotReady},
+		{"services ready", c.config.Service.exists() && c.config.Service.PerKey == nil && c.config.Nodes > 0, r.serviceNotReady},
 		{"nodes registered", c.config.Nodes > 0, r.nodeNotReady},
 		{"slots assigned", c.config.Nodes > 0, r.slotsNotReady},
 		{"proxies ready", c.config.Proxies > 0, r.proxyNotReady},

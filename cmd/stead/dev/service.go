@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,6 +31,9 @@ type Service struct {
 	Command []string
 	// HealthPath is the path of the health check. If it is empty, the service is healthy if it accepts connections.
 	HealthPath string
+	// PerKey are the flags of sidecars that run Command for each key, and replace its placeholders themselves, except {id}. Nil: they run
+	// it once.
+	PerKey []string
 	// SQLite is the pattern of the service's databases. A relative one is below {data}.
 	SQLite string
 	// Local are patterns of files that need not be replicated. A relative one is below the directory in which SQLite begins.
@@ -46,12 +50,15 @@ type Service struct {
 	Hooks bool
 }
 
+// hasWarnings reports whether its sidecars warn of files and programs.
+func (s Service) hasWarnings() bool { return s.SQLite != "" || s.PerKey != nil }
+
 func (s Service) exists() bool { return len(s.Command) > 0 }
 
 // State returns the kind of state that the cluster of this service needs.
 func (s Service) State() api.State {
 	switch {
-	case s.SQLite != "" || s.MemoryState:
+	case s.SQLite != "" || s.MemoryState || s.PerKey != nil:
 		return api.StateManaged
 	case s.Hooks:
 		return api.StateHooks
@@ -65,6 +72,8 @@ func (s Service) validate(state api.State, nodes int) error {
 	switch {
 	case s.Command[0] == "":
 		return errors.New("the command of the service has no name")
+	case s.PerKey != nil && (s.SQLite != "" || s.MemoryState || s.Hooks):
+		return errors.New("--per-key replicates the whole directory of each key: leave out --sqlite, --memory-state and --hooks")
 	case s.Hooks && s.State() != api.StateHooks:
 		return errors.New("hooks: the state of a service is either replicated or moved by hooks")
 	case state != s.State() && state == api.StateManaged:
@@ -87,13 +96,19 @@ func (s Service) validate(state api.State, nodes int) error {
 
 // expand replaces the placeholders in a word for one node.
 func (s Service) expand(word string, node processSpec) string {
+	if s.PerKey != nil {
+		return strings.ReplaceAll(word, "{id}", node.id)
+	}
 	return strings.NewReplacer("{port}", node.port(), "{data}", node.data, "{id}", node.id).Replace(word)
 }
 
 // arguments returns the command line of a node's sidecar. common are the flags of all kinds of nodes.
 func (s Service) arguments(node processSpec, common []string) []string {
 	args := append([]string{"sidecar"}, common...)
-	args = append(args, "--upstream", node.service, "--health="+s.HealthPath, "--command-stop-timeout", serviceStopTimeout.String())
+	if args = append(args, s.PerKey...); s.PerKey == nil {
+		args = append(args, "--upstream", node.service)
+	}
+	args = append(args, "--health="+s.HealthPath, "--command-stop-timeout", serviceStopTimeout.String())
 	if s.SQLite != "" {
 		pattern := s.expand(s.SQLite, node)
 		if !filepath.IsAbs(pattern) {
@@ -156,7 +171,7 @@ func (s Service) prepareNode(node processSpec) error {
 
 // portHint says how the service learns its port if the command does not tell it.
 func (s Service) portHint() string {
-	if !s.exists() || s.mentions("{port}") {
+	if !s.exists() || s.mentions("{port}") || s.PerKey != nil {
 		return ""
 	}
 	return "\nthe command has no {port}, so the service must listen on the port in the variable PORT"
@@ -164,6 +179,10 @@ func (s Service) portHint() string {
 
 // dataHint does the same for the directory, if Stead needs to know it.
 func (s Service) dataHint() string {
+	if s.PerKey != nil && !s.mentions("{data}") {
+		return "the command has no {data}: only what the program stores in the directory in the variables DATA and HOME is replicated; " +
+			"to run it there, use -- sh -c 'cd {data} && exec COMMAND'"
+	}
 	if !s.exists() || s.mentions("{data}") || s.SQLite == "" {
 		return ""
 	}
@@ -172,5 +191,5 @@ func (s Service) dataHint() string {
 }
 
 func (s Service) mentions(placeholder string) bool {
-	return strings.Contains(strings.Join(s.Command, " "), placeholder)
+	return strings.Contains(strings.Join(slices.Concat(s.Command, s.PerKey), " "), placeholder)
 }

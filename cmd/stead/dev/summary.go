@@ -5,6 +5,8 @@ type Summary struct {
 	Control []Member `json:"control"`
 	Proxies []Proxy  `json:"proxies"`
 	Nodes   []Node   `json:"nodes"`
+	// IsPerKey says that each key gets a program of its own, so that nodes have no Service.
+	IsPerKey bool `json:"per_key,omitempty"`
 }
 
 // Member is a control-plane member of a summary.
@@ -41,7 +43,7 @@ type ServiceProcess struct {
 
 // Summary returns the processes of the cluster.
 func (c *Cluster) Summary() Summary {
-	summary := Summary{Control: []Member{}, Proxies: []Proxy{}, Nodes: []Node{}}
+	summary := Summary{Control: []Member{}, Proxies: []Proxy{}, Nodes: []Node{}, IsPerKey: c.config.Service.PerKey != nil}
 	for _, p := range c.processes {
 		switch s := p.spec; s.role {
 		case roleControl:

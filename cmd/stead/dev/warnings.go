@@ -31,7 +31,7 @@ func describeWarning(line []byte) string {
 	if path := fields["path"]; path != "" {
 		text += ": " + path
 	}
-	for _, part := range [][2]string{{"reason", "why"}, {"kept_at", "kept at"}, {"remedy", "what to do"}} {
+	for _, part := range [][2]string{{"key", "key"}, {"reason", "why"}, {"output", "its last output"}, {"kept_at", "kept at"}, {"remedy", "what to do"}} {
 		if value := fields[part[0]]; value != "" {
 			text += "\n  " + part[1] + ": " + value
 		}

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/cmd/stead/slotclient"
+	"github.com/stead-io/stead/nodesvc/sidecar"
+)
+
+const keysCreateLong = `Create keys in a cluster whose nodes run "stead sidecar --per-key". Each begins with the files of the sidecars' --template, or
+with none. Its program starts at its first request. A key that exists stays as it is, and the exit code is 1.`
+
+const keysDeleteLong = `Delete keys of a cluster whose nodes run "stead sidecar --per-key": stop their programs, and delete their files and alarms on
+all replicas. Only a backup brings them back.`
+
+const keysRestartLong = `Stop the programs of keys, in a cluster whose nodes run "stead sidecar --per-key". The next request of each starts it again,
+also if it had crashed. With --all, it does so for all keys that are awake, one after another: that brings a new version of the
+program to them. Requests wait meanwhile, and do not fail.`
+
+const keysExecLong = `Run a command in the directory of a key, on the node that serves it, and replicate what it writes. The key's program is stopped
+meanwhile, and its requests wait. The sidecars need --per-key and --allow-exec.
+
+The command can have {data} and {key}, and has the program's variables and confinement. It gets this command's input, up to
+16 MiB, unless that is a terminal. Its exit code is this command's, once its writes are replicated. If it is killed, for
+example by Ctrl-C, they are undone.`
+
+// keyChangeCommands returns the commands for keys that have programs of their own.
+func keyChangeCommands(o *clientFlags) []*cobra.Command {
+	var yes, all bool
+	create := &cobra.Command{Use: "create KEY...", Short: "Create keys that get a program each", Long: keysCreateLong, Args: cobra.MinimumNArgs(1)}
+	create.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
+		return s.changeKeys(keys, http.MethodPut, sidecar.KeyPath, args)
+	})
+	remove := &cobra.Command{Use: "delete KEY...", Short: "Delete such keys, with their files", Long: keysDeleteLong, Args: cobra.MinimumNArgs(1)}
+	remove.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	remove.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
+		if err := confirm(s.command, fmt.Sprintf("Delete all files of %s?", plural(len(args), "key")), yes); err != nil {
+			return err
+		}
+		return s.changeKeys(keys, http.MethodDelete, sidecar.KeyPath, args)
+	})
+	restart := &cobra.Command{Use: "restart {KEY... | --all}", Short: "Restart the programs of such keys", Long: keysRestartLong}
+	restart.Flags().BoolVar(&all, "all", false, "restart all programs that run")
+	restart.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) (err error) {
+		if s.record.isOptional = true; all != (len(args) == 0) {
+			return usage("give either keys or --all")
+		}
+		if all {
+			if args, err = keys.Awake(s.command.Context()); err != nil {
+				return err
+			}
+		}
+		return s.changeKeys(keys, http.MethodPost, sidecar.KeyRestartPath, args)
+	})
+	exec := &cobra.Command{
+		Use: "exec KEY -- COMMAND...", Short: "Run a command in the directory of such a key", Long: keysExecLong, RunE: o.withKeys(execInKey),
+		Example: "  stead keys exec acme -- pocketbase superuser upsert ann@example.com \"$PASSWORD\" --dir {data}",
+	}
+	return []*cobra.Command{create, remove, restart, exec}
+}
+
+// withKeys returns the function of a command that sends requests about keys to their nodes.
+func (o *clientFlags) withKeys(run func(*clientCommand, keyclient.Client, []string) error) func(*cobra.Command, []string) error {
+	return o.run(func(s *clientCommand, args []string) error {
+		config, closeResolver, err := o.nodesConfig(s)
+		if err != nil {
+			return err
+		}
+		defer closeResolver()
+		view, err := s.Ring(s.command.Context())
+		if err != nil {
+			return err
+		}
+		nodes := slotclient.New(config, view)
+		defer nodes.Close()
+		return run(s, keyclient.Client{Nodes: nodes}, args)
+	})
+}
+
+func checkKeys(keys ...string) error {
+	if slices.ContainsFunc(keys, func(key string) bool { return key == "" || len(key) > api.KeyLengthMax }) {
+		return usage("a key has 1 to %d bytes", api.KeyLengthMax)
+	}
+	return nil
+}
+
+// changeKeys makes a change of each key, and prints what has become of those for which it succeeds.
+func (s *clientCommand) changeKeys(client keyclient.Client, method, path string, keys []string) error {
+	if err := checkKeys(keys...); err != nil {
+		return err
+	}
+	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	changes, failures := []api.KeyChange{}, []error{}
+	for i := 0; i < len(keys) && ctx.Err() == nil; i++ {
+		if len(keys) > 1 && !s.json {
+			line.draw(i, len(keys), fmt.Sprintf("%d of %s", i, plural(len(keys), "key")))
+		}
+		if change, err := client.Change(ctx, method, path, []byte(keys[i])); err != nil {
+			failures = append(failures, fmt.Errorf("key %q: %w", keys[i], err))
+		} else {
+			changes = append(changes, change)
+		}
+	}
+	line.end()
+	s.record.result = fmt.Sprintf("changed %s", plural(len(changes), "key"))
+	err := s.print(map[string]any{"keys": changes}, func(t *table) {
+		for _, change := range changes {
+			t.add(change.Result, printableKey(change.Key))
+		}
+	})
+	return errors.Join(append(failures, err, context.Cause(ctx))...)
+}
+
+func execInKey(s *clientCommand, keys keyclient.Client, args []string) error {
+	if s.command.ArgsLenAtDash() != 1 || len(args) < 2 {
+		return usage("give a KEY, then --, then the command")
+	}
+	if err := checkKeys(args[0]); err != nil {
+		return err
+	}
+	request := api.Exec{Command: args[1:]}
+	s.record.cause = fmt.Sprintf("keys exec %s -- %s", args[0], args[1]) // the arguments may be passwords
+	if input := s.command.InOrStdin(); !isDevice(input) {
+		var err error
+		if request.Stdin, err = io.ReadAll(io.LimitReader(input, api.ExecStdinMax+1)); err != nil {
+			return fmt.Errorf("cannot read the input: %w", err)
+		}
+		if len(request.Stdin) > api.ExecStdinMax {
+			return usage("the input has more than %s", formatSize(api.ExecStdinMax))
+		}
+	}
+	status, err := keys.Exec(s.command.Context(), []byte(args[0]), request, s.command.OutOrStdout(), s.command.ErrOrStderr())
+	if err == nil && status != 0 {
+		s.record.result = fmt.Sprint("exit code ", status)
+		return resultCode(status)
+	}
+	return err
+}

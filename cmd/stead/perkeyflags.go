@@ -1,0 +1,87 @@
+package main
+
+import (
+	"os"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/nodesvc/sidecar"
+)
+
+// perKeyFlags are the flags of `stead sidecar` and `stead dev` for a program that runs once for each key.
+type perKeyFlags struct {
+	isOn      bool
+	settings  sidecar.PerKey
+	memoryMax string
+	own       *pflag.FlagSet // all but --per-key itself
+}
+
+func (f *perKeyFlags) add(flags *pflag.FlagSet) {
+	f.settings, f.own = sidecar.NewPerKey(), pflag.NewFlagSet("", pflag.ContinueOnError)
+	s, own := &f.settings, f.own
+	flags.BoolVar(&f.isOn, "per-key", false, "run the command once for each key, with a directory of its own that is replicated; it can have {port} or {socket}, {data} and {key}")
+	own.StringArrayVar(&s.Env, "env", nil, "with --per-key, a `variable` of the program: NAME=VALUE with the same placeholders, or the NAME of one to pass on; can be repeated")
+	own.StringArrayVar(&s.Exclude, "exclude", nil, "with --per-key, a `pattern` of files that are not replicated, such as 'cache/'; can be repeated")
+	own.StringArrayVar(&s.AppendOnly, "append-only", nil, "with --per-key, a `pattern` of files that only grow, such as '*.log': only their ends are read; can be repeated")
+	own.StringVar(&s.Template, "template", "", "with --per-key, a `directory` with which each new key begins, with any secrets in it")
+	own.BoolVar(&s.CreateOnRequest, "create-on-request", false, "with --per-key, a request for an unknown key creates it, instead of getting 404")
+	own.BoolVar(&s.AllowExec, "allow-exec", false, "with --per-key, let operators run commands in the directories of keys: stead keys exec")
+	own.DurationVar(&s.Idle, "idle", s.Idle, "with --per-key, time without requests after which a program is stopped")
+	own.IntVar(&s.AwakeMax, "awake-max", s.AwakeMax, "with --per-key, number of programs that run at once; the one that was idle longest makes room")
+	own.StringVar(&f.memoryMax, "memory-max", "", "with --per-key, `size` of the memory of all programs above which idle ones are stopped, such as 8GiB; by default there is no limit")
+	own.DurationVar(&s.StartTimeout, "start-timeout", s.StartTimeout, "with --per-key, time limit for a program to become ready")
+	own.BoolVar(&s.Confine, "confine", false, "with --per-key, keep each program from the files, ports and processes of others; needs Linux 6.12")
+	own.StringArrayVar(&s.Shared, "shared", nil, "with --confine, a `path` that programs may read besides /usr, /etc and /opt, such as that of their code; can be repeated")
+	own.IntSliceVar(&s.AllowPorts, "allow-port", nil, "with --confine, TCP `ports` to which programs may connect, such as 443")
+	flags.AddFlagSet(own)
+}
+
+// read returns the settings, or nil without --per-key.
+func (f *perKeyFlags) read() (_ *sidecar.PerKey, err error) {
+	if !f.isOn {
+		f.own.VisitAll(func(flag *pflag.Flag) {
+			if sourceOf(flag) == sourceFlag && err == nil { // a variable such as STEAD_ENV may be meant for something else
+				err = usage("--%s needs --per-key", flag.Name)
+			}
+		})
+		return nil, err
+	}
+	settings := f.settings
+	settings.Env = nil
+	for _, variable := range f.settings.Env {
+		if !strings.Contains(variable, "=") {
+			value, isSet := os.LookupEnv(variable)
+			if !isSet {
+				return nil, usage("--env %s: there is no such variable to pass on; give NAME=VALUE", variable)
+			}
+			variable += "=" + value
+		}
+		settings.Env = append(settings.Env, variable)
+	}
+	if f.memoryMax != "" {
+		if settings.MemoryMax, err = humanize.ParseBytes(f.memoryMax); err != nil {
+			return nil, usage("--memory-max %s is no size such as 8GiB", f.memoryMax)
+		}
+	}
+	if err := settings.Validate(); err != nil {
+		return nil, usageError{err}
+	}
+	return &settings, nil
+}
+
+// arguments returns the flags that were set, for the command line of a sidecar.
+func (f *perKeyFlags) arguments() []string {
+	args := []string{"--per-key"}
+	f.own.VisitAll(func(flag *pflag.Flag) {
+		values := []string{flag.Value.String()}
+		if list, isList := flag.Value.(pflag.SliceValue); isList {
+			values = list.GetSlice()
+		}
+		for i := 0; flag.Changed && i < len(values); i++ {
+			args = append(args, "--"+flag.Name+"="+values[i])
+		}
+	})
+	return args
+}
