@@ -20,7 +20,7 @@ import (
 // notRun lists the shell blocks of the docs that are not run, by page and in order. Each has a line <!-- not run:
 // REASON --> before it. The list makes sure that a block is not marked by accident.
 var notRun = map[string][]string{
-	"README.md": {"it is how this is run", "TestReadmeService runs it", "TestReadmeService runs it"},
+	"README.md": {"it is how this is run", "needs PocketBase", "needs PocketBase"},
 	"docs/api/alarms.md": {"needs a cluster of state managed", "needs a cluster of state managed", "needs a service behind a sidecar",
 		"does not end; TestReservations runs it", "TestReservations runs it"},
 	"docs/api/events.md":                   {"does not end", "needs a webhook"},
@@ -41,7 +41,8 @@ var notRun = map[string][]string{
 	"docs/operating/security.md":           {"needs a cluster with TLS", "needs tokens"},
 	"docs/operating/suspended-keys.md":     {"needs a suspended key"},
 	"docs/operating/upgrades.md":           {"TestUpgrade runs it"},
-	"docs/sqlite.md":                       {"needs a cluster; the next example is run", "TestDevSQLite runs it", "needs root", "needs a service behind a sidecar"},
+	"docs/per-key.md":                      {"needs PocketBase", "needs a cluster with --per-key", "needs a cluster with --per-key"},
+	"docs/sqlite.md":                       {"needs a cluster; the next example is run", "TestDevSQLite runs it", "TestNotesExample runs it", "TestNotesExample runs it", "needs root", "needs a service behind a sidecar"},
 	"docs/testing.md":                      {"it takes ten minutes"},
 	"docs/services.md":                     {"starts a cluster of another kind; TestHooksMove runs one", "needs a cluster of state none", "needs a cluster of state none"},
 }

@@ -153,7 +153,7 @@ func agree(t *testing.T, text, pattern string, err error) {
 func TestEveryMessageIsDescribed(t *testing.T) {
 	doc := generate(t)
 	notMessages := []string{"KeyRule", "CodeInfo", "SnapshotInfo", "SnapshotSchedule", "Alarms", // of nodes, not of the control plane
-		"SlotCheck", "ReplicaDigest", "FilesCheck", // the same
+		"SlotCheck", "ReplicaDigest", "FilesCheck", "KeyList", "KeyChange", "Exec", "ExecEvent", // the same
 		"LatencyCount", "TrafficRates", "AlarmCounts"} // parts of others
 	for name, fields := range readSource(t, "../../api").fields {
 		if ast.IsExported(name) && len(fields) > 0 && doc.Components.Schemas[schemaName(name)] == nil && !slices.Contains(notMessages, name) {

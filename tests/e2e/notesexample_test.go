@@ -13,19 +13,19 @@ import (
 	"time"
 )
 
-// TestReadmeService runs the service of the README with the command there. Its notes survive kill -9 of the service's process.
-func TestReadmeService(t *testing.T) {
+// TestNotesExample runs the service of docs/sqlite.md with the command there. Its notes survive kill -9 of the service's process.
+func TestNotesExample(t *testing.T) {
 	t.Parallel()
-	readme, err := os.ReadFile("../../README.md")
+	page, err := os.ReadFile("../../docs/sqlite.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, program, found := strings.Cut(string(readme), "```python\n# notes.py\n")
-	program, _, _ = strings.Cut(program, "```")
-	_, command, foundCommand := strings.Cut(string(readme), "bin/stead dev ")
+	_, example, found := strings.Cut(string(page), "```python\n# notes.py\n")
+	program, rest, _ := strings.Cut(example, "```")
+	_, command, foundCommand := strings.Cut(rest, "\nstead dev ")
 	command, _, _ = strings.Cut(command, "\n")
 	if !found || !foundCommand {
-		t.Fatal("the README does not have the program and the command")
+		t.Fatal("the page does not have the program and the command")
 	}
 	file := filepath.Join(t.TempDir(), "notes.py")
 	if err := os.WriteFile(file, []byte(program), 0o600); err != nil {
