@@ -66,8 +66,9 @@ type cut struct {
 	next     map[string]*version // what the cut has found
 	claims   map[keystate.FileID]string
 	lastID   keystate.FileID
-	attempts map[string]int
-	anchor   string // the database that is read last, see pass
+	attempts map[string]int // that have failed
+	anchor   string         // the database that is to be read last, see pass
+	readLast string         // the path that was read last, if it is a database and that has succeeded
 
 	// Of the present pass.
 	isChanged, isWaiting bool
@@ -90,11 +91,7 @@ type version struct {
 // that may have had an effect, or one that wraps ErrOutdated or a Refusal, the caller stops the program, and places the directory again.
 // After other errors, the next cut has these changes, too.
 func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
-	c := &cut{
-		Cut: how, Directory: d, taken: make(map[string]mark), next: make(map[string]*version), claims: make(map[keystate.FileID]string),
-		lastID: d.index.lastID, attempts: make(map[string]int),
-	}
-	c.commit = d.host.config.Store.NewCommit(d.slot, d.key, c.stage)
+	c := d.newCut(how)
 	d.host.watches.Drain()
 	wasUnanswered := d.swapUnanswered(false)
 	if how.Program == nil {
@@ -120,13 +117,26 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 	return isChanged, err
 }
 
+func (d *Directory) newCut(how Cut) *cut {
+	c := &cut{
+		Cut: how, Directory: d, taken: make(map[string]mark), next: make(map[string]*version), claims: make(map[keystate.FileID]string),
+		lastID: d.index.lastID, attempts: make(map[string]int),
+	}
+	c.commit = d.host.config.Store.NewCommit(d.slot, d.key, c.stage)
+	return c
+}
+
 // capture reads what has changed, until a pass finds that nothing more has.
 func (c *cut) capture() error {
 	isFrozen := false
 	freeze := func(is bool) {
 		if is != isFrozen && c.Program != nil {
 			isFrozen = is
-			c.Program.Signal(map[bool]syscall.Signal{true: syscall.SIGSTOP, false: syscall.SIGCONT}[is])
+			if is {
+				c.Program.Signal(syscall.SIGSTOP)
+			} else {
+				c.Program.Signal(syscall.SIGCONT)
+			}
 		}
 	}
 	defer freeze(false)
@@ -180,7 +190,7 @@ func (c *cut) pass(isFirst bool) error {
 			marks[db.name] |= markPolled
 		}
 	}
-	anchor, postponed := c.anchor, mark(0)
+	anchor, wasReadLast, postponed := c.anchor, c.anchor == c.readLast, mark(0)
 	if marks[anchor]&markChanged == 0 && c.databaseAt(anchor) != nil {
 		postponed = marks[anchor]
 		delete(marks, anchor)
@@ -188,7 +198,7 @@ func (c *cut) pass(isFirst bool) error {
 	if err := c.read(marks); err != nil || postponed == 0 {
 		return err
 	}
-	if !isFirst && !c.isChanged && !c.isWaiting && c.attempts[anchor] == 0 {
+	if wasReadLast && !c.isChanged && !c.isWaiting {
 		c.addMark(anchor, postponed)
 		return nil
 	}
@@ -263,7 +273,7 @@ func (c *cut) draft() (*draft, error) {
 	if count > max(FilesMax, len(c.index.entries)) {
 		return nil, &Refusal{".", fmt.Errorf("it has more than %d files", FilesMax), "keep fewer, or leave some out with --exclude"}
 	}
-	return draft, nil
+	return draft, draft.check()
 }
 
 func (c *cut) send(draft *draft) error {

@@ -37,6 +37,16 @@ type databaseVersion struct {
 
 func (db *database) isWriting() bool { return db.file.IsWriting() }
 
+// splitBeside returns the database beside which SQLite would keep a file, and the file's suffix. If there can be none, as for a file
+// that is named "-wal", it returns the path itself.
+func splitBeside(name string) (base, suffix string) {
+	base, suffix = dbfile.Split(name)
+	if _, last := path.Split(base); last == "" || last == "." || last == ".." {
+		return name, ""
+	}
+	return base, suffix
+}
+
 // databaseStamp returns the stamp of a database with its log. It has no time of the last change, unlike that of a plain file.
 func databaseStamp(full string) stamp {
 	s, _ := dbfile.StampOf(full) // a stamp of zeros fits no file
@@ -209,6 +219,7 @@ func (s *survey) readDatabase(name string, found sighting) (isDatabase bool, err
 		s.anchor = name // it is the busy one
 	}
 	delete(s.attempts, name)
+	s.readLast = name
 	s.set(v, before, found.mark)
 	return true, nil
 }
@@ -220,7 +231,9 @@ func (s *survey) newDatabaseVersion(db *database, info fs.FileInfo, changes *dbf
 		db.file.Forget()
 		return nil, dbfile.ErrChanged
 	}
-	if changes != nil {
+	if changes == nil {
+		s.commit.Unset(v.id) // an earlier pass may have found changes that a later transaction has reversed
+	} else {
 		v.size = dbfile.SizeOf(changes)
 		if err := errors.Join(s.setContent(v, base, changes), changes.Check()); err != nil {
 			return nil, err
@@ -245,7 +258,6 @@ func (s *survey) judge(db *database, found sighting, err error) (isDatabase bool
 	case s.failed != nil:
 		return true, err
 	case errors.Is(err, dbfile.ErrBusy) || errors.Is(err, dbfile.ErrChanged) || isDamaged && isRecent: // it may be in the middle of a copy
-		s.attempts[db.name] = 1
 		s.wait(db.name, found.mark&^(markNamed|markLost))
 		return true, nil
 	case isDamaged && s.index.entries[db.name].kind == kindDatabase && stored.inode == stampOf(found.info).inode:

@@ -82,9 +82,13 @@ func readEntry(raw []byte) (entry, error) {
 		path: string(name), kind: kind(rest[0]), mode: fs.FileMode(binary.BigEndian.Uint16(rest[1:])).Perm(), modified: int64(number(0)),
 		size: int64(number(1)), id: keystate.FileID(number(2)), tag: number(3), links: number(4), target: string(rest[entryNumbersSize:]),
 	}
-	isPath := filepath.IsLocal(e.path) && e.path == path.Clean(e.path) && e.path != "."
-	if !isPath || e.kind == kindNone || e.kind > kindLink || e.size < 0 || e.kind.hasContent() != (e.id != keystate.Index) {
+	if !isPath(e.path) || e.kind == kindNone || e.kind > kindLink || e.size < 0 || e.kind.hasContent() != (e.id != keystate.Index) {
 		return entry{}, errIndex
 	}
 	return e, nil
+}
+
+// isPath reports whether an entry can have a path.
+func isPath(name string) bool {
+	return filepath.IsLocal(name) && name == path.Clean(name) && name != "."
 }

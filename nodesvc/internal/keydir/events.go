@@ -93,13 +93,15 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 	name, m := path.Join(dir, entry), marksOfOps[op]
 	if op == dirwatch.Overflow {
 		name = "."
-	} else if d.host.config.Exclude.have(name) {
+	}
+	base, suffix := splitBeside(name)
+	if excluded := d.host.config.Exclude; excluded.have(name) && excluded.have(base) { // a log has commits of its database
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	isChange := m&markChanged != 0
-	if base, suffix := dbfile.Split(name); d.databases[base] != nil {
+	if d.databases[base] != nil {
 		if m, isChange = d.noteDatabase(d.databases[base], suffix, op); m == 0 {
 			return
 		}

@@ -3,6 +3,7 @@ package keydir
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
@@ -135,6 +136,29 @@ func (d *draft) set(e entry) {
 	}
 	d.pages[d.roomAt], d.entries[e.path] = slices.Concat(d.page(d.roomAt), raw), listed{e, d.roomAt}
 	d.count = max(d.count, d.roomAt+1)
+}
+
+// check returns an error if readIndex would, after this change. No node could serve the key then.
+func (d *draft) check() error {
+	kindAt := func(name string) kind {
+		if e, isChanged := d.entries[name]; isChanged {
+			return e.kind
+		}
+		return d.base.entries[name].kind
+	}
+	names, losesDirectory := slices.Collect(maps.Keys(d.entries)), false
+	for name, e := range d.entries {
+		losesDirectory = losesDirectory || e.kind != kindDirectory && d.base.entries[name].kind == kindDirectory
+	}
+	if losesDirectory {
+		names = slices.AppendSeq(names, maps.Keys(d.base.entries))
+	}
+	for _, name := range names {
+		if parent := path.Dir(name); kindAt(name) != kindNone && (!isPath(name) || parent != "." && kindAt(parent) != kindDirectory) {
+			return fmt.Errorf("cannot replicate %s: %w", name, errIndex)
+		}
+	}
+	return nil
 }
 
 // findEntry returns which bytes of a page are the entry of a path. The page has it.

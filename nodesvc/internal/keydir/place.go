@@ -151,7 +151,7 @@ func (p *placement) run() error {
 func (p *placement) removeExcluded() {
 	if p.isChanged || p.before["."].tag != p.stored.index.tag {
 		for _, name := range p.excluded {
-			_ = dirtar.RemoveAll(filepath.Join(p.data, name)) // it may have gone with its directory
+			_ = dirtar.RemoveAll(filepath.Join(p.data, name)) // the program can use what is left
 		}
 	}
 }
@@ -194,10 +194,13 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 	case info.Mode().IsRegular():
 		return p.examineFile(name, info, wanted)
 	case info.IsDir():
+		outside := len(p.excluded)
 		if err := p.examineDirectory(name, info); err != nil {
 			return err
 		}
-		isRight = wanted.kind == kindDirectory
+		if isRight = wanted.kind == kindDirectory; !isRight {
+			p.excluded = p.excluded[:outside] // they go with it, and a link in its place would lead to other files
+		}
 	case wanted.kind == kindLink:
 		target, _ := os.Readlink(full)
 		isRight = target == p.targetOf(wanted)

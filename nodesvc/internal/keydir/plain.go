@@ -66,7 +66,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 	if isHalf, err := s.isHalfWritten(file, v, m); isHalf || err != nil {
 		return err
 	}
-	if earlier != nil && earlier.kind == kindPlain && earlier.id == v.id && earlier.size == v.size && slices.Equal(earlier.hashes, v.hashes) {
+	if earlier != nil && v.repeats(earlier) {
 		v.tag = earlier.tag
 	} else if err := s.setContent(v, base, changes); err != nil {
 		return err
@@ -79,6 +79,13 @@ func (s *survey) readPlain(name string, found sighting) error {
 	}
 	s.set(v, before, m)
 	return nil
+}
+
+// repeats reports whether the commit has the pages of a plain file from an earlier pass. It does not if another file has taken the path,
+// even one with the same bytes: see claim.
+func (v *version) repeats(earlier *version) bool {
+	isSameFile := earlier.kind == kindPlain && earlier.id == v.id && earlier.stamp.inode == v.stamp.inode
+	return isSameFile && earlier.size == v.size && slices.Equal(earlier.hashes, v.hashes)
 }
 
 // isHalfWritten reports whether the cut has to wait for a file that it has just compared: the file lacks some of its former bytes, and
@@ -100,7 +107,7 @@ func (s *survey) isHalfWritten(file *os.File, v *version, m mark) (bool, error) 
 	w.isLasting = w.isLasting || s.IsFirst || s.Program == nil || v.isOverwritten && time.Since(w.since) > patience
 	switch {
 	case v.isOverwritten && !w.isLasting:
-		s.wait(v.path, m)
+		s.wait(v.path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
 		return true, nil
 	case v.isOverwritten && v.size > openMax:
 		return false, &Refusal{v.path, fmt.Errorf("it has more than %d MiB, stays open, and is overwritten in place", openMax>>20),
@@ -121,7 +128,7 @@ type plainChanges struct {
 // comparePlain reads a file, and sets the hashes of its version.
 func (s *survey) comparePlain(file *os.File, v *version, base entry) (*plainChanges, error) {
 	c := &plainChanges{file: file, version: v, seed: s.host.seed, numbers: []uint32{}}
-	isAppendOnly := base.kind == kindPlain && v.size >= base.size && s.stamps.files[base.path].inode == v.stamp.inode && s.host.config.AppendOnly.have(v.path)
+	isAppendOnly := s.host.config.AppendOnly.have(v.path) && s.continues(v, base)
 	var stored []uint64
 	var err error
 	if isAppendOnly && s.Program != nil {
@@ -153,6 +160,13 @@ func (s *survey) comparePlain(file *os.File, v *version, base entry) (*plainChan
 		})
 	}
 	return c, nil
+}
+
+// continues reports whether a file is the one that the store has at its path, and has not shrunk. The inode alone does not tell: a new
+// file often gets that of one that was just removed.
+func (c *cut) continues(v *version, base entry) bool {
+	isSameFile := base.path == v.path && c.stamps.files[v.path].inode == v.stamp.inode && c.taken[v.path]&markNamed == 0
+	return isSameFile && base.kind == kindPlain && v.size >= base.size
 }
 
 // readAt fills a buffer, with zeros if the file has shrunk. An event follows then.

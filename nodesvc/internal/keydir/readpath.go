@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/keystate"
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // patience is how long a cut waits for a file that is half written.
@@ -19,7 +18,7 @@ const patience = time.Second
 
 // readPath adds to the cut what is at a path.
 func (s *survey) readPath(name string, found sighting) error {
-	base, suffix := dbfile.Split(name)
+	base, suffix := splitBeside(name)
 	isBeside := suffix != "" && s.databaseAt(base) != nil && found.info != nil && found.info.Mode().IsRegular()
 	v := &version{entry: entry{path: name}}
 	switch {
@@ -30,6 +29,8 @@ func (s *survey) readPath(name string, found sighting) error {
 		return &Refusal{name, fmt.Errorf("its path has more than %d bytes", PathMax), remedyExclude}
 	case found.info.Mode().IsRegular():
 		return s.readFile(name, found)
+	case found.info.IsDir() && found.info.Mode()&0o500 != 0o500:
+		return &Refusal{name, errors.New("it is a directory that its owner cannot read or enter"), remedyExclude}
 	case found.info.IsDir():
 		v.kind, v.mode, v.modified = kindDirectory, found.info.Mode().Perm(), found.info.ModTime().UnixNano()
 	case found.info.Mode()&fs.ModeSymlink != 0:

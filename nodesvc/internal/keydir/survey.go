@@ -10,8 +10,6 @@ import (
 	"path"
 	"slices"
 	"syscall"
-
-	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // sighting is what a pass has found at a path, before it reads any content.
@@ -39,7 +37,7 @@ func (c *cut) read(marks map[string]mark) error {
 		cut: c, seen: make(map[string]sighting), listed: make(map[string]bool),
 		inodes: make(map[uint64]int), former: make(map[uint64]string), links: make(map[uint64]uint64),
 	}
-	for _, name := range slices.Sorted(maps.Keys(marks)) { // each directory before what is in it
+	for _, name := range parentsFirst(marks) {
 		if err := s.see(name, marks[name]); err != nil {
 			return err
 		}
@@ -53,11 +51,21 @@ func (c *cut) read(marks map[string]mark) error {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.seen)) { // and each database before its log
+		c.readLast = ""
 		if err := s.retried(name, s.seen[name].mark, s.readPath(name, s.seen[name])); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// parentsFirst returns the marked paths, each directory before what is in it.
+func parentsFirst(marks map[string]mark) []string {
+	names := slices.Sorted(maps.Keys(marks))
+	if i := slices.Index(names, "."); i > 0 { // "-" and others sort before it
+		names = slices.Insert(slices.Delete(names, i, i+1), 0, ".")
+	}
+	return names
 }
 
 // retried returns the error of reading a path, unless the next pass is to try again.
@@ -96,11 +104,12 @@ func (c *cut) entryAt(name string) entry {
 	return c.index.entries[name].entry
 }
 
+// isDirectory is false below a directory that has gone, although a symbolic link in its place may lead to the same names.
 func (s *survey) isDirectory(name string) bool {
 	if found, isSeen := s.seen[name]; isSeen {
 		return found.info != nil && found.info.IsDir()
 	}
-	return s.kindAt(name) == kindDirectory
+	return name == "." || s.kindAt(name) == kindDirectory && s.isDirectory(path.Dir(name))
 }
 
 func (s *survey) see(name string, m mark) error {
@@ -157,7 +166,7 @@ func (s *survey) list(name string, m mark, wasDirectory bool) error {
 		if err := s.see(child, inherited); err != nil {
 			return err
 		}
-		if base, suffix := dbfile.Split(child); suffix != "" && s.seen[base].info != nil {
+		if base, suffix := splitBeside(child); suffix != "" && s.seen[base].info != nil {
 			s.seen[base] = sighting{s.seen[base].info, s.seen[base].mark | markJournaled}
 		}
 	}
