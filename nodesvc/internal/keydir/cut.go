@@ -3,7 +3,6 @@ package keydir
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"syscall"
 	"time"
@@ -208,7 +207,14 @@ func (c *cut) pass(isFirst bool) error {
 // stage sends records that have no effect without the last one.
 func (c *cut) stage(record []byte) error {
 	c.staged, c.size = append(c.staged, record), c.size+len(record)
-	if c.size >= stagedMax {
+	if c.size < stagedMax {
+		return c.failed
+	}
+	return c.sendStaged()
+}
+
+func (c *cut) sendStaged() error {
+	if len(c.staged) > 0 {
 		c.failed = c.Replicate(c.staged)
 		c.staged, c.size = nil, 0
 	}
@@ -263,12 +269,8 @@ func (c *cut) draft() (*draft, error) {
 			}
 		}
 	}
-	for id := c.index.lastID + 1; id <= c.lastID; id++ { // of files that came and went: some of their pages may be staged
-		if _, isClaimed := c.claims[id]; !isClaimed {
-			if _, err := c.commit.Set(id, nil); err != nil {
-				return nil, err
-			}
-		}
+	if err := c.deleteTransient(); err != nil {
+		return nil, err
 	}
 	if count > max(FilesMax, len(c.index.entries)) {
 		return nil, &Refusal{".", fmt.Errorf("it has more than %d files", FilesMax), "keep fewer, or leave some out with --exclude"}
@@ -276,8 +278,24 @@ func (c *cut) draft() (*draft, error) {
 	return draft, draft.check()
 }
 
+// deleteTransient has the staged pages deleted of files that came and went during the cut. The commit finds only those that the store has.
+func (c *cut) deleteTransient() error {
+	for id := c.index.lastID + 1; id <= c.lastID; id++ {
+		if _, isClaimed := c.claims[id]; isClaimed {
+			continue
+		}
+		if err := c.sendStaged(); err != nil {
+			return err
+		}
+		if _, err := c.commit.Set(id, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (c *cut) send(draft *draft) error {
-	for v := range maps.Values(c.next) {
+	for _, v := range c.next {
 		if v.isOverwritten && c.Program != nil {
 			if !c.Program.WasTerminated() && c.Program.IsEnding() {
 				return ErrEnded

@@ -182,3 +182,17 @@ func TestMalformedIndexIsNotSent(t *testing.T) {
 	}
 	p.wantReplicated()
 }
+
+// TestLargeFileComesAndGoes: the store keeps no pages of a file that only an early pass has seen.
+func TestLargeFileComesAndGoes(t *testing.T) {
+	p := newPair(t)
+	p.write("upload.part", noise(3<<20))
+	p.cutAround(func(*cut) { check(t, os.Rename(p.at("upload.part"), p.at("upload"))) })
+	p.wantReplicated()
+	stored, err := p.here.Stored(1, key)
+	check(t, err)
+	defer stored.Close()
+	if ids, err := stored.files.IDs(); err != nil || len(ids) != 2 {
+		t.Errorf("the store has the files %v (%v), want the index and one", ids, err)
+	}
+}
