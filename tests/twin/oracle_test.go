@@ -46,6 +46,9 @@ const returnWait = time.Minute
 // jobMemory is for how long after a job's write to a key of another node a sidecar blames no request for further ones.
 const jobMemory = 10 * time.Second
 
+// undoTime is how long a sidecar may take to put a key's files back. Meanwhile only requests for the key itself wait for that.
+const undoTime = time.Second
+
 // difference is a way in which the cluster has broken its contract.
 type difference struct {
 	kind string // a shorter sequence must show the same kind
@@ -78,6 +81,8 @@ func (r *trial) expectation(a *action) expectation {
 
 func (r *trial) expectationOn(n *node, a *action) expectation {
 	switch {
+	case n == a.primary && a.carrier != a.key && a.habit.Expect == expectEqual && a.sent.Sub(r.undone[a.key]) < undoTime:
+		return expectEither
 	case n == a.primary || a.isSignUp:
 		return a.habit.Expect
 	case !a.exists || r.created[place{n, a.key}]:
@@ -99,6 +104,9 @@ func (r *trial) judge(a *action) (err error) {
 	expect, got := r.expectation(a), a.got[0]
 	if expect != expectEqual {
 		r.excused[a.key] = true
+	}
+	if expect == expectGarbage {
+		defer func() { r.undone[a.key] = time.Now() }()
 	}
 	if a.habit.Name == "rename-key" { // the files keep their links
 		r.excused[a.newKey] = r.excused[a.key]
