@@ -69,11 +69,11 @@ api/js/node_modules: api/js/package-lock.json
 # Three at a time of those that call t.Parallel, for they mostly wait.
 e2e: ## the tests that run real binaries: kill -9, restarts, real input
 	@go test -tags e2e -count=1 -timeout 20m -parallel 3 ./tests/e2e ./tests/units ./tests/install
-	@go test -tags e2e -count=1 -timeout 10m -run '^TestFossil$$' ./tests/programs -programs-writes 2
+	@go test -tags e2e -count=1 -timeout 10m -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4
 	@$(MAKE) --no-print-directory kubernetes
 
-programs: tests/programs/testdata/node/node_modules ## Fossil, Django, Hocuspocus and Socket.IO behind sidecars, under faults: about three minutes
-	@go test -tags e2e -count=1 -v -timeout 30m ./tests/programs $(PROGRAMS_FLAGS)
+programs: tests/programs/testdata/node/node_modules ## programs that others wrote, behind sidecars and under faults: about ten minutes
+	@go test -tags e2e -count=1 -v -timeout 3h ./tests/programs $(PROGRAMS_FLAGS)
 
 # better-sqlite3 is compiled here, which takes a few minutes: its own script would download a binary.
 tests/programs/testdata/node/node_modules: tests/programs/testdata/node/package-lock.json

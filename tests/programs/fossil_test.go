@@ -35,6 +35,7 @@ func TestFossil(t *testing.T) {
 	}
 	s.stead("import", "--sqlite", filepath.Join(existing, "{key}.fossil"))
 	users := fossilUsers{url: "http://ann:secret@" + s.ProxyAddrs[0], dir: t.TempDir()}
+	users.keyOf = func(client int, _ string) string { return fmt.Sprint("project", client%fossilRepositories) }
 	for number := range fossilRepositories {
 		// Fossil stores its URL at the first request for a repository, and fails if two requests do so at once.
 		if _, err := users.read(fmt.Sprint("project", number)); err != nil {
@@ -45,10 +46,13 @@ func TestFossil(t *testing.T) {
 }
 
 // fossilUsers make a new clone for each check-in. A clone that stays would push again what the server has lost.
-type fossilUsers struct{ url, dir string }
+type fossilUsers struct {
+	url, dir string
+	keyOf    func(client int, word string) string
+}
 
 func (u fossilUsers) write(client int, word string) ([]fact, error) {
-	key := fmt.Sprint("project", client%fossilRepositories)
+	key := u.keyOf(client, word)
 	_, err := u.inClone(key, "open clone.fossil --force --nosync", "settings autosync off", "add notes.txt",
 		"commit --no-warnings --branch "+word+" -m "+word, "push "+u.url+"/"+key+" --once")
 	return []fact{{key, word}}, err

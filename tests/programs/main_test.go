@@ -16,12 +16,15 @@ import (
 	"testing"
 	"text/tabwriter"
 
+	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
 var (
 	binaryFlag = flag.String("programs-binary", "", "another build of stead")
 	writesFlag = flag.Int("programs-writes", 5, "acknowledged writes of each client after each fault")
+	timeFlag   = flag.Duration("programs-time", 0, "for how long the faults are repeated")
+	keysFlag   = flag.Int("programs-keys", 20, "keys of a program that runs once for each")
 )
 
 // results has a row for each test, with tabs between the cells.
@@ -60,7 +63,7 @@ func testdata(t *testing.T, name string) string {
 // refusal is an error that no fault explains: the program, or the sidecar, would not do what the client asked.
 type refusal struct{ error }
 
-var httpClient = &http.Client{Timeout: 2 * cluster.Timeout}
+var httpClient = &http.Client{Timeout: 2 * cluster.Timeout, CheckRedirect: transport.NoRedirect}
 
 // send returns the body of a response with status 200.
 func send(method, url, body string) (string, error) {
@@ -68,13 +71,18 @@ func send(method, url, body string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return do(request, http.StatusOK)
+}
+
+// do returns the body of a response with the given status.
+func do(request *http.Request, status int) (string, error) {
 	response, err := httpClient.Do(request)
 	if err != nil {
 		return "", err
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode == http.StatusOK {
+	if err != nil || response.StatusCode == status {
 		return string(text), err
 	}
 	err = fmt.Errorf("%d %s", response.StatusCode, text)

@@ -64,9 +64,13 @@ func (s *site) startNode(id, data string, flags []string) {
 	upstream := cluster.FreeAddress(s.t)
 	_, port, _ := strings.Cut(upstream, ":")
 	args := []string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(s.t), "--control", s.APIs[0], "--data-dir", s.Dir(id),
-		"--upstream", upstream, "--health", "", "--log-format", "json"}
+		"--health", "", "--log-format", "json"}
+	parts := strings.NewReplacer()
+	if !slices.Contains(flags, "--per-key") {
+		args, parts = append(args, "--upstream", upstream), strings.NewReplacer("{port}", port, "{data}", data)
+	}
 	for _, flag := range flags {
-		args = append(args, strings.NewReplacer("{port}", port, "{data}", data).Replace(flag))
+		args = append(args, parts.Replace(flag))
 	}
 	node := cluster.Run(s.t, id, s.binary, args...)
 	s.t.Cleanup(func() { kill(node) })
@@ -132,6 +136,12 @@ func (s *site) awaitSlotsOn(nodes int) {
 		}
 		return err == nil && len(primaries) == nodes
 	})
+}
+
+// serves reports whether a node is the primary of any slot.
+func (s *site) serves(node *cluster.Process) bool {
+	feed, err := s.Client.Slots(s.t.Context())
+	return err != nil || slices.ContainsFunc(feed.Slots, func(slot api.SlotConfig) bool { return string(slot.Primary) == node.Name })
 }
 
 // busiest returns the node that serves most of the writes, and its keys among them.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -18,6 +19,8 @@ type trial struct {
 	writesBeforeKill int
 	// acknowledgesEarly says that the program acknowledges writes that are only in its memory, so that a kill may lose them.
 	acknowledgesEarly bool
+	// pauses adds SIGSTOP of a sidecar to the faults.
+	pauses bool
 
 	load       *load
 	killed     time.Time
@@ -29,7 +32,9 @@ func (r *trial) run() {
 	var lost []write
 	checked := false
 	defer func() { r.report(lost, checked) }()
-	r.injectFaults()
+	for began, round := time.Now(), 0; round == 0 || time.Since(began) < *timeFlag && !r.acknowledgesEarly; round++ {
+		r.injectFaults()
+	}
 	r.load.stop()
 	lost, checked = r.findLost(), true
 	if unexplained := slices.DeleteFunc(slices.Clone(lost), r.killMayLose); len(unexplained) > 0 {
@@ -51,6 +56,16 @@ func (r *trial) injectFaults() {
 	r.stead("nodes", "wait", node.Name)
 	r.awaitSlotsOn(len(r.nodes))
 	r.awaitWrites("its return", *writesFlag)
+
+	if r.pauses {
+		node, _ = r.busiest(r.load.writesSoFar())
+		node.Pause()
+		r.awaitWrites("SIGSTOP of "+node.Name, *writesFlag)
+		r.await("its slots to leave", func() bool { return !r.serves(node) })
+		node.Signal(syscall.SIGCONT)
+		r.awaitSlotsOn(len(r.nodes))
+		r.awaitWrites("its return", *writesFlag)
+	}
 
 	node, _ = r.busiest(r.load.writesSoFar())
 	r.stead("nodes", "drain", node.Name)

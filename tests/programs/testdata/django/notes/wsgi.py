@@ -2,5 +2,5 @@
 import os
 from django.core.wsgi import get_wsgi_application
 
-os.environ["DJANGO_SETTINGS_MODULE"] = "notes.settings"
+os.environ.setdefault("DJANGO_SETTINGS_MODULE", "notes.settings")
 application = get_wsgi_application()

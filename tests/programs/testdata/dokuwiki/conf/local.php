@@ -1,0 +1,3 @@
+<?php
+$conf['savedir'] = getenv('DATA') . '/data';
+$conf['updatecheck'] = 0;
