@@ -42,6 +42,7 @@ var notRun = map[string][]string{
 	"docs/operating/suspended-keys.md":     {"needs a suspended key"},
 	"docs/operating/upgrades.md":           {"TestUpgrade runs it"},
 	"docs/per-key.md":                      {"needs PocketBase", "needs a cluster with --per-key", "needs a cluster with --per-key"},
+	"docs/recipes.md":                      {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it"},
 	"docs/sqlite.md":                       {"needs a cluster; the next example is run", "TestDevSQLite runs it", "TestNotesExample runs it", "TestNotesExample runs it", "needs root", "needs a service behind a sidecar"},
 	"docs/testing.md":                      {"it takes ten minutes"},
 	"docs/services.md":                     {"starts a cluster of another kind; TestHooksMove runs one", "needs a cluster of state none", "needs a cluster of state none"},
