@@ -241,6 +241,7 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 		}
 	case !isRight && (isCurrent || !isKnown && !p.leftovers.Discard):
 		isRight = p.isEqual(full, wanted)
+		isKnown = isRight // a write in the tick of the clock that the stamp has
 	}
 	if isRight && p.keep(full, info, wanted) {
 		return nil
