@@ -19,7 +19,9 @@ import (
 func programMain(address string) {
 	dir := os.Getenv("DATA")
 	has := func(name string) bool { _, err := os.Stat(filepath.Join(dir, name)); return err == nil }
-	write := func(name, content string) error { return os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644) }
+	write := func(name, content string) error {
+		return os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644)
+	}
 	_ = write("started", strconv.Itoa(os.Getpid()))
 	if has("fails") {
 		fmt.Println("the settings are wrong")
