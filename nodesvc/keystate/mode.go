@@ -21,6 +21,17 @@ func modeKey(name Name) []byte {
 // IsModeKey reports whether the value of a key is the mode of a database's file.
 func IsModeKey(key []byte) bool { return bytes.HasPrefix(key, []byte(modePrefix)) }
 
+// OnMode adds a function that is called after a record has changed the mode of a database's file, like those of OnValue.
+func (s *Store) OnMode(changed func(Name)) {
+	s.OnValue(func(c ValueChange) {
+		if name, isMode := bytes.CutPrefix(c.Key, []byte(modePrefix)); isMode {
+			if end := bytes.LastIndexByte(name, 0); end > 0 {
+				changed(Name{Slot: c.Slot, Key: name[:end], File: string(name[end+1:])})
+			}
+		}
+	})
+}
+
 // ModeRecord returns the record that sets the permission bits of a database's file. With 0 it deletes them.
 func ModeRecord(name Name, mode fs.FileMode) []byte {
 	if mode == 0 {

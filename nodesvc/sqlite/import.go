@@ -113,9 +113,6 @@ func (k *keyFiles) replace(ctx context.Context, with replacement) error {
 	r.mu.Lock()
 	delete(r.refused, string(k.key))
 	k.slot.watchHandover(k.key)
-	if k.phase != keyUnplaced { // only the mode may have changed
-		k.invalidate(errUndone())
-	}
 	r.mu.Unlock()
 	if k.place(busyWait) == nil { // it logs errors, and the next request tries again
 		k.rest()

@@ -112,6 +112,7 @@ func New(config Config) (_ *Replicator, err error) {
 		return nil, err
 	}
 	config.Store.OnApply(r.applied)
+	config.Store.OnMode(r.modeApplied)
 	config.Store.PreparedBy(r.isPrepared)
 	return r, nil
 }
@@ -180,6 +181,18 @@ func (r *Replicator) State() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.state
+}
+
+// modeApplied has a key placed again when a mode has arrived that was not read from its file.
+func (r *Replicator) modeApplied(name keystate.Name) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.slot(name.Slot)
+	if k := s.keys[string(name.Key)]; k == nil {
+		s.isOutdated = true
+	} else if !k.add(name.File).isSending {
+		k.invalidate(errUndone())
+	}
 }
 
 // applied is called after a record has changed a database of this node, see keystate.Store.OnApply.

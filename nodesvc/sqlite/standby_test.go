@@ -76,11 +76,11 @@ func TestModeChangesElsewhere(t *testing.T) {
 	check(t, open.Ping())
 	c.move("acme", true)
 	c.there.succeed("acme", func() { check(t, os.Chmod(c.there.path("acme.db"), 0o604)) })
-	await(t, "the key to leave", func() bool {
-		k := c.here.use(c.view.Slot([]byte("acme")), []byte("acme"))
-		defer k.release()
-		return k.currentPhase() == keyUnplaced
-	})
+	k := c.here.use(c.view.Slot([]byte("acme")), []byte("acme"))
+	if k.currentPhase() != keyUnplaced {
+		t.Error("the key counts as placed")
+	}
+	k.release()
 	c.move("acme", false)
 	c.here.wantRows("acme", 1)
 	if info, err := os.Stat(c.here.path("acme.db")); err != nil || info.Mode().Perm() != 0o604 {
