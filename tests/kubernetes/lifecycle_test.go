@@ -79,13 +79,23 @@ func TestLifecycle(t *testing.T) {
 // TestOwnService: a service runs in its own image, and keeps its SQLite files when its pods are replaced, here because members are
 // added.
 func TestOwnService(t *testing.T) {
+	replaceOwnService(t, "service.command={python3,/app/app.py,8000,/data}", "service.sqlite=/data/{key}.db")
+}
+
+// TestProgramForEachKey is TestOwnService with a process and a directory for each key.
+func TestProgramForEachKey(t *testing.T) {
+	replaceOwnService(t, "service.perKey=true", "nodes.args[0]=--create-on-request", "service.command[0]=sh", "service.command[1]=-c",
+		"service.command[2]=exec python3 $APP {port} {data}", "service.env[0].name=APP", "service.env[0].value=/app/app.py")
+}
+
+func replaceOwnService(t *testing.T, service ...string) {
 	needHelm(t)
 	cluster.Binary(t)
 	if !hosts.IsolateTest(t) {
 		return
 	}
-	values := []string{"control.replicas=1", "nodes.replicas=2", "proxies.replicas=1", "tls.enabled=false", "cluster.keys[0]=path:/notes/{key}",
-		"service.image=example.com/notes:1", "service.command={python3,/app/app.py,8000,/data}", "service.sqlite=/data/{key}.db"}
+	values := append(service, "control.replicas=1", "nodes.replicas=2", "proxies.replicas=1", "tls.enabled=false", "cluster.keys[0]=path:/notes/{key}",
+		"service.image=example.com/notes:1")
 	k := newKubernetes(t, mustRender(t, values...))
 	var err error
 	if k.app, err = filepath.Abs("../../examples/notes-python"); err != nil {

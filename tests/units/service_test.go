@@ -5,6 +5,7 @@ package units
 import (
 	"database/sql"
 	"fmt"
+	"log"
 	"net/http"
 	"os"
 	"testing"
@@ -20,6 +21,12 @@ import (
 const serviceVariable = "STEAD_TEST_SERVICE"
 
 func TestMain(m *testing.M) {
+	if len(os.Args) == 4 && os.Args[1] == programArgument {
+		if err := serveProgram(os.Args[2], os.Args[3]); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	if address := os.Getenv(serviceVariable); address != "" {
 		if kind := os.Getenv(kindVariable); kind != "" {
 			fmt.Fprintln(os.Stderr, serveCounter(address, api.Kind(kind)))

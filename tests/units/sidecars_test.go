@@ -69,8 +69,15 @@ func (d *deployment) address(instance, port int) string {
 }
 
 func (d *deployment) service(instance int) string { return d.name + strconv.Itoa(instance) }
-func (d *deployment) sidecar(instance int) string { return "stead-sidecar@" + d.service(instance) }
 func (d *deployment) hasFiles() bool              { return d.kind.Serves(api.KindSQLite) }
+
+// sidecar returns the name of a unit.
+func (d *deployment) sidecar(instance int) string {
+	if d.kind == api.KindPerKey {
+		return "stead-program@" + d.service(instance)
+	}
+	return "stead-sidecar@" + d.service(instance)
+}
 
 // install adds the user and the unit of a service, and the settings of its sidecar.
 func (d *deployment) install(t *testing.T, instance int) {

@@ -40,6 +40,7 @@ service:
   port: 8000              # where it listens, on 127.0.0.1
   health: ""              # path that responds with 200 when it is healthy; without one, it must accept connections
   sqlite: ""              # its SQLite files, such as /data/{key}.db; /data is on the node's disk
+  perKey: false           # run the command once for each key, with {port} and {data} in it; in place of port and sqlite
   env: []
   securityContext: {}     # replaces parts of the container's own, such as {runAsUser: 1000}
 

@@ -3,8 +3,12 @@
 {{- if and $own (not .Values.service.command) -}}
 {{- fail "service.command is needed: the command that starts your service, as in its image" -}}
 {{- end -}}
-{{- if and $own (eq .Values.cluster.state "managed") (not .Values.service.sqlite) (not (has "--memory-state" .Values.nodes.args)) -}}
-{{- fail "cluster.state is managed: set service.sqlite to your service's SQLite files, or cluster.state to none if its state does not move" -}}
+{{- $perKey := .Values.service.perKey -}}
+{{- if and $perKey (or (not $own) .Values.service.sqlite (ne .Values.cluster.state "managed")) -}}
+{{- fail "service.perKey needs service.image and cluster.state managed, and takes the place of service.sqlite" -}}
+{{- end -}}
+{{- if and $own (eq .Values.cluster.state "managed") (not $perKey) (not .Values.service.sqlite) (not (has "--memory-state" .Values.nodes.args)) -}}
+{{- fail "cluster.state is managed: set service.sqlite to your service's SQLite files, service.perKey, or cluster.state to none if its state does not move" -}}
 {{- end -}}
 {{- if and (eq .Values.cluster.state "managed") .Values.nodes.replicas (lt (int .Values.nodes.replicas) (int .Values.cluster.replicas)) -}}
 {{- fail (printf "%v nodes cannot hold %v replicas of each slot: set nodes.replicas or cluster.replicas" .Values.nodes.replicas .Values.cluster.replicas) -}}
@@ -98,6 +102,9 @@ spec:
       {{- toYaml . | nindent 6 }}
       {{- end }}
       serviceAccountName: {{ $name }}
+      {{- if $perKey }}
+      shareProcessNamespace: true # the pod's first process then reaps the orphans of programs
+      {{- end }}
       terminationGracePeriodSeconds: {{ add .Values.nodes.drainTimeout 60 }}
       {{- if $own }}
       initContainers:
@@ -132,7 +139,14 @@ spec:
             - --insecure
             {{- end }}
             {{- if $own }}
+            {{- if $perKey }}
+            - --per-key
+            {{- range .Values.service.env }}
+            - {{ printf "--env=%s" .name | quote }}
+            {{- end }}
+            {{- else }}
             - --upstream=127.0.0.1:{{ .Values.service.port }}
+            {{- end }}
             - --admin-listen=:7501
             - {{ printf "--health=%s" .Values.service.health | quote }}
             {{- if eq .Values.cluster.state "hooks" }}
