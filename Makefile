@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-large bench-sidecar bench-client bench-direct model sim chaos chaos-mutants twin twin-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-per-key bench-large bench-sidecar bench-client bench-direct model sim chaos chaos-mutants twin twin-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
@@ -205,6 +205,9 @@ bench-sqlite: ## a Python service with SQLite files, alone and behind today's an
 
 bench-tenants: ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
 	@go test -tags bench -count=1 -v -timeout 90m -run '^TestTenants$$' ./tests/bench $(TENANTS_FLAGS)
+
+bench-per-key: ## a program for each key: waking and requests beside the program alone; 1,000, 10,000 and 100,000 sleeping keys
+	@go test -tags bench -count=1 -v -timeout 90m -run '^TestPerKey$$' ./tests/bench $(PER_KEY_FLAGS)
 
 bench-large: ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
 	@go test -tags bench -count=1 -v -timeout 60m -run '^TestLargeDatabases$$' ./tests/bench $(LARGE_FLAGS)

@@ -30,7 +30,7 @@ const (
 )
 
 // roles run instead of the tests.
-var roles = map[string]func(){roleBackend: backendMain, roleLoad: loadMain, roleTenants: tenantsMain}
+var roles = map[string]func(){roleBackend: backendMain, roleLoad: loadMain, roleTenants: tenantsMain, roleOneTenant: oneTenantMain}
 
 func init() {
 	if main, known := roles[os.Getenv(roleVariable)]; known {

@@ -46,14 +46,7 @@ type tenantsMemory struct{ heap, resident float64 }
 // TestTenants measures what many small databases cost two sidecars that may open 1,024 files: while they are idle, when one is used
 // again, and when a node restarts, is killed, returns and is drained.
 func TestTenants(t *testing.T) {
-	table := &tenantsTable{sizes: []int{0}, cells: make(map[string]map[int]string)}
-	for text := range strings.SplitSeq(*tenantsSizes, ",") {
-		size, err := strconv.Atoi(text)
-		if err != nil || size < 2*tenantsSample {
-			t.Fatalf("-tenants: %q is not a number of at least %d", text, 2*tenantsSample)
-		}
-		table.sizes = append(table.sizes, size)
-	}
+	table := newTenantsTable(t, *tenantsSizes)
 	binary := *tenantsBinary
 	if binary == "" {
 		binary = cluster.Binary(t)
@@ -64,14 +57,28 @@ func TestTenants(t *testing.T) {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			r := &tenantsRun{tenantsCluster: startTenantsCluster(t, binary, tenantsCommand(t, template), size), table: table, perNode: size}
 			r.measureFill()
+			r.awaitIdle()
 			r.measureIdle(&empty)
 			r.measureDisk(float64(bytes))
 			r.measureFirstTouch(r.nodes[1]) // the keys of the other node stay idle for its fail-over
 			r.measureMoves()
 		})
 	}
-	table.print(fmt.Sprintf("Databases of %d KiB on two sidecars with two replicas and ulimit -n %d; figures are for one sidecar",
+	table.print("databases per node", fmt.Sprintf("Databases of %d KiB on two sidecars with two replicas and ulimit -n %d; figures are for one sidecar",
 		bytes>>10, tenantsOpenFilesMax))
+}
+
+// newTenantsTable has a column for 0, and one for each number of a list.
+func newTenantsTable(t *testing.T, sizes string) *tenantsTable {
+	table := &tenantsTable{sizes: []int{0}, cells: make(map[string]map[int]string)}
+	for text := range strings.SplitSeq(sizes, ",") {
+		size, err := strconv.Atoi(text)
+		if err != nil || size < 2*tenantsSample {
+			t.Fatalf("%q is not a number of at least %d", text, 2*tenantsSample)
+		}
+		table.sizes = append(table.sizes, size)
+	}
+	return table
 }
 
 func (r *tenantsRun) note(row, format string, args ...any) {
@@ -113,7 +120,6 @@ func (r *tenantsRun) measureFill() {
 
 // measureIdle notes the means of both sidecars. A run without databases sets empty, and the others subtract it.
 func (r *tenantsRun) measureIdle(empty *tenantsMemory) {
-	r.awaitIdle()
 	used := measureFrom(r.t, []*cluster.Process{r.nodes[0].Process, r.nodes[1].Process})
 	time.Sleep(*tenantsIdle)
 	shares := used.shares(r.t)
@@ -130,9 +136,9 @@ func (r *tenantsRun) measureIdle(empty *tenantsMemory) {
 	}
 	r.note("idle: descriptors", "%.0f", descriptors)
 	r.note("idle: live heap, MB", "%.1f", memory.heap/1e6)
-	r.noteOfDatabases("idle: live heap per database, bytes", "%.0f", (memory.heap-empty.heap)/float64(r.perNode))
+	r.noteOfDatabases("idle: live heap per key, bytes", "%.0f", (memory.heap-empty.heap)/float64(r.perNode))
 	r.note("idle: resident, MB", "%.0f", memory.resident/1e6)
-	r.noteOfDatabases("idle: resident per database, bytes", "%.0f", (memory.resident-empty.resident)/float64(r.perNode))
+	r.noteOfDatabases("idle: resident per key, bytes", "%.0f", (memory.resident-empty.resident)/float64(r.perNode))
 }
 
 // measureDisk compares the directories with the size of the databases. The store of a node has the databases of both.
@@ -206,9 +212,9 @@ func (r *tenantsRun) measureFailOver(n *tenantsNode) {
 	r.noteOfDatabases("kill -9 until its keys answer: p50 / last, s", "%.2f / %.2f", quantile(times, 0.5).Seconds(), quantile(times, 1).Seconds())
 }
 
-func (table *tenantsTable) print(title string) {
+func (table *tenantsTable) print(corner, title string) {
 	var printed figures
-	header := []any{"databases per node"}
+	header := []any{corner}
 	for _, size := range table.sizes {
 		header = append(header, size)
 	}

@@ -36,13 +36,19 @@ type tenantsCluster struct {
 }
 
 func startTenantsCluster(t *testing.T, binary string, service serviceCommand, perNode int) *tenantsCluster {
+	return startTwoNodes(t, binary, perNode, func(t *testing.T, c *cluster.Cluster, id string) *tenantsNode {
+		return startTenantsNode(t, c, binary, id, service)
+	})
+}
+
+func startTwoNodes(t *testing.T, binary string, perNode int, start func(*testing.T, *cluster.Cluster, string) *tenantsNode) *tenantsCluster {
 	c := &tenantsCluster{t: t, tenants: 2 * perNode, began: time.Now()}
 	c.client = &http.Client{Timeout: cluster.Timeout, Transport: &http.Transport{MaxIdleConnsPerHost: tenantsClients}}
 	t.Cleanup(c.client.CloseIdleConnections)
 	c.Cluster = cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
 		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--plan-delay", "1s"}})
 	for _, id := range []string{"n1", "n2"} {
-		c.nodes = append(c.nodes, startTenantsNode(t, c.Cluster, binary, id, service))
+		c.nodes = append(c.nodes, start(t, c.Cluster, id))
 	}
 	awaitSettled(t, c.Client, len(c.nodes))
 	c.AwaitConverged()
@@ -87,9 +93,17 @@ func (c *tenantsCluster) send(method, key string) (failures int) {
 }
 
 func (c *tenantsCluster) try(method, key string) error {
-	request, err := http.NewRequest(method, "http://"+c.ProxyAddrs[0]+"/tenants/"+key, nil)
+	return c.request(method, "http://"+c.ProxyAddrs[0]+"/tenants/"+key)
+}
+
+// request returns an error unless the status is 200. header has pairs of names and values.
+func (c *tenantsCluster) request(method, url string, header ...string) error {
+	request, err := http.NewRequest(method, url, nil)
 	if err != nil {
 		return err
+	}
+	for i := 0; i < len(header); i += 2 {
+		request.Header.Set(header[i], header[i+1])
 	}
 	response, err := c.client.Do(request)
 	if err != nil {
@@ -105,19 +119,25 @@ func (c *tenantsCluster) try(method, key string) error {
 
 // fill creates all databases, and returns how many requests had to be repeated.
 func (c *tenantsCluster) fill() int64 {
-	var next, created, failures atomic.Int64
+	var failures atomic.Int64
+	c.forEachTenant("databases to create", func(key string) { failures.Add(int64(c.send(http.MethodPut, key))) })
+	return failures.Load()
+}
+
+// forEachTenant calls do for many keys at a time.
+func (c *tenantsCluster) forEachTenant(what string, do func(key string)) {
+	var next, done atomic.Int64
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	for range tenantsClients {
 		clients.Go(func() {
 			for number := int(next.Add(1)); number <= c.tenants && !c.t.Failed(); number = int(next.Add(1)) {
-				failures.Add(int64(c.send(http.MethodPut, tenantKey(number))))
-				created.Add(1)
+				do(tenantKey(number))
+				done.Add(1)
 			}
 		})
 	}
-	c.await("databases to create", retryInterval, func() int { return c.tenants - int(created.Load()) })
-	return failures.Load()
+	c.await(what, retryInterval, func() int { return c.tenants - int(done.Load()) })
 }
 
 // keysOf returns the keys that a node serves.
