@@ -52,7 +52,11 @@ func (r *trial) compareExport() error {
 	dir := r.t.TempDir()
 	defer os.RemoveAll(dir)
 	pattern := filepath.Join(dir, r.pattern)
-	output, err := exec.CommandContext(r.t.Context(), r.binary, "export", "--control", r.cluster.APIs[0], "--sqlite", pattern).CombinedOutput()
+	target := "--sqlite=" + pattern
+	if r.isPerKey() {
+		target = "--directories=" + dir + "/{key}/"
+	}
+	output, err := exec.CommandContext(r.t.Context(), r.binary, "export", "--control", r.cluster.APIs[0], target).CombinedOutput()
 	if err != nil && strings.Contains(string(output), r.prefix) { // not for what an earlier trial has damaged
 		return differs("export", "%v: %s", err, output)
 	}

@@ -86,9 +86,13 @@ func startTwins(t *testing.T, binary, pattern string, counts *counts) *twins {
 func (w *twins) startNode(id api.NodeID) *node {
 	s, command := newService(w.t, w.pattern)
 	n := &node{service: s, id: id, dataDir: w.t.TempDir()}
+	mode := append([]string{"--health", "", "--health-interval", "100ms", "--health-failures", "200", "--sqlite", s.pattern,
+		"--upstream", s.address, "--"}, command...)
+	if w.isPerKey() {
+		mode = perKeyArguments(w.t.TempDir())
+	}
 	n.Process = cluster.Run(w.t, string(id), w.binary, append([]string{"sidecar", "--id", string(id), "--listen", cluster.FreeAddress(w.t),
-		"--control", w.cluster.APIs[0], "--data-dir", n.dataDir, "--ttl", "20s", "--health", "", "--health-interval", "100ms",
-		"--health-failures", "200", "--sqlite", s.pattern, "--upstream", s.address, "--"}, command...)...)
+		"--control", w.cluster.APIs[0], "--data-dir", n.dataDir, "--ttl", "20s"}, mode...)...)
 	return n
 }
 

@@ -142,7 +142,8 @@ func (r *trial) judge(a *action) (err error) {
 	return nil
 }
 
-func (r *trial) checkEqual(a *action) error {
+// checkResponses sends a step to the service alone, and compares the responses.
+func (r *trial) checkResponses(a *action) error {
 	for _, got := range a.got {
 		want := a.call.send(r.alone.address)
 		switch {
@@ -153,6 +154,13 @@ func (r *trial) checkEqual(a *action) error {
 		case got.body != want.body:
 			return differs("contents", "got %v, alone %v", got, want)
 		}
+	}
+	return nil
+}
+
+func (r *trial) checkEqual(a *action) error {
+	if err := r.checkResponses(a); err != nil {
+		return err
 	}
 	if err := r.noteWrite(a, a.key, a.primary); err != nil || a.newKey == "" {
 		return err
@@ -236,7 +244,8 @@ var harmless = regexp.MustCompile(`kind=unmatched .*\.db(\.tmp|-mj)| expected=|i
 func (r *trial) checkNoOtherWarnings() error {
 	for _, n := range r.nodes {
 		for _, line := range n.warnings() {
-			if !harmless.MatchString(line) && slices.ContainsFunc(r.keys, func(key string) bool { return !r.excused[key] && names(line, n, key) }) {
+			isAboutKey := slices.ContainsFunc(r.keys, func(key string) bool { return !r.excused[key] && names(line, n, key) })
+			if !harmless.MatchString(line) && (isAboutKey || r.isPerKey() && strings.Contains(line, r.prefix)) {
 				return differs("false alarm", "%s warns: %s", n.id, line)
 			}
 		}

@@ -98,7 +98,7 @@ func (w *twins) unlock(key string, r response) (wasLocked bool) {
 	return wasLocked
 }
 
-// habits returns the rows of testdata/habits.py.
+// habits returns the rows of testdata/habits.py and files.py that suit the twins.
 func (w *twins) habits() (habits []habit) {
 	var err error
 	if !w.eventually(func() bool {
@@ -111,5 +111,5 @@ func (w *twins) habits() (habits []habit) {
 	}) {
 		w.t.Fatalf("cannot list the habits: %v", err)
 	}
-	return habits
+	return slices.DeleteFunc(habits, func(h habit) bool { return !w.suits(h) })
 }

@@ -17,6 +17,7 @@ type habit struct {
 	Anywhere bool // it also makes sense on a node that does not serve the key, and leaves its tag in the file
 	NewKey   bool `json:"new_key"` // it creates the database of a key that has none
 	Rare     bool // it is expensive, so few sequences have it
+	Files    bool // it writes plain files
 	Requests int  // how many a step sends
 }
 

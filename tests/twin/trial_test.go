@@ -42,7 +42,11 @@ func (w *twins) try(q sequence, habits []habit) (steps int, err error) {
 		r.habits[h.Name] = h
 	}
 	for err == nil && r.done < len(q) {
-		err = r.run(nextBatch(q[r.done:]))
+		if w.isPerKey() {
+			err = r.runPerKey(q[r.done])
+		} else {
+			err = r.run(nextBatch(q[r.done:]))
+		}
 	}
 	if err == nil {
 		err = r.compareAll()

@@ -27,7 +27,7 @@ var (
 	shrinkTime = flag.Duration("twin-shrink-time", 3*time.Minute, "time limit for shortening a sequence that fails")
 )
 
-var patterns = []string{"{key}.db", "{key}/*.db"}
+var patterns = []string{"{key}.db", "{key}/*.db", perKeyPattern}
 
 // sequencesPerCluster is for long runs: some faults need a cluster that has been in use.
 const sequencesPerCluster = 6
@@ -38,14 +38,14 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// TestTwins runs sequences for both patterns at the same time, and stops at the first difference.
+// TestTwins runs sequences for all patterns at the same time, and stops at the first difference.
 func TestTwins(t *testing.T) {
 	began, counts, stead := time.Now(), &counts{}, *binary
 	if stead == "" {
 		stead = cluster.Binary(t)
 	}
 	t.Cleanup(func() { t.Logf("in %v: %v", time.Since(began).Round(time.Second), counts) })
-	for i, name := range []string{"file", "directory"} {
+	for i, name := range []string{"file", "directory", "per-key"} {
 		t.Run(name, func(inner *testing.T) {
 			inner.Parallel()
 			run := testRun{all: t, binary: stead, pattern: patterns[i], seed: cmp.Or(*firstSeed, uint64(2+2*i)), began: time.Now(), counts: counts}
@@ -60,7 +60,7 @@ func TestTwins(t *testing.T) {
 
 // testRun draws the sequences for one pattern.
 type testRun struct {
-	all     *testing.T // of both patterns
+	all     *testing.T // of all patterns
 	binary  string
 	pattern string
 	seed    uint64 // of the next sequence

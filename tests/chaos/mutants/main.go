@@ -57,6 +57,8 @@ var twinMutants = []mutant{
 	{"releases-upgrades", "nodesvc/internal/gate/response.go", "interruption := r.passage.silence.end()\n\tif r.err != nil {", "interruption := r.passage.silence.end()\n\tif r.err != nil || r.passage.HTTP.Header[\"Upgrade\"] != nil {"},
 	// A sidecar does not see what a request writes to the databases of other keys.
 	{"skips-other-keys", "nodesvc/sqlite/events.go", "k.changed(effect == dbfile.Write)", "if len(k.visits) > 0 || len(d.replicator.visited) == 0 {\n\t\tk.changed(effect == dbfile.Write)\n\t}"},
+	// A sidecar with --per-key lists a new subdirectory, but does not see what happens in it afterwards.
+	{"misses-subdirectories", "nodesvc/internal/keydir/events.go", "name, m := path.Join(dir, entry), marksOfOps[op]", "name, m := path.Join(dir, entry), marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
 }
 
 // service returns what the nodes of the run must be, see chaos.Service.

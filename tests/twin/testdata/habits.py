@@ -20,6 +20,7 @@ class Habit:
     anywhere: bool = False
     new_key: bool = False
     rare: bool = False
+    files: bool = False
     requests: int = 1
 
 

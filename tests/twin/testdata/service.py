@@ -14,9 +14,11 @@ from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
 from database import Database
+from files import FILE_HABITS, tree
 from habits import HABITS
 
 PORT, PATTERN, OUTSIDE = sys.argv[1:]
+ALL_HABITS = {**HABITS, **FILE_HABITS}
 
 
 def contents(d: Database) -> dict[str, Any]:
@@ -24,7 +26,7 @@ def contents(d: Database) -> dict[str, Any]:
     for each in d.all_of_key():
         if has := each.contents():
             found[os.path.basename(each.path)] = {"mode": oct(stat.S_IMODE(os.stat(each.path).st_mode)), **has}
-    return found
+    return {**found, "files": tree(d)} if "/db/" in d.pattern else found
 
 
 def run(action: str, query: dict[str, str]) -> Any:
@@ -39,7 +41,7 @@ def run(action: str, query: dict[str, str]) -> Any:
         for each in locked:
             each.release("exclusive")
         return bool(locked)
-    result = contents(d) if action == "contents" else HABITS[action].run(d)
+    result = contents(d) if action == "contents" else ALL_HABITS[action].run(d)
     return None if isinstance(result, Database) else result
 
 
@@ -48,7 +50,7 @@ class Handler(BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
 
     def do_GET(self) -> None:
-        self.respond(200, [{**vars(habit), "run": None, "name": name} for name, habit in HABITS.items()])
+        self.respond(200, [{**vars(habit), "run": None, "name": name} for name, habit in ALL_HABITS.items()])
 
     def do_POST(self) -> None:
         url = urlsplit(self.path)
@@ -71,5 +73,6 @@ class Handler(BaseHTTPRequestHandler):
 
 os.umask(0o022)
 os.makedirs(OUTSIDE, exist_ok=True)
-os.makedirs(PATTERN.partition("{key}")[0], exist_ok=True)
+if "{key}" in PATTERN:  # otherwise this process serves one key
+    os.makedirs(PATTERN.partition("{key}")[0], exist_ok=True)
 ThreadingHTTPServer(("127.0.0.1", int(PORT)), Handler).serve_forever()
