@@ -22,7 +22,7 @@ type unit map[string][]string
 func readUnits(t *testing.T) map[string]unit {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(unitDir, "*.service"))
-	if err != nil || len(paths) != 4 {
+	if err != nil || len(paths) != 5 {
 		t.Fatalf("found %v, %v", paths, err)
 	}
 	units := map[string]unit{}
@@ -78,7 +78,7 @@ func TestUnits(t *testing.T) {
 			}
 		}
 		checkRestarts(t, name, unit)
-		checkVariables(t, command, unit["EnvironmentFile"][0])
+		checkVariables(t, command, unit)
 	}
 }
 
@@ -96,15 +96,18 @@ func checkRestarts(t *testing.T, name string, of unit) {
 	}
 }
 
-// checkVariables checks that each variable in the unit's example file sets a flag of its command.
-func checkVariables(t *testing.T, command *cobra.Command, environmentFile string) {
+// checkVariables checks that each variable in the unit's example file sets a flag of its command, or is in its command line.
+func checkVariables(t *testing.T, command *cobra.Command, of unit) {
 	t.Helper()
-	example := filepath.Base(environmentFile)
+	example := filepath.Base(of["EnvironmentFile"][0])
 	variables := settings(t, filepath.Join(unitDir, example))
 	if len(variables) == 0 {
 		t.Errorf("%s is empty", example)
 	}
 	for name, values := range variables {
+		if slices.Contains(strings.Fields(of["ExecStart"][0]), "$"+name) {
+			continue
+		}
 		flag := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(name, environmentPrefix)), "_", "-")
 		if found := command.Flags().Lookup(flag); found == nil || variableOf(flag) != name {
 			t.Errorf("%s: %s is no flag of stead %s", example, name, command.Name())
