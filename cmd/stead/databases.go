@@ -122,7 +122,7 @@ func databasesCommand(
 	flags := command.Flags()
 	flags.StringVar(&text, "sqlite", "", patternUsage)
 	flags.StringVar(&directories, "directories", "", "`pattern` of the directories of keys, such as 'tenants/{key}/'")
-	flags.BoolVar(&config.Replace, "replace", false, "replace databases that exist with other content")
+	flags.BoolVar(&config.Replace, "replace", false, "replace databases that exist with other content, or with --directories keys that exist")
 	flags.IntVar(&config.Parallel, "parallel", databases.ParallelDefault, "number of databases that are copied at once")
 	return command
 }
