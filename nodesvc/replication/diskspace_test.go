@@ -46,7 +46,7 @@ func TestFullDiskOfNodeThatIsDown(t *testing.T) {
 		if !isDownFirst {
 			tc.markDown(n2)
 		}
-		tc.await(7, "the replica to leave", func(c api.SlotConfig) bool { return len(c.ISR) == 1 })
+		s.waitFor(t, "the primary to learn that the replica has left", func() bool { return len(s.config.ISR) == 1 })
 		n1.put(t, 7, "a", "2")
 	}
 	f(false)

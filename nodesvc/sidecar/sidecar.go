@@ -101,10 +101,12 @@ func Open(config Config) (*Sidecar, error) {
 	s.stopChecks = stop
 	if s.programs == nil {
 		s.failures = s.watchFailures()
+	}
+	handler := s.routes() // it completes the forwarder, which the checks use
+	if s.programs == nil {
 		s.running.Go(func() { s.failures.run(ctx) })
 		s.running.Go(func() { s.checker.run(ctx) })
 	}
-	handler := s.routes()
 	s.http = nodesvc.NewServer(handler, s.logger)
 	s.node.ServePublic(handler)
 	if s.restarter != nil {
