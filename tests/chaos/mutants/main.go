@@ -52,7 +52,7 @@ var mutants = []mutant{
 
 var twinMutants = []mutant{
 	// A sidecar does not see that a file or directory was renamed.
-	{"ignores-renames", "nodesvc/internal/dirwatch/queue_linux.go", `case name != "":`, `case name != "" && event&unix.IN_MOVE == 0:`},
+	{"ignores-renames", "nodesvc/internal/dirwatch/events_linux.go", `case name != "":`, `case name != "" && event&unix.IN_MOVE == 0:`},
 	// A sidecar takes the response to every request with Upgrade for a tunnel, and relays it at once.
 	{"releases-upgrades", "nodesvc/internal/gate/response.go", "interruption := r.passage.silence.end()\n\tif r.err != nil {", "interruption := r.passage.silence.end()\n\tif r.err != nil || r.passage.HTTP.Header[\"Upgrade\"] != nil {"},
 	// A sidecar does not see what a request writes to the databases of other keys.
