@@ -219,8 +219,13 @@ func reportFloatingAddress(t *testing.T, ca authority.Authority, member string) 
 		t.Fatal(err)
 	}
 	defer control.Close()
-	if _, err := control.ProxyBeat(t.Context(), "p2", api.ProxyBeat{Address: "127.0.0.1:1", FloatingAddresses: []string{"10.0.0.100"}}); err != nil {
-		t.Fatal(err)
+	beat := api.ProxyBeat{Address: "127.0.0.1:1", FloatingAddresses: []string{"10.0.0.100"}}
+	for deadline := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) { // a beat has a short time limit, so proxies repeat it, too
+		if _, err := control.ProxyBeat(t.Context(), "p2", beat); err == nil {
+			return
+		} else if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
 	}
 }
 
