@@ -174,7 +174,7 @@ func (r *trial) noteWrite(a *action, key string, primary *node) error {
 	if where.node == primary {
 		r.jobs[where] = r.jobs[where] || a.job != nil
 		mayBeNew := !a.exists || key != a.key || strings.Contains(primary.pattern, "*")
-		r.created[where] = r.created[where] || mayBeNew && a.carrier != key // like a sign-up whose key moves away at once
+		r.created[where] = r.created[where] || !a.exists || mayBeNew && a.carrier != key // like a sign-up whose key moves away at once
 		return nil
 	}
 	if r.created[where] = true; a.job != nil {
