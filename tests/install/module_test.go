@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -121,7 +122,7 @@ type source struct {
 	content []byte
 }
 
-// sources returns the files of the work tree.
+// sources returns the files of the work tree. Like a module proxy, it leaves out other modules.
 func sources(t *testing.T) (files []source) {
 	t.Helper()
 	list := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--deduplicate")
@@ -135,6 +136,11 @@ func sources(t *testing.T) (files []source) {
 			t.Fatal(err)
 		}
 		files = append(files, source{name, content})
+	}
+	for _, file := range slices.Clone(files) {
+		if other, isModule := strings.CutSuffix(file.name, "/go.mod"); isModule {
+			files = slices.DeleteFunc(files, func(file source) bool { return strings.HasPrefix(file.name, other+"/") })
+		}
 	}
 	return files
 }
