@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// Header returns the header of a file. Equal files have equal headers, whoever owns them. link is the target of a symbolic link.
+// Header returns the header of a file. Equal files have equal headers, even with different owners. link is the target of a symbolic link.
 func Header(name string, mode fs.FileMode, modified time.Time, size int64, link string) *tar.Header {
 	h := &tar.Header{Name: name, Mode: int64(mode.Perm()), ModTime: modified, Format: tar.FormatPAX}
 	switch {

@@ -70,7 +70,7 @@ func await(t *testing.T, what string, isDone func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); !isDone(); time.Sleep(groupInterval) {
 		if time.Now().After(deadline) {
-			t.Fatal("waited in vain for", what)
+			t.Fatal("timed out waiting for", what)
 		}
 	}
 }
