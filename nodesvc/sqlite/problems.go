@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -46,6 +47,8 @@ func isDiskFull(err error) bool {
 // placeProblem returns the problem for a request whose key's files cannot be put in place.
 func placeProblem(err error) *api.Problem {
 	switch {
+	case nodesvc.IsDamaged(err): // the node's own store, not a file of the service
+		return api.NewProblem(api.CodeStorageFailed, "%v", err)
 	case isDiskFull(err):
 		return api.NewProblem(api.CodeStorageFull, "%v", err)
 	case errors.Is(err, dbfile.ErrBusy): // the service may be paused, or its disk slow
@@ -65,6 +68,8 @@ func undoneProblem(err error) *api.Problem {
 		return errUndone()
 	case errors.As(err, &problem) && !problem.Retryable(): // the outcome is not known
 		return problem
+	case nodesvc.IsDamaged(err):
+		return placeProblem(err)
 	case isDiskFull(err):
 		return api.NewProblem(api.CodeStorageFull, "%v; what the request has written was undone", err)
 	case problem != nil:
