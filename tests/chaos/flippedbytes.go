@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/stead-io/stead/api"
 )
@@ -56,7 +57,8 @@ func (n *nemesis) flipBytes(ctx context.Context, s Fault) error {
 
 // checkFiles has a node write what it has in memory to files, and read all of them. It reports whether the node has called them sound.
 func (l *Cluster) checkFiles(ctx context.Context, node string) (isSound bool) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	const checkTimeout = 40 * time.Second // a node has some hundred MB after a few minutes
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+l.at(node, nodePort)+"/.stead/check", nil)
 	if err != nil {
