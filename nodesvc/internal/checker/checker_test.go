@@ -110,7 +110,7 @@ func TestRetries(t *testing.T) {
 
 		e = &fakeEngine{outcomes: map[api.Slot]api.CheckOutcome{0: api.CheckIncomplete, 7: api.CheckDiffers}}
 		c = newChecker(e, path, every)
-		runFor(t, c, 7*time.Hour)
+		runFor(t, c, 6*time.Hour+time.Minute)
 		if !slices.Equal(e.findings.Differing, []api.Slot{7}) || e.compared[0] != 1+retriesMax || e.compared[7] != retriesMax {
 			t.Errorf("%+v", e)
 		}
