@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/replication/transfer"
 )
 
 const (
@@ -30,7 +31,7 @@ type bulkSender struct {
 	nodes map[api.NodeID]*bulkQueue // to which something is being sent
 }
 
-// bulkQueue holds the replicas on one node that are sent records in turn, first those for which commits wait.
+// bulkQueue holds the replicas on one node that are sent records in turn, first those for which commits wait, then by slot.copyRank.
 type bulkQueue struct {
 	required, lagging []bulkTask
 	acked             chan struct{} // holds one after the node has acknowledged something
@@ -87,16 +88,15 @@ func (b *bulkSender) run(node api.NodeID, q *bulkQueue) {
 func (b *bulkSender) next(node api.NodeID, q *bulkQueue) (task bulkTask, required, ok bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	tasks := &q.required
-	if required = len(*tasks) > 0; !required {
-		tasks = &q.lagging
-	}
-	if len(*tasks) == 0 || b.engine.copies.ctx.Err() != nil {
+	if len(q.required)+len(q.lagging) == 0 || b.engine.copies.ctx.Err() != nil {
 		delete(b.nodes, node)
 		return task, false, false
 	}
-	task = (*tasks)[0]
-	*tasks = (*tasks)[1:]
+	if required = len(q.required) > 0; required {
+		task, q.required = q.required[0], q.required[1:]
+	} else {
+		task, q.lagging = transfer.TakeLowest(q.lagging, func(t bulkTask) int { return t.slot.copyRank() })
+	}
 	return task, required, true
 }
 

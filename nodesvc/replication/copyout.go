@@ -78,7 +78,7 @@ func (s *slot) copyFinished(out *outgoingCopy, err error) {
 
 // run makes the copy, over as many connections as it takes.
 func (out *outgoingCopy) run() error {
-	release, err := out.slot.engine.copies.captures.Acquire(out.ctx)
+	release, err := out.slot.engine.copies.captures.AcquireRanked(out.ctx, out.slot.copyRank)
 	if err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (out *outgoingCopy) attempt() error {
 func (out *outgoingCopy) send() error {
 	e := out.slot.engine
 	if out.isLarge {
-		release, err := e.copies.sends.Acquire(out.ctx)
+		release, err := e.copies.sends.AcquireRanked(out.ctx, out.slot.copyRank)
 		if err != nil {
 			return err
 		}

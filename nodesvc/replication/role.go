@@ -14,6 +14,7 @@ import (
 // setConfig acts on the newest configuration.
 func (s *slot) setConfig(next slotConfig) {
 	s.config = next
+	s.inSync.Store(int32(len(next.ISR)))
 	s.notifyStatus()
 	switch {
 	case s.recovering:

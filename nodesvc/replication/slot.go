@@ -3,6 +3,7 @@ package replication
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
@@ -21,7 +22,8 @@ type slot struct {
 	engine  *Engine
 	number  api.Slot
 	keys    keyLocks
-	applier *applier // its lock is taken before mu
+	applier *applier     // its lock is taken before mu
+	inSync  atomic.Int32 // replicas in config, for those who do not have mu
 
 	mu             sync.Mutex
 	config         slotConfig    // the newest known
@@ -60,6 +62,9 @@ func (s *slot) isWanted(node api.NodeID) bool { return slices.Contains(s.want, n
 
 // isUnderReplicated reports whether fewer replicas are in sync than the cluster's settings require.
 func (s *slot) isUnderReplicated() bool { return len(s.config.ISR) < s.engine.cluster.replicaCount() }
+
+// copyRank orders the slots that wait to be copied. Those with the fewest replicas come first, so a repair does not wait for moves.
+func (s *slot) copyRank() int { return int(s.inSync.Load()) }
 
 // process does the slot's work that is due. As primary the store commits records and sends them to the replicas, as follower
 // it acknowledges them. process reports whether to call changeState.

@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -140,4 +141,27 @@ func TestAdjustRateWithoutCopies(t *testing.T) {
 	f(30*time.Millisecond, true, RateOutDefault/2)
 	f(30*time.Millisecond, true, RateOutDefault/4)
 	f(30*time.Millisecond, false, RateOutDefault)
+}
+
+// A free place goes to the copy with the lowest rank, also if the rank has fallen while it waited.
+func TestSemaphoreRanks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		semaphore, ranks := NewSemaphore(1, 4), []int{2, 2, 1, 2}
+		first, _ := semaphore.Acquire(t.Context())
+		var order []int
+		var waiting sync.WaitGroup
+		for i := range ranks {
+			waiting.Go(func() {
+				release, _ := semaphore.AcquireRanked(t.Context(), func() int { return ranks[i] })
+				order = append(order, i)
+				release()
+			})
+			synctest.Wait()
+		}
+		ranks[3] = 1
+		first()
+		if waiting.Wait(); !slices.Equal(order, []int{2, 3, 0, 1}) {
+			t.Errorf("the copies ran in the order %v", order)
+		}
+	})
 }
