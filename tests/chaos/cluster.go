@@ -158,7 +158,7 @@ func (l *Cluster) command(name string) []string {
 		return append([]string{l.config.Binary, "proxy", "--id", name, "--deadline", deadline.String(), "--listen", l.at(name, proxyPort),
 			"--admin-listen", l.at(name, adminPort), "--control", members}, common...)
 	default:
-		if l.config.Service == ServicePython {
+		if l.config.Service.hasSidecars() {
 			return l.sidecarCommand(name)
 		}
 		return append([]string{l.config.NodeBinary, "node", "--id", name, "--listen", l.at(name, nodePort),
@@ -173,7 +173,7 @@ const logBytesPerSlot = 2 << 10
 // ready reports whether a process is ready.
 func (l *Cluster) ready(ctx context.Context, name string) bool {
 	port := map[byte]string{'c': controlPort, foreignMember[0]: controlPort, 'p': adminPort, 'n': nodePort}[name[0]]
-	if name[0] == 'n' && l.config.Service == ServicePython {
+	if name[0] == 'n' && l.config.Service.hasSidecars() {
 		port = adminPort
 	}
 	return l.readyAt(ctx, name, port)

@@ -63,8 +63,8 @@ func ReadConfig() (c Config, err error) {
 		c.Replicas = 1
 	}
 	c.Service = Service(variable("CHAOS_SERVICE", string(ServiceKV)))
-	if c.Service != ServiceKV && (c.Service != ServicePython || c.State != "managed") {
-		return c, fmt.Errorf("CHAOS_SERVICE is %s or, with state managed, %s, not %q", ServiceKV, ServicePython, c.Service)
+	if c.Service != ServiceKV && (!c.Service.hasSidecars() || c.State != "managed") {
+		return c, fmt.Errorf("CHAOS_SERVICE is %s or, with state managed, %s or %s, not %q", ServiceKV, ServicePython, ServicePerKey, c.Service)
 	}
 	c.Moves = variable("CHAOS_MOVES", "on") == "on"
 	c.ExpectViolation = variable("CHAOS_EXPECT", "") == "violation"

@@ -13,10 +13,11 @@ import (
 // mover moves slots at random times: it changes weights, drains and undrains nodes, rebalances the ring, and changes the number
 // of replicas between 2 and 3.
 type mover struct {
-	cluster *Cluster
-	counts  *counts
-	random  *rand.Rand
-	drained api.NodeID // "" if none is
+	cluster  *Cluster
+	observer *observer
+	counts   *counts
+	random   *rand.Rand
+	drained  api.NodeID // "" if none is
 }
 
 // Time between two changes.
@@ -25,14 +26,21 @@ const (
 	moveMax = 2500 * time.Millisecond
 )
 
+const (
+	// overlapping is how many changes, on average, follow each other whether or not their slots have moved.
+	overlapping = 3
+	// restMax is how long the mover then waits for the slots at most.
+	restMax = 20 * time.Second
+)
+
 // Range of the nodes' weights.
 const (
 	weightMin = 50
 	weightMax = 200
 )
 
-func newMover(cluster *Cluster, counts *counts) *mover {
-	return &mover{cluster: cluster, counts: counts, random: rand.New(rand.NewPCG(cluster.config.Seed, 2))}
+func newMover(cluster *Cluster, observer *observer, counts *counts) *mover {
+	return &mover{cluster: cluster, observer: observer, counts: counts, random: rand.New(rand.NewPCG(cluster.config.Seed, 2))}
 }
 
 // run makes changes until the context ends. Changes that fail because of a fault are not repeated.
@@ -44,7 +52,19 @@ func (m *mover) run(ctx context.Context) {
 		}
 		cancel()
 		sleep(ctx, moveMin+time.Duration(m.random.Int64N(int64(moveMax-moveMin))))
+		if m.random.IntN(overlapping) == 0 {
+			m.rest(ctx)
+		}
 	}
+}
+
+// rest waits until the slots have moved, and then as long again. With much data, moves would otherwise take all of the machine.
+func (m *mover) rest(ctx context.Context) {
+	began := time.Now()
+	for ctx.Err() == nil && m.observer.unsettled() != "" && time.Since(began) < restMax {
+		sleep(ctx, pollInterval)
+	}
+	sleep(ctx, time.Since(began))
 }
 
 func (m *mover) once(ctx context.Context) error {

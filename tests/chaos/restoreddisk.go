@@ -78,7 +78,7 @@ func (l *Cluster) killMachines(nodes []string) {
 		l.signalMachine(node, syscall.SIGSTOP)
 	}
 	for _, node := range nodes {
-		if l.config.Service == ServicePython && !runsAlone(node) {
+		if l.config.Service.hasSidecars() && !l.runsAlone(node) {
 			l.signalService(node, syscall.SIGKILL)
 		}
 		for _, process := range l.processesOf(node) {
@@ -89,7 +89,7 @@ func (l *Cluster) killMachines(nodes []string) {
 
 func (l *Cluster) signalMachine(node string, signal syscall.Signal) {
 	l.processes[node].Signal(signal)
-	if l.config.Service == ServicePython {
+	if l.config.Service.hasSidecars() {
 		l.signalService(node, signal)
 	}
 }

@@ -103,7 +103,8 @@ func (e *experiment) begin() error {
 	if e.cluster, err = OpenCluster(e.config, e.log, e.counts); err != nil {
 		return errors.Join(err, e.recorder.Close())
 	}
-	e.observer, e.mover, e.load = newObserver(e.cluster, e.counts), newMover(e.cluster, e.counts), newLoad(e.cluster, e.recorder, e.counts)
+	e.observer = newObserver(e.cluster, e.counts)
+	e.mover, e.load = newMover(e.cluster, e.observer, e.counts), newLoad(e.cluster, e.recorder, e.counts)
 	e.alarms = newAlarmLoad(e)
 	return nil
 }
@@ -165,15 +166,21 @@ func (e *experiment) monitor(ctx context.Context, fail context.CancelCauseFunc) 
 	second, progress := time.NewTicker(time.Second), time.NewTicker(progressInterval)
 	defer second.Stop()
 	defer progress.Stop()
+	var freeing sync.WaitGroup
+	defer freeing.Wait()
 	for {
 		select {
 		case <-second.C:
 			e.counts.endSecond()
 			e.counts.do(func(t *Tally) { t.Elapsed += time.Second })
 		case <-progress.C:
-			if err := e.progress(); err != nil {
+			retired, err := e.progress()
+			if err != nil {
 				fail(err)
 				return
+			}
+			if e.config.Service.hasSidecars() {
+				freeing.Go(func() { e.freeBallast(ctx, retired) })
 			}
 		case invalid := <-e.load.invalid:
 			fail(fmt.Errorf("%w: %s", ErrViolation, invalid))
@@ -184,13 +191,14 @@ func (e *experiment) monitor(ctx context.Context, fail context.CancelCauseFunc) 
 	}
 }
 
-func (e *experiment) progress() error {
+// progress returns the keys that are no longer used since its last call.
+func (e *experiment) progress() (retired []string, err error) {
 	t := e.counts.snapshot()
 	e.log.Printf("%v of %v: %d acknowledged, %d faults, %d slots moved, %d promoted, %d keys",
 		t.Elapsed, e.config.Time, t.Acks, t.Injected, t.Moves, t.Promoted, len(e.recorder.Keys()))
 	names, next := e.recorder.Retired(e.checked)
 	e.checked = next
-	return errors.Join(e.recorder.Flush(), t.Save(e.tallyPath()), e.check(names))
+	return names, errors.Join(e.recorder.Flush(), t.Save(e.tallyPath()), e.check(names))
 }
 
 // check checks the histories of keys, and saves the first one with a violation.

@@ -49,16 +49,19 @@ var (
 type Service string
 
 const (
-	ServiceKV     Service = "kv"     // stead node
-	ServicePython Service = "python" // service.py, with SQLite databases, behind a sidecar
+	ServiceKV     Service = "kv"      // stead node
+	ServicePython Service = "python"  // service.py, with SQLite databases, behind a sidecar
+	ServicePerKey Service = "per-key" // program.go, with plain files, started by a sidecar for each key
 )
 
 // FaultKinds lists all kinds that concern a service.
 func (s Service) FaultKinds() []FaultKind { return slices.Concat(s.mainKinds(), lateKinds) }
 
+func (s Service) hasSidecars() bool { return s == ServicePython || s == ServicePerKey }
+
 // mainKinds lists the kinds that happen one after another.
 func (s Service) mainKinds() []FaultKind {
-	if s == ServicePython {
+	if s.hasSidecars() {
 		return slices.Concat(mainKinds, serviceKinds)
 	}
 	return mainKinds

@@ -6,12 +6,14 @@ import (
 	"context"
 	_ "embed" // service.py
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/history"
 )
 
 //go:embed service.py
@@ -21,7 +23,9 @@ var serviceSource []byte
 const serviceAddress, servicePort = "127.0.0.1", "8000"
 
 // runsAlone reports whether a node's service is no child of the sidecar: it then survives when the sidecar is killed.
-func runsAlone(node string) bool { return (node[len(node)-1]-'0')%2 == 0 }
+func (l *Cluster) runsAlone(node string) bool {
+	return l.config.Service == ServicePython && (node[len(node)-1]-'0')%2 == 0
+}
 
 // serviceOf returns the name of the process that is a node's service, if it runs alone.
 func serviceOf(node string) string { return "service-" + node }
@@ -29,9 +33,13 @@ func serviceOf(node string) string { return "service-" + node }
 // sidecarCommand returns the command line of a sidecar.
 func (l *Cluster) sidecarCommand(name string) []string {
 	command := []string{l.config.NodeBinary, "sidecar", "--id", name, "--insecure", "--data-dir", l.path(name),
-		"--listen", l.at(name, nodePort), "--admin-listen", l.at(name, adminPort), "--control", strings.Join(l.members(), ","),
-		"--sqlite", l.databasePath(name, "{key}"), "--upstream", serviceAddress + ":" + servicePort}
-	if runsAlone(name) {
+		"--listen", l.at(name, nodePort), "--admin-listen", l.at(name, adminPort), "--control", strings.Join(l.members(), ",")}
+	if l.config.Service == ServicePerKey {
+		program, _ := os.Executable() // otherwise the sidecar says that it has no command
+		return append(command, "--per-key", "--create-on-request", "--idle", "2s", "--append-only", "*.log", "--env", programVariable+"=1", "--", program)
+	}
+	command = append(command, "--sqlite", l.databasePath(name, "{key}"), "--upstream", serviceAddress+":"+servicePort)
+	if l.runsAlone(name) {
 		return command
 	}
 	return append(append(command, "--"), l.serviceCommand(name)...)
@@ -52,7 +60,7 @@ func (l *Cluster) startServices(ctx context.Context) error {
 		return err
 	}
 	for _, node := range l.fleet.Nodes {
-		if runsAlone(node) {
+		if l.runsAlone(node) {
 			name := serviceOf(node)
 			l.processes[name] = l.supervise(ctx, name, node, l.serviceCommand(node)...)
 			l.processes[name].Start()
@@ -63,7 +71,7 @@ func (l *Cluster) startServices(ctx context.Context) error {
 
 // signalService sends a signal to a node's service alone.
 func (l *Cluster) signalService(node string, signal syscall.Signal) {
-	if runsAlone(node) {
+	if l.runsAlone(node) {
 		l.processes[serviceOf(node)].Signal(signal)
 		return
 	}
@@ -97,6 +105,18 @@ func (n *nemesis) pauseService(ctx context.Context, s Fault) error {
 	sleep(ctx, s.Length)
 	n.cluster.signalService(s.Victim, syscall.SIGCONT)
 	return n.cluster.awaitReady(ctx, s.Victim)
+}
+
+// freeBallast has the service delete the large values of keys that are no longer used. Otherwise the data would grow until the moves take
+// all of the machine. A request that fails is not repeated.
+func (e *experiment) freeBallast(ctx context.Context, keys []string) {
+	for _, key := range keys {
+		within, cancel := context.WithTimeout(ctx, requestTimeout)
+		if request, err := http.NewRequestWithContext(within, http.MethodPost, e.load.proxies[0]+"/kv/"+key, nil); err == nil {
+			e.load.exchange(request, history.Get)
+		}
+		cancel()
+	}
 }
 
 // checkDatabases checks the files of all keys, where they were read last.

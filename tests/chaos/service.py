@@ -20,13 +20,17 @@ class Pool:
     def __init__(self, key: str) -> None:
         self.path = f"{directory}/{key}.db"
         self.keeps = zlib.crc32(key.encode()) % 2 == 0
+        self.is_small = key.startswith("alarm")  # there are thousands, and nobody frees their ballast
         self.gate = threading.Lock()
         self.idle: queue.LifoQueue[sqlite3.Connection | None] = queue.LifoQueue()
         for _ in range(CONNECTIONS):
             self.idle.put(None)
 
     def connect(self) -> sqlite3.Connection:
-        return sqlite3.connect(self.path, timeout=20, isolation_level=None, check_same_thread=False)
+        db = sqlite3.connect(self.path, timeout=20, isolation_level=None, check_same_thread=False)
+        if self.is_small:
+            db.execute("PRAGMA page_size = 512")
+        return db
 
     @staticmethod
     def migrate(db: sqlite3.Connection) -> sqlite3.Connection:
@@ -123,14 +127,18 @@ class Handler(BaseHTTPRequestHandler):
         pool = pools.setdefault(self.path, Pool(os.path.basename(self.path)))
         unlinks = self.command == "DELETE" and not pool.keeps and random.random() < UNLINK
         with pool.last_connection() if unlinks else pool.connection() as db:
-            if random.random() < BESIDE:
+            if random.random() < BESIDE and not pool.is_small:
                 do_something_beside(db)
             response = self.operate(db, body)
-            if random.random() < BESIDE:
+            if random.random() < BESIDE and not pool.is_small and self.command != "POST":
                 do_something_beside(db)
         return response
 
     def operate(self, db: sqlite3.Connection, body: bytes) -> tuple[int, str, bytes]:
+        if self.command == "POST":  # the key is no longer used
+            db.execute("DELETE FROM beside")
+            db.execute("VACUUM")
+            return 204, "", b""
         if self.command == "GET":
             found = db.execute("SELECT tag, value FROM entry").fetchone()
             return (200, *found) if found else (404, "", b"")
@@ -148,7 +156,7 @@ class Handler(BaseHTTPRequestHandler):
         db.execute("COMMIT")
         return 204 if found else 201, tag, b""
 
-    do_GET = do_PUT = do_DELETE = handle_request
+    do_GET = do_POST = do_PUT = do_DELETE = handle_request
 
     def log_message(self, format: str, *args: object) -> None:
         pass
