@@ -11,14 +11,16 @@ type Kind string
 
 // Kinds of nodes. Later versions may add kinds.
 const (
-	KindKV           Kind = "kv"            // the key-value store
-	KindSQLite       Kind = "sqlite"        // a sidecar that replicates SQLite files
-	KindMemory       Kind = "memory"        // a sidecar that replicates state in memory
-	KindSQLiteMemory Kind = "sqlite+memory" // a sidecar that replicates both
-	KindPerKey       Kind = "per-key"       // a sidecar that runs a program for each key, and replicates its directory
-	KindHooks        Kind = "hooks"         // a sidecar whose service exports and imports slots
-	KindPlain        Kind = "plain"         // a sidecar without state
-	KindGo           Kind = "go"            // any other program on package nodesvc
+	KindKV                Kind = "kv"                  // the key-value store
+	KindSQLite            Kind = "sqlite"              // a sidecar that replicates SQLite files
+	KindMemory            Kind = "memory"              // a sidecar that replicates state in memory
+	KindSQLiteMemory      Kind = "sqlite+memory"       // a sidecar that replicates both
+	KindSQLiteFiles       Kind = "sqlite+files"        // a sidecar that replicates SQLite files, and a directory of each key
+	KindSQLiteFilesMemory Kind = "sqlite+files+memory" // a sidecar that replicates all three
+	KindPerKey            Kind = "per-key"             // a sidecar that runs a program for each key, and replicates its directory
+	KindHooks             Kind = "hooks"               // a sidecar whose service exports and imports slots
+	KindPlain             Kind = "plain"               // a sidecar without state
+	KindGo                Kind = "go"                  // any other program on package nodesvc
 )
 
 // MetaKind is the entry of Registration.Meta that has the node's [Kind]. Members of all versions store it there, so nodes can name
@@ -38,10 +40,15 @@ var kinds = map[Kind]kindInfo{
 	KindSQLite:       {"stead sidecar --sqlite", []State{StateManaged}, "keystate", nil},
 	KindMemory:       {"stead sidecar --memory-state", []State{StateManaged}, "keystate", nil},
 	KindSQLiteMemory: {"stead sidecar --sqlite --memory-state", []State{StateManaged}, "keystate", []Kind{KindSQLite, KindMemory}},
-	KindPerKey:       {"stead sidecar --per-key", []State{StateManaged}, "directories", nil},
-	KindHooks:        {"stead sidecar --hooks", []State{StateHooks}, "hooks", nil},
-	KindPlain:        {"stead sidecar without state", []State{StateNone}, "", nil},
-	KindGo:           {"a service on the Go SDK", []State{StateManaged, StateHooks, StateNone}, "go", nil},
+	KindSQLiteFiles:  {"stead sidecar --sqlite --files", []State{StateManaged}, "keystate", []Kind{KindSQLite}},
+	KindSQLiteFilesMemory: {
+		"stead sidecar --sqlite --files --memory-state", []State{StateManaged}, "keystate",
+		[]Kind{KindSQLite, KindMemory, KindSQLiteMemory, KindSQLiteFiles},
+	},
+	KindPerKey: {"stead sidecar --per-key", []State{StateManaged}, "directories", nil},
+	KindHooks:  {"stead sidecar --hooks", []State{StateHooks}, "hooks", nil},
+	KindPlain:  {"stead sidecar without state", []State{StateNone}, "", nil},
+	KindGo:     {"a service on the Go SDK", []State{StateManaged, StateHooks, StateNone}, "go", nil},
 }
 
 // Validate returns a problem unless this version knows the kind.

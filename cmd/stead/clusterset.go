@@ -24,7 +24,8 @@ func clusterSetCommand(o *clientFlags) *cobra.Command {
   min-in-sync=N                 in-sync replicas that a slot needs to accept writes
   on-last-copy=wait|recreate    what to do with a slot whose last copy is lost
   direct=SIZE|off               size from which on bodies go directly between client and node, such as 8MiB
-  kind=KIND                     kind of service that new nodes must have: kv, sqlite, memory, sqlite+memory, hooks, plain, go
+  kind=KIND                     kind of service that new nodes must have: kv, sqlite, memory, sqlite+memory, sqlite+files,
+                                sqlite+files+memory, per-key, hooks, plain, go
   level=N                       cluster level, after an upgrade of all processes
 
 service, state and slots are fixed when the cluster is founded. While nodes hold slots, a change of keys, or of no-key

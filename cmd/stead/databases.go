@@ -36,7 +36,8 @@ not match. With --dry-run it does all of this, but changes nothing.
 In the pattern, {key} stands for the sharding key, {slot} for a slot, and * for the name of one of a key's databases.
 Each database is first copied to a temporary directory: set TMPDIR if the usual one is too small.
 
-With --directories, each directory becomes a key of a cluster whose nodes run "stead sidecar --per-key". Stop the old programs
+With --directories, each directory becomes a key of a cluster whose nodes run "stead sidecar --per-key", or a key's
+files on nodes with --files. Stop the old programs
 first: a directory that changes while it is read is not imported. A key counts as equal until its program has changed it.`
 
 func importCommand() *cobra.Command {
@@ -63,7 +64,7 @@ are any.
 
 In the pattern, {key} stands for the sharding key, {slot} for its slot, and * for the name of one of a key's databases.
 
-With --directories, it copies the whole directory of each key, as of one moment, from nodes that run "stead sidecar --per-key".`
+With --directories, it copies the whole directory of each key, as of one moment, from nodes with --per-key or --files.`
 
 func exportCommand() *cobra.Command {
 	return databasesCommand(&databases.Config{}, &cobra.Command{

@@ -8,7 +8,7 @@ import (
 )
 
 // serviceFlags are the flags of `stead dev` that describe a service. Without a command they have no meaning.
-var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "local", "caches", "move-grace", "memory-state", "warm-replicas", "hooks", "per-key"}
+var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "files", "local", "caches", "move-grace", "memory-state", "warm-replicas", "hooks", "per-key"}
 
 func (f *devFlags) addService(command *cobra.Command) {
 	set, service := command.Flags(), &f.config.Service
@@ -16,6 +16,7 @@ func (f *devFlags) addService(command *cobra.Command) {
 	set.StringVar(&f.noKey, "no-key", string(api.NoKeyReject), "what to do with requests without a key: reject, any or sticky")
 	set.StringVar(&service.HealthPath, "health", "", "`path` for health checks of the service; by default it is healthy if it accepts connections")
 	set.StringVar(&service.SQLite, "sqlite", "", "`pattern` of the service's SQLite databases below {data}, such as '{key}.db': they are replicated")
+	set.StringVar(&service.Files, "files", "", "with --sqlite, `pattern` of the directories below {data} with other files of keys, such as 'uploads/{key}/': they are replicated")
 	set.StringArrayVar(&service.Local, "local", nil, "`pattern` of files that need not be replicated, as for stead sidecar; may be repeated")
 	set.BoolVar(&service.Caches, "caches", false, "with --sqlite, the service keeps data of its databases in memory: it is restarted when they have changed under it")
 	set.DurationVar(&f.moveGrace, "move-grace", 0, "how long a planned move waits for the last writes of a key; by default as for stead sidecar")

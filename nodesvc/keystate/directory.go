@@ -24,6 +24,9 @@ func fileName(slot api.Slot, key []byte, id FileID) Name {
 	return Name{Slot: slot, Key: key, File: string(binary.BigEndian.AppendUint64([]byte(fileMark), uint64(id)))}
 }
 
+// IsInDirectory reports whether the name is that of a file in a key's directory, and not of a database.
+func (n Name) IsInDirectory() bool { return isFileName(n.File) }
+
 func isFileName(file string) bool {
 	return len(file) == len(fileMark)+8 && strings.HasPrefix(file, fileMark)
 }

@@ -50,6 +50,9 @@ type Config struct {
 	// SQLite is where the service keeps the SQLite databases of a key, such as data/{key}.db, see sqlite.ParsePattern. They are
 	// replicated, and move with their slots. Empty: there are none. It needs a cluster of state managed, and Node.DataDir.
 	SQLite string
+	// Files is where the service keeps the other files of a key, such as uploads/{key}/. They are replicated, and move with their slots.
+	// Empty: there are none. It needs SQLite.
+	Files string
 	// Local are patterns of the files beside the databases that need not be replicated, see sqlite.ParseLocal. The sidecar warns of all
 	// other files that the service writes there. They need SQLite.
 	Local []string
@@ -137,10 +140,16 @@ func (c Config) Validate() error {
 	if c.SQLite == "" && len(c.Local) > 0 {
 		return errors.New("local files can be declared only beside SQLite databases (--sqlite)")
 	}
+	if c.SQLite == "" && c.Files != "" {
+		return errors.New("--files replicates files beside SQLite databases: it needs --sqlite. For a program of one tenant, use --per-key")
+	}
 	if c.SQLite != "" {
 		pattern, err := sqlite.ParsePattern(c.SQLite)
 		if err == nil {
 			_, err = sqlite.ParseLocal(pattern, c.Local)
+		}
+		if err == nil && c.Files != "" {
+			err = c.validateFiles(pattern)
 		}
 		if err != nil {
 			return err
@@ -197,6 +206,10 @@ func (c Config) kind() api.Kind {
 		return api.KindPerKey
 	case c.Hooks:
 		return api.KindHooks
+	case c.Files != "" && c.MemoryState:
+		return api.KindSQLiteFilesMemory
+	case c.Files != "":
+		return api.KindSQLiteFiles
 	case c.SQLite != "" && c.MemoryState:
 		return api.KindSQLiteMemory
 	case c.SQLite != "":

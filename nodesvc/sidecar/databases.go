@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/keyfiles"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
@@ -25,11 +27,45 @@ func (s *Sidecar) openDatabases() error {
 	}
 	s.warnings.Drop(func(w api.FileWarning) bool { return w.KeptAt == "" && local.Has(w.Path) })
 	s.pattern = &patternCheck{pattern: pattern, logger: s.logger}
-	s.databases, err = sqlite.New(sqlite.Config{
+	config := sqlite.Config{
 		Pattern: pattern, Local: local, Store: s.state, DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir),
 		Warn: s.warnings.Warn, Resolve: s.warnings.End, Offer: s.offerDatabase, Logger: s.logger,
-	})
+	}
+	if s.config.Files != "" {
+		if err := s.openFiles(config); err != nil {
+			return err
+		}
+		config.Files = s.files
+	}
+	s.databases, err = sqlite.New(config)
 	return err
+}
+
+// openFiles prepares to replicate the directories that the service has beside the databases.
+func (s *Sidecar) openFiles(beside sqlite.Config) (err error) {
+	pattern, _ := keyfiles.ParsePattern(s.config.Files) // Validate has checked it
+	s.files, err = keyfiles.Open(keyfiles.Config{
+		Pattern: pattern, Store: s.state, DataDir: beside.DataDir, Aside: beside.Aside, Warn: beside.Warn, Resolve: beside.Resolve, Logger: s.logger,
+	})
+	if err == nil {
+		s.warnings.Drop(func(w api.FileWarning) bool { return w.Kind == api.FileUnmatched && s.files.Has(filepath.Dir(w.Path)) })
+	}
+	return err
+}
+
+// validateFiles checks Files against the other paths.
+func (c Config) validateFiles(databases sqlite.Pattern) error {
+	pattern, err := keyfiles.ParsePattern(c.Files)
+	if err != nil {
+		return err
+	}
+	if example, _ := databases.Find(0, []byte("KEY")); pattern.Covers(example) {
+		return fmt.Errorf("--files %s also covers databases, such as %s; give the files a directory of their own", c.Files, example)
+	}
+	if dataDir, err := filepath.Abs(c.Node.DataDir); err != nil || pattern.Covers(dataDir) || pattern.Root() == dataDir {
+		return fmt.Errorf("--files %s also covers the sidecar's own files in %s; give the files a directory of their own", c.Files, c.Node.DataDir)
+	}
+	return nil
 }
 
 // databaseKeeper is the gate's keeper of SQLite databases.

@@ -36,6 +36,14 @@ type takingControl struct {
 	mu     sync.Mutex
 	last   api.SlotFeed
 	onFeed func(api.SlotFeed)
+	onView func(*ring.View)
+}
+
+func (c *takingControl) Watch(ctx context.Context, from *ring.View, onView func(*ring.View)) error {
+	c.mu.Lock()
+	c.onView = onView
+	c.mu.Unlock()
+	return c.hooksControl.Watch(ctx, from, onView)
 }
 
 func (c *takingControl) WatchSlots(ctx context.Context, onFeed func(api.SlotFeed)) error {
@@ -47,7 +55,7 @@ func (c *takingControl) WatchSlots(ctx context.Context, onFeed func(api.SlotFeed
 	})
 }
 
-func openGated(t *testing.T, k keepers) *gated {
+func openGated(t *testing.T, k keepers, changes ...func(*Config)) *gated {
 	t.Helper()
 	g := &gated{keepers: k, directory: t.TempDir(), slots: make(map[api.Slot]bool)}
 	service := httptest.NewServer(g)
@@ -69,6 +77,9 @@ func openGated(t *testing.T, k keepers) *gated {
 	config.Hooks, config.MemoryState = k.hooks, k.memory
 	if k.sqlite {
 		config.SQLite = g.database("{key}")
+	}
+	for _, change := range changes {
+		change(&config)
 	}
 	g.sidecar = openSidecar(t, config)
 	awaitStatus(t, g.sidecar, http.StatusNoContent)

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"io"
@@ -10,7 +11,6 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/perkey"
 )
 
 // Paths for operators of a cluster that runs a program for each key. Clients cannot use them, see nodesvc.OperatorHandler.
@@ -22,7 +22,8 @@ const (
 	KeyExecPath    = KeyPath + "/exec"
 )
 
-// keyRoutes adds the paths for keys to those of the node. Another node than the key's redirects to that one.
+// keyRoutes adds the paths for keys to those of the node. Another node than the key's redirects to that one. With --files,
+// there are only those that list slots and copy directories.
 //
 //	GET    /.stead/keys?slot=N       the keys of a slot, from its primary; without a slot, those that are awake on this node
 //	PUT    /.stead/key?key=K         creates a key
@@ -34,14 +35,29 @@ const (
 func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET "+KeysPath, nodesvc.OperatorHandler(s.listKeys))
-	mux.Handle("PUT "+KeyPath, s.forKey(s.createKey))
-	mux.Handle("DELETE "+KeyPath, s.forKey(s.deleteKey))
 	mux.Handle("GET "+KeyFilesPath, s.forKey(s.exportKey))
 	mux.Handle("PUT "+KeyFilesPath, s.forKey(s.importKey))
-	mux.Handle("POST "+KeyRestartPath, s.forKey(s.restartKey))
-	mux.Handle("POST "+KeyExecPath, s.forKey(s.execInKey))
+	if s.programs != nil {
+		mux.Handle("PUT "+KeyPath, s.forKey(s.createKey))
+		mux.Handle("DELETE "+KeyPath, s.forKey(s.deleteKey))
+		mux.Handle("POST "+KeyRestartPath, s.forKey(s.restartKey))
+		mux.Handle("POST "+KeyExecPath, s.forKey(s.execInKey))
+	}
 	mux.Handle("/", node)
 	return mux
+}
+
+// directoryKeeper keeps a directory for each key.
+type directoryKeeper interface {
+	Import(ctx context.Context, key []byte, what keydir.Import) (keydir.Imported, error)
+	Export(ctx context.Context, key []byte) (*keydir.Stored, error)
+}
+
+func (s *Sidecar) directories() directoryKeeper {
+	if s.programs != nil {
+		return s.programs
+	}
+	return s.files
 }
 
 // forKey returns a handler for a request about one key. serve responds itself, or returns the result for a api.KeyChange.
@@ -81,7 +97,7 @@ func (s *Sidecar) redirectToPrimary(w http.ResponseWriter, r *http.Request, key 
 
 func (s *Sidecar) listKeys(w http.ResponseWriter, r *http.Request) {
 	list := api.KeyList{Keys: []string{}}
-	if !r.URL.Query().Has("slot") {
+	if !r.URL.Query().Has("slot") && s.programs != nil {
 		for _, key := range s.programs.Awake() {
 			list.Keys = append(list.Keys, api.EncodeKey([]byte(key)))
 		}
@@ -110,7 +126,7 @@ func (s *Sidecar) restartKey(_ http.ResponseWriter, r *http.Request, key []byte)
 }
 
 func (s *Sidecar) importKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
-	what := perkey.Import{Archive: r.Body}
+	what := keydir.Import{Archive: r.Body}
 	for name, value := range map[string]*bool{"replace": &what.Replace, "dry_run": &what.DryRun} {
 		var err error
 		if *value, err = strconv.ParseBool(r.URL.Query().Get(name)); err != nil && r.URL.Query().Has(name) {
@@ -124,14 +140,14 @@ func (s *Sidecar) importKey(_ http.ResponseWriter, r *http.Request, key []byte) 
 		}
 		what.Digest = (*keydir.Origin)(digest)
 	}
-	result, err := s.programs.Import(r.Context(), key, what)
-	return map[perkey.Imported]string{perkey.Created: "created", perkey.Replaced: "replaced", perkey.Equal: "equal"}[result], err
+	result, err := s.directories().Import(r.Context(), key, what)
+	return string(result), err
 }
 
 // exportKey streams an archive. Its digest follows as a trailer. If it fails after the header was sent it aborts the connection, so that
 // no client mistakes a part for the whole.
 func (s *Sidecar) exportKey(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
-	stored, err := s.programs.Export(r.Context(), key)
+	stored, err := s.directories().Export(r.Context(), key)
 	if err != nil {
 		return "", err
 	}

@@ -34,8 +34,8 @@ const databaseType = "application/vnd.sqlite3"
 //	GET  /.stead/database/check?key=K&file=F  refuses the names that PUT refuses
 //	PUT  /.stead/offer?key=K&file=F     for other sidecars, see offerDatabase
 func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
-	if s.programs != nil {
-		return s.keyRoutes(node)
+	if s.programs != nil || s.files != nil {
+		node = s.keyRoutes(node)
 	}
 	if s.databases == nil {
 		return node

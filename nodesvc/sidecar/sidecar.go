@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/keyfiles"
 	"github.com/stead-io/stead/nodesvc/internal/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/restarts"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -37,6 +38,7 @@ type Sidecar struct {
 	node      *nodesvc.Node
 	state     *keystate.Store               // nil: the sidecar replicates no state
 	databases *sqlite.Replicator            // nil: the service has none
+	files     *keyfiles.Keeper              // nil: the service has no files beside its databases
 	pattern   *patternCheck                 // of databases
 	warnings  *filewarnings.List            // about files beside the databases; nil without these
 	memory    *memorystate.States           // nil: the service keeps nothing in memory that is replicated
@@ -147,6 +149,9 @@ func (s *Sidecar) open() error {
 		return errors.Join(err, s.closeState())
 	}
 	s.node = node
+	if s.files != nil {
+		s.files.Start(node)
+	}
 	if s.databases != nil {
 		s.databases.Start(node)
 	}
@@ -286,6 +291,9 @@ func (s *Sidecar) close(ctx context.Context) error {
 	if s.databases != nil {
 		defer context.AfterFunc(ctx, s.databases.Abandon)()
 	}
+	if s.files != nil {
+		defer context.AfterFunc(ctx, s.files.Abandon)()
+	}
 	if s.programs != nil {
 		defer context.AfterFunc(ctx, s.programs.Abandon)()
 	}
@@ -309,6 +317,9 @@ func (s *Sidecar) close(ctx context.Context) error {
 	}
 	if s.databases != nil {
 		s.databases.Close()
+	}
+	if s.files != nil {
+		s.files.Close()
 	}
 	closeErr := s.node.Close(ctx) // may still call the hooks
 	if s.memory != nil {

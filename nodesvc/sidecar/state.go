@@ -71,6 +71,9 @@ func (s *Sidecar) openGate() {
 	if s.databases != nil {
 		keepers = append(keepers, s.withRestarts(databaseKeeper{s.databases, s.pattern}))
 	}
+	if s.files != nil {
+		keepers = append(keepers, s.files)
+	}
 	if s.memory != nil {
 		keepers = append(keepers, s.memory)
 	}
@@ -100,6 +103,9 @@ func (s *Sidecar) closeState() error {
 	}
 	if s.databases != nil {
 		s.databases.Close()
+	}
+	if s.files != nil {
+		s.files.Close()
 	}
 	if s.warnings != nil {
 		s.warnings.Close()

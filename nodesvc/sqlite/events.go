@@ -67,7 +67,7 @@ func (r *Replicator) watchLoop() {
 func (r *Replicator) skips(dir string) bool {
 	name := filepath.Base(dir)
 	isOwn := dir == r.config.DataDir || filepath.Dir(dir) == r.config.DataDir && !r.matcher.leadsToDatabases(dir)
-	return isOwn || name == standbyDir || name == "lost+found" && !r.matcher.leadsToDatabases(dir) || r.config.Local.Has(dir)
+	return isOwn || name == standbyDir || name == "lost+found" && !r.matcher.leadsToDatabases(dir) || r.config.Local.Has(dir) || r.config.Files.Has(dir)
 }
 
 // handle handles an event of the service's directory.

@@ -32,10 +32,27 @@ type Node interface {
 	View() *ring.View
 }
 
+// Files are the other files of keys, to which rows may refer. The contexts belong to holds of the slots.
+type Files interface {
+	// Has reports whether a directory has such files. The Replicator leaves it alone.
+	Has(dir string) bool
+	// Precede replicates what was written to a key's files. It is called before a change of the key's databases is sent.
+	Precede(ctx context.Context, key []byte) error
+	// Flush replicates the last changes of a slot's files, before its handover.
+	Flush(ctx context.Context, slot api.Slot)
+}
+
+type noFiles struct{}
+
+func (noFiles) Has(string) bool                       { return false }
+func (noFiles) Precede(context.Context, []byte) error { return nil }
+func (noFiles) Flush(context.Context, api.Slot)       {}
+
 // Config configures a Replicator.
 type Config struct {
 	Pattern Pattern
 	Local   Local
+	Files   Files           // nil: there are none
 	Store   *keystate.Store // the node's Service
 	DataDir string          // the sidecar's; it is left out if it is in the service's directory
 	Aside   string          // directory for files whose bytes the replicas do not have
@@ -90,6 +107,9 @@ type Replicator struct {
 // New returns a Replicator that learns what changes in the store and in the service's directory. The node is opened after that, and then
 // Start is called. The service is started after New, so that its first writes are seen.
 func New(config Config) (_ *Replicator, err error) {
+	if config.Files == nil {
+		config.Files = noFiles{}
+	}
 	r := &Replicator{
 		config: config, logger: config.Logger, matcher: newMatcher(config.Pattern), started: time.Now(),
 		openMax: openMax(), rounds: make(chan struct{}, roundsMax), placeNow: make(chan chan struct{}),
@@ -197,6 +217,9 @@ func (r *Replicator) modeApplied(name keystate.Name) {
 
 // applied is called after a record has changed a database of this node, see keystate.Store.OnApply.
 func (r *Replicator) applied(name keystate.Name, numbers []uint32) {
+	if name.IsInDirectory() {
+		return
+	}
 	if name.Key == nil {
 		r.ledger.forgetVersions(name.Slot)
 	}

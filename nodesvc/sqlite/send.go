@@ -13,6 +13,9 @@ import (
 // send replicates pages, which may be nil, and the mode of the file. With mode 0 it deletes the database. It returns the new version.
 func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) (version uint64, sent bool, err error) {
 	r := d.replicator
+	if err := r.config.Files.Precede(ctx, d.name.Key); err != nil {
+		return 0, false, err
+	}
 	r.mu.Lock()
 	if d.key.isFenced() {
 		r.mu.Unlock()

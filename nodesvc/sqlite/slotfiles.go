@@ -151,6 +151,7 @@ func (s *slotFiles) replicateLast(ctx context.Context) {
 		k.endTurn()
 		k.release()
 	}
+	r.config.Files.Flush(ctx, s.number)
 }
 
 func (s *slotFiles) isAnswering() bool {

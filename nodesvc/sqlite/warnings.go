@@ -58,7 +58,7 @@ func (r *Replicator) reportUnmatched() {
 		r.config.Warn(api.FileWarning{
 			Kind: api.FileUnmatched, Path: file, Time: time.Now(),
 			Reason: "it is no database of a key (" + r.config.Pattern.String() + "), so it is not replicated, and stays behind when keys move",
-			Remedy: "keep its content in the key's database or in storage that all nodes share; if it may be lost, declare it with --local",
+			Remedy: "keep its content in the key's database, in a directory of --files, or in storage that all nodes share; if it may be lost, declare it with --local",
 		})
 	}
 }

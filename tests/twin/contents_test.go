@@ -52,13 +52,18 @@ func (r *trial) compareExport() error {
 	dir := r.t.TempDir()
 	defer os.RemoveAll(dir)
 	pattern := filepath.Join(dir, r.pattern)
-	target := "--sqlite=" + pattern
+	targets := []string{"--sqlite=" + pattern}
 	if r.isPerKey() {
-		target = "--directories=" + dir + "/{key}/"
+		targets = []string{"--directories=" + dir + "/{key}/"}
+	} else if r.hasFiles() {
+		targets = append(targets, "--directories="+filesOf(pattern))
 	}
-	output, err := exec.CommandContext(r.t.Context(), r.binary, "export", "--control", r.cluster.APIs[0], target).CombinedOutput()
-	if err != nil && strings.Contains(string(output), r.prefix) { // not for what an earlier trial has damaged
-		return differs("export", "%v: %s", err, output)
+	var output []byte
+	for _, target := range targets {
+		said, err := exec.CommandContext(r.t.Context(), r.binary, "export", "--control", r.cluster.APIs[0], target).CombinedOutput()
+		if output = append(output, said...); err != nil && strings.Contains(string(said), r.prefix) { // not for what an earlier trial has damaged
+			return differs("export", "%v: %s", err, said)
+		}
 	}
 	for _, key := range r.keys {
 		read := contentsOf(key)

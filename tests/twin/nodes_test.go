@@ -90,6 +90,8 @@ func (w *twins) startNode(id api.NodeID) *node {
 		"--upstream", s.address, "--"}, command...)
 	if w.isPerKey() {
 		mode = perKeyArguments(w.t.TempDir())
+	} else if w.hasFiles() {
+		mode = append([]string{"--files", filesOf(s.pattern)}, mode...)
 	}
 	n.Process = cluster.Run(w.t, string(id), w.binary, append([]string{"sidecar", "--id", string(id), "--listen", cluster.FreeAddress(w.t),
 		"--control", w.cluster.APIs[0], "--data-dir", n.dataDir, "--ttl", "20s"}, mode...)...)

@@ -245,7 +245,7 @@ func (r *trial) checkNoOtherWarnings() error {
 	for _, n := range r.nodes {
 		for _, line := range n.warnings() {
 			isAboutKey := slices.ContainsFunc(r.keys, func(key string) bool { return !r.excused[key] && names(line, n, key) })
-			if !harmless.MatchString(line) && (isAboutKey || r.isPerKey() && strings.Contains(line, r.prefix)) {
+			if !harmless.MatchString(line) && (isAboutKey || r.hasFiles() && strings.Contains(line, r.prefix)) {
 				return differs("false alarm", "%s warns: %s", n.id, line)
 			}
 		}

@@ -7,17 +7,30 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 )
 
 // perKeyPattern stands for sidecars with --per-key. The service alone has a directory for each key, with the same layout.
 const perKeyPattern = "{key}/db/*.db"
 
+// filesPattern stands for sidecars with --sqlite and --files.
+const filesPattern = "shared/" + perKeyPattern
+
 func (w *twins) isPerKey() bool { return w.pattern == perKeyPattern }
+
+// hasFiles reports whether plain files are replicated.
+func (w *twins) hasFiles() bool { return w.isPerKey() || w.pattern == filesPattern }
+
+// filesOf returns the pattern of the directories that the service has beside its databases.
+func filesOf(databases string) string { return strings.TrimSuffix(databases, "db/*.db") + "files/" }
 
 // suits reports whether a habit makes sense for these twins. A key's own program cannot write other keys, or outside of its directory.
 func (w *twins) suits(h habit) bool {
 	if w.isPerKey() {
 		return h.Expect == expectEqual && !h.NewKey
+	}
+	if w.pattern == filesPattern { // the service must close its files
+		return h.Files && h.Name != "file-kept" && h.Name != "file-mapped" || h.Name == "delete-key"
 	}
 	return !h.Files
 }
@@ -27,8 +40,8 @@ func perKeyArguments(outside string) []string {
 	return []string{"--per-key", "--create-on-request", "--", "python3", "-B", "testdata/service.py", "{port}", "{data}/db/*.db", outside}
 }
 
-// runPerKey runs a step, always as a request for its key, and its fault. Nothing excuses a difference.
-func (r *trial) runPerKey(s step) error {
+// runWithFiles runs a step, always as a request for its key, and its fault. Nothing excuses a difference.
+func (r *trial) runWithFiles(s step) error {
 	if s.fault != noFault && s.fault != back {
 		if err := r.fault(back, nil); err != nil {
 			return err

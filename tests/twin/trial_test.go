@@ -42,8 +42,8 @@ func (w *twins) try(q sequence, habits []habit) (steps int, err error) {
 		r.habits[h.Name] = h
 	}
 	for err == nil && r.done < len(q) {
-		if w.isPerKey() {
-			err = r.runPerKey(q[r.done])
+		if w.hasFiles() {
+			err = r.runWithFiles(q[r.done])
 		} else {
 			err = r.run(nextBatch(q[r.done:]))
 		}

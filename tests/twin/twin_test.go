@@ -27,7 +27,7 @@ var (
 	shrinkTime = flag.Duration("twin-shrink-time", 3*time.Minute, "time limit for shortening a sequence that fails")
 )
 
-var patterns = []string{"{key}.db", "{key}/*.db", perKeyPattern}
+var patterns = []string{"{key}.db", "{key}/*.db", perKeyPattern, filesPattern}
 
 // sequencesPerCluster is for long runs: some faults need a cluster that has been in use.
 const sequencesPerCluster = 6
@@ -45,7 +45,7 @@ func TestTwins(t *testing.T) {
 		stead = cluster.Binary(t)
 	}
 	t.Cleanup(func() { t.Logf("in %v: %v", time.Since(began).Round(time.Second), counts) })
-	for i, name := range []string{"file", "directory", "per-key"} {
+	for i, name := range []string{"file", "directory", "per-key", "files"} {
 		t.Run(name, func(inner *testing.T) {
 			inner.Parallel()
 			run := testRun{all: t, binary: stead, pattern: patterns[i], seed: cmp.Or(*firstSeed, uint64(2+2*i)), began: time.Now(), counts: counts}

@@ -36,6 +36,8 @@ type Service struct {
 	PerKey []string
 	// SQLite is the pattern of the service's databases. A relative one is below {data}.
 	SQLite string
+	// Files is the pattern of the directories with other files of keys. A relative one is below {data}.
+	Files string
 	// Local are patterns of files that need not be replicated. A relative one is below the directory in which SQLite begins.
 	Local []string
 	// Caches says that the service keeps data of its databases in memory.
@@ -68,7 +70,6 @@ func (s Service) State() api.State {
 }
 
 func (s Service) validate(state api.State, nodes int) error {
-	shared := s.expand(s.SQLite, processSpec{id: "n1", data: "/1"}) == s.expand(s.SQLite, processSpec{id: "n2", data: "/2"})
 	switch {
 	case s.Command[0] == "":
 		return errors.New("the command of the service has no name")
@@ -80,18 +81,35 @@ func (s Service) validate(state api.State, nodes int) error {
 		return errors.New("state: managed needs the service's databases (--sqlite) or the state that it returns (--memory-state)")
 	case s.WarmReplicas && !s.MemoryState:
 		return errors.New("warm replicas: the service does not return the state of its memory (--memory-state)")
-	case s.SQLite == "" && (len(s.Local) > 0 || s.Caches):
-		return errors.New("--local and --caches need the service's databases (--sqlite)")
+	case s.SQLite == "" && (s.Files != "" || len(s.Local) > 0 || s.Caches):
+		return errors.New("--files, --local and --caches need the service's databases (--sqlite)")
 	case state != s.State():
 		return fmt.Errorf("state: %s does not fit the service, whose state is %s", state, s.State())
-	case nodes > 1 && s.SQLite != "" && filepath.IsAbs(s.SQLite) && shared:
-		return fmt.Errorf("sqlite: with %s all nodes would have the same files; a relative pattern is below the directory {data} of each node", s.SQLite)
+	case nodes > 1 && s.isShared(s.SQLite):
+		return fmt.Errorf("sqlite: "+sharedPattern, s.SQLite)
+	case nodes > 1 && s.isShared(s.Files):
+		return fmt.Errorf("files: "+sharedPattern, s.Files)
 	case s.SQLite != "":
 		_, err := sqlite.ParsePattern(s.expand(s.SQLite, processSpec{id: "n1", data: "/1"}))
 		return err
 	default:
 		return nil
 	}
+}
+
+const sharedPattern = "with %s all nodes would have the same files; a relative pattern is below the directory {data} of each node"
+
+// isShared reports whether a pattern leads to the same path on all nodes.
+func (s Service) isShared(pattern string) bool {
+	return pattern != "" && s.locate(pattern, processSpec{id: "n1", data: "/1"}) == s.locate(pattern, processSpec{id: "n2", data: "/2"})
+}
+
+// locate returns a pattern of paths for one node.
+func (s Service) locate(pattern string, node processSpec) string {
+	if pattern = s.expand(pattern, node); filepath.IsAbs(pattern) {
+		return pattern
+	}
+	return filepath.Join(node.data, pattern)
 }
 
 // expand replaces the placeholders in a word for one node.
@@ -110,11 +128,10 @@ func (s Service) arguments(node processSpec, common []string) []string {
 	}
 	args = append(args, "--health="+s.HealthPath, "--command-stop-timeout", serviceStopTimeout.String())
 	if s.SQLite != "" {
-		pattern := s.expand(s.SQLite, node)
-		if !filepath.IsAbs(pattern) {
-			pattern = filepath.Join(node.data, pattern)
-		}
-		args = append(args, "--sqlite", pattern)
+		args = append(args, "--sqlite", s.locate(s.SQLite, node))
+	}
+	if s.Files != "" {
+		args = append(args, "--files", s.locate(s.Files, node))
 	}
 	for _, pattern := range s.Local {
 		args = append(args, "--local="+s.expand(pattern, node))

@@ -164,17 +164,17 @@ func (p *passage) settle() error {
 		err := v.Settle(v.own)
 		v.own = nil
 		if err != nil {
-			return p.afterPartial(p.visits[:i], err)
+			return p.afterPartial(i, err)
 		}
 	}
 	return nil
 }
 
-// afterPartial returns the error for a request that one keeper has failed after others have settled. A client must not be told that it
-// may repeat a request of which a part is replicated.
-func (p *passage) afterPartial(settled []visit, err error) error {
-	for _, v := range settled {
-		if !p.IsSafe() && v.Replicated() && api.CodeOf(err) != api.CodeStateUnusable {
+// afterPartial returns the error for a request that one keeper has failed. A client must not be told that it may repeat a request of
+// which another keeper has replicated a part.
+func (p *passage) afterPartial(failed int, err error) error {
+	for i, v := range p.visits {
+		if i != failed && !p.IsSafe() && v.Replicated() && api.CodeOf(err) != api.CodeStateUnusable {
 			return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %v", err)
 		}
 	}

@@ -3,7 +3,7 @@ package keydir
 import (
 	"errors"
 	"fmt"
-	"os"
+	"iter"
 	"syscall"
 	"time"
 
@@ -28,6 +28,8 @@ const (
 var (
 	// ErrRestless says that a later cut may succeed.
 	ErrRestless = errors.New("the program has not stopped changing its files for a moment")
+	// ErrReplaced is the reason of a Refusal of the whole directory.
+	ErrReplaced = errors.New("the key's directory itself was removed or replaced")
 	// ErrEnded says that the program has ended by itself, perhaps in the middle of a file.
 	ErrEnded = errors.New("the program has ended")
 )
@@ -50,6 +52,17 @@ type Cut struct {
 	// IsFirst says that the program has just become ready. What it has open for writing now, it keeps open.
 	IsFirst bool
 	Origin  Origin
+}
+
+// Each yields records as nodesvc.Node.UpdateParts takes them.
+func Each(records [][]byte) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for _, record := range records {
+			if !yield(record, nil) {
+				return
+			}
+		}
+	}
 }
 
 // cut is a Cut in progress.
@@ -160,8 +173,8 @@ func (c *cut) capture() error {
 }
 
 func (c *cut) checkRoot() error {
-	if now, err := os.Lstat(c.path); err != nil || !os.SameFile(now, c.rootInfo) {
-		return &Refusal{".", errors.New("the key's directory itself was removed or replaced"), "change only what is in it"}
+	if !c.IsInPlace() {
+		return &Refusal{".", ErrReplaced, "change only what is in it"}
 	}
 	return nil
 }
@@ -227,7 +240,7 @@ func (c *cut) replicate() (isChanged bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if isChanged = len(draft.entries) > 0 || c.index.version == 0 || c.Origin != (Origin{}); isChanged {
+	if isChanged = len(draft.entries) > 0 || c.index.version == 0 && !c.host.isShared() || c.Origin != (Origin{}); isChanged {
 		if err := c.send(draft); err != nil {
 			return false, err
 		}

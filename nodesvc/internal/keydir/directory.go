@@ -62,14 +62,18 @@ type writer struct {
 }
 
 // Place makes a key's directory equal to the store, and begins to watch it. It is empty if the store has none. The caller calls Close.
-func (h *Host) Place(slot api.Slot, key []byte) (_ *Directory, err error) {
+func (h *Host) Place(slot api.Slot, key []byte) (*Directory, error) {
+	return h.open(slot, key, (*placement).run)
+}
+
+func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (_ *Directory, err error) {
 	restores := h.restoresOf(slot)
 	p, err := h.newPlacement(slot, key, Leftovers{})
 	if err != nil {
 		return nil, err
 	}
 	defer p.stored.Close()
-	if err := p.run(); err != nil {
+	if err := prepare(p); err != nil {
 		return nil, err
 	}
 	d := &Directory{
@@ -84,6 +88,9 @@ func (h *Host) Place(slot api.Slot, key []byte) (_ *Directory, err error) {
 		d.Close()
 		return nil, err
 	}
+	if h.isShared() { // the service may have written before the watch began
+		d.addMark(".", markNamed)
+	}
 	return d, nil
 }
 
@@ -97,7 +104,9 @@ func (d *Directory) watchAll() (err error) {
 			d.addDatabase(name, placed.stamp, true)
 		case kind == kindDirectory || name == ".":
 			dir, err := d.watch(name)
-			if err != nil {
+			if err != nil && d.host.isShared() {
+				continue // the first cut finds out why
+			} else if err != nil {
 				return &Refusal{name, err, remedyExclude}
 			}
 			_ = dir.Close()

@@ -4,6 +4,8 @@
 // (events.go), and a cut replicates them (cut.go): it reads what is marked, and again what has changed meanwhile, until it has the
 // directory as it was at one moment. A kill -9 could have left that state, so the program can start from it.
 //
+// The program is one for the key, or a service that has the directories of all keys (shared.go).
+//
 // In the store, an index has an entry for each path (index.go), and package keystate has the pages. Plain files are compared by the
 // hashes of their pages (plain.go), SQLite databases are read by package dbfile (database.go). The invariants:
 //

@@ -32,8 +32,10 @@ const (
 
 // Config configures a Host.
 type Config struct {
-	Root       string // has the directories of all keys, as SLOT/KEY/data; absolute
-	Aside      string // directory for files whose bytes the replicas do not have
+	Root  string // has the directories of all keys, as SLOT/KEY/data; absolute
+	Aside string // directory for files whose bytes the replicas do not have
+	// Locate returns the path of a key's directory if one service has all of them, see shared.go. Root then has only their stamps.
+	Locate     func(key []byte) string
 	Store      *keystate.Store
 	Exclude    Patterns // of files that are not replicated
 	AppendOnly Patterns // of files of which only the end is read
@@ -48,6 +50,7 @@ type Host struct {
 	seed    maphash.Seed
 	boot    string
 	running sync.WaitGroup
+	gone    map[api.Slot]bool // at the last Sweep
 
 	mu       sync.Mutex
 	logged   map[*dbfile.File]bool // whose logs were written, and are not followed yet

@@ -68,6 +68,9 @@ func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*pl
 		host: h, base: base, data: filepath.Join(base, dataName), stored: stored, leftovers: leftovers,
 		stamps: readStamps(filepath.Join(base, stampsName), key, h.boot), linked: make(map[uint64]string), linkStamps: make(map[uint64]stamp),
 	}
+	if h.isShared() {
+		p.data = h.config.Locate(key)
+	}
 	p.before, p.stamps.files = p.stamps.files, map[string]stamped{".": {tag: stored.index.tag, isExact: true}}
 	return p, nil
 }
@@ -106,6 +109,11 @@ func (p *placement) removeIf(isSafe bool) error {
 	if !isSafe {
 		return nil
 	}
+	if p.host.isShared() {
+		if err := p.removeRight(); err != nil {
+			return err
+		}
+	}
 	return dirtar.RemoveAll(p.base)
 }
 
@@ -122,7 +130,7 @@ func (p *placement) run() error {
 	if err := p.removeWrong(); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(p.data, 0o700); err != nil {
+	if err := errors.Join(os.MkdirAll(p.base, 0o700), os.MkdirAll(p.data, p.host.dataMode())); err != nil {
 		return err
 	}
 	paths := slices.DeleteFunc(p.stored.index.paths(), p.host.config.Exclude.have)
@@ -161,7 +169,9 @@ func (p *placement) removeWrong() error {
 	if err != nil {
 		return ignoreMissing(err)
 	}
-	if !info.IsDir() {
+	if !info.IsDir() && p.host.isShared() {
+		return &Refusal{".", errors.New("it is no directory"), "move it away; a key's directory cannot be a symbolic link"}
+	} else if !info.IsDir() {
 		return p.examine(".", info)
 	}
 	return p.examineDirectory(".", info)
@@ -210,7 +220,7 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 		return nil
 	}
 	p.isChanged = p.isChanged || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) == 0
-	return dirtar.RemoveAll(full)
+	return p.remove(full)
 }
 
 func (p *placement) targetOf(link entry) string {
@@ -245,6 +255,9 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 	}
 	if isRight && p.keep(full, info, wanted) {
 		return nil
+	}
+	if err := p.checkClosed(name); err != nil {
+		return err
 	}
 	if p.isChanged = true; !isRight && !isKnown && !p.leftovers.Discard && (now.size > 0 || len(suffixes) > 1) {
 		return p.setAside(full, suffixes, loss)

@@ -77,7 +77,10 @@ func (s *survey) readPlain(name string, found sighting) error {
 			s.appended[name] = true
 		}
 	}
-	s.set(v, before, m)
+	wasChanged := s.isChanged
+	if s.set(v, before, m); s.host.isShared() && s.writers[name] != nil && !v.isOverwritten && m&markNamed == 0 {
+		s.isChanged = wasChanged // it only grows, and nothing can pause its writer
+	}
 	return nil
 }
 

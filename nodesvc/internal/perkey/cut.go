@@ -102,13 +102,7 @@ func (l *life) cut(how keydir.Cut) (o outcome) {
 }
 
 func (l *life) replicate(records [][]byte) error {
-	return l.config.Node.UpdateParts(l.held, l.key, func(yield func([]byte, error) bool) {
-		for _, record := range records {
-			if !yield(record, nil) {
-				return
-			}
-		}
-	})
+	return l.config.Node.UpdateParts(l.held, l.key, keydir.Each(records))
 }
 
 // undo removes what the program has written since the last cut. The program has ended, and no cut runs. isUnused says that no client has
@@ -135,8 +129,8 @@ func problemOf(err error) *api.Problem {
 	problem, isProblem := errors.AsType[*api.Problem](err)
 	_, isRefusal := errors.AsType[*keydir.Refusal](err)
 	switch {
-	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
-		return api.NewProblem(api.CodeStorageFull, "the disk of the key's directory is full")
+	case keydir.IsFull(err):
+		return keydir.ErrFull
 	case isRefusal:
 		return api.NewProblem(api.CodeStateUnusable, "%v", err)
 	case isProblem && (!problem.Retryable() || problem.Code == api.CodeStorageFull || problem.Code == api.CodeNotConfirmed):

@@ -1,4 +1,4 @@
-"""What programs do with plain files. Only a sidecar with --per-key replicates these.
+"""What programs do with plain files. Only a sidecar with --per-key or --files replicates these.
 
 A new habit is one row in FILE_HABITS. Its function gets the key's directory for such files."""
 import contextlib, ctypes, hashlib, mmap, os, random, shutil, stat

@@ -2,6 +2,8 @@
 import os
 from django.conf import settings
 from django.contrib.auth.models import User
+from django.core.files.base import ContentFile
+from django.core.files.storage import FileSystemStorage
 from django.core.management import call_command
 from django.db import connections
 from django.http import Http404, HttpRequest, HttpResponse
@@ -53,9 +55,25 @@ def notes(request: HttpRequest, tenant: str) -> HttpResponse:
     return HttpResponse("\n".join(lines), content_type="text/plain")
 
 
+def uploads(request: HttpRequest, tenant: str) -> HttpResponse:
+    """POST stores a file, and a note with its name. GET returns all files that notes name, and fails if one is missing."""
+    storage = FileSystemStorage(os.path.join(settings.DATABASE_DIRECTORY, "uploads", tenant))
+    names = Note.objects.using(database(tenant))
+    if request.method == "POST":
+        word = request.body.decode()
+        names.create(text=storage.save(f"{word[-1]}/{word}.txt", ContentFile(request.body)))
+        return HttpResponse()
+    contents = []
+    for note in names.all():
+        with storage.open(note.text) as file:
+            contents.append(file.read())
+    return HttpResponse(b"\n".join(contents), content_type="text/plain")
+
+
 urlpatterns = [
     path("signup", sign_up, {"central": False}),
     path("sites/central/install", install),
     path("sites/central/signup", sign_up, {"central": True}),
     path("sites/<slug:tenant>/notes", notes),
+    path("sites/<slug:tenant>/uploads", uploads),
 ]

@@ -1,0 +1,15 @@
+// Package keyfiles replicates the directories in which one service keeps files of its keys, such as uploads, beside their databases. It
+// is a keeper of the gate. Package keydir reads and writes a directory; this package decides when.
+//
+// One watch sees the writes to all directories, and marks their keys as changed (events.go). A round then works on a key, at once if a
+// response or a change of its databases waits for it, otherwise within a second (round.go):
+//
+//	the node serves the key ──► put its directory in place, or go on from its last cut ──► replicate what has changed
+//	another node does       ──► set aside what the replicas do not have
+//
+// The invariants:
+//
+//   - A response leaves only after the files that it may depend on are replicated.
+//   - A row is replicated only after the files that were written before its commit.
+//   - Nothing is undone, because the service goes on writing. Writes wait for the replicas, or are set aside and reported.
+package keyfiles

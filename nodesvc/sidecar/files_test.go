@@ -1,0 +1,219 @@
+//go:build linux
+
+package sidecar
+
+import (
+	"archive/tar"
+	"bytes"
+	"errors"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+)
+
+// withFiles is a sidecar with --sqlite and --files. It has the requests of perKey.
+type withFiles struct {
+	perKey
+	root string
+}
+
+// openWithFiles starts with some files below the root.
+func openWithFiles(t *testing.T, names ...string) withFiles {
+	f := withFiles{perKey{t: t}, filepath.Join(t.TempDir(), "uploads")}
+	for _, name := range names {
+		f.write(name, "old")
+	}
+	f.gated = openGated(t, keepers{sqlite: true}, func(c *Config) { c.Files = f.root + "/{key}/" })
+	return f
+}
+
+func (f withFiles) write(name, content string) {
+	path := filepath.Join(f.root, name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644)); err != nil {
+		f.t.Error(err)
+	}
+}
+
+// request has the service do something in a request for a key.
+func (f withFiles) request(key string, do func()) response {
+	f.serve(key, func(conn net.Conn, _ *http.Request) {
+		do()
+		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
+	})
+	return f.send(key, "/", "")
+}
+
+func (f withFiles) do(key string, do func()) {
+	f.t.Helper()
+	f.want(f.request(key, do), http.StatusOK, "")
+}
+
+func (f withFiles) has(key string) bool {
+	return f.operate("GET", KeyFilesPath, key, "").status == http.StatusOK
+}
+
+func (f withFiles) wantStored(key string, want map[string]string) {
+	f.t.Helper()
+	if got := f.stored(key); !maps.Equal(got, want) {
+		f.t.Errorf("the replicas have %v of %s, want %v", got, key, want)
+	}
+}
+
+// setAside returns the contents of the files that were set aside.
+func (f withFiles) setAside() (contents string) {
+	paths, _ := filepath.Glob(filepath.Join(f.sidecar.config.Node.DataDir, asideDir, "*"))
+	for _, path := range paths {
+		content, _ := os.ReadFile(path)
+		contents += string(content)
+	}
+	return contents
+}
+
+// giveAway is takeAway, also in the ring.
+func (f withFiles) giveAway(key string) {
+	f.takeAway(f.t, key)
+	before := f.control.View()
+	table := *before.Table
+	table.Version.Number++
+	other := table.Nodes[0]
+	other.ID = "other"
+	table.Nodes, table.Owners = append(table.Nodes[:1:1], other), append(table.Owners[:0:0], table.Owners...)
+	table.Owners[int(f.slot(key))*table.Replicas] = 1
+	view, err := ring.NewView(before.Settings, &table)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.control.mu.Lock()
+	defer f.control.mu.Unlock()
+	f.control.onView(view)
+}
+
+// TestFilesAreReplicated: before the response, also those of another key; those of a job soon; and before the rows that follow them.
+func TestFilesAreReplicated(t *testing.T) {
+	f := openWithFiles(t)
+	f.do("acme", func() { f.write("acme/a/photo", "1"); f.write("bob/copy", "2") })
+	f.wantStored("acme", map[string]string{"a/": "", "a/photo": "1"})
+	f.wantStored("bob", map[string]string{"copy": "2"})
+
+	f.write("carl/report", "3")
+	awaitTrue(t, "a job's file", func() bool { return f.has("carl") && f.stored("carl")["report"] == "3" })
+
+	f.do("dora", func() {
+		f.write("dora/scan", "4")
+		f.insert(t, "dora")
+		f.want(f.send("eve", "/", ""), http.StatusNoContent, "") // a response may replicate the row
+		if awaitTrue(t, "the row", func() bool { return f.isReplicated("dora") }); !f.has("dora") {
+			t.Error("a row is replicated without its file")
+		}
+	})
+
+	f.do("acme", func() { _ = os.RemoveAll(filepath.Join(f.root, "acme")) })
+	if f.has("acme") || f.has("eve") || f.setAside() != "" {
+		t.Errorf("keys without files have some, or %q is set aside", f.setAside())
+	}
+	if err := f.sidecar.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(f.root, "eve")); err == nil {
+		t.Error("a key without files has left a directory")
+	}
+}
+
+// TestFilesOfOtherNodes: the request that writes them fails, and the bytes are kept. An open file stays until it is closed.
+func TestFilesOfOtherNodes(t *testing.T) {
+	f := openWithFiles(t)
+	own, away := f.newKey(), f.newKey()
+	var log *os.File
+	f.do(away, func() { log, _ = os.Create(filepath.Join(f.root, away, "log")) })
+	defer log.Close()
+	f.giveAway(away)
+	f.want(f.request(own, func() { f.write(away+"/avatar", "face") }), http.StatusInternalServerError, string(api.CodeStateUnusable))
+	if _, err := log.WriteString(" and line"); err != nil {
+		t.Fatal(err)
+	}
+	awaitTrue(t, "a warning", func() bool {
+		report := f.sidecar.warnings.Report()
+		return report != nil && len(report.Examples) == 2
+	})
+	if _, err := os.Stat(log.Name()); err != nil || log.Close() != nil {
+		t.Fatalf("the open file is gone: %v", err)
+	}
+	awaitTrue(t, "the log to be set aside", func() bool { return f.setAside() == "face and line" })
+}
+
+// TestFilesOutliveTheirRoot: if the directory of all keys vanishes, the service has not deleted them.
+func TestFilesOutliveTheirRoot(t *testing.T) {
+	f := openWithFiles(t)
+	f.do("acme", func() { f.write("acme/photo", "1") })
+	if err := os.RemoveAll(f.root); err != nil {
+		t.Fatal(err)
+	}
+	awaitTrue(t, "the file to return", func() bool {
+		content, _ := os.ReadFile(filepath.Join(f.root, "acme/photo"))
+		return string(content) == "1"
+	})
+	f.do("acme", func() { f.write("acme/second", "2") })
+	f.wantStored("acme", map[string]string{"photo": "1", "second": "2"})
+}
+
+// TestFilesThatCannotBeReplicated: the response names the path, and the other writes are kept.
+func TestFilesThatCannotBeReplicated(t *testing.T) {
+	f := openWithFiles(t)
+	f.want(f.request("acme", func() {
+		f.write("acme/photo", "1")
+		_ = os.Symlink(t.TempDir(), filepath.Join(f.root, "acme/outside"))
+	}), http.StatusInternalServerError, "acme/outside")
+	if f.do("acme", func() {}); f.has("acme") || f.setAside() != "1" {
+		t.Errorf("%q is set aside", f.setAside())
+	}
+	if err := os.Symlink(t.TempDir(), filepath.Join(f.root, "bob")); err != nil {
+		t.Fatal(err)
+	}
+	f.want(f.request("bob", func() {}), http.StatusInternalServerError, "no directory")
+	f.want(f.request("..", func() {}), http.StatusBadRequest, "name")
+}
+
+// TestFilesFromBefore: the key's node replicates a directory that the cluster lacks. An import replaces it only if asked.
+func TestFilesFromBefore(t *testing.T) {
+	f := openWithFiles(t, "acme/photo")
+	awaitTrue(t, "the directory", func() bool { return f.has("acme") })
+	var archive bytes.Buffer
+	writer := tar.NewWriter(&archive)
+	if err := errors.Join(writer.WriteHeader(&tar.Header{Name: "new", Mode: 0o644}), writer.Close()); err != nil {
+		t.Fatal(err)
+	}
+	f.want(f.operate("PUT", KeyFilesPath, "acme", archive.String()), http.StatusPreconditionFailed, "exists")
+	f.wantStored("acme", map[string]string{"photo": "old"})
+	f.want(f.operate("PUT", KeyFilesPath, "acme&replace=true", archive.String()), http.StatusOK, "replaced")
+	f.do("acme", func() { f.write("acme/next", "1") })
+	f.wantStored("acme", map[string]string{"new": "", "next": "1"})
+}
+
+func TestFilesPatterns(t *testing.T) {
+	f := func(databases, files, want string) {
+		t.Helper()
+		config := testConfig(newManagedControl(t), "127.0.0.1:1")
+		config.Node.DataDir, config.SQLite, config.Files = "/srv/n1", databases, files
+		if err := config.Validate(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s beside %s: %v, want %q", files, databases, err, want)
+		}
+	}
+	f("/d/{key}.db", "/d/uploads/{key}/", "")
+	f("/d/{key}/*.db", "/d/{key}/media", "")
+	f("/d/{key}.db", "/d/files-{key}/", "")
+	f("/d/{key}.db", "/d/{key}/", "covers databases")
+	f("/d/{key}/app.db", "/d/{key}/", "covers databases")
+	f("/d/{key}.db", "/srv/{key}/", "own files")
+	f("/d/{key}.db", "{key}/", "every directory")
+	f("/d/{key}.db", "/d/uploads/", "once")
+	f("/d/{key}.db", "/u/{key}/*.png", "special")
+	f("", "/u/{key}/", "needs --sqlite")
+}
