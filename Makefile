@@ -97,7 +97,7 @@ model: ## the ownership protocol within large bounds: up to 25 million states ea
 	@GOMEMLIMIT=7GiB go test -count=1 -v -timeout 3h -run '^TestModelWithinLargeBounds$$' ./api/ownership -large
 
 # The run is detached: interrupting make leaves it running, and CHAOS_FOLDER=... of a run that was broken off goes
-# on with it. docs/testing.md names the other variables.
+# on with it. docs/internals/testing.md names the other variables.
 sim: ## a cluster in one process under seeded faults: SIM_SEEDS (20) scenes of three minutes, from SIM_SEED on
 	@SIM_SEEDS=$${SIM_SEEDS:-20} go test -count=1 -v -timeout 3h -run '^TestSimulation$$' ./tests/simulation
 
@@ -118,7 +118,7 @@ chaos-mutants: ## chaos with nodes whose protocol is broken, MUTANT_TIME (4m) ea
 		echo "$$mutant: $$(grep -hoE 'found, as expected:.*|no violation was found.*' $(CHAOS_FOLDER)-$$mutant/log)"; \
 	done
 
-# docs/testing.md names the other variables.
+# docs/internals/testing.md names the other variables.
 twin: export TWIN_STEPS := $(value TWIN_STEPS)
 twin: export TWIN_SKIP := $(value TWIN_SKIP)
 twin: ## the same requests to a service with SQLite and plain files, alone and behind sidecars under faults: TWIN_TIME (5m)

@@ -11,11 +11,11 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-var updateDocs = flag.Bool("update-docs", false, "rewrite docs/api/errors.md")
+var updateDocs = flag.Bool("update-docs", false, "rewrite docs/reference/errors.md")
 
-const errorsDoc = "../docs/api/errors.md"
+const errorsDoc = "../docs/reference/errors.md"
 
-// TestErrorsAreDocumented: docs/api/errors.md has the current table of codes.
+// TestErrorsAreDocumented: docs/reference/errors.md has the current table of codes.
 func TestErrorsAreDocumented(t *testing.T) {
 	want := errorsPage()
 	if *updateDocs {

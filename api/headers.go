@@ -78,7 +78,7 @@ const (
 	DirectNo  = "no"
 )
 
-// Media types. docs/api/ring.md describes the formats of the ring.
+// Media types. docs/reference/ring.md describes the formats of the ring.
 const (
 	// TypeRing is the full ring, with the settings, in binary form.
 	TypeRing = "application/vnd.stead.ring"

@@ -109,7 +109,7 @@ type CodeInfo struct {
 	Meaning string // in one sentence, without a capital letter and a full stop
 }
 
-// Codes describes every [Code]. docs/api/errors.md is generated from it.
+// Codes describes every [Code]. docs/reference/errors.md is generated from it.
 var Codes = map[Code]CodeInfo{
 	CodeInvalid:          {400, false, "the request is malformed; detail names the field"},
 	CodeTooLarge:         {413, false, "the body is larger than this endpoint takes"},

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// TestMuxDifferences checks the differences between stead-mux and HTTP/1.1 that docs/mux.md describes.
+// TestMuxDifferences checks the differences between stead-mux and HTTP/1.1 that docs/internals/mux.md describes.
 func TestMuxDifferences(t *testing.T) {
 	t.Parallel()
 	var aborted atomic.Int32

@@ -10,7 +10,7 @@ import (
 )
 
 func TestArchitecturePageListsPackages(t *testing.T) {
-	_, list, _ := strings.Cut(read(t, "../docs/architecture.md"), "\n## Packages\n")
+	_, list, _ := strings.Cut(read(t, "../docs/internals/architecture.md"), "\n## Packages\n")
 	listed := make(map[string]bool)
 	for line := range strings.Lines(list) {
 		if cells := strings.Split(line, "|"); len(cells) == 4 {
@@ -23,12 +23,12 @@ func TestArchitecturePageListsPackages(t *testing.T) {
 	}
 	for _, p := range listPackages(t) {
 		if !listed[p.name()] {
-			t.Errorf("docs/architecture.md does not list %s", p.name())
+			t.Errorf("docs/internals/architecture.md does not list %s", p.name())
 		}
 		delete(listed, p.name())
 	}
 	for name := range listed {
-		t.Errorf("docs/architecture.md lists %s, which is not a package", name)
+		t.Errorf("docs/internals/architecture.md lists %s, which is not a package", name)
 	}
 }
 

@@ -168,7 +168,7 @@ func validateActor(actor string) error {
 type consistencyKey struct{}
 
 // WithConsistency sets the consistency of reads with the returned context: "stale", "default" or "linearizable".
-// docs/api/control.md describes them.
+// docs/reference/control.md describes them.
 func WithConsistency(ctx context.Context, level string) context.Context {
 	return context.WithValue(ctx, consistencyKey{}, level)
 }

@@ -1,5 +1,5 @@
 // Package muxframes implements the frames of stead-mux/1, the protocol by which a proxy sends many concurrent requests over one
-// connection to a node. docs/mux.md specifies it.
+// connection to a node. docs/internals/mux.md specifies it.
 //
 // It owns the encoding of frames, the queue that writes them, and flow control in both directions of a stream. It does not own
 // connections or HTTP: api/mux opens streams, nodesvc/mux serves them. Its invariants:

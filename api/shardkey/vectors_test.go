@@ -19,7 +19,7 @@ const vectorsFile = "testdata/keys.json"
 
 const aboutVectors = "Requests, and the key that the rules find in each. Each character of a string stands for one byte: U+00E9 is the byte E9. " +
 	"length is that of the body, -1 if it is unknown; without it, there is no body. A length without body: it has not been read. " +
-	"rule is the index of the rule that applied; for the query parameter key of requests for alarms, it is the number of rules. An error is a code of docs/api/errors.md, or needs_body: read the body, and look again. " +
+	"rule is the index of the rule that applied; for the query parameter key of requests for alarms, it is the number of rules. An error is a code of docs/reference/errors.md, or needs_body: read the body, and look again. " +
 	"Some HTTP libraries cannot send some of these requests, such as those with a repeated Host. Test the function that finds the key, with a list of headers."
 
 type keyVectors struct {

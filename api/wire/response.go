@@ -8,7 +8,7 @@ const errStatusLine = SyntaxError("the status line is not HTTP/1.x, a status fro
 // Response is the head of a response. Its slices are parts of the parsed data.
 //
 // Nodes are not always as careful as clients must be, and the proxy composes the response again. So Parse accepts some
-// faults that Request.Parse refuses; see docs/http.md. It drops fields with control characters in their values.
+// faults that Request.Parse refuses; see docs/reference/http.md. It drops fields with control characters in their values.
 type Response struct {
 	Head
 	Status int

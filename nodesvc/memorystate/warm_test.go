@@ -13,7 +13,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
-// replicaService has the state of one key in memory, as docs/api/state.md describes it.
+// replicaService has the state of one key in memory, as docs/services/memory.md describes it.
 type replicaService struct {
 	h *harness
 

@@ -1,5 +1,5 @@
 // Package chaos runs a cluster of real processes under load, injects faults and moves slots, and checks every operation
-// at the end. Run it with `make chaos`; docs/testing.md describes it.
+// at the end. Run it with `make chaos`; docs/internals/testing.md describes it.
 //
 // It owns the processes, their network and disks, the faults, the load and the counts. Package history decides whether
 // the responses are correct.

@@ -96,14 +96,14 @@ func TestReservationsMove(t *testing.T) {
 	}
 }
 
-// TestAlarmsPage runs the requests of docs/api/alarms.md that go through a proxy.
+// TestAlarmsPage runs the requests of docs/services/alarms.md that go through a proxy.
 func TestAlarmsPage(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 1, State: api.StateManaged, Replicas: 1, ControlArgs: []string{"--slots", "256"}})
 	must(t, http.MethodPut, "http://"+c.ProxyAddrs[0]+"/kv/greeting", []byte("hello"))
 	replace := strings.NewReplacer("127.0.0.11:8080", c.ProxyAddrs[0], "curl ", "curl -sS --fail ")
 	ran := 0
-	for _, block := range blocks(t, "docs/api/alarms.md") {
+	for _, block := range blocks(t, "docs/services/alarms.md") {
 		if !strings.Contains(block.script, "/.stead/alarms") {
 			continue
 		}

@@ -100,14 +100,14 @@ func TestWritesThroughKilledLeaders(t *testing.T) {
 	checkHistory(t, c, nil)
 }
 
-// TestControlPage: the first block of docs/api/control.md repeats a request, which is applied once.
+// TestControlPage: the first block of docs/reference/control.md repeats a request, which is applied once.
 func TestControlPage(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1})
 	for i := range 2 {
 		c.Static(fmt.Sprintf("n%d", i+1), fmt.Sprintf("127.0.0.1:%d", 2001+i))
 	}
-	page := blocks(t, "docs/api/control.md")
+	page := blocks(t, "docs/reference/control.md")
 	at := slices.IndexFunc(page, func(b block) bool { return strings.Contains(b.script, "Idempotency-Key") })
 	lines := strings.Split(page[at].script, "\n")
 	var outputs []string

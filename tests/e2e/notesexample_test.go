@@ -13,10 +13,10 @@ import (
 	"time"
 )
 
-// TestNotesExample runs the service of docs/sqlite.md with the command there. Its notes survive kill -9 of the service's process.
+// TestNotesExample runs the service of docs/services/sqlite.md with the command there. Its notes survive kill -9 of the service's process.
 func TestNotesExample(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/sqlite.md")
+	page, err := os.ReadFile("../../docs/services/sqlite.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,10 +21,10 @@ import (
 // REASON --> before it. The list makes sure that a block is not marked by accident.
 var notRun = map[string][]string{
 	"README.md": {"it is how this is run", "needs PocketBase", "needs PocketBase"},
-	"docs/api/alarms.md": {"needs a cluster of state managed", "needs a cluster of state managed", "needs a service behind a sidecar",
+	"docs/services/alarms.md": {"needs a cluster of state managed", "needs a cluster of state managed", "needs a service behind a sidecar",
 		"does not end; TestReservations runs it", "TestReservations runs it"},
-	"docs/api/events.md":                   {"does not end", "needs a webhook"},
-	"docs/api/state.md":                    {"does not end; TestSessionsSurvive runs the example", "needs a service behind a sidecar", "needs a service behind a sidecar"},
+	"docs/reference/events.md":             {"does not end", "needs a webhook"},
+	"docs/services/memory.md":              {"does not end; TestSessionsSurvive runs the example", "needs a service behind a sidecar", "needs a service behind a sidecar"},
 	"docs/operating/alarms.md":             slices.Repeat([]string{"needs a cluster of state managed"}, 3),
 	"docs/operating/backup.md":             {"TestTotalLoss runs it", "undoes what is shown elsewhere", "needs a majority that is lost"},
 	"docs/operating/changes.md":            {"exit codes of its own", "exit codes of its own"},
@@ -41,11 +41,11 @@ var notRun = map[string][]string{
 	"docs/operating/security.md":           {"needs a cluster with TLS", "needs tokens"},
 	"docs/operating/suspended-keys.md":     {"needs a suspended key"},
 	"docs/operating/upgrades.md":           {"TestUpgrade runs it"},
-	"docs/per-key.md":                      {"needs PocketBase", "needs a cluster with --per-key", "needs a cluster with --per-key"},
-	"docs/recipes.md":                      {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it"},
-	"docs/sqlite.md":                       {"needs a cluster; the next example is run", "TestDevSQLite runs it", "TestNotesExample runs it", "TestNotesExample runs it", "needs root", "needs a service behind a sidecar"},
-	"docs/testing.md":                      {"it takes ten minutes"},
-	"docs/services.md":                     {"starts a cluster of another kind; TestHooksMove runs one", "needs a cluster of state none", "needs a cluster of state none"},
+	"docs/services/per-key.md":             {"needs PocketBase", "needs a cluster with --per-key", "needs a cluster with --per-key"},
+	"docs/services/recipes.md":             {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it"},
+	"docs/services/sqlite.md":              {"needs a cluster; the next example is run", "TestDevSQLite runs it", "TestNotesExample runs it", "TestNotesExample runs it", "needs root", "needs a service behind a sidecar"},
+	"docs/internals/testing.md":            {"it takes ten minutes"},
+	"docs/services/go.md":                  {"starts a cluster of another kind; TestHooksMove runs one", "needs a cluster of state none", "needs a cluster of state none"},
 }
 
 // TestReadme: the shell blocks of README and docs work as they are, except for the ports.

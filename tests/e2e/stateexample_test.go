@@ -14,10 +14,10 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
-// TestStateExample: the service in docs/api/state.md, which uses plain HTTP, keeps its state when its node is killed.
+// TestStateExample: the service in docs/services/memory.md, which uses plain HTTP, keeps its state when its node is killed.
 func TestStateExample(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/api/state.md")
+	page, err := os.ReadFile("../../docs/services/memory.md")
 	if err != nil {
 		t.Fatal(err)
 	}

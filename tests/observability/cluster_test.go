@@ -1,4 +1,4 @@
-// Package observability checks what people watch a cluster with: it generates docs/metrics.md from running processes,
+// Package observability checks what people watch a cluster with: it generates docs/reference/metrics.md from running processes,
 // and checks that dashboard and alert rules only use metrics that exist.
 package observability
 

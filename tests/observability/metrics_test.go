@@ -9,14 +9,14 @@ import (
 	"testing"
 )
 
-var updateDocs = flag.Bool("update-docs", false, "rewrite docs/metrics.md")
+var updateDocs = flag.Bool("update-docs", false, "rewrite docs/reference/metrics.md")
 
-const metricsDoc = "../../docs/metrics.md"
+const metricsDoc = "../../docs/reference/metrics.md"
 
 // ownPrefix is the prefix of Stead's metrics. Others come from Go and the operating system.
 const ownPrefix = "stead_"
 
-// TestMetricsAreDocumented checks that docs/metrics.md lists the metrics that running processes export.
+// TestMetricsAreDocumented checks that docs/reference/metrics.md lists the metrics that running processes export.
 func TestMetricsAreDocumented(t *testing.T) {
 	want := metricsPage(startCluster(t))
 	if *updateDocs {

@@ -142,7 +142,7 @@ var clusterOperations = []operation{
 		responses: responses{200: text}, requests: []apiRequest{{status: 200}},
 	},
 	{
-		endpoint: "GET /metrics", id: "metrics", tag: processTag, summary: "The member's metrics, for Prometheus (docs/metrics.md).",
+		endpoint: "GET /metrics", id: "metrics", tag: processTag, summary: "The member's metrics, for Prometheus (docs/reference/metrics.md).",
 		responses: responses{200: text}, requests: []apiRequest{{status: 200}},
 	},
 }

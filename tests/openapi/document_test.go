@@ -1,4 +1,4 @@
-// Package openapi generates docs/api/openapi.json from the control API's routes, Go types and error codes, and checks
+// Package openapi generates docs/reference/openapi.json from the control API's routes, Go types and error codes, and checks
 // that running members match it. What the code does not say about an operation, such as summaries and examples, is
 // here.
 package openapi

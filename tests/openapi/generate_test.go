@@ -20,11 +20,11 @@ import (
 	"github.com/stead-io/stead/controlplane/httpapi"
 )
 
-var updateDocs = flag.Bool("update-docs", false, "rewrite docs/api/openapi.json")
+var updateDocs = flag.Bool("update-docs", false, "rewrite docs/reference/openapi.json")
 
-const documentFile = "../../docs/api/openapi.json"
+const documentFile = "../../docs/reference/openapi.json"
 
-// TestDocumentIsCurrent checks that docs/api/openapi.json is what the code generates.
+// TestDocumentIsCurrent checks that docs/reference/openapi.json is what the code generates.
 func TestDocumentIsCurrent(t *testing.T) {
 	want := encode(t, generate(t))
 	if *updateDocs {

@@ -112,7 +112,7 @@ var ringOperations = []operation{
 	},
 	{
 		endpoint: "GET /v1/events", id: "streamEvents", tag: ringTag, query: []string{"after", "Last-Event-ID"},
-		summary:   "Stream what happens to changes, as server-sent events (docs/api/events.md). data is an Event. Every member responds.",
+		summary:   "Stream what happens to changes, as server-sent events (docs/reference/events.md). data is an Event. Every member responds.",
 		responses: responses{200: {api.TypeEvents: api.Event{}}}, codes: []api.Code{api.CodeUnsupported, api.CodeOverloaded},
 		requests: []apiRequest{{status: 200}, {path: "/v1/events?after=1-1", status: 200}, {path: "/v1/events?after=x", status: 400}},
 	},

@@ -4,7 +4,7 @@
 // The control plane's state machine, planner and failure detection are the real ones, as are the nodes' replication,
 // connections and logs. Simulated are the network, the disks below the logs, Raft (one log that members apply sooner or
 // later, and elections), the loops of nodesvc and of the control plane's leader, and the clients. invariants_test.go
-// has the checks; docs/testing.md says what a seed fixes.
+// has the checks; docs/internals/testing.md says what a seed fixes.
 package simulation
 
 import (

@@ -1,5 +1,5 @@
 'use strict'
-// Where a request has its sharding key. docs/api/keys.md describes the rules. Strings have one character for each byte here, as header
+// Where a request has its sharding key. docs/services/keys.md describes the rules. Strings have one character for each byte here, as header
 // values do in Node.js.
 const { findJSON } = require('./jsonkey')
 const { Problem } = require('./problem')

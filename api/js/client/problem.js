@@ -1,7 +1,7 @@
 'use strict'
 
 /**
- * The problems that requests can have before a node gets them. docs/api/errors.md describes all codes.
+ * The problems that requests can have before a node gets them. docs/reference/errors.md describes all codes.
  * @type {Record<string, {status: number, title: string, retryAfter?: number}>}
  */
 const codes = {

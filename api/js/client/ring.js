@@ -1,5 +1,5 @@
 'use strict'
-// The ring, as docs/api/ring.md describes it.
+// The ring, as docs/reference/ring.md describes it.
 const { createHash } = require('node:crypto')
 const { parseRules } = require('./keyrules')
 const { SipHash } = require('./siphash')

@@ -99,7 +99,7 @@ def raw(text: str) -> bytes:
 class TestProblems(unittest.TestCase):
     def test_codes(self) -> None:
         """Status and meaning are those of the documentation, which is made from the Go code."""
-        documented = (REPOSITORY / "docs/api/errors.md").read_text()
+        documented = (REPOSITORY / "docs/reference/errors.md").read_text()
         for code, (status, is_retryable, meaning) in PROBLEMS.items():
             with self.subTest(code):
                 line = next(line for line in documented.splitlines() if f"`{code}`" in line)

@@ -79,7 +79,7 @@ test('a ring and a delta', () => {
 })
 
 test('problems are those of a proxy', () => {
-  const documented = read('docs/api/errors.md')
+  const documented = read('docs/reference/errors.md')
   for (const [code, { status, title, retryAfter }] of Object.entries(codes)) {
     assert.ok(documented.includes(`| \`${code}\` | ${status} | ${retryAfter ? 'yes' : 'no'} | ${title} |`), code)
   }

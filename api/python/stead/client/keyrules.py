@@ -1,4 +1,4 @@
-"""The rules that say where a request has its sharding key. docs/api/keys.md describes them."""
+"""The rules that say where a request has its sharding key. docs/services/keys.md describes them."""
 from __future__ import annotations
 
 import re

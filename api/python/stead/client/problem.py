@@ -1,4 +1,4 @@
-"""Problems that keep a request from its node, as a proxy reports them. docs/api/errors.md lists all codes."""
+"""Problems that keep a request from its node, as a proxy reports them. docs/reference/errors.md lists all codes."""
 from __future__ import annotations
 
 import json

@@ -1,4 +1,4 @@
-"""The ring: which node has the state of each sharding key. docs/api/ring.md describes its binary form."""
+"""The ring: which node has the state of each sharding key. docs/reference/ring.md describes its binary form."""
 from __future__ import annotations
 
 import functools

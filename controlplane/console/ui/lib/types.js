@@ -1,4 +1,4 @@
-// The parts of the API's responses that the pages use. docs/api/openapi.json describes them.
+// The parts of the API's responses that the pages use. docs/reference/openapi.json describes them.
 
 /**
  * @typedef {{ generation: number, number: number }} Version
