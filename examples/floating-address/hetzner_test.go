@@ -1,4 +1,4 @@
-// Package floatingaddress tests the program in docs/operating/floating-addresses.md, which tells a cloud which server has a floating
+// Package floatingaddress tests the program in docs/operating/dns.md, which tells a cloud which server has a floating
 // address.
 package floatingaddress
 
@@ -23,13 +23,13 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // The page shows the current source of the program.
 func TestPageShowsProgram(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operating/floating-addresses.md")
+	page, err := os.ReadFile("../../docs/operating/dns.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	code, err := os.ReadFile("hetzner.py")
 	if err != nil || !strings.Contains(string(page), "```python\n"+string(code)+"```\n") {
-		t.Errorf("docs/operating/floating-addresses.md does not show the current hetzner.py (%v)", err)
+		t.Errorf("docs/operating/dns.md does not show the current hetzner.py (%v)", err)
 	}
 }
 

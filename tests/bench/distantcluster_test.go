@@ -38,7 +38,7 @@ const (
 )
 
 // distantCluster is a cluster of which each process has a host of its own. Its flags are those that
-// docs/operating/distance.md recommends for the distance.
+// docs/operating/members.md recommends for the distance.
 type distantCluster struct {
 	t         *testing.T
 	network   *hosts.Network
