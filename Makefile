@@ -142,7 +142,7 @@ fuzz: ## every fuzz target, FUZZTIME each (60s)
 		done; \
 	done
 
-bench: ## the benchmarks behind the numbers in the docs, about four minutes
+bench: ## the benchmarks of the ring and the control plane, about four minutes; docs/benchmarks.md lists the others
 	@go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) -count $(BENCHCOUNT) ./api/ring
 	@$(MAKE) --no-print-directory bench-rings bench-watchers bench-nodes
 

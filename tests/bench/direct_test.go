@@ -33,6 +33,8 @@ type directTransfers struct {
 }
 
 // TestDirect transfers large bodies directly between client and node, and through the proxy.
+//
+// The node is a sidecar with a service in Go. On one machine, less CPU means more MB/s; between machines, the proxy's network is the limit.
 func TestDirect(t *testing.T) {
 	c := startControl(t)
 	sidecar := cluster.Run(t, "sidecar", cluster.Binary(t), "sidecar", "--id", "b1", "--listen", cluster.FreeAddress(t),

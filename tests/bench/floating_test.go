@@ -51,6 +51,12 @@ type floatingFault struct {
 }
 
 // TestFloatingAddresses measures how long a floating address gives no answer when something happens to its holder.
+//
+// Three proxies are hosts of one Ethernet segment, each in its own network namespace. A client sends 50 requests per second, each with
+// a new connection. A figure is the longest time between two responses, from the fault until after its end; without a fault it is
+// about 20 ms. "With two holders" counts the moments, 5 ms apart, at which two hosts had the address.
+//
+// keepalived runs beside proxies without --vip. After a cut, the client may go on sending to the host that had the address meanwhile.
 func TestFloatingAddresses(t *testing.T) {
 	runtime.LockOSThread()
 	_ = unix.Setpriority(unix.PRIO_PROCESS, 0, floatingNice) // the isolated run inherits it; it works without, but less exactly

@@ -34,6 +34,9 @@ const (
 // TestHandover measures how long it takes until all slots are where they should be after a node joined, was drained, or was
 // restarted, and what clients notice of it. The load continues for the same time without a change, to compare. There is no
 // limit that could fail.
+//
+// With one replica, requests fail during the restart, because the node's slots have no other copy. TMPDIR=/dev/shm keeps the disk out
+// of the figures.
 func TestHandover(t *testing.T) {
 	var table figures
 	table.add("build", "replicas", "requests/s", "change", "slots", "seconds", "slots/s", "CPU ms/slot", "errors", "p99, moving", "still", "ratio")

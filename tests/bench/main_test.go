@@ -1,14 +1,13 @@
 //go:build bench
 
-// Package bench holds the benchmarks that compare Stead with other programs or run whole clusters. `make bench` runs
-// them; docs/benchmarks.md says what each measures. They produce load and figures, and check only that the load is
-// valid.
+// Package bench holds the benchmarks that compare Stead with other programs or run whole clusters. Each has a make target,
+// which docs/benchmarks.md lists, and a comment with its method. They produce load and figures, and check only that the load
+// is valid. They leave nothing running.
 package bench
 
 import (
 	"fmt"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +18,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	noteLoadBefore()
 	code := m.Run()
 	cluster.RemoveBinary()
 	fmt.Print(lastLine)
@@ -39,11 +39,9 @@ func (f *figures) add(cells ...any) {
 	f.rows = append(f.rows, strings.Join(texts, "\t"))
 }
 
-// print writes the table with its title and the load average, because figures of a busy machine mean little.
+// print writes the table with its title and the state of the machine.
 func (f *figures) print(title string) {
-	load, _ := os.ReadFile("/proc/loadavg") // other systems have none
-	minute, _, _ := strings.Cut(string(load), " ")
-	fmt.Printf("\n%s\n%d cores, load average %s\n", title, runtime.NumCPU(), minute)
+	fmt.Printf("\n%s\n%s\n", title, describeMachine())
 	aligned := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', tabwriter.AlignRight)
 	for _, row := range f.rows {
 		fmt.Fprintln(aligned, row+"\t")

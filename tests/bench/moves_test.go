@@ -45,6 +45,14 @@ type moved struct {
 
 // TestMoves grows clusters from three nodes to four, with the same values. It compares how long the move took with
 // what the disk alone takes for as many bytes, and with Redis Cluster.
+//
+// 32 clients store values of 16 KiB that do not compress. All processes share one disk. Stead has one replica unless -replicas says
+// otherwise, and syncs every value on the old and the new node. Redis has three masters without replicas, syncs once a second, and moves
+// a quarter of its slots by redis-cli's reshard.
+//
+// In the time to join, Stead waits 3 s for further nodes, and Redis's nodes get to know each other. CPU and written bytes include
+// compactions of data that was loaded before. To move a slot, Stead's new node syncs three times in a row, and the control plane decides
+// two proposals; many slots share each sync.
 func TestMoves(t *testing.T) {
 	wanted := *moveBytes
 	if testing.Short() {

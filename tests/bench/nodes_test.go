@@ -27,6 +27,10 @@ const (
 // TestTenThousandNodes registers the nodes, has each send a heartbeat once a second, and then stops 30 % of them at
 // once. In the steady state nothing may be written to the log, unless the machine is too busy for the load. Of the
 // stopped nodes the eviction governor may remove no more than its share.
+//
+// The nodes have a ttl of 10 s, and share 192 connections to three members. So two thirds of the beats reach a follower, which forwards
+// them. The nodes are caches (on_down: reset), whose slots may go to others. On a machine that is too slow for the load, running nodes
+// may miss beats; the benchmark prints the longest gap.
 func TestTenThousandNodes(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 3, ControlArgs: []string{"--slots", "16384"}})
 	var table figures

@@ -60,6 +60,17 @@ type result struct {
 
 // TestProxies measures proxies in front of the same back ends, in turns within each round. CPU per request, measured
 // for the process of the proxy, is reliable on a busy machine; requests per second are not.
+//
+// Each proxy may use one core. All distribute 1,024 keys in a header by consistent hashing, and keep their connections to the back
+// ends. Otherwise they have their default settings, so HAProxy does not splice. Stead has a ring of 4,096 slots, and adds key, slot and
+// epoch to each request. Proxies that are not installed are skipped.
+//
+// CPU/haproxy is the median of the ratios in each round, which can differ from the ratio of the medians. MB/CPU s is the bytes of bodies
+// per second of CPU. Requests/s, p50 and p99 are measured at saturation, so they depend on queues more than on the proxy: see
+// TestProxiesAtHalf.
+//
+// The kernel copies bodies of 256 KiB and more from socket to socket if neither connection uses TLS and the node speaks HTTP/1.1. For
+// each connection that it accepts, Go makes four more system calls, and the goroutine's stack has to grow.
 func TestProxies(t *testing.T) {
 	cases := selectedCases(t)
 	at := startBackends(t, backendCount)
@@ -202,6 +213,10 @@ func ratioLine(results []*result) string {
 }
 
 // TestProxiesAtHalf measures response times at half the rate that saturates HAProxy, in turns.
+//
+// Requests are sent at random times, and a request's latency counts from when it was due. If load generator, back ends and proxy share
+// two cores, these are 80 % busy at half of saturation. Whenever the cores are slower for a moment, a queue forms on all connections, and
+// small differences in CPU decide its length. So p99 differs more between runs than between proxies; -half-part 0.25 is more stable.
 func TestProxiesAtHalf(t *testing.T) {
 	at := startBackends(t, backendCount)
 	all := startAll(t, at)

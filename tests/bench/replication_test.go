@@ -38,6 +38,9 @@ const (
 
 // TestReplication updates slots of one, two and three replicas, each with a log on disk, over loopback. It compares
 // them with a file to which the same records are appended and synced one by one.
+//
+// The nodes run in one process and share one disk. With one replica, a single writer waits for one sync; with more, for the slowest of
+// the parallel ones. Many writers share each sync. Every p99 varies with the disk's sync times; medians and CPU are more stable.
 func TestReplication(t *testing.T) {
 	var table figures
 	table.add("replicas", "writers", "updates/s", "p50", "p99", "CPU/update", "syncs alone/s", "p50", "p99")

@@ -107,6 +107,11 @@ func namesOf(count int) []string {
 }
 
 // TestRings looks up the same keys in Stead's ring and in others, in turns, and prints medians.
+//
+// Rendezvous and jump have no hash function of their own, and use Stead's. The columns:
+//   - ns: the time of a lookup from key to node; peer/ours is its ratio to Stead's.
+//   - moved/min: the keys that move when a node joins, compared with the least possible. Below 1, the new node got less than its share.
+//   - peak/mean: the keys on the fullest node, compared with the mean.
 func TestRings(t *testing.T) {
 	keys := keysOf(movedKeys)
 	var table figures

@@ -22,6 +22,8 @@ var (
 
 // TestSidecar measures two processes between client and service: a proxy and a sidecar, or HAProxy twice. Every chain has the
 // same service. The CPU is that of both processes.
+//
+// Each process may use one core.
 func TestSidecar(t *testing.T) {
 	at := startBackends(t, 1)
 	all := []running{startSidecar(t, "stead", cluster.Binary(t), at.plain[0])}

@@ -53,6 +53,9 @@ type sqliteService struct {
 // TestSQLite measures a Python service with an SQLite database per tenant: alone, with Litestream, which copies the databases after
 // the response, and behind sidecars with one to three replicas, today's and released ones. All run at the same time, and get
 // requests in turn.
+//
+// A write adds a row, a read returns one. Alone, the service has a rollback journal. Today's sidecar switches only the databases that
+// stay open to WAL mode, so that a closed file is complete. The released one switches all, which saves the service syncs.
 func TestSQLite(t *testing.T) {
 	services := startSQLiteServices(t)
 	var loads []sqliteLoad

@@ -30,6 +30,10 @@ const (
 
 // TestWatchers prints how long a change of the ring takes until every watcher has it completely: from the moment it is
 // requested, and from the moment the response says that it is committed and planned.
+//
+// Each watcher has its own connection to one of three members, and polls again after every response. Each change of a weight moves
+// about 1 % of the slots, and needs two commits in Raft: the change and its plan. Proxies use deltas. The goal for these is 100 ms
+// from the request, at the 99th percentile of 1,000 watchers.
 func TestWatchers(t *testing.T) {
 	needDescriptors(t, 2*watcherCounts[len(watcherCounts)-1])
 	c := cluster.Start(t, cluster.Options{Members: 3, ControlArgs: []string{"--plan-delay", "500ms"}})
