@@ -39,8 +39,8 @@ counters in ` + "`_total`" + `. A metric without a unit counts what it is named 
 ` + "`process_*`" + `: memory, garbage collection, CPU, open files. Collect the metrics of all members: only the leader knows the
 proxies and the beats of nodes.
 
-[grafana/stead.json](grafana/stead.json) is a dashboard of these metrics, and
-[prometheus/alerts.yml](prometheus/alerts.yml) has alert rules. A test generates this page from running processes.
+[grafana/stead.json](../grafana/stead.json) is a dashboard of these metrics, and
+[prometheus/alerts.yml](../prometheus/alerts.yml) has alert rules. A test generates this page from running processes.
 `)
 	for _, process := range processes {
 		fmt.Fprintf(&page, "\n## %s\n\n%s.\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n", process.name, process.where)
