@@ -11,7 +11,8 @@ import (
 )
 
 // TestSmuggling checks that malformed and ambiguous requests are refused and the connection is closed. Neither they nor
-// the data after them may reach a node.
+// the data after them may reach a node. Each is sent as the first request of a connection and after another one, with a further
+// request hidden after it. malformedrequests_test.go lists them.
 func TestSmuggling(t *testing.T) {
 	t.Parallel()
 	node := startNode(t, resp(okResponse))

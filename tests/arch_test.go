@@ -1,4 +1,4 @@
-// Package tests checks rules between packages, and what the docs say about packages and tests.
+// Package tests checks rules between packages, and the links and names of tests in the docs.
 package tests
 
 import (

@@ -5,30 +5,23 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-func TestArchitecturePageListsPackages(t *testing.T) {
-	_, list, _ := strings.Cut(read(t, "../docs/internals/architecture.md"), "\n## Packages\n")
-	listed := make(map[string]bool)
-	for line := range strings.Lines(list) {
-		if cells := strings.Split(line, "|"); len(cells) == 4 {
-			for name := range strings.SplitSeq(cells[1], ",") {
-				if name, isCode := strings.CutPrefix(strings.TrimSpace(name), "`"); isCode {
-					listed[strings.TrimSuffix(name, "`")] = true
-				}
-			}
-		}
-	}
+var packageComment = regexp.MustCompile(`(?m)^// (?:Package|Command) \S+ `)
+
+// TestPackagesHaveDocComments: no page lists the packages, so each must say what it owns.
+func TestPackagesHaveDocComments(t *testing.T) {
 	for _, p := range listPackages(t) {
-		if !listed[p.name()] {
-			t.Errorf("docs/internals/architecture.md does not list %s", p.name())
+		files, err := filepath.Glob(filepath.Join("..", p.name(), "*.go"))
+		if err != nil {
+			t.Fatal(err)
 		}
-		delete(listed, p.name())
-	}
-	for name := range listed {
-		t.Errorf("docs/internals/architecture.md lists %s, which is not a package", name)
+		if !slices.ContainsFunc(files, func(file string) bool { return packageComment.MatchString(read(t, file)) }) {
+			t.Errorf("%s has no doc comment", p.name())
+		}
 	}
 }
 
@@ -44,7 +37,7 @@ func TestDocsNameExistingTests(t *testing.T) {
 			defined[match[1]] = true
 		}
 	}
-	for _, page := range find(t, "../docs", ".md") {
+	for _, page := range find(t, "..", ".md") {
 		for _, name := range testName.FindAllString(read(t, page), -1) {
 			if !defined[name] {
 				t.Errorf("%s names %s, which does not exist", page, name)
@@ -62,17 +55,18 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-// find returns the files in a directory and its subdirectories whose names have the suffix. It skips hidden directories.
+// find returns the files in a directory and its subdirectories whose names have the suffix. It skips hidden directories,
+// and those of built and installed files.
 func find(t *testing.T, dir, suffix string) (files []string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
-		if entry.IsDir() && path != dir && (strings.HasPrefix(entry.Name(), ".") || entry.Name() == "bin") {
+		if entry.IsDir() && path != dir && (strings.HasPrefix(entry.Name(), ".") || entry.Name() == "bin" || entry.Name() == "node_modules") {
 			return filepath.SkipDir
 		}
-		if strings.HasSuffix(path, suffix) {
+		if !entry.IsDir() && strings.HasSuffix(path, suffix) {
 			files = append(files, path)
 		}
 		return nil

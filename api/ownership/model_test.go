@@ -5,6 +5,20 @@ import (
 	"testing"
 )
 
+// The model has a control plane that decides one proposal at a time, two or three nodes, and one or two slots. Acknowledgements,
+// proposals, seals, registrations and configurations may all arrive late. Nodes crash, and restart with their disk, an older disk
+// or a new store; they are also marked as down while they run. The control plane is restored to an earlier state.
+//
+// After every step the model checks that
+//   - every acknowledged write is on every in-sync replica,
+//   - no confirmed read is stale,
+//   - two primaries cannot both complete requests,
+//   - the numbered invariants of package ownership hold.
+//
+// A second search (model_liveness_test.go) looks for states from which a slot could never be served, or never reach its wanted
+// replicas. model_mutants_test.go tests the model itself: it breaks one rule at a time, and says what must be found and in how
+// many steps. A search also fails if it reaches fewer states than before, or never takes some kind of step.
+
 var large = flag.Bool("large", false, "search the large bounds, as make model does; minutes")
 
 func oneNode() set    { return set{memberOf(0, 0)} }

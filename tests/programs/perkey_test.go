@@ -58,7 +58,7 @@ func (s *site) postForm(key, path string, form url.Values, status int) (string, 
 	return do(s.toTenant(key, http.MethodPost, path, strings.NewReader(form.Encode()), "Content-Type", "application/x-www-form-urlencoded"), status)
 }
 
-// TestPerKeyDokuWiki keeps pages, their history, locks and sessions in plain files.
+// TestPerKeyDokuWiki keeps pages, their history, locks and sessions in plain files. Clients save pages with the editor's form.
 func TestPerKeyDokuWiki(t *testing.T) {
 	need(t, "install the packages dokuwiki, php-cli and php-xml", "php", "-l", "/usr/share/dokuwiki/doku.php")
 	template := t.TempDir()

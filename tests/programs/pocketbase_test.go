@@ -20,7 +20,8 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
-// TestPerKeyPocketBase has two databases and uploads, and keeps its access rules in memory.
+// TestPerKeyPocketBase has two databases and uploads, and keeps its access rules in memory. Clients create records with uploads, change
+// an access rule and check that it holds, or wait for a realtime event.
 func TestPerKeyPocketBase(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "pocketbase")
 	need(t, "cannot build PocketBase", "go", "build", "-C", testdata(t, "pocketbase"), "-o", binary)
