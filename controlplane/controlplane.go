@@ -166,7 +166,7 @@ func (m *Member) failToApply(err error) {
 	m.fail(err)
 }
 
-// run starts the member's goroutines (docs/internals/goroutines.md lists them). Close stops them and waits for them.
+// run starts the member's goroutines. Close stops them and waits for them.
 func (m *Member) run(hasState bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.stop = cancel

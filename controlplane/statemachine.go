@@ -68,7 +68,8 @@ func (m *stateMachine) Restore(source io.Reader) error {
 	return nil
 }
 
-// changedChan returns a channel that is closed when the state changes.
+// changedChan returns a channel that is closed when the state changes. Take the channel before you read the state, or you may
+// miss a change.
 func (m *stateMachine) changedChan() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()

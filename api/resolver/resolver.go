@@ -80,7 +80,8 @@ func newResolver(lookup lookup) *Resolver {
 	return r
 }
 
-// Close stops all look-ups. Later connections look up their names themselves.
+// Close stops all look-ups. Later connections look up their names themselves. A query that package net has already sent may last
+// until its timeout.
 func (r *Resolver) Close() {
 	if r == nil {
 		return
