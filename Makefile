@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-per-key bench-large bench-sidecar bench-client bench-direct model sim chaos chaos-mutants twin twin-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes test-install conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-per-key bench-large bench-sidecar bench-client bench-direct model sim chaos chaos-mutants twin twin-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
@@ -96,11 +96,11 @@ conformance: ## the same requests through a proxy and by the client libraries, a
 model: ## the ownership protocol within large bounds: up to 25 million states each, 6 GB, about an hour
 	@GOMEMLIMIT=7GiB go test -count=1 -v -timeout 3h -run '^TestModelWithinLargeBounds$$' ./api/ownership -large
 
-# The run is detached: interrupting make leaves it running, and CHAOS_FOLDER=... of a run that was broken off goes
-# on with it. docs/internals/testing.md names the other variables.
 sim: ## a cluster in one process under seeded faults: SIM_SEEDS (20) scenes of three minutes, from SIM_SEED on
 	@SIM_SEEDS=$${SIM_SEEDS:-20} go test -count=1 -v -timeout 3h -run '^TestSimulation$$' ./tests/simulation
 
+# The run is detached: interrupting make leaves it running, and CHAOS_FOLDER=... of a run that was broken off goes
+# on with it. docs/internals/testing.md names the other variables.
 chaos: export CHAOS_TIME := $(CHAOS_TIME)
 chaos: export CHAOS_FOLDER := $(CHAOS_FOLDER)
 chaos: export CHAOS_BINARY ?= bin/stead

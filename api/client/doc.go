@@ -1,5 +1,6 @@
-// Package client is a client of Stead's control API. It finds a member that responds, retries failed calls, and can
-// follow changes of the ring, the slots and the history.
+// Package client has two clients of a Stead cluster. A [Transport] sends a program's HTTP requests straight to the nodes, without a
+// proxy. A [Client] uses the control API: it finds a member that responds, retries failed calls, and can follow changes of the
+// ring, the slots and the history. The rest of this comment is about Client.
 //
 //	c, err := client.New(client.Config{Members: []string{"127.0.0.1:7400", "127.0.0.1:7410"}})
 //	if err != nil {

@@ -30,7 +30,7 @@ const (
 // Config configures a Sidecar. NewConfig returns one with defaults.
 type Config struct {
 	// Node configures the node. If Advertise is empty, the node advertises the address on which it listens. The sidecar replaces
-	// Kind, Healthy and, with Hooks, Service and State.
+	// Kind and Healthy, and also Service and State if it moves or replicates the service's state.
 	Node nodesvc.Config
 	// Listen is the host:port to serve on. With port 0 the system chooses a free port.
 	Listen string
