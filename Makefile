@@ -13,10 +13,10 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes test-install conformance fuzz bench bench-rings bench-watchers bench-nodes bench-moves bench-alarms bench-handover bench-distance bench-link bench-floating bench-values bench-disk bench-import bench-history bench-restarts bench-scale bench-replication bench-stream bench-request bench-proxy bench-proxy-latency bench-sqlite bench-tenants bench-per-key bench-large bench-sidecar bench-client bench-direct model sim chaos chaos-mutants twin twin-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes test-install conformance fuzz bench bench-alarms bench-stream bench-request bench-proxy bench-proxy-latency model sim chaos chaos-mutants twin twin-mutants release image clean
 
 help: ## print the targets
-	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 10
+	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
 
 run: build ## run a whole cluster on loopback: 3 control members, 2 proxies, 3 nodes
 	@bin/stead dev
@@ -146,84 +146,46 @@ bench: ## the benchmarks of the ring and the control plane, about four minutes; 
 	@go test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) -count $(BENCHCOUNT) ./api/ring
 	@$(MAKE) --no-print-directory bench-rings bench-watchers bench-nodes
 
-bench-rings: ## the ring beside other libraries: lookup, movement, evenness
-	@go test -tags bench -count=1 -v -run '^TestRings$$' ./tests/bench
+# Most benchmarks are a test in tests/bench. The variable with a benchmark's name has its flags, such as PER_KEY_FLAGS for bench-per-key.
+bench-%:
+	$(if $(TEST),,$(error there is no benchmark $@; `make help` lists them))
+	@go test -tags bench -count=1 -v -timeout 3h -run '^$(strip $(TEST))$$' ./tests/bench $($(shell echo $* | tr a-z- A-Z_)_FLAGS)
 
-bench-watchers: ## a change of the ring to 1,000 and 5,000 watchers
-	@go test -tags bench -count=1 -v -timeout 10m -run '^TestWatchers$$' ./tests/bench
+bench-rings: TEST := TestRings ## the ring beside other libraries: lookup, movement, evenness
+bench-watchers: TEST := TestWatchers ## a change of the ring to 1,000 and 5,000 watchers
+bench-nodes: TEST := TestTenThousandNodes ## 10,000 nodes that beat, and 30 % of them vanishing
+bench-moves: TEST := TestMoves ## 2 GB (BENCH_BYTES) as a cluster grows from 3 nodes to 4, beside the disk alone and Redis Cluster
+bench-handover: TEST := TestHandover ## how long a join, a drain and a restart take, and what requests notice, with one to three replicas
+bench-distance: TEST := TestDistance ## requests and fail-over with 2, 20 and 80 ms between hosts, about 45 minutes: root on Linux
+bench-link: TEST := TestNarrowLink ## requests while slots move over a link of 10 Mbit/s, some minutes: root on Linux
+bench-floating: TEST := TestFloatingAddresses ## a floating address when its holder stops, fails or is cut off, beside keepalived, some minutes: root on Linux
+bench-values: TEST := TestLargeValues ## small values while values of 16 MiB are written, some minutes
+bench-disk: TEST := TestDiskSpace ## disk space while the same keys are written again and again, and after they are deleted, some minutes
+bench-import: TEST := TestImport ## 2 GB of SQLite databases into a cluster and out again, some minutes
+bench-restarts: TEST := TestRestarts ## restarts of all nodes, a join and a drain: at a distance, over a narrow link, with twenty nodes: root on Linux
+bench-scale: TEST := TestScale ## ten times the keys, values, slots and nodes beside the usual ones
+bench-history: TEST := TestHistoryMemory ## the memory of members with 10,000 versions of the ring, some minutes
+bench-replication: TEST := TestReplication ## updates of one, two and three replicas beside an append that is synced
+bench-sqlite: TEST := TestSQLite ## a Python service with SQLite files, alone and behind today's and released sidecars; with Litestream if it is installed
+bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
+bench-per-key: TEST := TestPerKey ## a program for each key: waking and requests beside the program alone; 1,000, 10,000 and 100,000 sleeping keys
+bench-large: TEST := TestLargeDatabases ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
+bench-sidecar: TEST := TestSidecar ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute
+bench-client: TEST := TestClient ## a Go program that sends requests to the nodes itself, beside net/http and a proxy, about half a minute
+bench-direct: TEST := TestDirect ## 1 GB down and up, directly between client and node and through the proxy
 
-bench-nodes: ## 10,000 nodes that beat, and 30 % of them vanishing
-	@go test -tags bench -count=1 -v -timeout 10m -run '^TestTenThousandNodes$$' ./tests/bench
-
-bench-moves: ## 2 GB (BENCH_BYTES) as a cluster grows from 3 nodes to 4, beside the disk alone and Redis Cluster
-	@go test -tags bench -count=1 -v -timeout 90m -run '^TestMoves$$' ./tests/bench
-
-bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; what 10 million cost that wait: about ten minutes
+bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; the cost of 10 million waiting ones: about ten minutes
 	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestAlarmsUnderFaults$$' ./tests/e2e -alarms 100000
 	@go test -timeout 30m -run '^$$' -bench '^BenchmarkWaiting$$' -benchtime 30x ./nodesvc/alarms -waiting-slots 1000
-
-bench-handover: ## how long a join, a drain and a restart take, and what requests notice, with one to three replicas
-	@go test -tags bench -count=1 -v -timeout 30m -run '^TestHandover$$' ./tests/bench
-
-bench-distance: ## requests and fail-over with 2, 20 and 80 ms between hosts, about 45 minutes: root on Linux
-	@go test -tags bench -count=1 -v -timeout 3h -run '^TestDistance$$' ./tests/bench
-
-bench-link: ## requests while slots move over a link of 10 Mbit/s, some minutes: root on Linux
-	@go test -tags bench -count=1 -v -timeout 30m -run '^TestNarrowLink$$' ./tests/bench
-
-bench-floating: ## a floating address when its holder stops, fails or is cut off, beside keepalived, some minutes: root on Linux
-	@go test -tags bench -count=1 -v -timeout 3h -run '^TestFloatingAddresses$$' ./tests/bench $(FLOATING_FLAGS)
-
-bench-values: ## small values while values of 16 MiB are written, some minutes
-	@go test -tags bench -count=1 -v -timeout 30m -run '^TestLargeValues$$' ./tests/bench
-
-bench-disk: ## disk space while the same keys are written again and again, and after they are deleted, some minutes
-	@go test -tags bench -count=1 -v -timeout 30m -run '^TestDiskSpace$$' ./tests/bench
-
-bench-import: ## 2 GB of SQLite databases into a cluster and out again, some minutes
-	@go test -tags bench -count=1 -v -timeout 60m -run '^TestImport$$' ./tests/bench
-
-bench-restarts: ## restarts of all nodes, a join and a drain: at a distance, over a narrow link, with twenty nodes: root on Linux
-	@go test -tags bench -count=1 -v -timeout 30m -run '^TestRestarts$$' ./tests/bench
-
-bench-scale: ## ten times the keys, values, slots and nodes beside the usual ones
-	@go test -tags bench -count=1 -v -timeout 60m -run '^TestScale$$' ./tests/bench
-
-bench-history: ## the memory of members with 10,000 versions of the ring, some minutes
-	@go test -tags bench -count=1 -v -timeout 60m -run '^TestHistoryMemory$$' ./tests/bench
-
-bench-replication: ## updates of one, two and three replicas beside an append that is synced
-	@go test -tags bench -count=1 -v -timeout 10m -run '^TestReplication$$' ./tests/bench
 
 # JSON=1 prints an object a line; PROXY_FLAGS are those of tests/bench/proxies_test.go. The last line sums up.
 bench-proxy: ## the proxy beside HAProxy, nginx and Caddy: CPU per request, about four minutes
 	@go test -c -tags bench -o bin/bench.test ./tests/bench && cd tests/bench && \
 	../../bin/bench.test -test.run '^TestProxies$$' -test.timeout 2h $(if $(JSON),-json) $(PROXY_FLAGS)
 
-bench-sqlite: ## a Python service with SQLite files, alone and behind today's and released sidecars; with Litestream if it is installed
-	@go test -tags bench -count=1 -v -timeout 30m -run '^TestSQLite$$' ./tests/bench $(SQLITE_FLAGS)
-
-bench-tenants: ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
-	@go test -tags bench -count=1 -v -timeout 90m -run '^TestTenants$$' ./tests/bench $(TENANTS_FLAGS)
-
-bench-per-key: ## a program for each key: waking and requests beside the program alone; 1,000, 10,000 and 100,000 sleeping keys
-	@go test -tags bench -count=1 -v -timeout 90m -run '^TestPerKey$$' ./tests/bench $(PER_KEY_FLAGS)
-
-bench-large: ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
-	@go test -tags bench -count=1 -v -timeout 60m -run '^TestLargeDatabases$$' ./tests/bench $(LARGE_FLAGS)
-
 bench-proxy-latency: ## how long answers take at half the rate that saturates HAProxy
 	@go test -c -tags bench -o bin/bench.test ./tests/bench && cd tests/bench && \
 	../../bin/bench.test -test.run '^TestProxiesAtHalf$$' -test.timeout 2h $(PROXY_FLAGS)
-
-bench-sidecar: ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute
-	@go test -tags bench -count=1 -v -timeout 20m -run '^TestSidecar$$' ./tests/bench $(SIDECAR_FLAGS)
-
-bench-client: ## a Go program that sends requests to the nodes itself, beside net/http and a proxy, about half a minute
-	@go test -tags bench -count=1 -v -timeout 20m -run '^TestClient$$' ./tests/bench $(CLIENT_FLAGS)
-
-bench-direct: ## 1 GB down and up, directly between client and node and through the proxy
-	@go test -tags bench -count=1 -v -timeout 20m -run '^TestDirect$$' ./tests/bench $(DIRECT_FLAGS)
 
 bench-request: ## one request through the proxy, to nodes of HTTP/1.1 and by stead-mux: time and allocations
 	@go test -run '^$$' -bench '^BenchmarkRequest$$' -benchmem -benchtime $(BENCHTIME) -count $(BENCHCOUNT) ./dataplane
