@@ -15,6 +15,18 @@ type sidecarFlags struct {
 	perKey perKeyFlags
 }
 
+var sidecarFlagGroups = []flagGroup{
+	{"Usual flags", "id data-dir control listen upstream health tls-dir"},
+	{"Flags for a program for each key", "per-key env template create-on-request idle awake-max memory-max start-timeout exclude append-only " +
+		"allow-exec confine shared allow-port"},
+	{"Flags for SQLite databases", "sqlite files local caches"},
+	{"Flags for state in memory, and for hooks", "memory-state warm-replicas hooks move-pause-max"},
+	{"Flags for the server", "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen"},
+	{"Flags for the node's place in the cluster", "advertise zone weight service ttl on-down replace"},
+	{"Flags for security", "tls-ca tls-cert tls-key token-file insecure"},
+	{"Flags for direct transfers", "public-listen public-address public-tls-cert public-tls-key"},
+}
+
 func sidecarCommand() *cobra.Command {
 	f := sidecarFlags{config: sidecar.NewConfig()}
 	f.membershipFlags.config = f.config.Node
@@ -67,6 +79,7 @@ replicated before each response.`,
 	flags.DurationVar(&config.TunnelIdle, "tunnel-idle-timeout", config.TunnelIdle, "time without data in either direction after which a WebSocket is closed")
 	flags.DurationVar(&config.StopTimeout, "command-stop-timeout", config.StopTimeout, "time limit for the command to stop before it is killed")
 	f.perKey.add(flags)
+	groupFlags(command, sidecarFlagGroups...)
 	return command
 }
 
