@@ -1,4 +1,4 @@
-// Package beat tests the programs in docs/services/register-and-beat.md, which register a service as a node and send its
+// Package beat tests the programs in docs/services/stateless.md, which register a service as a node and send its
 // heartbeats.
 package beat
 
@@ -23,7 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // The page shows the current source of each program.
 func TestPageShowsPrograms(t *testing.T) {
-	page, err := os.ReadFile("../../docs/services/register-and-beat.md")
+	page, err := os.ReadFile("../../docs/services/stateless.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func TestPageShowsPrograms(t *testing.T) {
 		_, rest, _ := strings.Cut(string(page), "```"+language+"\n")
 		shown, _, found := strings.Cut(rest, "```\n")
 		if !found || shown != string(code) {
-			t.Errorf("docs/services/register-and-beat.md does not show the current examples/beat/%s", file)
+			t.Errorf("docs/services/stateless.md does not show the current examples/beat/%s", file)
 		}
 	}
 	f("python", "beat.py")

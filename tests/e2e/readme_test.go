@@ -42,10 +42,12 @@ var notRun = map[string][]string{
 	"docs/operating/suspended-keys.md":     {"needs a suspended key"},
 	"docs/operating/upgrades.md":           {"TestUpgrade runs it"},
 	"docs/services/per-key.md":             {"needs PocketBase", "needs a cluster with --per-key", "needs a cluster with --per-key"},
-	"docs/services/recipes.md":             {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it"},
-	"docs/services/sqlite.md":              {"needs a cluster; the next example is run", "TestDevSQLite runs it", "TestNotesExample runs it", "TestNotesExample runs it", "needs root", "needs a service behind a sidecar"},
+	"docs/services/recipes.md":             {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it", "TestDjango runs it", "TestHocuspocus runs it", "TestSocketIO runs it"},
+	"docs/services/sqlite.md":              {"needs a cluster; the next example is run", "TestNotesExample runs it", "TestNotesExample runs it", "needs root"},
 	"docs/internals/testing.md":            {"it takes ten minutes"},
-	"docs/services/go.md":                  {"starts a cluster of another kind; TestHooksMove runs one", "needs a cluster of state none", "needs a cluster of state none"},
+	"docs/services/hooks.md":               {"starts a cluster of another kind; TestHooksMove runs one"},
+	"docs/services/stateless.md":           {"needs a cluster of state none", "needs a cluster of state none"},
+	"docs/tutorial.md":                     slices.Concat(slices.Repeat([]string{"TestTutorialDev runs it"}, 2), slices.Repeat([]string{"TestTutorial runs it"}, 12)),
 }
 
 // TestReadme: the shell blocks of README and docs work as they are, except for the ports.

@@ -1,0 +1,168 @@
+//go:build e2e && linux
+
+package e2e
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/tests/cluster"
+)
+
+const (
+	tutorialPage    = "docs/tutorial.md"
+	tutorialTimeout = 4 * time.Minute // ends a step that hangs
+)
+
+// TestTutorialDev runs the first section of the tutorial: stead dev in one terminal, and requests in another.
+func TestTutorialDev(t *testing.T) {
+	t.Parallel()
+	steps := tutorialSteps(t)
+	arguments, found := strings.CutPrefix(steps[0].script, "bin/stead dev ")
+	if !found || len(steps) != 2 {
+		t.Fatalf("the section has other steps: %+v", steps)
+	}
+	arguments = strings.NewReplacer("'", "", "examples/", "../../examples/").Replace(arguments)
+	dev(t, func(stdout *bufio.Reader, _ string) {
+		proxies := readSummary(t, stdout).Proxies
+		followTutorial(t, steps[1:], "http://127.0.0.11:8080", proxies[0].URL, "http://127.0.0.12:8080", proxies[1].URL)
+	}, append([]string{"--json"}, strings.Fields(arguments)...)...)
+}
+
+// TestTutorial runs the other sections in one shell: three machines, a node that is killed, one that joins, a backup and a restore.
+func TestTutorial(t *testing.T) {
+	t.Parallel()
+	var ports []string
+	for _, shown := range strings.Fields("7400 7401 7500 8001 8002 8003 8004 8080 8081") {
+		ports = append(ports, shown, port(cluster.FreeAddress(t)))
+	}
+	followTutorial(t, tutorialSteps(t), ports...)
+}
+
+// tutorialStep is a shell block, and the output that the page shows right after it.
+type tutorialStep struct {
+	block
+	shown string
+}
+
+// tutorialSteps returns the blocks that are marked with the name of the test.
+func tutorialSteps(t *testing.T) (steps []tutorialStep) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join("../..", tutorialPage))
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.Split(string(page), "\n")
+	for _, block := range blocks(t, tutorialPage) {
+		if block.reason != t.Name()+" runs it" {
+			continue
+		}
+		step := tutorialStep{block: block}
+		_, after, _ := strings.Cut(strings.Join(lines[block.line:], "\n"), "```\n")
+		if output, isShown := strings.CutPrefix(after, "\n```text\n"); isShown {
+			step.shown, _, _ = strings.Cut(output, "```")
+		}
+		steps = append(steps, step)
+	}
+	if len(steps) == 0 {
+		t.Fatalf("%s has no block for %s", tutorialPage, t.Name())
+	}
+	return steps
+}
+
+// followTutorial runs steps in one shell, after replacing pairs of old and new text. Each must succeed, and print what the page shows.
+func followTutorial(t *testing.T, steps []tutorialStep, replacements ...string) {
+	t.Helper()
+	root := tutorialRoot(t)
+	var script strings.Builder
+	for _, step := range steps {
+		fmt.Fprintf(&script, "{\n%s\n} >'%s/%d.out'\n", strings.NewReplacer(replacements...).Replace(step.script), root, step.line)
+	}
+	failure := runShell(t, root, script.String())
+	for _, step := range steps {
+		output, err := os.ReadFile(fmt.Sprintf("%s/%d.out", root, step.line))
+		if err != nil {
+			t.Errorf("%s:%d: the step was not reached", tutorialPage, step.line)
+			break
+		}
+		if got, want := stableLines(string(output)), stableLines(step.shown); !slices.Equal(got[max(0, len(got)-len(want)):], want) {
+			t.Errorf("%s:%d: the output is\n%s\nand should end with\n%s", tutorialPage, step.line, output, step.shown)
+		}
+	}
+	if failure != nil {
+		t.Error(failure)
+	}
+	if t.Failed() {
+		logs, _ := filepath.Glob(root + "/*/*.log") // the pattern is correct
+		for _, log := range logs {
+			text, _ := os.ReadFile(log) // only for the report
+			t.Logf("--- last lines of %s ---\n%s", filepath.Base(log), text[max(0, len(text)-2048):])
+		}
+	}
+}
+
+// tutorialRoot returns a directory that has what the tutorial uses of the repository.
+func tutorialRoot(t *testing.T) string {
+	t.Helper()
+	root := t.TempDir()
+	examples, err := filepath.Abs("../../examples")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, target := range map[string]string{"bin": filepath.Dir(cluster.Binary(t)), "examples": examples} {
+		if err := os.Symlink(target, filepath.Join(root, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return root
+}
+
+// runShell runs a script until a command fails. Then it kills the shell's process group, which has all that the script has started.
+func runShell(t *testing.T, dir, script string) error {
+	t.Helper()
+	stderr, err := os.Create(filepath.Join(dir, "stderr")) // with a pipe, Run would wait for processes in the background
+	if err != nil {
+		return err
+	}
+	defer stderr.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), tutorialTimeout)
+	defer cancel()
+	shell := exec.CommandContext(ctx, "sh", "-ec", "trap 'kill -9 0' HUP\n"+script)
+	shell.Dir, shell.Env, shell.Stderr = dir, append(os.Environ(), "TMPDIR="+dir), stderr
+	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGHUP} // if the test is interrupted
+	runtime.LockOSThread()                                                             // the signal is sent when the thread that started the shell ends
+	defer runtime.UnlockOSThread()
+	if err := shell.Start(); err != nil {
+		return err
+	}
+	defer func() { _ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }() // after a success, none is left
+	if err := shell.Wait(); err != nil {
+		text, _ := os.ReadFile(stderr.Name()) // only for the report
+		return fmt.Errorf("the shell ended with %w\n%s", err, text)
+	}
+	return nil
+}
+
+// keysOfNode matches how many keys a node serves, which depends on the cluster's random hash key. It may be none.
+var keysOfNode = regexp.MustCompile(`^\d+ Stead-Node: n\d$`)
+
+// stableLines returns the lines of an output that are the same in every run.
+func stableLines(output string) (lines []string) {
+	for line := range strings.Lines(output) {
+		if line = strings.TrimSpace(line); !keysOfNode.MatchString(line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
