@@ -11,6 +11,8 @@ import (
 func TestOneVersion(t *testing.T) {
 	for path, want := range map[string]string{
 		"api/js/package.json":              `"version": "` + build.Version + `"`,
+		"api/js/README.md":                 "stead-" + build.Version + ".tgz",
+		"api/python/README.md":             "stead-" + build.Version + "-py3-none-any.whl",
 		"api/python/backend.py":            `VERSION = "` + build.Version + `"`,
 		"docs/kubernetes/stead/Chart.yaml": "version: " + build.Version + "\nappVersion: " + build.Version + "\n",
 		"docs/operating/kubernetes.md":     "stead-" + build.Version + ".tgz",
