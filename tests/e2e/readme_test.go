@@ -23,8 +23,7 @@ var notRun = map[string][]string{
 	"README.md": {"it is how this is run", "needs PocketBase", "needs PocketBase"},
 	"docs/services/alarms.md": {"needs a cluster of state managed", "needs a cluster of state managed", "needs a service behind a sidecar",
 		"does not end; TestReservations runs it", "TestReservations runs it"},
-	"docs/reference/events.md":          {"does not end", "needs a webhook"},
-	"docs/services/memory.md":           {"does not end; TestSessionsSurvive runs the example", "needs a service behind a sidecar", "needs a service behind a sidecar"},
+	"docs/internals/testing.md":         {"it takes ten minutes"},
 	"docs/operating/backup.md":          {"TestTotalLoss runs it", "undoes what is shown elsewhere", "needs a majority that is lost", "needs the files of an old service", "needs a cluster with databases"},
 	"docs/operating/changes.md":         {"exit codes of its own", "exit codes of its own"},
 	"docs/operating/damage.md":          {"needs a cluster of state managed", "needs replicas that differ"},
@@ -38,11 +37,14 @@ var notRun = map[string][]string{
 	"docs/operating/security.md":        {"needs a cluster with TLS", "needs tokens"},
 	"docs/operating/troubleshooting.md": append([]string{"needs a suspended key"}, slices.Repeat([]string{"needs a cluster of state managed"}, 3)...),
 	"docs/operating/upgrades.md":        {"TestUpgrade runs it"},
+	"docs/reference/events.md":          {"does not end", "needs a webhook"},
+	"docs/services/hooks.md":            {"starts a cluster of another kind; TestHooksMove runs one"},
+	"docs/services/memory.md":           {"does not end; TestSessionsSurvive runs the example", "needs a service behind a sidecar", "needs a service behind a sidecar"},
 	"docs/services/per-key.md":          {"needs PocketBase", "needs a cluster with --per-key", "needs a cluster with --per-key"},
-	"docs/services/recipes.md":          {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it"},
-	"docs/services/sqlite.md":           {"needs a cluster; the next example is run", "TestDevSQLite runs it", "TestNotesExample runs it", "TestNotesExample runs it", "needs root", "needs a service behind a sidecar"},
-	"docs/internals/testing.md":         {"it takes ten minutes"},
-	"docs/services/go.md":               {"starts a cluster of another kind; TestHooksMove runs one", "needs a cluster of state none", "needs a cluster of state none"},
+	"docs/services/recipes.md":          {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it", "TestDjango runs it", "TestHocuspocus runs it", "TestSocketIO runs it"},
+	"docs/services/sqlite.md":           {"needs a cluster; the next example is run", "TestNotesExample runs it", "TestNotesExample runs it", "needs root"},
+	"docs/services/stateless.md":        {"needs a cluster of state none", "needs a cluster of state none"},
+	"docs/tutorial.md":                  slices.Concat(slices.Repeat([]string{"TestTutorialDev runs it"}, 2), slices.Repeat([]string{"TestTutorial runs it"}, 12)),
 }
 
 // TestReadme: the shell blocks of README and docs work as they are, except for the ports.
