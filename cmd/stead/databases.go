@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/databases"
 	"github.com/stead-io/stead/cmd/stead/slotclient"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -117,7 +119,9 @@ func databasesCommand(
 			config.Progress = showDatabases(line, noun)
 		}
 		result, err := move(command.Context(), *config)
-		line.end()
+		if line.end(); err == nil && s.hasFilesBesideDatabases() {
+			s.say("keys of this cluster have databases and files: --sqlite copies only the first, --directories only the second")
+		}
 		return s.reportDatabases(result, verb, noun, err)
 	})
 	flags := command.Flags()
@@ -126,6 +130,12 @@ func databasesCommand(
 	flags.BoolVar(&config.Replace, "replace", false, "replace databases that exist with other content, or with --directories keys that exist")
 	flags.IntVar(&config.Parallel, "parallel", databases.ParallelDefault, "number of databases that are copied at once")
 	return command
+}
+
+// hasFilesBesideDatabases reports whether a node is known to run with --files.
+func (s *clientCommand) hasFilesBesideDatabases() bool {
+	list, _ := s.Nodes(s.command.Context()) // it only decides about a hint
+	return slices.ContainsFunc(list.Nodes, func(node api.Node) bool { return node.Kind().Serves(api.KindSQLiteFiles) })
 }
 
 // reportDatabases prints the result of an import or export, and returns an error if databases are missing.
