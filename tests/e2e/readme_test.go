@@ -38,6 +38,7 @@ var notRun = map[string][]string{
 	"docs/operating/troubleshooting.md": append([]string{"needs a suspended key"}, slices.Repeat([]string{"needs a cluster of state managed"}, 3)...),
 	"docs/operating/upgrades.md":        {"TestUpgrade runs it"},
 	"docs/reference/events.md":          {"does not end", "needs a webhook"},
+	"docs/services/files.md":            {"TestDjangoUploads runs such a service"},
 	"docs/services/hooks.md":            {"starts a cluster of another kind; TestHooksMove runs one"},
 	"docs/services/memory.md":           {"does not end; TestSessionsSurvive runs the example", "needs a service behind a sidecar", "needs a service behind a sidecar"},
 	"docs/services/per-key.md":          {"needs PocketBase", "needs a cluster with --per-key", "needs a cluster with --per-key"},
