@@ -6,6 +6,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -13,11 +14,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 )
+
+const emptyResponse = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
 
 // withFiles is a sidecar with --sqlite and --files. It has the requests of perKey.
 type withFiles struct {
@@ -46,7 +51,7 @@ func (f withFiles) write(name, content string) {
 func (f withFiles) request(key string, do func()) response {
 	f.serve(key, func(conn net.Conn, _ *http.Request) {
 		do()
-		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
+		_, _ = io.WriteString(conn, emptyResponse)
 	})
 	return f.send(key, "/", "")
 }
@@ -65,6 +70,14 @@ func (f withFiles) wantStored(key string, want map[string]string) {
 	if got := f.stored(key); !maps.Equal(got, want) {
 		f.t.Errorf("the replicas have %v of %s, want %v", got, key, want)
 	}
+}
+
+func (f withFiles) awaitFile(name, want string) {
+	f.t.Helper()
+	awaitTrue(f.t, name, func() bool {
+		content, _ := os.ReadFile(filepath.Join(f.root, name))
+		return string(content) == want
+	})
 }
 
 // setAside returns the contents of the files that were set aside.
@@ -156,12 +169,135 @@ func TestFilesOutliveTheirRoot(t *testing.T) {
 	if err := os.RemoveAll(f.root); err != nil {
 		t.Fatal(err)
 	}
-	awaitTrue(t, "the file to return", func() bool {
-		content, _ := os.ReadFile(filepath.Join(f.root, "acme/photo"))
-		return string(content) == "1"
-	})
+	f.awaitFile("acme/photo", "1")
 	f.do("acme", func() { f.write("acme/second", "2") })
 	f.wantStored("acme", map[string]string{"photo": "1", "second": "2"})
+}
+
+// TestFilesOutliveTheirRootUnderLoad: a response does not hurry a removal that it has not made.
+func TestFilesOutliveTheirRootUnderLoad(t *testing.T) {
+	f := openWithFiles(t)
+	f.do("acme", func() { f.write("acme/photo", "1") })
+	f.serve("bob", func(conn net.Conn, _ *http.Request) {
+		_ = os.RemoveAll(filepath.Join(f.root, "acme")) // as rm -r of the root begins
+		_, _ = io.WriteString(conn, emptyResponse)
+		time.Sleep(5 * time.Millisecond)
+		_ = os.RemoveAll(f.root)
+	})
+	if _, err := try(http.MethodGet, f.sidecar.Addr(), "/", nil, api.HeaderKey+": bob"); err != nil {
+		t.Fatal(err)
+	}
+	f.wantStored("acme", map[string]string{"photo": "1"})
+	f.awaitFile("acme/photo", "1")
+}
+
+// TestFilesLostWithTheirRoot: a request whose file has vanished fails, and its row is not replicated.
+func TestFilesLostWithTheirRoot(t *testing.T) {
+	f := openWithFiles(t)
+	got := f.request("acme", func() {
+		f.write("acme/photo", "1")
+		_ = os.Rename(f.root, f.root+".old")
+		f.insert(t, "acme")
+	})
+	if got.status == http.StatusOK || f.isReplicated("acme") {
+		t.Errorf("got %d %s; the row is replicated: %v", got.status, got.body, f.isReplicated("acme"))
+	}
+}
+
+// TestFilesSetAsideEarly: a request that continues after its writes were set aside fails, too, and so does its row.
+func TestFilesSetAsideEarly(t *testing.T) {
+	f := openWithFiles(t)
+	own, away := f.newKey(), f.newKey()
+	f.want(f.request(own, func() {
+		f.write(own+"/photo", "1")
+		_ = os.Symlink(t.TempDir(), filepath.Join(f.root, own, "outside"))
+		awaitTrue(t, "the photo to be set aside", func() bool { return f.setAside() == "1" })
+		f.insert(t, own)
+	}), http.StatusInternalServerError, "outside")
+	if f.isReplicated(own) {
+		t.Error("a row is replicated without its file")
+	}
+
+	f.giveAway(away)
+	f.want(f.request(own, func() {
+		f.write(away+"/avatar", "face")
+		awaitTrue(t, "the avatar to be set aside", func() bool { return strings.Contains(f.setAside(), "face") })
+	}), http.StatusInternalServerError, "another node")
+}
+
+// TestFilesOfAJobFailNoRequest: a job that goes on after its key has left is not the fault of the request that happens to be there.
+func TestFilesOfAJobFailNoRequest(t *testing.T) {
+	f := openWithFiles(t)
+	own, away := f.newKey(), f.newKey()
+	f.giveAway(away)
+	f.write(away+"/first", "1")
+	awaitTrue(t, "the file to be set aside", func() bool { return f.setAside() == "1" })
+	f.do(own, func() { f.write(away+"/second", "2") })
+}
+
+// TestFilesAfterInterimResponse: the final response waits for the files of other keys, too.
+func TestFilesAfterInterimResponse(t *testing.T) {
+	f := openWithFiles(t)
+	f.serve("acme", func(conn net.Conn, _ *http.Request) {
+		_, _ = io.WriteString(conn, "HTTP/1.1 103 Early Hints\r\n\r\n")
+		time.Sleep(50 * time.Millisecond)
+		f.write("bob/copy", "1")
+		_, _ = io.WriteString(conn, emptyResponse)
+	})
+	f.want(f.send("acme", "/", ""), http.StatusOK, "")
+	f.wantStored("bob", map[string]string{"copy": "1"})
+}
+
+// TestFilesDirectoryRemoved: a service may remove a key's directory while other requests of the key come.
+func TestFilesDirectoryRemoved(t *testing.T) {
+	f := openWithFiles(t)
+	f.do("acme", func() { f.write("acme/photo", "1") })
+	f.do("acme", func() {
+		_ = os.RemoveAll(filepath.Join(f.root, "acme"))
+		f.do("acme", func() { f.write("acme/next", "2") })
+	})
+	f.wantStored("acme", map[string]string{"next": "2"})
+}
+
+// TestFilesBesideTheirDatabases: a file where the directory above a key's could be is not that of a key.
+func TestFilesBesideTheirDatabases(t *testing.T) {
+	f := withFiles{perKey: perKey{t: t}}
+	f.gated = openGated(t, keepers{sqlite: true}, func(c *Config) { c.Files = filepath.Dir(c.SQLite) + "/{key}/media/" })
+	f.root = f.directory
+	f.do("acme", func() { f.write("acme/media/photo", "1"); f.insert(t, "acme") })
+	f.wantStored("acme", map[string]string{"photo": "1"})
+}
+
+// TestFilesUnderLoad: requests and a job write to one key at the same time.
+func TestFilesUnderLoad(t *testing.T) {
+	f := openWithFiles(t)
+	upload := func(name string) {
+		f.write("acme/"+name+".part", name)
+		if err := os.Rename(filepath.Join(f.root, "acme", name+".part"), filepath.Join(f.root, "acme", name)); err != nil {
+			t.Error(err)
+		}
+	}
+	f.serve("acme", func(conn net.Conn, r *http.Request) {
+		upload(r.URL.Path[1:])
+		_, _ = io.WriteString(conn, emptyResponse)
+	})
+	var running sync.WaitGroup
+	for client := range 4 {
+		running.Go(func() {
+			for i := range 10 {
+				name := fmt.Sprint(client, "-", i)
+				if got := f.send("acme", "/"+name, ""); got.status != http.StatusOK || f.stored("acme")[name] != name {
+					t.Errorf("%s is not replicated: %d %s", name, got.status, got.body)
+				}
+				upload(name + ".small")
+			}
+		})
+	}
+	running.Wait()
+	f.do("acme", func() {})
+	if stored := f.stored("acme"); len(stored) != 80 || f.setAside() != "" {
+		t.Errorf("the replicas have %v, and %q is set aside", stored, f.setAside())
+	}
 }
 
 // TestFilesThatCannotBeReplicated: the response names the path, and the other writes are kept.

@@ -185,6 +185,34 @@ func TestJobWaitsForReplicas(t *testing.T) {
 	c.wantReplicated("ann", 2)
 }
 
+// lateFiles are Files that cannot be replicated yet.
+type lateFiles struct{ noFiles }
+
+func (lateFiles) Precede(context.Context, []byte) error {
+	return api.NewProblem(api.CodeOutcomeUnknown, "not replicated yet")
+}
+
+// TestRowsWaitForFiles: files are never undone, so the rows that follow them are not either.
+func TestRowsWaitForFiles(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	defer k.release()
+	setFiles := func(files Files) {
+		k.takeTurn()
+		defer k.endTurn()
+		c.here.config.Files = files
+	}
+	setFiles(lateFiles{})
+	c.here.adding("ann.db")()
+	if err := c.here.request("ann", func() {}); api.CodeOf(err) != api.CodeOutcomeUnknown {
+		t.Fatal(err)
+	}
+	setFiles(noFiles{})
+	c.here.wantRows("ann", 2)
+	c.wantReplicated("ann", 2)
+}
+
 // TestDamage: bytes that change without SQLite are kept and reported, and the replicas stay as they are.
 func TestDamage(t *testing.T) {
 	f := func(name string, damage func(content []byte) []byte) {

@@ -36,7 +36,8 @@ type Node interface {
 type Files interface {
 	// Has reports whether a directory has such files. The Replicator leaves it alone.
 	Has(dir string) bool
-	// Precede replicates what was written to a key's files. It is called before a change of the key's databases is sent.
+	// Precede replicates what was written to a key's files. It is called before a change of the key's databases is sent. After
+	// outcome_unknown the files wait for the replicas, and so does the change. After another error the change is undone.
 	Precede(ctx context.Context, key []byte) error
 	// Flush replicates the last changes of a slot's files, before its handover.
 	Flush(ctx context.Context, slot api.Slot)

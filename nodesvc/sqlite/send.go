@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"iter"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -13,7 +14,9 @@ import (
 // send replicates pages, which may be nil, and the mode of the file. With mode 0 it deletes the database. It returns the new version.
 func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) (version uint64, sent bool, err error) {
 	r := d.replicator
-	if err := r.config.Files.Precede(ctx, d.name.Key); err != nil {
+	if err := r.config.Files.Precede(ctx, d.name.Key); api.CodeOf(err) == api.CodeOutcomeUnknown {
+		return 0, false, lateError{err}
+	} else if err != nil {
 		return 0, false, err
 	}
 	r.mu.Lock()
@@ -44,6 +47,12 @@ func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.Fi
 	}
 	return info.Version, sent && err == nil, err
 }
+
+// lateError says that the key's other files wait for the replicas. The change waits with them, as it does for an open transaction.
+type lateError struct{ error }
+
+// Is has errors.Is report dbfile.ErrBusy.
+func (lateError) Is(target error) bool { return target == dbfile.ErrBusy }
 
 func ignoreChanged(err error) error {
 	if errors.Is(err, dbfile.ErrChanged) {

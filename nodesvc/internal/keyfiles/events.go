@@ -19,6 +19,7 @@ type change struct {
 	since     time.Time       // zero: nothing
 	isService bool            // not only the sidecar has caused events
 	hasWrites bool            // the service has not only removed files
+	isJob     bool            // no request was waiting for its response at one of the events
 	paths     map[string]bool // that were written while the key was asleep
 }
 
@@ -30,6 +31,7 @@ func (c *change) add(other change) {
 		c.since = other.since
 	}
 	c.isService, c.hasWrites = c.isService || other.isService, c.hasWrites || other.hasWrites
+	c.isJob = c.isJob || other.isJob
 }
 
 func (k *key) pending() change {
@@ -60,6 +62,9 @@ func (k *Keeper) handle(e dirwatch.Event) {
 		k.config.Logger.Error("the directory of the keys' files was removed or replaced; they are put back", "path", e.Path)
 		clear(k.placed)
 		k.rootsLost++
+		for _, key := range k.keys {
+			key.failVisits(api.NewProblem(api.CodeOutcomeUnknown, "%s was removed or replaced while the request was in the service", e.Path))
+		}
 	case e.Op == dirwatch.Overflow:
 		for name := range k.placed {
 			k.add(name).change.add(change{since: time.Now(), hasWrites: true})
@@ -69,7 +74,7 @@ func (k *Keeper) handle(e dirwatch.Event) {
 			Kind: api.FileUnwatched, Path: e.Path, Reason: "writes to it cannot be seen: " + e.Err.Error(),
 			Remedy: "remove that cause; until then, requests for its key fail",
 		})
-	case !isMatch:
+	case !isMatch || path == "" && e.Op != dirwatch.DirectoryMoved: // a file cannot lead to a key's directory
 	case e.Op == dirwatch.Found:
 		k.found[name] = true
 	default:
@@ -80,18 +85,24 @@ func (k *Keeper) handle(e dirwatch.Event) {
 // note records an event of a path in the key's directory. The Keeper is locked.
 func (k *key) note(path string, op dirwatch.Op) {
 	isRemoval := op == dirwatch.Removed || op == dirwatch.DirectoryMoved
-	if k.change.add(change{since: time.Now(), isService: !k.isPlacing, hasWrites: !isRemoval && !k.isPlacing}); k.isPlacing {
+	if k.isPlacing && op != dirwatch.Closed { // a placement writes its files elsewhere, and renames them
+		k.change.add(change{since: time.Now()})
 		return
 	}
-	if isRemoval {
-		k.lastRemoved = time.Now()
-	} else if !k.isAwake && len(k.change.paths) < pathsMax && path != "" && path != "." {
+	k.change.add(change{since: time.Now(), isService: true, hasWrites: !isRemoval, isJob: len(k.answering) == 0})
+	isClaimed := k.isClaimed()
+	if !isRemoval {
+		k.hasStray = false
+	} else if !isClaimed && !k.change.hasWrites {
+		k.noteStray()
+	}
+	if !isRemoval && !k.isAwake && len(k.change.paths) < pathsMax && path != "" && path != "." {
 		if k.change.paths == nil {
 			k.change.paths = make(map[string]bool)
 		}
 		k.change.paths[path] = true
 	}
-	if op != dirwatch.Written { // the end of a write counts: a job may go on for long
+	if !isClaimed && op != dirwatch.Written { // the end of a write counts: a job may go on for long
 		k.noteForOthers()
 	}
 }

@@ -67,12 +67,14 @@ type Keeper struct {
 	mu   sync.Mutex
 	keys map[string]*key // that are in use, changed or awake
 	// placed has the keys whose directories differ from a version in the store only by what the service has done under the watch.
-	placed      map[string]uint64
-	found       map[string]bool // keys that had files when the watch began, and were not looked at yet
-	answering   map[*visit]bool // whose responses have not begun
-	awake       int             // keys whose directories are open
-	rootsLost   uint64
-	lastRemoved time.Time // when the service has removed a file last
+	placed    map[string]uint64
+	found     map[string]bool // keys that had files when the watch began, and were not looked at yet
+	answering map[*visit]bool // whose responses have not begun
+	awake     int             // keys whose directories are open
+	rootsLost uint64
+	jobs      map[string]time.Time // when a job has last written to a key of another node
+	// The times of the present series of stray removals, see removals.go.
+	firstRemoved, lastRemoved time.Time
 }
 
 // Open returns a Keeper that watches the directories. The node is opened after that, and then Start is called.
@@ -80,6 +82,7 @@ func Open(config Config) (_ *Keeper, err error) {
 	k := &Keeper{
 		config: config, awakeMax: awakeMax, rounds: make(chan struct{}, roundsMax),
 		keys: make(map[string]*key), placed: make(map[string]uint64), found: make(map[string]bool), answering: make(map[*visit]bool),
+		jobs: make(map[string]time.Time),
 	}
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
@@ -173,10 +176,12 @@ func (k *Keeper) Precede(held context.Context, name []byte) error {
 	defer key.release()
 	key.turn.Lock()
 	defer key.turn.Unlock()
-	if !key.pending().hasWrites {
-		return nil
+	if key.pending().hasWrites {
+		if err := key.serve(held); err != nil {
+			return err
+		}
 	}
-	return key.serve(held)
+	return key.checkWriters()
 }
 
 // Flush implements sqlite.Files.

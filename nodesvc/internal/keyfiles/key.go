@@ -28,7 +28,9 @@ type key struct {
 	// The Keeper's lock guards these.
 	users     int // calls of use without release
 	visits    map[*visit]bool
+	author    *visit // the last request for another key that must have changed the files
 	change    change
+	hasStray  bool // the change is of stray removals
 	isAwake   bool
 	isPlacing bool // events are those of the sidecar
 	isInRound bool
@@ -89,7 +91,7 @@ func (k *key) release() {
 func (k *key) slot() api.Slot { return k.node.View().Slot([]byte(k.name)) }
 
 // wake opens the directory, with the changes that the service has made to the replicated state, or as the store has it. Unless isNeeded,
-// the key stays asleep if it has no directory. The caller has the turn, and holds the slot.
+// a key without files stays asleep. The caller has the turn, and holds the slot.
 func (k *key) wake(replicate func([][]byte) error, isNeeded bool) error {
 	if k.dir != nil && k.isCurrent() && k.dir.IsInPlace() {
 		return nil
@@ -118,11 +120,17 @@ func (k *key) wake(replicate func([][]byte) error, isNeeded bool) error {
 			return err
 		}
 	}
-	if isMissing && !isNeeded {
+	if k.isMade = isMissing && stored == 0; !k.isMade {
+		return k.place(func() error { return k.setDirectory(k.dirs.Place(slot, name)) })
+	}
+	if !isNeeded {
 		return nil
 	}
-	k.isMade = isMissing && stored == 0
-	return k.place(func() error { return k.setDirectory(k.dirs.Place(slot, name)) })
+	// There is nothing to replace, so the requests and jobs that are in the service go on.
+	if err := errors.Join(k.dirs.Forget(slot, name), os.MkdirAll(k.path, 0o755)); err != nil {
+		return err
+	}
+	return k.setDirectory(k.dirs.Resume(slot, name))
 }
 
 // isCurrent reports whether the open directory has changed from what the store has.
@@ -136,16 +144,9 @@ func (k *key) isCurrent() bool {
 	return err == nil && k.root == k.rootsLost
 }
 
-// replicateDeletion deletes a directory on all replicas that the service has deleted, unless it has vanished with the root.
+// replicateDeletion deletes a directory on all replicas that the service has deleted.
 func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 	k.tree.DrainRemoval(k.path)
-	k.tree.Verify()
-	k.mu.Lock()
-	_, isPlaced := k.placed[k.name]
-	k.mu.Unlock()
-	if !isPlaced {
-		return keydir.ErrOutdated
-	}
 	stored, err := k.dirs.Stored(k.slot(), []byte(k.name))
 	if err != nil {
 		return err
@@ -171,6 +172,9 @@ func (k *key) place(do func() error) error {
 	delete(k.placed, k.name)
 	k.isPlacing, k.change = true, change{since: k.change.since}
 	k.failVisits(api.NewProblem(api.CodeOutcomeUnknown, "the key's files were replaced by those of the replicas while the request was in the service"))
+	if k.author != nil && k.author.others[k.name] {
+		k.author.lost = k.errSetAside("another node serves its key, or its files were replaced by those of the replicas")
+	}
 	k.mu.Unlock()
 	err := do()
 	k.tree.Drain()

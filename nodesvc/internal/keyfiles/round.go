@@ -22,6 +22,8 @@ const (
 	restShare = 4
 	// attemptsMax is how often a round begins again because the service has replaced the whole directory.
 	attemptsMax = 3
+	// jobMemory is for how long after a job's write to a key of another node the next ones count as those of the same job.
+	jobMemory = 10 * time.Second
 
 	reasonElsewhere = "it was written while another node served its key"
 )
@@ -79,7 +81,7 @@ func (k *key) round(run func(change) error) error {
 		err = run(c)
 	}
 	if refusal, isRefusal := errors.AsType[*keydir.Refusal](err); isRefusal && k.dir != nil {
-		c, err = change{}, k.refuse(refusal)
+		err = k.refuse(refusal)
 	}
 	isLost := api.CodeOf(err) == api.CodeStateUnusable // nothing is left to do
 	if err == nil || isLost {
@@ -95,6 +97,7 @@ func (k *key) round(run func(change) error) error {
 		k.change.add(c)
 		k.nextRound = time.Now().Add(retryPause)
 	}
+	k.hasStray = k.hasStray && k.change.exists()
 	return k.served
 }
 
@@ -124,12 +127,17 @@ func (k *key) cut(held context.Context, origin keydir.Origin) error {
 	return nil
 }
 
-// replicator returns a function that replicates records of the key.
+// replicator returns a function that replicates records of the key, unless its files have vanished with the root.
 func (k *key) replicator(held context.Context) func([][]byte) error {
 	return func(records [][]byte) error {
 		ctx, cancel := k.lasting(held)
 		defer cancel()
+		k.awaitQuiet(ownWaitMax)
 		k.mu.Lock()
+		if k.root != k.rootsLost {
+			k.mu.Unlock()
+			return keydir.ErrOutdated
+		}
 		k.commits++
 		k.lastWrite = time.Now()
 		k.mu.Unlock()
@@ -153,6 +161,11 @@ func (k *key) refuse(refusal *keydir.Refusal) error {
 
 // divert is the round of a key that another node serves.
 func (k *key) divert(c change) error {
+	if c.isJob {
+		k.mu.Lock()
+		k.jobs[k.name] = time.Now()
+		k.mu.Unlock()
+	}
 	if _, err := os.Lstat(k.path); err != nil && !k.dirs.WasPlaced(k.slot(), []byte(k.name)) {
 		return nil
 	}

@@ -15,10 +15,6 @@ const (
 	roundInterval = 200 * time.Millisecond
 	// idleAfter is how long a directory stays open without requests.
 	idleAfter = 30 * time.Second
-	// Removals outside of requests wait until there was none for removalQuiet, and for removalWaitMax at most. Until then the whole root
-	// may be on its way out.
-	removalQuiet   = 500 * time.Millisecond
-	removalWaitMax = 10 * time.Minute
 	// placeInterval is the time between two looks for slots that have arrived.
 	placeInterval = time.Second
 )
@@ -50,7 +46,7 @@ func (k *key) queue() bool {
 	now, c := time.Now(), k.change
 	isDue := k.isAwake && len(k.visits) == 0 && now.Sub(k.lastUsed) > idleAfter
 	if c.exists() {
-		mayLoseRoot := !c.hasWrites && now.Sub(k.lastRemoved) < removalQuiet && now.Sub(c.since) < removalWaitMax
+		mayLoseRoot := k.hasStray && now.Sub(k.lastRemoved) < removalQuiet && now.Sub(c.since) < removalWaitMax
 		isDue = now.After(k.nextRound) && !mayLoseRoot && !k.isAwaited()
 	}
 	if k.isQueued || !isDue {
@@ -154,6 +150,9 @@ func (p *placer) examineFound() {
 
 // sweep removes the directories of slots that have left.
 func (k *Keeper) sweep() {
+	k.mu.Lock()
+	maps.DeleteFunc(k.jobs, func(_ string, last time.Time) bool { return time.Since(last) > jobMemory })
+	k.mu.Unlock()
 	err := k.dirs.Sweep(k.node, func(slot api.Slot, name []byte) error {
 		key := k.use(string(name))
 		defer key.release()

@@ -1,6 +1,7 @@
 package keyfiles
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -28,15 +29,18 @@ func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 
 // visit is a request, a stream or a socket that is in the service. It implements gate.Visit.
 type visit struct {
-	keeper  *Keeper
-	request *gate.Request
-	key     *key // nil: the request has none, or has not entered
-	held    context.Context
-	undone  chan struct{}
+	keeper    *Keeper
+	request   *gate.Request
+	key       *key // nil: the request has none, or has not entered
+	held      context.Context
+	undone    chan struct{}
+	hasHead   bool // the final response has begun
+	hadOthers bool // it has waited for some
 
 	// The Keeper's lock guards these.
 	commits uint64 // of the key, when it entered
 	failure error
+	lost    error // says that its writes to another key were set aside
 	// others are the other keys whose files have changed before the response: true if no other request can have done that.
 	others map[string]bool
 }
@@ -84,14 +88,38 @@ func (k *key) admit(held context.Context) error {
 	}
 }
 
-// noteForOthers has the responses of other keys wait for the key's round, unless a request of its own may have made the change. The
-// Keeper is locked.
-func (k *key) noteForOthers() {
+// isClaimed reports whether a request of the key may be changing its files. The Keeper is locked.
+func (k *key) isClaimed() bool {
 	for v := range k.visits {
-		if k.answering[v] && !v.request.IsSafe() {
-			return
+		if v.mayWrite() {
+			return true
 		}
 	}
+	return false
+}
+
+// mayWrite reports whether the request is not safe, and its response has not begun. The Keeper is locked.
+func (v *visit) mayWrite() bool { return v.keeper.answering[v] && !v.request.IsSafe() }
+
+// checkWriters returns a problem if a request in the service may have lost files, to which its rows would refer.
+func (k *key) checkWriters() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for v := range k.visits {
+		switch {
+		case v.failure == nil || !v.mayWrite():
+		case api.CodeOf(v.failure) == api.CodeStateUnusable:
+			return v.failure
+		default:
+			return api.NewProblem(api.CodeWriteUndone, "the key's files were put back to what all replicas have")
+		}
+	}
+	return nil
+}
+
+// noteForOthers has the responses of other keys wait for the key's round. The Keeper is locked.
+func (k *key) noteForOthers() {
+	hasAuthor := len(k.answering) == 1 && time.Since(k.jobs[k.name]) > jobMemory
 	for v := range k.answering {
 		if v.key == k {
 			continue
@@ -99,7 +127,10 @@ func (k *key) noteForOthers() {
 		if v.others == nil {
 			v.others = make(map[string]bool)
 		}
-		v.others[k.name] = v.others[k.name] || len(k.answering) == 1 && !v.request.IsSafe()
+		isAuthor := hasAuthor && v.mayWrite()
+		if v.others[k.name] = v.others[k.name] || isAuthor; isAuthor {
+			k.author = v
+		}
 	}
 }
 
@@ -114,33 +145,38 @@ func (k *key) failVisits(problem error) {
 }
 
 // Head implements gate.Visit.
-func (*visit) Head(int, http.Header) int { return 0 }
+func (v *visit) Head(int, http.Header) int {
+	v.hasHead = true
+	return 0
+}
 
 // Settle implements gate.Visit. The keeper of the databases confirms that the node still serves the key.
 func (v *visit) Settle([]byte) (err error) {
 	k := v.keeper
 	k.tree.Verify()
 	k.mu.Lock()
-	others, begun := v.others, uint64(0)
-	if v.others = nil; v.key != nil {
+	others, begun := maps.Clone(v.others), uint64(0)
+	if v.key != nil {
 		begun = v.key.begun
 	}
-	delete(k.answering, v)
+	if v.hasHead { // after an interim response, the service goes on
+		delete(k.answering, v)
+	}
 	k.mu.Unlock()
 	if v.key != nil {
 		err = v.key.settle(v.held, begun)
 	}
 	for _, name := range slices.Sorted(maps.Keys(others)) {
-		if otherErr := k.settleOther(name); err == nil && others[name] {
+		if otherErr := v.settleOther(name); err == nil && others[name] {
 			err = otherErr
 		}
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if v.failure != nil {
-		return v.failure
+	if v.hasHead && v.others != nil {
+		v.others, v.hadOthers = nil, true
 	}
-	return err
+	return cmp.Or(v.failure, err, v.lost)
 }
 
 // settle returns the result of a round that began after so many. Responses that wait at the same time share one.
@@ -153,10 +189,17 @@ func (k *key) settle(held context.Context, begun uint64) error {
 	return k.serve(held)
 }
 
-// settleOther returns when the changes of a key for which no request holds the slot are replicated or set aside.
-func (k *Keeper) settleOther(name string) error {
-	other := k.use(name)
+// settleOther returns when the changes of a key for which no request holds the slot are replicated or set aside. It may leave
+// stray removals to the background.
+func (v *visit) settleOther(name string) error {
+	other := v.keeper.use(name)
 	defer other.release()
+	other.mu.Lock()
+	hasStray := other.hasStray
+	other.mu.Unlock()
+	if hasStray && (v.request.IsSafe() || !other.awaitQuiet(otherWaitMax)) {
+		return nil
+	}
 	other.turn.Lock()
 	isChanged, err := other.pending().exists(), other.served
 	other.turn.Unlock()
@@ -171,7 +214,7 @@ func (v *visit) Replicated() bool {
 	v.keeper.tree.Drain()
 	v.keeper.mu.Lock()
 	defer v.keeper.mu.Unlock()
-	return v.key != nil && (v.key.commits != v.commits || v.key.change.exists() || v.key.isInRound) || len(v.others) > 0
+	return v.key != nil && (v.key.commits != v.commits || v.key.change.exists() || v.key.isInRound) || len(v.others) > 0 || v.hadOthers
 }
 
 // Undone implements gate.Visit.

@@ -1,0 +1,41 @@
+package keyfiles
+
+import "time"
+
+// A removal is stray if no request of its key can have made it, and no write follows it. It may be the beginning of the removal of the
+// whole root, which must not reach the replicas. So it is replicated only when there was no other one for some time.
+const (
+	// In the background, stray removals wait until there was none for removalQuiet, and for removalWaitMax at most.
+	removalQuiet   = 500 * time.Millisecond
+	removalWaitMax = 10 * time.Minute
+	// Responses wait until there was none for responseQuiet. When a series has lasted for otherWaitMax, those of other keys leave
+	// without it. After ownWaitMax, it counts as the work of a job.
+	responseQuiet = 100 * time.Millisecond
+	otherWaitMax  = time.Second
+	ownWaitMax    = 5 * time.Second
+)
+
+// noteStray records a stray removal. The Keeper is locked.
+func (k *key) noteStray() {
+	now := time.Now()
+	if now.Sub(k.lastRemoved) > responseQuiet {
+		k.firstRemoved = now
+	}
+	k.hasStray, k.lastRemoved = true, now
+}
+
+// awaitQuiet waits until the key's stray removals may be replicated. It returns false if their series has lasted for longer than limit.
+func (k *key) awaitQuiet(limit time.Duration) bool {
+	for {
+		k.tree.Verify()
+		k.mu.Lock()
+		hasStray, rest, age := k.hasStray, responseQuiet-time.Since(k.lastRemoved), time.Since(k.firstRemoved)
+		k.mu.Unlock()
+		if !hasStray || rest <= 0 {
+			return true
+		} else if age > limit {
+			return false
+		}
+		time.Sleep(rest)
+	}
+}
