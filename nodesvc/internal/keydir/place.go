@@ -53,6 +53,7 @@ type placement struct {
 	stamps     *stamps           // of the files that are right
 	linked     map[uint64]string // a file that is right, for each group of hard links
 	linkStamps map[uint64]stamp  // of files with hard links, by inode: removing one name changes the stamp of the others
+	examined   map[string]stamp  // of the files that are right, when that was found
 	excluded   []string
 	isChanged  bool
 	checkLeft  int64
@@ -67,6 +68,7 @@ func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*pl
 	p := &placement{
 		host: h, base: base, data: filepath.Join(base, dataName), stored: stored, leftovers: leftovers,
 		stamps: readStamps(filepath.Join(base, stampsName), key, h.boot), linked: make(map[uint64]string), linkStamps: make(map[uint64]stamp),
+		examined: make(map[string]stamp),
 	}
 	if h.isShared() {
 		p.data = h.config.Locate(key)
@@ -279,6 +281,7 @@ func (p *placement) keep(full string, info fs.FileInfo, wanted entry) bool {
 	if wanted.kind == kindDatabase && !tidyDatabase(full) {
 		return false
 	}
+	p.examined[wanted.path] = stampOf(info)
 	if p.stamps.files[wanted.path] = (stamped{tag: wanted.tag, isExact: true}); wanted.links != 0 {
 		p.linked[wanted.links] = full
 	}
@@ -357,14 +360,20 @@ func (p *placement) create(e entry) (err error) {
 		return err
 	}
 	buffered := bufio.NewWriterSize(file, int(min(e.size+1, readSize)))
-	if err := errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush(), file.Close()); err != nil {
+	err = errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush())
+	info, statErr := file.Stat()
+	if err := errors.Join(err, statErr, file.Close(), p.checkUnwritten(e)); err != nil {
 		return errors.Join(err, os.Remove(unfinished))
 	}
+	p.examined[e.path] = stampOf(info)
 	return os.Rename(unfinished, full)
 }
 
 // finish gives a path its mode and time, and notes its stamp.
 func (p *placement) finish(e entry) error {
+	if err := p.checkUnwritten(e); err != nil {
+		return err
+	}
 	full := filepath.Join(p.data, e.path)
 	info, err := os.Lstat(full)
 	if err == nil && e.kind != kindLink && (info.Mode().Perm() != e.mode || info.ModTime().UnixNano() != e.modified) {

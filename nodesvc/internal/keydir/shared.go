@@ -1,7 +1,9 @@
 package keydir
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -95,12 +97,28 @@ func (p *placement) checkClosed(name string) error {
 	return nil
 }
 
+// checkUnwritten returns an error if the service has written a plain file since it was examined, or was found missing. The next
+// placement sets it aside.
+func (p *placement) checkUnwritten(e entry) error {
+	if !p.host.isShared() || e.kind != kindPlain || e.links != 0 {
+		return nil
+	}
+	info, err := os.Lstat(filepath.Join(p.data, e.path))
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	if now, then := stampOf(info), p.examined[e.path]; now.inode != then.inode || now.size != then.size || now.written != then.written {
+		return fmt.Errorf("the service has written %s meanwhile", e.path)
+	}
+	return nil
+}
+
 // removeRight removes the paths that are equal to the store, which are all that is left.
 func (p *placement) removeRight() error {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.stamps.files)), func(name string) bool { return name == "." })
 	for _, name := range slices.Backward(names) {
-		if p.stored.index.entries[name].kind.hasContent() {
-			if err := p.checkClosed(name); err != nil {
+		if e := p.stored.index.entries[name].entry; e.kind.hasContent() {
+			if err := cmp.Or(p.checkClosed(name), p.checkUnwritten(e)); err != nil {
 				return err
 			}
 		}

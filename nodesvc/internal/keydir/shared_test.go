@@ -1,0 +1,38 @@
+//go:build linux
+
+package keydir
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// TestWriteDuringPlacement: a file that the service writes after it was examined is neither replaced, removed, nor taken for right.
+func TestWriteDuringPlacement(t *testing.T) {
+	f := func(name string, isMissing bool, next func(*placement, entry) error) {
+		t.Run(name, func(t *testing.T) {
+			p := newPair(t, func(c *Config) {
+				dir := filepath.Join(t.TempDir(), "acme")
+				c.Locate = func([]byte) string { return dir }
+			})
+			p.write("photo", "old")
+			p.cut()
+			path := filepath.Join(p.elsewhere(), "photo")
+			if isMissing {
+				check(t, os.Remove(path))
+			}
+			placement, err := p.there.newPlacement(1, key, Leftovers{})
+			check(t, err)
+			defer placement.stored.Close()
+			check(t, placement.removeWrong(), os.WriteFile(path, []byte("newer"), 0o644))
+			err = next(placement, placement.stored.index.entries["photo"].entry)
+			if content, _ := os.ReadFile(path); err == nil || string(content) != "newer" {
+				t.Errorf("the file has %q, and the error is %v", content, err)
+			}
+		})
+	}
+	f("create", true, (*placement).create)
+	f("finish", false, (*placement).finish)
+	f("remove", false, func(p *placement, _ entry) error { return p.removeIf(true) })
+}
