@@ -167,7 +167,7 @@ var Codes = map[Code]CodeInfo{
 
 	CodeTooManyAlarms: {409, false, "the key has as many alarms as it can have"},
 	CodeKeySuspended:  {503, true, "the key is suspended, because the service failed during a request for it, or its own program failed; the request was not sent"},
-	CodeKeyUnknown:    {404, false, "each key has a program of its own, and this key was not created"},
+	CodeKeyUnknown:    {404, false, "the key was not created, or has no directory"},
 
 	CodeNoKey:              {400, false, "the request has no sharding key"},
 	CodeBadKey:             {400, false, "the sharding key is repeated, malformed, or not 1 to 1024 bytes long"},
@@ -189,7 +189,7 @@ var Codes = map[Code]CodeInfo{
 	CodeNotOwner:           {421, true, "this node does not hold the slot; nothing of the request was applied"},
 	CodeWrongNode:          {421, true, "the request is for another node, which had this address before; it had no effect"},
 	CodeDraining:           {503, true, "the process is starting or shutting down"},
-	CodePrecondition:       {412, false, "If-Match or If-None-Match did not hold; nothing was applied"},
+	CodePrecondition:       {412, false, "If-Match or If-None-Match did not hold, or the key exists; nothing was applied"},
 	CodeValueTooLarge:      {413, false, "the value exceeds 16 MiB"},
 	CodeStorageFailed:      {500, false, "the store could not be read or written; the log has the cause"},
 	CodeServiceUnhealthy:   {503, true, "the service behind the sidecar fails its health check"},

@@ -30,9 +30,13 @@ type withFiles struct {
 	root string
 }
 
-// openWithFiles starts with some files below the root.
+// openWithFiles starts with some files below the root. Without any, the root is on a mount of its own.
 func openWithFiles(t *testing.T, names ...string) withFiles {
 	f := withFiles{perKey{t: t}, filepath.Join(t.TempDir(), "uploads")}
+	if other, err := os.MkdirTemp("/dev/shm", "stead"); err == nil && len(names) == 0 { // nothing can be renamed from --data-dir to there
+		t.Cleanup(func() { _ = os.RemoveAll(other) })
+		f.root = filepath.Join(other, "uploads")
+	}
 	for _, name := range names {
 		f.write(name, "old")
 	}

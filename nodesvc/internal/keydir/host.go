@@ -1,6 +1,7 @@
 package keydir
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -35,7 +36,9 @@ type Config struct {
 	Root  string // has the directories of all keys, as SLOT/KEY/data; absolute
 	Aside string // directory for files whose bytes the replicas do not have
 	// Locate returns the path of a key's directory if one service has all of them, see shared.go. Root then has only their stamps.
-	Locate     func(key []byte) string
+	Locate func(key []byte) string
+	// Scratch is a directory on the mount of these paths, for files that are not whole yet.
+	Scratch    string
 	Store      *keystate.Store
 	Exclude    Patterns // of files that are not replicated
 	AppendOnly Patterns // of files of which only the end is read
@@ -62,12 +65,13 @@ func Open(config Config) (*Host, error) {
 	if err := os.MkdirAll(config.Root, 0o700); err != nil {
 		return nil, err
 	}
-	root, err := os.Open(config.Root)
+	checked := cmp.Or(config.Scratch, config.Root)
+	root, err := os.Open(checked)
 	if err != nil {
 		return nil, err
 	}
 	if err := errors.Join(dbfile.CheckFileSystem(root), root.Close()); err != nil {
-		return nil, fmt.Errorf("cannot keep directories in %s: %w", config.Root, err)
+		return nil, fmt.Errorf("cannot keep directories in %s: %w", checked, err)
 	}
 	h := &Host{config: config, seed: maphash.MakeSeed(), logged: make(map[*dbfile.File]bool), restores: make(map[api.Slot]uint64)}
 	if h.watches, err = dirwatch.NewSet(); err != nil {

@@ -330,7 +330,7 @@ func (p *placement) setAside(full string, suffixes []string, loss api.FileWarnin
 	err := durable.MakeDirectories(config.Aside, 0o700)
 	for i := 0; err == nil && i < len(suffixes); i++ {
 		kept := loss.KeptAt + suffixes[i]
-		if err = os.Rename(full+suffixes[i], kept); err == nil {
+		if err = move(full+suffixes[i], kept); err == nil {
 			err = errors.Join(os.Chmod(kept, 0o600), dbfile.Sync(kept))
 		}
 		err = ignoreMissing(err)
@@ -344,7 +344,7 @@ func (p *placement) setAside(full string, suffixes []string, loss api.FileWarnin
 
 // create makes a path that is missing. A file appears whole, so that the next placement does not set half of it aside.
 func (p *placement) create(e entry) (err error) {
-	full, unfinished := filepath.Join(p.data, e.path), filepath.Join(p.base, "unfinished")
+	full := filepath.Join(p.data, e.path)
 	switch first, hasFirst := p.linked[e.links]; {
 	case e.kind == kindDirectory:
 		return os.Mkdir(full, 0o700)
@@ -355,6 +355,7 @@ func (p *placement) create(e entry) (err error) {
 	case e.links != 0:
 		p.linked[e.links] = full
 	}
+	unfinished := p.unfinished()
 	file, err := os.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err

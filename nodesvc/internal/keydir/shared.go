@@ -2,8 +2,10 @@ package keydir
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -14,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // With Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so it may write at
@@ -71,6 +74,44 @@ func (d *Directory) IsInPlace() bool {
 
 // Version returns the version of the key's index in the store, as of the last cut. It is 0 if the store has no directory.
 func (d *Directory) Version() uint64 { return d.index.version }
+
+// unfinished returns where a file is written before it gets its name.
+func (p *placement) unfinished() string {
+	if !p.host.isShared() {
+		return filepath.Join(p.base, "unfinished")
+	}
+	_ = os.MkdirAll(p.host.config.Scratch, 0o700) // it vanishes with the root; after an error, the write fails
+	return filepath.Join(p.host.config.Scratch, rand.Text())
+}
+
+// move renames a file. To another mount it copies the file, and removes it once the copy is durable and the file has not changed.
+func move(from, to string) error {
+	if err := os.Rename(from, to); !errors.Is(err, syscall.EXDEV) {
+		return err
+	}
+	source, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	before, err := source.Stat()
+	if err != nil {
+		return err
+	}
+	target, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(target, source)
+	err = errors.Join(err, target.Sync(), target.Close(), dbfile.Sync(filepath.Dir(to)))
+	if now, statErr := os.Lstat(from); err == nil && statErr == nil && stampOf(now) != stampOf(before) {
+		err = errors.New("the service has written it meanwhile")
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(to))
+	}
+	return ignoreMissing(os.Remove(from))
+}
 
 // remove removes a path that was examined, with what was examined in it.
 func (p *placement) remove(full string) error {

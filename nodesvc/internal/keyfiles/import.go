@@ -18,7 +18,7 @@ func (k *Keeper) Import(ctx context.Context, name []byte, what keydir.Import) (r
 	if result, err = k.checkImport(ctx, name, what); err != nil || result == keydir.Equal || what.DryRun {
 		return result, err
 	}
-	from := filepath.Join(k.config.DataDir, importsDir, rand.Text())
+	from := filepath.Join(k.config.Pattern.scratch(), rand.Text())
 	defer dirtar.RemoveAll(from)
 	_ = os.MkdirAll(filepath.Dir(from), 0o700) // otherwise the next call fails
 	origin, err := what.Unpack(from)

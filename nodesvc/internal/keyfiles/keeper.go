@@ -19,11 +19,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
-// Subdirectories of the sidecar's data directory.
-const (
-	stampsDir  = "files.stamps"  // see keydir.Config.Root
-	importsDir = "files.imports" // has archives that are being unpacked
-)
+// stampsDir is a subdirectory of the sidecar's data directory, see keydir.Config.Root.
+const stampsDir = "files.stamps"
 
 const (
 	// awakeMax is how many directories stay open without requests, unless they would take more than 1/descriptorShare of the descriptors.
@@ -37,7 +34,7 @@ const (
 type Config struct {
 	Pattern Pattern
 	Store   *keystate.Store // the node's Service
-	DataDir string          // the sidecar's; absolute, and on the file system of the pattern
+	DataDir string          // the sidecar's; absolute
 	Aside   string          // directory for files whose bytes the replicas do not have
 	// Warn tells the operator of a file whose bytes are not replicated. Resolve ends such a warning about a path that has stayed in its place.
 	Warn    func(api.FileWarning)
@@ -88,12 +85,12 @@ func Open(config Config) (_ *Keeper, err error) {
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
 		k.awakeMax = int(min(awakeMax, limit.Cur/descriptorShare))
 	}
-	if err := checkDirectories(config); err != nil {
+	if err := errors.Join(os.MkdirAll(config.Pattern.root, 0o755), os.MkdirAll(config.Pattern.scratch(), 0o700)); err != nil {
 		return nil, fmt.Errorf("cannot keep files in %s: %w", config.Pattern.root, err)
 	}
 	k.dirs, err = keydir.Open(keydir.Config{
 		Root: filepath.Join(config.DataDir, stampsDir), Aside: config.Aside, Store: config.Store, Warn: config.Warn,
-		Locate: func(key []byte) string { return config.Pattern.path(string(key)) },
+		Scratch: config.Pattern.scratch(), Locate: func(key []byte) string { return config.Pattern.path(string(key)) },
 	})
 	if err != nil {
 		return nil, err
@@ -109,26 +106,10 @@ func Open(config Config) (_ *Keeper, err error) {
 	return k, nil
 }
 
-// checkDirectories returns an error unless files can be renamed between the sidecar's directory and the service's.
-func checkDirectories(config Config) error {
-	const probeName = ".stead-probe"
-	own, theirs := filepath.Join(config.DataDir, probeName), filepath.Join(config.Pattern.root, probeName)
-	if err := errors.Join(os.MkdirAll(config.Pattern.root, 0o755), os.WriteFile(own, nil, 0o600)); err != nil {
-		return err
-	}
-	defer os.Remove(own)
-	if err := os.Rename(own, theirs); errors.Is(err, syscall.EXDEV) {
-		return errors.New("it is on another file system or mount than --data-dir; put both on one")
-	} else if err != nil {
-		return err
-	}
-	return os.Remove(theirs)
-}
-
 // Start begins to work in the background. The service gets no requests before it.
 func (k *Keeper) Start(node *nodesvc.Node) {
 	k.node = node
-	_ = dirtar.RemoveAll(filepath.Join(k.config.DataDir, importsDir)) // what a crash has left only takes room
+	_ = dirtar.RemoveAll(k.config.Pattern.scratch()) // what a crash has left only takes room
 	k.running.Go(k.watch)
 	k.running.Go(func() { k.every(roundInterval, k.startRounds) })
 	k.running.Go(func() { k.every(placeInterval, (&placer{Keeper: k, epochs: make(map[api.Slot]api.Epoch)}).run) })
@@ -167,7 +148,9 @@ func (k *Keeper) Close() {
 }
 
 // Has implements sqlite.Files.
-func (k *Keeper) Has(dir string) bool { return k.config.Pattern.Covers(dir) }
+func (k *Keeper) Has(dir string) bool {
+	return k.config.Pattern.Covers(dir) || dir == k.config.Pattern.scratch()
+}
 
 // Precede implements sqlite.Files. If files were only removed, they follow the rows, which may have referred to them.
 func (k *Keeper) Precede(held context.Context, name []byte) error {

@@ -3,6 +3,7 @@ package keyfiles
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/stead-io/stead/api"
@@ -11,6 +12,8 @@ import (
 const (
 	keyPart = "{key}"
 	nameMax = 255 // bytes of a directory's name
+	// scratchName is a directory of the sidecar in the root. It has files and imports that are not whole yet.
+	scratchName = ".stead-files"
 )
 
 // Pattern says where the service keeps the files of a key, such as uploads/{key}/ or tenants/{key}/media/.
@@ -66,11 +69,14 @@ func (p Pattern) match(path string) (key, name string, isMatch bool) {
 // check returns a problem if a key cannot have a directory.
 func (p Pattern) check(key string) error {
 	element := p.before + key + p.after
-	if key == "" || len(element) > nameMax || element == "." || element == ".." || element == "lost+found" || strings.ContainsAny(key, "/\x00") {
-		return api.NewProblem(api.CodeInvalid, "the key cannot be part of a directory's name")
+	isReserved := key == scratchName || slices.Contains([]string{".", "..", "lost+found", scratchName}, element)
+	if key == "" || len(element) > nameMax || isReserved || strings.ContainsAny(key, "/\x00") {
+		return api.NewProblem(api.CodeBadKey, "the key cannot be part of a directory's name")
 	}
 	return nil
 }
+
+func (p Pattern) scratch() string { return filepath.Join(p.root, scratchName) }
 
 func (p Pattern) path(key string) string {
 	return filepath.Join(p.root, p.before+key+p.after) + p.below
