@@ -57,10 +57,11 @@ test-packages: api/js/node_modules ## the tests of the packages for Node.js and 
 	@cd api/js && node --test --test-reporter=spec test/*.test.js test/client/*.test.js
 	@cd api/python && $(PYTHON) -m unittest
 
-packages: ## build the packages for Node.js and Python, in bin/packages
+# The files of the wheel have a fixed time, so that equal sources give equal wheels.
+packages: ## build the packages for Node.js and Python, in bin/packages; needs npm and flit
 	@mkdir -p bin/packages
 	@cd api/js && npm pack --silent --pack-destination ../../bin/packages
-	@cd api/python && $(PYTHON) -c 'import backend; print(backend.build_wheel("../../bin/packages"))'
+	@cd api/python && FLIT_NO_NETWORK=1 SOURCE_DATE_EPOCH=315532800 flit build --format wheel && mv dist/*.whl ../../bin/packages && rmdir dist
 
 # What the tests need; the package has no dependencies.
 api/js/node_modules: api/js/package-lock.json
