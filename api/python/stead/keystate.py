@@ -6,12 +6,9 @@ import json
 import os
 import threading
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from .sidecar import Refused, call
-
-if TYPE_CHECKING:
-    from .records import Records
 
 
 @dataclass
@@ -32,12 +29,18 @@ class Change:
         return "POST" if self.is_record else "PUT" if self.text else "DELETE"
 
 
+class Factory(Protocol):
+    """Creates the states of a service that change by records. Records is one."""
+
+    def create(self, key: str, copy: int) -> KeyState: ...
+
+
 class KeyState:
     """What this process has of the state of one sharding key. All requests of the key get the same object."""
 
     value: Any
 
-    def __init__(self, key: str, copy: int, records: Records | None = None) -> None:
+    def __init__(self, key: str, copy: int, records: Factory | None = None) -> None:
         self.key = key
         self.copy = copy
         self.records = records  # that the state belongs to

@@ -1,17 +1,15 @@
 """With --warm-replicas, the sidecar also sends the states that other nodes change: this node may take over from them."""
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Mapping
+from typing import Mapping
 
+from .keystate import Factory
 from .requests import Headers, create, forget, keep, peek
-
-if TYPE_CHECKING:
-    from .records import Records
 
 PATH = "/.stead/apply"
 
 
-def warm(headers: Headers | Mapping[str, str], body: bytes, records: Records | None = None) -> int:
+def warm(headers: Headers | Mapping[str, str], body: bytes, records: Factory | None = None) -> int:
     """Applies a change that another node has stored, from a request for /.stead/apply. Returns the status to respond with."""
     key, copy, length = headers.get("Stead-Key"), headers.get("Stead-State"), headers.get("Stead-Record-Length")
     is_record = length is not None

@@ -9,14 +9,11 @@ import threading
 import time
 import weakref
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, Callable, Iterator, Mapping, Protocol
+from typing import Any, Callable, Iterator, Mapping, Protocol
 
 from .failures import undoing
-from .keystate import KeyState
+from .keystate import Factory, KeyState
 from .state import State
-
-if TYPE_CHECKING:
-    from .records import Records
 
 IDLE_MAX = 600  # seconds; after that, a state that nothing refers to is forgotten
 
@@ -33,7 +30,7 @@ _known: weakref.WeakValueDictionary[str, KeyState] = weakref.WeakValueDictionary
 _swept = 0.0
 
 
-def find(key: str | None, copy: str | None, records: Records | None = None) -> Any:
+def find(key: str | None, copy: str | None, records: Factory | None = None) -> Any:
     """Returns the State or RecordState for the headers Stead-Key and Stead-State of a request. It may have to be loaded."""
     if key is None:
         if os.environ.get("STEAD_SIDECAR"):
@@ -56,7 +53,7 @@ def find(key: str | None, copy: str | None, records: Records | None = None) -> A
 
 
 @contextmanager
-def locked(key: str | None, copy: str | None, records: Records | None = None) -> Iterator[Any]:
+def locked(key: str | None, copy: str | None, records: Factory | None = None) -> Iterator[Any]:
     """Is find for a thread that uses the state alone. The state is loaded."""
     while True:
         state = find(key, copy, records)
@@ -67,7 +64,7 @@ def locked(key: str | None, copy: str | None, records: Records | None = None) ->
                 return
 
 
-async def aload(key: str | None, copy: str | None, records: Records | None = None) -> Any:
+async def aload(key: str | None, copy: str | None, records: Factory | None = None) -> Any:
     """Is find for async functions. The state is loaded."""
     while True:
         state = find(key, copy, records)
@@ -77,7 +74,7 @@ async def aload(key: str | None, copy: str | None, records: Records | None = Non
             return state
 
 
-def create(key: str, copy: int, records: Records | None) -> KeyState:
+def create(key: str, copy: int, records: Factory | None) -> KeyState:
     return records.create(key, copy) if records else State(key, copy)
 
 
