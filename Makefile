@@ -37,8 +37,9 @@ record-api: ## record the exported API of COMMIT (HEAD) as released: `make check
 	@go test -count=1 ./tests/apicheck -run '^TestReleasedAPI$$' -record $(CURDIR)/bin/released; \
 	status=$$?; git worktree remove --force bin/released; exit $$status
 
-lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs flake8, eslint and tsc
+lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs flake8, mypy, eslint and tsc
 	@flake8 --config .ci/lint/flake8 $$(git ls-files '*.py')
+	@mypy --config-file .ci/lint/mypy.ini --no-error-summary
 	@.ci/lint/node_modules/.bin/eslint --config .ci/lint/eslint.config.js $$(git ls-files '*.js' '*.mjs')
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.browser.json

@@ -12,7 +12,7 @@ from .replica import PATH, warm
 from .requests import aload
 from .response import Fields, Response
 
-Message = dict  # of ASGI
+Message = dict[str, Any]  # of ASGI
 Send = Callable[[Message], Awaitable[None]]
 
 BODY = "http.response.body"

@@ -1,7 +1,7 @@
 """Middleware for WSGI applications (PEP 3333), such as those of Flask and Django."""
 from __future__ import annotations
 
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from http import HTTPStatus
 from typing import Any, Callable, Iterable, Iterator
 
@@ -29,7 +29,7 @@ class WSGI:
             return self.app(environ, start_response)  # for example a health check
         if environ.get("PATH_INFO") == PATH:
             return self.warm(environ, start_response)
-        with ExitStack() as turn:
+        with closing(ExitStack()) as turn:
             state = turn.enter_context(locked(environ["HTTP_STEAD_KEY"], environ.get("HTTP_STEAD_STATE"), self.records))
             environ["stead.state"] = state
             response = WSGIResponse(state, environ["REQUEST_METHOD"], start_response, turn.close)

@@ -299,8 +299,8 @@ def replace_own(headers: Any, own: Mapping[str, str]) -> None:
 
 def root(error: BaseException) -> BaseException:
     """Returns the first of the errors that led to an error."""
-    while error.__cause__ or error.__context__:
-        error = error.__cause__ or error.__context__  # type: ignore[assignment]
+    while earlier := error.__cause__ or error.__context__:
+        error = earlier
     return error
 
 

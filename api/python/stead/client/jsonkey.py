@@ -16,7 +16,7 @@ class Number(str):
     """A number as it is spelled."""
 
 
-class Members(list):  # type: ignore[type-arg]
+class Members(list[tuple[str, Any]]):
     """The members of an object as pairs, because a name can be repeated."""
 
 

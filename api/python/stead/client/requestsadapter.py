@@ -56,8 +56,8 @@ class RequestsAdapter(Transport, BaseAdapter):
             attempts.response = urllib3.HTTPResponse(
                 io.BytesIO(b"" if request.method == "HEAD" else problem.body()), problem.headers(), problem.status,
                 reason=HTTPStatus(problem.status).phrase, preload_content=False, request_method=request.method)
-        response = self._nodes.build_response(request, attempts.response)
-        response.connection = self  # type: ignore[assignment]  # authentication sends further requests by it
+        response: requests.Response = self._nodes.build_response(request, attempts.response)
+        response.connection = self  # type: ignore[attr-defined]  # authentication sends further requests by it
         return response
 
 

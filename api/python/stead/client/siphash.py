@@ -9,6 +9,7 @@ MASK = (1 << 64) - 1
 def siphash(key: bytes, message: bytes) -> int:
     """Returns the hash of a message. The key has 16 bytes."""
     k0, k1 = struct.unpack("<QQ", key)
+    state: tuple[int, int, int, int]
     state = k0 ^ 0x736F6D6570736575, k1 ^ 0x646F72616E646F6D, k0 ^ 0x6C7967656E657261, k1 ^ 0x7465646279746573
     padded = message + bytes(7 - len(message) % 8) + bytes([len(message) % 256])
     for word, in struct.iter_unpack("<Q", padded):
