@@ -42,6 +42,7 @@ lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs
 	@mypy --config-file .ci/lint/mypy.ini --no-error-summary
 	@.ci/lint/node_modules/.bin/eslint --config .ci/lint/eslint.config.js $$(git ls-files '*.js' '*.mjs')
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint
+	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.programs.json
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.browser.json
 
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.

@@ -76,7 +76,7 @@ subscribe('http.server.request.start', (message) => {
   servers.add(server)
   const { emit } = server
   server.emit = (/** @type {string} */ event, /** @type {any[]} */ ...args) => {
-    if (event !== 'request' || args[0].url !== path) return emit.call(server, event, ...args)
+    if (event !== 'request' || args[0].url !== path) return Reflect.apply(emit, server, [event, ...args])
     respond(args[0], args[1])
     return true
   }

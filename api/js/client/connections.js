@@ -47,8 +47,8 @@ class Connections {
    * @param {ReturnType<typeof splitAddress>} target
    */
   #closeStale(target) {
-    const idle = this.agent.freeSockets[this.agent.getName(target)]
-    const last = idle?.at(-1)
+    const idle = this.agent.freeSockets[this.agent.getName(target)] ?? []
+    const last = idle.at(-1)
     if (last && performance.now() - (this.#idleSince.get(last) ?? 0) > idleMax) for (const socket of [...idle]) socket.destroy()
   }
 

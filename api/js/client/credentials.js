@@ -51,7 +51,7 @@ class Credentials {
       this.context = this.#read()
       this.#files = files
     } catch (error) {
-      warn(`the new TLS files are invalid, the previous ones stay in use: ${error.message}`)
+      warn(`the new TLS files are invalid, the previous ones stay in use: ${/** @type {Error} */ (error).message}`)
     }
   }
 }
@@ -68,7 +68,7 @@ const isFile = (pem) => typeof pem === 'string' && !pem.includes('-----BEGIN')
  * @param {string} role
  */
 function checkRole(subject, role) {
-  const roles = [subject.O].flat().filter((organization) => /^stead-/.test(organization))
+  const roles = [subject.O].flat().filter((organization) => organization?.startsWith('stead-'))
   if (roles.length === 1 && roles[0] === `stead-${role}` && subject.CN) return undefined
   return new Error(`the certificate has another identity: ${roles.join(' ') || 'no role'} ${subject.CN} instead of stead-${role}`)
 }

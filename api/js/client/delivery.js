@@ -29,16 +29,17 @@ const deadlineMax = 60_000 // how long a node may still begin to handle a reques
 /** Thrown if the node cannot be reached from here. */
 const unreachable = new Error('the node cannot be reached')
 
+/** @type {unknown} the ring and the node of a request until it is routed */
+const unrouted = undefined
+
 /** Brings one request to the node that has the state of its key. */
 class Delivery {
-  /** @type {Ring} */
-  #ring
+  #ring = /** @type {Ring} */ (unrouted)
   /** @type {Buffer | undefined} undefined: the request may go to any node */
   #key
   #slot = 0
   #epoch = 0
-  /** @type {Node} */
-  #node
+  #node = /** @type {Node} */ (unrouted)
 
   #knowsClock = false // a node has refused the request because of its deadline
   #redirects = 0 // 421 responses that were followed by this ring
@@ -73,7 +74,7 @@ class Delivery {
         if (response) return response
       }
     } catch (error) {
-      if (error.code === 'no_key' && this.#ring.settings.no_key === 'sticky') {
+      if (isNoKey(error) && this.#ring.settings.no_key === 'sticky') {
         return this.#sendToProxy(new Problem('no_key', 'the request has no key, and only a proxy gives out keys: configure one')) // in a cookie
       }
       if (error !== unreachable) throw error
@@ -119,7 +120,7 @@ class Delivery {
         return find()
       }
     } catch (error) {
-      if (error.code === 'no_key' && this.#ring.settings.no_key === 'any' && !isForAlarms(target)) return undefined
+      if (isNoKey(error) && this.#ring.settings.no_key === 'any' && !isForAlarms(target)) return undefined
       throw error
     }
   }
@@ -267,6 +268,9 @@ class Delivery {
  * @param {OutgoingRequest} request
  */
 const isRepeatable = ({ method, headers }) => ['GET', 'HEAD', 'OPTIONS'].includes(method) || Boolean(headers['idempotency-key'])
+
+/** @param {unknown} error */
+const isNoKey = (error) => error instanceof Problem && error.code === 'no_key'
 
 /** @param {string} name of a header between proxies and nodes */
 const isOwn = (name) => /^stead[^a-z0-9]/i.test(name)

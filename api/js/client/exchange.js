@@ -87,6 +87,7 @@ class Exchange {
       Object.defineProperty(response, 'redirected', { value: true })
       return response
     }
+    /** @type {Record<string, string>} */
     const fields = { host: url.host, accept: '*/*', 'user-agent': 'node', ...Object.fromEntries(headers) }
     if (body && body.length < 0) fields['transfer-encoding'] = 'chunked'
     else if (body || ['POST', 'PUT', 'PATCH'].includes(method)) fields['content-length'] = String(body?.length ?? 0)

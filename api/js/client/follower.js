@@ -85,7 +85,7 @@ class Follower extends EventEmitter {
         if (!this.#waiting) await sleep(pollPause, undefined, { ref: false, signal })
       } catch (error) {
         if (signal.aborted) return
-        this.failure = `member ${this.members.current}: ${error.message}`
+        this.failure = `member ${this.members.current}: ${/** @type {Error} */ (error).message}`
         if (error instanceof RefusedRing) {
           if (this.#isStarted) warn(`${this.ring ? 'requests are routed by an old ring' : 'there is no ring'}: ${error.message}`)
           onRefused(error)

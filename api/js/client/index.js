@@ -11,7 +11,8 @@ async function createFetch(options) {
   const router = new Router(options)
   await router.follower.start()
   return Object.assign(
-    async (/** @type {RequestInfo | URL} */ input, /** @type {import('./index').ClientRequestInit} */ init) => (await Exchange.begin(router, input, init)).finish(),
+    async (/** @type {RequestInfo | URL} */ input, /** @type {import('./index').ClientRequestInit | undefined} */ init) =>
+      (await Exchange.begin(router, input, init)).finish(),
     { close: () => router.close() },
   )
 }

@@ -38,6 +38,9 @@ class NodeWatch {
     })
   }
 
+  /** There is a ring, because it has named the nodes that are watched. */
+  get #ring() { return /** @type {Ring} */ (this.follower.ring) }
+
   /**
    * Adds a request that is sent to a node.
    * @param {ClientRequest} request
@@ -48,7 +51,7 @@ class NodeWatch {
     const entry = { request, node, slot }
     this.#waiting.add(entry)
     request.once('close', () => this.#waiting.delete(entry))
-    if (!isServing(this.follower.ring, node)) this.#watchDown(node) // there is a newer ring than the one by which the node was chosen
+    if (!isServing(this.#ring, node)) this.#watchDown(node) // there is a newer ring than the one by which the node was chosen
   }
 
   /**
@@ -67,7 +70,7 @@ class NodeWatch {
   async lose(node) {
     if (this.isLost(node)) return
     this.#lost.add(node.address)
-    while (!this.connections.isClosed && isServing(this.follower.ring, node) && await this.#probe(node) !== 'response') await pause()
+    while (!this.connections.isClosed && isServing(this.#ring, node) && await this.#probe(node) !== 'response') await pause()
     this.#lost.delete(node.address)
   }
 
@@ -82,7 +85,7 @@ class NodeWatch {
     let silentSince = 0
     for (;;) {
       const result = await this.#probe(node)
-      const ring = this.follower.ring
+      const ring = this.#ring
       const waiting = [...this.#waiting].filter((entry) => entry.node.address === node.address)
       if (!waiting.length || isServing(ring, node)) break
       silentSince = result === 'silence' ? silentSince || performance.now() : 0
@@ -111,7 +114,8 @@ class NodeWatch {
       response.resume()
       return 'response'
     } catch (error) {
-      return silent.signal.aborted || ['EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT'].includes(error.cause?.code) ? 'silence' : 'refused'
+      const { cause } = /** @type {{cause?: NodeJS.ErrnoException}} */ (error)
+      return silent.signal.aborted || ['EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT'].includes(cause?.code ?? '') ? 'silence' : 'refused'
     } finally {
       clearTimeout(timer)
     }

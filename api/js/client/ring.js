@@ -62,7 +62,7 @@ class Ring {
     this.table = table
     this.rules = parseRules(settings.keys)
     this.nodes = new Map(table.nodes.flatMap((node) => node ? [[node.id, node]] : []))
-    this.up = table.nodes.filter((node) => node?.status === 'up')
+    this.up = /** @type {Node[]} */ (table.nodes.filter((node) => node?.status === 'up'))
     this.hasher = new SipHash(settings.hash_key)
   }
 

@@ -28,7 +28,8 @@ class RingFile {
     try {
       return decodeRing(await fs.readFile(this.path))
     } catch (error) {
-      if (error.code !== 'ENOENT') warn(`ignoring the ring in ${this.path}: ${error.message}`)
+      const { code, message } = /** @type {NodeJS.ErrnoException} */ (error)
+      if (code !== 'ENOENT') warn(`ignoring the ring in ${this.path}: ${message}`)
       return undefined
     }
   }

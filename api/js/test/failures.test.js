@@ -13,6 +13,9 @@ process.removeAllListeners('warning')
 /** Returns a sidecar whose state is an account. */
 async function withAccount() { return Object.assign(await new Sidecar().listen(), { text: '{"a":100}' }) }
 
+/** @type {import('express').ErrorRequestHandler} */
+const handleError = (error, _request, response, next) => error ? response.sendStatus(500) : next()
+
 /** @type {Record<string, (request: any, response: any, next: any) => unknown>} */
 const failing = {
   throws: () => { throw new Error('halfway') },
@@ -32,7 +35,7 @@ for (const setup of ['alone', 'with an error handler', 'with sessions']) {
       request.state.a -= 30
       return failing[request.params.how](request, response, next)
     }))
-    if (setup === 'with an error handler') app.use((error, _request, response, next) => error ? response.sendStatus(500) : next())
+    if (setup === 'with an error handler') app.use(handleError)
     const send = await serve(t, sidecar, app)
     for (const how of Object.keys(failing)) {
       assert.equal((await send(`/fail/${how}`)).status, 500, how)
@@ -71,7 +74,7 @@ test('a value without a JSON form fails only its own request', async (t) => {
 
 test('a request whose changes another one has undone reports no success', async (t) => {
   const sidecar = await new Sidecar().listen()
-  const log = records((lines, line) => { lines.push(line) }, [])
+  const log = records((lines, line) => { lines.push(line) }, /** @type {string[]} */ ([]))
   const send = await serve(t, sidecar, async (request, response) => {
     const state = await log.open(request)
     if (request.url !== '/') state.add(request.url)

@@ -9,7 +9,7 @@ const { Sidecar, serve } = require('./sidecar')
 const rooms = records((/** @type {Room} */ room, /** @type {string} */ message) => {
   room.messages.push(message)
   if (message === 'bad') throw new Error('no such message')
-}, { messages: [] })
+}, /** @type {Room} */ ({ messages: [] }))
 
 /**
  * Starts a service, and returns a function that sends it a request for the room in the sidecar. Of the response, it returns the text.

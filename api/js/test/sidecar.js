@@ -17,9 +17,9 @@ class Sidecar {
   /** @type {Record<string, any>} by key and path */
   alarms = {}
   losesResponse = false // the connection ends after the next write, before its response
+  server = http.createServer((request, response) => this.#serve(request, response))
 
   async listen() {
-    this.server = http.createServer((request, response) => this.#serve(request, response))
     await new Promise((resolve) => this.server.listen(0, '127.0.0.1', () => resolve(undefined)))
     process.env.STEAD_SIDECAR = `http://127.0.0.1:${portOf(this.server)}`
     return this
@@ -59,6 +59,10 @@ class Sidecar {
     return response
   }
 
+  /**
+   * @param {http.IncomingMessage} request
+   * @param {http.ServerResponse} response
+   */
   async #serve(request, response) {
     let text = ''
     for await (const part of request) text += part
@@ -69,7 +73,7 @@ class Sidecar {
       this.taken = true
       return response.writeHead(200, { 'Stead-State': this.copy }).end(this.text)
     }
-    const [copy, change] = request.headers['stead-state'].split('.').map(Number)
+    const [copy, change] = String(request.headers['stead-state']).split('.').map(Number)
     const status = copy === this.copy ? await this.beforeWrite?.() : 409
     if (status) {
       if (status !== 409) this.undo()
@@ -89,6 +93,11 @@ class Sidecar {
     response.writeHead(204).end()
   }
 
+  /**
+   * @param {http.IncomingMessage} request
+   * @param {http.ServerResponse} response
+   * @param {string} text
+   */
   #serveAlarm({ method, url, headers }, response, text) {
     const at = `${headers['stead-key']} ${url}`
     if (method === 'DELETE') {

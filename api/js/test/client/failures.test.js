@@ -6,6 +6,11 @@ const { connect, echo, ringOf, serve } = require('./cluster')
 
 const acme = { 'X-Key': 'acme' }
 const nobody = '127.0.0.1:1'
+
+/**
+ * @param {import('../../client').ClientFetch} fetch
+ * @param {import('../../client').ClientRequestInit} [init]
+ */
 const send = async (fetch, init) => {
   const response = await fetch('http://shop/', { headers: acme, ...init })
   return { status: response.status, ...await response.json() }

@@ -6,6 +6,8 @@ const { test } = require('node:test')
 const zlib = require('node:zlib')
 const { connect, echo, listen, ringOf, serve } = require('./cluster')
 
+/** @typedef {import('../../client').ClientRequestInit} Init */
+
 const acme = { 'X-Key': 'acme' }
 const json = { 'Content-Type': 'application/json' }
 
@@ -29,7 +31,7 @@ test('all kinds of bodies are sent, and have keys', async (t) => {
   form.set('a"b', 'c\nd')
   form.set('file', new Blob(['content'], { type: 'text/plain' }), 'f.txt')
   const stream = () => new Blob([text]).stream()
-  const send = async (init) => (await fetch('http://shop/', { method: 'POST', ...init })).json()
+  const send = async (/** @type {Init} */ init) => (await fetch('http://shop/', { method: 'POST', ...init })).json()
 
   for (const body of [text, Buffer.from(text), new Uint8Array(Buffer.from(text)).buffer, new Blob([text]), stream()]) {
     const got = await send({ body, headers: json, duplex: 'half' })
@@ -118,6 +120,7 @@ test('another node at the address is like none', async (t) => {
 
 test('a node refuses late writes by its own clock', async (t) => {
   const clock = 2n ** 57n
+  /** @type {unknown[]} */
   const seen = []
   const n1 = await serve(t, (request, response) => {
     seen.push(request.headers['stead-expires'])
@@ -128,7 +131,7 @@ test('a node refuses late writes by its own clock', async (t) => {
   assert.equal((await fetch('http://shop/', { method: 'PUT', headers: acme, body: 'x' })).status, 200)
   await fetch('http://shop/', { method: 'PUT', headers: acme, body: 'x', timeout: 5000 })
   assert.equal(seen[0], undefined)
-  const [first, second] = seen.slice(1).map((expires) => Number(BigInt(expires) - clock))
+  const [first, second] = seen.slice(1).map((expires) => Number(BigInt(String(expires)) - clock))
   assert.ok(first > 59_000 && first < 70_000, `${first} ms`)
   assert.ok(second >= 4999 && second < 15_000, `${second} ms`)
 })
@@ -158,8 +161,9 @@ test('a request ends with its signal', async (t) => {
   await assert.rejects(fetch('http://shop/', { headers: acme, signal: AbortSignal.abort() }), { name: 'AbortError' })
   const ended = new AbortController()
   const response = await fetch(new Request('http://shop/body', { headers: acme, signal: ended.signal }))
+  assert.ok(response.body)
   const reader = response.body.getReader()
-  assert.equal(String(Buffer.from((await reader.read()).value)), 'part')
+  assert.equal(new TextDecoder().decode((await reader.read()).value), 'part')
   ended.abort(new Error('enough'))
   await assert.rejects(reader.read(), /enough/)
 })
@@ -174,6 +178,7 @@ test('responses are those of fetch', async (t) => {
     else response.writeHead(204, 'Nothing').end()
   })
   const { fetch } = await connect(t, { n1 })
+  /** @type {(path: string, init?: Init) => Promise<Response>} */
   const get = (path, init) => fetch(`http://shop${path}`, { headers: acme, ...init })
   const empty = await get('/')
   assert.deepEqual([empty.status, empty.statusText, empty.body, empty.ok, empty.redirected], [204, 'Nothing', null, true, false])
@@ -193,6 +198,11 @@ test('redirects', async (t) => {
     else echo('n1')(request, response)
   })
   const { fetch } = await connect(t, { n1 })
+  /**
+   * @param {number} status
+   * @param {string} to
+   * @param {Init} [init]
+   */
   const go = async (status, to, init) => {
     const response = await fetch(`http://shop/?status=${status}&to=${encodeURIComponent(to)}`, { method: 'POST', headers: { ...acme, Authorization: 'secret' }, body: 'x', ...init })
     return { response, got: response.redirected ? await response.json() : undefined }
@@ -215,7 +225,7 @@ test('redirects', async (t) => {
 
   const { response } = await go(307, '/next', { redirect: 'manual' })
   assert.deepEqual([response.status, response.headers.get('location')], [307, '/next'])
-  const fails = (...args) => assert.rejects(go(...args), TypeError)
+  const fails = (/** @type {Parameters<typeof go>} */ ...args) => assert.rejects(go(...args), TypeError)
   await fails(307, '/next', { redirect: 'error' })
   await fails(307, 'file:///etc/hosts')
   await fails(307, '/next', { body: new Blob(['x'.repeat(100_000)]).stream(), duplex: 'half' })

@@ -14,17 +14,24 @@ const acme = { 'X-Key': 'acme' }
 const otherCluster = 'f'.repeat(32)
 const nobody = '127.0.0.1:1'
 
-/** Returns the name of the node that gets a request. */
+/**
+ * Returns the name of the node that gets a request.
+ * @param {import('../../client').ClientFetch} fetch
+ */
 const nodeOf = async (fetch) => {
   const { name, code } = await (await fetch('http://shop/', { headers: acme })).json()
   return name ?? code
 }
 
-/** Waits until a condition holds. */
+/**
+ * Waits until a condition holds.
+ * @param {() => unknown} condition
+ */
 const until = async (condition) => {
   while (!await condition()) await new Promise((resolve) => { setTimeout(resolve, 10) })
 }
 
+/** @param {import('node:test').TestContext} t */
 const directory = async (t) => {
   const path = await mkdtemp(join(tmpdir(), 'stead-'))
   t.after(() => rm(path, { recursive: true }))
@@ -139,6 +146,7 @@ test('key rules of later versions', async (t) => {
 })
 
 test('wrong options', async () => {
+  /** @type {(options: object, message: RegExp) => Promise<void>} */
   const fails = (options, message) => assert.rejects(createFetch({ members: [nobody], ...options }), { name: 'TypeError', message })
   await fails({ members: [] }, /members must/)
   await fails({ members: undefined }, /members must/)

@@ -26,13 +26,19 @@ async function serve(t, authority, role, handler) {
   return listen(t, server)
 }
 
-/** Responds with the name in the client's certificate. */
-const whoIs = (request, response) => response.end(JSON.stringify({ name: request.socket.getPeerCertificate().subject.CN }))
+/**
+ * Responds with the name in the client's certificate.
+ * @type {import('node:http').RequestListener}
+ */
+const whoIs = (request, response) => {
+  const { subject } = /** @type {import('node:tls').TLSSocket} */ (request.socket).getPeerCertificate()
+  response.end(JSON.stringify({ name: subject.CN }))
+}
 
 test('both ends have certificates of the cluster', async (t) => {
   const authority = newAuthority(), other = newAuthority()
   const shop = { ca: authority.ca, ...authority.issue({ O: 'stead-client', CN: 'shop' }) }
-  const open = async (nodeAuthority, nodeRole, memberRole = 'stead-member') => {
+  const open = async (/** @type {typeof authority} */ nodeAuthority, /** @type {string} */ nodeRole, memberRole = 'stead-member') => {
     const member = new Member(ringOf({ nodes: { n1: await serve(t, nodeAuthority, nodeRole, whoIs) } }))
     const fetch = await createFetch({ members: [await serve(t, authority, memberRole, member.handler)], ...shop })
     t.after(() => fetch.close())
@@ -52,7 +58,7 @@ test('a proxy has a certificate for its name', async (t) => {
   t.after(() => rm(directory, { recursive: true }))
   const ca = join(directory, 'ca.pem')
   await writeFile(ca, authority.ca)
-  const send = async (name) => {
+  const send = async (/** @type {string} */ name) => {
     const server = https.createServer(authority.issue({ O: 'shop', CN: name }), (request, response) => response.end(request.headers.host))
     const [, port] = (await listen(t, server)).split(':')
     const script = `require(${JSON.stringify(require.resolve('../../client'))}).createFetch({ members: ['127.0.0.1:1'], proxies: ['https://localhost:${port}'] })
@@ -68,7 +74,9 @@ test('certificates can be replaced', async (t) => {
   const authority = newAuthority()
   const directory = await mkdtemp(join(tmpdir(), 'stead-'))
   t.after(() => rm(directory, { recursive: true }))
+  /** @type {Record<string, string>} */
   const files = { ca: join(directory, 'ca.pem'), cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') }
+  /** @param {Record<string, string>} pems */
   const write = async (pems) => { for (const [name, pem] of Object.entries(pems)) await writeFile(files[name], pem) }
   await write({ ca: authority.ca, ...authority.issue({ O: 'stead-client', CN: 'first' }) })
   const n1 = await serve(t, authority, 'stead-node', (request, response) => {

@@ -5,13 +5,13 @@ const { readFileSync } = require('node:fs')
 const { join } = require('node:path')
 const { test } = require('node:test')
 const { findKey, needsBody, parseRules } = require('../../client/keyrules')
-const { codes } = require('../../client/problem')
+const { Problem, codes } = require('../../client/problem')
 const { decodeRing } = require('../../client/ring')
 const { SipHash } = require('../../client/siphash')
 
 const root = join(__dirname, '../../../..')
-const read = (path) => readFileSync(join(root, path), 'utf8')
-const readJSON = (path) => JSON.parse(read(path))
+const read = (/** @type {string} */ path) => readFileSync(join(root, path), 'utf8')
+const readJSON = (/** @type {string} */ path) => JSON.parse(read(path))
 const bytes = (text = '') => Buffer.from(text, 'latin1')
 
 test('hashes', () => {
@@ -31,7 +31,7 @@ test('keys', () => {
         const found = findKey(parsed, request)
         got = { rule: found.rule, key: found.key.toString('latin1'), error: undefined }
       } catch (caught) {
-        got = { rule: undefined, key: '', error: caught === needsBody ? 'needs_body' : caught.code ?? caught }
+        got = { rule: undefined, key: '', error: caught === needsBody ? 'needs_body' : caught instanceof Problem ? caught.code : caught }
       }
       assert.deepEqual(got, { rule, key, error }, JSON.stringify({ rules, target, headers, body }).slice(0, 500))
     }
@@ -45,7 +45,8 @@ test('rules of later versions are refused', () => {
 })
 
 test('bodies that are nested deep', () => {
-  const nested = (depth) => Buffer.from(`{"id":"x","a":${'['.repeat(depth)}${']'.repeat(depth)}}`)
+  const nested = (/** @type {number} */ depth) => Buffer.from(`{"id":"x","a":${'['.repeat(depth)}${']'.repeat(depth)}}`)
+  /** @param {Buffer} body */
   const find = (body) => findKey(parseRules(['json:/id']), { target: '/', headers: [['content-type', 'application/json']], length: body.length, body })
   assert.equal(find(nested(99)).key.toString(), 'x')
   for (const depth of [100, 130_000]) assert.throws(() => find(nested(depth)), { code: 'bad_key' })
