@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -179,6 +180,9 @@ func (x *delivery) copyOf(r *http.Request) (*http.Request, error) {
 	next, target := *r, *r.URL
 	next.URL, next.Header = &target, make(http.Header, len(r.Header)+ownHeaders)
 	maps.Copy(next.Header, r.Header)
+	if !isRepeatable(r) {
+		preventReplay(next.Header)
+	}
 	if next.Host == "" {
 		next.Host = r.URL.Host
 	}
@@ -189,6 +193,18 @@ func (x *delivery) copyOf(r *http.Request) (*http.Request, error) {
 	next.Body, err = x.body.restart()
 	next.GetBody = x.body.copies() // net/http needs it when it finds an idle connection closed
 	return &next, err
+}
+
+// preventReplay keeps net/http from sending a request again when a reused connection breaks. It does so if one of these headers is
+// present, even without a value, but looks only for their canonical spelling.
+func preventReplay(header http.Header) {
+	for _, name := range []string{api.HeaderIdempotencyKey, "X-Idempotency-Key"} {
+		if values, isPresent := header[name]; isPresent {
+			lower := strings.ToLower(name)
+			header[lower] = slices.Concat(header[lower], values)
+			delete(header, name)
+		}
+	}
 }
 
 // removeOwnHeaders removes the headers between proxies and nodes, however they are spelled.

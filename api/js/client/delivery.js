@@ -267,7 +267,7 @@ class Delivery {
  * Reports whether a request may run twice.
  * @param {OutgoingRequest} request
  */
-const isRepeatable = ({ method, headers }) => ['GET', 'HEAD', 'OPTIONS'].includes(method) || Boolean(headers['idempotency-key'])
+const isRepeatable = ({ method, headers }) => ['GET', 'HEAD', 'OPTIONS', 'TRACE'].includes(method) || Boolean(headers['idempotency-key'])
 
 /** @param {unknown} error */
 const isNoKey = (error) => error instanceof Problem && error.code === 'no_key'

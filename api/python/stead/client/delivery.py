@@ -92,7 +92,7 @@ class Delivery:
         self.timeout = DEADLINE_MAX if timeout is None else min(timeout, DEADLINE_MAX)
         self.until = math.inf if timeout is None else time.monotonic() + timeout
         fields = {name.lower(): value for name, value in headers}
-        self.is_repeatable = method.upper() in REPEATABLE or b"idempotency-key" in fields
+        self.is_repeatable = method.upper() in REPEATABLE or bool(fields.get(b"idempotency-key"))
         self.shows_node = fields.get(b"stead-show") == b"node"  # the client asks which node responds
         self.key: bytes | None = None  # None: any node can have the request
         self.slot = self.epoch = 0
