@@ -1,7 +1,9 @@
 from __future__ import annotations
 
+import json
 import types
 import unittest
+from pathlib import Path
 from typing import Any, Callable
 from unittest import mock
 
@@ -16,6 +18,8 @@ from stead.client.ring import Node, Ring
 from stead.client.transport import run
 
 from .fakecluster import make_ring
+
+CASES = Path(__file__).parents[3] / "tests/delivery/testdata/cases.json"
 
 N1, N2 = Node("n1", "10.0.0.1:7500", "up"), Node("n2", "h2c://10.0.0.2:7500", "up")
 TO_N1, TO_N2, PROXY = "http://10.0.0.1:7500", "http://10.0.0.2:7500", "http://10.0.0.9:8080"
@@ -51,7 +55,7 @@ class TestDelivery(unittest.TestCase):
     def deliver(self, *results: Any, method: str = "POST", headers: dict[str, str] | None = None, body: Body | None = None,
                 timeout: float | None = None, on_wait: Callable[[], None] = lambda: None) -> Any:
         """Returns where the request was sent, and the result: a status or the code of a problem. The last of the results repeats."""
-        fields = [(name.encode(), value.encode()) for name, value in (headers or {"X-Key": "acme"}).items()]
+        fields = [(name.encode(), value.encode()) for name, value in ({"X-Key": "acme"} if headers is None else headers).items()]
         self.sent: list[Send] = []
         self.last = None
         left = list(results)
@@ -75,6 +79,22 @@ class TestDelivery(unittest.TestCase):
         body = body or Body(0, b"", ())
         self.problem = run(Delivery(self.cluster, method, b"/a", fields, body, timeout).steps(), carry_out)
         return [step.base for step in self.sent], self.problem.code if isinstance(self.problem, Problem) else self.last.status
+
+    def test_cases(self) -> None:
+        """All implementations of delivery must pass these. tests/delivery/delivery.go describes them."""
+        for case in json.loads(CASES.read_text()):
+            with self.subTest(case["name"]):
+                nodes = [node._replace(status="down") if node.id == case.get("down") else node for node in (N1, N2)]
+                self.use(make_ring(nodes, no_key=case.get("no_key", "reject")))
+                results = [Response(each["status"], each.get("headers", {})) if "status" in each else DISCONNECTED
+                           for each in case["attempts"]]
+                try:
+                    _, got = self.deliver(*results, OK, method=case["method"], headers=case["headers"])
+                except ConnectionResetError:
+                    got = "owner_failed"
+                self.assertEqual(str(got), case["want"])
+                self.assertEqual([(step.base, step.headers.get("Stead-Epoch")) for step in self.sent],
+                                 [({"n1": TO_N1, "n2": TO_N2}[each["node"]], each.get("epoch")) for each in case["attempts"]])
 
     def test_headers(self) -> None:
         self.assertEqual(self.deliver(OK, headers={"X-Key": "b /ö"}), ([TO_N1], 200))
