@@ -108,5 +108,5 @@ func (v *databaseVisit) route() nodesvc.Route {
 
 // isSafe reports whether a request with the method changes nothing (RFC 9110, section 9.2.1), so that it may be sent again.
 func isSafe(method string) bool {
-	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
+	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions || method == http.MethodTrace
 }

@@ -39,6 +39,7 @@ func TestPatternCheck(t *testing.T) {
 		}
 	}
 	f("{key}.db", "GET/missing POST/", 0)
+	f("{key}.db", "HEAD/missing OPTIONS/missing TRACE/missing", 0)
 	f("{key}.db", "POST/there POST/missing", 0)
 	f("{key}.db", "POST/missing POST/missing", 1)
 	f("{key}/*.db", "PUT/there", 1)
