@@ -37,10 +37,12 @@ record-api: ## record the exported API of COMMIT (HEAD) as released: `make check
 	@go test -count=1 ./tests/apicheck -run '^TestReleasedAPI$$' -record $(CURDIR)/bin/released; \
 	status=$$?; git worktree remove --force bin/released; exit $$status
 
-lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs flake8, eslint and tsc
+lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs flake8, mypy, eslint and tsc
 	@flake8 --config .ci/lint/flake8 $$(git ls-files '*.py')
+	@mypy --config-file .ci/lint/mypy.ini --no-error-summary
 	@.ci/lint/node_modules/.bin/eslint --config .ci/lint/eslint.config.js $$(git ls-files '*.js' '*.mjs')
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint
+	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.programs.json
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.browser.json
 
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
@@ -57,10 +59,11 @@ test-packages: api/js/node_modules ## the tests of the packages for Node.js and 
 	@cd api/js && node --test --test-reporter=spec test/*.test.js test/client/*.test.js
 	@cd api/python && $(PYTHON) -m unittest
 
-packages: ## build the packages for Node.js and Python, in bin/packages
+# The files of the wheel have a fixed time, so that equal sources give equal wheels.
+packages: ## build the packages for Node.js and Python, in bin/packages; needs npm and flit
 	@mkdir -p bin/packages
 	@cd api/js && npm pack --silent --pack-destination ../../bin/packages
-	@cd api/python && $(PYTHON) -c 'import backend; print(backend.build_wheel("../../bin/packages"))'
+	@cd api/python && FLIT_NO_NETWORK=1 SOURCE_DATE_EPOCH=315532800 flit build --format wheel && mv dist/*.whl ../../bin/packages && rmdir dist
 
 # What the tests need; the package has no dependencies.
 api/js/node_modules: api/js/package-lock.json
