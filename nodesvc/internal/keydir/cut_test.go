@@ -178,6 +178,27 @@ func TestUploadedDatabase(t *testing.T) {
 	p.write("upload", content)
 	p.write("upload-wal", "not a log")
 	p.wantReplicated()
+
+	source := filepath.Join(t.TempDir(), "live.db")
+	connect(t, source, "PRAGMA journal_mode=WAL;"+insertRow)
+	for _, suffix := range []string{"", "-wal", "-shm"} {
+		content, err := os.ReadFile(source + suffix)
+		check(t, err)
+		p.write("backup"+suffix, string(content))
+		p.write("profile"+suffix, string(content))
+		p.wantReplicated()
+	}
+	check(t, os.Rename(p.at("profile-wal"), p.at("profile-journal")), os.Truncate(p.at("profile-journal"), 0))
+	p.wantReplicated()
+	p.Sleep()
+	p.wake()
+	for _, name := range []string{"backup-wal", "backup-shm", "profile-journal"} {
+		for _, dir := range []string{p.Path(), p.elsewhere()} {
+			if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
+				t.Error(err)
+			}
+		}
+	}
 }
 
 // TestDamagedDatabase: garbage in a database does not replace what the replicas have.

@@ -19,7 +19,7 @@ import (
 // openDatabasesMax is how many databases of a key stay open after a cut. Each takes four descriptors.
 const openDatabasesMax = 8
 
-// database is a file that SQLite writes. A header does not make one: a file counts from when a log or journal was beside it.
+// database is a file that SQLite writes. A header does not make one: a file counts from when SQLite has kept a log or journal beside it.
 type database struct {
 	name     string
 	activity *dbfile.Activity
@@ -174,11 +174,43 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 	if _, err := dbfile.PageSizeOf(header); err != nil {
 		return false, nil
 	}
+	if !wasOne && s.isUploadedWithOthers(name, file) {
+		return false, nil
+	}
 	s.dropDatabase(name)
 	s.addDatabase(name, databaseStamp(s.path+"/"+name), false)
 	s.markBesides(name)
 	delete(s.writers, name)
 	return true, nil
+}
+
+// isUploadedWithOthers reports whether a file has a log or journal beside it, although SQLite is not using it. A client may have uploaded
+// them, so they all keep their bytes. SQLite has a lock for as long as it has a log open, and keeps a journal that is not in use empty,
+// or with zeros at its start.
+func (s *survey) isUploadedWithOthers(name string, file *os.File) bool {
+	if isLocked(file) {
+		return false
+	}
+	for _, suffix := range dbfile.Suffixes {
+		if info, err := s.root.Lstat(name + suffix); suffix == "" || err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		if isOpen, _ := hasWriter(file); suffix != "-journal" || !isOpen || !s.beginsWithZero(name+suffix) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *survey) beginsWithZero(name string) bool {
+	file, err := s.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	s.forgetOpen(name)
+	var first [1]byte
+	return readAt(file, first[:], 0) == nil && first[0] == 0
 }
 
 // hasJournal reports whether a file that was written has a log or journal beside it, from before it had a header.

@@ -183,7 +183,7 @@ func (c *cut) setContent(v *version, base entry, changes keystate.Changes) error
 func (c *cut) noteParents() {
 	parents := make(map[string]bool)
 	for name, v := range c.next {
-		if v.stamp.inode != c.stamps.files[name].inode || (v.kind == kindNone) != (c.index.entries[name].kind == kindNone) {
+		if v.stamp.inode != c.stamps.files[name].inode || v.kind != c.index.entries[name].kind {
 			parents[path.Dir(name)] = true
 		}
 	}

@@ -17,6 +17,12 @@ func stampOf(info fs.FileInfo) stamp {
 // namesOf returns how many hard links a file has.
 func namesOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
 
+// isLocked reports whether a process has a lock on a part of a file.
+func isLocked(file *os.File) bool {
+	lock := unix.Flock_t{Type: unix.F_WRLCK}
+	return unix.FcntlFlock(file.Fd(), unix.F_OFD_GETLK, &lock) == nil && lock.Type != unix.F_UNLCK
+}
+
 // hasWriter reports whether a process can write to a file, by a descriptor or a mapping: then the kernel refuses a read lease. A file
 // system without leases gets the same answer.
 func hasWriter(file *os.File) (bool, error) {

@@ -11,4 +11,5 @@ import (
 
 func stampOf(fs.FileInfo) stamp        { return stamp{} }
 func namesOf(fs.FileInfo) int          { return 1 }
+func isLocked(*os.File) bool           { return false }
 func hasWriter(*os.File) (bool, error) { return true, nil }
