@@ -215,6 +215,18 @@ func TestProgramActsForItsKey(t *testing.T) {
 	}
 }
 
+// TestAlarmCreatesKey: where requests create keys, an alarm that was acknowledged does so, too.
+func TestAlarmCreatesKey(t *testing.T) {
+	p := openPerKey(t, func(c *Config) { c.PerKey.CreateOnRequest = true })
+	alarm := api.Alarm{Name: "first", At: time.Now(), Method: http.MethodPost, Path: "/write/woken", Body: "yes"}
+	if err := p.sidecar.node.Schedule(t.Context(), []byte("acme"), alarm); err != nil {
+		t.Fatal(err)
+	}
+	awaitTrue(t, "the alarm", func() bool {
+		return p.operate("GET", KeyFilesPath, "acme", "").status == http.StatusOK && p.stored("acme")["woken"] == "yes"
+	})
+}
+
 func TestExec(t *testing.T) {
 	command := func(script string) string {
 		body, _ := json.Marshal(api.Exec{Command: []string{"sh", "-c", script}, Stdin: []byte("input")})

@@ -84,15 +84,16 @@ func (k *Keeper) join(r *gate.Request) (l *life, hasJoined bool, err error) {
 	k.mu.Lock()
 	l = k.lives[string(r.Key)]
 	k.mu.Unlock()
-	if l == nil {
-		if err := k.checkKnown(r); err != nil {
+	mayCreate := k.config.CreateOnRequest && r.HTTP.Header[api.HeaderAlarm] == nil
+	if l == nil && !mayCreate {
+		if mayCreate, err = k.checkKnown(r); err != nil {
 			return nil, false, err
 		}
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if l = k.lives[string(r.Key)]; l == nil && k.awaited[string(r.Key)] == 0 {
-		if l, err = k.wake(r.Key, r.Slot, k.mayCreate(r)); err != nil {
+		if l, err = k.wake(r.Key, r.Slot, mayCreate); err != nil {
 			return nil, false, err
 		}
 	}
@@ -102,24 +103,23 @@ func (k *Keeper) join(r *gate.Request) (l *life, hasJoined bool, err error) {
 	return l, hasJoined, nil
 }
 
-// mayCreate is false for an alarm, which would bring back a key that was deleted.
-func (k *Keeper) mayCreate(r *gate.Request) bool {
-	return k.config.CreateOnRequest && r.HTTP.Header[api.HeaderAlarm] == nil
-}
-
-// checkKnown returns an error for a key that does not exist, once the replicas have confirmed that.
-func (k *Keeper) checkKnown(r *gate.Request) error {
+// checkKnown returns an error for a key that does not exist, once the replicas have confirmed that. With CreateOnRequest, an alarm may
+// create its key, unless it was deleted with the key while it waited.
+func (k *Keeper) checkKnown(r *gate.Request) (mayCreate bool, err error) {
 	check := func() error {
 		version, err := k.config.Store.DirectoryVersion(r.Slot, r.Key)
-		if err == nil && version == 0 && !k.mayCreate(r) {
+		if err == nil && version == 0 {
 			return errUnknown()
 		}
 		return err
 	}
 	if check() == nil {
-		return nil
+		return false, nil
 	}
-	return k.config.Node.Read(r.HTTP.Context(), r.Key, check)
+	if k.config.CreateOnRequest {
+		return true, nodesvc.BeginAlarm(r.HTTP)
+	}
+	return false, k.config.Node.Read(r.HTTP.Context(), r.Key, check)
 }
 
 func errUnknown() error {
