@@ -20,11 +20,12 @@ const (
 
 // progressLine shows progress: as a bar that is updated in place on a terminal, otherwise as a line from time to time.
 type progressLine struct {
-	to     io.Writer
-	width  func() int // of the terminal, in characters; 0 if there is none
-	last   time.Time  // of the last plain line
-	drawn  bool
-	latest string
+	to         io.Writer
+	width      func() int // of the terminal, in characters; 0 if there is none
+	last       time.Time  // of the last plain line
+	drawn      bool
+	latest     string
+	isComplete bool // the last plain line has said so
 }
 
 func newProgressLine(to io.Writer) *progressLine {
@@ -50,7 +51,8 @@ func (p *progressLine) show(done, all int, more string) {
 func (p *progressLine) draw(done, all int, count string) {
 	width := p.width()
 	if width == 0 {
-		if now := time.Now(); count != p.latest && now.Sub(p.last) >= plainInterval {
+		if now := time.Now(); count != p.latest && (now.Sub(p.last) >= plainInterval || done == all && !p.isComplete) {
+			p.isComplete = done == all
 			fmt.Fprintln(p.to, count)
 			p.last, p.latest = now, count
 		}
