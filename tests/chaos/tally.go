@@ -18,11 +18,9 @@ import (
 const (
 	acksPerHour   = 100_000
 	faultsPerHour = 40 // of each kind
-	// sidecarFaultsPerHour replaces it with sidecars. One round of their 18 kinds takes about three minutes on two cores.
-	sidecarFaultsPerHour = 15
-	movesPerHour         = 2_000
-	alarmsPerHour        = 5_000
-	secondsShare         = 0.95
+	movesPerHour  = 2_000
+	alarmsPerHour = 5_000
+	secondsShare  = 0.95
 )
 
 // Tally counts what happened in a run. It is saved in the run's directory, so that an interrupted run can continue.
@@ -103,12 +101,8 @@ func (t Tally) TooLittle(moves bool) (reasons []string) {
 	if t.State == "managed" {
 		few("alarms", t.Alarms, alarmsPerHour)
 	}
-	perKind := faultsPerHour
-	if t.Service.hasSidecars() {
-		perKind = sidecarFaultsPerHour
-	}
 	for _, fault := range t.Service.FaultKinds() {
-		few(string(fault), t.Faults[fault], perKind)
+		few(string(fault), t.Faults[fault], faultsPerHour)
 	}
 	if moves {
 		few("moves of slots", t.Moves, movesPerHour)
