@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"io/fs"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/pki"
 	"github.com/stead-io/stead/tests/cluster"
 )
@@ -83,6 +85,7 @@ func TestReadme(t *testing.T) {
 				t.Logf("%s:%d: ok %v", page, block.line, took)
 			}
 			ran++
+			awaitChanges(c)
 		}
 	}
 	if fmt.Sprint(marked) != fmt.Sprint(notRun) {
@@ -91,6 +94,15 @@ func TestReadme(t *testing.T) {
 	if ran < 6 {
 		t.Errorf("only %d blocks were found", ran)
 	}
+}
+
+// awaitChanges waits until the slots have moved that a block has asked to. With state none, a write can fail while its slot moves.
+func awaitChanges(c *cluster.Cluster) {
+	c.Await("the changes to finish", func(ctx context.Context) bool {
+		list, err := c.Client.Changes(ctx, 0, 100)
+		return err == nil && !slices.ContainsFunc(list.Changes, func(change api.Change) bool { return change.Finished == nil })
+	})
+	c.AwaitConverged()
 }
 
 // pages returns README and all pages below docs, README first: it creates what the others show.

@@ -4,6 +4,7 @@ package units
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"os"
 	"strconv"
@@ -142,6 +143,10 @@ func (d *deployment) startControlAndProxy(t *testing.T) {
 		"--keys", "path:/count/{key}", "--plan-delay", "100ms")
 	cluster.Run(t, "p1", cluster.Binary(t), "proxy", "--id", "p1", "--data-dir", t.TempDir(), "--control", d.address(0, controlPort),
 		"--listen", d.address(0, proxyPort), "--admin-listen", d.address(0, proxyPort+1))
+	await(t, "the proxy to listen", func() bool {
+		conn, err := net.Dial("tcp", d.address(0, proxyPort))
+		return err == nil && conn.Close() == nil
+	})
 }
 
 func (d *deployment) stead(t *testing.T, args ...string) {
