@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,7 +98,14 @@ func (r perKeyRun) startNode(t *testing.T, c *cluster.Cluster, id string) *tenan
 // change creates or restarts a key.
 func (r perKeyRun) change(method, path, key string) {
 	_, _, primary, _ := r.view.Locate([]byte(key))
-	if err := r.request(method, "http://"+primary.Address+path+"?key="+key, api.HeaderActor, "benchmark"); err != nil {
+	var err error
+	for deadline := time.Now().Add(cluster.Timeout); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		err = r.request(method, "http://"+primary.Address+path+"?key="+key, api.HeaderActor, "benchmark")
+		if err == nil || !strings.Contains(err.Error(), string(api.CodeNotOwner)) { // a new node learns of its slots after the proxy
+			break
+		}
+	}
+	if err != nil {
 		r.t.Errorf("%s %s of %s: %v", method, path, key, err)
 	}
 }
