@@ -69,9 +69,10 @@ packages: ## build the packages for Node.js and Python, in bin/packages; needs n
 api/js/node_modules: api/js/package-lock.json
 	@npm ci --prefix api/js --silent --no-audit --no-fund && touch $@
 
-# Three at a time of those that call t.Parallel, for they mostly wait.
+# Three at a time of those that call t.Parallel, for they mostly wait. One package at a time: tests/install builds images, which can stall
+# the others for longer than a proxy repeats a request.
 e2e: ## the tests that run real binaries: kill -9, restarts, real input
-	@go test -tags e2e -count=1 -timeout 20m -parallel 3 ./tests/e2e ./tests/units ./tests/install
+	@go test -tags e2e -count=1 -timeout 20m -p 1 -parallel 3 ./tests/e2e ./tests/units ./tests/install
 	@go test -tags e2e -count=1 -timeout 10m -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4
 	@$(MAKE) --no-print-directory kubernetes
 
