@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/wire"
 )
 
 const (
@@ -57,9 +58,5 @@ func (c *requestClock) expiry(request *http.Request) (expires int64, known bool)
 // isRepeatableWrite reports whether a request may change something, and is sent again by its proxy if it is refused. The
 // proxies of earlier versions, which do not name the node, know no deadlines and would repeat it without one.
 func isRepeatableWrite(r *http.Request) bool {
-	switch r.Method {
-	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
-		return false
-	}
-	return r.Header.Get(api.HeaderNode) != "" && r.ContentLength >= 0 && r.ContentLength <= keptBodyMax
+	return !wire.IsSafeMethod(r.Method) && r.Header.Get(api.HeaderNode) != "" && r.ContentLength >= 0 && r.ContentLength <= keptBodyMax
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/routing"
 	"github.com/stead-io/stead/api/shardkey"
+	"github.com/stead-io/stead/api/wire"
 )
 
 // Limits of the attempts to deliver a request. They are those of a proxy.
@@ -315,15 +316,8 @@ func isRepeatable(r *http.Request) bool {
 	return isSafe(r.Method) || r.Header.Get(api.HeaderIdempotencyKey) != ""
 }
 
-// isSafe reports whether requests with a method change nothing.
-func isSafe(method string) bool {
-	switch method {
-	case "", http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
-		return true
-	default:
-		return false
-	}
-}
+// isSafe reports whether requests with a method change nothing. In net/http, the empty method is GET.
+func isSafe(method string) bool { return method == "" || wire.IsSafeMethod(method) }
 
 // reconnect waits a moment and routes the request again, possibly by a newer ring. It gives up a node some time after the first failure,
 // which began at since.

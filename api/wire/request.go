@@ -192,9 +192,12 @@ func (r *Request) IsConnect() bool { return string(r.Method) == "CONNECT" }
 // IsHead reports whether the method is HEAD. The response then has no body, even if it has a Content-Length.
 func (r *Request) IsHead() bool { return string(r.Method) == "HEAD" }
 
-// IsSafe reports whether the method is safe: it only reads (RFC 9110, section 9.2.1).
-func (r *Request) IsSafe() bool {
-	switch string(r.Method) {
+// IsSafe reports whether the method is safe; see [IsSafeMethod].
+func (r *Request) IsSafe() bool { return IsSafeMethod(r.Method) }
+
+// IsSafeMethod reports whether a request with the method only reads (RFC 9110, section 9.2.1), so that it may be sent again.
+func IsSafeMethod[S string | []byte](method S) bool {
+	switch string(method) {
 	case "GET", "HEAD", "OPTIONS", "TRACE":
 		return true
 	default:

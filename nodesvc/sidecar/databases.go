@@ -141,8 +141,3 @@ func (v *databaseVisit) Leave(outcome gate.Outcome) {
 func (v *databaseVisit) route() nodesvc.Route {
 	return nodesvc.Route{Key: v.request.Key, Slot: v.request.Slot}
 }
-
-// isSafe reports whether a request with the method changes nothing (RFC 9110, section 9.2.1), so that it may be sent again.
-func isSafe(method string) bool {
-	return method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions || method == http.MethodTrace
-}

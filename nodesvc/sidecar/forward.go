@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api/h1"
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/internal/suspects"
@@ -130,11 +131,7 @@ func (x *exchange) watch() {
 
 // isRepeatable reports whether the service may receive a request twice, if its connection fails before a response.
 func isRepeatable(r *http.Request) bool {
-	switch r.Method {
-	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
-		return true
-	}
-	return r.Header[api.HeaderIdempotencyKey] != nil
+	return wire.IsSafeMethod(r.Method) || r.Header[api.HeaderIdempotencyKey] != nil
 }
 
 // send returns when the head of the response has arrived. A short body is read before, so that it is sent together with the head.

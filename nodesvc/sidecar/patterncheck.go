@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
@@ -22,7 +23,7 @@ type patternCheck struct {
 
 // responded is called after a response to a request with a key.
 func (c *patternCheck) responded(method string, status int, route nodesvc.Route) {
-	if isSafe(method) || status/100 != 2 || c.done.Load() || c.done.Swap(true) {
+	if wire.IsSafeMethod(method) || status/100 != 2 || c.done.Load() || c.done.Swap(true) {
 		return
 	}
 	if path, exists := c.pattern.Find(route.Slot, route.Key); !exists {
@@ -35,7 +36,7 @@ func (c *patternCheck) responded(method string, status int, route nodesvc.Route)
 // that it should have decoded. That database is not replicated.
 func (c *patternCheck) checkName(r *http.Request, route nodesvc.Route) error {
 	target := rawTarget(r)
-	if isSafe(r.Method) || !strings.Contains(target, "%") {
+	if wire.IsSafeMethod(r.Method) || !strings.Contains(target, "%") {
 		return nil
 	}
 	for _, part := range strings.FieldsFunc(target, func(r rune) bool { return strings.ContainsRune("/?&=", r) }) {

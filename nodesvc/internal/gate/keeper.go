@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/api/wire"
 )
 
 // A Keeper keeps one kind of state of keys.
@@ -45,13 +46,7 @@ type Request struct {
 }
 
 // IsSafe reports whether the request's method changes nothing (RFC 9110, section 9.2.1), so that it may be sent again.
-func (r *Request) IsSafe() bool {
-	switch r.HTTP.Method {
-	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
-		return true
-	}
-	return false
-}
+func (r *Request) IsSafe() bool { return wire.IsSafeMethod(r.HTTP.Method) }
 
 // A Visit is a keeper's part in one request. The gate calls its methods one at a time. Errors should be of type *api.Problem.
 //
