@@ -14,9 +14,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // unpack extracts an archive into a temporary directory.
@@ -64,7 +64,7 @@ func startControl(t *testing.T, dir string, flags ...string) string {
 	t.Helper()
 	address := cluster.FreeAddress(t)
 	cluster.Run(t, "c1", cluster.Binary(t), append([]string{"control", "--name", "c1", "--data-dir", dir, "--listen", address, "--raft-listen", "127.0.0.1:0"}, flags...)...)
-	await(t, "a leader", func() bool { return get(t, address, "/v1/cluster")["leader"] != nil })
+	wait.For(t, "a leader", func() bool { return get(t, address, "/v1/cluster")["leader"] != nil })
 	return address
 }
 
@@ -73,7 +73,7 @@ func startProxy(t *testing.T, dir, control string) string {
 	t.Helper()
 	address, admin := cluster.FreeAddress(t), cluster.FreeAddress(t)
 	cluster.Run(t, "p1", cluster.Binary(t), "proxy", "--id", "p1", "--data-dir", dir, "--listen", address, "--admin-listen", admin, "--control", control)
-	await(t, "the proxy", func() bool { return get(t, admin, "/v1/ring")["version"] != nil })
+	wait.For(t, "the proxy", func() bool { return get(t, admin, "/v1/ring")["version"] != nil })
 	return address
 }
 
@@ -82,7 +82,7 @@ func startProxy(t *testing.T, dir, control string) string {
 func serve(t *testing.T, address string, handler http.HandlerFunc) {
 	t.Helper()
 	var listener net.Listener
-	await(t, "a listener at "+address, func() (ok bool) {
+	wait.For(t, "a listener at "+address, func() (ok bool) {
 		var err error
 		listener, err = net.Listen("tcp", address)
 		return err == nil
@@ -108,16 +108,6 @@ func receiveEvents(t *testing.T, webhook string) <-chan string {
 		ids <- event.ID
 	})
 	return ids
-}
-
-// await polls until done returns true.
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for start := time.Now(); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(start) > cluster.Timeout {
-			t.Fatalf("waited %v for %s", cluster.Timeout, what)
-		}
-	}
 }
 
 // response is an HTTP response with its body.

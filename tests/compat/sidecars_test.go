@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // sidecarsSeen is what clients saw of a release's sidecars before they ended.
@@ -31,7 +32,7 @@ type sidecarsSeen struct {
 // TestSidecars starts today's sidecars on the directories that those of each release left.
 func TestSidecars(t *testing.T) {
 	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 runs the service")
+		t.Skip("python3 is not installed")
 	}
 	files, err := filepath.Glob("testdata/*/sidecars/*.json")
 	if err != nil || len(files) == 0 {
@@ -101,13 +102,13 @@ func (s *sidecars) start(id string) *cluster.Process {
 	process := cluster.Run(s.t, id, cluster.Binary(s.t), "sidecar", "--id", id, "--data-dir", filepath.Join(s.dir, id), "--control", s.control,
 		"--listen", cluster.FreeAddress(s.t), "--ttl", "10m", "--health", "", "--upstream", upstream, state,
 		"--", "python3", "testdata/service.py", port, directory, s.want.Kind)
-	await(s.t, id+" to register", func() bool { return get(s.t, s.control, "/v1/nodes/"+id)["boot"] != boot })
+	wait.For(s.t, id+" to register", func() bool { return get(s.t, s.control, "/v1/nodes/"+id)["boot"] != boot })
 	return process
 }
 
 // awaitReplicas waits until both sidecars are in sync for every slot, and the wanted one is its primary.
 func (s *sidecars) awaitReplicas() {
-	await(s.t, "two replicas of each slot", func() bool {
+	wait.For(s.t, "two replicas of each slot", func() bool {
 		slots, _ := get(s.t, s.control, "/v1/slots")["slots"].([]any)
 		for _, slot := range slots {
 			isr, _ := slot.(object)["isr"].([]any)
@@ -124,7 +125,7 @@ func (s *sidecars) awaitReplicas() {
 func (s *sidecars) request(method, path, body string) []byte {
 	s.t.Helper()
 	var got response
-	await(s.t, method+" "+path, func() bool {
+	wait.For(s.t, method+" "+path, func() bool {
 		got = send(s.t, method, "http://"+s.proxy+path, []byte(body))
 		return got.status != http.StatusServiceUnavailable && got.status != http.StatusBadGateway
 	})
@@ -157,7 +158,7 @@ func (s *sidecars) compare(when string) {
 func (s *sidecars) resumeAlarm() {
 	alarm := s.want.Alarms["paused"]
 	stead(s.t, "alarms", "resume", alarm.Key, "--control", s.control)
-	await(s.t, "the paused alarm", func() bool {
+	wait.For(s.t, "the paused alarm", func() bool {
 		return string(s.request("GET", "/"+alarm.Key+"/lines", "")) == s.want.Lines[alarm.Key]+"from the paused alarm\n"
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestMain(m *testing.M) {
@@ -117,7 +118,7 @@ func testCluster(t *testing.T, dir string, want expected) {
 	for _, node := range want.Nodes {
 		id := node["id"].(string)
 		cluster.Run(t, id, cluster.Binary(t), "node", "--id", id, "--data-dir", filepath.Join(dir, id), "--listen", cluster.FreeAddress(t), "--control", control)
-		await(t, id+" to register", func() bool { return get(t, control, "/v1/nodes/"+id)["boot"] != node["boot"] })
+		wait.For(t, id+" to register", func() bool { return get(t, control, "/v1/nodes/"+id)["boot"] != node["boot"] })
 		now := get(t, control, "/v1/nodes/"+id)
 		same(t, id, node, now, "address", "boot", "last_beat", "load", "moves", "nonce", "since", "slots", "status", "ttl")
 		same(t, id+"'s boots", node["boot"].(float64)+1, now["boot"])

@@ -26,9 +26,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/kv"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
-
-const timeout = 20 * time.Second
 
 // process is a process of a cluster, with its metrics after some requests.
 type process struct {
@@ -52,7 +51,7 @@ func own[P closer](t *testing.T, running P, err error) P {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		if err := running.Close(ctx); err != nil {
 			t.Error(err)
@@ -146,15 +145,12 @@ func startMembers(t *testing.T, ca authority.Authority, config controlplane.Conf
 		members = append(members, own(t, member, err))
 		config.Join = []string{member.APIAddr()}
 	}
-	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		for _, member := range members {
-			if member.IsLeader() {
-				return member
-			}
-		}
-	}
-	t.Fatal("timed out waiting for a leader")
-	return nil
+	var leader int
+	wait.For(t, "a leader", func() bool {
+		leader = slices.IndexFunc(members, (*controlplane.Member).IsLeader)
+		return leader >= 0
+	})
+	return members[leader]
 }
 
 // admitSidecars changes the cluster's kind of service, after the node of the key-value store has registered.
@@ -165,13 +161,10 @@ func admitSidecars(t *testing.T, ca authority.Authority, member string) {
 		t.Fatal(err)
 	}
 	defer control.Close()
-	for deadline := time.Now().Add(timeout); ; time.Sleep(5 * time.Millisecond) {
-		if _, err := control.Node(t.Context(), "n1"); err == nil {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	wait.NoError(t, func() error {
+		_, err := control.Node(t.Context(), "n1")
+		return err
+	})
 	kind := api.KindPlain
 	if _, err := control.SetCluster(t.Context(), api.SettingsPatch{Kind: &kind, Force: true}); err != nil {
 		t.Fatal(err)
@@ -190,11 +183,13 @@ func loseNode(t *testing.T, ca authority.Authority, member string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(timeout); registered.Node.Slots == 0; time.Sleep(5 * time.Millisecond) {
-		if registered.Node, err = control.Node(t.Context(), "n3"); err != nil || time.Now().After(deadline) {
-			t.Fatalf("the node gets no slots: %v", err)
+	wait.For(t, "the node's slots", func() bool {
+		node, err := control.Node(t.Context(), "n3")
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		return node.Slots > 0
+	})
 	if _, err := control.Beat(t.Context(), "n3", api.Beat{Session: registered.Session, Leaving: true}); err != nil {
 		t.Fatal(err)
 	}
@@ -203,12 +198,10 @@ func loseNode(t *testing.T, ca authority.Authority, member string) {
 // awaitMetric waits until a member exports a series that begins with a text.
 func awaitMetric(t *testing.T, as tls.Certificate, member, series string) {
 	t.Helper()
-	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if _, body := get(t, as, member, "/metrics"); strings.Contains(body, "\n"+series) {
-			return
-		}
-	}
-	t.Fatalf("timed out waiting for %s", series)
+	wait.For(t, series, func() bool {
+		_, body := get(t, as, member, "/metrics")
+		return strings.Contains(body, "\n"+series)
+	})
 }
 
 // reportFloatingAddress sends the beat of a proxy with a floating address. A real one would need an interface and root.
@@ -220,13 +213,10 @@ func reportFloatingAddress(t *testing.T, ca authority.Authority, member string) 
 	}
 	defer control.Close()
 	beat := api.ProxyBeat{Address: "127.0.0.1:1", FloatingAddresses: []string{"10.0.0.100"}}
-	for deadline := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) { // a beat has a short time limit, so proxies repeat it, too
-		if _, err := control.ProxyBeat(t.Context(), "p2", beat); err == nil {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	wait.NoError(t, func() error { // a beat has a short time limit, so proxies repeat it, too
+		_, err := control.ProxyBeat(t.Context(), "p2", beat)
+		return err
+	})
 }
 
 // lookUp sends a query to a member's DNS server.
@@ -235,7 +225,7 @@ func lookUp(t *testing.T, server, zone string) {
 	resolver := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, network, server)
 	}}
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	_, _ = resolver.LookupHost(ctx, zone) // the zone may still be empty
 }
@@ -243,18 +233,16 @@ func lookUp(t *testing.T, server, zone string) {
 // await sends GET requests until the response is 200.
 func await(t *testing.T, as tls.Certificate, address, path string) {
 	t.Helper()
-	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		if status, _ := get(t, as, address, path); status == http.StatusOK {
-			return
-		}
-	}
-	t.Fatalf("timed out waiting for %s of %s", path, address)
+	wait.For(t, path+" of "+address, func() bool {
+		status, _ := get(t, as, address, path)
+		return status == http.StatusOK
+	})
 }
 
 func get(t *testing.T, as tls.Certificate, address, path string) (status int, body string) {
 	t.Helper()
 	config := &tls.Config{Certificates: []tls.Certificate{as}, InsecureSkipVerify: true} // any server is accepted
-	client := http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: config}}
+	client := http.Client{Timeout: wait.Limit, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: config}}
 	response, err := client.Get("https://" + address + path)
 	if err != nil {
 		t.Fatal(err)

@@ -17,9 +17,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane"
+	"github.com/stead-io/stead/tests/wait"
 )
-
-const timeout = 20 * time.Second
 
 // member is a running member, the only one of its cluster.
 type member struct {
@@ -36,16 +35,17 @@ func startWith(t *testing.T, state api.State, replicas int) member {
 	config := controlplane.NewConfig()
 	config.Settings.State, config.Settings.Replicas = state, replicas
 	config.Listen, config.RaftListen, config.DataDir = "127.0.0.1:0", "127.0.0.1:0", t.TempDir()
+	config.Settings.SlotBits = api.SlotBitsMin
 	config.PlanDelay = time.Millisecond
 	config.Logger = slog.New(slog.DiscardHandler)
 	opened, err := controlplane.Open(config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := member{t, "http://" + opened.APIAddr(), &http.Client{Timeout: timeout, Transport: &http.Transport{}}}
+	m := member{t, "http://" + opened.APIAddr(), &http.Client{Timeout: wait.Limit, Transport: &http.Transport{}}}
 	t.Cleanup(func() {
 		m.http.CloseIdleConnections()
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		if err := opened.Close(ctx); err != nil {
 			t.Error(err)
@@ -126,12 +126,10 @@ func (m member) position() (version, cursor string) {
 // await sends a GET request until the response is as wanted.
 func (m member) await(path string, reached func(status int, body []byte) bool) {
 	m.t.Helper()
-	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		if response, body := m.send("GET", apiRequest{path: path}); reached(response.StatusCode, body) {
-			return
-		}
-	}
-	m.t.Fatalf("timed out waiting for %s", path)
+	wait.For(m.t, path, func() bool {
+		response, body := m.send("GET", apiRequest{path: path})
+		return reached(response.StatusCode, body)
+	})
 }
 
 func (m member) send(method string, asked apiRequest) (*http.Response, []byte) {

@@ -2,5 +2,35 @@
 // cluster of three sidecars that are killed, restarted and drained. Responses and final contents must be equal, unless the
 // cluster has refused or warned as its contract says. The package has only tests; docs/internals/testing.md says how to run them.
 //
-// testdata/habits.py and files.py have what the service does, steps_test.go draws the sequences, and oracle_test.go says what is right.
+// # Steps
+//
+// steps_test.go draws the sequences. A step has three parts:
+//
+//   - A habit is what the service does with a database: a journal mode, a checkpoint, a kept connection, a reader that stays,
+//     VACUUM INTO, a rename, a link and so on. A new habit is one row in testdata/habits.py.
+//   - A route is how the habit gets there: a request for the key, alone or beside others; one with an Upgrade that the service
+//     ignores; one for another key, of the same or another node; one without a key; or a job.
+//   - A fault may follow the response at once: kill -9 of the key's node, a restart, a drain, or the return of a node.
+//
+// With --per-key and --files, every step is a request for its key, and none may differ. testdata/files.py adds habits: plain files
+// that are appended to, overwritten, renamed, linked, mapped or kept open, and directories that come, move and go. Their bytes, modes
+// and the times that were set must be equal, too. With --files, no file stays open.
+//
+// # What is right
+//
+// At the end, the tables, integrity_check, page size and file mode of each database must be equal after its node was killed, and all
+// except the mode in stead export. For some requests the test pauses the key's follower, and no response may come meanwhile.
+// oracle_test.go lets only these steps differ, and the refusal or warning must name the file:
+//
+//   - The service writes a database of a key that exists on another node, or bytes that are no database. The cluster must set the
+//     bytes aside, warn, and refuse the request with state_unusable. It need not refuse a request without a key, or one within 10 s
+//     after a job wrote there.
+//   - The service creates a database for a key of another node. The cluster must adopt it if the key is new. If the key has or had
+//     other databases, it may do as above.
+//   - The service writes a database outside a request for its key, within 1 s after the key's files were refused. The cluster may
+//     refuse as above: it is putting the files back.
+//   - The service writes a file that matches no pattern. The cluster must warn, and leave the file there.
+//   - The service uses nolock or locking_mode=EXCLUSIVE. The cluster may refuse with state_unusable; for a connection that stays,
+//     also later requests, until the test closes it.
+//   - The service uses symbolic or hard links. The cluster may warn.
 package twin

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // patience ends a wait that would never end.
@@ -215,13 +216,4 @@ func (w *twins) unsettled() string {
 }
 
 // eventually polls until reached returns true, and reports whether it did in time.
-func (w *twins) eventually(reached func() bool) bool { return w.within(w.patience, reached) }
-
-func (*twins) within(limit time.Duration, reached func() bool) bool {
-	for deadline := time.Now().Add(limit); !reached(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			return false
-		}
-	}
-	return true
-}
+func (w *twins) eventually(reached func() bool) bool { return wait.Within(w.patience, reached) }

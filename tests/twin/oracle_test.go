@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // expectation is what the cluster must do about a step. Every other refusal is a difference.
@@ -208,7 +209,7 @@ func (r *trial) checkSetAside(a *action) error {
 		kept = findText(n.setAside(), a.tag)
 		return kept != "" && !strings.HasPrefix(filepath.Base(kept), ".") // a copy in progress
 	}
-	if !r.within(returnWait+r.patience, isKept) {
+	if !wait.Within(returnWait+r.patience, isKept) {
 		return differs("not kept", "got %v, and no file that is set aside has the write", a.got[0])
 	}
 	return r.awaitWarning(n, a.key, strings.TrimSuffix(strings.TrimSuffix(kept, "-wal"), "-journal"), "set aside")

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,6 +41,9 @@ func TestMain(m *testing.M) {
 
 // TestTwins runs sequences for all patterns at the same time, and stops at the first difference.
 func TestTwins(t *testing.T) {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("python3 is not installed")
+	}
 	began, counts, stead := time.Now(), &counts{}, *binary
 	if stead == "" {
 		stead = cluster.Binary(t)
