@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e programs units kubernetes test-install conformance fuzz bench bench-alarms bench-stream bench-request bench-proxy bench-proxy-latency model sim chaos chaos-mutants twin twin-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-stream bench-request bench-proxy bench-proxy-latency model sim chaos chaos-mutants twin twin-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -48,16 +48,26 @@ lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
 UNRACED := ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness ./controlplane/membership ./controlplane/planner \
 	./api/shardkey ./api/wire ./tests/history ./tests/simulation
+# Packages whose tests run other programs on this source. Go cannot tell whether a cached result of theirs still holds.
+UNCACHED := ./tests/twin ./tests/compat ./tests/apicheck ./tests
 
-# Four packages at a time, because most tests wait more than they compute; the longest first.
-test: ## the tests, with the race detector where goroutines meet
-	@go test -p 4 $(UNRACED)
-	@go test -race -p 4 $$(go list ./controlplane ./nodesvc/kv ./dataplane ./... | grep -vxF "$$(go list $(UNRACED))")
+# Tests that lack a program or a privilege are left out, and named at the end. With COMPLETE=1, as in CI, that is a failure.
+REPORT = go run ./tests/internal/report $(if $(COMPLETE),-complete)
+LEFT_OUT = $(if $(COMPLETE),!) echo 'left out:'
+# Four packages at a time, because most tests wait more than they compute. `make model` and SIM_REPLAY run the two that are skipped.
+GO_TEST = go test -json -p 4 -skip '^Test(ModelWithinLargeBounds|ReplayTranscript)$$'
+
+test: ## the tests, with the race detector where goroutines meet; says which it has left out for lack of a program
+	@set -o pipefail; { $(GO_TEST) $(UNRACED) && $(GO_TEST) -count=1 $(UNCACHED) && \
+		$(GO_TEST) -race $$(go list ./controlplane ./nodesvc/kv ./dataplane ./... | grep -vxF "$$(go list $(UNRACED) $(UNCACHED))"); } | $(REPORT)
 	@$(MAKE) --no-print-directory test-packages
 
-test-packages: api/js/node_modules ## the tests of the packages for Node.js and Python
-	@cd api/js && node --test --test-reporter=spec test/*.test.js test/client/*.test.js
-	@cd api/python && $(PYTHON) -m unittest
+test-packages: ## the tests of the packages for Node.js and Python
+	@if command -v node >/dev/null && command -v npm >/dev/null; then \
+		$(MAKE) -s api/js/node_modules && cd api/js && node --test --test-reporter=spec test/*.test.js test/client/*.test.js; \
+	else $(LEFT_OUT) 'Node.js and npm are not installed (the tests of api/js)'; fi
+	@if command -v $(PYTHON) >/dev/null; then cd api/python && $(PYTHON) -m tests $(if $(COMPLETE),--complete); \
+	else $(LEFT_OUT) '$(PYTHON) is not installed (the tests of api/python)'; fi
 
 # The files of the wheel have a fixed time, so that equal sources give equal wheels.
 packages: ## build the packages for Node.js and Python, in bin/packages; needs npm and flit
@@ -71,10 +81,16 @@ api/js/node_modules: api/js/package-lock.json
 
 # Three at a time of those that call t.Parallel, for they mostly wait. One package at a time: tests/install builds images, which can stall
 # the others for longer than a proxy repeats a request.
-e2e: ## the tests that run real binaries: kill -9, restarts, real input
-	@go test -tags e2e -count=1 -timeout 20m -p 1 -parallel 3 ./tests/e2e ./tests/units ./tests/install
-	@go test -tags e2e -count=1 -timeout 10m -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4
-	@$(MAKE) --no-print-directory kubernetes
+GO_E2E = go test -json -tags e2e -count=1 -timeout 20m -p 1 -parallel 3
+
+e2e: test-processes test-release ## the tests that run real binaries
+
+test-processes: ## clusters of real processes: kill -9, restarts, real input, the examples of the docs; a part of e2e
+	@set -o pipefail; { $(GO_E2E) ./tests/e2e && \
+		$(GO_E2E) -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4; } | $(REPORT)
+
+test-release: ## units, kubernetes and test-install: a part of e2e, root on Linux
+	@set -o pipefail; $(GO_E2E) ./tests/units ./tests/kubernetes ./tests/install | $(REPORT)
 
 programs: tests/programs/testdata/node/node_modules ## programs that others wrote, behind sidecars and under faults: about ten minutes
 	@go test -tags e2e -count=1 -v -timeout 3h ./tests/programs $(PROGRAMS_FLAGS)

@@ -1,5 +1,5 @@
 // Package chaos runs a cluster of real processes under load, injects faults and moves slots, and checks every operation
-// at the end. Run it with `make chaos`; docs/internals/testing.md describes it.
+// at the end. Run it with `make chaos`; docs/internals/testing.md has the variables.
 //
 // It owns the processes, their network and disks, the faults, the load and the counts. Package history decides whether
 // the responses are correct.
@@ -8,4 +8,56 @@
 // and their order; a run in which too little happened fails.
 //
 // Files with the build tag chaos need Linux and root. The others, which decide about faults and results, do not.
+//
+// # Faults
+//
+// Each process has its own network namespace. A packet takes 2 ms from one process to another, without netem. Faults come one
+// after another, in rounds that contain each of them. With one or two replicas, the next waits until every in-sync set is complete.
+//
+//   - kill -9 and restart; a pause of 5 s; a rolling restart of every process; transfer of leadership.
+//   - Network cuts: between two nodes, in one direction, between a node and the control plane, around one process, or around one
+//     node and one proxy. A cut between two nodes, one of which is killed within a second.
+//   - A disk that is full, or has less space than its reserve.
+//   - A restored disk: a node is killed, and returns with its directory as it was 2 s before. In half of the cases all nodes are
+//     killed, and that one returns first.
+//   - Flipped bits in the files of a running node, which must end with 78. Then the files get their bytes back.
+//   - A reused address: a node or member is killed, and one of another cluster has its address for 4 s.
+//
+// Late requests run beside these. The third proxy, whose deadline is 2 s, has no network for 14 to 18 s while clients write through
+// it. Some of these writes are overwritten through another proxy. Then either the proxy's kernel sends again what was lost
+// (send-again), or the network delivers packets that it has kept (keep-packets).
+//
+// Slots move at random times: weights change, a node is drained and undrained, the ring is rebalanced, and the number of replicas
+// changes between 2 and 3. After every third change, on average, the slots settle, and then rest for as long.
+//
+// # Services behind sidecars
+//
+// service.py has an SQLite database for each key, and knows nothing of Stead. Now and then it keeps connections open, checkpoints,
+// vacuums, rolls back, writes large values or deletes files. The services of two nodes run apart from their sidecars, and survive
+// them. Further faults are kill -9 of the service alone and of both, a pause of the service, and a key whose request crashes it:
+// that key must be suspended after three crashes at most. At the end, PRAGMA integrity_check must find nothing.
+//
+// program.go runs once for each key, with the same faults. It stores each value in a new file, often in a new subdirectory, renames
+// a file that names it, and reads from memory.
+//
+// # Load
+//
+// Clients put, put conditionally, delete and read 24 keys at a time, with unique values. An operation that failed may or may not have
+// taken effect, unless the error says that it did not. It must not take effect more than 10 s after the proxy's deadline. Every
+// fourth client waits longer than a pause lasts, and so gets the late responses of a paused primary. After 200 operations, or 8 with
+// an unknown result, a new key replaces the old one.
+//
+// They also schedule five alarms a second, each for a key of its own and due within 8 s, and replace or delete some before their
+// time. The request of an alarm stores a value under the key. Clients read the key just before the alarm is due, and then until they
+// find the value. A value that has another ETag later shows that the alarm was sent again.
+//
+// # Checks
+//
+// At the end, every acknowledged alarm must have been sent, unless it was replaced or deleted, and none before its time. Each key is
+// read through both proxies. Porcupine then looks for an order of the operations that explains all responses, and all replicas of
+// each slot must have equal digests. The other cluster's node must have stored nothing. A history that is not linearizable is saved
+// as JSON and as a page that shows it.
+//
+// An hour needs 100,000 acknowledged writes, 5,000 alarms, 40 of each fault and 2,000 moved slots, and a shorter run its share, with
+// at least one of each. Writes must be acknowledged in 95 % of the seconds without a network cut or a power cut.
 package chaos

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// TestReplay replays the transcript that SIM_REPLAY names, and reports its violations.
-func TestReplay(t *testing.T) {
+// TestReplayTranscript replays the transcript that SIM_REPLAY names, and reports its violations.
+func TestReplayTranscript(t *testing.T) {
 	path := os.Getenv("SIM_REPLAY")
 	if path == "" {
 		t.Skip("SIM_REPLAY names no transcript")

@@ -7,7 +7,6 @@ import io
 import logging
 import os
 import pickle
-import sys
 import tempfile
 import threading
 import time
@@ -37,10 +36,7 @@ class Library(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls) -> None:
-        if not cls.name:
-            raise unittest.SkipTest("this class has only the tests")
         if not importlib.util.find_spec(cls.name):
-            print(f"{cls.name} is not installed for {sys.executable}: {cls.__name__} is skipped", file=sys.stderr)
             raise unittest.SkipTest(f"{cls.name} is not installed")
 
     def setUp(self) -> None:
@@ -399,3 +395,6 @@ class TestArguments(unittest.TestCase):
                 f(proxies=[proxy])
         with self.assertRaises(ValueError):
             f(cert="cert.pem")
+
+
+del Library  # only its subclasses run

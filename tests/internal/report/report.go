@@ -1,0 +1,133 @@
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	// lineMax is far more than an event has: go test splits long output.
+	lineMax = 1 << 20
+	// examplesMax is how many tests are named for each reason to leave them out.
+	examplesMax = 3
+)
+
+// logLine is the first line of what t.Log or t.Skip prints.
+var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.*)`)
+
+// event is a line of `go test -json`; see `go doc test2json`.
+type event struct {
+	Action, Package, Test, Output string
+}
+
+// outcome is what a package's tests have done so far.
+type outcome struct {
+	output  []event
+	actions map[string]string // by test: "pass", "fail" or "skip". A test that has not ended has none.
+}
+
+type report struct {
+	out      io.Writer
+	running  map[string]*outcome // by package
+	counts   map[string]int      // of tests, by action
+	leftOut  map[string][]string // tests, by reason
+	failures []string            // packages
+}
+
+func run(events io.Reader, out io.Writer, complete bool) error {
+	r := report{out: out, running: map[string]*outcome{}, counts: map[string]int{}, leftOut: map[string][]string{}}
+	lines := bufio.NewScanner(events)
+	lines.Buffer(nil, lineMax)
+	for lines.Scan() {
+		var e event
+		if json.Unmarshal(lines.Bytes(), &e) != nil {
+			e.Output = lines.Text() + "\n"
+		}
+		r.add(e)
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.running)) { // go test was interrupted
+		r.endPackage(name, "fail")
+	}
+	r.printSummary()
+	switch {
+	case lines.Err() != nil:
+		return fmt.Errorf("cannot read the output of go test: %w", lines.Err())
+	case len(r.failures) > 0:
+		return fmt.Errorf("failed: %s", strings.Join(r.failures, " "))
+	case r.counts["pass"] == 0:
+		return errors.New("no test has run")
+	case complete && len(r.leftOut) > 0:
+		return errors.New("no test may be left out")
+	}
+	return nil
+}
+
+func (r *report) add(e event) {
+	if e.Package == "" { // from the compiler or the go command
+		fmt.Fprint(r.out, e.Output)
+		return
+	}
+	if r.running[e.Package] == nil {
+		r.running[e.Package] = &outcome{actions: map[string]string{}}
+	}
+	switch o := r.running[e.Package]; e.Action {
+	case "output":
+		o.output = append(o.output, e)
+	case "pass", "fail", "skip":
+		if e.Test == "" {
+			r.endPackage(e.Package, e.Action)
+		} else if e.Action != "pass" || o.actions[e.Test] == "" { // a test that runs again in a process of its own ends twice
+			o.actions[e.Test] = e.Action
+		}
+	}
+}
+
+func (r *report) endPackage(name, action string) {
+	o := r.running[name]
+	delete(r.running, name)
+	for _, test := range slices.Sorted(maps.Keys(o.actions)) {
+		r.counts[o.actions[test]]++
+		if o.actions[test] == "skip" {
+			reason := o.lastLogOf(test)
+			r.leftOut[reason] = append(r.leftOut[reason], path.Base(name)+"."+test)
+		}
+	}
+	if action == "fail" {
+		r.failures = append(r.failures, name)
+	}
+	for _, e := range o.output {
+		isBad := o.actions[e.Test] == "" || o.actions[e.Test] == "fail"
+		if action == "fail" && isBad && !strings.HasPrefix(e.Output, "=== ") || e.Test == "" && strings.HasPrefix(e.Output, "ok ") {
+			fmt.Fprint(r.out, e.Output)
+		}
+	}
+}
+
+func (o *outcome) lastLogOf(test string) string {
+	for _, e := range slices.Backward(o.output) {
+		if match := logLine.FindStringSubmatch(e.Output); e.Test == test && match != nil {
+			return match[1]
+		}
+	}
+	return "no reason is given"
+}
+
+func (r *report) printSummary() {
+	for _, reason := range slices.Sorted(maps.Keys(r.leftOut)) {
+		tests := r.leftOut[reason]
+		names := strings.Join(tests[:min(len(tests), examplesMax)], ", ")
+		if len(tests) > examplesMax {
+			names += fmt.Sprintf(" and %d more", len(tests)-examplesMax)
+		}
+		fmt.Fprintf(r.out, "left out: %s (%s)\n", reason, names)
+	}
+	fmt.Fprintf(r.out, "Go tests: %d passed, %d failed, %d left out\n", r.counts["pass"], r.counts["fail"], r.counts["skip"])
+}
