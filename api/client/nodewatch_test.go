@@ -1,13 +1,14 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -76,8 +77,13 @@ func TestTransportLeavesHungNode(t *testing.T) {
 func TestTransportRemembersUnreachableNode(t *testing.T) {
 	proxy := serve(t, echo("proxy"))
 	direct := transportOf(t, api.NoKeyReject, "127.0.0.1:1", "127.0.0.1:1", proxy.URL)
+	var dials atomic.Int64
+	dial := direct.nodes.DialContext
+	direct.nodes.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		dials.Add(1)
+		return dial(ctx, network, address)
+	}
 	for i := range 10 {
-		began := time.Now()
 		request, err := http.NewRequestWithContext(t.Context(), "POST", "http://shop.example/a", io.MultiReader(strings.NewReader("str"), strings.NewReader("eam")))
 		if err != nil {
 			t.Fatal(err)
@@ -92,8 +98,8 @@ func TestTransportRemembersUnreachableNode(t *testing.T) {
 		if !strings.HasSuffix(string(body), " stream") {
 			t.Errorf("request %d: %d %s", i, response.StatusCode, body)
 		}
-		if took := time.Since(began); i > 0 && took > connectTimeout/2 {
-			t.Errorf("request %d took %v", i, took)
+		if n := dials.Swap(0); (n > 0) != (i == 0) {
+			t.Errorf("request %d has tried to connect to the node %d times", i, n)
 		}
 	}
 }

@@ -14,12 +14,13 @@ import (
 
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
+	"github.com/stead-io/stead/tests/wait"
 )
 
-const (
-	timeout    = 10 * time.Second
-	okResponse = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
-)
+// expiring is a time limit that a test lets expire. Even on a busy machine, a request reaches the node before that.
+const expiring = time.Second
+
+const okResponse = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
 // node is a server that responds to each request by a script, and records connections and requests.
 type node struct {
@@ -106,7 +107,7 @@ func newTransport(t *testing.T, edit ...func(*Config)) *Transport {
 }
 
 func get() *upstream.Request {
-	return &upstream.Request{Head: []byte("GET / HTTP/1.1\r\nHost: h\r\n\r\n"), Repeatable: true, Deadline: time.Now().Add(timeout), ResponseTimeout: timeout, StreamTimeout: timeout}
+	return &upstream.Request{Head: []byte("GET / HTTP/1.1\r\nHost: h\r\n\r\n"), Repeatable: true, Deadline: time.Now().Add(wait.Limit), ResponseTimeout: wait.Limit, StreamTimeout: wait.Limit}
 }
 
 func post(source io.Reader, length int64) *upstream.Request {
@@ -203,6 +204,7 @@ func TestNoRetryOnNewConnection(t *testing.T) {
 
 // TestNoRetryAfterTimeout checks that a request is not sent again after a timeout: the node may have run it.
 func TestNoRetryAfterTimeout(t *testing.T) {
+	t.Parallel()
 	node := startNode(t, func(conn net.Conn, _, n int) bool {
 		if n == 0 {
 			_, _ = io.WriteString(conn, okResponse)
@@ -214,8 +216,9 @@ func TestNoRetryAfterTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	request := get()
-	request.Deadline = time.Now().Add(50 * time.Millisecond)
+	request.Deadline = time.Now().Add(expiring)
 	_, err := fetch(transport, node, request)
+	wait.For(t, "the second request", func() bool { _, requests := node.counts(); return requests >= 2 })
 	if _, requests := node.counts(); stageOf(err) != upstream.TimedOut || requests != 2 {
 		t.Errorf("%d requests, %v", requests, err)
 	}
@@ -277,7 +280,7 @@ func TestPool(t *testing.T) {
 		_, _ = io.WriteString(conn, okResponse)
 		return true
 	})
-	transport := newTransport(t, func(c *Config) { c.IdleMax, c.IdleTimeout = 2, time.Second })
+	transport := newTransport(t, func(c *Config) { c.IdleMax = 2 })
 	address := node.listener.Addr().String()
 	var responses []upstream.Response
 	for range 3 {
@@ -304,12 +307,13 @@ func TestPool(t *testing.T) {
 	} else if !p.put(c) {
 		t.Error("the connection cannot be put back")
 	}
-	for deadline := time.Now().Add(timeout); idle() > 0; {
-		if time.Now().After(deadline) {
-			t.Fatal("idle connections are not closed")
-		}
-		time.Sleep(10 * time.Millisecond)
+
+	transport = newTransport(t, func(c *Config) { c.IdleTimeout = 100 * time.Millisecond })
+	if _, err := fetch(transport, node, get()); err != nil {
+		t.Fatal(err)
 	}
+	p = transport.pool(upstream.Target{Address: address})
+	wait.For(t, "the idle connection to close", func() bool { return idle() == 0 })
 }
 
 // TestClose checks that Close ends requests in flight, and that later requests fail.
@@ -362,7 +366,7 @@ func TestNodeClosesWhileBodyIsRead(t *testing.T) {
 	body.Reset(failingReader{fail}, wire.Chunked, 1<<40)
 	request := &upstream.Request{
 		Head: []byte("POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"), Body: &body,
-		Deadline: time.Now().Add(timeout), ResponseTimeout: timeout, StreamTimeout: timeout,
+		Deadline: time.Now().Add(wait.Limit), ResponseTimeout: wait.Limit, StreamTimeout: wait.Limit,
 	}
 	var failure *upstream.Failure
 	if _, err := newTransport(t).Send(upstream.Target{Node: "n1", Address: listener.Addr().String()}, request); !errors.As(err, &failure) {

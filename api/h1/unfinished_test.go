@@ -31,6 +31,7 @@ func (c impatientClient) CloseOnCancel(closer io.Closer) error {
 // TestUnfinishedRequestResets checks that a connection is reset, not closed, if its request got no response: after a close
 // the kernel would still deliver what the node has not received.
 func TestUnfinishedRequestResets(t *testing.T) {
+	t.Parallel()
 	f := func(name string, edit func(r *upstream.Request, sent <-chan struct{})) {
 		t.Run(name, func(t *testing.T) {
 			received, ended := make(chan struct{}), make(chan error, 1)
@@ -50,6 +51,6 @@ func TestUnfinishedRequestResets(t *testing.T) {
 			}
 		})
 	}
-	f("timeout", func(r *upstream.Request, _ <-chan struct{}) { r.Deadline = time.Now().Add(100 * time.Millisecond) })
+	f("timeout", func(r *upstream.Request, _ <-chan struct{}) { r.Deadline = time.Now().Add(expiring) })
 	f("client disconnects", func(r *upstream.Request, sent <-chan struct{}) { r.Client = impatientClient{sent} })
 }

@@ -39,7 +39,8 @@ func TestUploadUserTimeout(t *testing.T) {
 	})
 	transport := newTransport(t)
 	request := post(strings.NewReader("hello"), -1)
-	request.StreamTimeout = 2 * timeout
+	const usual = 10 * time.Second
+	request.ResponseTimeout, request.StreamTimeout = usual, 2*usual
 	response, err := transport.Send(upstream.Target{Address: node.listener.Addr().String()}, request)
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +53,7 @@ func TestUploadUserTimeout(t *testing.T) {
 		_, err = response.Next()
 	}
 	response.Close()
-	if got := userTimeoutOf(t, conn); got != upstream.UserTimeout(timeout) {
+	if got := userTimeoutOf(t, conn); got != upstream.UserTimeout(usual) {
 		t.Errorf("after the upload TCP_USER_TIMEOUT is %v", got)
 	}
 }

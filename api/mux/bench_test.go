@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/muxframes"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // BenchmarkRequest measures one short request and its response over one connection. The node allocates nothing, so that the
@@ -23,7 +24,7 @@ func BenchmarkRequest(b *testing.B) {
 	r := get()
 	b.ReportAllocs()
 	for b.Loop() {
-		r.Deadline = time.Now().Add(timeout)
+		r.Deadline = time.Now().Add(wait.Limit)
 		response, err := transport.Send(to, r)
 		if err != nil {
 			b.Fatal(err)

@@ -17,9 +17,11 @@ import (
 	"github.com/stead-io/stead/api/muxframes"
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
+	"github.com/stead-io/stead/tests/wait"
 )
 
-const timeout = 10 * time.Second
+// expiring is a time limit that a test lets expire. Even on a busy machine, a request reaches the node before that.
+const expiring = time.Second
 
 const okHead = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n"
 
@@ -62,7 +64,7 @@ func startNode(t testing.TB, limits muxframes.Limits, script func(p *peer)) *raw
 			}
 			n.serving.Go(func() {
 				defer func() { _ = conn.Close() }()
-				_ = conn.SetDeadline(time.Now().Add(timeout))
+				_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 				buffered := bufio.NewReader(conn)
 				if _, err := http.ReadRequest(buffered); err != nil {
 					return
@@ -120,17 +122,12 @@ func connect(t testing.TB, n *rawNode) (*Transport, upstream.Target, *recorder) 
 	to := upstream.Target{Node: "n1", Address: n.listener.Addr().String()}
 	node := transport.node(to)
 	node.negotiate(nil)
-	for deadline := time.Now().Add(timeout); node.conns[0].Load() == nil; {
-		if time.Now().After(deadline) {
-			t.Fatal("no connection was established")
-		}
-		time.Sleep(time.Millisecond)
-	}
+	wait.For(t, "a connection", func() bool { return node.conns[0].Load() != nil })
 	return transport, to, fallback
 }
 
 func get() *upstream.Request {
-	return &upstream.Request{Head: []byte("GET / HTTP/1.1\r\nHost: h\r\n\r\n"), Repeatable: true, Deadline: time.Now().Add(timeout), ResponseTimeout: timeout, StreamTimeout: timeout}
+	return &upstream.Request{Head: []byte("GET / HTTP/1.1\r\nHost: h\r\n\r\n"), Repeatable: true, Deadline: time.Now().Add(wait.Limit), ResponseTimeout: wait.Limit, StreamTimeout: wait.Limit}
 }
 
 func put() *upstream.Request {
@@ -167,6 +164,7 @@ var limits = muxframes.Limits{Streams: 100, Window: muxframes.WindowMin}
 // TestSilentNodeIsReset checks that the connection is reset, not closed, if nothing arrives on it until a request times
 // out: after a close the kernel would still deliver what the node has not received.
 func TestSilentNodeIsReset(t *testing.T) {
+	t.Parallel()
 	ended := make(chan error, 1)
 	transport, to, _ := connect(t, startNode(t, limits, func(p *peer) {
 		if _, ok := p.nextHead(); ok {
@@ -178,7 +176,7 @@ func TestSilentNodeIsReset(t *testing.T) {
 		}
 	}))
 	request := put()
-	request.Deadline = time.Now().Add(100 * time.Millisecond)
+	request.Deadline = time.Now().Add(expiring)
 	if _, err := fetch(transport, to, request); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatal(err)
 	}
@@ -339,9 +337,7 @@ func TestStreamsMax(t *testing.T) {
 		_, err := fetch(transport, to, put())
 		first <- err
 	}()
-	for deadline := time.Now().Add(timeout); transport.Stats.Requests.Load() < 1 && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
+	wait.For(t, "the first request", func() bool { return transport.Stats.Requests.Load() > 0 })
 	if _, err := fetch(transport, to, put()); err != error(errFallback) || fallback.bodies[0] != "body" {
 		t.Errorf("got %v", err)
 	}
@@ -356,21 +352,25 @@ func TestStreamsMax(t *testing.T) {
 
 // TestUnresponsiveNode checks that a connection is not used again if no frame arrived on it before a request timed out.
 func TestUnresponsiveNode(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, limits, func(p *peer) {
 		for _, ok := p.nextHead(); ok; _, ok = p.nextHead() {
 		}
 	})
 	transport, to, fallback := connect(t, n)
 	r := put()
-	r.Deadline = time.Now().Add(20 * time.Millisecond)
+	r.Deadline = time.Now().Add(expiring)
 	if _, err := fetch(transport, to, r); err == nil || fallback.count() != 0 {
 		t.Errorf("got %v", err)
 	}
-	for deadline := time.Now().Add(timeout); transport.node(to).conns[0].Load() != nil; {
-		if time.Now().After(deadline) {
-			t.Fatal("the connection is still used")
-		}
-		time.Sleep(time.Millisecond)
+	awaitUnused(t, transport.node(to))
+}
+
+// awaitUnused waits until the connection to a node is out of use, and fails before it would be closed for being idle.
+func awaitUnused(t *testing.T, to *node) {
+	t.Helper()
+	if !wait.Within(idleTimeout/2, func() bool { return to.conns[0].Load() == nil }) {
+		t.Fatal("the connection is still used")
 	}
 }
 
@@ -391,12 +391,7 @@ func TestCloseIdle(t *testing.T) {
 		node.closeIdle()
 	}
 	node.closeIdle()
-	for deadline := time.Now().Add(timeout); node.conns[0].Load() != nil; {
-		if time.Now().After(deadline) {
-			t.Fatal("the connection is still used")
-		}
-		time.Sleep(time.Millisecond)
-	}
+	awaitUnused(t, node)
 }
 
 // FuzzConn checks that every request ends, whatever a node sends, and that no stream is left open.
@@ -446,7 +441,7 @@ func FuzzConn(f *testing.F) {
 		for range cap(ended) {
 			select {
 			case <-ended:
-			case <-time.After(timeout):
+			case <-time.After(wait.Limit):
 				t.Fatal("a request does not end")
 			}
 		}

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // blockingConn is a connection on which each write blocks until the test receives it from writes.
@@ -62,24 +64,13 @@ func (w *Writer) hasBegunBatch(number uint64) bool {
 	return w.batches == number
 }
 
-// waitFor waits until a condition holds.
-func waitFor(t *testing.T, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !holds(); {
-		if time.Now().After(deadline) {
-			t.Fatal("the condition does not hold after 10 s")
-		}
-		time.Sleep(100 * time.Microsecond)
-	}
-}
-
 // Frames that are queued during a write go out together in the next one. Only the goroutine that writes waits.
 func TestFramesAreWrittenTogether(t *testing.T) {
 	conn := newBlockingConn()
 	w := NewWriter(conn)
 	var running sync.WaitGroup
 	running.Go(func() { w.send([]byte("a")) })
-	waitFor(t, w.hasBegun)
+	wait.For(t, "the first write", w.hasBegun)
 	for range 100 {
 		w.send([]byte("b"))
 	}
@@ -100,7 +91,7 @@ func TestStreamsTakeTurns(t *testing.T) {
 	piece := make([]byte, PieceMax)
 	var senders sync.WaitGroup
 	senders.Go(func() { w.send([]byte("x")) })
-	waitFor(t, w.hasBegun)
+	wait.For(t, "the first write", w.hasBegun)
 	const streams, pieces = 20, 5
 	var sending atomic.Int32
 	sending.Store(streams)
@@ -116,13 +107,13 @@ func TestStreamsTakeTurns(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, allQueued)
+	wait.For(t, "all streams to queue a part", allQueued)
 	short := AppendReset(nil, 99, CodeDone)
 	w.send(short)
 	<-conn.writes
 	var sent bytes.Buffer
 	for number := uint64(2); sent.Len() < streams*pieces*(HeaderSize+PieceMax)+len(short); number++ {
-		waitFor(t, func() bool { return w.hasBegunBatch(number) && allQueued() })
+		wait.For(t, "the next write", func() bool { return w.hasBegunBatch(number) && allQueued() })
 		batch := <-conn.writes
 		if len(batch) > batchMax+HeaderSize+PieceMax {
 			t.Errorf("%d bytes in one write", len(batch))
@@ -152,7 +143,7 @@ func TestCloseDuringWrite(t *testing.T) {
 	w := NewWriter(conn)
 	var senders sync.WaitGroup
 	senders.Go(func() { w.send([]byte("x")) })
-	waitFor(t, w.hasBegun)
+	wait.For(t, "the first write", w.hasBegun)
 	w.Lock()
 	later := w.Batch()
 	w.Unlock()
@@ -163,7 +154,7 @@ func TestCloseDuringWrite(t *testing.T) {
 			t.Error("WriteData succeeded on a closed connection")
 		}
 	})
-	waitFor(t, func() bool { calls, _ := w.queued(); return calls == 1 })
+	wait.For(t, "the call to wait", func() bool { calls, _ := w.queued(); return calls == 1 })
 	closed := errors.New("closed")
 	w.Close(closed)
 	senders.Wait()
@@ -184,7 +175,7 @@ func TestFullQueue(t *testing.T) {
 	w := NewWriter(conn)
 	var running sync.WaitGroup
 	running.Go(func() { w.send([]byte("x")) })
-	waitFor(t, w.hasBegun)
+	wait.For(t, "the first write", w.hasBegun)
 	for range queueMax>>20 + 1 {
 		w.send(make([]byte, 1<<20))
 	}

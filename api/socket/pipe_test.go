@@ -10,6 +10,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestPipe checks that a pipe moves all bytes from one connection to another, in order.
@@ -62,7 +64,7 @@ func TestPipeErrors(t *testing.T) {
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
 	f(os.ErrDeadlineExceeded, 10)
-	_ = conn.SetReadDeadline(time.Now().Add(timeout))
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Limit))
 	write(t, source, "abcdef")
 	awaitReadable(t, from)
 	f(nil, 4)

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
-)
 
-const timeout = 10 * time.Second
+	"github.com/stead-io/stead/tests/wait"
+)
 
 // connect returns the two ends of a connection, and a Socket for the first.
 func connect(t *testing.T) (*Socket, *net.TCPConn, *net.TCPConn) {
@@ -33,7 +33,7 @@ func connect(t *testing.T) (*Socket, *net.TCPConn, *net.TCPConn) {
 	}
 	for _, end := range []net.Conn{conn, peer} {
 		t.Cleanup(func() { _ = end.Close() })
-		_ = end.SetDeadline(time.Now().Add(timeout))
+		_ = end.SetDeadline(time.Now().Add(wait.Limit))
 	}
 	return FromConn(conn), conn.(*net.TCPConn), peer.(*net.TCPConn)
 }
@@ -78,7 +78,7 @@ func TestReceive(t *testing.T) {
 	f("r", nil)
 	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
 	f("", os.ErrDeadlineExceeded)
-	_ = conn.SetReadDeadline(time.Now().Add(timeout))
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Limit))
 	_ = peer.Close()
 	f("", io.EOF)
 	_ = conn.Close()
@@ -117,18 +117,18 @@ func TestRoundTrip(t *testing.T) {
 			_, _ = io.WriteString(peer, "answer")
 		}
 		_, err := io.ReadFull(peer, request[:3])
+		_ = conn.SetReadDeadline(time.Now()) // the last request gets no response
 		served <- err
 	}()
 	more("answer")
 	for range 99 {
 		f(true, "answer")
 	}
-	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
 	sent, err := s.RoundTrip([]byte("ask"), responses, true)
 	if !errors.Is(err, os.ErrDeadlineExceeded) || sent.Written != 3 || sent.Buffer != nil {
 		t.Fatalf("got %+v, %v", sent, err)
 	}
-	_ = conn.SetReadDeadline(time.Now().Add(timeout))
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Limit))
 	if err := <-served; err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestListenerFile: connections from before and after the first listener was closed are accepted by the second one, which has a
@@ -49,7 +51,7 @@ func TestListenerFile(t *testing.T) {
 		if !errors.Is(err, net.ErrClosed) {
 			t.Fatal(err)
 		}
-	case <-time.After(5 * time.Second):
+	case <-time.After(wait.Limit):
 		t.Fatal("Accept of the closed listener still blocks")
 	}
 	for range 2 {

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestDialByName checks that connections to a name use its last addresses while the name server is down, and all of them.
@@ -18,22 +20,28 @@ func TestDialByName(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	server := nameserver.Start(t)
-	server.SilenceIPv6()
-	server.Set("n1.test", "127.0.0.99", "127.0.0.1") // the first one refuses connections
-	names := resolver.New(server.Resolver())
-	defer names.Close()
-	security := Security{Resolver: names}
 	address := strings.Replace(listener.Addr().String(), "127.0.0.1", "n1.test", 1)
-	for i := range 3 {
-		began := time.Now()
-		conn, err := security.Dial(t.Context(), address, Identity{})
-		if took := time.Since(began); err != nil || took > time.Second {
-			t.Fatalf("connection %d: error %v after %v", i, err, took)
+	// A wait for the name server would delay every attempt; a busy machine delays only some.
+	wait.NoError(t, func() error {
+		server := nameserver.Start(t)
+		server.SilenceIPv6()
+		server.Set("n1.test", "127.0.0.99", "127.0.0.1") // the first one refuses connections
+		names := resolver.New(server.Resolver())
+		defer names.Close()
+		for i := range 3 {
+			began := time.Now()
+			conn, err := Security{Resolver: names}.Dial(t.Context(), address, Identity{})
+			if err != nil {
+				t.Fatalf("connection %d: %v", i, err)
+			}
+			_ = conn.Close()
+			if took := time.Since(began); took > time.Second {
+				return fmt.Errorf("connection %d took %v", i, took)
+			}
+			server.Silence()
 		}
-		_ = conn.Close()
-		server.Silence()
-	}
+		return nil
+	})
 }
 
 // TestDialIPAllocations checks that a Resolver costs connections to IP addresses nothing.

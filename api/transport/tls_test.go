@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -17,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/cmd/stead/pki"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var silent = slog.New(slog.DiscardHandler)
@@ -46,7 +48,7 @@ func listen(t *testing.T, security transport.Security, callers transport.ClientP
 			if err != nil {
 				return
 			}
-			_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
+			_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 			secured := conn.(*tls.Conn)
 			if secured.Handshake() == nil {
 				state := secured.ConnectionState()
@@ -62,14 +64,14 @@ func listen(t *testing.T, security transport.Security, callers transport.ClientP
 // connect connects and returns what the listener sends.
 func connect(t *testing.T, security transport.Security, address string, expected transport.Identity) (string, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	conn, err := security.Dial(ctx, address, expected)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	said, err := io.ReadAll(conn)
 	return string(said), err
 }
@@ -214,15 +216,12 @@ func TestReplacedFilesAreUsed(t *testing.T) {
 	}
 	await := func(what string, reached func(said string, err error) bool) {
 		t.Helper()
-		for deadline := time.Now().Add(5 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-			said, err := connect(t, client, address, expected)
-			if reached(said, err) {
-				return
+		wait.NoError(t, func() error {
+			if said, err := connect(t, client, address, expected); !reached(said, err) {
+				return fmt.Errorf("%s: %q, %v", what, said, err)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: %q, %v", what, said, err)
-			}
-		}
+			return nil
+		})
 	}
 	copyFiles(t, after.Files(transport.RoleNode, "n2"), files)
 	await("files with another identity", func(_ string, err error) bool {

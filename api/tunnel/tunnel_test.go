@@ -11,9 +11,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-)
 
-const timeout = 10 * time.Second
+	"github.com/stead-io/stead/tests/wait"
+)
 
 // testTunnel is a running tunnel, with the connections of its client and its node.
 type testTunnel struct {
@@ -39,7 +39,7 @@ func connectTCP(t *testing.T) (near, far *net.TCPConn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _, _ = dialled.Close(), accepted.Close() })
-	_ = dialled.SetDeadline(time.Now().Add(timeout))
+	_ = dialled.SetDeadline(time.Now().Add(wait.Limit))
 	return accepted.(*net.TCPConn), dialled.(*net.TCPConn)
 }
 
@@ -47,7 +47,7 @@ func open(t *testing.T, edit func(*Config)) *testTunnel {
 	t.Helper()
 	nearClient, client := connectTCP(t)
 	nearNode, node := connectTCP(t)
-	config := Config{Client: Endpoint{Conn: nearClient}, Node: Endpoint{Conn: nearNode}, Protocol: "websocket", Idle: timeout}
+	config := Config{Client: Endpoint{Conn: nearClient}, Node: Endpoint{Conn: nearNode}, Protocol: "websocket", Idle: time.Hour}
 	edit(&config)
 	tunnel := &testTunnel{Tunnel: New(config), client: client, node: node, ended: make(chan CloseReason, 1)}
 	var running sync.WaitGroup
@@ -69,7 +69,7 @@ func (t *testTunnel) await(test *testing.T) CloseReason {
 	select {
 	case reason := <-t.ended:
 		return reason
-	case <-time.After(timeout):
+	case <-time.After(wait.Limit):
 		test.Fatal("the tunnel does not end")
 		return Closed
 	}
@@ -280,7 +280,7 @@ func TestClientDoesNotRead(t *testing.T) {
 		sending.Wait()
 	}
 	f(100*time.Millisecond, false)
-	f(timeout, true)
+	f(time.Hour, true)
 }
 
 // A long reason is truncated: a control frame has at most 125 bytes.

@@ -8,6 +8,8 @@ import zlib
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
+from .wait import LIMIT
+
 
 class Sidecar:
     """A sidecar with one key, whose state is in memory."""
@@ -46,7 +48,7 @@ class Sidecar:
             return False
         with self.changed:
             if is_record:
-                assert self.changed.wait_for(lambda: self.change >= int(change) - 1, 10), f"no change before {version} has arrived"
+                assert self.changed.wait_for(lambda: self.change >= int(change) - 1, LIMIT), f"no change before {version} has arrived"
             if int(change) > self.change:
                 self.change, self.text, self.writes = int(change), self.text + text if is_record else text, self.writes + 1
                 self.changed.notify_all()

@@ -13,7 +13,7 @@ import threading
 import time
 import unittest
 import warnings
-from typing import Any, Callable, Iterator, NamedTuple
+from typing import Any, Iterator, NamedTuple
 from unittest import mock
 
 import stead.client
@@ -22,6 +22,7 @@ from stead.client.ring import Node, Ring
 
 from .fakecluster import CERTIFICATES, EchoNode, Handler, Member, Server, disconnect, make_ring, misdirect, misdirect_early, \
     server_context
+from .wait import LIMIT, wait_for
 
 
 class Result(NamedTuple):
@@ -120,13 +121,7 @@ class Library(unittest.TestCase):
         member = self.connect()
         self.send()
         member.publish(make_ring([self.n1.node, self.n2.node], primary=1, version=2, epoch=6))
-        self.wait_for(lambda: self.send().text.startswith("n2"))
-
-    def wait_for(self, condition: Callable[[], bool]) -> None:
-        until = time.monotonic() + 10
-        while not condition():
-            self.assertLess(time.monotonic(), until)
-            time.sleep(0.01)
+        wait_for(lambda: self.send().text.startswith("n2"))
 
     def test_repeats(self) -> None:
         self.connect()
@@ -159,7 +154,7 @@ class Library(unittest.TestCase):
         began = time.monotonic()
         with self.assertRaises(self.errors.ReadTimeout):
             self.send("GET", timeout=0.2)
-        self.assertLess(time.monotonic() - began, 2)
+        self.assertLess(time.monotonic() - began, 4)  # httpx has a timeout of 5 s by default
 
     def test_falls_back_to_proxies(self) -> None:
         proxy = self.serve(EchoNode("proxy"))
@@ -197,10 +192,10 @@ class Library(unittest.TestCase):
                    for method in (["GET", "POST"] if self.name == "requests" else ["GET"])]
         for thread in threads:
             thread.start()
-        self.wait_for(lambda: self.arrived >= len(threads))
+        wait_for(lambda: self.arrived >= len(threads))
         member.publish(make_ring([nodes[0]._replace(status="down"), nodes[1]], primary=1, version=2, epoch=6))
         for thread in threads:
-            thread.join(10)
+            thread.join(LIMIT)
         self.assertTrue(results["GET"].text.startswith("n2"), results)
         if "POST" in results:
             self.assertIn("owner_timeout", results["POST"].text)
@@ -231,14 +226,14 @@ class Library(unittest.TestCase):
             warnings.simplefilter("ignore")
             try:
                 assert self.send().text.startswith("n1")
-                self.wait_for(lambda: self.send().text.startswith("n2"))
+                wait_for(lambda: self.send().text.startswith("n2"))
                 status = 0
             finally:
                 os._exit(status)
-        self.wait_for(lambda: self.n1.connections == 2)
+        wait_for(lambda: self.n1.connections == 2)
         member.publish(make_ring([self.n1.node, self.n2.node], primary=1, version=2, epoch=6))
         self.assertEqual(os.waitpid(child, 0)[1], 0)
-        self.wait_for(lambda: self.send().text.startswith("n2"))
+        wait_for(lambda: self.send().text.startswith("n2"))
 
     def test_tls(self) -> None:
         """A certificate of the cluster's CA is not enough: its role must be that of a node."""
@@ -257,7 +252,7 @@ class Library(unittest.TestCase):
         with tempfile.TemporaryDirectory() as directory, mock.patch("stead.client.follower.FIRST_WAIT", 0.1):
             member = self.connect(data_dir=directory)
             self.send()
-            self.wait_for(lambda: "ring" in os.listdir(directory))
+            wait_for(lambda: "ring" in os.listdir(directory))
             self.stop()
             member.close()
             self.open([member.address], data_dir=directory)

@@ -6,7 +6,6 @@ import threading
 import time
 import unittest
 from pathlib import Path
-from typing import Any, Callable
 from unittest import mock
 
 from stead.client import follower
@@ -17,6 +16,7 @@ from stead.client.ring import Node, Ring, RingError, decode
 from stead.client.ringfile import RingFile
 
 from .fakecluster import Member, make_ring
+from .wait import LIMIT, wait_for
 
 NODES = [Node("n1", "127.0.0.1:7501", "up"), Node("n2", "127.0.0.1:7502", "up")]
 OTHER = "f" * 32
@@ -26,7 +26,7 @@ class TestFollower(unittest.TestCase):
     def setUp(self) -> None:
         logging.disable()
         self.addCleanup(logging.disable, logging.NOTSET)
-        patch = mock.patch.multiple(follower, FIRST_WAIT=0.3, DELAY_MAX=0.05, SAVE_INTERVAL=0.05)
+        patch = mock.patch.multiple(follower, FIRST_WAIT=LIMIT, CLOSE_TIMEOUT=LIMIT, DELAY_MAX=0.05, SAVE_INTERVAL=0.05)
         patch.start()
         self.addCleanup(patch.stop)
         directory = tempfile.TemporaryDirectory()
@@ -46,18 +46,17 @@ class TestFollower(unittest.TestCase):
         followed.run()
         return followed
 
-    def wait_for(self, condition: Callable[[], Any]) -> None:
-        until = time.monotonic() + 10
-        while not condition():
-            self.assertLess(time.monotonic(), until)
-            time.sleep(0.005)
+    def follow_in_vain(self, *members: Member, on_disk: bool = False) -> Follower:
+        """Does the same for members that have no ring for the follower."""
+        with mock.patch.object(follower, "FIRST_WAIT", 0.3):
+            return self.follow(*members, on_disk=on_disk)
 
     def test_deltas(self) -> None:
         member = self.member(make_ring(NODES))
         followed = self.follow(member)
         ring = make_ring(NODES[::-1], version=2)
         member.publish(ring)
-        followed.wait(followed.ring, 10)
+        followed.wait(followed.ring, LIMIT)
         assert followed.ring
         self.assertEqual(followed.ring.encode(), ring.encode())
         self.assertEqual(sum(path == "/v1/ring" for path in member.requests), 1)
@@ -67,26 +66,26 @@ class TestFollower(unittest.TestCase):
         member = self.member(make_ring(NODES))
         member.delta_faults = {"digest": "00" * 32}
         followed = self.follow(member)
-        self.wait_for(lambda: len(member.requests) > 1)
+        wait_for(lambda: len(member.requests) > 1)
         member.publish(make_ring(NODES[::-1], version=2))
-        self.wait_for(lambda: followed.ring and followed.ring.version.number == 2)
+        wait_for(lambda: followed.ring and followed.ring.version.number == 2)
         self.assertEqual(sum(path == "/v1/ring" for path in member.requests), 2)
 
     def test_member_fails(self) -> None:
         first, second, third = self.member(make_ring(NODES)), self.member(make_ring(NODES)), self.member(None)
         followed = self.follow(first, third, second)
-        self.wait_for(lambda: len(first.requests) > 1)
+        wait_for(lambda: len(first.requests) > 1)
         first.close()
-        self.wait_for(lambda: any("after" in path for path in second.requests))
+        wait_for(lambda: any("after" in path for path in second.requests))
         second.publish(make_ring(NODES, version=2))
-        self.wait_for(lambda: followed.ring and followed.ring.version.number == 2)
+        wait_for(lambda: followed.ring and followed.ring.version.number == 2)
 
     def test_first_ring_arrives_late(self) -> None:
         member = self.member(None)
-        followed = self.follow(member)
+        followed = self.follow_in_vain(member)
         self.assertIsNone(followed.ring)
         member.publish(make_ring(NODES))
-        self.wait_for(lambda: followed.ring)
+        wait_for(lambda: followed.ring)
 
     def test_other_cluster(self) -> None:
         """A member at an address that now belongs to another cluster is ignored, if most of the others agree."""
@@ -94,18 +93,18 @@ class TestFollower(unittest.TestCase):
         followed = self.follow(foreign, self.member(make_ring(NODES)), self.member(make_ring(NODES)))
         assert followed.ring
         self.assertNotEqual(followed.ring.cluster, OTHER)
-        self.assertIsNone(self.follow(foreign, self.member(make_ring(NODES))).ring, "no cluster has most of the members")
+        self.assertIsNone(self.follow_in_vain(foreign, self.member(make_ring(NODES))).ring, "no cluster has most of the members")
 
     def test_saved_ring(self) -> None:
         member = self.member(make_ring(NODES))
         followed = self.follow(member, on_disk=True)
         for version in range(2, 6):
             member.publish(make_ring(NODES, version=version))
-            self.wait_for(lambda: followed.ring and followed.ring.version.number == version)
-        self.wait_for(lambda: (self.directory / "ring").exists() and decode((self.directory / "ring").read_bytes()).version.number == 5)
+            wait_for(lambda: followed.ring and followed.ring.version.number == version)
+        wait_for(lambda: (self.directory / "ring").exists() and decode((self.directory / "ring").read_bytes()).version.number == 5)
         self.assertEqual([path.name for path in self.directory.iterdir()], ["ring"])
         member.close()
-        again = self.follow(member, on_disk=True)
+        again = self.follow_in_vain(member, on_disk=True)
         assert again.ring
         self.assertEqual(again.ring.version.number, 5)
         with self.assertRaisesRegex(RingError, "correct the members"):
@@ -125,20 +124,20 @@ class TestFollower(unittest.TestCase):
             self.follow(self.member(make_ring(NODES, keys=["grpc:/x"])))
         member = self.member(make_ring(NODES))
         followed = self.follow(member)
-        self.wait_for(lambda: len(member.requests) > 1)
+        wait_for(lambda: len(member.requests) > 1)
         member.publish(make_ring(NODES, version=2, keys=["grpc:/x"]))
-        self.wait_for(lambda: followed.refusal)
+        wait_for(lambda: followed.refusal)
         assert followed.ring
         self.assertEqual(followed.ring.version.number, 1)
-        self.wait_for(lambda: len(member.requests) > 2)
+        wait_for(lambda: len(member.requests) > 2)
         time.sleep(0.05)
         self.assertLess(len(member.requests), 5, "the ring is fetched again and again")
         member.publish(make_ring(NODES, version=3))
-        self.wait_for(lambda: followed.ring and followed.ring.version.number == 3)
+        wait_for(lambda: followed.ring and followed.ring.version.number == 3)
 
+    @mock.patch.object(follower, "POLL_WAIT", 10 * LIMIT)
     def test_close(self) -> None:
+        """It does not wait for the long poll."""
         followed = self.follow(self.member(make_ring(NODES)))
-        began = time.monotonic()
         followed.close()
         self.assertNotIn("stead ring", [thread.name for thread in threading.enumerate()])
-        self.assertLess(time.monotonic() - began, 1)

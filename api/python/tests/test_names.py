@@ -12,6 +12,8 @@ from stead.client import names
 from stead.client.names import Names
 from stead.client.nodewatch import Connections
 
+from .wait import LIMIT, wait_for
+
 
 class TestNames(unittest.TestCase):
     def setUp(self) -> None:
@@ -28,7 +30,7 @@ class TestNames(unittest.TestCase):
 
     def look_up(self, host: str, port: None, type: int) -> Any:
         answers = self.answers
-        self.may_answer.wait(10)
+        self.may_answer.wait(2 * LIMIT)
         if isinstance(answers, Exception):
             raise answers
         return [(0, 0, 0, "", (answer, 0)) for answer in answers]
@@ -39,7 +41,7 @@ class TestNames(unittest.TestCase):
         self.may_answer.clear()
         self.assertIsNone(known.place("node.test:7500"))
         self.may_answer.set()
-        self.assertEqual(known.wait("node.test:7500", 5), "10.0.0.1:7500")
+        self.assertEqual(known.wait("node.test:7500", LIMIT), "10.0.0.1:7500")
         self.answers = OSError("the name server is away")
         for _ in range(50):
             self.assertEqual(known.place("node.test:7500"), "10.0.0.1:7500")
@@ -48,13 +50,11 @@ class TestNames(unittest.TestCase):
         self.may_answer.clear()
         self.assertEqual(known.place("node.test:7500"), "10.0.0.1:7500")
         self.may_answer.set()
-        until = time.monotonic() + 5
-        while known.place("node.test:7500") != "10.0.0.9:7500":
-            self.assertLess(time.monotonic(), until)
+        wait_for(lambda: known.place("node.test:7500") == "10.0.0.9:7500")
 
     def test_several_addresses(self) -> None:
         known = Names()
-        known.wait("node.test:1", 5)
+        known.wait("node.test:1", LIMIT)
         known.skip("node.test:1")
         self.assertEqual(known.place("node.test:1"), "[fd00::1]:1")
         known.skip("node.test:1")
@@ -62,13 +62,19 @@ class TestNames(unittest.TestCase):
 
     def test_no_address(self) -> None:
         self.answers = OSError("no such name")
-        with self.assertRaisesRegex(OSError, "no such name"):
-            Names().wait("node.test:1", 0.1)
+        known = Names()
+
+        def error() -> str:
+            with self.assertRaises(OSError) as caught:
+                known.wait("node.test:1", 0.1)
+            return str(caught.exception)
+
+        wait_for(lambda: "no such name" in error())
         self.may_answer.clear()
         began = time.monotonic()
         with self.assertRaises(OSError):
             Names().wait("node.test:1", 0.1)
-        self.assertLess(time.monotonic() - began, 5)
+        self.assertLess(time.monotonic() - began, LIMIT)
 
     def test_addresses_need_no_look_up(self) -> None:
         self.answers = AssertionError("it is looked up")
@@ -108,4 +114,4 @@ if hasattr(os, "fork"):
             known._names["node.test"].is_running = True
             known.reset()
             with mock.patch.object(socket, "getaddrinfo", lambda *_, **__: [(0, 0, 0, "", ("10.0.0.1", 0))]):
-                self.assertEqual(known.wait("node.test:1", 5), "10.0.0.1:1")
+                self.assertEqual(known.wait("node.test:1", LIMIT), "10.0.0.1:1")

@@ -3,6 +3,7 @@
 const assert = require('node:assert/strict')
 const { describe, it } = require('node:test')
 const { connect, echo, ringOf, serve } = require('./cluster')
+const { until } = require('./wait')
 
 const acme = { 'X-Key': 'acme' }
 const nobody = '127.0.0.1:1'
@@ -46,7 +47,7 @@ describe('failures', { concurrency: true }, () => {
     const nodes = { n1: await serve(t, () => { requests++ }), n2: await serve(t, echo('n2')) }
     const { fetch, member } = await connect(t, nodes)
     const results = [{ method: 'GET' }, { method: 'POST', body: 'x', headers: { ...acme, 'Idempotency-Key': '1' } }, { method: 'POST', body: 'x' }].map((init) => send(fetch, init))
-    while (requests < results.length) await new Promise((resolve) => { setTimeout(resolve, 10) })
+    await until(() => requests >= results.length)
     const next = ringOf({ number: 2, nodes, statuses: { n1: 'down' } })
     for (let at = 9; at < next.table.slots.length; at += 10) next.table.slots[at] = 1
     member.set(next)
@@ -55,18 +56,19 @@ describe('failures', { concurrency: true }, () => {
   })
 
   it('a node that is down, but completes its requests', async (t) => {
-    let finish = () => {}
+    /** @type {import('node:http').ServerResponse[]} */
+    const waiting = []
     const n1 = await serve(t, (request, response) => {
       if (request.method === 'OPTIONS') response.end()
-      else finish = () => response.end('{"name":"n1"}')
+      else waiting.push(response)
     })
     const nodes = { n1, n2: await serve(t, echo('n2')) }
     const { fetch, member } = await connect(t, nodes)
     const result = send(fetch)
-    await new Promise((resolve) => { setTimeout(resolve, 100) })
+    await until(() => waiting.length > 0)
     member.set(ringOf({ number: 2, nodes: { n2: nodes.n2 } }))
     await new Promise((resolve) => { setTimeout(resolve, 1500) }) // several probes
-    finish()
+    waiting[0].end('{"name":"n1"}')
     assert.equal((await result).name, 'n1')
   })
 })

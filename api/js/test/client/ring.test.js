@@ -9,6 +9,7 @@ const { promisify } = require('node:util')
 const { createFetch } = require('../../client')
 const { decodeRing } = require('../../client/ring')
 const { Member, connect, echo, ringOf, serve } = require('./cluster')
+const { until } = require('./wait')
 
 const acme = { 'X-Key': 'acme' }
 const otherCluster = 'f'.repeat(32)
@@ -21,14 +22,6 @@ const nobody = '127.0.0.1:1'
 const nodeOf = async (fetch) => {
   const { name, code } = await (await fetch('http://shop/', { headers: acme })).json()
   return name ?? code
-}
-
-/**
- * Waits until a condition holds.
- * @param {() => unknown} condition
- */
-const until = async (condition) => {
-  while (!await condition()) await new Promise((resolve) => { setTimeout(resolve, 10) })
 }
 
 /** @param {import('node:test').TestContext} t */

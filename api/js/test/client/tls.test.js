@@ -10,6 +10,7 @@ const { promisify } = require('node:util')
 const { createFetch } = require('../../client')
 const { newAuthority } = require('./authority')
 const { Member, listen, ringOf } = require('./cluster')
+const { until } = require('./wait')
 
 const acme = { headers: { 'X-Key': 'acme' } }
 
@@ -92,7 +93,7 @@ test('certificates can be replaced', async (t) => {
   await new Promise((resolve) => { process.once('warning', resolve); const again = setInterval(name, 200); t.after(() => clearInterval(again)) })
   assert.equal(await name(), 'first')
   await write(authority.issue({ O: 'stead-client', CN: 'second' }))
-  while (await name() !== 'second') await new Promise((resolve) => { setTimeout(resolve, 100) })
+  await until(async () => await name() === 'second')
 
   await assert.rejects(createFetch({ members, ...files, ca: join(directory, 'none.pem') }), /none.pem/)
   await assert.rejects(createFetch({ members, ...files, key: authority.issue({ O: 'stead-client', CN: 'x' }).key }), /key/)
