@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/dataplane/accesslog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // logToFile returns a file, and an edit that makes a proxy write its access log there.
@@ -28,7 +29,7 @@ func logToFile(t *testing.T, format accesslog.Format) (path string, edit func(*C
 // waitForLines waits until a file has count lines.
 func waitForLines(t *testing.T, path string, count int) (all []string) {
 	t.Helper()
-	until(t, fmt.Sprintf("%d lines", count), func() bool {
+	wait.For(t, fmt.Sprintf("%d lines", count), func() bool {
 		content, _ := os.ReadFile(path)
 		all = strings.Split(strings.TrimSuffix(string(content), "\n"), "\n")
 		return strings.Count(string(content), "\n") == count
@@ -152,7 +153,9 @@ func TestAccessLogReload(t *testing.T) {
 		}
 		return proxy.Reload(next)
 	}
-	ended := func() { until(t, "all requests have ended", func() bool { return proxy.metrics.inFlight.Load() == 0 }) }
+	ended := func() {
+		wait.For(t, "the end of all requests", func() bool { return proxy.metrics.inFlight.Load() == 0 })
+	}
 	served(t, proxy, getA, "ok")
 	ended()
 	if err := reload(accesslog.JSON, "first"); err != nil {

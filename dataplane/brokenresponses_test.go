@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestBrokenResponses checks that malformed responses are not forwarded.
@@ -28,7 +30,7 @@ func TestBrokenResponses(t *testing.T) {
 				response.Header.Get("Retry-After") == "" || response.Header.Get("Content-Type") != "application/problem+json" {
 				t.Errorf("got %s %v %s", response.Status, response.Header, body)
 			}
-			until(t, "the end of the connection", func() bool { return node.connections() == 0 })
+			wait.For(t, "the end of the connection", func() bool { return node.connections() == 0 })
 			if n := len(node.requests); n != 1 {
 				t.Errorf("the node received %d requests", n)
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestCircuitBreaker checks what opens a breaker, how often it allows a probe, and what closes it.
@@ -142,7 +143,7 @@ func TestFailsFast(t *testing.T) {
 	}
 
 	open()
-	until(t, "a probe reaches the node", func() bool {
+	wait.For(t, "a probe to reach the node", func() bool {
 		_, body := ask(t, proxy, getA)
 		return body == "ok"
 	})
@@ -153,7 +154,7 @@ func TestFailsFast(t *testing.T) {
 
 	otherAddress := startNode(t, resp(okResponse))
 	fake.publish(ringOf(t, 2, 2, up("n1", otherAddress.address())))
-	until(t, "ring 2", func() bool { return proxy.routes.Ring().Version().Number == 2 })
+	wait.For(t, "ring 2", func() bool { return proxy.routes.Ring().Version().Number == 2 })
 	served(t, proxy, getA, "ok")
 }
 
@@ -189,7 +190,7 @@ func TestBreakerClosedByRing(t *testing.T) { // not parallel: after probeInterva
 	down.Status = ring.StatusDown
 	publish := func(number uint64, node ring.Node) {
 		fake.publish(ringOf(t, number, 1, node))
-		until(t, "the proxy has the new ring", func() bool { return proxy.routes.Ring().Version().Number == number })
+		wait.For(t, "the new ring", func() bool { return proxy.routes.Ring().Version().Number == number })
 	}
 	publish(2, down)
 	refused(t, proxy, getA, 503, "owner_down")

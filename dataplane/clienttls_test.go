@@ -15,6 +15,7 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // serverCert is a certificate that a proxy shows to clients, in temporary files.
@@ -97,7 +98,7 @@ func TestClientTLS(t *testing.T) {
 		t.Errorf("a client that speaks neither TLS nor HTTP got %q", got)
 	}
 	node.none(t)
-	until(t, "both failures are counted", func() bool { return proxy.server.HandshakesFailed.Load() == 2 })
+	wait.For(t, "both failures to be counted", func() bool { return proxy.server.HandshakesFailed.Load() == 2 })
 }
 
 // TestClientTLSHandshakeTimeout checks that a client that never begins its handshake is disconnected and does not delay
@@ -105,16 +106,16 @@ func TestClientTLS(t *testing.T) {
 func TestClientTLSHandshakeTimeout(t *testing.T) {
 	node, cert := startNode(t, resp(okResponse)), newServerCert(t)
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), cert.security(t), func(c *Config) {
-		c.HeadTimeout, c.Connections, c.IdleTimeout = waitTimeout, 2, waitTimeout
+		c.HeadTimeout, c.Connections, c.IdleTimeout = wait.Limit, 2, wait.Limit
 	})
 	silent := dial(t, proxy)
 	served := cert.dial(t, proxy)
-	until(t, "both clients are connected", func() bool { return proxy.server.Clients() == 2 })
+	wait.For(t, "both clients to connect", func() bool { return proxy.server.Clients() == 2 })
 	if got, err := io.ReadAll(dial(t, proxy)); len(got) > 0 {
 		t.Errorf("a client over the limit got %q, %v", got, err)
 	}
 	_ = silent.Close()
-	until(t, "the silent client has gone", func() bool { return proxy.server.Clients() == 1 })
+	wait.For(t, "the silent client to go", func() bool { return proxy.server.Clients() == 1 })
 	next := *proxy.currentConfig()
 	next.HeadTimeout = 100 * time.Millisecond
 	if err := proxy.Reload(next); err != nil {
@@ -130,7 +131,7 @@ func TestClientTLSHandshakeTimeout(t *testing.T) {
 	}
 }
 
-func oneConnPerAddress(c *Config) { c.ConnectionsPerAddress, c.HeadTimeout = 1, waitTimeout }
+func oneConnPerAddress(c *Config) { c.ConnectionsPerAddress, c.HeadTimeout = 1, wait.Limit }
 
 // TestClientTLSConnectionsPerAddress checks that a client over the limit of its address gets a response over TLS.
 func TestClientTLSConnectionsPerAddress(t *testing.T) {
@@ -156,7 +157,7 @@ func TestClientCertificateReplaced(t *testing.T) {
 		t.Fatalf("the certificate is %q", got)
 	}
 	replace(t, cert.ca.Files(transport.RoleProxy, "second"), cert.files)
-	until(t, "the proxy uses the new certificate", func() bool {
+	wait.For(t, "the new certificate", func() bool {
 		conn, err := tls.Dial("tcp", proxy.Addr(), cert.config())
 		if err != nil {
 			return false // only the key is replaced so far

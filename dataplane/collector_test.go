@@ -15,6 +15,8 @@ import (
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	span "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // collector is an OpenTelemetry collector that keeps the spans.
@@ -66,7 +68,7 @@ func (c *collector) configure(sample float64) func(*Config) {
 // all closes a proxy, so that it sends its spans, and returns all spans in the order in which they began.
 func (c *collector) all(t *testing.T, proxy *Proxy) []*span.Span {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 	defer cancel()
 	if err := proxy.Close(ctx); err != nil {
 		t.Errorf("cannot close: %v", err)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestConcurrent checks that many clients at once get their own data back, with bodies of all lengths, while the ring
@@ -56,7 +57,7 @@ func TestConcurrent(t *testing.T) {
 			defer transport.CloseIdleConnections()
 			random := rand.New(rand.NewPCG(uint64(worker), 1))
 			for i := range 40 {
-				if err := roundTrip(&http.Client{Transport: transport, Timeout: waitTimeout}, proxy, random, fmt.Sprintf("key-%d-%d/é", worker, i)); err != nil {
+				if err := roundTrip(&http.Client{Transport: transport, Timeout: wait.Limit}, proxy, random, fmt.Sprintf("key-%d-%d/é", worker, i)); err != nil {
 					t.Errorf("client %d, request %d: %v", worker, i, err)
 					return
 				}

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/dataplane/accesslog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const (
@@ -178,7 +179,7 @@ func TestDirectUploads(t *testing.T) {
 			cert := newServerCert(t)
 			secured, _ := start(t, directRing(t, address, unchanged), mux, cert.security(t))
 			testDirectPage(t, cert.client(t), secured)
-			until(t, "the redirects are logged", func() bool { return strings.Count(readFile(t, path), `"status":307`) == 4 })
+			wait.For(t, "the redirects in the log", func() bool { return strings.Count(readFile(t, path), `"status":307`) == 4 })
 			if log := readFile(t, path); strings.Contains(log, directToken) {
 				t.Errorf("the token is logged: %s", log)
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/dataplane/accesslog"
 	"github.com/stead-io/stead/internal/linktoken"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestDirectReturn: only the page that a node has sent back gets its credentials restored, and may read the response.
@@ -64,7 +65,7 @@ func TestDirectReturn(t *testing.T) {
 	f("GET "+valid, page+"Cookie: user=bob\r\n", services, "?x=1[null] [user=bob] []")
 	f("GET "+valid, "Host: shop.example\r\n", services, "?x=1[] [] []")
 	f("GET /kv/last", page, services, "")
-	until(t, "the requests are logged", func() bool { return strings.Count(readFile(t, path), "\n") == 16 })
+	wait.For(t, "the requests in the log", func() bool { return strings.Count(readFile(t, path), "\n") == 16 })
 	if log := readFile(t, path); strings.Contains(log, linktoken.ReturnParameter) {
 		t.Errorf("a token is logged: %s", log)
 	}

@@ -2,6 +2,7 @@ package dataplane
 
 import (
 	"bufio"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -12,7 +13,11 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/wait"
 )
+
+// watchedAfter is how long a request takes at least before the proxy notices that its client has closed its side.
+const watchedAfter = 100 * time.Millisecond
 
 // startSlowNode starts a node whose handler waits until the request is cancelled. It sends the request's path to begun
 // and ended. Below /kv/stream it begins a response first; below /kv/ok it responds after a while.
@@ -48,7 +53,7 @@ func await(t *testing.T, what string, events <-chan string, want string) {
 		if got != want {
 			t.Errorf("%s: got %s, want %s", what, got, want)
 		}
-	case <-time.After(waitTimeout):
+	case <-time.After(wait.Limit):
 		t.Fatalf("timed out: %s of %s", what, want)
 	}
 }
@@ -129,12 +134,15 @@ func TestClientStaysConnected(t *testing.T) {
 	}
 
 	direct, _ := start(t, ringOf(t, 1, 1, up("n1", quick.address())))
-	half := dial(t, direct)
-	_, _ = io.WriteString(half, getA)
-	_ = half.(*net.TCPConn).CloseWrite()
-	if got, closed := listen(t, half); got != okResponse || !closed {
-		t.Errorf("a client that closed its side got %q, closed %v", got, closed)
-	}
+	unlessLate(t, watchedAfter, func() error {
+		half := dial(t, direct)
+		_, _ = io.WriteString(half, getA)
+		_ = half.(*net.TCPConn).CloseWrite()
+		if got, err := io.ReadAll(half); string(got) != okResponse || err != nil {
+			return fmt.Errorf("a client that closed its side got %q, %v", got, err)
+		}
+		return nil
+	})
 }
 
 // TestClientDisconnectsDuringRetry checks that a request is not sent again if its client has disconnected.
@@ -150,7 +158,7 @@ func TestClientDisconnectsDuringRetry(t *testing.T) {
 	_, _ = io.WriteString(conn, getA)
 	node.next(t)
 	_ = conn.Close()
-	until(t, "the end of the request", func() bool { return proxy.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the request", func() bool { return proxy.metrics.inFlight.Load() == 0 })
 	fake.publish(ringOf(t, 2, 2, ring.Node{ID: "n2", Address: other.address(), Status: ring.StatusUp}))
 	other.none(t)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // startPausable starts a node in front of a server. While it is paused, it accepts connections and data, but forwards
@@ -109,7 +110,7 @@ var waitingRequests = map[string]string{
 }
 
 // longDeadline makes requests wait for so long that even on a slow machine they end for another reason.
-func longDeadline(c *Config) { c.Deadline = 2 * waitTimeout }
+func longDeadline(c *Config) { c.Deadline = 2 * wait.Limit }
 
 // forEachProtocol runs a test over each protocol towards nodes.
 func forEachProtocol(t *testing.T, test func(*testing.T, *downNodesTest), edit ...func(*Config)) {
@@ -174,7 +175,7 @@ func (d *downNodesTest) expect(t *testing.T, name, status, text string) {
 		if !strings.HasPrefix(got, "HTTP/1.1 "+status) || !strings.Contains(got, text) {
 			t.Errorf("%s: got %q, want %s with %q", name, got, status, text)
 		}
-	case <-time.After(waitTimeout):
+	case <-time.After(wait.Limit):
 		t.Errorf("%s: timed out", name)
 	}
 }

@@ -105,6 +105,9 @@ func TestEarlyResponses(t *testing.T) {
 	f("503", nil, "/kv/a", func(c *Config) { c.Deadline = 50 * time.Millisecond })
 }
 
+// lingerHalf is half of the time for which a proxy reads the rest of a request after its response.
+const lingerHalf = 15 * time.Second
+
 // TestEarlyResponseEnds checks that clients that stop sending after an early response in HTTP/2 get its end soon.
 func TestEarlyResponseEnds(t *testing.T) {
 	t.Parallel()
@@ -112,7 +115,7 @@ func TestEarlyResponseEnds(t *testing.T) {
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), cert.security(t))
 	began := time.Now()
 	got, body := do(t, cert.client(t), request(t, proxy, "PUT", "/kv/a", strings.NewReader(strings.Repeat("x", 8<<20))))
-	if got.StatusCode != 401 || body != "no" || time.Since(began) > waitTimeout/2 {
+	if got.StatusCode != 401 || body != "no" || time.Since(began) > lingerHalf {
 		t.Errorf("got %s %q after %v", got.Status, body, time.Since(began))
 	}
 }
@@ -130,7 +133,7 @@ func TestCloseDuringEarlyResponse(t *testing.T) {
 		defer cancel()
 		began := time.Now()
 		_ = proxy.Close(ctx)
-		if took := time.Since(began); took > waitTimeout/2 {
+		if took := time.Since(began); took > lingerHalf {
 			t.Errorf("the proxy took %v to close", took)
 		}
 	}

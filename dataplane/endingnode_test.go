@@ -1,12 +1,15 @@
 package dataplane
 
 import (
+	"bufio"
 	"net"
+	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestEndingNode checks that requests that may be repeated do not fail if their node is killed when they have just arrived over
@@ -16,30 +19,46 @@ func TestEndingNode(t *testing.T) {
 	f := func(method, fields string, want int) {
 		t.Run(method+" "+fields, func(t *testing.T) {
 			t.Parallel()
-			var asked atomic.Int32
-			ended := make(chan struct{}, 10)
-			ending := startConnNode(t, func(n *rawNode, conn net.Conn) {
-				_, _ = conn.Read(make([]byte, 1000))
-				asked.Add(1)
-				time.AfterFunc(20*time.Millisecond, func() {
-					_ = n.listener.Close()
-					ended <- struct{}{}
-				})
+			wait.For(t, "a node whose port closes within endingDelay", func() bool {
+				response, body, asked, took := askEndingNode(t, method+" /kv/a HTTP/1.1\r\nHost: h\r\n"+fields+"\r\n")
+				if took < endingDelay && (response.StatusCode != want || asked != 1) {
+					t.Errorf("got %v %q after %d requests", response.Status, body, asked)
+				}
+				return took < endingDelay
 			})
-			other := startNode(t, resp(okResponse))
-			proxy, fake := start(t, ringOf(t, 1, 1, up("n1", ending.address())))
-			next := ringOf(t, 2, 2, up("n2", other.address()))
-			go func() {
-				<-ended
-				time.AfterFunc(2*endingDelay, func() { fake.publish(next) })
-			}()
-			response, body := ask(t, proxy, method+" /kv/a HTTP/1.1\r\nHost: h\r\n"+fields+"\r\n")
-			if response.StatusCode != want || asked.Load() != 1 {
-				t.Errorf("got %v %q after %d requests", response.Status, body, asked.Load())
-			}
 		})
 	}
 	f("GET", "", 200)
 	f("DELETE", api.HeaderIdempotencyKey+": 1\r\n", 200)
 	f("DELETE", "", 502)
+}
+
+// askEndingNode sends a request to a node that closes the connection, and shortly afterwards its port. Then another node takes over.
+// It returns how many requests the first node got, and how long its port stayed open after the first one.
+func askEndingNode(t *testing.T, request string) (response *http.Response, body string, asked int32, took time.Duration) {
+	t.Helper()
+	var requests atomic.Int32
+	arrived := make(chan time.Time, 1)
+	ending := startConnNode(t, func(_ *rawNode, conn net.Conn) {
+		_, _ = conn.Read(make([]byte, 1000))
+		if requests.Add(1) == 1 {
+			arrived <- time.Now()
+		}
+	})
+	other := startNode(t, resp(okResponse))
+	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", ending.address())))
+	conn := dial(t, proxy)
+	send(t, conn, request)
+	select {
+	case first := <-arrived:
+		time.Sleep(20 * time.Millisecond)
+		_ = ending.listener.Close()
+		took = time.Since(first)
+	case <-time.After(wait.Limit):
+		t.Fatal("the node received no request")
+	}
+	time.Sleep(2 * endingDelay)
+	fake.publish(ringOf(t, 2, 2, up("n2", other.address())))
+	response, body = readResponse(t, bufio.NewReader(conn))
+	return response, body, requests.Load(), took
 }

@@ -133,11 +133,11 @@ func TestPipelined(t *testing.T) {
 	t.Parallel()
 	node := startNode(t, resp(okResponse))
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())))
-	got, closed := talk(t, proxy, "PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\none"+
+	got, closed := talkFor(t, proxy, "PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\none"+
 		"PUT /kv/b HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n3\r\ntwo\r\n0\r\n\r\n"+
 		"GET /kv/c HTTP/1.1\r\nHost: h\r\n\r\n"+
 		"GET /kv/d HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"+
-		"GET /kv/never HTTP/1.1\r\nHost: h\r\n\r\n")
+		"GET /kv/never HTTP/1.1\r\nHost: h\r\n\r\n", closingEnd)
 	if strings.Count(got, "200 OK") != 4 || !closed {
 		t.Errorf("closed %v after\n%q", closed, got)
 	}

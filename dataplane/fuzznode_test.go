@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // nextResponse is the response of FuzzNode's node to the request after the one that is checked.
@@ -45,7 +46,7 @@ func FuzzNode(f *testing.F) {
 		return err == nil && framed
 	}
 	node := plainPipeline(f, script, func(c *Config) {
-		c.Deadline, c.StreamTimeout, c.Trail = waitTimeout/2, waitTimeout/2, ForwardingConfig{}
+		c.Deadline, c.StreamTimeout, c.Trail = wait.Limit/2, wait.Limit/2, ForwardingConfig{}
 	})
 	f.Fuzz(func(t *testing.T, data []byte, requestIndex byte) {
 		if len(data) > parseMax/2 {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestGracefulRestart checks that a proxy can replace another one: no connection is refused or reset, all requests get
@@ -40,7 +41,7 @@ func TestGracefulRestart(t *testing.T) {
 	awaitClosed(t, first.public)
 	askUntilClosed(t, idle) // at once, because the first proxy closes idle connections after a few seconds
 	load.await(load.served.Load() + 200)
-	until(t, "the first proxy has closed the connections of the load", func() bool { return first.server.Clients() == 0 })
+	wait.For(t, "the first proxy to close the connections of the load", func() bool { return first.server.Clients() == 0 })
 	load.end()
 	if err := <-closed; err != nil {
 		t.Error(err)
@@ -63,7 +64,7 @@ func TestGracefulRestart(t *testing.T) {
 // awaitClosed waits until a proxy has closed its listener.
 func awaitClosed(t *testing.T, listener net.Listener) {
 	t.Helper()
-	until(t, "the listener is closed", func() bool {
+	wait.For(t, "the listener to close", func() bool {
 		copied, err := transport.ListenerFile(listener)
 		_ = copied.Close()
 		return err != nil
@@ -105,7 +106,7 @@ func TestAbortRestart(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 	fake.publish(ringOf(t, 2, 1, up("n1", node.address())))
-	until(t, "ring 2", func() bool { return proxy.routes.Ring().Version().Number == 2 })
+	wait.For(t, "ring 2", func() bool { return proxy.routes.Ring().Version().Number == 2 })
 	proxy.AbortRestart()
 	served(t, proxy, getA, "ok")
 	if err := proxy.Close(t.Context()); err != nil {
@@ -128,7 +129,7 @@ func TestGracefulRestartAdmin(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = early.Close() }()
-	until(t, "the connection is accepted", func() bool { return first.admin.Connections() == 1 })
+	wait.For(t, "the connection to be accepted", func() bool { return first.admin.Connections() == 1 })
 	clients, admin, err := first.Sockets()
 	if err != nil {
 		t.Fatal(err)

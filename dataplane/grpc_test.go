@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // message is the message of the tests' services. It has one text field.
@@ -82,7 +83,7 @@ func TestGRPC(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), "x-shard-key", "k"), waitTimeout)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), "x-shard-key", "k"), wait.Limit)
 	defer cancel()
 
 	checks := healthpb.NewHealthClient(client)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // startH2C starts a node that speaks HTTP/2 without an upgrade.
@@ -143,7 +144,7 @@ func TestH2CFailures(t *testing.T) {
 			<-r.Context().Done()
 		}
 	})
-	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), func(c *Config) { c.Deadline = waitTimeout })
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), func(c *Config) { c.Deadline = wait.Limit })
 	f := func(method, path string, status int, code string) {
 		t.Helper()
 		before := seen.Load()
@@ -158,7 +159,7 @@ func TestH2CFailures(t *testing.T) {
 		setDeadline(t, proxy, deadline)
 		before := seen.Load()
 		response, body := ask(t, proxy, "GET /kv/late HTTP/1.1\r\nHost: h\r\n\r\n")
-		if seen.Load() == before && deadline < waitTimeout/2 {
+		if seen.Load() == before && deadline < wait.Limit/2 {
 			continue // the machine was too slow to send it in time
 		}
 		if response.StatusCode != 504 || !strings.Contains(body, "owner_timeout") || seen.Load() != before+1 {
@@ -166,7 +167,7 @@ func TestH2CFailures(t *testing.T) {
 		}
 		break
 	}
-	setDeadline(t, proxy, waitTimeout)
+	setDeadline(t, proxy, wait.Limit)
 	f("GET", "/kv/fine", 200, "")
 	conn := dial(t, proxy)
 	_, _ = io.WriteString(conn, "GET /kv/cut HTTP/1.1\r\nHost: h\r\n\r\n")
@@ -300,7 +301,7 @@ func TestH2CCancelled(t *testing.T) {
 	_ = conn.Close()
 	select {
 	case <-ended:
-	case <-time.After(waitTimeout):
+	case <-time.After(wait.Limit):
 		t.Fatal("the request was not cancelled")
 	}
 }
@@ -346,7 +347,7 @@ func TestH2CDrain(t *testing.T) {
 	<-began
 	closed := make(chan error, 1)
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		closed <- proxy.Close(ctx)
 	}()

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestH2CSlowClients checks that responses that their clients do not read do not delay others of the same node.
@@ -32,7 +33,7 @@ func TestH2CSlowClients(t *testing.T) {
 	for id := uint32(1); id < 2*slow; id += 2 {
 		c.ask(id, head("/kv/long")...)
 	}
-	until(t, "all slow requests are in flight", func() bool { return proxy.metrics.inFlight.Load() == slow })
+	wait.For(t, "all slow requests to begin", func() bool { return proxy.metrics.inFlight.Load() == slow })
 	client := cert.client(t)
 	for range 20 { // until the windows of the slow responses are full
 		if response, _ := do(t, client, request(t, proxy, "GET", "/kv/a", nil)); response.StatusCode != 200 {
@@ -62,6 +63,7 @@ func TestH2CGoAway(t *testing.T) {
 	address, _ := startFrameNode(t, func(_ int, f *http2.Framer, id uint32) {
 		_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: statusOK, EndHeaders: true})
 		_ = f.WriteGoAway(id, http2.ErrCodeNo, nil)
+		_ = f.WriteData(id, false, []byte("x")) // when a client has it, the proxy has the GOAWAY
 	})
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)))
 	for i := range 40 {
@@ -70,11 +72,13 @@ func TestH2CGoAway(t *testing.T) {
 			request = "POST /kv/a HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n" // its body does not end
 		}
 		_, _ = io.WriteString(conn, request)
-		status := make([]byte, len("HTTP/1.1 200"))
-		if _, err := io.ReadFull(conn, status); err != nil || string(status) != "HTTP/1.1 200" {
-			t.Fatalf("request %d got %q, %v", i, status, err)
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		if err == nil {
+			_, err = io.ReadFull(response.Body, make([]byte, 1))
 		}
-		time.Sleep(5 * time.Millisecond) // for the GOAWAY after the response
+		if err != nil || response.StatusCode != 200 {
+			t.Fatalf("request %d got %v, %v", i, response, err)
+		}
 	}
 }
 
@@ -120,7 +124,7 @@ func TestH2CEarlyResponse(t *testing.T) {
 	const requests = 90
 	ready, forwarded := make(chan struct{}), make(chan struct{})
 	address := startBlockedNode(t, requests, ready, forwarded)
-	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), func(c *Config) { c.Deadline = waitTimeout })
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), func(c *Config) { c.Deadline = wait.Limit })
 	respond, proceed := sync.OnceFunc(func() { close(ready) }), sync.OnceFunc(func() { close(forwarded) })
 	t.Cleanup(func() { respond(); proceed() }) // the node waits for them, also if the test fails
 	put := "PUT /kv/a HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 60000\r\n\r\n" + strings.Repeat("x", 60_000)
@@ -136,7 +140,7 @@ func TestH2CEarlyResponse(t *testing.T) {
 			}
 		})
 	}
-	until(t, "all requests are in flight", func() bool { return proxy.metrics.inFlight.Load() == requests })
+	wait.For(t, "all requests to begin", func() bool { return proxy.metrics.inFlight.Load() == requests })
 	time.Sleep(quiet) // until the connection's buffers are full
 	respond()
 	clients.Wait()

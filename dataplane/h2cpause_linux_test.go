@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestH2CNodePauses: a node may stop reading its connection for longer than the kernel waits for one that has vanished. Other requests
@@ -40,7 +42,7 @@ func TestH2CNodePauses(t *testing.T) {
 		uploaded <- fmt.Sprint(response.StatusCode, body)
 	}()
 	<-paused
-	until(t, "other requests get responses", func() bool {
+	wait.For(t, "a response to another request", func() bool {
 		response, _ := ask(t, proxy, getA)
 		return response.StatusCode == 200
 	})

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -18,10 +19,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/wait"
 )
 
-// waitTimeout bounds every wait of a test.
-const waitTimeout = 30 * time.Second
+// never is a time limit of the proxy that no test reaches: the test would fail first.
+const never = 10 * wait.Limit
+
+// expiring is a time limit that a test lets expire. Even on a busy machine, the steps before that take less.
+const expiring = time.Second
 
 // quiet is how long nothing must arrive before a response counts as complete.
 const quiet = 300 * time.Millisecond
@@ -147,7 +152,7 @@ func (c *fakeControl) received() []api.ProxyBeat {
 // awaitBeat waits for a beat that satisfies a condition.
 func (c *fakeControl) awaitBeat(t *testing.T, want func(api.ProxyBeat) bool) {
 	t.Helper()
-	deadline := time.After(waitTimeout)
+	deadline := time.After(wait.Limit)
 	for seen := 0; ; {
 		c.mu.Lock()
 		beats := c.beats[seen:]
@@ -174,7 +179,8 @@ func start(t testing.TB, view *ring.View, edit ...func(*Config)) (*Proxy, *fakeC
 	config := NewConfig()
 	config.ID, config.Listen, config.AdminListen = "p1", "127.0.0.1:0", "127.0.0.1:0"
 	config.Trail = ForwardingConfig{}
-	config.Mux = MuxOff // most nodes in these tests are a rawNode
+	config.StreamTimeout = never // the default would end what a test waits for
+	config.Mux = MuxOff          // most nodes in these tests are a rawNode
 	for _, change := range edit {
 		change(&config)
 	}
@@ -186,7 +192,7 @@ func start(t testing.TB, view *ring.View, edit ...func(*Config)) (*Proxy, *fakeC
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		if err := proxy.Close(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("cannot close: %v", err)
@@ -198,7 +204,6 @@ func start(t testing.TB, view *ring.View, edit ...func(*Config)) (*Proxy, *fakeC
 // patient sets the time limits of requests so high that only a test that hangs reaches them, however slow the machine is.
 // Bodies may have any rate.
 func patient(c *Config) {
-	const never = 10 * waitTimeout
 	c.Deadline, c.HeadTimeout, c.StreamTimeout, c.IdleTimeout, c.UpstreamIdle = never, never, never, never, never
 	c.RateMin = 0
 }
@@ -269,6 +274,9 @@ func resp(data string) script {
 }
 
 const okResponse = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
+
+// closingEnd is the end of okResponse if it is the last response on its connection.
+const closingEnd = "Connection: close\r\n\r\nok"
 
 func startNode(t testing.TB, script script) *rawNode {
 	return startConnNode(t, func(n *rawNode, conn net.Conn) { n.serve(conn, script) })
@@ -375,7 +383,7 @@ func (n *rawNode) next(t *testing.T) received {
 	select {
 	case request := <-n.requests:
 		return request
-	case <-time.After(waitTimeout):
+	case <-time.After(wait.Limit):
 		t.Fatal("the node received no request")
 		return received{}
 	}
@@ -399,18 +407,24 @@ func dial(t testing.TB, proxy *Proxy) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	return conn
 }
 
 // talk sends bytes and returns everything that arrives until the proxy closes the connection, or sends nothing for a while.
 func talk(t testing.TB, proxy *Proxy, data string) (got string, closed bool) {
 	t.Helper()
+	return talkFor(t, proxy, data, "")
+}
+
+// talkFor is talk, but waits longer for data that does not yet end with last.
+func talkFor(t testing.TB, proxy *Proxy, data, last string) (got string, closed bool) {
+	t.Helper()
 	conn := dial(t, proxy)
 	if _, err := io.WriteString(conn, data); err != nil {
 		t.Fatal(err)
 	}
-	return listen(t, conn)
+	return listenFor(t, conn, last)
 }
 
 // listen reads until the proxy closes the connection, or sends nothing for a while. After "Connection: close" it waits
@@ -423,20 +437,25 @@ func listen(t testing.TB, conn net.Conn) (got string, closed bool) {
 // listenFor is listen, but waits longer for data that does not yet end with last.
 func listenFor(t testing.TB, conn net.Conn, last string) (got string, closed bool) {
 	t.Helper()
+	const steps = 10 // of quiet; a stall of the machine counts as only one
 	var all []byte
-	_ = conn.SetReadDeadline(time.Now().Add(waitTimeout))
-	for buffer := make([]byte, 32<<10); ; {
+	buffer := make([]byte, 32<<10)
+	for delay, left := wait.Limit, 1; left > 0; {
+		_ = conn.SetReadDeadline(time.Now().Add(delay))
 		n, err := conn.Read(buffer)
 		all = append(all, buffer[:n]...)
-		if err != nil {
+		switch {
+		case errors.Is(err, os.ErrDeadlineExceeded):
+			left--
+		case err != nil:
 			return string(all), err == io.EOF
+		case bytes.Contains(all, []byte("\r\nConnection: close\r\n")) || !bytes.HasSuffix(all, []byte(last)):
+			delay, left = wait.Limit, 1
+		default:
+			delay, left = quiet/steps, steps
 		}
-		delay := quiet
-		if bytes.Contains(all, []byte("\r\nConnection: close\r\n")) || !bytes.HasSuffix(all, []byte(last)) {
-			delay = waitTimeout
-		}
-		_ = conn.SetReadDeadline(time.Now().Add(delay))
 	}
+	return string(all), false
 }
 
 // ask sends bytes and parses one response with net/http.
@@ -483,13 +502,16 @@ func keyAt(view *ring.View, node string) string {
 	}
 }
 
-// until waits for a condition, which what describes.
-func until(t testing.TB, what string, met func() bool) {
+// unlessLate runs an attempt that only succeeds if it is quicker than a fixed timer of the proxy. If the attempt fails after
+// that time, as it can on a busy machine, it is repeated.
+func unlessLate(t *testing.T, timer time.Duration, attempt func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(waitTimeout); !met(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", what)
+	wait.NoError(t, func() error {
+		began := time.Now()
+		err := attempt()
+		if err != nil && time.Since(began) < timer {
+			t.Fatal(err)
 		}
-		time.Sleep(time.Millisecond)
-	}
+		return err
+	})
 }

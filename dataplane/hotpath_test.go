@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/muxframes"
 	"github.com/stead-io/stead/dataplane/accesslog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // hotPathCase is a typical request with its response.
@@ -70,11 +71,10 @@ func (l hotPathCase) open(t testing.TB) *hotPath {
 	t.Cleanup(func() { _ = conn.Close() })
 	p := &hotPath{t: t, proxy: proxy, conn: conn, request: []byte(l.request)}
 	p.response = p.sendFirst(l.size)
-	for deadline := time.Now().Add(waitTimeout); p.muxed() == 0 && proxy.mux != nil; p.send() {
-		if time.Now().After(deadline) {
-			t.Fatal("no request was sent over stead-mux")
-		}
-	}
+	wait.For(t, "a request over stead-mux", func() bool {
+		p.send()
+		return proxy.mux == nil || p.muxed() > 0
+	})
 	for range 100 {
 		p.send()
 	}
@@ -84,7 +84,7 @@ func (l hotPathCase) open(t testing.TB) *hotPath {
 // sendFirst sends a request and returns the response, whose head may have any length.
 func (p *hotPath) sendFirst(size int) []byte {
 	p.t.Helper()
-	_ = p.conn.SetDeadline(time.Now().Add(waitTimeout))
+	_ = p.conn.SetDeadline(time.Now().Add(wait.Limit))
 	if _, err := p.conn.Write(p.request); err != nil {
 		p.t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/stead-io/stead/dataplane/accesslog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // client returns a client that sends its requests in HTTP/2, over one connection.
@@ -25,7 +26,7 @@ func (s serverCert) client(t testing.TB) *http.Client {
 	transport := &http.Transport{TLSClientConfig: s.config(), Protocols: new(http.Protocols), DisableCompression: true}
 	transport.Protocols.SetHTTP2(true)
 	t.Cleanup(transport.CloseIdleConnections)
-	return &http.Client{Transport: transport, Timeout: waitTimeout}
+	return &http.Client{Transport: transport, Timeout: wait.Limit}
 }
 
 // startHTTP2 starts a proxy with TLS, and a client in HTTP/2.
@@ -126,7 +127,7 @@ func TestHTTP2Forwarding(t *testing.T) {
 	if id := response.Header.Get("X-Request-Id"); id == "" || !strings.Contains(raw, id) || response.Header.Get("Via") != "1.1 stead" {
 		t.Errorf("the client received %v", response.Header)
 	}
-	until(t, "the access log has a line", func() bool { return readFile(t, log) != "" })
+	wait.For(t, "a line in the access log", func() bool { return readFile(t, log) != "" })
 	if line := readFile(t, log); !strings.Contains(line, ` HTTP/2.0" 200 2 `) || !strings.HasPrefix(line, "127.0.0.1 ") {
 		t.Errorf("logged is %q", line)
 	}
@@ -243,7 +244,7 @@ func TestHTTP2Cancelled(t *testing.T) {
 	cancelled := make(chan error, 1)
 	proxy, node, client := startHTTP2(t, func(conn net.Conn, n int, request received) bool {
 		if strings.Contains(request.raw, "wait") {
-			_ = conn.SetReadDeadline(time.Now().Add(waitTimeout))
+			_ = conn.SetReadDeadline(time.Now().Add(wait.Limit))
 			_, err := conn.Read(make([]byte, 1))
 			cancelled <- err
 			return false
@@ -274,7 +275,7 @@ func TestHTTP2Cancelled(t *testing.T) {
 
 // TestHTTP2Slow checks that a request is ended if its body makes no progress, or if the client does not read the response.
 func TestHTTP2Slow(t *testing.T) {
-	proxy, _, client := startHTTP2(t, resp(okResponse), func(c *Config) { c.StreamTimeout = 100 * time.Millisecond })
+	proxy, _, client := startHTTP2(t, resp(okResponse), func(c *Config) { c.StreamTimeout = expiring })
 	stalled, feed := io.Pipe()
 	defer feed.Close()
 	go func() { _, _ = feed.Write([]byte("part")) }()
@@ -287,13 +288,13 @@ func TestHTTP2Slow(t *testing.T) {
 		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Length: 100000000\r\n\r\n")
 		_, _ = conn.Write(make([]byte, 100_000_000))
 		return false
-	}, func(c *Config) { c.StreamTimeout = 100 * time.Millisecond })
+	}, func(c *Config) { c.StreamTimeout = expiring })
 	unknownLength, err := client.Do(request(t, endless, "GET", "/kv/a", nil))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer unknownLength.Body.Close()
-	until(t, "the response that the client does not read has ended", func() bool { return endless.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the response that the client does not read", func() bool { return endless.metrics.inFlight.Load() == 0 })
 }
 
 // TestHTTP2Drain checks that a proxy that stops sends GOAWAY and still responds to requests in flight.
@@ -311,7 +312,7 @@ func TestHTTP2Drain(t *testing.T) {
 	node.next(t)
 	closed := make(chan error, 1)
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		closed <- proxy.Close(ctx)
 	}()

@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // framed is a client that sends any HTTP/2 frames.
@@ -57,7 +59,7 @@ func (c *framed) begin(id uint32, end bool, fields ...string) {
 // await reads frames until it finds the wanted one.
 func (c *framed) await(wanted func(http2.Frame) bool) http2.Frame {
 	c.t.Helper()
-	_ = c.conn.SetDeadline(time.Now().Add(waitTimeout))
+	_ = c.conn.SetDeadline(time.Now().Add(wait.Limit))
 	for {
 		frame, err := c.ReadFrame()
 		if err != nil {
@@ -202,7 +204,7 @@ func TestHTTP2RequestsLimit(t *testing.T) {
 	for range 2 {
 		c.await(func(f http2.Frame) bool { _, is := f.(*http2.MetaHeadersFrame); return is })
 	}
-	until(t, "the requests have ended", func() bool { return proxy.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the requests", func() bool { return proxy.metrics.inFlight.Load() == 0 })
 	c.ask(7, head...)
 	if got := c.response(7); got != "200" {
 		t.Errorf("the next request gets %s", got)
@@ -219,7 +221,7 @@ func TestHTTP2ConnectionsPerAddress(t *testing.T) {
 	if response.StatusCode != 503 || !strings.Contains(body, "too_many_connections") {
 		t.Errorf("got %v %q", response, body)
 	}
-	until(t, "the second connection has ended", func() bool { return proxy.server.Clients() == 1 })
+	wait.For(t, "the end of the second connection", func() bool { return proxy.server.Clients() == 1 })
 }
 
 // TestConnectionsPerAddressSlowClients checks that clients over the limit get their response also if each round trip takes
@@ -283,5 +285,5 @@ func TestHTTP2RapidReset(t *testing.T) {
 	if away := c.await(func(f http2.Frame) bool { _, is := f.(*http2.GoAwayFrame); return is }).(*http2.GoAwayFrame); away.ErrCode != http2.ErrCodeEnhanceYourCalm {
 		t.Errorf("the GOAWAY has the code %v", away.ErrCode)
 	}
-	until(t, "the client's requests have ended", func() bool { return proxy.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the client's requests", func() bool { return proxy.metrics.inFlight.Load() == 0 })
 }

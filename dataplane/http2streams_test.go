@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/net/http2"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // head returns the header fields of a GET request: names and values in turn.
@@ -22,7 +23,7 @@ func head(path string) []string {
 func TestHTTP2NoWindow(t *testing.T) {
 	t.Parallel()
 	node, cert := startNode(t, resp(okResponse)), newServerCert(t)
-	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), cert.security(t), func(c *Config) { c.StreamTimeout = 100 * time.Millisecond })
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), cert.security(t), func(c *Config) { c.StreamTimeout = expiring })
 	c := newFramed(t, cert, proxy)
 	if err := c.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0}); err != nil {
 		t.Fatal(err)
@@ -111,25 +112,17 @@ func TestHTTP2SlowStream(t *testing.T) {
 // TestHTTP2RequestsOutliveTheirConnection checks that a closed connection counts until its last request has ended.
 func TestHTTP2RequestsOutliveTheirConnection(t *testing.T) {
 	t.Parallel()
-	refuses, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = refuses.Close()
+	refuses, _ := closedPort(t)
 	cert := newServerCert(t)
-	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", refuses.Addr().String())), cert.security(t))
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", refuses)), cert.security(t))
 	c := newFramed(t, cert, proxy)
 	c.ask(1, head("/kv/a")...)
-	until(t, "the request has begun", func() bool { return proxy.metrics.inFlight.Load() == 1 })
+	wait.For(t, "the request to begin", func() bool { return proxy.metrics.inFlight.Load() == 1 })
 	_ = c.conn.Close()
-	for proxy.metrics.inFlight.Load() > 0 {
-		clients, still := proxy.server.Clients(), proxy.metrics.inFlight.Load()
-		if clients == 0 && still > 0 {
-			t.Fatal("the connection does not count, but its request has not ended")
-		}
-		time.Sleep(time.Millisecond)
+	wait.For(t, "the end of the connection", func() bool { return proxy.server.Clients() == 0 })
+	if proxy.metrics.inFlight.Load() > 0 {
+		t.Error("the connection does not count, but its request has not ended")
 	}
-	until(t, "the connection has ended", func() bool { return proxy.server.Clients() == 0 })
 }
 
 // TestHTTP2DrainDuringResponse checks that a client that still reads its response when the proxy stops receives all of it.
@@ -147,10 +140,10 @@ func TestHTTP2DrainDuringResponse(t *testing.T) {
 	}
 	c.ask(1, head("/kv/a")...)
 	node.next(t)
-	until(t, "the request has ended", func() bool { return proxy.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of the request", func() bool { return proxy.metrics.inFlight.Load() == 0 })
 	closed := make(chan error, 1)
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		closed <- proxy.Close(ctx)
 	}()

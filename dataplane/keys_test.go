@@ -5,7 +5,6 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -110,7 +109,7 @@ func TestJSONKeyRefused(t *testing.T) {
 
 	// After an error the connection continues with the next request.
 	valid := withLength(`{"user":{"id":"acme"}}`)
-	responses, _ := talk(t, proxy, withLength(`{"user":{}}`)+chunked(`{"user":{"id":null}}`)+valid)
+	responses, _ := talkFor(t, proxy, withLength(`{"user":{}}`)+chunked(`{"user":{"id":null}}`)+valid, okResponse)
 	if strings.Count(responses, "HTTP/1.1 400 ") != 2 || !strings.HasSuffix(responses, okResponse) {
 		t.Errorf("got %q", responses)
 	}
@@ -124,7 +123,7 @@ func TestJSONKeySlowBody(t *testing.T) {
 	t.Parallel()
 	node := startNode(t, resp(okResponse))
 	view := ringWithRules(t, api.NoKeyReject, jsonRules, up("n1", node.address()))
-	proxy, _ := start(t, view, func(c *Config) { c.StreamTimeout = time.Second / 10 })
+	proxy, _ := start(t, view, func(c *Config) { c.StreamTimeout = expiring })
 	refused(t, proxy, post("Content-Length: 30\r\n", `{"user"`), 408, "too_slow")
 	refused(t, proxy, post("Content-Length: 200000\r\n", padded(100_000)), 408, "too_slow")
 	refused(t, proxy, post("Transfer-Encoding: chunked\r\n", "7\r\n{\"user\"\r\n"), 408, "too_slow")

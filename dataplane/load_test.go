@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // load is a number of clients that send requests all the time. Every second connection has one request; the others are
@@ -66,7 +68,7 @@ func (l *load) connect(ctx context.Context, address string, once bool) {
 // await waits until a number of requests have been served.
 func (l *load) await(served int64) {
 	l.t.Helper()
-	until(l.t, "enough requests have been served", func() bool { return l.served.Load() >= served || l.t.Failed() })
+	wait.For(l.t, "enough requests to be served", func() bool { return l.served.Load() >= served || l.t.Failed() })
 }
 
 // end stops the clients.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // shortDeadline is the time limit of ordinary requests in these tests. quietTime is how long long-running ones are quiet.
@@ -90,7 +91,7 @@ func TestLongRunning(t *testing.T) {
 				for limit := shortDeadline; ; limit *= 2 {
 					proxy := open(edit, func(c *Config) { c.Deadline, c.StreamTimeout = limit, limit })
 					response, body := ask(t, proxy, fmt.Sprintf("GET /typed?%v HTTP/1.1\r\nHost: h\r\nX-Shard-Key: k\r\n\r\n", 2*limit))
-					if response.StatusCode == http.StatusGatewayTimeout && limit < waitTimeout/4 {
+					if response.StatusCode == http.StatusGatewayTimeout && limit < wait.Limit/4 {
 						continue // the machine was too slow to send the head in time
 					}
 					if response.StatusCode != http.StatusOK || body != "ab" {
@@ -178,7 +179,7 @@ func TestQuietGRPC(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), "x-shard-key", "k"), waitTimeout)
+	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), "x-shard-key", "k"), wait.Limit)
 	defer cancel()
 	stream, err := client.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/tests.Quiet/Echo")
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // startChain starts proxies each of which uses the next one as its node. The last one uses the node at end, or the
@@ -26,7 +27,7 @@ func startChain(t *testing.T, length int, end string) (proxies []*Proxy) {
 			address = proxies[i+1].Addr()
 		}
 		fake.publish(ringOf(t, 2, 1, up("n1", address)))
-		until(t, "the proxy has the new ring", func() bool { return proxies[i].routes.Ring().Version().Number == 2 })
+		wait.For(t, "the new ring", func() bool { return proxies[i].routes.Ring().Version().Number == 2 })
 	}
 	return proxies
 }
@@ -48,7 +49,7 @@ func TestLoop(t *testing.T) {
 			}
 			for _, want := range []string{`requests_total{code="5xx",problem="loop_detected"} `, `requests_total{code="5xx",problem=""} `} {
 				want = fmt.Sprint("stead_proxy_", want, i+1, "\n")
-				until(t, want, func() bool {
+				wait.For(t, want, func() bool {
 					_, metrics := get(t, proxies[0], "/metrics")
 					return strings.Contains(metrics, want)
 				})

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/mux"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // startMuxed starts a node that speaks stead-mux.
@@ -33,7 +34,7 @@ func auto(c *Config) { c.Mux, c.MuxConnections = MuxAuto, 1 }
 // awaitMux sends requests until one was sent over stead-mux.
 func awaitMux(t testing.TB, proxy *Proxy) {
 	t.Helper()
-	until(t, "a request is sent over stead-mux", func() bool {
+	wait.For(t, "a request over stead-mux", func() bool {
 		ask(t, proxy, getA)
 		return proxy.mux.Stats.Requests.Load() > 0
 	})
@@ -57,7 +58,7 @@ func TestMuxBytes(t *testing.T) {
 	f := func(request, want string, wantClosed bool) {
 		t.Helper()
 		before := proxy.mux.Stats.Requests.Load()
-		got, closed := talk(t, proxy, request)
+		got, closed := talkFor(t, proxy, request, want)
 		if got != want || closed != wantClosed {
 			t.Errorf("%q: got\n%q, closed %v, want\n%q", request, got, closed, want)
 		}
@@ -109,7 +110,7 @@ func TestMuxDeclined(t *testing.T) {
 	t.Parallel()
 	node := startNode(t, resp(okResponse))
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), auto)
-	until(t, "the node has declined the upgrade", func() bool {
+	wait.For(t, "the node to decline the upgrade", func() bool {
 		served(t, proxy, getA, "ok")
 		return proxy.mux.Stats.Declines.Load() == 1
 	})
@@ -147,7 +148,7 @@ func TestMuxNodeFails(t *testing.T) {
 	go func() {
 		select {
 		case <-arrived:
-		case <-time.After(waitTimeout):
+		case <-time.After(wait.Limit):
 		}
 		streams.Close()
 	}()

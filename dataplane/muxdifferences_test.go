@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestMuxDifferences checks the differences between stead-mux and HTTP/1.1 that docs/internals/mux.md describes.
@@ -95,7 +97,7 @@ func TestEventsAtOnce(t *testing.T) {
 		}
 	})
 	both.each(t, func(t *testing.T, proxy *Proxy) {
-		response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: waitTimeout}).Get("http://" + proxy.Addr() + "/kv/a?events")
+		response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Limit}).Get("http://" + proxy.Addr() + "/kv/a?events")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,7 +133,7 @@ func TestSlowReader(t *testing.T) {
 		_, _ = io.WriteString(conn, "GET /kv/a?endless HTTP/1.1\r\nHost: h\r\n\r\n")
 		select {
 		case <-ended:
-		case <-time.After(waitTimeout):
+		case <-time.After(wait.Limit):
 			t.Fatal("the request was not cancelled")
 		}
 		if _, err := io.Copy(io.Discard, conn); err == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestNodeErrors checks that recent failures are reported, at most NodeErrorsMax nodes, those with most failures first.
@@ -48,13 +49,13 @@ func TestNodeErrorsInBeats(t *testing.T) {
 	breaks := startNode(t, func(net.Conn, int, received) bool { return false })
 	dead, _ := closedPort(t)
 	view := ringOf(t, 1, 1, up("silent", silent.address()), up("breaks", breaks.address()), up("dead", dead))
-	proxy, fake := start(t, view, func(c *Config) { c.Deadline = waitTimeout })
+	proxy, fake := start(t, view, func(c *Config) { c.Deadline = wait.Limit })
 	requested := map[api.NodeID]bool{}
 	for i := 0; len(requested) < 3; i++ {
 		key := fmt.Sprint("k", i)
 		if _, _, node, _ := view.Locate([]byte(key)); !requested[node.ID] {
 			requested[node.ID] = true
-			if setDeadline(t, proxy, waitTimeout); node.ID == "silent" {
+			if setDeadline(t, proxy, wait.Limit); node.ID == "silent" {
 				setDeadline(t, proxy, 2*time.Second)
 			}
 			ask(t, proxy, "POST /kv/"+key+" HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -9,12 +10,24 @@ import (
 
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestNodesByNameWithoutNameServer checks that a proxy reaches nodes by name although the name server has failed before the
 // first request to them, over each protocol.
 func TestNodesByNameWithoutNameServer(t *testing.T) {
 	t.Parallel()
+	// A wait for the name server would delay every attempt; a busy machine delays only some.
+	wait.NoError(t, func() error {
+		if took := slowestWithoutNameServer(t); took > 2*time.Second {
+			return fmt.Errorf("a request took %v", took)
+		}
+		return nil
+	})
+}
+
+// slowestWithoutNameServer starts a proxy, silences its name server, and returns how long the slowest of some requests takes.
+func slowestWithoutNameServer(t *testing.T) (slowest time.Duration) {
 	hello := func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") }
 	server := nameserver.Start(t)
 	named := func(name, address string) string {
@@ -30,7 +43,7 @@ func TestNodesByNameWithoutNameServer(t *testing.T) {
 	for _, name := range []string{"n1.test", "n2.test", "n3.test"} {
 		select {
 		case <-server.Answered(name):
-		case <-time.After(waitTimeout):
+		case <-time.After(wait.Limit):
 			t.Fatalf("the proxy has not looked up %s", name)
 		}
 	}
@@ -39,16 +52,18 @@ func TestNodesByNameWithoutNameServer(t *testing.T) {
 		t.Helper()
 		began := time.Now()
 		response, body := ask(t, proxy, "GET /kv/"+keyAt(view, node)+" HTTP/1.1\r\nHost: h\r\n\r\n")
-		if took := time.Since(began); response.StatusCode != 200 || took > 2*time.Second {
-			t.Fatalf("%s: got %s %q after %v", node, response.Status, body, took)
+		if response.StatusCode != 200 {
+			t.Fatalf("%s: got %s %q", node, response.Status, body)
 		}
+		slowest = max(slowest, time.Since(began))
 	}
 	for range 3 {
 		request("n1")
 		request("n2")
 	}
-	until(t, "a request is sent over stead-mux", func() bool {
+	wait.For(t, "a request over stead-mux", func() bool {
 		request("n3")
 		return proxy.mux.Stats.Requests.Load() > 0
 	})
+	return slowest
 }

@@ -13,7 +13,7 @@ func TestNormalForm(t *testing.T) {
 	f := func(name, data, line string) {
 		t.Run(name, func(t *testing.T) {
 			const next = "GET /kv/next HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"
-			if got, _ := talk(t, proxy, data+next); strings.Count(got, "HTTP/1.1 200 OK\r\n") != 2 {
+			if got, _ := talkFor(t, proxy, data+next, closingEnd); strings.Count(got, "HTTP/1.1 200 OK\r\n") != 2 {
 				t.Errorf("got %q", got)
 			}
 			for _, want := range []string{line, "GET /kv/next HTTP/1.1"} {

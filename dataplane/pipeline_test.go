@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/mux"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // pipeline is a proxy with its node. It serves all inputs of a fuzz test.
@@ -98,7 +99,7 @@ func (p *pipeline) run(t *testing.T, data []byte) *exchanged {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	_, _ = conn.Write(data) // if it fails, the response says why
 	_ = conn.(*net.TCPConn).CloseWrite()
 	x := &exchanged{}

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestHealthPath: the proxy responds at this path itself, and forwards everything else.
@@ -20,7 +22,7 @@ func TestHealthPath(t *testing.T) {
 	}
 	f("GET /ready", 503, "no_ring")
 	control.publish(ringOf(t, 1, 1, up("n1", node.address())))
-	until(t, "the proxy has a ring", func() bool { return proxy.Ready() == nil })
+	wait.For(t, "a ring", func() bool { return proxy.Ready() == nil })
 	f("GET /ready", 200, "ok\n")
 	f("GET /ready?from=balancer", 200, "ok\n")
 	f("GET http://h/ready", 200, "ok\n")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -18,12 +19,13 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/routing"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // get requests a path of the admin port.
 func get(t *testing.T, proxy *Proxy, path string) (status int, body string) {
 	t.Helper()
-	client := http.Client{Timeout: waitTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Timeout: wait.Limit, Transport: &http.Transport{DisableKeepAlives: true}}
 	response, err := client.Get("http://" + proxy.AdminAddr() + path)
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +83,7 @@ func TestAdmin(t *testing.T) {
 	served(t, proxy, getA, "ok")
 	served(t, proxy, getA, "ok")
 	refused(t, proxy, "GET / HTTP/1.1\r\nHost: h\r\n\r\n", 400, "no_key")
-	until(t, "all requests have ended", func() bool { return proxy.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of all requests", func() bool { return proxy.metrics.inFlight.Load() == 0 })
 	f("/metrics", 200,
 		`stead_proxy_requests_total{code="2xx",problem=""} 2`,
 		`stead_proxy_requests_total{code="4xx",problem="no_key"} 1`,
@@ -165,7 +167,7 @@ func TestDrain(t *testing.T) {
 		return err == nil
 	})
 	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", node.address())))
-	busy, idle := dial(t, proxy), dial(t, proxy)
+	busy := dial(t, proxy)
 	_, _ = io.WriteString(busy, getA)
 	<-arrived
 	closed := make(chan error, 1)
@@ -174,18 +176,7 @@ func TestDrain(t *testing.T) {
 	if status, _ := get(t, proxy, "/readyz"); status != 503 {
 		t.Errorf("readyz is %d", status)
 	}
-	until(t, "the listener is closed", func() bool {
-		conn, err := net.DialTimeout("tcp", proxy.Addr(), 20*time.Millisecond) // just before that, connecting would block
-		if err == nil {
-			_ = conn.Close()
-		}
-		return errors.Is(err, syscall.ECONNREFUSED)
-	})
-	// An idle client can send one more request, whose response closes the connection.
-	_, _ = io.WriteString(idle, "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
-	if response, _ := readResponse(t, bufio.NewReader(idle)); !response.Close {
-		t.Error("the response does not close the connection")
-	}
+	awaitRefusal(t, proxy)
 	select {
 	case err := <-closed:
 		t.Fatalf("Close returned %v during a request", err)
@@ -202,6 +193,42 @@ func TestDrain(t *testing.T) {
 	if proxy.Err() != nil {
 		t.Error(proxy.Err())
 	}
+}
+
+// awaitRefusal waits until a proxy refuses connections. A test that calls it cannot run in parallel: another could take the port.
+func awaitRefusal(t *testing.T, proxy *Proxy) {
+	t.Helper()
+	wait.For(t, "the listener to close", func() bool {
+		conn, err := net.DialTimeout("tcp", proxy.Addr(), 20*time.Millisecond) // just before that, connecting would block
+		if err == nil {
+			_ = conn.Close()
+		}
+		return errors.Is(err, syscall.ECONNREFUSED)
+	})
+}
+
+// TestDrainIdleClient checks that an idle client of a proxy that stops can send one more request, whose response closes the connection.
+func TestDrainIdleClient(t *testing.T) {
+	const idleGrace = 250 * time.Millisecond
+	unlessLate(t, idleGrace, func() error {
+		proxy, _ := start(t, ringOf(t, 1, 1))
+		idle := dial(t, proxy)
+		var closing sync.WaitGroup
+		defer closing.Wait()
+		defer idle.Close()
+		closing.Go(func() { _ = proxy.Close(t.Context()) })
+		awaitRefusal(t, proxy)
+		for reader := bufio.NewReader(idle); ; { // the listener closes a moment before the drain begins
+			_, _ = io.WriteString(idle, "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
+			response, err := http.ReadResponse(reader, nil)
+			if err != nil {
+				return fmt.Errorf("no response closes the connection: %w", err)
+			}
+			if _, err := io.Copy(io.Discard, response.Body); err != nil || response.Close {
+				return err
+			}
+		}
+	})
 }
 
 // TestDrainAfterLongResponse checks that a client whose response began before the drain, and that keeps its connection
@@ -264,7 +291,7 @@ func TestDrainAcceptsWaiting(t *testing.T) {
 				}
 			})
 		}
-		until(t, "requests have been served", func() bool { return served.Load() > 50 })
+		wait.For(t, "requests to be served", func() bool { return served.Load() > 50 })
 		if err := proxy.Close(t.Context()); err != nil {
 			t.Error(err)
 		}
@@ -277,23 +304,24 @@ func TestDrainDelay(t *testing.T) {
 	t.Parallel()
 	node := startNode(t, resp(okResponse))
 	const delay = 300 * time.Millisecond
-	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.DrainDelay = delay })
+	proxy, _ := start(t, ringOf(t, 1, 1), func(c *Config) { c.DrainDelay = delay })
 	begun := time.Now()
-	closed := make(chan error, 1)
-	go func() { closed <- proxy.Close(context.Background()) }()
-	fake.awaitBeat(t, func(beat api.ProxyBeat) bool { return beat.Leaving })
-	served(t, proxy, getA, "ok")
-	if err := <-closed; err != nil {
+	if err := proxy.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if took := time.Since(begun); took < delay {
 		t.Errorf("stopped after %v", took)
 	}
 
-	hurried, _ := start(t, ringOf(t, 1, 1), func(c *Config) { c.DrainDelay = time.Hour })
-	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
+	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.DrainDelay = time.Hour })
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_ = hurried.Close(ctx) // it may report that the context has ended
+	var closing sync.WaitGroup
+	closing.Go(func() { _ = proxy.Close(ctx) }) // it may report that the context has ended
+	fake.awaitBeat(t, func(beat api.ProxyBeat) bool { return beat.Leaving })
+	served(t, proxy, getA, "ok")
+	cancel()
+	closing.Wait()
 }
 
 // TestForcedDrain checks that requests that do not end in time are aborted.
@@ -310,7 +338,7 @@ func TestForcedDrain(t *testing.T) {
 	if err := proxy.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v", err)
 	}
-	if took := time.Since(began); took > waitTimeout {
+	if took := time.Since(began); took > wait.Limit {
 		t.Errorf("Close took %v", took)
 	}
 	if got, _ := listen(t, conn); strings.Contains(got, "200") {
@@ -330,7 +358,7 @@ func TestStartsFromDisk(t *testing.T) {
 	second, fake := start(t, nil, func(c *Config) { c.DataDir, c.FirstWait = dir, 10*time.Millisecond })
 	served(t, second, getA, "ok")
 	fake.publish(ringOf(t, 6, 6, up("n1", node.address())))
-	until(t, "the proxy has ring 6", func() bool { return second.routes.Ring().Version().Number == 6 })
+	wait.For(t, "ring 6", func() bool { return second.routes.Ring().Version().Number == 6 })
 }
 
 // TestRulesChangeWithTheTable checks that key rules and slots change together.
@@ -342,7 +370,7 @@ func TestRulesChangeWithTheTable(t *testing.T) {
 	fake.publish(viewOf(t, 2, func(table *ring.Table) {
 		*table = *ringOf(t, 2, 2, up("n1", node.address())).Table
 	}, func(settings *api.Settings) { settings.Keys = []string{"query:user"} }))
-	until(t, "the proxy has ring 2", func() bool { return proxy.routes.Ring().Version().Number == 2 })
+	wait.For(t, "ring 2", func() bool { return proxy.routes.Ring().Version().Number == 2 })
 	refused(t, proxy, getA, 400, "no_key")
 	served(t, proxy, "GET /kv/a?user=b HTTP/1.1\r\nHost: h\r\n\r\n", "ok")
 	node.next(t)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // proxyProtocol makes a proxy read PROXY headers from the tests' client.
@@ -104,7 +105,7 @@ func TestProxyProtocolTLS(t *testing.T) {
 		conn := dial(t, proxy)
 		_, _ = io.WriteString(conn, header)
 		secured := tls.Client(conn, &tls.Config{Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true})
-		ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 		defer cancel()
 		if err := secured.HandshakeContext(ctx); err != nil {
 			return "", err

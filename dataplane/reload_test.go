@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestReload checks that new settings apply to the next request, also on existing connections, and that the address
@@ -37,7 +39,7 @@ func TestReload(t *testing.T) {
 		conn := dial(t, proxy)
 		expectStatus(conn, data, want)
 		_ = conn.Close() // or the proxy waits for the client to do so
-		until(t, "the second connection has ended", func() bool { return proxy.server.Clients() == 1 })
+		wait.For(t, "the end of the second connection", func() bool { return proxy.server.Clients() == 1 })
 	}
 	const put = "PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nhello"
 	expectStatus(conn, put, 200)
@@ -104,7 +106,7 @@ func TestReloadRefused(t *testing.T) {
 		c.Origin = Origin{File: "proxy.conf", Settings: []Setting{{"deadline", "10s", "default"}}}
 	})
 	before := shownConfig(t, proxy)
-	if before.File != "proxy.conf" || len(before.Settings) != 1 || before.Refused != "" || time.Since(before.Loaded) > waitTimeout {
+	if before.File != "proxy.conf" || len(before.Settings) != 1 || before.Refused != "" || time.Since(before.Loaded) > wait.Limit {
 		t.Errorf("the configuration is %+v", before)
 	}
 	metric(t, proxy, "stead_proxy_config_reload_refused 0")

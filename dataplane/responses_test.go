@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestResponses checks what the client receives for the bytes that a node sends.
@@ -24,17 +26,17 @@ func TestResponses(t *testing.T) {
 				return !nodeCloses
 			})
 			proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())))
-			got, closed := talk(t, proxy, request)
+			got, closed := talkFor(t, proxy, request, want)
 			if got != want || closed != wantClosed {
 				t.Errorf("the client received\n%q, closed %v, want\n%q, closed %v", got, closed, want, wantClosed)
 			}
 			if wantReuse {
-				if talk(t, proxy, request); proxy.h1.Stats.Connects.Load() != 1 {
+				if talkFor(t, proxy, request, want); proxy.h1.Stats.Connects.Load() != 1 {
 					t.Error("the connection was not reused")
 				}
 				return
 			}
-			until(t, "the end of the connection", func() bool { return node.connections() == 0 })
+			wait.For(t, "the end of the connection", func() bool { return node.connections() == 0 })
 		})
 	}
 	f("length", get, "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello", false,
@@ -158,9 +160,11 @@ func TestStreaming(t *testing.T) {
 func TestStalledResponse(t *testing.T) {
 	t.Parallel()
 	node := startNode(t, resp("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhello"))
-	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.StreamTimeout = 100 * time.Millisecond })
-	if got, closed := talk(t, proxy, "GET /kv/a HTTP/1.1\r\nHost: h\r\n\r\n"); !strings.HasSuffix(got, "\r\n\r\nhello") || !closed {
-		t.Errorf("got %q, closed %v", got, closed)
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.StreamTimeout = expiring })
+	conn := dial(t, proxy)
+	send(t, conn, getA)
+	if got, err := io.ReadAll(conn); !strings.HasSuffix(string(got), "\r\n\r\nhello") || err != nil {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 

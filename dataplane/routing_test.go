@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // notOwner is the response of a node that does not hold the slot.
@@ -142,7 +143,7 @@ func TestUnreachable(t *testing.T) {
 		t.Errorf("the node received %q", request.raw)
 	}
 	fake.publish(ringOf(t, 3, 3, ring.Node{ID: "n1", Address: dead, Status: ring.StatusDown}))
-	until(t, "ring 3", func() bool { return proxy.routes.Ring().Version().Number == 3 })
+	wait.For(t, "ring 3", func() bool { return proxy.routes.Ring().Version().Number == 3 })
 	refused(t, proxy, getA, 503, "owner_down")
 }
 

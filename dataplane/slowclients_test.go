@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // slowClients is how many clients of each kind there are in TestManySlowClients.
@@ -31,9 +33,8 @@ func TestManySlowClients(t *testing.T) {
 		_, _ = io.WriteString(w, "ok")
 	}))
 	defer node.Close()
-	const headTimeout = 600 * time.Millisecond
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.Listener.Addr().String())), func(c *Config) {
-		c.HeadTimeout, c.StreamTimeout = headTimeout, headTimeout/4
+		c.HeadTimeout, c.StreamTimeout = 2*expiring, expiring
 		c.RateMin = 1 << 20 // applies after twice the StreamTimeout
 	})
 	var slow sync.WaitGroup
@@ -59,7 +60,7 @@ func TestManySlowClients(t *testing.T) {
 	}
 	t.Logf("20 requests of another client have ended after %v", time.Since(begun))
 	slow.Wait()
-	until(t, "the end of slow requests", func() bool { return proxy.metrics.inFlight.Load() == 0 })
+	wait.For(t, "the end of slow requests", func() bool { return proxy.metrics.inFlight.Load() == 0 })
 	t.Logf("%d slow clients of each kind: all disconnected after %v", slowClients, time.Since(begun))
 	for kind := range statuses {
 		statuses[kind].Range(func(_, status any) bool {
@@ -91,7 +92,7 @@ func dialNarrow(t *testing.T, proxy *Proxy) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	return conn
 }
 
@@ -138,7 +139,7 @@ func TestConnectionsPerAddress(t *testing.T) {
 		t.Error("the metrics do not count the refused connection")
 	}
 	_ = first.Close()
-	until(t, "a new connection is accepted", func() bool {
+	wait.For(t, "a new connection to be accepted", func() bool {
 		got, _ := talk(t, proxy, strings.Replace(getA, "\r\n\r\n", "\r\nConnection: close\r\n\r\n", 1))
 		return strings.HasPrefix(got, "HTTP/1.1 200 ")
 	})

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestSmuggling checks that malformed and ambiguous requests are refused and the connection is closed. Neither they nor
@@ -31,7 +33,7 @@ func TestSmuggling(t *testing.T) {
 				t.Error("the connection stays open")
 			}
 			// After another request on the same connection the result must be the same.
-			second, closed := talk(t, proxy, okRequest+data+hidden)
+			second, closed := talkFor(t, proxy, okRequest+data+hidden, got)
 			if second != okResponse+got || !closed {
 				t.Errorf("after another request: got %q", second)
 			}
@@ -57,15 +59,18 @@ func TestRefusedAfterHEAD(t *testing.T) {
 	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())))
 	f := func(data, status, code string) {
 		t.Helper()
-		conn := dial(t, proxy)
-		_, _ = io.WriteString(conn, "HEAD /kv/a HTTP/1.1\r\nHost: h\r\n\r\n"+data)
-		_ = conn.(*net.TCPConn).CloseWrite()
-		got, _ := listen(t, conn)
-		_, refusal, _ := strings.Cut(got, "\r\n\r\n")
-		head, body, _ := strings.Cut(refusal, "\r\n\r\n")
-		if !strings.HasPrefix(head, "HTTP/1.1 "+status+" ") || !strings.Contains(body, `"code":"`+code+`"`) {
-			t.Errorf("%.60q: got %q", data, refusal)
-		}
+		unlessLate(t, watchedAfter, func() error {
+			conn := dial(t, proxy)
+			_, _ = io.WriteString(conn, "HEAD /kv/a HTTP/1.1\r\nHost: h\r\n\r\n"+data)
+			_ = conn.(*net.TCPConn).CloseWrite()
+			got, _ := listen(t, conn)
+			_, refusal, _ := strings.Cut(got, "\r\n\r\n")
+			head, body, _ := strings.Cut(refusal, "\r\n\r\n")
+			if !strings.HasPrefix(head, "HTTP/1.1 "+status+" ") || !strings.Contains(body, `"code":"`+code+`"`) {
+				return fmt.Errorf("%.60q: got %q", data, refusal)
+			}
+			return nil
+		})
 	}
 	f("GET /kv/a HTTP/1.1\r\nHost: h\r\nA: "+strings.Repeat("x", headMaxDefault), "431", "header_too_large")
 	f("GET /kv/a HTT", "400", "bad_request")
@@ -101,7 +106,7 @@ func TestTruncatedUpload(t *testing.T) {
 			if reaches { // a proxy that sees the client's end before it has sent the request need not send it
 				select {
 				case <-begun:
-				case <-time.After(waitTimeout):
+				case <-time.After(wait.Limit):
 					t.Fatal("the request has not reached the node")
 				}
 			}

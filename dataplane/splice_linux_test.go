@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/dataplane/accesslog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // randomBytes returns the same random bytes for each call.
@@ -97,7 +98,7 @@ func TestSpliceTruncated(t *testing.T) {
 			_, _ = io.WriteString(conn, getA)
 			got, _ := io.ReadAll(conn)
 			want := append([]byte(lengthHead(2<<20)), data...)
-			if !bytes.HasPrefix(want, got) || timeout == waitTimeout && len(got) < len(want) {
+			if !bytes.HasPrefix(want, got) || timeout == wait.Limit && len(got) < len(want) {
 				t.Errorf("the client received %d bytes, want %d", len(got), len(want))
 			}
 			if proxy.pipes.Bytes.Load() == 0 {
@@ -105,14 +106,14 @@ func TestSpliceTruncated(t *testing.T) {
 			}
 		})
 	}
-	f("ends", waitTimeout, func(net.Conn) {})
+	f("ends", wait.Limit, func(net.Conn) {})
 	f("stops", 200*time.Millisecond, func(conn net.Conn) { _, _ = conn.Read(make([]byte, 1)) })
 }
 
 // TestSpliceClientGone checks that a long response is cancelled at the node if the client disconnects or does not read.
 func TestSpliceClientGone(t *testing.T) {
 	t.Parallel()
-	f := func(name string, then func(net.Conn)) {
+	f := func(name string, timeout time.Duration, then func(net.Conn)) {
 		t.Run(name, func(t *testing.T) {
 			ended := make(chan struct{})
 			node := startNode(t, func(conn net.Conn, _ int, _ received) bool {
@@ -121,20 +122,20 @@ func TestSpliceClientGone(t *testing.T) {
 				close(ended)
 				return false
 			})
-			proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.StreamTimeout = 200 * time.Millisecond })
+			proxy, _ := start(t, ringOf(t, 1, 1, up("n1", node.address())), func(c *Config) { c.StreamTimeout = timeout })
 			conn := dial(t, proxy)
 			_, _ = io.WriteString(conn, getA)
-			until(t, "a part of the response was sent", func() bool { return proxy.pipes.Bytes.Load() > 0 })
+			wait.For(t, "a part of the response", func() bool { return proxy.pipes.Bytes.Load() > 0 })
 			then(conn)
 			select {
 			case <-ended:
-			case <-time.After(waitTimeout):
+			case <-time.After(wait.Limit):
 				t.Error("the node still sends the response")
 			}
 		})
 	}
-	f("disconnects", func(conn net.Conn) { _ = conn.Close() })
-	f("does not read", func(net.Conn) {})
+	f("disconnects", never, func(conn net.Conn) { _ = conn.Close() })
+	f("does not read", expiring, func(net.Conn) {})
 }
 
 // TestSpliceExtraData checks that data after a long response does not become the next response.

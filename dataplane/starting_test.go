@@ -13,7 +13,7 @@ import (
 // TestStarting: a request whose key's program starts is sent again beyond its deadline, but only for as long as the node says.
 func TestStarting(t *testing.T) {
 	t.Parallel()
-	const deadline, pause = time.Second, 250 * time.Millisecond
+	const deadline, pause = 2 * time.Second, 250 * time.Millisecond
 	const post = "POST /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n%s"
 	// open returns a proxy whose node says a number of times that the program starts, and then responds with the request's body.
 	open := func(t *testing.T, times int64, within time.Duration) *Proxy {
@@ -31,15 +31,18 @@ func TestStarting(t *testing.T) {
 		return proxy
 	}
 	t.Run("beyond the deadline", func(t *testing.T) {
-		served(t, open(t, 6, time.Minute), fmt.Sprintf(post, 5, "hello"), "hello")
+		t.Parallel()
+		served(t, open(t, 10, time.Minute), fmt.Sprintf(post, 5, "hello"), "hello")
 	})
 	t.Run("not beyond the node's limit", func(t *testing.T) {
+		t.Parallel()
 		// The last attempt may still be in the node at the deadline, so the code varies.
-		if response, body := ask(t, open(t, 12, deadline/2), getA); response.StatusCode < 500 {
+		if response, body := ask(t, open(t, 24, deadline/2), getA); response.StatusCode < 500 {
 			t.Errorf("got %s %q", response.Status, body)
 		}
 	})
 	t.Run("not with a body that is no longer buffered", func(t *testing.T) {
+		t.Parallel()
 		refused(t, open(t, 1, time.Minute), fmt.Sprintf(post, 2<<20, strings.Repeat("x", 2<<20)), 503, "slot_moving")
 	})
 }

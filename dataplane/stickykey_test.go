@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // newKey returns the key that a response gives the client, or "".
@@ -98,7 +99,7 @@ func TestStickyMisdirected(t *testing.T) {
 		moved.Table.Owners[slot] = 0
 	}
 	fake.publish(moved)
-	until(t, "the proxy has the new ring", func() bool { return len(proxy.routes.Ring().Up) == 2 })
+	wait.For(t, "the new ring", func() bool { return len(proxy.routes.Ring().Up) == 2 })
 	response, body := ask(t, proxy, "GET / HTTP/1.1\r\nHost: h\r\n\r\n")
 	key := newKey(t, response)
 	if body != "n2" || key == "" {
@@ -129,7 +130,7 @@ func TestStickyOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	if _, err := io.WriteString(conn, "GET / HTTP/1.1\r\nHost: h\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}

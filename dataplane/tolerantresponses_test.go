@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // tolerated is a faulty response that is delivered.
@@ -137,7 +139,7 @@ func TestNginxResponses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+		_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 		_, _ = fmt.Fprintf(conn, "GET /%d HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n", i)
 		got, _ := io.ReadAll(conn)
 		_ = conn.Close()
@@ -176,7 +178,7 @@ http {
 		_ = nginx.Process.Kill()
 		_ = nginx.Wait()
 	})
-	until(t, "nginx accepts connections", func() bool {
+	wait.For(t, "nginx to accept connections", func() bool {
 		conn, err := net.Dial("unix", socket)
 		if err == nil {
 			_ = conn.Close()

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestTrailersBothWays checks that trailers of requests and responses are forwarded, except for those that are not allowed.
@@ -22,7 +24,7 @@ func TestTrailersBothWays(t *testing.T) {
 			node := startNode(t, resp(data))
 			view := ringOf(t, 1, 7, up("n1", node.address()))
 			proxy, _ := start(t, view)
-			if got, _ := talk(t, proxy, request); got != want {
+			if got, _ := talkFor(t, proxy, request, want); got != want {
 				t.Errorf("the client received\n%q, want\n%q", got, want)
 			}
 			head, body, _ := strings.Cut(wantNode, "\r\n\r\n")
@@ -70,7 +72,7 @@ func TestTrailersOfNetHTTP(t *testing.T) {
 		t.Fatal(err)
 	}
 	request.Trailer = http.Header{"X-Sum": {"42"}}
-	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: waitTimeout}).Do(request)
+	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Limit}).Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,13 +109,13 @@ func TestInterimResponses(t *testing.T) {
 		t.Fatalf("got %q, %v", got, err)
 	}
 	close(proceed)
-	if got, _ := listen(t, conn); got != okResponse {
+	if got, _ := listenFor(t, conn, okResponse); got != okResponse {
 		t.Errorf("the response is %q", got)
 	}
 	if got, _ := talk(t, proxy, "GET /kv/a HTTP/1.0\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 200") {
 		t.Errorf("a client of HTTP/1.0 got %q", got)
 	}
-	if got, _ := talk(t, proxy, "GET /kv/many HTTP/1.1\r\nHost: h\r\n\r\n"); strings.Count(got, " 102 ") != interimsMax || !strings.HasSuffix(got, okResponse) {
+	if got, _ := talkFor(t, proxy, "GET /kv/many HTTP/1.1\r\nHost: h\r\n\r\n", okResponse); strings.Count(got, " 102 ") != interimsMax || !strings.HasSuffix(got, okResponse) {
 		t.Errorf("%d interim responses were forwarded, and %q", strings.Count(got, " 102 "), got[max(0, len(got)-80):])
 	}
 }
@@ -136,7 +138,7 @@ func TestEndlessInterimResponses(t *testing.T) {
 			send(t, conn, strings.Replace(request, "\r\n", "\r\nHost: h\r\nConnection: close\r\n", 1))
 			got, err := io.ReadAll(conn)
 			interims := strings.Count(string(got), " 102 ")
-			if interims < interimsMax && deadline < waitTimeout/2 {
+			if interims < interimsMax && deadline < wait.Limit/2 {
 				continue // the machine was too slow to forward them in time
 			}
 			if interims != interimsMax || !strings.Contains(string(got), "HTTP/1.1 504 Gateway Timeout\r\n") || err != nil {
@@ -145,5 +147,5 @@ func TestEndlessInterimResponses(t *testing.T) {
 			break
 		}
 	}
-	until(t, "the connections have ended", func() bool { return node.connections() == 0 })
+	wait.For(t, "the end of the connections", func() bool { return node.connections() == 0 })
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const (
@@ -72,7 +73,7 @@ func readHead(conn net.Conn) (rest net.Conn, head string) {
 
 func send(t testing.TB, conn net.Conn, data string) {
 	t.Helper()
-	_ = conn.SetWriteDeadline(time.Now().Add(waitTimeout))
+	_ = conn.SetWriteDeadline(time.Now().Add(wait.Limit))
 	if _, err := io.WriteString(conn, data); err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +82,7 @@ func send(t testing.TB, conn net.Conn, data string) {
 // expect reads as many bytes as it wants, and compares them.
 func expect(t testing.TB, conn net.Conn, want string) {
 	t.Helper()
-	_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	got := make([]byte, len(want))
 	if n, err := io.ReadFull(conn, got); err != nil || string(got) != want {
 		t.Fatalf("received %q, %v, want %q", got[:n], err, want)
@@ -91,7 +92,7 @@ func expect(t testing.TB, conn net.Conn, want string) {
 // expectEnd checks that the connection ends without further data.
 func expectEnd(t testing.TB, conn net.Conn) {
 	t.Helper()
-	_ = conn.SetReadDeadline(time.Now().Add(waitTimeout))
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Limit))
 	if rest, err := io.ReadAll(conn); err != nil || len(rest) > 0 {
 		t.Fatalf("received %q, %v, want the end", rest, err)
 	}
@@ -183,7 +184,7 @@ func TestTunnelsOfMovedSlots(t *testing.T) {
 		send(t, conn, hello)
 		expect(t, conn, hello)
 	}
-	until(t, "only the other tunnels are left", func() bool { return proxy.tunnels.count() == float64(clients-moved) })
+	wait.For(t, "only the other tunnels to be left", func() bool { return proxy.tunnels.count() == float64(clients-moved) })
 	if got := proxy.tunnels.moved.Load(); moved == 0 || got != uint64(moved) {
 		t.Errorf("%d tunnels were closed, %d are counted", moved, got)
 	}
@@ -222,7 +223,7 @@ func TestTunnelsClosed(t *testing.T) {
 	gone := openTunnel(t, proxy, "stays").(*net.TCPConn)
 	_ = gone.SetLinger(0)
 	_ = gone.Close()
-	until(t, "both tunnels have ended", func() bool { return proxy.tunnels.count() == 0 && node.connections() == 0 })
+	wait.For(t, "the end of both tunnels", func() bool { return proxy.tunnels.count() == 0 && node.connections() == 0 })
 }
 
 // TestTunnelsIdle checks that an idle tunnel is closed after TunnelIdle.
@@ -246,18 +247,18 @@ func TestTunnelsDrain(t *testing.T) {
 			t.Errorf("closing: %v", err)
 		}
 	})
-	until(t, "the proxy is stopping", func() bool { return proxy.leaving.Load() })
+	wait.For(t, "the proxy to begin its stop", func() bool { return proxy.leaving.Load() })
 	for _, conn := range conns {
 		send(t, conn, hello)
 		expect(t, conn, hello)
 	}
 	_ = conns[0].Close()
-	until(t, "one tunnel is left", func() bool { return proxy.tunnels.count() == 1 })
+	wait.For(t, "one tunnel to be left", func() bool { return proxy.tunnels.count() == 1 })
 	expect(t, conns[1], leavingFrame)
 	expectEnd(t, conns[1])
 	_ = conns[1].Close()
 	closing.Wait()
-	until(t, "all connections have ended", func() bool { return node.connections() == 0 })
+	wait.For(t, "the end of all connections", func() bool { return node.connections() == 0 })
 }
 
 // TestTunnelsOverTLS checks a tunnel with TLS on both sides.
@@ -299,7 +300,7 @@ func TestTunnelsOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(waitTimeout))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	send(t, conn, "GET /kv/a HTTP/1.1\r\n"+upgradeFields+"\r\n"+hello)
 	expect(t, conn, upgradeResponse+hello)
 	send(t, conn, hello+hello)

@@ -7,6 +7,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestTunnel checks the heads of an upgrade on both sides, and that all data after them is forwarded.
@@ -31,10 +33,10 @@ func TestTunnel(t *testing.T) {
 		send(t, conn, hello)
 		expect(t, conn, hello)
 	}
-	until(t, "there is one tunnel", func() bool { return proxy.tunnels.count() == 1 && proxy.metrics.inFlight.Load() == 0 })
+	wait.For(t, "one tunnel", func() bool { return proxy.tunnels.count() == 1 && proxy.metrics.inFlight.Load() == 0 })
 	_ = conn.(*net.TCPConn).CloseWrite()
 	expectEnd(t, conn)
-	until(t, "there are no tunnels", func() bool { return proxy.tunnels.count() == 0 && node.connections() == 0 })
+	wait.For(t, "the end of all tunnels", func() bool { return proxy.tunnels.count() == 0 && node.connections() == 0 })
 	if stats := &proxy.h1.Stats; stats.Connects.Load() != 1 || stats.Reuses.Load() != 0 {
 		t.Errorf("%d connects, %d reuses", stats.Connects.Load(), stats.Reuses.Load())
 	}
@@ -94,7 +96,7 @@ func TestTunnelRefused(t *testing.T) {
 	if stats := &proxy.h1.Stats; stats.Connects.Load() != 3 || stats.Reuses.Load() != 0 || proxy.tunnels.total.Load() != 0 {
 		t.Errorf("%d connects, %d reuses", stats.Connects.Load(), stats.Reuses.Load())
 	}
-	until(t, "one connection to the node is left", func() bool { return node.connections() == 1 })
+	wait.For(t, "one connection to the node to be left", func() bool { return node.connections() == 1 })
 }
 
 // TestWrongUpgrade checks that a 101 is an error if it does not name exactly one of the requested protocols.
@@ -113,6 +115,6 @@ func TestWrongUpgrade(t *testing.T) {
 		if response.StatusCode != 502 || !strings.Contains(body, "owner_failed") {
 			t.Errorf("%q: %s %s", fields, response.Status, body)
 		}
-		until(t, "the end of the connection", func() bool { return node.connections() == 0 })
+		wait.For(t, "the end of the connection", func() bool { return node.connections() == 0 })
 	}
 }

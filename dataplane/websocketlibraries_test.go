@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/tests/solo"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // Each library has a server that echoes the client's first message, and a client that sends one and returns the response.
@@ -127,7 +128,7 @@ func startGuarded(t *testing.T, handler func(*nodesvc.Node) http.HandlerFunc) (a
 	t.Cleanup(func() {
 		_ = server.Close()
 		serving.Wait()
-		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		if err := node.Close(ctx); err != nil {
 			t.Error(err)
@@ -159,7 +160,7 @@ func TestWebSocketLibraries(t *testing.T) {
 			}
 		})
 		proxy, _ := start(t, control.View(), auto)
-		ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 		defer cancel()
 		if got, err := ask(ctx, "ws://"+address+"/kv/a", http.Header{api.HeaderKey: {"a"}}, "hello"); got != "hello" || err != nil {
 			t.Errorf("%s, from the node: %q, %v", name, got, err)

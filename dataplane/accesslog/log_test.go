@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -14,11 +15,11 @@ import (
 
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-const timeout = 10 * time.Second
 
 func open(t *testing.T, config Config) *Log {
 	t.Helper()
@@ -35,7 +36,7 @@ func open(t *testing.T, config Config) *Log {
 
 func closeLog(t *testing.T, log *Log) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 	defer cancel()
 	if err := log.Close(ctx); err != nil {
 		t.Error(err)
@@ -163,7 +164,7 @@ func TestPipeWithoutReader(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "no reader") {
 			t.Errorf("got %v", err)
 		}
-	case <-time.After(timeout):
+	case <-time.After(wait.Limit):
 		t.Fatal("Open waits for a reader")
 	}
 }
@@ -173,15 +174,12 @@ func TestReopen(t *testing.T) {
 	log := open(t, Config{File: path})
 	read := func(path, want string) {
 		t.Helper()
-		for deadline := time.Now().Add(timeout); ; time.Sleep(time.Millisecond) {
-			got, err := os.ReadFile(path)
-			if string(got) == want {
-				return
+		wait.NoError(t, func() error {
+			if got, err := os.ReadFile(path); string(got) != want {
+				return fmt.Errorf("%s holds %q, want %q (%v)", path, got, want, err)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s holds %q, want %q (%v)", path, got, want, err)
-			}
-		}
+			return nil
+		})
 	}
 	log.Add([]byte("one\n"))
 	read(path, "one\n")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/routing"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestMain ignores two goroutines of fasthttp: one ends a server's idle workers and notices within 10 s that the server has
@@ -26,16 +27,13 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"))
 }
 
-// timeout bounds every wait of a test.
-const timeout = 10 * time.Second
-
 // serve starts an admin port of a proxy without a ring. GET /metrics returns size bytes.
 func serve(t *testing.T, listener net.Listener, size int, edit func(*Config)) *Server {
 	t.Helper()
 	config := Config{
 		Ring: func() *routing.Ring { return nil }, Ready: func() *api.Problem { return api.NewProblem(api.CodeNoRing, "there is no ring yet") }, Settings: func() any { return []string{"a"} },
 		Metrics:        http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, strings.Repeat("m", size)) }),
-		RequestTimeout: timeout, ResponseTimeout: timeout, IdleTimeout: timeout, Logger: slog.New(slog.DiscardHandler),
+		RequestTimeout: time.Hour, ResponseTimeout: time.Hour, IdleTimeout: time.Hour, Logger: slog.New(slog.DiscardHandler),
 	}
 	edit(&config)
 	server := Serve(listener, config)
@@ -70,7 +68,7 @@ func dial(t *testing.T, listener net.Listener) client {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(timeout))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	return client{conn, t, bufio.NewReader(conn)}
 }
 
@@ -179,12 +177,7 @@ func TestSlowClients(t *testing.T) {
 		server := serve(t, listener, size, func(c *Config) { *limit(c) = 50 * time.Millisecond })
 		conn := dial(t, listener)
 		act(conn)
-		for deadline := time.Now().Add(timeout / 2); server.Connections() > 0; time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Errorf("%s: the connection is still open", what)
-				return
-			}
-		}
+		wait.For(t, "the end of the connection after "+what, func() bool { return server.Connections() == 0 })
 	}
 	request := func(c *Config) *time.Duration { return &c.RequestTimeout }
 	f("no request", request, func(c client) { c.expectClosed("no request") })
@@ -211,9 +204,7 @@ func TestClose(t *testing.T) {
 	idle.receive("GET")
 	slow.send("GET /metrics HTTP/1.1\r\nHost: h\r\n\r\n")
 	_, _ = slow.reader.Peek(1)
-	for server.Connections() < 4 {
-		time.Sleep(time.Millisecond)
-	}
+	wait.For(t, "all clients to be accepted", func() bool { return server.Connections() >= 4 })
 	ctx, cancel := context.WithCancel(t.Context())
 	closed := make(chan struct{})
 	go func() {

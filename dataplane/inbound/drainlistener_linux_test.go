@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // drainQueue connects a client to a listener, and drains its queue while that client waits to be accepted.
@@ -59,7 +60,7 @@ func TestDrainAcceptQueueTimeout(t *testing.T) {
 	_, _, drained := drainQueue(t)
 	select {
 	case <-drained:
-	case <-time.After(10 * queueDrainMax):
+	case <-time.After(wait.Limit):
 		t.Error("the drain still waits for a connection that is not accepted")
 	}
 }

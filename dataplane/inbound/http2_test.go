@@ -3,6 +3,7 @@ package inbound
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -10,10 +11,9 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
-)
 
-// timeout bounds every wait of a test.
-const timeout = 10 * time.Second
+	"github.com/stead-io/stead/tests/wait"
+)
 
 // okHandler responds "ok" to every request.
 type okHandler struct{}
@@ -37,12 +37,13 @@ func TestReloadHTTP2(t *testing.T) {
 	// disconnect closes a client's connection and waits until want servers are left.
 	disconnect := func(client http2Client, want int) {
 		t.Helper()
-		for deadline := time.Now().Add(timeout); server.Clients() > want-1 || count() != want; time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatalf("there are %d servers, want %d", count(), want)
-			}
+		wait.NoError(t, func() error {
 			client.transport.CloseIdleConnections()
-		}
+			if clients, servers := server.Clients(), count(); clients > want-1 || servers != want {
+				return fmt.Errorf("there are %d clients and %d servers, want %d servers", clients, servers, want)
+			}
+			return nil
+		})
 	}
 	first := dial()
 	first.get(t)
@@ -74,7 +75,7 @@ func serveTLS(t *testing.T, config Config) (server *Server, dial func() http2Cli
 	}
 	server = Serve(tls.NewListener(listener, &tls.Config{Certificates: example.TLS.Certificates, NextProtos: []string{"h2"}}), config)
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		if err := server.Drain(ctx); err != nil {
 			t.Error(err)
@@ -89,7 +90,7 @@ func serveTLS(t *testing.T, config Config) (server *Server, dial func() http2Cli
 
 func (c http2Client) get(t *testing.T) {
 	t.Helper()
-	response, err := (&http.Client{Transport: c.transport, Timeout: timeout}).Get(c.url)
+	response, err := (&http.Client{Transport: c.transport, Timeout: wait.Limit}).Get(c.url)
 	if err != nil {
 		t.Fatal(err)
 	}

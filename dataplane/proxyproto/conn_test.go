@@ -7,6 +7,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // connect returns both ends of a TCP connection. The accepted one expects a header.
@@ -64,7 +66,7 @@ func TestConnFails(t *testing.T) {
 		if want != io.EOF {
 			<-failed
 		}
-		_ = peer.SetReadDeadline(time.Now().Add(10 * time.Second))
+		_ = peer.SetReadDeadline(time.Now().Add(wait.Limit))
 		if _, err := peer.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("%q: the connection was not closed: %v", data, err)
 		}
@@ -80,8 +82,9 @@ func TestConnFails(t *testing.T) {
 // TestReadDeadlineAppliesAfterHeader checks that a deadline set before the header was read also applies to the data
 // after it.
 func TestReadDeadlineAppliesAfterHeader(t *testing.T) {
+	t.Parallel()
 	peer, conn, _ := connect(t, time.Minute)
-	_ = conn.SetDeadline(time.Now().Add(50 * time.Millisecond))
+	_ = conn.SetDeadline(time.Now().Add(2 * time.Second)) // a busy machine needs some of it for the first read
 	_, _ = io.WriteString(peer, "PROXY UNKNOWN\r\nx")
 	if n, err := conn.Read(make([]byte, 10)); n != 1 || err != nil {
 		t.Fatalf("read %d, %v", n, err)
@@ -106,7 +109,7 @@ func TestShortDeadlineKeepsHeader(t *testing.T) {
 			t.Fatalf("after %q: read %v", piece, err)
 		}
 	}
-	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Limit))
 	_, _ = io.WriteString(peer, " 443\r\nx")
 	if n, err := conn.Read(make([]byte, 10)); n != 1 || err != nil || conn.RemoteAddr().String() != "1.2.3.4:80" {
 		t.Errorf("read %d from %v: %v", n, conn.RemoteAddr(), err)

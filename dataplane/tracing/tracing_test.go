@@ -14,10 +14,9 @@ import (
 
 	otlp "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	"google.golang.org/protobuf/proto"
-)
 
-// timeout bounds every wait of a test.
-const timeout = 10 * time.Second
+	"github.com/stead-io/stead/tests/wait"
+)
 
 func open(t *testing.T, collector string) *Tracer {
 	t.Helper()
@@ -43,7 +42,7 @@ func closeWithin(t *testing.T, tracer *Tracer, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	begun := time.Now()
-	if tracer.Close(ctx); time.Since(begun) > limit+timeout {
+	if tracer.Close(ctx); time.Since(begun) > limit+exportTimeout {
 		t.Errorf("Close took %v, with a limit of %v", time.Since(begun), limit)
 	}
 }
@@ -62,7 +61,7 @@ func TestCollectorResponses(t *testing.T) {
 			tracer := open(t, collector.URL+"/")
 			tracer.Request(newRequest(tracer))
 			tracer.Tunnel(&Tunnel{Own: tracer.Begin(Context{})})
-			closeWithin(t, tracer, timeout)
+			closeWithin(t, tracer, wait.Limit)
 			if got, lost := tracer.Exported().Load(), tracer.Dropped().Load(); got != exported || lost != dropped {
 				t.Errorf("%d spans were accepted and %d dropped, want %d and %d", got, lost, exported, dropped)
 			}
@@ -116,7 +115,7 @@ func TestPartialSuccess(t *testing.T) {
 			t.Fatal(err)
 		}
 		tracer.Request(newRequest(tracer)) // only one, because a second one could be in another batch
-		closeWithin(t, tracer, timeout)
+		closeWithin(t, tracer, wait.Limit)
 		if got, lost := tracer.Exported().Load(), tracer.Dropped().Load(); got != 2-dropped || lost != dropped {
 			t.Errorf("%d spans were accepted and %d dropped, want %d", got, lost, dropped)
 		}
@@ -149,7 +148,7 @@ func TestLongError(t *testing.T) {
 		t.Fatal(err)
 	}
 	tracer.Request(newRequest(tracer))
-	closeWithin(t, tracer, timeout)
+	closeWithin(t, tracer, wait.Limit)
 	if got := logged.String(); !strings.Contains(got, "does not accept spans") || len(got) > 8<<10 || tracer.Dropped().Load() != 2 {
 		t.Errorf("logged are %d bytes, %.200q; %d spans were dropped", len(got), got, tracer.Dropped().Load())
 	}
@@ -161,7 +160,7 @@ func TestCollectorUnreachable(t *testing.T) {
 	collector.Close()
 	tracer := open(t, collector.URL)
 	tracer.Request(newRequest(tracer))
-	closeWithin(t, tracer, timeout)
+	closeWithin(t, tracer, wait.Limit)
 	if tracer.Exported().Load() != 0 || tracer.Dropped().Load() != 2 {
 		t.Errorf("%d spans were dropped", tracer.Dropped().Load())
 	}
@@ -201,11 +200,11 @@ func TestBatchDelay(t *testing.T) {
 	collector := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { received <- struct{}{} }))
 	defer collector.Close()
 	tracer := open(t, collector.URL)
-	defer closeWithin(t, tracer, timeout)
+	defer closeWithin(t, tracer, wait.Limit)
 	tracer.Request(newRequest(tracer))
 	select {
 	case <-received:
-	case <-time.After(timeout):
+	case <-time.After(wait.Limit):
 		t.Error("the collector received no spans")
 	}
 }

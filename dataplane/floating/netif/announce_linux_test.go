@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/vishvananda/netlink"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const testPort = "8080"
@@ -39,7 +41,7 @@ func (h *host) serve(name string) {
 func (h *host) ask(address netip.Addr) (name string) {
 	h.t.Helper()
 	h.must(func() error {
-		conn, err := net.DialTimeout("tcp", net.JoinHostPort(address.String(), testPort), testTimeout)
+		conn, err := net.DialTimeout("tcp", net.JoinHostPort(address.String(), testPort), wait.Limit)
 		if err != nil {
 			return err
 		}
@@ -107,12 +109,7 @@ func TestAnnounce(t *testing.T) {
 		if err := to.Announce(ip); err != nil {
 			t.Fatal(err)
 		}
-		for client.neighbour(ip) != second.hardware() {
-			if time.Since(start) > testTimeout {
-				t.Fatalf("%s is still at %s", ip, client.neighbour(ip))
-			}
-			time.Sleep(time.Millisecond)
-		}
+		wait.For(t, "the client to learn of the new holder", func() bool { return client.neighbour(ip) == second.hardware() })
 		t.Logf("the client sends to the new holder of %s after %v", ip, time.Since(start))
 		if name := client.ask(ip); name != "second" {
 			t.Errorf("%s is at %q", ip, name)

@@ -6,10 +6,11 @@ import (
 	"os"
 	"runtime"
 	"testing"
-	"time"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // host is a network namespace. The kernel removes it, with its interfaces, when the test has ended.
@@ -88,14 +89,13 @@ func (h *host) setUp(name string, up bool) {
 // waitForLink waits until the kernel has noticed that both ends of the interface's cable are up, or that one is down.
 func (h *host) waitForLink(name string, up bool) {
 	h.t.Helper()
-	h.must(func() error {
-		for {
+	wait.For(h.t, "the link of "+name, func() (reached bool) {
+		h.must(func() error {
 			link, err := netlink.LinkByName(name)
-			if err != nil || (link.Attrs().RawFlags&unix.IFF_RUNNING != 0) == up {
-				return err
-			}
-			time.Sleep(time.Millisecond)
-		}
+			reached = err == nil && (link.Attrs().RawFlags&unix.IFF_RUNNING != 0) == up
+			return err
+		})
+		return reached
 	})
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 	"go.uber.org/goleak"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -19,10 +21,9 @@ const (
 	lifetime    = time.Second
 	lifetimeMin = 970 * time.Millisecond  // the kernel counts in ticks
 	lifetimeMax = 1300 * time.Millisecond // the kernel checks every 250 ms
-	testTimeout = 10 * time.Second
 )
 
-func inTime() time.Time { return time.Now().Add(testTimeout) }
+func inTime() time.Time { return time.Now().Add(wait.Limit) }
 
 func has(t *testing.T, i *Interface, address netip.Prefix) bool {
 	t.Helper()
@@ -53,7 +54,7 @@ func waitForEnd(t *testing.T, i *Interface, address netip.Prefix, since time.Tim
 		if !has(t, i, address) {
 			return least, time.Since(since)
 		}
-		if least = asked; least > testTimeout {
+		if least = asked; least > wait.Limit {
 			t.Fatalf("%s is still there after %v", address, least)
 		}
 		time.Sleep(time.Millisecond)

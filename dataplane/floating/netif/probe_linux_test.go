@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // A host finds out that another one has an address, but not that it has it itself.
@@ -31,9 +33,7 @@ func TestTaken(t *testing.T) {
 			t.Errorf("%v is taken before a host has it", address)
 		}
 		renew(t, at, address)
-		if !isTaken(other, asking, index) {
-			t.Errorf("%v is not taken", address)
-		}
+		wait.For(t, address.String()+" to be taken", func() bool { return isTaken(other, asking, index) })
 		if isTaken(holder, at, index) {
 			t.Errorf("%v is taken by another host than its own", address)
 		}
@@ -55,7 +55,7 @@ func TestTakenAsksThreeTimes(t *testing.T) {
 		return err
 	})
 	defer unix.Close(packets)
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	var probing sync.WaitGroup
 	defer probing.Wait()
 	defer cancel()
