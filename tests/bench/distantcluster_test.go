@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var (
@@ -109,7 +110,7 @@ func (c *distantCluster) start(name string, args ...string) {
 	c.processes[name] = cluster.Run(c.t, name, path, args...)
 }
 
-// retry calls do until it succeeds.
+// retry calls do until it succeeds. Its pause is the resolution of controlOutage.
 func (c *distantCluster) retry(do func(context.Context) error) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), faultTimeout)
@@ -138,16 +139,18 @@ func (c *distantCluster) state() (state api.Cluster) {
 // term counts the elections since the cluster was founded.
 func (c *distantCluster) term() uint64 { return c.state().Term }
 
-func (c *distantCluster) leader() string {
+func (c *distantCluster) leader() (name string) {
 	c.t.Helper()
-	for {
+	wait.For(c.t, "a leader", func() bool {
 		for _, member := range c.state().Members {
 			if member.Leader {
-				return member.Name
+				name = member.Name
+				return true
 			}
 		}
-		time.Sleep(faultEvery)
-	}
+		return false
+	})
+	return name
 }
 
 // awaitMember waits until a member takes part again.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var (
@@ -110,16 +111,16 @@ func awaitRegistered(t *testing.T, c *cluster.Cluster, nodes *simulatedNodes) {
 // awaitQuiet waits until all running nodes are up and nothing has been written for a while.
 func awaitQuiet(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	deadline, since, last := time.Now().Add(registerWait), time.Now(), uint64(0)
-	for time.Since(since) < quietFor {
-		if time.Now().After(deadline) {
-			t.Fatal("the cluster does not come to rest")
-		}
+	since, last := time.Now(), uint64(0)
+	isQuiet := func() bool {
 		state := show(t, c)
 		if applied := appliedBy(state); applied != last || state.Nodes.Suspect > 0 || state.Unassigned > 0 {
 			last, since = applied, time.Now()
 		}
-		time.Sleep(100 * time.Millisecond)
+		return time.Since(since) >= quietFor
+	}
+	if !wait.Within(registerWait, isQuiet) {
+		t.Fatal("the cluster does not come to rest")
 	}
 }
 

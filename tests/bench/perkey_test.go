@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var (
@@ -99,12 +100,10 @@ func (r perKeyRun) startNode(t *testing.T, c *cluster.Cluster, id string) *tenan
 func (r perKeyRun) change(method, path, key string) {
 	_, _, primary, _ := r.view.Locate([]byte(key))
 	var err error
-	for deadline := time.Now().Add(cluster.Timeout); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+	wait.Within(wait.Limit, func() bool {
 		err = r.request(method, "http://"+primary.Address+path+"?key="+key, api.HeaderActor, "benchmark")
-		if err == nil || !strings.Contains(err.Error(), string(api.CodeNotOwner)) { // a new node learns of its slots after the proxy
-			break
-		}
-	}
+		return err == nil || !strings.Contains(err.Error(), string(api.CodeNotOwner)) // a new node learns of its slots after the proxy
+	})
 	if err != nil {
 		r.t.Errorf("%s %s of %s: %v", method, path, key, err)
 	}

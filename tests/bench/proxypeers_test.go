@@ -21,6 +21,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var besideBuilds = flag.String("proxy-beside", "", "other builds of stead to measure, separated by commas")
@@ -283,9 +284,5 @@ func awaitResponses(t testing.TB, name, address string) {
 		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		return err == nil && response.StatusCode == http.StatusOK && response.ContentLength == 64
 	}
-	for deadline := time.Now().Add(cluster.Timeout); !responses(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s does not answer", name)
-		}
-	}
+	wait.For(t, name+" to respond", responses)
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var (
@@ -177,15 +178,12 @@ func visitsReplicated(t *testing.T, name, binary string, replicas int) *sqliteSe
 // await waits until the service has a database for each tenant.
 func (s *sqliteService) await(t *testing.T) {
 	for _, tenant := range sqliteTenantNames() {
-		for deadline := time.Now().Add(cluster.Timeout); ; time.Sleep(50 * time.Millisecond) {
-			err := s.send(http.DefaultClient, "POST", tenant)
-			if err == nil {
-				break
+		wait.NoError(t, func() error {
+			if err := s.send(http.DefaultClient, "POST", tenant); err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: %v", s.name, err)
-			}
-		}
+			return nil
+		})
 	}
 }
 

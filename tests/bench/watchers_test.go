@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var (
@@ -109,12 +110,8 @@ func watched(t *testing.T, c *cluster.Cluster, count int, form form, table *figu
 // them.
 func awaitPolls(t *testing.T, watchers *watcherGroup, count int64) {
 	t.Helper()
-	deadline := time.Now().Add(arrivalsWait)
-	for watchers.polling.Load() < count {
-		if time.Now().After(deadline) || t.Failed() {
-			t.Fatalf("only %d of %d polls were sent", watchers.polling.Load(), count)
-		}
-		time.Sleep(time.Millisecond)
+	if !wait.Within(wait.Limit, func() bool { return watchers.polling.Load() >= count || t.Failed() }) || t.Failed() {
+		t.Fatalf("only %d of %d polls were sent", watchers.polling.Load(), count)
 	}
 	time.Sleep(changeSpacing)
 }

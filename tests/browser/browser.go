@@ -12,12 +12,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/coder/websocket"
 	"github.com/coder/websocket/wsjson"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // messageMax is the maximum length of a message of Chromium, such as one with a screenshot.
@@ -48,7 +48,7 @@ func Open(t testing.TB, url string) *Page {
 	}
 	process := cluster.Run(t, "chromium", chromium, args...)
 	p := &Page{t: t}
-	p.await("Chromium", func() bool { return p.connect(profile) == nil })
+	wait.For(p.t, "Chromium", func() bool { return p.connect(profile) == nil })
 	t.Cleanup(func() {
 		_ = p.conn.CloseNow()
 		process.StopOrKill() // before its profile is removed
@@ -162,15 +162,5 @@ func (p *Page) note(event message) {
 		p.faults = append(p.faults, params.ExceptionDetails.Text+" "+params.ExceptionDetails.Exception.Description)
 	case event.Method == "Log.entryAdded" && params.Entry.Level == "error" && params.Entry.Source != "network":
 		p.faults = append(p.faults, params.Entry.Text)
-	}
-}
-
-// await polls until reached returns true.
-func (p *Page) await(what string, reached func() bool) {
-	p.t.Helper()
-	for start := time.Now(); !reached(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(start) > cluster.Timeout {
-			p.t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }

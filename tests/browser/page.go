@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // Go follows a link to url.
@@ -61,7 +62,7 @@ func (p *Page) Await(texts ...string) {
 			p.t.Logf("%q is not shown. The page:\n%s\nfaults: %q", missing, shown, p.faults)
 		}
 	}()
-	p.await("the page to show "+strings.Join(texts, ", "), func() bool {
+	wait.For(p.t, "the page to show "+strings.Join(texts, ", "), func() bool {
 		shown = p.Text()
 		for _, text := range texts {
 			if missing = text; !strings.Contains(shown, text) {
@@ -89,7 +90,7 @@ func (p *Page) Click(name string) {
 			p.t.Logf("cannot click %q: %s. The page:\n%s", name, found.Problem, p.Text())
 		}
 	}()
-	p.await(name, func() bool {
+	wait.For(p.t, name, func() bool {
 		p.evaluate("("+find+")("+string(quoted)+")", &found)
 		if found.Problem != "" {
 			return false

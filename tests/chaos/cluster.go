@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // clusterFleet is the cluster's processes.
@@ -216,26 +217,20 @@ func (l *Cluster) getJSON(ctx context.Context, url string, to any) error {
 // timeout is how long the cluster may take to recover.
 const timeout = 2 * time.Minute
 
-// pollInterval is how often await checks its condition.
-const pollInterval = 100 * time.Millisecond
-
 // await waits until reached returns true, for at most timeout.
 func await(ctx context.Context, what string, reached func(context.Context) bool) error {
 	within, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
-	for !reached(within) {
-		select {
-		case <-ticker.C:
-		case <-within.Done():
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
+	err := wait.Poll(within, func() error {
+		if !reached(within) {
 			return fmt.Errorf("%w: waited %v for %s", ErrNotHealed, timeout, what)
 		}
+		return nil
+	})
+	if err != nil && ctx.Err() != nil {
+		return ctx.Err()
 	}
-	return nil
+	return err
 }
 
 // ErrNotHealed means that the cluster did not recover after the faults had ended.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // mover moves slots at random times: it changes weights, drains and undrains nodes, rebalances the ring, and changes the number
@@ -61,9 +62,7 @@ func (m *mover) run(ctx context.Context) {
 // rest waits until the slots have moved, and then as long again. With much data, moves would otherwise take all of the machine.
 func (m *mover) rest(ctx context.Context) {
 	began := time.Now()
-	for ctx.Err() == nil && m.observer.unsettled() != "" && time.Since(began) < restMax {
-		sleep(ctx, pollInterval)
-	}
+	wait.Within(restMax, func() bool { return ctx.Err() != nil || m.observer.unsettled() == "" })
 	sleep(ctx, time.Since(began))
 }
 

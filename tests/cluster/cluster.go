@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // Options describe a cluster.
@@ -194,19 +195,11 @@ func (c *Cluster) ProxyArgs(i int) []string {
 // Await polls until reached returns true, and returns how long that took. Each call has a second.
 func (c *Cluster) Await(what string, reached func(context.Context) bool) time.Duration {
 	c.t.Helper()
-	start := time.Now()
-	for {
+	return wait.For(c.t, what, func() bool {
 		ctx, cancel := context.WithTimeout(c.t.Context(), time.Second)
-		done := reached(ctx)
-		cancel()
-		if done {
-			return time.Since(start)
-		}
-		if time.Since(start) > Timeout {
-			c.t.Fatalf("timed out waiting for %s", what)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+		defer cancel()
+		return reached(ctx)
+	})
 }
 
 // assign distributes the slots as soon as all nodes are registered. Without the rebalance, the leader would wait 3 s

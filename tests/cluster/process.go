@@ -16,10 +16,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // Timeout is how long a test waits for something that takes seconds on an idle machine.
-const Timeout = 30 * time.Second
+const Timeout = wait.Limit
+
+// stopMax is how long a process may take to end. It is the default of --stop-timeout, after which a process gives up stopping cleanly.
+const stopMax = 30 * time.Second
 
 // Process is a real process. It is killed by its id at the end of the test, if it still runs.
 type Process struct {
@@ -156,7 +161,7 @@ func (p *Process) StopOrKill() {
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-p.done:
-	case <-time.After(Timeout):
+	case <-time.After(stopMax):
 		p.Kill()
 	}
 }
@@ -167,7 +172,7 @@ func (p *Process) Stop() {
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-p.done:
-	case <-time.After(Timeout):
+	case <-time.After(stopMax):
 		p.t.Fatalf("%s did not stop on SIGTERM:\n%s", p.Name, p.out.String())
 	}
 }
@@ -224,13 +229,7 @@ var _ io.Writer = (*tail)(nil)
 func (p *Process) Pause() {
 	p.t.Helper()
 	p.Signal(syscall.SIGSTOP)
-	deadline := time.Now().Add(Timeout)
-	for !p.stopped() {
-		if time.Now().After(deadline) {
-			p.t.Fatalf("%s does not stop", p.Name)
-		}
-		time.Sleep(time.Millisecond)
-	}
+	wait.For(p.t, p.Name+" to stop", p.stopped)
 }
 
 // stopped reports whether all threads have stopped; the kernel stops them one by one.

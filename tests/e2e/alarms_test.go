@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestReservations runs examples/reservations-python, and kills the node that has a seat's reservation. Another one ends it.
@@ -52,18 +53,16 @@ func TestReservations(t *testing.T) {
 		if took := time.Since(begun); took >= seconds*time.Second {
 			t.Skipf("the reservation may have ended before the node: it took %v to kill that", took)
 		}
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		wait.NoError(t, func() error {
 			got, err := try(t.Context(), "GET", summary.Proxies[0].URL+"/hamlet/", nil, "Stead-Show", "node")
-			if err == nil && string(got.body) == "{'8': 'sold'}\n" {
-				if next := got.header.Get("Stead-Node"); next == owner {
-					t.Errorf("%s still serves the show", next)
-				}
-				break
+			if err != nil || string(got.body) != "{'8': 'sold'}\n" {
+				return fmt.Errorf("seat 7 is still reserved: %d %s, %v", got.status, got.body, err)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("seat 7 is still reserved: %d %s, %v", got.status, got.body, err)
+			if next := got.header.Get("Stead-Node"); next == owner {
+				t.Errorf("%s still serves the show", next)
 			}
-		}
+			return nil
+		})
 		if took := time.Since(begun); took < seconds*time.Second {
 			t.Errorf("the reservation has ended after %v", took)
 		}
@@ -140,17 +139,18 @@ func awaitNotes(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
 	for key := range alarmKeys {
 		var list api.Alarms
-		for deadline := time.Now().Add(time.Minute); len(list.Alarms) != 1; time.Sleep(20 * time.Millisecond) {
+		wait.NoError(t, func() error {
 			status, response := sendTo(t, http.MethodGet, fmt.Sprintf("http://%s/.stead/alarms?key=t%d", c.ProxyAddrs[0], key), "")
 			if list = (api.Alarms{}); status == http.StatusOK {
 				if err := json.Unmarshal([]byte(response), &list); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("t%d has the alarms %d %s", key, status, response)
+			if len(list.Alarms) != 1 {
+				return fmt.Errorf("t%d has the alarms %d %s", key, status, response)
 			}
-		}
+			return nil
+		})
 		if left := list.Alarms[0]; left.Name != "in a year" || left.Status != api.AlarmWaiting {
 			t.Errorf("t%d still has %+v", key, left)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var alarmsCount = flag.Int("alarms", 4000, "number of alarms of TestAlarmsUnderFaults")
@@ -151,20 +152,17 @@ func startBeside(t *testing.T, c *cluster.Cluster, id string, service *httptest.
 // await waits until every alarm is received. It fails if none arrives for a long time.
 func (a *alarmReceiver) await(t *testing.T) {
 	t.Helper()
-	left, progress := -1, time.Now()
-	for time.Since(progress) < cluster.Timeout {
+	left := func() int {
 		a.mu.Lock()
-		now := a.left
-		a.mu.Unlock()
-		if now == 0 {
+		defer a.mu.Unlock()
+		return a.left
+	}
+	for before := left(); before != 0; before = left() {
+		if !wait.Within(wait.Limit, func() bool { return left() != before }) {
+			t.Errorf("%d alarms were not received", before)
 			return
 		}
-		if now != left {
-			left, progress = now, time.Now()
-		}
-		time.Sleep(50 * time.Millisecond)
 	}
-	t.Errorf("%d alarms were not received", left)
 }
 
 // report checks when the alarms came, and logs how late they were and how many came more than once.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestCrashedNode: kill -9 of one of three nodes under load. Every slot takes reads and writes again long before the node's ttl
@@ -73,15 +74,17 @@ func awaitWritten(t *testing.T, c *cluster.Cluster, keys [][]byte) {
 	var all sync.WaitGroup
 	for i, key := range keys {
 		all.Go(func() {
-			for ctx.Err() == nil {
-				target, once := kvURL(c.ProxyAddrs[i%len(c.ProxyAddrs)], key), fmt.Sprint("write-", i)
+			target, once := kvURL(c.ProxyAddrs[i%len(c.ProxyAddrs)], key), fmt.Sprint("write-", i)
+			err := wait.Poll(ctx, func() error {
 				got, err := try(ctx, http.MethodPut, target, []byte("again"), api.HeaderIdempotencyKey, once)
-				if err == nil && got.status/100 == 2 {
-					return
+				if err == nil && got.status/100 != 2 {
+					return fmt.Errorf("%d %s", got.status, got.body)
 				}
-				pause(50 * time.Millisecond)
+				return err
+			})
+			if err != nil {
+				t.Errorf("%s was not written: %v", key, err)
 			}
-			t.Errorf("%s was not written", key)
 		})
 	}
 	all.Wait()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestDevService: one command runs a service on three nodes, each with its own port and directory. The command that is printed when
@@ -58,15 +59,13 @@ func TestDevService(t *testing.T) {
 			_ = command.Wait()
 		}()
 		key := holders[killed.ID]
-		for deadline := time.Now().Add(time.Minute); ; {
+		wait.NoError(t, func() error {
 			got, err := try(t.Context(), "GET", url(key), nil)
-			if err == nil && got.status == http.StatusOK && string(got.body) == string(keyNumber(key)) {
-				break
+			if err != nil || got.status != http.StatusOK || string(got.body) != string(keyNumber(key)) {
+				return fmt.Errorf("after a restart with %s\n%d %s, %v", restart, got.status, got.body, err)
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("after a restart with %s\n%d %s, %v", restart, got.status, got.body, err)
-			}
-		}
+			return nil
+		})
 	}, "--json", "--data-dir", dir, "--keys", "path:/names/{key}", "--", "python3", "testdata/names.py")
 }
 
@@ -74,17 +73,16 @@ func TestDevService(t *testing.T) {
 func awaitLine(t *testing.T, path, pattern string) string {
 	t.Helper()
 	line := regexp.MustCompile(pattern)
-	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+	var found [][]byte
+	wait.For(t, "a line that matches "+pattern, func() bool {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if found := line.FindSubmatch(text); found != nil {
-			return string(found[1])
-		}
-	}
-	t.Fatalf("no line matches %s", pattern)
-	return ""
+		found = line.FindSubmatch(text)
+		return found != nil
+	})
+	return string(found[1])
 }
 
 // TestDevServiceLines: the curl lines that are printed reach the service, wherever the key is.

@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestFaultsAreNamed kills, freezes and cuts off a process of each kind. Each time, an alert, a line of `stead doctor` and a log line of another
@@ -126,9 +127,9 @@ func (c *faultsCluster) cause(fault fault, prometheus *prometheusServer) (found 
 // find reads lines until each victim is named as it should be.
 func (c *faultsCluster) find(victims []victim, where string, read func() []string, field func(int, victim) (found *string, want string)) {
 	c.Helper()
-	for start := time.Now(); ; time.Sleep(200 * time.Millisecond) {
-		var missing []string
-		lines := read()
+	var missing, lines []string
+	namesAll := func() bool {
+		missing, lines = nil, read()
 		for i, victim := range victims {
 			found, want := field(i, victim)
 			pattern := regexp.MustCompile(strings.ReplaceAll(want, "NAME", victim.name))
@@ -139,13 +140,10 @@ func (c *faultsCluster) find(victims []victim, where string, read func() []strin
 				missing = append(missing, victim.what+" "+victim.name)
 			}
 		}
-		if len(missing) == 0 {
-			return
-		}
-		if time.Since(start) > cluster.Timeout {
-			c.Errorf("%s does not name %v:\n%s", where, missing, strings.Join(lines, "\n"))
-			return
-		}
+		return len(missing) == 0
+	}
+	if !wait.Within(wait.Limit, namesAll) {
+		c.Errorf("%s does not name %v:\n%s", where, missing, strings.Join(lines, "\n"))
 	}
 }
 

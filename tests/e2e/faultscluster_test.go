@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/pki"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // faultsCluster is a cluster with TLS, in which each process has its own host.
@@ -90,13 +91,12 @@ func startFaultsCluster(t *testing.T) *faultsCluster {
 // addNodes adds nodes of the key-value store to the sidecars. The cluster has both kinds only while it changes from one to the other.
 func (c *faultsCluster) addNodes() {
 	c.Helper()
-	for start := time.Now(); ; time.Sleep(100 * time.Millisecond) {
-		if known, err := c.client.Cluster(c.Context()); err == nil && known.Nodes.Up == len(faultSidecars) {
-			break
-		} else if time.Since(start) > cluster.Timeout {
-			c.Fatalf("timed out waiting for the sidecars: %v", err)
+	wait.NoError(c, func() error {
+		if known, err := c.client.Cluster(c.Context()); err != nil || known.Nodes.Up != len(faultSidecars) {
+			return fmt.Errorf("not all sidecars are up: %v", err)
 		}
-	}
+		return nil
+	})
 	kind := api.KindKV
 	if _, err := c.client.SetCluster(c.Context(), api.SettingsPatch{Kind: &kind}); err != nil {
 		c.Fatal(err)
@@ -154,11 +154,7 @@ func (c *faultsCluster) start(name string, role transport.Role, args ...string) 
 // awaitHealthy waits until all members, nodes and proxies are up, and every slot has a node.
 func (c *faultsCluster) awaitHealthy() {
 	c.Helper()
-	for start := time.Now(); !c.isHealthy(); time.Sleep(100 * time.Millisecond) {
-		if time.Since(start) > cluster.Timeout {
-			c.Fatal("timed out waiting for all processes")
-		}
-	}
+	wait.For(c, "all processes", c.isHealthy)
 }
 
 func (c *faultsCluster) isHealthy() bool {

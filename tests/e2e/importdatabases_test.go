@@ -135,6 +135,7 @@ func TestImportDatabases(t *testing.T) {
 	killed := make(chan struct{})
 	go func() {
 		defer close(killed)
+		// The import is short, so this looks more often than package wait.
 		for deadline := time.Now().Add(cluster.Timeout); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
 			if imported, _ := filepath.Glob(served + "/*/tenant-*.db"); len(imported) >= tenants/4 {
 				break

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // lateSaver is a service with state in memory. It saves a room a moment after the room's socket has closed. Other requests are long
@@ -90,7 +91,7 @@ func testMoveGrace(t *testing.T, move func(*cluster.Cluster, *cluster.Process)) 
 		Members: 1, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--keys", "query:room", "--slots", "256", "--plan-delay", "100ms"},
 	})
-	c.AddProxy("--long-running-paths", "/poll")
+	c.AddProxy("--long-running-paths", "/poll", "--deadline", wait.Limit.String())
 	var polls, clients sync.WaitGroup
 	polls.Add(rooms)
 	r1 := startLateSaver(t, c, "r1", &polls)
@@ -115,12 +116,15 @@ func testMoveGrace(t *testing.T, move func(*cluster.Cluster, *cluster.Process)) 
 	t.Logf("%d rooms moved in %v", rooms, time.Since(began))
 }
 
+// startLateSaver starts a service with its sidecar. A slow disk must neither make the node count as down, nor shorten the grace when the
+// sidecar stops.
 func startLateSaver(t *testing.T, c *cluster.Cluster, id string, polls *sync.WaitGroup) *cluster.Process {
 	saver := &lateSaver{sidecar: cluster.FreeAddress(t), polls: polls}
 	service := httptest.NewServer(saver)
 	t.Cleanup(service.Close)
 	return cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
-		"--data-dir", t.TempDir(), "--memory-state", "--state-listen", saver.sidecar, "--health", "", "--upstream", service.Listener.Addr().String())
+		"--data-dir", t.TempDir(), "--memory-state", "--state-listen", saver.sidecar, "--health", "", "--upstream", service.Listener.Addr().String(),
+		"--ttl", wait.Limit.String(), "--stop-timeout", (3 * wait.Limit).String())
 }
 
 // roomsOn returns names of rooms that a node serves.

@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // prometheusServer is a real Prometheus that scrapes a cluster.
@@ -145,14 +147,11 @@ func (p *prometheusServer) scrapes() (up int, failures []string) {
 // awaitSilence waits until Prometheus scrapes all processes, and no alert fires.
 func (p *prometheusServer) awaitSilence() {
 	p.t.Helper()
-	for start := time.Now(); ; time.Sleep(500 * time.Millisecond) {
+	wait.NoError(p.t, func() error {
 		up, failures := p.scrapes()
-		firing := p.alerts()
-		if up == p.targets && len(firing) == 0 {
-			return
+		if firing := p.alerts(); up != p.targets || len(firing) > 0 {
+			return fmt.Errorf("%d of %d processes are scraped (%v), and alerts fire: %v", up, p.targets, failures, firing)
 		}
-		if time.Since(start) > 2*cluster.Timeout {
-			p.t.Fatalf("%d of %d processes are scraped (%v), and alerts fire: %v", up, p.targets, failures, firing)
-		}
-	}
+		return nil
+	})
 }

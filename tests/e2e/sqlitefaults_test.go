@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/tests/chaos"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/history"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var (
@@ -251,16 +252,13 @@ const recoveryMax = 5 * time.Minute
 // awaitRecovery polls until reached returns true. Each call has sqliteTimeout.
 func awaitRecovery(t *testing.T, what string, reached func(context.Context) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(recoveryMax); ; time.Sleep(100 * time.Millisecond) {
+	hasRecovered := wait.Within(recoveryMax, func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), sqliteTimeout)
-		done := reached(ctx)
-		cancel()
-		if done {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
+		defer cancel()
+		return reached(ctx)
+	})
+	if !hasRecovered {
+		t.Fatalf("waited %v for %s", recoveryMax, what)
 	}
 }
 

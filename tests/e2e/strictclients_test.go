@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // strictLoad is a load by clients that repeat no request, and treat every broken connection as an error. Half of them
@@ -119,13 +120,7 @@ func ask(to io.Writer, turn, i int) error {
 func (e *strictLoad) awaitRequests(count int64) {
 	e.t.Helper()
 	until := e.served.Load() + count
-	deadline := time.Now().Add(cluster.Timeout)
-	for e.served.Load() < until && !e.t.Failed() {
-		if time.Now().After(deadline) {
-			e.t.Fatal("no more responses")
-		}
-		pause(time.Millisecond)
-	}
+	wait.For(e.t, "more responses", func() bool { return e.served.Load() >= until || e.t.Failed() })
 }
 
 func (e *strictLoad) end() {

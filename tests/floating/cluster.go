@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // Cluster has three members and one node in the test's own namespace, and a host for each proxy.
@@ -83,17 +84,14 @@ func (c *Cluster) StartProxy(host string, flags ...string) *cluster.Process {
 // retry calls do until it succeeds.
 func (c *Cluster) retry(what string, do func(context.Context) error) {
 	c.t.Helper()
-	for start := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+	wait.NoError(c.t, func() error {
 		ctx, cancel := context.WithTimeout(c.t.Context(), time.Second)
-		err := do(ctx)
-		cancel()
-		if err == nil {
-			return
+		defer cancel()
+		if err := do(ctx); err != nil {
+			return fmt.Errorf("cannot %s: %w", what, err)
 		}
-		if time.Since(start) > cluster.Timeout {
-			c.t.Fatalf("cannot %s: %v", what, err)
-		}
-	}
+		return nil
+	})
 }
 
 // AwaitReady waits until all proxies are ready.
@@ -112,11 +110,7 @@ func (c *Cluster) AwaitReady() {
 // Await polls until reached returns true.
 func (c *Cluster) Await(what string, reached func() bool) {
 	c.t.Helper()
-	for start := time.Now(); !reached(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(start) > cluster.Timeout {
-			c.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
+	wait.For(c.t, what, reached)
 }
 
 // KillMembers kills the control plane.

@@ -12,14 +12,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // ExitImpossible is the exit code of a script for Boot if this machine cannot boot systemd.
 const ExitImpossible = 77
-
-// bootTimeout is how long a test waits for systemd, and for its control groups to become empty. On an idle machine it takes seconds.
-const bootTimeout = time.Minute
 
 // Machine is the process id of a systemd in its own namespaces.
 type Machine int
@@ -49,7 +47,7 @@ func Boot(t *testing.T, script string, args ...string) Machine {
 		<-ended
 	})
 	machine := Machine(systemd.Process.Pid)
-	for deadline := time.Now().Add(bootTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	isUp := wait.Within(wait.Limit, func() bool {
 		select {
 		case err := <-ended:
 			ended <- err
@@ -59,12 +57,12 @@ func Boot(t *testing.T, script string, args ...string) Machine {
 			t.Fatalf("systemd has ended: %v\n%s", err, output.String())
 		default:
 		}
-		if machine.isUp() {
-			return machine
-		}
+		return machine.isUp()
+	})
+	if !isUp {
+		t.Fatalf("systemd did not boot:\n%s", output.String())
 	}
-	t.Fatalf("systemd did not boot:\n%s", output.String())
-	return 0
+	return machine
 }
 
 // Command returns a command that runs on the machine.
@@ -103,16 +101,16 @@ func makeGroup(t *testing.T) *os.File {
 // removeGroup removes a control group with those in it. The kernel empties them some time after their processes have ended.
 func removeGroup(t *testing.T, path string) {
 	t.Helper()
-	for deadline := time.Now().Add(bootTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	isRemoved := wait.Within(wait.Limit, func() bool {
 		below, _ := os.ReadDir(path)
 		for _, entry := range below {
 			if entry.IsDir() {
 				removeGroup(t, filepath.Join(path, entry.Name()))
 			}
 		}
-		if syscall.Rmdir(path) == nil {
-			return
-		}
+		return syscall.Rmdir(path) == nil
+	})
+	if !isRemoved {
+		t.Errorf("cannot remove control group %s", path)
 	}
-	t.Errorf("cannot remove control group %s", path)
 }

@@ -12,10 +12,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // image is what .ci/release/Containerfile says.
@@ -60,15 +59,11 @@ func TestImage(t *testing.T) {
 		}
 	}
 	const value = "hello"
-	var got string
-	var err error
-	for deadline := time.Now().Add(cluster.Timeout); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		if _, err = request("PUT", "http://10.0.0.1:8080/kv/greeting", value); err == nil {
-			got, err = request("GET", "http://10.0.0.1:8080/kv/greeting", "")
-			break
-		}
-	}
-	if err != nil || got != value {
+	wait.NoError(t, func() error {
+		_, err := request("PUT", "http://10.0.0.1:8080/kv/greeting", value)
+		return err
+	})
+	if got, err := request("GET", "http://10.0.0.1:8080/kv/greeting", ""); err != nil || got != value {
 		t.Fatalf("through the proxy: %q, %v", got, err)
 	}
 	i.own(t, filepath.Join(dir, "ann"))

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // packagesVariable has the directory with the packages for the test in its own namespaces, where nothing can be downloaded.
@@ -73,13 +73,13 @@ func (l *laptop) install(t *testing.T) (typed int) {
 // awaitCluster waits as long as a person needs to type the next command.
 func (l *laptop) awaitCluster(t *testing.T) {
 	t.Helper()
-	deadline := time.Now().Add(cluster.Timeout)
-	for ; time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+	hasBegun := func() bool {
 		members := exec.Command(released(t), "members", "--control", "10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400", "--tls-dir", "ann")
 		members.Dir = l.dir
-		if members.Run() == nil {
-			return
-		}
+		return members.Run() == nil
+	}
+	if wait.Within(wait.Limit, hasBegun) {
+		return
 	}
 	for _, m := range l.machines {
 		t.Log(m.run(t, "journalctl --no-pager --output=cat --lines=20 --unit='stead-*'"))

@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // sceneTimeout is how long a step may take on a busy machine.
@@ -44,11 +45,7 @@ func TestLifecycle(t *testing.T) {
 	}
 	l := newLoad(k, release)
 	defer l.end()
-	for !l.send(http.MethodPut, "http://"+release+"/kv/first", "x", "") { // a proxy may not have the ring yet
-		if ctx.Err() != nil {
-			t.Fatal(l.failures)
-		}
-	}
+	l.repeat(ctx, t, http.MethodPut, "http://"+release+"/kv/first", "x") // a proxy may not have the ring yet
 	t.Logf("%-20s %37.1f s", "install", time.Since(began).Seconds())
 	l.start()
 	l.scene(t, "replace all pods", func() error { return k.upgrade(ctx, mustRender(t, slots, "image.tag=0.1.1")) })
@@ -109,11 +106,7 @@ func replaceOwnService(t *testing.T, service ...string) {
 	l := newLoad(k, release)
 	defer l.end()
 	const notes = "http://" + release + "/notes/ann"
-	for !l.send(http.MethodPost, notes, "buy milk", "") {
-		if ctx.Err() != nil {
-			t.Fatal(l.failures)
-		}
-	}
+	l.repeat(ctx, t, http.MethodPost, notes, "buy milk")
 	l.clients.Go(func() {
 		for ; l.ctx.Err() == nil; time.Sleep(loadInterval) {
 			l.send(http.MethodGet, notes, "", "buy milk\n")
@@ -163,11 +156,7 @@ func TestNextWaits(t *testing.T) {
 	value := strings.Repeat("x", 50_000)
 	const keys = 40
 	for i := range keys {
-		for !l.send(http.MethodPut, l.url+fmt.Sprint(i), value, "") {
-			if ctx.Err() != nil {
-				t.Fatal(l.failures)
-			}
-		}
+		l.repeat(ctx, t, http.MethodPut, l.url+fmt.Sprint(i), value)
 	}
 	l.scene(t, "copies take seconds", func() error {
 		err := k.upgrade(ctx, mustRender(t, append(values, "image.tag=0.1.1")...))
@@ -195,7 +184,7 @@ func (k *kubernetes) exec(ctx context.Context, args ...string) (string, error) {
 
 // awaitNodes waits until the cluster has a number of nodes, all of which serve slots.
 func (k *kubernetes) awaitNodes(ctx context.Context, want int) error {
-	for {
+	return wait.Poll(ctx, func() error {
 		output, err := k.exec(ctx, "nodes", "-o", "json")
 		var list api.NodeList
 		if err == nil {
@@ -210,10 +199,6 @@ func (k *kubernetes) awaitNodes(ctx context.Context, want int) error {
 		if err == nil && serving == want && len(list.Nodes) == want {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("there are not %d nodes that serve slots: %s, %w", want, output, err)
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
+		return fmt.Errorf("there are not %d nodes that serve slots: %s, %w", want, output, err)
+	})
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const (
@@ -111,4 +113,18 @@ func (l *load) end() {
 	l.stop()
 	l.clients.Wait()
 	l.http.CloseIdleConnections()
+}
+
+// repeat sends a request until it succeeds.
+func (l *load) repeat(ctx context.Context, t *testing.T, method, url, body string) {
+	t.Helper()
+	err := wait.Poll(ctx, func() error {
+		if !l.send(method, url, body, "") {
+			return fmt.Errorf("cannot %s %s", method, url)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err, l.failures)
+	}
 }

@@ -19,6 +19,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/stead-io/stead/tests/kubeapi"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // pod is a pod on its own host, with one container at a time.
@@ -202,16 +203,23 @@ func portOf(spec corev1.Container, name string) string {
 
 // awaitReady waits until the pod is ready. A container that ends is not restarted: none has a reason to.
 func (p *pod) awaitReady(ctx context.Context) error {
-	for !p.ready.Load() {
+	var ended error
+	err := wait.Poll(ctx, func() error {
+		if p.ready.Load() {
+			return nil
+		}
 		select {
 		case <-p.ended:
-			return fmt.Errorf("%s has ended: %v\n%s", p.name, p.process.ProcessState, &p.log)
-		case <-ctx.Done():
-			return fmt.Errorf("%s is not ready: %w\n%s", p.name, ctx.Err(), &p.log)
-		case <-time.After(50 * time.Millisecond):
+			ended = fmt.Errorf("%s has ended: %v\n%s", p.name, p.process.ProcessState, &p.log)
+			return nil
+		default:
+			return fmt.Errorf("%s is not ready", p.name)
 		}
+	})
+	if err != nil {
+		return fmt.Errorf("%w: %w\n%s", err, ctx.Err(), &p.log)
 	}
-	return nil
+	return ended
 }
 
 // delete ends the pod as Kubernetes does: the hook, SIGTERM, and SIGKILL after the grace period, which is an error here.

@@ -10,7 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // volumeGroup is the fsGroup of all pods.
@@ -31,12 +32,14 @@ func (p *pod) volume(ctx context.Context, name string) (string, error) {
 			path := filepath.Join(p.cluster.dir, "empty", p.name, p.host, name)
 			return path, makeShared(path)
 		case volume.Secret != nil:
-			for p.cluster.api.Secret(volume.Secret.SecretName) == nil {
-				select {
-				case <-ctx.Done():
-					return "", fmt.Errorf("there is no Secret %s: %w", volume.Secret.SecretName, ctx.Err())
-				case <-time.After(100 * time.Millisecond):
+			err := wait.Poll(ctx, func() error {
+				if p.cluster.api.Secret(volume.Secret.SecretName) == nil {
+					return fmt.Errorf("there is no Secret %s", volume.Secret.SecretName)
 				}
+				return nil
+			})
+			if err != nil {
+				return "", fmt.Errorf("%w: %w", err, ctx.Err())
 			}
 			return p.writeFiles(p.cluster.api.Secret(volume.Secret.SecretName))
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // BenchmarkTransports runs 64 concurrent requests over each transport. Time and allocations are those of both ends.
@@ -36,7 +37,7 @@ func benchmark(b *testing.B, by upstream.Transport, to upstream.Target, clients 
 		tasks.Go(func() {
 			request := get("/")
 			for range b.N/clients + min(1, max(0, b.N%clients-c)) {
-				request.Deadline = time.Now().Add(timeout)
+				request.Deadline = time.Now().Add(wait.Limit)
 				response, err := by.Send(to, request)
 				if err != nil {
 					b.Error(err)

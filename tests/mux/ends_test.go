@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestDeclined checks that a node that does not support stead-mux gets one offer, and then HTTP/1.1.
@@ -31,11 +32,12 @@ func TestDeclined(t *testing.T) {
 	t.Cleanup(func() { _ = server.Close() })
 	transports := open(t, dialer, 2)
 	to := upstream.Target{Node: "n1", Address: listener.Addr().String()}
-	for deadline := time.Now().Add(timeout); transports.mux.Stats.Declines.Load() == 0 && time.Now().Before(deadline); {
+	wait.For(t, "the node to decline", func() bool {
 		if _, body, err := fetch(transports.mux, to, get("/a")); body != "GET /a " || err != nil {
 			t.Fatalf("got %q, %v", body, err)
 		}
-	}
+		return transports.mux.Stats.Declines.Load() > 0
+	})
 	for range 20 {
 		_, _, _ = fetch(transports.mux, to, get("/a"))
 	}

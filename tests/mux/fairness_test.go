@@ -7,7 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const (
@@ -68,17 +69,8 @@ func TestStalledStreams(t *testing.T) {
 		})
 	}
 	full := func(m *endlessBody) bool { return m.taken.Load() >= window }
-	for deadline := time.Now().Add(timeout); ; time.Sleep(time.Millisecond) {
-		isFull := true
-		for i := range stalled {
-			isFull = isFull && full(&down[i]) && full(&up[i])
-		}
-		if isFull {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the windows are not used")
-		}
+	for i := range stalled {
+		wait.For(t, "full windows", func() bool { return full(&down[i]) && full(&up[i]) })
 	}
 	for range 50 { // each request may bring more of the stalled bodies
 		if _, body, err := fetch(transports.mux, n.target(), get("/")); body != "ok" || err != nil {
@@ -140,11 +132,7 @@ func TestEndlessBodies(t *testing.T) {
 	awaitMore := func(of *atomic.Int64) {
 		t.Helper()
 		from := of.Load()
-		for deadline := time.Now().Add(timeout); of.Load() < from+4*window; time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatal("a long body has stalled")
-			}
-		}
+		wait.For(t, "more of a long body", func() bool { return of.Load() >= from+4*window })
 	}
 	for range 3 {
 		awaitMore(&got)

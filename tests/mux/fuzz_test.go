@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // FuzzBothEnds runs concurrent requests as the bytes of a script say. Each must get its own response, complete or
@@ -95,7 +97,7 @@ func (w *transportPair) act(t *testing.T, n *node, step int, op byte) error {
 		}
 		return err
 	}
-	request.Deadline = time.Now().Add(timeout)
+	request.Deadline = time.Now().Add(wait.Limit)
 	got, gotTrailers, err := fetchAll(w.mux, n.target(), request)
 	switch {
 	case (path == "/half" || path == "/none") && err == nil:

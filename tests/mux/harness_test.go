@@ -21,10 +21,11 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/tests/wait"
 )
 
-// timeout limits every wait in these tests.
-const timeout = 10 * time.Second
+// expiring is a time limit that a test lets expire. Even on a busy machine, a request reaches the node before that.
+const expiring = time.Second
 
 // node is a node's server with its address.
 type node struct {
@@ -88,13 +89,12 @@ func openWithFallback(t testing.TB, fallback upstream.Transport) *transportPair 
 // awaitMux sends requests until one was sent over stead-mux.
 func (w *transportPair) awaitMux(t testing.TB, to upstream.Target) {
 	t.Helper()
-	for deadline := time.Now().Add(timeout); w.mux.Stats.Requests.Load() == 0; {
-		if time.Now().After(deadline) {
-			t.Fatal("no request was sent over stead-mux")
+	wait.For(t, "a request over stead-mux", func() bool {
+		if w.mux.Stats.Requests.Load() == 0 {
+			_, _, _ = fetch(w.mux, to, get("/meet"))
 		}
-		_, _, _ = fetch(w.mux, to, get("/meet"))
-		time.Sleep(time.Millisecond)
-	}
+		return w.mux.Stats.Requests.Load() > 0
+	})
 }
 
 // openMuxed opens transports, and waits until the node's requests go over stead-mux.
@@ -108,7 +108,7 @@ func openMuxed(t testing.TB, n *node) *transportPair {
 func get(path string) *upstream.Request {
 	return &upstream.Request{
 		Head: []byte("GET " + path + " HTTP/1.1\r\nHost: h\r\n\r\n"), Repeatable: true,
-		Deadline: time.Now().Add(timeout), ResponseTimeout: timeout, StreamTimeout: timeout,
+		Deadline: time.Now().Add(wait.Limit), ResponseTimeout: wait.Limit, StreamTimeout: wait.Limit,
 	}
 }
 

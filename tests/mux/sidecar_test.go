@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/tests/solo"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // sidecarRequest is a request as a proxy sends it, and serviceResponse that of a service.
@@ -89,7 +90,7 @@ func openSidecar(t testing.TB, service string) *sidecarPath {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		if err := opened.Close(ctx); err != nil {
 			t.Error(err)
@@ -97,21 +98,19 @@ func openSidecar(t testing.TB, service string) *sidecarPath {
 	})
 	p := &sidecarPath{t: t, transports: open(t, dialer, 1), to: upstream.Target{Node: solo.Node, Address: opened.Addr()}}
 	p.transports.awaitMux(t, p.to)
-	for deadline := time.Now().Add(timeout); ; time.Sleep(time.Millisecond) {
-		p.head = []byte(sidecarRequest + "\r\n")
-		if status, clock := p.send(new(upstream.Request)); status == 200 && clock > 0 {
-			p.head = fmt.Appendf(nil, "%sStead-Expires: %d\r\n\r\n", sidecarRequest, clock+int(time.Hour.Milliseconds()))
-			return p
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the sidecar does not serve")
-		}
-	}
+	p.head = []byte(sidecarRequest + "\r\n")
+	var status, clock int
+	wait.For(t, "the sidecar to serve", func() bool {
+		status, clock = p.send(new(upstream.Request))
+		return status == 200 && clock > 0
+	})
+	p.head = fmt.Appendf(nil, "%sStead-Expires: %d\r\n\r\n", sidecarRequest, clock+int(time.Hour.Milliseconds()))
+	return p
 }
 
 // send sends a request and reads the response. It returns its status, and the sidecar's clock if the response has it.
 func (p *sidecarPath) send(request *upstream.Request) (status, clock int) {
-	*request = upstream.Request{Head: p.head, Repeatable: true, Deadline: time.Now().Add(timeout), ResponseTimeout: timeout, StreamTimeout: timeout}
+	*request = upstream.Request{Head: p.head, Repeatable: true, Deadline: time.Now().Add(wait.Limit), ResponseTimeout: wait.Limit, StreamTimeout: wait.Limit}
 	response, err := p.transports.mux.Send(p.to, request)
 	if err != nil {
 		p.t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const large = 10 << 20
@@ -162,15 +163,12 @@ func TestKilled(t *testing.T) {
 	}
 	serveAt(t, listener, handler)
 	before := transports.mux.Stats.Connects.Load()
-	for deadline := time.Now().Add(timeout); transports.mux.Stats.Connects.Load() == before; {
-		if time.Now().After(deadline) {
-			t.Fatal("the transport does not find the restarted node")
-		}
+	wait.For(t, "a connection to the restarted node", func() bool {
 		if _, body, err := fetch(transports.mux, n.target(), get("/")); body != "ok" || err != nil {
 			t.Errorf("after the restart: %q, %v", body, err)
 		}
-		time.Sleep(time.Millisecond)
-	}
+		return transports.mux.Stats.Connects.Load() != before
+	})
 }
 
 // TestClosed checks that closing the transport ends all requests, and that no new one starts.
@@ -209,7 +207,7 @@ func TestUpgradeIsForProxies(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = conn.Close() }()
-		_ = conn.SetDeadline(time.Now().Add(timeout))
+		_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 		_, _ = io.WriteString(conn, "GET /.stead/mux HTTP/1.1\r\nHost: h\r\n"+fields+"\r\n")
 		response := make([]byte, len("HTTP/1.1 101"))
 		if _, err := io.ReadFull(conn, response); err != nil || string(response[9:]) != strconv.Itoa(want) {

@@ -183,6 +183,7 @@ func TestTrailersTooLong(t *testing.T) {
 
 // TestInterimResponsesWithoutEnd checks that a handler that only sends interim responses is cancelled in time.
 func TestInterimResponsesWithoutEnd(t *testing.T) {
+	t.Parallel()
 	ended := make(chan struct{}, 1)
 	forEachTransport(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/never" {
@@ -190,11 +191,12 @@ func TestInterimResponsesWithoutEnd(t *testing.T) {
 		}
 		for r.Context().Err() == nil {
 			w.WriteHeader(http.StatusProcessing)
+			time.Sleep(time.Millisecond)
 		}
 		ended <- struct{}{}
 	}, func(t *testing.T, by upstream.Transport, to upstream.Target) {
 		request := get("/never")
-		request.Deadline = time.Now().Add(100 * time.Millisecond)
+		request.Deadline = time.Now().Add(expiring)
 		if _, _, err := fetch(by, to, request); stageOf(err) != upstream.TimedOut {
 			t.Errorf("got %v", err)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func echo(w http.ResponseWriter, r *http.Request) {
@@ -229,6 +230,7 @@ func TestBrokenOff(t *testing.T) {
 // TestTimeout checks that a request without a response ends at its deadline, and that its handler's context is
 // cancelled.
 func TestTimeout(t *testing.T) {
+	t.Parallel()
 	gone := make(chan struct{}, 8)
 	forEachTransport(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/slow" {
@@ -238,7 +240,7 @@ func TestTimeout(t *testing.T) {
 		gone <- struct{}{}
 	}, func(t *testing.T, by upstream.Transport, to upstream.Target) {
 		request := get("/slow")
-		request.Deadline = time.Now().Add(50 * time.Millisecond)
+		request.Deadline = time.Now().Add(expiring)
 		if _, _, err := fetch(by, to, request); stageOf(err) != upstream.TimedOut {
 			t.Errorf("got %v", err)
 		}
@@ -296,7 +298,7 @@ func await[T any](t *testing.T, what <-chan T) T {
 	select {
 	case got := <-what:
 		return got
-	case <-time.After(timeout):
+	case <-time.After(wait.Limit):
 		t.Fatal("timed out")
 		panic("unreachable")
 	}

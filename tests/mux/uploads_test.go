@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestUploadCutShort checks that a handler sees the error if the source of a body fails.
@@ -119,7 +120,7 @@ func TestClientLeaves(t *testing.T) {
 		select {
 		case <-r.Context().Done():
 			ended <- struct{}{}
-		case <-time.After(timeout):
+		case <-time.After(wait.Limit):
 		}
 	}, func(t *testing.T, by upstream.Transport, to upstream.Target) {
 		client := &disconnectingClient{}
@@ -134,7 +135,7 @@ func TestClientLeaves(t *testing.T) {
 		}
 		select {
 		case <-ended:
-		case <-time.After(timeout):
+		case <-time.After(wait.Limit):
 			t.Error("the context of the handler is not cancelled")
 		}
 		if _, _, err := fetch(by, to, request); stageOf(err) != upstream.ClientGone {
@@ -194,6 +195,7 @@ func (c *counting) Read(p []byte) (int, error) {
 
 // TestClientPauses checks that time spent waiting for the client does not count against the node.
 func TestClientPauses(t *testing.T) {
+	t.Parallel()
 	forEachTransport(t, func(w http.ResponseWriter, r *http.Request) {
 		n, err := io.Copy(io.Discard, r.Body)
 		_, _ = fmt.Fprint(w, n, err)
@@ -202,12 +204,12 @@ func TestClientPauses(t *testing.T) {
 		var client sync.WaitGroup
 		client.Go(func() {
 			_, _ = io.WriteString(writer, "before")
-			time.Sleep(250 * time.Millisecond)
+			time.Sleep(expiring * 3 / 2)
 			_, _ = io.WriteString(writer, "after")
 			_ = writer.Close()
 		})
 		request := post(t, "/", reader, -1)
-		request.StreamTimeout = 50 * time.Millisecond
+		request.StreamTimeout = expiring
 		if status, body, err := fetch(by, to, request); status != http.StatusOK || body != "11 <nil>" || err != nil {
 			t.Errorf("got %d %q, %v", status, body, err)
 		}
@@ -217,6 +219,7 @@ func TestClientPauses(t *testing.T) {
 
 // TestNodeTakesNoMore checks that a request ends if the node neither reads nor responds.
 func TestNodeTakesNoMore(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	forEachTransport(t, func(_ http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
@@ -224,7 +227,7 @@ func TestNodeTakesNoMore(t *testing.T) {
 		}
 	}, func(t *testing.T, by upstream.Transport, to upstream.Target) {
 		request := post(t, "/", &counting{left: 64 << 20}, 64<<20)
-		request.StreamTimeout = 100 * time.Millisecond
+		request.StreamTimeout = expiring
 		began := time.Now()
 		if _, _, err := fetch(by, to, request); stageOf(err) != upstream.TimedOut {
 			t.Errorf("got %v after %v", err, time.Since(began))

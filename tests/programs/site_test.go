@@ -19,11 +19,11 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const (
-	stepMax      = 5 * time.Minute // ends a wait that hangs
-	pollInterval = 100 * time.Millisecond
+	stepMax = 5 * time.Minute // ends a wait that hangs
 )
 
 // setup is what an operator types to run a program. In sidecar, {port} and {data} stand for the program's port and directory.
@@ -115,10 +115,8 @@ func (s *site) stead(args ...string) {
 
 func (s *site) await(what string, reached func() bool) {
 	s.t.Helper()
-	for deadline := time.Now().Add(stepMax); !reached(); time.Sleep(pollInterval) {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("timed out waiting for %s", what)
-		}
+	if !wait.Within(stepMax, reached) {
+		s.t.Fatalf("waited %v for %s", stepMax, what)
 	}
 }
 

@@ -130,7 +130,8 @@ func (c *cluster) sample() {
 	}
 }
 
-// until waits for a condition. It returns false after atMost.
+// until waits for a condition. It returns false after atMost. Unlike package wait, it looks at a fixed interval of simulated time:
+// faults are aimed at states that soon pass.
 func until(atMost time.Duration, holds func() bool) bool {
 	for end := time.Now().Add(atMost); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // The units on this machine.
@@ -139,7 +140,7 @@ func recovers(t *testing.T, fault string, cause func(), units ...string) {
 	var all sync.WaitGroup
 	for _, unit := range units {
 		all.Go(func() {
-			if !reached(func() bool {
+			if !wait.Within(wait.Limit, func() bool {
 				pid := property(t, unit, "MainPID")
 				return pid != "0" && pid != former[unit] && serves(unit)
 			}) {
@@ -156,22 +157,6 @@ func recovers(t *testing.T, fault string, cause func(), units ...string) {
 func serves(unit string) bool {
 	status, err := request(urls[unit], time.Second)
 	return err == nil && status < http.StatusMultipleChoices
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	if !reached(done) {
-		t.Fatalf("timed out waiting for %s", what)
-	}
-}
-
-func reached(done func() bool) bool {
-	for deadline := time.Now().Add(cluster.Timeout); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		if done() {
-			return true
-		}
-	}
-	return false
 }
 
 var client = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // deployment is a cluster with two services, each with a sidecar. The units and users of the services are NAME1 and NAME2.
@@ -116,7 +117,7 @@ func (d *deployment) exercise(t *testing.T) {
 	d.count(t, 1)
 	run(t, "systemctl", "start", d.service(2))
 	if d.kind == api.KindSQLite { // a file that is in the way of the key's own
-		await(t, d.service(2), func() bool { _, err := post(d.address(2, servicePort), countedKeys[0]); return err == nil })
+		wait.For(t, d.service(2), func() bool { _, err := post(d.address(2, servicePort), countedKeys[0]); return err == nil })
 	}
 	d.join(t, 2)
 	d.stead(t, "nodes", "wait", "--timeout", "60s")
@@ -143,7 +144,7 @@ func (d *deployment) startControlAndProxy(t *testing.T) {
 		"--keys", "path:/count/{key}", "--plan-delay", "100ms")
 	cluster.Run(t, "p1", cluster.Binary(t), "proxy", "--id", "p1", "--data-dir", t.TempDir(), "--control", d.address(0, controlPort),
 		"--listen", d.address(0, proxyPort), "--admin-listen", d.address(0, proxyPort+1))
-	await(t, "the proxy to listen", func() bool {
+	wait.For(t, "the proxy to listen", func() bool {
 		conn, err := net.Dial("tcp", d.address(0, proxyPort))
 		return err == nil && conn.Close() == nil
 	})
@@ -159,7 +160,7 @@ func (d *deployment) join(t *testing.T, instance int) {
 	t.Helper()
 	unit := d.sidecar(instance)
 	run(t, "systemctl", "start", unit)
-	if !reached(func() bool { return strings.Contains(logOf(t, unit), `"registered"`) }) {
+	if !wait.Within(wait.Limit, func() bool { return strings.Contains(logOf(t, unit), `"registered"`) }) {
 		t.Fatalf("%s does not register:\n%s", unit, logOf(t, unit))
 	}
 }
@@ -183,7 +184,7 @@ func (d *deployment) count(t *testing.T, want int) {
 	for _, key := range countedKeys {
 		var count string
 		var err error
-		reached(func() bool { // the proxy may not have the ring yet
+		wait.Within(wait.Limit, func() bool { // the proxy may not have the ring yet
 			count, err = post(d.address(0, proxyPort), key)
 			return err == nil || !strings.HasPrefix(err.Error(), "503")
 		})
@@ -208,9 +209,9 @@ func (d *deployment) refusesOtherKind(t *testing.T) {
 	unit := "stead-node@" + name
 	write(t, "/etc/stead/node-"+name+".env", fmt.Sprintf("STEAD_CONTROL=%s\nSTEAD_LISTEN=%s\n", d.address(0, controlPort), d.address(3, nodePort)))
 	run(t, "systemctl", "start", unit)
-	await(t, unit+" to end", func() bool { return property(t, unit, "ActiveState") == "failed" })
+	wait.For(t, unit+" to end", func() bool { return property(t, unit, "ActiveState") == "failed" })
 	if status := property(t, unit, "ExecMainStatus"); status != "78" {
 		t.Errorf("%s has ended with %s", unit, status)
 	}
-	await(t, unit+" to say why", func() bool { return strings.Contains(logOf(t, unit), "are of kind "+d.kind.Describe()) })
+	wait.For(t, unit+" to say why", func() bool { return strings.Contains(logOf(t, unit), "are of kind "+d.kind.Describe()) })
 }

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestUnitsRecover causes each fault that a unit must survive without an operator, and logs how long that takes.
@@ -66,7 +68,7 @@ func portInUse(t *testing.T) {
 	recovers(t, fmt.Sprintf("kill -9, then another process has its port for %v", taken), func() {
 		signal(t, proxy, syscall.SIGKILL)
 		var listener net.Listener
-		await(t, "the process to end", func() (free bool) {
+		wait.For(t, "the process to end", func() (free bool) {
 			var err error
 			listener, err = net.Listen("tcp", "10.0.0.11:8080")
 			return err == nil
@@ -111,7 +113,7 @@ func emptyDisk(t *testing.T) {
 	}
 	run(t, "systemctl", "start", member)
 	const command = "stead members replace c1 c1"
-	await(t, "the log of "+member+" to name the command", func() bool { return strings.Contains(logOf(t, member), command) })
+	wait.For(t, "the log of "+member+" to name the command", func() bool { return strings.Contains(logOf(t, member), command) })
 	time.Sleep(3 * time.Second) // until the operator has read it
 	recovers(t, "its directory was emptied, then an operator ran "+command, func() {
 		run(t, "env", "STEAD_CONTROL=10.0.0.2:7400", "sh", "-c", command)
@@ -131,10 +133,10 @@ func removedNode(t *testing.T) {
 	}
 	addAddress(t, "10.0.0.22")
 	run(t, "systemctl", "start", second)
-	await(t, second+" to register", func() bool { return strings.Contains(logOf(t, second), `"registered"`) })
+	wait.For(t, second+" to register", func() bool { return strings.Contains(logOf(t, second), `"registered"`) })
 	run(t, "env", "STEAD_CONTROL=10.0.0.2:7400", "stead", "nodes", "remove", "n2", "--force")
 	began := time.Now()
-	await(t, second+" to end", func() bool { return property(t, second, "ActiveState") == "failed" })
+	wait.For(t, second+" to end", func() bool { return property(t, second, "ActiveState") == "failed" })
 	if status := property(t, second, "ExecMainStatus"); status != "78" {
 		t.Errorf("the removed node has ended with %s", status)
 	}
