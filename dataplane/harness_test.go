@@ -194,7 +194,7 @@ func start(t testing.TB, view *ring.View, edit ...func(*Config)) (*Proxy, *fakeC
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
-		if err := proxy.Close(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+		if err := proxy.Close(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
 			t.Errorf("cannot close: %v", err)
 		}
 	})

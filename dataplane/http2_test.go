@@ -275,6 +275,7 @@ func TestHTTP2Cancelled(t *testing.T) {
 
 // TestHTTP2Slow checks that a request is ended if its body makes no progress, or if the client does not read the response.
 func TestHTTP2Slow(t *testing.T) {
+	t.Parallel()
 	proxy, _, client := startHTTP2(t, resp(okResponse), func(c *Config) { c.StreamTimeout = expiring })
 	stalled, feed := io.Pipe()
 	defer feed.Close()

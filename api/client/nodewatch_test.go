@@ -75,6 +75,7 @@ func TestTransportLeavesHungNode(t *testing.T) {
 
 // A node that could not be reached costs only the first request time. Nothing of a stream is lost.
 func TestTransportRemembersUnreachableNode(t *testing.T) {
+	t.Parallel()
 	proxy := serve(t, echo("proxy"))
 	direct := transportOf(t, api.NoKeyReject, "127.0.0.1:1", "127.0.0.1:1", proxy.URL)
 	var dials atomic.Int64

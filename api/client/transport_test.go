@@ -150,6 +150,7 @@ func TestTransportRepeats(t *testing.T) {
 
 // If the node cannot be reached, a proxy may reach it.
 func TestTransportFallsBackToProxies(t *testing.T) {
+	t.Parallel()
 	proxy := serve(t, echo("proxy"))
 	began := time.Now()
 	expect(t, transportOf(t, api.NoKeyReject, "127.0.0.1:1", "127.0.0.1:1", proxy.URL), "POST", "acme", "body", "200 proxy POST shop.example")

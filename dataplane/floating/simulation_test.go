@@ -89,21 +89,20 @@ func (l link) try(id api.ProxyID, claims api.AddressClaims, isLast bool) (api.Ad
 	if member.isDown || !s.reaches(l.from, l.to) {
 		return api.AddressPromises{}, false
 	}
-	voters := s.voters()
-	said := api.AddressPromises{Member: member.id, Voters: voters}
-	if claims.Voters == api.FingerprintOf(voters) {
+	said := api.AddressPromises{Member: member.id, Voters: slices.Clone(simulatedVoters)}
+	if claims.Voters == simulatedFingerprint {
 		said.Addresses = member.table.Claim(time.Now(), id, claims)
 	}
-	same := fmt.Sprint(said.Addresses) == fmt.Sprint(claims.Known)
+	same := slices.EqualFunc(said.Addresses, claims.Known, func(a, b api.AddressPromise) bool {
+		return a.Address == b.Address && a.Promised == b.Promised && a.Holder == b.Holder && a.Next == b.Next && slices.Equal(a.Others, b.Others)
+	})
 	return said, s.reaches(l.to, l.from) && (isLast || !same || said.Addresses == nil)
 }
 
-func (s *simulation) voters() (voters []api.AddressVoter) {
-	for _, address := range []string{"c1", "c2", "c3"} {
-		voters = append(voters, api.AddressVoter{ID: api.MemberID(address), API: address})
-	}
-	return voters
-}
+var (
+	simulatedVoters      = []api.AddressVoter{{ID: "c1", API: "c1"}, {ID: "c2", API: "c2"}, {ID: "c3", API: "c3"}}
+	simulatedFingerprint = api.FingerprintOf(simulatedVoters)
+)
 
 func (p *simulatedProxy) Renew(address netip.Prefix, lifetime time.Duration, before time.Time) error {
 	p.world.mu.Lock()
@@ -208,7 +207,7 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 		t: t, rng: rand.New(rand.NewPCG(seed, 0)), members: make(map[string]*simulatedMember),
 		proxies: make(map[string]*simulatedProxy), cut: make(map[[2]string]bool),
 	}
-	for _, voter := range s.voters() {
+	for _, voter := range simulatedVoters {
 		s.members[voter.API] = &simulatedMember{id: voter.ID, table: leases.New(time.Now())}
 	}
 	return s
