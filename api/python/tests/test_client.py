@@ -13,7 +13,7 @@ import threading
 import time
 import unittest
 import warnings
-from typing import Any, Iterator, NamedTuple
+from typing import Any, Callable, Iterator, NamedTuple
 from unittest import mock
 
 import stead.client
