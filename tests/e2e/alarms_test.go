@@ -51,7 +51,7 @@ func TestReservations(t *testing.T) {
 			}
 		}
 		if took := time.Since(begun); took >= seconds*time.Second {
-			t.Skipf("the reservation may have ended before the node: it took %v to kill that", took)
+			t.Logf("the reservation may have ended before the node: it took %v to kill that", took)
 		}
 		wait.NoError(t, func() error {
 			got, err := try(t.Context(), "GET", summary.Proxies[0].URL+"/hamlet/", nil, "Stead-Show", "node")

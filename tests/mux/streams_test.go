@@ -157,10 +157,11 @@ func TestKilled(t *testing.T) {
 	if _, _, err := fetch(transports.mux, n.target(), get("/")); stageOf(err) != upstream.NotConnected {
 		t.Errorf("a stopped node: %v", err)
 	}
-	listener, err := net.Listen("tcp", n.address)
-	if err != nil {
-		t.Skipf("the port is another's by now: %v", err)
-	}
+	var listener net.Listener
+	wait.NoError(t, func() (err error) { // a connection of another test may have got the port
+		listener, err = net.Listen("tcp", n.address)
+		return err
+	})
 	serveAt(t, listener, handler)
 	before := transports.mux.Stats.Connects.Load()
 	wait.For(t, "a connection to the restarted node", func() bool {

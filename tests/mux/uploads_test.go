@@ -44,22 +44,27 @@ func TestEarlyResponse(t *testing.T) {
 		w.WriteHeader(http.StatusRequestEntityTooLarge)
 		_, _ = io.WriteString(w, "too much")
 	}, func(t *testing.T, by upstream.Transport, to upstream.Target) {
-		reader, writer := io.Pipe()
-		client := &connectedClient{reader}
-		go func() {
-			for {
-				if _, err := writer.Write(make([]byte, 32<<10)); err != nil {
-					return
+		var client *connectedClient
+		var response upstream.Response
+		wait.NoError(t, func() (err error) { // the node may reset the connection before its response is read, also over HTTP/1.1
+			reader, writer := io.Pipe()
+			client = &connectedClient{reader}
+			go func() {
+				for {
+					if _, err := writer.Write(make([]byte, 32<<10)); err != nil {
+						return
+					}
 				}
+			}()
+			request := post(t, "/", reader, -1)
+			request.Client = client
+			if response, err = by.Send(to, request); err != nil {
+				client.InterruptRead()
 			}
-		}()
-		request := post(t, "/", reader, -1)
-		request.Client = client
-		response, err := by.Send(to, request)
-		if err != nil {
-			t.Skipf("the connection was reset under the answer: %v", err) // this can also happen over HTTP/1.1
-		}
+			return err
+		})
 		var body []byte
+		var err error
 		for err == nil {
 			var piece []byte
 			piece, err = response.Next()
