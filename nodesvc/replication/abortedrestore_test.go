@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
@@ -69,6 +68,19 @@ func put(t *testing.T, engine *Engine, record string) {
 	}
 }
 
+// untilFailed returns a context that ends when the engine fails.
+func untilFailed(t *testing.T, engine *Engine) context.Context {
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		defer cancel()
+		select {
+		case <-engine.Failed():
+		case <-ctx.Done():
+		}
+	}()
+	return ctx
+}
+
 // After a restore that was broken off, the log may end with records that have not changed the service. It must reach back to the last one
 // that has, or the node cannot start again.
 func TestRestartAfterAbortedRestore(t *testing.T) {
@@ -80,7 +92,7 @@ func TestRestartAfterAbortedRestore(t *testing.T) {
 		t.Fatal("an incomplete state was restored")
 	}
 	waitFor(t, "the pieces to be discarded", func() bool { return engine.slot(7).applier.covered() >= 4 })
-	if err := engine.trimmer.run(time.Now().Add(time.Hour)); err != nil {
+	if err := engine.trimmer.trim([]*slot{engine.slot(7)}); err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(engine.Close(), log.Close()); err != nil {
@@ -102,15 +114,13 @@ func TestKilledWhileRestoring(t *testing.T) {
 	dir, service := t.TempDir(), newDurableService()
 	engine, log := openDurable(t, dir, service)
 	for range 5 {
-		put(t, engine, "a="+strings.Repeat("x", 20<<10)) // enough for the log to be trimmed
+		put(t, engine, "a="+strings.Repeat("x", 20<<10))
 	}
-	if err := engine.trimmer.run(time.Now().Add(time.Hour)); err != nil {
+	if err := engine.trimmer.trim([]*slot{engine.slot(7)}); err != nil {
 		t.Fatal(err)
 	}
 	service.killed = true
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	_ = engine.Restore(ctx, 7, strings.NewReader("a=restored\n"), true)
+	_ = engine.Restore(untilFailed(t, engine), 7, strings.NewReader("a=restored\n"), true)
 	_ = errors.Join(engine.Close(), log.Close())
 
 	service.killed = false

@@ -30,6 +30,8 @@ func TestQuietLogIsTrimmed(t *testing.T) {
 	}
 	f := func(after time.Duration, trimmed bool) {
 		t.Helper()
+		// An update returns before the worker that has applied it tells the trimmer.
+		waitFor(t, "the workers", func() bool { return !n1.slot(7).isBeingProcessed() })
 		if err := n1.trimmer.run(time.Now().Add(after)); err != nil {
 			t.Fatal(err)
 		}
