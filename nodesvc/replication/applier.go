@@ -41,7 +41,7 @@ func (a *applier) load(found slotlog.LoadedSlot) error {
 	if err != nil {
 		return err
 	}
-	alarms, err := s.engine.states.alarmsPosition(s.number)
+	alarms, err := s.engine.states.alarms.Position(s.number)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (a *applier) applyAlarms(entry slotlog.Entry) (any, error) {
 		return nil, nil
 	}
 	a.stored, a.alarms.Applied = entry.Seq, entry.Seq
-	return a.slot.engine.states.applyAlarms(a.slot.number, a.alarms, entry.Record)
+	return a.slot.engine.states.alarms.Apply(a.slot.number, a.alarms, entry.Record)
 }
 
 // advanceAlarms stores with the alarms that they include all records that are applied.
@@ -125,7 +125,7 @@ func (a *applier) advanceAlarms() error {
 		return nil
 	}
 	a.stored, a.alarms.Applied = a.applied, a.applied
-	return a.slot.engine.states.advanceAlarms(a.slot.number, a.alarms)
+	return a.slot.engine.states.alarms.Advance(a.slot.number, a.alarms)
 }
 
 // next returns the records to apply next: from memory if they are there, otherwise from disk.
@@ -214,7 +214,7 @@ func (a *applier) coverOnDisk(service seq) (seq, error) {
 	if err := a.advanceAlarms(); err != nil {
 		return 0, err
 	}
-	alarms, err := a.slot.engine.states.alarmsPosition(a.slot.number)
+	alarms, err := a.slot.engine.states.alarms.Position(a.slot.number)
 	if err != nil {
 		return 0, err
 	}

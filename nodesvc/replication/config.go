@@ -60,6 +60,9 @@ func withDefaults(config Config) Config {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
+	if config.Alarms == nil {
+		config.Alarms = noAlarms{}
+	}
 	if config.AckTimeout == 0 {
 		config.AckTimeout = AckTimeoutDefault
 	}

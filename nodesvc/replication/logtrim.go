@@ -116,10 +116,8 @@ func (t *logTrimmer) trim(large []*slot) error {
 			saved[s] = at
 		}
 	}
-	if alarms := t.engine.options.Alarms; alarms != nil {
-		if err := alarms.Sync(); err != nil {
-			return fmt.Errorf("cannot sync the alarms: %w", err)
-		}
+	if err := t.engine.options.Alarms.Sync(); err != nil {
+		return fmt.Errorf("cannot sync the alarms: %w", err)
 	}
 	for _, s := range large {
 		s.trimLog(saved[s], truncations[s])

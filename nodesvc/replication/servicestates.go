@@ -15,17 +15,18 @@ import (
 // slot's alarms, too, see combinedstate.go.
 type serviceStates struct {
 	service  Service
-	alarms   Alarms // nil: there are none
+	alarms   Alarms
 	log      slotlog.Store
 	volatile bool           // the log is in memory, so no state is saved either
 	sizes    []atomic.Int64 // of the last snapshot of each slot, in bytes
 }
 
+// keepsAlarms reports whether the node has a store for alarms.
+func (s *serviceStates) keepsAlarms() bool { return s.alarms != Alarms(noAlarms{}) }
+
 // size returns about how many bytes a snapshot of the slot has.
-func (s *serviceStates) size(number api.Slot) (size uint64) {
-	if s.alarms != nil {
-		size = s.alarms.Size(number)
-	}
+func (s *serviceStates) size(number api.Slot) uint64 {
+	size := s.alarms.Size(number)
 	if sizer, ok := s.service.(Sizer); ok {
 		return size + sizer.Size(number)
 	}
@@ -48,32 +49,6 @@ func (w sizeWriter) Write(data []byte) (int, error) {
 	n, err := w.Writer.Write(data)
 	w.size.Add(int64(n))
 	return n, err
-}
-
-var errAlarmsInState = errors.New("the state has alarms, which this node does not keep")
-
-var errNoAlarms = fmt.Errorf("%w: the log has records of alarms, which this node does not keep", ErrBroken)
-
-func (s *serviceStates) applyAlarms(number api.Slot, at AlarmsPosition, record []byte) (any, error) {
-	if s.alarms == nil {
-		return nil, errNoAlarms
-	}
-	return s.alarms.Apply(number, at, record)
-}
-
-// alarmsPosition returns up to where the stored alarms of a slot include its records.
-func (s *serviceStates) alarmsPosition(number api.Slot) (at AlarmsPosition, err error) {
-	if s.alarms == nil {
-		return at, nil
-	}
-	return s.alarms.Position(number)
-}
-
-func (s *serviceStates) advanceAlarms(number api.Slot, at AlarmsPosition) error {
-	if s.alarms == nil {
-		return nil
-	}
-	return s.alarms.Advance(number, at)
 }
 
 func (s *serviceStates) apply(number api.Slot, entry slotlog.Entry) (any, error) {
@@ -160,9 +135,6 @@ func (s *serviceStates) replaceAlarms(number api.Slot, at seq, r io.Reader) (ser
 	alarms, service, err := splitState(r)
 	switch {
 	case err != nil:
-	case s.alarms == nil && alarms != nil:
-		err = errAlarmsInState
-	case s.alarms == nil:
 	case alarms == nil:
 		err = s.alarms.Drop(number)
 	default:
@@ -220,17 +192,14 @@ func (s *serviceStates) save(number api.Slot, at seq, digest uint64) error {
 // drop deletes the slot's state and what was saved of it.
 func (s *serviceStates) drop(number api.Slot) error {
 	s.sizes[number].Store(0)
-	err := errors.Join(s.service.Drop(number), s.log.DropState(number))
-	if s.alarms != nil {
-		err = errors.Join(err, s.alarms.Drop(number))
-	}
-	return err
+	return errors.Join(s.service.Drop(number), s.log.DropState(number), s.alarms.Drop(number))
 }
 
-// view returns the slot's state as it is now, with its alarms. Records are not applied during the call.
+// view returns the slot's state as it is now, with its alarms. On a node that keeps none, that is exactly what the service writes.
+// Records are not applied during the call.
 func (s *serviceStates) view(number api.Slot) (View, error) {
 	state, err := s.serviceView(number)
-	if err != nil || s.alarms == nil {
+	if err != nil || !s.keepsAlarms() {
 		return state, err
 	}
 	alarms, err := s.alarms.View(number)
@@ -243,15 +212,13 @@ func (s *serviceStates) view(number api.Slot) (View, error) {
 // snapshot writes what a view would write.
 func (s *serviceStates) snapshot(number api.Slot, w io.Writer) error {
 	state := &stateWriter{w: w}
-	if s.alarms != nil {
-		alarms, err := s.alarms.View(number)
-		if err != nil {
+	alarms, err := s.alarms.View(number)
+	if err != nil {
+		return err
+	}
+	if alarms != nil {
+		if err := errors.Join(state.writeAlarms(alarms), alarms.Close()); err != nil {
 			return err
-		}
-		if alarms != nil {
-			if err := errors.Join(state.writeAlarms(alarms), alarms.Close()); err != nil {
-				return err
-			}
 		}
 	}
 	if err := s.service.Snapshot(number, state); err != nil {
@@ -291,9 +258,9 @@ func (v spooledView) WriteTo(w io.Writer) (int64, error) {
 
 // check makes the service check a state before it goes into the log: every replica applies what is there, and a state that
 // the service refuses would leave the slot empty. It returns the state to be read again, and a function to call after
-// that. Without a Checker it returns r itself.
+// that. Without a Checker and without alarms it returns r itself.
 func (s *serviceStates) check(number api.Slot, r io.Reader) (checked io.Reader, done func() error, err error) {
-	if _, ok := s.service.(Checker); !ok && s.alarms == nil {
+	if _, ok := s.service.(Checker); !ok && !s.keepsAlarms() {
 		return r, func() error { return nil }, nil
 	}
 	spool, err := s.log.Spool()
@@ -324,7 +291,7 @@ func (s *serviceStates) check(number api.Slot, r io.Reader) (checked io.Reader, 
 // keepPaused returns the state to restore. If an operator has paused the slot's alarms, those in the state are paused too: otherwise the
 // nodes would send again what they have sent since the backup.
 func (s *serviceStates) keepPaused(number api.Slot, state io.Reader) (io.Reader, error) {
-	if s.alarms == nil || !s.alarms.IsSlotPaused(number) {
+	if !s.alarms.IsSlotPaused(number) {
 		return state, nil
 	}
 	return withPausedAlarms(state, s.alarms.PausedState)
@@ -336,9 +303,6 @@ func (s *serviceStates) checkState(number api.Slot, r io.Reader) error {
 		return err
 	}
 	if alarms != nil {
-		if s.alarms == nil {
-			return errAlarmsInState
-		}
 		if err := errors.Join(s.alarms.Check(number, alarms), alarms.skip()); err != nil {
 			return err
 		}

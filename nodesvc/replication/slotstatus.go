@@ -49,7 +49,5 @@ func (s *slot) status() SlotStatus {
 func (s *slot) notifyStatus() {
 	close(s.statusChanged)
 	s.statusChanged = make(chan struct{})
-	if alarms := s.engine.options.Alarms; alarms != nil {
-		alarms.ServingChanged(s.number)
-	}
+	s.engine.options.Alarms.ServingChanged(s.number)
 }
