@@ -1,6 +1,8 @@
 package nodesvc
 
 import (
+	"bytes"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/api/shardkey"
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc/alarms"
 )
@@ -67,4 +70,57 @@ func inheritable(header http.Header) (map[string]string, *api.Problem) {
 		}
 	}
 	return fields, nil
+}
+
+// addKey makes the request of an alarm one for the key, as clients send it: it adds the header or cookie in which the service expects the
+// key. It returns a problem if the request has another key, because proxies would send it to another node.
+func addKey(view *ring.View, key []byte, alarm *api.Alarm) *api.Problem {
+	rules, problem := api.ParseKeyRules(view.Settings.Keys)
+	if problem != nil {
+		return problem
+	}
+	found, rule, err := shardkey.Extract(rules, &shardkey.Request{
+		Target: []byte(alarm.Path), Headers: alarmHeaders(alarm), Length: int64(len(alarm.Body) + len(alarm.Data)), Body: alarm.Content(),
+	})
+	switch {
+	case errors.Is(err, shardkey.ErrNoKey):
+		putKey(rules, string(key), alarm)
+		return nil
+	case err != nil:
+		return problemOf(err)
+	case !bytes.Equal(found, key):
+		return api.NewProblem(api.CodeInvalid, "the request has the key %q by the rule %s, but the alarm is for %q",
+			api.Truncate(string(found)), view.Settings.Keys[rule], api.Truncate(string(key)))
+	default:
+		return nil
+	}
+}
+
+// putKey adds the header or cookie of the first rule that reads one.
+func putKey(rules []api.KeyRule, key string, alarm *api.Alarm) {
+	if strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' || r >= 0x7f || r == ';' || r == ',' || r == '"' }) {
+		return
+	}
+	for _, rule := range rules {
+		switch rule.Source {
+		case api.KeyFromHeader:
+			alarm.SetHeader(rule.Name, key)
+		case api.KeyFromCookie:
+			cookie := rule.Name + "=" + key
+			if others := alarm.Headers["Cookie"]; others != "" {
+				cookie = others + "; " + cookie
+			}
+			alarm.SetHeader("Cookie", cookie)
+		default:
+			continue
+		}
+		return
+	}
+}
+
+func alarmHeaders(alarm *api.Alarm) (list shardkey.HeaderList) {
+	for name, value := range alarm.Headers {
+		list = append(list, [2]string{name, value})
+	}
+	return list
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"time"
 	"unicode/utf8"
 
 	"github.com/stead-io/stead/api"
@@ -26,14 +25,20 @@ const (
 // serveKey serves a request for the alarms of a key.
 type serveKey func(w http.ResponseWriter, r *http.Request, key []byte) error
 
-// clientAlarms returns the handler of requests with a key for the key's alarms. It is behind the guard.
-func (n *Node) clientAlarms() http.Handler { return n.alarmsAt(api.AlarmsPath, byClient, n.forKey) }
-
 // AlarmsHandler returns a handler for the alarms of keys, for a service that runs beside the node. The path is /alarms or /alarms/{name}, and
 // the header Stead-Key has the key. Only the service may reach it. A slot that is about to move waits for these requests if it waits for
 // the service: they may be part of what the service does for another request.
-func (n *Node) AlarmsHandler() http.Handler {
-	return n.alarmsAt("/alarms", byService, func(serve serveKey) http.HandlerFunc {
+func (n *Node) AlarmsHandler() http.Handler { return alarmRoutes{n.alarms}.forService() }
+
+// alarmRoutes serves the requests of clients and of the service for the alarms of one key.
+type alarmRoutes struct{ alarms *keyAlarms }
+
+// forClients returns the handler of requests with a key for the key's alarms. It is behind the guard.
+func (a alarmRoutes) forClients() http.Handler { return a.at(api.AlarmsPath, byClient, forKey) }
+
+// forService implements Node.AlarmsHandler.
+func (a alarmRoutes) forService() http.Handler {
+	return a.at("/alarms", byService, func(serve serveKey) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			key, err := api.DecodeKey(r.Header.Get(api.HeaderKey))
 			if err != nil {
@@ -47,15 +52,15 @@ func (n *Node) AlarmsHandler() http.Handler {
 	})
 }
 
-// alarmsAt returns a handler for the alarms of a key at a path. withKey finds the key.
-func (n *Node) alarmsAt(path string, by scheduler, withKey func(serveKey) http.HandlerFunc) http.Handler {
+// at returns a handler for the alarms of a key at a path. withKey finds the key.
+func (a alarmRoutes) at(path string, by scheduler, withKey func(serveKey) http.HandlerFunc) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+path, withKey(n.listAlarms))
-	mux.HandleFunc("GET "+path+"/{name}", withKey(n.showAlarm))
+	mux.HandleFunc("GET "+path, withKey(a.list))
+	mux.HandleFunc("GET "+path+"/{name}", withKey(a.show))
 	mux.HandleFunc("PUT "+path+"/{name}", withKey(func(w http.ResponseWriter, r *http.Request, key []byte) error {
-		return n.putAlarm(w, r, key, by)
+		return a.put(w, r, key, by)
 	}))
-	mux.HandleFunc("DELETE "+path+"/{name}", withKey(n.deleteAlarm))
+	mux.HandleFunc("DELETE "+path+"/{name}", withKey(a.delete))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Allow", "GET, PUT, DELETE")
 		api.NewProblem(api.CodeMethodNotAllowed, "%s is not one of GET, PUT and DELETE, or the path has no name, or one whose slashes are not percent-encoded", api.Truncate(r.Method)).WriteTo(w)
@@ -63,7 +68,7 @@ func (n *Node) alarmsAt(path string, by scheduler, withKey func(serveKey) http.H
 	return mux
 }
 
-func (n *Node) forKey(serve serveKey) http.HandlerFunc {
+func forKey(serve serveKey) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		err := error(noKeyForAlarms)
 		if key := KeyOf(r.Context()); key != nil {
@@ -77,7 +82,7 @@ func (n *Node) forKey(serve serveKey) http.HandlerFunc {
 
 var noKeyForAlarms = api.NewProblem(api.CodeNoKey, "an alarm belongs to a sharding key, and the request has none")
 
-func (n *Node) putAlarm(w http.ResponseWriter, r *http.Request, key []byte, by scheduler) error {
+func (a alarmRoutes) put(w http.ResponseWriter, r *http.Request, key []byte, by scheduler) error {
 	var alarm api.Alarm
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, alarmRequestMax))
 	var tooLong *http.MaxBytesError
@@ -97,7 +102,7 @@ func (n *Node) putAlarm(w http.ResponseWriter, r *http.Request, key []byte, by s
 		return api.NewProblem(api.CodeInvalid, "the name differs from that in the path").InField("name")
 	}
 	alarm.Name = name
-	stored, isNew, err := n.schedule(r.Context(), key, alarm, by, r.Header)
+	stored, isNew, err := a.alarms.schedule(r.Context(), key, alarm, by, r.Header)
 	if err != nil {
 		return err
 	}
@@ -108,12 +113,8 @@ func (n *Node) putAlarm(w http.ResponseWriter, r *http.Request, key []byte, by s
 	return json.NewEncoder(w).Encode(stored)
 }
 
-func (n *Node) showAlarm(w http.ResponseWriter, r *http.Request, key []byte) error {
-	var alarm api.Alarm
-	err := n.readAlarms(r.Context(), key, func(store *alarms.Store, slot api.Slot) (err error) {
-		alarm, err = store.Get(slot, key, r.PathValue("name"), time.Now())
-		return err
-	})
+func (a alarmRoutes) show(w http.ResponseWriter, r *http.Request, key []byte) error {
+	alarm, err := a.alarms.get(r.Context(), key, r.PathValue("name"))
 	if errors.Is(err, alarms.ErrAbsent) {
 		return noSuchAlarm(r)
 	}
@@ -127,11 +128,8 @@ func noSuchAlarm(r *http.Request) error {
 	return api.NewProblem(api.CodeNotFound, "the key has no alarm %q", api.Truncate(r.PathValue("name")))
 }
 
-func (n *Node) deleteAlarm(w http.ResponseWriter, r *http.Request, key []byte) error {
-	if problem := n.checkAlarms(); problem != nil {
-		return problem
-	}
-	_, err := n.updateAlarms(r.Context(), key, alarms.Delete(key, r.PathValue("name")))
+func (a alarmRoutes) delete(w http.ResponseWriter, r *http.Request, key []byte) error {
+	err := a.alarms.delete(r.Context(), key, r.PathValue("name"))
 	if errors.Is(err, alarms.ErrAbsent) {
 		return noSuchAlarm(r)
 	}
@@ -141,21 +139,17 @@ func (n *Node) deleteAlarm(w http.ResponseWriter, r *http.Request, key []byte) e
 	return err
 }
 
-// listAlarms responds with the alarms of a key, in the order of their names.
-func (n *Node) listAlarms(w http.ResponseWriter, r *http.Request, key []byte) error {
+// list responds with the alarms of a key, in the order of their names.
+func (a alarmRoutes) list(w http.ResponseWriter, r *http.Request, key []byte) error {
 	limit, problem := limitOf(r)
 	if problem != nil {
 		return problem
 	}
-	list := api.Alarms{Alarms: []api.Alarm{}}
-	err := n.readAlarms(r.Context(), key, func(store *alarms.Store, slot api.Slot) error {
-		found, err := store.OfKey(slot, key, r.URL.Query().Get("after"), limit, time.Now())
-		list.Alarms = append(list.Alarms, found...)
-		return err
-	})
+	found, err := a.alarms.list(r.Context(), key, r.URL.Query().Get("after"), limit)
 	if err != nil {
 		return err
 	}
+	list := api.Alarms{Alarms: append([]api.Alarm{}, found...)}
 	if len(list.Alarms) == limit {
 		list.Next = list.Alarms[limit-1].Name
 	}

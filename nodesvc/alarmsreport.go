@@ -39,18 +39,18 @@ func (r *alarmsReport) next(now time.Time) *api.AlarmReport {
 }
 
 // reportAlarms returns how the alarms of the node's slots are doing, or nil if it has no alarms.
-func (n *Node) reportAlarms() *api.AlarmReport {
-	opened, problem := n.openedAlarms()
+func (s *nodeSlots) reportAlarms() *api.AlarmReport {
+	opened, problem := s.alarms()
 	if problem != nil {
 		return nil
 	}
-	counts := opened.runner.Stats(n.Owns).AlarmCounts
+	counts := opened.runner.Stats(s.serves).AlarmCounts
 	report := &api.AlarmReport{AlarmCounts: counts}
 	for _, status := range api.AlarmsAttention {
 		if counts.Of(status) == 0 {
 			continue
 		}
-		found, _, err := opened.store.List(status, "", api.AlarmExamplesMax, time.Now(), n.Owns)
+		found, _, err := opened.store.List(status, "", api.AlarmExamplesMax, time.Now(), s.serves)
 		if err != nil {
 			return report // the store has failed, and with it the engine
 		}

@@ -49,35 +49,23 @@ type nodeChecks struct {
 }
 
 // openChecks returns nil if the engine cannot be checked.
-func (n *Node) openChecks(r *replicator, layout storeLayout) *nodeChecks {
-	slots, ok := r.engine.(checkedEngine)
+func (o slotsOpener) openChecks(opened *openedSlots, layout storeLayout) *nodeChecks {
+	slots, ok := opened.engine.(checkedEngine)
 	if !ok {
 		return nil
 	}
 	return &nodeChecks{engine: slots, Checker: checker.New(checker.Config{
-		Engine: slots, Slots: 1 << layout.SlotBits, Every: n.config.CheckEvery, Compares: r.state == api.StateManaged,
-		Path: n.dir.besideLog(checkName), Logger: n.logger,
+		Engine: slots, Slots: 1 << layout.SlotBits, Every: o.config.CheckEvery, Compares: opened.state == api.StateManaged,
+		Path: o.dir.besideLog(checkName), Logger: o.logger,
 	})}
 }
 
-// startChecks starts the background check. If the last process has found damage, it reads all files first.
-func (n *Node) startChecks(ctx context.Context, checks *nodeChecks) error {
-	if checks == nil {
-		return nil
-	}
-	if err := n.verifyAfterDamage(ctx, checks.engine); err != nil {
-		return err
-	}
-	n.running.Go(func() { checks.Run(ctx, func() bool { return n.membership.current.Load() != nil }) })
-	return nil
-}
-
 // checkHandler returns a handler for an operator's check. The check may take as long as it needs, but ends when the node leaves.
-func (n *Node) checkHandler(check func(context.Context, *nodeChecks, *http.Request) (any, error)) http.HandlerFunc {
+func (s *slotRoutes) checkHandler(check func(context.Context, *nodeChecks, *http.Request) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		opened := n.replicator.Load()
+		opened := s.slots.opened.Load()
 		if opened == nil || opened.checks == nil {
-			n.notOpenYet().WriteTo(w)
+			s.slots.notOpenYet().WriteTo(w)
 			return
 		}
 		limits := http.NewResponseController(w)
@@ -86,7 +74,7 @@ func (n *Node) checkHandler(check func(context.Context, *nodeChecks, *http.Reque
 		defer cancel()
 		go func() {
 			select {
-			case <-n.draining:
+			case <-s.life.draining:
 				cancel()
 			case <-ctx.Done():
 			}
@@ -101,7 +89,7 @@ func (n *Node) checkHandler(check func(context.Context, *nodeChecks, *http.Reque
 }
 
 // checkFiles serves POST /.stead/check.
-func (n *Node) checkFiles(ctx context.Context, checks *nodeChecks, r *http.Request) (any, error) {
+func (s *slotRoutes) checkFiles(ctx context.Context, checks *nodeChecks, r *http.Request) (any, error) {
 	part, parts := 0, 1
 	if query := r.URL.Query(); query.Has("part") || query.Has("parts") {
 		parts, _ = strconv.Atoi(query.Get("parts")) // 0 is refused
@@ -111,15 +99,15 @@ func (n *Node) checkFiles(ctx context.Context, checks *nodeChecks, r *http.Reque
 		}
 	}
 	err := checks.engine.VerifyFiles(ctx, part, parts, replication.Urgent)
-	if damage := n.damage(); damage != nil {
+	if damage := findDamage(s.slots, s.life); damage != nil {
 		return api.FilesCheck{Damaged: damage.Error()}, nil
 	}
 	return api.FilesCheck{}, err
 }
 
 // checkSlot serves POST /.stead/slots/{slot}/compare.
-func (n *Node) checkSlot(ctx context.Context, checks *nodeChecks, r *http.Request) (any, error) {
-	view := n.View()
+func (s *slotRoutes) checkSlot(ctx context.Context, checks *nodeChecks, r *http.Request) (any, error) {
+	view := s.slots.view()
 	if view == nil {
 		return nil, noRing()
 	}
@@ -135,7 +123,7 @@ func (n *Node) checkSlot(ctx context.Context, checks *nodeChecks, r *http.Reques
 	}
 	result, err := checks.Compare(ctx, api.Slot(slot), keep, replication.Urgent)
 	if keep != "" && result.Outcome == api.CheckRepairing {
-		n.logger.Warn("an operator has chosen the replica to keep", "slot", slot, "keep", keep, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
+		s.logger.Warn("an operator has chosen the replica to keep", "slot", slot, "keep", keep, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
 	}
 	return result, err
 }

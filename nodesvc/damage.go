@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 	"github.com/stead-io/stead/nodesvc/sticky"
@@ -31,41 +31,42 @@ func ReportDamage(config Config, err error) {
 	if !IsDamaged(err) {
 		return
 	}
-	n := newNode(config)
-	if failure := n.reportDamage(err); failure != nil {
-		n.logger.Warn("cannot tell the control plane of the damage", "error", failure)
+	logger := config.logger()
+	if failure := reportDamage(config, logger, err); failure != nil {
+		logger.Warn("cannot tell the control plane of the damage", "error", failure)
 	}
 }
 
 // reportDamage sends a heartbeat without a session, if the control plane knows the node with this store.
-func (n *Node) reportDamage(damage error) error {
-	raw, err := os.ReadFile(filepath.Join(n.config.DataDir, identityName))
+func reportDamage(config Config, logger *slog.Logger, damage error) error {
+	raw, err := os.ReadFile(filepath.Join(config.DataDir, identityName))
 	if err != nil {
 		return err
 	}
-	own, err := readIdentity(raw, n.config.ID)
-	if err == nil {
-		err = n.connect()
-	}
+	own, err := readIdentity(raw, config.ID)
 	if err != nil {
 		return err
 	}
-	defer n.closeControl()
+	control, closeControl, err := config.connect(logger)
+	if err != nil {
+		return err
+	}
+	defer closeControl()
 	ctx, cancel := context.WithTimeout(context.Background(), leaveCallTimeout)
 	defer cancel()
-	known, err := n.control.Node(ctx, n.config.ID)
+	known, err := control.Node(ctx, config.ID)
 	if err != nil || known.StoreID != own.StoreID || known.Store != nil && known.Store.Damaged != "" {
 		return err
 	}
 	report := api.StoreReport{Damaged: damage.Error()}.Limited()
-	_, err = n.control.Beat(ctx, n.config.ID, api.Beat{Unhealthy: "its data directory is damaged", Store: &report})
+	_, err = control.Beat(ctx, config.ID, api.Beat{Unhealthy: "its data directory is damaged", Store: &report})
 	return err
 }
 
-// damage returns the error of a part of the node that has found damage, or nil.
-func (n *Node) damage() error {
-	parts := []any{n.config.Service, n}
-	if opened := n.replicator.Load(); opened != nil {
+// findDamage returns the error of a part of the node that has found damage, or nil.
+func findDamage(slots *nodeSlots, life *lifecycle) error {
+	parts := []any{slots.service, life.failure}
+	if opened := slots.opened.Load(); opened != nil {
 		parts = append(parts, opened.log, opened.engine)
 		if opened.alarms != nil {
 			parts = append(parts, opened.alarms.store)
@@ -79,36 +80,14 @@ func (n *Node) damage() error {
 	return nil
 }
 
-// giveUpSlots is Leave for a node with damage. It hands nothing over: the control plane has the replicas in sync take over at once, and
-// other nodes copy the slots from these.
-func (n *Node) giveUpSlots(ctx context.Context, damage error) error {
-	n.fail(damage)
-	n.logger.Error("the data directory is damaged; the node gives up its slots", "error", damage)
-	n.membership.stop(ctx)
-	if registered := n.membership.current.Load(); registered != nil {
-		bounded, cancel := context.WithTimeout(ctx, leaveCallTimeout)
-		defer cancel()
-		report := api.StoreReport{Damaged: damage.Error()}.Limited()
-		if _, err := n.control.Beat(bounded, n.config.ID, api.Beat{Session: registered.Session, Leaving: true, Store: &report}); err != nil {
-			n.logger.Warn("cannot announce that the node is leaving", "error", err)
-		}
-	}
-	if path := n.dir.besideLog(damagedName); path != "" {
-		if err := durable.WriteFile(path, fmt.Appendln(nil, damage)); err != nil {
-			n.logger.Warn("cannot record the damage for the next start", "error", err)
-		}
-	}
-	return n.drainRequests(ctx)
-}
-
 // verifyAfterDamage reads all files if the last process has found damage. Otherwise a node that is restarted would take its slots back,
 // and fail again at some later read.
-func (n *Node) verifyAfterDamage(ctx context.Context, slots checkedEngine) error {
-	path := n.dir.besideLog(damagedName)
+func verifyAfterDamage(ctx context.Context, dir *dataDir, slots checkedEngine, logger *slog.Logger) error {
+	path := dir.besideLog(damagedName)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	n.logger.Warn("the last process has found damage; reading all files before the node registers", "see", path)
+	logger.Warn("the last process has found damage; reading all files before the node registers", "see", path)
 	if err := slots.VerifyFiles(ctx, 0, 1, replication.Urgent); err != nil {
 		return fmt.Errorf("cannot verify the files, which %s asks for: %w", path, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/directlink"
 )
 
@@ -23,18 +24,18 @@ type directTransfer struct {
 	from    int64       // the length from which on bodies are transferred directly
 }
 
-// directTransferOf returns nil unless the proxy says that the client of the request can transfer its body directly, and the node and the
-// cluster allow it.
-func (n *Node) directTransferOf(r *http.Request) *directTransfer {
+// transferOf returns nil unless the proxy says that the client of the request can transfer its body directly, and the node and the
+// cluster allow it. s may be nil.
+func (s *publicServer) transferOf(r *http.Request, view *ring.View) *directTransfer {
 	bases := r.Header[api.HeaderDirect]
-	if len(bases) != 1 || n.public == nil || !n.public.serving.Load() || !strings.HasPrefix(r.RequestURI, "/") {
+	if len(bases) != 1 || s == nil || !s.serving.Load() || !strings.HasPrefix(r.RequestURI, "/") {
 		return nil
 	}
-	from := n.View().Settings.Direct
-	if from <= 0 || n.public.scheme == "http" && !strings.HasPrefix(bases[0], "http://") { // no way back to unencrypted connections
+	from := view.Settings.Direct
+	if from <= 0 || s.scheme == "http" && !strings.HasPrefix(bases[0], "http://") { // no way back to unencrypted connections
 		return nil
 	}
-	return &directTransfer{server: n.public, request: r, header: linkedHeader(r), base: bases[0], from: from}
+	return &directTransfer{server: s, request: r, header: linkedHeader(r), base: bases[0], from: from}
 }
 
 // isUpload reports whether the client should send the request's body directly.

@@ -53,7 +53,7 @@ func startDirectNodeWith(t *testing.T, stallTimeout time.Duration) *directNode {
 	n.guarded = n.Guard(http.HandlerFunc(n.serve))
 	n.ServePublic(n.guarded)
 	select {
-	case <-n.ringArrived:
+	case <-n.rings.arrived:
 	case <-time.After(10 * time.Second):
 		t.Fatal("no ring arrived")
 	}

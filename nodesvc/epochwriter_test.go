@@ -26,7 +26,7 @@ func askGuarded(t *testing.T, http2 bool, wrap middleware, handler http.HandlerF
 	t.Helper()
 	node := openNode(t, testConfig(newFakeControl(testView(t, 7, 5, "n0"))))
 	defer closeNode(t, node)
-	<-node.ringArrived
+	<-node.rings.arrived
 	guarded := node.Guard(handler)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		guarded.ServeHTTP(wrap(w), r)
@@ -164,7 +164,7 @@ func TestGuardServesFiles(t *testing.T) {
 func TestGuardCloseNotify(t *testing.T) {
 	node := openNode(t, testConfig(newFakeControl(testView(t, 7, 5, "n0"))))
 	defer closeNode(t, node)
-	<-node.ringArrived
+	<-node.rings.arrived
 	notified := make(chan bool, 1)
 	server := httptest.NewServer(node.Guard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		select {

@@ -2,6 +2,7 @@ package nodesvc
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -12,58 +13,69 @@ import (
 // disk.
 const savedRingDelay = time.Second
 
-// updateRing handles a ring from the control plane.
-func (n *Node) updateRing(view *ring.View) {
-	if n.Err() != nil {
+// ringFollower keeps the node's ring current, and a recent one on its disk.
+type ringFollower struct {
+	config        Config
+	ring          *ringHolder
+	dir           *dataDir
+	arrived       chan struct{} // closed at the first ring from the control plane
+	newGeneration func()        // is called when a ring begins one
+	life          *lifecycle
+	logger        *slog.Logger
+}
+
+// update handles a ring from the control plane.
+func (f *ringFollower) update(view *ring.View) {
+	if f.life.failure.Err() != nil {
 		return
 	}
-	if layout, known := n.dir.storedLayout(); known && layout.Cluster != view.Table.Cluster && view.Table.IsEmpty() {
-		n.logger.Warn("the control plane has no nodes and is not this node's cluster; waiting", "cluster", layout.Cluster,
+	if layout, known := f.dir.storedLayout(); known && layout.Cluster != view.Table.Cluster && view.Table.IsEmpty() {
+		f.logger.Warn("the control plane has no nodes and is not this node's cluster; waiting", "cluster", layout.Cluster,
 			"control_cluster", view.Table.Cluster, "next", "restore the cluster's snapshot, or correct --control")
 		return
 	}
-	if n.dir.isRebuilt(view.Table.Cluster, view.Settings) {
-		n.fail(ErrRebuilt)
+	if f.dir.isRebuilt(view.Table.Cluster, view.Settings) {
+		f.life.fail(ErrRebuilt)
 		return
 	}
-	if err := n.dir.bindCluster(view); err != nil {
-		n.fail(err)
+	if err := f.dir.bindCluster(view); err != nil {
+		f.life.fail(err)
 		return
 	}
-	if n.config.Service != nil {
+	if f.config.Service != nil {
 		for _, node := range view.Table.Nodes {
-			n.config.Security.Resolver.Prepare(api.HostPort(node.Address)) // before a connection to the node is needed
+			f.config.Security.Resolver.Prepare(api.HostPort(node.Address)) // before a connection to the node is needed
 		}
 	}
-	last := n.View()
-	n.ring.advance(view)
+	last := f.ring.current.Load().view
+	f.ring.advance(view)
 	if last != nil && last.Table.Version.Generation < view.Table.Version.Generation {
-		n.membership.wake()
+		f.newGeneration()
 	}
 	select {
-	case <-n.ringArrived:
+	case <-f.arrived:
 	default:
-		close(n.ringArrived)
+		close(f.arrived)
 	}
 }
 
 // savesRings reports whether the node may start from a ring on its disk. With OnDown reset it must not: other nodes
 // may have taken its slots in the meantime.
-func (n *Node) savesRings() bool {
-	return n.config.DataDir != "" && n.config.OnDown == api.OnDownWait
+func (c Config) savesRings() bool {
+	return c.DataDir != "" && c.OnDown == api.OnDownWait
 }
 
 // savedRing returns the ring of the previous run, or nil if there is none.
-func (n *Node) savedRing() *ring.View {
-	view, err := n.dir.loadRing()
+func (f *ringFollower) savedRing() *ring.View {
+	view, err := f.dir.loadRing()
 	if err != nil {
-		n.logger.Warn("cannot read the saved ring", "error", err)
+		f.logger.Warn("cannot read the saved ring", "error", err)
 	}
 	return view
 }
 
 // startFromSavedRing uses the ring of the previous run if the control plane cannot be reached.
-func (n *Node) startFromSavedRing(ctx context.Context, saved *ring.View) {
+func (f *ringFollower) startFromSavedRing(ctx context.Context, saved *ring.View) {
 	if saved == nil {
 		return
 	}
@@ -71,10 +83,10 @@ func (n *Node) startFromSavedRing(ctx context.Context, saved *ring.View) {
 	defer grace.Stop()
 	select {
 	case <-grace.C:
-		if n.ring.advance(saved) {
-			n.logger.Warn("control plane is unreachable, using the saved ring", "version", saved.Table.Version)
+		if f.ring.advance(saved) {
+			f.logger.Warn("control plane is unreachable, using the saved ring", "version", saved.Table.Version)
 		}
-	case <-n.ringArrived:
+	case <-f.arrived:
 	case <-ctx.Done():
 	}
 }
@@ -85,15 +97,15 @@ const saveInterval = time.Second
 // saveRings writes each new ring to disk. It runs in its own goroutine, so that a slow disk does not delay the news
 // that the node has lost a slot. A ring of a new generation is written only after the node has sent its report of the
 // previous one: if the node crashed before that, what only this store knows would be lost.
-func (n *Node) saveRings(ctx context.Context) {
+func (f *ringFollower) saveRings(ctx context.Context) {
 	var saved api.Version
 	for {
-		now := n.ring.waitFor(ctx, func(s *ringSnapshot) bool { return s.view != nil && s.former == nil && s.view.Table.Version != saved })
+		now := f.ring.waitFor(ctx, func(s *knownRing) bool { return s.view != nil && s.former == nil && s.view.Table.Version != saved })
 		if ctx.Err() != nil {
 			return
 		}
-		if err := n.dir.saveRing(now.view); err != nil {
-			n.logger.Warn("cannot save the ring", "error", err)
+		if err := f.dir.saveRing(now.view); err != nil {
+			f.logger.Warn("cannot save the ring", "error", err)
 		}
 		saved = now.view.Table.Version
 		select {

@@ -2,8 +2,8 @@ package nodesvc
 
 import (
 	"net/http"
-	"strconv"
 	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/replication"
@@ -46,10 +46,10 @@ func decide(status replication.SlotStatus, routed api.Epoch) decision {
 // net/http, the latter is the case for HTTP/1.1, but not for HTTP/2. Over stead-mux there is no Hijacker either, but
 // proxies send every request with the header Upgrade over HTTP/1.1.
 //
-// The handler of the first call also gets the requests of alarms, see [Node.Schedule].
+// Unless [Node.HandleAlarms] names another one, the handler of the first call also gets the requests of alarms.
 func (n *Node) Guard(next http.Handler) http.Handler {
-	n.alarmHandler.CompareAndSwap(nil, &next)
-	internal, guarded := n.Internal(), n.guard(next)
+	n.alarmSender.handler.CompareAndSwap(nil, &next)
+	internal, guarded := n.Internal(), n.guard.around(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if n.config.Service != nil && strings.HasPrefix(r.URL.Path, InternalPrefix) {
 			internal.ServeHTTP(w, r)
@@ -59,50 +59,62 @@ func (n *Node) Guard(next http.Handler) http.Handler {
 	})
 }
 
-// guard is Guard without the paths below InternalPrefix.
-func (n *Node) guard(next http.Handler) http.Handler {
+// guard passes a request to the service only while the node serves the request's slot.
+type guard struct {
+	slots        *nodeSlots
+	life         *lifecycle
+	clock        *requestClock
+	restrictions *restrictions
+	public       *publicServer // may be nil
+	parkWait     time.Duration
+	responder    *responder
+	stats        *counters
+}
+
+// around is Node.Guard without the paths below InternalPrefix.
+func (g *guard) around(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n.RefuseWrongNode(w, r) {
+		if g.responder.refuseWrongNode(w, r) {
 			return
 		}
 		if problem := checkCaller(r); problem != nil {
-			n.refuse(w, r, problem)
+			g.responder.refuse(w, r, problem)
 			return
 		}
-		admitted := n.gate.add()
+		admitted := g.life.gate.add()
 		if admitted {
-			defer n.gate.done()
+			defer g.life.gate.done()
 		}
-		if n.parkUntilReady(r) && n.RefuseWrongNode(w, r) {
+		if g.parkUntilReady(r) && g.responder.refuseWrongNode(w, r) {
 			return
 		}
 		former := formerContext(r)
-		route, problem := n.routeOf(r, former)
+		route, problem := g.routeOf(r, former)
 		switch {
-		case !admitted && (problem != nil || route.Key == nil || !n.handedAway(route.Slot)):
-			n.refuse(w, r, draining())
+		case !admitted && (problem != nil || route.Key == nil || !g.handedAway(route.Slot)):
+			g.responder.refuse(w, r, draining())
 		case problem != nil:
-			n.refuse(w, r, problem)
+			g.responder.refuse(w, r, problem)
 		case !admitted:
-			n.stats.redirected.Add(1)
-			n.redirect(w, r, n.slotState(route.Slot), route.Slot)
+			g.stats.redirected.Add(1)
+			g.responder.redirect(w, r, g.slots.status(route.Slot), route.Slot)
 		case route.Key == nil:
-			n.stats.served.Add(1)
-			n.newContext(r, route, former).serve(next, w, r)
+			g.stats.served.Add(1)
+			g.responder.newContext(r, route, former).serve(next, w, r)
 		default:
-			n.admit(w, r, next, route, former)
+			g.admit(w, r, next, route, former)
 		}
 	})
 }
 
 // routeOf reads a request's route with the newest ring. It fails while the node cannot serve yet.
-func (n *Node) routeOf(r *http.Request, former *requestContext) (Route, *api.Problem) {
-	view := n.View()
+func (g *guard) routeOf(r *http.Request, former *requestContext) (Route, *api.Problem) {
+	view := g.slots.view()
 	if view == nil {
 		return Route{}, noRing()
 	}
-	if n.config.Service != nil && n.replicator.Load() == nil {
-		return Route{}, n.notOpenYet()
+	if g.slots.isOpening() {
+		return Route{}, g.slots.notOpenYet()
 	}
 	var keyBuffer []byte
 	if former != nil {
@@ -112,90 +124,40 @@ func (n *Node) routeOf(r *http.Request, former *requestContext) (Route, *api.Pro
 }
 
 // handedAway reports whether a node that is leaving has handed the slot over. Late requests for it can be redirected.
-func (n *Node) handedAway(slot api.Slot) bool {
-	return n.replicator.Load() != nil && n.Err() == nil && n.slotState(slot).State == replication.NotServedHere
-}
-
-// newContext returns what the node knows about a request, in former if that is not nil.
-func (n *Node) newContext(r *http.Request, route Route, former *requestContext) *requestContext {
-	if former == nil {
-		former = new(requestContext)
-	}
-	*former = requestContext{node: n, route: route, local: r.Header.Get(api.HeaderRead) == api.ReadLocal}
-	return former
+func (g *guard) handedAway(slot api.Slot) bool {
+	return g.slots.isOpen() && g.life.failure.Err() == nil && g.slots.status(slot).State == replication.NotServedHere
 }
 
 // admit serves, parks or redirects a request with a key.
-func (n *Node) admit(w http.ResponseWriter, r *http.Request, next http.Handler, route Route, former *requestContext) {
-	status, problem := n.parkUntilKnown(r, route)
+func (g *guard) admit(w http.ResponseWriter, r *http.Request, next http.Handler, route Route, former *requestContext) {
+	status, problem := g.parkUntilKnown(r, route)
 	switch {
 	case problem != nil:
-		n.refuse(w, r, problem)
+		g.responder.refuse(w, r, problem)
 		return
 	case status.State == replication.NotServedHere:
-		n.stats.redirected.Add(1)
-		n.redirect(w, r, status, route.Slot)
+		g.stats.redirected.Add(1)
+		g.responder.redirect(w, r, status, route.Slot)
 		return
-	case n.clock.expired(w.Header(), r):
+	case g.clock.expired(w.Header(), r):
 		w.Header().Set(api.HeaderEpoch, formatEpoch(status.Epoch)) // a proxy that still waits sends the request again
-		n.refuse(w, r, api.NewProblem(api.CodeExpired, "the request arrived after its deadline"))
+		g.responder.refuse(w, r, api.NewProblem(api.CodeExpired, "the request arrived after its deadline"))
 		return
 	}
 	// The service gets no request below InternalPrefix, so the alarms of a suspended key can be read and deleted.
-	if problem := n.CheckSuspended(route.Key); problem != nil && !strings.HasPrefix(r.URL.Path, InternalPrefix) {
+	if problem := g.restrictions.checkSuspended(route.Key); problem != nil && !strings.HasPrefix(r.URL.Path, InternalPrefix) {
 		w.Header().Set(api.HeaderEpoch, formatEpoch(status.Epoch))
-		n.refuse(w, r, problem)
+		g.responder.refuse(w, r, problem)
 		return
 	}
 	route.Epoch = status.Epoch
-	direct := n.directTransferOf(r)
+	direct := g.public.transferOf(r, g.slots.view())
 	if direct != nil && direct.isUpload() && direct.redirectUpload(w, status.Epoch) {
 		return
 	}
-	n.stats.served.Add(1)
-	c := n.newContext(r, route, former)
+	g.stats.served.Add(1)
+	c := g.responder.newContext(r, route, former)
 	c.writer = epochWriter{ResponseWriter: w, request: c, context: r.Context(), direct: direct}
 	c.serve(next, c.writer.forHandler(), r)
 	c.writer.finish()
 }
-
-func (n *Node) redirect(w http.ResponseWriter, r *http.Request, status replication.SlotStatus, slot api.Slot) {
-	respondBeforeBody(w, r)
-	w.Header().Set(api.HeaderEpoch, formatEpoch(status.Epoch))
-	problem := api.NewProblem(api.CodeNotOwner, "node %s does not hold slot %d", n.config.ID, slot)
-	if status.Owner != "" {
-		w.Header().Set(api.HeaderOwner, string(status.Owner))
-		problem.Detail += "; " + string(status.Owner) + " does"
-	}
-	problem.WriteTo(w)
-}
-
-func (n *Node) refuse(w http.ResponseWriter, r *http.Request, problem *api.Problem) {
-	n.stats.refused.Add(1)
-	respondBeforeBody(w, r)
-	problem.WriteTo(w)
-}
-
-// respondBeforeBody makes net/http send the response at once. Otherwise, it first reads the rest of the request's body, which a
-// client may not send before it has a response. A short body is on its way, so net/http may read it.
-//
-// The connection is closed after such a response: if net/http reads the rest of the body then, it may break off the next
-// request on the connection.
-func respondBeforeBody(w http.ResponseWriter, r *http.Request) {
-	if 0 <= r.ContentLength && r.ContentLength <= keptBodyMax || r.ProtoMajor != 1 {
-		return
-	}
-	if http.NewResponseController(w).EnableFullDuplex() == nil {
-		w.Header().Set("Connection", "close")
-	}
-}
-
-func draining() *api.Problem {
-	return api.NewProblem(api.CodeDraining, "the node is leaving")
-}
-
-func noRing() *api.Problem {
-	return api.NewProblem(api.CodeNoRing, "the node has not received a ring yet")
-}
-
-func formatEpoch(epoch api.Epoch) string { return strconv.FormatUint(uint64(epoch), 10) }

@@ -259,7 +259,7 @@ func TestGuardSetsTheEpochAfterInformationalResponses(t *testing.T) {
 	control := newFakeControl(testView(t, 7, 5, "n0"))
 	node := openNode(t, testConfig(control))
 	defer closeNode(t, node)
-	<-node.ringArrived
+	<-node.rings.arrived
 	front := httptest.NewServer(node.Guard(proxy))
 	defer front.Close()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, front.URL, nil)

@@ -17,13 +17,13 @@ type Hold struct {
 // BeginHold waits until this node serves the slot of the key, and keeps the slot here. The caller calls Release. The errors are those of
 // HoldSlot.
 func (n *Node) BeginHold(ctx context.Context, key []byte) (*Hold, error) {
-	slot, _, problem := n.slotOf(ctx, key)
+	slot, _, problem := n.slots.slotOf(ctx, key)
 	if problem != nil {
 		return nil, problem
 	}
 	h := new(Hold)
 	if n.config.Service != nil {
-		err := n.withEngine(ctx, key, func(slots engine, slot api.Slot) (err error) {
+		err := n.slots.withEngine(ctx, key, func(slots engine, slot api.Slot) (err error) {
 			ctx, h.end, err = slots.BeginHold(ctx, slot)
 			return err
 		})
@@ -31,8 +31,8 @@ func (n *Node) BeginHold(ctx context.Context, key []byte) (*Hold, error) {
 			return nil, err
 		}
 	}
-	h.held = heldContext{Context: ctx, node: n, slot: slot}
-	h.moving = heldContext{Context: context.Background(), node: n, slot: slot}
+	h.held = heldContext{Context: ctx, holder: n.holder, slot: slot}
+	h.moving = heldContext{Context: context.Background(), holder: n.holder, slot: slot}
 	return h, nil
 }
 
@@ -46,8 +46,7 @@ func (h *Hold) Moving() <-chan struct{} { return h.moving.Done() }
 // LacksCopies reports whether the slot's state includes a write that fewer replicas have than the cluster requires. A client that
 // repeats such a write changes nothing, and must not be told that it has succeeded.
 func (h *Hold) LacksCopies() bool {
-	opened := h.held.node.replicator.Load()
-	return opened != nil && opened.engine.SlotStatus(h.held.slot).LacksCopies
+	return h.held.holder.slots.status(h.held.slot).LacksCopies
 }
 
 // Release lets the slot move. Calls after the first do nothing.
@@ -72,7 +71,7 @@ func (n *Node) DelayHandover(ctx context.Context, key []byte) (*HandoverDelay, e
 	ctx, cancel := context.WithTimeout(ctx, HandoverDelayMax)
 	defer cancel()
 	d := new(HandoverDelay)
-	err := n.withEngine(ctx, key, func(slots engine, slot api.Slot) (err error) {
+	err := n.slots.withEngine(ctx, key, func(slots engine, slot api.Slot) (err error) {
 		d.delay, err = slots.DelayHandover(ctx, slot)
 		return err
 	})

@@ -19,7 +19,7 @@ import (
 //
 // HoldSlot returns an error only if it has not called during. Pass it to WriteError.
 func (n *Node) HoldSlot(ctx context.Context, key []byte, during func(context.Context)) error {
-	return n.holdSlot(ctx, key, engine.Hold, during)
+	return n.holder.holdSlot(ctx, key, engine.Hold, during)
 }
 
 // BeforeHandover calls do when the slot of the key is about to be handed over, when another node serves it, or when this node stops. The slot
@@ -27,30 +27,36 @@ func (n *Node) HoldSlot(ctx context.Context, key []byte, during func(context.Con
 //
 // Unlike with HoldSlot, the slot does not count as in use in the meantime: busy slots are handed over later than others.
 func (n *Node) BeforeHandover(ctx context.Context, key []byte, do func(context.Context)) error {
-	return n.holdSlot(ctx, key, engine.HoldIdle, func(held context.Context) {
+	return n.holder.holdSlot(ctx, key, engine.HoldIdle, func(held context.Context) {
 		<-held.Done()
 		do(held)
 	})
 }
 
-func (n *Node) holdSlot(
+// slotHolder keeps slots on this node, and cancels the contexts of the holds when a slot is about to move.
+type slotHolder struct {
+	slots *nodeSlots
+	life  *lifecycle
+}
+
+func (h *slotHolder) holdSlot(
 	ctx context.Context, key []byte, hold func(engine, context.Context, api.Slot, func(context.Context)) error, during func(context.Context),
 ) error {
-	if n.config.Service == nil {
-		slot, _, problem := n.slotOf(ctx, key)
+	if h.slots.service == nil {
+		slot, _, problem := h.slots.slotOf(ctx, key)
 		if problem != nil {
 			return problem
 		}
-		n.hold(ctx, slot, during)
+		h.hold(ctx, slot, during)
 		return nil
 	}
-	return n.withEngine(ctx, key, func(slots engine, slot api.Slot) error {
-		return hold(slots, ctx, slot, func(held context.Context) { n.hold(held, slot, during) })
+	return h.slots.withEngine(ctx, key, func(slots engine, slot api.Slot) error {
+		return hold(slots, ctx, slot, func(held context.Context) { h.hold(held, slot, during) })
 	})
 }
 
-func (n *Node) hold(ctx context.Context, slot api.Slot, during func(context.Context)) {
-	held := &heldContext{Context: ctx, node: n, slot: slot}
+func (h *slotHolder) hold(ctx context.Context, slot api.Slot, during func(context.Context)) {
+	held := &heldContext{Context: ctx, holder: h, slot: slot}
 	defer held.stop()
 	during(held)
 }
@@ -59,7 +65,7 @@ func (n *Node) hold(ctx context.Context, slot api.Slot, during func(context.Cont
 // requests do not.
 type heldContext struct {
 	context.Context // of the caller of HoldSlot
-	node            *Node
+	holder          *slotHolder
 	slot            api.Slot
 
 	mu       sync.Mutex
@@ -82,14 +88,14 @@ func (h *heldContext) watch() context.Context {
 		return h.watched
 	}
 	h.watched, h.end = context.WithCancel(h.Context)
-	if h.stopped || h.node.isSlotMoving(h.slot) {
+	if h.stopped || h.holder.isSlotMoving(h.slot) {
 		h.end()
 		return h.watched
 	}
 	ctx, end := h.watched, h.end
 	h.watching.Go(func() {
 		defer end()
-		h.node.awaitSlotMove(ctx, h.slot)
+		h.holder.awaitSlotMove(ctx, h.slot)
 	})
 	return h.watched
 }
@@ -106,29 +112,29 @@ func (h *heldContext) stop() {
 }
 
 // isSlotMoving reports whether awaitSlotMove would return at once.
-func (n *Node) isSlotMoving(slot api.Slot) bool {
+func (h *slotHolder) isSlotMoving(slot api.Slot) bool {
 	select {
-	case <-n.draining:
+	case <-h.life.draining:
 		return true
-	case <-n.failure.Failed():
+	case <-h.life.failure.Failed():
 		return true
 	default:
-		return n.slotState(slot).State != replication.Serving
+		return h.slots.status(slot).State != replication.Serving
 	}
 }
 
 // awaitSlotMove returns when this node does not serve the slot, or is about to hand it over.
-func (n *Node) awaitSlotMove(ctx context.Context, slot api.Slot) {
+func (h *slotHolder) awaitSlotMove(ctx context.Context, slot api.Slot) {
 	for {
-		status := n.slotState(slot)
+		status := h.slots.status(slot)
 		if status.State != replication.Serving {
 			return
 		}
 		select {
 		case <-status.Changed:
-		case <-n.draining:
+		case <-h.life.draining:
 			return
-		case <-n.failure.Failed():
+		case <-h.life.failure.Failed():
 			return
 		case <-ctx.Done():
 			return

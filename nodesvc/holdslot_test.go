@@ -35,7 +35,7 @@ func TestHoldSlot(t *testing.T) {
 	}
 	run("another ring", func(t *testing.T, _ *Node, c *fakeControl) { c.publish(testView(t, 8, 6, "n0")) }, false)
 	run("another node", func(t *testing.T, _ *Node, c *fakeControl) { c.publish(testView(t, 8, 6, "n1")) }, true)
-	run("the node fails", func(_ *testing.T, n *Node, _ *fakeControl) { n.fail(errUnreachable) }, true)
+	run("the node fails", func(_ *testing.T, n *Node, _ *fakeControl) { n.life.fail(errUnreachable) }, true)
 	run("leaving", func(t *testing.T, n *Node, _ *fakeControl) {
 		go func() { _ = n.Leave(t.Context()) }()
 		time.Sleep(time.Minute) // in the synctest bubble

@@ -1,18 +1,15 @@
 package nodesvc
 
 import (
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/nodesvc/replication/peer"
 )
@@ -22,9 +19,6 @@ const InternalPrefix = api.ReservedPrefix
 
 // stallTimeout limits a single read or write of a slot's state on the network.
 const stallTimeout = time.Minute
-
-// stateType is the media type of a slot's state, as Service.Snapshot writes it.
-const stateType = "application/octet-stream"
 
 // Internal returns the handler of the paths below InternalPrefix. Guard calls it; only a service that passes requests
 // for these paths around the guard has to call it itself.
@@ -43,18 +37,21 @@ const stateType = "application/octet-stream"
 // names the operator. Proxies remove that header, so such a request cannot come from a client. If a request for a path below /.stead/alarms has a
 // sharding key, it is one of a client for the alarms of that key.
 func (n *Node) Internal() http.Handler {
+	peers := &peerAcceptor{slots: n.slots, responder: n.responder, logger: n.logger}
+	slots := &slotRoutes{slots: n.slots, life: n.life, responder: n.responder, logger: n.logger}
+	admin := &alarmAdmin{id: n.config.ID, slots: n.slots, alarms: n.alarms, responder: n.responder, logger: n.logger}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+peer.Path, n.acceptPeer)
-	mux.HandleFunc("GET /.stead/slots", forOperators(n.serveSlots))
-	mux.HandleFunc("GET /.stead/slots/{slot}/digest", forOperators(n.slotHandler(n.serveDigest)))
-	mux.HandleFunc("GET /.stead/slots/{slot}/state", forActors(n.slotHandler(n.serveState)))
-	mux.HandleFunc("PUT /.stead/slots/{slot}/state", forActors(n.slotHandler(n.restoreState)))
-	mux.HandleFunc("POST /.stead/slots/{slot}/check", forActors(n.slotHandler(checkState)))
-	mux.HandleFunc("POST /.stead/slots/{slot}/compare", forActors(n.checkHandler(n.checkSlot)))
-	mux.HandleFunc("POST /.stead/check", forActors(n.checkHandler(n.checkFiles)))
-	mux.HandleFunc("GET "+api.AlarmsPath, forActors(n.operatorAlarms))
-	mux.HandleFunc("POST "+api.AlarmsPath, forActors(n.changeAlarms))
-	clients := n.guard(n.clientAlarms())
+	mux.HandleFunc("GET "+peer.Path, peers.accept)
+	mux.HandleFunc("GET /.stead/slots", forOperators(slots.serveSlots))
+	mux.HandleFunc("GET /.stead/slots/{slot}/digest", forOperators(slots.slotHandler(serveDigest)))
+	mux.HandleFunc("GET /.stead/slots/{slot}/state", forActors(slots.slotHandler(slots.serveState)))
+	mux.HandleFunc("PUT /.stead/slots/{slot}/state", forActors(slots.slotHandler(slots.restoreState)))
+	mux.HandleFunc("POST /.stead/slots/{slot}/check", forActors(slots.slotHandler(checkState)))
+	mux.HandleFunc("POST /.stead/slots/{slot}/compare", forActors(slots.checkHandler(slots.checkSlot)))
+	mux.HandleFunc("POST /.stead/check", forActors(slots.checkHandler(slots.checkFiles)))
+	mux.HandleFunc("GET "+api.AlarmsPath, forActors(admin.list))
+	mux.HandleFunc("POST "+api.AlarmsPath, forActors(admin.change))
+	clients := n.guard.around(alarmRoutes{n.alarms}.forClients())
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(api.CodeNotFound, "%s %s is not served here", api.Truncate(r.Method), api.Truncate(r.URL.Path)).WriteTo(w)
 	})
@@ -111,39 +108,6 @@ func hasRole(r *http.Request, role transport.Role) bool {
 	return known && caller.Role == role
 }
 
-// slotRequest is an operator's request for one slot.
-type slotRequest struct {
-	engine engine
-	slot   api.Slot
-	w      http.ResponseWriter
-	*http.Request
-}
-
-func (n *Node) slotHandler(handle func(slotRequest) error) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		opened, view := n.replicator.Load(), n.View()
-		if opened == nil || view == nil {
-			n.notOpenYet().WriteTo(w)
-			return
-		}
-		slot, err := strconv.ParseUint(r.PathValue("slot"), 10, 32)
-		if err != nil || slot >= uint64(view.Table.Bits.Slots()) {
-			api.NewProblem(api.CodeInvalid, "slots are numbered from 0 to %d", view.Table.Bits.Slots()-1).InField("slot").WriteTo(w)
-			return
-		}
-		err = handle(slotRequest{opened.engine, api.Slot(slot), w, r})
-		if err == nil {
-			return
-		}
-		if problem := problemOf(err); problem.Code == api.CodeNotOwner {
-			n.redirect(w, r, n.slotState(api.Slot(slot)), api.Slot(slot))
-		} else {
-			n.logger.Warn("operator's request failed", "path", r.URL.Path, "actor", api.Truncate(r.Header.Get(api.HeaderActor)), "error", err)
-			problem.WriteTo(w)
-		}
-	}
-}
-
 // problemOf returns the problem that err wraps, or else a new one with its text.
 func problemOf(err error) *api.Problem {
 	var problem *api.Problem
@@ -151,76 +115,6 @@ func problemOf(err error) *api.Problem {
 		return problem
 	}
 	return api.NewProblem(api.CodeInternal, "%v", err)
-}
-
-func (n *Node) serveSlots(w http.ResponseWriter, _ *http.Request) {
-	opened := n.replicator.Load()
-	if opened == nil {
-		n.notOpenYet().WriteTo(w)
-		return
-	}
-	writeJSON(w, opened.engine.Slots())
-}
-
-// SlotDigest is the response to GET /.stead/slots/{slot}/digest.
-type SlotDigest struct {
-	Slot   api.Slot      `json:"slot"`
-	Seq    ownership.Seq `json:"seq"`    // the last record in the state
-	Digest string        `json:"digest"` // 64 hex digits
-}
-
-func (n *Node) serveDigest(r slotRequest) error {
-	seq, digest, err := r.engine.Digest(r.slot)
-	if err == nil {
-		writeJSON(r.w, SlotDigest{Slot: r.slot, Seq: seq, Digest: hex.EncodeToString(digest[:])})
-	}
-	return err
-}
-
-// serveState streams a slot's state. If it fails after the header was sent it aborts the connection, so that no
-// client mistakes a part of the state for the whole.
-func (n *Node) serveState(r slotRequest) error {
-	out := &stallWriter{ResponseWriter: r.w, limits: http.NewResponseController(r.w)}
-	err := r.engine.Backup(r.Context(), r.slot, func(epoch api.Epoch, seq ownership.Seq) (io.Writer, error) {
-		header := r.w.Header()
-		header.Set("Content-Type", stateType)
-		header.Set(api.HeaderEpoch, formatEpoch(epoch))
-		header.Set(api.HeaderSeq, strconv.FormatUint(uint64(seq), 10))
-		out.begun = true
-		return out, nil
-	})
-	if err != nil && out.begun {
-		n.logger.Warn("state was sent incompletely", "slot", r.slot, "error", err)
-		panic(http.ErrAbortHandler)
-	}
-	return err
-}
-
-// restoreState replaces a slot's state with the request's body.
-func (n *Node) restoreState(r slotRequest) error {
-	query := r.URL.Query()
-	over, err := strconv.ParseBool(query.Get("over"))
-	if query.Has("over") && err != nil {
-		return api.NewProblem(api.CodeInvalid, "over must be true or false").InField("over")
-	}
-	in := &stallReader{Reader: r.Body, limits: http.NewResponseController(r.w)}
-	if err := r.engine.Restore(r.Context(), r.slot, in, over); err != nil {
-		return err
-	}
-	n.logger.Warn("state restored", "slot", r.slot, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
-	r.w.WriteHeader(http.StatusNoContent)
-	return nil
-}
-
-// checkState checks the state in the request's body.
-func checkState(r slotRequest) error {
-	in := &stallReader{Reader: r.Body, limits: http.NewResponseController(r.w)}
-	refusal := r.engine.CheckRestore(r.slot, in)
-	if _, err := io.Copy(io.Discard, in); err != nil || refusal != nil { // a client that still sends may not get the response
-		return errors.Join(refusal, err)
-	}
-	r.w.WriteHeader(http.StatusNoContent)
-	return nil
 }
 
 // stallWriter has a deadline for each write instead of one for the whole response: a slot may be large, but a client

@@ -22,7 +22,7 @@ func serveEngine(t *testing.T, f *fakeEngine, change func(*Config)) (*Node, *htt
 	config, _ := engineConfig(t, f)
 	change(&config)
 	node := openNode(t, config)
-	<-node.replicatorReady
+	<-node.slots.ready
 	server := httptest.NewUnstartedServer(nil)
 	server.Config = NewServer(node.Guard(noResponse(node)), node.logger).Server
 	server.Start()
@@ -148,12 +148,12 @@ func TestNodesConnect(t *testing.T) {
 	first, _ := serveEngine(t, one, func(c *Config) { c.Security.Resolver = known })
 	second, server := serveEngine(t, two, func(c *Config) { c.ID = "n2" })
 	address := strings.Replace(server.Listener.Addr().String(), "127.0.0.1", "n2.test", 1)
-	first.replicator.Load().peers.Follow([]api.SlotNode{{ID: "n2", Address: address, Status: api.NodeUp}})
+	first.slots.opened.Load().peers.Follow([]api.SlotNode{{ID: "n2", Address: address, Status: api.NodeUp}})
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	await(ctx, t, func() bool {
-		_, out := first.replicator.Load().peers.Peer("n2")
-		_, in := second.replicator.Load().peers.Peer("n0")
+		_, out := first.slots.opened.Load().peers.Peer("n2")
+		_, in := second.slots.opened.Load().peers.Peer("n0")
 		return out && in
 	})
 	await(ctx, t, func() bool {

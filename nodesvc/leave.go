@@ -3,9 +3,11 @@ package nodesvc
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
 )
 
 const (
@@ -28,90 +30,126 @@ const (
 //   - With OnDown wait, and with state hooks, the slots wait for the node to come back. Leave finishes the requests
 //     in progress and announces that the node is leaving.
 func (n *Node) Leave(ctx context.Context) error {
-	n.leaveOnce.Do(func() { n.leaveErr = n.leave(ctx) })
+	n.leaveOnce.Do(func() {
+		d := &departure{config: n.config, control: n.control, membership: n.membership, slots: n.slots, dir: n.dir, life: n.life, logger: n.logger}
+		n.leaveErr = d.leave(ctx)
+	})
 	return n.leaveErr
 }
 
-func (n *Node) leave(ctx context.Context) error {
-	n.membership.stopping.Store(true)
-	if damage := n.damage(); damage != nil {
-		return n.giveUpSlots(ctx, damage)
+// departure takes a node out of service.
+type departure struct {
+	config     Config
+	control    ControlPlane
+	membership *membership
+	slots      *nodeSlots
+	dir        *dataDir
+	life       *lifecycle
+	logger     *slog.Logger
+}
+
+func (d *departure) leave(ctx context.Context) error {
+	d.membership.stopping.Store(true)
+	if damage := findDamage(d.slots, d.life); damage != nil {
+		return d.giveUpSlots(ctx, damage)
 	}
-	registered := n.membership.current.Load() != nil && n.Err() == nil
-	if opened := n.replicator.Load(); opened.replicates() {
+	registered := d.membership.current.Load() != nil && d.life.failure.Err() == nil
+	if opened := d.slots.replicated(); opened != nil {
 		if registered {
-			n.handOverSlots(ctx, opened.engine)
+			d.handOverSlots(ctx, opened.engine)
 		}
-		return n.announceAndFinish(ctx, registered)
+		return d.announceAndFinish(ctx, registered)
 	}
-	empty := registered && n.config.OnDown == api.OnDownReset && n.drainSelf(ctx)
-	finished := n.drainRequests(ctx)
-	n.membership.stop(ctx)
+	empty := registered && d.config.OnDown == api.OnDownReset && d.drainSelf(ctx)
+	finished := d.drainRequests(ctx)
+	d.membership.stop(ctx)
 	if registered {
-		n.membership.deregister(ctx, empty)
+		d.membership.deregister(ctx, empty)
 	}
 	return finished
 }
 
-// announceAndFinish announces that the node is leaving before it stops serving. Proxies that learn of it send no more
-// requests, and requests already in flight still find the slots that no other node could take.
-func (n *Node) announceAndFinish(ctx context.Context, registered bool) error {
-	n.membership.stop(ctx)
-	if registered {
-		n.membership.deregister(ctx, false)
-		n.lingerAfterLeave(ctx)
+// giveUpSlots is Leave for a node with damage. It hands nothing over: the control plane has the replicas in sync take over at once, and
+// other nodes copy the slots from these.
+func (d *departure) giveUpSlots(ctx context.Context, damage error) error {
+	d.life.fail(damage)
+	d.logger.Error("the data directory is damaged; the node gives up its slots", "error", damage)
+	d.membership.stop(ctx)
+	if registered := d.membership.current.Load(); registered != nil {
+		bounded, cancel := context.WithTimeout(ctx, leaveCallTimeout)
+		defer cancel()
+		report := api.StoreReport{Damaged: damage.Error()}.Limited()
+		if _, err := d.control.Beat(bounded, d.config.ID, api.Beat{Session: registered.Session, Leaving: true, Store: &report}); err != nil {
+			d.logger.Warn("cannot announce that the node is leaving", "error", err)
+		}
 	}
-	return n.drainRequests(ctx)
+	if path := d.dir.besideLog(damagedName); path != "" {
+		if err := durable.WriteFile(path, fmt.Appendln(nil, damage)); err != nil {
+			d.logger.Warn("cannot record the damage for the next start", "error", err)
+		}
+	}
+	return d.drainRequests(ctx)
 }
 
-func (n *Node) lingerAfterLeave(ctx context.Context) {
+// announceAndFinish announces that the node is leaving before it stops serving. Proxies that learn of it send no more
+// requests, and requests already in flight still find the slots that no other node could take.
+func (d *departure) announceAndFinish(ctx context.Context, registered bool) error {
+	d.membership.stop(ctx)
+	if registered {
+		d.membership.deregister(ctx, false)
+		d.lingerAfterLeave(ctx)
+	}
+	return d.drainRequests(ctx)
+}
+
+func (d *departure) lingerAfterLeave(ctx context.Context) {
 	select {
 	case <-time.After(linger):
 	case <-ctx.Done():
-	case <-n.failure.Failed():
+	case <-d.life.failure.Failed():
 	}
 }
 
 // handOverSlots hands over all slots that an in-sync replica can take.
-func (n *Node) handOverSlots(ctx context.Context, slots engine) {
-	ctx, cancel := withTimeShare(ctx, 2, n.config.DrainWait)
+func (d *departure) handOverSlots(ctx context.Context, slots engine) {
+	ctx, cancel := withTimeShare(ctx, 2, d.config.DrainWait)
 	defer cancel()
 	if err := slots.HandOverAll(ctx); err != nil {
-		n.logger.Warn("cannot hand over all slots, leaving anyway", "error", err)
+		d.logger.Warn("cannot hand over all slots, leaving anyway", "error", err)
 	}
 }
 
 // drainSelf has the control plane drain the node, and reports whether no slot is left on it.
-func (n *Node) drainSelf(ctx context.Context) bool {
-	ctx, cancel := withTimeShare(ctx, 2, n.config.DrainWait)
+func (d *departure) drainSelf(ctx context.Context) bool {
+	ctx, cancel := withTimeShare(ctx, 2, d.config.DrainWait)
 	defer cancel()
 	calls, cancelCalls := context.WithTimeout(ctx, drainCallTimeout)
 	defer cancelCalls()
-	if known, err := n.control.Node(calls, n.config.ID); err == nil && known.Maintenance != nil {
-		n.logger.Info("node is in maintenance, leaving with its slots", "until", *known.Maintenance)
+	if known, err := d.control.Node(calls, d.config.ID); err == nil && known.Maintenance != nil {
+		d.logger.Info("node is in maintenance, leaving with its slots", "until", *known.Maintenance)
 		return false
 	}
-	if _, err := n.control.Drain(calls, n.config.ID); err != nil {
-		n.logger.Warn("cannot drain the node, leaving with its slots", "error", err)
+	if _, err := d.control.Drain(calls, d.config.ID); err != nil {
+		d.logger.Warn("cannot drain the node, leaving with its slots", "error", err)
 		return false
 	}
-	left := n.ring.waitFor(ctx, func(s *ringSnapshot) bool { return s.slotCount() == 0 }).slotCount()
+	left := d.slots.ring.waitFor(ctx, func(s *knownRing) bool { return s.slotCount() == 0 }).slotCount()
 	if left > 0 {
-		n.logger.Warn("the node was not drained in time, leaving with the remaining slots", "slots", left)
+		d.logger.Warn("the node was not drained in time, leaving with the remaining slots", "slots", left)
 	}
 	return left == 0
 }
 
 // drainRequests accepts no more requests, cancels the contexts of HoldSlot, and waits for the requests in progress.
-func (n *Node) drainRequests(ctx context.Context) error {
-	close(n.draining)
+func (d *departure) drainRequests(ctx context.Context) error {
+	close(d.life.draining)
 	ctx, cancel := withTimeShare(ctx, 1.25, 0)
 	defer cancel()
-	if opened := n.replicator.Load(); opened != nil && opened.alarms != nil {
+	if opened := d.slots.replicated(); opened != nil {
 		opened.alarms.runner.Stop(ctx)
 	}
 	select {
-	case <-n.gate.close():
+	case <-d.life.gate.close():
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("cannot finish the requests in progress in time: %w", ctx.Err())

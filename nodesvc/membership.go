@@ -31,8 +31,7 @@ type membership struct {
 	control      ControlPlane
 	registration api.Registration // without the fields that depend on the ring
 	dir          *dataDir
-	ring         *ringHolder
-	replicator   *atomic.Pointer[replicator]
+	slots        *nodeSlots
 	unhealthy    func(time.Time) string // why the node must not count as alive; "" if it may
 	accepted     func()                 // is called after each registration, before the session begins
 	lost         *lostPeers
@@ -136,7 +135,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	if lost := m.lost.recent(time.Now()); len(lost) > 0 {
 		beat.Links = &api.Links{Lost: lost}
 	}
-	if opened := m.replicator.Load(); opened != nil {
+	if opened := m.slots.opened.Load(); opened != nil {
 		beat.Moves = m.moves.of(opened.engine, time.Now())
 		beat.Alarms = m.alarms.next(time.Now())
 	}

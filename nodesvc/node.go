@@ -1,22 +1,18 @@
 package nodesvc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
-	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/replication"
-	"github.com/stead-io/stead/nodesvc/sticky"
 )
 
 // Node makes this process a node of the cluster. Its methods are safe for concurrent use.
@@ -31,23 +27,21 @@ type Node struct {
 	closeResolver func()        // stops looking up the names of other nodes
 	public        *publicServer // nil: clients reach the node only through proxies
 
-	ring        *ringHolder
-	ringArrived chan struct{} // closed at the first ring from the control plane
-	gate        drainGate
-	draining    chan struct{} // closed when the node stops serving: HoldSlot must end
-	health      *health
-	canary      *canary
-	membership  *membership
-	stats       counters
-	clock       requestClock
-
+	life         *lifecycle
+	health       *health
+	canary       *canary
+	stats        counters
+	clock        requestClock
 	restrictions restrictions
 
-	parking         parking
-	replicator      atomic.Pointer[replicator]   // nil until opened; always nil without a Service
-	replicatorReady chan struct{}                // closed once replicator is set
-	alarmHandler    atomic.Pointer[http.Handler] // gets the alarms; nil before the first call of Guard
-	alarmsQueued    atomic.Bool                  // see QueueAlarms
+	slots       *nodeSlots
+	rings       *ringFollower
+	membership  *membership
+	responder   *responder
+	guard       *guard
+	holder      *slotHolder
+	alarms      *keyAlarms
+	alarmSender *alarmSender
 
 	leaveOnce sync.Once
 	leaveErr  error
@@ -56,8 +50,6 @@ type Node struct {
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
-
-	failure *sticky.Error
 }
 
 // Open locks the data directory and starts the node. In the background the node watches the ring, registers as soon
@@ -69,8 +61,12 @@ func Open(config Config) (*Node, error) {
 	if err := config.Validate(); err != nil {
 		return nil, fmt.Errorf("cannot open node: %w", err)
 	}
-	n := newNode(config)
-	if err := n.connect(); err != nil {
+	if config.openEngine == nil {
+		config.openEngine = openEngine
+	}
+	n := &Node{config: config, logger: config.logger()}
+	var err error
+	if n.control, n.closeControl, err = config.connect(n.logger); err != nil {
 		return nil, err
 	}
 	dir, err := config.openDir()
@@ -85,7 +81,6 @@ func Open(config Config) (*Node, error) {
 		return nil, fmt.Errorf("cannot serve clients: %w", err)
 	}
 	n.config.Security, n.closeResolver = config.Security.WithResolver()
-	n.canary = newCanary(n.canaryWrite(), config.TTL)
 	n.registration = config.registration()
 	if n.public != nil {
 		n.registration.PublicAddress = n.public.address
@@ -93,9 +88,32 @@ func Open(config Config) (*Node, error) {
 	n.registration.StoreID = dir.identity.StoreID
 	n.registration.Boot = dir.identity.Boot
 	n.registration.Nonce = random.Hex(16)
-	n.membership = n.newMembership()
+	n.newParts()
 	n.start()
 	return n, nil
+}
+
+// logger returns the node's logger, which is never nil.
+func (c Config) logger() *slog.Logger {
+	return cmp.Or(c.Logger, slog.New(slog.DiscardHandler)).With("node", c.ID)
+}
+
+// connect creates a client of the control plane, unless the configuration has one. The function closes what it has created.
+func (c Config) connect(logger *slog.Logger) (ControlPlane, func(), error) {
+	if c.ControlPlane != nil {
+		return c.ControlPlane, func() {}, nil
+	}
+	control, err := client.New(client.Config{
+		Members:  c.Control,
+		Security: c.Security,
+		Token:    c.Token,
+		Actor:    "node " + string(c.ID),
+		Logger:   logger,
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	return control, control.Close, nil
 }
 
 // openDir opens the data directory, if it is one for this node.
@@ -115,52 +133,26 @@ func (c Config) openDir() (*dataDir, error) {
 	return dir, nil
 }
 
-// newNode returns a node that has no data directory yet.
-func newNode(config Config) *Node {
-	n := &Node{
-		config:          config,
-		logger:          config.Logger,
-		control:         config.ControlPlane,
-		closeControl:    func() {},
-		ring:            newRingHolder(config.ID),
-		ringArrived:     make(chan struct{}),
-		draining:        make(chan struct{}),
-		health:          newHealth(config.Healthy, config.TTL),
-		parking:         parking{requestsMax: int64(config.ParkedMax), bytesMax: math.MaxInt64},
-		replicatorReady: make(chan struct{}),
-		failure:         sticky.New(),
-		clock:           newRequestClock(),
+// newParts creates the parts of a node that has its data directory, and connects them.
+func (n *Node) newParts() {
+	n.life, n.clock = newLifecycle(), newRequestClock()
+	n.health, n.canary = newHealth(n.config.Healthy, n.config.TTL), newCanary(n.canaryWrite(), n.config.TTL)
+	n.slots = newNodeSlots(newRingHolder(n.config.ID), n.config.Service, newParking(n.config))
+	n.rings = &ringFollower{
+		config: n.config, ring: n.slots.ring, dir: n.dir, arrived: make(chan struct{}), life: n.life, logger: n.logger,
 	}
-	if n.logger == nil {
-		n.logger = slog.New(slog.DiscardHandler)
+	n.membership = n.newMembership()
+	n.rings.newGeneration = n.membership.wake
+	n.responder = &responder{id: n.config.ID, slots: n.slots, dir: n.dir, stats: &n.stats, logger: n.logger}
+	n.guard = &guard{
+		slots: n.slots, life: n.life, clock: &n.clock, restrictions: &n.restrictions, public: n.public, parkWait: n.config.ParkWait,
+		responder: n.responder, stats: &n.stats,
 	}
-	n.logger = n.logger.With("node", config.ID)
-	if config.openEngine == nil {
-		n.config.openEngine = openEngine
+	n.holder = &slotHolder{slots: n.slots, life: n.life}
+	n.alarms = &keyAlarms{slots: n.slots, level: &n.membership.level}
+	n.alarmSender = &alarmSender{
+		slots: n.slots, health: n.health, restrictions: &n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
 	}
-	if config.Service != nil {
-		n.parking = parking{requestsMax: math.MaxInt64, bytesMax: ParkedBytesMax}
-	}
-	return n
-}
-
-// connect creates the client of the control plane, unless the configuration has one.
-func (n *Node) connect() error {
-	if n.control != nil {
-		return nil
-	}
-	control, err := client.New(client.Config{
-		Members:  n.config.Control,
-		Security: n.config.Security,
-		Token:    n.config.Token,
-		Actor:    "node " + string(n.config.ID),
-		Logger:   n.logger,
-	})
-	if err != nil {
-		return err
-	}
-	n.control, n.closeControl = control, control.Close
-	return nil
 }
 
 func (n *Node) newMembership() *membership {
@@ -168,25 +160,24 @@ func (n *Node) newMembership() *membership {
 		control:      n.control,
 		registration: n.registration,
 		dir:          n.dir,
-		ring:         n.ring,
-		replicator:   &n.replicator,
+		slots:        n.slots,
 		unhealthy:    n.unhealthyReason,
 		accepted:     n.recordKind,
 		lost:         newLostPeers(),
 		restrictions: &n.restrictions,
-		alarms:       alarmsReport{read: n.reportAlarms},
+		alarms:       alarmsReport{read: n.slots.reportAlarms},
 		files:        filesReport{read: n.config.Files},
 		programs:     n.config.Programs,
 		stats:        &n.stats,
 		logger:       n.logger,
-		conditions:   []<-chan struct{}{n.ringArrived, n.health.firstSuccess},
-		failed:       n.failure.Failed(),
+		conditions:   []<-chan struct{}{n.rings.arrived, n.health.firstSuccess},
+		failed:       n.life.failure.Failed(),
 		wakeUps:      make(chan struct{}, 1),
 		leaving:      make(chan struct{}),
 		stopped:      make(chan struct{}),
 	}
 	if n.config.Service != nil {
-		m.conditions = append(m.conditions, n.replicatorReady)
+		m.conditions = append(m.conditions, n.slots.ready)
 	}
 	return m
 }
@@ -200,24 +191,24 @@ func (n *Node) start() {
 	}
 	memberCtx, abort := context.WithCancel(ctx)
 	n.membership.abort = abort
-	if n.savesRings() {
-		saved := n.savedRing() // read before the watch below replaces it
-		n.ring.setFormer(saved)
+	if n.config.savesRings() {
+		saved := n.rings.savedRing() // read before the watch below replaces it
+		n.slots.ring.setFormer(saved)
 		if saved != nil {
 			n.membership.older.saved = saved.Table.Version
 		}
-		n.running.Go(func() { n.startFromSavedRing(ctx, saved) })
-		n.running.Go(func() { n.saveRings(ctx) })
+		n.running.Go(func() { n.rings.startFromSavedRing(ctx, saved) })
+		n.running.Go(func() { n.rings.saveRings(ctx) })
 	}
-	n.running.Go(func() { _ = n.control.Watch(ctx, nil, n.updateRing) })
+	n.running.Go(func() { _ = n.control.Watch(ctx, nil, n.rings.update) })
 	n.running.Go(func() { n.health.run(ctx, api.NodeBeatInterval) })
 	n.running.Go(func() { n.canary.run(ctx) })
 	if n.config.Service != nil {
-		n.running.Go(func() { n.runReplicator(ctx) })
+		n.running.Go(func() { n.runSlots(ctx) })
 	}
 	n.running.Go(func() {
 		if err := n.membership.run(memberCtx); err != nil {
-			n.fail(err)
+			n.life.fail(err)
 		}
 	})
 }
@@ -226,10 +217,10 @@ func (n *Node) start() {
 func (n *Node) ID() api.NodeID { return n.config.ID }
 
 // View returns the newest ring that the node knows, or nil if it has received none yet.
-func (n *Node) View() *ring.View { return n.ring.current.Load().view }
+func (n *Node) View() *ring.View { return n.slots.view() }
 
 // Owns reports whether the node serves the slot, as far as it knows. Only Update and Read make certain.
-func (n *Node) Owns(slot api.Slot) bool { return n.slotState(slot).State == replication.Serving }
+func (n *Node) Owns(slot api.Slot) bool { return n.slots.serves(slot) }
 
 // SlotInfo is a slot that the node serves.
 type SlotInfo struct {
@@ -255,14 +246,14 @@ func (n *Node) Slots() []SlotInfo {
 
 // Ready returns nil if the node can serve requests now, and otherwise the reason why not. Use it for readiness checks.
 func (n *Node) Ready() *api.Problem {
-	if n.gate.isClosed() {
+	if n.life.gate.isClosed() {
 		return draining()
 	}
 	if n.View() == nil {
 		return noRing()
 	}
-	if n.config.Service != nil && n.replicator.Load() == nil {
-		return n.notOpenYet()
+	if n.slots.isOpening() {
+		return n.slots.notOpenYet()
 	}
 	if reason := n.unhealthyReason(time.Now()); reason != "" {
 		return api.NewProblem(api.CodeServiceUnhealthy, "%s", reason)
@@ -291,31 +282,12 @@ func (n *Node) canaryWrite() func() error {
 	}
 }
 
-// fail stops the node for good: it serves no more requests.
-func (n *Node) fail(err error) {
-	n.gate.close()
-	n.failure.Set(err)
-}
-
 // Done returns a channel that is closed when the node has failed for good. Err then returns the reason. The process
 // should exit and be started again.
-func (n *Node) Done() <-chan struct{} { return n.failure.Failed() }
+func (n *Node) Done() <-chan struct{} { return n.life.failure.Failed() }
 
 // Err returns why the node has failed, or nil if it has not.
-func (n *Node) Err() error { return n.failure.Err() }
-
-// closeReplicator closes the slots, if they were opened. It returns no error if the node had failed before: Err has
-// that.
-func (n *Node) closeReplicator() error {
-	opened := n.replicator.Load()
-	if opened == nil {
-		return nil
-	}
-	if err := opened.close(); err != nil && n.Err() == nil {
-		return fmt.Errorf("cannot close slots: %w", err)
-	}
-	return nil
-}
+func (n *Node) Err() error { return n.life.failure.Err() }
 
 // Close calls Leave if that has not been called, stops everything that Open started, and unlocks the data directory.
 // Once it has returned nil, the node no longer calls the Service. It returns an error if ctx ends before all of this
@@ -332,7 +304,8 @@ func (n *Node) close(ctx context.Context) error {
 	stopped := make(chan error, 1)
 	go func() {
 		n.running.Wait()
-		closed := errors.Join(n.closeReplicator(), n.releaseIfRebuilt())
+		opened := n.slots.opened.Load()
+		closed := errors.Join(n.closeSlots(opened), n.releaseIfRebuilt(opened))
 		n.closeControl()
 		n.closeResolver()
 		n.dir.close()
@@ -344,4 +317,15 @@ func (n *Node) close(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("cannot close node %s in time: %w", n.config.ID, ctx.Err())
 	}
+}
+
+// closeSlots closes the slots, if they were opened. It returns no error if the node had failed before: Err has that.
+func (n *Node) closeSlots(opened *openedSlots) error {
+	if opened == nil {
+		return nil
+	}
+	if err := opened.close(); err != nil && n.Err() == nil {
+		return fmt.Errorf("cannot close slots: %w", err)
+	}
+	return nil
 }

@@ -18,7 +18,7 @@ type controlWatch struct {
 
 // seenVersion returns the newest version of the ring that the node has seen.
 func (m *membership) seenVersion() api.Version {
-	if view := m.ring.current.Load().view; view != nil && view.Table.Version.Compare(m.older.saved) > 0 {
+	if view := m.slots.view(); view != nil && view.Table.Version.Compare(m.older.saved) > 0 {
 		return view.Table.Version
 	}
 	return m.older.saved

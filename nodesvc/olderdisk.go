@@ -20,7 +20,7 @@ type markReport struct {
 
 // mark returns the mark of the node's log, or nil if the node has no replicated log on disk.
 func (m *membership) mark() *slotlog.Mark {
-	if opened := m.replicator.Load(); opened != nil && opened.state == api.StateManaged {
+	if opened := m.slots.replicated(); opened != nil && opened.state == api.StateManaged {
 		return slotlog.MarkOf(opened.log)
 	}
 	return nil

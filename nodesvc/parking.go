@@ -2,6 +2,7 @@ package nodesvc
 
 import (
 	"context"
+	"math"
 	"net/http"
 	"sync/atomic"
 
@@ -20,6 +21,14 @@ type parking struct {
 	requests, bytes atomic.Int64
 	requestsMax     int64
 	bytesMax        int64
+}
+
+// newParking limits the memory of waiting requests on a node with a Service, and otherwise their number.
+func newParking(config Config) *parking {
+	if config.Service != nil {
+		return &parking{requestsMax: math.MaxInt64, bytesMax: ParkedBytesMax}
+	}
+	return &parking{requestsMax: int64(config.ParkedMax), bytesMax: math.MaxInt64}
 }
 
 // enter admits a request unless the limits are reached. leave must be called when its wait is over.
@@ -52,78 +61,66 @@ func tooManyParked() *api.Problem {
 // parkUntilKnown waits until the node serves the request's slot or knows that another one does, for up to ParkWait.
 // It returns the latest status. If too many requests wait already, a node without a Service returns its current
 // status at once.
-func (n *Node) parkUntilKnown(r *http.Request, route Route) (replication.SlotStatus, *api.Problem) {
-	status := n.slotState(route.Slot)
+func (g *guard) parkUntilKnown(r *http.Request, route Route) (replication.SlotStatus, *api.Problem) {
+	status := g.slots.status(route.Slot)
 	if decide(status, route.Epoch) != park {
 		return status, nil
 	}
-	leave, ok := n.parking.enter(parkedCost(r))
+	leave, ok := g.slots.parking.enter(parkedCost(r))
 	if !ok {
-		n.stats.unparked.Add(1)
-		if n.config.Service != nil {
+		g.stats.unparked.Add(1)
+		if g.slots.service != nil {
 			return status, tooManyParked()
 		}
-		return n.slotState(route.Slot), nil
+		return g.slots.status(route.Slot), nil
 	}
 	defer leave()
-	status = n.awaitDecision(r.Context(), route)
+	status = g.awaitDecision(r.Context(), route)
 	if status.State == replication.ServingSoon {
-		return status, api.NewProblem(api.CodeSlotMoving, "slot %d has not been handed over within %v", route.Slot, n.config.ParkWait)
+		return status, api.NewProblem(api.CodeSlotMoving, "slot %d has not been handed over within %v", route.Slot, g.parkWait)
 	}
 	return status, nil
 }
 
 // parkUntilReady waits until the node has a ring and has opened its slots, which takes a moment after it starts. It
 // reports whether the node was not ready before.
-func (n *Node) parkUntilReady(r *http.Request) (waited bool) {
-	if n.isReady() {
+func (g *guard) parkUntilReady(r *http.Request) (waited bool) {
+	if g.slots.view() != nil && !g.slots.isOpening() {
 		return false
 	}
-	leave, ok := n.parking.enter(parkedCost(r))
+	leave, ok := g.slots.parking.enter(parkedCost(r))
 	if !ok {
-		n.stats.unparked.Add(1)
+		g.stats.unparked.Add(1)
 		return true
 	}
 	defer leave()
-	ctx, cancel := context.WithTimeout(r.Context(), n.config.ParkWait)
+	ctx, cancel := context.WithTimeout(r.Context(), g.parkWait)
 	defer cancel()
-	n.ring.waitFor(ctx, func(s *ringSnapshot) bool { return s.view != nil })
-	if n.config.Service == nil {
+	g.slots.ring.waitFor(ctx, func(s *knownRing) bool { return s.view != nil })
+	if g.slots.service == nil {
 		return true
 	}
 	select {
-	case <-n.replicatorReady:
-	case <-n.failure.Failed():
+	case <-g.slots.ready:
+	case <-g.life.failure.Failed():
 	case <-ctx.Done():
 	}
 	return true
 }
 
-func (n *Node) isReady() bool {
-	return n.View() != nil && (n.config.Service == nil || n.replicator.Load() != nil)
-}
-
 // awaitDecision waits until the request can be served or redirected, for up to ParkWait.
-func (n *Node) awaitDecision(ctx context.Context, route Route) replication.SlotStatus {
-	ctx, cancel := context.WithTimeout(ctx, n.config.ParkWait)
+func (g *guard) awaitDecision(ctx context.Context, route Route) replication.SlotStatus {
+	ctx, cancel := context.WithTimeout(ctx, g.parkWait)
 	defer cancel()
 	for {
-		status := n.slotState(route.Slot)
+		status := g.slots.status(route.Slot)
 		if decide(status, route.Epoch) != park {
 			return status
 		}
 		select {
 		case <-status.Changed:
 		case <-ctx.Done():
-			return n.slotState(route.Slot)
+			return g.slots.status(route.Slot)
 		}
 	}
-}
-
-// slotState returns the node's role in a slot, from the engine or, without one, from the ring.
-func (n *Node) slotState(slot api.Slot) replication.SlotStatus {
-	if opened := n.replicator.Load(); opened != nil {
-		return opened.engine.SlotStatus(slot)
-	}
-	return n.ring.current.Load().slotState(slot)
 }

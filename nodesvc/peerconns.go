@@ -2,6 +2,7 @@ package nodesvc
 
 import (
 	"context"
+	"log/slog"
 	"net"
 	"net/http"
 	"time"
@@ -34,38 +35,45 @@ func (h *peerHandler) Disconnected(from peer.Hello) {
 }
 
 // openPeers opens the manager of the connections with other nodes.
-func (n *Node) openPeers(layout storeLayout, state api.State, handler *peerHandler, store *alarms.Store) *peer.Manager {
+func (o slotsOpener) openPeers(layout storeLayout, state api.State, handler *peerHandler, store *alarms.Store) *peer.Manager {
 	return peer.Open(peer.Config{
 		Self: peer.Hello{
-			Cluster: layout.Cluster, Node: n.config.ID, Store: n.registration.StoreID, Nonce: n.registration.Nonce,
+			Cluster: layout.Cluster, Node: o.config.ID, Store: o.registration.StoreID, Nonce: o.registration.Nonce,
 			SlotBits: layout.SlotBits, State: state, Alarms: true, Compares: true,
 		},
 		Handler: handler, HasAlarms: store.InUse,
-		Dial:   peer.DialHTTP(n.dialPeer),
-		Logger: n.logger,
+		Dial:   peer.DialHTTP(o.dialPeer),
+		Logger: o.logger,
 	})
 }
 
 // dialPeer connects to another node. With TLS, that node has to prove its identity.
-func (n *Node) dialPeer(ctx context.Context, node api.NodeID, address string) (net.Conn, error) {
-	return n.config.Security.Dial(ctx, address, transport.Identity{Role: transport.RoleNode, Name: string(node)})
+func (o slotsOpener) dialPeer(ctx context.Context, node api.NodeID, address string) (net.Conn, error) {
+	return o.config.Security.Dial(ctx, address, transport.Identity{Role: transport.RoleNode, Name: string(node)})
 }
 
-// acceptPeer upgrades a request of another node to a connection between the two.
-func (n *Node) acceptPeer(w http.ResponseWriter, r *http.Request) {
-	opened := n.replicator.Load()
-	if opened == nil || opened.peers == nil {
-		n.notOpenYet().WriteTo(w)
+// peerAcceptor accepts the connections of other nodes.
+type peerAcceptor struct {
+	slots     *nodeSlots
+	responder *responder
+	logger    *slog.Logger
+}
+
+// accept upgrades a request of another node to a connection between the two.
+func (a *peerAcceptor) accept(w http.ResponseWriter, r *http.Request) {
+	opened := a.slots.replicated()
+	if opened == nil {
+		a.slots.notOpenYet().WriteTo(w)
 		return
 	}
 	caller, problem := peerNodeID(r)
 	if problem != nil {
-		n.refuse(w, r, problem)
+		a.responder.refuse(w, r, problem)
 		return
 	}
 	conn, err := peer.Upgrade(w, r)
 	if err != nil {
-		n.logger.Debug("cannot accept the connection of another node", "from", r.RemoteAddr, "error", err)
+		a.logger.Debug("cannot accept the connection of another node", "from", r.RemoteAddr, "error", err)
 		return
 	}
 	opened.peers.Accept(conn, caller)

@@ -69,7 +69,7 @@ func (n *Node) ServePublic(handler http.Handler) {
 	if s == nil || s.serving.Load() {
 		return
 	}
-	s.http.Handler = &publicHandler{server: s, gate: &n.gate, view: n.View, next: handler}
+	s.http.Handler = &publicHandler{server: s, gate: &n.life.gate, view: n.slots.view, next: handler}
 	s.serving.Store(true)
 	n.running.Go(func() {
 		if err := s.http.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {

@@ -23,12 +23,12 @@ func (d *dataDir) isRebuilt(cluster api.ClusterID, settings api.Settings) bool {
 	return known && d.layout == layoutSlots && own.Cluster == cluster && settings.HashKey != "" && own.HashKey != settings.HashKey
 }
 
-// releaseIfRebuilt lets the next start of a node without data join the rebuilt cluster. The replicator is closed.
-func (n *Node) releaseIfRebuilt() error {
+// releaseIfRebuilt lets the next start of a node without data join the rebuilt cluster. The slots are closed.
+func (n *Node) releaseIfRebuilt(opened *openedSlots) error {
 	if !errors.Is(n.Err(), ErrRebuilt) {
 		return nil
 	}
-	err := n.checkUnwritten()
+	err := checkUnwritten(opened)
 	if err == nil {
 		err = n.dir.release()
 	}
@@ -38,9 +38,8 @@ func (n *Node) releaseIfRebuilt() error {
 	return nil
 }
 
-// checkUnwritten returns an error unless it is certain that no slot has had a write.
-func (n *Node) checkUnwritten() error {
-	opened := n.replicator.Load()
+// checkUnwritten returns an error unless it is certain that no slot has had a write. opened may be nil.
+func checkUnwritten(opened *openedSlots) error {
 	if opened == nil {
 		return errors.New("its slots were not opened")
 	}

@@ -37,7 +37,7 @@ func TestRebuiltCluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		node.updateRing(rebuilt)
+		node.rings.update(rebuilt)
 		if err := node.Close(t.Context()); !errors.Is(node.Err(), ErrRebuilt) || !errors.Is(err, want) {
 			t.Errorf("with %d records: %v, and Close returns %v", last, node.Err(), err)
 		}

@@ -66,10 +66,10 @@ func (m *membership) register(ctx context.Context) (memberState, error) {
 func (m *membership) newRegistration() api.Registration {
 	registration := m.registration
 	registration.Reports, registration.Mark = true, m.mark().Value()
-	if opened := m.replicator.Load(); opened.replicates() {
+	if opened := m.slots.replicated(); opened != nil {
 		registration.State = opened.state
 	}
-	view := m.ring.current.Load().view
+	view := m.slots.view()
 	registration.Cluster, registration.SlotBits = view.Table.Cluster, view.Settings.SlotBits
 	return registration
 }
@@ -133,7 +133,7 @@ func (m *membership) beginSession(ctx context.Context, registered api.RegisterRe
 	if err := m.continueMark(registered); err != nil {
 		return memberStopped // the log has failed, and with it the node
 	}
-	if opened := m.replicator.Load(); opened.replicates() {
+	if opened := m.slots.replicated(); opened != nil {
 		opened.engine.Registered(registered.Cursor)
 	}
 	m.logger.Info("registered", "address", m.registration.Address, "session", registered.Session, "version", registered.Version, "note", registered.Note)
@@ -144,25 +144,44 @@ func (m *membership) beginSession(ctx context.Context, registered api.RegisterRe
 // after its state was restored from a snapshot: only the nodes know which slots it gave them after that snapshot.
 func (m *membership) report(ctx context.Context, registered api.RegisterResponse) error {
 	generation := registered.Version.Generation
-	opened := m.replicator.Load()
+	opened := m.slots.replicated()
 	var former []api.SlotConfig
-	if opened.replicates() {
+	if opened != nil {
 		former = opened.engine.EndGeneration(generation)
 	}
 	if registered.Report {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		defer cancel()
 		var err error
-		if opened.replicates() {
+		if opened != nil {
 			err = m.control.ReportSlots(ctx, m.registration.ID, api.SlotReport{Session: registered.Session, Slots: former})
 		} else {
-			err = m.control.Report(ctx, m.registration.ID, registered.Session, m.ring.current.Load().ringBefore(generation))
+			err = m.control.Report(ctx, m.registration.ID, registered.Session, m.slots.ring.current.Load().ringBefore(generation))
 		}
 		if err != nil {
 			return err
 		}
 		m.logger.Info("reported the slots held before the restore", "generation", generation, "slots", len(former))
 	}
-	m.ring.markReported(generation)
+	m.slots.ring.markReported(generation)
 	return nil
+}
+
+var errNoSession = errors.New("cannot propose: the node is not registered")
+
+// Propose implements replication.Control: it proposes slot configurations in the session of the last registration. If the control plane
+// no longer knows the session, the node registers again.
+func (m *membership) Propose(ctx context.Context, proposals []api.SlotProposal) (api.ProposalResults, error) {
+	registered := m.current.Load()
+	if registered == nil {
+		return api.ProposalResults{}, errNoSession
+	}
+	verdicts, err := m.control.ProposeSlots(ctx, api.SlotProposals{
+		Node: m.registration.ID, Session: registered.Session, Generation: registered.Cursor.Generation,
+		SlotBits: m.slots.view().Settings.SlotBits, Proposals: proposals,
+	})
+	if isSessionLost(err) {
+		m.wake()
+	}
+	return verdicts, err
 }

@@ -48,7 +48,7 @@ func TestNodeReportsItsRing(t *testing.T) {
 		if calls := control.history(); calls != "register beat" {
 			t.Errorf("before the pause: %s", calls)
 		}
-		if kept := node.savedRing(); kept == nil || kept.Table.Version.Generation != 1 {
+		if kept := node.rings.savedRing(); kept == nil || kept.Table.Version.Generation != 1 {
 			t.Errorf("on disk before the report: %v", kept)
 		}
 		time.Sleep(2 * time.Second)
@@ -58,7 +58,7 @@ func TestNodeReportsItsRing(t *testing.T) {
 		if len(reports) != 3 || reports[2] == nil || reports[2].Table.Version != first.Table.Version {
 			t.Fatalf("reported %v", reports)
 		}
-		if kept := node.savedRing(); kept == nil || kept.Table.Version.Generation != 2 {
+		if kept := node.rings.savedRing(); kept == nil || kept.Table.Version.Generation != 2 {
 			t.Errorf("on disk after the report: %v", kept)
 		}
 		closeNode(t, node)

@@ -12,9 +12,9 @@ import (
 
 // requestContext is what the node knows about a guarded request.
 type requestContext struct {
-	node  *Node
-	route Route // Key is nil if the request has none
-	local bool  // reads need no confirmation by the replicas
+	responder *responder
+	route     Route // Key is nil if the request has none
+	local     bool  // reads need no confirmation by the replicas
 
 	writer epochWriter // of the response
 	epoch  [1]string   // value of its epoch header
@@ -34,6 +34,15 @@ func formerContext(r *http.Request) *requestContext {
 		return nil
 	}
 	former, _ := holder.Former().(*requestContext)
+	return former
+}
+
+// newContext returns what the node knows about a request, in former if that is not nil.
+func (s *responder) newContext(r *http.Request, route Route, former *requestContext) *requestContext {
+	if former == nil {
+		former = new(requestContext)
+	}
+	*former = requestContext{responder: s, route: route, local: r.Header.Get(api.HeaderRead) == api.ReadLocal}
 	return former
 }
 
@@ -58,7 +67,7 @@ func (c *requestContext) redirectTarget() *replication.SlotStatus {
 	if c.route.Key == nil || c.appended.Load() {
 		return nil
 	}
-	status := c.node.slotState(c.route.Slot)
+	status := c.responder.slots.status(c.route.Slot)
 	if status.State != replication.NotServedHere {
 		return nil
 	}
@@ -83,7 +92,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	switch code := api.CodeOf(err); {
 	case code == "":
 		if c != nil {
-			c.node.logger.Error("request failed", "method", r.Method, "path", api.Truncate(r.URL.Path), "error", err)
+			c.responder.logger.Error("request failed", "method", r.Method, "path", api.Truncate(r.URL.Path), "error", err)
 		}
 		err = api.NewProblem(api.CodeInternal, "the service failed")
 	case code != api.CodeNotOwner && code != api.CodeSlotMoving:
@@ -105,9 +114,9 @@ func SendAgain(w http.ResponseWriter, r *http.Request, problem *api.Problem) {
 		problem.WriteTo(w)
 		return
 	}
-	status := c.node.slotState(c.route.Slot)
+	status := c.responder.slots.status(c.route.Slot)
 	c.misdirected.Store(&status)
-	c.node.redirect(w, r, status, c.route.Slot)
+	c.responder.redirect(w, r, status, c.route.Slot)
 }
 
 // AllowRepeat says that a guarded request may be repeated although updates were made with its context so far: they were not its own, or
@@ -133,8 +142,8 @@ func (c *requestContext) tryRedirect(w http.ResponseWriter, r *http.Request) boo
 	if target == nil {
 		return false
 	}
-	c.node.stats.redirected.Add(1)
+	c.responder.stats.redirected.Add(1)
 	c.misdirected.Store(target)
-	c.node.redirect(w, r, *target, c.route.Slot)
+	c.responder.redirect(w, r, *target, c.route.Slot)
 	return true
 }

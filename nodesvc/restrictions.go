@@ -71,8 +71,10 @@ func (n *Node) IsSuspect(key []byte) bool {
 
 // CheckSuspended returns the problem key_suspended if a key is suspended, and otherwise nil. The guard refuses the requests of such a
 // key, and its alarms wait.
-func (n *Node) CheckSuspended(key []byte) *api.Problem {
-	restriction, _ := n.restrictions.of(key)
+func (n *Node) CheckSuspended(key []byte) *api.Problem { return n.restrictions.checkSuspended(key) }
+
+func (r *restrictions) checkSuspended(key []byte) *api.Problem {
+	restriction, _ := r.of(key)
 	if restriction.Status != api.KeySuspended {
 		return nil
 	}

@@ -2,35 +2,43 @@ package nodesvc
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 )
 
-// applySlotFeed passes configurations from the control plane to the engine.
-func (n *Node) applySlotFeed(feed api.SlotFeed) {
-	layout, known := n.dir.storedLayout()
+// configFeeder passes the configurations of slots to the engine.
+type configFeeder struct {
+	engine engine
+	dir    *dataDir
+	life   *lifecycle
+	logger *slog.Logger
+}
+
+// applyFeed passes configurations from the control plane to the engine.
+func (f *configFeeder) applyFeed(feed api.SlotFeed) {
+	layout, known := f.dir.storedLayout()
 	if known && feed.Cluster != layout.Cluster {
-		n.logger.Error("ignoring slot configurations of another cluster", "cluster", feed.Cluster)
+		f.logger.Error("ignoring slot configurations of another cluster", "cluster", feed.Cluster)
 		return
 	}
-	if n.dir.isRebuilt(feed.Cluster, feed.Settings) {
-		n.fail(ErrRebuilt)
+	if f.dir.isRebuilt(feed.Cluster, feed.Settings) {
+		f.life.fail(ErrRebuilt)
 		return
 	}
-	n.replicator.Load().engine.ApplyConfigs(feed)
+	f.engine.ApplyConfigs(feed)
 }
 
 // applyRings derives the engine's slot configurations from each new ring: with state none there are no others.
-func (n *Node) applyRings(ctx context.Context, slots engine) {
-	self := api.Replica{Node: n.config.ID, Store: n.registration.StoreID}
+func (f *configFeeder) applyRings(ctx context.Context, rings *ringHolder, self api.Replica) {
 	var applied *ring.View
 	for {
-		now := n.ring.waitFor(ctx, func(s *ringSnapshot) bool { return s.view != nil && s.view != applied })
+		now := rings.waitFor(ctx, func(s *knownRing) bool { return s.view != nil && s.view != applied })
 		if ctx.Err() != nil {
 			return
 		}
-		slots.ApplyConfigs(feedOf(applied, now.view, self))
+		f.engine.ApplyConfigs(feedOf(applied, now.view, self))
 		applied = now.view
 	}
 }

@@ -12,7 +12,7 @@ import (
 const (
 	// patienceUnknown is how long a request waits whose proxy has not named its deadline.
 	patienceUnknown = 2 * time.Second
-	// patienceContinue is the same for one whose proxy holds the body back. It sends the body after a second, and cannot repeat it then.
+	// patienceContinue is the same for one whose proxy delays the body. It sends the body after a second, and cannot repeat it then.
 	patienceContinue = 400 * time.Millisecond
 )
 

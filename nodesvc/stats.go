@@ -51,14 +51,14 @@ func (n *Node) Stats() Stats {
 		Redirected:    n.stats.redirected.Load(),
 		Refused:       n.stats.refused.Load(),
 		Unparked:      n.stats.unparked.Load(),
-		Parked:        n.parking.requests.Load(),
-		ParkedBytes:   n.parking.bytes.Load(),
+		Parked:        n.slots.parking.requests.Load(),
+		ParkedBytes:   n.slots.parking.bytes.Load(),
 		Registrations: n.stats.registrations.Load(),
 		Beats:         n.stats.beats.Load(),
 		BeatFailures:  n.stats.beatFailures.Load(),
 		Canary:        n.canary.duration(time.Now()),
 	}
-	if opened := n.replicator.Load(); opened != nil {
+	if opened := n.slots.opened.Load(); opened != nil {
 		replicated := opened.engine.Stats()
 		stats.Replication, stats.Slots = &replicated, replicated.Primaries
 		stats.Alarms = &alarms.Stats{}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"math"
 	"path/filepath"
 	"sync/atomic"
@@ -40,32 +41,43 @@ func (r *storeReport) next(now time.Time) *api.StoreReport {
 	return report
 }
 
-// watchStore keeps the report for heartbeats current, and fails the node when one of its parts has found damage. A disk that hangs
+// storeWatch looks at the data directory and the disks at intervals.
+type storeWatch struct {
+	config Config
+	dir    *dataDir
+	slots  *nodeSlots
+	checks *nodeChecks
+	report *storeReport
+	life   *lifecycle
+	logger *slog.Logger
+}
+
+// run keeps the report for heartbeats current, and fails the node when one of its parts has found damage. A disk that hangs
 // delays only this goroutine.
-func (n *Node) watchStore(ctx context.Context, checks *nodeChecks) {
+func (w *storeWatch) run(ctx context.Context) {
 	ticker := time.NewTicker(storeInterval)
 	defer ticker.Stop()
 	var last api.StoreReport
 	var sizeDue time.Time
 	for ctx.Err() == nil {
-		if damage := n.damage(); damage != nil {
-			n.fail(damage)
+		if damage := findDamage(w.slots, w.life); damage != nil {
+			w.life.fail(damage)
 			return
 		}
-		report, now := api.StoreReport{Used: last.Used, Differing: checks.engine.Differing()}, time.Now()
+		report, now := api.StoreReport{Used: last.Used, Differing: w.checks.engine.Differing()}, time.Now()
 		report.DifferingCount = len(report.Differing)
-		report.CheckEvery, report.CheckBehind = api.Duration(n.config.CheckEvery), api.Duration(checks.Behind(now))
-		report.Room, report.Full = n.room()
+		report.CheckEvery, report.CheckBehind = api.Duration(w.config.CheckEvery), api.Duration(w.checks.Behind(now))
+		report.Room, report.Full = w.room()
 		if report.Full != last.Full {
-			n.logRoom(report.Full)
+			w.logRoom(report.Full)
 		}
 		if report.Full != last.Full || now.After(sizeDue) {
 			began := time.Now()
-			report.Used = n.usedSize(checks.engine)
+			report.Used = w.usedSize()
 			sizeDue = now.Add(sizePause + min(sizePauseFactor*time.Since(began), time.Hour))
 		}
 		last, report = report, report.Limited()
-		n.membership.store.latest.Store(&report)
+		w.report.latest.Store(&report)
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -73,19 +85,19 @@ func (n *Node) watchStore(ctx context.Context, checks *nodeChecks) {
 	}
 }
 
-func (n *Node) logRoom(full string) {
+func (w *storeWatch) logRoom(full string) {
 	if full == "" {
-		n.logger.Info("the disks have room again")
+		w.logger.Info("the disks have room again")
 		return
 	}
-	n.logger.Error("a disk is nearly full; other replicas serve the slots if they can, and writes may get 507", "dir", full)
+	w.logger.Error("a disk is nearly full; other replicas serve the slots if they can, and writes may get 507", "dir", full)
 }
 
 // room returns how many bytes the node can store before a disk is nearly full, and a directory whose disk is.
-func (n *Node) room() (bytes uint64, full string) {
+func (w *storeWatch) room() (bytes uint64, full string) {
 	bytes = math.MaxUint64
-	for _, dir := range []string{n.config.ServiceDir, n.dir.path} {
-		left, isFull := roomIn(dir, n.config.DiskReserve)
+	for _, dir := range []string{w.config.ServiceDir, w.dir.path} {
+		left, isFull := roomIn(dir, w.config.DiskReserve)
 		if bytes = min(bytes, left); isFull {
 			full = dir
 		}
@@ -94,8 +106,8 @@ func (n *Node) room() (bytes uint64, full string) {
 }
 
 // isServiceFull reports whether the disk of the service is nearly full.
-func (n *Node) isServiceFull() bool {
-	_, isFull := roomIn(n.config.ServiceDir, n.config.DiskReserve)
+func (c Config) isServiceFull() bool {
+	_, isFull := roomIn(c.ServiceDir, c.DiskReserve)
 	return isFull
 }
 
@@ -118,12 +130,12 @@ func roomIn(dir string, configured uint64) (bytes uint64, isFull bool) {
 
 // usedSize returns about how many bytes the node's slots take. It assumes that a service with files of its own needs as much as the
 // store: it may have too many files to list them.
-func (n *Node) usedSize(slots checkedEngine) (bytes uint64) {
-	if n.dir.path == "" {
+func (w *storeWatch) usedSize() (bytes uint64) {
+	if w.dir.path == "" {
 		return 0
 	}
-	bytes = slots.Size()
-	if n.config.ServiceDir != "" {
+	bytes = w.checks.engine.Size()
+	if w.config.ServiceDir != "" {
 		bytes *= 2
 	}
 	return bytes

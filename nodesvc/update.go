@@ -1,7 +1,6 @@
 package nodesvc
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"iter"
@@ -34,7 +33,7 @@ func (n *Node) Update(ctx context.Context, key []byte, propose func() ([]byte, e
 		return record, err
 	}
 	var result any
-	err := n.withEngine(ctx, key, func(slots engine, slot api.Slot) (err error) {
+	err := n.slots.withEngine(ctx, key, func(slots engine, slot api.Slot) (err error) {
 		result, err = slots.Update(ctx, slot, key, recording)
 		return err
 	})
@@ -58,7 +57,7 @@ func (n *Node) UpdateParts(ctx context.Context, key []byte, records iter.Seq2[[]
 			}
 		}
 	}
-	err := n.withEngine(ctx, key, func(slots engine, slot api.Slot) error {
+	err := n.slots.withEngine(ctx, key, func(slots engine, slot api.Slot) error {
 		return slots.UpdateParts(ctx, slot, key, recording)
 	})
 	if c := requestContextFrom(ctx); c != nil && appended && !nothingAppended(err) {
@@ -80,55 +79,12 @@ func nothingAppended(err error) bool {
 //
 // Requests with the header Stead-Read: local do not wait for the confirmation, and may see an outdated state.
 func (n *Node) Read(ctx context.Context, key []byte, read func() error) error {
-	c := requestContextFrom(ctx)
-	local := c != nil && c.local
-	return n.withEngine(ctx, key, func(slots engine, slot api.Slot) error {
-		return slots.Read(ctx, slot, read, local)
-	})
-}
-
-// withEngine calls do with the engine and the slot of a key. While that slot is being handed over to this node, the
-// caller counts as a parked request.
-func (n *Node) withEngine(ctx context.Context, key []byte, call func(engine, api.Slot) error) error {
-	opened := n.replicator.Load()
-	if opened == nil {
-		return n.notOpenYet()
-	}
-	slot, foreign, problem := n.slotOf(ctx, key)
-	if problem != nil {
-		return problem
-	}
-	if opened.engine.SlotStatus(slot).State == replication.ServingSoon && !opened.engine.Holds(ctx, slot) {
-		leave, ok := n.parking.enter(parkedCostMin)
-		if !ok {
-			return tooManyParked()
-		}
-		defer leave()
-	}
-	err := call(opened.engine, slot)
-	if foreign && api.CodeOf(err) == api.CodeNotOwner {
-		return api.NewProblem(api.CodeSlotMoving, "the request also needs a key of slot %d, which this node does not serve", slot)
-	}
-	return err
-}
-
-// slotOf returns the slot of a key. foreign is true if ctx belongs to a request for a key in another slot.
-func (n *Node) slotOf(ctx context.Context, key []byte) (slot api.Slot, foreign bool, problem *api.Problem) {
-	c := requestContextFrom(ctx)
-	if c != nil && c.route.Key != nil && bytes.Equal(key, c.route.Key) {
-		return c.route.Slot, false, nil
-	}
-	view := n.View()
-	if view == nil {
-		return 0, false, noRing()
-	}
-	slot = view.Slot(key)
-	return slot, c != nil && c.route.Key != nil && slot != c.route.Slot, nil
+	return n.slots.read(ctx, key, read)
 }
 
 // Epoch returns the slot's epoch, and whether this node serves the slot. The epoch is a fencing token for external
 // systems: no other node serves the slot in this epoch or a lower one.
 func (n *Node) Epoch(slot api.Slot) (epoch api.Epoch, serves bool) {
-	status := n.slotState(slot)
+	status := n.slots.status(slot)
 	return status.Epoch, status.State == replication.Serving
 }

@@ -79,7 +79,7 @@ func TestWaitingRequestsAreLimitedByMemory(t *testing.T) {
 		node := openNode(t, config)
 		defer closeNode(t, node)
 		synctest.Wait()
-		leave, ok := node.parking.enter(ParkedBytesMax - parkedCostMin - parkedBodyMax)
+		leave, ok := node.slots.parking.enter(ParkedBytesMax - parkedCostMin - parkedBodyMax)
 		if !ok {
 			t.Fatal("the first request was not admitted")
 		}

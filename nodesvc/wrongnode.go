@@ -11,21 +11,25 @@ import (
 //
 // Guard and Internal call it, so only handlers around them need to.
 func (n *Node) RefuseWrongNode(w http.ResponseWriter, r *http.Request) (refused bool) {
+	return n.responder.refuseWrongNode(w, r)
+}
+
+func (s *responder) refuseWrongNode(w http.ResponseWriter, r *http.Request) (refused bool) {
 	nodes, clusters := r.Header[api.HeaderNode], r.Header[api.HeaderCluster]
 	if len(nodes) == 0 && len(clusters) == 0 {
 		return false
 	}
-	cluster := n.cluster()
-	if !namesOther(nodes, string(n.config.ID)) && (cluster == "" || !namesOther(clusters, string(cluster))) {
+	cluster := s.cluster()
+	if !namesOther(nodes, string(s.id)) && (cluster == "" || !namesOther(clusters, string(cluster))) {
 		return false
 	}
 	header := w.Header()
-	header.Set(api.HeaderNode, string(n.config.ID))
+	header.Set(api.HeaderNode, string(s.id))
 	if cluster != "" {
 		header.Set(api.HeaderCluster, string(cluster))
 	}
 	closeAfterResponse(w)
-	n.refuse(w, r, api.NewProblem(api.CodeWrongNode, "this is node %s of cluster %s", n.config.ID, cluster))
+	s.refuse(w, r, api.NewProblem(api.CodeWrongNode, "this is node %s of cluster %s", s.id, cluster))
 	return true
 }
 
@@ -39,11 +43,11 @@ func namesOther(names []string, own string) bool {
 }
 
 // cluster returns the cluster that the node belongs to, or "" while it does not know.
-func (n *Node) cluster() api.ClusterID {
-	if view := n.View(); view != nil {
+func (s *responder) cluster() api.ClusterID {
+	if view := s.slots.view(); view != nil {
 		return view.Table.Cluster
 	}
-	layout, _ := n.dir.storedLayout()
+	layout, _ := s.dir.storedLayout()
 	return layout.Cluster
 }
 

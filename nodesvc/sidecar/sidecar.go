@@ -184,7 +184,7 @@ func (s *Sidecar) routes() http.Handler {
 	if s.config.replicates() {
 		s.forwarder.ends = s.endsNow
 	}
-	s.node.Guard(s.whileHealthy(plain)) // the first handler also gets the requests of alarms, which come from the node
+	s.node.HandleAlarms(s.whileHealthy(plain))
 	guarded := s.node.Guard(upgrading)
 	leaving, whenHealthy := s.node.Guard(http.HandlerFunc(s.awaitHandover)), s.whileHealthy(guarded)
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

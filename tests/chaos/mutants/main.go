@@ -41,11 +41,11 @@ var mutants = []mutant{
 	// A new replica counts as in sync before it has acknowledged what was committed. It may take over without that.
 	{"expands-unacked", "api/ownership/rules.go", "return slices.Contains(pending, m) && known && seq >= commit", "return slices.Contains(pending, m) && (known || !known) && (seq >= commit || seq < commit)"},
 	// Copies of slots lack their alarms. After a move or a fail-over, nothing sends them.
-	{"forgets-alarms", "nodesvc/replication/servicestates.go", "if err != nil || s.alarms == nil {\n\t\treturn state, err", "if err != nil || s.alarms != nil {\n\t\treturn state, err"},
+	{"forgets-alarms", "nodesvc/replication/servicestates.go", "if err != nil || !s.keepsAlarms() {\n\t\treturn state, err", "if err != nil || s.keepsAlarms() {\n\t\treturn state, err"},
 	// Nodes send alarms a second before their time.
 	{"sends-early", "nodesvc/alarms/runner.go", "config.Now = time.Now", "config.Now = func() time.Time { return time.Now().Add(time.Second) }"},
 	// Nodes report no marks, so the control plane trusts a disk that was restored. Its node serves outdated state.
-	{"trusts-old-disk", "nodesvc/olderdisk.go", "opened != nil && opened.state == api.StateManaged {", "opened != nil && opened.state == api.StateNone && opened.replicates() {"},
+	{"trusts-old-disk", "nodesvc/olderdisk.go", "opened != nil && opened.state == api.StateManaged {", "opened != nil && opened.state == api.StateNone {"},
 	// A sidecar relays responses before the replicas have acknowledged what the service has written.
 	{"responds-early", "nodesvc/internal/gate/response.go", "r.err = cmp.Or(interruption, r.passage.settle())", "r.err = cmp.Or(interruption)"},
 }

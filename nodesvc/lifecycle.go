@@ -1,6 +1,27 @@
 package nodesvc
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/stead-io/stead/nodesvc/sticky"
+)
+
+// lifecycle tells the parts of a node whether it still serves. A node stops serving when it leaves or fails.
+type lifecycle struct {
+	gate     drainGate
+	draining chan struct{} // closed when the node stops serving: HoldSlot must end
+	failure  *sticky.Error
+}
+
+func newLifecycle() *lifecycle {
+	return &lifecycle{draining: make(chan struct{}), failure: sticky.New()}
+}
+
+// fail stops the node for good: it serves no more requests.
+func (l *lifecycle) fail(err error) {
+	l.gate.close()
+	l.failure.Set(err)
+}
 
 // drainGate counts the requests in progress. Once closed, it admits no more.
 type drainGate struct {

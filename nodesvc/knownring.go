@@ -10,12 +10,12 @@ import (
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
-// ringSnapshot is a ring and this node's place in it. It is immutable: requests share it without locks, and wait on
+// knownRing is a ring and this node's place in it. It is immutable: requests share it without locks, and wait on
 // superseded for the next one.
-type ringSnapshot struct {
+type knownRing struct {
 	view       *ring.View // nil before the first ring
 	self       ring.NodeIndex
-	superseded chan struct{} // closed when there is a newer snapshot
+	superseded chan struct{} // closed when there is a newer one
 	// former is the last ring of the previous generation, until the node has reported it; nil if there is nothing to
 	// report.
 	former *ring.View
@@ -24,13 +24,13 @@ type ringSnapshot struct {
 }
 
 // primaryOf reports whether the node serves the slot, and returns the slot's epoch.
-func (s *ringSnapshot) primaryOf(slot api.Slot) (bool, api.Epoch) {
+func (s *knownRing) primaryOf(slot api.Slot) (bool, api.Epoch) {
 	primary := s.view.Table.Primary(slot)
 	return primary == s.self && primary != ring.NoNode, s.view.Table.Epochs[slot]
 }
 
 // slotState returns the node's role in a slot according to the ring alone. Without a ring, no node has any.
-func (s *ringSnapshot) slotState(slot api.Slot) replication.SlotStatus {
+func (s *knownRing) slotState(slot api.Slot) replication.SlotStatus {
 	status := replication.SlotStatus{Changed: s.superseded}
 	if s.view == nil || int(slot) >= s.view.Table.Bits.Slots() {
 		return status
@@ -44,13 +44,13 @@ func (s *ringSnapshot) slotState(slot api.Slot) replication.SlotStatus {
 }
 
 // ownerOf returns the node that serves the slot, or "" if none does.
-func (s *ringSnapshot) ownerOf(slot api.Slot) api.NodeID {
+func (s *knownRing) ownerOf(slot api.Slot) api.NodeID {
 	owner, _ := s.view.Table.Node(s.view.Table.Primary(slot))
 	return owner.ID
 }
 
 // slotCount returns the number of slots of which the node has a replica.
-func (s *ringSnapshot) slotCount() int {
+func (s *knownRing) slotCount() int {
 	if s.view == nil || s.self == ring.NoNode {
 		return 0
 	}
@@ -66,14 +66,14 @@ func (s *ringSnapshot) slotCount() int {
 // ringHolder holds the newest ring, and lets goroutines wait for a newer one.
 type ringHolder struct {
 	id      api.NodeID
-	current atomic.Pointer[ringSnapshot]
+	current atomic.Pointer[knownRing]
 
 	publish sync.Mutex // held while current is replaced; readers take no lock
 }
 
 func newRingHolder(id api.NodeID) *ringHolder {
 	r := &ringHolder{id: id}
-	r.current.Store(&ringSnapshot{self: ring.NoNode, superseded: make(chan struct{})})
+	r.current.Store(&knownRing{self: ring.NoNode, superseded: make(chan struct{})})
 	return r
 }
 
@@ -85,7 +85,7 @@ func (r *ringHolder) advance(view *ring.View) bool {
 	if last.view != nil && view.Table.Version.Compare(last.view.Table.Version) <= 0 {
 		return false
 	}
-	r.current.Store(&ringSnapshot{
+	r.current.Store(&knownRing{
 		view:       view,
 		self:       view.Table.IndexOf(r.id),
 		superseded: make(chan struct{}),
@@ -98,7 +98,7 @@ func (r *ringHolder) advance(view *ring.View) bool {
 
 // unreportedRing returns the ring that the node has to report once view is current. A ring that has not been reported
 // yet stays the one to report: the node cannot have gained slots since.
-func unreportedRing(last *ringSnapshot, view *ring.View) *ring.View {
+func unreportedRing(last *knownRing, view *ring.View) *ring.View {
 	former := last.former
 	if former == nil {
 		former = last.view
@@ -115,7 +115,7 @@ func (r *ringHolder) setFormer(saved *ring.View) {
 	r.publish.Lock()
 	defer r.publish.Unlock()
 	last := r.current.Load()
-	r.current.Store(&ringSnapshot{self: ring.NoNode, superseded: make(chan struct{}), former: saved})
+	r.current.Store(&knownRing{self: ring.NoNode, superseded: make(chan struct{}), former: saved})
 	close(last.superseded)
 }
 
@@ -134,7 +134,7 @@ func (r *ringHolder) markReported(generation uint64) {
 }
 
 // ringBefore returns the newest ring from before a generation that the node acted on, or nil if there is none.
-func (s *ringSnapshot) ringBefore(generation uint64) *ring.View {
+func (s *knownRing) ringBefore(generation uint64) *ring.View {
 	switch {
 	case s.former != nil && s.former.Table.Version.Generation < generation:
 		return s.former
@@ -145,8 +145,8 @@ func (s *ringSnapshot) ringBefore(generation uint64) *ring.View {
 	}
 }
 
-// waitFor waits until a snapshot satisfies the condition or ctx ends. It returns the newest snapshot in either case.
-func (r *ringHolder) waitFor(ctx context.Context, condition func(*ringSnapshot) bool) *ringSnapshot {
+// waitFor waits until a ring satisfies the condition or ctx ends. It returns the newest one in either case.
+func (r *ringHolder) waitFor(ctx context.Context, condition func(*knownRing) bool) *knownRing {
 	for {
 		now := r.current.Load()
 		if condition(now) {

@@ -3,6 +3,7 @@ package nodesvc
 import (
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"sync"
@@ -20,9 +21,18 @@ type AlarmAction struct {
 	Name string `json:"name,omitempty"` // of the alarm, to replay or delete it
 }
 
-// operatorAlarms responds with the alarms of all slots that this node serves, or of one key. ?status= selects those that are late, failing,
+// alarmAdmin serves the requests with which operators list and change the alarms of all keys.
+type alarmAdmin struct {
+	id        api.NodeID
+	slots     *nodeSlots
+	alarms    *keyAlarms
+	responder *responder
+	logger    *slog.Logger
+}
+
+// list responds with the alarms of all slots that this node serves, or of one key. ?status= selects those that are late, failing,
 // dead or paused. The first part of a list also has the number of all alarms of the node.
-func (n *Node) operatorAlarms(w http.ResponseWriter, r *http.Request) {
+func (a *alarmAdmin) list(w http.ResponseWriter, r *http.Request) {
 	limit, problem := limitOf(r)
 	if problem != nil {
 		problem.WriteTo(w)
@@ -34,12 +44,12 @@ func (n *Node) operatorAlarms(w http.ResponseWriter, r *http.Request) {
 			api.NewProblem(api.CodeBadKey, "%v", err).InField("key").WriteTo(w)
 			return
 		}
-		if err := n.listAlarms(w, r, key); err != nil {
-			n.refuseForKey(w, r, key, err)
+		if err := (alarmRoutes{a.alarms}).list(w, r, key); err != nil {
+			a.refuseForKey(w, r, key, err)
 		}
 		return
 	}
-	list, err := n.servedAlarms(r.URL.Query(), limit)
+	list, err := a.served(r.URL.Query(), limit)
 	if err != nil {
 		problemOf(err).WriteTo(w)
 		return
@@ -47,48 +57,37 @@ func (n *Node) operatorAlarms(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, list)
 }
 
-func (n *Node) servedAlarms(query url.Values, limit int) (list api.Alarms, err error) {
-	opened, problem := n.openedAlarms()
+func (a *alarmAdmin) served(query url.Values, limit int) (list api.Alarms, err error) {
+	opened, problem := a.slots.alarms()
 	if problem != nil {
 		return list, problem
 	}
 	after := query.Get("after")
-	list.Alarms, list.Next, err = opened.store.List(api.AlarmStatus(query.Get("status")), after, limit, time.Now(), n.Owns)
+	list.Alarms, list.Next, err = opened.store.List(api.AlarmStatus(query.Get("status")), after, limit, time.Now(), a.slots.serves)
 	for i := range list.Alarms {
-		list.Alarms[i].Node = n.config.ID
+		list.Alarms[i].Node = a.id
 	}
 	if after == "" {
-		counts := opened.runner.Stats(n.Owns).AlarmCounts
+		counts := opened.runner.Stats(a.slots.serves).AlarmCounts
 		list.Counts = &counts
 	}
 	return list, err
 }
 
-func (n *Node) openedAlarms() (*nodeAlarms, *api.Problem) {
-	opened := n.replicator.Load()
-	switch {
-	case opened == nil || n.View() == nil:
-		return nil, n.notOpenYet()
-	case opened.alarms == nil:
-		return nil, n.checkAlarms()
-	default:
-		return opened.alarms, nil
-	}
-}
-
 // refuseForKey responds with the error of an operator's request for a key.
-func (n *Node) refuseForKey(w http.ResponseWriter, r *http.Request, key []byte, err error) {
+func (a *alarmAdmin) refuseForKey(w http.ResponseWriter, r *http.Request, key []byte, err error) {
 	if api.CodeOf(err) == api.CodeNotOwner {
-		slot := n.View().Slot(key)
-		n.redirect(w, r, n.slotState(slot), slot)
+		slot := a.slots.view().Slot(key)
+		a.responder.redirect(w, r, a.slots.status(slot), slot)
 		return
 	}
 	problemOf(err).WriteTo(w)
 }
 
-// changeAlarms carries out an operator's action.
-func (n *Node) changeAlarms(w http.ResponseWriter, r *http.Request) {
-	if problem := n.checkAlarms(); problem != nil {
+// change carries out an operator's action.
+func (a *alarmAdmin) change(w http.ResponseWriter, r *http.Request) {
+	opened, problem := a.alarms.usable()
+	if problem != nil {
 		problem.WriteTo(w)
 		return
 	}
@@ -100,7 +99,7 @@ func (n *Node) changeAlarms(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if action.Key == "" && (action.Do == "pause" || action.Do == "resume") {
-		n.pauseSlots(w, r, action.Do == "pause")
+		a.pauseSlots(w, r, opened, action.Do == "pause")
 		return
 	}
 	key, err := api.DecodeKey(action.Key)
@@ -113,14 +112,14 @@ func (n *Node) changeAlarms(w http.ResponseWriter, r *http.Request) {
 		problem.WriteTo(w)
 		return
 	}
-	_, err = n.updateAlarms(r.Context(), key, record)
+	_, err = a.alarms.update(r.Context(), key, record)
 	switch {
 	case errors.Is(err, alarms.ErrAbsent):
 		api.NewProblem(api.CodeNotFound, "the key has no alarm %q", api.Truncate(action.Name)).WriteTo(w)
 	case err != nil:
-		n.refuseForKey(w, r, key, err)
+		a.refuseForKey(w, r, key, err)
 	default:
-		n.logger.Warn("alarms changed", "do", action.Do, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
+		a.logger.Warn("alarms changed", "do", action.Do, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
 		w.WriteHeader(http.StatusNoContent)
 	}
 }
@@ -150,8 +149,7 @@ type PausedSlots struct {
 }
 
 // pauseSlots pauses or resumes all slots that this node serves.
-func (n *Node) pauseSlots(w http.ResponseWriter, r *http.Request, paused bool) {
-	opened := n.replicator.Load()
+func (a *alarmAdmin) pauseSlots(w http.ResponseWriter, r *http.Request, opened *openedSlots, paused bool) {
 	var (
 		running sync.WaitGroup
 		mu      sync.Mutex
@@ -159,7 +157,7 @@ func (n *Node) pauseSlots(w http.ResponseWriter, r *http.Request, paused bool) {
 		failure error
 	)
 	places := make(chan struct{}, pausesAtOnce)
-	for i := range n.View().Table.Bits.Slots() {
+	for i := range a.slots.view().Table.Bits.Slots() {
 		slot := api.Slot(i)
 		if opened.engine.SlotStatus(slot).State != replication.Serving {
 			continue
@@ -185,6 +183,6 @@ func (n *Node) pauseSlots(w http.ResponseWriter, r *http.Request, paused bool) {
 		problemOf(failure).WriteTo(w)
 		return
 	}
-	n.logger.Warn("alarms of all slots changed", "paused", paused, "slots", len(done.Slots), "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
+	a.logger.Warn("alarms of all slots changed", "paused", paused, "slots", len(done.Slots), "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
 	writeJSON(w, done)
 }

@@ -8,28 +8,62 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/alarms"
 )
 
+// HandleAlarms sets the handler that gets the requests of alarms, see [Node.Schedule]. The node calls it only while it serves the slot of
+// the alarm's key, so the handler must not be one that [Node.Guard] has returned. KeyOf, SlotOf and RouteOf work as behind the guard.
+//
+// Without HandleAlarms, the handler of the first call of Guard gets alarms. Call HandleAlarms before Guard, or that handler may get some
+// in between. Until the node has a handler, alarms wait.
+func (n *Node) HandleAlarms(handler http.Handler) { n.alarmSender.handler.Store(&handler) }
+
 // QueueAlarms says that the handler makes the requests of alarms wait before the service acts on them, for example for other requests of
-// their key. When the wait is over, the handler must call [BeginAlarm]. Call QueueAlarms before [Node.Guard].
-func (n *Node) QueueAlarms() { n.alarmsQueued.Store(true) }
+// their key. When the wait is over, the handler must call [BeginAlarm]. Call QueueAlarms before [Node.HandleAlarms]
+// and [Node.Guard].
+func (n *Node) QueueAlarms() { n.alarmSender.isQueued.Store(true) }
 
 // BeginAlarm says that the service gets a request now, see [Node.QueueAlarms]. It returns an error if that is the request of an alarm
 // which was deleted, replaced or paused while it waited: the handler must then only pass the error to [WriteError]. It may be called again.
 func BeginAlarm(r *http.Request) error { return alarms.Begin(r.Context()) }
 
-// sendAlarm passes the request of an alarm to the service. The caller has confirmed that this node serves the slot, and holds it.
-func (n *Node) sendAlarm(ctx context.Context, slot api.Slot, key []byte, alarm api.Alarm, attempt int) (err error) {
-	handler, view := n.alarmHandler.Load(), n.View()
-	if handler == nil || view == nil || n.health.failureReason(time.Now()) != "" {
+// alarmSender makes requests of the alarms that are due, and passes them to the service.
+type alarmSender struct {
+	slots        *nodeSlots
+	health       *health
+	restrictions *restrictions
+	responder    *responder
+	stats        *counters
+	logger       *slog.Logger
+
+	handler  atomic.Pointer[http.Handler] // nil before the first call of HandleAlarms or Guard
+	isQueued atomic.Bool                  // see QueueAlarms
+}
+
+// newRunner returns a runner that sends the alarms of the slots.
+func (s *alarmSender) newRunner(opened *openedSlots) *alarms.Runner {
+	return alarms.NewRunner(alarms.RunnerConfig{
+		Store: opened.alarms.store, Engine: opened.engine, IsQueued: s.isQueued.Load, Logger: s.logger,
+		IsSuspended: func(key []byte) bool { return s.restrictions.checkSuspended(key) != nil },
+		Send: func(ctx context.Context, slot api.Slot, key []byte, alarm api.Alarm, attempt int) error {
+			return s.send(ctx, opened.engine, slot, key, alarm, attempt)
+		},
+	})
+}
+
+// send passes the request of an alarm to the service. The caller has confirmed that this node serves the slot, and holds it.
+func (s *alarmSender) send(ctx context.Context, slots engine, slot api.Slot, key []byte, alarm api.Alarm, attempt int) (err error) {
+	handler, view := s.handler.Load(), s.slots.view()
+	if handler == nil || view == nil || s.health.failureReason(time.Now()) != "" {
 		return alarms.ErrNotSent
 	}
 	r, err := alarmRequest(ctx, alarm)
@@ -44,14 +78,14 @@ func (n *Node) sendAlarm(ctx context.Context, slot api.Slot, key []byte, alarm a
 	defer func() {
 		if cause := recover(); cause != nil {
 			if cause != http.ErrAbortHandler {
-				n.logger.Error("the handler of an alarm has panicked", "name", api.Truncate(alarm.Name), "cause", cause)
+				s.logger.Error("the handler of an alarm has panicked", "name", api.Truncate(alarm.Name), "cause", cause)
 			}
 			err = errors.New("the service broke off its response")
 		}
 	}()
-	route := Route{Key: key, Hash: view.Hash(key), Slot: slot, Epoch: n.slotState(slot).Epoch}
-	n.stats.served.Add(1)
-	c := n.newContext(r, route, nil)
+	route := Route{Key: key, Hash: view.Hash(key), Slot: slot, Epoch: s.slots.status(slot).Epoch}
+	s.stats.served.Add(1)
+	c := s.responder.newContext(r, route, nil)
 	c.writer = epochWriter{ResponseWriter: w, request: c, context: ctx}
 	c.serve(*handler, c.writer.forHandler(), r)
 	w.WriteHeader(http.StatusOK) // if the handler has written nothing
@@ -59,7 +93,7 @@ func (n *Node) sendAlarm(ctx context.Context, slot api.Slot, key []byte, alarm a
 		return nil
 	}
 	problem := w.problem()
-	if c.isOwnRefusal(problem) {
+	if c.isOwnRefusal(problem, slots) {
 		return alarms.ErrNotSent
 	}
 	return fmt.Errorf("status %d: %s", w.status, cmp.Or(problem.Detail, problem.Title))
@@ -67,7 +101,7 @@ func (n *Node) sendAlarm(ctx context.Context, slot api.Slot, key []byte, alarm a
 
 // isOwnRefusal reports whether a problem says that this node could not carry out an alarm: the service has not got it, or what it did was
 // undone. A service may also pass on the problem of a request for another key. Then it has got the alarm, and has failed.
-func (c *requestContext) isOwnRefusal(problem api.Problem) bool {
+func (c *requestContext) isOwnRefusal(problem api.Problem, slots engine) bool {
 	if !c.refused.Load() || !problem.Retryable() {
 		return false
 	}
@@ -75,7 +109,7 @@ func (c *requestContext) isOwnRefusal(problem api.Problem) bool {
 	case api.CodeServiceUnhealthy, api.CodeWriteUndone, api.CodeNotConfirmed, api.CodeKeySuspended: // the state of the slot does not show these
 		return true
 	default:
-		return c.misdirected.Load() != nil || !c.node.replicator.Load().engine.MaySendAlarms(c.route.Slot)
+		return c.misdirected.Load() != nil || !slots.MaySendAlarms(c.route.Slot)
 	}
 }
 

@@ -1,0 +1,184 @@
+package nodesvc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+)
+
+// runSlots opens the slots, keeps the engine informed about them, and fails the node when they can no longer be trusted.
+func (n *Node) runSlots(ctx context.Context) {
+	layout, known := n.awaitLayout(ctx)
+	if !known {
+		return
+	}
+	opener := slotsOpener{
+		config: n.config, registration: n.registration, dir: n.dir, membership: n.membership, sender: n.alarmSender, logger: n.logger,
+	}
+	opened, err := opener.open(layout)
+	if err != nil {
+		n.life.fail(err)
+		return
+	}
+	if err := n.startChecks(ctx, opened.checks); err != nil {
+		if err = errors.Join(err, opened.close()); ctx.Err() == nil {
+			n.life.fail(err)
+		}
+		return
+	}
+	n.slots.opened.Store(opened)
+	if opened.checks != nil {
+		watch := &storeWatch{
+			config: n.config, dir: n.dir, slots: n.slots, checks: opened.checks, report: &n.membership.store, life: n.life, logger: n.logger,
+		}
+		n.running.Go(func() { watch.run(ctx) })
+	}
+	close(n.slots.ready)
+	n.logger.Info("slots opened", "state", opened.state, "held", len(opened.engine.Slots()))
+	if opened.alarms != nil {
+		n.running.Go(func() { opened.alarms.runner.Run(ctx) })
+	}
+	feeder := &configFeeder{engine: opened.engine, dir: n.dir, life: n.life, logger: n.logger}
+	if opened.state == api.StateNone {
+		n.running.Go(func() { feeder.applyRings(ctx, n.slots.ring, opener.self()) })
+	} else {
+		n.running.Go(func() { _ = n.control.WatchSlots(ctx, feeder.applyFeed) })
+	}
+	select {
+	case <-opened.engine.Failed():
+		n.life.fail(fmt.Errorf("cannot replicate slots: %w", opened.engine.Err()))
+	case <-opened.log.Failed():
+		n.life.fail(fmt.Errorf("cannot replicate slots: %w", opened.log.Err()))
+	case <-ctx.Done():
+	}
+}
+
+// awaitLayout waits until it is known to which cluster the slots belong, from the data directory or the first ring. Their layout depends
+// on it.
+func (n *Node) awaitLayout(ctx context.Context) (layout storeLayout, known bool) {
+	if layout, known = n.dir.storedLayout(); known && layout.State != "" {
+		return layout, true
+	}
+	select {
+	case <-n.rings.arrived:
+		return n.dir.storedLayout()
+	case <-n.life.failure.Failed():
+	case <-ctx.Done():
+	}
+	return storeLayout{}, false
+}
+
+// startChecks starts the background check. If the last process has found damage, it reads all files first.
+func (n *Node) startChecks(ctx context.Context, checks *nodeChecks) error {
+	if checks == nil {
+		return nil
+	}
+	if err := verifyAfterDamage(ctx, n.dir, checks.engine, n.logger); err != nil {
+		return err
+	}
+	n.running.Go(func() { checks.Run(ctx, func() bool { return n.membership.current.Load() != nil }) })
+	return nil
+}
+
+// slotsOpener opens the parts that keep the slots, and connects them.
+type slotsOpener struct {
+	config       Config
+	registration api.Registration
+	dir          *dataDir
+	membership   *membership
+	sender       *alarmSender
+	logger       *slog.Logger
+}
+
+func (o slotsOpener) self() api.Replica {
+	return api.Replica{Node: o.config.ID, Store: o.registration.StoreID}
+}
+
+func (o slotsOpener) open(layout storeLayout) (*openedSlots, error) {
+	opened := &openedSlots{state: o.config.stateIn(layout.State)}
+	if err := o.openParts(opened, layout); err != nil {
+		return nil, errors.Join(fmt.Errorf("cannot open slots: %w", err), opened.close())
+	}
+	return opened, nil
+}
+
+// openParts opens the log, then the connections with other nodes, then the engine, which uses both.
+func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err error) {
+	config := o.engineConfig(layout)
+	config.WithoutLog = opened.state == api.StateHooks
+	if opened.log, err = o.openLog(); err != nil {
+		return err
+	}
+	config.Log, config.Reserve = opened.log, reserve(o.config.DiskReserve, opened.log)
+	handler := &peerHandler{membership: o.membership}
+	if opened.state != api.StateNone {
+		if opened.alarms, err = o.openAlarms(layout); err != nil {
+			return err
+		}
+		opened.peers = o.openPeers(layout, opened.state, handler, opened.alarms.store)
+		config.Network, config.Control = opened.peers, o.membership
+		config.Alarms = opened.alarms.store
+		config.ComparesLogs = func() bool {
+			return opened.state == api.StateManaged && o.membership.level.Load() >= api.OlderDisksLevel
+		}
+	}
+	if opened.engine, err = o.config.openEngine(config); err != nil {
+		return err
+	}
+	if opened.alarms != nil {
+		opened.alarms.runner = o.sender.newRunner(opened)
+	}
+	handler.Handler, opened.checks = opened.engine, o.openChecks(opened, layout)
+	return nil
+}
+
+// engineConfig returns the engine's configuration without the parts that it uses.
+func (o slotsOpener) engineConfig(layout storeLayout) replication.Config {
+	return replication.Config{
+		Self:         o.self(),
+		Bits:         layout.SlotBits,
+		Service:      o.config.Service,
+		Logger:       o.logger,
+		Volatile:     o.dir.path == "",
+		LogBytes:     o.config.LogBytes,
+		AckTimeout:   o.config.AckTimeout,
+		DrainTimeout: o.config.DrainTimeout,
+		CopyOut:      o.config.CopyOut,
+		CopyIn:       o.config.CopyIn,
+		CopySlots:    o.config.CopySlots,
+
+		IsServiceFull: o.config.isServiceFull,
+	}
+}
+
+// openLog opens the log in the data directory, or in memory if there is none.
+func (o slotsOpener) openLog() (slotlog.Store, error) {
+	if o.dir.path == "" {
+		return slotlog.NewMemory(), nil
+	}
+	return slotlog.OpenDisk(o.dir.file(logName), slotlog.DiskOptions{Logger: o.logger})
+}
+
+// Defaults of Config.DiskReserve.
+const (
+	reserveMin     = 1 << 30 // bytes
+	reservePart    = 20      // a twentieth of the disk
+	reservePartMax = 4       // never more than a quarter: a small disk would take no writes at all
+)
+
+// reserve returns how many bytes of the log's disk must stay free. For a log in memory that is 0.
+func reserve(configured uint64, log slotlog.Store) uint64 {
+	_, size, _ := log.Free() // 0 after an error
+	return reserveOf(configured, size)
+}
+
+// reserveOf returns how many bytes of a disk of that size must stay free.
+func reserveOf(configured, size uint64) uint64 {
+	return cmp.Or(configured, min(max(reserveMin, size/reservePart), size/reservePartMax))
+}
