@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // durableService keeps the number of the last record that has changed it, as a store on disk does.
@@ -91,7 +92,7 @@ func TestRestartAfterAbortedRestore(t *testing.T) {
 	if err := engine.Restore(t.Context(), 7, broken, true); err == nil {
 		t.Fatal("an incomplete state was restored")
 	}
-	waitFor(t, "the pieces to be discarded", func() bool { return engine.slot(7).applier.covered() >= 4 })
+	wait.For(t, "the pieces to be discarded", func() bool { return engine.slot(7).applier.covered() >= 4 })
 	if err := engine.trimmer.trim([]*slot{engine.slot(7)}); err != nil {
 		t.Fatal(err)
 	}

@@ -8,18 +8,20 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // alarm adds a record of alarms to slot 7.
 func (n *testNode) alarm(t *testing.T, record string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
-	retry(t, ctx, "alarm "+record, func() error {
+	retry(t, "alarm "+record, func() error {
 		_, err := n.UpdateAlarms(ctx, 7, []byte(record))
 		return err
 	})
@@ -28,9 +30,9 @@ func (n *testNode) alarm(t *testing.T, record string) {
 // write adds a record of the service to slot 7.
 func (n *testNode) write(t *testing.T, record string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
-	retry(t, ctx, "write "+record, func() error {
+	retry(t, "write "+record, func() error {
 		_, err := n.Update(ctx, 7, nil, func() ([]byte, error) { return []byte(record), nil })
 		return err
 	})
@@ -42,10 +44,10 @@ func (tc *testCluster) awaitRecords(service, alarms string, nodes ...*testNode) 
 	var first string
 	for _, n := range nodes {
 		m := tc.machines[n.self.Node]
-		waitFor(tc.t, fmt.Sprintf("%s to have %q and the alarms %q", n.self.Node, service, alarms), func() bool {
+		wait.For(tc.t, fmt.Sprintf("%s to have %q and the alarms %q", n.self.Node, service, alarms), func() bool {
 			return m.now(&m.service).records == service && m.now(&m.alarms).records == alarms
 		})
-		waitFor(tc.t, "equal digests", func() bool {
+		wait.For(tc.t, "equal digests", func() bool {
 			at, digest, err := n.Digest(7)
 			state := fmt.Sprintf("%d %x %v", at, digest, err)
 			if first == "" {
@@ -61,30 +63,32 @@ func (tc *testCluster) awaitRecords(service, alarms string, nodes ...*testNode) 
 func TestAlarmsStayWithTheirSlot(t *testing.T) {
 	f := func(name string, service func(*machine) Service) {
 		t.Run(name, func(t *testing.T) {
-			tc := newTestCluster(t, 2)
-			tc.serviceOn = service
-			defer tc.stopAll()
-			nodes := startNodes(tc, 3)
-			n1, n2, n3 := nodes[0], nodes[1], nodes[2]
-			tc.want(7, "n1", "n2")
-			n1.alarm(t, "a1 ")
-			tc.awaitRecords("", "a1 ", n1, n2)
-			n1.write(t, "s2 ")
-			tc.want(7, "n1", "n3")
-			tc.await(7, "n3 to replace n2", func(c api.SlotConfig) bool { return hasReplicas(c, "n1", "n1", "n3") })
-			tc.awaitRecords("s2 ", "a1 ", n1, n3)
-			waitFor(t, "n2 to delete its state", func() bool {
-				m := tc.machines["n2"]
-				return m.now(&m.service) == stored{} && m.now(&m.alarms) == stored{}
+			synctest.Test(t, func(t *testing.T) {
+				tc := newTestCluster(t, 2)
+				tc.serviceOn = service
+				defer tc.stopAll()
+				nodes := startNodes(tc, 3)
+				n1, n2, n3 := nodes[0], nodes[1], nodes[2]
+				tc.want(7, "n1", "n2")
+				n1.alarm(t, "a1 ")
+				tc.awaitRecords("", "a1 ", n1, n2)
+				n1.write(t, "s2 ")
+				tc.want(7, "n1", "n3")
+				tc.await(7, "n3 to replace n2", func(c api.SlotConfig) bool { return hasReplicas(c, "n1", "n1", "n3") })
+				tc.awaitRecords("s2 ", "a1 ", n1, n3)
+				wait.For(t, "n2 to delete its state", func() bool {
+					m := tc.machines["n2"]
+					return m.now(&m.service) == stored{} && m.now(&m.alarms) == stored{}
+				})
+				n1.alarm(t, "a3 ")
+				tc.kill(n1)
+				n3.awaitServing(t, 7)
+				n3.alarm(t, "a4 ")
+				tc.want(7, "n3", "n1")
+				n1 = tc.start("n1")
+				tc.awaitRecords("s2 ", "a1 a3 a4 ", n1, n3)
+				tc.backUpAndRestore(n3, n1, "s2 ", "a1 a3 a4 ")
 			})
-			n1.alarm(t, "a3 ")
-			tc.kill(n1)
-			n3.awaitServing(t, 7)
-			n3.alarm(t, "a4 ")
-			tc.want(7, "n3", "n1")
-			n1 = tc.start("n1")
-			tc.awaitRecords("s2 ", "a1 a3 a4 ", n1, n3)
-			tc.backUpAndRestore(n3, n1, "s2 ", "a1 a3 a4 ")
 		})
 	}
 	f("in memory", inMemory)

@@ -11,13 +11,16 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // The service's state and the alarms are two stores, and a crash may leave either one behind the other, or in the middle of a restore. After
 // each start, both must have every record exactly once. The test kills processes at random writes, and compares both with the log.
 func TestAlarmsAfterCrashes(t *testing.T) {
+	t.Parallel()
 	f := func(name string, service func(*machine) Service) {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			for seed := range uint64(crashSeeds) {
 				m := newMachine(seed)
 				for life := 0; life < crashesPerSeed && !t.Failed(); life++ {
@@ -139,7 +142,7 @@ func TestKilledWhileRestoringWithAlarms(t *testing.T) {
 // compare compares both stores with the log. It returns false if the process was killed, or the test has failed.
 func (n *crashingNode) compare() bool {
 	s, at := n.slot, seq(0)
-	waitFor(n.t, n.steps+" all to be applied", func() bool {
+	wait.For(n.t, n.steps+" all to be applied", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		at = s.applier.applied

@@ -2,13 +2,15 @@ package replication
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
-// delayedLog is a log that can hold back appended records, so that they are not on disk.
+// delayedLog is a log that can delay appended records, so that they are not on disk.
 type delayedLog struct {
 	slotlog.Store
 	delay   bool
@@ -42,7 +44,7 @@ func TestCommittedRecordIsAppliedOnceDurable(t *testing.T) {
 	entry.Digest = chainDigest(0, entry)
 	log.delay = true
 	receive(engine, primary, Append{SlotEpoch: at, Commit: 1, Entries: []slotlog.Entry{entry}})
-	waitFor(t, "the commit", func() bool {
+	wait.For(t, "the commit", func() bool {
 		holding, _ := s.holding()
 		return !s.isBeingProcessed() && holding.Committed == 1
 	})
@@ -52,7 +54,7 @@ func TestCommittedRecordIsAppliedOnceDurable(t *testing.T) {
 	for _, write := range log.delayed {
 		write()
 	}
-	waitFor(t, "the record to be applied", func() bool { return service.get(7, "a") == "1" })
+	wait.For(t, "the record to be applied", func() bool { return service.get(7, "a") == "1" })
 }
 
 // isBeingProcessed reports whether a worker processes the slot or is about to.
@@ -68,18 +70,20 @@ func (q *workQueue) has(s *slot) bool {
 
 // Of three committed records two are on disk: the applier takes those two.
 func TestApplierTakesOnlyDurableRecords(t *testing.T) {
-	tc := newTestCluster(t, 1)
-	defer tc.stopAll()
-	s := startNodes(tc, 1)[0].slot(7)
-	s.mu.Lock()
-	s.log.tail = []slotlog.Entry{{Seq: 1}, {Seq: 2}, {Seq: 3}}
-	s.log.last, s.log.commit, s.log.durable = 3, 3, 2
-	s.mu.Unlock()
-	entries, err := s.applier.next()
-	if err != nil || len(entries) != 2 {
-		t.Errorf("%d records are to be applied, 2 are on disk; %v", len(entries), err)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.log.tail, s.log.last, s.log.commit, s.log.durable = nil, 0, 0, 0
+	synctest.Test(t, func(t *testing.T) {
+		tc := newTestCluster(t, 1)
+		defer tc.stopAll()
+		s := startNodes(tc, 1)[0].slot(7)
+		s.mu.Lock()
+		s.log.tail = []slotlog.Entry{{Seq: 1}, {Seq: 2}, {Seq: 3}}
+		s.log.last, s.log.commit, s.log.durable = 3, 3, 2
+		s.mu.Unlock()
+		entries, err := s.applier.next()
+		if err != nil || len(entries) != 2 {
+			t.Errorf("%d records are to be applied, 2 are on disk; %v", len(entries), err)
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.log.tail, s.log.last, s.log.commit, s.log.durable = nil, 0, 0, 0
+	})
 }

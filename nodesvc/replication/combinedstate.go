@@ -42,7 +42,7 @@ func (s *stateWriter) Write(data []byte) (int, error) {
 	return len(data), s.flush()
 }
 
-// flush writes what was held back of the service's state.
+// flush writes the beginning of the service's state, which Write has kept.
 func (s *stateWriter) flush() error {
 	first := s.first
 	if !s.begun && bytes.HasPrefix(first, []byte(alarmsMagic)) {

@@ -7,15 +7,17 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // startReplicas starts nodes that all hold slot 7, which has a value.
 func startReplicas(t *testing.T, replicas int) (*testCluster, []*testNode) {
 	tc := newTestCluster(t, replicas)
-	tc.ackTimeout = waitTimeout
+	tc.ackTimeout = wait.Limit
 	t.Cleanup(tc.stopAll)
 	nodes := startNodes(tc, replicas)
 	tc.want(7, []api.NodeID{"n1", "n2", "n3"}[:replicas]...)
@@ -32,7 +34,7 @@ func (n *testNode) spoil(value string) { _, _ = n.service.Apply(7, []byte("a="+v
 // compare has the primary of slot 7 compare the replicas until that is complete.
 func (tc *testCluster) compare(keep api.NodeID) (result api.SlotCheck) {
 	tc.t.Helper()
-	waitFor(tc.t, "a complete comparison", func() bool {
+	wait.For(tc.t, "a complete comparison", func() bool {
 		var err error
 		result, err = tc.owner(7).Compare(tc.t.Context(), 7, keep, Urgent)
 		return err == nil && result.Outcome != api.CheckIncomplete
@@ -55,7 +57,7 @@ func (tc *testCluster) awaitRepaired(nodes []*testNode, value string) {
 	}
 	tc.wantOutcome("", api.CheckSame)
 	for _, n := range nodes {
-		waitFor(tc.t, "the difference to be forgotten", func() bool { return len(n.Differing()) == 0 })
+		wait.For(tc.t, "the difference to be forgotten", func() bool { return len(n.Differing()) == 0 })
 	}
 	tc.await(7, "the wanted primary", func(c api.SlotConfig) bool { return c.Primary == "n1" })
 }
@@ -88,40 +90,46 @@ func TestCompareDuringWrites(t *testing.T) {
 
 // Two replicas that agree repair the third, whether that is the primary or a follower.
 func TestMajorityRepairs(t *testing.T) {
-	tc, nodes := startReplicas(t, 3)
-	for _, spoiled := range []int{1, 0, 2} { // a repaired replica is a witness again once all have agreed
-		nodes[spoiled].spoil("wrong")
-		tc.wantOutcome("", api.CheckRepairing)
-		tc.awaitRepaired(nodes, "right")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		tc, nodes := startReplicas(t, 3)
+		for _, spoiled := range []int{1, 0, 2} { // a repaired replica is a witness again once all have agreed
+			nodes[spoiled].spoil("wrong")
+			tc.wantOutcome("", api.CheckRepairing)
+			tc.awaitRepaired(nodes, "right")
+		}
+	})
 }
 
 // Of two replicas that differ, neither is replaced until an operator decides.
 func TestOperatorDecides(t *testing.T) {
-	for keep, value := range map[api.NodeID]string{"n1": "right", "n2": "other"} {
-		tc, nodes := startReplicas(t, 2)
-		nodes[1].spoil("other")
-		tc.wantOutcome("", api.CheckDiffers)
-		waitFor(t, "the follower to know", func() bool { return slices.Equal(nodes[1].Findings().Differing, []api.Slot{7}) })
-		tc.wantOutcome("", api.CheckDiffers)
-		if _, err := nodes[0].Compare(t.Context(), 7, "n9", Urgent); api.CodeOf(err) != api.CodeInvalid {
-			t.Errorf("a node without a replica: %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		for keep, value := range map[api.NodeID]string{"n1": "right", "n2": "other"} {
+			tc, nodes := startReplicas(t, 2)
+			nodes[1].spoil("other")
+			tc.wantOutcome("", api.CheckDiffers)
+			wait.For(t, "the follower to know", func() bool { return slices.Equal(nodes[1].Findings().Differing, []api.Slot{7}) })
+			tc.wantOutcome("", api.CheckDiffers)
+			if _, err := nodes[0].Compare(t.Context(), 7, "n9", Urgent); api.CodeOf(err) != api.CodeInvalid {
+				t.Errorf("a node without a replica: %v", err)
+			}
+			tc.wantOutcome(keep, api.CheckRepairing)
+			tc.awaitRepaired(nodes, value)
 		}
-		tc.wantOutcome(keep, api.CheckRepairing)
-		tc.awaitRepaired(nodes, value)
-	}
+	})
 }
 
 // A primary that is known to be unsound gives no copy of its state.
 func TestUnsoundPrimaryGivesNoCopy(t *testing.T) {
-	_, nodes := startReplicas(t, 1)
-	s := nodes[0].slot(7)
-	s.mu.Lock()
-	s.accept(unsound)
-	s.mu.Unlock()
-	if err := (&outgoingCopy{slot: s}).captureState(); err != errUnsound {
-		t.Errorf("got %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := startReplicas(t, 1)
+		s := nodes[0].slot(7)
+		s.mu.Lock()
+		s.accept(unsound)
+		s.mu.Unlock()
+		if err := (&outgoingCopy{slot: s}).captureState(); err != errUnsound {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 func TestJudge(t *testing.T) {
@@ -157,30 +165,32 @@ func TestJudge(t *testing.T) {
 
 // A node whose service has no room hands its slots over, takes writes as a follower, and gets the slots back when there is room.
 func TestFullServiceYields(t *testing.T) {
-	tc, nodes := startReplicas(t, 2)
-	n1, n2 := nodes[0], nodes[1]
-	n1.serviceFull.Store(true)
-	n2.awaitServing(t, 7)
-	n2.put(t, 7, "a", "2")
-	n1.awaitValue(t, 7, "a", "2")
-	s := n2.slot(7)
-	s.waitFor(t, "the primary to know why", func() bool { return s.primary.replicas.lacksRoom(n1.self) })
-	if moves := n2.Moves(); len(moves.Blocked) != 1 || moves.Blocked[0].Reason != diskNearlyFull {
-		t.Errorf("moves: %+v", moves)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		tc, nodes := startReplicas(t, 2)
+		n1, n2 := nodes[0], nodes[1]
+		n1.serviceFull.Store(true)
+		n2.awaitServing(t, 7)
+		n2.put(t, 7, "a", "2")
+		n1.awaitValue(t, 7, "a", "2")
+		s := n2.slot(7)
+		s.waitFor(t, "the primary to know why", func() bool { return s.primary.replicas.lacksRoom(n1.self) })
+		if moves := n2.Moves(); len(moves.Blocked) != 1 || moves.Blocked[0].Reason != diskNearlyFull {
+			t.Errorf("moves: %+v", moves)
+		}
 
-	n2.serviceFull.Store(true)
-	waitFor(t, "n2 to notice", n2.hasNoRoom)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if _, err := n2.Update(ctx, 7, []byte("a"), func() ([]byte, error) { return []byte("a=3"), nil }); api.CodeOf(err) != api.CodeStorageFull {
-		t.Errorf("a write without room on any replica: %v", err)
-	}
-	n2.get(t, 7, "a", "2")
-	if n1.Stats().HandOvers != 1 || n2.Stats().HandOvers != 0 {
-		t.Error("the slot has moved back and forth")
-	}
+		n2.serviceFull.Store(true)
+		wait.For(t, "n2 to notice", n2.hasNoRoom)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := n2.Update(ctx, 7, []byte("a"), func() ([]byte, error) { return []byte("a=3"), nil }); api.CodeOf(err) != api.CodeStorageFull {
+			t.Errorf("a write without room on any replica: %v", err)
+		}
+		n2.get(t, 7, "a", "2")
+		if n1.Stats().HandOvers != 1 || n2.Stats().HandOvers != 0 {
+			t.Error("the slot has moved back and forth")
+		}
 
-	n1.serviceFull.Store(false)
-	tc.await(7, "n1 to serve again", func(c api.SlotConfig) bool { return hasReplicas(c, "n1", "n1", "n2") })
+		n1.serviceFull.Store(false)
+		tc.await(7, "n1 to serve again", func(c api.SlotConfig) bool { return hasReplicas(c, "n1", "n1", "n2") })
+	})
 }

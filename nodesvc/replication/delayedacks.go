@@ -7,7 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// delayedAcks holds back acknowledgements of chunks while copies arrive faster than Config.CopyIn allows. A sender has few
+// delayedAcks delays acknowledgements of chunks while copies arrive faster than Config.CopyIn allows. A sender has few
 // chunks in flight, so the list is short.
 type delayedAcks struct {
 	engine *Engine

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const (
@@ -26,6 +27,7 @@ const (
 // Slots move, nodes restart and connections are cut at random, while one client for each key writes 1, 2, 3 … and reads. A read
 // returns the last acknowledged value, or one that was sent after it. REPLICATION_SEED repeats the faults of an earlier run.
 func TestRandomFaults(t *testing.T) {
+	t.Parallel()
 	seed, err := strconv.ParseUint(os.Getenv("REPLICATION_SEED"), 10, 64)
 	if err != nil {
 		seed = uint64(time.Now().UnixNano())
@@ -33,6 +35,7 @@ func TestRandomFaults(t *testing.T) {
 	t.Logf("REPLICATION_SEED=%d", seed)
 	for _, replicas := range []int{2, 3} {
 		t.Run(fmt.Sprint("replicas=", replicas), func(t *testing.T) {
+			t.Parallel()
 			testRandomFaults(t, replicas, rand.New(rand.NewPCG(seed, 1)))
 		})
 	}
@@ -78,12 +81,14 @@ func injectFault(tc *testCluster, random *rand.Rand, replicas int) {
 		for range 3 {
 			tc.want(api.Slot(random.IntN(faultsSlots)), randomNodes(random, replicas)...)
 		}
-	case n < 8 && tc.awaitReplicas():
+	case n < 8:
+		tc.awaitReplicas()
 		node := tc.nodeAt(random.IntN(faultsNodes))
 		tc.kill(node)
 		time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond)
 		tc.start(node.self.Node)
-	case n < 9 && tc.awaitReplicas():
+	case n < 9:
+		tc.awaitReplicas()
 		a, b := tc.nodeAt(random.IntN(faultsNodes)), tc.nodeAt(random.IntN(faultsNodes))
 		if a != b {
 			tc.disconnect(a, b)
@@ -101,22 +106,21 @@ func randomNodes(random *rand.Rand, n int) (nodes []api.NodeID) {
 }
 
 // awaitReplicas waits until every slot has all its replicas in sync. Before that, a fault could lose a slot's last one.
-func (tc *testCluster) awaitReplicas() bool {
-	for range 500 {
+func (tc *testCluster) awaitReplicas() {
+	complete := wait.Within(wait.Limit, func() bool {
 		tc.mu.Lock()
-		complete := true
+		defer tc.mu.Unlock()
 		for _, c := range tc.configs {
-			complete = complete && len(c.ISR) >= tc.settings.Replicas
+			if len(c.ISR) < tc.settings.Replicas {
+				return false
+			}
 		}
-		tc.mu.Unlock()
-		if complete {
-			return true
-		}
-		time.Sleep(10 * time.Millisecond)
+		return true
+	})
+	if !complete {
+		buf := make([]byte, 4<<20)
+		tc.t.Fatalf("slots lack replicas for too long\n%s\n%s", tc.dump(), buf[:runtime.Stack(buf, true)])
 	}
-	buf := make([]byte, 4<<20)
-	tc.t.Fatalf("slots lack replicas for too long\n%s\n%s", tc.dump(), buf[:runtime.Stack(buf, true)])
-	return false
 }
 
 // noneFailed reports whether no engine has failed.

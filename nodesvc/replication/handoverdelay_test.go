@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -11,72 +12,76 @@ import (
 // Handovers give notice to the delays of all slots at once, and wait for them. In the meantime requests are served, and a new delay waits
 // for the next primary.
 func TestHandoverWaitsForDelays(t *testing.T) {
-	tc := newTestCluster(t, 2)
-	defer tc.stopAll()
-	nodes := startNodes(tc, 2)
-	n1, n2 := nodes[0], nodes[1]
-	delays := make(map[api.Slot]*HandoverDelay)
-	for slot := range api.Slot(8) {
-		tc.want(slot, "n1", "n2")
-		n1.put(t, slot, "a", "1")
-		delay, err := n1.DelayHandover(t.Context(), slot)
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		tc := newTestCluster(t, 2)
+		defer tc.stopAll()
+		nodes := startNodes(tc, 2)
+		n1, n2 := nodes[0], nodes[1]
+		delays := make(map[api.Slot]*HandoverDelay)
+		for slot := range api.Slot(8) {
+			tc.want(slot, "n1", "n2")
+			n1.put(t, slot, "a", "1")
+			delay, err := n1.DelayHandover(t.Context(), slot)
+			if err != nil {
+				t.Fatal(err)
+			}
+			delays[slot] = delay.Extend()
+			delay.End()
+			delay.End()
+			tc.want(slot, "n2", "n1")
 		}
-		delays[slot] = delay.Extend()
-		delay.End()
-		delay.End()
-		tc.want(slot, "n2", "n1")
-	}
-	for _, delay := range delays {
-		<-delay.Notice()
-	}
-	late := make(chan error)
-	go func() {
-		_, err := n1.DelayHandover(t.Context(), 7)
-		late <- err
-	}()
-	select {
-	case <-n1.SlotStatus(7).Changed:
-		t.Error("the handover has begun")
-	case <-time.After(2 * DrainTimeoutDefault):
-	}
-	for slot, delay := range delays {
-		n1.put(t, slot, "a", "2")
-		delay.End()
-	}
-	if err := <-late; api.CodeOf(err) != api.CodeNotOwner {
-		t.Errorf("a delay after the notice: %v", err)
-	}
-	tc.await(7, "the move", func(c api.SlotConfig) bool { return c.Primary == "n2" })
-	n2.get(t, 7, "a", "2")
+		for _, delay := range delays {
+			<-delay.Notice()
+		}
+		late := make(chan error)
+		go func() {
+			_, err := n1.DelayHandover(t.Context(), 7)
+			late <- err
+		}()
+		select {
+		case <-n1.SlotStatus(7).Changed:
+			t.Error("the handover has begun")
+		case <-time.After(2 * DrainTimeoutDefault):
+		}
+		for slot, delay := range delays {
+			n1.put(t, slot, "a", "2")
+			delay.End()
+		}
+		if err := <-late; api.CodeOf(err) != api.CodeNotOwner {
+			t.Errorf("a delay after the notice: %v", err)
+		}
+		tc.await(7, "the move", func(c api.SlotConfig) bool { return c.Primary == "n2" })
+		n2.get(t, 7, "a", "2")
+	})
 }
 
 // If the slot stays after all, delays begin again.
 func TestDelayAfterCancelledMove(t *testing.T) {
-	tc := newTestCluster(t, 2)
-	defer tc.stopAll()
-	n1 := startNodes(tc, 2)[0]
-	tc.want(7, "n1", "n2")
-	n1.put(t, 7, "a", "1")
-	first, err := n1.DelayHandover(t.Context(), 7)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer first.End()
-	tc.want(7, "n2", "n1")
-	<-first.Notice()
-	tc.want(7, "n1", "n2")
-	second, err := n1.DelayHandover(t.Context(), 7)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer second.End()
-	select {
-	case <-second.Notice():
-		t.Error("a new delay has the notice of the cancelled move")
-	default:
-	}
+	synctest.Test(t, func(t *testing.T) {
+		tc := newTestCluster(t, 2)
+		defer tc.stopAll()
+		n1 := startNodes(tc, 2)[0]
+		tc.want(7, "n1", "n2")
+		n1.put(t, 7, "a", "1")
+		first, err := n1.DelayHandover(t.Context(), 7)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer first.End()
+		tc.want(7, "n2", "n1")
+		<-first.Notice()
+		tc.want(7, "n1", "n2")
+		second, err := n1.DelayHandover(t.Context(), 7)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer second.End()
+		select {
+		case <-second.Notice():
+			t.Error("a new delay has the notice of the cancelled move")
+		default:
+		}
+	})
 }
 
 // A delay that never ends keeps neither a slot from moving, nor a node from stopping in time.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // blockedDrop is a call of the service's Drop that does not return until end is closed.
@@ -33,7 +34,7 @@ func (s *slot) waitFor(t *testing.T, what string, holds func() bool) {
 			t.Log(s.dump())
 		}
 	}()
-	waitFor(t, what, func() bool {
+	wait.For(t, what, func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return holds()
@@ -46,7 +47,7 @@ func checkPrimaryAfterDrop(t *testing.T, tc *testCluster, n *testNode, drop bloc
 	t.Helper()
 	select {
 	case <-drop.began:
-	case <-time.After(waitTimeout):
+	case <-time.After(wait.Limit):
 		t.Fatalf("Drop is not called: %s", n.slot(7).dump())
 	}
 	tc.force(7, n.self)

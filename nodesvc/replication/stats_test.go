@@ -1,18 +1,23 @@
 package replication
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+)
 
 // Stats counts the slots of each role. Backups, the former name of Followers, has the same number.
 func TestStatsCountsRoles(t *testing.T) {
-	tc := newTestCluster(t, 2)
-	defer tc.stopAll()
-	nodes := startNodes(tc, 2)
-	tc.want(7, "n1", "n2")
-	nodes[0].put(t, 7, "a", "1")
-	if stats := nodes[0].Stats(); stats.Primaries != 1 || stats.Followers != 0 || stats.Backups != 0 {
-		t.Errorf("the primary counts %d primaries, %d followers, %d backups", stats.Primaries, stats.Followers, stats.Backups)
-	}
-	if stats := nodes[1].Stats(); stats.Primaries != 0 || stats.Followers != 1 || stats.Backups != 1 {
-		t.Errorf("the follower counts %d primaries, %d followers, %d backups", stats.Primaries, stats.Followers, stats.Backups)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		tc := newTestCluster(t, 2)
+		defer tc.stopAll()
+		nodes := startNodes(tc, 2)
+		tc.want(7, "n1", "n2")
+		nodes[0].put(t, 7, "a", "1")
+		if stats := nodes[0].Stats(); stats.Primaries != 1 || stats.Followers != 0 || stats.Backups != 0 {
+			t.Errorf("the primary counts %d primaries, %d followers, %d backups", stats.Primaries, stats.Followers, stats.Backups)
+		}
+		if stats := nodes[1].Stats(); stats.Primaries != 0 || stats.Followers != 1 || stats.Backups != 1 {
+			t.Errorf("the follower counts %d primaries, %d followers, %d backups", stats.Primaries, stats.Followers, stats.Backups)
+		}
+	})
 }

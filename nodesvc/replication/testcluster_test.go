@@ -11,11 +11,15 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const testBits = 8
 
 // testCluster is a control plane and a network for engines in one process.
+//
+// Most tests run it in a bubble of synctest, where time passes only while all goroutines wait: so no replica is late because the machine
+// is busy. That does not work if a test keeps a client busy, or waits while a goroutine is blocked by a lock.
 type testCluster struct {
 	t          *testing.T
 	dir        string // has the stores' data
@@ -47,13 +51,13 @@ func newTestCluster(t *testing.T, replicas int) *testCluster {
 	}
 }
 
-// holdBulk holds back bulk messages, as a slow link does, until release is called.
-func (tc *testCluster) holdBulk() (release func()) {
+// delayBulk delays bulk messages, as a slow link does, until release is called.
+func (tc *testCluster) delayBulk() (release func()) {
 	tc.mu.Lock()
 	defer tc.mu.Unlock()
-	held := make(chan struct{})
-	tc.bulk = held
-	return sync.OnceFunc(func() { close(held) })
+	released := make(chan struct{})
+	tc.bulk = released
+	return sync.OnceFunc(func() { close(released) })
 }
 
 // startNodes starts nodes n1, n2 and so on.
@@ -222,7 +226,7 @@ func (tc *testCluster) isr(slot api.Slot) []api.Replica {
 // await waits until a condition on a slot's configuration holds.
 func (tc *testCluster) await(slot api.Slot, what string, holds func(api.SlotConfig) bool) {
 	tc.t.Helper()
-	waitFor(tc.t, what, func() bool {
+	wait.For(tc.t, what, func() bool {
 		tc.mu.Lock()
 		defer tc.mu.Unlock()
 		return holds(tc.configs[slot])

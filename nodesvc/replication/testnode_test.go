@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/replication/peer"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // testNode is one engine with its service and log. It implements peer.Network and Control for the engine.
@@ -219,14 +220,14 @@ func (n *testNode) receive(from api.Replica, m message) { receive(n.Engine, from
 // awaitServing waits until the node serves a slot.
 func (n *testNode) awaitServing(t *testing.T, slot api.Slot) {
 	t.Helper()
-	waitFor(t, fmt.Sprintf("%s to serve slot %d", n.self.Node, slot), func() bool { return n.SlotStatus(slot).State == Serving })
+	wait.For(t, fmt.Sprintf("%s to serve slot %d", n.self.Node, slot), func() bool { return n.SlotStatus(slot).State == Serving })
 }
 
 func (n *testNode) put(t *testing.T, slot api.Slot, key, value string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 	defer cancel()
-	retry(t, ctx, "put "+key, func() error {
+	retry(t, "put "+key, func() error {
 		_, err := n.Update(ctx, slot, []byte(key), func() ([]byte, error) { return []byte(key + "=" + value), nil })
 		return err
 	})
@@ -234,10 +235,10 @@ func (n *testNode) put(t *testing.T, slot api.Slot, key, value string) {
 
 func (n *testNode) get(t *testing.T, slot api.Slot, key, want string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 	defer cancel()
 	var got string
-	retry(t, ctx, "get "+key, func() error {
+	retry(t, "get "+key, func() error {
 		return n.Read(ctx, slot, func() error { got = n.service.get(slot, key); return nil }, false)
 	})
 	if got != want {
@@ -248,20 +249,18 @@ func (n *testNode) get(t *testing.T, slot api.Slot, key, want string) {
 // awaitValue waits until the node's own state has a value.
 func (n *testNode) awaitValue(t *testing.T, slot api.Slot, key, want string) {
 	t.Helper()
-	waitFor(t, fmt.Sprintf("%s on %s", key, n.self.Node), func() bool { return n.service.get(slot, key) == want })
+	wait.For(t, fmt.Sprintf("%s on %s", key, n.self.Node), func() bool { return n.service.get(slot, key) == want })
 }
 
 // retry calls f again as long as the node does not own the slot yet.
-func retry(t *testing.T, ctx context.Context, what string, f func() error) {
+func retry(t *testing.T, what string, f func() error) {
 	t.Helper()
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		if api.CodeOf(err) != api.CodeNotOwner || ctx.Err() != nil {
-			t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(5 * time.Millisecond)
+	var err error
+	wait.For(t, what, func() bool {
+		err = f()
+		return api.CodeOf(err) != api.CodeNotOwner
+	})
+	if err != nil {
+		t.Fatalf("%s: %v", what, err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestAddressOfAnotherCluster checks that two nodes of different clusters do not connect if one has the address of a node that
@@ -45,7 +46,7 @@ func TestAddressOfAnotherCluster(t *testing.T) {
 		if hello.Cluster != testHello("b").Cluster {
 			t.Errorf("connected to %+v", hello)
 		}
-	case <-time.After(30 * time.Second):
+	case <-time.After(wait.Limit):
 		t.Error("the nodes did not connect")
 	}
 }
