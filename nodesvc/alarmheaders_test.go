@@ -13,9 +13,8 @@ import (
 // TestAlarmHeaders: a client's alarm has the headers that gateway and proxy have set, and the client can neither replace nor read them.
 func TestAlarmHeaders(t *testing.T) {
 	seen := make(chan http.Header, 1)
-	node := openTestNode(t, "n1", newManagedControl(1), "", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { seen <- r.Header }))
+	node := openOnlyNode(t, newManagedControl(1), "", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { seen <- r.Header }))
 	defer node.close(t)
-	awaitServing(t, node)
 	put := func(alarm, user string, status int) string {
 		t.Helper()
 		r, w := httptest.NewRequest("PUT", "/.stead/alarms/x", strings.NewReader(alarm)), httptest.NewRecorder()

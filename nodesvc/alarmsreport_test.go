@@ -1,63 +1,69 @@
 package nodesvc_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestBeatsReportAlarms: heartbeats have the number of alarms, and examples of those that need attention, without the content of requests.
 func TestBeatsReportAlarms(t *testing.T) {
-	control, reports := newManagedControl(1), make(chan api.AlarmReport, 1)
-	control.onBeat = func(beat api.Beat) {
-		if beat.Alarms != nil && beat.Alarms.Dead > 0 {
-			select {
-			case reports <- *beat.Alarms:
-			default:
+	synctest.Test(t, func(t *testing.T) {
+		control, reports := newManagedControl(1), make(chan api.AlarmReport, 1)
+		control.onBeat = func(beat api.Beat) {
+			if beat.Alarms != nil && beat.Alarms.Dead > 0 {
+				select {
+				case reports <- *beat.Alarms:
+				default:
+				}
 			}
 		}
-	}
-	node := openTestNode(t, "n1", control, "", &alarmLog{fail: 1})
-	defer node.close(t)
-	awaitServing(t, node)
-	alarm := api.Alarm{Name: "expire", Path: "/carts/7", Body: "secret", Attempts: 1}
-	for _, alarm.In = range []float64{0, 3600} {
-		if err := node.Schedule(t.Context(), []byte("acme"), alarm); err != nil {
-			t.Fatal(err)
+		node := openOnlyNode(t, control, "", &alarmLog{fail: 1})
+		defer node.close(t)
+		alarm := api.Alarm{Name: "expire", Path: "/carts/7", Body: "secret", Attempts: 1}
+		for _, alarm.In = range []float64{0, 3600} {
+			if err := node.Schedule(t.Context(), []byte("acme"), alarm); err != nil {
+				t.Fatal(err)
+			}
+			alarm.Name = "later"
 		}
-		alarm.Name = "later"
-	}
-	select {
-	case report := <-reports:
-		example := report.Examples[0]
-		if report.AlarmCounts != (api.AlarmCounts{Waiting: 1, Dead: 1}) || len(report.Examples) != 1 ||
-			example.Name != "expire" || example.Key != "acme" || example.Error != "status 500: not now" || example.Body != "" {
-			t.Errorf("%+v", report)
+		select {
+		case report := <-reports:
+			example := report.Examples[0]
+			if report.AlarmCounts != (api.AlarmCounts{Waiting: 1, Dead: 1}) || len(report.Examples) != 1 ||
+				example.Name != "expire" || example.Key != "acme" || example.Error != "status 500: not now" || example.Body != "" {
+				t.Errorf("%+v", report)
+			}
+		case <-time.After(wait.Limit):
+			t.Fatal("no heartbeat reports the dead alarm")
 		}
-	case <-time.After(20 * time.Second):
-		t.Fatal("no heartbeat reports the dead alarm")
-	}
+	})
 }
 
 // TestAlarmsNeedALevel: a node accepts alarms only when all nodes can read them.
 func TestAlarmsNeedALevel(t *testing.T) {
-	control := newManagedControl(1)
-	control.level = api.AlarmsLevel - 1
-	node := openTestNode(t, "n1", control, "")
-	defer node.close(t)
-	awaitServing(t, node)
-	status, body := node.request(t, "PUT", "/.stead/alarms/x", "acme", `{"path": "/"}`)
-	if status != 501 || !strings.Contains(body, "stead cluster set level=9") {
-		t.Errorf("level 8: %d %s", status, body)
-	}
-	control.mu.Lock()
-	control.level = api.AlarmsLevel
-	control.mu.Unlock()
-	for began := time.Now(); status != 201; time.Sleep(time.Millisecond) {
-		if status, body = node.request(t, "PUT", "/.stead/alarms/x", "acme", `{"path": "/"}`); time.Since(began) > 20*time.Second {
-			t.Fatalf("level 9: %d %s", status, body)
+	synctest.Test(t, func(t *testing.T) {
+		control := newManagedControl(1)
+		control.level = api.AlarmsLevel - 1
+		node := openOnlyNode(t, control, "")
+		defer node.close(t)
+		status, body := node.request(t, "PUT", "/.stead/alarms/x", "acme", `{"path": "/"}`)
+		if status != 501 || !strings.Contains(body, "stead cluster set level=9") {
+			t.Errorf("level 8: %d %s", status, body)
 		}
-	}
+		control.mu.Lock()
+		control.level = api.AlarmsLevel
+		control.mu.Unlock()
+		wait.NoError(t, func() error {
+			if status, body := node.request(t, "PUT", "/.stead/alarms/x", "acme", `{"path": "/"}`); status != 201 {
+				return fmt.Errorf("level 9: %d %s", status, body)
+			}
+			return nil
+		})
+	})
 }

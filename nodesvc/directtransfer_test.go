@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/linktoken"
 	"github.com/stead-io/stead/nodesvc/directlink"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const (
@@ -54,7 +55,7 @@ func startDirectNodeWith(t *testing.T, stallTimeout time.Duration) *directNode {
 	n.ServePublic(n.guarded)
 	select {
 	case <-n.rings.arrived:
-	case <-time.After(10 * time.Second):
+	case <-time.After(wait.Limit):
 		t.Fatal("no ring arrived")
 	}
 	t.Cleanup(func() {
@@ -238,11 +239,7 @@ func TestDirectTransferAfterMove(t *testing.T) {
 	settings := testSettings()
 	settings.Direct = directFrom
 	n.control.publish(testViewOf(t, settings, testCluster, 2, 2, "n1"))
-	for start := time.Now(); n.View().Table.Version.Number < 2; time.Sleep(time.Millisecond) {
-		if time.Since(start) > 10*time.Second {
-			t.Fatal("the node has not got the new ring")
-		}
-	}
+	wait.For(t, "the new ring", func() bool { return n.View().Table.Version.Number >= 2 })
 	got, _ := n.directly("GET", url, 0)
 	if location := got.Header.Get("Location"); got.StatusCode != 307 || location != directBase+"/65536?x=1" {
 		t.Errorf("%d to %s", got.StatusCode, location)
@@ -352,7 +349,7 @@ func TestStalledDirectTransfer(t *testing.T) {
 	}
 	upload := begin("PUT", "/a", directFrom)
 	_, _ = io.WriteString(upload, "xxx")
-	_ = upload.SetReadDeadline(time.Now().Add(20 * time.Second))
+	_ = upload.SetReadDeadline(time.Now().Add(wait.Limit))
 	response, err := io.ReadAll(upload)
 	if err != nil || !strings.Contains(string(response), "3 ") || !strings.Contains(string(response), "timeout") {
 		t.Errorf("the service got the body: %s, %v", response, err)
@@ -363,7 +360,7 @@ func TestStalledDirectTransfer(t *testing.T) {
 	begin("GET", "/67108864?unread", 0)
 	select {
 	case <-n.unread:
-	case <-time.After(20 * time.Second):
+	case <-time.After(wait.Limit):
 		t.Error("the service still waits for a client that reads nothing")
 	}
 }

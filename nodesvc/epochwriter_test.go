@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // middleware wraps the ResponseWriter that the guard gets.
@@ -170,7 +171,7 @@ func TestGuardCloseNotify(t *testing.T) {
 		select {
 		case gone := <-w.(interface{ CloseNotify() <-chan bool }).CloseNotify():
 			notified <- gone
-		case <-time.After(10 * time.Second):
+		case <-time.After(wait.Limit):
 			notified <- false
 		}
 	})))

@@ -2,6 +2,7 @@ package nodesvc_test
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"log"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // exampleControl is a control plane with one member.
@@ -40,13 +42,12 @@ func startControl() exampleControl {
 
 // visitAs sends a request with a sharding key, as a proxy does, and repeats it until the node serves the key's slot.
 func visitAs(key, address string) string {
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 	defer cancel()
 	transport := &http.Transport{}
 	defer transport.CloseIdleConnections()
-	retry := time.NewTicker(20 * time.Millisecond)
-	defer retry.Stop()
-	for {
+	var body []byte
+	err := wait.Poll(ctx, func() error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address, nil)
 		if err != nil {
 			log.Fatal(err)
@@ -56,11 +57,14 @@ func visitAs(key, address string) string {
 		if err != nil {
 			log.Fatal(err)
 		}
-		body, _ := io.ReadAll(response.Body)
-		response.Body.Close()
-		if response.StatusCode == http.StatusOK {
-			return string(body)
+		defer response.Body.Close()
+		if body, _ = io.ReadAll(response.Body); response.StatusCode != http.StatusOK {
+			return fmt.Errorf("status %d: %s", response.StatusCode, body)
 		}
-		<-retry.C
+		return nil
+	})
+	if err != nil {
+		log.Fatal(err)
 	}
+	return string(body)
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // guarded opens a node and sends a request through its guard; header lists "Name: value" lines.
@@ -151,7 +152,7 @@ func TestGuardRespondsBeforeTheBody(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	_ = conn.SetDeadline(time.Now().Add(30 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	_, _ = io.WriteString(conn, "POST /x HTTP/1.1\r\nHost: h\r\nStead-Key: acme\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n")
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {

@@ -8,12 +8,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // serveEngine serves a node with an engine on its own port.
@@ -149,30 +149,14 @@ func TestNodesConnect(t *testing.T) {
 	second, server := serveEngine(t, two, func(c *Config) { c.ID = "n2" })
 	address := strings.Replace(server.Listener.Addr().String(), "127.0.0.1", "n2.test", 1)
 	first.slots.opened.Load().peers.Follow([]api.SlotNode{{ID: "n2", Address: address, Status: api.NodeUp}})
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-	defer cancel()
-	await(ctx, t, func() bool {
+	wait.For(t, "the nodes to connect", func() bool {
 		_, out := first.slots.opened.Load().peers.Peer("n2")
 		_, in := second.slots.opened.Load().peers.Peer("n0")
 		return out && in
 	})
-	await(ctx, t, func() bool {
+	wait.For(t, "the engine to be notified", func() bool {
 		two.mu.Lock()
 		defer two.mu.Unlock()
 		return len(two.connected) == 1 && two.connected[0].Store == first.registration.StoreID
 	})
-}
-
-// await polls a condition for which there is no event.
-func await(ctx context.Context, t *testing.T, condition func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatal("the condition was not met in time")
-		}
-	}
 }

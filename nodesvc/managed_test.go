@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"slices"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // testNode is a node of the counters service with its HTTP server.
@@ -23,31 +24,59 @@ type testNode struct {
 	address string
 }
 
-// openTestNode opens a node. Its requests go to handler, or to the counters if there is none.
+// openTestNode opens a node on a port. Its requests go to handler, or to the counters if there is none.
 func openTestNode(t *testing.T, id api.NodeID, control nodesvc.ControlPlane, dir string, handler ...http.Handler) *testNode {
 	t.Helper()
-	config := nodesvc.NewConfig()
-	listener, err := config.Security.Listen("127.0.0.1:0")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	service := &counters{counts: make(map[api.Slot]map[string]int)}
-	config.ID, config.Advertise, config.ControlPlane = id, listener.Addr().String(), control
-	config.Service, config.DataDir = service, dir
-	config.DiskReserve = 1 // the test must also run on a disk that is nearly full
-	if service.node, err = nodesvc.Open(config); err != nil {
-		t.Fatal(err)
-	}
-	r := &testNode{Node: service.node, service: service, address: config.Advertise}
-	handler = append(handler, http.HandlerFunc(service.Visit))
-	r.server = nodesvc.NewServer(r.Guard(handler[0]), slog.New(slog.DiscardHandler)).Server
+	r := openUnguarded(t, id, listener.Addr().String(), control, dir)
+	r.guard(handler...)
 	go func() { _ = r.server.Serve(listener) }()
 	return r
 }
 
+// openOnlyNode is openTestNode for the only node of a cluster, and returns when that serves. It has no port, so it can run in a bubble
+// of synctest.
+func openOnlyNode(t *testing.T, control nodesvc.ControlPlane, dir string, handler ...http.Handler) *testNode {
+	t.Helper()
+	r := openUnguarded(t, "n1", "127.0.0.1:1", control, dir)
+	r.guard(handler...)
+	awaitServing(t, r)
+	return r
+}
+
+// openUnguarded opens a node that has no handler yet.
+func openUnguarded(t *testing.T, id api.NodeID, address string, control nodesvc.ControlPlane, dir string) *testNode {
+	t.Helper()
+	config := nodesvc.NewConfig()
+	service := &counters{counts: make(map[api.Slot]map[string]int)}
+	config.ID, config.Advertise, config.ControlPlane = id, address, control
+	config.Service, config.DataDir = service, dir
+	config.DiskReserve = 1 // the test must also run on a disk that is nearly full
+	config.AckTimeout, config.ParkWait, config.DrainWait = wait.Limit, wait.Limit, wait.Limit
+	var err error
+	if service.node, err = nodesvc.Open(config); err != nil {
+		t.Fatal(err)
+	}
+	return &testNode{Node: service.node, service: service, address: address}
+}
+
+// guard gives the node its server.
+func (r *testNode) guard(handler ...http.Handler) {
+	handler = append(handler, http.HandlerFunc(r.service.Visit))
+	r.server = nodesvc.NewServer(r.Guard(handler[0]), slog.New(slog.DiscardHandler)).Server
+}
+
+func awaitServing(t *testing.T, node *testNode) {
+	t.Helper()
+	wait.For(t, "the node to serve all slots", func() bool { return len(node.Slots()) == 1<<api.SlotBitsMin })
+}
+
 func (r *testNode) close(t *testing.T) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), wait.Limit)
 	defer cancel()
 	if err := r.Leave(ctx); err != nil {
 		t.Errorf("%s: %v", r.ID(), err)
@@ -81,7 +110,7 @@ type visitor struct {
 // visit returns the count in the response. It retries while no node serves the key.
 func (v *visitor) visit(t *testing.T, key string) (count int) {
 	t.Helper()
-	for began := time.Now(); time.Since(began) < 10*time.Second; {
+	wait.NoError(t, func() error {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+v.addresses[v.at], nil)
 		if err != nil {
 			t.Fatal(err)
@@ -97,16 +126,15 @@ func (v *visitor) visit(t *testing.T, key string) (count int) {
 		switch {
 		case response.StatusCode == http.StatusOK:
 			_, _ = fmt.Sscan(string(body), &count)
-			return count
+			return nil
 		case response.StatusCode == http.StatusMisdirectedRequest && owner != "":
 			v.at = owner
 		default:
 			v.errors = append(v.errors, string(body))
-			time.Sleep(10 * time.Millisecond) // a proxy waits for Retry-After
 		}
-	}
-	t.Fatalf("no node served %s: %q", key, v.errors[max(0, len(v.errors)-3):])
-	return 0
+		return fmt.Errorf("no node has served %s: %s", key, body)
+	})
+	return count
 }
 
 // TestReplicasTakeOver checks that a replica continues the counts of a node that leaves, and that no
@@ -118,6 +146,7 @@ func TestReplicasTakeOver(t *testing.T) {
 	v := &visitor{addresses: map[api.NodeID]string{"n1": one.address, "n2": two.address}, at: "n1"}
 	defer v.transport.CloseIdleConnections()
 	keys := []string{"acme", "umbrella", "initech"}
+	awaitServing(t, one)
 	for _, key := range keys {
 		v.visit(t, key)
 	}
@@ -158,10 +187,6 @@ func TestBeatsReportLostPeers(t *testing.T) {
 	defer v.transport.CloseIdleConnections()
 	v.visit(t, "acme") // so the two are connected
 	two.close(t)
-	for deadline := time.Now().Add(10 * time.Second); !slices.Contains(control.lostBy("n1"), "n2"); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("n1 does not report that it has lost n2")
-		}
-	}
+	wait.For(t, "n1 to report that it has lost n2", func() bool { return slices.Contains(control.lostBy("n1"), "n2") })
 	one.close(t)
 }

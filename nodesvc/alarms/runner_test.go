@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // testEngine applies records to a store at once. It serves all slots until it is told otherwise.
@@ -132,18 +133,17 @@ func (r *testRunner) schedule(slot api.Slot, key string, alarms ...api.Alarm) {
 }
 
 // await waits until the service has responded to n alarms, and returns them.
-func (r *testRunner) await(n int) []string {
+func (r *testRunner) await(n int) (sent []string) {
 	r.engine.t.Helper()
-	for began := time.Now(); time.Since(began) < 20*time.Second; time.Sleep(time.Millisecond) {
+	wait.NoError(r.engine.t, func() error {
 		r.mu.Lock()
-		sent := slices.Clone(r.sent)
-		r.mu.Unlock()
-		if len(sent) >= n {
-			return sent
+		defer r.mu.Unlock()
+		if sent = slices.Clone(r.sent); len(sent) < n {
+			return fmt.Errorf("not %d alarms were sent, but %v", n, sent)
 		}
-	}
-	r.engine.t.Fatalf("not %d alarms were sent, but %v", n, r.sent)
-	return nil
+		return nil
+	})
+	return sent
 }
 
 func TestRunnerSendsInOrder(t *testing.T) {
@@ -170,35 +170,39 @@ func TestRunnerManyKeys(t *testing.T) {
 
 // TestRunnerSlowKey checks that a key whose alarm takes long does not delay another one of its slot.
 func TestRunnerSlowKey(t *testing.T) {
-	begun, respond := make(chan struct{}), make(chan struct{})
-	r := startRunner(t, func(key string, _ api.Alarm, _ int) error {
-		if key == "slow" {
-			close(begun)
-			<-respond
+	synctest.Test(t, func(t *testing.T) {
+		begun, respond := make(chan struct{}), make(chan struct{})
+		r := startRunner(t, func(key string, _ api.Alarm, _ int) error {
+			if key == "slow" {
+				close(begun)
+				<-respond
+			}
+			return nil
+		})
+		defer close(respond)
+		r.schedule(1, "slow", alarmAt("x", time.Now()))
+		<-begun
+		r.schedule(1, "b", alarmAt("x", time.Now()), alarmAt("y", time.Now().Add(20*time.Millisecond)))
+		if got := r.await(2); !slices.Equal(got, []string{"b x 1", "b y 1"}) {
+			t.Errorf("sent %v", got)
 		}
-		return nil
 	})
-	defer close(respond)
-	r.schedule(1, "slow", alarmAt("x", time.Now()))
-	<-begun
-	r.schedule(1, "b", alarmAt("x", time.Now()), alarmAt("y", time.Now().Add(20*time.Millisecond)))
-	if got := r.await(2); !slices.Equal(got, []string{"b x 1", "b y 1"}) {
-		t.Errorf("sent %v", got)
-	}
 }
 
 // TestRunnerRetries checks that a failed alarm is sent again later, and does not delay the next one.
 func TestRunnerRetries(t *testing.T) {
-	r := startRunner(t, func(_ string, alarm api.Alarm, attempt int) error {
-		if alarm.Name == "fails" && attempt == 1 {
-			return errors.New("not now")
+	synctest.Test(t, func(t *testing.T) {
+		r := startRunner(t, func(_ string, alarm api.Alarm, attempt int) error {
+			if alarm.Name == "fails" && attempt == 1 {
+				return errors.New("not now")
+			}
+			return nil
+		})
+		r.schedule(1, "a", alarmAt("fails", time.Now().Add(-time.Second)), alarmAt("works", time.Now()))
+		if got := r.await(3); !slices.Equal(got, []string{"a fails 1", "a works 1", "a fails 2"}) {
+			t.Errorf("sent %v", got)
 		}
-		return nil
 	})
-	r.schedule(1, "a", alarmAt("fails", time.Now().Add(-time.Second)), alarmAt("works", time.Now()))
-	if got := r.await(3); !slices.Equal(got, []string{"a fails 1", "a works 1", "a fails 2"}) {
-		t.Errorf("sent %v", got)
-	}
 }
 
 // TestRunnerNextOfSameName checks that an alarm which schedules its own name is sent until it has succeeded or is dead, and then the next one.
@@ -255,16 +259,18 @@ func TestRunnerTimeout(t *testing.T) {
 
 // TestRunnerNotPrimary checks that a node sends nothing while another one serves the slot, and all that is late when it takes over.
 func TestRunnerNotPrimary(t *testing.T) {
-	r := startRunner(t, nil)
-	r.engine.set(replication.NotServedHere, 1)
-	r.schedule(1, "a", alarmAt("x", time.Now()))
-	time.Sleep(20 * time.Millisecond)
-	if r.mu.Lock(); len(r.sent) > 0 {
-		t.Errorf("a follower has sent %v", r.sent)
-	}
-	r.mu.Unlock()
-	r.engine.set(replication.Serving, 1)
-	r.await(1)
+	synctest.Test(t, func(t *testing.T) {
+		r := startRunner(t, nil)
+		r.engine.set(replication.NotServedHere, 1)
+		r.schedule(1, "a", alarmAt("x", time.Now()))
+		time.Sleep(20 * time.Millisecond)
+		if r.mu.Lock(); len(r.sent) > 0 {
+			t.Errorf("a follower has sent %v", r.sent)
+		}
+		r.mu.Unlock()
+		r.engine.set(replication.Serving, 1)
+		r.await(1)
+	})
 }
 
 // TestRunnerCancels checks that a request ends when another node has taken over its slot or this one stops, and that this costs no attempt.
@@ -331,38 +337,38 @@ func TestLatenessOfPastTimes(t *testing.T) {
 
 // TestRunnerNotWritable checks that nothing is sent whose outcome could not be recorded, such as while a disk is full.
 func TestRunnerNotWritable(t *testing.T) {
-	r := startRunner(t, nil)
-	r.schedule(1, "a", alarmAt("x", time.Now().Add(30*time.Millisecond)))
-	r.engine.setBroken(api.NewProblem(api.CodeStorageFull, ""))
-	time.Sleep(60 * time.Millisecond)
-	if r.mu.Lock(); len(r.sent) > 0 {
-		t.Errorf("sent %v", r.sent)
-	}
-	r.mu.Unlock()
-	r.engine.setBroken(nil)
-	r.await(1)
+	synctest.Test(t, func(t *testing.T) {
+		r := startRunner(t, nil)
+		r.schedule(1, "a", alarmAt("x", time.Now().Add(30*time.Millisecond)))
+		r.engine.setBroken(api.NewProblem(api.CodeStorageFull, ""))
+		time.Sleep(60 * time.Millisecond)
+		if r.mu.Lock(); len(r.sent) > 0 {
+			t.Errorf("sent %v", r.sent)
+		}
+		r.mu.Unlock()
+		r.engine.setBroken(nil)
+		r.await(1)
+	})
 }
 
 // TestRunnerRecordsLater checks that an alarm is sent only once if its outcome cannot be recorded for a while.
 func TestRunnerRecordsLater(t *testing.T) {
-	var r *testRunner
-	r = startRunner(t, func(string, api.Alarm, int) error {
-		r.engine.setBroken(api.NewProblem(api.CodeStorageFull, ""))
-		return nil
+	synctest.Test(t, func(t *testing.T) {
+		var r *testRunner
+		r = startRunner(t, func(string, api.Alarm, int) error {
+			r.engine.setBroken(api.NewProblem(api.CodeStorageFull, ""))
+			return nil
+		})
+		r.schedule(1, "a", alarmAt("x", time.Now()))
+		r.await(1)
+		time.Sleep(50 * time.Millisecond)
+		r.engine.setBroken(nil)
+		wait.For(t, "the alarm to be deleted", func() bool {
+			_, err := r.engine.store.Get(1, []byte("a"), "x", time.Now())
+			return errors.Is(err, ErrAbsent)
+		})
+		if got := r.await(1); len(got) != 1 {
+			t.Errorf("sent %v", got)
+		}
 	})
-	r.schedule(1, "a", alarmAt("x", time.Now()))
-	r.await(1)
-	time.Sleep(50 * time.Millisecond)
-	r.engine.setBroken(nil)
-	for began := time.Now(); ; time.Sleep(time.Millisecond) {
-		if _, err := r.engine.store.Get(1, []byte("a"), "x", time.Now()); errors.Is(err, ErrAbsent) {
-			break
-		}
-		if time.Since(began) > 20*time.Second {
-			t.Fatal("the alarm was not deleted")
-		}
-	}
-	if got := r.await(1); len(got) != 1 {
-		t.Errorf("sent %v", got)
-	}
 }
