@@ -43,7 +43,7 @@ func appendAll(b *testing.B, store Store, writers int) {
 				seq := ownership.Seq(1 + i/slots)
 				entry := Entry{Seq: seq, Epoch: 1, Record: make([]byte, 256)}
 				start := time.Now()
-				if err := wait(func(done func(error)) { store.Append(slot, []Entry{entry}, nil, done) }); err != nil {
+				if err := written(func(done func(error)) { store.Append(slot, []Entry{entry}, nil, done) }); err != nil {
 					b.Error(err)
 				}
 				latencies[writer] = append(latencies[writer], time.Since(start))
@@ -95,7 +95,7 @@ func BenchmarkIdleSlots(b *testing.B) {
 			store.Append(slot, entriesFrom(1, 100, 1), &Meta{AdoptedEpoch: 1, HasState: true}, nil)
 			store.Trim(slot, math.MaxUint64)
 		}
-		if err := wait(func(done func(error)) { store.SetMeta(0, Meta{}, done) }); err != nil {
+		if err := written(func(done func(error)) { store.SetMeta(0, Meta{}, done) }); err != nil {
 			b.Fatal(err)
 		}
 		mustClose(b, store)

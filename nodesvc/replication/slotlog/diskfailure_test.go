@@ -42,12 +42,12 @@ func TestFailedWriteFailsStore(t *testing.T) {
 				mustAppend(t, store, 1, nil, kept...)
 				failing.Store(true)
 				lost := []Entry{{Seq: 6, Record: make([]byte, size)}}
-				if err := wait(func(done func(error)) { store.Append(1, lost, nil, done) }); err == nil {
+				if err := written(func(done func(error)) { store.Append(1, lost, nil, done) }); err == nil {
 					t.Fatalf("%v, operation %d, %d bytes: the write was acknowledged", cause, operation, size)
 				}
 				<-store.Failed()
 				_, errRead := store.Read(1, 1, 1)
-				errMeta := wait(func(done func(error)) { store.SetMeta(2, Meta{}, done) })
+				errMeta := written(func(done func(error)) { store.SetMeta(2, Meta{}, done) })
 				if errRead == nil || errMeta == nil || store.Err() == nil {
 					t.Errorf("%v, operation %d: the store has not failed", cause, operation)
 				}

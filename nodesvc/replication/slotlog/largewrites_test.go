@@ -140,7 +140,7 @@ func TestCrashDuringLargeRecords(t *testing.T) {
 			mustAppend(t, store, slot, nil, log[last])
 			flush(t, store)
 			expectLog(t, store, slot, 1, log)
-			if err := wait(func(done func(error)) { store.Truncate(slot, last, Meta{}, done) }); err != nil {
+			if err := written(func(done func(error)) { store.Truncate(slot, last, Meta{}, done) }); err != nil {
 				t.Error(err)
 			}
 			expectLog(t, store, slot, 1, log[:last])

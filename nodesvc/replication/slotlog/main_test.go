@@ -66,8 +66,8 @@ func onBoth(t *testing.T, run func(*testing.T, Store)) {
 	}
 }
 
-// wait calls write, and waits until that calls done.
-func wait(write func(done func(error))) error {
+// written calls write, and returns the error that it passes to done.
+func written(write func(done func(error))) error {
 	done := make(chan error, 1)
 	write(func(err error) { done <- err })
 	return <-done
@@ -75,7 +75,7 @@ func wait(write func(done func(error))) error {
 
 func mustAppend(t testing.TB, store Store, slot api.Slot, meta *Meta, entries ...Entry) {
 	t.Helper()
-	if err := wait(func(done func(error)) { store.Append(slot, entries, meta, done) }); err != nil {
+	if err := written(func(done func(error)) { store.Append(slot, entries, meta, done) }); err != nil {
 		t.Fatal(err)
 	}
 }

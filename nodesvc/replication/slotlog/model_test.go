@@ -193,7 +193,7 @@ func (r *randomWrites) crash(t *testing.T, fs *vfs.MemFS, what string) *vfs.MemF
 			flush(t, r.store)
 		}
 		if r.IntN(20) == 0 {
-			if err := wait(func(done func(error)) { r.store.SetMeta(1, Meta{}, done) }); err != nil {
+			if err := written(func(done func(error)) { r.store.SetMeta(1, Meta{}, done) }); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -171,11 +171,11 @@ func TestOutOfOrder(t *testing.T) {
 		store := openOn(t, vfs.NewMem())
 		mustAppend(t, store, 1, nil, entriesFrom(1, 9, 1)...)
 		store.Trim(1, 5)
-		err := wait(func(done func(error)) { bad(store, done) })
+		err := written(func(done func(error)) { bad(store, done) })
 		if !errors.Is(err, ErrOutOfOrder) || !errors.Is(store.Err(), ErrOutOfOrder) {
 			t.Errorf("%s: %v", what, err)
 		}
-		if err := wait(func(done func(error)) { store.SetMeta(2, Meta{}, done) }); err == nil {
+		if err := written(func(done func(error)) { store.SetMeta(2, Meta{}, done) }); err == nil {
 			t.Errorf("%s: the store has not failed", what)
 		}
 		mustClose(t, store)
