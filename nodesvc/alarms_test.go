@@ -189,6 +189,7 @@ func TestInvalidAlarms(t *testing.T) {
 
 // TestAlarmsMove checks that alarms are sent by the node that takes over, and once if the first one leaves.
 func TestAlarmsMove(t *testing.T) {
+	t.Parallel()
 	control, log := newManagedControl(2), &alarmLog{}
 	one, two := openTestNode(t, "n1", control, t.TempDir(), log), openTestNode(t, "n2", control, t.TempDir(), log)
 	defer two.close(t)

@@ -336,6 +336,7 @@ func TestDirectLocation(t *testing.T) {
 
 // TestStalledDirectTransfer: a client that hangs does not keep the service's request without an end.
 func TestStalledDirectTransfer(t *testing.T) {
+	t.Parallel()
 	n := startDirectNodeWith(t, 500*time.Millisecond)
 	begin := func(method, path string, length int) net.Conn {
 		host, target, _ := strings.Cut(strings.TrimPrefix(n.through(method, path, length).Header.Get("Location"), "http://"), "/")

@@ -143,7 +143,9 @@ func TestGuardWithoutRing(t *testing.T) {
 
 // TestGuardRespondsBeforeTheBody checks that the guard's own responses do not wait for the rest of the request.
 func TestGuardRespondsBeforeTheBody(t *testing.T) {
-	node := openNode(t, testConfig(newFakeControl(nil)))
+	config := testConfig(newFakeControl(nil))
+	config.ParkWait = time.Millisecond // for a ring, which never arrives
+	node := openNode(t, config)
 	defer closeNode(t, node)
 	server := httptest.NewServer(node.Guard(http.HandlerFunc(echoRoute)))
 	defer server.Close()

@@ -140,6 +140,7 @@ func (v *visitor) visit(t *testing.T, key string) (count int) {
 // TestReplicasTakeOver checks that a replica continues the counts of a node that leaves, and that no
 // request fails during that.
 func TestReplicasTakeOver(t *testing.T) {
+	t.Parallel()
 	control := newManagedControl(2)
 	dir := t.TempDir()
 	one, two := openTestNode(t, "n1", control, dir), openTestNode(t, "n2", control, "")
@@ -181,6 +182,7 @@ func TestReplicasTakeOver(t *testing.T) {
 
 // TestBeatsReportLostPeers checks that a node's beats name another node whose process has ended.
 func TestBeatsReportLostPeers(t *testing.T) {
+	t.Parallel()
 	control := newManagedControl(2)
 	one, two := openTestNode(t, "n1", control, ""), openTestNode(t, "n2", control, "")
 	v := &visitor{addresses: map[api.NodeID]string{"n1": one.address, "n2": two.address}, at: "n1"}
