@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // middleware wraps the ResponseWriter that the guard gets.
@@ -26,7 +27,7 @@ func askGuarded(t *testing.T, http2 bool, wrap middleware, handler http.HandlerF
 	t.Helper()
 	node := openNode(t, testConfig(newFakeControl(testView(t, 7, 5, "n0"))))
 	defer closeNode(t, node)
-	<-node.ringArrived
+	<-node.rings.arrived
 	guarded := node.Guard(handler)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		guarded.ServeHTTP(wrap(w), r)
@@ -164,13 +165,13 @@ func TestGuardServesFiles(t *testing.T) {
 func TestGuardCloseNotify(t *testing.T) {
 	node := openNode(t, testConfig(newFakeControl(testView(t, 7, 5, "n0"))))
 	defer closeNode(t, node)
-	<-node.ringArrived
+	<-node.rings.arrived
 	notified := make(chan bool, 1)
 	server := httptest.NewServer(node.Guard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		select {
 		case gone := <-w.(interface{ CloseNotify() <-chan bool }).CloseNotify():
 			notified <- gone
-		case <-time.After(10 * time.Second):
+		case <-time.After(wait.Limit):
 			notified <- false
 		}
 	})))

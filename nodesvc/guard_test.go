@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // guarded opens a node and sends a request through its guard; header lists "Name: value" lines.
@@ -142,7 +143,9 @@ func TestGuardWithoutRing(t *testing.T) {
 
 // TestGuardRespondsBeforeTheBody checks that the guard's own responses do not wait for the rest of the request.
 func TestGuardRespondsBeforeTheBody(t *testing.T) {
-	node := openNode(t, testConfig(newFakeControl(nil)))
+	config := testConfig(newFakeControl(nil))
+	config.ParkWait = time.Millisecond // for a ring, which never arrives
+	node := openNode(t, config)
 	defer closeNode(t, node)
 	server := httptest.NewServer(node.Guard(http.HandlerFunc(echoRoute)))
 	defer server.Close()
@@ -151,7 +154,7 @@ func TestGuardRespondsBeforeTheBody(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = conn.Close() }()
-	_ = conn.SetDeadline(time.Now().Add(30 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	_, _ = io.WriteString(conn, "POST /x HTTP/1.1\r\nHost: h\r\nStead-Key: acme\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nhello\r\n")
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
@@ -259,7 +262,7 @@ func TestGuardSetsTheEpochAfterInformationalResponses(t *testing.T) {
 	control := newFakeControl(testView(t, 7, 5, "n0"))
 	node := openNode(t, testConfig(control))
 	defer closeNode(t, node)
-	<-node.ringArrived
+	<-node.rings.arrived
 	front := httptest.NewServer(node.Guard(proxy))
 	defer front.Close()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, front.URL, nil)
