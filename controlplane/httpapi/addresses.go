@@ -13,7 +13,7 @@ import (
 const claimWaitMax = 5 * time.Second
 
 // claimAddresses answers POST /v1/proxies/{id}/addresses.
-func (s *Server) claimAddresses(w http.ResponseWriter, r *http.Request) error {
+func (g *proxyRoutes) claimAddresses(w http.ResponseWriter, r *http.Request) error {
 	id := api.ProxyID(r.PathValue("id"))
 	if err := id.Validate(); err != nil {
 		return api.NewProblem(api.CodeInvalid, "%v", err).InField("id")
@@ -25,7 +25,7 @@ func (s *Server) claimAddresses(w http.ResponseWriter, r *http.Request) error {
 	if problem := checkClaims(claims); problem != nil {
 		return problem
 	}
-	promises, problem := s.control.ClaimAddresses(r.Context(), id, claims)
+	promises, problem := g.addresses.ClaimAddresses(r.Context(), id, claims)
 	if problem != nil {
 		return problem
 	}

@@ -130,8 +130,12 @@ func unauthenticated(detail string) *api.Problem {
 
 const whoamiPath = "/v1/whoami"
 
+func (d *authenticator) routes() []route {
+	return []route{{"GET", whoamiPath, anyMember, showCaller}}
+}
+
 // showCaller answers GET /v1/whoami.
-func (s *Server) showCaller(w http.ResponseWriter, r *http.Request) error {
+func showCaller(w http.ResponseWriter, r *http.Request) error {
 	caller, known := callerOf(r)
 	if !known {
 		caller = transport.Identity{Role: transport.RoleOperator, Name: anonymous}
@@ -200,4 +204,10 @@ func noParenthesis(c rune) rune {
 		return '?'
 	}
 	return c
+}
+
+// seesKeys reports whether the client of a request may see sharding keys. They can be secrets, such as the ids of sessions.
+func seesKeys(r *http.Request) bool {
+	caller, known := callerOf(r)
+	return !known || caller.Role == transport.RoleOperator
 }

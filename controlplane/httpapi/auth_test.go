@@ -22,8 +22,8 @@ import (
 // TestRulesNameRoutes: a misspelt path in the table of rules would leave the request to operators only.
 func TestRulesNameRoutes(t *testing.T) {
 	known := make(map[string]bool)
-	for _, route := range (&Server{}).routes() {
-		known[route.method+" "+route.path] = true
+	for _, endpoint := range Endpoints() {
+		known[endpoint.Method+" "+endpoint.Path] = true
 	}
 	for request := range access.Exceptions {
 		if !known[request] {

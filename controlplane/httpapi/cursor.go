@@ -13,8 +13,8 @@ const followerLagMax = time.Second
 
 // checkCursor refuses a poll whose cursor this cluster has not issued, because nothing newer might ever come. newest returns
 // the newest cursor of a state. Cursors of other generations are accepted: the response to them is the whole state, at once.
-func (s *Server) checkCursor(ctx context.Context, after api.Version, newest func(*fsm.State) api.Version) *api.Problem {
-	foreign := s.isForeign(ctx, func(state *fsm.State) bool {
+func checkCursor(ctx context.Context, replica Replica, after api.Version, newest func(*fsm.State) api.Version) *api.Problem {
+	foreign := isForeign(ctx, replica, func(state *fsm.State) bool {
 		last := newest(state)
 		return after.Generation != last.Generation || after.Number <= last.Number
 	})
@@ -28,21 +28,21 @@ func (s *Server) checkCursor(ctx context.Context, after api.Version, newest func
 // isForeign reports whether a cursor is from another cluster, or from an earlier one at the same address. issued reports
 // whether a state is as new as the cursor. The leader knows at once, a follower after followerLagMax. A member that lags or
 // has lost contact with the leader cannot know, and returns false.
-func (s *Server) isForeign(ctx context.Context, issued func(*fsm.State) bool) bool {
+func isForeign(ctx context.Context, replica Replica, issued func(*fsm.State) bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, followerLagMax)
 	defer cancel()
 	for {
-		leads, changed := s.control.IsLeader(), s.control.Changed()
-		if issued(s.control.State()) || !s.control.HasLeaderContact() {
+		leads, changed := replica.IsLeader(), replica.Changed()
+		if issued(replica.State()) || !replica.HasLeaderContact() {
 			return false
 		}
 		if leads {
-			return s.control.Linearize(ctx) == nil && !issued(s.control.State())
+			return replica.Linearize(ctx) == nil && !issued(replica.State())
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return s.control.CaughtUp()
+			return replica.CaughtUp()
 		}
 	}
 }

@@ -12,16 +12,16 @@ func (p *fakeControl) Alarms(time.Time) []string { return nil }
 func (p *fakeControl) Members() []api.Member     { return nil }
 func (p *fakeControl) Term() uint64              { return 1 }
 
-// TestClusterShowsDegradedSlots: one of three nodes goes down. It is an alarm once a restart would have ended.
+// TestClusterShowsDegradedSlots: one of three nodes goes down. It is a warning once a restart would have ended.
 func TestClusterShowsDegradedSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSlotServer(t)
-		expect := func(slots, alarms int) {
+		expect := func(slots, warnings int) {
 			t.Helper()
 			var cluster api.Cluster
 			recorded := s.ask("GET", "/v1/cluster", "", &cluster)
-			if got, known := cluster.Slots[api.SlotDegraded]; got != slots || !known || len(cluster.Alarms) != alarms {
-				t.Errorf("want %d degraded slots and %d alarms: %s", slots, alarms, recorded.Body)
+			if got, known := cluster.Slots[api.SlotDegraded]; got != slots || !known || len(cluster.Alarms) != warnings {
+				t.Errorf("want %d degraded slots and %d warnings: %s", slots, warnings, recorded.Body)
 			}
 			if (cluster.Degraded != nil) != (slots > 0) || slots > 0 && cluster.Degraded.Left[0] != (api.CopiesLeft{Copies: 1, Slots: slots}) {
 				t.Errorf("got %+v", cluster.Degraded)

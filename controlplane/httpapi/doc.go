@@ -2,5 +2,6 @@
 // slot changes to the clients that wait for them.
 //
 // It owns everything about HTTP. It reads and changes the replicated state through a Control, which package controlplane
-// implements. Its invariant: each ring version is encoded once per encoding, however many clients wait for it.
+// implements. Server gets each request to the right member, and a group of routes handles it: routes.go lists the groups.
+// Its invariant: each ring version is encoded once per encoding, however many clients wait for it.
 package httpapi

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"time"
@@ -50,8 +51,8 @@ func (l streamLimit) begin(w http.ResponseWriter) (end func(), problem *api.Prob
 
 // streamEvents answers GET /v1/events with what happens to changes, until the client disconnects or this member loses contact
 // with the leader.
-func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) error {
-	state := s.control.State()
+func (g *feedRoutes) streamEvents(w http.ResponseWriter, r *http.Request) error {
+	state := g.replica.State()
 	if state.Level < fsm.EventsLevel {
 		return api.NewProblem(api.CodeUnsupported, "the cluster is at level %d, events need level %d", state.Level, fsm.EventsLevel).
 			WithNext("once every member runs this version: stead cluster set level=%d", fsm.EventsLevel)
@@ -63,7 +64,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	if current := s.fanout.current.Load(); current.unavailable != nil {
+	if current := g.ring.current.Load(); current.unavailable != nil {
 		return current.unavailable
 	}
 	issued := func(state *fsm.State) bool {
@@ -71,12 +72,12 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) error {
 	}
 	switch {
 	case issued(state):
-	case s.isForeign(r.Context(), issued):
+	case isForeign(r.Context(), g.replica, issued):
 		after = api.EventID{} // the stream begins with a reset
-	case after.Generation > s.control.State().Generation:
+	case after.Generation > g.replica.State().Generation:
 		return api.NewProblem(api.CodeNoLeader, "this member has not caught up with generation %d", after.Generation)
 	}
-	end, problem := s.subscribers.begin(w)
+	end, problem := g.subscribers.begin(w)
 	if problem != nil {
 		return problem
 	}
@@ -84,7 +85,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	stream := &eventStream{server: s, to: w, at: after}
+	stream := &eventStream{replica: g.replica, ring: g.ring, logger: g.logger, to: w, at: after}
 	stream.run(r.Context())
 	return nil
 }
@@ -111,9 +112,11 @@ func eventsAfter(r *http.Request, state *fsm.State) (api.EventID, *api.Problem) 
 
 // eventStream writes the events of one client.
 type eventStream struct {
-	server *Server
-	to     http.ResponseWriter
-	at     api.EventID // the last event written
+	replica Replica
+	ring    *fanout // says when this member is cut off, or is stopping
+	logger  *slog.Logger
+	to      http.ResponseWriter
+	at      api.EventID // the last event written
 }
 
 func (e *eventStream) run(ctx context.Context) {
@@ -122,12 +125,12 @@ func (e *eventStream) run(ctx context.Context) {
 	// An id without data is remembered by the client, so that it can reconnect from here even if no event follows.
 	alive := e.write(fmt.Appendf(nil, "id: %s\n\n", e.at))
 	for alive {
-		changed, published := e.server.control.Changed(), e.server.fanout.current.Load()
+		changed, published := e.replica.Changed(), e.ring.current.Load()
 		if published.unavailable != nil {
 			e.write(fmt.Appendf(nil, ": %s\n\n", published.unavailable.Detail))
 			return
 		}
-		if alive = e.catchUp(e.server.control.State()); !alive {
+		if alive = e.catchUp(e.replica.State()); !alive {
 			return
 		}
 		select {
@@ -159,7 +162,7 @@ func (e *eventStream) catchUp(state *fsm.State) bool {
 func (e *eventStream) append(text *bytes.Buffer, kind api.EventKind, data any) {
 	raw, err := json.Marshal(data)
 	if err != nil {
-		e.server.logger.Error("cannot encode an event", "event", e.at, "error", err)
+		e.logger.Error("cannot encode an event", "event", e.at, "error", err)
 		return
 	}
 	fmt.Fprintf(text, "id: %s\nevent: %s\ndata: %s\n\n", e.at, kind, raw)

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/stead-io/stead/api"
@@ -30,7 +31,10 @@ const (
 
 // examination has what is wrong in the cluster, as far as the members know: they send no requests to nodes and proxies.
 type examination struct {
-	server *Server
+	members Membership
+	local   localMember
+	remote  remoteMember // without its base
+
 	latest atomic.Pointer[findings]
 	mu     sync.Mutex // held while examining
 }
@@ -50,9 +54,11 @@ func (e *examination) renew(ctx context.Context) {
 	self, name := e.self()
 	facts := doctor.Gather(ctx, doctor.Config{Members: []string{self}, Here: "member " + name, Ask: func(base string) (doctor.Asker, error) {
 		if base == self {
-			return localMember{e.server}, nil
+			return e.local, nil
 		}
-		return remoteMember{e.server, base}, nil
+		remote := e.remote
+		remote.base = base
+		return remote, nil
 	}})
 	if ctx.Err() != nil {
 		return // processes may only seem to be silent
@@ -70,8 +76,8 @@ func (e *examination) renew(ctx context.Context) {
 
 // self returns the base URL and the name of this member.
 func (e *examination) self() (base, name string) {
-	id := e.server.control.ID()
-	for _, member := range e.server.control.Members() {
+	id := e.local.replica.ID()
+	for _, member := range e.members.Members() {
 		if member.ID == id {
 			return member.API, member.Name
 		}
@@ -80,11 +86,21 @@ func (e *examination) self() (base, name string) {
 }
 
 // localMember implements doctor.Asker for this member.
-type localMember struct{ server *Server }
+type localMember struct {
+	replica  Replica
+	beats    Beats
+	auth     *authenticator
+	registry *prometheus.Registry
+	// These functions return what the API would respond with.
+	cluster func() api.Cluster
+	nodes   func(nodePage) api.NodeList
+	proxies func() api.ProxyList
+	changes func(before api.ChangeID, limit int) api.ChangeList
+}
 
-func (m localMember) Cluster(context.Context) (api.Cluster, error) { return m.server.cluster(), nil }
+func (m localMember) Cluster(context.Context) (api.Cluster, error) { return m.cluster(), nil }
 func (m localMember) Nodes(context.Context) (api.NodeList, error) {
-	return m.server.nodes(nodePage{}), nil
+	return m.nodes(nodePage{}), nil
 }
 func (m localMember) Close() {}
 
@@ -94,14 +110,14 @@ func (m localMember) Node(context.Context, api.NodeID) (api.Node, error) {
 }
 
 func (m localMember) Proxies(context.Context) (api.ProxyList, error) {
-	if !m.server.control.IsLeader() {
+	if !m.replica.IsLeader() {
 		return api.ProxyList{}, errNotAsked
 	}
-	return m.server.proxies(), nil
+	return m.proxies(), nil
 }
 
 func (m localMember) Traffic(_ context.Context, window time.Duration) (api.Traffic, error) {
-	traffic, problem := m.server.control.Traffic(window, time.Now())
+	traffic, problem := m.beats.Traffic(window, time.Now())
 	if problem != nil {
 		return api.Traffic{}, problem
 	}
@@ -110,7 +126,7 @@ func (m localMember) Traffic(_ context.Context, window time.Duration) (api.Traff
 
 // Alarms has no details of examples, because everyone who may read sees the findings.
 func (m localMember) Alarms(context.Context) (api.AlarmSummary, error) {
-	summary, problem := m.server.control.KeyAlarms(time.Now())
+	summary, problem := m.beats.KeyAlarms(time.Now())
 	if problem != nil {
 		return summary, problem
 	}
@@ -119,15 +135,15 @@ func (m localMember) Alarms(context.Context) (api.AlarmSummary, error) {
 
 // Restrictions has keys only if the cluster has no roles, because everyone who may read sees the findings.
 func (m localMember) Restrictions(context.Context) (api.Restrictions, error) {
-	list := m.server.control.State().Restrictions(time.Now())
-	if m.server.auth.disabled() {
+	list := m.replica.State().Restrictions(time.Now())
+	if m.auth.disabled() {
 		return list, nil
 	}
 	return list.WithoutKeys(), nil
 }
 
 func (m localMember) Changes(_ context.Context, before api.ChangeID, limit int) (api.ChangeList, error) {
-	return m.server.changes(before, limit), nil
+	return m.changes(before, limit), nil
 }
 
 func (m localMember) Metrics(ctx context.Context) ([]byte, error) {
@@ -136,7 +152,7 @@ func (m localMember) Metrics(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	var text textResponse
-	promhttp.HandlerFor(m.server.metrics.registry, promhttp.HandlerOpts{DisableCompression: true}).ServeHTTP(&text, request)
+	promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{DisableCompression: true}).ServeHTTP(&text, request)
 	return text.Bytes(), nil
 }
 
@@ -159,8 +175,10 @@ var errNotAsked = errors.New("it was not asked")
 
 // remoteMember implements doctor.Asker for another member.
 type remoteMember struct {
-	server *Server
-	base   string
+	base    string
+	http    *http.Client
+	auth    *authenticator
+	cluster func() api.Cluster // as this member sees it
 }
 
 func (m remoteMember) Nodes(context.Context) (api.NodeList, error) {
@@ -201,14 +219,14 @@ func (m remoteMember) Close() {}
 // Cluster asks the member. In a cluster with tokens but without certificates, members cannot authenticate. There it is enough that
 // the two have recently been in contact.
 func (m remoteMember) Cluster(ctx context.Context) (cluster api.Cluster, err error) {
-	if auth := m.server.auth; auth.identified || auth.tokens == nil {
+	if m.auth.identified || m.auth.tokens == nil {
 		text, err := m.get(ctx, "/v1/cluster?consistency=stale")
 		if err == nil {
 			err = json.Unmarshal(text, &cluster)
 		}
 		return cluster, err
 	}
-	cluster = m.server.cluster()
+	cluster = m.cluster()
 	if !slices.ContainsFunc(cluster.Members, func(member api.Member) bool { return member.API == m.base && member.Alive }) {
 		return cluster, errors.New("no contact")
 	}
@@ -222,7 +240,7 @@ func (m remoteMember) get(ctx context.Context, path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	response, err := m.server.forward.http.Do(request)
+	response, err := m.http.Do(request)
 	if err != nil {
 		return nil, err
 	}

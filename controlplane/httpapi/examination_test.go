@@ -2,13 +2,11 @@ package httpapi
 
 import (
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
 )
 
 // TestExaminationByFollower: during an upgrade, a follower examines the cluster in place of a leader that cannot yet. The leader still
@@ -22,8 +20,7 @@ func TestExaminationByFollower(t *testing.T) {
 		_, _ = io.WriteString(w, `{"proxies":[{"id":"p1","address":"10.0.0.11:8080","status":"up"}]}`)
 	}))
 	defer leader.Close()
-	s := New(Config{Control: newFakeControl(t, fsm.EventsLevel), Logger: slog.New(slog.DiscardHandler), HTTP: leader.Client()})
-	got, err := remoteMember{s, leader.URL}.Proxies(t.Context())
+	got, err := remoteMember{base: leader.URL, http: leader.Client()}.Proxies(t.Context())
 	if err != nil || len(got.Proxies) != 1 || got.Proxies[0].ID != "p1" || got.Proxies[0].Status != api.ProxyUp {
 		t.Errorf("got %+v, %v", got, err)
 	}

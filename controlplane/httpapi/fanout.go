@@ -39,7 +39,7 @@ type content interface {
 
 // fanout publishes states to the requests that wait for them.
 type fanout struct {
-	control    Control
+	replica    Replica
 	feed       feed
 	publishing sync.Mutex // held while deciding whether to publish, and publishing
 	stopped    bool       // nothing more is published; guarded by publishing
@@ -47,8 +47,8 @@ type fanout struct {
 	waiting    atomic.Int64 // polls that wait for a newer publication
 }
 
-func newFanout(control Control, feed feed) *fanout {
-	f := &fanout{control: control, feed: feed}
+func newFanout(replica Replica, feed feed) *fanout {
+	f := &fanout{replica: replica, feed: feed}
 	f.current.Store(&publication{next: make(chan struct{})})
 	return f
 }
@@ -90,7 +90,7 @@ func (f *fanout) run(ctx context.Context) {
 	check := time.NewTicker(contactCheckInterval)
 	defer check.Stop()
 	for ctx.Err() == nil {
-		changed := f.control.Changed()
+		changed := f.replica.Changed()
 		if f.publishIfChanged() {
 			select {
 			case <-ctx.Done():
@@ -107,13 +107,13 @@ func (f *fanout) run(ctx context.Context) {
 	f.publishing.Lock()
 	defer f.publishing.Unlock()
 	f.stopped = true
-	f.publish(f.control.State(), api.NewProblem(api.CodeNoLeader, "this member is stopping"))
+	f.publish(f.replica.State(), api.NewProblem(api.CodeNoLeader, "this member is stopping"))
 }
 
 // publicationFor returns the publication for the response to a request, or the one that a poll starts from.
 func (f *fanout) publicationFor(r *http.Request) *publication {
 	current := f.current.Load()
-	outdated := current.state == nil || current.unavailable != nil || current.state.Cluster != f.control.State().Cluster
+	outdated := current.state == nil || current.unavailable != nil || current.state.Cluster != f.replica.State().Cluster
 	if outdated || !r.URL.Query().Has("after") {
 		return f.publishCurrent()
 	}
@@ -124,7 +124,7 @@ func (f *fanout) publicationFor(r *http.Request) *publication {
 // must not get an older state, and none must be refused because of a condition that has ended.
 func (f *fanout) publishCurrent() *publication {
 	current := f.current.Load()
-	if current.state != nil && current.unavailable == nil && current.mark == f.feed.mark(f.control.State()) {
+	if current.state != nil && current.unavailable == nil && current.mark == f.feed.mark(f.replica.State()) {
 		return current
 	}
 	f.publishIfChanged()
@@ -135,12 +135,12 @@ func (f *fanout) publishCurrent() *publication {
 func (f *fanout) publishIfChanged() bool {
 	f.publishing.Lock()
 	defer f.publishing.Unlock()
-	last, state := f.current.Load(), f.control.State()
+	last, state := f.current.Load(), f.replica.State()
 	if state.Cluster == "" || f.stopped {
 		return false
 	}
 	var unavailable *api.Problem
-	if !f.control.HasLeaderContact() {
+	if !f.replica.HasLeaderContact() {
 		unavailable = api.NewProblem(api.CodeNoLeader, "this member has lost contact with the leader")
 	}
 	if last.state != nil && last.mark == f.feed.mark(state) && (last.unavailable == nil) == (unavailable == nil) {

@@ -21,7 +21,8 @@ const eventBufferSize = 16 << 10
 
 // forwarder forwards requests to the leader.
 type forwarder struct {
-	control   Control
+	replica   Replica
+	members   Membership
 	http      *http.Client
 	noTimeout *http.Client // for snapshots, whose time is limited by the request's context
 	// identified: members have certificates, and trust each other to name the client of a forwarded request.
@@ -31,9 +32,9 @@ type forwarder struct {
 // forward sends the request to the leader and relays the response. A request is forwarded only once: if members disagree about
 // who leads, they respond with no_leader instead of sending it in circles.
 func (f *forwarder) forward(w http.ResponseWriter, r *http.Request) error {
-	base, known := f.control.LeaderURL()
+	base, known := f.replica.LeaderURL()
 	if !known || r.Header.Get(api.HeaderForwarded) != "" {
-		return api.NewProblem(api.CodeNoLeader, "member %s knows of no leader now", f.control.ID())
+		return api.NewProblem(api.CodeNoLeader, "member %s knows of no leader now", f.replica.ID())
 	}
 	if r.URL.Path == snapshotPath {
 		return f.forwardStream(w, r, base)
@@ -61,7 +62,7 @@ func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Clien
 	for _, name := range hopByHop {
 		request.Header.Del(name)
 	}
-	request.Header.Set(api.HeaderForwarded, string(f.control.ID()))
+	request.Header.Set(api.HeaderForwarded, string(f.replica.ID()))
 	if caller, known := callerOf(r); known && f.identified {
 		request.Header.Set(api.HeaderCaller, caller.String())
 		request.Header.Del("Authorization")
@@ -77,7 +78,7 @@ func (f *forwarder) send(w http.ResponseWriter, r *http.Request, via *http.Clien
 	case http.StatusNotFound:
 		return f.notFound(w, r, response)
 	}
-	w.Header().Set(api.HeaderForwarded, string(f.control.ID()))
+	w.Header().Set(api.HeaderForwarded, string(f.replica.ID()))
 	relay(w, response, response.Body)
 	return nil
 }
@@ -88,8 +89,8 @@ var errOtherCluster = errors.New("the leader's address is used by a member of an
 // do sends a request to the leader. It names the cluster, so that a member of another one refuses it.
 func (f *forwarder) do(via *http.Client, request *http.Request) (*http.Response, error) {
 	var own api.ClusterID
-	if f.control.KnowsCluster() {
-		own = f.control.State().Cluster
+	if f.replica.KnowsCluster() {
+		own = f.replica.State().Cluster
 		request.Header.Set(api.HeaderCluster, string(own))
 	}
 	response, err := via.Do(request)
@@ -120,8 +121,8 @@ func (f *forwarder) notFound(w http.ResponseWriter, r *http.Request, response *h
 		relay(w, response, body)
 		return nil
 	}
-	name := string(f.control.Leader())
-	for _, member := range f.control.Members() {
+	name := string(f.replica.Leader())
+	for _, member := range f.members.Members() {
 		if member.Leader {
 			name = member.Name
 		}
@@ -147,13 +148,13 @@ const leaderCheckInterval = 50 * time.Millisecond
 // delay requests that the new leader could serve.
 func (f *forwarder) withLeaderContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, stop := context.WithCancel(ctx)
-	leader := f.control.Leader()
+	leader := f.replica.Leader()
 	ticker := time.NewTicker(leaderCheckInterval)
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
 		defer ticker.Stop()
-		for f.control.Leader() == leader {
+		for f.replica.Leader() == leader {
 			select {
 			case <-ctx.Done():
 				return

@@ -18,13 +18,13 @@ func TestForwardedResponse(t *testing.T) {
 		_, _ = w.Write([]byte(r.Header.Get(api.HeaderForwarded)))
 	}))
 	defer leader.Close()
-	f := &forwarder{control: newFakeControl(t, 3), http: leader.Client()}
+	f := &forwarder{replica: newFakeControl(t, 3), http: leader.Client()}
 	recorder := httptest.NewRecorder()
 	request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/slots/cas", strings.NewReader("{}"))
 	if err := f.send(recorder, request, f.http, leader.URL, request.Body, request.ContentLength); err != nil {
 		t.Fatal(err)
 	}
-	own, header := string(f.control.ID()), recorder.Header()
+	own, header := string(f.replica.ID()), recorder.Header()
 	if header.Get(api.HeaderForwarded) != own || header.Get(api.HeaderLeader) != "c3" || recorder.Body.String() != own {
 		t.Errorf("got %v and %q from member %s", header, recorder.Body, own)
 	}
@@ -51,7 +51,7 @@ func TestLeaderOfEarlierVersion(t *testing.T) {
 	if response, body := ask("/v1/overview"); response.Code != http.StatusOK || !strings.Contains(body, `"findings"`) {
 		t.Errorf("overview: %d %s", response.Code, body)
 	}
-	if !s.servesOverview() {
+	if !s.overviews.servesOverview() {
 		t.Error("streams of overviews end at once")
 	}
 }

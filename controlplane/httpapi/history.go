@@ -11,13 +11,31 @@ import (
 	"github.com/stead-io/stead/controlplane/fsm"
 )
 
+// historyRoutes show the versions and changes of the ring.
+type historyRoutes struct {
+	replica  Replica
+	commands *commandWriter
+	progress *progressReporter
+}
+
+func (g *historyRoutes) routes() []route {
+	return []route{
+		{"GET", "/v1/ring/versions", onLeaderOrStale, g.listVersions},
+		{"GET", "/v1/ring/versions/{version}", onLeaderOrStale, g.showVersion},
+		{"GET", "/v1/ring/changes", onLeaderOrStale, g.listChanges},
+		{"POST", "/v1/ring/changes", onLeader, g.recordData},
+		{"GET", "/v1/ring/changes/{id}", onLeaderOrStale, g.showChange},
+		{"GET", "/v1/ring/diff", onLeaderOrStale, g.diffRing},
+	}
+}
+
 // listVersions answers GET /v1/ring/versions.
-func (s *Server) listVersions(w http.ResponseWriter, r *http.Request) error {
+func (g *historyRoutes) listVersions(w http.ResponseWriter, r *http.Request) error {
 	before, limit, problem := page(r)
 	if problem != nil {
 		return problem
 	}
-	state := s.control.State()
+	state := g.replica.State()
 	versions, more := state.Versions(before, limit)
 	list := api.VersionList{Versions: versions, Oldest: state.OldestVersion()}
 	if more {
@@ -27,8 +45,8 @@ func (s *Server) listVersions(w http.ResponseWriter, r *http.Request) error {
 }
 
 // showVersion answers GET /v1/ring/versions/{version}.
-func (s *Server) showVersion(w http.ResponseWriter, r *http.Request) error {
-	state := s.control.State()
+func (g *historyRoutes) showVersion(w http.ResponseWriter, r *http.Request) error {
+	state := g.replica.State()
 	version, problem := parseVersion(r.PathValue("version"), state.Generation)
 	if problem != nil {
 		return problem
@@ -59,22 +77,22 @@ func pastAt(state *fsm.State, version api.Version) (fsm.RingAt, *api.Problem) {
 }
 
 // listChanges answers GET /v1/ring/changes.
-func (s *Server) listChanges(w http.ResponseWriter, r *http.Request) error {
+func (g *historyRoutes) listChanges(w http.ResponseWriter, r *http.Request) error {
 	before, limit, problem := page(r)
 	if problem != nil {
 		return problem
 	}
-	list := s.changes(api.ChangeID(before), limit)
-	s.nameKeys(r, list.Changes)
+	list := g.changes(api.ChangeID(before), limit)
+	g.nameKeys(r, list.Changes)
 	return writeJSON(w, http.StatusOK, list)
 }
 
-func (s *Server) changes(before api.ChangeID, limit int) api.ChangeList {
-	state := s.control.State()
+func (g *historyRoutes) changes(before api.ChangeID, limit int) api.ChangeList {
+	state := g.replica.State()
 	changes, more := state.Changes(before, limit)
 	list := api.ChangeList{Changes: []api.Change{}, Oldest: state.OldestChange()}
 	for _, change := range changes {
-		list.Changes = append(list.Changes, s.showProgress(change.API()))
+		list.Changes = append(list.Changes, g.progress.showProgress(change.API()))
 	}
 	if more {
 		list.Next = changes[len(changes)-1].ID
@@ -83,17 +101,17 @@ func (s *Server) changes(before api.ChangeID, limit int) api.ChangeList {
 }
 
 // showChange answers GET /v1/ring/changes/{id}.
-func (s *Server) showChange(w http.ResponseWriter, r *http.Request) error {
+func (g *historyRoutes) showChange(w http.ResponseWriter, r *http.Request) error {
 	id, problem := changeOf(r)
 	if problem != nil {
 		return problem
 	}
-	change, problem := s.control.State().Change(id)
+	change, problem := g.replica.State().Change(id)
 	if problem != nil {
 		return problem
 	}
-	shown := []api.Change{s.showProgress(change.API())}
-	s.nameKeys(r, shown)
+	shown := []api.Change{g.progress.showProgress(change.API())}
+	g.nameKeys(r, shown)
 	shown[0].Want = change.Want()
 	return writeJSON(w, http.StatusOK, shown[0])
 }
@@ -107,11 +125,11 @@ func changeOf(r *http.Request) (api.ChangeID, *api.Problem) {
 }
 
 // diffRing answers GET /v1/ring/diff?from=&to=, or ?change= for the effect of one change.
-func (s *Server) diffRing(w http.ResponseWriter, r *http.Request) error {
-	state := s.control.State()
+func (g *historyRoutes) diffRing(w http.ResponseWriter, r *http.Request) error {
+	state := g.replica.State()
 	query := r.URL.Query()
 	if query.Has("change") {
-		return s.diffChange(w, state, query)
+		return diffChange(w, state, query)
 	}
 	if query.Get("from") == "" {
 		return api.NewProblem(api.CodeInvalid, "a version such as 7 or 1-7, or a change such as c3, is required").InField("from")
@@ -130,7 +148,7 @@ func (s *Server) diffRing(w http.ResponseWriter, r *http.Request) error {
 }
 
 // diffChange compares the ring before a change with the ring after it.
-func (s *Server) diffChange(w http.ResponseWriter, state *fsm.State, query url.Values) error {
+func diffChange(w http.ResponseWriter, state *fsm.State, query url.Values) error {
 	if query.Has("from") || query.Has("to") {
 		return api.NewProblem(api.CodeInvalid, "change cannot be combined with from or to").InField("change")
 	}
@@ -186,27 +204,27 @@ func point(state *fsm.State, text string) (fsm.RingAt, *api.Problem) {
 	return pastAt(state, version)
 }
 
-// locateKey answers GET /v1/ring/locate?key= or ?key_hex=.
-func (s *Server) locateKey(w http.ResponseWriter, r *http.Request) error {
-	key, problem := api.LookupKey(r.URL.Query())
-	if problem != nil {
-		return problem
+// nameKeys adds to changes which key they are about, if the client may see that.
+func (g *historyRoutes) nameKeys(r *http.Request, changes []api.Change) {
+	if !seesKeys(r) {
+		return
 	}
-	state := s.control.State()
-	view, err := ring.NewView(state.Settings, state.Table())
-	if err != nil {
-		return err
-	}
-	location := view.Location(key)
-	addPublicAddresses(&location, state)
-	return writeJSON(w, http.StatusOK, location)
-}
-
-// addPublicAddresses adds what the ring does not have.
-func addPublicAddresses(location *api.Location, state *fsm.State) {
-	for i := range location.Replicas {
-		if node := state.Node(location.Replicas[i].ID); node != nil {
-			location.Replicas[i].PublicAddress = node.Registration.PublicAddress
+	state := g.replica.State()
+	for i := range changes {
+		if change, problem := state.Change(changes[i].ID); problem == nil && change.Key != "" {
+			changes[i].Cause = change.Kind + " key " + change.Key
 		}
 	}
+}
+
+// recordData answers POST /v1/ring/changes.
+func (g *historyRoutes) recordData(w http.ResponseWriter, r *http.Request) error {
+	var asked api.DataChange
+	if problem := decodeStrict(r, &asked); problem != nil {
+		return problem
+	}
+	if problem := asked.Validate(); problem != nil {
+		return problem
+	}
+	return g.commands.proposeAndRespond(w, r, fsm.RecordData{DataChange: asked})
 }

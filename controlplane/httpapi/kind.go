@@ -9,14 +9,14 @@ import (
 )
 
 // setKind answers PATCH /v1/cluster if the patch has a kind.
-func (s *Server) setKind(w http.ResponseWriter, r *http.Request, patch api.SettingsPatch) error {
+func (g *clusterRoutes) setKind(w http.ResponseWriter, r *http.Request, patch api.SettingsPatch) error {
 	if !reflect.DeepEqual(patch, api.SettingsPatch{Kind: patch.Kind, Force: patch.Force}) {
 		return api.NewProblem(api.CodeInvalid, "change the kind on its own, without other settings").InField("kind")
 	}
 	if problem := patch.Kind.Validate(); problem != nil {
 		return problem
 	}
-	result, err := s.propose(w, r, fsm.SetKind{Kind: *patch.Kind, Force: patch.Force})
+	result, err := g.commands.propose(w, r, fsm.SetKind{Kind: *patch.Kind, Force: patch.Force})
 	if err != nil {
 		return err
 	}

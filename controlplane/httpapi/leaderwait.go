@@ -44,16 +44,16 @@ func (s *Server) leadWithRetry(route route, consistency string, w http.ResponseW
 
 // noKnownLeader reports whether this member is not the leader and does not know which member is.
 func (s *Server) noKnownLeader() bool {
-	if s.control.IsLeader() {
+	if s.replica.IsLeader() {
 		return false
 	}
-	_, elsewhere := s.control.LeaderURL()
+	_, elsewhere := s.replica.LeaderURL()
 	return !elsewhere
 }
 
 // pauseForLeader waits for leaderWaitInterval. It returns false if the request should not wait for a leader any longer.
 func (s *Server) pauseForLeader(r *http.Request, deadline time.Time) bool {
-	if !time.Now().Before(deadline) || !s.control.HasLeaderContact() {
+	if !time.Now().Before(deadline) || !s.replica.HasLeaderContact() {
 		return false
 	}
 	pause := time.NewTimer(leaderWaitInterval)

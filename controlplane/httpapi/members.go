@@ -2,23 +2,39 @@ package httpapi
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/api/transport"
 )
 
+// memberRoutes list and change the members of the control plane.
+type memberRoutes struct {
+	members Membership
+}
+
+func (g *memberRoutes) routes() []route {
+	return []route{
+		{"GET", "/v1/members", onLeaderOrStale, g.listMembers},
+		{"POST", "/v1/members", onLeader, g.addMember},
+		{"DELETE", "/v1/members/{id}", onLeader, g.removeMember},
+		{"POST", "/v1/leader/transfer", onLeader, g.transferLeader},
+		{"POST", "/v1/peers", anyMember, g.exchangePeers},
+	}
+}
+
 // listMembers answers GET /v1/members.
-func (s *Server) listMembers(w http.ResponseWriter, _ *http.Request) error {
-	return writeJSON(w, http.StatusOK, s.control.MemberList())
+func (g *memberRoutes) listMembers(w http.ResponseWriter, _ *http.Request) error {
+	return writeJSON(w, http.StatusOK, g.members.MemberList())
 }
 
 // addMember answers POST /v1/members with 202: the new member still has to start and catch up.
-func (s *Server) addMember(w http.ResponseWriter, r *http.Request) error {
+func (g *memberRoutes) addMember(w http.ResponseWriter, r *http.Request) error {
 	var request api.MemberAdd
 	if problem := decodeStrict(r, &request); problem != nil {
 		return problem
 	}
-	member, err := s.control.AddMember(r.Context(), originOf(r), request)
+	member, err := g.members.AddMember(r.Context(), originOf(r), request)
 	if err != nil {
 		return err
 	}
@@ -26,20 +42,42 @@ func (s *Server) addMember(w http.ResponseWriter, r *http.Request) error {
 }
 
 // removeMember answers DELETE /v1/members/{id}, where id may also be the name.
-func (s *Server) removeMember(w http.ResponseWriter, r *http.Request) error {
+func (g *memberRoutes) removeMember(w http.ResponseWriter, r *http.Request) error {
 	if problem := decodeStrict(r, &struct{}{}); problem != nil {
 		return problem
 	}
-	if err := s.control.RemoveMember(r.Context(), originOf(r), r.PathValue("id")); err != nil {
+	if err := g.members.RemoveMember(r.Context(), originOf(r), r.PathValue("id")); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// originOf returns who sent a request, and its conditions.
-func originOf(r *http.Request) fsm.Origin {
-	origin := conditions(r.Context())
-	origin.Actor = actor(r)
-	return origin
+// transferLeader answers POST /v1/leader/transfer.
+func (g *memberRoutes) transferLeader(w http.ResponseWriter, r *http.Request) error {
+	var request api.LeaderTransfer
+	if problem := decodeStrict(r, &request); problem != nil {
+		return problem
+	}
+	if err := g.members.Transfer(request.To); err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// exchangePeers answers POST /v1/peers.
+func (g *memberRoutes) exchangePeers(w http.ResponseWriter, r *http.Request) error {
+	var message api.Peers
+	if problem := decodeLenient(r, &message); problem != nil {
+		return problem
+	}
+	if problem := checkSelf(r, transport.RoleMember, message.Self.Name); problem != nil {
+		return problem
+	}
+	response, err := g.members.MergePeers(message, time.Now())
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, response)
 }

@@ -31,22 +31,29 @@ func limitMoves(moves *api.Moves) {
 	}
 }
 
+// progressReporter says how far running changes have come.
+type progressReporter struct {
+	replica Replica
+	beats   Beats
+	replace planner.ReplaceTimes
+}
+
 // showProgress adds to a running change what nodes reported about their moves, when it will probably end, and what it waits for.
 // Nodes do not report which change a slot moves for, so if several changes are running, each shows all their bytes.
-func (s *Server) showProgress(change api.Change) api.Change {
+func (p *progressReporter) showProgress(change api.Change) api.Change {
 	if change.Status != api.ChangeRunning {
 		return change
 	}
 	now := time.Now()
-	pace := s.control.MoveRate(change.Time, now)
+	pace := p.beats.MoveRate(change.Time, now)
 	progress := &change.Progress
 	progress.Bytes, progress.BytesLeft, progress.Rate = pace.Bytes, pace.BytesLeft, pace.Rate
 	slices.SortFunc(pace.Blocked, func(a, b api.MoveBlocked) int {
 		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.To, b.To))
 	})
 	progress.Blocked = pace.Blocked[:min(len(pace.Blocked), api.MovesBlockedMax)]
-	progress.Waits = planner.Waits(s.control.State(), change.ID, s.replace, now)
-	progress.End = s.expectedEnd(change, now)
+	progress.Waits = planner.Waits(p.replica.State(), change.ID, p.replace, now)
+	progress.End = p.expectedEnd(change, now)
 	return change
 }
 
@@ -65,9 +72,9 @@ func timeForBytes(progress api.Progress, slotTime time.Duration) time.Duration {
 
 // expectedEnd estimates when a change will end, from its pace in slots and in bytes. It returns nil if nothing moves, or if an
 // operator must act first.
-func (s *Server) expectedEnd(change api.Change, now time.Time) *time.Time {
+func (p *progressReporter) expectedEnd(change api.Change, now time.Time) *time.Time {
 	progress := change.Progress
-	left, known := s.control.TimeLeft(change.ID, progress.Total-progress.Done, now)
+	left, known := p.beats.TimeLeft(change.ID, progress.Total-progress.Done, now)
 	if progress.BytesLeft > 0 && progress.Rate > 0 {
 		left, known = timeForBytes(progress, left), true
 	}

@@ -59,7 +59,7 @@ func TestLeaderOfAnotherCluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		response, err := (&forwarder{control: control}).do(leader.Client(), request)
+		response, err := (&forwarder{replica: control}).do(leader.Client(), request)
 		if !errors.Is(err, wantErr) {
 			t.Errorf("with a leader of cluster %q: %v, want %v", name, err, wantErr)
 		}

@@ -1,8 +1,6 @@
 package httpapi
 
 import (
-	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -11,9 +9,21 @@ import (
 
 const overviewPath = "/v1/overview"
 
-// clusterAgeMax is how long an overview may use what was counted before, if the replicated state has not changed. Times and the alarms of
+// clusterAgeMax is how long an overview may use what was counted before, if the replicated state has not changed. Times and the warnings of
 // this member may have.
 const clusterAgeMax = 5 * time.Second
+
+// overviewBuilder computes overviews.
+type overviewBuilder struct {
+	replica     Replica
+	beats       Beats
+	roster      RosterHolder
+	members     Membership
+	progress    *progressReporter
+	cluster     func() api.Cluster
+	examination *examination
+	recent      recentCluster
+}
 
 // recentCluster has the last response to GET /v1/cluster that an overview contained. In a large cluster, counting slots takes long.
 type recentCluster struct {
@@ -24,42 +34,34 @@ type recentCluster struct {
 	cluster    api.Cluster
 }
 
-func (c *recentCluster) get(s *Server, now time.Time) api.Cluster {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	state := s.control.State()
-	if state.Generation != c.generation || state.Index != c.index || now.Sub(c.counted) >= clusterAgeMax {
-		c.generation, c.index, c.counted, c.cluster = state.Generation, state.Index, now, s.cluster()
-	}
-	cluster := c.cluster
-	cluster.Leader, cluster.Term, cluster.Members, cluster.Time = s.control.Leader(), s.control.Term(), s.control.Members(), now.UTC()
-	return cluster
-}
-
-// showOverview answers GET /v1/overview, or begins a stream of overviews.
-func (s *Server) showOverview(w http.ResponseWriter, r *http.Request) error {
-	if slices.Contains(slices.Collect(mediaTypes(r.Header.Get("Accept"))), api.TypeEvents) {
-		return s.streamOverview(w, r)
-	}
-	s.examination.renew(r.Context())
-	return writeJSON(w, http.StatusOK, s.overview(time.Now()))
-}
-
-func (s *Server) overview(now time.Time) api.Overview {
+func (b *overviewBuilder) overview(now time.Time) api.Overview {
 	overview := api.Overview{
-		Time: now.UTC(), Cluster: s.recent.get(s, now), Findings: []api.Finding{},
-		Moves: s.overviewMoves(now), Nodes: s.overviewNodes(), Proxies: s.overviewProxies(now), Traffic: s.overviewTraffic(now),
+		Time: now.UTC(), Cluster: b.overviewCluster(now), Findings: []api.Finding{},
+		Moves: b.overviewMoves(now), Nodes: b.overviewNodes(), Proxies: b.overviewProxies(now), Traffic: b.overviewTraffic(now),
 	}
-	if latest := s.examination.latest.Load(); latest != nil && now.Sub(latest.at) < examinationAgeMax {
+	if latest := b.examination.latest.Load(); latest != nil && now.Sub(latest.at) < examinationAgeMax {
 		at := latest.at.UTC()
 		overview.Findings, overview.Examined = latest.findings, &at
 	}
 	return overview
 }
 
+func (b *overviewBuilder) overviewCluster(now time.Time) api.Cluster {
+	c := &b.recent
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	state := b.replica.State()
+	if state.Generation != c.generation || state.Index != c.index || now.Sub(c.counted) >= clusterAgeMax {
+		c.generation, c.index, c.counted, c.cluster = state.Generation, state.Index, now, b.cluster()
+	}
+	cluster := c.cluster
+	cluster.Leader, cluster.Term, cluster.Members, cluster.Time = b.replica.Leader(), b.replica.Term(), b.members.Members(), now.UTC()
+	return cluster
+}
+
 // overviewMoves sums up the running changes.
-func (s *Server) overviewMoves(now time.Time) *api.OverviewMoves {
-	running := s.control.State().RunningChanges()
+func (b *overviewBuilder) overviewMoves(now time.Time) *api.OverviewMoves {
+	running := b.replica.State().RunningChanges()
 	if len(running) == 0 {
 		return nil
 	}
@@ -67,7 +69,7 @@ func (s *Server) overviewMoves(now time.Time) *api.OverviewMoves {
 	var end time.Time
 	known := true
 	for _, change := range running {
-		progress := s.showProgress(change.API()).Progress
+		progress := b.progress.showProgress(change.API()).Progress
 		moves.Done += progress.Done
 		moves.Total += progress.Total
 		moves.Rate, moves.BytesLeft = max(moves.Rate, progress.Rate), max(moves.BytesLeft, progress.BytesLeft) // each has those of all changes
@@ -87,10 +89,10 @@ func (s *Server) overviewMoves(now time.Time) *api.OverviewMoves {
 	return moves
 }
 
-func (s *Server) overviewNodes() (nodes api.OverviewNodes) {
+func (b *overviewBuilder) overviewNodes() (nodes api.OverviewNodes) {
 	names := &nodes.Names
 	names.Suspect, names.Down, names.Draining = []api.NodeID{}, []api.NodeID{}, []api.NodeID{}
-	for _, node := range s.control.State().Nodes() {
+	for _, node := range b.replica.State().Nodes() {
 		id := node.Registration.ID
 		nodes.Total++
 		switch node.Status {
@@ -113,7 +115,7 @@ func (s *Server) overviewNodes() (nodes api.OverviewNodes) {
 
 // overviewProxies counts the proxies: those that send beats to this leader. If this member is not the leader, they are those in the
 // last roster.
-func (s *Server) overviewProxies(now time.Time) (proxies api.OverviewProxies) {
+func (b *overviewBuilder) overviewProxies(now time.Time) (proxies api.OverviewProxies) {
 	proxies.Names.Down = []api.ProxyID{}
 	count := func(id api.ProxyID, status string) {
 		proxies.Total++
@@ -125,11 +127,11 @@ func (s *Server) overviewProxies(now time.Time) (proxies api.OverviewProxies) {
 			addName(&proxies.Names.Down, id)
 		}
 	}
-	if s.control.IsLeader() {
-		for _, proxy := range s.control.Proxies(now) {
+	if b.replica.IsLeader() {
+		for _, proxy := range b.beats.Proxies(now) {
 			count(proxy.ID, proxy.Status)
 		}
-	} else if roster := s.control.Roster(); roster != nil {
+	} else if roster := b.roster.Roster(); roster != nil {
 		for _, proxy := range roster.Proxies {
 			count(proxy.ID, proxy.Status)
 		}
@@ -138,8 +140,8 @@ func (s *Server) overviewProxies(now time.Time) (proxies api.OverviewProxies) {
 }
 
 // overviewTraffic returns the traffic of the shortest window, with only as many nodes and proxies as a person looks at.
-func (s *Server) overviewTraffic(now time.Time) *api.Traffic {
-	sum, problem := s.control.Traffic(api.TrafficWindows[0], now)
+func (b *overviewBuilder) overviewTraffic(now time.Time) *api.Traffic {
+	sum, problem := b.beats.Traffic(api.TrafficWindows[0], now)
 	if problem != nil {
 		return nil
 	}

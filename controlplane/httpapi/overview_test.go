@@ -108,7 +108,7 @@ func (busyControl) Traffic(time.Duration, time.Time) (*api.Traffic, *api.Problem
 
 // TestOverviewTraffic: the failing and the slow ones come first, then the busiest ones. There are no keys, which only operators may see.
 func TestOverviewTraffic(t *testing.T) {
-	traffic := (&Server{control: busyControl{}}).overviewTraffic(time.Now())
+	traffic := (&overviewBuilder{beats: busyControl{}}).overviewTraffic(time.Now())
 	if traffic.Keys != nil || len(traffic.Nodes) != api.OverviewTrafficMax || len(traffic.Proxies) != api.OverviewTrafficMax {
 		t.Errorf("got %d nodes, %d proxies and the keys %v", len(traffic.Nodes), len(traffic.Proxies), traffic.Keys)
 	}

@@ -33,12 +33,12 @@ func BenchmarkOverview(b *testing.B) {
 	s := New(Config{Control: control, Logger: slog.New(slog.DiscardHandler)})
 	b.Run("event", func(b *testing.B) {
 		for b.Loop() {
-			s.overviews.encode(s.overview(time.Now()))
+			s.overviews.encode(s.overviews.builder.overview(time.Now()))
 		}
 	})
 	b.Run("findings", func(b *testing.B) {
 		for b.Loop() {
-			ask := localMember{s}
+			ask := s.overviews.builder.examination.local
 			cluster, _ := ask.Cluster(b.Context())
 			list, _ := ask.Nodes(b.Context())
 			_, _ = ask.Metrics(b.Context())

@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,7 +27,13 @@ const (
 
 // overviewFeed computes the overview once for all streams, and only while there are any.
 type overviewFeed struct {
-	server     *Server
+	replica     Replica
+	builder     *overviewBuilder
+	subscribers streamLimit
+	logger      *slog.Logger
+	// outdatedTerm is a term whose leader is of a version without overviews.
+	outdatedTerm atomic.Uint64
+
 	publishing sync.Mutex // held while replacing current
 	current    atomic.Pointer[overviewEvent]
 
@@ -42,8 +50,8 @@ type overviewEvent struct {
 	next     chan struct{} // closed when there is a newer one
 }
 
-func newOverviewFeed(server *Server) *overviewFeed {
-	f := &overviewFeed{server: server, followed: make(chan struct{})}
+func newOverviewFeed(replica Replica, builder *overviewBuilder, subscribers streamLimit, logger *slog.Logger) *overviewFeed {
+	f := &overviewFeed{replica: replica, builder: builder, subscribers: subscribers, logger: logger, followed: make(chan struct{})}
 	f.current.Store(&overviewEvent{next: make(chan struct{})})
 	return f
 }
@@ -53,7 +61,7 @@ func (f *overviewFeed) run(ctx context.Context) {
 	var examining sync.WaitGroup
 	examining.Go(func() {
 		f.whileFollowed(ctx, func() time.Duration {
-			f.server.examination.renew(ctx)
+			f.builder.examination.renew(ctx)
 			return examinationInterval
 		})
 	})
@@ -112,11 +120,11 @@ func (f *overviewFeed) follow() (end func()) {
 func (f *overviewFeed) publish(now time.Time) {
 	f.publishing.Lock()
 	defer f.publishing.Unlock()
-	if !f.server.servesOverview() {
+	if !f.servesOverview() {
 		f.replace(&overviewEvent{}) // the streams end
 		return
 	}
-	last, next := f.current.Load(), f.server.overview(now)
+	last, next := f.current.Load(), f.builder.overview(now)
 	same := next
 	same.Time, same.Cluster.Time = last.overview.Time, last.overview.Cluster.Time
 	if same.Examined != nil && last.overview.Examined != nil {
@@ -141,21 +149,36 @@ func (f *overviewFeed) replace(next *overviewEvent) {
 func (f *overviewFeed) encode(overview api.Overview) []byte {
 	data, err := json.Marshal(overview)
 	if err != nil {
-		f.server.logger.Error("cannot encode the overview", "error", err)
+		f.logger.Error("cannot encode the overview", "error", err)
 		return nil
 	}
 	return fmt.Appendf(nil, "event: overview\ndata: %s\n\n", data)
 }
 
+func (f *overviewFeed) routes() []route {
+	return []route{
+		{"GET", overviewPath, onLeaderOrAlone, f.showOverview},
+	}
+}
+
+// showOverview answers GET /v1/overview, or begins a stream of overviews.
+func (f *overviewFeed) showOverview(w http.ResponseWriter, r *http.Request) error {
+	if slices.Contains(slices.Collect(mediaTypes(r.Header.Get("Accept"))), api.TypeEvents) {
+		return f.streamOverview(w, r)
+	}
+	f.builder.examination.renew(r.Context())
+	return writeJSON(w, http.StatusOK, f.builder.overview(time.Now()))
+}
+
 // servesOverview reports whether this member leads, or no member does, or the leader has no overview. Otherwise the leader knows more.
-func (s *Server) servesOverview() bool {
-	_, elsewhere := s.control.LeaderURL()
-	return s.control.IsLeader() || !elsewhere || s.control.Term() == s.outdatedTerm.Load()
+func (f *overviewFeed) servesOverview() bool {
+	_, elsewhere := f.replica.LeaderURL()
+	return f.replica.IsLeader() || !elsewhere || f.replica.Term() == f.outdatedTerm.Load()
 }
 
 // streamOverview sends an event when the overview has changed, until the client disconnects or another member should send them.
-func (s *Server) streamOverview(w http.ResponseWriter, r *http.Request) error {
-	end, problem := s.subscribers.begin(w)
+func (f *overviewFeed) streamOverview(w http.ResponseWriter, r *http.Request) error {
+	end, problem := f.subscribers.begin(w)
 	if problem != nil {
 		return problem
 	}
@@ -163,13 +186,13 @@ func (s *Server) streamOverview(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	defer s.overviews.follow()()
+	defer f.follow()()
 	heartbeat := time.NewTicker(overviewAlive)
 	defer heartbeat.Stop()
 	alive := writeNow(w, []byte("retry: 1000\n\n")) // milliseconds until a browser connects again
 	for alive {
-		event := s.overviews.current.Load()
-		if event.stopped || !s.servesOverview() {
+		event := f.current.Load()
+		if event.stopped || !f.servesOverview() {
 			return nil
 		}
 		if event.text != nil && !writeNow(w, event.text) {

@@ -10,8 +10,25 @@ import (
 	"github.com/stead-io/stead/controlplane/planner"
 )
 
+// planRoutes change the ring as a whole.
+type planRoutes struct {
+	replica  Replica
+	proposer Proposer
+	beats    Beats
+	commands *commandWriter
+}
+
+func (g *planRoutes) routes() []route {
+	return []route{
+		{"POST", "/v1/ring/plan", onLeader, g.planRing},
+		{"POST", "/v1/ring/rollback", onLeader, g.rollbackRing},
+		{"POST", "/v1/ring/rebalance", onLeader, g.rebalanceRing},
+		{"POST", "/v1/ring/changes/{id}/cancel", onLeader, g.cancelChange},
+	}
+}
+
 // planRing answers POST /v1/ring/plan.
-func (s *Server) planRing(w http.ResponseWriter, r *http.Request) error {
+func (g *planRoutes) planRing(w http.ResponseWriter, r *http.Request) error {
 	var request api.PlanRequest
 	if problem := decodeStrict(r, &request); problem != nil {
 		return problem
@@ -23,11 +40,11 @@ func (s *Server) planRing(w http.ResponseWriter, r *http.Request) error {
 		if add.Address == "" {
 			continue
 		}
-		if problem := s.control.CheckNode(api.Registration{ID: add.ID, Address: add.Address}); problem != nil {
+		if problem := g.beats.CheckNode(api.Registration{ID: add.ID, Address: add.Address}); problem != nil {
 			return problem.InField("add.address")
 		}
 	}
-	return s.plan(w, r, intent{
+	return g.plan(w, r, intent{
 		apply: request.Apply, expect: request.Expect,
 		propose: func(state *fsm.State, changes []api.ChangeID) (planner.Proposal, *api.Problem) {
 			return planner.Propose(state, request, changes)
@@ -36,7 +53,7 @@ func (s *Server) planRing(w http.ResponseWriter, r *http.Request) error {
 }
 
 // rollbackRing answers POST /v1/ring/rollback.
-func (s *Server) rollbackRing(w http.ResponseWriter, r *http.Request) error {
+func (g *planRoutes) rollbackRing(w http.ResponseWriter, r *http.Request) error {
 	var request api.RollbackRequest
 	if problem := decodeStrict(r, &request); problem != nil {
 		return problem
@@ -44,7 +61,7 @@ func (s *Server) rollbackRing(w http.ResponseWriter, r *http.Request) error {
 	if request.Change == 0 {
 		return api.NewProblem(api.CodeInvalid, "a change is required: the ring is restored to how it was after it").InField("change")
 	}
-	return s.plan(w, r, intent{
+	return g.plan(w, r, intent{
 		apply: !request.DryRun, expect: request.Expect,
 		propose: func(state *fsm.State, changes []api.ChangeID) (planner.Proposal, *api.Problem) {
 			return planner.Rollback(state, request.Change, changes)
@@ -60,15 +77,15 @@ type intent struct {
 }
 
 // plan responds with a plan, after applying it if the request says so.
-func (s *Server) plan(w http.ResponseWriter, r *http.Request, intent intent) error {
+func (g *planRoutes) plan(w http.ResponseWriter, r *http.Request, intent intent) error {
 	if intent.apply {
-		plan, err := s.apply(w, r, intent)
+		plan, err := g.apply(w, r, intent)
 		if err != nil {
 			return err
 		}
 		return writeJSON(w, http.StatusOK, plan)
 	}
-	plan, _, problem := s.computePlan(r, s.control.State(), intent)
+	plan, _, problem := g.computePlan(r, g.replica.State(), intent)
 	if problem != nil {
 		return problem
 	}
@@ -76,17 +93,17 @@ func (s *Server) plan(w http.ResponseWriter, r *http.Request, intent intent) err
 }
 
 // apply makes a plan and applies it. No other command is proposed in between.
-func (s *Server) apply(w http.ResponseWriter, r *http.Request, intent intent) (api.RingPlan, error) {
+func (g *planRoutes) apply(w http.ResponseWriter, r *http.Request, intent intent) (api.RingPlan, error) {
 	origin := originOf(r)
 	var plan api.RingPlan
 	var earlier *fsm.Result
-	result, err := s.control.ProposeExclusive(r.Context(), origin, func(state *fsm.State) (fsm.Command, error) {
+	result, err := g.proposer.ProposeExclusive(r.Context(), origin, func(state *fsm.State) (fsm.Command, error) {
 		known, problem := state.StoredResult(origin)
 		if known != nil || problem != nil {
 			earlier = known
 			return nil, errorOrNil(problem)
 		}
-		made, command, problem := s.computePlan(r, state, intent)
+		made, command, problem := g.computePlan(r, state, intent)
 		if plan = made; problem != nil || !plan.Changes {
 			return nil, errorOrNil(problem)
 		}
@@ -97,7 +114,7 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request, intent intent) (a
 		return plan, err
 	case earlier != nil:
 		w.Header().Set(api.HeaderReplayed, "true")
-		return storedPlan(s.control.State(), *earlier), nil
+		return storedPlan(g.replica.State(), *earlier), nil
 	case plan.Changes:
 		plan.Applied = &api.ChangeResponse{Change: result.Change, Version: result.Version, LeavesState: plan.LeavesState}
 	}
@@ -113,12 +130,12 @@ func errorOrNil(problem *api.Problem) error {
 }
 
 // computePlan makes a plan from a state. It returns a problem if the plan cannot be applied but should be.
-func (s *Server) computePlan(r *http.Request, state *fsm.State, intent intent) (api.RingPlan, fsm.ApplyPlan, *api.Problem) {
+func (g *planRoutes) computePlan(r *http.Request, state *fsm.State, intent intent) (api.RingPlan, fsm.ApplyPlan, *api.Problem) {
 	now := time.Now()
 	if problem := state.CheckBase(conditions(r.Context()).BaseChange); problem != nil {
 		return api.RingPlan{}, fsm.ApplyPlan{}, problem
 	}
-	proposal, problem := intent.propose(state, s.control.PlannableChanges(state, now))
+	proposal, problem := intent.propose(state, g.proposer.PlannableChanges(state, now))
 	if problem != nil {
 		return api.RingPlan{}, fsm.ApplyPlan{}, problem
 	}
@@ -126,9 +143,9 @@ func (s *Server) computePlan(r *http.Request, state *fsm.State, intent intent) (
 	if problem := refusePlan(plan, intent); problem != nil {
 		return api.RingPlan{}, fsm.ApplyPlan{}, problem
 	}
-	plan.CopiedBytes = s.copiedBytes(state, plan.Diff, now)
+	plan.CopiedBytes = g.copiedBytes(state, plan.Diff, now)
 	for i, node := range plan.Nodes {
-		if _, load, known := s.control.LastHeard(node.ID, now); known && load != nil && node.Before > 0 {
+		if _, load, known := g.beats.LastHeard(node.ID, now); known && load != nil && node.Before > 0 {
 			plan.Nodes[i].Bytes = uint64(float64(load.Bytes) * float64(node.Leaves) / float64(node.Before))
 		}
 	}
@@ -136,13 +153,13 @@ func (s *Server) computePlan(r *http.Request, state *fsm.State, intent intent) (
 }
 
 // copiedBytes estimates how much state nodes copy for a plan, from how much each primary has in all of its slots.
-func (s *Server) copiedBytes(state *fsm.State, diff api.RingDiff, now time.Time) uint64 {
+func (g *planRoutes) copiedBytes(state *fsm.State, diff api.RingDiff, now time.Time) uint64 {
 	if !state.HandsOver() {
 		return 0
 	}
 	perSlot, held := make(map[ring.NodeIndex]float64), state.SlotsInSync()
 	for _, node := range state.Nodes() {
-		if _, load, known := s.control.LastHeard(node.Registration.ID, now); known && load != nil && held[node.Index] > 0 {
+		if _, load, known := g.beats.LastHeard(node.Registration.ID, now); known && load != nil && held[node.Index] > 0 {
 			perSlot[node.Index] = float64(load.Bytes) / float64(held[node.Index])
 		}
 	}
@@ -194,19 +211,23 @@ func storedPlan(state *fsm.State, earlier fsm.Result) api.RingPlan {
 	return plan
 }
 
-// maintainNode answers POST /v1/nodes/{id}/maintenance.
-func (s *Server) maintainNode(w http.ResponseWriter, r *http.Request) error {
-	var request api.MaintenanceRequest
-	return s.changeRing(w, r, nil, func() (fsm.Command, *api.Problem) {
-		if problem := decodeStrict(r, &request); problem != nil {
-			return nil, problem
-		}
-		if request.For == nil {
-			return nil, api.NewProblem(api.CodeInvalid, `a duration such as "15m" is required; "0s" ends the maintenance`).InField("for")
-		}
-		if problem := api.ValidateMaintenance(*request.For); problem != nil {
-			return nil, problem
-		}
-		return fsm.Maintenance{Node: api.NodeID(r.PathValue("id")), For: *request.For}, nil
+func (g *planRoutes) rebalanceRing(w http.ResponseWriter, r *http.Request) error {
+	return g.commands.changeRing(w, r, nil, func() (fsm.Command, *api.Problem) {
+		return fsm.Rebalance{}, decodeStrict(r, &api.Rebalance{})
 	})
+}
+
+// cancelChange answers POST /v1/ring/changes/{id}/cancel.
+func (g *planRoutes) cancelChange(w http.ResponseWriter, r *http.Request) error {
+	id, problem := changeOf(r)
+	if problem != nil {
+		return problem
+	}
+	if change, problem := g.replica.State().Change(id); problem == nil && change.ReplicasBefore != 0 && change.Status == api.ChangeRunning {
+		if problem := decodeStrict(r, &struct{}{}); problem != nil {
+			return problem
+		}
+		return g.cancelReplicas(w, r, id)
+	}
+	return g.commands.changeRing(w, r, fsm.Cancel{Change: id}, nil)
 }

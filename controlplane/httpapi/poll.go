@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"iter"
+	"log/slog"
 	"mime"
 	"net/http"
 	"strconv"
@@ -18,13 +19,30 @@ const (
 	pollWaitMax     = 5 * time.Minute
 )
 
+// feedRoutes send the ring, the slots and events to the clients that wait for them.
+type feedRoutes struct {
+	replica     Replica
+	ring        *fanout
+	slots       *fanout
+	subscribers streamLimit
+	logger      *slog.Logger
+}
+
+func (g *feedRoutes) routes() []route {
+	return []route{
+		{"GET", "/v1/ring", anyMember, g.pollRing},
+		{"GET", slotsPath, anyMember, g.pollSlots},
+		{"GET", "/v1/events", anyMember, g.streamEvents},
+	}
+}
+
 // pollRing answers GET /v1/ring.
-func (s *Server) pollRing(w http.ResponseWriter, r *http.Request) error {
+func (g *feedRoutes) pollRing(w http.ResponseWriter, r *http.Request) error {
 	accepted, problem := parseAccept(r.Header.Get("Accept"))
 	if problem != nil {
 		return problem
 	}
-	current := s.fanout.publicationFor(r)
+	current := g.ring.publicationFor(r)
 	if current.state == nil {
 		return api.NewProblem(api.CodeNoLeader, "this member does not know the ring yet")
 	}
@@ -42,16 +60,16 @@ func (s *Server) pollRing(w http.ResponseWriter, r *http.Request) error {
 			return nil
 		}
 		accepted.delta = false
-		return s.writeRing(w, r, current, after, accepted)
+		return writeRing(w, r, current, after, accepted)
 	}
 	wait, problem := parseWait(r)
 	if problem != nil {
 		return problem
 	}
-	if problem := s.checkCursor(r.Context(), after, (*fsm.State).Version); problem != nil {
+	if problem := checkCursor(r.Context(), g.replica, after, (*fsm.State).Version); problem != nil {
 		return problem
 	}
-	latest, problem := s.fanout.await(r.Context(), current, after, wait)
+	latest, problem := g.ring.await(r.Context(), current, after, wait)
 	if problem != nil {
 		return problem
 	}
@@ -60,7 +78,7 @@ func (s *Server) pollRing(w http.ResponseWriter, r *http.Request) error {
 		w.WriteHeader(http.StatusNoContent)
 		return nil
 	}
-	return s.writeRing(w, r, latest, after, accepted)
+	return writeRing(w, r, latest, after, accepted)
 }
 
 // acceptedTypes is what a client accepted. A delta is preferred.
@@ -69,7 +87,7 @@ type acceptedTypes struct {
 	full  string // media type of the full ring; "" if the client accepts only a delta
 }
 
-func (s *Server) writeRing(w http.ResponseWriter, r *http.Request, p *publication, after api.Version, accepted acceptedTypes) error {
+func writeRing(w http.ResponseWriter, r *http.Request, p *publication, after api.Version, accepted acceptedTypes) error {
 	zip := acceptsGzip(r.Header.Get("Accept-Encoding"))
 	media := accepted.full
 	var sent body

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -24,9 +25,21 @@ const (
 	reasonMax = 1 << 10
 )
 
+// rosterRoutes send the leader's roster to the other members.
+type rosterRoutes struct {
+	replica Replica
+	roster  RosterHolder
+}
+
+func (g *rosterRoutes) routes() []route {
+	return []route{
+		{"GET", "/v1/roster", onLeaderNow, g.pollRoster},
+	}
+}
+
 // pollRoster answers GET /v1/roster, with which members poll their leader. The response is a roster that is newer than ?after=, or
 // 204 if there is none in time.
-func (s *Server) pollRoster(w http.ResponseWriter, r *http.Request) error {
+func (g *rosterRoutes) pollRoster(w http.ResponseWriter, r *http.Request) error {
 	after, err := api.ParseRosterVersion(r.URL.Query().Get("after"))
 	if err != nil {
 		return api.NewProblem(api.CodeInvalid, "%v", err).InField("after")
@@ -34,13 +47,13 @@ func (s *Server) pollRoster(w http.ResponseWriter, r *http.Request) error {
 	deadline := time.NewTimer(rosterWait)
 	defer deadline.Stop()
 	for {
-		changed := s.control.RosterChanged()
-		roster := s.control.Roster()
-		if !s.control.IsLeader() {
+		changed := g.roster.RosterChanged()
+		roster := g.roster.Roster()
+		if !g.replica.IsLeader() {
 			return api.NewProblem(api.CodeNoLeader, "this member is no longer the leader")
 		}
 		// A roster of an earlier term comes from the previous leader. This one has not published its own yet.
-		if roster != nil && roster.Mark.Term == s.control.Term() && after.Before(roster.Mark) {
+		if roster != nil && roster.Mark.Term == g.replica.Term() && after.Before(roster.Mark) {
 			return writeJSON(w, http.StatusOK, roster)
 		}
 		select {
@@ -54,19 +67,26 @@ func (s *Server) pollRoster(w http.ResponseWriter, r *http.Request) error {
 	}
 }
 
-// FollowRoster copies the leader's roster to this member until ctx ends. Without a leader the last one stays. After a start
-// it first asks the leader for the cluster's id.
-func (s *Server) FollowRoster(ctx context.Context) {
+// rosterFollower copies the leader's roster to this member.
+type rosterFollower struct {
+	replica Replica
+	roster  RosterHolder
+	forward *forwarder
+	logger  *slog.Logger
+}
+
+// run polls the leader until ctx ends. After a start it first asks the leader for the cluster's id.
+func (f *rosterFollower) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		delay := leaderCheckInterval
-		if base, known := s.control.LeaderURL(); known {
+		if base, known := f.replica.LeaderURL(); known {
 			delay = rosterCoalesce
-			err := s.fetchCluster(ctx, base)
+			err := f.fetchCluster(ctx, base)
 			if err == nil {
-				err = s.fetchRoster(ctx, base)
+				err = f.fetchRoster(ctx, base)
 			}
 			if err != nil {
-				s.logger.Debug("cannot get the roster from the leader", "error", err)
+				f.logger.Debug("cannot get the roster from the leader", "error", err)
 				delay = rosterRetryDelay
 			}
 		}
@@ -78,8 +98,8 @@ func (s *Server) FollowRoster(ctx context.Context) {
 }
 
 // fetchCluster asks the leader for the cluster's id, unless this member knows it.
-func (s *Server) fetchCluster(ctx context.Context, base string) error {
-	if s.control.KnowsCluster() {
+func (f *rosterFollower) fetchCluster(ctx context.Context, base string) error {
+	if f.replica.KnowsCluster() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
@@ -88,7 +108,7 @@ func (s *Server) fetchCluster(ctx context.Context, base string) error {
 	if err != nil {
 		return fmt.Errorf("cannot request the cluster's id: %w", err)
 	}
-	response, err := s.forward.http.Do(request)
+	response, err := f.forward.http.Do(request)
 	if err != nil {
 		return fmt.Errorf("cannot request the cluster's id: %w", err)
 	}
@@ -97,24 +117,24 @@ func (s *Server) fetchCluster(ctx context.Context, base string) error {
 	if response.StatusCode != http.StatusOK || cluster == "" {
 		return fmt.Errorf("cannot get the cluster's id: %s responded with %d", base, response.StatusCode)
 	}
-	s.control.SetLeaderCluster(cluster)
+	f.replica.SetLeaderCluster(cluster)
 	return nil
 }
 
 // fetchRoster polls once for a roster newer than the one known. It stops waiting when another member becomes the leader.
-func (s *Server) fetchRoster(ctx context.Context, base string) error {
-	ctx, stop := s.forward.withLeaderContext(ctx)
+func (f *rosterFollower) fetchRoster(ctx context.Context, base string) error {
+	ctx, stop := f.forward.withLeaderContext(ctx)
 	defer stop()
 	var after api.RosterVersion
-	if known := s.control.Roster(); known != nil {
+	if known := f.roster.Roster(); known != nil {
 		after = known.Mark
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, base+"/v1/roster?after="+after.String(), nil)
 	if err != nil {
 		return fmt.Errorf("cannot request the roster: %w", err)
 	}
-	request.Header.Set(api.HeaderForwarded, string(s.control.ID())) // it must not be forwarded again
-	response, err := s.forward.do(s.forward.http, request)
+	request.Header.Set(api.HeaderForwarded, string(f.replica.ID())) // it must not be forwarded again
+	response, err := f.forward.do(f.forward.http, request)
 	if err != nil {
 		return fmt.Errorf("cannot request the roster: %w", err)
 	}
@@ -131,6 +151,6 @@ func (s *Server) fetchRoster(ctx context.Context, base string) error {
 	if err := json.NewDecoder(io.LimitReader(response.Body, api.RosterMax)).Decode(&roster); err != nil {
 		return fmt.Errorf("cannot decode the roster: %w", err)
 	}
-	s.control.UpdateRoster(roster)
+	f.roster.UpdateRoster(roster)
 	return nil
 }

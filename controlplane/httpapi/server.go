@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -47,47 +46,41 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// Server serves the control API.
+// Server serves the control API. It authorizes each request and gets it to the right member; the groups in routes.go handle it.
 type Server struct {
-	control Control
+	replica Replica
+	routes  []route
 	auth    *authenticator
 	forward *forwarder
-	fanout  *fanout // of the ring
-	slots   *fanout
 	metrics *metrics
 	logger  *slog.Logger
 	http    *http.Server
-	replace planner.ReplaceTimes
-	// overviews are for event streams, examination has what is wrong in the cluster.
+
+	// These publish to the clients that wait, while Run is running.
+	ring        *fanout
+	slots       *fanout
 	overviews   *overviewFeed
-	examination *examination
-	// outdatedTerm is a term whose leader is of a version without overviews.
-	outdatedTerm atomic.Uint64
-	recent       recentCluster
-	informed     informedNodes
-	// decoders has one element for each large body in memory.
-	decoders chan struct{}
-	// subscribers has one element for each event stream.
 	subscribers streamLimit
+
+	roster *rosterFollower
 }
 
 // New returns a server. Long-polls get a response only while Run is running.
 func New(config Config) *Server {
+	control := config.Control
 	s := &Server{
-		control: config.Control,
+		replica: control,
 		auth:    &authenticator{identified: config.Identified, tokens: config.Tokens},
-		forward: &forwarder{control: config.Control, http: config.HTTP, noTimeout: withoutTimeout(config.HTTP), identified: config.Identified},
-		fanout:  newFanout(config.Control, ringFeed),
-		slots:   newFanout(config.Control, slotFeed),
+		forward: &forwarder{replica: control, members: control, http: config.HTTP, noTimeout: withoutTimeout(config.HTTP), identified: config.Identified},
+		ring:    newFanout(control, ringFeed),
+		slots:   newFanout(control, slotFeed),
 		logger:  config.Logger,
-		replace: config.Replace,
-
-		decoders: make(chan struct{}, decodersMax),
 	}
-	s.overviews, s.examination = newOverviewFeed(s), &examination{server: s}
-	s.metrics = newMetrics(config.Control, s.fanout, s.slots, config.CertificateExpires)
+	s.roster = &rosterFollower{replica: control, roster: control, forward: s.forward, logger: config.Logger}
+	s.metrics = newMetrics(control, s.ring, s.slots, config.CertificateExpires)
 	s.metrics.registry.MustRegister(config.Collectors...)
 	s.subscribers = newSubscribers(s.metrics.registry)
+	s.attachGroups(config)
 	s.http = &http.Server{
 		Handler:           s.handler(),
 		ReadHeaderTimeout: readHeaderTimeout,
@@ -107,94 +100,16 @@ func (s *Server) Run(ctx context.Context) {
 	var publishing sync.WaitGroup
 	publishing.Go(func() { s.slots.run(ctx) })
 	publishing.Go(func() { s.overviews.run(ctx) })
-	s.fanout.run(ctx)
+	s.ring.run(ctx)
 	publishing.Wait()
 }
 
-// handlerFunc is a handler that returns its error.
-type handlerFunc func(w http.ResponseWriter, r *http.Request) error
-
-// servedBy says which member must serve a request.
-type servedBy int
-
-const (
-	anyMember       servedBy = iota // any member, from its own state
-	onLeader                        // the leader; other members forward the request, and wait if there is no leader
-	onLeaderNow                     // the leader; if there is none, the client gets a problem at once and tries another member
-	onLeaderOrStale                 // the leader, or any member with ?consistency=stale
-	onLeaderOrAlone                 // the leader; if there is none, or its version is too old, or with ?consistency=stale, any member
-)
-
-type route struct {
-	method, path string
-	at           servedBy
-	handle       handlerFunc
-}
-
-func (s *Server) routes() []route {
-	return []route{
-		{"POST", "/v1/nodes", onLeader, s.registerNode},
-		{"GET", "/v1/nodes", onLeaderOrStale, s.listNodes},
-		{"GET", "/v1/nodes/{id}", onLeaderOrStale, s.showNode},
-		{"PATCH", "/v1/nodes/{id}", onLeader, s.patchNode},
-		{"DELETE", "/v1/nodes/{id}", onLeader, s.removeNode},
-		{"POST", "/v1/nodes/{id}/beat", onLeaderNow, s.beatNode},
-		{"POST", "/v1/nodes/{id}/drain", onLeader, s.drainNode},
-		{"POST", "/v1/nodes/{id}/undrain", onLeader, s.undrainNode},
-		{"POST", "/v1/nodes/{id}/evict", onLeader, s.evictNode},
-		{"POST", "/v1/nodes/{id}/maintenance", onLeader, s.maintainNode},
-		{"POST", "/v1/nodes/{id}/suspects", onLeader, s.reportSuspects},
-
-		{"GET", "/v1/keys/suspended", onLeaderOrStale, s.listRestrictions},
-		{"POST", "/v1/keys/resume", onLeader, s.resumeKeys},
-
-		{"GET", "/v1/ring", anyMember, s.pollRing},
-		{"GET", "/v1/ring/versions", onLeaderOrStale, s.listVersions},
-		{"GET", "/v1/ring/versions/{version}", onLeaderOrStale, s.showVersion},
-		{"GET", "/v1/ring/changes", onLeaderOrStale, s.listChanges},
-		{"POST", "/v1/ring/changes", onLeader, s.recordData},
-		{"GET", "/v1/ring/changes/{id}", onLeaderOrStale, s.showChange},
-		{"POST", "/v1/ring/changes/{id}/cancel", onLeader, s.cancelChange},
-		{"GET", "/v1/ring/diff", onLeaderOrStale, s.diffRing},
-		{"GET", "/v1/ring/locate", onLeaderOrStale, s.locateKey},
-		{"POST", "/v1/ring/explain", onLeaderOrStale, s.explainRequest},
-		{"POST", "/v1/ring/rebalance", onLeader, s.rebalanceRing},
-		{"GET", "/v1/events", anyMember, s.streamEvents},
-		{"GET", slotsPath, anyMember, s.pollSlots},
-		{"GET", slotsPath + "/{slot}", onLeaderOrStale, s.showSlot},
-		{"POST", slotsPath + "/cas", onLeaderNow, s.proposeSlots},
-		{"POST", slotsPath + "/recreate", onLeader, s.recreateSlots},
-		{"POST", slotsPath + "/{slot}/force", onLeader, s.forceSlot},
-		{"POST", "/v1/ring/plan", onLeader, s.planRing},
-		{"POST", "/v1/ring/rollback", onLeader, s.rollbackRing},
-
-		{"POST", "/v1/proxies/{id}/beat", onLeaderNow, s.beatProxy},
-		{"POST", "/v1/proxies/{id}/addresses", anyMember, s.claimAddresses},
-		{"GET", "/v1/proxies", onLeader, s.listProxies},
-		{"GET", "/v1/traffic", onLeader, s.showTraffic},
-		{"GET", "/v1/alarms", onLeader, s.showKeyAlarms},
-		{"GET", "/v1/roster", onLeaderNow, s.pollRoster},
-
-		{"GET", overviewPath, onLeaderOrAlone, s.showOverview},
-		{"GET", whoamiPath, anyMember, s.showCaller},
-		{"GET", "/v1/cluster", onLeaderOrStale, s.showCluster},
-		{"PATCH", "/v1/cluster", onLeader, s.setCluster},
-		{"GET", "/v1/members", onLeaderOrStale, s.listMembers},
-		{"POST", "/v1/members", onLeader, s.addMember},
-		{"DELETE", "/v1/members/{id}", onLeader, s.removeMember},
-		{"POST", "/v1/leader/transfer", onLeader, s.transferLeader},
-		{"POST", "/v1/peers", anyMember, s.exchangePeers},
-
-		{"GET", snapshotPath, onLeaderOrStale, s.saveSnapshot},
-		{"PUT", snapshotPath, onLeader, s.restoreSnapshot},
-		{"POST", reportPath, onLeaderNow, s.reportNode},
-		{"POST", slotReportPath, onLeaderNow, s.reportSlots},
-	}
-}
+// FollowRoster copies the leader's roster to this member until ctx ends. Without a leader the last one stays.
+func (s *Server) FollowRoster(ctx context.Context) { s.roster.run(ctx) }
 
 func (s *Server) handler() http.Handler {
 	byPath := make(map[string]map[string]http.Handler)
-	for _, route := range s.routes() {
+	for _, route := range s.routes {
 		if byPath[route.path] == nil {
 			byPath[route.path] = make(map[string]http.Handler)
 		}
@@ -262,18 +177,18 @@ func methodSwitch(methods map[string]http.Handler) http.Handler {
 // setHeaders adds the cluster, the log index and the leader to every response. The cluster is empty while it is not known.
 func (s *Server) setHeaders(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		known := s.control.KnowsCluster() // before State, which may change
-		state := s.control.State()
+		known := s.replica.KnowsCluster() // before State, which may change
+		state := s.replica.State()
 		header := w.Header()
 		header.Set(api.HeaderCluster, "")
 		if known {
 			header.Set(api.HeaderCluster, string(state.Cluster))
 		}
 		header.Set(api.HeaderIndex, strconv.FormatUint(state.Index, 10))
-		header.Set(api.HeaderLeader, string(s.control.Leader()))
+		header.Set(api.HeaderLeader, string(s.replica.Leader()))
 		if r.Header.Get(api.HeaderNode) != "" { // from a proxy; the node's address now leads here
-			header.Set(api.HeaderNode, string(s.control.ID()))
-			api.NewProblem(api.CodeWrongNode, "this is member %s of the control plane", s.control.ID()).WriteTo(w)
+			header.Set(api.HeaderNode, string(s.replica.ID()))
+			api.NewProblem(api.CodeWrongNode, "this is member %s of the control plane", s.replica.ID()).WriteTo(w)
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -329,7 +244,7 @@ func (s *Server) response(route route, w http.ResponseWriter, r *http.Request) e
 	case route.at == onLeaderOrAlone && consistency != "linearizable":
 		switch err := s.lead(route, consistency, w, r); api.CodeOf(err) {
 		case api.CodeNotFound:
-			s.outdatedTerm.Store(s.control.Term())
+			s.overviews.outdatedTerm.Store(s.replica.Term())
 		case api.CodeNoLeader:
 		default:
 			return err
@@ -345,10 +260,10 @@ func (s *Server) response(route route, w http.ResponseWriter, r *http.Request) e
 // checkCluster refuses a request that names another cluster: the client's address for a member now leads here.
 func (s *Server) checkCluster(r *http.Request) *api.Problem {
 	meant := api.ClusterID(r.Header.Get(api.HeaderCluster))
-	if meant == "" || !s.control.KnowsCluster() {
+	if meant == "" || !s.replica.KnowsCluster() {
 		return nil
 	}
-	own := s.control.State().Cluster
+	own := s.replica.State().Cluster
 	if meant == own {
 		return nil
 	}
@@ -357,7 +272,7 @@ func (s *Server) checkCluster(r *http.Request) *api.Problem {
 
 // lead performs a request here if this member is the leader, and otherwise forwards it.
 func (s *Server) lead(route route, consistency string, w http.ResponseWriter, r *http.Request) error {
-	if !s.control.IsLeader() {
+	if !s.replica.IsLeader() {
 		return s.forward.forward(w, r)
 	}
 	return s.perform(route, consistency, w, r)
@@ -366,7 +281,7 @@ func (s *Server) lead(route route, consistency string, w http.ResponseWriter, r 
 // perform performs a request on this member.
 func (s *Server) perform(route route, consistency string, w http.ResponseWriter, r *http.Request) error {
 	withoutCluster := route.path == "/v1/peers" || route.path == whoamiPath
-	if !withoutCluster && (s.control.State().Cluster == "" || consistency != "stale" && !s.control.KnowsCluster()) {
+	if !withoutCluster && (s.replica.State().Cluster == "" || consistency != "stale" && !s.replica.KnowsCluster()) {
 		return api.NewProblem(api.CodeNoLeader, "this member does not know the cluster yet: it is not founded, or the member has not caught up")
 	}
 	r, problem := withConditions(r)
@@ -374,7 +289,7 @@ func (s *Server) perform(route route, consistency string, w http.ResponseWriter,
 		return problem
 	}
 	if consistency == "linearizable" && r.Method == http.MethodGet {
-		if err := s.control.Linearize(r.Context()); err != nil {
+		if err := s.replica.Linearize(r.Context()); err != nil {
 			return err
 		}
 	}
@@ -384,12 +299,12 @@ func (s *Server) perform(route route, consistency string, w http.ResponseWriter,
 func livez(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("ok\n")) }
 
 // Ready returns why clients should use other members than this one now, or nil.
-func Ready(control Control) *api.Problem {
-	_, leaderKnown := control.LeaderURL()
+func Ready(replica Replica) *api.Problem {
+	_, leaderKnown := replica.LeaderURL()
 	switch {
-	case !control.KnowsCluster() || !control.HasLeaderContact() || !leaderKnown && !control.IsLeader():
+	case !replica.KnowsCluster() || !replica.HasLeaderContact() || !leaderKnown && !replica.IsLeader():
 		return api.NewProblem(api.CodeNoLeader, "this member has no contact with a leader")
-	case !control.CaughtUp():
+	case !replica.CaughtUp():
 		return api.NewProblem(api.CodeNoLeader, "this member does not keep up with the log; is its disk full?")
 	default:
 		return nil
@@ -397,7 +312,7 @@ func Ready(control Control) *api.Problem {
 }
 
 func (s *Server) readyz(w http.ResponseWriter, _ *http.Request) {
-	if problem := Ready(s.control); problem != nil {
+	if problem := Ready(s.replica); problem != nil {
 		problem.WriteTo(w)
 		return
 	}

@@ -9,15 +9,15 @@ import (
 )
 
 // setReplicas answers PATCH /v1/cluster if it changes the number of replicas. That is a plan: nodes copy and delete slots.
-func (s *Server) setReplicas(w http.ResponseWriter, r *http.Request, replicas int) error {
-	return s.changeReplicas(w, r, func(state *fsm.State, changes []api.ChangeID) (planner.Proposal, *api.Problem) {
+func (g *planRoutes) setReplicas(w http.ResponseWriter, r *http.Request, replicas int) error {
+	return g.changeReplicas(w, r, func(state *fsm.State, changes []api.ChangeID) (planner.Proposal, *api.Problem) {
 		return planner.Propose(state, api.PlanRequest{Replicas: replicas}, changes)
 	})
 }
 
 // cancelReplicas cancels a running change of the number of replicas, by a plan that returns to the earlier number.
-func (s *Server) cancelReplicas(w http.ResponseWriter, r *http.Request, id api.ChangeID) error {
-	return s.changeReplicas(w, r, func(state *fsm.State, changes []api.ChangeID) (planner.Proposal, *api.Problem) {
+func (g *planRoutes) cancelReplicas(w http.ResponseWriter, r *http.Request, id api.ChangeID) error {
+	return g.changeReplicas(w, r, func(state *fsm.State, changes []api.ChangeID) (planner.Proposal, *api.Problem) {
 		change, problem := state.Change(id)
 		if problem != nil {
 			return planner.Proposal{}, problem
@@ -27,12 +27,12 @@ func (s *Server) cancelReplicas(w http.ResponseWriter, r *http.Request, id api.C
 }
 
 // changeReplicas applies a plan, and responds with the change.
-func (s *Server) changeReplicas(w http.ResponseWriter, r *http.Request, propose func(*fsm.State, []api.ChangeID) (planner.Proposal, *api.Problem)) error {
-	plan, err := s.apply(w, r, intent{apply: true, propose: propose})
+func (g *planRoutes) changeReplicas(w http.ResponseWriter, r *http.Request, propose func(*fsm.State, []api.ChangeID) (planner.Proposal, *api.Problem)) error {
+	plan, err := g.apply(w, r, intent{apply: true, propose: propose})
 	if err != nil {
 		return err
 	}
-	response := api.ChangeResponse{Version: s.control.State().Version(), Note: "nothing to change"}
+	response := api.ChangeResponse{Version: g.replica.State().Version(), Note: "nothing to change"}
 	if plan.Applied != nil {
 		response = *plan.Applied
 	}

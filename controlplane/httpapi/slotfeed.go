@@ -56,12 +56,12 @@ func cursorOf(state *fsm.State) api.SlotCursor {
 }
 
 // pollSlots answers GET /v1/slots.
-func (s *Server) pollSlots(w http.ResponseWriter, r *http.Request) error {
+func (g *feedRoutes) pollSlots(w http.ResponseWriter, r *http.Request) error {
 	media := slotsMedia(r.Header.Get("Accept"))
 	if media == "" {
 		return api.NewProblem(api.CodeNotAcceptable, "slots are available as %s or %s", api.TypeJSON, api.TypeSlots)
 	}
-	current := s.slots.publicationFor(r)
+	current := g.slots.publicationFor(r)
 	if current.state == nil {
 		return api.NewProblem(api.CodeNoLeader, "this member does not know the slots yet")
 	}
@@ -69,7 +69,7 @@ func (s *Server) pollSlots(w http.ResponseWriter, r *http.Request) error {
 		return current.unavailable
 	}
 	if !r.URL.Query().Has("after") {
-		return s.writeSlots(w, r, current, api.Version{}, media)
+		return writeSlots(w, r, current, api.Version{}, media)
 	}
 	after, err := api.ParseSlotCursor(r.URL.Query().Get("after"))
 	if err != nil {
@@ -80,10 +80,10 @@ func (s *Server) pollSlots(w http.ResponseWriter, r *http.Request) error {
 		return problem
 	}
 	from := api.Version{Generation: after.Generation, Number: after.Index}
-	if problem := s.checkCursor(r.Context(), from, slotCursor); problem != nil {
+	if problem := checkCursor(r.Context(), g.replica, from, slotCursor); problem != nil {
 		return problem
 	}
-	latest, problem := s.slots.await(r.Context(), current, from, wait)
+	latest, problem := g.slots.await(r.Context(), current, from, wait)
 	if problem != nil {
 		return problem
 	}
@@ -91,7 +91,7 @@ func (s *Server) pollSlots(w http.ResponseWriter, r *http.Request) error {
 		w.WriteHeader(http.StatusNoContent)
 		return nil
 	}
-	return s.writeSlots(w, r, latest, from, media)
+	return writeSlots(w, r, latest, from, media)
 }
 
 // slotsMedia returns the form in which a client is sent slots; "": it accepts none.
@@ -110,7 +110,7 @@ func slotsMedia(accept string) (media string) {
 	return media
 }
 
-func (s *Server) writeSlots(w http.ResponseWriter, r *http.Request, p *publication, from api.Version, media string) error {
+func writeSlots(w http.ResponseWriter, r *http.Request, p *publication, from api.Version, media string) error {
 	if from.Generation != p.state.Generation {
 		from = api.Version{} // all slots: there is no difference to another generation
 	}

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 
 	"github.com/stead-io/stead/api"
@@ -12,9 +11,25 @@ import (
 	"github.com/stead-io/stead/controlplane/fsm"
 )
 
+// slotRoutes show and change the configurations of slots.
+type slotRoutes struct {
+	replica  Replica
+	commands *commandWriter
+	metrics  *metrics
+}
+
+func (g *slotRoutes) routes() []route {
+	return []route{
+		{"GET", slotsPath + "/{slot}", onLeaderOrStale, g.showSlot},
+		{"POST", slotsPath + "/cas", onLeaderNow, g.proposeSlots},
+		{"POST", slotsPath + "/recreate", onLeader, g.recreateSlots},
+		{"POST", slotsPath + "/{slot}/force", onLeader, g.forceSlot},
+	}
+}
+
 // showSlot answers GET /v1/slots/{slot}.
-func (s *Server) showSlot(w http.ResponseWriter, r *http.Request) error {
-	state := s.control.State()
+func (g *slotRoutes) showSlot(w http.ResponseWriter, r *http.Request) error {
+	state := g.replica.State()
 	slot, problem := slotOf(r, state)
 	if problem != nil {
 		return problem
@@ -38,7 +53,7 @@ var nodeKinds = map[ownership.ProposalKind]bool{
 }
 
 // proposeSlots answers POST /v1/slots/cas. All proposals go into one log entry, and each is accepted or refused on its own.
-func (s *Server) proposeSlots(w http.ResponseWriter, r *http.Request) error {
+func (g *slotRoutes) proposeSlots(w http.ResponseWriter, r *http.Request) error {
 	var asked api.SlotProposals
 	if problem := decodeLenient(r, &asked); problem != nil {
 		return problem
@@ -49,16 +64,16 @@ func (s *Server) proposeSlots(w http.ResponseWriter, r *http.Request) error {
 	if problem := checkSelf(r, transport.RoleNode, string(asked.Node)); problem != nil {
 		return problem
 	}
-	if problem := checkProposals(s.control.State(), asked); problem != nil {
+	if problem := checkProposals(g.replica.State(), asked); problem != nil {
 		return problem
 	}
-	result, err := s.proposeFor(w, r, "node "+string(asked.Node), fsm.ProposeSlots{
+	result, err := g.commands.proposeFor(w, r, "node "+string(asked.Node), fsm.ProposeSlots{
 		Node: asked.Node, Session: asked.Session, Generation: asked.Generation, Proposals: asked.Proposals,
 	})
 	if err != nil {
 		return err
 	}
-	s.metrics.countVerdicts(asked.Proposals, result.Verdicts)
+	g.metrics.countVerdicts(asked.Proposals, result.Verdicts)
 	// The state may have changed since: with its cursor, the node would take the next update of the feed for an older one.
 	cursor := api.SlotCursor{Generation: result.Version.Generation, Index: result.Index}
 	return writeJSON(w, http.StatusOK, api.ProposalResults{Version: result.Version, Cursor: cursor, Verdicts: result.Verdicts})
@@ -87,12 +102,12 @@ func checkProposals(state *fsm.State, asked api.SlotProposals) *api.Problem {
 }
 
 // forceSlot answers POST /v1/slots/{slot}/force.
-func (s *Server) forceSlot(w http.ResponseWriter, r *http.Request) error {
-	slot, problem := slotOf(r, s.control.State())
+func (g *slotRoutes) forceSlot(w http.ResponseWriter, r *http.Request) error {
+	slot, problem := slotOf(r, g.replica.State())
 	if problem != nil {
 		return problem
 	}
-	return s.changeRing(w, r, nil, func() (fsm.Command, *api.Problem) {
+	return g.commands.changeRing(w, r, nil, func() (fsm.Command, *api.Problem) {
 		var asked api.SlotForce
 		if problem := decodeStrict(r, &asked); problem != nil {
 			return nil, problem
@@ -104,44 +119,7 @@ func (s *Server) forceSlot(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// cancelChange answers POST /v1/ring/changes/{id}/cancel.
-func (s *Server) cancelChange(w http.ResponseWriter, r *http.Request) error {
-	id, problem := changeOf(r)
-	if problem != nil {
-		return problem
-	}
-	if change, problem := s.control.State().Change(id); problem == nil && change.ReplicasBefore != 0 && change.Status == api.ChangeRunning {
-		if problem := decodeStrict(r, &struct{}{}); problem != nil {
-			return problem
-		}
-		return s.cancelReplicas(w, r, id)
-	}
-	return s.changeRing(w, r, fsm.Cancel{Change: id}, nil)
-}
-
-// evictNode answers POST /v1/nodes/{id}/evict.
-func (s *Server) evictNode(w http.ResponseWriter, r *http.Request) error {
-	id := api.NodeID(r.PathValue("id"))
-	changed, err := s.change(w, r, fsm.Evict{Node: id}, nil)
-	if err != nil {
-		return err
-	}
-	return writeJSON(w, http.StatusOK, api.EvictResponse{Changed: changed, Kept: keptBy(s.control.State(), id)})
-}
-
-// keptBy lists the slots that an evicted node is still primary of, grouped by the reason.
-func keptBy(state *fsm.State, id api.NodeID) []api.SlotsKept {
-	node := state.Node(id)
-	if node == nil {
-		return nil
-	}
-	var kept []api.SlotsKept
-	for _, stuck := range state.StuckSlots(node) {
-		at := slices.IndexFunc(kept, func(k api.SlotsKept) bool { return k.Reason == stuck.Reason })
-		if at < 0 {
-			at, kept = len(kept), append(kept, api.SlotsKept{Reason: stuck.Reason})
-		}
-		kept[at].Slots = append(kept[at].Slots, stuck.Slot)
-	}
-	return kept
+// recreateSlots answers POST /v1/slots/recreate.
+func (g *slotRoutes) recreateSlots(w http.ResponseWriter, r *http.Request) error {
+	return g.commands.changeRing(w, r, fsm.RecreateLost{}, nil)
 }

@@ -367,11 +367,12 @@ func TestSlotsKeptByAnEvictedNode(t *testing.T) {
 
 func TestProgressOfAChange(t *testing.T) {
 	s := newSlotServer(t)
-	done := s.server.showProgress(api.Change{Status: api.ChangeDone})
+	progress := &progressReporter{replica: s.fakeControl, beats: s.fakeControl}
+	done := progress.showProgress(api.Change{Status: api.ChangeDone})
 	if done.Progress.Bytes != 0 {
 		t.Errorf("a completed change shows %+v", done.Progress)
 	}
-	running := s.server.showProgress(api.Change{Status: api.ChangeRunning, Progress: api.Progress{Done: 1, Total: 3}}).Progress
+	running := progress.showProgress(api.Change{Status: api.ChangeRunning, Progress: api.Progress{Done: 1, Total: 3}}).Progress
 	left := time.Until(*running.End)
 	if running.Done != 1 || running.Bytes != 700e6 || running.BytesLeft != 300e6 || running.Rate != 10e6 || left < 28*time.Second || left > 30*time.Second {
 		t.Errorf("got %+v, %v left", running, left)

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -59,29 +57,46 @@ func (f *forwarder) forwardStream(w http.ResponseWriter, r *http.Request, base s
 	return f.send(w, r.WithContext(ctx), f.noTimeout, base, r.Body, r.ContentLength)
 }
 
+// snapshotRoutes save and restore snapshots of the control plane, and take the nodes' reports after a restore.
+type snapshotRoutes struct {
+	replica  Replica
+	proposer Proposer
+	commands *commandWriter
+	decoders chan struct{} // has one element for each large body in memory
+}
+
+func (g *snapshotRoutes) routes() []route {
+	return []route{
+		{"GET", snapshotPath, onLeaderOrStale, g.saveSnapshot},
+		{"PUT", snapshotPath, onLeader, g.restoreSnapshot},
+		{"POST", reportPath, onLeaderNow, g.reportNode},
+		{"POST", slotReportPath, onLeaderNow, g.reportSlots},
+	}
+}
+
 // acquireDecoder waits until another large body may be in memory. The caller must call release afterwards.
-func (s *Server) acquireDecoder(ctx context.Context) (release func(), problem *api.Problem) {
+func (g *snapshotRoutes) acquireDecoder(ctx context.Context) (release func(), problem *api.Problem) {
 	select {
-	case s.decoders <- struct{}{}:
-		return func() { <-s.decoders }, nil
+	case g.decoders <- struct{}{}:
+		return func() { <-g.decoders }, nil
 	case <-ctx.Done():
 		return nil, api.NewProblem(api.CodeOverloaded, "%d large requests are already being processed", decodersMax)
 	}
 }
 
 // saveSnapshot answers GET /v1/snapshot.
-func (s *Server) saveSnapshot(w http.ResponseWriter, r *http.Request) error {
+func (g *snapshotRoutes) saveSnapshot(w http.ResponseWriter, r *http.Request) error {
 	if r.URL.Query().Get("consistency") != "stale" {
-		if err := s.control.Linearize(r.Context()); err != nil {
+		if err := g.replica.Linearize(r.Context()); err != nil {
 			return err
 		}
 	}
-	release, problem := s.acquireDecoder(r.Context())
+	release, problem := g.acquireDecoder(r.Context())
 	if problem != nil {
 		return problem
 	}
 	defer release()
-	state := s.control.State()
+	state := g.replica.State()
 	var encoded bytes.Buffer
 	if err := state.Encode(&encoded); err != nil {
 		return err
@@ -99,12 +114,12 @@ func (s *Server) saveSnapshot(w http.ResponseWriter, r *http.Request) error {
 }
 
 // restoreSnapshot answers PUT /v1/snapshot.
-func (s *Server) restoreSnapshot(w http.ResponseWriter, r *http.Request) error {
+func (g *snapshotRoutes) restoreSnapshot(w http.ResponseWriter, r *http.Request) error {
 	force := r.URL.Query().Get("force")
 	if force != "" && force != "other-cluster" && force != "new-cluster" {
 		return api.NewProblem(api.CodeInvalid, "%q is neither other-cluster nor new-cluster", api.Truncate(force)).InField("force")
 	}
-	release, problem := s.acquireDecoder(r.Context())
+	release, problem := g.acquireDecoder(r.Context())
 	if problem != nil {
 		return problem
 	}
@@ -119,19 +134,28 @@ func (s *Server) restoreSnapshot(w http.ResponseWriter, r *http.Request) error {
 	case state.Level > fsm.LevelSupported:
 		return api.NewProblem(api.CodeUnsupported, "the snapshot is of level %d, this version supports %d", state.Level, fsm.LevelSupported)
 	case force == "new-cluster":
-		return s.rebuild(w, r, state)
+		return g.rebuild(w, r, state)
 	}
-	changed, err := s.control.Restore(r.Context(), actor(r), state, force != "")
+	changed, err := g.proposer.Restore(r.Context(), actor(r), state, force != "")
 	if err != nil {
 		return err
 	}
 	return writeJSON(w, http.StatusOK, changed)
 }
 
+// rebuild answers PUT /v1/snapshot?force=new-cluster.
+func (g *snapshotRoutes) rebuild(w http.ResponseWriter, r *http.Request, from *fsm.State) error {
+	packed, err := fsm.NewRestore(from, false)
+	if err != nil {
+		return err
+	}
+	return g.commands.proposeAndRespond(w, r, fsm.Rebuild{Snapshot: packed.Snapshot})
+}
+
 // reportNode answers POST /v1/nodes/{id}/report. The body is the last ring of an earlier generation that the node used, in its
 // binary form, or empty if it never had one.
-func (s *Server) reportNode(w http.ResponseWriter, r *http.Request) error {
-	release, problem := s.acquireDecoder(r.Context())
+func (g *snapshotRoutes) reportNode(w http.ResponseWriter, r *http.Request) error {
+	release, problem := g.acquireDecoder(r.Context())
 	if problem != nil {
 		return problem
 	}
@@ -140,19 +164,19 @@ func (s *Server) reportNode(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	state := s.control.State()
+	state := g.replica.State()
 	table, problem := reportedTable(state, body)
 	if problem != nil {
 		return problem
 	}
 	session := api.SessionID(r.URL.Query().Get("session"))
-	return s.proposeReport(w, r, state, state.ReportOf(api.NodeID(r.PathValue("id")), session, table))
+	return g.proposeReport(w, r, state, state.ReportOf(api.NodeID(r.PathValue("id")), session, table))
 }
 
 // reportSlots answers POST /v1/nodes/{id}/slots. The body holds the slot configurations that the node's store had in an earlier
 // generation.
-func (s *Server) reportSlots(w http.ResponseWriter, r *http.Request) error {
-	release, problem := s.acquireDecoder(r.Context())
+func (g *snapshotRoutes) reportSlots(w http.ResponseWriter, r *http.Request) error {
+	release, problem := g.acquireDecoder(r.Context())
 	if problem != nil {
 		return problem
 	}
@@ -161,17 +185,17 @@ func (s *Server) reportSlots(w http.ResponseWriter, r *http.Request) error {
 	if problem := decodeLenient(r, &asked); problem != nil {
 		return problem
 	}
-	state := s.control.State()
+	state := g.replica.State()
 	report := state.ReportOfConfigs(api.NodeID(r.PathValue("id")), asked.Session, api.Version{}, asked.Slots)
-	return s.proposeReport(w, r, state, report)
+	return g.proposeReport(w, r, state, report)
 }
 
 // proposeReport proposes a report if the cluster is waiting for reports.
-func (s *Server) proposeReport(w http.ResponseWriter, r *http.Request, state *fsm.State, report fsm.Report) error {
+func (g *snapshotRoutes) proposeReport(w http.ResponseWriter, r *http.Request, state *fsm.State, report fsm.Report) error {
 	if !state.InRecovery() {
 		return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: state.Version(), Note: "no report is expected"})
 	}
-	result, err := s.proposeFor(w, r, "node "+r.PathValue("id"), report)
+	result, err := g.commands.proposeFor(w, r, "node "+r.PathValue("id"), report)
 	if err != nil {
 		return err
 	}
@@ -192,24 +216,4 @@ func reportedTable(state *fsm.State, body []byte) (*ring.Table, *api.Problem) {
 		return nil, api.NewProblem(api.CodeRingGeometry, "the reported ring has 2^%d slots, not 2^%d", view.Settings.SlotBits, state.Settings.SlotBits)
 	}
 	return view.Table, nil
-}
-
-// alarmNamesMax is how many nodes an alarm names.
-const alarmNamesMax = 10
-
-// recoveryAlarms names the nodes whose report is missing after a restore.
-func recoveryAlarms(state *fsm.State) []string {
-	if !state.InRecovery() {
-		return nil
-	}
-	var names []string
-	awaited := state.Awaiting()
-	for _, id := range awaited[:min(len(awaited), alarmNamesMax)] {
-		names = append(names, string(id))
-	}
-	if more := len(awaited) - len(names); more > 0 {
-		names = append(names, fmt.Sprintf("and %d more", more))
-	}
-	return []string{fmt.Sprintf("the state was restored: %d slots wait for the reports of %s; if a node is lost: `stead nodes remove ID --force`",
-		state.Recovering(), strings.Join(names, ", "))}
 }

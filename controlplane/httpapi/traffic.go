@@ -15,7 +15,7 @@ import (
 )
 
 // showTraffic answers GET /v1/traffic.
-func (s *Server) showTraffic(w http.ResponseWriter, r *http.Request) error {
+func (g *proxyRoutes) showTraffic(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	window, problem := trafficWindow(query.Get("window"))
 	if problem != nil {
@@ -28,7 +28,7 @@ func (s *Server) showTraffic(w http.ResponseWriter, r *http.Request) error {
 			return api.NewProblem(api.CodeInvalid, "%q is not a number from 1 on", api.Truncate(text)).InField("busiest")
 		}
 	}
-	traffic, problem := s.control.Traffic(window, time.Now())
+	traffic, problem := g.beats.Traffic(window, time.Now())
 	if problem != nil {
 		return problem
 	}

@@ -17,21 +17,6 @@ import (
 // keyMax is the maximum length of an idempotency key.
 const keyMax = 255
 
-// propose replicates a command in the name of the request's client, with the request's conditions.
-func (s *Server) propose(w http.ResponseWriter, r *http.Request, command fsm.Command) (fsm.Result, error) {
-	return s.proposeFor(w, r, actor(r), command)
-}
-
-func (s *Server) proposeFor(w http.ResponseWriter, r *http.Request, actor string, command fsm.Command) (fsm.Result, error) {
-	origin := conditions(r.Context())
-	origin.Actor = actor
-	result, err := s.control.Propose(r.Context(), origin, command)
-	if err == nil && result.Replayed {
-		w.Header().Set(api.HeaderReplayed, "true")
-	}
-	return result, err
-}
-
 type conditionsKey struct{}
 
 // conditions returns what withConditions has read from the request.
@@ -106,4 +91,11 @@ func digest(r *http.Request, body []byte) string {
 	}
 	_, _ = sum.Write(body)
 	return hex.EncodeToString(sum.Sum(nil)[:16])
+}
+
+// originOf returns who sent a request, and its conditions.
+func originOf(r *http.Request) fsm.Origin {
+	origin := conditions(r.Context())
+	origin.Actor = actor(r)
+	return origin
 }

@@ -9,9 +9,20 @@ import (
 	"github.com/stead-io/stead/api/transport"
 )
 
-// showKeyAlarms answers GET /v1/alarms.
-func (s *Server) showKeyAlarms(w http.ResponseWriter, r *http.Request) error {
-	summary, problem := s.control.KeyAlarms(time.Now())
+// alarmRoutes show what the nodes report about the alarms of their keys.
+type alarmRoutes struct {
+	beats Beats
+}
+
+func (g *alarmRoutes) routes() []route {
+	return []route{
+		{"GET", "/v1/alarms", onLeader, g.showAlarms},
+	}
+}
+
+// showAlarms answers GET /v1/alarms.
+func (g *alarmRoutes) showAlarms(w http.ResponseWriter, r *http.Request) error {
+	summary, problem := g.beats.KeyAlarms(time.Now())
 	if problem != nil {
 		return problem
 	}

@@ -3,37 +3,47 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 )
 
 // informTimeout is how long a change of the restrictions waits until all nodes have it. Nodes send four beats in this time.
 const informTimeout = time.Second
 
+// restrictionRoutes suspend and resume keys.
+type restrictionRoutes struct {
+	replica  Replica
+	commands *commandWriter
+	informed *informedNodes
+	logger   *slog.Logger
+}
+
+func (g *restrictionRoutes) routes() []route {
+	return []route{
+		{"POST", "/v1/nodes/{id}/suspects", onLeader, g.reportSuspects},
+		{"GET", "/v1/keys/suspended", onLeaderOrStale, g.listRestrictions},
+		{"POST", "/v1/keys/resume", onLeader, g.resumeKeys},
+	}
+}
+
 // listRestrictions answers GET /v1/keys/suspended.
-func (s *Server) listRestrictions(w http.ResponseWriter, r *http.Request) error {
-	list := s.control.State().Restrictions(time.Now())
+func (g *restrictionRoutes) listRestrictions(w http.ResponseWriter, r *http.Request) error {
+	list := g.replica.State().Restrictions(time.Now())
 	if !seesKeys(r) {
 		list = list.WithoutKeys()
 	}
 	return writeJSON(w, http.StatusOK, list)
 }
 
-// seesKeys reports whether the client of a request may see sharding keys. They can be secrets, such as the ids of sessions.
-func seesKeys(r *http.Request) bool {
-	caller, known := callerOf(r)
-	return !known || caller.Role == transport.RoleOperator
-}
-
 // reportSuspects answers POST /v1/nodes/{id}/suspects. The node hands over its slots after the response, so the next nodes must know
 // the suspects before that.
-func (s *Server) reportSuspects(w http.ResponseWriter, r *http.Request) error {
+func (g *restrictionRoutes) reportSuspects(w http.ResponseWriter, r *http.Request) error {
 	command := fsm.ReportSuspects{Node: api.NodeID(r.PathValue("id"))}
 	if problem := decodeLenient(r, &command.SuspectReport); problem != nil {
 		return problem
@@ -41,18 +51,18 @@ func (s *Server) reportSuspects(w http.ResponseWriter, r *http.Request) error {
 	if problem := command.Validate(); problem != nil {
 		return problem
 	}
-	result, err := s.propose(w, r, command)
+	result, err := g.commands.propose(w, r, command)
 	if err != nil {
 		return err
 	}
-	if change, problem := s.control.State().Change(result.Change); problem == nil && !result.Replayed {
-		s.logger.Warn("a key is suspended", "key", change.Key, "detail", change.Detail)
+	if change, problem := g.replica.State().Change(result.Change); problem == nil && !result.Replayed {
+		g.logger.Warn("a key is suspended", "key", change.Key, "detail", change.Detail)
 	}
-	return s.respondWhenInformed(w, r, result)
+	return g.respondWhenInformed(w, r, result)
 }
 
 // resumeKeys answers POST /v1/keys/resume.
-func (s *Server) resumeKeys(w http.ResponseWriter, r *http.Request) error {
+func (g *restrictionRoutes) resumeKeys(w http.ResponseWriter, r *http.Request) error {
 	var command fsm.ResumeKeys
 	if problem := decodeStrict(r, &command.KeyResume); problem != nil {
 		return problem
@@ -60,16 +70,16 @@ func (s *Server) resumeKeys(w http.ResponseWriter, r *http.Request) error {
 	if problem := command.Validate(); problem != nil {
 		return problem
 	}
-	result, err := s.propose(w, r, command)
+	result, err := g.commands.propose(w, r, command)
 	if err != nil {
 		return err
 	}
-	return s.respondWhenInformed(w, r, result)
+	return g.respondWhenInformed(w, r, result)
 }
 
-func (s *Server) respondWhenInformed(w http.ResponseWriter, r *http.Request, result fsm.Result) error {
+func (g *restrictionRoutes) respondWhenInformed(w http.ResponseWriter, r *http.Request, result fsm.Result) error {
 	response := api.ChangeResponse{Change: result.Change, Version: result.Version}
-	if late := s.informed.await(r.Context(), s.control); len(late) > 0 {
+	if late := g.informed.await(r.Context(), g.replica); len(late) > 0 {
 		response.Note = fmt.Sprintf("recorded; nodes that learn of it with their next beat: %d, such as %s", len(late), late[0])
 	}
 	return writeJSON(w, http.StatusOK, response)
@@ -118,12 +128,12 @@ func (n *informedNodes) record(state *fsm.State, id api.NodeID, has *uint64) {
 }
 
 // await waits until the nodes that are up have the current restrictions. It returns those that have not after informTimeout.
-func (n *informedNodes) await(ctx context.Context, control Control) []api.NodeID {
+func (n *informedNodes) await(ctx context.Context, replica Replica) []api.NodeID {
 	ctx, cancel := context.WithTimeout(ctx, informTimeout)
 	defer cancel()
-	revision := control.State().RestrictionsRevision()
+	revision := replica.State().RestrictionsRevision()
 	for {
-		late, changed := n.lacking(control.State(), revision)
+		late, changed := n.lacking(replica.State(), revision)
 		if len(late) == 0 {
 			return nil
 		}
@@ -148,17 +158,4 @@ func (n *informedNodes) lacking(state *fsm.State, revision uint64) (late []api.N
 		n.changed = make(chan struct{})
 	}
 	return late, n.changed
-}
-
-// nameKeys adds to changes which key they are about, if the client may see that.
-func (s *Server) nameKeys(r *http.Request, changes []api.Change) {
-	if !seesKeys(r) {
-		return
-	}
-	state := s.control.State()
-	for i := range changes {
-		if change, problem := state.Change(changes[i].ID); problem == nil && change.Key != "" {
-			changes[i].Cause = change.Kind + " key " + change.Key
-		}
-	}
 }

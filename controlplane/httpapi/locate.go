@@ -1,0 +1,74 @@
+package httpapi
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/explain"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/controlplane/fsm"
+)
+
+// locateRoutes say where a key or a request goes.
+type locateRoutes struct {
+	replica Replica
+}
+
+func (g *locateRoutes) routes() []route {
+	return []route{
+		{"GET", "/v1/ring/locate", onLeaderOrStale, g.locateKey},
+		{"POST", "/v1/ring/explain", onLeaderOrStale, g.explainRequest},
+	}
+}
+
+// locateKey answers GET /v1/ring/locate?key= or ?key_hex=.
+func (g *locateRoutes) locateKey(w http.ResponseWriter, r *http.Request) error {
+	key, problem := api.LookupKey(r.URL.Query())
+	if problem != nil {
+		return problem
+	}
+	state := g.replica.State()
+	view, err := ring.NewView(state.Settings, state.Table())
+	if err != nil {
+		return err
+	}
+	location := view.Location(key)
+	addPublicAddresses(&location, state)
+	return writeJSON(w, http.StatusOK, location)
+}
+
+// explainRequest answers POST /v1/ring/explain. It changes nothing, but requests are too long for a query.
+func (g *locateRoutes) explainRequest(w http.ResponseWriter, r *http.Request) error {
+	var asked api.ExplainRequest
+	if problem := decodeStrict(r, &asked); problem != nil {
+		return problem
+	}
+	if asked.Target == "" {
+		return api.NewProblem(api.CodeInvalid, "it is missing; it is what follows the method in a request, such as /users/7").InField("target")
+	}
+	request, err := explain.Parse(cmp.Or(asked.Method, http.MethodGet), asked.Target, asked.Headers, len(asked.Body))
+	if err != nil {
+		return err
+	}
+	state := g.replica.State()
+	view, err := ring.NewView(state.Settings, state.Table())
+	if err != nil {
+		return err
+	}
+	found, err := explain.Explain(view, request, []byte(asked.Body), cmp.Or(asked.StickyCookie, api.KeyCookie))
+	if err != nil {
+		return err
+	}
+	addPublicAddresses(&found.Location, state)
+	return writeJSON(w, http.StatusOK, found)
+}
+
+// addPublicAddresses adds what the ring does not have.
+func addPublicAddresses(location *api.Location, state *fsm.State) {
+	for i := range location.Replicas {
+		if node := state.Node(location.Replicas[i].ID); node != nil {
+			location.Replicas[i].PublicAddress = node.Registration.PublicAddress
+		}
+	}
+}

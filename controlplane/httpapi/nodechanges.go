@@ -1,0 +1,84 @@
+package httpapi
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+)
+
+func (g *nodeRoutes) drainNode(w http.ResponseWriter, r *http.Request) error {
+	return g.commands.changeRing(w, r, fsm.Drain{Node: api.NodeID(r.PathValue("id")), On: true}, nil)
+}
+
+func (g *nodeRoutes) undrainNode(w http.ResponseWriter, r *http.Request) error {
+	return g.commands.changeRing(w, r, fsm.Drain{Node: api.NodeID(r.PathValue("id"))}, nil)
+}
+
+// patchNode answers PATCH /v1/nodes/{id}.
+func (g *nodeRoutes) patchNode(w http.ResponseWriter, r *http.Request) error {
+	var patch api.NodePatch
+	return g.commands.changeRing(w, r, nil, func() (fsm.Command, *api.Problem) {
+		if problem := decodeStrict(r, &patch); problem != nil {
+			return nil, problem
+		}
+		if patch.Weight == nil && patch.Zone == nil {
+			return nil, api.NewProblem(api.CodeInvalid, "weight or zone is required")
+		}
+		return fsm.Patch{Node: api.NodeID(r.PathValue("id")), Patch: patch}, nil
+	})
+}
+
+// removeNode answers DELETE /v1/nodes/{id}.
+func (g *nodeRoutes) removeNode(w http.ResponseWriter, r *http.Request) error {
+	force := r.URL.Query().Get("force")
+	if force != "" && force != "lossy" {
+		return api.NewProblem(api.CodeInvalid, "%q is not lossy", api.Truncate(force)).InField("force")
+	}
+	return g.commands.changeRing(w, r, fsm.Remove{Node: api.NodeID(r.PathValue("id")), Force: force == "lossy"}, nil)
+}
+
+// maintainNode answers POST /v1/nodes/{id}/maintenance.
+func (g *nodeRoutes) maintainNode(w http.ResponseWriter, r *http.Request) error {
+	var request api.MaintenanceRequest
+	return g.commands.changeRing(w, r, nil, func() (fsm.Command, *api.Problem) {
+		if problem := decodeStrict(r, &request); problem != nil {
+			return nil, problem
+		}
+		if request.For == nil {
+			return nil, api.NewProblem(api.CodeInvalid, `a duration such as "15m" is required; "0s" ends the maintenance`).InField("for")
+		}
+		if problem := api.ValidateMaintenance(*request.For); problem != nil {
+			return nil, problem
+		}
+		return fsm.Maintenance{Node: api.NodeID(r.PathValue("id")), For: *request.For}, nil
+	})
+}
+
+// evictNode answers POST /v1/nodes/{id}/evict.
+func (g *nodeRoutes) evictNode(w http.ResponseWriter, r *http.Request) error {
+	id := api.NodeID(r.PathValue("id"))
+	changed, err := g.commands.change(w, r, fsm.Evict{Node: id}, nil)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, api.EvictResponse{Changed: changed, Kept: keptBy(g.replica.State(), id)})
+}
+
+// keptBy lists the slots that an evicted node is still primary of, grouped by the reason.
+func keptBy(state *fsm.State, id api.NodeID) []api.SlotsKept {
+	node := state.Node(id)
+	if node == nil {
+		return nil
+	}
+	var kept []api.SlotsKept
+	for _, stuck := range state.StuckSlots(node) {
+		at := slices.IndexFunc(kept, func(k api.SlotsKept) bool { return k.Reason == stuck.Reason })
+		if at < 0 {
+			at, kept = len(kept), append(kept, api.SlotsKept{Reason: stuck.Reason})
+		}
+		kept[at].Slots = append(kept[at].Slots, stuck.Slot)
+	}
+	return kept
+}

@@ -1,0 +1,62 @@
+package httpapi
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// proxyRoutes take the beats and claims of proxies, and show the proxies and their traffic.
+type proxyRoutes struct {
+	replica   Replica
+	beats     Beats
+	addresses AddressVoter
+}
+
+func (g *proxyRoutes) routes() []route {
+	return []route{
+		{"POST", "/v1/proxies/{id}/beat", onLeaderNow, g.beatProxy},
+		{"POST", "/v1/proxies/{id}/addresses", anyMember, g.claimAddresses},
+		{"GET", "/v1/proxies", onLeader, g.listProxies},
+		{"GET", "/v1/traffic", onLeader, g.showTraffic},
+	}
+}
+
+// beatProxy answers POST /v1/proxies/{id}/beat.
+func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
+	id := api.ProxyID(r.PathValue("id"))
+	if err := id.Validate(); err != nil {
+		return api.NewProblem(api.CodeInvalid, "%v", err).InField("id")
+	}
+	var beat api.ProxyBeat
+	if problem := decodeLenient(r, &beat); problem != nil {
+		return problem
+	}
+	if err := api.ValidateAddress(beat.Address); err != nil {
+		return api.NewProblem(api.CodeInvalid, "%v", err).InField("address")
+	}
+	if beat.Admin != "" {
+		if err := api.ValidateAddress(beat.Admin); err != nil {
+			return api.NewProblem(api.CodeInvalid, "%v", err).InField("admin")
+		}
+	}
+	beat.Nack = api.Truncate(beat.Nack)
+	beat.Troubles = api.LimitNodeErrors(beat.Troubles)
+	limitFloating(&beat)
+	limitTraffic(beat.Traffic, g.replica.State())
+	if problem := g.beats.ProxyBeat(id, beat, time.Now()); problem != nil {
+		return problem
+	}
+	return writeJSON(w, http.StatusOK, api.ProxyBeatResponse{Version: g.replica.State().Version()})
+}
+
+// listProxies answers GET /v1/proxies.
+func (g *proxyRoutes) listProxies(w http.ResponseWriter, _ *http.Request) error {
+	return writeJSON(w, http.StatusOK, g.proxies())
+}
+
+func (g *proxyRoutes) proxies() api.ProxyList {
+	now := time.Now()
+	return api.ProxyList{Proxies: g.beats.Proxies(now), Version: g.replica.State().Version(), Time: now.UTC()}
+}

@@ -1,0 +1,86 @@
+package httpapi
+
+import (
+	"log/slog"
+	"net/http"
+)
+
+// handlerFunc is a handler that returns its error.
+type handlerFunc func(w http.ResponseWriter, r *http.Request) error
+
+// servedBy says which member must serve a request.
+type servedBy int
+
+const (
+	anyMember       servedBy = iota // any member, from its own state
+	onLeader                        // the leader; other members forward the request, and wait if there is no leader
+	onLeaderNow                     // the leader; if there is none, the client gets a problem at once and tries another member
+	onLeaderOrStale                 // the leader, or any member with ?consistency=stale
+	onLeaderOrAlone                 // the leader; if there is none, or its version is too old, or with ?consistency=stale, any member
+)
+
+type route struct {
+	method, path string
+	at           servedBy
+	handle       handlerFunc
+}
+
+// routeGroup is a part of the API. Its type has the handlers as methods, and what they need as fields.
+type routeGroup interface {
+	routes() []route
+}
+
+// attachGroups makes the groups of routes. A new group is added here, and nowhere else in this package. It needs an exception in
+// package access unless operators may write and all roles but clients may read.
+func (s *Server) attachGroups(config Config) {
+	control, logger := config.Control, config.Logger
+	commands := &commandWriter{replica: control, proposer: control, replace: config.Replace}
+	progress := &progressReporter{replica: control, beats: control, replace: config.Replace}
+	informed := &informedNodes{}
+
+	nodes := &nodeRoutes{replica: control, beats: control, commands: commands, informed: informed}
+	history := &historyRoutes{replica: control, commands: commands, progress: progress}
+	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}
+	proxies := &proxyRoutes{replica: control, beats: control, addresses: control}
+	cluster := &clusterRoutes{replica: control, members: control, health: control, commands: commands, plans: plans, replace: config.Replace}
+	s.overviews = newOverviewFeed(control, &overviewBuilder{
+		replica: control, beats: control, roster: control, members: control, progress: progress, cluster: cluster.cluster,
+		examination: &examination{
+			members: control,
+			local: localMember{
+				replica: control, beats: control, auth: s.auth, registry: s.metrics.registry,
+				cluster: cluster.cluster, nodes: nodes.nodes, proxies: proxies.proxies, changes: history.changes,
+			},
+			remote: remoteMember{http: config.HTTP, auth: s.auth, cluster: cluster.cluster},
+		},
+	}, s.subscribers, logger)
+
+	for _, group := range []routeGroup{
+		nodes, history, plans, proxies, cluster, s.overviews, s.auth,
+		&feedRoutes{replica: control, ring: s.ring, slots: s.slots, subscribers: s.subscribers, logger: logger},
+		&locateRoutes{replica: control},
+		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
+		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
+		&alarmRoutes{beats: control},
+		&rosterRoutes{replica: control, roster: control},
+		&memberRoutes{members: control},
+		&snapshotRoutes{replica: control, proposer: control, commands: commands, decoders: make(chan struct{}, decodersMax)},
+	} {
+		s.routes = append(s.routes, group.routes()...)
+	}
+}
+
+// Endpoint is a method and path that the control API serves. {name} in Path matches one segment.
+type Endpoint struct{ Method, Path string }
+
+// Endpoints lists all endpoints. docs/reference/openapi.json must describe each.
+func Endpoints() []Endpoint {
+	var list []Endpoint
+	for _, route := range New(Config{Logger: slog.New(slog.DiscardHandler)}).routes {
+		list = append(list, Endpoint{route.method, route.path})
+	}
+	for _, path := range []string{"/livez", "/readyz", "/metrics"} {
+		list = append(list, Endpoint{"GET", path})
+	}
+	return list
+}

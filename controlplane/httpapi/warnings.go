@@ -1,0 +1,107 @@
+package httpapi
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/controlplane/fsm"
+)
+
+// warningNamesMax is how many nodes a warning names.
+const warningNamesMax = 10
+
+// warnings lists what an operator must decide. Held nodes are listed separately, because their changes may have left the history.
+func warnings(state *fsm.State) []string {
+	list := recoveryWarnings(state)
+	listed := make(map[api.NodeID]bool)
+	for _, change := range state.HeldChanges() {
+		listed[change.Node] = true
+		list = append(list, fmt.Sprintf(
+			"change %d (%s) is held: too many nodes went down at once; `stead nodes drain %s` reassigns its slots", change.ID, change.API().Cause, change.Node))
+	}
+	list = append(list, undecidedWarnings(state)...)
+	list = append(list, strandedWarnings(state)...)
+	for _, node := range state.Nodes() {
+		if id := node.Registration.ID; node.Held && !node.Draining && !listed[id] {
+			list = append(list, fmt.Sprintf("node %s is held: too many nodes went down at once; `stead nodes drain %s` reassigns its slots", id, id))
+		}
+	}
+	return list
+}
+
+// recoveryWarnings names the nodes whose report is missing after a restore.
+func recoveryWarnings(state *fsm.State) []string {
+	if !state.InRecovery() {
+		return nil
+	}
+	var names []string
+	awaited := state.Awaiting()
+	for _, id := range awaited[:min(len(awaited), warningNamesMax)] {
+		names = append(names, string(id))
+	}
+	if more := len(awaited) - len(names); more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return []string{fmt.Sprintf("the state was restored: %d slots wait for the reports of %s; if a node is lost: `stead nodes remove ID --force`",
+		state.Recovering(), strings.Join(names, ", "))}
+}
+
+// undecidedWarnings says which slots are not served because a disk has lost writes, and what an operator can do.
+func undecidedWarnings(state *fsm.State) (list []string) {
+	awaited, diverged := map[api.NodeID]int{}, map[string]int{}
+	for i := range state.SlotCount() {
+		switch number := ring.Slot(i); state.Slot(number).Undecided() {
+		case api.StoreCompared:
+			for _, id := range state.Unreported(number) {
+				awaited[id]++
+			}
+		case api.StoreDiverged:
+			var names []string
+			for _, replica := range state.SlotConfig(number).ISR {
+				names = append(names, string(replica.Node))
+			}
+			slices.Sort(names)
+			diverged[strings.Join(names, " and ")]++
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(awaited)) {
+		list = append(list, fmt.Sprintf("%d slots have lost writes with a disk, and wait for node %s, which may have them; "+
+			"start it, or give up what only it has with `stead nodes remove %s --force`", awaited[id], id, id))
+	}
+	for _, names := range slices.Sorted(maps.Keys(diverged)) {
+		list = append(list, fmt.Sprintf("%d slots are not served because %s each have acknowledged writes that the other lacks; "+
+			"copy their directories, then keep the writes of one with `stead slots force --diverged --node ID --yes`", diverged[names], names))
+	}
+	return list[:min(len(list), warningNamesMax)]
+}
+
+// strandedWarnings says which slots wait for nodes that are down, and how many are lost. It names no node that has another store:
+// to start that one does not help.
+func strandedWarnings(state *fsm.State) (list []string) {
+	if !state.HandsOver() {
+		return nil
+	}
+	waiting, lost, by := 0, 0, api.StrandedSlots{}
+	for i := range state.SlotCount() {
+		switch slot := ring.Slot(i); {
+		case state.SlotHealth(slot, 0) != api.SlotStranded || state.Slot(slot).Undecided() != "":
+		case state.IsLost(slot):
+			lost++
+		default:
+			waiting++
+			by.Add(state.SlotConfig(slot).WithoutReplaced(func(id api.NodeID) api.StoreID { return state.Node(id).Registration.StoreID }))
+		}
+	}
+	if waiting > 0 {
+		list = append(list, fmt.Sprintf("slots whose state is only on nodes that are down: %d (%s); start those nodes, "+
+			"or accept the loss of a slot with `stead slots force`", waiting, by))
+	}
+	if lost > 0 {
+		list = append(list, fmt.Sprintf("slots whose state was only in data directories that were replaced: %d; %s", lost, api.LostSlotsAdvice))
+	}
+	return list
+}
