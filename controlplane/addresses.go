@@ -12,14 +12,17 @@ import (
 
 // addressPromises has the promises of this member about floating addresses, and wakes the claims that wait for another one.
 type addressPromises struct {
+	self    api.MemberID
+	members func() []api.Member
+
 	mu      sync.Mutex
 	table   *leases.Table
 	voters  string        // fingerprint of the voters by which the promises count
 	changed chan struct{} // closed when an address has got another holder, or none
 }
 
-func newAddressPromises(now time.Time) *addressPromises {
-	return &addressPromises{table: leases.New(now), changed: make(chan struct{})}
+func newAddressPromises(self api.MemberID, members func() []api.Member, now time.Time) *addressPromises {
+	return &addressPromises{self: self, members: members, table: leases.New(now), changed: make(chan struct{})}
 }
 
 // claim makes the promises that are possible now. changed is closed, or next has come, when there may be others.
@@ -43,17 +46,17 @@ func (p *addressPromises) claim(now time.Time, voters string, id api.ProxyID, cl
 }
 
 // ClaimAddresses returns this member's promises about floating addresses to a proxy. If they are as the proxy knows them, it waits.
-func (m *Member) ClaimAddresses(ctx context.Context, id api.ProxyID, claims api.AddressClaims) (api.AddressPromises, *api.Problem) {
+func (p *addressPromises) ClaimAddresses(ctx context.Context, id api.ProxyID, claims api.AddressClaims) (api.AddressPromises, *api.Problem) {
 	deadline := time.Now().Add(time.Duration(claims.Wait))
 	for {
-		voters := m.addressVoters()
+		voters := p.addressVoters()
 		if len(voters) == 0 {
 			return api.AddressPromises{}, api.NewProblem(api.CodeNoLeader, "this member does not belong to a cluster yet")
 		}
 		now := time.Now()
-		addresses, changed, next := m.addresses.claim(now, api.FingerprintOf(voters), id, claims)
+		addresses, changed, next := p.claim(now, api.FingerprintOf(voters), id, claims)
 		if len(addresses) == 0 || !now.Before(deadline) || !reflect.DeepEqual(addresses, claims.Known) {
-			return api.AddressPromises{Member: m.ID(), Voters: voters, Addresses: addresses}, nil
+			return api.AddressPromises{Member: p.self, Voters: voters, Addresses: addresses}, nil
 		}
 		if next.IsZero() || next.After(deadline) {
 			next = deadline
@@ -72,8 +75,8 @@ func (m *Member) ClaimAddresses(ctx context.Context, id api.ProxyID, claims api.
 }
 
 // addressVoters returns the members whose promises count.
-func (m *Member) addressVoters() (voters []api.AddressVoter) {
-	for _, member := range m.Members() {
+func (p *addressPromises) addressVoters() (voters []api.AddressVoter) {
+	for _, member := range p.members() {
 		if member.Voter {
 			voters = append(voters, api.AddressVoter{ID: member.ID, API: member.API})
 		}

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -31,33 +30,20 @@ const (
 
 // Member is a running control-plane member.
 type Member struct {
-	config    Config
-	logger    *slog.Logger
-	identity  *peers.Identity
-	lock      *durable.Lock
-	directory *peers.Directory
-	machine   *stateMachine
-	roster    *rosterHolder
-	addresses *addressPromises
-	server    *httpapi.Server
-	dns       *dns.Server // nil if this member does not answer DNS queries
-	webhooks  *webhooks.Webhooks
-	snapshots *snapshotSaver
-	http      *http.Client
+	config   Config
+	logger   *slog.Logger
+	identity *peers.Identity
+	lock     *durable.Lock
+	control  *control
+	raft     *raftRunner
+	server   *httpapi.Server
+	dns      *dns.Server // nil if this member does not answer DNS queries
+	http     *http.Client
 
 	closeResolver func() // stops looking up the names of members and nodes
 
 	apiListener  net.Listener
 	raftListener net.Listener
-	replica      atomic.Pointer[consensus.Replica] // nil until the cluster is founded or has added this member
-	joined       atomic.Bool                       // the identity file records that this member has a Raft log
-	identified   atomic.Bool                       // KnowsCluster has been true since the start
-	leaderNames  atomic.Pointer[api.ClusterID]     // the cluster that the leader has named; nil before
-	leading      atomic.Pointer[leader]            // nil while this member is not the leader
-	lastLed      atomic.Int64                      // when this member was last the leader, in Unix nanoseconds
-
-	// proposing is held for reading while a command is proposed, and for writing by ProposeExclusive.
-	proposing sync.RWMutex
 
 	stop       context.CancelFunc
 	done       chan struct{} // closed when the member has failed or was closed
@@ -111,18 +97,46 @@ func (m *Member) open() error {
 	if err := m.listen(); err != nil {
 		return err
 	}
-	m.machine, m.roster, m.snapshots = newMachine(m.failToApply), newRosterHolder(), newSnapshotSaver(m)
-	m.addresses = newAddressPromises(time.Now())
-	m.http = &http.Client{Timeout: memberTimeout, Transport: m.memberTransport(), CheckRedirect: transport.NoRedirect}
+	m.http = &http.Client{Timeout: memberTimeout, Transport: memberTransport(m.config.Security), CheckRedirect: transport.NoRedirect}
 	if err := m.openDNS(); err != nil {
 		return err
 	}
-	m.directory = peers.OpenDirectory(m.config.DataDir, m.selfInfo(hasState), m.describe)
-	if err := m.openWebhooks(); err != nil {
+	if err := m.connectParts(hasState); err != nil {
 		return err
 	}
 	m.server = httpapi.New(m.apiConfig())
 	m.run(hasState)
+	return nil
+}
+
+// connectParts makes the parts of the member. None of them runs yet.
+func (m *Member) connectParts(hasState bool) error {
+	config, logger := m.config, m.logger
+	local := &localReplica{
+		id: m.identity.ID(), dataDir: config.DataDir, contactMax: config.electionMax(leaderContactMax), machine: newMachine(m.failToApply),
+	}
+	local.directory = peers.OpenDirectory(config.DataDir, m.selfInfo(hasState), local.describe)
+	proposer := &proposer{local: local, policy: config.planPolicy(), replanAfter: config.electionMax(replanAfterElection), logger: logger}
+	members := &memberSet{
+		local: local, proposer: proposer, advertised: config.advertised(m.APIAddr()), deadAfter: config.MemberDeadAfter,
+		fail: m.fail, logger: logger,
+	}
+	hooks, err := webhooks.New(webhooks.Config{URLs: config.Webhooks, Key: config.WebhookKey, Log: webhookLog{local, proposer}, Logger: logger})
+	if err != nil {
+		return err
+	}
+	roster := newRosterHolder()
+	m.control = &control{
+		localReplica: local, proposer: proposer, memberSet: members, rosterHolder: roster,
+		beats:           &beats{local: local, nodeCIDRs: config.NodeCIDRs},
+		addressPromises: newAddressPromises(local.id, members.Members, time.Now()),
+		snapshotSaver:   newSnapshotSaver(config, local.State, logger),
+		name:            config.Name, webhooks: hooks,
+	}
+	m.raft = &raftRunner{
+		config: config, identity: m.identity, local: local, listener: m.raftListener, fail: m.fail, failToApply: m.failToApply, logger: logger,
+		leadership: &leadership{config: config, local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks, logger: logger},
+	}
 	return nil
 }
 
@@ -171,7 +185,7 @@ func (m *Member) run(hasState bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.stop = cancel
 	gossip := &peers.Gossip{
-		Directory: m.directory, Join: m.config.Join, Scheme: m.config.Security.Scheme(), HTTP: m.http, Logger: m.logger,
+		Directory: m.control.directory, Join: m.config.Join, Scheme: m.config.Security.Scheme(), HTTP: m.http, Logger: m.logger,
 		Settled: func() bool { return m.State().Cluster != "" },
 		Fatal:   m.fail,
 	}
@@ -186,9 +200,9 @@ func (m *Member) run(hasState bool) {
 			m.fail(fmt.Errorf("cannot serve the control API: %w", err))
 		}
 	})
-	m.goroutines.Go(func() { m.runRaft(ctx, hasState) })
+	m.goroutines.Go(func() { m.raft.run(ctx, hasState) })
 	if m.config.SnapshotDir != "" {
-		m.goroutines.Go(func() { m.snapshots.run(ctx) })
+		m.goroutines.Go(func() { m.control.snapshotSaver.run(ctx) })
 	}
 }
 

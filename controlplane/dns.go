@@ -3,8 +3,6 @@ package controlplane
 import (
 	"net"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/stead-io/stead/controlplane/dns"
 )
 
@@ -15,14 +13,6 @@ func (m *Member) openDNS() (err error) {
 	}
 	m.dns, err = dns.Listen(dns.Config{Settings: m.config.DNS, Source: m, Logger: m.logger})
 	return err
-}
-
-func (m *Member) collectors() []prometheus.Collector {
-	all := []prometheus.Collector{m.webhooks}
-	if m.dns != nil {
-		all = append(all, m.dns.Collectors()...)
-	}
-	return all
 }
 
 // DNSAddr is the host:port at which this member answers DNS queries, "" if it does not.

@@ -4,8 +4,10 @@
 // Where to find what:
 //
 //   - controlplane.go: how a member starts and stops
+//   - control.go: the parts that the API uses
 //   - raftstart.go: how it founds or joins the cluster
-//   - leader.go: what happens when it is elected leader
+//   - leadership.go: what happens when it is elected leader
+//   - leader.go: the tasks that the leader repeats
 //   - removal.go: what happens when it is removed from the cluster
 //   - propose.go: how a command gets into the replicated log
 package controlplane

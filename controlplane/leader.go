@@ -2,15 +2,13 @@ package controlplane
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/random"
-	"github.com/stead-io/stead/controlplane/consensus"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/planner"
 )
@@ -39,112 +37,32 @@ const (
 // bySystem is the origin of commands that the control plane makes itself.
 var bySystem = fsm.By("system")
 
-// leader does the work that only the Raft leader does. There is a new one for each term that this member leads.
-type leader struct {
-	*Member
-	replica  *consensus.Replica
-	term     uint64
+// leaderState is what the handlers of requests share with the leader's tasks. It lasts for one term, and is not replicated.
+type leaderState struct {
 	trackers *trackers
 	traffic  *trafficWindows
-	slow     slowLog
 	marks    newMarks
+	wake     chan struct{} // capacity 1: the next round starts now
+}
+
+// leader does the work that only the Raft leader does. There is a new one for each term that this member leads.
+type leader struct {
+	leaderState
+	config   Config
+	local    *localReplica
+	proposer *proposer
+	roster   *rosterHolder
+	logger   *slog.Logger
+
+	term     uint64
+	slow     slowLog
 	probes   *probes
 	connects sync.WaitGroup // attempts to connect to nodes whose processes may have ended
-	wake     chan struct{}  // capacity 1: the next round starts now
 	// pendingSince is when this leader first saw each pending change. Clocks differ between leaders, so the delay of a plan
 	// is measured by one clock only.
 	pendingSince map[api.ChangeID]time.Time
 	detours      detours
 	storesSeen   time.Time // when relieveStores last did its work
-}
-
-// monitorLeadership runs leaderLoop from each election of this member until it loses leadership.
-func (m *Member) monitorLeadership(ctx context.Context, replica *consensus.Replica) {
-	var running sync.WaitGroup
-	stop := context.CancelFunc(func() {})
-	for {
-		select {
-		case <-ctx.Done():
-			stop()
-			running.Wait()
-			return
-		case elected := <-replica.Leadership():
-			stop()
-			running.Wait()
-			if elected {
-				var term context.Context
-				term, stop = context.WithCancel(ctx)
-				running.Go(func() { m.leaderLoop(term, replica) })
-			}
-		}
-	}
-}
-
-// leaderLoop leads for one term, which ends with ctx:
-//
-//  1. It applies everything that earlier leaders committed, and founds the cluster if there is none.
-//  2. It starts what runs beside it: changes of membership, and webhooks.
-//  3. From then on this member accepts beats and writes as the leader (IsLeader).
-//  4. It repeats runLeaderTasks: mark nodes up or down, and plan where slots go.
-func (m *Member) leaderLoop(ctx context.Context, replica *consensus.Replica) {
-	for err := m.establishLeadership(ctx, replica); err != nil; err = m.establishLeadership(ctx, replica) {
-		m.logger.Info("cannot act as leader yet", "error", err)
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(establishRetryDelay):
-		}
-	}
-	m.identified.Store(true)
-	l := &leader{Member: m, replica: replica, term: replica.Term(), wake: make(chan struct{}, 1)}
-	m.logger.Info("leading", "term", l.term, "version", m.State().Version().String())
-
-	var reconciling sync.WaitGroup
-	reconciling.Go(func() { newMemberReconciler(l).run(ctx) })
-	defer reconciling.Wait()
-	defer l.startWebhooks(ctx)() // before the first command is accepted: webhooks start at the current end of the log
-	l.probes = newProbes(m.config.Security, func() api.ClusterID { return m.State().Cluster }, l.probed)
-	defer l.probes.stop()
-	defer l.connects.Wait()
-
-	l.trackers = newTrackers(m.State().Generation, l.knownProxies(), time.Now())
-	l.traffic, l.slow.logger = newTrafficWindows(), m.logger
-	m.leading.Store(l)
-	defer m.roster.wake()
-	defer m.leading.Store(nil)
-	l.repeatTasks(ctx)
-	m.logger.Info("no longer leading", "term", l.term)
-}
-
-// establishLeadership waits until every entry of earlier terms is applied. The first leader then founds the cluster.
-func (m *Member) establishLeadership(ctx context.Context, replica *consensus.Replica) error {
-	if err := replica.Barrier(); err != nil {
-		return err
-	}
-	if m.State().Cluster != "" {
-		return nil
-	}
-	settings := m.config.Settings
-	settings.HashKey = random.Hex(16)
-	level := commonLevel(m.Members())
-	if level >= fsm.AddKeysLevel { // members of earlier versions store key rules as they are
-		settings.Keys = api.StoredKeyRules(settings.Keys, nil)
-	}
-	founding := fsm.Bootstrap{Cluster: api.ClusterID(random.Hex(16)), Settings: settings, Level: level}
-	if _, err := m.Propose(ctx, bySystem, founding); err != nil {
-		return err
-	}
-	m.logger.Info("cluster founded", "cluster", m.State().Cluster)
-	return nil
-}
-
-// commonLevel is the highest level that every member supports.
-func commonLevel(members []api.Member) int {
-	level := fsm.LevelSupported
-	for _, member := range members {
-		level = min(level, member.Level)
-	}
-	return level
 }
 
 // repeatTasks runs the leader's tasks when the state has changed, and at least every taskInterval.
@@ -157,7 +75,7 @@ func (l *leader) repeatTasks(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-		case <-l.Changed():
+		case <-l.local.Changed():
 		case <-l.wake:
 		}
 		now := time.Now()
@@ -166,20 +84,20 @@ func (l *leader) repeatTasks(ctx context.Context) {
 			l.trackers.restart(now)
 		}
 		lastRound = now
-		l.lastLed.Store(now.UnixNano())
+		l.local.lastLed.Store(now.UnixNano())
 		l.publishRoster(now)
 		l.connectToLostNodes(ctx, now)
 		l.runLeaderTasks(ctx, now)
-		l.recordMarks(ctx, now, marksInterval)
+		l.proposer.recordMarks(ctx, &l.marks, now, marksInterval)
 		if now.Sub(lastRecord) >= progressInterval {
-			l.trackers.recordProgress(l.State(), now)
+			l.trackers.recordProgress(l.local.State(), now)
 			lastRecord = now
 		}
 		l.checkSlow(now)
-		nodes := l.State().Nodes()
+		nodes := l.local.State().Nodes()
 		l.probes.sync(ctx, nodes)
 		if now.Sub(lastForget) > forgetInterval {
-			l.trackers.forget(l.State(), now)
+			l.trackers.forget(l.local.State(), now)
 			lastForget = now
 		}
 		sleep(ctx, min(taskInterval, time.Duration(len(nodes))*pausePerNode))
@@ -194,7 +112,7 @@ func sleep(ctx context.Context, delay time.Duration) {
 }
 
 // wakeUp starts the next round of tasks now.
-func (l *leader) wakeUp() {
+func (l *leaderState) wakeUp() {
 	select {
 	case l.wake <- struct{}{}:
 	default: // a round is due already
@@ -203,13 +121,13 @@ func (l *leader) wakeUp() {
 
 // runLeaderTasks proposes what is due: first which nodes are up or down, then the plans that depend on it.
 func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
-	before := l.State()
-	if transitions := l.trackers.findTransitions(before, now); len(transitions) > 0 && l.proposeTask(ctx, fsm.Status{Transitions: transitions}) {
+	before := l.local.State()
+	if transitions := l.trackers.findTransitions(before, now); len(transitions) > 0 && l.proposer.proposeTask(ctx, fsm.Status{Transitions: transitions}) {
 		l.logTransitions(before, transitions)
 	}
 	l.markNodesOut(ctx, now)
 	l.relieveStores(ctx, now)
-	state, leadingFor := l.State(), l.trackers.leadingFor(now)
+	state, leadingFor := l.local.State(), l.trackers.leadingFor(now)
 	l.pendingSince = planner.FirstSeen(state, l.pendingSince, now)
 	due := planner.NextActions(state, l.config.planPolicy(), l.pendingSince, now)
 	if state.MayReport() && leadingFor < reportTimeout {
@@ -220,13 +138,13 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	}
 	if len(due.Hold) > 0 {
 		l.logger.Warn("too many nodes went down at once; their slots are not reassigned", "changes", formatChanges(due.Hold))
-		l.proposeTask(ctx, fsm.Hold{Changes: due.Hold, Reason: "too many nodes went down at once"})
+		l.proposer.proposeTask(ctx, fsm.Hold{Changes: due.Hold, Reason: "too many nodes went down at once"})
 		return // the next plan is made from a state that includes this
 	}
 	if len(due.Plan) > 0 {
 		want, moved := planner.Plan(state, due.Plan)
 		l.logger.Info("ring planned", "changes", formatChanges(due.Plan), "moved", moved)
-		l.proposeTask(ctx, fsm.Want{PlanBase: state.PlanBase(), Want: fsm.PackWant(want), Changes: due.Plan})
+		l.proposer.proposeTask(ctx, fsm.Want{PlanBase: state.PlanBase(), Want: fsm.PackWant(want), Changes: due.Plan})
 		return
 	}
 	l.unblockMoves(ctx, now)
@@ -238,21 +156,9 @@ func (l *leader) markNodesOut(ctx context.Context, now time.Time) {
 	if l.trackers.leadingFor(now) < l.config.electionMax(replanAfterElection) {
 		return
 	}
-	for _, out := range planner.NodesToReplace(l.State(), l.config.replaceTimes(), now, markedOutMax) {
-		l.proposeTask(ctx, out)
+	for _, out := range planner.NodesToReplace(l.local.State(), l.config.replaceTimes(), now, markedOutMax) {
+		l.proposer.proposeTask(ctx, out)
 	}
-}
-
-// proposeTask proposes a command, and reports whether it was applied. If not, the next round finds the task still due.
-func (l *leader) proposeTask(ctx context.Context, command fsm.Command) bool {
-	_, err := l.Propose(ctx, bySystem, command)
-	if err != nil {
-		var problem *api.Problem
-		if !errors.As(err, &problem) || !problem.Retryable() {
-			l.logger.Warn("a command of the leader was refused", "command", fmt.Sprintf("%T", command), "error", err)
-		}
-	}
-	return err == nil
 }
 
 // anyFailure reports whether one of the changes gives the slots of a failed node to others.

@@ -24,8 +24,8 @@ type leaderLog struct {
 }
 
 // logLeader runs a leaderLog until ctx ends.
-func (m *Member) logLeader(ctx context.Context) {
-	log := leaderLog{logger: m.logger, self: m.ID(), contact: time.Now()}
+func (r *raftRunner) logLeader(ctx context.Context) {
+	log := leaderLog{logger: r.logger, self: r.local.ID(), contact: time.Now()}
 	tick := time.NewTicker(leaderLogInterval)
 	defer tick.Stop()
 	for {
@@ -33,7 +33,7 @@ func (m *Member) logLeader(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
-			log.update(m.Leader(), m.HasLeaderContact(), now)
+			log.update(r.local.Leader(), r.local.HasLeaderContact(), now)
 		}
 	}
 }

@@ -20,7 +20,7 @@ const connectTimeout = time.Second
 func (l *leader) connectToLostNodes(ctx context.Context, now time.Time) {
 	var lost []api.NodeID
 	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) { lost = nodes.NodesToConnect(now) })
-	state := l.State()
+	state := l.local.State()
 	for _, id := range lost {
 		l.connects.Go(func() { l.connectToNode(ctx, state, id) })
 	}

@@ -67,7 +67,7 @@ func TestDamageOutlastsLeader(t *testing.T) {
 	l.await(func() bool {
 		return l.Beat("n1", api.Beat{Leaving: true, Store: &api.StoreReport{Damaged: "7.sst"}}, time.Now()) == nil && l.State().Node("n1").Out
 	})
-	if report := new(Member).StoreOf(l.State().Node("n1")); report == nil || report.Damaged != "7.sst" {
+	if report := (&beats{local: new(localReplica)}).StoreOf(l.State().Node("n1")); report == nil || report.Damaged != "7.sst" {
 		t.Errorf("another member reports %+v", report)
 	}
 }
@@ -91,7 +91,7 @@ func TestCopyOfStoreIsRefused(t *testing.T) {
 			t.Fatal(problem)
 		}
 		got := api.Code("")
-		if problem := l.checkCopy(registration, now); problem != nil {
+		if problem := l.control.checkCopy(registration, now); problem != nil {
 			got = problem.Code
 		}
 		if got != want {

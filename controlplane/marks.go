@@ -52,24 +52,24 @@ func (n *newMarks) due(state *fsm.State, now time.Time, interval time.Duration) 
 }
 
 // noteMark remembers the mark in a node's beat, if it is new.
-func (m *Member) noteMark(node *fsm.Node, beat api.Beat) {
-	leader := m.leading.Load()
-	if leader != nil && beat.Mark > node.Mark && beat.Mark <= api.MarkMax && m.State().ChecksDisks() {
+func (b *beats) noteMark(node *fsm.Node, beat api.Beat) {
+	leader := b.local.leading.Load()
+	if leader != nil && beat.Mark > node.Mark && beat.Mark <= api.MarkMax && b.local.State().ChecksDisks() {
 		leader.marks.add(fsm.NodeMark{Node: node.Registration.ID, Session: beat.Session, Mark: beat.Mark})
 	}
 }
 
 // recordMarks puts the new marks into the log, unless it has done so within an interval.
-func (l *leader) recordMarks(ctx context.Context, now time.Time, interval time.Duration) {
-	if marks := l.marks.due(l.State(), now, interval); len(marks) > 0 {
-		l.proposeTask(ctx, fsm.Marks{Marks: marks})
+func (p *proposer) recordMarks(ctx context.Context, reported *newMarks, now time.Time, interval time.Duration) {
+	if marks := reported.due(p.local.State(), now, interval); len(marks) > 0 {
+		p.proposeTask(ctx, fsm.Marks{Marks: marks})
 	}
 }
 
 // recordMarksBefore puts the new marks into the log at once if the command is a registration, which is compared with them.
-func (m *Member) recordMarksBefore(ctx context.Context, command fsm.Command) {
+func (p *proposer) recordMarksBefore(ctx context.Context, command fsm.Command) {
 	register, ok := command.(fsm.Register)
-	if leader := m.leading.Load(); ok && leader != nil && register.Registration.Mark != 0 {
-		leader.recordMarks(ctx, time.Now(), 0)
+	if leader := p.local.leading.Load(); ok && leader != nil && register.Registration.Mark != 0 {
+		p.recordMarks(ctx, &leader.marks, time.Now(), 0)
 	}
 }

@@ -3,6 +3,7 @@ package controlplane
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/stead-io/stead/controlplane/consensus"
@@ -19,14 +20,22 @@ const unreachableMin = 5 * time.Second
 // memberReconciler changes the members as package membership decides, for one term of the leader. It has its own goroutine:
 // a change waits for a majority of the members, and the leader's other tasks must not wait with it.
 type memberReconciler struct {
-	*leader
+	replica  *consensus.Replica
+	local    *localReplica
+	members  *memberSet
+	proposer *proposer
+	logger   *slog.Logger
+
 	catchUp *membership.CatchUpTracker
 	started time.Time
 	refused string // the last error, which is logged once
 }
 
-func newMemberReconciler(l *leader) *memberReconciler {
-	return &memberReconciler{leader: l, catchUp: membership.NewCatchUpTracker(), started: time.Now()}
+func newMemberReconciler(replica *consensus.Replica, members *memberSet) *memberReconciler {
+	return &memberReconciler{
+		replica: replica, local: members.local, members: members, proposer: members.proposer, logger: members.logger,
+		catchUp: membership.NewCatchUpTracker(), started: time.Now(),
+	}
 }
 
 // run takes one step at a time until ctx ends.
@@ -48,14 +57,14 @@ func (r *memberReconciler) reconcile(ctx context.Context, now time.Time) {
 	if committed.Index == 0 {
 		return // the members are not known yet
 	}
-	view := r.membershipView(committed, now)
+	view := r.members.membershipView(committed, now)
 	for i, member := range view.Members {
-		info, _ := r.directory.Info(member.ID)
-		r.catchUp.Record(member.ID, info.Applied, r.State().Index, now)
+		info, _ := r.local.directory.Info(member.ID)
+		r.catchUp.Record(member.ID, info.Applied, r.local.State().Index, now)
 		view.Members[i].KeepsUp = member.Leader || r.catchUp.CaughtUp(member.ID)
 		// A leader that could not hand over, or was elected again, waits before the next attempt.
-		view.Members[i].Unreachable = now.Sub(r.started) >= unreachableMin && r.directory.Unreachable(member.ID, now)
-		view.Members[i].Silent = now.Sub(latest(r.directory.LastHeard(member.ID), r.started))
+		view.Members[i].Unreachable = now.Sub(r.started) >= unreachableMin && r.local.directory.Unreachable(member.ID, now)
+		view.Members[i].Silent = now.Sub(latest(r.local.directory.LastHeard(member.ID), r.started))
 	}
 	r.catchUp.Forget(committed.Lists)
 	step, due := membership.Next(view)
@@ -93,12 +102,12 @@ func (r *memberReconciler) apply(ctx context.Context, step membership.Step, from
 		return r.replica.RemoveServer(step.Remove, from)
 	case step.Transfer != "":
 		r.logger.Info("transferring leadership because this member is to be removed", "to", step.Transfer)
-		return r.Transfer(string(step.Transfer))
+		return r.members.Transfer(string(step.Transfer))
 	case step.HandOver != "":
 		r.logger.Warn("transferring leadership because the other members cannot reach this one: check its firewall and certificate", "to", step.HandOver)
-		return r.Transfer(string(step.HandOver))
+		return r.members.Transfer(string(step.HandOver))
 	}
-	_, err := r.Propose(ctx, bySystem, stepCommand(step))
+	_, err := r.proposer.Propose(ctx, bySystem, stepCommand(step))
 	return err
 }
 

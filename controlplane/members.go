@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -12,10 +13,20 @@ import (
 	"github.com/stead-io/stead/controlplane/peers"
 )
 
+// memberSet lists and changes the members. It implements httpapi.Membership.
+type memberSet struct {
+	local      *localReplica
+	proposer   *proposer
+	advertised string        // the address at which others reach this member's API
+	deadAfter  time.Duration // Config.MemberDeadAfter
+	fail       func(error)   // stops this member
+	logger     *slog.Logger
+}
+
 // Members lists the members in Raft's configuration, as this member sees them.
-func (m *Member) Members() []api.Member {
+func (s *memberSet) Members() []api.Member {
 	list := []api.Member{}
-	replica := m.replica.Load()
+	replica := s.local.raft.Load()
 	if replica == nil {
 		return list
 	}
@@ -25,14 +36,14 @@ func (m *Member) Members() []api.Member {
 	}
 	leader, now := replica.Leader(), time.Now()
 	for _, server := range servers {
-		info, _ := m.directory.Info(server.ID)
+		info, _ := s.local.directory.Info(server.ID)
 		applied := info.Applied
-		if server.ID == m.ID() {
-			applied = m.State().Index
+		if server.ID == s.local.ID() {
+			applied = s.local.State().Index
 		}
 		list = append(list, api.Member{
 			ID: server.ID, Name: peers.NameOf(server.ID), API: info.API, Raft: info.Raft, Voter: server.Voter,
-			Leader: server.ID == leader, Alive: m.directory.Alive(server.ID, now),
+			Leader: server.ID == leader, Alive: s.local.directory.Alive(server.ID, now),
 			Applied: applied, Level: info.Level,
 		})
 	}
@@ -40,10 +51,10 @@ func (m *Member) Members() []api.Member {
 }
 
 // Transfer hands leadership to a member, given by name or id. If to is empty, Raft chooses one.
-func (m *Member) Transfer(to string) error {
+func (s *memberSet) Transfer(to string) error {
 	var target api.MemberID
 	voter := false
-	for _, member := range m.Members() {
+	for _, member := range s.Members() {
 		if to != "" && (string(member.ID) == to || member.Name == to) {
 			target, voter = member.ID, member.Voter
 		}
@@ -53,10 +64,10 @@ func (m *Member) Transfer(to string) error {
 		return api.NewProblem(api.CodeInvalid, "member %s has no vote yet", api.Truncate(to)).InField("to")
 	case to != "" && target == "":
 		return api.NewProblem(api.CodeInvalid, "there is no member %q", api.Truncate(to)).InField("to")
-	case target == m.ID():
+	case target == s.local.ID():
 		return nil
 	}
-	replica := m.replica.Load()
+	replica := s.local.raft.Load()
 	if replica == nil {
 		return noLeader()
 	}
@@ -70,10 +81,10 @@ func (m *Member) Transfer(to string) error {
 }
 
 // MergePeers records what another member knows about the members, and returns what this one knows.
-func (m *Member) MergePeers(message api.Peers, now time.Time) (api.Peers, error) {
-	err := m.directory.Receive(message, now)
+func (s *memberSet) MergePeers(message api.Peers, now time.Time) (api.Peers, error) {
+	err := s.local.directory.Receive(message, now)
 	if errors.Is(err, peers.ErrRecovered) {
-		m.fail(err)
+		s.fail(err)
 	}
 	switch {
 	case errors.Is(err, peers.ErrElsewhere), errors.Is(err, peers.ErrRecovered):
@@ -84,14 +95,14 @@ func (m *Member) MergePeers(message api.Peers, now time.Time) (api.Peers, error)
 	if err != nil {
 		return api.Peers{}, api.NewProblem(api.CodeInvalid, "%v", err)
 	}
-	return m.directory.Message(), nil
+	return s.local.directory.Message(), nil
 }
 
 // Nameservers lists the members that answer DNS queries, ordered by name.
-func (m *Member) Nameservers() []dns.Nameserver {
+func (s *memberSet) Nameservers() []dns.Nameserver {
 	var servers []dns.Nameserver
-	for _, member := range m.Members() {
-		if info, known := m.directory.Info(member.ID); known && info.DNS != "" {
+	for _, member := range s.Members() {
+		if info, known := s.local.directory.Info(member.ID); known && info.DNS != "" {
 			servers = append(servers, dns.Nameserver{Name: info.Name, Host: info.DNS})
 		}
 	}

@@ -17,9 +17,9 @@ import (
 const removeAttempts = 3
 
 // MemberList lists the members, the members that an operator requested, and the processes that wait to be added.
-func (m *Member) MemberList() api.MemberList {
-	list := api.MemberList{Members: m.Members(), Leader: m.Leader(), Term: m.Term(), Applied: m.State().Index}
-	view, _ := m.currentView()
+func (s *memberSet) MemberList() api.MemberList {
+	list := api.MemberList{Members: s.Members(), Leader: s.local.Leader(), Term: s.local.Term(), Applied: s.local.State().Index}
+	view, _ := s.currentView()
 	leaving := make(map[api.MemberID]bool)
 	for _, request := range view.Requests {
 		leaving[request.Replaces] = true
@@ -31,12 +31,12 @@ func (m *Member) MemberList() api.MemberList {
 	for _, request := range view.Requests {
 		requested[request.Name] = true
 		if _, listed := view.Newcomer(request); !listed {
-			list.Members = append(list.Members, m.requestedMember(view, request))
+			list.Members = append(list.Members, s.requestedMember(view, request))
 		}
 	}
 	for _, candidate := range view.Candidates {
 		if !requested[candidate.Name] {
-			info, _ := m.directory.Info(candidate.ID)
+			info, _ := s.local.directory.Info(candidate.ID)
 			list.Members = append(list.Members, api.Member{
 				ID: candidate.ID, Name: candidate.Name, API: info.API, Raft: info.Raft, Alive: true, Level: candidate.Level,
 				Stage: api.StageUnlisted, Note: "it waits for: stead members add " + candidate.Name,
@@ -48,27 +48,27 @@ func (m *Member) MemberList() api.MemberList {
 
 // currentView returns what package membership needs to know, and the log index of the committed configuration that it
 // describes. The index is 0 while no configuration is known.
-func (m *Member) currentView() (membership.View, uint64) {
-	replica := m.replica.Load()
+func (s *memberSet) currentView() (membership.View, uint64) {
+	replica := s.local.raft.Load()
 	if replica == nil {
 		return membership.View{}, 0
 	}
 	committed := replica.Committed()
-	return m.membershipView(committed, time.Now()), committed.Index
+	return s.membershipView(committed, time.Now()), committed.Index
 }
 
 // membershipView describes the members of a configuration, and those that are to join or leave, as this member sees them.
-func (m *Member) membershipView(committed consensus.Configuration, now time.Time) membership.View {
-	state, leader := m.State(), m.Leader()
-	view := membership.View{Level: state.Level, DeadAfter: m.config.MemberDeadAfter}
+func (s *memberSet) membershipView(committed consensus.Configuration, now time.Time) membership.View {
+	state, leader := s.local.State(), s.local.Leader()
+	view := membership.View{Level: state.Level, DeadAfter: s.deadAfter}
 	for _, server := range committed.Servers {
-		info, _ := m.directory.Info(server.ID)
+		info, _ := s.local.directory.Info(server.ID)
 		view.Members = append(view.Members, membership.Member{
 			ID: server.ID, Name: peers.NameOf(server.ID), Voter: server.Voter, Leader: server.ID == leader,
-			Alive: m.directory.Alive(server.ID, now), HasState: info.HasState,
+			Alive: s.local.directory.Alive(server.ID, now), HasState: info.HasState,
 		})
 	}
-	for _, info := range m.directory.Candidates(now) {
+	for _, info := range s.local.directory.Candidates(now) {
 		if !committed.Lists(info.ID) {
 			view.Candidates = append(view.Candidates, membership.Candidate{ID: info.ID, Name: info.Name, Level: info.Level})
 		}
@@ -106,13 +106,13 @@ func setStage(member *api.Member, view membership.View, leaving map[api.MemberID
 }
 
 // requestedMember describes a member that was requested and is not listed yet.
-func (m *Member) requestedMember(view membership.View, request membership.MemberRequest) api.Member {
+func (s *memberSet) requestedMember(view membership.View, request membership.MemberRequest) api.Member {
 	member := api.Member{
 		Name: request.Name, Stage: api.StageAwaited, Replaces: request.Replaces,
-		Note: fmt.Sprintf("start it: stead control --name %s --data-dir NEW --join %s", request.Name, m.config.advertised(m.APIAddr())),
+		Note: fmt.Sprintf("start it: stead control --name %s --data-dir NEW --join %s", request.Name, s.advertised),
 	}
 	if candidate, runs := view.Candidate(request.Name); runs {
-		info, _ := m.directory.Info(candidate.ID)
+		info, _ := s.local.directory.Info(candidate.ID)
 		member.ID, member.API, member.Raft, member.Alive, member.Level = candidate.ID, info.API, info.Raft, true, candidate.Level
 		member.Note = ""
 		if problem := checkLevel(candidate, view.Level); problem != nil {
@@ -133,11 +133,11 @@ func checkLevel(candidate membership.Candidate, level int) *api.Problem {
 
 // AddMember requests that a member be added, in the place of another if the request names one. The leader's
 // memberReconciler does the rest. Repeating the request changes nothing.
-func (m *Member) AddMember(ctx context.Context, origin fsm.Origin, request api.MemberAdd) (api.Member, error) {
+func (s *memberSet) AddMember(ctx context.Context, origin fsm.Origin, request api.MemberAdd) (api.Member, error) {
 	if err := api.ValidateMemberName(request.Name); err != nil {
 		return api.Member{}, api.NewProblem(api.CodeInvalid, "%v", err).InField("name")
 	}
-	view, index := m.currentView()
+	view, index := s.currentView()
 	if index == 0 {
 		return api.Member{}, noLeader()
 	}
@@ -151,12 +151,12 @@ func (m *Member) AddMember(ctx context.Context, origin fsm.Origin, request api.M
 		}
 	}
 	if !settled {
-		if _, err := m.Propose(ctx, origin, fsm.RequestMember{Name: request.Name, Replaces: replaces, On: true}); err != nil {
+		if _, err := s.proposer.Propose(ctx, origin, fsm.RequestMember{Name: request.Name, Replaces: replaces, On: true}); err != nil {
 			return api.Member{}, err
 		}
-		m.logger.Info("a new member was requested", "name", request.Name, "replaces", replaces, "actor", origin.Actor)
+		s.logger.Info("a new member was requested", "name", request.Name, "replaces", replaces, "actor", origin.Actor)
 	}
-	for _, member := range m.MemberList().Members {
+	for _, member := range s.MemberList().Members {
 		if member.Name == request.Name && (replaces == "" || member.ID != replaces) {
 			return member, nil
 		}
@@ -165,9 +165,9 @@ func (m *Member) AddMember(ctx context.Context, origin fsm.Origin, request api.M
 }
 
 // RemoveMember removes a member, given by name or id. If the member was only requested, it withdraws the request.
-func (m *Member) RemoveMember(ctx context.Context, origin fsm.Origin, nameOrID string) error {
+func (s *memberSet) RemoveMember(ctx context.Context, origin fsm.Origin, nameOrID string) error {
 	for range removeAttempts {
-		err := m.tryRemove(ctx, origin, nameOrID)
+		err := s.tryRemove(ctx, origin, nameOrID)
 		if !errors.Is(err, consensus.ErrMoved) {
 			return err
 		}
@@ -175,18 +175,18 @@ func (m *Member) RemoveMember(ctx context.Context, origin fsm.Origin, nameOrID s
 	return api.NewProblem(api.CodeConflict, "the members change all the time")
 }
 
-func (m *Member) tryRemove(ctx context.Context, origin fsm.Origin, nameOrID string) error {
-	view, index := m.currentView()
-	replica := m.replica.Load()
+func (s *memberSet) tryRemove(ctx context.Context, origin fsm.Origin, nameOrID string) error {
+	view, index := s.currentView()
+	replica := s.local.raft.Load()
 	if index == 0 || replica == nil {
 		return noLeader()
 	}
 	target, listed, problem := view.Find(nameOrID)
-	switch requested, found := m.State().RequestedMember(nameOrID); {
+	switch requested, found := s.local.State().RequestedMember(nameOrID); {
 	case problem != nil:
 		return problem
 	case !listed && found:
-		_, err := m.Propose(ctx, origin, fsm.RequestMember{Name: requested.Name})
+		_, err := s.proposer.Propose(ctx, origin, fsm.RequestMember{Name: requested.Name})
 		return err
 	case !listed:
 		return api.NewProblem(api.CodeMemberUnknown, "there is no member %s", api.Truncate(nameOrID))
@@ -195,19 +195,19 @@ func (m *Member) tryRemove(ctx context.Context, origin fsm.Origin, nameOrID stri
 		return problem
 	}
 	if target.Leader {
-		return m.transferBeforeRemoval(target)
+		return s.transferBeforeRemoval(target)
 	}
 	// The name is freed first. That is refused in the same cases as the removal itself, and if the removal then fails, the
 	// leader's memberReconciler records the name again.
-	if _, err := m.Propose(ctx, origin, fsm.ForgetMember{ID: target.ID}); err != nil {
+	if _, err := s.proposer.Propose(ctx, origin, fsm.ForgetMember{ID: target.ID}); err != nil {
 		return err
 	}
-	if requested, found := m.State().RequestedMember(target.Name); found && requested.Replaces != target.ID {
-		if _, err := m.Propose(ctx, fsm.By(origin.Actor), fsm.RequestMember{Name: requested.Name}); err != nil {
+	if requested, found := s.local.State().RequestedMember(target.Name); found && requested.Replaces != target.ID {
+		if _, err := s.proposer.Propose(ctx, fsm.By(origin.Actor), fsm.RequestMember{Name: requested.Name}); err != nil {
 			return err
 		}
 	}
-	m.logger.Info("removing a member", "id", target.ID, "actor", origin.Actor)
+	s.logger.Info("removing a member", "id", target.ID, "actor", origin.Actor)
 	err := replica.RemoveServer(target.ID, index)
 	if errors.Is(err, consensus.ErrMoved) {
 		return err
@@ -217,8 +217,8 @@ func (m *Member) tryRemove(ctx context.Context, origin fsm.Origin, nameOrID stri
 
 // transferBeforeRemoval hands leadership over, because only another leader can remove this member. The error makes the
 // client repeat its request to the new leader.
-func (m *Member) transferBeforeRemoval(target membership.Member) error {
-	if err := m.Transfer(""); err != nil {
+func (s *memberSet) transferBeforeRemoval(target membership.Member) error {
+	if err := s.Transfer(""); err != nil {
 		return err
 	}
 	return api.NewProblem(api.CodeNoLeader, "member %s was the leader and has handed over; the new leader can remove it", target.ID)

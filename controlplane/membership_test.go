@@ -273,7 +273,7 @@ func TestMembersOfTwoClusters(t *testing.T) {
 	defer func() { _ = lone.Close(t.Context()) }()
 	c.await("it to lead its own", func() bool { return lone.IsLeader() })
 	var problem api.Problem
-	message := api.Peers{Self: lone.directory.Message().Self}
+	message := api.Peers{Self: lone.control.directory.Message().Self}
 	if status := call(t, c.members[0], "POST", "/v1/peers", message, &problem); status != http.StatusConflict || problem.Code != api.CodeWrongCluster {
 		t.Fatalf("got %d %+v", status, problem)
 	}

@@ -14,14 +14,14 @@ const storeSilenceMin = time.Second
 
 // CheckNode refuses a registration whose address is outside the allow-list, whose kind is not the cluster's, or whose store is a copy
 // of a running node's.
-func (m *Member) CheckNode(registration api.Registration) *api.Problem {
-	if problem := checkAddress(registration, m.config.NodeCIDRs); problem != nil {
+func (b *beats) CheckNode(registration api.Registration) *api.Problem {
+	if problem := checkAddress(registration, b.nodeCIDRs); problem != nil {
 		return problem
 	}
-	if problem := m.State().CheckKind(registration); problem != nil {
+	if problem := b.local.State().CheckKind(registration); problem != nil {
 		return problem
 	}
-	return m.checkCopy(registration, time.Now())
+	return b.checkCopy(registration, time.Now())
 }
 
 // checkAddress refuses addresses outside allowed, unless that is empty. A name could resolve to any address, so with an
@@ -46,8 +46,8 @@ func checkAddress(registration api.Registration, allowed []netip.Prefix) *api.Pr
 // checkCopy refuses to register a store at a new address while the leader still hears from the process that has it. Such
 // a store is a copy of the node's data directory: it lacks what was acknowledged since it was made, and would replace the
 // original. A registration from the old address is accepted: it has the port, so the previous process has ended.
-func (m *Member) checkCopy(registration api.Registration, now time.Time) *api.Problem {
-	node := m.State().Node(registration.ID)
+func (b *beats) checkCopy(registration api.Registration, now time.Time) *api.Problem {
+	node := b.local.State().Node(registration.ID)
 	if node == nil || node.Session == "" || node.Status == api.NodeDown || registration.StoreID == "" {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (m *Member) checkCopy(registration api.Registration, now time.Time) *api.Pr
 		return nil
 	}
 	silent := true
-	m.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
+	b.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
 		silent = nodes.Silent(registration.ID, storeSilenceMin, now)
 	})
 	if silent {

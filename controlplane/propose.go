@@ -3,7 +3,10 @@ package controlplane
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -12,33 +15,56 @@ import (
 	"github.com/stead-io/stead/controlplane/planner"
 )
 
+// proposer puts commands into the replicated log. It implements httpapi.Proposer.
+type proposer struct {
+	local       *localReplica
+	policy      planner.Policy
+	replanAfter time.Duration // see replanAfterElection
+	logger      *slog.Logger
+
+	// proposing is held for reading while a command is proposed, and for writing by ProposeExclusive.
+	proposing sync.RWMutex
+}
+
 // Propose replicates a command and returns its result, or the problem for which the state machine refused it.
-func (m *Member) Propose(ctx context.Context, origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
-	m.recordMarksBefore(ctx, command)
-	m.proposing.RLock()
-	defer m.proposing.RUnlock()
-	return m.replicate(origin, command)
+func (p *proposer) Propose(ctx context.Context, origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
+	p.recordMarksBefore(ctx, command)
+	p.proposing.RLock()
+	defer p.proposing.RUnlock()
+	return p.replicate(origin, command)
 }
 
 // ProposeExclusive makes a command from the current state and replicates it. No other command is proposed between the two:
 // otherwise a plan could fail again and again because nodes register in the meantime. If plan returns nil, nothing is
 // proposed.
-func (m *Member) ProposeExclusive(_ context.Context, origin fsm.Origin, plan func(*fsm.State) (fsm.Command, error)) (fsm.Result, error) {
-	m.proposing.Lock()
-	defer m.proposing.Unlock()
-	command, err := plan(m.State())
+func (p *proposer) ProposeExclusive(_ context.Context, origin fsm.Origin, plan func(*fsm.State) (fsm.Command, error)) (fsm.Result, error) {
+	p.proposing.Lock()
+	defer p.proposing.Unlock()
+	command, err := plan(p.local.State())
 	if err != nil || command == nil {
 		return fsm.Result{}, err
 	}
-	return m.replicate(origin, command)
+	return p.replicate(origin, command)
 }
 
-func (m *Member) replicate(origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
-	replica := m.replica.Load()
+// proposeTask proposes a command of the leader, and reports whether it was applied. If not, the next round finds the task still due.
+func (p *proposer) proposeTask(ctx context.Context, command fsm.Command) bool {
+	_, err := p.Propose(ctx, bySystem, command)
+	if err != nil {
+		var problem *api.Problem
+		if !errors.As(err, &problem) || !problem.Retryable() {
+			p.logger.Warn("a command of the leader was refused", "command", fmt.Sprintf("%T", command), "error", err)
+		}
+	}
+	return err == nil
+}
+
+func (p *proposer) replicate(origin fsm.Origin, command fsm.Command) (fsm.Result, error) {
+	replica := p.local.raft.Load()
 	if replica == nil {
 		return fsm.Result{}, noLeader()
 	}
-	level := m.State().Level
+	level := p.local.State().Level
 	if founding, ok := command.(fsm.Bootstrap); ok {
 		level = max(level, founding.Level) // the command itself sets this level
 	}
@@ -94,40 +120,13 @@ func asProblem(err error) error {
 	}
 }
 
-// Linearize waits until State holds everything that was committed before the call.
-func (m *Member) Linearize(ctx context.Context) error {
-	replica := m.replica.Load()
-	if replica == nil {
-		return noLeader()
-	}
-	return asProblem(replica.Linearize(ctx, m.awaitIndex))
-}
-
-func (m *Member) awaitIndex(ctx context.Context, index uint64) error {
-	replica := m.replica.Load()
-	for {
-		changed := m.Changed()
-		if replica.AppliedIndex() >= index {
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-time.After(time.Millisecond): // Raft's own entries do not change the state
-		case <-replica.Stopped():
-			return consensus.ErrClosed
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
 // PlannableChanges lists the pending changes that a plan made from state now would include: joins without their usual delay,
 // and the expiries that the eviction governor allows.
-func (m *Member) PlannableChanges(state *fsm.State, now time.Time) []api.ChangeID {
-	policy := m.config.planPolicy()
+func (p *proposer) PlannableChanges(state *fsm.State, now time.Time) []api.ChangeID {
+	policy := p.policy
 	policy.Delay = 0
 	changes := planner.NextActions(state, policy, nil, now).Plan
-	if leader := m.leading.Load(); leader != nil && leader.trackers.leadingFor(now) >= m.config.electionMax(replanAfterElection) {
+	if leader := p.local.leading.Load(); leader != nil && leader.trackers.leadingFor(now) >= p.replanAfter {
 		return changes
 	}
 	return slices.DeleteFunc(changes, func(id api.ChangeID) bool { return anyFailure(state, []api.ChangeID{id}) })

@@ -192,7 +192,7 @@ func TestMaintenanceOverHTTP(t *testing.T) {
 	}
 	l.await(func() bool { return l.State().Node("n3").Status == api.NodeDown })
 	l.await(func() bool {
-		leader := l.leading.Load()
+		leader := l.control.leading.Load()
 		return leader != nil && leader.trackers.leadingFor(time.Now()) > replanAfterElection
 	})
 	post[api.ChangeResponse](l, 200, "/v1/ring/rebalance", `{}`)
@@ -242,8 +242,8 @@ func TestPlansWhileNodesRegister(t *testing.T) {
 func TestReadsEndWithRaft(t *testing.T) {
 	l := newLone(t, nil)
 	ended := make(chan error, 1)
-	go func() { ended <- l.awaitIndex(context.Background(), math.MaxUint64) }()
-	if err := l.replica.Load().Close(); err != nil {
+	go func() { ended <- l.control.awaitIndex(context.Background(), math.MaxUint64) }()
+	if err := l.control.raft.Load().Close(); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-ended; api.CodeOf(asProblem(err)) != api.CodeNoLeader {

@@ -12,16 +12,16 @@ import (
 const removalInterval = 250 * time.Millisecond
 
 // watchRemoval stops this member once it has been removed from the cluster. Every member runs it, not only the leader.
-func (m *Member) watchRemoval(ctx context.Context, replica *consensus.Replica) {
+func (r *raftRunner) watchRemoval(ctx context.Context, replica *consensus.Replica) {
 	tick := time.NewTicker(removalInterval)
 	defer tick.Stop()
 	for {
-		err := m.saveMembership(replica)
+		err := r.saveMembership(replica)
 		if err == nil {
-			err = m.removalReason(replica.Committed(), time.Now())
+			err = r.removalReason(replica.Committed(), time.Now())
 		}
 		if err != nil {
-			m.fail(err)
+			r.fail(err)
 			return
 		}
 		select {
@@ -34,29 +34,29 @@ func (m *Member) watchRemoval(ctx context.Context, replica *consensus.Replica) {
 
 // saveMembership records on disk that this member has a Raft log, and the newest configuration that lists it. From then on
 // the member refuses to start without its log (see loadIdentity).
-func (m *Member) saveMembership(replica *consensus.Replica) error {
-	if !m.joined.Load() && replica.HasLog() {
-		if err := m.identity.MarkJoined(); err != nil {
+func (r *raftRunner) saveMembership(replica *consensus.Replica) error {
+	if !r.local.joined.Load() && replica.HasLog() {
+		if err := r.identity.MarkJoined(); err != nil {
 			return err
 		}
-		m.joined.Store(true)
+		r.local.joined.Store(true)
 	}
-	if committed := replica.Committed(); committed.Lists(m.ID()) {
-		return m.identity.MarkListed(committed.Index)
+	if committed := replica.Committed(); committed.Lists(r.local.ID()) {
+		return r.identity.MarkListed(committed.Index)
 	}
 	return nil
 }
 
 // removalReason returns the problem with which a removed member stops, nil if this member is still in the cluster.
-func (m *Member) removalReason(committed consensus.Configuration, now time.Time) error {
-	listedAt := m.identity.ListedAt
-	removed := committed.Index > listedAt && !committed.Lists(m.ID())
+func (r *raftRunner) removalReason(committed consensus.Configuration, now time.Time) error {
+	listedAt := r.identity.ListedAt
+	removed := committed.Index > listedAt && !committed.Lists(r.local.ID())
 	if !removed {
-		_, removed = m.directory.FindRemoval(listedAt, now)
+		_, removed = r.local.directory.FindRemoval(listedAt, now)
 	}
 	if !removed {
 		return nil
 	}
-	return api.NewProblem(api.CodeNotAMember, "member %s was removed from the cluster", m.ID()).
-		WithNext("this directory cannot be used again; to bring the machine back, start it with an empty --data-dir and run: stead members add %s", m.config.Name)
+	return api.NewProblem(api.CodeNotAMember, "member %s was removed from the cluster", r.local.ID()).
+		WithNext("this directory cannot be used again; to bring the machine back, start it with an empty --data-dir and run: stead members add %s", r.config.Name)
 }

@@ -47,7 +47,7 @@ func TestRestartedMemberDoesNotNameItsEarlierCluster(t *testing.T) {
 	f("/readyz", 503)
 	f("/v1/ring", 503)
 	f("/v1/ring?consistency=stale", 200)
-	if named := c.members[0].directory.Message().Self.Cluster; named != "" {
+	if named := c.members[0].control.directory.Message().Self.Cluster; named != "" {
 		t.Errorf("it tells other members that it belongs to %s", named)
 	}
 

@@ -20,8 +20,18 @@ type rosterHolder struct {
 
 func newRosterHolder() *rosterHolder { return &rosterHolder{changed: make(chan struct{})} }
 
-// update replaces the roster unless the one it has is as new.
-func (h *rosterHolder) update(roster api.Roster) {
+// Roster is nil before the first. Callers must not change it.
+func (h *rosterHolder) Roster() *api.Roster { return h.current.Load() }
+
+// RosterChanged is closed when Roster returns a newer list than at the time of the call, or this member stops leading.
+func (h *rosterHolder) RosterChanged() <-chan struct{} {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.changed
+}
+
+// UpdateRoster replaces the roster unless the one it has is as new.
+func (h *rosterHolder) UpdateRoster(roster api.Roster) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if known := h.current.Load(); known != nil && !known.Mark.Before(roster.Mark) {
@@ -43,24 +53,9 @@ func (h *rosterHolder) wakeLocked() {
 	h.changed = make(chan struct{})
 }
 
-func (h *rosterHolder) changedChan() <-chan struct{} {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.changed
-}
-
-// Roster is the newest list of proxies that this member knows, nil before the first. Callers must not change it.
-func (m *Member) Roster() *api.Roster { return m.roster.current.Load() }
-
-// RosterChanged is closed when Roster returns a newer list than at the time of the call, or this member stops leading.
-func (m *Member) RosterChanged() <-chan struct{} { return m.roster.changedChan() }
-
-// UpdateRoster takes the leader's roster over, unless a newer one is known.
-func (m *Member) UpdateRoster(roster api.Roster) { m.roster.update(roster) }
-
 // knownProxies is what a new leader starts with, nil if it has received no roster.
 func (l *leader) knownProxies() []api.RosterEntry {
-	if known := l.Roster(); known != nil {
+	if known := l.roster.Roster(); known != nil {
 		return known.Proxies
 	}
 	return nil
@@ -69,7 +64,7 @@ func (l *leader) knownProxies() []api.RosterEntry {
 // publishRoster updates the roster if proxies came, went or moved. A leader that has never received one first waits until
 // every proxy has had time to send a beat, so that no member drops a proxy that is alive.
 func (l *leader) publishRoster(now time.Time) {
-	known := l.Roster()
+	known := l.roster.Roster()
 	if known == nil && l.trackers.leadingFor(now) < liveness.RosterRipeAfter {
 		return
 	}
@@ -86,7 +81,7 @@ func (l *leader) publishRoster(now time.Time) {
 	if known != nil && known.Mark.Term == l.term {
 		next.Mark.Number = known.Mark.Number + 1
 	}
-	l.roster.update(next)
+	l.roster.UpdateRoster(next)
 	if known != nil {
 		l.logRoster(known.Proxies, next.Proxies)
 	}

@@ -165,7 +165,7 @@ func TestOlderRostersAreIgnored(t *testing.T) {
 	holder := newRosterHolder()
 	f := func(term, number uint64, want string) {
 		t.Helper()
-		holder.update(api.Roster{Mark: api.RosterVersion{Term: term, Number: number}})
+		holder.UpdateRoster(api.Roster{Mark: api.RosterVersion{Term: term, Number: number}})
 		if got := holder.current.Load().Mark.String(); got != want {
 			t.Errorf("after %d-%d the newest is %s, want %s", term, number, got, want)
 		}

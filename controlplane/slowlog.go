@@ -27,9 +27,7 @@ func (l *leader) checkSlow(now time.Time) {
 		return
 	}
 	l.slow.checked = now
-	if traffic, problem := l.Traffic(slowWindow, now); problem == nil {
-		l.slow.record(traffic, now)
-	}
+	l.slow.record(l.traffic.sum(l.local.State(), slowWindow, now), now)
 }
 
 func (s *slowLog) record(traffic *api.Traffic, now time.Time) {

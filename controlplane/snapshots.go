@@ -15,22 +15,22 @@ import (
 
 // Restore replaces the state of the whole cluster with a snapshot's, in a new generation. This takes one entry in the log:
 // earlier entries no longer have an effect, later ones build on the restored state.
-func (m *Member) Restore(ctx context.Context, actor string, from *fsm.State, force bool) (api.ChangeResponse, error) {
-	if err := m.Linearize(ctx); err != nil {
+func (p *proposer) Restore(ctx context.Context, actor string, from *fsm.State, force bool) (api.ChangeResponse, error) {
+	if err := p.local.Linearize(ctx); err != nil {
 		return api.ChangeResponse{}, err
 	}
-	if problem := m.State().CheckRestore(from, force); problem != nil { // checked first, because the entry is large
+	if problem := p.local.State().CheckRestore(from, force); problem != nil { // checked first, because the entry is large
 		return api.ChangeResponse{}, problem
 	}
 	command, err := fsm.NewRestore(from, force)
 	if err != nil {
 		return api.ChangeResponse{}, err
 	}
-	result, err := m.Propose(ctx, fsm.By(actor), command)
+	result, err := p.Propose(ctx, fsm.By(actor), command)
 	if err != nil {
 		return api.ChangeResponse{}, err
 	}
-	m.logger.Warn("state restored from a snapshot", "actor", actor, "version", result.Version.String(), "from", from.Version().String())
+	p.logger.Warn("state restored from a snapshot", "actor", actor, "version", result.Version.String(), "from", from.Version().String())
 	return api.ChangeResponse{Change: result.Change, Version: result.Version, Note: result.Note}, nil
 }
 

@@ -277,10 +277,10 @@ func TestScheduledSnapshots(t *testing.T) {
 		call(t, member, "POST", "/v1/nodes", registration(fmt.Sprintf("n%d", i), 9000+i), nil)
 		now = now.Add(time.Minute)
 		state := member.State()
-		if saved, err := member.snapshots.save(state, now); err != nil || !saved {
+		if saved, err := member.control.snapshotSaver.save(state, now); err != nil || !saved {
 			t.Fatalf("%v, %v", saved, err)
 		}
-		if saved, err := member.snapshots.save(state, now.Add(time.Second)); err != nil || saved {
+		if saved, err := member.control.snapshotSaver.save(state, now.Add(time.Second)); err != nil || saved {
 			t.Fatalf("saved again though nothing changed: %v", err)
 		}
 	}
@@ -300,15 +300,15 @@ func TestScheduledSnapshots(t *testing.T) {
 	}
 	call(t, member, "POST", "/v1/nodes", registration("n9", 9009), nil)
 	past := now.Add(-25 * time.Hour) // the clock was wrong before, or is wrong now
-	if _, err := member.snapshots.save(member.State(), past); err != nil {
+	if _, err := member.control.snapshotSaver.save(member.State(), past); err != nil {
 		t.Fatal(err)
 	}
 	if kept, _ := filepath.Glob(filepath.Join(config.SnapshotDir, "*"+past.UTC().Format("T150405Z")+".snapshot")); len(kept) != 1 {
 		t.Errorf("the newest was removed: %v", kept)
 	}
-	member.snapshots.dir = filepath.Join(foreign, "no-directory")
+	member.control.snapshotSaver.dir = filepath.Join(foreign, "no-directory")
 	restored := member.State().WithNewGeneration(member.State(), fsm.GenerationStart{Kind: "restore", Time: now})
-	member.snapshots.record(member.snapshots.save(restored, now))
+	member.control.snapshotSaver.record(member.control.snapshotSaver.save(restored, now))
 	if alarms := member.Alarms(now); len(alarms) != 1 || member.Snapshots().Failures != 1 {
 		t.Errorf("a directory that cannot be written: %v", alarms)
 	}

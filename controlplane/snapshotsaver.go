@@ -40,18 +40,18 @@ type snapshotSaver struct {
 	status api.SnapshotSchedule
 }
 
-func newSnapshotSaver(m *Member) *snapshotSaver {
+func newSnapshotSaver(config Config, state func() *fsm.State, logger *slog.Logger) *snapshotSaver {
 	return &snapshotSaver{
-		dir: m.config.SnapshotDir, interval: m.config.SnapshotEvery, keep: m.config.SnapshotKeep,
-		state: m.State, logger: m.logger, status: api.SnapshotSchedule{On: m.config.SnapshotDir != ""},
+		dir: config.SnapshotDir, interval: config.SnapshotEvery, keep: config.SnapshotKeep,
+		state: state, logger: logger, status: api.SnapshotSchedule{On: config.SnapshotDir != ""},
 	}
 }
 
 // Snapshots reports whether this member saves snapshots on a schedule, when it last did, and what failed.
-func (m *Member) Snapshots() api.SnapshotSchedule {
-	m.snapshots.mu.Lock()
-	defer m.snapshots.mu.Unlock()
-	return m.snapshots.status
+func (s *snapshotSaver) Snapshots() api.SnapshotSchedule {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status
 }
 
 // run saves the state every interval until ctx ends.

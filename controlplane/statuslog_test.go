@@ -15,7 +15,7 @@ import (
 // statusLog returns a leader that only logs, and what it has logged: messages and attributes.
 func statusLog(t *testing.T) (*leader, *logs.Recorder) {
 	recorder := logs.New(t)
-	return &leader{Member: &Member{logger: recorder.Logger()}}, recorder
+	return &leader{logger: recorder.Logger()}, recorder
 }
 
 // TestFailedNodesAreLogged: one line names each node that is down, and why. If many fail at once, the log stays short.

@@ -14,11 +14,11 @@ import (
 const storesInterval = time.Second
 
 // StoreOf is what a node reported last about its data directory and its disks, nil if it reports nothing.
-func (m *Member) StoreOf(node *fsm.Node) (reported *api.StoreReport) {
+func (b *beats) StoreOf(node *fsm.Node) (reported *api.StoreReport) {
 	if node.Damaged != "" && node.Status == api.NodeDown { // it may have told an earlier leader
 		return &api.StoreReport{Damaged: node.Damaged}
 	}
-	m.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
+	b.withTrackers(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
 		if store := nodes.StoreOf(node.Registration.ID, node.Session); store != nil {
 			reported = &store.StoreReport
 		}
@@ -28,7 +28,7 @@ func (m *Member) StoreOf(node *fsm.Node) (reported *api.StoreReport) {
 
 // relieveStores has other nodes take the places of nodes whose stores are damaged, or whose disks are nearly full.
 func (l *leader) relieveStores(ctx context.Context, now time.Time) {
-	state := l.State()
+	state := l.local.State()
 	if now.Sub(l.storesSeen) < storesInterval || !state.HandsOver() {
 		return
 	}
@@ -50,11 +50,11 @@ func (l *leader) relieveStores(ctx context.Context, now time.Time) {
 	})
 	for _, out := range damaged[:min(len(damaged), markedOutMax)] {
 		l.logger.Warn("the data directory of a node is damaged; other nodes take its places", "node", out.Node)
-		l.proposeTask(ctx, out)
+		l.proposer.proposeTask(ctx, out)
 	}
 	if drain, found := planner.ForFullDisks(state, disks, now); found {
 		l.logger.Warn("slots move to where disks have room", "node", drain.Node, "drained", drain.On)
-		l.proposeTask(ctx, drain)
+		l.proposer.proposeTask(ctx, drain)
 	}
 }
 

@@ -27,8 +27,8 @@ func newTrafficWindows() *trafficWindows {
 }
 
 // useTraffic calls f with what the proxies have reported, if this member is the leader.
-func (m *Member) useTraffic(f func(*traffic.Windows)) {
-	if leader := m.leading.Load(); leader != nil {
+func (b *beats) useTraffic(f func(*traffic.Windows)) {
+	if leader := b.local.leading.Load(); leader != nil {
 		leader.traffic.mu.Lock()
 		defer leader.traffic.mu.Unlock()
 		f(leader.traffic.windows)
@@ -45,22 +45,26 @@ func lateness(ago, ttl time.Duration) time.Duration {
 }
 
 // Traffic sums up what the proxies have reported about a window of time. The result must not be changed.
-func (m *Member) Traffic(window time.Duration, now time.Time) (*api.Traffic, *api.Problem) {
-	leader := m.leading.Load()
+func (b *beats) Traffic(window time.Duration, now time.Time) (*api.Traffic, *api.Problem) {
+	leader := b.local.leading.Load()
 	if leader == nil {
 		return nil, noLeader()
 	}
-	state, end := m.State(), traffic.End(now)
-	t := leader.traffic
+	return leader.traffic.sum(b.local.State(), window, now), nil
+}
+
+// sum sums up a window of time, unless it has done so for the same end and ring version.
+func (t *trafficWindows) sum(state *fsm.State, window time.Duration, now time.Time) *api.Traffic {
+	end := traffic.End(now)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if sum := t.sums[window]; sum.traffic != nil && sum.end.Equal(end) && sum.version == state.Version() {
-		return sum.traffic, nil
+		return sum.traffic
 	}
 	sum := t.windows.Sum(window, now)
 	placeTraffic(sum, state)
 	t.sums[window] = trafficSum{end, state.Version(), sum}
-	return sum, nil
+	return sum
 }
 
 // placeTraffic adds the nodes of slots and keys, and the nodes without requests. It removes those that are no longer registered.

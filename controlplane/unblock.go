@@ -30,12 +30,12 @@ func (l *leader) unblockMoves(ctx context.Context, now time.Time) {
 		return
 	}
 	l.detours.searched = now
-	found, detour := planner.Unblock(l.State(), l.config.replaceTimes().Moving, now)
+	found, detour := planner.Unblock(l.local.State(), l.config.replaceTimes().Moving, now)
 	if !found {
 		return
 	}
 	l.logger.Info("moves of slots no longer wait for nodes that are down", "nodes", detour.Around, "slots", detour.Slots)
-	l.proposeTask(ctx, detour.Command)
+	l.proposer.proposeTask(ctx, detour.Command)
 	if l.detours.around == nil {
 		l.detours.around = make(map[api.NodeID]bool)
 	}
@@ -47,7 +47,7 @@ func (l *leader) unblockMoves(ctx context.Context, now time.Time) {
 
 // giveBack requests an even ring once a node is back that lost places. Nodes that were out get their share anyway.
 func (l *leader) giveBack(ctx context.Context, now time.Time) {
-	state, back := l.State(), false
+	state, back := l.local.State(), false
 	for id := range l.detours.around {
 		node := state.Node(id)
 		switch {
@@ -59,6 +59,6 @@ func (l *leader) giveBack(ctx context.Context, now time.Time) {
 		}
 	}
 	if back {
-		l.proposeTask(ctx, fsm.Rebalance{})
+		l.proposer.proposeTask(ctx, fsm.Rebalance{})
 	}
 }

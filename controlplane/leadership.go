@@ -1,0 +1,115 @@
+package controlplane
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/random"
+	"github.com/stead-io/stead/controlplane/consensus"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/webhooks"
+)
+
+// leadership starts a leader for each term that this member leads.
+type leadership struct {
+	config   Config
+	local    *localReplica
+	proposer *proposer
+	members  *memberSet
+	roster   *rosterHolder
+	webhooks *webhooks.Webhooks
+	logger   *slog.Logger
+}
+
+// monitorLeadership runs leaderLoop from each election of this member until it loses leadership.
+func (s *leadership) monitorLeadership(ctx context.Context, replica *consensus.Replica) {
+	var running sync.WaitGroup
+	stop := context.CancelFunc(func() {})
+	for {
+		select {
+		case <-ctx.Done():
+			stop()
+			running.Wait()
+			return
+		case elected := <-replica.Leadership():
+			stop()
+			running.Wait()
+			if elected {
+				var term context.Context
+				term, stop = context.WithCancel(ctx)
+				running.Go(func() { s.leaderLoop(term, replica) })
+			}
+		}
+	}
+}
+
+// leaderLoop leads for one term, which ends with ctx:
+//
+//  1. It applies everything that earlier leaders committed, and founds the cluster if there is none.
+//  2. It starts what runs beside it: changes of membership, and webhooks.
+//  3. From then on this member accepts beats and writes as the leader (IsLeader).
+//  4. It repeats runLeaderTasks: mark nodes up or down, and plan where slots go.
+func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica) {
+	for err := s.establishLeadership(ctx, replica); err != nil; err = s.establishLeadership(ctx, replica) {
+		s.logger.Info("cannot act as leader yet", "error", err)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(establishRetryDelay):
+		}
+	}
+	s.local.identified.Store(true)
+	l := &leader{config: s.config, local: s.local, proposer: s.proposer, roster: s.roster, logger: s.logger, term: replica.Term()}
+	l.wake = make(chan struct{}, 1)
+	s.logger.Info("leading", "term", l.term, "version", s.local.State().Version().String())
+
+	var reconciling sync.WaitGroup
+	reconciling.Go(func() { newMemberReconciler(replica, s.members).run(ctx) })
+	defer reconciling.Wait()
+	defer s.startWebhooks(ctx)() // before the first command is accepted: webhooks start at the current end of the log
+	l.probes = newProbes(s.config.Security, func() api.ClusterID { return s.local.State().Cluster }, l.probed)
+	defer l.probes.stop()
+	defer l.connects.Wait()
+
+	l.trackers = newTrackers(s.local.State().Generation, l.knownProxies(), time.Now())
+	l.traffic, l.slow.logger = newTrafficWindows(), s.logger
+	s.local.leading.Store(&l.leaderState)
+	defer s.roster.wake()
+	defer s.local.leading.Store(nil)
+	l.repeatTasks(ctx)
+	s.logger.Info("no longer leading", "term", l.term)
+}
+
+// establishLeadership waits until every entry of earlier terms is applied. The first leader then founds the cluster.
+func (s *leadership) establishLeadership(ctx context.Context, replica *consensus.Replica) error {
+	if err := replica.Barrier(); err != nil {
+		return err
+	}
+	if s.local.State().Cluster != "" {
+		return nil
+	}
+	settings := s.config.Settings
+	settings.HashKey = random.Hex(16)
+	level := commonLevel(s.members.Members())
+	if level >= fsm.AddKeysLevel { // members of earlier versions store key rules as they are
+		settings.Keys = api.StoredKeyRules(settings.Keys, nil)
+	}
+	founding := fsm.Bootstrap{Cluster: api.ClusterID(random.Hex(16)), Settings: settings, Level: level}
+	if _, err := s.proposer.Propose(ctx, bySystem, founding); err != nil {
+		return err
+	}
+	s.logger.Info("cluster founded", "cluster", s.local.State().Cluster)
+	return nil
+}
+
+// commonLevel is the highest level that every member supports.
+func commonLevel(members []api.Member) int {
+	level := fsm.LevelSupported
+	for _, member := range members {
+		level = min(level, member.Level)
+	}
+	return level
+}
