@@ -30,8 +30,8 @@ type routeGroup interface {
 	routes() []route
 }
 
-// attachGroups makes the groups of routes. A new group is added here, and nowhere else in this package. It needs an exception in
-// package access unless operators may write and all roles but clients may read.
+// attachGroups makes the groups of routes. A new group is one more element of the list at its end. Package access says who may
+// send the group's requests: by default, operators may write, and all roles but clients may read.
 func (s *Server) attachGroups(config Config) {
 	control, logger := config.Control, config.Logger
 	commands := &commandWriter{replica: control, proposer: control, replace: config.Replace}
