@@ -216,7 +216,7 @@ type Cluster struct {
 	Copies int `json:"copies,omitempty"`
 	// Degraded describes the degraded slots. It is left out if there are none.
 	Degraded *Degraded `json:"degraded,omitempty"`
-	// Alarms describe conditions that need an operator.
+	// Alarms are the cluster's warnings: conditions that need an operator. They are not the alarms of keys.
 	Alarms []string  `json:"alarms,omitempty"`
 	Time   time.Time `json:"time"`
 }

@@ -51,7 +51,7 @@ const (
 	HeaderCluster = "Stead-Cluster"
 	HeaderIndex   = "Stead-Index"
 	HeaderLeader  = "Stead-Leader"
-	// HeaderGeneration and HeaderVersion are the generation and ring version of a snapshot.
+	// HeaderGeneration and HeaderVersion are the generation and ring version of a snapshot of the control plane.
 	HeaderGeneration = "Stead-Generation"
 	HeaderVersion    = "Stead-Version"
 	// HeaderForwarded marks a request that a member has forwarded to the leader, and the response: it is that member's id. Such

@@ -145,7 +145,7 @@ var Codes = map[Code]CodeInfo{
 	CodeKeyReused:        {422, false, "the Idempotency-Key was used for another request before; nothing was applied"},
 	CodeMemberNameKnown:  {409, false, "a member with that name exists, with another data directory"},
 	CodeNotAMember:       {409, false, "the cluster already exists and does not list this member"},
-	CodeSnapshotDamaged:  {400, false, "the snapshot is truncated, altered, or not a snapshot; nothing was restored"},
+	CodeSnapshotDamaged:  {400, false, "the control plane's snapshot is truncated, altered, or not a snapshot; nothing was restored"},
 	CodeMemberUnknown:    {404, false, "the control plane has no member with that name or id"},
 	CodeMemberAlive:      {409, false, "the member is running: its name cannot be given to another data directory"},
 	CodeMemberBusy:       {409, false, "another change of the same member is in progress"},

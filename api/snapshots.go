@@ -2,8 +2,8 @@ package api
 
 import "time"
 
-// SnapshotInfo describes a snapshot, as `stead snapshot inspect` prints it. The settings are without the hash key, which
-// is secret.
+// SnapshotInfo describes a snapshot of the control plane, as `stead snapshot inspect` prints it. The settings are without the
+// hash key, which is secret.
 type SnapshotInfo struct {
 	Cluster    ClusterID `json:"cluster"`
 	Version    Version   `json:"version"`
@@ -21,7 +21,7 @@ type SnapshotInfo struct {
 	Digest     string    `json:"digest"` // SHA-256 of the file without its header
 }
 
-// SnapshotSchedule reports how a member saves snapshots to files.
+// SnapshotSchedule reports how a member saves snapshots of the control plane to files.
 type SnapshotSchedule struct {
 	On       bool      // whether it does
 	Saved    time.Time // when it saved the last one; zero if it has saved none

@@ -59,7 +59,7 @@ type Config struct {
 	Listen, RaftListen string
 	// Advertise and RaftAdvertise are the addresses that others dial; by default those listened on.
 	Advertise, RaftAdvertise string
-	// DataDir holds identity, log and snapshots. A member that has lost it must be replaced, not restarted.
+	// DataDir holds identity, log and Raft's snapshots. A member that has lost it must be replaced, not restarted.
 	DataDir string
 	// Join lists API addresses of members to look for. It may include this member's own.
 	Join []string
@@ -88,7 +88,7 @@ type Config struct {
 	ReplaceLastAfter time.Duration
 	// DNS says whether and how this member answers DNS queries for the proxies.
 	DNS dns.Settings
-	// SnapshotDir is a directory, used by this member alone, that snapshots are saved to; empty: none are saved.
+	// SnapshotDir is a directory, used by this member alone, for snapshots of the control plane; empty: none are saved.
 	SnapshotDir string
 	// SnapshotEvery is how often a snapshot is saved if anything changed. SnapshotKeep is how many files stay, the newest.
 	SnapshotEvery time.Duration

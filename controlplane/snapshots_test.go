@@ -309,8 +309,8 @@ func TestScheduledSnapshots(t *testing.T) {
 	member.control.snapshotSaver.dir = filepath.Join(foreign, "no-directory")
 	restored := member.State().WithNewGeneration(member.State(), fsm.GenerationStart{Kind: "restore", Time: now})
 	member.control.snapshotSaver.record(member.control.snapshotSaver.save(restored, now))
-	if alarms := member.Alarms(now); len(alarms) != 1 || member.Snapshots().Failures != 1 {
-		t.Errorf("a directory that cannot be written: %v", alarms)
+	if warnings := member.Alarms(now); len(warnings) != 1 || member.Snapshots().Failures != 1 {
+		t.Errorf("a directory that cannot be written: %v", warnings)
 	}
 }
 

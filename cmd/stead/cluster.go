@@ -17,7 +17,7 @@ func clusterCommand() *cobra.Command {
 	}
 	o := newOperator(command)
 	o.list(command, nil, showCluster)
-	show := &cobra.Command{Use: "show", Short: "Show settings, members and alarms", Args: cobra.NoArgs}
+	show := &cobra.Command{Use: "show", Short: "Show settings, members and warnings", Args: cobra.NoArgs}
 	o.list(show, nil, showCluster)
 	command.AddCommand(
 		show,
@@ -61,8 +61,8 @@ func showCluster(s *clientCommand, _ []string) error {
 	facts.add("newest change", cluster.Change)
 	facts.add("term", cluster.Term)
 	facts.add("level", cluster.Level)
-	for _, alarm := range cluster.Alarms {
-		facts.add("ALARM", alarm)
+	for _, warning := range cluster.Alarms {
+		facts.add("WARNING", warning)
 	}
 	if err := facts.write(s.stdout()); err != nil {
 		return err

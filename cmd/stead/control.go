@@ -66,7 +66,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.StringVar(&config.Advertise, "advertise", config.Advertise, "`address` under which others reach the control API, if it is not --listen")
 	flags.StringVar(&config.RaftListen, "raft-listen", config.RaftListen, "`address` for Raft")
 	flags.StringVar(&config.RaftAdvertise, "raft-advertise", config.RaftAdvertise, "`address` under which other members reach Raft, if it is not --raft-listen. If that has no host, it is the host of the control API")
-	flags.StringVar(&config.DataDir, "data-dir", config.DataDir, "`directory` for the Raft log and snapshots")
+	flags.StringVar(&config.DataDir, "data-dir", config.DataDir, "`directory` for the Raft log and its snapshots")
 	flags.StringSliceVar(&config.Join, "join", config.Join, "control API `addresses` of all members")
 	flags.IntVar(&config.Expect, "expect", config.Expect, "number of members that a new cluster begins with; they wait for each other")
 	flags.StringVar(&config.Settings.Service, "service", config.Settings.Service, "name of the service")
@@ -81,9 +81,9 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.DurationVar(&config.ReplaceLastAfter, "replace-last-after", config.ReplaceLastAfter, "the same for a node that misses slots of which only one copy is left; 0: --replace-after")
 	flags.DurationVar(&config.PlanDelay, "plan-delay", config.PlanDelay, "time after a node was added or removed before slots move, so that several such changes are planned together")
 	f.addDNS(command)
-	flags.StringVar(&config.SnapshotDir, "snapshot-dir", config.SnapshotDir, "`directory` to which this member saves snapshots; by default it saves none")
-	flags.DurationVar(&config.SnapshotEvery, "snapshot-every", config.SnapshotEvery, "time between two saved snapshots, if anything has changed")
-	flags.IntVar(&config.SnapshotKeep, "snapshot-keep", config.SnapshotKeep, "number of saved snapshots to keep")
+	flags.StringVar(&config.SnapshotDir, "snapshot-dir", config.SnapshotDir, "`directory` to which this member saves snapshots of the control plane; by default it saves none")
+	flags.DurationVar(&config.SnapshotEvery, "snapshot-every", config.SnapshotEvery, "time between two snapshots in --snapshot-dir, if anything has changed")
+	flags.IntVar(&config.SnapshotKeep, "snapshot-keep", config.SnapshotKeep, "number of snapshots to keep in --snapshot-dir")
 	flags.StringArrayVar(&config.Webhooks, "webhook", nil, "`URL` to which changes are posted, up to 8; use the same ones on all members")
 	flags.StringVar(&f.hookKey, "webhook-key-file", "", "`file` with the key for signing webhook requests")
 	f.addMembership(command)
@@ -107,8 +107,8 @@ func (f *controlFlags) addMembership(command *cobra.Command) {
 	flags.DurationVar(&config.MemberRoundTrip, "member-round-trip", config.MemberRoundTrip, "longest round trip between two members, as ping measures it; the timeouts for elections are 10 times as long, and at least 300ms")
 	flags.DurationVar(&config.MemberDeadAfter, "member-dead-after", config.MemberDeadAfter, "time after which a member that is down is removed, if at least three others have a vote; 0: never")
 	flags.DurationVar(&config.SnapshotInterval, "raft-snapshot-interval", config.SnapshotInterval, "time between two checks whether the Raft log is long enough for a snapshot")
-	flags.Uint64Var(&config.SnapshotThreshold, "raft-snapshot-threshold", config.SnapshotThreshold, "number of log entries after a snapshot that make another one necessary")
-	flags.Uint64Var(&config.TrailingLogs, "raft-trailing-logs", config.TrailingLogs, "number of log entries to keep before a snapshot, for members that were down")
+	flags.Uint64Var(&config.SnapshotThreshold, "raft-snapshot-threshold", config.SnapshotThreshold, "number of log entries after a Raft snapshot that make another one necessary")
+	flags.Uint64Var(&config.TrailingLogs, "raft-trailing-logs", config.TrailingLogs, "number of log entries to keep before a Raft snapshot, for members that were down")
 }
 
 // raftAdvertised returns the address for other members. If Raft listens on all addresses of the machine, it is that of the control

@@ -22,8 +22,8 @@ func doctorCommand() *cobra.Command {
 		Use:   "doctor",
 		Short: "Find problems of a cluster, and say what to do about them",
 		Long: `Find problems of a cluster, and say what to do about them. The checks cover members, quorum, clocks, log, levels,
-builds, disks, ports, ring, nodes, proxies, traffic, files, alarms and history. They send requests to all processes
-from this machine, and change nothing. They also work if a part of the control plane is down.
+builds, disks, ports, ring, nodes, proxies, traffic, files, alarms, warnings and history. They send requests to all
+processes from this machine, and change nothing. They also work if a part of the control plane is down.
 
 Exit codes: 0 no problem, 1 warnings, 2 requests fail or nothing can change.`,
 		Args: cobra.NoArgs,
@@ -64,7 +64,7 @@ func (o *clientFlags) gatherAndCheck(s *clientCommand) error {
 	worst := doctor.Worst(findings)
 	err = s.print(doctorReport{worst, findings}, func(t *table) {
 		for _, finding := range findings {
-			t.add(finding.Level, finding.Check, describeFinding(finding))
+			t.add(finding.Level, subjectOf(finding), describeFinding(finding))
 		}
 	})
 	if err == nil && worst > doctor.OK {
@@ -105,6 +105,14 @@ func metricsOver(security transport.Security) func(context.Context, api.ClusterI
 		}
 		return io.ReadAll(io.LimitReader(response.Body, metricsMax))
 	}
+}
+
+// subjectOf is what the table calls a finding's check. JSON has the cluster's warnings under the name "alarms".
+func subjectOf(finding doctor.Finding) string {
+	if finding.Check == "alarms" {
+		return "warnings"
+	}
+	return finding.Check
 }
 
 func describeFinding(finding doctor.Finding) string {

@@ -45,7 +45,7 @@ func restoreCommand() *cobra.Command {
 	flags := command.Flags()
 	flags.BoolVar(&f.options.Over, "over", false, "replace the existing state of slots")
 	flags.BoolVar(&f.options.NewCluster, "new-cluster", false, "make this cluster, whose nodes are empty, the successor of the backup's")
-	flags.StringVar(&f.options.Snapshot, "snapshot", "", "`file` of stead snapshot save, for --new-cluster with a backup that has no snapshot")
+	flags.StringVar(&f.options.Snapshot, "snapshot", "", "`file` of stead snapshot save, for --new-cluster with a backup that has no snapshot of the control plane")
 	flags.BoolVar(&f.options.IgnoreSpace, "ignore-space", false, "begin although a node seems to have no room for its share of the backup")
 	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
 	addParallelFlag(command, &f.parallel)

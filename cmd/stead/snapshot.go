@@ -82,7 +82,7 @@ func saveSnapshot(s *clientCommand, path string, force bool) error {
 func snapshotInspectCommand(o *clientFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "inspect FILE|-",
-		Short: "Verify a snapshot and describe it, without a control plane",
+		Short: "Verify a snapshot of the control plane and describe it, without a cluster",
 		Args:  cobra.ExactArgs(1),
 		RunE: func(command *cobra.Command, args []string) error {
 			if o.output != outputTable && o.output != outputJSON {

@@ -65,7 +65,7 @@ var checks = []check{
 	{"files", checkFiles},
 	{"keys", checkKeys},
 	{"key-alarms", checkKeyAlarms},
-	{"alarms", checkAlarms},
+	{"alarms", checkWarnings}, // scripts match this name
 	{"old-disks", checkOlderDisks},
 	{"history", checkHistory},
 }

@@ -18,7 +18,7 @@ type Facts struct {
 	Nodes   *api.NodeList
 	Proxies *api.ProxyList
 	Traffic *api.Traffic // of the last minute
-	// KeyAlarms are requests that the service gets later, not alarms of the control plane: those are in Cluster.
+	// KeyAlarms are requests that the service gets later. Cluster.Alarms has the warnings.
 	KeyAlarms *api.AlarmSummary
 	Builds    []Build // of proxies; those of members are in Members
 	Changes   []api.Change

@@ -69,7 +69,7 @@ func Gather(ctx context.Context, config Config) *Facts {
 	}
 	facts.Members = g.membersOf(ctx, facts.Cluster)
 	cluster := *g.newest()
-	addAlarms(&cluster, facts.Members)
+	addWarnings(&cluster, facts.Members)
 	facts.Cluster = &cluster
 	facts.Apart = g.otherClusters(facts.Cluster)
 	g.askCluster(ctx, facts)
@@ -132,7 +132,7 @@ func (g *gatherer) with(ctx context.Context, base string, ask func(context.Conte
 }
 
 // newest returns the response of the member that has applied the most. Members that know a leader are preferred. If several are
-// equal, it is the leader's, which has more alarms.
+// equal, it is the leader's, which has more warnings.
 func (g *gatherer) newest() (best *api.Cluster) {
 	later := func(a, b *api.Cluster) bool {
 		if (a.Leader == "") != (b.Leader == "") {
@@ -153,15 +153,15 @@ func (g *gatherer) newest() (best *api.Cluster) {
 	return best
 }
 
-// addAlarms adds the alarms that members have only about themselves.
-func addAlarms(cluster *api.Cluster, members []Member) {
+// addWarnings adds the warnings that members have only about themselves.
+func addWarnings(cluster *api.Cluster, members []Member) {
 	for _, member := range members {
 		if member.Own == nil {
 			continue
 		}
-		for _, alarm := range member.Own.Alarms {
-			if strings.HasPrefix(alarm, "member "+member.Name+" ") && !slices.Contains(cluster.Alarms, alarm) {
-				cluster.Alarms = append(slices.Clip(cluster.Alarms), alarm)
+		for _, warning := range member.Own.Alarms {
+			if strings.HasPrefix(warning, "member "+member.Name+" ") && !slices.Contains(cluster.Alarms, warning) {
+				cluster.Alarms = append(slices.Clip(cluster.Alarms), warning)
 			}
 		}
 	}

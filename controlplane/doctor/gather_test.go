@@ -247,8 +247,8 @@ func TestGatherOtherClusters(t *testing.T) {
 	t.Error("nothing is said of the second control plane")
 }
 
-// TestGatherAlarms: the leader's alarms count, and those that other members have about themselves.
-func TestGatherAlarms(t *testing.T) {
+// TestGatherWarnings: the leader's warnings count, and those that other members have about themselves.
+func TestGatherWarnings(t *testing.T) {
 	members := []api.Member{{ID: "c1-1", Name: "c1", API: "http://c1:1"}, {ID: "c2-1", Name: "c2", API: "http://c2:1", Leader: true}}
 	p := &fakeCluster{clusters: map[string]api.Cluster{
 		"http://c1:1": {Members: members, Leader: "c2-1", Alarms: []string{"member c1 cannot save snapshots: full", "webhook x is not heard of here"}},

@@ -2,7 +2,7 @@ package doctor
 
 import "github.com/stead-io/stead/api"
 
-// checkOlderDisks: neither the members nor a node have recently returned with less than they had. checkAlarms reports the slots that
+// checkOlderDisks: neither the members nor a node have recently returned with less than they had. checkWarnings reports the slots that
 // wait because of that.
 func checkOlderDisks(f *Facts, r *report) {
 	reportOlderMembers(f, r)

@@ -297,15 +297,15 @@ func addressOf(f *Facts, id api.NodeID) (address string, up bool) {
 	return "", false
 }
 
-// checkAlarms: the control plane has no alarms.
-func checkAlarms(f *Facts, r *report) {
+// checkWarnings: the control plane has no warnings.
+func checkWarnings(f *Facts, r *report) {
 	fine := "none"
-	for _, alarm := range f.Cluster.Alarms {
-		if degraded := f.Cluster.Degraded; degraded != nil && alarm == degraded.Summary {
+	for _, warning := range f.Cluster.Alarms {
+		if degraded := f.Cluster.Degraded; degraded != nil && warning == degraded.Summary {
 			fine = "none, except for the missing copies"
-			continue // checkCopies reports it, as a warning: requests are served
+			continue // checkCopies reports it at level Warn: requests are served
 		}
-		r.fail("decide what to do; stead ring history shows the change", "%s", alarm)
+		r.fail("decide what to do; stead ring history shows the change", "%s", warning)
 	}
 	r.ok("%s", fine)
 }

@@ -124,7 +124,7 @@ func (m localMember) Traffic(_ context.Context, window time.Duration) (api.Traff
 	return *traffic, nil
 }
 
-// Alarms has no details of examples, because everyone who may read sees the findings.
+// Alarms, those of keys, has no details of examples, because everyone who may read sees the findings.
 func (m localMember) Alarms(context.Context) (api.AlarmSummary, error) {
 	summary, problem := m.beats.KeyAlarms(time.Now())
 	if problem != nil {

@@ -51,7 +51,7 @@ func newMetrics(control Control, fanout, slots *fanout, certificateExpires func(
 func (m *metrics) registerSnapshots(control Control) {
 	m.registry.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "stead_snapshot_saved_timestamp_seconds", Help: "When this member last saved a scheduled snapshot; 0: not yet.",
+			Name: "stead_snapshot_saved_timestamp_seconds", Help: "When this member last saved a scheduled snapshot of the control plane; 0: not yet.",
 		}, func() float64 {
 			if saved := control.Snapshots().Saved; !saved.IsZero() {
 				return float64(saved.Unix())
@@ -59,7 +59,7 @@ func (m *metrics) registerSnapshots(control Control) {
 			return 0
 		}),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "stead_snapshot_failures_total", Help: "Scheduled snapshots that this member could not save.",
+			Name: "stead_snapshot_failures_total", Help: "Scheduled snapshots of the control plane that this member could not save.",
 		}, func() float64 { return float64(control.Snapshots().Failures) }),
 	)
 }

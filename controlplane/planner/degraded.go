@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	// alarmAfter is how long a node must be down before its missing copies are an alarm. A restart is shorter.
-	alarmAfter = 30 * time.Second
+	// warnAfter is how long a node must be down before its missing copies cause a warning. A restart is shorter.
+	warnAfter = 30 * time.Second
 	// missingNamesMax is how many nodes a summary names.
 	missingNamesMax = 5
 )
 
 // Degraded describes the slots that are served with fewer copies than the settings require, nil if there are none.
-// alarm reports whether an operator must look at the slots: their nodes do not just restart.
-func Degraded(state *fsm.State, times ReplaceTimes, now time.Time) (found *api.Degraded, alarm bool) {
+// warn reports whether an operator must look at the slots: their nodes do not just restart.
+func Degraded(state *fsm.State, times ReplaceTimes, now time.Time) (found *api.Degraded, warn bool) {
 	d := degradation{state: state, needed: state.CopiesNeeded(), now: now, times: times, available: countSchedulable(state), missing: make(map[ring.NodeIndex]int)}
 	for number := range state.SlotCount() {
 		d.add(ring.Slot(number))
@@ -28,7 +28,7 @@ func Degraded(state *fsm.State, times ReplaceTimes, now time.Time) (found *api.D
 	if d.slots == 0 {
 		return nil, false
 	}
-	return d.describe(), d.isAlarm()
+	return d.describe(), d.needsWarning()
 }
 
 // degradation collects the degraded slots.
@@ -69,13 +69,13 @@ func (d *degradation) missingNodes() []*fsm.Node {
 	return slices.DeleteFunc(d.state.Nodes(), func(node *fsm.Node) bool { return d.missing[node.Index] == 0 })
 }
 
-func (d *degradation) isAlarm() bool {
+func (d *degradation) needsWarning() bool {
 	missing := d.missingNodes()
 	if len(missing) == 0 {
 		return d.blocked() != ""
 	}
 	return slices.ContainsFunc(missing, func(node *fsm.Node) bool {
-		return !node.Maintained(d.now) && d.now.Sub(time.UnixMilli(node.Since)) >= alarmAfter
+		return !node.Maintained(d.now) && d.now.Sub(time.UnixMilli(node.Since)) >= warnAfter
 	})
 }
 

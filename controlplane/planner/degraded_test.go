@@ -10,15 +10,15 @@ import (
 
 func TestDegraded(t *testing.T) {
 	times := ReplaceTimes{Any: 10 * time.Minute}
-	f := func(w *world, want string, alarms bool) {
+	f := func(w *world, want string, wantWarn bool) {
 		t.Helper()
 		got := ""
-		found, alarm := Degraded(w.state, times, w.now)
+		found, warn := Degraded(w.state, times, w.now)
 		if found != nil {
 			got = found.Summary
 		}
-		if got != want || alarm != alarms {
-			t.Errorf("got  %q, alarm %v\nwant %q, alarm %v", got, alarm, want, alarms)
+		if got != want || warn != wantWarn {
+			t.Errorf("got  %q, warn %v\nwant %q, warn %v", got, warn, want, wantWarn)
 		}
 	}
 
@@ -29,7 +29,7 @@ func TestDegraded(t *testing.T) {
 	times.LastCopy = time.Minute
 	f(w, "128 slots have 1 copy, instead of 2, because n4 is down; other nodes copy these slots from 1970-01-01T00:17:43Z on", false)
 	times.LastCopy = 0
-	w.now = w.now.Add(alarmAfter)
+	w.now = w.now.Add(warnAfter)
 	f(w, "128 slots have 1 copy, instead of 2, because n4 is down; other nodes copy these slots from 1970-01-01T00:26:43Z on", true)
 	w.apply(fsm.Maintenance{Node: "n4", For: api.Duration(time.Hour)})
 	f(w, "128 slots have 1 copy, instead of 2, because n4 is down; other nodes copy these slots from 1970-01-01T01:17:13Z on", false)
@@ -42,7 +42,7 @@ func TestDegraded(t *testing.T) {
 	w.down("n1")
 	f(w, "256 slots have 2 copies, instead of 3, because n1 is down; not all copies can be made: only 2 nodes are up for 3 replicas", false)
 	w.down("n2")
-	w.now = w.now.Add(alarmAfter)
+	w.now = w.now.Add(warnAfter)
 	f(w, "256 slots have 1 copy, instead of 3, because n1, n2 are down; not all copies can be made: only 1 node is up for 3 replicas", true)
 
 	w = newManaged(t, 2, 1) // the cluster was founded for more nodes

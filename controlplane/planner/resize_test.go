@@ -134,8 +134,8 @@ func TestResizeWithTooFewNodes(t *testing.T) {
 	w.expectPlan(w.setReplicas(3), 256, 0, "only 2 nodes are up for 3 replicas: slots are degraded until there are more nodes")
 	w.move(256)
 	w.expectWanted("n1 256/128, n2 256/128")
-	if found, alarm := Degraded(w.state, ReplaceTimes{}, w.now); found == nil || !alarm || found.Slots != 256 {
-		t.Errorf("with two copies instead of three: %+v, alarm %v", found, alarm)
+	if found, warn := Degraded(w.state, ReplaceTimes{}, w.now); found == nil || !warn || found.Slots != 256 {
+		t.Errorf("with two copies instead of three: %+v, warn %v", found, warn)
 	}
 	w.join("n3", "")
 	w.now = w.now.Add(policy.Delay)

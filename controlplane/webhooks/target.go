@@ -21,7 +21,7 @@ type target struct {
 	digest string // of the URL, 32 hex digits
 }
 
-// name identifies the webhook in logs, metrics and alarms.
+// name identifies the webhook in logs, metrics and warnings.
 func (t target) name() string { return t.host + "#" + t.digest[:8] }
 
 // ValidateURLs returns an error for the first invalid URL. The error does not contain the URL.

@@ -17,7 +17,7 @@ const (
 	attemptTimeout = 10 * time.Second
 	// recordInterval is how often the log records how far each webhook has got, if that has changed.
 	recordInterval = time.Second
-	// AlarmAfter is how long a receiver may refuse an event before an alarm is raised.
+	// AlarmAfter is how long a receiver may refuse an event before the member has a warning.
 	AlarmAfter = 5 * time.Minute
 
 	headerMax   = 16 << 10 // bytes of a response's headers
@@ -147,13 +147,13 @@ func (w *Webhooks) record(ctx context.Context) {
 	}
 }
 
-// Alarms lists the receivers that have not accepted an event for AlarmAfter.
+// Alarms returns a warning for each receiver that has not accepted an event for AlarmAfter.
 func (w *Webhooks) Alarms(now time.Time) []string {
-	var alarms []string
+	var warnings []string
 	for _, delivery := range w.deliveries {
 		if lag := delivery.lag(now); lag > AlarmAfter {
-			alarms = append(alarms, fmt.Sprintf("webhook %s has not accepted any event for %v", delivery.target.name(), lag.Round(time.Second)))
+			warnings = append(warnings, fmt.Sprintf("webhook %s has not accepted any event for %v", delivery.target.name(), lag.Round(time.Second)))
 		}
 	}
-	return alarms
+	return warnings
 }

@@ -208,17 +208,17 @@ func TestFailedEventsAreRepeatedInOrder(t *testing.T) {
 			if tried := d.to.tried["a.example"]; tried < 6 || tried > 60 {
 				t.Errorf("%s: tried %d times in %v", name, tried, AlarmAfter)
 			}
-			alarms := d.hooks.Alarms(time.Now())
-			if len(alarms) != 1 || !strings.Contains(alarms[0], "a.example#") {
-				t.Errorf("%s: alarms %q", name, alarms)
+			warnings := d.hooks.Alarms(time.Now())
+			if len(warnings) != 1 || !strings.Contains(warnings[0], "a.example#") {
+				t.Errorf("%s: warnings %q", name, warnings)
 			}
 			d.to.mu.Lock()
 			down = false
 			d.to.mu.Unlock()
 			pass(retryDelayMax + attemptTimeout)
 			d.want("a.example", 3, 6)
-			if alarms := d.hooks.Alarms(time.Now()); alarms != nil {
-				t.Errorf("%s: alarms %q after all events were accepted", name, alarms)
+			if warnings := d.hooks.Alarms(time.Now()); warnings != nil {
+				t.Errorf("%s: warnings %q after all events were accepted", name, warnings)
 			}
 			if notes := d.notes.String(); strings.Contains(notes, "secret-path") || strings.Count(notes, "did not accept") != 1 {
 				t.Errorf("%s: logged\n%s", name, notes)

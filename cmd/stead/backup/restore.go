@@ -19,7 +19,7 @@ type Options struct {
 	Over bool
 	// NewCluster first gives a cluster whose nodes are empty the settings of the backup's, unless it has them.
 	NewCluster bool
-	// Snapshot is a file that NewCluster uses instead of the backup's snapshot.
+	// Snapshot is a file that NewCluster uses instead of the backup's snapshot of the control plane.
 	Snapshot string
 	// IgnoreSpace begins although a node seems to have no room for its share.
 	IgnoreSpace bool
