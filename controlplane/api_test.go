@@ -16,7 +16,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // lone is a cluster with one member.
@@ -39,32 +41,40 @@ func newLone(t *testing.T, edit func(*Config)) lone {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		if err := member.Close(ctx); err != nil {
 			t.Error(err)
 		}
 	})
 	l := lone{t, member}
-	l.await(func() bool { return member.IsLeader() })
+	wait.For(t, "the member to lead", member.IsLeader)
 	return l
 }
 
-func (l lone) await(reached func() bool) {
+// registerTogether registers nodes so that one plan includes all of them. With managed state, or on_down: wait, a node that misses
+// the first plan gets no slots.
+func (l lone) registerTogether(nodes ...api.Registration) {
 	l.t.Helper()
-	deadline := time.After(timeout)
-	for {
-		changed := l.Changed()
-		if reached() {
-			return
-		}
-		select {
-		case <-changed:
-		case <-time.After(10 * time.Millisecond):
-		case <-deadline:
-			l.t.Fatal("timed out")
+	l.control.proposing.Lock() // a plan that the leader makes in between is refused as outdated
+	defer l.control.proposing.Unlock()
+	for _, node := range nodes {
+		if _, err := l.control.replicate(fsm.By("test"), fsm.Register{Registration: node.WithDefaults()}); err != nil {
+			l.t.Fatal(err)
 		}
 	}
+}
+
+// lasting returns a node that stays up without beats for as long as a test takes.
+func lasting(id api.NodeID, port int) api.Registration {
+	return api.Registration{ID: id, Address: fmt.Sprintf("127.0.0.1:%d", port), TTL: api.Duration(api.TTLMax)}
+}
+
+// managed returns a lasting node with managed state. number is from 1 to 9.
+func managed(id api.NodeID, number int) api.Registration {
+	node := lasting(id, number)
+	node.State, node.StoreID, node.Boot, node.Nonce = api.StateManaged, api.StoreID(strings.Repeat(fmt.Sprint(number), 32)), 1, "x"
+	return node
 }
 
 // send sends a request with headers given as "Name: value".
@@ -74,11 +84,12 @@ func (l lone) send(method, path, body string, headers ...string) (*http.Response
 }
 
 func TestBadInputChangesNothing(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, func(config *Config) {
 		config.NodeCIDRs = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/24")}
 	})
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","ttl":"10m"}`) // it sends no beats
-	l.await(func() bool { return len(l.State().SlotsHeld()) == 1 })
+	wait.For(t, "slots on the node", func() bool { return len(l.State().SlotsHeld()) == 1 })
 	before := l.State()
 	f := func(method, path, body string, status int, code api.Code, field string) {
 		t.Helper()
@@ -168,9 +179,10 @@ func TestBadInputChangesNothing(t *testing.T) {
 }
 
 func TestRingFormats(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","lease":"none","on_down":"reset"}`)
-	l.await(func() bool { return len(l.State().SlotsHeld()) == 1 })
+	wait.For(t, "slots on the node", func() bool { return len(l.State().SlotsHeld()) == 1 })
 	first := l.State().Version()
 
 	response, body := l.send("GET", "/v1/ring", "")
@@ -211,7 +223,7 @@ func TestRingFormats(t *testing.T) {
 	f(200, "/v1/ring?after=0-1", "Accept: "+api.TypeRingDelta+", "+api.TypeRing)
 
 	l.send("POST", "/v1/nodes", `{"id":"n2","address":"127.0.0.1:2","lease":"none","on_down":"reset"}`)
-	l.await(func() bool { return len(l.State().SlotsHeld()) == 2 })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.State().SlotsHeld()) == 2 })
 	var delta api.RingDelta
 	if err := json.Unmarshal(f(200, "/v1/ring?after="+first.String(), "Accept: "+api.TypeRingDelta), &delta); err != nil {
 		t.Fatal(err)
@@ -228,11 +240,12 @@ func TestRingFormats(t *testing.T) {
 
 // TestPollReturnsAtAChange: a long-poll that is waiting returns the new ring.
 func TestPollReturnsAtAChange(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	after := l.State().Version()
 	woken := make(chan int, 1)
 	go func() {
-		response, _ := l.send("GET", fmt.Sprintf("/v1/ring?wait=10s&after=%s", after), "")
+		response, _ := l.send("GET", fmt.Sprintf("/v1/ring?wait=1m&after=%s", after), "")
 		woken <- response.StatusCode
 	}()
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1"}`)
@@ -241,13 +254,14 @@ func TestPollReturnsAtAChange(t *testing.T) {
 		if status != http.StatusOK {
 			t.Fatalf("got %d", status)
 		}
-	case <-time.After(timeout):
+	case <-time.After(wait.Limit):
 		t.Fatal("the poll did not return")
 	}
 }
 
 // TestGarbageOnBothPorts: the member responds to invalid data with an error, or closes the connection, and continues to work.
 func TestGarbageOnBothPorts(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	garbage := []string{"\x00\x01\x02\xff\n", strings.Repeat("A", 1<<20), "GET / HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("y", 1<<20), "stead-raft/1 someone-else\n\x00", "POST /v1/nodes HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n{"}
 	for _, address := range []string{l.APIAddr(), l.RaftAddr()} {
@@ -256,7 +270,7 @@ func TestGarbageOnBothPorts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_ = conn.SetDeadline(time.Now().Add(timeout))
+			_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 			_, _ = io.WriteString(conn, bytes)
 			_ = conn.(*net.TCPConn).CloseWrite()
 			response, _ := io.ReadAll(conn)
@@ -273,6 +287,7 @@ func TestGarbageOnBothPorts(t *testing.T) {
 
 // TestStoppingNodeIsDownAtOnce: the response to the last beat of a node that stops says that the node is down.
 func TestStoppingNodeIsDownAtOnce(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1"}`)
 	_, body := l.send("POST", "/v1/nodes/n1/beat", `{"leaving":true}`)
@@ -284,6 +299,7 @@ func TestStoppingNodeIsDownAtOnce(t *testing.T) {
 
 // TestCheckedNode: the status of a static node follows its health check.
 func TestCheckedNode(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	healthy := make(chan bool, 1)
 	healthy <- true
@@ -305,11 +321,11 @@ func TestCheckedNode(t *testing.T) {
 	status := func(want api.NodeStatus) func() bool {
 		return func() bool { node := l.State().Node("n1"); return node != nil && node.Status == want }
 	}
-	l.await(status(api.NodeUp))
+	wait.For(t, "the node to be up", status(api.NodeUp))
 	<-healthy
 	healthy <- false
-	l.await(status(api.NodeDown))
+	wait.For(t, "the node to be down", status(api.NodeDown))
 	<-healthy
 	healthy <- true
-	l.await(status(api.NodeUp))
+	wait.For(t, "the node to be up", status(api.NodeUp))
 }

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestRepeatedWriteGetsTheSameResponse(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
-	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1"}`)
-	l.send("POST", "/v1/nodes", `{"id":"n2","address":"127.0.0.1:2"}`)
-	l.await(func() bool { return len(l.State().SlotsHeld()) == 2 })
+	l.registerTogether(lasting("n1", 1), lasting("n2", 2))
+	wait.For(t, "slots on all nodes", func() bool { return len(l.State().SlotsHeld()) == 2 })
 	const key = "Idempotency-Key: 7f0c"
 	first, body := l.send("POST", "/v1/nodes/n1/drain", "", key)
 	if first.StatusCode != http.StatusOK || first.Header.Get(api.HeaderReplayed) != "" {
@@ -35,9 +36,10 @@ func TestRepeatedWriteGetsTheSameResponse(t *testing.T) {
 }
 
 func TestIfMatchNeedsTheNewestChange(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
-	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1"}`)
-	l.await(func() bool { return len(l.State().SlotsHeld()) == 1 })
+	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","ttl":"10m"}`)
+	wait.For(t, "slots on the node", func() bool { return len(l.State().SlotsHeld()) == 1 })
 	newest := l.State().NewestChange()
 	f := func(match string, status int) {
 		t.Helper()
@@ -60,6 +62,7 @@ func TestIfMatchNeedsTheNewestChange(t *testing.T) {
 }
 
 func TestInvalidIdempotencyKeys(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	for _, key := range []string{"with space", strings.Repeat("k", 256), "ü"} {
 		response, body := l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1"}`, "Idempotency-Key: "+key)

@@ -31,6 +31,7 @@ func TestMemberRoundTrip(t *testing.T) {
 
 // TestMemberRoundTripDelaysElections: a new cluster elects its first leader after one to two timeouts.
 func TestMemberRoundTripDelaysElections(t *testing.T) {
+	t.Parallel()
 	start := time.Now()
 	newLone(t, func(config *Config) { config.MemberRoundTrip = 100 * time.Millisecond })
 	if took := time.Since(start); took < time.Second {

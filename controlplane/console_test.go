@@ -10,6 +10,7 @@ import (
 
 // TestConsoleIsServed: a member serves the pages, and leads browsers to them.
 func TestConsoleIsServed(t *testing.T) {
+	t.Parallel()
 	member := newLone(t, nil)
 	f := func(method, path, header string, status int, location string) {
 		t.Helper()

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,11 +20,16 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/tests/wait"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-const timeout = 20 * time.Second
+func TestMain(m *testing.M) {
+	// The tests wait much more than they compute, so more of them run at once than there are cores. -parallel overrides this.
+	if err := flag.Set("test.parallel", "4"); err != nil {
+		panic(err)
+	}
+	goleak.VerifyTestMain(m)
+}
 
 // cluster has three members in this process, with real sockets and disks.
 type cluster struct {
@@ -31,7 +37,7 @@ type cluster struct {
 	dir     string
 	members [3]*Member
 	webhook string        // URL, or ""
-	extra   []*Member     // members that were added later; the test that opens them closes them
+	extra   []*Member     // members that were added later, by newcomer
 	edit    func(*Config) // changes the config of every member; may be nil
 }
 
@@ -50,9 +56,9 @@ func (c *cluster) open() {
 	for i := range c.members {
 		c.start(i)
 	}
-	c.await("a leader, and the list of members on every member", func() bool {
+	wait.For(c.t, "a leader, and every member to be ready and to list the others", func() bool {
 		for _, member := range c.members {
-			if len(member.State().Members) < len(c.members) {
+			if len(member.State().Members) < len(c.members) || member.Ready() != nil {
 				return false
 			}
 		}
@@ -67,7 +73,8 @@ func (c *cluster) config(i int) Config {
 	config.DataDir = filepath.Join(c.dir, config.Name)
 	config.DNS.Listen = "127.0.0.1:0"
 	config.Expect = len(c.members)
-	config.PlanDelay = 50 * time.Millisecond
+	config.PlanDelay, config.Settings.SlotBits = 50*time.Millisecond, api.SlotBitsMin
+	config.MemberRoundTrip = 100 * time.Millisecond // a pause of less than a second causes no election
 	if c.webhook != "" {
 		config.Webhooks, config.WebhookKey = []string{c.webhook}, []byte("0123456789abcdef")
 	}
@@ -97,7 +104,7 @@ func (c *cluster) stop(i int) {
 	if c.members[i] == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 	defer cancel()
 	if err := c.members[i].Close(ctx); err != nil {
 		c.t.Errorf("member %d: %v", i, err)
@@ -120,20 +127,11 @@ func (c *cluster) leader() *Member {
 // leading returns the leader, and waits for one if needed. On a busy machine the leader may change at any time.
 func (c *cluster) leading() (leader *Member) {
 	c.t.Helper()
-	c.await("a leader", func() bool {
+	wait.For(c.t, "a leader", func() bool {
 		leader = c.leader()
 		return leader != nil
 	})
 	return leader
-}
-
-func (c *cluster) await(what string, reached func() bool) {
-	c.t.Helper()
-	for deadline := time.Now().Add(timeout); !reached(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }
 
 // send sends a request to the leader; see sendTo.
@@ -151,7 +149,7 @@ func (c *cluster) sendTo(member func() *Member, method, path string, body, resp 
 		headers = []string{api.HeaderIdempotencyKey + ": " + rand.Text()}
 	}
 	var content []byte
-	c.await("a leader to respond to "+method+" "+path, func() bool {
+	wait.For(c.t, "a leader to respond to "+method+" "+path, func() bool {
 		target := member()
 		if target == nil {
 			return false
@@ -185,7 +183,7 @@ func roundTrip(t *testing.T, member *Member, method, path string, body []byte, h
 		request.Header.Set(name, value)
 	}
 	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true}
-	response, err := (&http.Client{Transport: transport, Timeout: timeout}).Do(request)
+	response, err := (&http.Client{Transport: transport, Timeout: wait.Limit}).Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,6 +222,7 @@ func registration(id string, port int) api.Registration {
 }
 
 func TestClusterContinuesWithoutItsLeader(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	for i := range 3 {
 		var response api.RegisterResponse
@@ -231,7 +230,7 @@ func TestClusterContinuesWithoutItsLeader(t *testing.T) {
 			t.Fatalf("registered through member %d: %d", i, status)
 		}
 	}
-	c.await("slots on all nodes", func() bool {
+	wait.For(t, "slots on all nodes", func() bool {
 		leader := c.leader()
 		return leader != nil && len(leader.State().SlotsHeld()) == 3
 	})
@@ -251,9 +250,10 @@ func TestClusterContinuesWithoutItsLeader(t *testing.T) {
 }
 
 func TestRestartAtOtherAddresses(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.send("POST", "/v1/nodes", registration("n1", 1), nil)
-	c.await("slots", func() bool { l := c.leader(); return l != nil && len(l.State().SlotsHeld()) == 1 })
+	wait.For(t, "slots", func() bool { l := c.leader(); return l != nil && len(l.State().SlotsHeld()) == 1 })
 	before := c.leading().State()
 	for i := range c.members {
 		c.stop(i)
@@ -261,7 +261,7 @@ func TestRestartAtOtherAddresses(t *testing.T) {
 	for i := range c.members {
 		c.start(i)
 	}
-	c.await("a leader on new ports", func() bool { return c.leader() != nil })
+	wait.For(t, "a leader on new ports", func() bool { return c.leader() != nil })
 	after := c.leading().State()
 	if after.Cluster != before.Cluster || after.Version() != before.Version() || after.NewestChange() != before.NewestChange() {
 		t.Fatalf("after the restart it is %s %s, before it was %s %s", after.Cluster, after.Version(), before.Cluster, before.Version())
@@ -269,6 +269,7 @@ func TestRestartAtOtherAddresses(t *testing.T) {
 }
 
 func TestWipedMemberIsRefused(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	i := 0
 	for c.members[i].IsLeader() {
@@ -281,7 +282,7 @@ func TestWipedMemberIsRefused(t *testing.T) {
 	member := c.start(i)
 	select {
 	case <-member.Done():
-	case <-time.After(timeout):
+	case <-time.After(wait.Limit):
 		t.Fatal("an empty directory with a known name was not refused")
 	}
 	if api.CodeOf(member.Err()) != api.CodeMemberNameKnown {
@@ -292,6 +293,7 @@ func TestWipedMemberIsRefused(t *testing.T) {
 // TestDamagedMemberIsRefused: without its log, a member could elect a leader that lacks entries which it had acknowledged.
 // Without its identity, it is unknown which member the log belongs to.
 func TestDamagedMemberIsRefused(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.stop(0)
 	dir := c.config(0).DataDir
@@ -329,11 +331,12 @@ func TestDamagedMemberIsRefused(t *testing.T) {
 	f("member.json", func(path string) error { return os.WriteFile(path, []byte("{}"), 0o600) })
 	f("member.json", func(path string) error { return os.Truncate(path, 5) })
 	c.start(0)
-	c.await("the repaired member to find the leader", func() bool { return c.members[0].HasLeaderContact() })
+	wait.For(t, "the repaired member to find the leader", func() bool { return c.members[0].HasLeaderContact() })
 }
 
 // TestMemberWithJoinFoundsNoClusterAlone: a member that has others to join does not found a cluster without them.
 func TestMemberWithJoinFoundsNoClusterAlone(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	config := c.config(0)
 	config.DataDir, config.Expect, config.Name = t.TempDir(), 1, "c9"
@@ -346,7 +349,7 @@ func TestMemberWithJoinFoundsNoClusterAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = waiting.Close(t.Context()) }()
-	c.await("the waiting member to be listed", func() bool {
+	wait.For(t, "the waiting member to be listed", func() bool {
 		var list api.MemberList
 		call(t, c.leading(), "GET", "/v1/members", nil, &list)
 		return len(list.Members) == 4 && list.Members[3].Stage == api.StageUnlisted && list.Members[3].Name == "c9"
@@ -358,10 +361,11 @@ func TestMemberWithJoinFoundsNoClusterAlone(t *testing.T) {
 
 // TestTransferByName transfers leadership to each member. On a busy machine a transfer may fail, and is repeated.
 func TestTransferByName(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	for round := range 6 {
 		name := fmt.Sprintf("c%d", round%3+1)
-		c.await(name+" to lead", func() bool {
+		wait.For(t, name+" to lead", func() bool {
 			if c.leading().config.Name == name {
 				return true
 			}
@@ -375,10 +379,11 @@ func TestTransferByName(t *testing.T) {
 }
 
 func TestMemberWithoutAMajority(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.stop(1)
 	c.stop(2)
-	c.await("the member to lose contact", func() bool { return !c.members[0].HasLeaderContact() })
+	wait.For(t, "the member to lose contact", func() bool { return !c.members[0].HasLeaderContact() })
 	var problem api.Problem
 	status := call(t, c.members[0], "GET", "/v1/ring?after=999&wait=30s", nil, &problem)
 	if status != http.StatusServiceUnavailable || problem.Code != api.CodeNoLeader {

@@ -3,6 +3,7 @@ package controlplane
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // readEvents returns the IDs and causes of a number of events from one member.
@@ -26,7 +28,7 @@ func readEvents(t *testing.T, member *Member, after api.EventID, count int) (ids
 		t.Fatal(err)
 	}
 	defer one.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	_ = one.Events(ctx, after, func(event api.Event) {
 		if ids = append(ids, event.ID.String()+" "+event.Change.Cause); len(ids) == count {
@@ -40,11 +42,12 @@ func readEvents(t *testing.T, member *Member, after api.EventID, count int) (ids
 }
 
 func TestMembersSendTheSameEvents(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	for i := range 3 {
 		c.sendTo(c.member(i), "POST", "/v1/nodes", registration("n"+string(rune('1'+i)), 1+i), nil)
 	}
-	c.await("slots on all nodes, known to all members", func() bool {
+	wait.For(t, "slots on all nodes, known to all members", func() bool {
 		for _, member := range c.members {
 			if len(member.State().SlotsHeld()) != 3 || len(member.State().Pending()) > 0 {
 				return false
@@ -66,6 +69,7 @@ func TestMembersSendTheSameEvents(t *testing.T) {
 }
 
 func TestWebhookAcrossAChangeOfLeader(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	var received []api.Event
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -80,15 +84,7 @@ func TestWebhookAcrossAChangeOfLeader(t *testing.T) {
 	}))
 	defer receiver.Close()
 	c := &cluster{t: t, dir: t.TempDir(), webhook: receiver.URL}
-	t.Cleanup(func() {
-		for i := range c.members {
-			c.stop(i)
-		}
-	})
-	for i := range c.members {
-		c.start(i)
-	}
-	c.await("a leader", func() bool { return c.leader() != nil })
+	c.open()
 	changes := map[api.ChangeID]bool{}
 	change := func(method, path string, body any) {
 		t.Helper()
@@ -98,7 +94,7 @@ func TestWebhookAcrossAChangeOfLeader(t *testing.T) {
 		}
 		changes[response.Change] = true
 	}
-	c.await("the webhook's first index in the log", func() bool { return hasDelivered(c.leading(), 0) })
+	wait.For(t, "the webhook's first index in the log", func() bool { return hasDelivered(c.leading(), 0) })
 	change("POST", "/v1/nodes", registration("n1", 1))
 	change("POST", "/v1/nodes", registration("n2", 2))
 	for i, member := range c.members {
@@ -107,10 +103,10 @@ func TestWebhookAcrossAChangeOfLeader(t *testing.T) {
 			break
 		}
 	}
-	c.await("another leader", func() bool { return c.leader() != nil })
+	wait.For(t, "another leader", func() bool { return c.leader() != nil })
 	change("POST", "/v1/nodes/n1/drain", nil)
 	change("POST", "/v1/nodes/n1/undrain", nil)
-	c.await("all changes at the receiver", func() bool {
+	wait.For(t, "all changes at the receiver", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		done := map[api.ChangeID]bool{}
@@ -126,7 +122,7 @@ func TestWebhookAcrossAChangeOfLeader(t *testing.T) {
 	})
 	// Without changes the log must not grow.
 	leader := c.leading()
-	c.await("the progress of the last event in the log", func() bool { return hasDelivered(leader, newestEvent(leader)) })
+	wait.For(t, "the progress of the last event in the log", func() bool { return hasDelivered(leader, newestEvent(leader)) })
 	before := leader.State().Index
 	time.Sleep(2500 * time.Millisecond) // in this time the progress is recorded several times
 	if after := leader.State().Index; after != before {
@@ -153,6 +149,7 @@ func hasDelivered(member *Member, index uint64) bool {
 }
 
 func TestInvalidDiffsOfChanges(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	f := func(query string, status int, code api.Code) {
 		t.Helper()
@@ -170,6 +167,7 @@ func TestInvalidDiffsOfChanges(t *testing.T) {
 
 // TestDiffOfAChange: the diff of a change has exactly the slots that the change moved.
 func TestDiffOfAChange(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	send := func(method, path, body string) api.ChangeID {
 		t.Helper()
@@ -178,7 +176,7 @@ func TestDiffOfAChange(t *testing.T) {
 		if err := json.Unmarshal(content, &changed); err != nil || response.StatusCode/100 != 2 {
 			t.Fatalf("%s %s: %d %s", method, path, response.StatusCode, content)
 		}
-		l.await(func() bool { return len(l.State().Pending()) == 0 })
+		wait.For(t, "the plan", func() bool { return len(l.State().Pending()) == 0 })
 		return changed.Change
 	}
 	f := func(id api.ChangeID) {
@@ -207,13 +205,18 @@ func TestDiffOfAChange(t *testing.T) {
 
 // TestStoppingMemberEndsStreams: a member that stops ends its event streams with a comment.
 func TestStoppingMemberEndsStreams(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
-	response, err := http.Get("http://" + c.members[0].APIAddr() + "/v1/events")
-	if err != nil {
-		t.Fatal(err)
-	}
+	browser := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	var response *http.Response
+	wait.NoError(t, func() (err error) {
+		if response, err = browser.Get("http://" + c.members[0].APIAddr() + "/v1/events"); err != nil || response.StatusCode == http.StatusOK {
+			return err
+		}
+		_ = response.Body.Close()
+		return errors.New(response.Status)
+	})
 	defer response.Body.Close()
-	defer http.DefaultClient.CloseIdleConnections()
 	c.stop(0)
 	rest, err := io.ReadAll(response.Body)
 	if err != nil || !strings.Contains(string(rest), "\n: this member is stopping\n") {

@@ -8,14 +8,16 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestTrailingSlashInKeyRules: a path rule with a slash at its end is stored as one for everything below, which older
 // proxies refuse. A rule that an older member stored keeps its text, and so its meaning.
 func TestTrailingSlashInKeyRules(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, func(config *Config) { config.Settings.Keys = []string{"path:/t/{key}/"} })
 	l.send("POST", "/v1/nodes", `{"id":"n1","address":"127.0.0.1:1","ttl":"10m"}`) // it sends no beats
-	l.await(func() bool { return len(l.State().SlotsHeld()) == 1 })
+	wait.For(t, "slots on the node", func() bool { return len(l.State().SlotsHeld()) == 1 })
 	holds := func(keys ...string) {
 		t.Helper()
 		if got := l.State().Settings.Keys; !slices.Equal(got, keys) {

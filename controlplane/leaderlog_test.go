@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestLeaderLog: a new leader is logged once, and so is the lack of one, however long it lasts.
@@ -42,6 +43,7 @@ func TestLeaderLog(t *testing.T) {
 
 // TestHealthyStartIsQuiet: a member that starts logs two to five lines, and no warning.
 func TestHealthyStartIsQuiet(t *testing.T) {
+	t.Parallel()
 	recorders := make(map[string]*logs.Recorder)
 	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) {
 		recorders[config.Name] = logs.New(t)
@@ -50,7 +52,7 @@ func TestHealthyStartIsQuiet(t *testing.T) {
 	c.open()
 	expected := []string{"control member is serving", "answering DNS queries", "cluster founded", "leading", "following the leader"}
 	for name, recorder := range recorders {
-		c.await(name+" to know the leader", func() bool {
+		wait.For(t, name+" to know the leader", func() bool {
 			return slices.ContainsFunc(recorder.From(slog.LevelInfo), func(line logs.Line) bool {
 				return line.Message == "leading" || line.Message == "following the leader"
 			})

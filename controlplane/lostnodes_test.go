@@ -1,7 +1,6 @@
 package controlplane
 
 import (
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -10,15 +9,18 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestCrashedNodeIsDownAtOnce: a node that refuses connections and sends no beats is down long before its ttl has passed. One of
 // the two is not enough: a firewall may refuse the leader, and a process may hang.
 func TestCrashedNodeIsDownAtOnce(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, func(config *Config) {
 		config.Settings.State, config.Settings.Replicas, config.Settings.SlotBits = api.StateManaged, 2, api.SlotBitsMin
 	})
 	listeners := make(map[api.NodeID]net.Listener)
+	var nodes []api.Registration
 	for i, id := range []api.NodeID{"crashed", "firewalled", "healthy", "hung"} {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -26,24 +28,23 @@ func TestCrashedNodeIsDownAtOnce(t *testing.T) {
 		}
 		defer listener.Close()
 		listeners[id] = listener
-		registration := api.Registration{
-			ID: id, Address: listener.Addr().String(), TTL: api.Duration(2 * timeout),
-			State: api.StateManaged, StoreID: api.StoreID(strings.Repeat(fmt.Sprint(i), 32)), Boot: 1, Nonce: "x",
-		}
-		if _, err := l.Propose(t.Context(), fsm.By("test"), fsm.Register{Registration: registration}); err != nil {
-			t.Fatal(err)
-		}
+		node := managed(id, i+1)
+		node.Address = listener.Addr().String()
+		nodes = append(nodes, node)
+	}
+	l.registerTogether(nodes...)
+	for id := range listeners {
 		beat(l, id)
 	}
-	l.await(func() bool { return len(l.State().SlotsHeld()) == len(listeners) })
+	wait.For(t, "slots on all nodes", func() bool { return len(l.State().SlotsHeld()) == len(listeners) })
 	_ = listeners["crashed"].Close()
 	_ = listeners["firewalled"].Close()
-	l.await(func() bool {
+	wait.For(t, "the crashed node to be down", func() bool {
 		beat(l, "firewalled")
 		beat(l, "healthy", "crashed", "firewalled", "hung", "unknown", "")
 		return l.State().Node("crashed").Status == api.NodeDown
 	})
-	l.await(func() bool { // on a slow machine, its beats may have been late
+	wait.For(t, "the firewalled node to be up", func() bool { // on a slow machine, its beats may have been late
 		beat(l, "firewalled")
 		return l.State().Node("firewalled").Status == api.NodeUp
 	})

@@ -1,51 +1,44 @@
 package controlplane
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestManagedNodesAreReplaced: one of three nodes fails. The other replicas of its slots become primary at once. After
 // ReplaceAfter, the other nodes take its places.
 func TestManagedNodesAreReplaced(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, func(config *Config) {
 		config.Settings.State, config.Settings.Replicas, config.Settings.SlotBits = api.StateManaged, 2, api.SlotBitsMin
 		config.ReplaceAfter, config.EvictShare = api.TTLDefault, 0.5
 	})
-	for i := range 3 {
-		registration := api.Registration{
-			ID: api.NodeID(fmt.Sprintf("n%d", i+1)), Address: fmt.Sprintf("127.0.0.1:%d", i+1), TTL: api.Duration(api.TTLMin),
-			State: api.StateManaged, StoreID: api.StoreID(strings.Repeat(fmt.Sprint(i), 32)), Boot: 1, Nonce: "x",
-		}
-		if _, err := l.Propose(t.Context(), fsm.By("test"), fsm.Register{Registration: registration}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	alive := []api.NodeID{"n1", "n2", "n3"}
-	beating := func(reached func(*fsm.State) bool) {
+	n3 := managed("n3", 3)
+	n3.TTL = api.Duration(api.TTLMin)
+	l.registerTogether(managed("n1", 1), managed("n2", 2), n3)
+	beatAt := func(now time.Time) {
 		t.Helper()
-		l.await(func() bool {
-			for _, id := range alive {
-				if problem := l.Beat(id, api.Beat{}, time.Now()); problem != nil {
-					t.Fatal(problem)
-				}
-			}
-			return reached(l.State())
-		})
+		if problem := l.Beat("n3", api.Beat{}, now); problem != nil {
+			t.Fatal(problem)
+		}
 	}
-	beating(func(state *fsm.State) bool { return len(state.SlotsHeld()) == 3 })
+	beatAt(time.Now().Add(time.Hour)) // n3 must not be down before it has slots
+	wait.For(t, "slots on all nodes", func() bool { return len(l.State().SlotsHeld()) == 3 })
 	index := l.State().Node("n3").Index
-	alive = alive[:2]
-	beating(func(state *fsm.State) bool { return state.SlotsHeld()[index] == 0 })
+	beatAt(time.Now())
+	wait.For(t, "the failover", func() bool { return l.State().SlotsHeld()[index] == 0 })
 	if node := l.State().Node("n3"); node.Status != api.NodeDown || node.Out {
 		t.Errorf("after the failover n3 is %+v", node)
 	}
-	beating(func(state *fsm.State) bool { return len(state.Pending()) == 0 && state.Node("n3").Out })
+	wait.For(t, "n3 to be replaced", func() bool {
+		state := l.State()
+		return len(state.Pending()) == 0 && state.Node("n3").Out
+	})
 	for _, slot := range l.State().SlotsSince(0, true) {
 		if len(slot.Want) != 2 || slot.Want[0] == "n3" || slot.Want[1] == "n3" {
 			t.Fatalf("slot %d should have the replicas %v", slot.Slot, slot.Want)
@@ -55,6 +48,7 @@ func TestManagedNodesAreReplaced(t *testing.T) {
 
 // TestDamageOutlastsLeader: a leader that has not got a node's report knows of the damage, too.
 func TestDamageOutlastsLeader(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, func(config *Config) {
 		config.Settings.State, config.Settings.SlotBits = api.StateManaged, api.SlotBitsMin
 	})
@@ -64,7 +58,7 @@ func TestDamageOutlastsLeader(t *testing.T) {
 	if _, err := l.Propose(t.Context(), fsm.By("test"), fsm.Register{Registration: registration}); err != nil {
 		t.Fatal(err)
 	}
-	l.await(func() bool {
+	wait.For(t, "the node to be out", func() bool {
 		return l.Beat("n1", api.Beat{Leaving: true, Store: &api.StoreReport{Damaged: "7.sst"}}, time.Now()) == nil && l.State().Node("n1").Out
 	})
 	if report := (&beats{local: new(localReplica)}).StoreOf(l.State().Node("n1")); report == nil || report.Damaged != "7.sst" {
@@ -75,6 +69,7 @@ func TestDamageOutlastsLeader(t *testing.T) {
 // TestCopyOfStoreIsRefused: a copy of a node's data directory cannot replace the node while the node sends beats. The same
 // process can register at another address, and so can a new process after the old one has been silent.
 func TestCopyOfStoreIsRefused(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, func(config *Config) {
 		config.Settings.State, config.Settings.SlotBits = api.StateManaged, api.SlotBitsMin
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // newcomer opens a member that is not a founder.
@@ -24,16 +25,19 @@ func (c *cluster) newcomer(name, dir string, edit func(*Config)) *Member {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() { _ = member.Close(c.t.Context()) })
+	c.extra = append(c.extra, member)
 	return member
 }
 
-// listed returns the leader's list of members by name. It is empty if there is no leader.
+// listed returns the leader's list of members by name. It waits for a leader.
 func (c *cluster) listed() map[string]api.Member {
-	leader := c.anyLeader()
+	c.t.Helper()
+	var leader *Member
+	wait.For(c.t, "a leader", func() bool {
+		leader = c.anyLeader()
+		return leader != nil
+	})
 	members := make(map[string]api.Member)
-	if leader == nil {
-		return members
-	}
 	for _, member := range leader.MemberList().Members {
 		members[member.Name] = member
 	}
@@ -43,7 +47,7 @@ func (c *cluster) listed() map[string]api.Member {
 // find returns the index of the founder that is the leader, or of one that is not.
 func (c *cluster) find(leads bool) (found int) {
 	c.t.Helper()
-	c.await("a leader", func() bool {
+	wait.For(c.t, "a leader", func() bool {
 		leader := c.leader()
 		for i, member := range c.members {
 			if leader != nil && (member == leader) == leads {
@@ -87,7 +91,7 @@ func awaitEnd(t *testing.T, member *Member, code api.Code) {
 	t.Helper()
 	select {
 	case <-member.Done():
-	case <-time.After(timeout):
+	case <-time.After(wait.Limit):
 		t.Fatalf("member %s is still running", member.config.Name)
 	}
 	if api.CodeOf(member.Err()) != code {
@@ -98,15 +102,15 @@ func awaitEnd(t *testing.T, member *Member, code api.Code) {
 // TestLeaderIsReplaced replaces the leader with a new member. The old member ends, and its directory is refused from then on.
 // A new directory can have its name.
 func TestLeaderIsReplaced(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.expect(http.StatusCreated, "", "POST", "/v1/nodes", registration("n1", 1))
 	i := c.find(true)
 	old := c.members[i]
 	fourth := c.newcomer("c4", t.TempDir(), nil)
-	c.extra = append(c.extra, fourth)
 	c.expect(http.StatusAccepted, "", "POST", "/v1/members", api.MemberAdd{Name: "c4", Replaces: old.config.Name})
 	awaitEnd(t, old, api.CodeNotAMember)
-	c.await("the new member to vote", func() bool {
+	wait.For(t, "the new member to vote", func() bool {
 		members := c.listed()
 		return len(members) == 3 && members["c4"].Stage == api.StageVoter && len(fourth.State().RequestedMembers) == 0
 	})
@@ -118,11 +122,10 @@ func TestLeaderIsReplaced(t *testing.T) {
 	c.members[i] = c.openWith(config)
 	awaitEnd(t, c.members[i], api.CodeNotAMember)
 	c.stop(i)
-	c.await("the name to be free", func() bool { return len(fourth.State().Members) == 3 })
+	wait.For(t, "the name to be free", func() bool { return len(fourth.State().Members) == 3 })
 	again := c.newcomer(config.Name, t.TempDir(), nil)
-	c.extra = append(c.extra, again)
 	c.expect(http.StatusAccepted, "", "POST", "/v1/members", api.MemberAdd{Name: config.Name})
-	c.await("the member with the old name to vote", func() bool {
+	wait.For(t, "the member with the old name to vote", func() bool {
 		member := c.listed()[config.Name]
 		return member.ID == again.ID() && member.Stage == api.StageVoter
 	})
@@ -140,8 +143,10 @@ func (c *cluster) openWith(config Config) *Member {
 // TestWipedMemberIsReplaced: a member with an empty directory can only have its old name if an operator requested the
 // replacement, before or after the member was started.
 func TestWipedMemberIsReplaced(t *testing.T) {
+	t.Parallel()
 	for _, order := range []string{"requested first", "started first"} {
 		t.Run(order, func(t *testing.T) {
+			t.Parallel()
 			c := newCluster(t)
 			i := c.find(false)
 			name := c.members[i].config.Name
@@ -155,13 +160,13 @@ func TestWipedMemberIsReplaced(t *testing.T) {
 				awaitEnd(t, c.start(i), api.CodeMemberNameKnown)
 				c.stop(i)
 			}
-			c.await("the member to count as dead", func() bool { return !c.listed()[name].Alive })
+			wait.For(t, "the member to count as dead", func() bool { return !c.listed()[name].Alive })
 			c.expect(http.StatusConflict, api.CodeMemberNameKnown, "POST", "/v1/members", api.MemberAdd{Name: name})
 			c.expect(http.StatusAccepted, "", "POST", "/v1/members", ask)
 			c.expect(http.StatusAccepted, "", "POST", "/v1/members", ask) // repeated
 			c.expect(http.StatusConflict, api.CodeMemberBusy, "POST", "/v1/members", api.MemberAdd{Name: "c9", Replaces: name})
 			fresh := c.start(i)
-			c.await("the new directory to vote", func() bool {
+			wait.For(t, "the new directory to vote", func() bool {
 				leader := c.anyLeader()
 				if leader == nil || len(leader.MemberList().Members) != 3 {
 					return false
@@ -169,7 +174,7 @@ func TestWipedMemberIsReplaced(t *testing.T) {
 				member := c.listed()[name]
 				return member.ID == fresh.ID() && member.Stage == api.StageVoter
 			})
-			c.await("the name to belong to the new directory", func() bool {
+			wait.For(t, "the name to belong to the new directory", func() bool {
 				for _, known := range c.members[(i+1)%3].State().Members {
 					if known.Name == name {
 						return known.ID == fresh.ID()
@@ -183,6 +188,7 @@ func TestWipedMemberIsReplaced(t *testing.T) {
 
 // TestRemovalKeepsAMajority: a removal is refused if the remaining members would have no live majority.
 func TestRemovalKeepsAMajority(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	i := c.find(false)
 	dead, alive := c.members[i].config.Name, c.members[(i+1)%3].config.Name
@@ -195,20 +201,21 @@ func TestRemovalKeepsAMajority(t *testing.T) {
 	}
 	c.expect(http.StatusNoContent, "", "DELETE", "/v1/members/c4", nil)
 	c.stop(i)
-	c.await("the member to count as dead", func() bool { return !c.listed()[dead].Alive })
+	wait.For(t, "the member to count as dead", func() bool { return !c.listed()[dead].Alive })
 	c.expect(http.StatusConflict, api.CodeQuorumAtRisk, "DELETE", "/v1/members/"+alive, nil)
 	c.expect(http.StatusNoContent, "", "DELETE", "/v1/members/"+dead, nil)
-	c.await("two members", func() bool { return len(c.listed()) == 2 })
+	wait.For(t, "two members", func() bool { return len(c.listed()) == 2 })
 	// A leader first transfers leadership, and the next leader removes it.
 	old := c.leading()
 	c.expect(http.StatusNoContent, "", "DELETE", "/v1/members/"+old.config.Name, nil)
 	awaitEnd(t, old, api.CodeNotAMember)
-	c.await("another leader", func() bool { leader := c.leader(); return leader != nil && leader != old })
+	wait.For(t, "another leader", func() bool { leader := c.leader(); return leader != nil && leader != old })
 	c.expect(http.StatusConflict, api.CodeLastMember, "DELETE", "/v1/members/"+c.leading().config.Name, nil)
 }
 
 // TestNewcomerGetsASnapshot: a new member gets a snapshot if the leader's log no longer has the first entries.
 func TestNewcomerGetsASnapshot(t *testing.T) {
+	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) {
 		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 200*time.Millisecond, 10, 5
 	}}
@@ -216,7 +223,7 @@ func TestNewcomerGetsASnapshot(t *testing.T) {
 	for i := range 60 {
 		c.expect(http.StatusCreated, "", "POST", "/v1/nodes", registration(fmt.Sprintf("n%d", i), 1+i))
 	}
-	c.await("snapshots", func() bool {
+	wait.For(t, "snapshots", func() bool {
 		leader := c.leader()
 		if leader == nil {
 			return false
@@ -227,8 +234,8 @@ func TestNewcomerGetsASnapshot(t *testing.T) {
 	dir := t.TempDir()
 	fourth := c.newcomer("c4", dir, nil)
 	c.expect(http.StatusAccepted, "", "POST", "/v1/members", api.MemberAdd{Name: "c4"})
-	c.await("the new member to vote", func() bool { return c.listed()["c4"].Stage == api.StageVoter })
-	c.await("its state", func() bool { return fourth.State().Index == c.members[0].State().Index })
+	wait.For(t, "the new member to vote", func() bool { return c.listed()["c4"].Stage == api.StageVoter })
+	wait.For(t, "its state", func() bool { return fourth.State().Index == c.members[0].State().Index })
 	if got := len(fourth.State().Nodes()); got != 60 {
 		t.Fatalf("the new member has %d nodes", got)
 	}
@@ -239,31 +246,33 @@ func TestNewcomerGetsASnapshot(t *testing.T) {
 
 // TestDeadMemberIsRemovedAutomatically: with MemberDeadAfter, the leader removes the fourth member after it has died.
 func TestDeadMemberIsRemovedAutomatically(t *testing.T) {
+	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) { config.MemberDeadAfter = memberDeadAfterMin }}
 	c.open()
 	fourth := c.newcomer("c4", t.TempDir(), nil)
 	c.expect(http.StatusAccepted, "", "POST", "/v1/members", api.MemberAdd{Name: "c4"})
-	c.await("the new member to vote", func() bool { return c.listed()["c4"].Stage == api.StageVoter })
-	c.await("the request to be fulfilled", func() bool { return len(c.members[0].State().RequestedMembers) == 0 })
+	wait.For(t, "the new member to vote", func() bool { return c.listed()["c4"].Stage == api.StageVoter })
+	wait.For(t, "the request to be fulfilled", func() bool { return len(c.members[0].State().RequestedMembers) == 0 })
 	if err := fourth.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	start := time.Now()
-	c.await("its removal", func() bool { return len(c.listed()) == 3 })
+	wait.For(t, "its removal", func() bool { return len(c.listed()) == 3 })
 	if took := time.Since(start); took < memberDeadAfterMin/2 {
 		t.Fatalf("removed after only %v", took)
 	}
-	c.await("its name to be free", func() bool { return len(c.members[0].State().Members) == 3 })
+	wait.For(t, "its name to be free", func() bool { return len(c.members[0].State().Members) == 3 })
 }
 
 // TestMembersOfTwoClusters: a member that is restarted with the --join of another cluster stays in its own cluster. Neither
 // cluster lists the other's members, or concludes from their messages that one of its own was removed.
 func TestMembersOfTwoClusters(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	config := c.config(0)
 	config.Name, config.DataDir, config.Join, config.Expect = "b1", t.TempDir(), nil, 1
 	lone := c.openWith(config)
-	c.await("the other cluster", func() bool { return lone.IsLeader() })
+	wait.For(t, "the other cluster", func() bool { return lone.IsLeader() })
 	cluster := lone.State().Cluster
 	if err := lone.Close(t.Context()); err != nil {
 		t.Fatal(err)
@@ -271,7 +280,7 @@ func TestMembersOfTwoClusters(t *testing.T) {
 	config.Join, config.Expect = []string{c.members[0].APIAddr()}, 0
 	lone = c.openWith(config)
 	defer func() { _ = lone.Close(t.Context()) }()
-	c.await("it to lead its own", func() bool { return lone.IsLeader() })
+	wait.For(t, "it to lead its own", func() bool { return lone.IsLeader() })
 	var problem api.Problem
 	message := api.Peers{Self: lone.control.directory.Message().Self}
 	if status := call(t, c.members[0], "POST", "/v1/peers", message, &problem); status != http.StatusConflict || problem.Code != api.CodeWrongCluster {

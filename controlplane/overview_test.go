@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/access"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // overviewStream reads the events of GET /v1/overview.
@@ -32,7 +33,7 @@ func followOverview(t *testing.T, member *Member) overviewStream {
 	}
 	request.Header.Set("Accept", api.TypeEvents)
 	via := &http.Transport{DisableKeepAlives: true}
-	response, err := (&http.Client{Transport: via, Timeout: timeout}).Do(request)
+	response, err := (&http.Client{Transport: via, Timeout: wait.Limit}).Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,6 +82,7 @@ func finds(overview api.Overview, level, check, what string) bool {
 
 // TestOverview: every member says whether all is well, also while a leader is missing, and when nothing can change any more.
 func TestOverview(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	for i := range c.members {
 		var overview api.Overview
@@ -103,12 +105,12 @@ func TestOverview(t *testing.T) {
 	c.stop(leader)
 	for _, more := stream.next(); more; _, more = stream.next() {
 	}
-	c.await("the next leader", func() bool { return c.leader() != nil })
+	wait.For(t, "the next leader", func() bool { return c.leader() != nil })
 	stream = followOverview(t, follower)
 	stream.await("the lost member", func(o api.Overview) bool { return finds(o, "warn", "members", lost+" at ") })
 
 	c.stop((leader + 2) % 3)
-	c.await("an overview without a leader", func() bool {
+	wait.For(t, "an overview without a leader", func() bool {
 		var overview api.Overview
 		status := call(t, follower, "GET", "/v1/overview", nil, &overview)
 		return status == http.StatusOK && finds(overview, "fail", "quorum", "1 of 3 voters")
@@ -117,6 +119,7 @@ func TestOverview(t *testing.T) {
 
 // TestOverviewWithAuthentication: members that are up are not reported as silent, also if they cannot authenticate to each other.
 func TestOverviewWithAuthentication(t *testing.T) {
+	t.Parallel()
 	const token = "ann-0123456789abcdef"
 	path := filepath.Join(t.TempDir(), "tokens")
 	if err := os.WriteFile(path, []byte("operator ann "+token+"\n"), 0o600); err != nil {
@@ -149,6 +152,7 @@ func TestOverviewWithAuthentication(t *testing.T) {
 
 // TestWhoami: without authentication, everyone may do everything.
 func TestWhoami(t *testing.T) {
+	t.Parallel()
 	var caller api.Whoami
 	if call(t, newLone(t, nil).Member, "GET", "/v1/whoami", nil, &caller); caller != (api.Whoami{Role: "operator", Name: "anonymous", MayChange: true}) {
 		t.Errorf("got %+v", caller)

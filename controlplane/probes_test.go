@@ -1,17 +1,18 @@
 package controlplane
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestProbesWithoutNameServer checks that a node that was registered by name stays healthy while the name server is down.
@@ -26,24 +27,20 @@ func TestProbesWithoutNameServer(t *testing.T) {
 	probes := newProbes(transport.Security{Resolver: names}, func() api.ClusterID { return "a cluster" }, func(_ api.NodeID, healthy bool) { results <- healthy })
 	registration := api.Registration{
 		ID: "n1", Address: strings.Replace(node.Listener.Addr().String(), "127.0.0.1", "n1.test", 1),
-		Check: &api.Check{HTTP: "/", Interval: api.Duration(200 * time.Millisecond)},
+		Check: &api.Check{HTTP: "/", Interval: api.Duration(wait.Limit)},
 	}
 	probes.sync(t.Context(), []*fsm.Node{{Registration: registration}})
 	if !<-results {
 		t.Fatal("the first probe failed")
 	}
 	server.Silence()
-	for range 5 {
+	for i := range 5 {
+		probes.sync(t.Context(), []*fsm.Node{{Registration: registration, Session: api.SessionID(fmt.Sprint(i))}}) // a new session is probed at once
 		if !<-results {
 			t.Error("a probe failed without the name server")
 		}
 	}
-	go func() {
-		for range results { // so that the probe can end
-		}
-	}()
 	probes.stop()
-	close(results)
 }
 
 // TestProbesNameTheNode checks that a health check names the node and its cluster, so that it fails if another node uses the
@@ -58,7 +55,7 @@ func TestProbesNameTheNode(t *testing.T) {
 	probes := newProbes(transport.Security{}, func() api.ClusterID { return "a cluster" }, nil)
 	f := func(id api.NodeID, want bool) {
 		t.Helper()
-		registration := api.Registration{ID: id, Address: node.Listener.Addr().String(), Check: &api.Check{HTTP: "/", Interval: api.Duration(10 * time.Second)}}
+		registration := api.Registration{ID: id, Address: node.Listener.Addr().String(), Check: &api.Check{HTTP: "/", Interval: api.Duration(wait.Limit)}}
 		if got := probes.healthy(t.Context(), node.Client(), registration); got != want {
 			t.Errorf("node %s is healthy: %v", id, got)
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // newPlanned returns a cluster with one member and two static nodes that have slots.
@@ -22,10 +23,10 @@ func newPlanned(t *testing.T, onDown api.OnDown) lone {
 		config.NodeCIDRs = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/24")}
 		config.PlanDelay, config.Settings.SlotBits = 50*time.Millisecond, api.SlotBitsMin
 	})
-	for i := range 2 {
-		l.send("POST", "/v1/nodes", fmt.Sprintf(`{"id":"n%d","address":"127.0.0.1:%d","lease":"none","on_down":%q}`, i+1, i+1, onDown))
-	}
-	l.await(func() bool { return len(l.State().SlotsHeld()) == 2 })
+	n1, n2 := registration("n1", 1), registration("n2", 2)
+	n1.OnDown, n2.OnDown = onDown, onDown
+	l.registerTogether(n1, n2)
+	wait.For(t, "slots on all nodes", func() bool { return len(l.State().SlotsHeld()) == 2 })
 	return l
 }
 
@@ -53,6 +54,7 @@ func (l lone) diff(from, to any) api.RingDiff {
 }
 
 func TestBadPlansChangeNothing(t *testing.T) {
+	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
 	before := l.State()
 	f := func(path, body string, status int, code api.Code, field string, headers ...string) {
@@ -104,6 +106,7 @@ func TestBadPlansChangeNothing(t *testing.T) {
 
 // TestPlanApplyRollback: the diff after applying a plan is the one that the plan showed, and a rollback restores every slot.
 func TestPlanApplyRollback(t *testing.T) {
+	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
 	first := l.State()
 	body := `{"add":[{"id":"n9","address":"127.0.0.1:9","weight":2}],"drain":["n2"]%s}`
@@ -137,6 +140,7 @@ func TestPlanApplyRollback(t *testing.T) {
 
 // TestRepeatedPlanIsAppliedOnce: the same request with the same idempotency key is applied once.
 func TestRepeatedPlanIsAppliedOnce(t *testing.T) {
+	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
 	body, key := `{"weights":{"n1":3},"apply":true}`, "Idempotency-Key: k1"
 	once, _ := post[api.RingPlan](l, 200, "/v1/ring/plan", body, key)
@@ -155,6 +159,7 @@ func TestRepeatedPlanIsAppliedOnce(t *testing.T) {
 }
 
 func TestPlanWithoutEffectIsNotApplied(t *testing.T) {
+	t.Parallel()
 	l := newPlanned(t, api.OnDownWait)
 	before := l.State()
 	for _, body := range []string{`{"apply":true}`, `{"apply":true,"weights":{"n1":1}}`, `{"rebalance":true,"apply":true}`} {
@@ -170,9 +175,10 @@ func TestPlanWithoutEffectIsNotApplied(t *testing.T) {
 
 // TestMaintenanceOverHTTP: a node that is down keeps its slots until its maintenance ends.
 func TestMaintenanceOverHTTP(t *testing.T) {
+	t.Parallel()
 	l := newPlanned(t, api.OnDownReset)
 	l.send("POST", "/v1/nodes", `{"id":"n3","address":"127.0.0.1:3","on_down":"reset","ttl":"500ms"}`)
-	l.await(func() bool {
+	wait.For(t, "slots on all nodes", func() bool {
 		_ = l.Beat("n3", api.Beat{}, time.Now().Add(time.Hour)) // n3 must not be down before its maintenance begins
 		return len(l.State().SlotsHeld()) == 3
 	})
@@ -190,8 +196,8 @@ func TestMaintenanceOverHTTP(t *testing.T) {
 	if problem := l.Beat("n3", api.Beat{}, time.Now()); problem != nil {
 		t.Fatal(problem)
 	}
-	l.await(func() bool { return l.State().Node("n3").Status == api.NodeDown })
-	l.await(func() bool {
+	wait.For(t, "the node to be down", func() bool { return l.State().Node("n3").Status == api.NodeDown })
+	wait.For(t, "the leader to plan for nodes that are down", func() bool {
 		leader := l.control.leading.Load()
 		return leader != nil && leader.trackers.leadingFor(time.Now()) > replanAfterElection
 	})
@@ -200,11 +206,12 @@ func TestMaintenanceOverHTTP(t *testing.T) {
 		t.Fatalf("it has %d slots during its maintenance, and had %d before", held(), before)
 	}
 	post[api.ChangeResponse](l, 200, "/v1/nodes/n3/maintenance", `{"for":"0s"}`)
-	l.await(func() bool { return held() == 0 })
+	wait.For(t, "the node to lose its slots", func() bool { return held() == 0 })
 }
 
 // TestPlansWhileNodesRegister: each response describes exactly its own change, although nodes register at the same time.
 func TestPlansWhileNodesRegister(t *testing.T) {
+	t.Parallel()
 	l := newPlanned(t, api.OnDownReset)
 	stop, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -240,6 +247,7 @@ func TestPlansWhileNodesRegister(t *testing.T) {
 
 // TestReadsEndWithRaft: a read that waits for an entry to be applied ends when Raft stops.
 func TestReadsEndWithRaft(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	ended := make(chan error, 1)
 	go func() { ended <- l.control.awaitIndex(context.Background(), math.MaxUint64) }()

@@ -12,15 +12,17 @@ import (
 
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/controlplane/peers"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestRecover: one of three members continues alone. The others end when they are started again.
 func TestRecover(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	for i := range 2 {
 		c.send("POST", "/v1/nodes", registration(fmt.Sprintf("n%d", i), 9000+i), nil)
 	}
-	c.await("all to have both nodes", func() bool {
+	wait.For(t, "all to have both nodes", func() bool {
 		for _, member := range c.members {
 			if len(member.State().SlotsHeld()) != 2 {
 				return false
@@ -58,7 +60,7 @@ func TestRecover(t *testing.T) {
 		t.Errorf("%s, %v", note, err)
 	}
 	alone := c.start(0)
-	c.await("the recovered member to lead", alone.IsLeader)
+	wait.For(t, "the recovered member to lead", alone.IsLeader)
 	state := alone.State()
 	change, problem := state.Change(before.NewestChange() + 1)
 	if problem != nil || change.Kind != "recover" || !change.Lossy || state.Generation != 2 || len(state.SlotsHeld()) != 2 {
@@ -82,7 +84,7 @@ func TestRecover(t *testing.T) {
 			if err := c.members[i].Err(); !errors.Is(err, peers.ErrRecovered) {
 				t.Errorf("member %d ended with %v", i, err)
 			}
-		case <-time.After(timeout):
+		case <-time.After(wait.Limit):
 			t.Errorf("member %d of the old cluster is still running", i)
 		}
 	}

@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestRestartedMemberDoesNotNameItsEarlierCluster restarts a member that was stopped while the snapshot of another cluster
 // was restored. Until it knows that, its state is that of the earlier cluster.
 func TestRestartedMemberDoesNotNameItsEarlierCluster(t *testing.T) {
+	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) {
 		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 200*time.Millisecond, 10, 5
 	}}
@@ -21,7 +23,7 @@ func TestRestartedMemberDoesNotNameItsEarlierCluster(t *testing.T) {
 	for i := range 20 {
 		c.expect(http.StatusCreated, "", "POST", "/v1/nodes", registration(fmt.Sprintf("n%d", i), 1+i))
 	}
-	c.await("a Raft snapshot", func() bool {
+	wait.For(t, "a Raft snapshot", func() bool {
 		found, err := os.ReadDir(filepath.Join(c.members[0].config.DataDir, "snapshots"))
 		return err == nil && len(found) > 0
 	})
@@ -42,7 +44,7 @@ func TestRestartedMemberDoesNotNameItsEarlierCluster(t *testing.T) {
 		}
 	}
 	c.start(0)
-	c.await("the state of the Raft snapshot", func() bool { return c.members[0].State().Cluster == earlier })
+	wait.For(t, "the state of the Raft snapshot", func() bool { return c.members[0].State().Cluster == earlier })
 	f("/livez", 200)
 	f("/readyz", 503)
 	f("/v1/ring", 503)
@@ -54,7 +56,7 @@ func TestRestartedMemberDoesNotNameItsEarlierCluster(t *testing.T) {
 	c.start(1)
 	c.start(2)
 	for i := range c.members {
-		c.await("the member to name the restored cluster", func() bool {
+		wait.For(t, "the member to name the restored cluster", func() bool {
 			response, _ := roundTrip(t, c.members[i], "GET", "/livez", nil)
 			named := api.ClusterID(response.Header.Get(api.HeaderCluster))
 			if named != "" && named != restored {
@@ -72,7 +74,7 @@ func (c *cluster) foreignSnapshot() []byte {
 	config.Name, config.DataDir, config.Join, config.Expect = "x1", c.t.TempDir(), nil, 1
 	other := c.openWith(config)
 	defer func() { _ = other.Close(c.t.Context()) }()
-	c.await("the other cluster", other.IsLeader)
+	wait.For(c.t, "the other cluster", other.IsLeader)
 	_, snapshot := roundTrip(c.t, other, "GET", "/v1/snapshot", nil)
 	return snapshot
 }

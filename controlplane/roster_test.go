@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // beatProxies sends the beats of proxies p1 to pN to the leader until stop is called.
@@ -54,25 +56,25 @@ func statuses(member *Member) string {
 // awaitRoster waits until every member that runs knows the same roster.
 func (c *cluster) awaitRoster(want string) {
 	c.t.Helper()
-	c.await("the roster "+want, func() bool {
-		for _, member := range c.members {
-			if member != nil && statuses(member) != want {
-				return false
-			}
-		}
-		return true
-	})
+	wait.For(c.t, "the roster "+want, func() bool { return c.hasRoster(want) })
+}
+
+func (c *cluster) hasRoster(want string) bool {
+	return !slices.ContainsFunc(c.members[:], func(member *Member) bool { return member != nil && statuses(member) != want })
 }
 
 // TestRosterOnEveryMember: followers learn of every change. A new leader lists all proxies of the previous one. Without a
 // leader, members keep the last roster.
 func TestRosterOnEveryMember(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	index := c.leading().State().Index
 	stop := c.beatProxies(2)
 	c.awaitRoster("p1=up p2=up ")
-	c.await("the beat of p3", func() bool { return c.leading().ProxyBeat("p3", proxyBeat(2, false), time.Now()) == nil })
-	c.awaitRoster("p1=up p2=up p3=up ")
+	wait.For(t, "p3 to be up on every member", func() bool {
+		_ = c.leading().ProxyBeat("p3", proxyBeat(2, false), time.Now()) // fails if leadership changes at the same time
+		return c.hasRoster("p1=up p2=up p3=up ")
+	})
 	c.awaitRoster("p1=up p2=up p3=down ")
 	if now := c.leading().State().Index; now != index {
 		t.Errorf("the log grew from %d to %d, but beats and rosters must not be written to it", index, now)
@@ -80,7 +82,7 @@ func TestRosterOnEveryMember(t *testing.T) {
 
 	follower := c.follower()
 	before := follower.Roster().Mark
-	c.await("the new leader's roster", func() bool {
+	wait.For(t, "the new leader's roster", func() bool {
 		_ = c.leading().Transfer(string(follower.ID())) // fails if leadership changes at the same time
 		return follower.IsLeader() && follower.Roster().Mark.Term > before.Term
 	})
@@ -100,7 +102,7 @@ func TestRosterOnEveryMember(t *testing.T) {
 		}
 		c.stop(i)
 	}
-	c.await("no leader", func() bool { return c.leader() == nil })
+	wait.For(t, "the leader's tasks to end", func() bool { return follower.control.leading.Load() == nil })
 	frozen := statuses(follower)
 	<-time.After(2 * api.ProxyDownAfter)
 	if got := statuses(follower); got != frozen {
@@ -120,6 +122,7 @@ func (c *cluster) follower() *Member {
 
 // TestNameservers: the DNS of every member has all members as name servers, and the addresses of the proxies.
 func TestNameservers(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	stop := c.beatProxies(2)
 	defer stop()
@@ -127,11 +130,11 @@ func TestNameservers(t *testing.T) {
 		asked := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, member.DNSAddr())
 		}}
-		c.await("three name servers", func() bool {
+		wait.For(t, "three name servers", func() bool {
 			servers, err := asked.LookupNS(t.Context(), "proxy.stead.")
 			return err == nil && len(servers) == 3
 		})
-		c.await("the name server's address and the proxies'", func() bool {
+		wait.For(t, "the name server's address and the proxies'", func() bool {
 			host, err := asked.LookupHost(t.Context(), "c2.ns.proxy.stead.")
 			proxies, err2 := asked.LookupHost(t.Context(), "proxy.stead.")
 			return errors.Join(err, err2) == nil && len(host) == 1 && len(proxies) == 2
@@ -141,6 +144,7 @@ func TestNameservers(t *testing.T) {
 
 // TestRosterEndpoint tests the request with which members get the roster from the leader.
 func TestRosterEndpoint(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
 	if problem := l.ProxyBeat("p1", proxyBeat(0, false), time.Now()); problem != nil {
 		t.Fatal(problem)

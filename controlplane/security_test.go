@@ -12,11 +12,13 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestClusterWithCertificates: members found a cluster and forward requests over TLS, and the history names the operator who
 // made a request. The health check of a static node fails if another node responds at its address.
 func TestClusterWithCertificates(t *testing.T) {
+	t.Parallel()
 	issue := authority.New(t).Security
 	c := &cluster{t: t, dir: t.TempDir()}
 	t.Cleanup(func() {
@@ -33,7 +35,7 @@ func TestClusterWithCertificates(t *testing.T) {
 		}
 		c.members[i] = member
 	}
-	c.await("a leader", func() bool { return c.leader() != nil })
+	wait.For(t, "a leader", func() bool { return c.leader() != nil })
 
 	healthy := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	address := serveTLS(t, issue(transport.RoleNode, "n1"), healthy)
@@ -45,7 +47,7 @@ func TestClusterWithCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer operator.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 		defer cancel()
 		registration := registration([]string{"n1", "n2", "n3"}[i], 1+i)
 		if i < 2 { // n2 registers with the address of n1, under another host name
@@ -61,7 +63,7 @@ func TestClusterWithCertificates(t *testing.T) {
 			t.Errorf("through member %d: %+v, %v", i, change.Actor, err)
 		}
 	}
-	c.await("n2 to be down and n1 to be up", func() bool { // a slow probe of n1 may fail
+	wait.For(t, "n2 to be down and n1 to be up", func() bool { // a slow probe of n1 may fail
 		state := c.members[0].State()
 		n1, n2 := state.Node("n1"), state.Node("n2")
 		return n1 != nil && n2 != nil && n1.Status == api.NodeUp && n2.Status == api.NodeDown

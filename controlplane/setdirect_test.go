@@ -12,6 +12,7 @@ import (
 
 // TestSetDirectOverHTTP sets the size from which on bodies go directly. A note says if no node can be reached by clients.
 func TestSetDirectOverHTTP(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, func(*Config) {})
 	f := func(body string, status int, direct int64, note bool) {
 		t.Helper()

@@ -8,24 +8,17 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestReplicasChangeOverHTTP changes the number of replicas and cancels that. Repeated requests get the same response.
 func TestReplicasChangeOverHTTP(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, func(config *Config) {
 		config.Settings.State, config.Settings.Replicas, config.Settings.SlotBits = api.StateManaged, 2, api.SlotBitsMin
 	})
-	for i := range 3 {
-		registration := api.Registration{
-			ID: api.NodeID(fmt.Sprintf("n%d", i+1)), Address: fmt.Sprintf("127.0.0.1:%d", i+1), TTL: api.Duration(api.TTLMax),
-			State: api.StateManaged, StoreID: api.StoreID(strings.Repeat(fmt.Sprint(i), 32)), Boot: 1, Nonce: "x",
-		}
-		if _, err := l.Propose(t.Context(), fsm.By("test"), fsm.Register{Registration: registration}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	l.await(func() bool { return len(l.State().Pending()) == 0 && len(l.State().SlotsHeld()) == 3 })
+	l.registerTogether(managed("n1", 1), managed("n2", 2), managed("n3", 3))
+	wait.For(t, "slots on all nodes", func() bool { return len(l.State().Pending()) == 0 && len(l.State().SlotsHeld()) == 3 })
 	f := func(method, path, body, key string, replicas int) (changed api.ChangeResponse) {
 		t.Helper()
 		response, first := l.send(method, path, body, "Idempotency-Key: "+key)

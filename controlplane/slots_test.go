@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // primaries simulate the nodes of a managed cluster. They propose configurations until every slot has its wanted replicas.
@@ -116,8 +117,9 @@ func (p *primaries) heldBy(id api.NodeID) (held, all int) {
 
 // TestDrainOverHTTP drains a node. The nodes read the slots feed of a follower, which also forwards their proposals.
 func TestDrainOverHTTP(t *testing.T) {
+	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) {
-		config.Settings.State, config.Settings.Replicas, config.Settings.SlotBits = api.StateManaged, 2, api.SlotBitsMin
+		config.Settings.State, config.Settings.Replicas = api.StateManaged, 2
 	}}
 	c.open()
 	leader := c.leading()
@@ -128,13 +130,13 @@ func TestDrainOverHTTP(t *testing.T) {
 	}
 	defer control.Close()
 	nodes := &primaries{t: t, control: control, sessions: map[api.NodeID]api.SessionID{}, stores: map[api.NodeID]api.StoreID{}}
+	nodes.register() // first, because follow reads the sessions and stores
 	ctx, stop := context.WithCancel(t.Context())
 	var following sync.WaitGroup
 	following.Go(func() { nodes.follow(ctx, control) })
 	defer following.Wait()
 	defer stop()
-	nodes.register()
-	c.await("every slot to have its nodes", func() bool {
+	wait.For(t, "every slot to have its nodes", func() bool {
 		held, all := nodes.heldBy("n1")
 		return all == 256 && held > 0 && leader.State().SlotsInSync()[leader.State().Node("n1").Index] == held
 	})
@@ -143,14 +145,17 @@ func TestDrainOverHTTP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := control.Beat(ctx, "n1", api.Beat{Session: nodes.sessions["n1"], Moves: &api.Moves{Running: 2, BytesLeft: 500}}); err != nil {
-		t.Fatal(err)
-	}
-	if n1, err := control.Node(ctx, "n1"); err != nil || n1.Moves == nil || n1.Moves.Running != 2 {
-		t.Errorf("n1 shows %+v, %v", n1.Moves, err)
-	}
-	c.await("n1 to have no slots", func() bool { held, _ := nodes.heldBy("n1"); return held == 0 })
-	c.await("the change to be done", func() bool {
+	wait.NoError(t, func() error { // a beat has a short timeout, and its report soon expires
+		if _, err := control.Beat(ctx, "n1", api.Beat{Session: nodes.sessions["n1"], Moves: &api.Moves{Running: 2, BytesLeft: 500}}); err != nil {
+			return err
+		}
+		if n1, err := control.Node(ctx, "n1"); err != nil || n1.Moves == nil || n1.Moves.Running != 2 {
+			return fmt.Errorf("n1 shows %+v, %v", n1.Moves, err)
+		}
+		return nil
+	})
+	wait.For(t, "n1 to have no slots", func() bool { held, _ := nodes.heldBy("n1"); return held == 0 })
+	wait.For(t, "the change to be done", func() bool {
 		change, err := control.Change(ctx, changed.Change)
 		return err == nil && change.Status == api.ChangeDone && change.Progress.Done == change.Progress.Total && change.Progress.Total > 0
 	})

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -22,12 +23,13 @@ import (
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/tests/fakelog"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // sendSnapshot restores a snapshot through a member. It repeats the request while there is no leader.
 func (c *cluster) sendSnapshot(member *Member, query string, snapshot []byte) (status int, body []byte) {
 	c.t.Helper()
-	c.await("a leader to respond to a snapshot", func() bool {
+	wait.For(c.t, "a leader to respond to a snapshot", func() bool {
 		response, content := roundTrip(c.t, member, "PUT", "/v1/snapshot"+query, snapshot)
 		status, body = response.StatusCode, content
 		return status != http.StatusServiceUnavailable
@@ -55,7 +57,7 @@ func announce(t *testing.T, member *Member, method, path string, length int) int
 	}
 	defer conn.Close()
 	fmt.Fprintf(conn, "%s %s HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: %d\r\n\r\n", method, path, length)
-	_ = conn.SetReadDeadline(time.Now().Add(timeout))
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Limit))
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -66,25 +68,26 @@ func announce(t *testing.T, member *Member, method, path string, length int) int
 
 // TestRestore: a snapshot from any member can be restored through any member. All members then have its state.
 func TestRestore(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	for i := range 3 {
 		c.send("POST", "/v1/nodes", registration(fmt.Sprintf("n%d", i), 9000+i), nil)
 	}
-	c.await("all to know the leader", func() bool { return knowLeader(c) })
-	c.await("the ring", func() bool { return len(c.leading().State().SlotsHeld()) == 3 })
+	wait.For(t, "all to know the leader", func() bool { return knowLeader(c) })
+	wait.For(t, "the ring", func() bool { return len(c.leading().State().SlotsHeld()) == 3 })
 	response, snapshot := roundTrip(t, c.members[1], "GET", "/v1/snapshot", nil)
 	if response.StatusCode != http.StatusOK || response.Header.Get(api.HeaderGeneration) != "1" || response.Header.Get(api.HeaderVersion) == "" {
 		t.Fatalf("%d %v", response.StatusCode, response.Header)
 	}
 	facts, err := ReadSnapshot(bytes.NewReader(snapshot))
-	if err != nil || facts.Nodes != 3 || facts.Slots != 4096 || facts.Bytes != int64(len(snapshot)) || facts.Settings.HashKey != "" {
+	if err != nil || facts.Nodes != 3 || facts.Slots != 256 || facts.Bytes != int64(len(snapshot)) || facts.Settings.HashKey != "" {
 		t.Fatalf("%+v, %v", facts, err)
 	}
 	if !strings.HasPrefix(string(snapshot), "stead-snapshot/1 "+facts.Digest+"\n") {
 		t.Errorf("digest is %s", facts.Digest)
 	}
 	c.sendTo(c.member(0), "DELETE", "/v1/nodes/n2?force=lossy", nil, nil)
-	c.await("the removal of n2", func() bool { return len(c.leading().State().SlotsHeld()) == 2 })
+	wait.For(t, "the removal of n2", func() bool { return len(c.leading().State().SlotsHeld()) == 2 })
 	before := c.leading().State()
 	for i, member := range c.members { // one is the leader, the others forward the request
 		var changed api.ChangeResponse
@@ -97,18 +100,19 @@ func TestRestore(t *testing.T) {
 		}
 	}
 	for _, member := range c.members {
-		c.await("the restored state", func() bool {
+		wait.For(t, "the restored state", func() bool {
 			state := member.State()
 			return state.Generation >= 4 && state.Node("n2") != nil && len(state.SlotsHeld()) == 3
 		})
 	}
 	c.send("POST", "/v1/nodes", registration("n9", 9009), nil)
-	c.await("the next log entry", func() bool { return c.members[2].State().Node("n9") != nil })
+	wait.For(t, "the next log entry", func() bool { return c.members[2].State().Node("n9") != nil })
 }
 
 // TestRestoreWithoutAMajority: a leader without a majority does not restore a snapshot. When the other members are back, all
 // have the same state, restored or not.
 func TestRestoreWithoutAMajority(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.send("POST", "/v1/nodes", registration("n1", 9001), nil)
 	leading := c.leading()
@@ -135,7 +139,7 @@ func TestRestoreWithoutAMajority(t *testing.T) {
 		c.start(i)
 	}
 	c.send("POST", "/v1/nodes", registration("n2", 9002), nil)
-	c.await("the same state on all members", func() bool {
+	wait.For(t, "the same state on all members", func() bool {
 		first := c.members[0].State()
 		return first.Node("n2") != nil && !slices.ContainsFunc(c.members[:], func(member *Member) bool {
 			state := member.State()
@@ -146,9 +150,11 @@ func TestRestoreWithoutAMajority(t *testing.T) {
 
 // TestRestoreRefuses: each invalid snapshot is refused with its code, and changes nothing.
 func TestRestoreRefuses(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
-	c.await("all to know the leader", func() bool { return knowLeader(c) })
+	wait.For(t, "all to know the leader", func() bool { return knowLeader(c) })
 	c.send("POST", "/v1/nodes", registration("n1", 9001), nil)
+	wait.For(t, "the ring", func() bool { return len(c.leading().State().SlotsHeld()) == 1 })
 	_, snapshot := roundTrip(t, c.leading(), "GET", "/v1/snapshot", nil)
 	foreign := func() []byte {
 		config := c.config(0)
@@ -158,7 +164,7 @@ func TestRestoreRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer other.Close(t.Context())
-		c.await("the other cluster", other.IsLeader)
+		wait.For(t, "the other cluster", other.IsLeader)
 		_, data := roundTrip(t, other, "GET", "/v1/snapshot", nil)
 		if status, body := c.sendSnapshot(other, "", snapshot); status != http.StatusOK {
 			t.Errorf("a new cluster refused the snapshot of another one: %d %s", status, body)
@@ -201,18 +207,19 @@ func TestRestoreRefuses(t *testing.T) {
 
 // TestReportsOverTheAPI: after a restore a node must register again, and report its slots.
 func TestReportsOverTheAPI(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	control, err := client.New(client.Config{Members: []string{c.members[0].APIAddr(), c.members[1].APIAddr(), c.members[2].APIAddr()}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer control.Close()
-	beating := api.Registration{ID: "n1", Address: "127.0.0.1:9001", Reports: true}
-	registered, err := control.Register(t.Context(), beating)
+	node := api.Registration{ID: "n1", Address: "127.0.0.1:9001", Reports: true, TTL: api.Duration(api.TTLMax)} // it sends no beats
+	registered, err := control.Register(t.Context(), node)
 	if err != nil || registered.Report {
 		t.Fatalf("%+v, %v", registered, err)
 	}
-	c.await("the ring", func() bool { return len(c.leading().State().SlotsHeld()) == 1 })
+	wait.For(t, "the ring", func() bool { return len(c.leading().State().SlotsHeld()) == 1 })
 	view, err := control.Ring(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -230,13 +237,17 @@ func TestReportsOverTheAPI(t *testing.T) {
 	}
 	var shown api.Cluster
 	c.send("GET", "/v1/cluster", nil, &shown)
-	if shown.Recovering != 4096 || shown.Unassigned != 0 || len(shown.Alarms) != 1 || !strings.Contains(shown.Alarms[0], "n1") {
+	if shown.Recovering != 256 || shown.Unassigned != 0 || len(shown.Alarms) != 1 || !strings.Contains(shown.Alarms[0], "n1") {
 		t.Errorf("cluster says %+v", shown)
 	}
-	if _, err := control.Beat(t.Context(), "n1", api.Beat{Session: registered.Session}); api.CodeOf(err) != api.CodeUnknownSession {
+	wait.For(t, "a member to respond to a beat in time", func() bool {
+		_, err = control.Beat(t.Context(), "n1", api.Beat{Session: registered.Session})
+		return !errors.Is(err, client.ErrUnreachable)
+	})
+	if api.CodeOf(err) != api.CodeUnknownSession {
 		t.Errorf("a beat of the old session: %v", err)
 	}
-	if registered, err = control.Register(t.Context(), beating); err != nil || !registered.Report {
+	if registered, err = control.Register(t.Context(), node); err != nil || !registered.Report {
 		t.Fatalf("%+v, %v", registered, err)
 	}
 	if err := control.Report(t.Context(), "n1", registered.Session, view); err != nil {
@@ -254,6 +265,7 @@ func TestReportsOverTheAPI(t *testing.T) {
 // TestScheduledSnapshots: the saved files are complete, the newest ones are kept, nothing is saved without a change, and files
 // of other clusters are not removed.
 func TestScheduledSnapshots(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	config := NewConfig()
 	config.Listen, config.RaftListen, config.DataDir, config.Expect = "127.0.0.1:0", "127.0.0.1:0", t.TempDir(), 1
@@ -263,11 +275,7 @@ func TestScheduledSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer member.Close(context.WithoutCancel(t.Context()))
-	for deadline := time.Now().Add(timeout); member.Snapshots().Saved.IsZero(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("nothing was saved")
-		}
-	}
+	wait.For(t, "the first snapshot", func() bool { return member.IsLeader() && !member.Snapshots().Saved.IsZero() })
 	foreign := filepath.Join(config.SnapshotDir, "stead-00000000-1-1-20200101T000000Z.snapshot")
 	if err := os.WriteFile(foreign, nil, 0o600); err != nil {
 		t.Fatal(err)

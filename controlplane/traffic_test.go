@@ -10,10 +10,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/access"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestTraffic sends a proxy's report, and reads it as an operator, as a reader, and from the member without tokens.
 func TestTraffic(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "tokens")
 	if err := os.WriteFile(path, []byte("operator ann ann-0123456789abcdef\nreader bob bob-0123456789abcdef\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -24,10 +26,8 @@ func TestTraffic(t *testing.T) {
 	}
 	const ann, bob = "Authorization: Bearer ann-0123456789abcdef", "Authorization: Bearer bob-0123456789abcdef"
 	l := newLone(t, func(c *Config) { c.Tokens = tokens })
-	for _, node := range []string{"n1", "n2"} {
-		l.send("POST", "/v1/nodes", `{"id":"`+node+`","address":"127.0.0.1:`+node[1:]+`","ttl":"10m"}`, ann)
-	}
-	l.await(func() bool { return len(l.State().SlotsHeld()) == 2 })
+	l.registerTogether(lasting("n1", 1), lasting("n2", 2))
+	wait.For(t, "slots on all nodes", func() bool { return len(l.State().SlotsHeld()) == 2 })
 	slot := api.Slot(17)
 	primary := l.State().NodeAt(l.State().Slot(slot).Primary).Registration.ID
 	response, content := l.send("POST", "/v1/proxies/p1/beat", `{"address":"127.0.0.1:8080","version":{"generation":1,"number":1},"traffic":{"period":"10s","age":"3s",
@@ -47,7 +47,7 @@ func TestTraffic(t *testing.T) {
 		return traffic
 	}
 	var traffic api.Traffic
-	l.await(func() bool { traffic = read("/v1/traffic?window=1m", ann); return traffic.Rate > 0 })
+	wait.For(t, "traffic", func() bool { traffic = read("/v1/traffic?window=1m", ann); return traffic.Rate > 0 })
 	if len(traffic.Nodes) != 2 || traffic.Nodes[0].ID != "n1" || traffic.Nodes[0].Rate == 0 || traffic.Nodes[0].P99 == 0 || traffic.Nodes[1].Rate != 0 || len(traffic.Proxies) != 1 {
 		t.Errorf("got %+v", traffic)
 	}
@@ -60,7 +60,12 @@ func TestTraffic(t *testing.T) {
 	if seen := read("/v1/traffic", ann); time.Duration(seen.Window) != api.TrafficWindows[0] {
 		t.Errorf("the default window is %v", seen.Window)
 	}
-	if seen := read("/v1/traffic?window=1m&nodes=n2,none", ann); len(seen.Nodes) != 1 || seen.Nodes[0].ID != "n2" || seen.Rate != traffic.Rate {
+	var seen api.Traffic
+	wait.For(t, "two responses about the same time", func() bool { // the rate changes with every second that is measured
+		traffic, seen = read("/v1/traffic?window=1m", ann), read("/v1/traffic?window=1m&nodes=n2,none", ann)
+		return seen.Measured == traffic.Measured
+	})
+	if len(seen.Nodes) != 1 || seen.Nodes[0].ID != "n2" || seen.Rate != traffic.Rate {
 		t.Errorf("of n2 and none there is %+v", seen)
 	}
 	if seen := read("/v1/traffic?window=1m&busiest=1", ann); len(seen.Nodes) != 1 || seen.Nodes[0].ID != "n1" || len(seen.Proxies) != 1 {
@@ -73,12 +78,11 @@ func TestTraffic(t *testing.T) {
 
 // TestUnhealthyNodeIsNotSlow: the beats of a node whose service has failed are on time.
 func TestUnhealthyNodeIsNotSlow(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, nil)
-	for _, node := range []string{"n1", "n2"} {
-		l.send("POST", "/v1/nodes", `{"id":"`+node+`","address":"127.0.0.1:`+node[1:]+`"}`)
-	}
-	l.await(func() bool { return len(l.State().SlotsHeld()) == 2 })
-	l.await(func() bool {
+	l.registerTogether(lasting("n2", 2), api.Registration{ID: "n1", Address: "127.0.0.1:1"})
+	wait.For(t, "slots on all nodes", func() bool { return len(l.State().SlotsHeld()) == 2 })
+	wait.For(t, "the node to be down", func() bool {
 		l.send("POST", "/v1/nodes/n1/beat", `{"unhealthy":"the disk hangs"}`)
 		return l.State().Node("n1").Status == api.NodeDown
 	})

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // gate forwards connections to an address until it is shut.
@@ -72,6 +74,7 @@ func (g *gate) close() {
 // TestUnreachableLeaderHandsOver: a firewall closes the API of the leader, which still reaches the other members. They could not forward
 // a beat or a write to it, so it lets another one lead.
 func TestUnreachableLeaderHandsOver(t *testing.T) {
+	t.Parallel()
 	gate := newGate(t)
 	c := &cluster{t: t, dir: t.TempDir()}
 	c.edit = func(config *Config) {
@@ -82,7 +85,7 @@ func TestUnreachableLeaderHandsOver(t *testing.T) {
 		}
 	}
 	c.open()
-	c.await("c1 to lead", func() bool {
+	wait.For(t, "c1 to lead", func() bool {
 		leader := c.leading()
 		if leader != c.members[0] {
 			_ = leader.Transfer("c1") // it may not have caught up yet
@@ -90,7 +93,7 @@ func TestUnreachableLeaderHandsOver(t *testing.T) {
 		return leader == c.members[0]
 	})
 	gate.close()
-	c.await("another leader", func() bool {
+	wait.For(t, "another leader", func() bool {
 		leader := c.leading()
 		return leader != nil && leader != c.members[0]
 	})

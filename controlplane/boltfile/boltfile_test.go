@@ -1,6 +1,7 @@
 package boltfile
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -77,14 +78,21 @@ func TestDamageIsFound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
 	random := rand.New(rand.NewPCG(1, 2))
 	found := map[string]int{}
 	f := func(kind string, damage func(content []byte) []byte) {
 		t.Helper()
-		if err := os.WriteFile(path, damage(slices.Clone(whole)), 0o600); err != nil {
+		content := damage(slices.Clone(whole))
+		_, err := file.WriteAt(content, 0) // in place: some file systems write to the disk when a file was truncated to 0 bytes
+		if err = errors.Join(err, file.Truncate(int64(len(content)))); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := check(path); err != nil {
+		if Check(file, func(string, []byte, []byte) error { return nil }) != nil {
 			found[kind]++
 			return
 		}

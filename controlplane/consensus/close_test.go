@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // outcomes collects the errors of concurrent proposals.
@@ -48,6 +50,7 @@ func (o *outcomes) check(g *group, allowed ...error) {
 
 // TestCloseFinishesProposals: every proposal that runs while the member closes gets its result, or was never made.
 func TestCloseFinishesProposals(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	m := g.open("c1", "127.0.0.1:0", "c1")
 	g.propose(m, "first")
@@ -64,7 +67,7 @@ func TestCloseFinishesProposals(t *testing.T) {
 			}
 		})
 	}
-	g.await("proposals", func() bool { return m.AppliedIndex() > 500 })
+	wait.For(t, "proposals", func() bool { return m.AppliedIndex() > 500 })
 	if err := m.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -74,6 +77,7 @@ func TestCloseFinishesProposals(t *testing.T) {
 // TestCallsEndWithRaft: the state machine is so slow that Raft stops before it has applied what is committed. Then Raft
 // responds to only some of the proposals.
 func TestCallsEndWithRaft(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	m := g.open("c1", "127.0.0.1:0", "c1")
 	g.propose(m, "first")
@@ -85,11 +89,11 @@ func TestCallsEndWithRaft(t *testing.T) {
 	for i := range 20 {
 		committed := m.CommitIndex()
 		proposals.running.Go(func() { proposals.propose(m, fmt.Sprint(i)) })
-		g.await("a commit", func() bool { return m.CommitIndex() > committed })
+		wait.For(t, "a commit", func() bool { return m.CommitIndex() > committed })
 	}
 	closed := make(chan error, 1)
 	go func() { closed <- m.Close() }()
-	g.await("Raft to stop", func() bool { return m.raft.State() == raft.Shutdown })
+	wait.For(t, "Raft to stop", func() bool { return m.raft.State() == raft.Shutdown })
 	m.journal.mu.Unlock()
 	if err := <-closed; err != nil {
 		t.Fatal(err)

@@ -20,11 +20,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const timeout = 20 * time.Second
+// patientRoundTrip is for groups that should keep their leader: a pause of less than a second causes no election.
+const patientRoundTrip = 100 * time.Millisecond
 
 // journal is a StateMachine that records its entries.
 type journal struct {
@@ -128,18 +130,9 @@ func (g *group) open(id api.MemberID, address string, founders ...api.MemberID) 
 	return m
 }
 
-func (g *group) await(what string, reached func() bool) {
-	g.t.Helper()
-	for deadline := time.Now().Add(timeout); !reached(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			g.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 func (g *group) propose(m *member, entry string) {
 	g.t.Helper()
-	g.await("the proposal of "+entry, func() bool {
+	wait.For(g.t, "the proposal of "+entry, func() bool {
 		_, err := m.Propose([]byte(entry))
 		if err != nil && !errors.Is(err, ErrNotLeader) {
 			g.t.Fatal(err)
@@ -149,6 +142,7 @@ func (g *group) propose(m *member, entry string) {
 }
 
 func TestEntriesSurviveARestart(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	m := g.open("c1", "127.0.0.1:0", "c1")
 	g.propose(m, "a")
@@ -157,7 +151,7 @@ func TestEntriesSurviveARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := g.open("c1", "127.0.0.1:0")
-	g.await("the entries", func() bool { return again.journal.String() == "a b" })
+	wait.For(t, "the entries", func() bool { return again.journal.String() == "a b" })
 	if servers, err := again.Servers(); err != nil || fmt.Sprint(servers) != "[{c1 true}]" {
 		t.Fatalf("got %v, %v", servers, err)
 	}
@@ -165,9 +159,10 @@ func TestEntriesSurviveARestart(t *testing.T) {
 
 // TestTransferIsRepeated: a client repeats its request while the leader still transfers leadership. It is told to ask the next leader.
 func TestTransferIsRepeated(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	first, second := g.open("c1", "127.0.0.1:0", "c1", "c2"), g.open("c2", "127.0.0.1:0", "c1", "c2")
-	g.await("a leader", func() bool { return first.IsLeader() || second.IsLeader() })
+	wait.For(t, "a leader", func() bool { return first.IsLeader() || second.IsLeader() })
 	leader := first
 	if second.IsLeader() {
 		leader = second
@@ -187,17 +182,18 @@ func TestTransferIsRepeated(t *testing.T) {
 // TestStaleAddressesAreHarmless: two of five members run, and the addresses of the other three lead to the second. It must
 // not count four times towards the majority: entries would be committed that only two of five disks hold.
 func TestStaleAddressesAreHarmless(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	founders := []api.MemberID{"c1", "c2", "c3", "c4", "c5"}
 	first, second := g.open("c1", "127.0.0.1:0", founders...), g.open("c2", "127.0.0.1:0", founders...)
 	third := g.open("c3", "127.0.0.1:0", founders...)
-	g.await("a leader", func() bool { return first.IsLeader() || second.IsLeader() || third.IsLeader() })
-	if !first.IsLeader() {
+	wait.For(t, "a leader", func() bool { return first.IsLeader() || second.IsLeader() || third.IsLeader() })
+	wait.For(t, "the first to lead", func() bool {
 		for _, other := range []*member{second, third} {
-			_ = other.TransferLeadership("c1") // fails on the member that is not the leader
+			_ = other.TransferLeadership("c1") // fails on a member that is not the leader, and if the first lags
 		}
-	}
-	g.await("the first to lead", first.IsLeader)
+		return first.IsLeader()
+	})
 	if err := third.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -216,14 +212,16 @@ func TestStaleAddressesAreHarmless(t *testing.T) {
 // TestFollowerFarBehindGetsASnapshot: a follower that lacks entries which the leader's log no longer holds gets a snapshot. A
 // member that restarts begins from its own snapshot.
 func TestFollowerFarBehindGetsASnapshot(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
+	g.roundTrip = patientRoundTrip
 	founders := []api.MemberID{"c1", "c2", "c3"}
 	members := map[api.MemberID]*member{}
 	for _, id := range founders {
 		members[id] = g.open(id, "127.0.0.1:0", founders...)
 	}
 	leader := func() (found *member) {
-		g.await("a leader", func() bool {
+		wait.For(t, "a leader", func() bool {
 			for _, m := range members {
 				if m.IsLeader() {
 					found = m
@@ -249,10 +247,10 @@ func TestFollowerFarBehindGetsASnapshot(t *testing.T) {
 	}
 	want := leader().journal.String()
 	for id, m := range members {
-		if err := m.raft.ReloadConfig(raft.ReloadableConfig{SnapshotInterval: time.Hour, SnapshotThreshold: 1, TrailingLogs: 1, HeartbeatTimeout: timeoutMin, ElectionTimeout: timeoutMin}); err != nil {
+		if err := m.raft.ReloadConfig(raft.ReloadableConfig{SnapshotInterval: time.Hour, SnapshotThreshold: 1, TrailingLogs: 1, HeartbeatTimeout: Timeout(g.roundTrip), ElectionTimeout: Timeout(g.roundTrip)}); err != nil {
 			t.Fatal(err)
 		}
-		g.await("the follower to apply", func() bool { return m.journal.String() == want })
+		wait.For(t, "the follower to apply", func() bool { return m.journal.String() == want })
 		if err := m.raft.Snapshot().Error(); err != nil {
 			t.Fatal(err)
 		}
@@ -260,16 +258,17 @@ func TestFollowerFarBehindGetsASnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 		members[id] = g.open(id, "127.0.0.1:0")
-		g.await("the state after a restart", func() bool { return strings.HasPrefix(want, members[id].journal.String()) })
+		wait.For(t, "the state after a restart", func() bool { return strings.HasPrefix(want, members[id].journal.String()) })
 	}
 	again := g.open(behind, "127.0.0.1:0")
-	g.await("the snapshot", func() bool { return again.journal.String() == want })
+	wait.For(t, "the snapshot", func() bool { return again.journal.String() == want })
 	members[behind] = again
 	g.propose(leader(), "last")
-	g.await("the next entry", func() bool { return again.journal.String() == want+" last" })
+	wait.For(t, "the next entry", func() bool { return again.journal.String() == want+" last" })
 }
 
 func TestHandshakeIsChecked(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	m := g.open("c1", "127.0.0.1:0", "c1")
 	f := func(bytes string, logged ...string) {
@@ -279,7 +278,7 @@ func TestHandshakeIsChecked(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
-		_ = conn.SetDeadline(time.Now().Add(timeout))
+		_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 		_, _ = io.WriteString(conn, bytes)
 		_ = conn.(*net.TCPConn).CloseWrite()
 		if response, err := io.ReadAll(conn); len(response) > 0 || err != nil && strings.Contains(err.Error(), "timeout") {
@@ -304,9 +303,10 @@ func TestHandshakeIsChecked(t *testing.T) {
 }
 
 func TestLinearizeNeedsTheBarrier(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
 	m := g.open("c1", "127.0.0.1:0", "c1")
-	g.await("leadership", m.IsLeader)
+	wait.For(t, "leadership", m.IsLeader)
 	reached := func(context.Context, uint64) error { return nil }
 	if err := m.Linearize(t.Context(), reached); !errors.Is(err, ErrNotLeader) {
 		t.Fatalf("before the barrier: %v", err)

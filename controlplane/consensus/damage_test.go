@@ -13,6 +13,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // closedMember returns the directory of a member that has made two snapshots, with two entries before each and one after them.
@@ -53,6 +55,7 @@ func newestSnapshot(t *testing.T, dir, name string) string {
 // TestMissingSnapshotIsDamage: the log has only the entries since the newest snapshot. Raft would start without the others, or
 // panic.
 func TestMissingSnapshotIsDamage(t *testing.T) {
+	t.Parallel()
 	_, dir := closedMember(t, 1)
 	f := func(damage func(copied string) error) {
 		t.Helper()
@@ -80,6 +83,7 @@ func TestMissingSnapshotIsDamage(t *testing.T) {
 
 // TestOlderSnapshotIsEnough: the newest snapshot is damaged, and the log has all entries since the one before.
 func TestOlderSnapshotIsEnough(t *testing.T) {
+	t.Parallel()
 	g, dir := closedMember(t, 1000)
 	if err := os.Truncate(newestSnapshot(t, dir, "state.bin"), 0); err != nil {
 		t.Fatal(err)
@@ -88,10 +92,11 @@ func TestOlderSnapshotIsEnough(t *testing.T) {
 		t.Fatalf("got %v, %v", has, err)
 	}
 	again := g.open("c1", "127.0.0.1:0")
-	g.await("the entries", func() bool { return again.journal.String() == "a b c d e" })
+	wait.For(t, "the entries", func() bool { return again.journal.String() == "a b c d e" })
 }
 
 func TestDatabaseContentIsChecked(t *testing.T) {
+	t.Parallel()
 	_, dir := closedMember(t, 1000)
 	path := filepath.Join(dir, databaseName)
 	f := func(want string, change func(tx *bbolt.Tx) error) {

@@ -10,17 +10,20 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestDivergentFollowerInstallsASnapshot: a follower's log differs from the leader's at an index that the leader's log no
 // longer holds. The follower gets a snapshot, and must drop its own entries. Without logStore it keeps them, the entries after
 // the snapshot do not match, and the leader sends the snapshot again, forever (hashicorp/raft issue 697).
 func TestDivergentFollowerInstallsASnapshot(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
+	g.roundTrip = patientRoundTrip
 	founders := []api.MemberID{"c1", "c2", "c3"}
 	g.diverge("c3", founders, 60)
 	first, second := g.open("c1", "127.0.0.1:0", founders...), g.open("c2", "127.0.0.1:0", founders...)
-	g.await("a leader", func() bool { return first.IsLeader() || second.IsLeader() })
+	wait.For(t, "a leader", func() bool { return first.IsLeader() || second.IsLeader() })
 	leader := func() *member {
 		if second.IsLeader() {
 			return second
@@ -32,10 +35,10 @@ func TestDivergentFollowerInstallsASnapshot(t *testing.T) {
 	}
 	want := leader().journal.String()
 	for _, m := range []*member{first, second} { // either may be the leader when the third starts
-		g.await("the entries", func() bool { return m.journal.String() == want })
+		wait.For(t, "the entries", func() bool { return m.journal.String() == want })
 		if err := m.raft.ReloadConfig(raft.ReloadableConfig{
 			SnapshotInterval: time.Hour, SnapshotThreshold: 1, TrailingLogs: 1,
-			HeartbeatTimeout: timeoutMin, ElectionTimeout: timeoutMin,
+			HeartbeatTimeout: Timeout(g.roundTrip), ElectionTimeout: Timeout(g.roundTrip),
 		}); err != nil {
 			t.Fatal(err)
 		}
@@ -44,14 +47,14 @@ func TestDivergentFollowerInstallsASnapshot(t *testing.T) {
 		}
 	}
 	third := g.open("c3", "127.0.0.1:0")
-	g.await("the divergent follower to have the leader's state", func() bool { return third.journal.String() == want })
+	wait.For(t, "the divergent follower to have the leader's state", func() bool { return third.journal.String() == want })
 	g.propose(leader(), "after")
-	g.await("it to apply the next entry", func() bool { return third.journal.String() == want+" after" })
+	wait.For(t, "it to apply the next entry", func() bool { return third.journal.String() == want+" after" })
 	if err := third.Close(); err != nil {
 		t.Fatal(err)
 	}
 	again := g.open("c3", "127.0.0.1:0")
-	g.await("the same after a restart", func() bool { return again.journal.String() == want+" after" })
+	wait.For(t, "the same after a restart", func() bool { return again.journal.String() == want+" after" })
 }
 
 // diverge writes a member's log as if the member had led term 1 and reached no other member: the founding configuration,

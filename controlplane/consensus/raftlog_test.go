@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // count returns how many of the lines have a message.
@@ -97,14 +98,16 @@ func TestUnreachableMemberIsLoggedOnce(t *testing.T) {
 
 // TestLogsOfAStoppedMember: what Raft really logs about a member that stops and comes back is two lines on the leader.
 func TestLogsOfAStoppedMember(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
+	g.roundTrip = patientRoundTrip
 	founders := []api.MemberID{"c1", "c2", "c3"}
 	members := make(map[api.MemberID]*member)
 	for _, id := range founders {
 		members[id] = g.open(id, "127.0.0.1:0", founders...)
 	}
 	var stopped api.MemberID
-	g.await("a leader", func() bool {
+	wait.For(t, "a leader", func() bool {
 		for id, m := range members {
 			if leader := m.Leader(); leader != "" && leader != id {
 				stopped = id
@@ -123,10 +126,10 @@ func TestLogsOfAStoppedMember(t *testing.T) {
 		}
 		return found
 	}
-	g.await("a warning", func() bool { return lines("a member does not respond") > 0 })
+	wait.For(t, "a warning", func() bool { return lines("a member does not respond") > 0 })
 	time.Sleep(time.Second) // in which Raft tries several times
 	g.open(stopped, "127.0.0.1:0")
-	g.await("the member to be back", func() bool { return lines("a member responds again") > 0 })
+	wait.For(t, "the member to be back", func() bool { return lines("a member responds again") > 0 })
 	for id, m := range members {
 		for _, line := range m.logs.From(slog.LevelInfo) {
 			if line.Message != "a member does not respond" && line.Message != "a member responds again" {

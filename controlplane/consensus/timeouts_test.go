@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // pausableConn is a connection that sends nothing while the network is locked.
@@ -35,17 +36,18 @@ func TestTimeout(t *testing.T) {
 	f(80*time.Millisecond, 800*time.Millisecond)
 }
 
-// TestDistantMembersKeepTheirLeader: members that are 200 ms apart stay with their leader while no heartbeat arrives for a
+// TestDistantMembersKeepTheirLeader: members that are 300 ms apart stay with their leader while no heartbeat arrives for a
 // second. With the shortest timeouts they would elect another one.
 func TestDistantMembersKeepTheirLeader(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t)
-	g.roundTrip = 200 * time.Millisecond
+	g.roundTrip = 300 * time.Millisecond
 	founders := []api.MemberID{"c1", "c2", "c3"}
 	for _, id := range founders {
 		g.open(id, "127.0.0.1:0", founders...)
 	}
 	var leader *member
-	g.await("a leader that every member follows", func() bool {
+	wait.For(t, "a leader that every member follows", func() bool {
 		following := 0
 		for _, m := range g.opened {
 			if m.IsLeader() {

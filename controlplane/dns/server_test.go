@@ -22,9 +22,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// patient is a client whose timeout only ends a test that hangs.
+var patient = &mdns.Client{Timeout: wait.Limit}
 
 // source is a Source whose roster the test changes.
 type source struct {
@@ -98,19 +102,18 @@ func resolver(server *Server, network string) *net.Resolver {
 
 func awaitAddresses(t *testing.T, resolver *net.Resolver, want string) {
 	t.Helper()
-	var got string
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); <-time.After(5 * time.Millisecond) {
+	wait.NoError(t, func() error {
 		addresses, err := resolver.LookupNetIP(t.Context(), "ip", "proxy.stead.")
 		var texts []string
 		for _, address := range addresses {
 			texts = append(texts, address.String())
 		}
 		slices.Sort(texts)
-		if got = strings.Join(texts, " "); got == want && (err == nil || want == "") {
-			return
+		if got := strings.Join(texts, " "); got != want || err != nil && want != "" {
+			return fmt.Errorf("got %q, %v, want %q", got, err, want)
 		}
-	}
-	t.Fatalf("got %q, want %q", got, want)
+		return nil
+	})
 }
 
 // TestGoResolver: the resolver of Go programs gets all kinds of records.
@@ -174,7 +177,7 @@ func TestHundredProxies(t *testing.T) {
 	awaitZone(t, server)
 	awaitCount("")
 	awaitCount("tcp")
-	client := mdns.Client{UDPSize: 1232}
+	client := mdns.Client{UDPSize: 1232, Timeout: wait.Limit}
 	response, _, err := client.Exchange(question("proxy.stead.", mdns.TypeA).SetEdns0(1232, false), server.Addr())
 	if err != nil || !response.Truncated || response.IsEdns0() == nil {
 		t.Fatalf("EDNS over UDP: %v, %v", response, err)
@@ -183,11 +186,7 @@ func TestHundredProxies(t *testing.T) {
 
 func awaitZone(t *testing.T, server *Server) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !server.zone.Load().known; <-time.After(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for the zone")
-		}
-	}
+	wait.For(t, "the zone", func() bool { return server.zone.Load().known })
 }
 
 // TestSourceAddress: a server that listens on all addresses responds from the one that received the query. Clients ignore responses
@@ -205,7 +204,7 @@ func TestSourceAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, host := range []string{"127.0.0.1", "127.0.0.5"} {
-		response, err := mdns.Exchange(question("proxy.stead.", mdns.TypeA), net.JoinHostPort(host, port))
+		response, _, err := patient.Exchange(question("proxy.stead.", mdns.TypeA), net.JoinHostPort(host, port))
 		if err != nil || len(response.Answer) != 1 {
 			t.Errorf("%s responds with %v, %v", host, response, err)
 		}
@@ -252,7 +251,7 @@ func TestPipelined(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_ = conn.SetReadDeadline(time.Now().Add(wait.Limit))
 	for i := range queries {
 		if response, err := readFramed(conn, nil); err != nil || len(response) <= len(packet) {
 			t.Fatalf("response %d: %x, %v", i, response, err)
@@ -273,18 +272,15 @@ func TestConnectionsMax(t *testing.T) {
 		defer conn.Close()
 		idle = append(idle, conn)
 	}
-	client := mdns.Client{Net: "tcp", Timeout: time.Second}
+	client := mdns.Client{Net: "tcp", Timeout: wait.Limit}
 	if _, _, err := client.Exchange(question("proxy.stead.", mdns.TypeA), server.Addr()); err == nil {
 		t.Fatalf("connection %d was served", connectionsMax+1)
 	}
 	_ = idle[0].Close()
-	for deadline := time.Now().Add(10 * time.Second); ; <-time.After(5 * time.Millisecond) {
-		if _, _, err := client.Exchange(question("proxy.stead.", mdns.TypeA), server.Addr()); err == nil {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	wait.NoError(t, func() error {
+		_, _, err := client.Exchange(question("proxy.stead.", mdns.TypeA), server.Addr())
+		return err
+	})
 }
 
 func TestMetrics(t *testing.T) {
@@ -294,7 +290,7 @@ func TestMetrics(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(server.Collectors()...)
 	for _, kind := range []uint16{mdns.TypeA, mdns.TypeA, mdns.TypeLOC} {
-		if _, err := mdns.Exchange(question("proxy.stead.", kind), server.Addr()); err != nil {
+		if _, _, err := patient.Exchange(question("proxy.stead.", kind), server.Addr()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -12,11 +12,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/access"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestRulesNameRoutes: a misspelt path in the table of rules would leave the request to operators only.
@@ -129,14 +129,10 @@ func TestRevokedToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	write("reader ann ann-0123456789abcdef\n")
-	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-		if _, err := io.WriteString(w, ": alive\n\n"); err != nil {
-			break
-		}
-		if time.Since(began) > time.Minute {
-			t.Fatal("the stream continues after the token was revoked")
-		}
-	}
+	wait.For(t, "the stream to end", func() bool {
+		_, err := io.WriteString(w, ": alive\n\n")
+		return err != nil
+	})
 }
 
 // TestOnlyMembersForward: the header that marks a forwarded request is removed from the requests of other clients.
