@@ -9,11 +9,11 @@ import (
 	"net/http/cookiejar"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestConsole: someone with a certificate opens the printed address, and the pages get data with that certificate.
@@ -32,7 +32,7 @@ func TestConsole(t *testing.T) {
 		}
 	})
 	files := ca.Files(transport.RoleReader, "bob")
-	ctx, interrupt := context.WithTimeout(t.Context(), time.Minute)
+	ctx, interrupt := context.WithTimeout(t.Context(), wait.Limit)
 	defer interrupt()
 	command, _ := rootCommand()
 	command.SetArgs([]string{"console", "--control", member.APIAddr(), "--tls-cert", files.Cert, "--tls-key", files.Key, "--tls-ca", files.CA})

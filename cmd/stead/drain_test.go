@@ -7,19 +7,19 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestDrainWaits: the command waits until the drain is ended or Ctrl-C is pressed.
 func TestDrainWaits(t *testing.T) {
 	f := func(node api.Node, then func(context.CancelFunc), want, next string) {
 		t.Helper()
-		ctx, interrupt := context.WithTimeout(t.Context(), 10*time.Second)
+		ctx, interrupt := context.WithTimeout(t.Context(), wait.Limit)
 		defer interrupt()
 		mux := http.NewServeMux()
 		mux.HandleFunc("GET /v1/slots/0", func(w http.ResponseWriter, _ *http.Request) { response(w, fakeFeed(34).Slots[0]) })

@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestHealthPort(t *testing.T) {
@@ -51,14 +51,12 @@ func TestHealthPort(t *testing.T) {
 	}
 	port.close()
 	defer next.close()
-	for start := time.Now(); ; time.Sleep(healthRetry / 10) {
-		if conn, err := net.Dial("tcp", address); err == nil {
-			conn.Close()
-			break
+	wait.NoError(t, func() error { // the next process listens
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			return err
 		}
-		if time.Since(start) > cluster.Timeout {
-			t.Fatal("the next process does not listen")
-		}
-	}
+		return conn.Close()
+	})
 	f("/livez", 200, "ok")
 }

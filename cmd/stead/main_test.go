@@ -9,14 +9,23 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/spf13/cobra"
+	"go.uber.org/goleak"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden parts of testdata")
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){
+	testscript.Main(withoutLeaks{m}, map[string]func(){
 		"stead": func() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) },
 	})
+}
+
+// withoutLeaks fails if goroutines outlive the tests. testscript.Main does not return, so goleak's own TestMain cannot follow it.
+type withoutLeaks struct{ tests *testing.M }
+
+func (w withoutLeaks) Run() (code int) {
+	goleak.VerifyTestMain(w.tests, goleak.Cleanup(func(result int) { code = result }))
+	return code
 }
 
 // TestScripts runs command lines with a fake control plane (fake_test.go).

@@ -172,6 +172,7 @@ func about(asked, want int) bool { return asked >= want && asked < want+Parallel
 // TestBackupAndRestore interrupts and continues a backup and a restore, and compares the state. The two clusters have different
 // numbers of replicas.
 func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
 	from := newFakeNode(t, func(*api.Settings) {})
 	for slot := range 100 {
 		from.texts[fmt.Sprint(slot)] = strings.Repeat("x", slot+1)
@@ -222,6 +223,7 @@ func TestBackupAndRestore(t *testing.T) {
 
 // TestCreateRefuses: directories with other files are rejected and do not change.
 func TestCreateRefuses(t *testing.T) {
+	t.Parallel()
 	f := newFakeNode(t, func(*api.Settings) {})
 	run := func(name, content, want string) {
 		t.Helper()
@@ -249,6 +251,7 @@ func TestCreateRefuses(t *testing.T) {
 
 // TestBackupInterruptedEarly: a backup that was interrupted at its first request can be continued.
 func TestBackupInterruptedEarly(t *testing.T) {
+	t.Parallel()
 	f := newFakeNode(t, func(*api.Settings) {})
 	path := t.TempDir()
 	f.reset(func(int, *http.Request) *api.Problem {
@@ -269,6 +272,7 @@ func TestBackupInterruptedEarly(t *testing.T) {
 
 // TestRestoreInNewGeneration: in a new generation all slots are restored again, because the nodes may be empty.
 func TestRestoreInNewGeneration(t *testing.T) {
+	t.Parallel()
 	f := newFakeNode(t, func(*api.Settings) {})
 	f.texts["7"], f.texts["200"] = "seven", "two hundred"
 	path := t.TempDir()
@@ -289,6 +293,7 @@ func TestRestoreInNewGeneration(t *testing.T) {
 
 // TestMovingSlot: a slot that is moving is retried with its new node.
 func TestMovingSlot(t *testing.T) {
+	t.Parallel()
 	f := newFakeNode(t, func(*api.Settings) {})
 	f.fail = func(asked int, _ *http.Request) *api.Problem {
 		if asked == 3 {
@@ -305,6 +310,7 @@ func TestMovingSlot(t *testing.T) {
 
 // TestRestoreWithUnknownOutcome: a slot whose restore may have been applied is restored again if it is still empty.
 func TestRestoreWithUnknownOutcome(t *testing.T) {
+	t.Parallel()
 	f := newFakeNode(t, func(*api.Settings) {})
 	f.texts["7"] = "seven"
 	path := t.TempDir()
@@ -328,6 +334,7 @@ func TestRestoreWithUnknownOutcome(t *testing.T) {
 // TestRestoreAtWrongNode: a node that refuses a request for another one has not changed the slot, so its state still must not be
 // replaced without over.
 func TestRestoreAtWrongNode(t *testing.T) {
+	t.Parallel()
 	f := newFakeNode(t, func(*api.Settings) {})
 	f.texts["7"] = "seven"
 	path := t.TempDir()
@@ -348,6 +355,7 @@ func TestRestoreAtWrongNode(t *testing.T) {
 
 // TestRestoreRefuses: backups whose keys have other slots, and files that have changed, are rejected.
 func TestRestoreRefuses(t *testing.T) {
+	t.Parallel()
 	from := newFakeNode(t, func(*api.Settings) {})
 	from.texts["7"] = "seven"
 	path := t.TempDir()

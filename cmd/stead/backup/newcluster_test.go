@@ -57,6 +57,7 @@ func (f *fakeNode) RecreateSlots(context.Context) (api.ChangeResponse, error) {
 var otherKey = strings.Repeat("77", 16)
 
 func TestRestoreIntoNewCluster(t *testing.T) {
+	t.Parallel()
 	path, want, to := backUpTen(t)
 	to.view.Settings.HashKey, to.absences = otherKey, 2 // the members were started a moment ago
 	if _, err := Restore(t.Context(), to.config(), path, Options{NewCluster: true}); err != nil || !maps.Equal(to.texts, want) {
@@ -66,6 +67,7 @@ func TestRestoreIntoNewCluster(t *testing.T) {
 
 // TestRestoreChecksFirst: neither the settings nor a slot change if anything is wrong, even with the last slot.
 func TestRestoreChecksFirst(t *testing.T) {
+	t.Parallel()
 	f := func(want string, options Options, spoil func(path string, to *fakeNode)) {
 		t.Helper()
 		path, _, to := backUpTen(t)
@@ -108,6 +110,7 @@ func TestRestoreChecksFirst(t *testing.T) {
 }
 
 func TestRestoreOfLostSlots(t *testing.T) {
+	t.Parallel()
 	path, want, to := backUpTen(t)
 	to.isLost = true
 	if _, err := Restore(t.Context(), to.config(), path, Options{Over: true}); err != nil || to.isLost || to.texts["3"] != want["3"] {
@@ -117,6 +120,7 @@ func TestRestoreOfLostSlots(t *testing.T) {
 
 // TestRestoreWithHooks: a service with hooks has state without records.
 func TestRestoreWithHooks(t *testing.T) {
+	t.Parallel()
 	f := newFakeNode(t, func(s *api.Settings) { s.State = api.StateHooks })
 	f.texts["7"] = "seven"
 	path := t.TempDir()

@@ -8,26 +8,60 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/stead-io/stead/api"
 )
 
+// tenSlots is the first backup of backUpTen. Later calls copy it, because a backup syncs the file of every slot.
+var tenSlots struct {
+	sync.Mutex
+	files fstest.MapFS
+}
+
 // backUpTen returns a backup of ten slots, their texts, and an empty cluster.
 func backUpTen(t *testing.T) (path string, texts map[string]string, to *fakeNode) {
 	t.Helper()
-	from := newFakeNode(t, func(*api.Settings) {})
+	texts = make(map[string]string)
 	for slot := range 10 {
-		from.texts[fmt.Sprint(slot)] = fmt.Sprint("saved ", slot)
+		texts[fmt.Sprint(slot)] = fmt.Sprint("saved ", slot)
 	}
 	path = t.TempDir()
-	if _, err := Create(t.Context(), from.config(), path); err != nil {
+	tenSlots.Lock()
+	defer tenSlots.Unlock()
+	if tenSlots.files == nil {
+		from := newFakeNode(t, func(*api.Settings) {})
+		from.texts = texts
+		if _, err := Create(t.Context(), from.config(), path); err != nil {
+			t.Fatal(err)
+		}
+		tenSlots.files = readFiles(t, path)
+	} else if err := os.CopyFS(path, tenSlots.files); err != nil {
 		t.Fatal(err)
 	}
 	to = newFakeNode(t, func(*api.Settings) {})
 	to.onlyWrites = true
-	return path, from.texts, to
+	return path, texts, to
+}
+
+func readFiles(t *testing.T, dir string) fstest.MapFS {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := fstest.MapFS{}
+	for _, entry := range entries {
+		content, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[entry.Name()] = &fstest.MapFile{Data: content}
+	}
+	return files
 }
 
 // interruptRestore restores the slots 0 to 4 only.
@@ -54,6 +88,7 @@ func expectRefusals(t *testing.T, to *fakeNode, path string) {
 }
 
 func TestRestoreRefusesEachTime(t *testing.T) {
+	t.Parallel()
 	f := func(name string, prepare func(t *testing.T, to *fakeNode, path string)) {
 		t.Run(name, func(t *testing.T) {
 			path, _, to := backUpTen(t)
@@ -79,6 +114,7 @@ func TestRestoreRefusesEachTime(t *testing.T) {
 
 // TestRestoreAfterLostResponse: the next attempt does not replace what a client has written in between.
 func TestRestoreAfterLostResponse(t *testing.T) {
+	t.Parallel()
 	path, _, to := backUpTen(t)
 	to.reset(func(_ int, r *http.Request) *api.Problem {
 		if _, held := to.texts["7"]; held || !strings.Contains(r.URL.Path, "/7/") {
@@ -94,6 +130,7 @@ func TestRestoreAfterLostResponse(t *testing.T) {
 
 // TestResumedRestore: since the interruption, a client wrote slot 1 and the cluster lost slot 2. Slot 5 has records of the upload.
 func TestResumedRestore(t *testing.T) {
+	t.Parallel()
 	f := func(over bool, slot1 string, kept ...api.Slot) {
 		t.Helper()
 		path, want, to := backUpTen(t)
@@ -112,6 +149,7 @@ func TestResumedRestore(t *testing.T) {
 
 // TestRestoreOnlyReads: a restore writes nothing to the backup's directory, and continues without a record of its progress.
 func TestRestoreOnlyReads(t *testing.T) {
+	t.Parallel()
 	path, want, to := backUpTen(t)
 	to.recordDir = filepath.Join(os.DevNull, "unwritable")
 	past := time.Unix(1, 0)
@@ -131,6 +169,7 @@ func TestRestoreOnlyReads(t *testing.T) {
 
 // TestResumedBackupChecksFiles: a file that was lost after the interruption is copied again.
 func TestResumedBackupChecksFiles(t *testing.T) {
+	t.Parallel()
 	f := newFakeNode(t, func(*api.Settings) {})
 	f.texts["0"] = "zero"
 	dir, config := directory(filepath.Join(t.TempDir(), "new", "backup")), f.config()

@@ -32,6 +32,7 @@ func withRoom(room, used uint64) func(int) api.StoreReport {
 
 // TestRestoreOnSmallDisk: the backup has 70 bytes, which a sidecar stores twice.
 func TestRestoreOnSmallDisk(t *testing.T) {
+	t.Parallel()
 	f := func(name string, options Options, store func(int) api.StoreReport, want string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -66,6 +67,7 @@ func TestRestoreOnSmallDisk(t *testing.T) {
 
 // TestBackupOnFullDisk: a slot whose file cannot be written is not copied again and again.
 func TestBackupOnFullDisk(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("needs /dev/full")
 	}

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // browser is a client with cookies of a console in front of members.
@@ -215,9 +215,10 @@ func TestOpenBrowser(t *testing.T) {
 	}
 	t.Cleanup(remove)
 	var content []byte
-	for deadline := time.Now().Add(20 * time.Second); content == nil && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-		content, _ = os.ReadFile(shown)
-	}
+	wait.NoError(t, func() (err error) {
+		content, err = os.ReadFile(shown)
+		return err
+	})
 	mode, page, _ := strings.Cut(string(content), "\n")
 	page, name, _ := strings.Cut(page, "</a>\n")
 	if mode != "600" || !strings.Contains(page, `url=http://127.0.0.1:9/SECRET"`) || strings.Contains(name, "SECRET") {

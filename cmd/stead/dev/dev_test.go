@@ -21,6 +21,7 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // childVariable makes this test binary act as a process of the cluster. With the value "fail", n1 exits at once; with
@@ -147,20 +148,13 @@ func response(value func() any) http.HandlerFunc {
 
 // screen collects what the cluster prints.
 type screen struct {
-	mu    sync.Mutex
-	text  bytes.Buffer
-	wrote chan struct{} // receives a value after a write
+	mu   sync.Mutex
+	text bytes.Buffer
 }
-
-func newScreen() *screen { return &screen{wrote: make(chan struct{}, 1)} }
 
 func (s *screen) Write(line []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	select {
-	case s.wrote <- struct{}{}:
-	default:
-	}
 	return s.text.Write(line)
 }
 
@@ -172,13 +166,8 @@ func (s *screen) String() string {
 
 func (s *screen) await(t *testing.T, text string) {
 	t.Helper()
-	deadline := time.After(10 * time.Second)
-	for !strings.Contains(s.String(), text) {
-		select {
-		case <-s.wrote:
-		case <-deadline:
-			t.Fatalf("%q was not printed, but:\n%s", text, s)
-		}
+	if !wait.Within(wait.Limit, func() bool { return strings.Contains(s.String(), text) }) {
+		t.Fatalf("%q was not printed, but:\n%s", text, s)
 	}
 }
 
@@ -191,7 +180,7 @@ func testConfig(t *testing.T, how string) (Config, *screen) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := newScreen()
+	out := &screen{}
 	config.Members, config.FreePorts, config.DataDir, config.Output = 1, true, t.TempDir(), out
 	return config, out
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // fixedRing is a cluster whose ring does not change.
@@ -46,8 +47,8 @@ func TestNodeHangs(t *testing.T) {
 			t.Errorf("%s, within the body %t: %v, want %v", status, withinBody, err, want)
 		}
 	}
-	f(ring.StatusDown, 10*time.Second, false, ErrAgain)
-	f(ring.StatusDown, 10*time.Second, true, errNodeDown)
+	f(ring.StatusDown, wait.Limit, false, ErrAgain)
+	f(ring.StatusDown, wait.Limit, true, errNodeDown)
 	f(ring.StatusSuspect, 100*time.Millisecond, false, nil)
 	f(ring.StatusUp, 100*time.Millisecond, true, nil)
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // listen returns a function that receives what systemd would.
@@ -21,7 +23,7 @@ func listen(t *testing.T) (receive func() string) {
 	t.Setenv("NOTIFY_SOCKET", path)
 	return func() string {
 		t.Helper()
-		_ = socket.SetReadDeadline(time.Now().Add(10 * time.Second))
+		_ = socket.SetReadDeadline(time.Now().Add(wait.Limit))
 		got := make([]byte, 100)
 		n, err := socket.Read(got)
 		if err != nil {
