@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/controlplane/doctor"
 )
 
 // TestMetricsOver: a service without metrics is an error, and so is another node.
@@ -30,4 +31,13 @@ func TestMetricsOver(t *testing.T) {
 	f(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(api.CodeWrongNode, "not %s of %s", r.Header.Get(api.HeaderNode), r.Header.Get(api.HeaderCluster)).WriteTo(w)
 	}), "", "not n1 of c1 (wrong_node)")
+}
+
+// TestSubjectOfFindings: the table calls the cluster's warnings by that name, and other checks as JSON does.
+func TestSubjectOfFindings(t *testing.T) {
+	for check, want := range map[string]string{"alarms": "warnings", "key-alarms": "key-alarms", "ring": "ring"} {
+		if got := subjectOf(doctor.Finding{Check: check}); got != want {
+			t.Errorf("%s is printed as %s, want %s", check, got, want)
+		}
+	}
 }
