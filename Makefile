@@ -47,7 +47,7 @@ lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs
 
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
 UNRACED := ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness ./controlplane/membership ./controlplane/planner \
-	./api/shardkey ./api/wire ./tests/history ./tests/simulation
+	./controlplane/boltfile ./cmd/stead/simulate ./api/shardkey ./api/wire ./tests/history ./tests/simulation
 # Packages whose tests run other programs on this source. Go cannot tell whether a cached result of theirs still holds.
 UNCACHED := ./tests/twin ./tests/compat ./tests/apicheck ./tests
 
