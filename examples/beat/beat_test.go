@@ -17,6 +17,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -122,10 +124,9 @@ func TestPrograms(t *testing.T) {
 			}
 			server := httptest.NewServer(fake)
 			defer server.Close()
-			unreachable := httptest.NewServer(fake)
-			unreachable.Close()
+			unreachable := "http://" + cluster.FreeAddress(t)
 
-			program := exec.Command(interpreter, file, unreachable.URL+","+server.URL, "n1", "127.0.0.1:8000")
+			program := exec.Command(interpreter, file, unreachable+","+server.URL, "n1", "127.0.0.1:8000")
 			program.Env = append(os.Environ(), "NO_PROXY=*", "no_proxy=*")
 			stderr := &strings.Builder{}
 			program.Stderr = stderr
@@ -146,7 +147,7 @@ func TestPrograms(t *testing.T) {
 
 func expectEvents(t *testing.T, events <-chan string, wants []string) {
 	t.Helper()
-	deadline := time.After(30 * time.Second)
+	deadline := time.After(wait.Limit)
 	for i, want := range wants {
 		select {
 		case got := <-events:
@@ -154,7 +155,7 @@ func expectEvents(t *testing.T, events <-chan string, wants []string) {
 				t.Errorf("step %d: %s, want %s", i, got, want)
 			}
 		case <-deadline:
-			t.Errorf("step %d: no %s within 30 s", i, want)
+			t.Errorf("step %d: no %s within %v", i, want, wait.Limit)
 			return
 		}
 	}

@@ -11,14 +11,18 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"go.uber.org/goleak"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/tests/solo"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var _ nodesvc.Checker = (*rooms)(nil)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // openNode runs the service as the only node of a cluster. Without a data directory it keeps its state in memory.
 func openNode(t *testing.T, dataDir string) (url string, stop func()) {
@@ -38,7 +42,7 @@ func openNode(t *testing.T, dataDir string) (url string, stop func()) {
 	server := httptest.NewServer(node.Guard(routes(node, rooms)))
 	stop = sync.OnceFunc(func() {
 		server.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		if err := node.Close(ctx); err != nil {
 			t.Error(err)
@@ -49,9 +53,9 @@ func openNode(t *testing.T, dataDir string) (url string, stop func()) {
 }
 
 // send sends a request as a proxy would, and repeats it until the node holds the slot.
-func send(t *testing.T, method, url, room, path, body string) (int, string) {
+func send(t *testing.T, method, url, room, path, body string) (status int, text string) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	wait.For(t, "the node to serve", func() bool {
 		request, err := http.NewRequest(method, url+"/rooms/"+room+path, strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
@@ -61,15 +65,14 @@ func send(t *testing.T, method, url, room, path, body string) (int, string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, err := io.ReadAll(response.Body)
+		content, err := io.ReadAll(response.Body)
 		if err = errors.Join(err, response.Body.Close()); err != nil {
 			t.Fatal(err)
 		}
-		notReady := response.StatusCode == http.StatusServiceUnavailable || response.StatusCode == http.StatusMisdirectedRequest
-		if !notReady || time.Now().After(deadline) {
-			return response.StatusCode, strings.TrimSpace(string(text))
-		}
-	}
+		status, text = response.StatusCode, strings.TrimSpace(string(content))
+		return status != http.StatusServiceUnavailable && status != http.StatusMisdirectedRequest
+	})
+	return status, text
 }
 
 func TestCounter(t *testing.T) {

@@ -1,4 +1,4 @@
-// Command sqlite is a Stead service that keeps an SQLite database for each sharding key; see README.md.
+// Command sqlite is a service on the Stead SDK that stores its state itself: notes, in one SQLite file per node. See README.md.
 package main
 
 import (
@@ -43,7 +43,7 @@ func serve(config nodesvc.Config, listen string) error {
 		return err
 	}
 	defer listener.Close()
-	store, err := openStore(filepath.Join(config.DataDir, "databases"))
+	store, err := openStore(filepath.Join(config.DataDir, "notes"))
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func serve(config nodesvc.Config, listen string) error {
 	if err != nil {
 		return err
 	}
-	server := nodesvc.NewServer(node.Guard(&service{node, store}), config.Logger)
+	server := nodesvc.NewServer(node.Guard(routes(node, store)), config.Logger)
 	go func() { _ = server.Serve(listener) }() // returns after Shutdown
 
 	signals, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

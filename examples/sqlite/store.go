@@ -3,9 +3,9 @@ package main
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"path/filepath"
 
@@ -16,158 +16,125 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 )
 
-// readersMax limits how many databases are read, and how many views are open, at the same time.
-const readersMax = 8
-
-// The pages of all databases are in one SQLite file, so that one transaction writes the pages that a record changes
-// together with the record's number.
+// All slots are in one file, so that one transaction stores a note together with the number of its record.
 const schema = `
 CREATE TABLE IF NOT EXISTS slots (slot INTEGER PRIMARY KEY, seq INTEGER NOT NULL);
-CREATE TABLE IF NOT EXISTS pages (slot INTEGER, key BLOB, number INTEGER, content BLOB NOT NULL, PRIMARY KEY (slot, key, number));
+CREATE TABLE IF NOT EXISTS notes (slot INTEGER NOT NULL, key BLOB NOT NULL, time TEXT NOT NULL, text TEXT NOT NULL);
+CREATE INDEX IF NOT EXISTS notes_by_key ON notes (slot, key);
 `
 
-// store holds the databases of all slots. It is the nodesvc.Durable that the node replicates. Commits need not be
-// synced: SQLite uses a write-ahead log that only Sync syncs, and after a crash the file has the state of an earlier
-// commit.
+// note is the record of one request, and a row of the table.
+type note struct {
+	Key  []byte `json:"key"`
+	Time string `json:"time"` // by the primary's clock
+	Text string `json:"text"`
+}
+
+// store has the notes of all slots. It is the nodesvc.Durable that the node replicates. Commits go to SQLite's write-ahead log
+// without a sync. After a crash the file has the state of an earlier commit, and the node applies the later records again.
 type store struct {
-	path   string
-	writer *sql.DB // has one connection
-	reader *sql.DB
+	path string
+	db   *sql.DB
 }
 
 func openStore(dir string) (*store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the store: %w", err)
 	}
-	s := &store{path: filepath.Join(dir, "pages.db")}
-	pragmas := url.Values{"_pragma": {"journal_mode(WAL)", "synchronous(NORMAL)", "busy_timeout(10000)"}}
-	var err error
-	if s.writer, err = sql.Open("sqlite", "file:"+s.path+"?"+pragmas.Encode()); err != nil {
-		return nil, err
+	path := filepath.Join(dir, "notes.db")
+	db, err := sql.Open("sqlite", path+"?_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)")
+	if err != nil {
+		return nil, fmt.Errorf("cannot open %s: %w", path, err)
 	}
-	s.writer.SetMaxOpenConns(1)
-	if _, err = s.writer.Exec(schema); err != nil {
-		return nil, errors.Join(fmt.Errorf("cannot open store %s: %w", s.path, err), s.writer.Close())
+	db.SetMaxOpenConns(1) // the node calls the store for several slots at once, and SQLite has one writer
+	if _, err := db.Exec(schema); err != nil {
+		return nil, errors.Join(fmt.Errorf("cannot open %s: %w", path, err), db.Close())
 	}
-	pragmas.Add("_pragma", "query_only(1)")
-	if s.reader, err = sql.Open("sqlite", "file:"+s.path+"?"+pragmas.Encode()); err != nil {
-		return nil, errors.Join(err, s.writer.Close())
-	}
-	s.reader.SetMaxOpenConns(readersMax)
-	return s, nil
+	return &store{path, db}, nil
 }
 
-func (s *store) Close() error { return errors.Join(s.reader.Close(), s.writer.Close()) }
+func (s *store) Close() error { return s.db.Close() }
 
-// file returns the database of a key as the content of its file, which is empty if nothing was ever written.
-func (s *store) file(ctx context.Context, slot api.Slot, key []byte) (file []byte, err error) {
-	rows, err := s.reader.QueryContext(ctx, "SELECT content FROM pages WHERE slot = ? AND key = ? ORDER BY number", slot, key)
+// notes returns the notes that meet a condition: by key, and those of a key in the order in which they were added.
+func (s *store) notes(ctx context.Context, where string, args ...any) (notes []note, err error) {
+	rows, err := s.db.QueryContext(ctx, "SELECT key, time, text FROM notes WHERE "+where+" ORDER BY key, rowid", args...)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read database: %w", err)
+		return nil, fmt.Errorf("cannot read notes: %w", err)
 	}
 	defer rows.Close()
 	for rows.Next() {
-		var content sql.RawBytes
-		if err := rows.Scan(&content); err != nil {
-			return nil, fmt.Errorf("cannot read database: %w", err)
+		var n note
+		if err := rows.Scan(&n.Key, &n.Time, &n.Text); err != nil {
+			return nil, fmt.Errorf("cannot read notes: %w", err)
 		}
-		file = append(file, content...)
+		notes = append(notes, n)
 	}
-	return file, rows.Err()
+	return notes, rows.Err()
 }
 
-// Apply applies a record after the last one.
-func (s *store) Apply(slot api.Slot, raw []byte) (any, error) {
+// Apply completes nodesvc.Service. The node calls ApplyAt instead.
+func (s *store) Apply(slot api.Slot, record []byte) (any, error) {
 	seq, err := s.Applied(slot)
 	if err != nil {
 		return nil, err
 	}
-	return s.ApplyAt(slot, seq+1, raw)
+	return s.ApplyAt(slot, seq+1, record)
 }
 
-// ApplyAt writes the pages that a record changes.
-func (s *store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, error) {
-	r, err := readRecord(raw)
-	if err != nil {
-		return nil, broken("apply", err)
+// ApplyAt adds the note in a record, on every replica.
+func (s *store) ApplyAt(slot api.Slot, seq ownership.Seq, record []byte) (any, error) {
+	var n note
+	if err := json.Unmarshal(record, &n); err != nil {
+		return nil, broken("read a record", err)
 	}
-	return nil, s.write("apply", func(tx *sql.Tx) error {
-		for _, changed := range r.changed {
-			if err := insert(tx, slot, r.key, changed); err != nil {
-				return err
-			}
-		}
-		_, err := tx.Exec("DELETE FROM pages WHERE slot = ? AND key = ? AND number >= ?", slot, r.key, r.pages)
-		return errors.Join(err, setApplied(tx, slot, seq))
-	})
-}
-
-func insert(tx *sql.Tx, slot api.Slot, key []byte, p page) error {
-	_, err := tx.Exec("INSERT OR REPLACE INTO pages (slot, key, number, content) VALUES (?, ?, ?, ?)", slot, key, p.number, p.content)
-	return err
-}
-
-// setApplied stores the number of the last record that was applied to the slot.
-func setApplied(tx *sql.Tx, slot api.Slot, seq ownership.Seq) error {
-	_, err := tx.Exec("INSERT OR REPLACE INTO slots (slot, seq) VALUES (?, ?)", slot, int64(seq))
-	return err
+	return nil, s.write(slot, seq, func(tx *sql.Tx) error { return insert(tx, slot, n) })
 }
 
 // Applied returns the number of the last record that was applied to the slot.
-func (s *store) Applied(slot api.Slot) (ownership.Seq, error) {
-	var seq int64
-	err := s.reader.QueryRow("SELECT seq FROM slots WHERE slot = ?", slot).Scan(&seq)
+func (s *store) Applied(slot api.Slot) (seq ownership.Seq, err error) {
+	err = s.db.QueryRow("SELECT seq FROM slots WHERE slot = ?", slot).Scan(&seq)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return 0, broken("read", err)
 	}
-	return ownership.Seq(seq), nil
+	return seq, nil
 }
 
-// Drop deletes the slot's databases and syncs.
-func (s *store) Drop(slot api.Slot) error {
-	if err := s.write("drop", func(tx *sql.Tx) error { return deleteSlot(tx, slot) }); err != nil {
-		return err
-	}
-	return s.Sync()
-}
-
-func deleteSlot(tx *sql.Tx, slot api.Slot) error {
-	_, errPages := tx.Exec("DELETE FROM pages WHERE slot = ?", slot)
-	_, errSlot := tx.Exec("DELETE FROM slots WHERE slot = ?", slot)
-	return errors.Join(errPages, errSlot)
-}
-
-// Sync makes all commits durable. They are in the write-ahead log, or were synced when SQLite copied them from there
-// to the main file.
+// Sync makes all commits durable. They are in the write-ahead log, or were synced when SQLite moved them to the main file.
 func (s *store) Sync() error {
 	for _, path := range []string{s.path + "-wal", filepath.Dir(s.path)} {
 		file, err := os.Open(path)
+		if err == nil {
+			err = errors.Join(file.Sync(), file.Close())
+		}
 		if err != nil {
 			return broken("sync", err)
 		}
-		if err := errors.Join(file.Sync(), file.Close()); err != nil {
-			return broken("sync", err)
-		}
 	}
 	return nil
 }
 
-// write runs a function in a transaction. The verb is for the error message.
-func (s *store) write(verb string, do func(*sql.Tx) error) error {
-	tx, err := s.writer.Begin()
+// write stores a change of a slot and the number of its record in one transaction.
+func (s *store) write(slot api.Slot, seq ownership.Seq, change func(*sql.Tx) error) error {
+	tx, err := s.db.Begin()
 	if err != nil {
-		return broken(verb, err)
+		return broken("write", err)
 	}
-	if err := do(tx); err != nil {
-		return broken(verb, errors.Join(err, tx.Rollback()))
+	_, err = tx.Exec("INSERT OR REPLACE INTO slots (slot, seq) VALUES (?, ?)", slot, seq)
+	if err = errors.Join(err, change(tx)); err != nil {
+		return broken("write", errors.Join(err, tx.Rollback()))
 	}
 	if err := tx.Commit(); err != nil {
-		return broken(verb, err)
+		return broken("write", err)
 	}
 	return nil
 }
 
-// broken returns an error that ends the node, because the state on disk can no longer be trusted.
+func insert(tx *sql.Tx, slot api.Slot, n note) error {
+	_, err := tx.Exec("INSERT INTO notes (slot, key, time, text) VALUES (?, ?, ?, ?)", slot, n.Key, n.Time, n.Text)
+	return err
+}
+
+// broken returns an error that ends the node, because its state would differ from that of the other replicas.
 func broken(verb string, err error) error {
 	return fmt.Errorf("cannot %s: %w: %w", verb, err, nodesvc.ErrBroken)
 }
