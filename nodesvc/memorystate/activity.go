@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// activity is something in progress that may have changed the service's copy, while the replicas do not have the change: a request
+// activity is something in progress that may have changed the service's state, while the replicas do not have the change: a request
 // whose response is not settled, or a state that the service is sending. What the service sends on other connections meanwhile may
 // show that change, and waits.
 type activity struct {

@@ -12,7 +12,7 @@ import (
 
 // announcement is what the header of a response says about the key's state.
 type announcement struct {
-	version   string // the copy that the service has used; empty: it does not say
+	position  string // see parsePosition; empty: the service does not say
 	hasChange bool   // a state or record precedes the body
 	isRecord  bool
 	length    int    // of the state or record, in bytes
@@ -34,7 +34,7 @@ func announcementIn(header http.Header) announcement {
 		name, text = HeaderRecordLength, record
 	}
 	if text == "" {
-		return announcement{version: header.Get(HeaderState)}
+		return announcement{position: header.Get(HeaderState)}
 	}
 	length, err := strconv.ParseUint(text, 10, 63)
 	switch {
@@ -44,7 +44,7 @@ func announcementIn(header http.Header) announcement {
 		return announcement{err: unusable("%s is %d, more than %d", name, length, SizeMax)}
 	default:
 		return announcement{
-			version: header.Get(HeaderState), hasChange: true, isRecord: name == HeaderRecordLength, length: int(length),
+			position: header.Get(HeaderState), hasChange: true, isRecord: name == HeaderRecordLength, length: int(length),
 			checksum: header.Get(gate.HeaderChecksum),
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// An entry is kept for a while after its last use, because the service may still write with the number of its copy. After that, the
+// An entry is kept for a while after its last use, because the service may still write with its version. After that, the
 // service gets the state again. Clients can make up keys, so entries without a state are kept for less time, and only so many.
 const (
 	idleMax         = 10 * time.Minute
@@ -30,7 +30,7 @@ func (s *States) use(slot api.Slot, key []byte) *entry {
 	e := s.entries[string(key)]
 	if e == nil {
 		e = &entry{
-			slot: slot, key: bytes.Clone(key), copy: s.copies.Add(1), storing: make(chan struct{}, 1), changed: make(chan struct{}),
+			slot: slot, key: bytes.Clone(key), version: s.versions.Add(1), storing: make(chan struct{}, 1), changed: make(chan struct{}),
 			holding: make(map[*visit]struct{}), running: make(map[*activity]struct{}),
 		}
 		s.entries[string(key)] = e

@@ -11,28 +11,28 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// version is what the header Stead-State says: which copy of a state, and how often the service has changed it since it got it.
-type version struct {
-	copy    uint64
+// position is what the header Stead-State says: which version of a state, and how often the service has changed it since it got it.
+type position struct {
+	version uint64
 	change  uint64
 	counted bool // the service counts its changes
 }
 
-// parseVersion parses "7" or "7.3": copy 7 after three changes.
-func parseVersion(text string) (v version, err error) {
+// parsePosition parses "7" or "7.3": version 7 after three changes.
+func parsePosition(text string) (p position, err error) {
 	number, change, counted := strings.Cut(text, ".")
-	v.copy, err = strconv.ParseUint(number, 10, 63)
+	p.version, err = strconv.ParseUint(number, 10, 63)
 	if err == nil && counted {
-		v.change, err = strconv.ParseUint(change, 10, 63)
+		p.change, err = strconv.ParseUint(change, 10, 63)
 	}
 	if err != nil {
-		return version{}, unusable("%s is %q, not the number of a copy", HeaderState, api.Truncate(text))
+		return position{}, unusable("%s is %q, not a version", HeaderState, api.Truncate(text))
 	}
-	v.counted = counted
-	return v, nil
+	p.counted = counted
+	return p, nil
 }
 
-// entry is what is known of the state of one key, and of the copy that the service has.
+// entry is what is known of the state of one key, and of the version that the service has.
 type entry struct {
 	slot    api.Slot
 	key     []byte
@@ -40,17 +40,17 @@ type entry struct {
 	storing chan struct{} // has an element while a state is replicated
 
 	mu      sync.Mutex
-	copy    uint64        // the number of the copy that the service must have
+	version uint64        // that the service must have
 	taken   bool          // a process of the service has got it
-	change  uint64        // the last change of the copy that is replicated
+	change  uint64        // the last change of the version that is replicated
 	stored  uint64        // how many states were replicated since the entry exists
 	undone  uint64        // how often something was undone
 	common  *content      // the common state, nil if it is not known
 	epoch   api.Epoch     // in which common is that
-	changed chan struct{} // closed when copy or change have changed
+	changed chan struct{} // closed when version or change have changed
 	written time.Time     // when a state was last replicated
 
-	interrupted bool                // the copy may have a change of a request that the gate has ended
+	interrupted bool                // the service may have a change of a request that the gate has ended
 	replaced    chan struct{}       // see whenReplaced; nil: nothing waits for it
 	holding     map[*visit]struct{} // requests and sockets that hold the slot
 	running     map[*activity]struct{}
@@ -69,29 +69,29 @@ func (e *entry) wake() {
 	e.changed = make(chan struct{})
 }
 
-// renew gives the copy a new number: the service must get the state again. The entry must be locked.
-func (e *entry) renew(number uint64) {
-	e.copy, e.change, e.taken, e.interrupted = number, 0, false, false
+// renew begins a new version: the service must get the state again. The entry must be locked.
+func (e *entry) renew(version uint64) {
+	e.version, e.change, e.taken, e.interrupted = version, 0, false, false
 	e.wake()
 }
 
-// snapshot is what an entry was when a request was sent to the service.
-type snapshot struct{ copy, undone, stored uint64 }
+// counts are the numbers of an entry at one moment. A response compares them with those from when its request was sent.
+type counts struct{ version, undone, stored uint64 }
 
-func (e *entry) snapshot() snapshot {
+func (e *entry) counts() counts {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return snapshot{e.copy, e.undone, e.stored}
+	return counts{e.version, e.undone, e.stored}
 }
 
-// await waits until the change that a response has seen is replicated, or the copy is outdated.
-func (e *entry) await(ctx context.Context, seen version) error {
+// await waits until the change that a response has seen is replicated, or the version is outdated.
+func (e *entry) await(ctx context.Context, seen position) error {
 	for {
 		e.mu.Lock()
-		copy, change, changed := e.copy, e.change, e.changed
+		version, change, changed := e.version, e.change, e.changed
 		e.mu.Unlock()
 		switch {
-		case copy != seen.copy:
+		case version != seen.version:
 			return errOutdated
 		case !seen.counted || seen.change <= change:
 			return nil
@@ -104,7 +104,7 @@ func (e *entry) await(ctx context.Context, seen version) error {
 	}
 }
 
-// endStreams ends the sockets and event streams on which the service reports changes of its copy, so that their clients connect again.
+// endStreams ends the sockets and event streams on which the service reports its changes, so that their clients connect again.
 // The entry must be locked.
 func (e *entry) endStreams() {
 	if e.replaced != nil {

@@ -27,11 +27,11 @@ func (s *States) Local() http.Handler {
 
 // call is a request of the service for the state of a key.
 type call struct {
-	w       http.ResponseWriter
-	r       *http.Request
-	entry   *entry
-	copy    version // that the service has
-	hasCopy bool
+	w          http.ResponseWriter
+	r          *http.Request
+	entry      *entry
+	from       position // that the service has
+	hasVersion bool
 }
 
 // serveKey returns a handler that reads the headers, and calls serve while this node has the key's slot.
@@ -44,11 +44,11 @@ func (s *States) serveKey(serve func(context.Context, *call) error) http.Handler
 			return
 		}
 		if text := r.Header.Get(HeaderState); text != "" {
-			if c.copy, err = parseVersion(text); err != nil {
+			if c.from, err = parsePosition(text); err != nil {
 				api.NewProblem(api.CodeInvalid, "%v", err).WriteTo(w)
 				return
 			}
-			c.hasCopy = true
+			c.hasVersion = true
 		}
 		view := s.Node.View()
 		if view == nil {
@@ -70,12 +70,12 @@ func (s *States) serveKey(serve func(context.Context, *call) error) http.Handler
 	}
 }
 
-// get responds with the state. If the service names the copy that it is to have, and another process has that already, the new copy
-// has its own number, and the other process must get the state again when it is next asked.
+// get responds with the state. If the service names the version that it is to have, and another process has that already, this process
+// gets a new version, and the other process must get the state again when it is next asked.
 func (s *States) get(ctx context.Context, c *call) error {
 	e := c.entry
 	var state []byte
-	var copy uint64
+	var version uint64
 	_, err := s.Node.Update(ctx, e.key, func() (_ []byte, err error) { // not Read: an earlier update may still be in progress
 		if err = s.refresh(e); err == nil {
 			state, err = s.value(e)
@@ -85,30 +85,30 @@ func (s *States) get(ctx context.Context, c *call) error {
 		}
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		if c.hasCopy && e.taken {
-			e.renew(s.copies.Add(1))
+		if c.hasVersion && e.taken {
+			e.renew(s.versions.Add(1))
 			if c.r.Header.Get(headerUndone) != "" {
-				e.endStreams() // the service has given up the copy that they show
+				e.endStreams() // the service has given up the version that they show
 			}
 		}
-		e.taken = e.taken || c.hasCopy
+		e.taken = e.taken || c.hasVersion
 		e.common = contentOf(state)
-		copy = e.copy
+		version = e.version
 		return nil, nil
 	})
 	if err != nil {
 		return err
 	}
 	s.count.loads.Add(1)
-	c.w.Header().Set(HeaderState, strconv.FormatUint(copy, 10))
+	c.w.Header().Set(HeaderState, strconv.FormatUint(version, 10))
 	c.w.Header().Set("Content-Type", "application/octet-stream")
 	c.w.Header().Set("Content-Length", strconv.Itoa(len(state)))
 	_, _ = c.w.Write(state)
 	return nil
 }
 
-// put stores the state in the body, or the record if the method is POST. It responds when that is replicated. Without the number of a
-// copy, it replaces those that the service has.
+// put stores the state in the body, or the record if the method is POST. It responds when that is replicated. Without a version, it
+// replaces whatever the service has.
 func (s *States) put(ctx context.Context, c *call) (err error) {
 	writing := c.entry.beginActivity(true)
 	defer func() { writing.end(err == nil) }()
@@ -116,15 +116,15 @@ func (s *States) put(ctx context.Context, c *call) (err error) {
 	if problem != nil {
 		return problem
 	}
-	from := c.copy
-	if !c.hasCopy {
+	from := c.from
+	if !c.hasVersion {
 		c.entry.mu.Lock()
-		c.entry.renew(s.copies.Add(1))
+		c.entry.renew(s.versions.Add(1))
 		c.entry.endStreams()
-		from.copy = c.entry.copy
+		from.version = c.entry.version
 		c.entry.mu.Unlock()
 	}
-	err = s.store(ctx, c.entry, proposal{version: from, data: data, isRecord: c.r.Method == http.MethodPost})
+	err = s.store(ctx, c.entry, proposal{position: from, data: data, isRecord: c.r.Method == http.MethodPost})
 	if errors.Is(err, errFull) {
 		return api.NewProblem(api.CodeTooLarge, "%v", err)
 	}

@@ -21,17 +21,17 @@ func TestLocal(t *testing.T) {
 		t.Errorf("a key without a state has %q", got.body)
 	}
 	f("PUT", "one", 204, "")
-	copy := f("GET", "", 200, "one").header.Get(HeaderState)
-	f("PUT", "two", 204, "", HeaderState+": "+copy)
-	f("PUT", "three", 204, "", HeaderState+": "+copy+".2")
-	f("PUT", "older", 204, "", HeaderState+": "+copy+".1")
+	version := f("GET", "", 200, "one").header.Get(HeaderState)
+	f("PUT", "two", 204, "", HeaderState+": "+version)
+	f("PUT", "three", 204, "", HeaderState+": "+version+".2")
+	f("PUT", "older", 204, "", HeaderState+": "+version+".1")
 	f("GET", "", 200, "three")
 
 	f("PUT", "outside", 204, "")
-	f("PUT", "four", 409, "get the state again", HeaderState+": "+copy+".3")
+	f("PUT", "four", 409, "get the state again", HeaderState+": "+version+".3")
 	f("GET", "", 200, "outside")
 	f("PUT", strings.Repeat("x", SizeMax+1), 413, "at most 16777216 bytes")
-	f("PUT", "x", 400, "not the number of a copy", HeaderState+": x")
+	f("PUT", "x", 400, "not a version", HeaderState+": x")
 	f("PUT", "x", 400, "bad_key", "Stead-Key: ä")
 	f("PATCH", "x", 404, "only /state")
 	f("DELETE", "", 204, "")
@@ -47,7 +47,7 @@ func TestTwoProcesses(t *testing.T) {
 	first := h.call("GET", "", HeaderState+": "+number).header.Get(HeaderState)
 	second := h.call("GET", "", HeaderState+": "+number).header.Get(HeaderState)
 	if first != number || second == number {
-		t.Errorf("the copies are %s and %s, the request had %s", first, second, number)
+		t.Errorf("the versions are %s and %s, the request had %s", first, second, number)
 	}
 	if got := h.call("PUT", "lost", HeaderState+": "+first+".1"); got.status != 409 {
 		t.Errorf("the first process: %+v", got)

@@ -20,6 +20,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/tests/solo"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -90,9 +91,7 @@ func newHarness(t *testing.T, service http.HandlerFunc) *harness {
 		h.states.Close()
 		http.DefaultClient.CloseIdleConnections()
 	})
-	for deadline := time.Now().Add(10 * time.Second); node.Ready() != nil && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
+	wait.For(t, "the node to be ready", func() bool { return node.Ready() == nil })
 	return h
 }
 

@@ -44,13 +44,13 @@ func TestRecords(t *testing.T) {
 func TestRecordsArriveInAnyOrder(t *testing.T) {
 	const count = 20
 	h := newHarness(t, func(http.ResponseWriter, *http.Request) {})
-	copy := h.call("GET", "").header.Get(HeaderState)
+	version := h.call("GET", "").header.Get(HeaderState)
 	var calls sync.WaitGroup
 	want := ""
 	for i := count; i > 0; i-- {
 		for range 2 {
 			calls.Go(func() {
-				if got := h.call("POST", fmt.Sprintf("%d,", i), fmt.Sprint(HeaderState, ": ", copy, ".", i)); got.status != 204 {
+				if got := h.call("POST", fmt.Sprintf("%d,", i), fmt.Sprint(HeaderState, ": ", version, ".", i)); got.status != 204 {
 					t.Errorf("record %d: %+v", i, got)
 				}
 			})
@@ -61,10 +61,10 @@ func TestRecordsArriveInAnyOrder(t *testing.T) {
 	if h.common() != want {
 		t.Errorf("the state is %s, want %s", h.common(), want)
 	}
-	if got := h.call("PUT", "all", fmt.Sprint(HeaderState, ": ", copy, ".", count+5)); got.status != 204 {
+	if got := h.call("PUT", "all", fmt.Sprint(HeaderState, ": ", version, ".", count+5)); got.status != 204 {
 		t.Errorf("a state with five records that have not arrived: %+v", got)
 	}
-	if got := h.call("POST", "late", fmt.Sprint(HeaderState, ": ", copy, ".", count+2)); got.status != 204 || h.common() != "all" {
+	if got := h.call("POST", "late", fmt.Sprint(HeaderState, ": ", version, ".", count+2)); got.status != 204 || h.common() != "all" {
 		t.Errorf("a record that the state includes: %+v, the state is %s", got, h.common())
 	}
 }
@@ -75,9 +75,9 @@ func TestRecordAfterUndoneOne(t *testing.T) {
 		w.Header().Set(HeaderRecordLength, "5")
 		panic(http.ErrAbortHandler)
 	})
-	copy := h.call("GET", "").header.Get(HeaderState)
+	version := h.call("GET", "").header.Get(HeaderState)
 	second := make(chan answer)
-	go func() { second <- h.call("POST", "second", fmt.Sprint(HeaderState, ": ", copy, ".2")) }()
+	go func() { second <- h.call("POST", "second", fmt.Sprint(HeaderState, ": ", version, ".2")) }()
 	if got := h.client("POST", "/", ""); got.status != 502 {
 		t.Errorf("a response that is broken off: %+v", got)
 	}

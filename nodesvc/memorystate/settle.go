@@ -13,15 +13,15 @@ import (
 // settleHead stores the change that came with a response, and returns once everything that the header depends on is replicated.
 func (v *visit) settleHead(change []byte) error {
 	s, e, a := v.states, v.entry, v.response
-	from, err := version{copy: v.sent.copy}, a.err
-	if err == nil && a.version != "" {
-		from, err = parseVersion(a.version)
+	from, err := position{version: v.sent.version}, a.err
+	if err == nil && a.position != "" {
+		from, err = parsePosition(a.position)
 	}
 	if err == nil {
 		err = a.check(change)
 	}
 	if err != nil {
-		return s.undo(e, v.sent.copy, err)
+		return s.undo(e, v.sent.version, err)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(v.held), storeTimeout)
 	defer cancel()
@@ -32,7 +32,7 @@ func (v *visit) settleHead(change []byte) error {
 	if err := v.awaitSeen(ctx, from); err != nil {
 		return err
 	}
-	if e.snapshot().stored != v.sent.stored {
+	if e.counts().stored != v.sent.stored {
 		return nil // the replicas have confirmed since the request began that this node serves the slot, when they stored a state
 	}
 	return untilServed(func() error { return s.Node.Read(ctx, e.key, func() error { return nil }) })
@@ -40,16 +40,16 @@ func (v *visit) settleHead(change []byte) error {
 
 // awaitSeen waits until what a response without a change may have seen is replicated. A service that counts its changes says what that
 // is. Otherwise it is every change in progress.
-func (v *visit) awaitSeen(ctx context.Context, seen version) error {
+func (v *visit) awaitSeen(ctx context.Context, seen position) error {
 	if !seen.counted {
 		if err := v.entry.awaitRunning(ctx, v.isPoll.Load()); err != nil {
 			return err
 		}
 	}
-	if v.response.version != "" {
+	if v.response.position != "" {
 		return v.states.awaitChange(ctx, v.entry, seen)
 	}
-	if v.entry.snapshot().undone != v.sent.undone {
+	if v.entry.counts().undone != v.sent.undone {
 		return errOutdated
 	}
 	return nil
@@ -60,7 +60,7 @@ func (v *visit) settleStream() error {
 	if err := v.entry.awaitRunning(v.request.HTTP.Context(), true); err != nil {
 		return err
 	}
-	if v.entry.snapshot().undone != v.sent.undone {
+	if v.entry.counts().undone != v.sent.undone {
 		return errOutdated
 	}
 	return nil

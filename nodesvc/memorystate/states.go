@@ -17,8 +17,8 @@ import (
 
 // Headers between the sidecar and the service.
 const (
-	// HeaderState is the number of the copy of the key's state that the service must have, in a request to the service. In a response
-	// and in requests of the service, it is the copy that the service has used, and after a dot how often the service has changed it.
+	// HeaderState is the version of the key's state that the service must have, in a request to the service. In a response
+	// and in requests of the service, it is the version that the service has used, and after a dot how often the service has changed it.
 	HeaderState = gate.HeaderState
 	// HeaderStateLength is how many of a response's first bytes are the new state of the key.
 	HeaderStateLength = gate.HeaderStateLength
@@ -41,7 +41,7 @@ const (
 )
 
 var (
-	errOutdated   = errors.New("the service used a copy of the state that was replaced")
+	errOutdated   = errors.New("the service used a version of the state that was replaced")
 	errUnordered  = unusableError("states of requests that ran at the same time have no order: the service must count its changes, as in Stead-State: 7.1")
 	errOvertaken  = errors.New("a later state, which includes this one, is stored")
 	errFull       = unusableError(fmt.Sprintf("the state with its records would have more than %d bytes: the service must return the whole state from time to time, which replaces the records", SizeMax))
@@ -85,7 +85,7 @@ type Config struct {
 // States replicates the states that a service keeps in memory.
 type States struct {
 	Config
-	copies    atomic.Uint64 // the number of the last copy
+	versions  atomic.Uint64 // the last one
 	pollAfter time.Duration // the constant; tests change it
 
 	mu      sync.Mutex
@@ -103,7 +103,7 @@ func New(config Config) *States {
 	}
 	s := &States{Config: config, entries: make(map[string]*entry), pollAfter: pollAfter}
 	s.warmer.open()
-	s.copies.Store(uint64(time.Now().UnixMicro())) // higher than what an earlier process has told the service
+	s.versions.Store(uint64(time.Now().UnixMicro())) // higher than what an earlier process has told the service
 	return s
 }
 
@@ -137,7 +137,7 @@ func (s *States) refresh(e *entry) error {
 	isUnsure := e.warming.calling || e.interrupted
 	if now := contentOf(state); !now.equals(e.common) || isUnsure {
 		if e.common != nil || isUnsure {
-			e.renew(s.copies.Add(1))
+			e.renew(s.versions.Add(1))
 			e.endStreams()
 		}
 		e.common = now
@@ -157,7 +157,7 @@ func (s *States) value(e *entry) ([]byte, error) {
 
 // proposal is a state or a record that the service has returned or sent.
 type proposal struct {
-	version
+	position
 	data     []byte
 	isRecord bool // data is appended to the state
 	// overtaken reports whether another state may have overtaken this one, if the service does not count its changes. It gets how many
@@ -170,7 +170,7 @@ func (s *States) store(ctx context.Context, e *entry, p proposal) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	if p.isRecord && p.counted && p.change > 0 {
-		if err := s.awaitChange(ctx, e, version{p.copy, p.change - 1, true}); err != nil {
+		if err := s.awaitChange(ctx, e, position{p.version, p.change - 1, true}); err != nil {
 			return err
 		}
 	}
@@ -178,7 +178,7 @@ func (s *States) store(ctx context.Context, e *entry, p proposal) error {
 	case e.storing <- struct{}{}:
 		defer func() { <-e.storing }()
 	case <-ctx.Done():
-		return s.undo(e, p.copy, errNotStored)
+		return s.undo(e, p.version, errNotStored)
 	}
 	var next *content
 	var change []byte
@@ -197,7 +197,7 @@ func (s *States) store(ctx context.Context, e *entry, p proposal) error {
 	case errors.Is(err, errOutdated):
 		return err
 	case err != nil:
-		return s.undo(e, p.copy, err)
+		return s.undo(e, p.version, err)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -208,7 +208,7 @@ func (s *States) store(ctx context.Context, e *entry, p proposal) error {
 	e.stored++
 	e.written = time.Now()
 	e.common = next
-	if e.copy == p.copy { // otherwise, the copy was replaced just after the change was stored
+	if e.version == p.version { // otherwise, the version was replaced just after the change was stored
 		e.change = p.change
 		e.wake()
 	}
@@ -232,7 +232,7 @@ func (s *States) propose(e *entry, p proposal) (next *content, change []byte, er
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch {
-	case e.copy != p.copy:
+	case e.version != p.version:
 		return nil, nil, errOutdated
 	case p.counted && p.change <= e.change:
 		return nil, nil, errOvertaken
@@ -272,11 +272,11 @@ func (s *States) proposeRecord(e *entry, data []byte) (next *content, change []b
 	}
 }
 
-// awaitChange waits until a change of the copy is replicated. If that takes too long, the change is undone.
-func (s *States) awaitChange(ctx context.Context, e *entry, seen version) error {
+// awaitChange waits until a change of the version is replicated. If that takes too long, the change is undone.
+func (s *States) awaitChange(ctx context.Context, e *entry, seen position) error {
 	err := e.await(ctx, seen)
 	if errors.Is(err, errNotStored) {
-		return s.undo(e, seen.copy, err)
+		return s.undo(e, seen.version, err)
 	}
 	return err
 }
@@ -287,28 +287,28 @@ func (s *States) ServiceEnded() {
 	defer s.mu.Unlock()
 	for _, e := range s.entries {
 		e.mu.Lock()
-		s.forget(e, e.copy)
+		s.forget(e, e.version)
 		e.mu.Unlock()
 	}
 }
 
 // undo has the service get the common state again, because what it has in memory could not be replicated. It returns cause.
-func (s *States) undo(e *entry, copy uint64, cause error) error {
+func (s *States) undo(e *entry, version uint64, cause error) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	s.forget(e, copy)
+	s.forget(e, version)
 	s.Logger.Warn("a change of the service's state was undone", "slot", e.slot, "error", cause)
 	return cause
 }
 
-// forget makes a copy that the service has useless. The entry must be locked.
-func (s *States) forget(e *entry, copy uint64) {
+// forget outdates a version that the service has. The entry must be locked.
+func (s *States) forget(e *entry, version uint64) {
 	s.count.undone.Add(1)
 	e.undone++
 	e.common = nil
 	s.stopWarming(e)
-	if e.copy == copy {
-		e.renew(s.copies.Add(1))
+	if e.version == version {
+		e.renew(s.versions.Add(1))
 		e.endStreams()
 	}
 }

@@ -48,8 +48,8 @@ type visit struct {
 	endTurn func()
 
 	held     context.Context
-	sent     snapshot        // of the entry when the request was sent
-	replaced <-chan struct{} // closed when the copy is replaced
+	sent     counts          // of the entry when the request was sent
+	replaced <-chan struct{} // closed when the version is replaced
 	running  *activity       // until the header has arrived; nil: the request is a poll from its start
 	changing *activity       // from then until the change is replicated; nil: the response has none
 	pollTime *time.Timer     // makes a safe request a poll
@@ -61,7 +61,7 @@ type visit struct {
 	isEndless bool // it is a socket or an event stream
 }
 
-// Enter finds out which copy the service must have.
+// Enter finds out which version the service must have.
 func (v *visit) Enter(held context.Context) error {
 	e, r := v.entry, v.request.HTTP
 	if err := v.states.refresh(e); err != nil {
@@ -71,9 +71,9 @@ func (v *visit) Enter(held context.Context) error {
 	if r.Header["Upgrade"] != nil {
 		v.replaced = e.whenReplaced()
 	}
-	v.sent = e.snapshot()
+	v.sent = e.counts()
 	v.setHolding(true)
-	r.Header.Set(HeaderState, strconv.FormatUint(v.sent.copy, 10))
+	r.Header.Set(HeaderState, strconv.FormatUint(v.sent.version, 10))
 	if !v.request.IsSafe() {
 		v.running = e.beginActivity(true)
 		return nil
@@ -173,7 +173,7 @@ func (v *visit) LastWrite() time.Time {
 }
 
 // Leave undoes what the service may have changed without returning it. A poll that the gate has ended is unlikely to have changed
-// anything, and an undo would fail the key's last writes before the move. Its copy is replaced when the slot returns.
+// anything, and an undo would fail the key's last writes before the move. Its version is replaced when the slot returns.
 func (v *visit) Leave(outcome gate.Outcome) {
 	s, e := v.states, v.entry
 	v.stopPollTime()
@@ -185,7 +185,7 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		e.mu.Unlock()
 	case v.phase == forwarded && outcome != gate.NotSent, v.phase == announced && v.response.changes():
 		isUndone = true
-		_ = s.undo(e, v.sent.copy, errIncomplete)
+		_ = s.undo(e, v.sent.version, errIncomplete)
 	}
 	v.endActivities(!isUndone)
 	v.setHolding(false)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var itoa = strconv.Itoa
@@ -52,11 +53,11 @@ func TestStateIsTakenOff(t *testing.T) {
 
 // What could not be replicated is an error, and the service must get the last common state.
 func TestUndo(t *testing.T) {
-	var copies []string
+	var versions []string
 	h := newHarness(t, func(w http.ResponseWriter, r *http.Request) {
-		copies = append(copies, r.Header.Get(HeaderState))
+		versions = append(versions, r.Header.Get(HeaderState))
 		text, _ := io.ReadAll(r.Body)
-		respond(w, copies[len(copies)-1], string(text), "done")
+		respond(w, versions[len(versions)-1], string(text), "done")
 	})
 	h.client("POST", "/", "first")
 	h.node.beforeUpdate = func() error { return api.NewProblem(api.CodeOutcomeUnknown, "lost") }
@@ -64,8 +65,8 @@ func TestUndo(t *testing.T) {
 		t.Errorf("not replicated: %+v", got)
 	}
 	h.node.beforeUpdate = nil
-	if h.client("POST", "/", "third"); copies[0] != copies[1] || copies[1] == copies[2] {
-		t.Errorf("the copies were %v", copies)
+	if h.client("POST", "/", "third"); versions[0] != versions[1] || versions[1] == versions[2] {
+		t.Errorf("the versions were %v", versions)
 	}
 	for _, bad := range []struct {
 		name          string
@@ -87,65 +88,64 @@ func TestUndo(t *testing.T) {
 			w.Header().Set(HeaderRecordLength, bad.record)
 			_, _ = io.WriteString(w, bad.body)
 		})
-		before := h.states.entries["acme"].copy
+		before := h.states.entries["acme"].version
 		if got := h.client("POST", "/", ""); got.status != bad.status || !strings.Contains(got.body, bad.want) {
 			t.Errorf("%s: %+v", bad.name, got)
 		}
-		if h.common() != "third" || h.states.entries["acme"].copy == before {
-			t.Errorf("%s: the common state is %q, the copy %d", bad.name, h.common(), before)
+		if h.common() != "third" || h.states.entries["acme"].version == before {
+			t.Errorf("%s: the common state is %q, the version %d", bad.name, h.common(), before)
 		}
 	}
 }
 
 // Requests that change something run alone, others run beside each other.
 func TestTurns(t *testing.T) {
-	var running, most atomic.Int32
+	var running, arrived atomic.Int32
 	h := newHarness(t, func(w http.ResponseWriter, r *http.Request) {
 		now := running.Add(1)
 		defer running.Add(-1)
 		if r.Method == "POST" && now != 1 {
 			t.Errorf("%d requests beside a POST", now-1)
 		}
-		most.Store(max(most.Load(), now))
-		if r.Method == "GET" {
-			for deadline := time.Now().Add(10 * time.Second); most.Load() < 2 && time.Now().Before(deadline); {
-				time.Sleep(time.Millisecond)
-			}
+		if arrived.Add(1); !wait.Within(wait.Limit, func() bool { return arrived.Load() >= 2 }) {
+			t.Error("the first two requests did not run beside each other")
 		}
+		time.Sleep(time.Millisecond) // in which another request could arrive
 	})
-	var clients sync.WaitGroup
-	for i := range 20 {
-		clients.Go(func() { h.client([]string{"GET", "GET", "POST"}[i%3], "/", "") })
+	f := func(count int, methods ...string) {
+		var clients sync.WaitGroup
+		for i := range count {
+			clients.Go(func() { h.client(methods[i%len(methods)], "/", "") })
+		}
+		clients.Wait()
 	}
-	clients.Wait()
-	if most.Load() < 2 {
-		t.Error("no two requests ran beside each other")
-	}
+	f(2, "GET")
+	f(20, "GET", "GET", "POST")
 }
 
 // counter is a service that counts in memory, and changes its state for every request.
 type counter struct {
-	h      *harness
-	mu     sync.Mutex
-	copy   string
-	change int
-	n      int
-	runs   int
+	h       *harness
+	mu      sync.Mutex
+	version string
+	change  int
+	n       int
+	runs    int
 }
 
 func (c *counter) serve(w http.ResponseWriter, r *http.Request) {
 	c.mu.Lock()
-	if c.copy != r.Header.Get(HeaderState) {
+	if c.version != r.Header.Get(HeaderState) {
 		got := c.h.call("GET", "", HeaderState+": "+r.Header.Get(HeaderState))
-		c.copy, c.change = got.header.Get(HeaderState), 0
+		c.version, c.change = got.header.Get(HeaderState), 0
 		c.n, _ = strconv.Atoi(got.body)
 	}
 	c.runs++
 	c.n++
 	c.change++
-	version, n := fmt.Sprint(c.copy, ".", c.change), itoa(c.n)
+	position, n := fmt.Sprint(c.version, ".", c.change), itoa(c.n)
 	c.mu.Unlock()
-	respond(w, version, n, n)
+	respond(w, position, n, n)
 }
 
 // States of requests that ran at the same time may arrive in any order: none is lost, and no request runs twice.
@@ -224,7 +224,7 @@ func TestStatesWithoutOrder(t *testing.T) {
 	}
 }
 
-// An event stream lets other requests run. It ends when the copy on which it reports is undone.
+// An event stream lets other requests run. It ends when the version on which it reports is undone.
 func TestEventStream(t *testing.T) {
 	t.Run("replaced", func(t *testing.T) { testEventStream(t, func(h *harness) { h.call("PUT", "other") }) })
 	t.Run("given up", func(t *testing.T) {
@@ -306,9 +306,5 @@ func TestClientGone(t *testing.T) {
 		t.Error("the client got a response")
 	}
 	close(finish)
-	for deadline := time.Now().Add(10 * time.Second); h.common() != "changed"; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the state was not stored")
-		}
-	}
+	wait.For(t, "the state to be stored", func() bool { return h.common() == "changed" })
 }

@@ -26,7 +26,7 @@ const (
 // Change is a change of a key's state for the service on a replica.
 type Change struct {
 	Key      []byte
-	Copy     uint64 // the number of the copy that has this change
+	Copy     uint64 // the version that has this change
 	IsRecord bool   // Data is appended to the state that the service has. Otherwise, it is the whole state
 	Data     []byte
 }
@@ -136,9 +136,9 @@ func (s *States) warmNext(e *entry) bool {
 	if change.IsRecord {
 		next = e.common
 	} else {
-		e.renew(s.copies.Add(1))
+		e.renew(s.versions.Add(1))
 	}
-	change.Copy = e.copy
+	change.Copy = e.version
 
 	w.calling = true
 	e.mu.Unlock()
@@ -149,10 +149,10 @@ func (s *States) warmNext(e *entry) bool {
 	w.calling = false
 
 	switch {
-	case e.copy != change.Copy: // the node has taken over meanwhile
+	case e.version != change.Copy: // the node has taken over meanwhile
 	case err != nil:
 		s.stopWarming(e)
-		e.renew(s.copies.Add(1))
+		e.renew(s.versions.Add(1))
 		e.common = nil
 		if !change.IsRecord {
 			w.refused = time.Now()

@@ -11,18 +11,19 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // replicaService has the state of one key in memory, as docs/services/memory.md describes it.
 type replicaService struct {
 	h *harness
 
-	mu    sync.Mutex
-	copy  uint64
-	state string
-	loads int // how often it has asked for the state
-	fails bool
-	got   chan struct{} // has an element for each change that was accepted
+	mu      sync.Mutex
+	version uint64
+	state   string
+	loads   int // how often it has asked for the state
+	fails   bool
+	got     chan struct{} // has an element for each change that was accepted
 }
 
 func (s *replicaService) warm(_ context.Context, change Change) error {
@@ -31,9 +32,9 @@ func (s *replicaService) warm(_ context.Context, change Change) error {
 	switch {
 	case s.fails:
 		return errors.New("503")
-	case !change.IsRecord && change.Copy > s.copy:
-		s.copy, s.state = change.Copy, string(change.Data)
-	case change.IsRecord && change.Copy == s.copy:
+	case !change.IsRecord && change.Copy > s.version:
+		s.version, s.state = change.Copy, string(change.Data)
+	case change.IsRecord && change.Copy == s.version:
 		s.state += string(change.Data)
 	default:
 		return errors.New("409")
@@ -51,9 +52,9 @@ func (s *replicaService) setFails(fails bool) {
 func (s *replicaService) serve(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if copy, _ := strconv.ParseUint(r.Header.Get(HeaderState), 10, 64); copy != s.copy {
+	if version, _ := strconv.ParseUint(r.Header.Get(HeaderState), 10, 64); version != s.version {
 		s.loads++
-		s.copy, s.state = copy, s.h.call("GET", "", HeaderState+": "+r.Header.Get(HeaderState)).body
+		s.version, s.state = version, s.h.call("GET", "", HeaderState+": "+r.Header.Get(HeaderState)).body
 	}
 	_, _ = io.WriteString(w, s.state)
 }
@@ -81,7 +82,7 @@ func (s *replicaService) await(count int) {
 	for range count {
 		select {
 		case <-s.got:
-		case <-time.After(10 * time.Second):
+		case <-time.After(wait.Limit):
 			s.h.t.Fatal("the service did not get a change")
 		}
 	}

@@ -29,7 +29,7 @@ type keyFiles struct {
 	// The Replicator's lock guards these.
 	databases   []*database // in the order of their names
 	phase       keyPhase
-	generation  uint64 // grows when the key becomes unplaced
+	unplacings  uint64 // how often the key has become unplaced
 	state       uint64 // see Visit.State; 0: the key was not placed yet
 	users       int    // calls of use without release
 	visits      map[*Visit]struct{}
@@ -155,7 +155,7 @@ func (k *keyFiles) currentPhase() keyPhase {
 // invalidate has the files put in place before the next request. The requests that are in the service fail. The Replicator is locked.
 func (k *keyFiles) invalidate(problem *api.Problem) {
 	k.phase, k.slot.isOutdated = keyUnplaced, true
-	k.generation++
+	k.unplacings++
 	for v := range k.visits {
 		v.fail(problem)
 		v.undo()

@@ -75,7 +75,7 @@ func (d *database) wake() error {
 func (k *keyFiles) place(wait time.Duration) error {
 	r := k.replicator
 	r.mu.Lock()
-	generation := k.generation
+	unplacings := k.unplacings
 	r.mu.Unlock()
 	if err := k.find(); err != nil {
 		return placeProblem(err)
@@ -101,17 +101,17 @@ func (k *keyFiles) place(wait time.Duration) error {
 	if hasChanged {
 		r.stats.placed.Add(1)
 	}
-	k.placed(generation, hasChanged)
+	k.placed(unplacings, hasChanged)
 	return nil
 }
 
-// placed ends the placing that began in a generation, and gives the key its state.
-func (k *keyFiles) placed(generation uint64, hasChanged bool) {
+// placed ends a placing, and gives the key its state. unplacings is the key's count from when the placing began.
+func (k *keyFiles) placed(unplacings uint64, hasChanged bool) {
 	r := k.replicator
 	entries := r.ledger.ofKey(k.slot.number, k.key)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if k.generation == generation {
+	if k.unplacings == unplacings {
 		k.phase = keyPlaced
 	}
 	state := uint64(0)

@@ -126,7 +126,7 @@ func (k *keyFiles) standBy() {
 	for _, d := range k.list() {
 		if err := d.standBy(); err != nil { // the node may have to serve the database all the same
 			if d.isFirst(err.Error()) {
-				k.replicator.logger.Warn("cannot keep a copy of a large database", "path", d.path, "error", err)
+				k.replicator.logger.Warn("cannot keep a standby of a large database", "path", d.path, "error", err)
 			}
 		}
 	}

@@ -54,7 +54,7 @@ func (k *key) serve(held context.Context) error {
 	return k.round(func(c change) (err error) {
 		before := k.placings
 		for range attemptsMax {
-			if err = k.wake(k.replicator(held), false); err == nil && k.dir != nil {
+			if err = k.wake(k.replicateFunc(held), false); err == nil && k.dir != nil {
 				err = k.cut(held, keydir.Origin{})
 			}
 			if !errors.Is(err, keydir.ErrReplaced) && !errors.Is(err, keydir.ErrOutdated) {
@@ -118,7 +118,7 @@ func (k *key) isOtherFile() bool {
 }
 
 func (k *key) cut(held context.Context, origin keydir.Origin) error {
-	if _, err := k.dir.Cut(keydir.Cut{Replicate: k.replicator(held), Program: keydir.Service{}, Origin: origin}); err != nil {
+	if _, err := k.dir.Cut(keydir.Cut{Replicate: k.replicateFunc(held), Program: keydir.Service{}, Origin: origin}); err != nil {
 		return err
 	}
 	k.mu.Lock()
@@ -127,8 +127,8 @@ func (k *key) cut(held context.Context, origin keydir.Origin) error {
 	return nil
 }
 
-// replicator returns a function that replicates records of the key, unless its files have vanished with the root.
-func (k *key) replicator(held context.Context) func([][]byte) error {
+// replicateFunc returns a function that replicates records of the key, unless its files have vanished with the root.
+func (k *key) replicateFunc(held context.Context) func([][]byte) error {
 	return func(records [][]byte) error {
 		ctx, cancel := k.lasting(held)
 		defer cancel()

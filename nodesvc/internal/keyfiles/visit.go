@@ -67,9 +67,9 @@ func (v *visit) Enter(held context.Context) error {
 
 // admit has the directory in place for a request. The caller has the turn.
 func (k *key) admit(held context.Context) error {
-	err := k.wake(k.replicator(held), true)
+	err := k.wake(k.replicateFunc(held), true)
 	if errors.Is(err, keydir.ErrOutdated) {
-		err = k.wake(k.replicator(held), true)
+		err = k.wake(k.replicateFunc(held), true)
 	}
 	_, isRefusal := errors.AsType[*keydir.Refusal](err)
 	switch {
