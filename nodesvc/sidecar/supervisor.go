@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/process"
 )
 
@@ -64,14 +65,7 @@ func (s *supervisor) fail(err error) {
 }
 
 // hasEnded reports whether the command has ended for good.
-func (s *supervisor) hasEnded() bool {
-	select {
-	case <-s.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (s *supervisor) hasEnded() bool { return chans.IsClosed(s.ended) }
 
 // exit returns why the command has ended for good. It must have ended.
 func (s *supervisor) exit() error { return s.err }

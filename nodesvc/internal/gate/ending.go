@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 )
 
 // Some requests do not end by themselves. The gate ends them when their slot is to move, or their key's state is replaced: sockets
@@ -94,7 +95,7 @@ func (p *passage) watchPoll() {
 	p.afterMove(func() {
 		_, serves := p.gate.config.Node.Epoch(p.Slot)
 		switch polled := &p.gate.polled; {
-		case p.Key == nil || serves && isClosed(p.gate.config.Stopping):
+		case p.Key == nil || serves && chans.IsClosed(p.gate.config.Stopping):
 			p.endWhenSilent(stopSilence, errStopped)
 		case polled.has(p.Slot) && !p.begun.Load():
 			p.endWhenSilent(0, errInterrupted)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api/tunnel"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 )
 
 // Many services save a room when its last socket closes, or a moment later. So each socket delays the handover of its slot: while it
@@ -60,7 +61,7 @@ func (g *Gate) awaitLastWrite(of Request, notice <-chan struct{}) {
 		case <-g.open.Done():
 			return
 		}
-		if !isClosed(notice) && !isClosed(g.config.Stopping) {
+		if !chans.IsClosed(notice) && !chans.IsClosed(g.config.Stopping) {
 			return
 		}
 		wait = min(time.Until(g.replicate(of).Add(grace)), time.Until(latest))
@@ -86,13 +87,4 @@ func (g *Gate) replicate(of Request) (lastWrite time.Time) {
 		}
 	}
 	return lastWrite
-}
-
-func isClosed(channel <-chan struct{}) bool {
-	select {
-	case <-channel:
-		return true
-	default:
-		return false
-	}
 }

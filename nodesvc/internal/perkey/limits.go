@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/process"
 )
@@ -71,7 +72,9 @@ func (k *Keeper) makeRoom() (*life, error) {
 
 // idleFirst returns those lives that are idle, the one that was used longest ago first. The Keeper is locked.
 func idleFirst(lives []*life) []*life {
-	lives = slices.DeleteFunc(lives, func(l *life) bool { return l.visits > 0 || !isClosed(l.ready) || time.Since(l.lastUsed) < idleMin })
+	lives = slices.DeleteFunc(lives, func(l *life) bool {
+		return l.visits > 0 || !chans.IsClosed(l.ready) || time.Since(l.lastUsed) < idleMin
+	})
 	slices.SortFunc(lives, func(a, b *life) int { return a.lastUsed.Compare(b.lastUsed) })
 	return lives
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
@@ -28,7 +29,7 @@ func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 		if err != nil {
 			return nil, err
 		}
-		if hasJoined && isClosed(l.ready) && waiting == nil {
+		if hasJoined && chans.IsClosed(l.ready) && waiting == nil {
 			return l.newVisit(r), nil
 		}
 		if waiting == nil {
@@ -124,15 +125,6 @@ func (k *Keeper) checkKnown(r *gate.Request) (mayCreate bool, err error) {
 
 func errUnknown() error {
 	return api.NewProblem(api.CodeKeyUnknown, "").WithNext("an operator creates it with: stead keys create KEY")
-}
-
-func isClosed(channel <-chan struct{}) bool {
-	select {
-	case <-channel:
-		return true
-	default:
-		return false
-	}
 }
 
 // leave ends a visit that has joined.

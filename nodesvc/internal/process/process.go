@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 )
 
 const (
@@ -67,14 +69,7 @@ func (p *Process) PID() int { return p.pid }
 func (p *Process) Ended() <-chan struct{} { return p.ended }
 
 // HasEnded reports whether that channel is closed.
-func (p *Process) HasEnded() bool {
-	select {
-	case <-p.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (p *Process) HasEnded() bool { return chans.IsClosed(p.ended) }
 
 // Exit returns an error that says how the process has ended. It must have ended.
 func (p *Process) Exit() error {

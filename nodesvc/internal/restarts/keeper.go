@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
@@ -55,7 +56,7 @@ func (r *Restarter) awaitProcess(request *gate.Request) (*process, error) {
 		case <-request.HTTP.Context().Done():
 			return nil, errGone
 		case <-r.done:
-			if !isClosed(p.replaced) {
+			if !chans.IsClosed(p.replaced) {
 				return nil, r.config.Slots.AwaitMove(request)
 			}
 		}
@@ -79,7 +80,7 @@ func (v *visit) Enter(held context.Context) error {
 		return err
 	}
 	outdated := v.restarter.config.Caches && v.request.Key != nil && v.Visit.(interface{ State() uint64 }).State() > v.process.known
-	if outdated || isClosed(v.process.stopped) {
+	if outdated || chans.IsClosed(v.process.stopped) {
 		return errNotSent
 	}
 	return nil
@@ -94,7 +95,7 @@ func (v *visit) Head(status int, header http.Header) int {
 // Settle implements gate.Visit. A long poll that ends with its process is sent to the next one.
 func (v *visit) Settle(own []byte) error {
 	err := v.Visit.Settle(own)
-	if err == nil && v.status == 0 && isClosed(v.process.stopped) && v.request.IsSafe() && v.request.HTTP.ContentLength == 0 {
+	if err == nil && v.status == 0 && chans.IsClosed(v.process.stopped) && v.request.IsSafe() && v.request.HTTP.ContentLength == 0 {
 		return errCutOff
 	}
 	return err

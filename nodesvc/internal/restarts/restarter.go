@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
@@ -109,7 +110,7 @@ func (p *process) wantEnd() { p.want.Do(func() { close(p.wanted) }) }
 func (p *process) admit() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if isClosed(p.ending) {
+	if chans.IsClosed(p.ending) {
 		return false
 	}
 	p.running++
@@ -119,7 +120,7 @@ func (p *process) admit() bool {
 func (p *process) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.running--; p.running == 0 && isClosed(p.ending) {
+	if p.running--; p.running == 0 && chans.IsClosed(p.ending) {
 		close(p.drained)
 	}
 }
@@ -131,14 +132,5 @@ func (p *process) end() {
 	close(p.ending)
 	if p.running == 0 {
 		close(p.drained)
-	}
-}
-
-func isClosed(channel <-chan struct{}) bool {
-	select {
-	case <-channel:
-		return true
-	default:
-		return false
 	}
 }

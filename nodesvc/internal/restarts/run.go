@@ -3,6 +3,8 @@ package restarts
 import (
 	"context"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 )
 
 // Limits of time. Requests wait for some of them, and a proxy gives a request 10 s by default.
@@ -33,7 +35,7 @@ func (r *Restarter) Run(ctx context.Context) {
 	var pace pace
 	var quiet quiet
 	hadSlots := false
-	for ctx.Err() == nil && !isClosed(r.config.Stopping) {
+	for ctx.Err() == nil && !chans.IsClosed(r.config.Stopping) {
 		select {
 		case <-ctx.Done():
 		case <-r.config.Stopping:
@@ -77,7 +79,7 @@ func (r *Restarter) awaitBatch(ctx context.Context, earliest time.Time) {
 // restart replaces the process. All requests wait for it.
 func (r *Restarter) restart(ctx context.Context, reason string) {
 	switch {
-	case isClosed(r.config.Stopping):
+	case chans.IsClosed(r.config.Stopping):
 		return
 	case r.config.Service == nil:
 		r.config.Logger.Warn("cannot restart the service, because the sidecar has not started it",
