@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // reservations is a service that schedules alarms while it handles requests.
@@ -64,7 +65,7 @@ func (s *reservations) next(t *testing.T) string {
 	select {
 	case got := <-s.alarms:
 		return got
-	case <-time.After(20 * time.Second):
+	case <-time.After(wait.Limit):
 		t.Fatal("no alarm has arrived")
 		return ""
 	}
@@ -72,8 +73,10 @@ func (s *reservations) next(t *testing.T) string {
 
 // TestAlarms: services with each kind of state schedule requests for a key. While they are unhealthy, no attempt is made.
 func TestAlarms(t *testing.T) {
+	t.Parallel()
 	f := func(kind string, state api.State, configure func(*Config)) {
 		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
 			service := &reservations{alarms: make(chan string, 10)}
 			service.health.Store(http.StatusOK)
 			upstream := httptest.NewServer(service)
@@ -81,7 +84,7 @@ func TestAlarms(t *testing.T) {
 			defer http.DefaultClient.CloseIdleConnections()
 			control := newControlOf(t, state)
 			config := testConfig(control, strings.TrimPrefix(upstream.URL, "http://"))
-			config.Node.DataDir = t.TempDir()
+			config.Node.DataDir, config.HealthFailures = t.TempDir(), failuresSoon
 			configure(&config)
 			sidecar := openSidecar(t, config)
 			defer closeSidecar(t, sidecar)
@@ -122,15 +125,12 @@ func TestAlarms(t *testing.T) {
 // awaitStatus waits until requests get a status.
 func awaitStatus(t *testing.T, sidecar *Sidecar, status int) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); get(t, sidecar.Addr(), "/").status != status; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the sidecar does not respond with the status %d", status)
-		}
-	}
+	wait.For(t, fmt.Sprint("the status ", status), func() bool { return get(t, sidecar.Addr(), "/").status == status })
 }
 
 // TestLocalPort: only services that keep state in memory have a path for it.
 func TestLocalPort(t *testing.T) {
+	t.Parallel()
 	sidecar := openWithDatabases(t, t.TempDir())
 	address := sidecar.local.listener.Addr().String()
 	if got := get(t, address, "/state"); got.status != http.StatusNotFound || !strings.Contains(got.body, "there is only /alarms") {

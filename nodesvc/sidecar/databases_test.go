@@ -16,6 +16,7 @@ import (
 
 // A database that something else has replaced by a file of another kind is put back, and the file is kept.
 func TestReplacedDatabaseIsPutBack(t *testing.T) {
+	t.Parallel()
 	directory := t.TempDir()
 	sidecar := openWithDatabases(t, directory)
 	path, content := importNote(t, sidecar, directory)
@@ -45,6 +46,7 @@ func TestReplacedDatabaseIsPutBack(t *testing.T) {
 
 // If the directory of all databases vanishes, for example with its disk, the service has not deleted them.
 func TestDatabasesOutliveTheirDirectory(t *testing.T) {
+	t.Parallel()
 	directory := filepath.Join(t.TempDir(), "data")
 	sidecar := openWithDatabases(t, directory)
 	path, content := importNote(t, sidecar, directory)

@@ -37,7 +37,7 @@ func TestDirectDownload(t *testing.T) {
 	config := testConfig(control, service.Listener.Addr().String())
 	config.Node.PublicListen = "127.0.0.1:0"
 	sidecar := openSidecar(t, config)
-	control.await(t, "register")
+	control.await(t, "beat")
 
 	const base = api.HeaderDirect + ": http://shop.example"
 	redirect := get(t, sidecar.Addr(), "/a", base)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/process"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestFailureOf(t *testing.T) {
@@ -79,7 +80,7 @@ func TestEndOfServiceThatRunsAlone(t *testing.T) {
 		if got := fmt.Sprint(report.Failure, " ", report.Keys); got != "killed [acme]" || report.Validate() != nil {
 			t.Errorf("the report is %+v", report)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(wait.Limit):
 		t.Error("there is no report")
 	}
 }

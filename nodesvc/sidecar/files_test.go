@@ -16,10 +16,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 const emptyResponse = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
@@ -78,7 +78,7 @@ func (f withFiles) wantStored(key string, want map[string]string) {
 
 func (f withFiles) awaitFile(name, want string) {
 	f.t.Helper()
-	awaitTrue(f.t, name, func() bool {
+	wait.For(f.t, name, func() bool {
 		content, _ := os.ReadFile(filepath.Join(f.root, name))
 		return string(content) == want
 	})
@@ -115,19 +115,20 @@ func (f withFiles) giveAway(key string) {
 
 // TestFilesAreReplicated: before the response, also those of another key; those of a job soon; and before the rows that follow them.
 func TestFilesAreReplicated(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	f.do("acme", func() { f.write("acme/a/photo", "1"); f.write("bob/copy", "2") })
 	f.wantStored("acme", map[string]string{"a/": "", "a/photo": "1"})
 	f.wantStored("bob", map[string]string{"copy": "2"})
 
 	f.write("carl/report", "3")
-	awaitTrue(t, "a job's file", func() bool { return f.has("carl") && f.stored("carl")["report"] == "3" })
+	wait.For(t, "a job's file", func() bool { return f.has("carl") && f.stored("carl")["report"] == "3" })
 
 	f.do("dora", func() {
 		f.write("dora/scan", "4")
 		f.insert(t, "dora")
 		f.want(f.send("eve", "/", ""), http.StatusNoContent, "") // a response may replicate the row
-		if awaitTrue(t, "the row", func() bool { return f.isReplicated("dora") }); !f.has("dora") {
+		if awaitInService(t, "the row", func() bool { return f.isReplicated("dora") }); !f.has("dora") {
 			t.Error("a row is replicated without its file")
 		}
 	})
@@ -146,6 +147,7 @@ func TestFilesAreReplicated(t *testing.T) {
 
 // TestFilesOfOtherNodes: the request that writes them fails, and the bytes are kept. An open file stays until it is closed.
 func TestFilesOfOtherNodes(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	own, away := f.newKey(), f.newKey()
 	var log *os.File
@@ -156,21 +158,24 @@ func TestFilesOfOtherNodes(t *testing.T) {
 	if _, err := log.WriteString(" and line"); err != nil {
 		t.Fatal(err)
 	}
-	awaitTrue(t, "a warning", func() bool {
+	wait.For(t, "a warning", func() bool {
 		report := f.sidecar.warnings.Report()
 		return report != nil && len(report.Examples) == 2
 	})
 	if _, err := os.Stat(log.Name()); err != nil || log.Close() != nil {
 		t.Fatalf("the open file is gone: %v", err)
 	}
-	awaitTrue(t, "the log to be set aside", func() bool { return f.setAside() == "face and line" })
+	wait.For(t, "the log to be set aside", func() bool { return f.setAside() == "face and line" })
 }
 
 // TestFilesOutliveTheirRoot: if the directory of all keys vanishes, the service has not deleted them.
 func TestFilesOutliveTheirRoot(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	f.do("acme", func() { f.write("acme/photo", "1") })
-	if err := os.RemoveAll(f.root); err != nil {
+	resume := f.sidecar.files.StopRemovalClock()
+	err := os.RemoveAll(f.root)
+	if resume(); err != nil {
 		t.Fatal(err)
 	}
 	f.awaitFile("acme/photo", "1")
@@ -180,23 +185,28 @@ func TestFilesOutliveTheirRoot(t *testing.T) {
 
 // TestFilesOutliveTheirRootUnderLoad: a response does not hurry a removal that it has not made.
 func TestFilesOutliveTheirRootUnderLoad(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	f.do("acme", func() { f.write("acme/photo", "1") })
 	f.serve("bob", func(conn net.Conn, _ *http.Request) {
 		_ = os.RemoveAll(filepath.Join(f.root, "acme")) // as rm -r of the root begins
 		_, _ = io.WriteString(conn, emptyResponse)
-		time.Sleep(5 * time.Millisecond)
-		_ = os.RemoveAll(f.root)
 	})
-	if _, err := try(http.MethodGet, f.sidecar.Addr(), "/", nil, api.HeaderKey+": bob"); err != nil {
-		t.Fatal(err)
+	resume := f.sidecar.files.StopRemovalClock()
+	defer resume() // if the test fails
+	if got := readUntil(request(t, f.sidecar.Addr(), "GET /", "bob", ""), "\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 200") {
+		t.Errorf("the request of another key got %q", got)
 	}
 	f.wantStored("acme", map[string]string{"photo": "1"})
+	_ = os.RemoveAll(f.root)
+	resume()
 	f.awaitFile("acme/photo", "1")
+	f.wantStored("acme", map[string]string{"photo": "1"})
 }
 
 // TestFilesLostWithTheirRoot: a request whose file has vanished fails, and its row is not replicated.
 func TestFilesLostWithTheirRoot(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	got := f.request("acme", func() {
 		f.write("acme/photo", "1")
@@ -210,12 +220,13 @@ func TestFilesLostWithTheirRoot(t *testing.T) {
 
 // TestFilesSetAsideEarly: a request that continues after its writes were set aside fails, too, and so does its row.
 func TestFilesSetAsideEarly(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	own, away := f.newKey(), f.newKey()
 	f.want(f.request(own, func() {
 		f.write(own+"/photo", "1")
 		_ = os.Symlink(t.TempDir(), filepath.Join(f.root, own, "outside"))
-		awaitTrue(t, "the photo to be set aside", func() bool { return f.setAside() == "1" })
+		awaitInService(t, "the photo to be set aside", func() bool { return f.setAside() == "1" })
 		f.insert(t, own)
 	}), http.StatusInternalServerError, "outside")
 	if f.isReplicated(own) {
@@ -225,35 +236,44 @@ func TestFilesSetAsideEarly(t *testing.T) {
 	f.giveAway(away)
 	f.want(f.request(own, func() {
 		f.write(away+"/avatar", "face")
-		awaitTrue(t, "the avatar to be set aside", func() bool { return strings.Contains(f.setAside(), "face") })
+		awaitInService(t, "the avatar to be set aside", func() bool { return strings.Contains(f.setAside(), "face") })
 	}), http.StatusInternalServerError, "another node")
 }
 
 // TestFilesOfAJobFailNoRequest: a job that goes on after its key has left is not the fault of the request that happens to be there.
 func TestFilesOfAJobFailNoRequest(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	own, away := f.newKey(), f.newKey()
 	f.giveAway(away)
 	f.write(away+"/first", "1")
-	awaitTrue(t, "the file to be set aside", func() bool { return f.setAside() == "1" })
+	wait.For(t, "the file to be set aside", func() bool { return f.setAside() == "1" })
 	f.do(own, func() { f.write(away+"/second", "2") })
 }
 
 // TestFilesAfterInterimResponse: the final response waits for the files of other keys, too.
 func TestFilesAfterInterimResponse(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
+	hasHints := make(chan struct{})
 	f.serve("acme", func(conn net.Conn, _ *http.Request) {
 		_, _ = io.WriteString(conn, "HTTP/1.1 103 Early Hints\r\n\r\n")
-		time.Sleep(50 * time.Millisecond)
+		<-hasHints
 		f.write("bob/copy", "1")
 		_, _ = io.WriteString(conn, emptyResponse)
 	})
-	f.want(f.send("acme", "/", ""), http.StatusOK, "")
+	client := request(t, f.sidecar.Addr(), "POST /", "acme", "")
+	interim := readUntil(client, "\r\n\r\n")
+	close(hasHints)
+	if final := readUntil(client, "\r\n\r\n"); !strings.HasPrefix(interim, "HTTP/1.1 103") || !strings.HasPrefix(final, "HTTP/1.1 200") {
+		t.Fatalf("the client got %q, then %q", interim, final)
+	}
 	f.wantStored("bob", map[string]string{"copy": "1"})
 }
 
 // TestFilesDirectoryRemoved: a service may remove a key's directory while other requests of the key come.
 func TestFilesDirectoryRemoved(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	f.do("acme", func() { f.write("acme/photo", "1") })
 	f.do("acme", func() {
@@ -265,6 +285,7 @@ func TestFilesDirectoryRemoved(t *testing.T) {
 
 // TestFilesBesideTheirDatabases: a file where the directory above a key's could be is not that of a key.
 func TestFilesBesideTheirDatabases(t *testing.T) {
+	t.Parallel()
 	f := withFiles{perKey: perKey{t: t}}
 	f.gated = openGated(t, keepers{sqlite: true}, func(c *Config) { c.Files = filepath.Dir(c.SQLite) + "/{key}/media/" })
 	f.root = f.directory
@@ -274,6 +295,7 @@ func TestFilesBesideTheirDatabases(t *testing.T) {
 
 // TestFilesUnderLoad: requests and a job write to one key at the same time.
 func TestFilesUnderLoad(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	upload := func(name string) {
 		f.write("acme/"+name+".part", name)
@@ -306,6 +328,7 @@ func TestFilesUnderLoad(t *testing.T) {
 
 // TestFilesThatCannotBeReplicated: the response names the path, and the other writes are kept.
 func TestFilesThatCannotBeReplicated(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t)
 	f.want(f.request("acme", func() {
 		f.write("acme/photo", "1")
@@ -323,8 +346,9 @@ func TestFilesThatCannotBeReplicated(t *testing.T) {
 
 // TestFilesFromBefore: the key's node replicates a directory that the cluster lacks. An import replaces it only if asked.
 func TestFilesFromBefore(t *testing.T) {
+	t.Parallel()
 	f := openWithFiles(t, "acme/photo")
-	awaitTrue(t, "the directory", func() bool { return f.has("acme") })
+	wait.For(t, "the directory", func() bool { return f.has("acme") })
 	var archive bytes.Buffer
 	writer := tar.NewWriter(&archive)
 	if err := errors.Join(writer.WriteHeader(&tar.Header{Name: "new", Mode: 0o644}), writer.Close()); err != nil {

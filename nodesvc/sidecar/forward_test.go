@@ -212,4 +212,5 @@ func TestExpectContinue(t *testing.T) {
 type flushCounter struct {
 	*httptest.ResponseRecorder
 	flushes int
+	flushed chan struct{} // closed by the first flush
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // The client receives the response as the service has sent it, except for headers of Stead.
@@ -138,11 +139,15 @@ func TestResponseForms(t *testing.T) {
 	run("GET", "HTTP/1.1 200 OK\r\nConnection: X-Hop\r\nX-Hop: 1\r\nKeep-Alive: timeout=5\r\nContent-Length: 0\r\n\r\n", 200, 0, "", "X-Hop: ", "Keep-Alive: ")
 }
 
-func (c *flushCounter) Flush() { c.flushes++ }
+func (c *flushCounter) Flush() {
+	if c.flushes++; c.flushes == 1 {
+		close(c.flushed)
+	}
+}
 
 // A response is flushed only where the client must get a part of it before the rest.
 func TestFlushes(t *testing.T) {
-	next := make(chan struct{})
+	flushed := make(chan struct{})
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/long":
@@ -152,7 +157,10 @@ func TestFlushes(t *testing.T) {
 			w.Header().Set("Content-Length", "4")
 			_, _ = io.WriteString(w, "ab")
 			_ = http.NewResponseController(w).Flush()
-			<-next
+			select {
+			case <-flushed:
+			case <-time.After(wait.Limit):
+			}
 			_, _ = io.WriteString(w, "cd")
 		default:
 			_, _ = io.WriteString(w, "short")
@@ -164,14 +172,13 @@ func TestFlushes(t *testing.T) {
 	run := func(path string, pauses int, delay time.Duration) {
 		t.Helper()
 		f.flushDelay = delay
-		w := &flushCounter{ResponseRecorder: httptest.NewRecorder()}
+		w := &flushCounter{ResponseRecorder: httptest.NewRecorder(), flushed: flushed}
 		f.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
 		if w.flushes != pauses {
-			t.Errorf("%s: %d flushes, want %d", path, w.flushes, pauses)
+			t.Fatalf("%s: %d flushes, want %d", path, w.flushes, pauses)
 		}
 	}
 	run("/short", 0, time.Minute)
 	run("/long", 0, time.Minute)
-	time.AfterFunc(20*flushDelay, func() { close(next) })
 	run("/pause", 1, flushDelay)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // What a service sends: the acknowledgement of a change, and the state that it keeps in memory.
@@ -73,6 +74,7 @@ type keepers struct {
 // TestGate: whatever keeps the state, and however an acknowledgement leaves the service, a client sees it only when the change is
 // replicated, and never if the change is undone. No client sees a state.
 func TestGate(t *testing.T) {
+	t.Parallel()
 	for _, k := range []keepers{
 		{name: "sqlite", sqlite: true},
 		{name: "memory", memory: true, memoryFails: true},
@@ -98,7 +100,7 @@ type scene struct {
 	way     way
 	undone  bool
 	key     string
-	listens chan struct{} // closed when the service has the request that waits
+	listens chan struct{} // closed when the service has the request that waits, or the alarm's request has its response
 	changed chan struct{} // closed when the service has made the change
 	writes  atomic.Int32  // requests that should make it
 }
@@ -146,18 +148,19 @@ func (s *scene) play() {
 // playAlarm checks that an alarm is done only if its change is replicated.
 func (s *scene) playAlarm() {
 	key, local := api.HeaderKey+": "+s.key, s.sidecar.local.listener.Addr().String()
-	if got, err := try("PUT", local, "/alarms/a", strings.NewReader(`{"path": "/change"}`), key); err != nil || got.status != http.StatusCreated {
+	got, err := try("PUT", local, "/alarms/a", strings.NewReader(`{"path": "/change"}`), key)
+	if close(s.listens); err != nil || got.status != http.StatusCreated {
 		s.t.Fatalf("%+v, %v", got, err)
 	}
 	<-s.changed
 	switch {
 	case !s.undone:
-		awaitTrue(s.t, "the alarm to be done", func() bool { return get(s.t, local, "/alarms/a", key).status == http.StatusNotFound })
+		wait.For(s.t, "the alarm to be done", func() bool { return get(s.t, local, "/alarms/a", key).status == http.StatusNotFound })
 		if !s.isReplicated(s.key) {
 			s.t.Error("the alarm is done, and its change is not replicated")
 		}
 	case !s.keepers.hooks: // with hooks, the alarm has left with its slot
-		awaitTrue(s.t, "another attempt", func() bool { return s.writes.Load() > 1 })
+		wait.For(s.t, "another attempt", func() bool { return s.writes.Load() > 1 })
 	}
 }
 
@@ -180,6 +183,9 @@ func (s *scene) respond(conn net.Conn, r *http.Request) {
 	case s.writes.Add(1) > 1:
 		send(conn, plainOK, "")
 	default:
+		if s.way.name == "alarm" {
+			<-s.listens // the change may take the slot away, which would fail the request that sets the alarm
+		}
 		fields := s.change()
 		close(s.changed)
 		send(conn, s.way.response, fields)
@@ -229,7 +235,7 @@ func request(t *testing.T, address, line, key, fields string) *bufio.Reader {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(time.Minute))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: x\r\n%s: %s\r\n%sConnection: close\r\n\r\n", line, api.HeaderKey, key, fields)
 	return bufio.NewReader(conn)
 }
@@ -247,12 +253,10 @@ func readUntil(r *bufio.Reader, text string) string {
 	return string(got)
 }
 
-func awaitTrue(t *testing.T, what string, is func() bool) {
+// awaitInService is wait.For for the service's goroutines, which may not end the test.
+func awaitInService(t *testing.T, what string, reached func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !is(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Errorf("waited 30 s for %s", what)
-			return
-		}
+	if !wait.Within(wait.Limit, reached) {
+		t.Errorf("waited %v for %s", wait.Limit, what)
 	}
 }

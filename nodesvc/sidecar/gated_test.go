@@ -73,7 +73,7 @@ func openGated(t *testing.T, k keepers, changes ...func(*Config)) *gated {
 	}
 	g.control.SetView(view)
 	config := testConfig(g.control, service.Listener.Addr().String())
-	config.Node.DataDir, config.Node.PublicListen, config.HealthFailures = t.TempDir(), "127.0.0.1:0", 1000
+	config.Node.DataDir, config.Node.PublicListen = t.TempDir(), "127.0.0.1:0"
 	config.Hooks, config.MemoryState = k.hooks, k.memory
 	if k.sqlite {
 		config.SQLite = g.database("{key}")
@@ -156,7 +156,7 @@ func (g *gated) takeAway(t *testing.T, key string) {
 	c.last.Nodes = append(c.last.Nodes[:1:1], api.SlotNode{ID: other.Node, Address: "127.0.0.1:1", Store: other.Store, Status: api.NodeUp})
 	c.last.Slots = []api.SlotConfig{{Slot: g.slot(key), Epoch: 9, Primary: other.Node, Want: []api.NodeID{other.Node}, ISR: []api.Replica{other}}}
 	c.onFeed(c.last)
-	awaitTrue(t, "the slot to leave", func() bool {
+	awaitInService(t, "the slot to leave", func() bool {
 		_, serves := g.sidecar.node.Epoch(g.slot(key))
 		return !serves
 	})

@@ -45,6 +45,7 @@ func (g *gated) waiting(t *testing.T, key, fields, first string) (rest func() st
 
 // What does not end by itself ends with its slot. A poll is redirected, so that its client notices nothing.
 func TestWaitingRequestsEndWithTheirSlot(t *testing.T) {
+	t.Parallel()
 	forEachKeeper(t, func(t *testing.T, g *gated) {
 		f := func(fields, first, want string) {
 			t.Helper()
@@ -64,6 +65,7 @@ func TestWaitingRequestsEndWithTheirSlot(t *testing.T) {
 
 // A sidecar that stops with its slots ends a poll, and stops without an error.
 func TestStopEndsPolls(t *testing.T) {
+	t.Parallel()
 	forEachKeeper(t, func(t *testing.T, g *gated) {
 		rest := g.waiting(t, g.newKey(), "", "")
 		closeSidecar(t, g.sidecar)
@@ -75,6 +77,7 @@ func TestStopEndsPolls(t *testing.T) {
 
 // What a service has committed before it broke off is replicated before the client gets the error.
 func TestBrokenResponseIsSettled(t *testing.T) {
+	t.Parallel()
 	g := openGated(t, keepers{sqlite: true})
 	for _, sent := range []string{"", okHead + "Content-Length: 100\r\n\r\nhalf"} {
 		key := g.newKey()
@@ -91,11 +94,12 @@ func TestBrokenResponseIsSettled(t *testing.T) {
 
 // If the databases are replicated and the memory is not, the client is not told that nothing has happened.
 func TestPartlyReplicatedRequest(t *testing.T) {
+	t.Parallel()
 	g := openGated(t, keepers{sqlite: true, memory: true})
 	key := g.newKey()
 	g.serve(key, func(conn net.Conn, _ *http.Request) {
 		g.insert(t, key)
-		send(conn, plainOK, "Stead-State-Length: 12\r\nStead-State: 1\r\n") // an outdated copy
+		send(conn, plainOK, "Stead-State-Length: 12\r\nStead-State: 1\r\n") // an outdated version
 	})
 	if got := readUntil(request(t, g.sidecar.Addr(), "POST /", key, ""), "\x00"); !strings.Contains(got, string(api.CodeOutcomeUnknown)) {
 		t.Errorf("%q", got)
@@ -104,6 +108,7 @@ func TestPartlyReplicatedRequest(t *testing.T) {
 
 // Requests for the health path have no key. A state in their response is neither shown nor acknowledged.
 func TestStateWithoutKey(t *testing.T) {
+	t.Parallel()
 	g := openGated(t, keepers{memory: true})
 	g.serve("acme", func(conn net.Conn, _ *http.Request) { send(conn, plainOK+ack, "Stead-State-Length: 12\r\n") })
 	if got := get(t, g.sidecar.Addr(), HealthPathDefault); got.status != 500 || !strings.Contains(got.body, "without a sharding key") {
@@ -113,6 +118,7 @@ func TestStateWithoutKey(t *testing.T) {
 
 // A sidecar that stops with its slots still replicates what the service saves after its sockets have closed.
 func TestStopWaitsForTheLastSave(t *testing.T) {
+	t.Parallel()
 	g := openGated(t, keepers{memory: true})
 	key, saved := g.newKey(), make(chan int, 1)
 	g.serve(key, func(conn net.Conn, _ *http.Request) {

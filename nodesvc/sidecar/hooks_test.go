@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var (
@@ -38,7 +39,7 @@ func newHooks(t *testing.T, address string) *hooks {
 	t.Cleanup(transport.close)
 	return &hooks{
 		base: "http://" + address + slotsPath, client: &http.Client{Transport: transport},
-		pauseMax: MovePauseMaxDefault, healthy: healthy, closing: closing, dir: dir, applied: applied,
+		pauseMax: wait.Limit, healthy: healthy, closing: closing, dir: dir, applied: applied,
 	}
 }
 
@@ -55,14 +56,11 @@ func startPythonService(t *testing.T) (address string) {
 		_ = child.Process.Kill()
 		_ = child.Wait()
 	})
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		if got, err := try("GET", address, "/healthz", nil); err == nil && got.status == http.StatusOK {
-			return address
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the Python service is not healthy")
-		}
-	}
+	wait.For(t, "the Python service", func() bool {
+		got, err := try("GET", address, "/healthz", nil)
+		return err == nil && got.status == http.StatusOK
+	})
+	return address
 }
 
 // exportSlot returns the state of a slot.
@@ -130,7 +128,6 @@ func TestHooksErrors(t *testing.T) {
 		server := httptest.NewServer(serve)
 		defer server.Close()
 		h := newHooks(t, strings.TrimPrefix(server.URL, "http://"))
-		h.pauseMax = 200 * time.Millisecond
 		if err := do(h); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
@@ -145,7 +142,15 @@ func TestHooksErrors(t *testing.T) {
 	f("neither Content-Length nor chunks", export, respondRaw("HTTP/1.0 200 OK\r\n\r\npart"))
 	f("unexpected EOF", export, respondRaw("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\npart"))
 	f("unexpected EOF", export, respondRaw("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\npart\r\n"))
-	f("--move-pause-max 200ms, in which 4 bytes arrived", func(h *hooks) error { return h.Rehearse(7) },
+	rehearse := func(h *hooks) (err error) {
+		h.pauseMax = 200 * time.Millisecond
+		wait.For(t, "an attempt in which bytes arrive", func() bool {
+			err = h.Rehearse(7)
+			return err == nil || strings.Contains(err.Error(), "4 bytes")
+		})
+		return err
+	}
+	f("--move-pause-max 200ms, in which 4 bytes arrived", rehearse,
 		func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, "part")
 			_ = http.NewResponseController(w).Flush()

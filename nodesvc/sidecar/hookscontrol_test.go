@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/tests/solo"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // hooksControl is the control plane of a cluster of state hooks with one node.
@@ -75,16 +75,14 @@ func TestSidecarWithHooks(t *testing.T) {
 	config.Node.ControlPlane, config.Node.DataDir, config.Hooks = control, t.TempDir(), true
 	sidecar := openSidecar(t, config)
 	var got response
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+	wait.For(t, "the first write", func() bool {
 		var err error
 		if got, err = try("POST", sidecar.Addr(), "/notes/acme", strings.NewReader("hello")); err != nil {
 			t.Fatal(err)
 		}
-		if got.status == http.StatusOK || time.Now().After(deadline) {
-			break
-		}
-	}
-	if got.status != http.StatusOK || got.body != "hello\n" || got.header.Get(api.HeaderEpoch) != "1" {
+		return got.status == http.StatusOK
+	})
+	if got.body != "hello\n" || got.header.Get(api.HeaderEpoch) != "1" {
 		t.Fatalf("%+v", got)
 	}
 	slot := control.View().Slot([]byte("acme"))

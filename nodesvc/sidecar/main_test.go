@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -20,12 +21,15 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/tests/solo"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // role is an environment variable. For tests that need separate processes, it turns the test binary into a service, or into a
 // sidecar with a service.
 const role = "STEAD_TEST_ROLE"
 
+// TestMain runs the tests, or a role. Tests that start processes do not call t.Parallel: until a child has started its program, it keeps
+// the files and ports open that another test closes.
 func TestMain(m *testing.M) {
 	RunHelper()
 	switch os.Getenv(role) {
@@ -36,6 +40,7 @@ func TestMain(m *testing.M) {
 	case "sidecar":
 		sidecarMain(os.Args[1])
 	default:
+		_ = flag.Set("test.parallel", "4") // they mostly wait; the command line overrides it
 		goleak.VerifyTestMain(m)
 	}
 }
@@ -73,11 +78,8 @@ func serviceMain(address string, arguments []string) {
 
 // sidecarMain runs a sidecar with a service until it is killed.
 func sidecarMain(address string) {
-	if err := os.Setenv(role, "service"); err != nil {
-		panic(err)
-	}
 	config := testConfig(newTestControl(), address)
-	config.Command = []string{os.Args[0], address}
+	config.Command = serviceCommand(address)
 	if _, err := Open(config); err != nil {
 		panic(err)
 	}
@@ -113,7 +115,7 @@ func (c *testControl) record(call string) {
 // await discards calls until the given one.
 func (c *testControl) await(t *testing.T, call string) {
 	t.Helper()
-	timeout := time.After(20 * time.Second)
+	timeout := time.After(wait.Limit)
 	for {
 		select {
 		case got := <-c.calls:
@@ -121,7 +123,7 @@ func (c *testControl) await(t *testing.T, call string) {
 				return
 			}
 		case <-timeout:
-			t.Fatalf("waited 20 s for the call %s", call)
+			t.Fatalf("waited %v for the call %s", wait.Limit, call)
 		}
 	}
 }
@@ -156,13 +158,19 @@ func (c *testControl) Beat(_ context.Context, _ api.NodeID, beat api.Beat) (api.
 	return api.BeatResponse{Level: api.AlarmsLevel}, nil
 }
 
+// A health check fails if it takes longer than its interval, as it may on a busy machine. So tests allow many failures in a row.
+const (
+	failuresNever = 1000
+	failuresSoon  = 20 // for tests in which the service becomes unhealthy
+)
+
 func testConfig(control nodesvc.ControlPlane, upstream string) Config {
 	config := NewConfig()
 	config.Node.ID = solo.Node
 	config.Node.ControlPlane = control
 	config.Listen = "127.0.0.1:0"
 	config.Upstream = upstream
-	config.HealthInterval = api.CheckIntervalMin
+	config.HealthInterval, config.HealthFailures = api.CheckIntervalMin, failuresNever
 	return config
 }
 
@@ -178,7 +186,7 @@ func openSidecar(t *testing.T, config Config) *Sidecar {
 
 func closeSidecar(t *testing.T, sidecar *Sidecar) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 	defer cancel()
 	if err := sidecar.Close(ctx); err != nil {
 		t.Errorf("close: %v", err)

@@ -7,10 +7,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/solo"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // newManagedControl returns the control plane of a cluster of state managed with one node.
@@ -27,16 +27,13 @@ func openWithMemory(t *testing.T, service http.HandlerFunc) *Sidecar {
 	config := testConfig(nil, strings.TrimPrefix(upstream.URL, "http://"))
 	config.Node.ControlPlane, config.Node.DataDir, config.MemoryState = newManagedControl(t), t.TempDir(), true
 	sidecar := openSidecar(t, config)
-	for deadline := time.Now().Add(20 * time.Second); get(t, sidecar.Addr(), "/ready").status != http.StatusOK; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the sidecar does not serve")
-		}
-	}
+	wait.For(t, "the sidecar to serve", func() bool { return get(t, sidecar.Addr(), "/ready").status == http.StatusOK })
 	return sidecar
 }
 
 // The state that comes with a response is replicated, and the client gets the rest. Only the service sees the headers.
 func TestMemoryState(t *testing.T) {
+	t.Parallel()
 	sidecar := openWithMemory(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/add":
@@ -48,7 +45,7 @@ func TestMemoryState(t *testing.T) {
 			_, _ = io.WriteString(w, "+1recorded")
 		case "/broken":
 			panic(http.ErrAbortHandler)
-		case "/copy":
+		case "/version":
 			_, _ = io.WriteString(w, r.Header.Get("Stead-State"))
 		}
 	})
@@ -64,23 +61,24 @@ func TestMemoryState(t *testing.T) {
 	if got := get(t, local, "/state"); got.status != 200 || got.body != "state+1" {
 		t.Errorf("the service reads %+v", got)
 	}
-	before := get(t, sidecar.Addr(), "/copy").body
+	before := get(t, sidecar.Addr(), "/version").body
 	if got := get(t, sidecar.Addr(), "/broken"); got.status != 502 {
 		t.Errorf("%+v", got)
 	}
-	if after := get(t, sidecar.Addr(), "/copy").body; before == "" || before == after {
-		t.Errorf("the service keeps copy %s after a request that failed", after)
+	if after := get(t, sidecar.Addr(), "/version").body; before == "" || before == after {
+		t.Errorf("the service keeps version %s after a request that failed", after)
 	}
 }
 
-// The service learns which copy it must have when a client connects by WebSocket. The connection ends when the copy is replaced.
+// The service learns which version it must have when a client connects by WebSocket. The connection ends when the version is replaced.
 func TestMemoryStateOfTunnels(t *testing.T) {
-	copies := make(chan string, 1)
+	t.Parallel()
+	versions := make(chan string, 1)
 	sidecar := openWithMemory(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") == "" {
 			return
 		}
-		copies <- r.Header.Get("Stead-State")
+		versions <- r.Header.Get("Stead-State")
 		conn, _, err := http.NewResponseController(w).Hijack()
 		if err != nil {
 			t.Error(err)
@@ -91,8 +89,8 @@ func TestMemoryStateOfTunnels(t *testing.T) {
 		_, _ = io.ReadAll(conn)
 	})
 	conn := connect(t, sidecar, "GET /"+upgradeHead+"\r\n")
-	if copy := <-copies; copy == "" {
-		t.Error("the request has no number of a copy")
+	if version := <-versions; version == "" {
+		t.Error("the request has no version")
 	}
 	if got, err := try("PUT", sidecar.local.listener.Addr().String(), "/state", strings.NewReader("other")); err != nil || got.status != 204 {
 		t.Fatalf("%+v, %v", got, err)
@@ -120,6 +118,7 @@ func TestStateListenIsLocal(t *testing.T) {
 
 // The command finds the address in its environment.
 func TestStateVariable(t *testing.T) {
+	t.Parallel()
 	s := &Sidecar{}
 	if s.environment() != nil {
 		t.Error("a service without replicated state gets an address")

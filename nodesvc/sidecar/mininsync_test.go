@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestWriteLacksCopies: after a write that too few replicas have, a request that would change nothing does not succeed, unless it is safe.
 func TestWriteLacksCopies(t *testing.T) {
+	t.Parallel()
 	g := openGated(t, keepers{memory: true})
 	defer closeSidecar(t, g.sidecar)
 	f := func(method string, status int, code api.Code) {
@@ -22,7 +24,7 @@ func TestWriteLacksCopies(t *testing.T) {
 	}
 	g.setMinInSync(2)
 	f(http.MethodPost, http.StatusNoContent, "")
-	awaitTrue(t, "a write that is in progress when replicas become too few", func() bool {
+	wait.For(t, "a write that is in progress when replicas become too few", func() bool {
 		g.setMinInSync(1)
 		time.AfterFunc(5*time.Millisecond, func() { g.setMinInSync(2) })
 		for {

@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // openWithDatabases opens a sidecar that replicates databases, and waits until it serves. They are in directory.
@@ -23,11 +23,7 @@ func openWithDatabases(t *testing.T, directory string) *Sidecar {
 	config := testConfig(nil, strings.TrimPrefix(upstream.URL, "http://"))
 	config.Node.ControlPlane, config.Node.DataDir, config.SQLite = newManagedControl(t), t.TempDir(), filepath.Join(directory, "{key}.db")
 	sidecar := openSidecar(t, config)
-	for deadline := time.Now().Add(20 * time.Second); get(t, sidecar.Addr(), "/ready").status != http.StatusOK; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the sidecar does not serve")
-		}
-	}
+	wait.For(t, "the sidecar to serve", func() bool { return get(t, sidecar.Addr(), "/ready").status == http.StatusOK })
 	return sidecar
 }
 
@@ -59,6 +55,7 @@ func databaseOf(t *testing.T, text string) (content []byte, digest string) {
 
 // Operators replace and read databases. No other caller can, and nothing is replaced by accident.
 func TestOperatorsMoveDatabases(t *testing.T) {
+	t.Parallel()
 	directory := t.TempDir()
 	sidecar := openWithDatabases(t, directory)
 	first, firstDigest := databaseOf(t, "first")

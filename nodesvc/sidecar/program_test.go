@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // programMain is a program for one tenant. Files in its directory say how it starts, and the first segment of a path what it does.
@@ -27,8 +29,8 @@ func programMain(address string) {
 		fmt.Println("the settings are wrong")
 		os.Exit(3)
 	}
-	if has("slow") {
-		time.Sleep(3 * time.Second)
+	if awaited, err := os.ReadFile(filepath.Join(dir, "slow")); err == nil { // names a file that must exist first
+		wait.Within(wait.Limit, func() bool { _, err := os.Stat(string(awaited)); return err == nil })
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM)

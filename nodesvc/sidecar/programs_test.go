@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/process"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // perKey is a sidecar that runs programMain for each key.
@@ -35,7 +36,7 @@ func openPerKey(t *testing.T, change func(*Config), keys ...string) perKey {
 		change(&config)
 	}
 	p.sidecar = openSidecar(t, config)
-	awaitTrue(t, "the slots", func() bool { return p.sidecar.Ready() == nil && p.sidecar.node.Owns(p.slot("acme")) })
+	wait.For(t, "the slots", func() bool { return p.sidecar.Ready() == nil && p.sidecar.node.Owns(p.slot("acme")) })
 	for _, key := range keys {
 		p.want(p.operate("PUT", KeyPath, key, ""), http.StatusOK, "created")
 	}
@@ -116,10 +117,11 @@ func TestProgramLives(t *testing.T) {
 			t.Fatal(files)
 		}
 		p.succeed("acme", "/later/job", "done")
-		awaitTrue(t, "a job's write", func() bool { return p.stored("acme")["job"] == "done" })
-		awaitTrue(t, "the last write", func() bool { return p.stored("acme")["saved"] == "at SIGTERM" })
-		if !hasEnded(pid) || !hasEnded(daemon) || p.succeed("acme", "/read/page", "") != "text" {
-			t.Error("a process is left, or the page is gone")
+		wait.For(t, "a job's write", func() bool { return p.stored("acme")["job"] == "done" })
+		wait.For(t, "the last write", func() bool { return p.stored("acme")["saved"] == "at SIGTERM" })
+		wait.For(t, "the processes to end", func() bool { return hasEnded(pid) && hasEnded(daemon) })
+		if p.succeed("acme", "/read/page", "") != "text" {
+			t.Error("the page is gone")
 		}
 		dir := p.succeed("acme", "/env/DATA", "")
 		p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
@@ -156,7 +158,8 @@ func TestProgramFails(t *testing.T) {
 // TestProgramStartsSlowly: a request of a proxy is sent back before its deadline, and does not reach the program.
 func TestProgramStartsSlowly(t *testing.T) {
 	p := openPerKey(t, func(c *Config) { c.PerKey.CreateOnRequest = true })
-	p.succeed("acme", "/write/slow", "")
+	start := filepath.Join(t.TempDir(), "start")
+	p.succeed("acme", "/write/slow", start)
 	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 	node := api.HeaderNode + ": " + string(p.sidecar.node.ID())
 	var clock int64
@@ -165,6 +168,9 @@ func TestProgramStartsSlowly(t *testing.T) {
 	if got.status != http.StatusMisdirectedRequest || got.header.Get(api.HeaderStarting) == "" {
 		t.Fatalf("%+v", got)
 	}
+	if err := os.WriteFile(start, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	p.want(p.send("acme", "/read/late", ""), http.StatusConflict, "no such file")
 }
 
@@ -172,7 +178,7 @@ func TestProgramStartsSlowly(t *testing.T) {
 func TestAwakeMax(t *testing.T) {
 	p := openPerKey(t, func(c *Config) { c.PerKey.AwakeMax = 1 }, "acme", "bob")
 	first := p.succeed("acme", "/", "")
-	awaitTrue(t, "room", func() bool { return p.send("bob", "/", "").status == http.StatusOK })
+	wait.For(t, "room", func() bool { return p.send("bob", "/", "").status == http.StatusOK })
 	if !hasEnded(first) || p.stored("acme")["saved"] == "" {
 		t.Error("the first program has not been stopped well")
 	}
@@ -188,7 +194,7 @@ func TestAwakeMax(t *testing.T) {
 	second := p.succeed("bob", "/", "")
 	p.takeAway(t, "bob")
 	_, _ = io.Copy(io.Discard, stream.Body)
-	awaitTrue(t, "the program of a key that has left to end", func() bool { return hasEnded(second) })
+	wait.For(t, "the program of a key that has left to end", func() bool { return hasEnded(second) })
 }
 
 // TestProgramActsForItsKey: an alarm wakes a key. No program can set one for another key, and a deleted key has none.
@@ -208,7 +214,7 @@ func TestProgramActsForItsKey(t *testing.T) {
 	f("/"+token+"/alarms/never", "acme", 3600, http.StatusCreated)
 	f("/"+token+"/alarms/soon", "", 1, http.StatusCreated)
 	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
-	awaitTrue(t, "the alarm", func() bool { return p.stored("acme")["woken"] == "yes" })
+	wait.For(t, "the alarm", func() bool { return p.stored("acme")["woken"] == "yes" })
 	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
 	if _, found, err := p.sidecar.node.Scheduled(t.Context(), []byte("acme"), "never"); found || err != nil {
 		t.Error(found, err)
@@ -222,7 +228,7 @@ func TestAlarmCreatesKey(t *testing.T) {
 	if err := p.sidecar.node.Schedule(t.Context(), []byte("acme"), alarm); err != nil {
 		t.Fatal(err)
 	}
-	awaitTrue(t, "the alarm", func() bool {
+	wait.For(t, "the alarm", func() bool {
 		return p.operate("GET", KeyFilesPath, "acme", "").status == http.StatusOK && p.stored("acme")["woken"] == "yes"
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,11 +29,10 @@ func TestCachesNeedDatabasesAndCommand(t *testing.T) {
 // TestRestartKeepsTheNodeHealthy: failed checks do not count during a restart. An end of the new process ends the sidecar, as that of
 // the first would.
 func TestRestartKeepsTheNodeHealthy(t *testing.T) {
-	t.Setenv(role, "service")
 	upstream := cluster.FreeAddress(t)
 	config := testConfig(newManagedControl(t), upstream)
-	config.Node.DataDir, config.SQLite, config.HealthFailures = t.TempDir(), filepath.Join(t.TempDir(), "{key}.db"), 1
-	config.Command = []string{"sh", "-c", `sleep 0.5; exec "$@"`, "sh", os.Args[0], upstream}
+	config.Node.DataDir, config.SQLite, config.HealthFailures = t.TempDir(), filepath.Join(t.TempDir(), "{key}.db"), 5
+	config.Command = append([]string{"sh", "-c", `sleep 1; exec "$@"`, "sh"}, serviceCommand(upstream)...) // ten checks fail
 	config.Stdout = io.Discard
 	sidecar := openSidecar(t, config)
 	<-sidecar.checker.passed

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // The node registers when the service is healthy. While it is not, the node reports that and refuses requests.
@@ -32,7 +33,9 @@ func TestHealth(t *testing.T) {
 	}))
 	defer upstream.Close()
 	control := newTestControl()
-	sidecar := openSidecar(t, testConfig(control, strings.TrimPrefix(upstream.URL, "http://")))
+	config := testConfig(control, strings.TrimPrefix(upstream.URL, "http://"))
+	config.HealthFailures = failuresSoon
+	sidecar := openSidecar(t, config)
 	defer closeSidecar(t, sidecar)
 
 	expectUnhealthy := func(when string) {
@@ -68,8 +71,7 @@ func TestHealth(t *testing.T) {
 	if got := get(t, sidecar.Addr(), "/"); got.status != 200 {
 		t.Errorf("healthy again: %+v", got)
 	}
-	upstream.CloseClientConnections()
-	upstream.Listener.Close()
+	upstream.Close()
 	if got := get(t, sidecar.Addr(), "/"); got.status != 503 || !strings.Contains(got.body, string(api.CodeServiceUnhealthy)) {
 		t.Errorf("while the service does not listen: %+v", got)
 	}
@@ -84,7 +86,7 @@ func TestHealthWithoutPath(t *testing.T) {
 	control := newTestControl()
 	address := cluster.FreeAddress(t)
 	config := testConfig(control, address)
-	config.HealthPath = ""
+	config.HealthPath, config.HealthFailures = "", failuresSoon
 	sidecar := openSidecar(t, config)
 	if got := get(t, sidecar.Addr(), "/"); got.status != 503 {
 		t.Errorf("before the service listens: %+v", got)
@@ -114,7 +116,7 @@ func TestHealthWithoutPath(t *testing.T) {
 
 // After three failures in a row the service is unhealthy, after one success healthy again.
 func TestHealthFailures(t *testing.T) {
-	checker := newHealthChecker(testConfig(newTestControl(), "127.0.0.1:1"), nil, nil, slog.New(slog.DiscardHandler))
+	checker := newHealthChecker(NewConfig(), nil, nil, slog.New(slog.DiscardHandler))
 	run := func(results string, healthy bool) {
 		t.Helper()
 		checker.recordResult(nil, 0)
@@ -144,6 +146,7 @@ func TestHealthPathIsMissing(t *testing.T) {
 	defer service.Close()
 	var log strings.Builder
 	config := testConfig(newTestControl(), service.Listener.Addr().String())
+	config.HealthInterval = wait.Limit
 	checker := newHealthChecker(config, nil, http.DefaultTransport, slog.New(slog.NewTextHandler(&log, nil)))
 	for range 3 {
 		checker.recordResult(checker.check(t.Context()), 0)
@@ -153,12 +156,15 @@ func TestHealthPathIsMissing(t *testing.T) {
 	}
 }
 
+// serviceCommand returns the command that runs the test binary as a service.
+func serviceCommand(address string) []string {
+	return []string{"env", role + "=service", "GORACE=atexit_sleep_ms=0", os.Args[0], address}
+}
+
 // useCommand has a sidecar start the test binary as its service. It returns the service's output.
-func useCommand(t *testing.T, config *Config, arguments ...string) *lineReader {
-	t.Helper()
-	t.Setenv(role, "service")
+func useCommand(config *Config, arguments ...string) *lineReader {
 	output := &lineReader{lines: make(chan string, 100)}
-	config.Command = append([]string{os.Args[0], config.Upstream}, arguments...)
+	config.Command = append(serviceCommand(config.Upstream), arguments...)
 	config.Stdout, config.Stderr = output, os.Stderr
 	return output
 }
@@ -188,7 +194,7 @@ func (l *lineReader) expect(t *testing.T, want string) {
 		if line != want {
 			t.Errorf("the service printed %q, want %q", line, want)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(wait.Limit):
 		t.Fatalf("the service does not print %q", want)
 	}
 }
@@ -197,7 +203,7 @@ func (l *lineReader) expect(t *testing.T, want string) {
 func TestCommandStopsAfterRequests(t *testing.T) {
 	control := newTestControl()
 	config := testConfig(control, cluster.FreeAddress(t))
-	output := useCommand(t, &config)
+	output := useCommand(&config)
 	sidecar := openSidecar(t, config)
 	output.expect(t, "service runs")
 	control.await(t, "beat")
@@ -223,13 +229,13 @@ func TestCommandStopsAfterRequests(t *testing.T) {
 func TestCommandIsKilled(t *testing.T) {
 	control := newTestControl()
 	config := testConfig(control, cluster.FreeAddress(t))
-	config.StopTimeout = 200 * time.Millisecond
-	output := useCommand(t, &config, ignoreSignals)
+	config.StopTimeout = 2 * time.Second // in which the service prints the signal
+	output := useCommand(&config, ignoreSignals)
 	sidecar := openSidecar(t, config)
 	control.await(t, "beat")
 	began := time.Now()
 	closeSidecar(t, sidecar)
-	if took := time.Since(began); took > 10*time.Second {
+	if took := time.Since(began); took < config.StopTimeout || took >= StopTimeoutDefault {
 		t.Errorf("Close took %v", took)
 	}
 	output.expect(t, "service runs")
@@ -240,7 +246,7 @@ func TestCommandIsKilled(t *testing.T) {
 func TestCommandEnds(t *testing.T) {
 	control := newTestControl()
 	config := testConfig(control, cluster.FreeAddress(t))
-	useCommand(t, &config)
+	useCommand(&config)
 	sidecar := openSidecar(t, config)
 	control.await(t, "beat")
 	if got := get(t, sidecar.Addr(), "/exit"); got.status != 502 {
@@ -283,7 +289,7 @@ func TestCommandEndsWithKilledSidecar(t *testing.T) {
 	}()
 	select {
 	case <-ended:
-	case <-time.After(20 * time.Second):
+	case <-time.After(wait.Limit):
 		t.Error("the service is still running")
 	}
 	_ = child.Wait()

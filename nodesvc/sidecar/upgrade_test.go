@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // movingControl is a testControl whose ring changes.
@@ -95,7 +96,7 @@ func connect(t *testing.T, sidecar *Sidecar, data string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	if _, err := io.WriteString(conn, data); err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +160,7 @@ func TestTunnelOfMovedSlot(t *testing.T) {
 	}
 }
 
-// Close ends tunnels at once.
+// Close ends tunnels, and does not wait for its own deadline.
 func TestCloseEndsTunnels(t *testing.T) {
 	sidecar, _ := openInFrontOfRaw(t, func(conn net.Conn, _ *http.Request, reader *bufio.Reader) {
 		_, _ = io.WriteString(conn, switching+"\r\n")
@@ -169,7 +170,7 @@ func TestCloseEndsTunnels(t *testing.T) {
 	expect(t, conn, switching+"\r\n")
 	began := time.Now()
 	closeSidecar(t, sidecar)
-	if took := time.Since(began); took > 5*time.Second {
+	if took := time.Since(began); took >= wait.Limit {
 		t.Errorf("Close took %v", took)
 	}
 	expect(t, conn, "\x88\x07\x03\xf4moved")

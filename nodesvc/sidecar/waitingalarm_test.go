@@ -10,16 +10,19 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestWaitingAlarm: with state in memory, an alarm waits for the request of its key that runs. If that deletes or postpones it, the service
 // does not get it.
 func TestWaitingAlarm(t *testing.T) {
+	t.Parallel()
 	testWaitingAlarm(t, newControlOf(t, api.StateManaged), func(key string) string { return key })
 }
 
 // TestAlarmOfSuspect: the same holds for an alarm that waits for the request of another suspect.
 func TestAlarmOfSuspect(t *testing.T) {
+	t.Parallel()
 	control := suspectingControl{newControlOf(t, api.StateManaged), []string{"other", "deleted", "postponed"}}
 	testWaitingAlarm(t, control, func(string) string { return "other" })
 }
@@ -68,9 +71,7 @@ func testWaitingAlarm(t *testing.T, control nodesvc.ControlPlane, blocker func(k
 		if err := node.Schedule(t.Context(), []byte(key), api.Alarm{Name: "expire", Path: "/"}); err != nil {
 			t.Fatal(err)
 		}
-		for deadline := time.Now().Add(20 * time.Second); node.Stats().Served == served && time.Now().Before(deadline); {
-			time.Sleep(time.Millisecond)
-		}
+		wait.For(t, "the alarm to pass the guard", func() bool { return node.Stats().Served > served })
 		time.Sleep(100 * time.Millisecond) // nothing shows that the alarm has reached its wait
 		if err := errors.Join(change(), node.Schedule(t.Context(), []byte(key), api.Alarm{Name: "next", Path: "/"})); err != nil {
 			t.Fatal(err)

@@ -72,6 +72,7 @@ type Keeper struct {
 	jobs      map[string]time.Time // when a job has last written to a key of another node
 	// The times of the present series of stray removals, see removals.go.
 	firstRemoved, lastRemoved time.Time
+	stoppedAt                 time.Time // see StopRemovalClock
 }
 
 // Open returns a Keeper that watches the directories. The node is opened after that, and then Start is called.
