@@ -3,6 +3,8 @@ package keystate
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"math/rand/v2"
@@ -201,12 +203,12 @@ func TestReplayAfterCrash(t *testing.T) {
 			records, leadsTo = append(records, record), append(leadsTo, after)
 		}
 	}
-	f := newFile(random, 4096, 300)
+	f := newFile(random, 16<<10, 75) // each change has more than changeMax
 	record(f)
-	f.resize(random, 600)
+	f.resize(random, 150)
 	f.write(random, 20)
 	record(f)
-	f.resize(random, 290)
+	f.resize(random, 72)
 	f.changed = nil
 	for i := range f.pages {
 		f.pages[i] = bytes.Clone(f.pages[i])
@@ -245,13 +247,19 @@ func TestReplayAfterCrash(t *testing.T) {
 	}
 	mustClose(t, s)
 	t.Logf("%d records, %d writes, %d crashes", len(records), writes, len(images))
-	moving := 0
+	moving, replayed := 0, make(map[string]bool)
 	for i, image := range images {
 		s := openHere(image)
 		applied, err := s.Applied(testSlot)
 		if err != nil {
 			t.Fatal(err)
 		}
+		found := fmt.Sprint(applied, crc32.ChecksumIEEE(stateOf(t, s)))
+		if replayed[found] { // many crashes leave the same state
+			mustClose(t, s)
+			continue
+		}
+		replayed[found] = true
 		if d, err := s.Database(testName); err == nil {
 			if d.staged.moving {
 				moving++
@@ -271,6 +279,7 @@ func TestReplayAfterCrash(t *testing.T) {
 		}
 		mustClose(t, s)
 	}
+	t.Logf("%d different states, %d with pages on their way", len(replayed), moving)
 	if moving == 0 {
 		t.Error("no crash while pages were moved into place")
 	}

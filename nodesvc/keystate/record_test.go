@@ -47,13 +47,11 @@ func TestLayout(t *testing.T) {
 
 // A patch makes the old page new, whatever they are. It is smaller than its limit.
 func TestPatch(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 8))
+	random, noise := rand.New(rand.NewPCG(1, 8)), rand.NewChaCha8([32]byte{})
 	for range 2000 {
 		size := 512 << random.IntN(8)
 		old := make([]byte, size)
-		for i := range old {
-			old[i] = byte(random.Uint32())
-		}
+		_, _ = noise.Read(old)
 		changed := bytes.Clone(old)
 		step := 1 + random.IntN(1+random.IntN(size))
 		for i := random.IntN(size); i < size; i += step {

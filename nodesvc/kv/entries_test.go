@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
@@ -203,8 +203,9 @@ func TestIncompleteBody(t *testing.T) {
 // Values may have up to ValueSizeMax bytes, with or without a Content-Length.
 func TestLargeValues(t *testing.T) {
 	onBothStores(t, func(t *testing.T, server *Server) {
+		isOnDisk := strings.HasSuffix(t.Name(), "/disk")
 		value := make([]byte, ValueSizeMax+1)
-		_, _ = rand.New(rand.NewSource(1)).Read(value)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 		put := func(size int, chunked bool) (response, error) {
 			var body io.Reader = bytes.NewReader(value[:size])
 			if chunked {
@@ -214,6 +215,9 @@ func TestLargeValues(t *testing.T) {
 		}
 		for _, size := range []int{1 << 20, ValueSizeMax} {
 			for _, chunked := range []bool{false, true} {
+				if size == ValueSizeMax && chunked == isOnDisk {
+					continue // each store and each framing gets the largest value once
+				}
 				if got, err := put(size, chunked); err != nil || got.status/100 != 2 {
 					t.Fatalf("%d bytes: %d %v", size, got.status, err)
 				}

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/tests/solo"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // brokenStore is an environment variable. It is set for a test that breaks a Pebble database: that cannot be closed any more, so its
@@ -30,7 +31,7 @@ func isBreakingStore(t *testing.T) bool {
 		return true
 	}
 	child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=60s")
-	child.Env = append(os.Environ(), brokenStore+"=1")
+	child.Env = append(os.Environ(), brokenStore+"=1", "GORACE=atexit_sleep_ms=0")
 	if output, err := child.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, output)
 	}
@@ -108,15 +109,15 @@ func openServer(t testing.TB, dir string) *Server {
 
 // awaitSlots waits until the node serves its slots.
 func awaitSlots(server *Server) error {
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
+	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
+	defer cancel()
+	return wait.Poll(ctx, func() error {
 		got, err := try(server, "GET", "/kv/none", nil, api.HeaderKey+": acme")
-		if err == nil && got.status == http.StatusNotFound {
-			return nil
-		}
-		if time.Now().After(deadline) {
+		if err != nil || got.status != http.StatusNotFound {
 			return fmt.Errorf("the node does not serve its slots: %v, %w", got, err)
 		}
-	}
+		return nil
+	})
 }
 
 // onBothStores runs a test on servers with each kind of store.

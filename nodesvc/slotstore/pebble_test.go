@@ -72,7 +72,7 @@ func TestUnknownLayout(t *testing.T) {
 func TestFailedSyncFailsStore(t *testing.T) {
 	if os.Getenv(brokenStore) == "" {
 		child := exec.Command(os.Args[0], "-test.run=^TestFailedSyncFailsStore$", "-test.timeout=60s")
-		child.Env = append(os.Environ(), brokenStore+"=1")
+		child.Env = append(os.Environ(), brokenStore+"=1", "GORACE=atexit_sleep_ms=0")
 		if output, err := child.CombinedOutput(); err != nil {
 			t.Errorf("%v: %s", err, output)
 		}

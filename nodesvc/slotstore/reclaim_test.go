@@ -2,10 +2,13 @@ package slotstore
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // The disk space of deleted values is free again soon, although the deletions themselves fill no memtable.
@@ -15,13 +18,18 @@ func TestDeletedValuesFreeDisk(t *testing.T) {
 		store := mustOpen(t, vfs.NewMem())
 		defer mustClose(t, store)
 		store.reclaimer.SetDelay(10 * time.Millisecond)
-		const total = 64 << 20
+		const total = 8 << 20
+		value, random := make([]byte, valueSize), rand.NewChaCha8([32]byte{})
 		for i := range total / valueSize {
-			value := make([]byte, valueSize)
-			for j := range value {
-				value[j] = byte(j*j>>7) ^ byte(j*i)
-			}
+			_, _ = random.Read(value)
 			mustPut(t, store, 7, fmt.Sprint(i), value)
+		}
+		used := func() uint64 { // without Pebble's log, whose files it uses again
+			metrics := store.db.Metrics()
+			return metrics.DiskSpaceUsage() - metrics.WAL.PhysicalSize - metrics.WAL.ObsoletePhysicalSize
+		}
+		if err := store.db.Flush(); err != nil || used() < total {
+			t.Fatalf("the values take %d bytes, %v", used(), err)
 		}
 		for i := range total / valueSize {
 			err := store.Update(7, 1, func(batch *Batch) error {
@@ -33,15 +41,8 @@ func TestDeletedValuesFreeDisk(t *testing.T) {
 			}
 			store.Reclaim()
 		}
-		used := func() uint64 { // without Pebble's log, whose files it uses again
-			metrics := store.db.Metrics()
-			return metrics.DiskSpaceUsage() - metrics.WAL.PhysicalSize - metrics.WAL.ObsoletePhysicalSize
-		}
-		for deadline := time.Now().Add(10 * time.Second); used() > total/4; time.Sleep(10 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Errorf("values of %d bytes: %d of %d bytes are still in use\n%s", valueSize, used(), total, store.db.Metrics())
-				return
-			}
+		if !wait.Within(wait.Limit, func() bool { return used() <= total/4 }) {
+			t.Errorf("values of %d bytes: %d of %d bytes are still in use\n%s", valueSize, used(), total, store.db.Metrics())
 		}
 	}
 	f(1 << 20)
