@@ -15,9 +15,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/muxframes"
+	"github.com/stead-io/stead/tests/wait"
 )
-
-const timeout = 10 * time.Second
 
 const request = "GET / HTTP/1.1\r\nHost: h\r\n\r\n"
 
@@ -47,7 +46,7 @@ func connect(t testing.TB, address string) *rawProxy {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(timeout))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	_, _ = io.WriteString(conn, "GET /.stead/mux HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: stead-mux/1\r\nStead-Mux: 1\r\n\r\n")
 	buffered := bufio.NewReader(conn)
 	response, err := http.ReadResponse(buffered, nil)
@@ -231,9 +230,7 @@ func TestStreamsMax(t *testing.T) {
 			t.Errorf("stream %d: %+v", id, f)
 		}
 	}
-	for deadline := time.Now().Add(timeout); running.Load() < StreamsMax && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
+	wait.For(t, "the handlers", func() bool { return running.Load() >= StreamsMax })
 	if got := running.Load(); got != StreamsMax {
 		t.Errorf("%d handlers are running", got)
 	}
@@ -285,9 +282,7 @@ func TestGoAway(t *testing.T) {
 	})
 	p := connect(t, address)
 	p.send(muxframes.AppendHead(hello(), 5, muxframes.End, []byte(request), nil))
-	for deadline := time.Now().Add(timeout); served.Load() < 1 && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
+	wait.For(t, "the handler", func() bool { return served.Load() > 0 })
 	drained := make(chan error, 1)
 	go func() { drained <- server.Drain(context.Background()) }()
 	if f := p.next(t); f.Type != muxframes.TypeGoAway || f.Number != 5 {
@@ -331,7 +326,7 @@ func FuzzConn(f *testing.F) {
 	upgrade := httptest.NewRequest(http.MethodGet, muxframes.Path, nil)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		here, there := net.Pipe()
-		_ = here.SetDeadline(time.Now().Add(timeout))
+		_ = here.SetDeadline(time.Now().Add(wait.Limit))
 		c := newConn(server, upgrade.WithContext(t.Context()))
 		served := make(chan error, 1)
 		go func() { served <- c.serve(there, nil) }()
@@ -349,7 +344,7 @@ func FuzzConn(f *testing.F) {
 		_ = here.Close()
 		select {
 		case <-served:
-		case <-time.After(timeout):
+		case <-time.After(wait.Limit):
 			t.Fatal("the connection has not ended")
 		}
 		if err, violation := (<-read).(muxframes.ProtocolError); violation {

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	_ "modernc.org/sqlite"
 
@@ -22,6 +21,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // cluster is two nodes in this process that both hold every slot. The first one serves them, except those of keys that were moved.
@@ -241,7 +241,7 @@ func (c *cluster) wantReplicated(key string, rows int) {
 // wantKept waits for the only warning, and checks the rows of the file that it names; -1: any bytes.
 func (n *testNode) wantKept(kind api.FileWarningKind, name string, rows int) {
 	n.t.Helper()
-	await(n.t, "a warning", func() bool { return len(n.warningsSoFar()) > 0 })
+	wait.For(n.t, "a warning", func() bool { return len(n.warningsSoFar()) > 0 })
 	warnings := n.warningsSoFar()
 	w := warnings[0]
 	if _, err := os.Stat(w.KeptAt); len(warnings) > 1 || w.Kind != kind || w.Path != n.path(name) || w.Remedy == "" || err != nil {
@@ -264,7 +264,7 @@ func (n *testNode) placeAll() { check(n.t, n.AwaitPlaced(n.t.Context())) }
 
 // restAll closes all files, as after a minute without requests.
 func (n *testNode) restAll() {
-	await(n.t, "the files to be closed", func() bool {
+	wait.For(n.t, "the files to be closed", func() bool {
 		for _, k := range n.keysInMemory() {
 			k.ifFree(k.rest)
 		}
@@ -272,15 +272,6 @@ func (n *testNode) restAll() {
 		defer n.Replicator.mu.Unlock()
 		return n.recent.Len() == 0 && len(n.changed) == 0
 	})
-}
-
-func await(t *testing.T, what string, isDone func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !isDone(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited a minute for %s", what)
-		}
-	}
 }
 
 func check(t *testing.T, errs ...error) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestClosedFiles: what a service does to a closed database has the same result on the next node.
@@ -342,10 +343,10 @@ func TestJobFailsNoRequest(t *testing.T) {
 	c.here.placeAll()
 	addRow(t, c.here.path("ann.db"))
 	addRow(t, c.here.path("ann.db"))
-	await(t, "the warning", func() bool { return len(c.here.warningsSoFar()) > 0 })
+	wait.For(t, "the warning", func() bool { return len(c.here.warningsSoFar()) > 0 })
 	c.here.restAll()
 	c.here.succeed("bob", c.here.adding("ann.db"))
-	await(t, "the next warning", func() bool { return len(c.here.warningsSoFar()) > 1 })
+	wait.For(t, "the next warning", func() bool { return len(c.here.warningsSoFar()) > 1 })
 	if copies, err := os.ReadDir(filepath.Join(c.here.dir, "aside")); err != nil || len(copies) != 1 {
 		t.Error("each write leaves another copy:", copies, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestStandby: a node that holds a replica has a file of a large database before it says that it is prepared, and only moves it when it
@@ -19,7 +20,7 @@ func TestStandby(t *testing.T) {
 		defer db.Close()
 		execute(t, db, "PRAGMA page_size=65536; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
 	})
-	await(t, "the second node to be prepared", func() bool { return c.there.store.IsPrepared(slot) })
+	wait.For(t, "the second node to be prepared", func() bool { return c.there.store.IsPrepared(slot) })
 	before, err := dbfile.StampOf(c.there.path(standby))
 	served, servedErr := dbfile.StampOf(c.here.path("acme.db"))
 	check(t, err, servedErr)
@@ -29,7 +30,7 @@ func TestStandby(t *testing.T) {
 		t.Errorf("the file was written again (%v)", err)
 	}
 	c.there.succeed("acme", c.there.adding("acme.db"))
-	await(t, "the file to leave", func() bool { _, err := os.Stat(c.here.path("acme.db")); return err != nil })
+	wait.For(t, "the file to leave", func() bool { _, err := os.Stat(c.here.path("acme.db")); return err != nil })
 	if now, err := dbfile.StampOf(c.here.path(standby)); err != nil || now.Inode != served.Inode {
 		t.Errorf("the standby is another file (%v)", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestFileFromBeforeTheStart is not adopted. It stays until its key is used, and is then set aside with all its rows, whatever it is.
@@ -95,7 +96,7 @@ func TestIdleKeys(t *testing.T) {
 		})
 	}
 	c.here.restAll()
-	await(t, "the keys to be forgotten", func() bool { return len(c.here.keysInMemory())+len(c.there.keysInMemory()) == 0 })
+	wait.For(t, "the keys to be forgotten", func() bool { return len(c.here.keysInMemory())+len(c.there.keysInMemory()) == 0 })
 	if files, err := os.ReadDir(c.here.data); err != nil || len(files) != 50 || c.here.Stats().Open != 0 {
 		t.Errorf("%d files (%v), %+v", len(files), err, c.here.Stats())
 	}

@@ -12,7 +12,10 @@ import (
 	"slices"
 	"syscall"
 	"testing"
-	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // familyVariable has the test's binary be the parent of a Family with that name.
@@ -26,7 +29,7 @@ func TestMain(m *testing.M) {
 		beParent(name)
 		return
 	}
-	m.Run()
+	goleak.VerifyTestMain(m)
 }
 
 // beParent starts a shell with a child in its group and one outside. It prints their ids, and returns when its input ends.
@@ -66,20 +69,11 @@ func isRunning(pid int) bool {
 	return exists && !s.isZombie
 }
 
-func await(t *testing.T, what string, isDone func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !isDone(); time.Sleep(groupInterval) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for", what)
-		}
-	}
-}
-
 // watchdogOf returns the watchdog of the Family with a name.
 func watchdogOf(t *testing.T, name string) int {
 	t.Helper()
 	var pids []int
-	await(t, "a watchdog", func() bool {
+	wait.For(t, "a watchdog", func() bool {
 		pids = slices.DeleteFunc(allPIDs(), func(pid int) bool {
 			return !bytes.HasPrefix(readProc(pid, "cmdline"), []byte(watchdogName+"\x00"+name+"/"))
 		})
@@ -95,13 +89,13 @@ func TestNoOrphans(t *testing.T) {
 			name := rand.Text()
 			parent, pids := startParent(t, name)
 			kill(t, name, parent, watchdogOf(t, name))
-			await(t, "the end of all processes", func() bool { return !slices.ContainsFunc(pids, isRunning) })
+			wait.For(t, "the end of all processes", func() bool { return !slices.ContainsFunc(pids, isRunning) })
 		})
 	}
 	f("the parent", func(_ *testing.T, _ string, parent *exec.Cmd, _ int) { _ = parent.Process.Kill() })
 	f("the watchdog, and later the parent", func(t *testing.T, name string, parent *exec.Cmd, watchdog int) {
 		_ = syscall.Kill(watchdog, syscall.SIGKILL)
-		await(t, "the next watchdog", func() bool { return watchdogOf(t, name) != watchdog })
+		wait.For(t, "the next watchdog", func() bool { return watchdogOf(t, name) != watchdog })
 		_ = parent.Process.Kill()
 	})
 	f("both", func(t *testing.T, name string, parent *exec.Cmd, watchdog int) {
