@@ -72,9 +72,9 @@ func (w *failureWatch) checked(began time.Time, err error) {
 // run returns when ctx ends, or when the command has ended and its suspects are reported.
 func (w *failureWatch) run(ctx context.Context) {
 	defer close(w.done)
-	var ended chan struct{}
+	var ended <-chan struct{}
 	if w.sidecar.command != nil {
-		ended = w.sidecar.command.ended
+		ended = w.sidecar.command.failure.Failed()
 	}
 	for {
 		select {

@@ -23,7 +23,7 @@ func (s *Sidecar) endsNow() bool {
 		return false
 	}
 	select {
-	case <-s.command.ended:
+	case <-s.command.failure.Failed():
 	case <-time.After(endDelay):
 	}
 	return s.handsOver()

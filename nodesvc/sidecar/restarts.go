@@ -62,7 +62,7 @@ func (s restartedService) Stop(ctx context.Context, known uint64) {
 func (s restartedService) Start(ctx context.Context, known uint64) {
 	s.fenceCaches(known)
 	if !s.command.hasEnded() && s.command.start() == nil {
-		s.checker.resume(ctx, s.command.ended)
+		s.checker.resume(ctx, s.command.failure.Failed())
 	}
 }
 

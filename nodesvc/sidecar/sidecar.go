@@ -245,9 +245,9 @@ func (s *Sidecar) serve() {
 
 // watch fails the sidecar when the node has failed or the command has ended.
 func (s *Sidecar) watch() {
-	var ended chan struct{}
+	var ended <-chan struct{}
 	if s.command != nil {
-		ended = s.command.ended
+		ended = s.command.failure.Failed()
 	}
 	var stateFailed <-chan struct{}
 	if s.state != nil {

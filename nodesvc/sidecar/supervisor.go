@@ -7,11 +7,10 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
-	"sync"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/process"
+	"github.com/stead-io/stead/nodesvc/sticky"
 )
 
 // supervisor runs the command of the service. The command may be stopped and started again; any other end of it is final.
@@ -20,9 +19,7 @@ type supervisor struct {
 	logger *slog.Logger
 	name   string
 
-	ended chan struct{} // closed when the command has ended by itself, or could not be started again
-	err   error         // why; written before ended is closed
-	end   sync.Once
+	failure *sticky.Error // why the command has ended by itself, or could not be started again
 
 	current *process.Process // start and stop are never called at the same time
 }
@@ -36,7 +33,7 @@ func newSupervisor(config Config, environment []string, logger *slog.Logger) *su
 			child.Env = append(os.Environ(), environment...)
 			return child
 		},
-		logger: logger, name: config.Command[0], ended: make(chan struct{}),
+		logger: logger, name: config.Command[0], failure: sticky.New(),
 	}
 }
 
@@ -44,31 +41,24 @@ func newSupervisor(config Config, environment []string, logger *slog.Logger) *su
 func (s *supervisor) start() error {
 	started, err := process.Start(s.launch())
 	if err != nil {
-		s.fail(err)
+		s.failure.Set(err)
 		return err
 	}
 	s.current = started
 	s.logger.Info("started the command", "command", s.name, "pid", started.PID())
 	go func() {
 		if <-started.Ended(); !started.WasTerminated() {
-			s.fail(started.Exit())
+			s.failure.Set(started.Exit())
 		}
 	}()
 	return nil
 }
 
-func (s *supervisor) fail(err error) {
-	s.end.Do(func() {
-		s.err = err
-		close(s.ended)
-	})
-}
-
 // hasEnded reports whether the command has ended for good.
-func (s *supervisor) hasEnded() bool { return chans.IsClosed(s.ended) }
+func (s *supervisor) hasEnded() bool { return s.failure.Err() != nil }
 
 // exit returns why the command has ended for good. It must have ended.
-func (s *supervisor) exit() error { return s.err }
+func (s *supervisor) exit() error { return s.failure.Err() }
 
 // stop ends the command, see process.Process.Stop. That does not count as an end for good.
 func (s *supervisor) stop(ctx context.Context, grace time.Duration) { s.current.Stop(ctx, grace) }
