@@ -68,6 +68,7 @@ type fakeControl struct {
 	registrations []api.Registration
 	beats         []api.Beat
 	wantsReport   bool
+	zone          string // that it has for every node
 	onReport      func() error
 	reports       []*ring.View
 	view          *ring.View
@@ -145,6 +146,7 @@ func (f *fakeControl) Register(ctx context.Context, registration api.Registratio
 	}
 	session := api.SessionID(fmt.Sprintf("s%d", len(f.registrations)))
 	response := api.RegisterResponse{Session: session, BeatEvery: api.Duration(api.NodeBeatInterval), Report: f.wantsReport, Cursor: f.cursor}
+	response.Node.Zone = f.zone
 	if f.view != nil {
 		response.Version = f.view.Table.Version
 	}

@@ -3,6 +3,7 @@ package nodesvc
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -43,6 +44,27 @@ func TestRegistration(t *testing.T) {
 			t.Errorf("ready %v, %d slots", node.Ready(), len(node.Slots()))
 		}
 	})
+}
+
+func TestZoneThatDoesNotCountIsLogged(t *testing.T) {
+	f := func(kept, given string, warns bool) {
+		synctest.Test(t, func(t *testing.T) {
+			control := newFakeControl(testView(t, 7, 5, "n0"))
+			var log strings.Builder
+			config := testConfig(control)
+			control.zone, config.Zone, config.Logger = kept, given, slog.New(slog.NewTextHandler(&log, nil))
+			node := openNode(t, config)
+			time.Sleep(time.Second)
+			closeNode(t, node)
+			if strings.Contains(log.String(), "--add n0:zone="+given) != warns {
+				t.Errorf("zone %q, in the cluster %q:\n%s", given, kept, &log)
+			}
+		})
+	}
+	f("a", "b", true)
+	f("", "b", true)
+	f("a", "a", false)
+	f("a", "", false)
 }
 
 // TestNodeRegistersAgain checks that a node registers again if the control plane does not know it or its session.

@@ -39,6 +39,7 @@ func (m *membership) register(ctx context.Context) (memberState, error) {
 		switch {
 		case err == nil:
 			m.compareRegistered(registered.Version, seen)
+			m.compareZone(registered.Node.Zone)
 			m.accepted()
 			return m.beginSession(ctx, registered), nil
 		case lacksReports(err):
@@ -59,6 +60,14 @@ func (m *membership) register(ctx context.Context) (memberState, error) {
 		if next := m.registerAfter(ctx, registerDelay(attempt)); next != memberRegistering {
 			return next, nil
 		}
+	}
+}
+
+// compareZone warns if the node was given another zone than the cluster has for it: only the first registration sets the zone.
+func (m *membership) compareZone(kept string) {
+	if given := m.registration.Zone; given != "" && given != kept {
+		m.logger.Warn("the cluster keeps the zone that it has for this node", "kept", kept, "given", given,
+			"to_change", fmt.Sprintf("stead ring plan --add %s:zone=%s --apply", m.registration.ID, given))
 	}
 }
 
