@@ -131,7 +131,7 @@ func (s *clientCommand) showCopied(line *progressLine) func(backup.Progress) {
 		}
 		if now := time.Now(); now.Sub(last) >= drawInterval || p.Done == p.Total {
 			last = now
-			line.show(p.Done, p.Total, ", "+megabytes(p.Bytes)+remaining(now.Sub(begun), p.Done-p.Before, p.Total-p.Done))
+			line.show(p.Done, p.Total, ", "+formatBytes(uint64(p.Bytes))+remaining(now.Sub(begun), p.Done-p.Before, p.Total-p.Done))
 		}
 	}
 }

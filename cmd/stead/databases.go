@@ -175,7 +175,7 @@ func drawDatabases(t *table, result databases.Result, verb, noun string) {
 	if result.DryRun {
 		done, notDone, replaced = "would be "+verb, "would not be "+verb, "would replace"
 	}
-	t.add(done, plural(result.Copied, noun), megabytes(result.Bytes))
+	t.add(done, plural(result.Copied, noun), formatBytes(uint64(result.Bytes)))
 	if result.Equal > 0 {
 		t.add("equal", plural(result.Equal, noun), "there already")
 	}
@@ -219,12 +219,9 @@ func showDatabases(line *progressLine, noun string) func(databases.Progress) {
 		if now := time.Now(); now.Sub(last) >= drawInterval || p.Done == p.Total {
 			last = now
 			const unit = 1 << 10 // so that the numbers fit on all systems
-			text := fmt.Sprintf("%d of %s, %s of %s", p.Done, plural(p.Total, noun), megabytes(p.Bytes), megabytes(p.TotalBytes))
+			text := fmt.Sprintf("%d of %s, %s of %s", p.Done, plural(p.Total, noun), formatBytes(uint64(p.Bytes)), formatBytes(uint64(p.TotalBytes)))
 			text += remaining(now.Sub(begun), int(p.Bytes/unit), int((p.TotalBytes-p.Bytes)/unit))
 			line.draw(int(min(p.Bytes, p.TotalBytes)/unit), int(p.TotalBytes/unit), text)
 		}
 	}
 }
-
-// megabytes returns a size in MB, rounded up.
-func megabytes(bytes int64) string { return fmt.Sprintf("%d MB", (bytes+999_999)/1_000_000) }

@@ -135,7 +135,7 @@ func (s *clientCommand) programRows() (rows [][]string) {
 	for _, node := range list.Nodes {
 		if node.Load != nil && node.Load.Programs != nil && node.Status != api.NodeDown {
 			p := node.Load.Programs
-			rows = append(rows, []string{string(node.ID), fmt.Sprint(p.Awake), fmt.Sprint(p.Starts), fmt.Sprint(p.Crashes), megabytes(int64(p.MemoryBytes))})
+			rows = append(rows, []string{string(node.ID), fmt.Sprint(p.Awake), fmt.Sprint(p.Starts), fmt.Sprint(p.Crashes), formatBytes(p.MemoryBytes)})
 		}
 	}
 	return rows
