@@ -134,12 +134,12 @@ func moveAll(c *cluster.Cluster, t *testing.T, id api.NodeID) {
 	})
 }
 
-// TestSQLiteMoves: databases move to other nodes under load, and every acknowledged row is there.
+// TestSQLiteMoves: the slots of a Go service with its own storage move under load, and every acknowledged note is there.
 func TestSQLiteMoves(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{
 		Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2,
-		ControlArgs: []string{"--keys", "path:/db/{key}", "--slots", "256", "--plan-delay", "100ms"},
+		ControlArgs: []string{"--keys", "path:/notes/{key}", "--slots", "256", "--plan-delay", "100ms"},
 	})
 	binary := filepath.Join(t.TempDir(), "sqlite")
 	if output, err := exec.Command("go", "build", "-o", binary, "../../examples/sqlite").CombinedOutput(); err != nil {
@@ -149,22 +149,24 @@ func TestSQLiteMoves(t *testing.T) {
 		cluster.Run(t, fmt.Sprint("s", i+1), binary, "--id", fmt.Sprint("s", i+1), "--listen", cluster.FreeAddress(t),
 			"--control", c.APIs[0], "--data-dir", t.TempDir())
 	}
-	url := func(key int) string { return fmt.Sprintf("http://%s/db/t%d", c.ProxyAddrs[0], key) }
+	url := func(key int) string { return fmt.Sprintf("http://%s/notes/t%d", c.ProxyAddrs[0], key) }
 	awaitServed(c, t, func(key int) int {
-		status, _ := sendTo(t, "POST", url(key), `{"statements":[{"sql":"CREATE TABLE IF NOT EXISTS n (n, r)"}]}`)
+		status, _ := sendTo(t, "GET", url(key), "")
 		return status
 	})
-	load := &keyWriters{t: t, proxy: c.ProxyAddrs[0], method: "POST", path: "/db/t%d", body: func(_, number int) string {
-		return fmt.Sprintf(`{"statements":[{"sql":"INSERT INTO n VALUES (?, random())","args":[%d]}]}`, number)
+	load := &keyWriters{t: t, proxy: c.ProxyAddrs[0], method: "POST", path: "/notes/t%d", body: func(_, number int) string {
+		return fmt.Sprint(number)
 	}}
 	awaitShares(t, c, "s1", "s2", "s3")
 	load.start()
 	moveAll(c, t, "s1")
 	load.end()
 	for key, count := range load.acknowledged {
-		status, response := sendTo(t, "POST", url(key), `{"statements":[{"sql":"SELECT count(DISTINCT n) FROM n"}]}`)
-		if status != http.StatusOK || !strings.Contains(response, fmt.Sprintf("[[%d]]", count)) {
-			t.Errorf("key %d: %d %s, %d rows were acknowledged", key, status, response, count)
+		status, response := sendTo(t, "GET", url(key), "")
+		for number := 1; number <= count; number++ {
+			if status != http.StatusOK || strings.Count(response, fmt.Sprintf(" %d\n", number)) != 1 {
+				t.Fatalf("key %d should have note %d of %d once: %d %s", key, number, count, status, response)
+			}
 		}
 	}
 }

@@ -71,6 +71,18 @@ func clientCertificate(t *testing.T, ca authority.Authority) tls.Certificate {
 	return pair
 }
 
+// scraped has the processes of the first cluster: tests only read their metrics.
+var scraped []process
+
+// processes returns one process of each kind.
+func processes(t *testing.T) []process {
+	t.Helper()
+	if scraped == nil {
+		scraped = startCluster(t)
+	}
+	return scraped
+}
+
 // startCluster starts one process of each kind, sends requests, and reads the metrics.
 func startCluster(t *testing.T) []process {
 	t.Helper()

@@ -137,7 +137,7 @@ func TestAlertsFire(t *testing.T) {
 // TestDashboardAndAlertsUseExportedMetrics checks that some process exports every metric and label in the dashboard and the alerts.
 func TestDashboardAndAlertsUseExportedMetrics(t *testing.T) {
 	exported := map[string]metric{}
-	for _, process := range startCluster(t) {
+	for _, process := range processes(t) {
 		for _, metric := range process.metrics {
 			exported[metric.name] = metric
 		}

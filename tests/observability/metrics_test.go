@@ -18,7 +18,7 @@ const ownPrefix = "stead_"
 
 // TestMetricsAreDocumented checks that docs/reference/metrics.md lists the metrics that running processes export.
 func TestMetricsAreDocumented(t *testing.T) {
-	want := metricsPage(startCluster(t))
+	want := metricsPage(processes(t))
 	if *updateDocs {
 		if err := os.WriteFile(metricsDoc, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -57,7 +57,7 @@ var goodName = regexp.MustCompile(`^stead_[a-z]+(_[a-z]+)*$`)
 
 // TestMetricsAreNamedWell checks the names against Prometheus' rules, and that each metric has a help text.
 func TestMetricsAreNamedWell(t *testing.T) {
-	for _, process := range startCluster(t) {
+	for _, process := range processes(t) {
 		for _, metric := range process.metrics {
 			if !strings.HasPrefix(metric.name, ownPrefix) {
 				continue

@@ -138,11 +138,11 @@ var ringOperations = []operation{
 		body:    api.SlotProposals{}, open: true, responses: responses{200: jsonOf(api.ProposalResults{})},
 		codes: []api.Code{api.CodeNodeUnknown, api.CodeUnknownSession, api.CodeRingGeometry, api.CodeConflict},
 		requests: []apiRequest{
-			{body: `{"node":"n1","session":"9-9","generation":1,"slot_bits":12,"proposals":[` +
+			{body: `{"node":"n1","session":"9-9","generation":1,"slot_bits":8,"proposals":[` +
 				`{"slot":7,"base":9,"kind":"abort","primary":"n1","isr":[{"node":"n1"}]}]}`, status: 200},
-			{body: `{"node":"n1","session":"0-0","generation":1,"slot_bits":12,"proposals":[` +
+			{body: `{"node":"n1","session":"0-0","generation":1,"slot_bits":8,"proposals":[` +
 				`{"slot":7,"base":9,"kind":"abort","primary":"n1","isr":[{"node":"n1"}]}]}`, status: 409},
-			{body: `{"node":"n1","session":"1-1","generation":1,"slot_bits":12,"proposals":[]}`, status: 400},
+			{body: `{"node":"n1","session":"1-1","generation":1,"slot_bits":8,"proposals":[]}`, status: 400},
 		},
 	},
 	{
