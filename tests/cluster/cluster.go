@@ -217,13 +217,14 @@ func (c *Cluster) assign() {
 	c.AwaitAssigned()
 }
 
-// AwaitAssigned waits until every slot has a node and all started nodes are registered.
+// AwaitAssigned waits until every slot has a node, all started nodes are registered, and the proxies know that.
 func (c *Cluster) AwaitAssigned() {
 	c.t.Helper()
 	c.Await("all slots assigned", func(ctx context.Context) bool {
 		cluster, err := c.Client.Cluster(ctx)
 		return err == nil && cluster.Unassigned == 0 && cluster.Nodes.Up >= len(c.Nodes)
 	})
+	c.AwaitConverged()
 }
 
 // AwaitProxy waits until a proxy is ready and routes by the newest ring.

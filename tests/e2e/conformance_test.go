@@ -126,7 +126,6 @@ func TestConformance(t *testing.T) {
 		return err == nil
 	})
 	c.AwaitAssigned()
-	c.AwaitConverged()
 	clients := conformance.StartAll(t, func(conformance.Program) conformance.Config {
 		return conformance.Config{Members: c.APIs, Proxies: c.ProxyAddrs}
 	})

@@ -208,7 +208,6 @@ func (s *conformanceFaults) testOtherCluster(keys [][]byte) {
 	other := cluster.Start(s.t, cluster.Options{Members: 1, Proxies: 1})
 	other.AddNode("--listen", s.NodeAddrs[0])
 	other.AwaitAssigned()
-	other.AwaitConverged()
 	var all sync.WaitGroup
 	for _, client := range s.clients {
 		for _, key := range keys {

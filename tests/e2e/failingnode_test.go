@@ -28,7 +28,6 @@ func TestFailingNodeIsNamed(t *testing.T) {
 		c.Static(id, node.Listener.Addr().String())
 	}
 	c.AwaitAssigned()
-	c.AwaitConverged()
 	load := func() {
 		for i := range 80 {
 			response, err := http.Get(kvURL(c.ProxyAddrs[0], fmt.Append(nil, i)))

@@ -27,7 +27,6 @@ func TestFullNodeDisk(t *testing.T) {
 	cluster.SmallDisk(t, dir, "384m")
 	small := c.AddNode("--data-dir", dir)
 	c.AwaitAssigned()
-	c.AwaitConverged()
 	pid := small.PID()
 
 	acked := writeWhile(t, c, "before", 5*time.Second, nil)
@@ -96,7 +95,6 @@ func TestStopWithFullDisk(t *testing.T) {
 	cluster.SmallDisk(t, dir, "384m")
 	node := c.AddNode("--data-dir", dir, "--stop-timeout", "3s")
 	c.AwaitAssigned()
-	c.AwaitConverged()
 	acked := writeWhile(t, c, "before", 2*time.Second, nil)
 	for attempt := 1; ; attempt++ {
 		cluster.FillDisk(t, dir)

@@ -55,7 +55,6 @@ func TestFullDiskIsNoHungDisk(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, ControlArgs: planAtOnce})
 	node := c.AddNode("--data-dir", dir, "--ttl", "1s")
 	c.AwaitAssigned()
-	c.AwaitConverged()
 	put(t, c, "key", 1) // after this the node has nothing to write
 	cluster.FillDisk(t, dir)
 	for full := time.Now(); time.Since(full) < 3*time.Second; time.Sleep(100 * time.Millisecond) {

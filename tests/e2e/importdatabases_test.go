@@ -104,7 +104,6 @@ func TestImportDatabases(t *testing.T) {
 	nodes := []*cluster.Process{startNotes(t, c, "s1", served), startNotes(t, c, "s2", served), startNotes(t, c, "s3", served)}
 	awaitShares(t, c, "s1", "s2", "s3")
 	awaitReplicas(t, c, 2)
-	c.AwaitConverged()
 	url := "http://" + c.ProxyAddrs[0] + "/notes/"
 
 	// Three files cannot be imported.

@@ -99,7 +99,6 @@ func testMoveGrace(t *testing.T, move func(*cluster.Cluster, *cluster.Process)) 
 	startLateSaver(t, c, "r3", nil)
 	awaitShares(t, c, "r1", "r2", "r3")
 	awaitReplicas(t, c, 2)
-	c.AwaitConverged()
 	for _, room := range roomsOn(t, c, "r1", rooms) {
 		socket := enter(t, c, 0, "/?room="+room)
 		clients.Go(func() { reconnect(t, c, socket, room) })

@@ -50,7 +50,6 @@ func TestRegisterWithCurl(t *testing.T) {
 			fmt.Sprintf(`{"id":%q,"address":%q,"lease":"none","check":{"http":"/who","interval":"200ms"}}`, id, address))
 	}
 	c.AwaitAssigned()
-	c.AwaitConverged()
 	for i := range 30 {
 		key := fmt.Sprintf("tenant-%d", i)
 		var location, located, explained api.Location

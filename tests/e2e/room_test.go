@@ -70,7 +70,6 @@ func awaitRooms(t *testing.T, c *cluster.Cluster, ids ...api.NodeID) {
 	t.Helper()
 	awaitShares(t, c, ids...)
 	awaitReplicas(t, c, 1)
-	c.AwaitConverged()
 }
 
 func say(t *testing.T, ws *webSocket, text string) {

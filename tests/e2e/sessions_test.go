@@ -115,7 +115,6 @@ func TestSessionsSurvive(t *testing.T) {
 	}
 	awaitShares(t, c, "s1", "s2", "s3")
 	awaitReplicas(t, c, 2)
-	c.AwaitConverged()
 
 	url := "http://" + c.ProxyAddrs[0] + "/"
 	stop := make(chan struct{})

@@ -236,7 +236,7 @@ func injectFaults(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode, random 
 	return nodes
 }
 
-// awaitSlots waits until all slots have their replicas, and each of the nodes holds some.
+// awaitSlots waits until all slots have their replicas, each of the nodes holds some, and the proxies know that.
 func awaitSlots(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode) {
 	t.Helper()
 	awaitRecovery(t, "all slots to have their replicas", func(ctx context.Context) bool {
@@ -244,6 +244,7 @@ func awaitSlots(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode) {
 		return err == nil && haveReplicas(slices.Values(feed.Slots), 2) &&
 			!slices.ContainsFunc(nodes, func(n *sqliteNode) bool { return !slices.ContainsFunc(feed.Slots, n.holds) })
 	})
+	c.AwaitConverged()
 }
 
 // recoveryMax is how long the cluster may take to recover. It copies slots under load.

@@ -41,7 +41,6 @@ func TestStateExample(t *testing.T) {
 	}
 	awaitShares(t, c, "a1", "a2")
 	awaitReplicas(t, c, 2)
-	c.AwaitConverged()
 	count := func(want int) {
 		t.Helper()
 		status, body := sendTo(t, http.MethodPost, "http://"+c.ProxyAddrs[0]+"/acme", "")

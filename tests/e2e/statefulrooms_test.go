@@ -36,7 +36,6 @@ func testRooms(t *testing.T, app string, flags []string) {
 	}
 	awaitShares(t, c, "r1", "r2", "r3")
 	awaitReplicas(t, c, 2)
-	c.AwaitConverged()
 
 	const room = "/?room=lobby"
 	var said []string

@@ -139,13 +139,14 @@ func startManaged(t *testing.T, replicas, nodes, slots int) *cluster.Cluster {
 	return c
 }
 
-// awaitReplicas waits until every slot has all its replicas, and the wanted primary.
+// awaitReplicas waits until every slot has all its replicas, and the wanted primary, and until the proxies know that.
 func awaitReplicas(t *testing.T, c *cluster.Cluster, replicas int) {
 	t.Helper()
 	c.Await("every slot to have its replicas", func(ctx context.Context) bool {
 		feed, err := c.Client.Slots(ctx)
 		return err == nil && haveReplicas(slices.Values(feed.Slots), replicas)
 	})
+	c.AwaitConverged()
 }
 
 func haveReplicas(slots iter.Seq[api.SlotConfig], replicas int) bool {

@@ -55,7 +55,6 @@ func testTakeovers(t *testing.T, command ...string) {
 	}
 	for range 3 {
 		awaitReplicas(t, c, 2)
-		c.AwaitConverged()
 		for range 3 {
 			add()
 		}

@@ -29,7 +29,6 @@ func TestWarmReplica(t *testing.T) {
 	}
 	awaitShares(t, c, "a1", "a2")
 	awaitReplicas(t, c, 2)
-	c.AwaitConverged()
 	add := func(word, want string) {
 		t.Helper()
 		if status, body := sendTo(t, http.MethodPost, "http://"+c.ProxyAddrs[0]+"/acme", word); status != http.StatusOK || body != want {

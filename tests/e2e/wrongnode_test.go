@@ -22,7 +22,6 @@ func TestAddressOfAnotherCluster(t *testing.T) {
 	c.Nodes[0].Kill()
 	foreign := other.AddNode("--listen", c.NodeAddrs[0])
 	other.AwaitAssigned()
-	other.AwaitConverged()
 	for i := range 200 {
 		key := keyNumber(i)
 		got := must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], key), []byte("x"))

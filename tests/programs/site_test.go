@@ -134,6 +134,7 @@ func (s *site) awaitSlotsOn(nodes int) {
 		}
 		return err == nil && len(primaries) == nodes
 	})
+	s.AwaitConverged()
 }
 
 // serves reports whether a node is the primary of any slot.

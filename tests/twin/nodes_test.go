@@ -80,6 +80,7 @@ func startTwins(t *testing.T, binary, pattern string, counts *counts) *twins {
 	if err != nil {
 		t.Fatal(err)
 	}
+	w.cluster.AwaitConverged()
 	return w
 }
 
