@@ -185,9 +185,12 @@ func (i image) command(t *testing.T, environment []string, volumes map[string]st
 	for target, source := range volumes {
 		mounts = append(mounts, object{"destination": target, "type": "bind", "source": source, "options": []string{"rbind", "rw"}})
 	}
+	bundle := t.TempDir()
+	root := filepath.Join(bundle, "root") // its own: crun makes mount points in it, and fails if another crun makes them at the same time
+	output(t, exec.Command("cp", "-al", i.root, root))
 	config := object{
 		"ociVersion": "1.0.2",
-		"root":       object{"path": i.root, "readonly": true},
+		"root":       object{"path": root, "readonly": true},
 		"mounts":     mounts,
 		"process": object{
 			"user": object{"uid": i.user, "gid": i.user}, "cwd": "/", "noNewPrivileges": true, "capabilities": object{},
@@ -199,7 +202,6 @@ func (i image) command(t *testing.T, environment []string, volumes map[string]st
 	if err != nil {
 		t.Fatal(err)
 	}
-	bundle := t.TempDir()
 	writeFile(t, filepath.Join(bundle, "config.json"), string(content))
 	return exec.Command("crun", "--cgroup-manager=disabled", "--root", filepath.Join(bundle, "state"), "run", "--bundle", bundle, filepath.Base(filepath.Dir(bundle))+"-"+args[0])
 }
