@@ -20,8 +20,11 @@ const (
 	examplesMax = 3
 )
 
-// logLine is the first line of what t.Log or t.Skip prints.
-var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.*)`)
+var (
+	// logLine is the first line of what t.Log or t.Skip prints.
+	logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.*)`)
+	endLine = regexp.MustCompile(`^\s*--- (PASS|SKIP): `)
+)
 
 // event is a line of `go test -json`; see `go doc test2json`.
 type event struct {
@@ -30,8 +33,9 @@ type event struct {
 
 // outcome is what a package's tests have done so far.
 type outcome struct {
-	output  []event
-	actions map[string]string // by test: "pass", "fail" or "skip". A test that has not ended has none.
+	output   []event
+	actions  map[string]string // by test: "pass", "fail" or "skip". A test that has not ended has none.
+	hasEnded map[string]bool   // by test: its last line is printed
 }
 
 type report struct {
@@ -76,10 +80,15 @@ func (r *report) add(e event) {
 		return
 	}
 	if r.running[e.Package] == nil {
-		r.running[e.Package] = &outcome{actions: map[string]string{}}
+		r.running[e.Package] = &outcome{actions: map[string]string{}, hasEnded: map[string]bool{}}
 	}
 	switch o := r.running[e.Package]; e.Action {
 	case "output":
+		if o.hasEnded[e.Test] { // go test gives a panic or a timeout to the test that has printed last
+			e.Test = ""
+		} else if e.Test != "" && endLine.MatchString(e.Output) {
+			o.hasEnded[e.Test] = true
+		}
 		o.output = append(o.output, e)
 	case "pass", "fail", "skip":
 		if e.Test == "" {

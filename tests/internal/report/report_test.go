@@ -9,12 +9,14 @@ import (
 	"testing"
 )
 
+const imports = `package p; import ("testing"; "time"); var _ = time.Second` + "\n"
+
 // eventsOf runs go test on a package with the given functions.
 func eventsOf(t *testing.T, functions string) []byte {
 	t.Helper()
-	command := exec.CommandContext(t.Context(), "go", "test", "-json", "-vet=off")
+	command := exec.CommandContext(t.Context(), "go", "test", "-json", "-vet=off", "-parallel=2")
 	command.Dir = t.TempDir()
-	for name, text := range map[string]string{"go.mod": "module example.com/p\n", "p_test.go": "package p\nimport \"testing\"\n" + functions} {
+	for name, text := range map[string]string{"go.mod": "module example.com/p\n", "p_test.go": imports + functions} {
 		if err := os.WriteFile(filepath.Join(command.Dir, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -49,5 +51,7 @@ func TestReport(t *testing.T) {
 	f(nil, false, "no test has run")
 	f(eventsOf(t, good+`func TestBad(t *testing.T) { t.Error("wrong sum") }`), false, failed, "wrong sum", "--- FAIL: TestBad", "1 passed, 1 failed")
 	f(eventsOf(t, good+`func TestBad(t *testing.T) { go func() { panic("boom") }(); select {} }`), false, failed, "panic: boom", "FAIL\texample.com/p")
+	f(eventsOf(t, `func TestGood(t *testing.T) { t.Parallel(); time.Sleep(100 * time.Millisecond) }
+		func TestBad(t *testing.T) { t.Parallel(); time.AfterFunc(time.Second, func() { panic("late") }); select {} }`), false, failed, "panic: late")
 	f(eventsOf(t, `func TestBad(t *testing.T) { missing() }`), false, failed, "undefined: missing")
 }
