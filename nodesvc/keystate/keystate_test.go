@@ -3,7 +3,6 @@ package keystate
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -25,8 +24,6 @@ var (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-var seeds = flag.Uint64("seeds", 2, "how many sequences TestReplicasAgree runs")
 
 const testSlot api.Slot = 7
 
@@ -155,7 +152,7 @@ func expect(t testing.TB, s *Store, name Name, want *file) {
 
 // Databases grow, shrink, change, get other pages and are deleted. All replicas have the same state, also one that is restored.
 func TestReplicasAgree(t *testing.T) {
-	for seed := range *seeds {
+	for seed := range uint64(6) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		primary, follower := openTest(t), openTest(t)
 		files := map[string]*file{}

@@ -3,7 +3,6 @@ package kv
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"io"
 	"math/rand/v2"
 	"testing"
@@ -14,8 +13,6 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/slotstore"
 )
-
-var seeds = flag.Uint64("seeds", 2, "how many sequences the tests of crashes run")
 
 // crash returns the file system as it is after a power failure: with all synced data, and a random part of the rest.
 func crash(fs *vfs.MemFS, random *rand.Rand) *vfs.MemFS {
@@ -38,7 +35,7 @@ func TestReplayAfterCrash(t *testing.T) {
 	defer mustClose(t, reference)
 	mustApply(t, reference, 7, records...)
 	want := digestOf(t, reference, 7)
-	for seed := range *seeds {
+	for seed := range uint64(4) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		fs := vfs.NewCrashableMem()
 		s := openWithTables(t, fs)
@@ -84,7 +81,7 @@ func TestCrashDuringRestore(t *testing.T) {
 		mustApply(t, source, 7, r)
 	}
 	state := stateOf(t, source, 7)
-	for seed := range *seeds {
+	for seed := range uint64(2) {
 		random := rand.New(rand.NewPCG(seed, 3))
 		fs := vfs.NewCrashableMem()
 		s := mustDisk(t, "kv", fs)

@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"crypto/rand"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -94,8 +93,6 @@ input()
 for name in "ab": threading.Thread(target=work, args=[name]).start()
 `
 
-var busyRows = flag.Int("rows", 100, "how many rows TestCutIsOneMoment checks; a cut has about seven")
-
 // TestCutIsOneMoment: while a program writes without a pause, no cut has a row without its upload, or a file that is half rewritten.
 func TestCutIsOneMoment(t *testing.T) {
 	for _, mode := range []string{"WAL", "DELETE"} {
@@ -112,7 +109,7 @@ func TestCutIsOneMoment(t *testing.T) {
 			p.program = program
 			p.cut()
 			_, _ = fmt.Fprintln(input)
-			for rows := 0; rows < *busyRows; {
+			for rows := 0; rows < 300; {
 				p.cut()
 				rows += checkUploads(t, p.elsewhere())
 				p.warnings = nil
