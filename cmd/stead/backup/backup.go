@@ -40,7 +40,7 @@ type Config struct {
 	Nodes   slotclient.Config
 	// RecordDir is where a restore saves its progress; empty: nowhere.
 	RecordDir string
-	// Say, if not nil, tells the operator what a restore does or waits for.
+	// Say, if not nil, tells the operator what a backup or a restore does or waits for.
 	Say func(format string, args ...any)
 	// Parallel is the number of slots that are copied at once; 0 means ParallelDefault.
 	Parallel int

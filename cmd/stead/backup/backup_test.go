@@ -270,6 +270,25 @@ func TestBackupInterruptedEarly(t *testing.T) {
 	}
 }
 
+// A nightly job that finds last week's interrupted backup must not pass its slots off as new ones.
+func TestContinuedBackupSaysItsAge(t *testing.T) {
+	t.Parallel()
+	f, path := newFakeNode(t, func(*api.Settings) {}), t.TempDir()
+	var said string
+	config := f.config()
+	config.Say = func(format string, args ...any) { said += fmt.Sprintf(format, args...) }
+	f.reset(failAfter(100))
+	first, err := Create(t.Context(), config, path)
+	if err == nil || said != "" {
+		t.Fatalf("%v, %q", err, said)
+	}
+	f.reset(nil)
+	want := fmt.Sprintf("began at %s: %d slots", first.Begun.Format(time.RFC3339), len(first.Slots))
+	if _, err := Create(t.Context(), config, path); err != nil || !strings.Contains(said, want) {
+		t.Errorf("%v: said %q, want %q", err, said, want)
+	}
+}
+
 // TestRestoreInNewGeneration: in a new generation all slots are restored again, because the nodes may be empty.
 func TestRestoreInNewGeneration(t *testing.T) {
 	t.Parallel()

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strconv"
 	"time"
+	"strconv"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
@@ -70,6 +70,10 @@ func (c *copier) openManifest(view *ring.View) (Manifest, error) {
 	}
 	// A file that was lost or has changed since the interruption is copied again.
 	manifest.Slots = slices.DeleteFunc(manifest.Slots, func(slot Slot) bool { return c.dir.verify(slot) != nil })
+	if kept := len(manifest.Slots); kept > 0 {
+		c.say("continuing the backup that began at %s: %d slots stay as they were then. For the current state, use a new directory",
+			manifest.Begun.Format(time.RFC3339), kept)
+	}
 	return manifest, nil
 }
 
