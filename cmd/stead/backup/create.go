@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"time"
 	"strconv"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
