@@ -31,6 +31,11 @@ const getA = "GET /kv/a HTTP/1.1\r\nHost: h\r\n\r\n"
 func refused(t *testing.T, proxy *Proxy, data string, status int, code string) {
 	t.Helper()
 	response, body := ask(t, proxy, data)
+	isRefusal(t, response, body, status, code)
+}
+
+func isRefusal(t *testing.T, response *http.Response, body string, status int, code string) {
+	t.Helper()
 	if response.StatusCode != status || !strings.Contains(body, `"code":"`+code+`"`) || response.Header.Get("Content-Type") != api.ProblemType {
 		t.Errorf("got %s %s, want %d %s", response.Status, body, status, code)
 	}
@@ -229,7 +234,13 @@ func TestMisdirected(t *testing.T) {
 	t.Run("fails at the deadline", func(t *testing.T) {
 		node := startNode(t, resp(notOwner(6, "n2")))
 		proxy, _ := start(t, ringOf(t, 1, 5, up("n1", node.address())), func(c *Config) { c.Deadline = time.Second })
-		refused(t, proxy, getA, 503, "slot_moving")
+		var response *http.Response
+		var body string
+		wait.For(t, "a request whose last attempt ends before the deadline", func() bool {
+			response, body = ask(t, proxy, getA)
+			return !strings.Contains(body, `"code":"owner_timeout"`)
+		})
+		isRefusal(t, response, body, 503, "slot_moving")
 	})
 
 	t.Run("not with a body that is no longer buffered", func(t *testing.T) {
