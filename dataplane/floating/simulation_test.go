@@ -29,10 +29,10 @@ const simulationStep = 4 * time.Millisecond
 
 // simulation is a network with proxies and members of the control plane. Time is simulated.
 type simulation struct {
-	t   *testing.T
-	rng *rand.Rand
+	t *testing.T
 
 	mu      sync.Mutex
+	rng     *rand.Rand
 	members map[string]*simulatedMember // by API address
 	proxies map[string]*simulatedProxy  // by admin address
 	cut     map[[2]string]bool          // from whom to whom nothing arrives
@@ -337,7 +337,10 @@ func TestNeverTwoHolders(t *testing.T) {
 			}
 			for range 40 {
 				s.disturb(addresses)
-				s.watch(time.Duration(s.rng.IntN(3000))*time.Millisecond, addresses)
+				s.mu.Lock()
+				pause := time.Duration(s.rng.IntN(3000)) * time.Millisecond
+				s.mu.Unlock()
+				s.watch(pause, addresses)
 			}
 			s.repair()
 			s.watch(15*time.Second, addresses)

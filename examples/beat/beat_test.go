@@ -116,7 +116,7 @@ func TestPrograms(t *testing.T) {
 	run := func(interpreter, file string) {
 		t.Run(file, func(t *testing.T) {
 			if _, err := exec.LookPath(interpreter); err != nil {
-				t.Fatalf("%s is needed to test examples/beat/%s: %v", interpreter, file, err)
+				t.Skip(interpreter, "is not installed")
 			}
 			fake := &control{
 				events: make(chan string, 100),

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"os"
+	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -98,6 +99,9 @@ func (c *cloud) fail() {
 
 // TestHetzner: the proxy runs the program as in production, and the cloud gets the right requests.
 func TestHetzner(t *testing.T) {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("python3 is not installed")
+	}
 	fake := &cloud{server: map[string]int{"7": 41}, polls: 2}
 	server := httptest.NewServer(fake)
 	defer server.Close()

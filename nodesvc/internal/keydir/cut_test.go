@@ -95,6 +95,9 @@ for name in "ab": threading.Thread(target=work, args=[name]).start()
 
 // TestCutIsOneMoment: while a program writes without a pause, no cut has a row without its upload, or a file that is half rewritten.
 func TestCutIsOneMoment(t *testing.T) {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("python3 is not installed")
+	}
 	for _, mode := range []string{"WAL", "DELETE"} {
 		t.Run(mode, func(t *testing.T) {
 			p, child := newPair(t), exec.Command("python3", "-c", busyProgram, mode)

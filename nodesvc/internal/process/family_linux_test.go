@@ -49,6 +49,9 @@ func beParent(name string) {
 
 // startParent returns a process that runs beParent, and the three processes of its Family.
 func startParent(t *testing.T, name string) (parent *exec.Cmd, pids []int) {
+	if _, err := exec.LookPath("setsid"); err != nil {
+		t.Skip("setsid is not installed")
+	}
 	parent = exec.Command(os.Args[0])
 	parent.Env, parent.Stderr = append(os.Environ(), familyVariable+"="+name), os.Stderr
 	input, _ := parent.StdinPipe()
