@@ -122,7 +122,7 @@ func analyze(t *testing.T, args ...string) (output string, err error) {
 	t.Helper()
 	path, err := exec.LookPath("systemd-analyze")
 	if err != nil {
-		t.Skip("systemd-analyze is not on this machine")
+		t.Skip("systemd-analyze is not installed")
 	}
 	command := exec.Command(path, args...)
 	command.Env = append(os.Environ(), "LC_ALL=C.UTF-8") // marks are ✓ and ✗

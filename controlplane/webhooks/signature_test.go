@@ -80,7 +80,7 @@ func TestKeyFiles(t *testing.T) {
 func TestPythonExample(t *testing.T) {
 	python, err := exec.LookPath("python3")
 	if err != nil {
-		t.Skip("python3 is not here")
+		t.Skip("python3 is not installed")
 	}
 	page, err := os.ReadFile("../../docs/reference/events.md")
 	if err != nil {

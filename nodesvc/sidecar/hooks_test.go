@@ -50,7 +50,7 @@ func startPythonService(t *testing.T) (address string) {
 	_, port, _ := strings.Cut(address, ":")
 	child := exec.Command("python3", "../../examples/hooks/app.py", port, t.TempDir())
 	if err := child.Start(); err != nil {
-		t.Skipf("no Python: %v", err)
+		t.Skip("python3 is not installed")
 	}
 	t.Cleanup(func() {
 		_ = child.Process.Kill()

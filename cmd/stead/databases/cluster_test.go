@@ -138,7 +138,7 @@ db.close()
 func startService(t *testing.T, path, statements string) (end func(kill bool)) {
 	t.Helper()
 	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 with its sqlite3 module is the service")
+		t.Skip("python3 is not installed")
 	}
 	must(t, os.MkdirAll(filepath.Dir(path), 0o700))
 	command := exec.Command("python3", "-c", service, path, statements)

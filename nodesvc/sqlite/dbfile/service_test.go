@@ -29,7 +29,7 @@ func startService(t testing.TB) *service {
 	t.Helper()
 	python, err := exec.LookPath("python3")
 	if err != nil {
-		t.Skip("python3 with its sqlite3 module is the other process")
+		t.Skip("python3 is not installed")
 	}
 	command := exec.Command(python, "testdata/service.py")
 	input, err := command.StdinPipe()
