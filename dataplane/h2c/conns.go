@@ -27,10 +27,12 @@ type node struct {
 	conns   []*http.ClientConn // that accept requests
 	retired []*http.ClientConn // that only finish the requests they carry
 	closed  bool
+	// exchanges counts those of each connection. Its InFlight may or may not include a request that has just been cancelled.
+	exchanges map[*http.ClientConn]int
 }
 
 func newNode(transport *Transport, target upstream.Target) *node {
-	n := &node{transport: transport, target: target, dialling: make(chan struct{}, 1)}
+	n := &node{transport: transport, target: target, dialling: make(chan struct{}, 1), exchanges: make(map[*http.ClientConn]int)}
 	n.http = &http.Transport{
 		DialContext:            func(ctx context.Context, _, _ string) (net.Conn, error) { return n.dial(ctx) },
 		Protocols:              new(http.Protocols),
@@ -159,6 +161,24 @@ func (n *node) removeConn(conn *http.ClientConn) {
 	if i := slices.Index(n.conns, conn); i >= 0 {
 		n.conns = slices.Delete(n.conns, i, i+1)
 		n.retired = append(n.retired, conn)
+	}
+}
+
+func (n *node) countExchanges(conn *http.ClientConn, change int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.exchanges[conn] += change; n.exchanges[conn] == 0 {
+		delete(n.exchanges, conn)
+	}
+}
+
+// closeUnlessShared closes the connection of an exchange that has timed out, so that no further request is sent over it, unless
+// it carries other exchanges.
+func (n *node) closeUnlessShared(conn *http.ClientConn) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.exchanges[conn] == 1 {
+		_ = conn.Close()
 	}
 }
 

@@ -20,6 +20,7 @@ var readBuffers = socket.NewBufferPool(readMax)
 
 // exchange carries one request and is its upstream.Response.
 type exchange struct {
+	node    *node // nil after Close
 	conn    *http.ClientConn
 	request *upstream.Request
 	ctx     context.Context // its cause says why the exchange was cancelled
@@ -37,9 +38,10 @@ type exchange struct {
 	finished bool // the response was read to its end
 }
 
-func newExchange(ctx context.Context, conn *http.ClientConn, r *upstream.Request) *exchange {
-	e := &exchange{conn: conn, request: r}
-	e.ctx, e.cancel = context.WithCancelCause(ctx)
+func newExchange(n *node, conn *http.ClientConn, r *upstream.Request) *exchange {
+	n.countExchanges(conn, 1)
+	e := &exchange{node: n, conn: conn, request: r}
+	e.ctx, e.cancel = context.WithCancelCause(n.transport.ctx)
 	e.interims.client = r.Client
 	return e
 }
@@ -161,5 +163,9 @@ func (e *exchange) Close() {
 	if e.buffer != nil {
 		readBuffers.Put(e.buffer)
 		e.buffer = nil
+	}
+	if e.node != nil {
+		e.node.countExchanges(e.conn, -1)
+		e.node = nil
 	}
 }

@@ -57,7 +57,7 @@ func (e *exchange) newFailure(err error) (failure *upstream.Failure, retry bool)
 	r := e.request
 	failure = &upstream.Failure{Stage: e.failureStage(err), Err: err}
 	if failure.Stage == upstream.TimedOut || failure.Stage == upstream.NodeDown {
-		e.closeUnresponsive()
+		e.node.closeUnlessShared(e.conn)
 	}
 	replayable := r.Body == nil || r.Body.Replayable()
 	return failure, failure.Stage == upstream.NoResponse && replayable && (isUnprocessed(err) || r.Repeatable)
@@ -81,13 +81,5 @@ func (e *exchange) failureStage(err error) upstream.FailureStage {
 		return upstream.BadResponse
 	default:
 		return upstream.NoResponse
-	}
-}
-
-// closeUnresponsive closes the connection after a time-out, so that no further request is sent over it, unless it carries
-// other requests.
-func (e *exchange) closeUnresponsive() {
-	if e.conn.InFlight() <= 1 {
-		_ = e.conn.Close()
 	}
 }

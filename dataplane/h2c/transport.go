@@ -92,7 +92,7 @@ func (t *Transport) Send(to upstream.Target, r *upstream.Request) (upstream.Resp
 			_ = r.Detach()
 			return nil, &upstream.Failure{Stage: upstream.NotConnected, Err: err}
 		}
-		e := newExchange(t.ctx, conn, r)
+		e := newExchange(n, conn, r)
 		failure, retry := e.send(t.config.Scheme)
 		if failure == nil {
 			return e, nil
