@@ -7,8 +7,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync"
 	"syscall"
@@ -36,9 +38,19 @@ type steadyLoad struct {
 // sender sends one request.
 type sender func(method, target string, value []byte) (resp, error)
 
-// sendWithRetry sends a request again if its connection was closed, because proxies restart.
+// closedIdleMin is a little less than the 250 ms for which a proxy that stops keeps an idle connection.
+const closedIdleMin = 200 * time.Millisecond
+
+// sendWithRetry sends a request again if its connection was closed, because proxies restart. The end of an idle connection can
+// cross a request, and net/http then repeats only a GET. A connection that was in use a moment ago must not fail.
 func sendWithRetry(method, target string, value []byte) (resp, error) {
-	return try(context.Background(), method, target, value)
+	var idle time.Duration
+	trace := &httptrace.ClientTrace{GotConn: func(conn httptrace.GotConnInfo) { idle = conn.IdleTime }}
+	got, err := try(httptrace.WithClientTrace(context.Background(), trace), method, target, value)
+	if got.status == 0 && idle >= closedIdleMin && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
+		return try(context.Background(), method, target, value)
+	}
+	return got, err
 }
 
 // startSteadyLoad has a client send a request for each key at regular intervals until end is called. The clients are
