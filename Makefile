@@ -47,7 +47,7 @@ lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs
 
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
 UNRACED := ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness ./controlplane/membership ./controlplane/planner \
-	./controlplane/boltfile ./cmd/stead/simulate ./api/shardkey ./api/wire ./tests/history ./tests/simulation
+	./api/shardkey ./api/wire ./tests/history ./tests/simulation
 # Packages whose tests run other programs on this source. Go cannot tell whether a cached result of theirs still holds.
 UNCACHED := ./tests/twin ./tests/compat ./tests/apicheck ./tests
 
@@ -58,7 +58,7 @@ LEFT_OUT = $(if $(COMPLETE),!) echo 'left out:'
 GO_TEST = go test -json -p 4 -skip '^Test(ModelWithinLargeBounds|ReplayTranscript)$$'
 
 test: ## the tests, with the race detector where goroutines meet; says which it has left out for lack of a program
-	@set -o pipefail; { $(GO_TEST) $(UNRACED) && $(GO_TEST) -count=1 $(UNCACHED) && \
+	@set -o pipefail; { $(GO_TEST) $(UNRACED) && $(GO_TEST) -race -count=1 $(UNCACHED) && \
 		$(GO_TEST) -race $$(go list ./controlplane ./nodesvc/kv ./dataplane ./... | grep -vxF "$$(go list $(UNRACED) $(UNCACHED))"); } | $(REPORT)
 	@$(MAKE) --no-print-directory test-packages
 
