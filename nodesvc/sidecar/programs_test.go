@@ -119,9 +119,8 @@ func TestProgramLives(t *testing.T) {
 		p.succeed("acme", "/later/job", "done")
 		wait.For(t, "a job's write", func() bool { return p.stored("acme")["job"] == "done" })
 		wait.For(t, "the last write", func() bool { return p.stored("acme")["saved"] == "at SIGTERM" })
-		wait.For(t, "the processes to end", func() bool { return hasEnded(pid) && hasEnded(daemon) })
-		if p.succeed("acme", "/read/page", "") != "text" {
-			t.Error("the page is gone")
+		if !hasEnded(pid) || !hasEnded(daemon) || p.succeed("acme", "/read/page", "") != "text" {
+			t.Error("a process is left, or the page is gone")
 		}
 		dir := p.succeed("acme", "/env/DATA", "")
 		p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
