@@ -347,6 +347,8 @@ type BeatResponse struct {
 	Version Version    `json:"version"`
 	Status  NodeStatus `json:"status"`
 	Level   int        `json:"level,omitempty"` // of the cluster; earlier versions leave it out
+	// KeyRecords says that nodes may write the records that need KeyOperationsLevel.
+	KeyRecords bool `json:"key_records,omitempty"`
 	// Restrictions are the keys that are suspended or suspects, if the beat has named another revision of them.
 	Restrictions *Restrictions `json:"restrictions,omitempty"`
 }

@@ -137,6 +137,11 @@ type Config struct {
 	// may be nil.
 	Programs func() api.ProgramReport
 
+	// AroundKeyChange is for a [Keyed] service that has state of keys outside of its store, as a sidecar has in files and processes. The
+	// node calls it to copy to a key, or to delete one. It must keep the key's requests out, call change once with a context that holds
+	// the slot (see Node.HoldSlot), and bring the rest in line with the store. isDeletion is false for a copy. Nil: the node calls change.
+	AroundKeyChange func(ctx context.Context, key []byte, isDeletion bool, change func(held context.Context) error) error
+
 	// Security holds the certificates for connections from proxies, between nodes, and to the control plane.
 	Security transport.Security
 	// Token returns the token with which the node authenticates to the control plane. Nil means none.

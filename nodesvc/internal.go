@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +33,7 @@ const stallTimeout = time.Minute
 //	POST /.stead/slots/{slot}/compare compares the slot's replicas, at its primary; keep=NODE names the sound one
 //	POST /.stead/check               reads the node's files; with part=I&parts=N, one of N parts
 //	GET, POST /.stead/alarms         lists and changes the alarms of all slots that the node serves
+//	/.stead/keys/…                   lists and changes keys, for the control API; see keyRoutes
 //
 // All but the first are for operators. Checks, reading or replacing a state, and all that concerns alarms, require the header Stead-Actor, which
 // names the operator. Proxies remove that header, so such a request cannot come from a client. If a request for a path below /.stead/alarms has a
@@ -51,6 +53,9 @@ func (n *Node) Internal() http.Handler {
 	mux.HandleFunc("POST /.stead/check", forActors(slots.checkHandler(slots.checkFiles)))
 	mux.HandleFunc("GET "+api.AlarmsPath, forActors(admin.list))
 	mux.HandleFunc("POST "+api.AlarmsPath, forActors(admin.change))
+	for _, route := range n.keyRoutes() {
+		mux.Handle(route.method+" "+api.NodeKeysPath+route.name, route.handler(n.logger))
+	}
 	clients := n.guard.around(alarmRoutes{n.alarms}.forClients())
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(api.CodeNotFound, "%s %s is not served here", api.Truncate(r.Method), api.Truncate(r.URL.Path)).WriteTo(w)
@@ -68,8 +73,12 @@ func (n *Node) Internal() http.Handler {
 
 // forOperators refuses requests that came through a proxy and, with TLS, those of everyone but operators.
 func forOperators(next http.HandlerFunc) http.HandlerFunc {
+	return forRoles([]transport.Role{transport.RoleOperator}, next)
+}
+
+func forRoles(roles []transport.Role, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(api.HeaderKey) != "" || r.TLS != nil && !hasRole(r, transport.RoleOperator) {
+		if r.Header.Get(api.HeaderKey) != "" || r.TLS != nil && !slices.ContainsFunc(roles, func(role transport.Role) bool { return hasRole(r, role) }) {
 			api.NewProblem(api.CodeForbidden, "%s is only for operators who connect to the node directly", api.Truncate(r.URL.Path)).WriteTo(w)
 			return
 		}
@@ -78,28 +87,32 @@ func forOperators(next http.HandlerFunc) http.HandlerFunc {
 }
 
 // forActors is forOperators for requests that also have to name the operator.
-func forActors(next http.HandlerFunc) http.HandlerFunc {
-	return forOperators(func(w http.ResponseWriter, r *http.Request) {
+func forActors(next http.HandlerFunc) http.HandlerFunc { return forOperators(withActor(next)) }
+
+func withActor(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get(api.HeaderActor) == "" {
 			api.NewProblem(api.CodeForbidden, "the request does not name the operator").WithNext("add the header %s", api.HeaderActor).WriteTo(w)
 			return
 		}
 		next(w, r)
-	})
+	}
 }
 
 // OperatorHandler returns a handler for requests of operators who connect to the node directly and name themselves in the header
 // Stead-Actor. It refuses all others, in particular those of clients. A request may take as long as it needs, but neither its body
 // nor its response may stall. It is for services that add paths of their own below InternalPrefix.
-func OperatorHandler(next http.HandlerFunc) http.Handler {
-	return forActors(func(w http.ResponseWriter, r *http.Request) {
+func OperatorHandler(next http.HandlerFunc) http.Handler { return forActors(withoutStalls(next)) }
+
+func withoutStalls(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
 		limits := http.NewResponseController(w)
 		r.Body = struct {
 			io.Reader
 			io.Closer
 		}{&stallReader{Reader: r.Body, limits: limits}, r.Body}
 		next(&stallWriter{ResponseWriter: w, limits: limits}, r)
-	})
+	}
 }
 
 // hasRole reports whether the caller's certificate has the role.

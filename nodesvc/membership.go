@@ -42,17 +42,19 @@ type membership struct {
 	conditions []<-chan struct{} // all are closed before the node registers
 	failed     <-chan struct{}   // closed when the node has failed
 
-	current  atomic.Pointer[api.RegisterResponse] // the last registration that was accepted; nil before the first
-	level    atomic.Int64                         // of the cluster, as far as it is known
-	moves    movesReport
-	alarms   alarmsReport
-	files    filesReport
-	programs func() api.ProgramReport // may be nil
-	marks    markReport
-	store    storeReport
-	older    controlWatch
-	wakeUps  chan struct{} // holds a token after wake
-	leaving  chan struct{} // closed by stop
+	current atomic.Pointer[api.RegisterResponse] // the last registration that was accepted; nil before the first
+	level   atomic.Int64                         // of the cluster, as far as it is known
+
+	hasKeyRecords atomic.Bool // see allowKeyRecords
+	moves         movesReport
+	alarms        alarmsReport
+	files         filesReport
+	programs      func() api.ProgramReport // may be nil
+	marks         markReport
+	store         storeReport
+	older         controlWatch
+	wakeUps       chan struct{} // holds a token after wake
+	leaving       chan struct{} // closed by stop
 	// stopping is set when the node was told to stop, and the heartbeats say so. The node may hand over slots for a while
 	// before leaving is closed.
 	stopping atomic.Bool
@@ -158,6 +160,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 		return err
 	}
 	m.level.Store(int64(response.Level))
+	m.hasKeyRecords.Store(response.KeyRecords)
 	if m.restrictions.replace(response.Restrictions, m.logger) {
 		m.wake() // the control plane waits until a heartbeat names the new revision
 	}

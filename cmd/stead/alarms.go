@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/cmd/stead/alarms"
-	"github.com/stead-io/stead/cmd/stead/slotclient"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 const alarmsLong = `Show the alarms of all keys: requests that the service gets later. Without flags, there is a summary, and the alarms that

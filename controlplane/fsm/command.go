@@ -50,6 +50,7 @@ var commands = [...]commandSpec{
 	29: spec[Marks](api.OlderDisksLevel),
 	30: spec[ReportSuspects](api.SuspectsLevel),
 	31: spec[ResumeKeys](api.SuspectsLevel),
+	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.

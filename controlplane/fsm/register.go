@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -64,7 +65,7 @@ func (s *State) checkRegistration(r api.Registration) *api.Problem {
 			return problem
 		}
 	}
-	if problem := s.checkStateKind(r); problem != nil {
+	if problem := cmp.Or(s.checkStateKind(r), s.checkKeyRecords(r)); problem != nil {
 		return problem
 	}
 	if r.Cluster != "" && r.Cluster != s.Cluster {

@@ -37,6 +37,8 @@ type State struct {
 	kind        api.Kind  // that an operator has set; see Kinds
 	keys        keyRecords
 
+	hasKeyRecords bool // see AllowKeyRecords
+
 	versions sharedList[*versionRecord]
 	results  sharedList[*keyedResult] // the oldest first
 	history  int                      // bytes that versions needs

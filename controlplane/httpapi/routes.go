@@ -61,6 +61,7 @@ func (s *Server) attachGroups(config Config) {
 		&locateRoutes{replica: control},
 		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
+		&keyRecordRoutes{commands: commands},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/access"
 	"github.com/stead-io/stead/controlplane/console"
 	"github.com/stead-io/stead/controlplane/planner"
@@ -33,6 +34,8 @@ type Config struct {
 	Control Control
 	// HTTP is the client for requests to the leader.
 	HTTP *http.Client
+	// Security protects the connections to nodes, which the member asks about keys.
+	Security transport.Security
 	// Collectors export the metrics of the member's other parts.
 	Collectors []prometheus.Collector
 	// Identified: clients have certificates, which the listener verifies. Tokens are accepted in addition. With neither, every
@@ -62,7 +65,8 @@ type Server struct {
 	overviews   *overviewFeed
 	subscribers streamLimit
 
-	roster *rosterFollower
+	roster   *rosterFollower
+	keyNodes *keyNodes
 }
 
 // New returns a server. Long-polls get a response only while Run is running.
@@ -77,6 +81,7 @@ func New(config Config) *Server {
 		logger:  config.Logger,
 	}
 	s.roster = &rosterFollower{replica: control, roster: control, forward: s.forward, logger: config.Logger}
+	s.keyNodes = newKeyNodes(control, config.Security)
 	s.metrics = newMetrics(control, s.ring, s.slots, config.CertificateExpires)
 	s.metrics.registry.MustRegister(config.Collectors...)
 	s.subscribers = newSubscribers(s.metrics.registry)
@@ -102,6 +107,7 @@ func (s *Server) Run(ctx context.Context) {
 	publishing.Go(func() { s.overviews.run(ctx) })
 	s.ring.run(ctx)
 	publishing.Wait()
+	s.keyNodes.client.Close()
 }
 
 // FollowRoster copies the leader's roster to this member until ctx ends. Without a leader the last one stays.

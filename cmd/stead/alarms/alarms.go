@@ -17,7 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/cmd/stead/slotclient"
+	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc"
 )
 

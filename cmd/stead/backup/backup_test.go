@@ -19,7 +19,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/cmd/stead/slotclient"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/cmd/stead/slotclient"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 // Options say what a restore may do.

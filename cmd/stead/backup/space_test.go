@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/cmd/stead/slotclient"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 func (f *fakeNode) Nodes(context.Context) (api.NodeList, error) {

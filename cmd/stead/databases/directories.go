@@ -18,8 +18,8 @@ import (
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
-	"github.com/stead-io/stead/cmd/stead/slotclient"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )

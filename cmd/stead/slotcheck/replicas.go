@@ -9,7 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/cmd/stead/slotclient"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 // openSlot is a slot without a final result. One goroutine at a time uses it.

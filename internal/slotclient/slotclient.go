@@ -147,7 +147,7 @@ func (c *Client) BeginWrites() error {
 // Ask sends a request that changes nothing. Another node refuses it, if the node's address leads there by now. The
 // request fails if it takes long while the node is down.
 func (c *Client) Ask(request *http.Request, node api.NodeID) (*http.Response, error) {
-	request.Header.Set(api.HeaderActor, c.config.Actor)
+	request.Header.Set(api.HeaderActor, c.actorOf(request.Context()))
 	request.Header.Set(api.HeaderNode, string(node))
 	request.Header.Set(api.HeaderCluster, string(c.View().Table.Cluster))
 	ctx, stop := c.watch(request.Context(), node)

@@ -1,0 +1,60 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/slotclient"
+)
+
+// keyNodes sends the requests of operators about keys on to the nodes, which have the keys.
+type keyNodes struct {
+	replica Replica
+	client  *slotclient.Client
+}
+
+func newKeyNodes(replica Replica, security transport.Security) *keyNodes {
+	n := &keyNodes{replica: replica}
+	n.client = slotclient.New(slotclient.Config{
+		Cluster: n, Scheme: security.Scheme(), Actor: "system",
+		Node: func(id api.NodeID) *http.Transport {
+			return security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
+		},
+	}, nil)
+	return n
+}
+
+// Ring implements slotclient.Cluster.
+func (n *keyNodes) Ring(context.Context) (*ring.View, error) {
+	state := n.replica.State()
+	return ring.NewView(state.Settings, state.Table())
+}
+
+// forRequest returns the client with the current ring, and a context in which it names the request's actor.
+func (n *keyNodes) forRequest(r *http.Request) (context.Context, *slotclient.Client, error) {
+	view, err := n.Ring(r.Context())
+	if err != nil {
+		return nil, nil, err
+	}
+	n.client.SetView(view)
+	return slotclient.WithActor(r.Context(), actor(r)), n.client, nil
+}
+
+// keyRecordRoutes let nodes write the records that need api.KeyOperationsLevel.
+type keyRecordRoutes struct{ commands *commandWriter }
+
+func (g *keyRecordRoutes) routes() []route {
+	return []route{{"POST", "/v1/nodes/{id}/key-records", onLeader, g.allow}}
+}
+
+// allow answers POST /v1/nodes/{id}/key-records.
+func (g *keyRecordRoutes) allow(w http.ResponseWriter, r *http.Request) error {
+	if problem := decodeLenient(r, &struct{}{}); problem != nil {
+		return problem
+	}
+	return g.commands.proposeAndRespond(w, r, fsm.AllowKeyRecords{})
+}

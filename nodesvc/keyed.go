@@ -1,0 +1,37 @@
+package nodesvc
+
+import (
+	"context"
+	"io"
+	"iter"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// Keyed is a [Service] that knows the state of each key. With it, operators can list, copy, delete and erase keys, limit their size, and
+// send a request to each. Its methods are called concurrently with all others.
+type Keyed interface {
+	// Keys yields each key of a slot that has state, once, in any order. A key that gets or loses its state meanwhile may be left out.
+	// Each KeyState is valid until the next one.
+	Keys(slot api.Slot) iter.Seq2[KeyState, error]
+	// Key describes one key. The error is fs.ErrNotExist if the key has no state.
+	Key(slot api.Slot, key []byte) (KeyState, error)
+	// ViewKey returns the state of a key at one moment. Its WriteTo writes an image, in a format of the service's choice that depends on
+	// neither key nor slot. The error is fs.ErrNotExist if the key has no state.
+	ViewKey(slot api.Slot, key []byte) (View, error)
+	// Install yields the records that replace the state of a key by an image, or delete it if image is nil. The node applies them in
+	// order, with the key locked, and may stop after any: so they must take effect together, with the last one. Install must read the
+	// image to its end before it yields that record.
+	Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]byte, error]
+	// Purge returns when the service's files no longer have any byte of what was deleted from a slot before the call. The node also calls
+	// it for slots that it has dropped. A service without files of its own returns nil.
+	Purge(ctx context.Context, slot api.Slot) error
+}
+
+// KeyState describes the state of a key.
+type KeyState struct {
+	Key     []byte
+	Bytes   int64
+	Written time.Time // when the state last changed; zero: that is not known
+}
