@@ -50,6 +50,8 @@ func (c *change) apply(r record, order uint64) (result any, refused error) {
 	switch r.Do {
 	case opPause, opResume:
 		c.pauseKey(r.Do == opPause)
+	case opDeleteKey:
+		result = c.deleteKey()
 	case opPut:
 		result, refused = c.put(entry{Alarm: *r.Alarm, Order: order, Accepted: r.Accepted}, r.Order)
 	default:

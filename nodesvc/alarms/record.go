@@ -19,6 +19,8 @@ const (
 	opReplay operation = "replay" // a dead or failing alarm is sent at once, with all of its attempts
 	opPause  operation = "pause"  // no alarm of the key is sent; without a key, none of the slot
 	opResume operation = "resume"
+
+	opDeleteKey operation = "delete-key" // deletes all alarms of a key
 )
 
 // record is an instruction to change the alarms of a slot.
