@@ -1,7 +1,6 @@
 package keystate
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/stead-io/stead/api"
@@ -38,7 +37,7 @@ func (a *applier) apply() error {
 	}
 	r := a.record
 	if d.isStale(r) {
-		return errors.Join(ErrStale, a.update(func(*slotstore.Batch) error { return nil }))
+		return a.store.skip(a.name.Slot, a.seq)
 	}
 	a.hasChanged = r.kind != changePart
 	switch r.kind {

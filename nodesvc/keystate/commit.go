@@ -2,13 +2,11 @@ package keystate
 
 import (
 	"encoding/binary"
-	"errors"
 	"maps"
 	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
-	"github.com/stead-io/stead/nodesvc/slotstore"
 )
 
 // inlineMax is how many bytes of changes the record of a commit has, give or take one change. Further ones are staged before it.
@@ -91,7 +89,7 @@ func (s *Store) applyCommit(slot api.Slot, seq ownership.Seq, files []record) er
 		case !d.isStale(r):
 			due = append(due, a)
 		case r.base == d.version || i == len(files)-1:
-			return errors.Join(ErrStale, s.Update(slot, seq, func(*slotstore.Batch) error { return nil }))
+			return s.skip(slot, seq)
 		}
 	}
 	due[len(due)-1].seq = seq

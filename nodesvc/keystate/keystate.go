@@ -6,6 +6,7 @@
 //
 //   - A database changes as a whole: no reader sees a part of a change, however large it is.
 //   - The files of a directory change together.
+//   - A copy or deletion replaces all of a key together.
 //   - A record that was made for an earlier state of its database changes nothing.
 //   - Memory does not grow with the size of a database or change.
 package keystate
@@ -33,7 +34,7 @@ type Name struct {
 	File string // which of the key's databases it is, at most 1024 bytes; may be empty
 }
 
-// Store keeps the state of all slots. It implements nodesvc.Durable, Viewer, Checker, Sizer and Preparer.
+// Store keeps the state of all slots. It implements nodesvc.Durable, Viewer, Checker, Sizer, Preparer and Keyed.
 type Store struct {
 	*slotstore.Store
 
@@ -44,6 +45,7 @@ type Store struct {
 	observers      []func(name Name, numbers []uint32) // see OnApply
 	valueObservers []func(ValueChange)                 // see OnValue
 	isPrepared     func(api.Slot) bool                 // see PreparedBy; nil: all slots are
+	checkName      func(Name) error                    // see NamesCheckedBy; nil: any name will do
 }
 
 // Open opens the store in a directory, and creates it if need be. With an empty dir the store is in memory.
@@ -110,11 +112,15 @@ func (s *Store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, erro
 	if err != nil {
 		return nil, s.Fail(fmt.Sprintf("apply record %d of slot %d", seq, slot), err)
 	}
-	if r.kind == valueSet || r.kind == valueAppended || r.kind == valueDeleted {
+	switch r.kind {
+	case valueSet, valueAppended, valueDeleted:
 		return nil, s.applyValue(slot, seq, r)
-	}
-	if r.kind == filesCommitted {
+	case filesCommitted:
 		return nil, s.applyCommit(slot, seq, r.files)
+	case imageStaged:
+		return nil, s.applyStaged(slot, seq, r)
+	case keyReplaced:
+		return nil, s.applyReplacement(slot, seq, r)
 	}
 	a := s.newApplier(slot, seq, r)
 	if err := a.apply(); err != nil {

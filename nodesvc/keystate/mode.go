@@ -37,7 +37,19 @@ func ModeRecord(name Name, mode fs.FileMode) []byte {
 	if mode == 0 {
 		return ValueRecord(modeKey(name), nil)
 	}
-	return ValueRecord(modeKey(name), binary.BigEndian.AppendUint16(nil, uint16(mode.Perm())))
+	return ValueRecord(modeKey(name), appendMode(nil, mode))
+}
+
+func appendMode(dst []byte, mode fs.FileMode) []byte {
+	return binary.BigEndian.AppendUint16(dst, uint16(mode.Perm()))
+}
+
+// readMode returns 0 if the value is no mode.
+func readMode(value []byte) fs.FileMode {
+	if len(value) != 2 {
+		return 0
+	}
+	return fs.FileMode(binary.BigEndian.Uint16(value)).Perm()
 }
 
 // Mode returns the permission bits of a database's file, or 0 if they are not known.
@@ -46,8 +58,5 @@ func (s *Store) Mode(name Name) (fs.FileMode, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
-	if err != nil || len(value) != 2 {
-		return 0, err
-	}
-	return fs.FileMode(binary.BigEndian.Uint16(value)).Perm(), nil
+	return readMode(value), err
 }

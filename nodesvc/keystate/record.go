@@ -20,6 +20,8 @@ import (
 //	databaseDeleted  … length u16 | file | base u64
 //	valueAppended    … a part, see value.go
 //	filesCommitted   … for each file, and last for the index: length u32 | kind u8 | what follows the key in a record of that kind
+//	imageStaged      … part u32, from 0 | files u32 | a block, see image.go. Without files and a block, it deletes what is staged
+//	keyReplaced      … number of parts u32 | a manifest, see image.go
 //
 // base is the version of the database for which the record was made, 0 if there was none. The page count is that of the whole
 // database after the change. The parts of a change take effect with changeComplete.
@@ -36,6 +38,8 @@ type record struct {
 	patches   patches
 
 	files []record // that change together
+
+	manifest manifest
 }
 
 type recordKind uint8
@@ -50,6 +54,8 @@ const (
 	databaseDeleted recordKind = 6
 	valueAppended   recordKind = 7
 	filesCommitted  recordKind = 8
+	imageStaged     recordKind = 9 // this one and the next need api.KeyOperationsLevel
+	keyReplaced     recordKind = 10
 )
 
 const recordForm byte = 0x01
@@ -92,6 +98,15 @@ func readRecord(raw []byte) (record, error) {
 		r.readDatabase(&in)
 	case filesCommitted:
 		if !r.readFiles(&in) {
+			return record{}, errRecord
+		}
+	case imageStaged:
+		r.part, r.pageCount = in.number(), in.number()
+		r.patches, in.rest = in.rest, nil
+	case keyReplaced:
+		var ok bool
+		r.part = in.number()
+		if r.manifest, ok = readManifest(&in); !ok {
 			return record{}, errRecord
 		}
 	default:

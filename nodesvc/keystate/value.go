@@ -43,15 +43,18 @@ func ValueRecord(key, value []byte) []byte {
 func AppendRecord(key, data []byte) []byte { return partRecord(valueAppended, key, data) }
 
 func partRecord(kind recordKind, key, data []byte) []byte {
-	record := appendRecordHead(make([]byte, 0, 4+len(key)+partHeadMax+len(data)), kind, key)
+	return appendPart(appendRecordHead(make([]byte, 0, 4+len(key)+partHeadMax+len(data)), kind, key), data)
+}
+
+func appendPart(dst, data []byte) []byte {
 	if len(data) >= packSizeMin {
 		buffers := scratches.Get().(*scratch)
 		defer scratches.Put(buffers)
 		if packed := buffers.pack(data); len(packed) <= len(data)-len(data)/packGain {
-			return append(binary.AppendUvarint(record, uint64(len(packed))<<1|1), packed...)
+			return append(binary.AppendUvarint(dst, uint64(len(packed))<<1|1), packed...)
 		}
 	}
-	return append(binary.AppendUvarint(record, uint64(len(data))<<1), data...)
+	return append(binary.AppendUvarint(dst, uint64(len(data))<<1), data...)
 }
 
 // valuePart is a part of a value.
@@ -135,8 +138,10 @@ func unpackValue(raw []byte) ([]byte, error) {
 }
 
 // Value returns the value of a key. If there is none, the error is fs.ErrNotExist.
-func (s *Store) Value(slot api.Slot, key []byte) (value []byte, err error) {
-	err = s.Slot(slot).Read(valueKey(key), func(raw []byte) (err error) {
+func (s *Store) Value(slot api.Slot, key []byte) ([]byte, error) { return valueIn(s.Slot(slot), key) }
+
+func valueIn(slot slotstore.Reader, key []byte) (value []byte, err error) {
+	err = slot.Read(valueKey(key), func(raw []byte) (err error) {
 		value, err = unpackValue(raw)
 		return err
 	})
@@ -175,12 +180,16 @@ func (s *Store) applyValue(slot api.Slot, seq ownership.Seq, r record) error {
 	if err := s.updateValue(slot, seq, r); err != nil {
 		return err
 	}
+	s.valueChanged(ValueChange{slot, r.key, r.kind == valueAppended, r.value})
+	return nil
+}
+
+func (s *Store) valueChanged(change ValueChange) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for _, observe := range s.valueObservers {
-		observe(ValueChange{slot, r.key, r.kind == valueAppended, r.value})
+		observe(change)
 	}
-	return nil
 }
 
 func (s *Store) updateValue(slot api.Slot, seq ownership.Seq, r record) error {
