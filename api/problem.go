@@ -99,6 +99,10 @@ const (
 	CodeStateUnusable      Code = "state_unusable"
 	CodeTooManyAlarms      Code = "too_many_alarms"
 	CodeKeySuspended       Code = "key_suspended"
+	CodeRateLimited        Code = "rate_limited"
+	CodeConcurrencyLimited Code = "concurrency_limited"
+	CodeKeyFull            Code = "key_full"
+	CodeTooManyLimits      Code = "too_many_limits"
 	CodeKeyUnknown         Code = "key_unknown"
 )
 
@@ -165,8 +169,13 @@ var Codes = map[Code]CodeInfo{
 	CodeWriteUndone:    {503, true, "what the service has written could not be replicated and was undone"},
 	CodeStateUnusable:  {500, false, "the service keeps its state in a way that cannot be replicated; detail says what to change"},
 
+	CodeRateLimited:        {429, true, "the key has had as many requests as its rate allows; the request was not sent"},
+	CodeConcurrencyLimited: {429, true, "the key has as many requests in progress as it may have; the request was not sent"},
+	CodeKeyFull:            {507, true, "the key's state is as large as it may be; reads and DELETE are served, other requests are not sent"},
+	CodeTooManyLimits:      {409, false, "as many keys as possible are suspended or have limits of their own"},
+
 	CodeTooManyAlarms: {409, false, "the key has as many alarms as it can have"},
-	CodeKeySuspended:  {503, true, "the key is suspended, because the service failed during a request for it, or its own program failed; the request was not sent"},
+	CodeKeySuspended:  {503, true, "the key is suspended by an operator, or because the service failed during a request for it, or its own program failed; the request was not sent"},
 	CodeKeyUnknown:    {404, false, "the key was not created, or has no directory"},
 
 	CodeNoKey:              {400, false, "the request has no sharding key"},

@@ -83,6 +83,8 @@ type Restriction struct {
 	Offences int       `json:"offences,omitempty"` // how often the key was suspended lately
 	Node     NodeID    `json:"node"`               // whose service has failed
 	Reason   string    `json:"reason"`
+	// ByOperator says that an operator has suspended the key, until one resumes it. Until is then in the year 9999, and Node is empty.
+	ByOperator bool `json:"by_operator,omitempty"`
 }
 
 // Restrictions is the response to GET /v1/keys/suspended.
@@ -90,6 +92,8 @@ type Restrictions struct {
 	Keys     []Restriction `json:"keys"`     // the suspended ones first
 	Revision uint64        `json:"revision"` // changes with the list, except when a time ends
 	Time     time.Time     `json:"time"`     // of the member's clock, by which the times count
+	// Limits are only in the lists that nodes get, and only if there are any.
+	Limits *LimitList `json:"limits,omitempty"`
 }
 
 // Of returns the keys with a status.

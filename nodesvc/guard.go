@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/keytable"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -65,6 +66,7 @@ type guard struct {
 	life         *lifecycle
 	clock        *requestClock
 	restrictions *restrictions
+	limiter      *keyLimiter
 	public       *publicServer // may be nil
 	parkWait     time.Duration
 	responder    *responder
@@ -155,6 +157,8 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request, next http.Handler,
 	if direct != nil && direct.isUpload() && direct.redirectUpload(w, status.Epoch) {
 		return
 	}
+	pass, _ := g.limiter.table.Begin(route.Key, &keytable.Rule{}, false, g.limiter.now())
+	defer pass.End(keytable.Served)
 	g.stats.served.Add(1)
 	c := g.responder.newContext(r, route, former)
 	c.writer = epochWriter{ResponseWriter: w, request: c, context: r.Context(), direct: direct}

@@ -33,6 +33,7 @@ type Node struct {
 	stats        counters
 	clock        requestClock
 	restrictions restrictions
+	limiter      *keyLimiter
 
 	slots       *nodeSlots
 	rings       *ringFollower
@@ -144,9 +145,10 @@ func (n *Node) newParts() {
 	n.membership = n.newMembership()
 	n.rings.newGeneration = n.membership.wake
 	n.responder = &responder{id: n.config.ID, slots: n.slots, dir: n.dir, stats: &n.stats, logger: n.logger}
+	n.limiter = newKeyLimiter()
 	n.guard = &guard{
 		slots: n.slots, life: n.life, clock: &n.clock, restrictions: &n.restrictions, public: n.public, parkWait: n.config.ParkWait,
-		responder: n.responder, stats: &n.stats,
+		responder: n.responder, stats: &n.stats, limiter: n.limiter,
 	}
 	n.holder = &slotHolder{slots: n.slots, life: n.life}
 	n.alarms = &keyAlarms{slots: n.slots, level: &n.membership.level}

@@ -36,6 +36,7 @@ type State struct {
 	removed     []Removed // the oldest first
 	kind        api.Kind  // that an operator has set; see Kinds
 	keys        keyRecords
+	limits      keyLimits
 
 	hasKeyRecords bool // see AllowKeyRecords
 

@@ -1,0 +1,178 @@
+package api
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Bounds of limits.
+const (
+	LimitedKeysMax      = 10_000        // keys that have limits of their own, or that an operator has suspended
+	LimitedKeyBytesMax  = 2 << 20       // their total length, encoded as in Stead-Key
+	LimitCountMax       = 1_000_000_000 // requests in a rate or a concurrency
+	LimitBytesMax       = 1 << 50
+	SuspensionReasonMax = MetaTextMax // bytes
+)
+
+// Unlimited and RateUnlimited exempt a key from a default limit.
+const (
+	Unlimited          = -1
+	RateUnlimited Rate = "none"
+)
+
+// Rate is a number of requests per second, minute or hour: "50/s", "600/m", "1000/h". The number is also the burst.
+type Rate string
+
+// Parse returns the number and the unit of a rate. Both are 0 if the rate is empty, RateUnlimited or invalid.
+func (r Rate) Parse() (count int64, per time.Duration) {
+	number, unit, _ := strings.Cut(string(r), "/")
+	count, err := strconv.ParseInt(number, 10, 64)
+	if err != nil || count < 1 || count > LimitCountMax || number != strconv.FormatInt(count, 10) {
+		return 0, 0
+	}
+	switch unit {
+	case "s":
+		return count, time.Second
+	case "m":
+		return count, time.Minute
+	case "h":
+		return count, time.Hour
+	}
+	return 0, 0
+}
+
+// Limits are the limits of a key, or the default for all keys. A field that is empty or 0 is not set.
+type Limits struct {
+	Rate        Rate  `json:"rate,omitempty"`        // such as 50/s, 600/m or 1000/h; none: no limit, whatever the default
+	Concurrency int64 `json:"concurrency,omitempty"` // requests in progress; -1: no limit, whatever the default
+	Bytes       int64 `json:"bytes,omitempty"`       // of the key's state; -1: no limit, whatever the default
+}
+
+// Or returns the limits that hold for a key whose own limits are l. Where none holds, the field is not set.
+func (l Limits) Or(defaults Limits) Limits {
+	l = Limits{
+		Rate:        cmp.Or(l.Rate, defaults.Rate),
+		Concurrency: max(0, cmp.Or(l.Concurrency, defaults.Concurrency)),
+		Bytes:       max(0, cmp.Or(l.Bytes, defaults.Bytes)),
+	}
+	if l.Rate == RateUnlimited {
+		l.Rate = ""
+	}
+	return l
+}
+
+// String returns the fields that are set, such as "rate 50/s, bytes none", or "none".
+func (l Limits) String() string {
+	var parts []string
+	if l.Rate != "" {
+		parts = append(parts, "rate "+string(l.Rate))
+	}
+	add := func(name string, value int64) {
+		if value == Unlimited {
+			parts = append(parts, name+" none")
+		} else if value != 0 {
+			parts = append(parts, fmt.Sprint(name, " ", value))
+		}
+	}
+	add("concurrency", l.Concurrency)
+	add("bytes", l.Bytes)
+	return cmp.Or(strings.Join(parts, ", "), "none")
+}
+
+// KeyLimits are the limits of one key.
+type KeyLimits struct {
+	Key       string `json:"key,omitempty"` // encoded as in Stead-Key; only operators and nodes see it
+	Own       Limits `json:"own"`
+	Effective Limits `json:"effective,omitzero"` // its own, and the default for the others; nodes do not get this
+}
+
+// LimitList is the response to GET /v1/keys/limits.
+type LimitList struct {
+	Default Limits `json:"default"`
+	// Keys are those with limits of their own, sorted. If the request names a key, it is that key alone, with or without limits.
+	Keys []KeyLimits `json:"keys"`
+}
+
+// LimitChange is the body of POST /v1/keys/limits. It has either a key or default. A limit that is left out stays as it is; "" and 0
+// remove one, so that the default holds for a key again.
+type LimitChange struct {
+	Key         string `json:"key,omitempty"`     // encoded as in Stead-Key
+	Default     bool   `json:"default,omitempty"` // the limits of each key that has none of its own
+	Rate        *Rate  `json:"rate,omitempty"`
+	Concurrency *int64 `json:"concurrency,omitempty"`
+	Bytes       *int64 `json:"bytes,omitempty"`
+}
+
+// Validate returns a problem that names the first invalid field, or nil.
+func (c LimitChange) Validate() *Problem {
+	if c.Default == (c.Key != "") {
+		return NewProblem(CodeInvalid, "either key or default is required").InField("key")
+	}
+	if _, err := DecodeKey(c.Key); err != nil && !c.Default {
+		return NewProblem(CodeInvalid, "%q is %v", Truncate(c.Key), err).InField("key")
+	}
+	set := c.Apply(Limits{})
+	switch count, _ := set.Rate.Parse(); {
+	case c.Rate == nil && c.Concurrency == nil && c.Bytes == nil:
+		return NewProblem(CodeInvalid, "one of rate, concurrency and bytes is required").InField("rate")
+	case count == 0 && set.Rate != "" && set.Rate != RateUnlimited:
+		return NewProblem(CodeInvalid, "%q is not 1 to %d requests with /s, /m or /h, such as 50/s", Truncate(string(set.Rate)), LimitCountMax).InField("rate")
+	case set.Concurrency < Unlimited || set.Concurrency > LimitCountMax:
+		return NewProblem(CodeInvalid, "%d is not -1 to %d", set.Concurrency, LimitCountMax).InField("concurrency")
+	case set.Bytes < Unlimited || set.Bytes > LimitBytesMax:
+		return NewProblem(CodeInvalid, "%d is not -1 to %d", set.Bytes, int64(LimitBytesMax)).InField("bytes")
+	}
+	return nil
+}
+
+// Apply returns the limits after the change.
+func (c LimitChange) Apply(l Limits) Limits {
+	if c.Rate != nil {
+		l.Rate = *c.Rate
+	}
+	if c.Concurrency != nil {
+		l.Concurrency = *c.Concurrency
+	}
+	if c.Bytes != nil {
+		l.Bytes = *c.Bytes
+	}
+	return l
+}
+
+// KeySuspension is the body of POST /v1/keys/suspend.
+type KeySuspension struct {
+	Key    string `json:"key"`              // encoded as in Stead-Key
+	Reason string `json:"reason,omitempty"` // for operators; at most 256 bytes
+}
+
+// Validate returns a problem that names the first invalid field, or nil.
+func (s KeySuspension) Validate() *Problem {
+	if _, err := DecodeKey(s.Key); err != nil {
+		return NewProblem(CodeInvalid, "%q is %v", Truncate(s.Key), err).InField("key")
+	}
+	if len(s.Reason) > SuspensionReasonMax || escapeUnprintable(s.Reason) != s.Reason {
+		return NewProblem(CodeInvalid, "it is not printable text of at most %d bytes", SuspensionReasonMax).InField("reason")
+	}
+	return nil
+}
+
+// KeyTrafficMinutes is for how many minutes a node counts the requests of a key, including the current one.
+const KeyTrafficMinutes = 10
+
+// KeyTraffic counts the requests that a node has got for a key lately. Alarms do not count.
+type KeyTraffic struct {
+	Requests   uint64      `json:"requests"`    // in all minutes, including those that were refused
+	Refused    uint64      `json:"refused"`     // because of a limit or a suspension
+	InProgress int         `json:"in_progress"` // now, without sockets and event streams
+	Minutes    []KeyMinute `json:"minutes"`     // the last 10, oldest first; the last one has not ended
+}
+
+// KeyMinute counts the requests of a key in one minute.
+type KeyMinute struct {
+	Start    time.Time `json:"start"`
+	Requests uint64    `json:"requests"`
+	Refused  uint64    `json:"refused"`
+}

@@ -1,0 +1,162 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+)
+
+// keyLimits are the limits and suspensions that operators have set. They end only by a command, which changes a copy. They share their
+// revision with keyRecords.
+type keyLimits struct {
+	Default api.Limits   `json:"default,omitzero"`
+	Keys    []limitedKey `json:"keys,omitempty"` // sorted
+}
+
+// limitedKey is a key that has limits of its own, or that an operator has suspended.
+type limitedKey struct {
+	Key       string     `json:"key"` // as api.EncodeKey returns it
+	Limits    api.Limits `json:"limits,omitzero"`
+	Suspended int64      `json:"suspended,omitempty"` // since when, in milliseconds; 0: it is not
+	Reason    string     `json:"reason,omitempty"`
+}
+
+func (l *keyLimits) find(key string) (int, bool) {
+	return slices.BinarySearchFunc(l.Keys, key, func(k limitedKey, key string) int { return strings.Compare(k.Key, key) })
+}
+
+// of returns the record of a key. It is empty if there is none.
+func (l *keyLimits) of(key string) limitedKey {
+	if i, found := l.find(key); found {
+		return l.Keys[i]
+	}
+	return limitedKey{Key: key}
+}
+
+// put adds, replaces or, if it is empty, removes a record. It never drops another.
+func (l *keyLimits) put(record limitedKey) *api.Problem {
+	i, found := l.find(record.Key)
+	keys := slices.Clone(l.Keys)
+	if found {
+		keys = slices.Delete(keys, i, i+1)
+	}
+	if record != (limitedKey{Key: record.Key}) {
+		keys = slices.Insert(keys, i, record)
+	}
+	length := 0
+	for _, k := range keys {
+		length += len(k.Key)
+	}
+	if len(keys) > api.LimitedKeysMax || length > api.LimitedKeyBytesMax {
+		return api.NewProblem(api.CodeTooManyLimits, "at most %d keys, of %d bytes together, can be suspended or have limits of their own",
+			api.LimitedKeysMax, api.LimitedKeyBytesMax).WithNext("use stead keys limit --default, and remove those of other keys: stead keys limit KEY --clear")
+	}
+	l.Keys = keys
+	return nil
+}
+
+// LimitsOf returns the limits of a key.
+func (s *State) LimitsOf(key []byte) api.KeyLimits {
+	record := s.limits.of(api.EncodeKey(key))
+	return api.KeyLimits{Key: record.Key, Own: record.Limits, Effective: record.Limits.Or(s.limits.Default)}
+}
+
+// DefaultLimits returns the limits of the keys that have none of their own.
+func (s *State) DefaultLimits() api.Limits { return s.limits.Default }
+
+// Limits returns the default and each key's own limits, without the effective ones.
+func (s *State) Limits() api.LimitList {
+	list := api.LimitList{Default: s.limits.Default, Keys: []api.KeyLimits{}}
+	for _, k := range s.limits.Keys {
+		if k.Limits != (api.Limits{}) {
+			list.Keys = append(list.Keys, api.KeyLimits{Key: k.Key, Own: k.Limits})
+		}
+	}
+	return list
+}
+
+// forgetLimits removes the limits of a key that is deleted, so that a new key of that name has the default. A suspension stays. The command
+// that deletes the key calls it, and has its own entry in the history.
+func (t *txn) forgetLimits(key string) {
+	if record := t.state.limits.of(canonicalKey(key)); record.Limits != (api.Limits{}) {
+		record.Limits = api.Limits{}
+		_ = t.state.limits.put(record) // it needs no room
+		t.editKeys()
+	}
+}
+
+// canonicalKey returns the one encoding of a valid key.
+func canonicalKey(encoded string) string {
+	key, _ := api.DecodeKey(encoded)
+	return api.EncodeKey(key)
+}
+
+// ChangeLimits changes the limits of a key, or the default.
+type ChangeLimits struct {
+	api.LimitChange
+}
+
+func (c ChangeLimits) apply(t *txn) *api.Problem {
+	if problem := c.Validate(); problem != nil {
+		return problem
+	}
+	limits, record := &t.state.limits, t.state.limits.of(canonicalKey(c.Key))
+	before, after, words := record.Limits, c.Apply(record.Limits), "limit a key"
+	if c.Default {
+		before, after, words = limits.Default, c.Apply(limits.Default).Or(api.Limits{}), "limit all keys"
+	}
+	if after == before {
+		return nil
+	}
+	if record.Limits = after; c.Default {
+		limits.Default = after
+	} else if problem := limits.put(record); problem != nil {
+		return problem
+	}
+	t.editKeys()
+	change := t.addChange("limit", "", api.ChangeDone)
+	change.Words, change.Key, change.Detail = words, record.Key, after.String()+"; before: "+before.String()
+	return nil
+}
+
+// SuspendKey suspends a key until ResumeKeys.
+type SuspendKey struct {
+	api.KeySuspension
+}
+
+func (c SuspendKey) apply(t *txn) *api.Problem {
+	if problem := c.Validate(); problem != nil {
+		return problem
+	}
+	before := t.state.limits.of(canonicalKey(c.Key))
+	record := before
+	record.Suspended, record.Reason = cmp.Or(record.Suspended, max(t.state.Clock, 1)), cmp.Or(c.Reason, record.Reason)
+	if record == before {
+		return nil
+	}
+	if problem := t.state.limits.put(record); problem != nil {
+		return problem
+	}
+	t.editKeys()
+	change := t.addChange("suspend", "", api.ChangeDone)
+	change.Words, change.Key, change.Detail = "suspend a key", record.Key, "until an operator resumes it"
+	return nil
+}
+
+// resume ends the suspensions that operators have set, and returns their number.
+func (l *keyLimits) resume(which api.KeyResume) (resumed int) {
+	key, keys := canonicalKey(which.Key), []limitedKey(nil)
+	for _, k := range l.Keys {
+		if k.Suspended != 0 && (which.All || k.Key == key) {
+			k.Suspended, k.Reason = 0, ""
+			resumed++
+		}
+		if k != (limitedKey{Key: k.Key}) {
+			keys = append(keys, k)
+		}
+	}
+	l.Keys = keys
+	return resumed
+}
