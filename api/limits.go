@@ -142,6 +142,11 @@ func (c LimitChange) Apply(l Limits) Limits {
 	return l
 }
 
+// ClearLimits returns the change that removes a key's own limits.
+func ClearLimits(key []byte) LimitChange {
+	return LimitChange{Key: EncodeKey(key), Rate: new(Rate), Concurrency: new(int64), Bytes: new(int64)}
+}
+
 // KeySuspension is the body of POST /v1/keys/suspend.
 type KeySuspension struct {
 	Key    string `json:"key"`              // encoded as in Stead-Key
@@ -161,18 +166,3 @@ func (s KeySuspension) Validate() *Problem {
 
 // KeyTrafficMinutes is for how many minutes a node counts the requests of a key, including the current one.
 const KeyTrafficMinutes = 10
-
-// KeyTraffic counts the requests that a node has got for a key lately. Alarms do not count.
-type KeyTraffic struct {
-	Requests   uint64      `json:"requests"`    // in all minutes, including those that were refused
-	Refused    uint64      `json:"refused"`     // because of a limit or a suspension
-	InProgress int         `json:"in_progress"` // now, without sockets and event streams
-	Minutes    []KeyMinute `json:"minutes"`     // the last 10, oldest first; the last one has not ended
-}
-
-// KeyMinute counts the requests of a key in one minute.
-type KeyMinute struct {
-	Start    time.Time `json:"start"`
-	Requests uint64    `json:"requests"`
-	Refused  uint64    `json:"refused"`
-}

@@ -17,7 +17,7 @@ type keyLimits struct {
 
 // limitedKey is a key that has limits of its own, or that an operator has suspended.
 type limitedKey struct {
-	Key       string     `json:"key"` // as api.EncodeKey returns it
+	Key       string     `json:"key"` // encoded
 	Limits    api.Limits `json:"limits,omitzero"`
 	Suspended int64      `json:"suspended,omitempty"` // since when, in milliseconds; 0: it is not
 	Reason    string     `json:"reason,omitempty"`
@@ -77,22 +77,6 @@ func (s *State) Limits() api.LimitList {
 	return list
 }
 
-// forgetLimits removes the limits of a key that is deleted, so that a new key of that name has the default. A suspension stays. The command
-// that deletes the key calls it, and has its own entry in the history.
-func (t *txn) forgetLimits(key string) {
-	if record := t.state.limits.of(canonicalKey(key)); record.Limits != (api.Limits{}) {
-		record.Limits = api.Limits{}
-		_ = t.state.limits.put(record) // it needs no room
-		t.editKeys()
-	}
-}
-
-// canonicalKey returns the one encoding of a valid key.
-func canonicalKey(encoded string) string {
-	key, _ := api.DecodeKey(encoded)
-	return api.EncodeKey(key)
-}
-
 // ChangeLimits changes the limits of a key, or the default.
 type ChangeLimits struct {
 	api.LimitChange
@@ -102,7 +86,7 @@ func (c ChangeLimits) apply(t *txn) *api.Problem {
 	if problem := c.Validate(); problem != nil {
 		return problem
 	}
-	limits, record := &t.state.limits, t.state.limits.of(canonicalKey(c.Key))
+	limits, record := &t.state.limits, t.state.limits.of(c.Key)
 	before, after, words := record.Limits, c.Apply(record.Limits), "limit a key"
 	if c.Default {
 		before, after, words = limits.Default, c.Apply(limits.Default).Or(api.Limits{}), "limit all keys"
@@ -130,7 +114,7 @@ func (c SuspendKey) apply(t *txn) *api.Problem {
 	if problem := c.Validate(); problem != nil {
 		return problem
 	}
-	before := t.state.limits.of(canonicalKey(c.Key))
+	before := t.state.limits.of(c.Key)
 	record := before
 	record.Suspended, record.Reason = cmp.Or(record.Suspended, max(t.state.Clock, 1)), cmp.Or(c.Reason, record.Reason)
 	if record == before {
@@ -147,9 +131,9 @@ func (c SuspendKey) apply(t *txn) *api.Problem {
 
 // resume ends the suspensions that operators have set, and returns their number.
 func (l *keyLimits) resume(which api.KeyResume) (resumed int) {
-	key, keys := canonicalKey(which.Key), []limitedKey(nil)
+	var keys []limitedKey
 	for _, k := range l.Keys {
-		if k.Suspended != 0 && (which.All || k.Key == key) {
+		if k.Suspended != 0 && (which.All || k.Key == which.Key) {
 			k.Suspended, k.Reason = 0, ""
 			resumed++
 		}

@@ -64,8 +64,8 @@ func (t *Table) Requests(key []byte, now time.Duration) uint64 {
 	return 0
 }
 
-// Traffic returns the requests of a key by minute.
-func (t *Table) Traffic(key []byte, now time.Duration) api.KeyTraffic {
+// Minutes returns the requests of a key by minute, the oldest first. The last minute has not ended.
+func (t *Table) Minutes(key []byte, now time.Duration) (minutes []api.KeyMinute) {
 	var e entry
 	s, hash := t.lock(key)
 	if known := s.byHash[hash]; known != nil {
@@ -73,14 +73,11 @@ func (t *Table) Traffic(key []byte, now time.Duration) api.KeyTraffic {
 	}
 	s.mu.Unlock()
 	e.advance(now)
-	traffic := api.KeyTraffic{InProgress: int(e.inProgress)}
 	for i, counted := range e.minutes {
 		start := t.origin.Add(time.Duration(int(e.minute)+i+1-len(e.minutes)) * time.Minute).UTC()
-		traffic.Minutes = append(traffic.Minutes, api.KeyMinute{Start: start, Requests: uint64(counted.requests), Refused: uint64(counted.refused)})
-		traffic.Requests += uint64(counted.requests)
-		traffic.Refused += uint64(counted.refused)
+		minutes = append(minutes, api.KeyMinute{Start: start, Requests: int64(counted.requests), Refused: int64(counted.refused)})
 	}
-	return traffic
+	return minutes
 }
 
 // Forget removes what the table knows of a key, except its requests in progress.
