@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 
@@ -14,13 +15,15 @@ import (
 //	entries 0x01 | hash u64 | length u16 | key | name  → form u8 | writer u64 | number u64 | length u8 | content type | value
 //	results 0x02 | hash u64 | length u16 | key | idempotency key
 //	             → form u8 | number u64 | fingerprint 16 | outcome u8 | writer u64 | number u64
-//	expiry  0x03 | number of the result u64            → time u64 | the result's key after its part
+//	expiry  0x03 | number of the result u64            → time u64 | the result's key after its part; only the time, if its sharding key was deleted
+//	staged  0x04 | as entries: those of a copy that is not complete
 //
-// Entries are ordered by hash.
+// Entries are ordered by hash. Earlier versions cannot read what a copy or the deletion of a key leaves.
 const (
 	partEntries byte = 0x01
 	partResults byte = 0x02
 	partExpiry  byte = 0x03
+	partStaged  byte = 0x04
 
 	recordForm byte = 0x01
 
@@ -45,7 +48,7 @@ func isValid(key, value []byte) bool {
 		h := readHeader(value)
 		return h.first <= h.next
 	}
-	return key[0] <= partExpiry
+	return key[0] <= partStaged
 }
 
 // Limits of an entry.
@@ -84,6 +87,17 @@ func keyIn(part byte, at Place, name []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, at.Hash)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(at.Key)))
 	return append(append(dst, at.Key...), name...)
+}
+
+// rangeIn returns the range of all that a part has of a sharding key: from from up to, not including, to.
+func rangeIn(part byte, at Place) (from, to []byte) {
+	from = keyIn(part, at, nil)
+	to = bytes.Clone(from)
+	for to[len(to)-1] == 0xff {
+		to = to[:len(to)-1]
+	}
+	to[len(to)-1]++
+	return from, to
 }
 
 func expiryKey(number uint64) []byte {

@@ -98,7 +98,7 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, request write) er
 	if request.idempotency != "" {
 		request.fingerprint = fingerprintOf(r, request)
 	}
-	request.entry.Version = s.versions.next()
+	request.entry.Version = s.store.versions.next()
 	var decision writeDecision
 	_, err := s.node.Update(r.Context(), request.at.Key, func() (_ []byte, err error) {
 		decision, err = s.store.prepareWrite(request, time.Now())

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -139,6 +140,9 @@ func (s *store) expireResults(batch *slotstore.Batch, slot api.Slot, h *slotHead
 
 // deleteResult deletes a result, unless a newer one is stored for the same Idempotency-Key.
 func (s *store) deleteResult(batch *slotstore.Batch, slot api.Slot, key []byte, number uint64) error {
+	if len(key) == 1 { // deleteResults has deleted it
+		return nil
+	}
 	raw, err := s.Slot(slot).Get(key)
 	if err != nil {
 		return err
@@ -148,6 +152,21 @@ func (s *store) deleteResult(batch *slotstore.Batch, slot api.Slot, key []byte, 
 		batch.Delete(key)
 	}
 	return err
+}
+
+// deleteResults deletes all results of a sharding key. Their numbers stay in use until they expire.
+func (s *store) deleteResults(batch *slotstore.Batch, at Place) error {
+	from, to := rangeIn(partResults, at)
+	batch.DeleteRange(from, to)
+	for expiry, err := range s.Slot(at.Slot).Range([]byte{partExpiry}, []byte{partExpiry + 1}) {
+		if err != nil {
+			return err
+		}
+		if len(expiry.Value) > 8 && bytes.HasPrefix(expiry.Value[8:], from[1:]) {
+			batch.Set(expiry.Key, expiry.Value[:8])
+		}
+	}
+	return nil
 }
 
 // storedResult returns the result that is stored for an Idempotency-Key.

@@ -24,7 +24,6 @@ type Server struct {
 	listener net.Listener
 	node     *nodesvc.Node
 	store    *store
-	versions *versions
 	values   *valueReader
 	metrics  *metrics
 	http     *nodesvc.Server
@@ -45,7 +44,6 @@ func Open(config Config) (*Server, error) {
 	}
 	s := &Server{
 		logger:   config.Logger,
-		versions: newVersions(),
 		values:   newValueReader(),
 		stopping: make(chan struct{}),
 		failure:  sticky.New(),
@@ -91,6 +89,7 @@ func (s *Server) open(config Config) (err error) {
 	if s.node, err = nodesvc.Open(node); err != nil {
 		return errors.Join(err, s.store.Close())
 	}
+	s.store.node.Store(s.node)
 	return nil
 }
 

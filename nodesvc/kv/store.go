@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/slotstore"
 )
 
@@ -22,7 +24,11 @@ var (
 
 // store keeps the entries of all slots, and the results of writes with an Idempotency-Key. It is the Service that package nodesvc
 // replicates: ApplyAt applies writes in order, while requests read.
-type store struct{ *slotstore.Store }
+type store struct {
+	*slotstore.Store
+	versions *versions
+	node     atomic.Pointer[nodesvc.Node] // has the ring, which hashes keys; nil until it is open
+}
 
 // openStore opens the store that config describes.
 func openStore(config Config, logger *slog.Logger) (*store, error) {
@@ -35,7 +41,7 @@ func newStore(config slotstore.Config) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &store{slots}, nil
+	return &store{Store: slots, versions: newVersions()}, nil
 }
 
 // Get returns an entry, or ErrAbsent. The caller may change it.
@@ -59,8 +65,11 @@ func (s *store) Apply(slot api.Slot, raw []byte) (any, error) {
 	return s.ApplyAt(slot, seq+1, raw)
 }
 
-// ApplyAt implements nodesvc.Durable. It returns a writeResult.
+// ApplyAt implements nodesvc.Durable. For a write, it returns a writeResult.
 func (s *store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, error) {
+	if len(raw) > 0 && raw[0] == keyRecordForm {
+		return nil, s.applyKeyRecord(slot, seq, raw)
+	}
 	r, err := readRecord(raw)
 	if err != nil {
 		return nil, s.Fail(fmt.Sprintf("apply record %d of slot %d", seq, slot), err)

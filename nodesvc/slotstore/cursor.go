@@ -67,5 +67,14 @@ func (c *Cursor) Entry() (e Entry, ok bool, err error) {
 	return Entry{Key: c.entries.Key()[slotPrefixSize:], Value: value}, true, nil
 }
 
+// Peek is Entry without reading the value, of which it returns the size in bytes.
+func (c *Cursor) Peek() (key []byte, size int, ok bool) {
+	if !c.entries.Valid() {
+		return nil, 0, false
+	}
+	value := c.entries.LazyValue()
+	return c.entries.Key()[slotPrefixSize:], value.Len(), true
+}
+
 // Close releases the cursor.
 func (c *Cursor) Close() error { return errors.Join(c.entries.Error(), c.entries.Close()) }
