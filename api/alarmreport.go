@@ -19,7 +19,7 @@ type AlarmReport struct {
 // Example returns what an AlarmReport has of an alarm that needs attention.
 func (a Alarm) Example() Alarm {
 	return Alarm{
-		Name: a.Name, At: a.At, Path: Truncate(a.Path), Attempts: a.Attempts,
+		Name: a.Name, At: a.At, Path: Truncate(a.Path), Attempts: a.Attempts, Every: a.Every, Cron: Truncate(a.Cron),
 		Status: a.Status, Failures: a.Failures, Error: Truncate(a.Error), Key: a.Key,
 	}
 }

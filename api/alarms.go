@@ -29,6 +29,7 @@ const (
 	AlarmAttemptsMax = 1000      // that Alarm.Attempts can ask for
 	AlarmAttempts    = 20        // if Alarm.Attempts is 0
 	AlarmDelayMax    = 10 * year // from now
+	AlarmCronMax     = 256       // bytes of a cron expression, and of its time zone
 )
 
 const year = 365 * 24 * time.Hour
@@ -48,6 +49,13 @@ type Alarm struct {
 	At time.Time `json:"at,omitzero"`
 	// In is how many seconds from now the alarm is due, instead of At. Responses leave it out.
 	In float64 `json:"in,omitempty"`
+
+	// Every has the alarm repeat after so many seconds, at least 1. Without At and In, it is first due after that time.
+	Every float64 `json:"every,omitempty"`
+	// Cron has it repeat at the times of a cron expression with five fields, such as "30 2 * * MON", instead.
+	Cron string `json:"cron,omitempty"`
+	// TimeZone is that of Cron, such as Europe/Berlin. UTC if empty.
+	TimeZone string `json:"time_zone,omitempty"`
 
 	Method  string            `json:"method,omitempty"` // POST if empty
 	Path    string            `json:"path"`             // with the query
@@ -100,10 +108,10 @@ type Alarms struct {
 }
 
 // Normalize sets what the alarm leaves out: At from In, the method, and the number of attempts; and what nodes set. It returns a problem
-// that names the first invalid field. An alarm may be due in the past: then it is due now.
+// that names the first invalid field. An alarm may be due in the past: then it is due now. One that repeats keeps a zero At.
 func (a *Alarm) Normalize(now time.Time) *Problem {
 	a.Status, a.Failures, a.Error, a.Key, a.Node = AlarmWaiting, 0, "", "", ""
-	if problem := ValidateAlarmName(a.Name); problem != nil {
+	if problem := cmp.Or(ValidateAlarmName(a.Name), a.normalizeSchedule()); problem != nil {
 		return problem
 	}
 	switch {
@@ -111,7 +119,7 @@ func (a *Alarm) Normalize(now time.Time) *Problem {
 		return NewProblem(CodeInvalid, "an alarm has either at or in").InField("in")
 	case a.In < 0 || math.IsNaN(a.In) || a.In > AlarmDelayMax.Seconds():
 		return NewProblem(CodeInvalid, "in must be a number of seconds from 0 to %.0f", AlarmDelayMax.Seconds()).InField("in")
-	case a.At.IsZero():
+	case a.At.IsZero() && (a.In > 0 || !a.Repeats()):
 		a.At = now.Add(time.Duration(a.In * float64(time.Second)))
 	case a.At.After(now.Add(AlarmDelayMax)):
 		return NewProblem(CodeInvalid, "at is more than ten years from now").InField("at")
@@ -124,6 +132,25 @@ func (a *Alarm) Normalize(now time.Time) *Problem {
 		a.Attempts = AlarmAttempts
 	}
 	return a.normalizeRequest()
+}
+
+// Repeats reports whether the alarm is due again after each round.
+func (a *Alarm) Repeats() bool { return a.Every != 0 || a.Cron != "" }
+
+// normalizeSchedule does not parse the cron expression: the node does.
+func (a *Alarm) normalizeSchedule() *Problem {
+	switch {
+	case a.Every != 0 && a.Cron != "":
+		return NewProblem(CodeInvalid, "an alarm has either every or cron").InField("every")
+	case a.Every != 0 && !(a.Every >= 1 && a.Every <= AlarmDelayMax.Seconds()):
+		return NewProblem(CodeInvalid, "every must be a number of seconds from 1 to %.0f", AlarmDelayMax.Seconds()).InField("every")
+	case a.TimeZone != "" && a.Cron == "":
+		return NewProblem(CodeInvalid, "only a cron expression has a time zone").InField("time_zone")
+	case len(a.Cron) > AlarmCronMax || len(a.TimeZone) > AlarmCronMax || a.Cron != "" && strings.TrimSpace(a.Cron) == "":
+		return NewProblem(CodeInvalid, "a cron expression and its time zone have 1 to %d bytes each", AlarmCronMax).InField("cron")
+	}
+	a.Cron = strings.Join(strings.Fields(a.Cron), " ")
+	return nil
 }
 
 // RoundAlarmTime rounds the time of an alarm up to whole milliseconds, in which alarms are ordered.

@@ -1,6 +1,7 @@
 package nodesvc
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"sync/atomic"
@@ -12,8 +13,9 @@ import (
 
 // keyAlarms reads and changes the alarms of keys, for the service, clients and operators.
 type keyAlarms struct {
-	slots *nodeSlots
-	level *atomic.Int64 // of the cluster
+	slots           *nodeSlots
+	level           *atomic.Int64 // of the cluster
+	allowKeyRecords func(context.Context) error
 }
 
 // usable returns the open slots, which have alarms, or why the node accepts no alarms.
@@ -53,12 +55,17 @@ func (a *keyAlarms) schedule(ctx context.Context, key []byte, alarm api.Alarm, b
 	if problem := alarm.Normalize(now); problem != nil {
 		return stored, false, problem
 	}
-	problem = addKey(a.slots.view(), key, &alarm)
+	problem = cmp.Or(alarms.CheckSchedule(alarm, now), addKey(a.slots.view(), key, &alarm))
 	if problem == nil && by == byClient {
 		problem = inheritHeaders(a.slots.view(), key, &alarm, header)
 	}
 	if problem != nil {
 		return stored, false, problem
+	}
+	if alarm.Repeats() {
+		if err := a.allowKeyRecords(ctx); err != nil {
+			return stored, false, err
+		}
 	}
 	var record []byte
 	if by == byService {
@@ -69,6 +76,11 @@ func (a *keyAlarms) schedule(ctx context.Context, key []byte, alarm api.Alarm, b
 	result, err := a.update(ctx, key, record)
 	if err != nil {
 		return stored, false, err
+	}
+	if alarm.Repeats() { // only the store knows when its next round is
+		if shown, err := opened.alarms.store.Get(a.slots.view().Slot(key), key, alarm.Name, now); err == nil {
+			alarm = shown
+		}
 	}
 	return alarms.WithoutHidden(alarm), result == true, nil
 }

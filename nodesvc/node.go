@@ -149,7 +149,7 @@ func (n *Node) newParts() {
 		responder: n.responder, stats: &n.stats,
 	}
 	n.holder = &slotHolder{slots: n.slots, life: n.life}
-	n.alarms = &keyAlarms{slots: n.slots, level: &n.membership.level}
+	n.alarms = &keyAlarms{slots: n.slots, level: &n.membership.level, allowKeyRecords: n.membership.allowKeyRecords}
 	n.alarmSender = &alarmSender{
 		slots: n.slots, health: n.health, restrictions: &n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
 	}

@@ -12,9 +12,10 @@ const { problem, send } = require('./sidecar')
  * @param {AlarmOptions} [options]
  */
 async function schedule(request, name, path, options = {}) {
-  const { after = 0, at, method, attempts, json } = options
+  const { after = 0, at, method, attempts, json, every, cron, timeZone } = options
   // JSON has null for these, and the alarm would be due at once.
   if (typeof after === 'number' && !Number.isFinite(after)) throw new RangeError(`after must be a number of seconds, not ${after}`)
+  if (typeof every === 'number' && !(Number.isFinite(every) && every > 0)) throw new RangeError(`every must be a number of seconds, not ${every}`)
   if (Number.isNaN(at?.valueOf())) throw new RangeError('at is not a valid date')
   const headers = { ...options.headers }
   let body = options.body ?? ''
@@ -23,7 +24,7 @@ async function schedule(request, name, path, options = {}) {
     if (!Object.keys(headers).some((header) => header.toLowerCase() === 'content-type')) headers['Content-Type'] = 'application/json'
   }
   const alarm = {
-    path, method, attempts, headers, ...at ? { at } : { in: after },
+    path, method, attempts, headers, every, cron, time_zone: timeZone, ...at ? { at } : { in: after },
     ...typeof body === 'string' ? { body } : { data: Buffer.from(body).toString('base64') },
   }
   await call('PUT', request, name, JSON.stringify(alarm))

@@ -58,6 +58,12 @@ export interface AlarmOptions {
   after?: number
   /** When it is due, instead of after. */
   at?: Date
+  /** It repeats after so many seconds. Without after and at, it is first due after that time. */
+  every?: number
+  /** It repeats at the times of a cron expression, such as '30 2 * * MON', instead. */
+  cron?: string
+  /** The time zone of cron, such as 'Europe/Berlin'; UTC by default. */
+  timeZone?: string
   /** POST by default. */
   method?: string
   headers?: Record<string, string>

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -202,7 +203,9 @@ func alarmTable(list []api.Alarm) func(*table) {
 		t.header = alarmColumns
 		for _, alarm := range list {
 			failed := ""
-			if alarm.Attempts > 0 { // a paused key without alarms has none
+			if alarm.Repeats() { // it has no last attempt
+				failed = fmt.Sprint(alarm.Failures)
+			} else if alarm.Attempts > 0 { // a paused key without alarms has none
 				failed = fmt.Sprintf("%d of %d", alarm.Failures, alarm.Attempts)
 			}
 			t.add(alarm.Status, keyArgument(alarm.Key), alarm.Name, formatTime(alarm.At), failed, alarm.Node, alarm.Error)
@@ -261,6 +264,11 @@ func (f *alarmFlags) showOne(s *clientCommand, nodes alarms.Client, args []strin
 	return s.print(alarm, func(t *table) {
 		t.add("status", alarm.Status)
 		t.add("due", formatTime(alarm.At))
+		if alarm.Every > 0 {
+			t.add("repeats", fmt.Sprintf("every %v s", alarm.Every))
+		} else if alarm.Cron != "" {
+			t.add("repeats", alarm.Cron+" in "+cmp.Or(alarm.TimeZone, "UTC"))
+		}
 		t.add("attempts", fmt.Sprintf("%d of %d have failed", alarm.Failures, alarm.Attempts))
 		t.add("error", alarm.Error)
 		t.add("node", alarm.Node)

@@ -49,10 +49,14 @@ func (a *attempt) run(ctx context.Context) error {
 		return outcome
 	}
 	r.stats.ended(&a.alarm, begun, outcome)
-	if outcome == nil {
-		return a.record(ctx, record{Do: opDone})
+	if outcome != nil {
+		return a.record(ctx, a.failure(outcome))
 	}
-	return a.record(ctx, a.failure(outcome))
+	done := record{Do: opDone}
+	if a.alarm.Repeats() {
+		done.At = a.alarm.nextRound(r.config.Now())
+	}
+	return a.record(ctx, done)
 }
 
 // send returns the result of Send. It cancels the request when another node serves the slot, or this one stops.
@@ -104,6 +108,11 @@ func (a *attempt) failure(outcome error) record {
 	at := r.config.Now()
 	if failures < a.alarm.Attempts {
 		at = at.Add(backoff(failures))
+	}
+	if a.alarm.Repeats() {
+		if next := a.alarm.nextRound(r.config.Now()); failures >= a.alarm.Attempts || next.Before(at) {
+			at = next
+		}
 	}
 	return record{Do: opFailed, At: api.RoundAlarmTime(at), Error: shorten(outcome.Error())}
 }

@@ -18,6 +18,8 @@ type entry struct {
 	Order uint64 `json:"order"`
 	// Accepted is when the alarm was scheduled, if it was due before that. Its lateness counts from then.
 	Accepted time.Time `json:"accepted,omitzero"`
+	// Start is when an alarm that repeats was first due. Its intervals count from then.
+	Start time.Time `json:"start,omitzero"`
 	// Next takes the place of this alarm when it has succeeded or is dead. The service has scheduled it while this one was being sent.
 	// If it replaced this one at once, a failure before the response would lose what the service has written for this one.
 	Next *entry `json:"next,omitempty"`
@@ -53,9 +55,9 @@ func (c *change) apply(r record, order uint64) (result any, refused error) {
 	case opDeleteKey:
 		result = c.deleteKey()
 	case opPut:
-		result, refused = c.put(entry{Alarm: *r.Alarm, Order: order, Accepted: r.Accepted}, r.Order)
+		result, refused = c.put(r, order)
 	default:
-		refused = c.changeAlarm(r)
+		refused = c.changeAlarm(r, order)
 	}
 	c.closeKey()
 	return result, refused
@@ -91,16 +93,23 @@ func (c *change) pauseKey(paused bool) {
 	}
 }
 
-// put schedules an alarm. If the one of that name has the order sending, the new one follows it. put reports whether the key had none of
+// put schedules an alarm. If the one of that name has the order in the record, the new one follows it. put reports whether the key had none of
 // that name.
-func (c *change) put(e entry, sending uint64) (isNew any, refused error) {
+func (c *change) put(r record, order uint64) (isNew any, refused error) {
+	e := entry{Alarm: *r.Alarm, Order: order, Accepted: r.Accepted}
 	e.Status, e.Failures, e.Error = api.AlarmWaiting, 0, ""
+	if e.Repeats() {
+		e.Start = e.At
+	}
 	old, err := readEntry(c.stored, c.key, e.Name)
 	switch {
+	case err == nil && r.Continues && e.hasScheduleOf(&old):
+		c.remove(&old)
+		e.continues(&old)
 	case err == nil:
 		c.remove(&old)
 		e.Order = max(e.Order, old.Order+1) // the old one may be from a backup, after more records than this log has
-		if old.Order == sending {
+		if old.Order == r.Order {
 			next := e
 			e = old
 			e.Next = &next
@@ -115,7 +124,7 @@ func (c *change) put(e entry, sending uint64) (isNew any, refused error) {
 }
 
 // changeAlarm changes or deletes an alarm that is there.
-func (c *change) changeAlarm(r record) (refused error) {
+func (c *change) changeAlarm(r record, order uint64) (refused error) {
 	e, err := readEntry(c.stored, c.key, r.Name)
 	switch {
 	case errors.Is(err, slotstore.ErrAbsent):
@@ -132,13 +141,16 @@ func (c *change) changeAlarm(r record) (refused error) {
 		e.At, e.Status, e.Failures, e.Error = r.At, api.AlarmWaiting, 0, ""
 	case opFailed:
 		e.At, e.Status, e.Error = r.At, api.AlarmFailing, r.Error
-		if e.Failures++; e.Failures >= e.Attempts {
+		if e.Failures++; e.Failures >= e.Attempts && !e.Repeats() {
 			e.Status = api.AlarmDead
 		}
 	}
 	switch {
-	case e.Next != nil && (r.Do == opDone || r.Do == opFailed && e.Status == api.AlarmDead):
+	case e.Next != nil && (r.Do == opDone || r.Do == opFailed && e.Failures >= e.Attempts):
 		e = *e.Next
+	case r.Do == opDone && e.Repeats():
+		e.At, e.Order, e.Accepted = r.At, max(order, e.Order+1), time.Time{}
+		e.Status, e.Failures, e.Error = api.AlarmWaiting, 0, ""
 	case r.Do == opDelete || r.Do == opDone:
 		c.batch.Delete(entryKey(c.key, e.Name))
 		return nil

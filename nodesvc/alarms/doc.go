@@ -6,7 +6,8 @@
 //
 // The invariants:
 //
-//   - An alarm is deleted only after a response with status 2xx, or by request. So it is sent at least once.
+//   - An alarm is deleted only after a response with status 2xx, or by request. So it is sent at least once. One that repeats
+//     is deleted only by request.
 //   - No alarm is sent before its time by the clock of the node, nor while the node has not confirmed that it serves the slot.
 //   - The alarms of a key are sent one after the other, in the order of their times. After a failure, an alarm's time is that of its next
 //     attempt; others do not wait for it.

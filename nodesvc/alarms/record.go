@@ -14,7 +14,7 @@ type operation string
 const (
 	opPut    operation = "put"    // schedules an alarm, in place of one of the same name
 	opDelete operation = "delete" // deletes an alarm
-	opDone   operation = "done"   // an attempt has succeeded: deletes the alarm
+	opDone   operation = "done"   // an attempt has succeeded: deletes the alarm, unless it repeats
 	opFailed operation = "failed" // an attempt has failed: the alarm waits for the next one, or is dead
 	opReplay operation = "replay" // a dead or failing alarm is sent at once, with all of its attempts
 	opPause  operation = "pause"  // no alarm of the key is sent; without a key, none of the slot
@@ -35,6 +35,8 @@ type record struct {
 	Accepted time.Time  `json:"accepted,omitzero"` // see entry
 	At       time.Time  `json:"at,omitzero"`       // when the alarm is due then
 	Error    string     `json:"error,omitempty"`   // why the attempt has failed
+	// Continues says that the alarm to put repeats, and was given no time: see entry.continues.
+	Continues bool `json:"continues,omitempty"`
 }
 
 // encode returns the record as it is in the log.
@@ -60,6 +62,9 @@ func Put(key []byte, alarm api.Alarm, now time.Time) []byte {
 
 func putRecord(key []byte, alarm api.Alarm, now time.Time) record {
 	r := record{Do: opPut, Key: key, Alarm: &alarm}
+	if alarm.Repeats() {
+		r.Continues, alarm.At = alarm.At.IsZero(), firstRound(alarm, now)
+	}
 	if alarm.At.Before(now) {
 		r.Accepted = api.RoundAlarmTime(now)
 	}

@@ -30,6 +30,8 @@ test('all options are sent', async (t) => {
   await f({ at: new Date(0), method: 'DELETE', attempts: 3 }, { at: '1970-01-01T00:00:00.000Z', method: 'DELETE', attempts: 3, body: '' })
   await f({ body: 'über', headers: { 'X-A': 'b' } }, { in: 0, body: 'über', headers: { 'X-A': 'b' } })
   await f({ body: Uint8Array.of(255, 0) }, { in: 0, data: '/wA=' })
+  await f({ every: 60 }, { in: 0, every: 60, body: '' })
+  await f({ cron: '@daily', timeZone: 'Asia/Tokyo' }, { in: 0, cron: '@daily', time_zone: 'Asia/Tokyo', body: '' })
   await f({ json: [1] }, { in: 0, body: '[1]', headers: { 'Content-Type': 'application/json' } })
   await f({ json: null, headers: { 'content-type': 'x/y' } }, { in: 0, body: 'null', headers: { 'content-type': 'x/y' } })
 })

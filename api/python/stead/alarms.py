@@ -13,11 +13,14 @@ from .sidecar import Refused, send
 
 
 def schedule(request: Any, name: str, path: str, *, after: float | timedelta = 0, at: datetime | None = None, method: str = "POST",
-             headers: Mapping[str, str] | None = None, body: str | bytes = b"", json: Any = None, attempts: int = 0) -> None:
+             headers: Mapping[str, str] | None = None, body: str | bytes = b"", json: Any = None, attempts: int = 0,
+             every: float | timedelta | None = None, cron: str | None = None, time_zone: str | None = None) -> None:
     """Has the service get a request to path later: after so many seconds, at a time, or at once, but beside this request.
 
     The request is a WSGI environ, an ASGI scope, the headers, or any object that has headers. The new one is for the same sharding key. It
     is sent again until a response has a status 2xx, at most attempts times (0: 20). An alarm of the same name is replaced.
+
+    It repeats with every, in seconds, or with cron, such as "30 2 * * MON", in time_zone (UTC by default).
 
     Returns when the alarm is replicated. Raises Refused if it is invalid, or cannot be replicated now.
     """
@@ -26,6 +29,10 @@ def schedule(request: Any, name: str, path: str, *, after: float | timedelta = 0
         alarm["at"] = at.astimezone().isoformat()
     else:
         alarm["in"] = after.total_seconds() if isinstance(after, timedelta) else after
+    seconds = every.total_seconds() if isinstance(every, timedelta) else every
+    if seconds == 0:
+        raise ValueError("every must be at least one second")
+    alarm.update({name: value for name, value in (("every", seconds), ("cron", cron), ("time_zone", time_zone)) if value is not None})
     if json is not None:
         body = jsonlib.dumps(json)
         alarm["headers"].setdefault("Content-Type", "application/json")

@@ -34,6 +34,8 @@ class TestAlarms(Test):
         check({"in": 1.5}, after=1.5)
         check({"in": 120}, after=timedelta(minutes=2))
         check({"method": "DELETE", "attempts": 3, "headers": {"X-A": "b"}}, method="DELETE", attempts=3, headers={"X-A": "b"})
+        check({"every": 120}, every=timedelta(minutes=2))
+        check({"cron": "@daily", "time_zone": "Asia/Tokyo"}, cron="@daily", time_zone="Asia/Tokyo")
         check({"body": "über"}, body="über")
         check({"data": "/wA="}, body=b"\xff\x00")
         check({"body": "[1]", "headers": {"Content-Type": "application/json"}}, json=[1])
