@@ -46,6 +46,7 @@ type devFlags struct {
 	config    dev.Config
 	noKey     string
 	moveGrace time.Duration
+	allowKeys bool
 	state     stateFlags
 	ports     string
 	json      bool

@@ -8,7 +8,7 @@ import (
 )
 
 // serviceFlags are the flags of `stead dev` that describe a service. Without a command they have no meaning.
-var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "files", "local", "caches", "move-grace", "memory-state", "warm-replicas", "hooks", "per-key"}
+var serviceFlags = []string{"keys", "no-key", "health", "sqlite", "files", "local", "caches", "move-grace", "memory-state", "warm-replicas", "hooks", "per-key", "allow-keys"}
 
 func (f *devFlags) addService(command *cobra.Command) {
 	set, service := command.Flags(), &f.config.Service
@@ -23,6 +23,7 @@ func (f *devFlags) addService(command *cobra.Command) {
 	set.BoolVar(&service.MemoryState, "memory-state", false, "the service returns the state of keys with its responses: it is replicated")
 	set.BoolVar(&service.WarmReplicas, "warm-replicas", false, "with --memory-state, the service accepts the state of keys for which its node is a replica: POST /.stead/apply")
 	set.BoolVar(&service.Hooks, "hooks", false, "the service can export, import and delete slots")
+	set.BoolVar(&f.allowKeys, "allow-keys", false, allowKeysUsage)
 	f.perKey.add(set)
 	completeWords(command, "no-key", string(api.NoKeyReject), string(api.NoKeyAny), string(api.NoKeySticky))
 }
@@ -51,6 +52,9 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 	config.Service.Command, config.NoKey = args, api.NoKey(f.noKey)
 	if set.Changed("move-grace") {
 		config.Service.MoveGrace = &f.moveGrace
+	}
+	if set.Changed("allow-keys") {
+		config.Service.AllowKeys = &f.allowKeys
 	}
 	if !set.Changed("keys") {
 		config.Keys = nil // those of the cluster

@@ -13,7 +13,10 @@ type sidecarFlags struct {
 	membershipFlags
 	config sidecar.Config
 	perKey perKeyFlags
+	allowKeys bool
 }
+
+const allowKeysUsage = "let the service create, copy and delete any key, and send requests to any key, at STEAD_SIDECAR; on by default, except with --per-key"
 
 var sidecarFlagGroups = []flagGroup{
 	{"Usual flags", "id data-dir control listen upstream health tls-dir"},
@@ -21,7 +24,7 @@ var sidecarFlagGroups = []flagGroup{
 		"allow-exec confine shared allow-port"},
 	{"Flags for SQLite databases", "sqlite files local caches"},
 	{"Flags for state in memory, and for hooks", "memory-state warm-replicas hooks move-pause-max"},
-	{"Flags for the server", "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen"},
+	{"Flags for the server", "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen allow-keys"},
 	{"Flags for the node's place in the cluster", "advertise zone weight service ttl on-down replace"},
 	{"Flags for security", "tls-ca tls-cert tls-key token-file insecure"},
 	{"Flags for direct transfers", "public-listen public-address public-tls-cert public-tls-key"},
@@ -52,6 +55,9 @@ replicated before each response.`,
 			if err := f.readPerKey(command, &config); err != nil {
 				return err
 			}
+			if sourceOf(command.Flags().Lookup("allow-keys")) != sourceDefault {
+				config.AllowKeys = &f.allowKeys
+			}
 			config.Command, config.Logger = args, config.Node.Logger
 			err = serveNode(command, &f.serverFlags, config, sidecar.Open)
 			nodesvc.ReportDamage(config.Node, err)
@@ -73,6 +79,7 @@ replicated before each response.`,
 	flags.BoolVar(&config.MemoryState, "memory-state", config.MemoryState, "the server returns the state of keys with its responses: it is replicated; for clusters with --state managed")
 	flags.BoolVar(&config.WarmReplicas, "warm-replicas", config.WarmReplicas, "with --memory-state, the server also has the state of keys in memory for which its node is a replica: it accepts POST /.stead/apply")
 	flags.StringVar(&config.StateListen, "state-listen", config.StateListen, "loopback `address` for the server's own requests: for alarms and, with --memory-state, its state; the command finds the URL in STEAD_SIDECAR")
+	flags.BoolVar(&f.allowKeys, "allow-keys", false, allowKeysUsage)
 	flags.BoolVar(&config.Hooks, "hooks", config.Hooks, "the server can export, import and delete slots; for clusters with --state hooks")
 	flags.DurationVar(&config.MovePauseMax, "move-pause-max", config.MovePauseMax, "time limit for exporting a slot, with --hooks")
 	flags.DurationVar(&config.MoveGrace, "move-grace", config.MoveGrace, "how long a planned move waits for writes of a key after its WebSockets have closed; 0 does not wait")

@@ -72,6 +72,7 @@ func goldenCommands() map[byte]Command {
 		29: Marks{[]NodeMark{{Node: "n1", Session: "1-3", Mark: 57}}},
 		30: ReportSuspects{Node: "n1", SuspectReport: api.SuspectReport{Failure: api.ServiceCrashed, Detail: "exit status 1", Keys: []string{"acme", "a%20b"}}},
 		31: ResumeKeys{api.KeyResume{Key: "acme"}},
+		32: AllowKeyRecords{},
 	}
 }
 

@@ -69,6 +69,9 @@ type Config struct {
 	// their state. The command finds the URL in the environment variable STEAD_SIDECAR. With port 0 the system chooses a free port. It is
 	// not used if slots have no state.
 	StateListen string
+	// AllowKeys lets the service create, copy and delete any key at StateListen, and send requests to any key. Nil: it may, unless
+	// PerKey is set.
+	AllowKeys *bool
 	// WarmReplicas also passes the state of keys on to the services of replicas, by POST /.stead/apply. So they have it in memory when
 	// their nodes take over. It needs MemoryState.
 	WarmReplicas bool
@@ -223,6 +226,14 @@ func (c Config) kind() api.Kind {
 
 // keepsState reports whether slots have state, which moves with them.
 func (c Config) keepsState() bool { return c.Hooks || c.replicates() }
+
+// allowsKeys reports whether the service may act on other keys.
+func (c Config) allowsKeys() bool {
+	if c.AllowKeys != nil {
+		return *c.AllowKeys
+	}
+	return c.PerKey == nil
+}
 
 // replicates reports whether the sidecar replicates the service's state.
 func (c Config) replicates() bool { return c.SQLite != "" || c.MemoryState || c.PerKey != nil }

@@ -16,10 +16,11 @@ const StateListenDefault = "127.0.0.1:0"
 // localVariable is the environment variable in which the command finds the URL for its own requests to the sidecar.
 const localVariable = "STEAD_SIDECAR"
 
-// localPort is where the service itself sends requests: for the alarms of keys, and for the state that it keeps in memory.
+// localPort is where the service itself sends requests: for the alarms of keys, for the state that it keeps in memory, and to other keys.
 type localPort struct {
 	listener net.Listener
 	server   *nodesvc.Server
+	sender *keySender
 }
 
 // validateStateListen returns an error unless the address is one that only this machine reaches.
@@ -33,7 +34,8 @@ func validateStateListen(address string) error {
 
 // serveLocal serves the requests of the service.
 func (s *Sidecar) serveLocal(listener net.Listener) {
-	s.local = &localPort{listener: listener, server: nodesvc.NewServer(s.localRoutes(), s.logger)}
+	s.local = &localPort{listener: listener, sender: &keySender{config: s.config.Node, logger: s.logger}}
+	s.local.server = nodesvc.NewServer(s.localRoutes(), s.logger)
 	s.running.Go(func() {
 		if err := s.local.server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 			s.failure.Set(fmt.Errorf("cannot serve the service's requests: %w", err))
@@ -42,27 +44,28 @@ func (s *Sidecar) serveLocal(listener net.Listener) {
 }
 
 func (s *Sidecar) localRoutes() http.Handler {
-	mux, served := http.NewServeMux(), "/alarms"
+	mux, served := http.NewServeMux(), "/alarms, /keys, /send"
 	alarms := s.node.AlarmsHandler()
 	mux.Handle("/alarms", alarms)
 	mux.Handle("/alarms/", alarms)
 	if s.memory != nil {
 		mux.Handle("/state", s.memory.Local())
-		served = "/alarms and /state"
+		served += ", /state"
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(api.CodeNotFound, "%s %s is not served here; there is only %s", api.Truncate(r.Method), api.Truncate(r.URL.Path), served).WriteTo(w)
 	})
 	if s.programs != nil {
-		return s.programs.Local(mux)
+		return s.programs.Local(s.withOtherKeys(mux))
 	}
-	return mux
+	return s.withOtherKeys(mux)
 }
 
 func (s *Sidecar) closeLocal() error {
 	if s.local == nil {
 		return nil
 	}
+	defer s.local.sender.close()
 	return s.local.server.Close()
 }
 

@@ -44,6 +44,8 @@ type Service struct {
 	Caches bool
 	// MoveGrace is how long a planned move waits for the last writes of a key. Nil: the sidecar's default.
 	MoveGrace *time.Duration
+	// AllowKeys lets the service act on other keys. Nil: the sidecar's default.
+	AllowKeys *bool
 	// MemoryState says that the service returns the state of keys with its responses.
 	MemoryState bool
 	// WarmReplicas says that it also accepts the state of keys for which its node is a replica.
@@ -138,6 +140,9 @@ func (s Service) arguments(node processSpec, common []string) []string {
 	}
 	if s.Caches {
 		args = append(args, "--caches")
+	}
+	if s.AllowKeys != nil {
+		args = append(args, fmt.Sprint("--allow-keys=", *s.AllowKeys))
 	}
 	if s.MoveGrace != nil {
 		args = append(args, "--move-grace="+s.MoveGrace.String())

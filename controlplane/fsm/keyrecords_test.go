@@ -1,0 +1,21 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/stead-io/stead/api"
+)
+
+// TestKeyRecords: nodes of earlier versions, which name no kind, can join until a node needs records that they cannot read.
+func TestKeyRecords(t *testing.T) {
+	upgraded := func(r Register) Register { return Register{Registration: r.Registration.WithKind(api.KindKV)} }
+	h := managed(t, 2)
+	h.must(upgraded(onDisk("n1", 7501, 1, 1)))
+	h.must(onDisk("n2", 7502, 2, 1))
+	h.refuse(api.CodeUnsupported, AllowKeyRecords{})
+	h.must(upgraded(onDisk("n2", 7502, 2, 2)))
+	h.must(AllowKeyRecords{})
+	h.refuse(api.CodeServiceMismatch, onDisk("n2", 7502, 2, 3))
+	h.refuse(api.CodeServiceMismatch, onDisk("n3", 7503, 3, 1))
+	h.must(upgraded(onDisk("n3", 7503, 3, 1)))
+}
