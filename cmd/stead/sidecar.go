@@ -11,8 +11,8 @@ import (
 
 type sidecarFlags struct {
 	membershipFlags
-	config sidecar.Config
-	perKey perKeyFlags
+	config    sidecar.Config
+	perKey    perKeyFlags
 	allowKeys bool
 }
 

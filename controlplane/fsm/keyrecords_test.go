@@ -10,12 +10,12 @@ import (
 func TestKeyRecords(t *testing.T) {
 	upgraded := func(r Register) Register { return Register{Registration: r.Registration.WithKind(api.KindKV)} }
 	h := managed(t, 2)
-	h.must(upgraded(onDisk("n1", 7501, 1, 1)))
-	h.must(onDisk("n2", 7502, 2, 1))
+	h.must(upgraded(onDisk("n1", 7501, 'a', 1)))
+	h.must(onDisk("n2", 7502, 'a', 1))
 	h.refuse(api.CodeUnsupported, AllowKeyRecords{})
-	h.must(upgraded(onDisk("n2", 7502, 2, 2)))
+	h.must(upgraded(onDisk("n2", 7502, 'a', 2)))
 	h.must(AllowKeyRecords{})
-	h.refuse(api.CodeServiceMismatch, onDisk("n2", 7502, 2, 3))
-	h.refuse(api.CodeServiceMismatch, onDisk("n3", 7503, 3, 1))
-	h.must(upgraded(onDisk("n3", 7503, 3, 1)))
+	h.refuse(api.CodeServiceMismatch, onDisk("n2", 7502, 'a', 3))
+	h.refuse(api.CodeServiceMismatch, onDisk("n3", 7503, 'a', 1))
+	h.must(upgraded(onDisk("n3", 7503, 'a', 1)))
 }

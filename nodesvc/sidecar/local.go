@@ -20,7 +20,7 @@ const localVariable = "STEAD_SIDECAR"
 type localPort struct {
 	listener net.Listener
 	server   *nodesvc.Server
-	sender *keySender
+	sender   *keySender
 }
 
 // validateStateListen returns an error unless the address is one that only this machine reaches.
