@@ -83,11 +83,17 @@ type keyView struct {
 	manifest
 }
 
+// WritesPausedBy sets the function with which ViewKey waits for a moment between two requests of a key.
+func (s *Store) WritesPausedBy(pause func(slot api.Slot, key []byte) (resume func())) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pauseWrites = pause
+}
+
 // ViewKey implements nodesvc.Keyed.
 func (s *Store) ViewKey(slot api.Slot, key []byte) (nodesvc.View, error) {
-	unlock := s.lockCommits(slot)
-	view, err := s.OpenView(slot)
-	if unlock(); err != nil {
+	view, err := s.viewBetweenWrites(slot, key)
+	if err != nil {
 		return nil, err
 	}
 	v := &keyView{store: s, view: view, key: bytes.Clone(key)}
@@ -99,6 +105,17 @@ func (s *Store) ViewKey(slot api.Slot, key []byte) (nodesvc.View, error) {
 		return nil, err
 	}
 	return v, nil
+}
+
+func (s *Store) viewBetweenWrites(slot api.Slot, key []byte) (*slotstore.View, error) {
+	s.mu.RLock()
+	pause := s.pauseWrites
+	s.mu.RUnlock()
+	if pause != nil {
+		defer pause(slot, key)()
+	}
+	defer s.lockCommits(slot)()
+	return s.OpenView(slot)
 }
 
 func (v *keyView) readFiles() error {

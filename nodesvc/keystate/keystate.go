@@ -42,10 +42,11 @@ type Store struct {
 	committing [64]sync.Mutex
 
 	mu             sync.RWMutex
-	observers      []func(name Name, numbers []uint32) // see OnApply
-	valueObservers []func(ValueChange)                 // see OnValue
-	isPrepared     func(api.Slot) bool                 // see PreparedBy; nil: all slots are
-	checkName      func(Name) error                    // see NamesCheckedBy; nil: any name will do
+	observers      []func(name Name, numbers []uint32)    // see OnApply
+	valueObservers []func(ValueChange)                    // see OnValue
+	isPrepared     func(api.Slot) bool                    // see PreparedBy; nil: all slots are
+	checkName      func(Name) error                       // see NamesCheckedBy; nil: any name will do
+	pauseWrites    func(api.Slot, []byte) (resume func()) // see WritesPausedBy; may be nil
 }
 
 // Open opens the store in a directory, and creates it if need be. With an empty dir the store is in memory.

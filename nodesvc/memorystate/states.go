@@ -304,6 +304,11 @@ func (s *States) undo(e *entry, version uint64, cause error) error {
 // forget outdates a version that the service has. The entry must be locked.
 func (s *States) forget(e *entry, version uint64) {
 	s.count.undone.Add(1)
+	s.outdate(e, version)
+}
+
+// outdate is forget for a version that may have no changes of its own.
+func (s *States) outdate(e *entry, version uint64) {
 	e.undone++
 	e.common = nil
 	s.stopWarming(e)

@@ -48,6 +48,7 @@ type Sidecar struct {
 	local     *localPort                    // nil: slots have no state
 	command   *supervisor                   // nil: the sidecar has not started the service
 	restarter *restarts.Restarter           // of the service; nil without databases
+	changes   *keyChanges                   // nil: the sidecar replicates no state
 	tunnels   tunnelCounts
 	http      *nodesvc.Server
 	admin     *nodesvc.Server // nil: there is no admin port
@@ -113,6 +114,9 @@ func Open(config Config) (*Sidecar, error) {
 	s.node.ServePublic(handler)
 	if s.restarter != nil {
 		s.running.Go(func() { s.restarter.Run(ctx) })
+	}
+	if s.changes != nil {
+		s.running.Go(func() { s.changes.sweep(ctx) })
 	}
 	s.running.Go(s.serve)
 	s.serveAdmin()
@@ -296,6 +300,9 @@ func (s *Sidecar) close(ctx context.Context) error {
 	}
 	if s.programs != nil {
 		defer context.AfterFunc(ctx, s.programs.Abandon)()
+	}
+	if s.changes != nil {
+		defer context.AfterFunc(ctx, s.changes.abandon)()
 	}
 	leaveErr := s.node.Leave(ctx)
 	shutdownErr := s.http.Shutdown(ctx)

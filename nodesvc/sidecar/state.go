@@ -41,6 +41,8 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 		}
 	}
 	config.Service, config.State = state, api.StateManaged
+	s.changes = newKeyChanges(s)
+	config.AroundKeyChange = s.changes.around
 	config.Healthy = func(ctx context.Context) error { return errors.Join(s.checker.healthy(ctx), state.Probe(ctx)) }
 	return nil
 }

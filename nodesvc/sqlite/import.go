@@ -42,8 +42,8 @@ func errImportMoving() *api.Problem {
 // checkName returns an error if a key cannot have a database.
 func (r *Replicator) checkName(name keystate.Name) error {
 	pattern := r.config.Pattern
-	if err := pattern.check(name.Slot, name.Key, "x"); err != nil {
-		return api.NewProblem(api.CodeBadKey, "%v; the service's databases are %s", err, pattern)
+	if err := r.CheckKey(name.Slot, name.Key); err != nil {
+		return err
 	}
 	switch file := name.File; {
 	case !pattern.HasFiles() && file != "":

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -25,6 +26,7 @@ type keyFiles struct {
 	slot       *slotFiles
 	key        []byte        // nil: it stands for the requests without a key
 	turn       chan struct{} // holds one while the files are being worked on
+	hasEmptied atomic.Bool   // see removeEmptied
 
 	// The Replicator's lock guards these.
 	databases   []*database // in the order of their names

@@ -30,6 +30,7 @@ func (k *keyFiles) wake() error {
 	if k.currentPhase() != keyPlaced {
 		return nil
 	}
+	k.removeEmptied()
 	for _, d := range k.list() {
 		if err := d.wake(); errors.Is(err, dbfile.ErrDamaged) {
 			d.damaged(err)

@@ -54,6 +54,10 @@ func (d *database) replicateOnce(ctx context.Context, c *change, events eventCou
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {
 	case err != nil && !isMissing:
 		return false, err
+	case changes != nil && changes.IsSame() && d.isEmptied(): // the service has only closed it
+		d.file.Accept(changes)
+		d.record(0)
+		return false, nil
 	case !isMissing && (changes == nil || changes.PageCount() > 0):
 		replicated, err = d.replicateChanges(ctx, changes, e.version, events.all != d.covered.all)
 		if replicated && !isStored && c.isUnclaimed {

@@ -135,6 +135,7 @@ func New(config Config) (_ *Replicator, err error) {
 	config.Store.OnApply(r.applied)
 	config.Store.OnMode(r.modeApplied)
 	config.Store.PreparedBy(r.isPrepared)
+	config.Store.NamesCheckedBy(r.checkName)
 	return r, nil
 }
 

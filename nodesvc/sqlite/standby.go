@@ -56,7 +56,11 @@ func (r *Replicator) weigh(name keystate.Name, numbers []uint32) (isLarge, isLar
 	case numbers != nil && (len(numbers) == 0 || slices.Max(numbers) < standbyPageMin):
 		return false, false
 	}
-	info, _ := r.config.Store.Info(name) // after an error the node stops
+	info, _ := r.config.Store.Info(name)              // after an error the node stops
+	if info.Size < standbySizeMin && numbers == nil { // a standby from before the start has to go
+		_, err := os.Lstat(standbyOf(r.config.Pattern.path(name.Slot, name.Key, name.File)))
+		return err == nil, false
+	}
 	return info.Size >= standbySizeMin, info.Size >= standbySizeMin && numbers == nil
 }
 
@@ -168,8 +172,10 @@ func (d *database) setLarge(content *keystate.Database) {
 	d.isLarge = content != nil && isLarge(content)
 }
 
-func (d *database) standbyPath() string {
-	return filepath.Join(filepath.Dir(d.path), standbyDir, filepath.Base(d.path))
+func (d *database) standbyPath() string { return standbyOf(d.path) }
+
+func standbyOf(path string) string {
+	return filepath.Join(filepath.Dir(path), standbyDir, filepath.Base(path))
 }
 
 func (d *database) removeStandby() error {

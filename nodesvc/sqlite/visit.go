@@ -15,6 +15,8 @@ type Visit struct {
 	entered uint64 // the clock of events then
 	undone  chan struct{}
 
+	foundEmptied bool // see FoundEmptied
+
 	// The Replicator's lock guards these.
 	settled     uint64 // the clock when Settle was last called
 	isAnswering bool   // it was not
@@ -50,6 +52,10 @@ func (r *Replicator) enterWithoutKey() *Visit {
 }
 
 func (k *keyFiles) enter(ctx context.Context) (*Visit, error) {
+	if k.hasEmptied.Load() && k.awaitTurn(ctx) {
+		k.removeEmptied()
+		k.endTurn()
+	}
 	for range attemptsMax {
 		if v, err := k.tryEnter(); v != nil || err != nil {
 			return v, err
@@ -85,6 +91,7 @@ func (k *keyFiles) tryEnter() (*Visit, error) {
 func (k *keyFiles) admit() *Visit {
 	r := k.replicator
 	v := &Visit{files: k, state: k.state, commits: k.commits, entered: r.clock, settled: r.clock, undone: make(chan struct{}), isAnswering: true}
+	v.foundEmptied = k.hasEmptied.Load()
 	if k.visits == nil {
 		k.visits = make(map[*Visit]struct{})
 	}

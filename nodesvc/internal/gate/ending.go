@@ -55,6 +55,7 @@ func (p *passage) begin(endless bool) {
 		}
 	}
 	if endless {
+		p.endless.Store(true)
 		p.silence.ignore()
 		go p.afterMove(p.cancel)
 	}

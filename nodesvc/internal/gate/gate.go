@@ -36,6 +36,7 @@ type Gate struct {
 	config  Config
 	options Options // of all keepers together
 	polled  polledSlots
+	traffic [64]traffic     // slots share them
 	open    context.Context // ends with Close
 	close   context.CancelFunc
 

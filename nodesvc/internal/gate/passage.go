@@ -26,7 +26,13 @@ type passage struct {
 	cancel    context.CancelFunc
 	begun     atomic.Bool // the client has the header
 	unheld    atomic.Bool // the response continues without the slot
+	endless   atomic.Bool // it is a socket or an event stream
+	mayBePoll atomic.Bool // it is forwarded, and can be sent again
 	silence   silence
+
+	traffic        *traffic // nil: the request is not in one
+	next, previous *passage // in the traffic, whose lock guards them
+	mayWrite       bool     // the request is not safe
 }
 
 // visit is a Visit with what the service sends for it.
@@ -46,6 +52,9 @@ func (g *Gate) newPassage(w http.ResponseWriter, r *http.Request) *passage {
 // run is the way through the gate. If it returns an error, the client has not got the whole response.
 func (p *passage) run(service http.Handler) error {
 	defer p.leave()
+	if err := p.admit(); err != nil {
+		return err
+	}
 	if err := p.delayHandover(); err != nil {
 		return err
 	}
@@ -105,6 +114,7 @@ func (p *passage) forward(service http.Handler) (complete bool) {
 	defer p.cancel()
 	p.silence.begin()
 	if p.isRepeatable() && p.HTTP.Header[api.HeaderAlarm] == nil {
+		p.mayBePoll.Store(true)
 		defer time.AfterFunc(pollWatchDelay, p.watchPoll).Stop()
 	}
 	defer func() {
@@ -191,6 +201,7 @@ func (p *passage) leave() {
 	if p.delay != nil {
 		p.delay.End()
 	}
+	p.depart()
 }
 
 func (p *passage) releaseSlot() {

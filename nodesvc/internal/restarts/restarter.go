@@ -90,7 +90,8 @@ type process struct {
 	stopped  chan struct{} // it gets SIGTERM
 	replaced chan struct{} // the next one accepts requests
 
-	want sync.Once
+	want    sync.Once
+	emptied sync.Map // the keys for which it has failed because it keeps a deleted database open
 
 	mu      sync.Mutex // also held while ending is closed
 	running int        // requests
