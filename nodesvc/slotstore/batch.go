@@ -2,7 +2,6 @@ package slotstore
 
 import (
 	"bytes"
-	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -16,10 +15,11 @@ type Batch struct {
 	// Local is another part, which snapshots do not have. It is 0 in an empty slot, and after Restore.
 	Local []byte
 
-	store *Store
-	slot  api.Slot
-	batch *pebble.Batch
-	err   error // the first one; Update returns it
+	store   *Store
+	slot    api.Slot
+	batch   *pebble.Batch
+	deletes bool
+	err     error // the first one; Update returns it
 }
 
 // Set stores a value, which consists of parts.
@@ -44,18 +44,18 @@ func (b *Batch) Append(key, data []byte) { b.keep(b.batch.Merge(keyOf(b.slot, ke
 // does not count as applied. So they must be where nothing reads them without the rest of the batch. Many of them are written as a
 // table, which is much less work than to write them with the batch.
 func (b *Batch) Ahead(fill func(*Batch) error) error {
-	return b.store.write(pebble.NoSync, func(batch *pebble.Batch) error {
-		ahead := &Batch{store: b.store, slot: b.slot, batch: batch}
-		return errors.Join(fill(ahead), ahead.err)
-	})
+	return b.store.writeSlot(b.slot, pebble.NoSync, fill)
 }
 
 // Delete deletes a value, if there is one.
-func (b *Batch) Delete(key []byte) { b.keep(b.batch.Delete(keyOf(b.slot, key), nil)) }
+func (b *Batch) Delete(key []byte) {
+	b.deletes = true
+	b.keep(b.batch.Delete(keyOf(b.slot, key), nil))
+}
 
 // DeleteRange deletes the stored values from from up to, not including, to. Those that the batch sets before may remain.
 func (b *Batch) DeleteRange(from, to []byte) {
-	b.keep(b.store.deleteRange(b.batch, keyOf(b.slot, from), keyOf(b.slot, to)))
+	b.keep(b.deleteRange(keyOf(b.slot, from), keyOf(b.slot, to)))
 }
 
 func (b *Batch) keep(err error) {
@@ -68,13 +68,11 @@ func (b *Batch) keep(err error) {
 // all of those that are in memory again before the next read.
 const deletionsMax = 64
 
-func (s *Store) deleteSlot(batch *pebble.Batch, slot api.Slot) error {
-	from, to := slotRange(slot)
-	return s.deleteRange(batch, from, to)
-}
+// deleteAll deletes the slot, with its header.
+func (b *Batch) deleteAll() error { return b.deleteRange(slotRange(b.slot)) }
 
-func (s *Store) deleteRange(batch *pebble.Batch, from, to []byte) error {
-	keys, err := s.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
+func (b *Batch) deleteRange(from, to []byte) error {
+	keys, err := b.store.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 	if err != nil {
 		return err
 	}
@@ -85,11 +83,12 @@ func (s *Store) deleteRange(batch *pebble.Batch, from, to []byte) error {
 	if err := keys.Close(); err != nil {
 		return err
 	}
+	b.deletes = b.deletes || len(found) > 0
 	if len(found) > deletionsMax {
-		return batch.DeleteRange(from, to, nil)
+		return b.batch.DeleteRange(from, to, nil)
 	}
 	for _, key := range found {
-		if err := batch.Delete(key, nil); err != nil {
+		if err := b.batch.Delete(key, nil); err != nil {
 			return err
 		}
 	}

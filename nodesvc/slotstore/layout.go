@@ -12,14 +12,18 @@ import (
 // The layout of the store. Numbers are big-endian.
 //
 //	of the store 0x00 | name
+//	  deletions  "deleted" | slot u16 → time u64, in milliseconds since 1970; see Deletion
 //	of a slot    0x02 | slot u16 | …
 //	  header     0x00        → form u8 | flags u8 | applied u64 | the local part | the user's part
 //	  values     the user's key → the user's value
+//	  ends       nothing, and 0xff → nothing; Purge leaves them
 //
 // All records of a slot are one range of keys, because the slot comes first.
 const (
 	storeRecords byte = 0x00
 	slotRecords  byte = 0x02 // 0x01: values of the first layout of nodesvc/kv
+
+	deletionName = "deleted"
 
 	partHeader byte = 0x00
 	partEnd    byte = 0xff

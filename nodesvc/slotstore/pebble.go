@@ -104,7 +104,7 @@ func (s *Store) open(path string, options *pebble.Options) error {
 		Compact: func(ctx context.Context) error { return db.Compact(ctx, []byte{0}, []byte{0xff}, false) },
 		Failure: s.Error, Name: "the store", GarbageShare: garbageShare, RewriteAge: largeValues.RewriteMinimumAge,
 	})
-	if err := errors.Join(s.checkLayout(), s.dropUnfinished()); err != nil {
+	if err := errors.Join(s.checkLayout(), s.loadDeletions(), s.dropUnfinished()); err != nil {
 		s.reclaimer.Close()
 		return errors.Join(fmt.Errorf("cannot open store %s: %w", path, err), sticky.ClosePebble(db))
 	}
@@ -136,7 +136,7 @@ func (s *Store) options(fs vfs.FS, logger *slog.Logger) *pebble.Options {
 	for i := range options.Levels {
 		options.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)
 	}
-	options.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy { return largeValues }
+	s.purger = scrub.NewPurger(options, largeValues)
 	return options
 }
 

@@ -2,10 +2,24 @@ package slotstore
 
 import (
 	"context"
-	"errors"
+	"fmt"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/scrub"
 )
 
-// Purge implements nodesvc.Keyed.
-func (s *Store) Purge(context.Context, api.Slot) error { return errors.ErrUnsupported }
+// Purge implements that method of nodesvc.Keyed. It rewrites the tables that have a part of the slot, and all files of large values
+// that have a deleted one. It waits for the views and cursors that are open, of any slot. Concurrent calls share their work.
+//
+// The database's manifest may still name some deleted keys, without their values.
+func (s *Store) Purge(ctx context.Context, slot api.Slot) (err error) {
+	if s.files == nil {
+		return s.Err()
+	}
+	defer s.recoverPanic(&err)
+	span := scrub.Span{Before: keyOf(slot, nil), After: keyOf(slot, []byte{partEnd})}
+	if err := s.purger.Purge(ctx, s.files, span); err != nil {
+		return fmt.Errorf("cannot purge the store: %w", err)
+	}
+	return nil
+}

@@ -26,10 +26,10 @@ func (s *Store) Restore(slot api.Slot, r io.Reader) error { return s.RestoreAt(s
 // RestoreAt implements nodesvc.Durable. If it fails, or the process crashes before it returns, the slot is empty.
 func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) (err error) {
 	defer s.recoverPanic(&err)
-	err = s.write(pebble.NoSync, func(batch *pebble.Batch) error {
+	err = s.writeSlot(slot, pebble.NoSync, func(b *Batch) error {
 		restoring := s.format.emptyHeader()
 		restoring.restoring = true
-		return errors.Join(s.deleteSlot(batch, slot), batch.Set(headerKey(slot), restoring.append(nil), nil))
+		return errors.Join(b.deleteAll(), b.batch.Set(headerKey(slot), restoring.append(nil), nil))
 	})
 	if err != nil {
 		return err

@@ -71,23 +71,25 @@ type Store struct {
 	tables       tableWriter
 	restoreBatch int // bytes
 	reclaimer    *reclaim.Reclaimer
+	purger       *scrub.Purger
+	deletions    deletions
 }
 
 // Update stores what record seq changes in a slot, together with seq. It is not synced. If change returns an error, the store fails:
 // the state would differ from that of other replicas.
 func (s *Store) Update(slot api.Slot, seq ownership.Seq, change func(*Batch) error) (err error) {
 	defer s.recoverPanic(&err)
-	return s.write(pebble.NoSync, func(batch *pebble.Batch) error {
+	return s.writeSlot(slot, pebble.NoSync, func(b *Batch) error {
 		h, err := s.header(slot)
 		if err != nil {
 			return err
 		}
-		b := &Batch{Header: h.user, Local: h.local, store: s, slot: slot, batch: batch}
-		if err := errors.Join(change(b), b.err); err != nil {
+		b.Header, b.Local = h.user, h.local
+		if err := change(b); err != nil {
 			return err
 		}
 		h.applied, h.local, h.user = seq, b.Local, b.Header
-		return batch.Set(headerKey(slot), h.append(nil), nil)
+		return b.batch.Set(headerKey(slot), h.append(nil), nil)
 	})
 }
 
@@ -102,7 +104,7 @@ func (s *Store) Applied(slot api.Slot) (seq ownership.Seq, err error) {
 func (s *Store) Drop(slot api.Slot) (err error) {
 	defer s.recoverPanic(&err)
 	defer s.reclaimer.Deleted()
-	return s.write(s.durably, func(batch *pebble.Batch) error { return s.deleteSlot(batch, slot) })
+	return s.writeSlot(slot, s.durably, (*Batch).deleteAll)
 }
 
 // Reclaim has the disk space of what was deleted freed within some time. Drop and RestoreAt call it themselves.
@@ -137,6 +139,24 @@ func (s *Store) write(options *pebble.WriteOptions, fill func(*pebble.Batch) err
 		return batch.Close()
 	}
 	return s.commit(batch, options, err)
+}
+
+// writeSlot is write for a batch that may delete values of a slot.
+func (s *Store) writeSlot(slot api.Slot, options *pebble.WriteOptions, fill func(*Batch) error) error {
+	if err := s.Err(); err != nil {
+		return err
+	}
+	b := &Batch{store: s, slot: slot, batch: s.db.NewBatch()}
+	err := fill(b)
+	err = errors.Join(err, b.err)
+	switch {
+	case err == nil && b.batch.Empty():
+		return b.batch.Close()
+	case err == nil && b.deletes:
+		return s.deleting(slot, func() error { return s.commit(b.batch, options, nil) })
+	default:
+		return s.commit(b.batch, options, err)
+	}
 }
 
 // commit writes a batch, unless filling it has failed with err, and closes it. Pebble only logs some failures, see

@@ -1,5 +1,5 @@
 // Package scrub finds damage in the files of a Pebble database: it reads them, past every cache, and verifies their checksums. It also
-// recognizes the errors by which Pebble and the system report damage.
+// recognizes the errors by which Pebble and the system report damage, and purges the files of what was deleted (purge.go).
 //
 // It changes no data, and does not decide what becomes of a damaged database. Its invariant: an error wraps sticky.ErrDamaged only if
 // a file that the database uses does not have the bytes that were written to it.
@@ -64,6 +64,8 @@ type file struct {
 	number uint64
 	suffix string
 }
+
+func (f file) name() string { return fmt.Sprintf("%06d%s", f.number, f.suffix) }
 
 const (
 	tableSuffix = ".sst"
@@ -147,7 +149,7 @@ func (d *Database) blobFiles() (files []file, err error) {
 }
 
 func (d *Database) verify(ctx context.Context, f file, pace func(int) error) error {
-	path := d.fs.PathJoin(d.dir, fmt.Sprintf("%06d%s", f.number, f.suffix))
+	path := d.fs.PathJoin(d.dir, f.name())
 	err := d.read(ctx, path, f.suffix, pace)
 	if err == nil {
 		return nil

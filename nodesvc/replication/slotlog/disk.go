@@ -65,6 +65,7 @@ type disk struct {
 	db        *pebble.DB
 	files     *scrub.Database
 	reclaimer *reclaim.Reclaimer
+	purger    *scrub.Purger
 	mark      *Mark
 }
 
@@ -102,11 +103,12 @@ func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, er
 		return nil, err
 	}
 	opening := pebbleOptions(options, failed)
+	purger := scrub.NewPurger(opening, largeRecords)
 	db, err := scrub.Open(path, opening)
 	if err != nil {
 		return nil, sticky.OpenError(err)
 	}
-	d := &disk{Error: failed, db: db, files: scrub.New(db, path, opening, failed)}
+	d := &disk{Error: failed, db: db, files: scrub.New(db, path, opening, failed), purger: purger}
 	if err := d.checkLayout(); err != nil {
 		return nil, errors.Join(err, sticky.ClosePebble(db))
 	}
@@ -133,7 +135,7 @@ func usageOf(db *pebble.DB) reclaim.Usage {
 }
 
 func pebbleOptions(options DiskOptions, failed *sticky.Error) *pebble.Options {
-	pebbleOptions := &pebble.Options{
+	return &pebble.Options{
 		FS:                          options.FS,
 		FormatMajorVersion:          pebble.FormatValueSeparation,
 		MemTableSize:                memtableSize,
@@ -142,8 +144,6 @@ func pebbleOptions(options DiskOptions, failed *sticky.Error) *pebble.Options {
 		Logger:                      sticky.PebbleLogger{Logger: options.Logger, Failure: failed, Database: "the log"},
 		EventListener:               scrub.Listener(failed, "log"),
 	}
-	pebbleOptions.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy { return largeRecords }
-	return pebbleOptions
 }
 
 // checkLayout writes the layout to a new store, and refuses a store of another layout.

@@ -1,0 +1,103 @@
+package slotstore
+
+import (
+	"encoding/binary"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/stead-io/stead/api"
+)
+
+// Deletion says that values of a slot were deleted, whose bytes may still be in files.
+type Deletion struct {
+	Slot  api.Slot
+	Since time.Time // of the first one
+	count uint64
+	asked time.Time // when Deletions returned it
+}
+
+// deletions are the slots that wait for a purge. Each has an entry in the store, so that a restart does not forget it.
+type deletions struct {
+	mu    sync.Mutex
+	slots map[api.Slot]Deletion
+}
+
+func deletionKey(slot api.Slot) []byte {
+	return binary.BigEndian.AppendUint16(append([]byte{storeRecords}, deletionName...), uint16(slot))
+}
+
+func (s *Store) loadDeletions() error {
+	s.deletions.slots = make(map[api.Slot]Deletion)
+	first := deletionKey(0)
+	entries, err := s.db.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: append(deletionKey(1<<16-1), 0)})
+	if err != nil {
+		return err
+	}
+	for ok := entries.First(); ok; ok = entries.Next() {
+		if key, value := entries.Key(), entries.Value(); len(key) == len(first) && len(value) == 8 {
+			slot := api.Slot(binary.BigEndian.Uint16(key[len(key)-2:]))
+			s.deletions.slots[slot] = Deletion{Slot: slot, Since: time.UnixMilli(int64(binary.BigEndian.Uint64(value)))}
+		}
+	}
+	return errors.Join(entries.Error(), entries.Close())
+}
+
+// deleting calls write, which deletes values of a slot. The slot is noted before, so that a crash cannot leave the deletion without the
+// note, and after, so that a purge in between does not count.
+func (s *Store) deleting(slot api.Slot, write func() error) error {
+	if err := s.noteDeletion(slot); err != nil {
+		return err
+	}
+	if err := write(); err != nil {
+		return err
+	}
+	return s.noteDeletion(slot)
+}
+
+func (s *Store) noteDeletion(slot api.Slot) error {
+	s.deletions.mu.Lock()
+	defer s.deletions.mu.Unlock()
+	d, isNoted := s.deletions.slots[slot]
+	if d.count++; isNoted {
+		s.deletions.slots[slot] = d
+		return nil
+	}
+	d.Slot, d.Since = slot, time.Now()
+	return s.storeDeletion(d)
+}
+
+// storeDeletion needs the lock.
+func (s *Store) storeDeletion(d Deletion) error {
+	s.deletions.slots[d.Slot] = d
+	return s.write(pebble.NoSync, func(batch *pebble.Batch) error {
+		return batch.Set(deletionKey(d.Slot), binary.BigEndian.AppendUint64(nil, uint64(d.Since.UnixMilli())), nil)
+	})
+}
+
+// Deletions returns the slots of which values were deleted, in any order. The node purges them after some time, and then calls Purged.
+func (s *Store) Deletions() []Deletion {
+	s.deletions.mu.Lock()
+	defer s.deletions.mu.Unlock()
+	all, now := make([]Deletion, 0, len(s.deletions.slots)), time.Now()
+	for _, d := range s.deletions.slots {
+		d.asked = now
+		all = append(all, d)
+	}
+	return all
+}
+
+// Purged says that a slot was purged after Deletions returned it. If more was deleted meanwhile, the slot stays in the list.
+func (s *Store) Purged(purged Deletion) (err error) {
+	defer s.recoverPanic(&err)
+	s.deletions.mu.Lock()
+	defer s.deletions.mu.Unlock()
+	if now, isNoted := s.deletions.slots[purged.Slot]; isNoted && now.count != purged.count {
+		now.Since = purged.asked
+		return s.storeDeletion(now)
+	}
+	delete(s.deletions.slots, purged.Slot)
+	return s.write(pebble.NoSync, func(batch *pebble.Batch) error { return batch.Delete(deletionKey(purged.Slot), nil) })
+}
