@@ -74,6 +74,8 @@ type KeyDetail struct {
 	// Alarms are the first 100 by name, without their headers and bodies.
 	Alarms     []Alarm `json:"alarms"`
 	MoreAlarms bool    `json:"more_alarms,omitempty"`
+	// Limits are those that hold for the key: its own, and the default for the others.
+	Limits Limits `json:"limits"`
 	// Restriction is there if the key is a suspect or suspended.
 	Restriction *Restriction `json:"restriction,omitempty"`
 	// Process is there if each key gets a program.

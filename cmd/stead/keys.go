@@ -24,10 +24,11 @@ var suspendedColumns = []string{"KEY", "STATUS", "UNTIL", "OFFENCES", "NODE", "R
 
 func keysCommand() *cobra.Command {
 	command := &cobra.Command{
-		Use: "keys", Short: "Create, delete and restart keys that get a program each; list and resume keys that have made a service fail", Args: cobra.NoArgs,
-		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
+		Use: "keys", Short: "List keys; show, query, copy, limit or delete one", Args: cobra.NoArgs,
 	}
 	o := newOperator(command)
+	addKeyList(command, o)
+	command.AddCommand(keysShowCommand(o), keysLogsCommand(o))
 	suspended := &cobra.Command{Use: "suspended", Short: "List suspended keys and suspects", Long: suspendedLong, Args: cobra.NoArgs}
 	o.list(suspended, suspendedColumns, listSuspended)
 	command.AddCommand(keyChangeCommands(o)...)

@@ -49,6 +49,10 @@ var Exceptions = map[string]Rule{
 	"POST /v1/proxies/{id}/beat": {Roles: operators, Self: transport.RoleProxy},
 	"POST /v1/peers":             {Self: transport.RoleMember},
 
+	"GET /v1/keys":      {Roles: operators},
+	"GET /v1/keys/show": {Roles: operators},
+	"GET /v1/keys/logs": {Roles: operators},
+
 	"POST /v1/proxies/{id}/addresses": {Self: transport.RoleProxy}, // operators could take an address from its holder
 
 	"POST /v1/nodes/{id}/suspects":    {Roles: operators, Self: transport.RoleNode},

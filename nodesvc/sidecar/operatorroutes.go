@@ -34,6 +34,7 @@ const databaseType = "application/vnd.sqlite3"
 //	GET  /.stead/database/check?key=K&file=F  refuses the names that PUT refuses
 //	PUT  /.stead/offer?key=K&file=F     for other sidecars, see offerDatabase
 func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
+	node = s.showRoutes(node)
 	if s.programs != nil || s.files != nil {
 		node = s.keyRoutes(node)
 	}

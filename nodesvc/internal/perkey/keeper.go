@@ -30,6 +30,7 @@ type Keeper struct {
 	config   Config
 	dirs     *keydir.Host
 	family   *process.Family
+	recent   recentOutput
 	starting chan struct{} // has one for each program that is starting
 
 	runs, starts, crashes, cuts, undone atomic.Uint64
@@ -58,7 +59,7 @@ func Open(config Config) (*Keeper, error) {
 	k := &Keeper{
 		config: config, starting: make(chan struct{}, runtime.GOMAXPROCS(0)), measuring: make(chan struct{}, 1),
 		lives: make(map[string]*life), tokens: make(map[string]*life), ports: make(map[int]bool), backoffs: make(map[string]backoff),
-		awaited: make(map[string]int),
+		awaited: make(map[string]int), recent: recentOutput{bySlot: make(map[api.Slot]map[string]*recent)},
 	}
 	var err error
 	if k.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger); err != nil {

@@ -34,6 +34,7 @@ type life struct {
 
 	// The Keeper's lock guards these.
 	pid          int           // of the program
+	started      time.Time     // when the program was; zero while none runs
 	hasSuccessor bool          // another key waits for its end, to take its place
 	visits       int           // that have begun, also those that wait for the start
 	unused       chan struct{} // has one after the last visit has left

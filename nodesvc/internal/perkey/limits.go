@@ -136,6 +136,7 @@ func (b backoff) problem() *api.Problem {
 // crashed has the key back off, and returns the error for its requests. ranFor is 0 if the program has not become ready.
 func (l *life) crashed(cause error, ranFor time.Duration) error {
 	l.crashes.Add(1)
+	l.recent.addCrash(l.slot, l.key)
 	l.mu.Lock()
 	b := backoff{crashes: l.backoffs[string(l.key)].crashes + 1}
 	if ranFor > soundAfter {

@@ -7,11 +7,13 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/stead-io/stead/api"
 )
 
 // Limits of a program's output. A key that writes more cannot fill the node's log.
 const (
-	lineMax        = 4 << 10 // bytes; a longer line continues in the next entry
+	lineMax        = api.KeyLogLengthMax // bytes; a longer line continues in the next entry
 	linesPerWindow = 500
 	outputWindow   = 10 * time.Second
 	// linesKept is how many of the last lines the warning about a crash repeats.
@@ -29,17 +31,18 @@ type output struct {
 	last []string
 }
 
-func newOutput(logger *slog.Logger) (*output, error) {
+// newOutput also passes each line to keep.
+func newOutput(logger *slog.Logger, keep func(line string)) (*output, error) {
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	o := &output{reader: reader, writer: writer, done: make(chan struct{})}
-	go o.copy(logger)
+	go o.copy(logger, keep)
 	return o, nil
 }
 
-func (o *output) copy(logger *slog.Logger) {
+func (o *output) copy(logger *slog.Logger, keep func(line string)) {
 	defer close(o.done)
 	count, since := 0, time.Now()
 	endWindow := func() {
@@ -60,6 +63,7 @@ func (o *output) copy(logger *slog.Logger) {
 		if count++; count <= linesPerWindow {
 			logger.Info("output", "line", string(line))
 		}
+		keep(string(line))
 		o.mu.Lock()
 		o.last = append(o.last[max(0, len(o.last)+1-linesKept):], string(line))
 		o.mu.Unlock()

@@ -96,7 +96,7 @@ func (l *life) launch(command []string, port int, prepare func(*exec.Cmd)) error
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.program, l.pid = p, p.PID()
+	l.program, l.pid, l.started = p, p.PID(), time.Now()
 	return nil
 }
 
@@ -145,6 +145,7 @@ func (l *life) register(p *program) {
 
 func (l *life) release(p *program) {
 	l.mu.Lock()
+	l.started = time.Time{}
 	delete(l.tokens, p.token)
 	delete(l.ports, p.port)
 	l.mu.Unlock()

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/internal/keylist"
+)
+
+const keysLong = `List the keys that have state, the largest first: their size, their last write, their requests in the last 10 minutes, and the
+node that serves them. Without --limit, it lists all keys.
+
+If a slot cannot be asked, it lists the keys of the others, names the slot, and the exit code is 1.`
+
+const keysExample = `  stead keys --limit 10
+  stead keys --sort requests --limit 10 --watch
+  stead keys --prefix trial- -o json`
+
+// slotsNamedMax is how many missing slots a message names for each reason.
+const slotsNamedMax = 8
+
+// addKeyList makes a command list keys.
+func addKeyList(command *cobra.Command, o *clientFlags) {
+	var (
+		prefix, order string
+		limit         int
+		isHex         bool
+	)
+	command.Long, command.Example = keysLong, keysExample
+	o.list(command, nil, func(s *clientCommand, _ []string) (err error) {
+		query := client.KeyQuery{Order: api.KeyOrder(strings.ToLower(order)), Limit: limit}
+		if query.Prefix, err = parseKey(prefix, isHex); err != nil {
+			return err
+		}
+		switch {
+		case !slices.Contains(api.KeyOrders, query.Order):
+			return usage("--sort is bytes, requests, written, key or slot, not %q", order)
+		case limit < 0:
+			return usage("--limit is a number of keys, not %d", limit)
+		case len(query.Prefix) > api.KeyLengthMax:
+			return usage("--prefix has at most %d bytes", api.KeyLengthMax)
+		}
+		return s.listKeys(query)
+	})
+	flags := command.Flags()
+	flags.StringVar(&prefix, "prefix", "", "list only the keys that begin with this `text`")
+	flags.BoolVar(&isHex, "hex", false, "the prefix is in hex")
+	flags.StringVar(&order, "sort", string(api.KeysByBytes), "`order`: bytes, requests or written, each from the highest; or key or slot")
+	flags.IntVar(&limit, "limit", 0, "list only the first `number` keys; 0: all")
+	completeWords(command, "sort", "bytes", "requests", "written", "key", "slot")
+}
+
+func (s *clientCommand) listKeys(query client.KeyQuery) (err error) {
+	var page api.KeyPage
+	if query.Limit > 0 && query.Limit <= api.KeyPageMax {
+		page, err = s.Keys(s.command.Context(), query)
+	} else {
+		page, err = s.manyKeys(query)
+	}
+	if err != nil {
+		return err
+	}
+	if s.json || len(page.Keys) > 0 {
+		if err := s.print(page, func(t *table) { drawKeys(t, page.Keys) }); err != nil {
+			return err
+		}
+	}
+	if len(page.Missing) > 0 {
+		return s.reportMissing(page.Missing)
+	}
+	switch {
+	case s.json:
+	case len(page.Keys) == 0 && len(query.Prefix) > 0:
+		s.say("no key with this prefix has state")
+	case len(page.Keys) == 0:
+		s.say("no key has state")
+	case page.Total != nil && page.Total.Keys > int64(len(page.Keys)):
+		s.say("%d of %s, which have %s in all", len(page.Keys), plural(int(page.Total.Keys), "key"), formatBytes(uint64(page.Total.Bytes)))
+	}
+	return nil
+}
+
+// manyKeys gets all keys in the order of their slots, and sorts them. In another order, a key that grows meanwhile could pass the cursor.
+func (s *clientCommand) manyKeys(query client.KeyQuery) (api.KeyPage, error) {
+	if query.Limit == 0 {
+		query.Limit = math.MaxInt
+	}
+	first, all := keylist.NewFirst(query.Order, nil, query.Limit), api.KeyPage{Keys: []api.KeySummary{}, Total: &api.KeyTotal{}}
+	progress := s.newKeysProgress()
+	defer progress.end()
+	query.Order, query.Limit = api.KeysBySlot, api.KeyPageMax
+	for more := true; more; {
+		page, err := s.Keys(s.command.Context(), query)
+		if err != nil {
+			return all, err
+		}
+		for _, key := range page.Keys {
+			entry, err := keylist.EntryOf(key)
+			if err != nil {
+				return all, fmt.Errorf("cannot read the list of keys: %w", err)
+			}
+			first.Add(entry)
+			all.Total.Keys++
+			all.Total.Bytes += key.Bytes
+		}
+		for _, missing := range page.Missing {
+			all.Missing = keylist.AddMissing(all.Missing, missing)
+		}
+		if query.After, more = page.Next, page.Next != ""; more && len(page.Keys) > 0 {
+			progress.update(page.Keys[len(page.Keys)-1].Slot, all.Total.Keys)
+		}
+	}
+	for i := range all.Missing {
+		all.Missing[i].Slots = slices.Compact(all.Missing[i].Slots) // two pages can share a slot
+	}
+	for _, entry := range first.Entries() {
+		all.Keys = append(all.Keys, entry.Summary())
+	}
+	return all, nil
+}
+
+// keysProgress shows how far a listing has come, once it has taken a second.
+type keysProgress struct {
+	*progressLine
+	command *clientCommand
+	begun   time.Time
+	slots   int // of the ring; 0: not known yet
+}
+
+func (s *clientCommand) newKeysProgress() *keysProgress {
+	return &keysProgress{progressLine: newProgressLine(s.command.ErrOrStderr()), command: s, begun: time.Now()}
+}
+
+func (p *keysProgress) update(at api.Slot, keys int64) {
+	if p.command.json || time.Since(p.begun) < time.Second {
+		return
+	}
+	if p.slots == 0 {
+		view, err := p.command.Ring(p.command.command.Context())
+		if err != nil {
+			return // the next page fails, too
+		}
+		p.slots = view.Table.Bits.Slots()
+	}
+	p.show(int(at), p.slots, ", "+plural(int(keys), "key"))
+}
+
+func drawKeys(t *table, keys []api.KeySummary) {
+	t.header = []string{"KEY", "BYTES", "WRITTEN", "REQUESTS", "NODE"}
+	for _, key := range keys {
+		t.add(keyArgument(key.Key), formatBytes(uint64(key.Bytes)), formatTime(key.Written), key.Requests, key.Node)
+	}
+}
+
+// reportMissing says which slots could not be asked, and returns the exit code.
+func (s *clientCommand) reportMissing(list []api.MissingSlots) error {
+	slots := make(map[api.Slot]bool)
+	for _, missing := range list {
+		for _, slot := range missing.Slots {
+			slots[slot] = true
+		}
+	}
+	s.say("stead: the list is incomplete: %s could not be asked", plural(len(slots), "slot"))
+	for _, missing := range list {
+		named := strings.Trim(fmt.Sprint(missing.Slots[:min(len(missing.Slots), slotsNamedMax)]), "[]")
+		if more := len(missing.Slots) - slotsNamedMax; more > 0 {
+			named += fmt.Sprintf(" and %d more", more)
+		}
+		if missing.Node != "" {
+			named += fmt.Sprintf(", on node %s", missing.Node)
+		}
+		s.say("       slots %s: %s", named, strings.Map(withoutControls, missing.Reason))
+	}
+	s.say("next:  stead doctor")
+	return resultCode(exitFailed)
+}

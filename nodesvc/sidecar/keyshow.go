@@ -1,0 +1,116 @@
+package sidecar
+
+import (
+	"errors"
+	"io/fs"
+	"net/http"
+	"strconv"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keylist"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/perkey"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite"
+)
+
+// keyShower describes the files and the program of a key, from the store and from memory. It wakes no key.
+type keyShower struct {
+	node     *nodesvc.Node
+	state    *keystate.Store
+	pattern  *sqlite.Pattern // nil: the service has no databases
+	programs *perkey.Keeper // nil: one service has all keys
+}
+
+// showRoutes adds the paths at which members ask what only a sidecar knows of a key.
+func (s *Sidecar) showRoutes(node http.Handler) http.Handler {
+	if s.state == nil {
+		return node
+	}
+	shower := keyShower{node: s.node, state: s.state, programs: s.programs}
+	if s.pattern != nil {
+		shower.pattern = &s.pattern.pattern
+	}
+	mux := http.NewServeMux()
+	mux.Handle("GET "+api.NodeKeysPath+keylist.FilesName, s.node.KeyHandler(shower.showFiles))
+	if s.programs != nil {
+		mux.Handle("GET "+api.NodeKeysPath+keylist.LogsName, s.node.KeyHandler(shower.showOutput))
+	}
+	mux.Handle("/", node)
+	return mux
+}
+
+// read responds with what describe returns for the key of a request, once it is certain that this node serves the key.
+func (s keyShower) read(w http.ResponseWriter, r *http.Request, describe func(slot api.Slot, key []byte) (any, error)) error {
+	key, problem := api.LookupKey(r.URL.Query())
+	if problem != nil {
+		return problem
+	}
+	var result any
+	err := s.node.Read(r.Context(), key, func() (err error) {
+		result, err = describe(s.node.View().Slot(key), key)
+		return err
+	})
+	if err == nil {
+		writeJSON(w, result)
+	}
+	return err
+}
+
+func (s keyShower) showFiles(w http.ResponseWriter, r *http.Request) error {
+	return s.read(w, r, func(slot api.Slot, key []byte) (any, error) {
+		files, err := s.filesOf(slot, key)
+		count := min(len(files), api.KeyFilesMax)
+		detail := api.KeyDetail{Files: files[:count], MoreFiles: len(files) - count}
+		if s.programs != nil {
+			process := s.programs.Process(slot, key)
+			detail.Process = &process
+		}
+		return detail, err
+	})
+}
+
+// filesOf returns a key's state in memory, its databases, and then the paths in its directory.
+func (s keyShower) filesOf(slot api.Slot, key []byte) (files []api.KeyFile, err error) {
+	switch value, err := s.state.Value(slot, key); {
+	case err == nil && !keystate.IsModeKey(key):
+		files = append(files, api.KeyFile{Kind: "memory", Bytes: int64(len(value))})
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return nil, err
+	}
+	names, err := s.state.Files(slot, key)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		info, err := s.state.Info(keystate.Name{Slot: slot, Key: key, File: name})
+		if err != nil {
+			return nil, err
+		}
+		if s.pattern != nil {
+			if path, err := s.pattern.Path(slot, key, name); err == nil {
+				name = path
+			}
+		}
+		files = append(files, api.KeyFile{Name: name, Kind: "database", Bytes: info.Size})
+	}
+	inDirectory, err := keydir.List(s.state, slot, key)
+	return append(files, inDirectory...), err
+}
+
+func (s keyShower) showOutput(w http.ResponseWriter, r *http.Request) error {
+	limit, err := strconv.Atoi(r.URL.Query().Get("limit"))
+	if err != nil || limit < 1 {
+		return api.NewProblem(api.CodeInvalid, "it must be a number of lines").InField("limit")
+	}
+	return s.read(w, r, func(slot api.Slot, key []byte) (any, error) {
+		log := s.programs.Output(slot, key, r.URL.Query().Get("after"), limit)
+		log.Node = s.node.ID()
+		version, err := s.state.DirectoryVersion(slot, key)
+		if err == nil && version == 0 && len(log.Lines) == 0 {
+			err = api.NewProblem(api.CodeKeyUnknown, "the key has no directory").WithNext("list the keys: stead keys")
+		}
+		return log, err
+	})
+}
