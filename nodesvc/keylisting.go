@@ -30,8 +30,8 @@ var (
 
 // keyLister lists and describes the keys of the slots that the node serves.
 type keyLister struct {
-	id    api.NodeID
-	slots *nodeSlots
+	id      api.NodeID
+	slots   *nodeSlots
 	limiter *keyLimiter
 	// scans has an element for each slot that is being read. Listings leave half of a large machine to requests.
 	scans chan struct{}

@@ -41,7 +41,11 @@ func callTracked[Result any](ctx context.Context, c *Client, req request) (resul
 // do sends a request to the members, in rounds, until one responds. accept processes a successful response; if it returns
 // an error the next member is tried.
 func (c *Client) do(ctx context.Context, req request, accept func(resp) error) (repeated bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	begun, limit := time.Now(), callTimeout
+	if req.isSlow {
+		limit += req.timeout * time.Duration(len(c.members.urls))
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	tries := &callErrors{failures: make([]error, len(c.members.urls))}
 	req.conditions = conditionsOf(ctx, req)
@@ -54,7 +58,7 @@ func (c *Client) do(ctx context.Context, req request, accept func(resp) error) (
 		if answered {
 			return tries.repeated, wrap(req.aim, err)
 		}
-		over := req.once || c.failFast && tries.allRefused() || ctx.Err() != nil
+		over := req.once || c.failFast && tries.allRefused() || ctx.Err() != nil || req.isSlow && time.Since(begun) > callTimeout
 		if over || wait(ctx, callBackoff.after(round)) != nil {
 			return tries.repeated, wrap(req.aim, c.finalError(ctx, tries))
 		}

@@ -30,12 +30,19 @@ type request struct {
 	kind    string
 	accept  string
 	timeout time.Duration // of one attempt
+	isSlow  bool          // an attempt may take longer than callTimeout; see slow
 	once    bool          // try each member only once
 	direct  bool          // send it to the leader, if the client has found out which member that is
 	keyed   bool          // send an Idempotency-Key, even if the caller has not set one
 	cluster api.ClusterID // that issued the cursor in the query; "" without a cursor
 
 	conditions conditions
+}
+
+// slow returns the request with a limit for each attempt that may exceed callTimeout. No new round of attempts begins after callTimeout.
+func (r request) slow(timeout time.Duration) request {
+	r.timeout, r.isSlow = timeout, true
+	return r
 }
 
 // resp is a member's response.

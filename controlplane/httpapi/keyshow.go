@@ -48,14 +48,12 @@ func (g *keyListRoutes) show(w http.ResponseWriter, r *http.Request) error {
 			detail.Restriction = &restriction
 		}
 	}
-	if !isKnown(detail) {
+	limits := state.LimitsOf(key)
+	detail.Limits = limits.Effective
+	if !detail.HasState && len(detail.Alarms) == 0 && detail.Restriction == nil && limits.Own == (api.Limits{}) {
 		return api.NewProblem(api.CodeKeyUnknown, "the key has no state, alarms or limits").WithNext("list the keys: stead keys")
 	}
 	return writeJSON(w, http.StatusOK, detail)
-}
-
-func isKnown(detail api.KeyDetail) bool {
-	return detail.HasState || len(detail.Alarms) > 0 || detail.Restriction != nil
 }
 
 // replicasOf returns the primary, the other in-sync replicas, and then the nodes that are yet to get the slot.

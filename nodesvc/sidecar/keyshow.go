@@ -20,7 +20,7 @@ type keyShower struct {
 	node     *nodesvc.Node
 	state    *keystate.Store
 	pattern  *sqlite.Pattern // nil: the service has no databases
-	programs *perkey.Keeper // nil: one service has all keys
+	programs *perkey.Keeper  // nil: one service has all keys
 }
 
 // showRoutes adds the paths at which members ask what only a sidecar knows of a key.
