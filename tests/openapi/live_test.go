@@ -171,6 +171,7 @@ func readResponse(response *http.Response) ([]byte, error) {
 func TestMembersKeepToTheDocument(t *testing.T) {
 	doc, plain := generate(t), start(t)
 	managed, session := startManaged(t)
+	node := startFakeNode(t)
 	for _, o := range operations {
 		method, path, _ := strings.Cut(o.endpoint, " ")
 		described := doc.Paths[path][strings.ToLower(method)]
@@ -178,6 +179,8 @@ func TestMembersKeepToTheDocument(t *testing.T) {
 		m := plain
 		if o.managed {
 			m = managed
+		} else if o.node != nil {
+			m = node.respondWith(o.node)
 		}
 		for _, request := range o.requests {
 			if request.path == "" {

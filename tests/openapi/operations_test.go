@@ -12,12 +12,13 @@ type operation struct {
 	id        string
 	tag       string
 	summary   string
-	query     []string // names of query parameters and headers in sharedParameters
-	write     bool     // it is written to the log, so it accepts Idempotency-Key, If-Match and Stead-Actor
-	body      any      // a value of the request's Go type, or nil
-	data      string   // media type of a body that is not JSON
-	managed   bool     // the requests need a cluster with replicas: 9-9 in a body is n1's session; in a path, CHANGE is the newest change, STRANDED a slot that no node serves, VERSION the ring's version and CURSOR that of the slots
-	open      bool     // unknown fields in the body are ignored
+	query     []string      // names of query parameters and headers in sharedParameters
+	write     bool          // it is written to the log, so it accepts Idempotency-Key, If-Match and Stead-Actor
+	body      any           // a value of the request's Go type, or nil
+	data      string        // media type of a body that is not JSON
+	managed   bool          // the requests need a cluster with replicas: 9-9 in a body is n1's session; in a path, CHANGE is the newest change, STRANDED a slot that no node serves, VERSION the ring's version and CURSOR that of the slots
+	open      bool          // unknown fields in the body are ignored
+	node      nodeResponses // the requests need a node that serves all slots, and responds so
 	responses responses
 	codes     []api.Code   // in addition to those that every request can get
 	requests  []apiRequest // sent in order, all to one member; their statuses may be those of codes
@@ -59,14 +60,14 @@ var tags = []tag{
 	{nodesTag, "The nodes of the service."},
 	{ringTag, "Which node has which slot, now and earlier."},
 	{slotsTag, "The configuration of each slot: the node that serves it, its in-sync replicas, and the planned ones."},
-	{keysTag, "Sharding keys that have made a service fail."},
+	{keysTag, "Sharding keys: their state, traffic and limits."},
 	{proxiesTag, "The proxies."},
 	{clusterTag, "Settings, members and leadership."},
 	{processTag, "One member's health and metrics."},
 }
 
 // operations has a row for every endpoint. The tests try them in this order, on one member.
-var operations = slices.Concat(nodeOperations, ringOperations, clusterOperations)
+var operations = slices.Concat(keyListOperations, nodeOperations, ringOperations, clusterOperations)
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{
@@ -92,6 +93,14 @@ var parameters = map[string]parameter{
 	"wait":    {Description: "How long to wait for something newer than after: 45s by default, at most 5m. After that, the response is 204.", Schema: &schema{Type: "string", Pattern: durationPattern}},
 	"key":     {Description: "The key as form text, in which + means a space.", Schema: &schema{Type: "string"}},
 	"key_hex": {Description: "The key in hex, in place of key.", Schema: &schema{Type: "string", Pattern: `^([0-9a-fA-F]{2})+$`}},
+
+	"prefix":     {Description: "Only keys that begin with this, as form text.", Schema: &schema{Type: "string"}},
+	"prefix_hex": {Description: "The prefix in hex, in place of prefix.", Schema: &schema{Type: "string", Pattern: `^([0-9a-fA-F]{2})*$`}},
+	"key_order":  {Name: "sort", Description: "bytes (the default), requests and written begin with the highest. To get each key exactly once while keys change, page by slot.", Schema: &schema{Type: "string", Enum: []string{"bytes", "requests", "written", "key", "slot"}}},
+	"keys":       {Name: "limit", Description: "Maximum number of keys; 100 by default.", Schema: integerRange(1, api.KeyPageMax)},
+	"next_keys":  {Name: "after", Description: "The field next of the previous page.", Schema: &schema{Type: "string"}},
+	"lines":      {Name: "limit", Description: "Maximum number of lines; all by default.", Schema: integerRange(1, api.KeyLogLinesMax)},
+	"next_lines": {Name: "after", Description: "Only later lines than those of an earlier response: its field next.", Schema: &schema{Type: "string"}},
 }
 
 func integerRange(least, most int64) *schema {
