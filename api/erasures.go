@@ -1,23 +1,16 @@
 package api
 
-import "time"
-
-// Limits of erasures.
-const (
-	// ErasuresMax is how many erasures may wait for nodes.
-	ErasuresMax = 1000
-	// ErasureWaitMax is how long a request waits for an erasure at most.
-	ErasureWaitMax = 5 * time.Second
+import (
+	"slices"
+	"time"
 )
+
+// ErasuresMax is how many erasures may be in progress.
+const ErasuresMax = 1000
 
 // ErasureOutOfReach says what no erasure removes.
 const ErasureOutOfReach = "Earlier backups and exports keep the data, and so do the disks of nodes that were removed or got a new directory. " +
 	"The key's name stays in the history and in logs, and the file system may keep bytes in its free blocks."
-
-// KeyErasure is the body of POST /v1/keys/erasures. The key is deleted if it has state or alarms, and then erased.
-type KeyErasure struct {
-	Key string `json:"key"` // as EncodeKey gives it
-}
 
 // ErasureStatus says how far an erasure is.
 type ErasureStatus string
@@ -34,14 +27,25 @@ const (
 // Erasure is the removal of a deleted key's bytes from the files of all nodes.
 type Erasure struct {
 	ID     ChangeID      `json:"id"`            // of its entry in the history
-	Key    string        `json:"key,omitempty"` // as EncodeKey gives it; only for operators
+	Key    string        `json:"key,omitempty"` // as EncodeKey gives it; only for operators, until the end
 	Slot   Slot          `json:"slot"`
 	Status ErasureStatus `json:"status"`
 	Since  time.Time     `json:"since"`
+	// Found says that the key had state or alarms. Otherwise it was deleted before, or has never existed.
+	Found bool `json:"found"`
 	// Pending are the nodes that have not confirmed it, in the order of their ids.
 	Pending []ErasureNode `json:"pending"`
 	// Removed are the nodes that were removed before they confirmed it. Their disks may still have the data.
 	Removed []NodeID `json:"removed,omitempty"`
+}
+
+// WithoutKey returns the erasure as readers see it.
+func (e Erasure) WithoutKey() Erasure {
+	e.Key, e.Pending = "", slices.Clone(e.Pending)
+	for i := range e.Pending {
+		e.Pending[i].Problem = "" // it may name the key's files
+	}
+	return e
 }
 
 // ErasureNode is a node that has not confirmed an erasure.
@@ -56,11 +60,18 @@ type ErasureList struct {
 	Erasures []Erasure `json:"erasures"`
 }
 
-// ErasureResponse is the response to POST /v1/keys/erasures.
+// WithoutKeys returns the list as readers see it.
+func (l ErasureList) WithoutKeys() ErasureList {
+	l.Erasures = slices.Clone(l.Erasures)
+	for i, erasure := range l.Erasures {
+		l.Erasures[i] = erasure.WithoutKey()
+	}
+	return l
+}
+
+// ErasureResponse is the response to POST /v1/keys/erase, whose body is a KeyDelete.
 type ErasureResponse struct {
 	Erasure
-	// Deleted says that this request has deleted state or alarms. Otherwise the key was deleted before, or has never existed.
-	Deleted bool `json:"deleted"`
 	// Note is ErasureOutOfReach.
 	Note string `json:"note"`
 }
@@ -69,6 +80,11 @@ type ErasureResponse struct {
 type LogPosition struct {
 	Epoch Epoch  `json:"epoch"` // of the primary
 	Seq   uint64 `json:"seq"`
+}
+
+// Before reports whether p is earlier than other.
+func (p LogPosition) Before(other LogPosition) bool {
+	return p.Epoch < other.Epoch || p.Epoch == other.Epoch && p.Seq < other.Seq
 }
 
 // ErasureTask is an erasure as a node gets it.

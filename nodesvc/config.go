@@ -142,6 +142,15 @@ type Config struct {
 	// the slot (see Node.HoldSlot), and bring the rest in line with the store. isDeletion is false for a copy. Nil: the node calls change.
 	AroundKeyChange func(ctx context.Context, key []byte, isDeletion bool, change func(held context.Context) error) error
 
+	// EraseFiles is for such a service too. The node calls it for each erasure, whether or not it has the slot, when its store includes the
+	// deletion. It returns nil when the files outside of the store have nothing of the key from before. May be nil.
+	EraseFiles func(ctx context.Context, slot api.Slot, key []byte) error
+	// PurgeFiles removes from these files what is left of state that the store no longer has. The node calls it with each purge. May be nil.
+	PurgeFiles func(ctx context.Context) error
+	// PurgeDelay is how soon after a deletion the node begins to remove the bytes from the files of a [Keyed] service, and from its own. It
+	// waits longer if it would spend more than a twentieth of its time on that. 0: PurgeDelayDefault.
+	PurgeDelay time.Duration
+
 	// Security holds the certificates for connections from proxies, between nodes, and to the control plane.
 	Security transport.Security
 	// Token returns the token with which the node authenticates to the control plane. Nil means none.

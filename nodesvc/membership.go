@@ -45,6 +45,7 @@ type membership struct {
 	current atomic.Pointer[api.RegisterResponse] // the last registration that was accepted; nil before the first
 	level   atomic.Int64                         // of the cluster, as far as it is known
 
+	erasures chan struct{} // holds a token after a beat has learned of erasures
 	hasKeyRecords atomic.Bool // see allowKeyRecords
 	moves         movesReport
 	alarms        alarmsReport
@@ -161,6 +162,9 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	}
 	m.level.Store(int64(response.Level))
 	m.hasKeyRecords.Store(response.KeyRecords)
+	if response.Erasures && len(m.erasures) < cap(m.erasures) { // only beats send
+		m.erasures <- struct{}{}
+	}
 	if m.restrictions.replace(response.Restrictions, m.logger) {
 		m.wake() // the control plane waits until a heartbeat names the new revision
 	}

@@ -44,6 +44,7 @@ func (n *Node) runSlots(ctx context.Context) {
 	if opened.alarms != nil {
 		n.running.Go(func() { opened.alarms.runner.Run(ctx) })
 	}
+	n.startPurges(ctx, opened, layout)
 	feeder := &configFeeder{engine: opened.engine, dir: n.dir, life: n.life, logger: n.logger}
 	if opened.state == api.StateNone {
 		n.running.Go(func() { feeder.applyRings(ctx, n.slots.ring, opener.self()) })

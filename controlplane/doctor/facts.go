@@ -25,6 +25,8 @@ type Facts struct {
 	Ports     []Port
 	// Restrictions are the keys that are suspended or suspects.
 	Restrictions *api.Restrictions
+	// Erasures are those that are in progress.
+	Erasures *api.ErasureList
 	// NodesFull reports for each node whether its disk is nearly full. It lacks nodes that do not export this.
 	NodesFull map[api.NodeID]bool
 	// WrongNodes says for each node whose address another node uses which one that is.

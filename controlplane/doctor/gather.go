@@ -229,6 +229,7 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 			if keys, err := asker.Restrictions(ctx); facts.Restrictions == nil && err == nil {
 				facts.Restrictions = &keys
 			}
+			askErasures(ctx, asker, facts)
 			if facts.Cluster.Leader == "" {
 				return nil // only a leader knows the proxies
 			}

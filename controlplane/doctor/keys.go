@@ -16,6 +16,7 @@ func checkKeys(f *Facts, r *report) {
 		r.ok("not known: the members are of an earlier version")
 		return
 	}
+	checkErasures(f, r)
 	suspended := f.Restrictions.Of(api.KeySuspended)
 	for _, key := range suspended[:min(len(suspended), keysNamed)] {
 		name, argument := "a key", "KEY"

@@ -53,6 +53,7 @@ func (g GenerationStart) apply(t *txn, from *State) {
 	next.adoptSlots(from, was)
 	next.adoptHistory(from, was)
 	t.ownChanges = true
+	t.adoptErasures(from)
 	change := t.addChange(g.Kind, "", api.ChangePending)
 	change.Lossy = true
 	change.Detail = fmt.Sprintf("%s; %d slots wait for reports", g.Detail, next.recovering)

@@ -142,6 +142,11 @@ func (m localMember) Restrictions(context.Context) (api.Restrictions, error) {
 	return list.WithoutKeys(), nil
 }
 
+// Erasures has no keys: the findings do not name them.
+func (m localMember) Erasures(context.Context) (api.ErasureList, error) {
+	return m.replica.State().Erasures().WithoutKeys(), nil
+}
+
 func (m localMember) Changes(_ context.Context, before api.ChangeID, limit int) (api.ChangeList, error) {
 	return m.changes(before, limit), nil
 }

@@ -198,6 +198,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	state := g.replica.State()
 	response := api.BeatResponse{Version: state.Version(), Level: state.Level, Restrictions: g.informed.exchange(state, id, beat.Restrictions)}
 	response.KeyRecords = state.HasKeyRecords()
+	response.Erasures = len(state.ErasureTasks(id)) > 0
 	if node := state.Node(id); node != nil {
 		response.Status = node.Status
 	}

@@ -23,6 +23,7 @@ const (
 // The logs of quiet slots need not be larger than the state: most of what they have was replaced or deleted.
 type logTrimmer struct {
 	engine *Engine
+	trimming sync.Mutex // held from saving states until their records are removed
 
 	mu    sync.Mutex
 	grown map[*slot]time.Time // when logs have grown, until they are quiet
@@ -99,30 +100,50 @@ func (t *logTrimmer) largerThan(slots []*slot, bytes uint64) (large []*slot) {
 }
 
 func (t *logTrimmer) trim(large []*slot) error {
-	saved, truncations := make(map[*slot]seq, len(large)), make(map[*slot]int, len(large))
-	for _, s := range large {
-		truncations[s] = s.log.mark.truncationCount()
+	t.trimming.Lock()
+	defer t.trimming.Unlock()
+	saved, err := t.save(large)
+	for s, state := range saved {
+		s.trimLog(state.upTo, state.truncations)
+	}
+	return err
+}
+
+// savedState says which records the state on disk includes, unless the log was truncated since.
+type savedState struct {
+	upTo        seq
+	truncations int // before the state was saved
+}
+
+// save puts the states of slots on disk, with their alarms.
+func (t *logTrimmer) save(slots []*slot) (map[*slot]savedState, error) {
+	if len(slots) == 0 {
+		return nil, nil
+	}
+	saved, states := make(map[*slot]seq, len(slots)), make(map[*slot]savedState, len(slots))
+	for _, s := range slots {
+		states[s] = savedState{truncations: s.log.mark.truncationCount()}
 	}
 	if durable, ok := t.engine.options.Service.(Durable); ok {
-		if err := t.syncService(durable, large, saved); err != nil {
-			return err
+		if err := t.syncService(durable, slots, saved); err != nil {
+			return nil, err
 		}
 	} else {
-		for _, s := range large {
+		for _, s := range slots {
 			at, err := s.applier.save()
 			if err != nil {
-				return err
+				return nil, err
 			}
 			saved[s] = at
 		}
 	}
 	if err := t.engine.options.Alarms.Sync(); err != nil {
-		return fmt.Errorf("cannot sync the alarms: %w", err)
+		return nil, fmt.Errorf("cannot sync the alarms: %w", err)
 	}
-	for _, s := range large {
-		s.trimLog(saved[s], truncations[s])
+	for s, state := range states {
+		states[s] = savedState{saved[s], state.truncations}
 	}
-	return nil
+	return states, nil
 }
 
 // syncService syncs the service's state, and finds out which records it includes.

@@ -49,6 +49,7 @@ type Sidecar struct {
 	command   *supervisor                   // nil: the sidecar has not started the service
 	restarter *restarts.Restarter           // of the service; nil without databases
 	changes   *keyChanges                   // nil: the sidecar replicates no state
+	erasures erasures
 	tunnels   tunnelCounts
 	http      *nodesvc.Server
 	admin     *nodesvc.Server // nil: there is no admin port
@@ -121,6 +122,7 @@ func Open(config Config) (*Sidecar, error) {
 	s.running.Go(s.serve)
 	s.serveAdmin()
 	s.running.Go(s.watch)
+	s.erasures.begin()
 	opened = true
 	return s, nil
 }
@@ -292,6 +294,7 @@ func (s *Sidecar) Close(ctx context.Context) error {
 
 func (s *Sidecar) close(ctx context.Context) error {
 	close(s.stopping)
+	s.erasures.cancel()
 	if s.databases != nil {
 		defer context.AfterFunc(ctx, s.databases.Abandon)()
 	}
@@ -310,6 +313,7 @@ func (s *Sidecar) close(ctx context.Context) error {
 		_ = s.http.Close()
 	}
 	s.closeGate(ctx)
+	s.erasures.end()
 	if s.programs != nil {
 		s.programs.Close()
 	}

@@ -41,6 +41,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 		}
 	}
 	config.Service, config.State = state, api.StateManaged
+	config.EraseFiles, config.PurgeFiles = s.eraseFiles, s.purgeFiles
 	s.changes = newKeyChanges(s)
 	config.AroundKeyChange = s.changes.around
 	config.Healthy = func(ctx context.Context) error { return errors.Join(s.checker.healthy(ctx), state.Probe(ctx)) }

@@ -17,24 +17,24 @@ const spoolPause = 50 * time.Millisecond
 
 // Purger is a Store that can get rid of records for good. Both stores of this package are.
 type Purger interface {
-	// Cut sets meta and removes the records up to meta.Base, which is in the log or is its base already. Unlike Trim it is durable, and
-	// leaves no record. It also removes the pieces that a crash has left. It queues a write, as Truncate does.
-	Cut(slot api.Slot, meta Meta, done func(error))
+	// Cut durably removes the records that were trimmed, and the pieces that a crash has left. Unless meta is nil, it also sets that, and
+	// removes the records up to meta.Base, which is in the log: unlike Trim, it may leave none. It queues a write, as Truncate does.
+	Cut(slot api.Slot, meta *Meta, done func(error))
 	// Purge returns when no file has a record of the slot that was removed before the call, and all spools of that time are closed.
 	// Concurrent calls share their work.
 	Purge(ctx context.Context, slot api.Slot) error
 }
 
-func (q *writeQueue) Cut(slot api.Slot, meta Meta, done func(error)) {
+func (q *writeQueue) Cut(slot api.Slot, meta *Meta, done func(error)) {
 	q.enqueue(&write{slot: slot}, func(index *logIndex, w *write) error {
 		w.from, w.to = index.last+1, math.MaxUint64
 		return nil
 	})
-	q.enqueue(&write{slot: slot, meta: &meta, done: done}, func(index *logIndex, w *write) error {
-		if meta.Base > index.last || meta.Base < index.base {
+	q.enqueue(&write{slot: slot, meta: meta, done: done}, func(index *logIndex, w *write) error {
+		if meta != nil && (meta.Base > index.last || meta.Base < index.base) {
 			return fmt.Errorf("cannot cut slot %d after record %d: its log ends at %d: %w", slot, meta.Base, index.last, ErrOutOfOrder)
 		}
-		if meta.Base >= index.first {
+		if meta != nil && meta.Base >= index.first {
 			index.trim(meta.Base + 1)
 		}
 		w.from, w.to = 1, index.first

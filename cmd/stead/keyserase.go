@@ -1,0 +1,180 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const keysEraseLong = `
+
+The deleted bytes leave the nodes' files some minutes later. With --erase the command waits until no node that is up has any, and also
+removes files that were set aside. It accepts keys that were deleted before. Its exit code is 0 only if all nodes have confirmed the
+erasure. It is 3 if nodes are down: they erase when they return, see stead keys erasures.`
+
+const keysErasuresLong = `List the erasures that nodes have yet to confirm:
+
+  deleting  the deletion is not confirmed. If that lasts, repeat stead keys delete KEY --erase
+  running   nodes that are up have yet to confirm it
+  waiting   only nodes that are down have. They erase when they return
+
+Only operators see the keys. The history has the erasures that have ended.`
+
+const (
+	// exitNotEverywhere is the exit code of an erasure that nodes have not confirmed, because they are down or were removed.
+	exitNotEverywhere = 3
+	// erasuresAtOnce is how many erasures a command starts before it waits for them.
+	erasuresAtOnce = 200
+	// erasurePoll is the time between two looks at an erasure.
+	erasurePoll = 100 * time.Millisecond
+)
+
+var erasureColumns = []string{"ID", "KEY", "STATUS", "SINCE", "NODES"}
+
+func keysErasuresCommand(o *clientFlags) *cobra.Command {
+	command := &cobra.Command{
+		Use: "erasures", Short: "List the erasures that nodes have yet to confirm", Long: keysErasuresLong, Args: cobra.NoArgs,
+		Example: "  stead keys erasures\n  stead keys erasures --watch",
+	}
+	o.list(command, erasureColumns, listErasures)
+	return command
+}
+
+func listErasures(s *clientCommand, _ []string) error {
+	list, err := s.Erasures(s.command.Context())
+	if err != nil {
+		return err
+	}
+	if len(list.Erasures) == 0 && !s.json {
+		s.say("no erasure is pending")
+		return nil
+	}
+	return s.print(list, func(t *table) {
+		t.header = erasureColumns
+		for _, e := range list.Erasures {
+			t.add(fmt.Sprintf("c%d", e.ID), keyArgument(e.Key), e.Status, formatTime(e.Since), describePending(e))
+		}
+	})
+}
+
+// describePending names the nodes that have not confirmed an erasure, and why.
+func describePending(e api.Erasure) string {
+	var nodes []string
+	for _, node := range e.Pending {
+		switch {
+		case node.Down:
+			nodes = append(nodes, fmt.Sprintf("%s (down)", node.Node))
+		case node.Problem != "":
+			nodes = append(nodes, fmt.Sprintf("%s (%q)", node.Node, node.Problem))
+		default:
+			nodes = append(nodes, string(node.Node))
+		}
+	}
+	for _, node := range e.Removed {
+		nodes = append(nodes, fmt.Sprintf("%s (removed)", node))
+	}
+	return strings.Join(nodes, ", ")
+}
+
+// eraseKeys deletes and erases keys, and prints how far each has got, also after an error.
+func eraseKeys(s *clientCommand, keys []string) error {
+	line := newProgressLine(s.command.ErrOrStderr())
+	run := &erasing{clientCommand: s, line: line, all: len(keys), erasures: []api.Erasure{}}
+	var failure error
+	for some := range slices.Chunk(keys, erasuresAtOnce) {
+		if failure = errors.Join(run.start(some), run.await()); failure != nil {
+			break
+		}
+	}
+	line.end()
+	if left := len(keys) - len(run.erasures) - 1; left > 0 {
+		failure = errors.Join(failure, fmt.Errorf("not tried: %s", plural(left, "key")))
+	}
+	if len(run.erasures) == 0 {
+		return failure
+	}
+	err := s.print(map[string]any{"keys": run.erasures, "note": api.ErasureOutOfReach}, func(t *table) {
+		for _, e := range run.erasures {
+			t.add(describeErasure(e))
+		}
+		t.add(api.ErasureOutOfReach)
+	})
+	if err = errors.Join(failure, err); err == nil && slices.ContainsFunc(run.erasures, func(e api.Erasure) bool { return e.Status != api.ErasureDone }) {
+		return resultCode(exitNotEverywhere)
+	}
+	return err
+}
+
+func describeErasure(e api.Erasure) string {
+	text := "deleted " + printableKey(e.Key)
+	if !e.Found {
+		text = printableKey(e.Key) + " had no state or alarms: it was deleted before, or has never existed"
+	}
+	switch e.Status {
+	case api.ErasureDone:
+		return text + "; erased on all nodes"
+	case api.ErasureWaiting:
+		return fmt.Sprintf("%s; erased except on %s. A node that is down erases when it returns: see stead keys erasures", text, describePending(e))
+	case api.ErasureIncomplete:
+		return fmt.Sprintf("%s; erased except on %s", text, describePending(e))
+	default:
+		return fmt.Sprintf("%s; not yet erased on %s. The nodes go on: see stead keys erasures", text, describePending(e))
+	}
+}
+
+// erasing is a command that erases keys.
+type erasing struct {
+	*clientCommand
+	line     *progressLine
+	all      int
+	erasures []api.Erasure // that were started
+	awaited  int           // how many of them no node that is up still works on
+}
+
+func (r *erasing) start(keys []string) error {
+	for _, key := range keys {
+		started, err := r.EraseKey(r.command.Context(), api.KeyDelete{Key: key}, func(p api.KeyProgress) { r.show(p.Step) })
+		if err != nil {
+			return fmt.Errorf("key %s: %w", printableKey(key), err)
+		}
+		r.erasures = append(r.erasures, started.Erasure)
+	}
+	return nil
+}
+
+// await waits for the nodes that are up.
+func (r *erasing) await() error {
+	ctx, began := r.command.Context(), time.Now()
+	for r.awaited < len(r.erasures) {
+		e := &r.erasures[r.awaited]
+		now, err := r.Erasure(ctx, e.ID)
+		if err != nil {
+			return err
+		}
+		now.Key = e.Key // the cluster forgets it at the end
+		if *e = now; e.Status != api.ErasureRunning {
+			r.awaited++
+			continue
+		}
+		if time.Since(began) > time.Second {
+			r.show("waiting for " + describePending(*e))
+		}
+		select {
+		case <-time.After(erasurePoll):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+func (r *erasing) show(step string) {
+	r.line.draw(r.awaited, r.all, fmt.Sprintf("erased %d of %s, %s", r.awaited, plural(r.all, "key"), step))
+}

@@ -1,0 +1,216 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+)
+
+// Results of erasures in the history.
+const (
+	erasingResult = "deleted; nodes have yet to confirm the erasure"
+	erasedResult  = "erased on all nodes"
+)
+
+// erasure is an erasure that was asked for. Its slices are replaced, never changed.
+type erasure struct {
+	ID    api.ChangeID
+	Key   string `json:",omitempty"` // encoded; empty after the end
+	Slot  api.Slot
+	Since int64 // milliseconds
+	// Position includes the deletion. It is nil until that is confirmed.
+	Position *api.LogPosition `json:",omitempty"`
+	Found    bool             `json:",omitempty"` // the deletion has found state or alarms
+	Pending  []erasingNode    `json:",omitempty"` // in the order of their ids
+	Cut      []api.NodeID     `json:",omitempty"` // in-sync replicas that can no longer send old records
+	Removed  []api.NodeID     `json:",omitempty"`
+}
+
+// erasingNode is a node that has yet to confirm an erasure.
+type erasingNode struct {
+	Node    api.NodeID
+	Round   uint64 // log index at which it got the task
+	Problem string `json:",omitempty"`
+}
+
+// erasures are the erasures in progress, and the last api.ErasuresMax that have ended. A command changes only copies.
+type erasures struct {
+	Open  []erasure `json:"open,omitempty"`
+	Ended []erasure `json:"ended,omitempty"`
+}
+
+// BeginErasure records an erasure before its key is deleted. So if the member ends after the deletion, the erasure is still listed.
+type BeginErasure struct {
+	Key  string   `json:"key"` // encoded
+	Slot api.Slot `json:"slot"`
+}
+
+func (c BeginErasure) apply(t *txn) *api.Problem {
+	if _, err := api.DecodeKey(c.Key); err != nil || c.Key == "" || int(c.Slot) >= t.state.SlotCount() {
+		return api.NewProblem(api.CodeInvalid, "the erasure has no valid key and slot")
+	}
+	if len(t.state.erasures.Open) >= api.ErasuresMax {
+		return api.NewProblem(api.CodeConflict, "%d erasures wait for nodes; nothing was deleted", api.ErasuresMax).
+			WithNext("start or remove those nodes: stead keys erasures")
+	}
+	change := t.addChange(api.ChangeKindData, "", api.ChangeDone)
+	change.Words, change.Key, change.Detail, change.Finished = "keys delete --erase", c.Key, withoutResult, 0
+	t.state.erasures.Open = append(slices.Clip(t.state.erasures.Open), erasure{ID: change.ID, Key: c.Key, Slot: c.Slot, Since: t.header.Time})
+	return nil
+}
+
+// StartErasure reports the outcome of an erasure's deletion, and gives all nodes their tasks. It also takes over the key's other
+// erasures, whose deletions may be unconfirmed or lost.
+type StartErasure struct {
+	ID       api.ChangeID    `json:"id"`
+	Key      string          `json:"key"` // encoded
+	Position api.LogPosition `json:"position"`
+	Found    bool            `json:"found,omitempty"`
+	// Refused says why the deletion has changed nothing. Then the erasure ends.
+	Refused api.Code `json:"refused,omitempty"`
+}
+
+func (c StartErasure) apply(t *txn) *api.Problem {
+	all := &t.state.erasures
+	own, isKnown := t.state.erasure(c.ID)
+	if !isKnown {
+		return api.NewProblem(api.CodeNotFound, "there is no erasure %d", c.ID)
+	}
+	t.result.Change = c.ID
+	if c.Refused != "" {
+		if own.Position == nil {
+			all.Open = slices.DeleteFunc(slices.Clone(all.Open), func(e erasure) bool { return e.ID == c.ID })
+			t.editChange(c.ID, func(change *Change) { change.Detail, change.Finished = "failed: "+string(c.Refused), t.header.Time })
+		}
+		return nil
+	}
+	all.Open = slices.Clone(all.Open)
+	if own.Key == "" { // another erasure has taken it over, and has ended before this deletion
+		all.Ended = slices.DeleteFunc(slices.Clone(all.Ended), func(e erasure) bool { return e.ID == c.ID })
+		own.Key = c.Key
+		all.Open = append(all.Open, own)
+	}
+	for i := range all.Open {
+		e := &all.Open[i]
+		if e.Found = e.Found || e.ID == c.ID && c.Found; e.Key != c.Key || e.Position != nil && c.Position.Before(*e.Position) {
+			continue
+		}
+		e.Slot, e.Position, e.Pending, e.Cut = own.Slot, &c.Position, nil, nil
+		for _, node := range t.state.Nodes() {
+			if !node.Static() {
+				e.ask(node.Registration.ID, t.state.Index)
+			}
+		}
+		t.editChange(e.ID, func(change *Change) { change.Detail, change.Finished = erasingResult, t.header.Time })
+	}
+	t.endErasures()
+	return nil
+}
+
+// ask gives a node a new round of the task.
+func (e *erasure) ask(node api.NodeID, round uint64) {
+	i, found := e.search(node)
+	if e.Pending = slices.Clone(e.Pending); found {
+		e.Pending[i].Round = round
+	} else {
+		e.Pending = slices.Insert(e.Pending, i, erasingNode{Node: node, Round: round})
+	}
+}
+
+func (e *erasure) search(node api.NodeID) (int, bool) {
+	return slices.BinarySearchFunc(e.Pending, node, func(n erasingNode, id api.NodeID) int { return cmp.Compare(n.Node, id) })
+}
+
+// ReportErasures has the results of a node's attempts.
+type ReportErasures struct {
+	Node api.NodeID `json:"node"`
+	api.ErasureReport
+}
+
+func (c ReportErasures) apply(t *txn) *api.Problem {
+	if problem := t.state.CheckErasing(c.Node, c.Store); problem != nil {
+		return problem
+	}
+	open := slices.Clone(t.state.erasures.Open)
+	t.state.erasures.Open = open
+	for _, result := range c.Results {
+		if i := slices.IndexFunc(open, func(e erasure) bool { return e.ID == result.ID }); i >= 0 {
+			open[i].report(&t.state, c.Node, result)
+		}
+	}
+	t.endErasures()
+	return nil
+}
+
+// report takes a node's result. Until an in-sync replica has confirmed, it can send old records to a new replica that has confirmed
+// already. So its first confirmation gives the slot's other replicas another round.
+func (e *erasure) report(state *State, node api.NodeID, result api.ErasureResult) {
+	i, isPending := e.search(node)
+	if !isPending || e.Pending[i].Round != result.Round {
+		return
+	}
+	if e.Pending = slices.Clone(e.Pending); result.Problem != "" {
+		e.Pending[i].Problem = result.Problem
+		return
+	}
+	e.Pending = slices.Delete(e.Pending, i, i+1)
+	config := state.SlotConfig(e.Slot)
+	replicas := slices.Clone(config.Want)
+	for _, replica := range config.ISR {
+		replicas = append(replicas, replica.Node)
+	}
+	if slices.Contains(e.Cut, node) || !slices.Contains(replicas[len(config.Want):], node) {
+		return
+	}
+	e.Cut = append(slices.Clip(e.Cut), node)
+	for _, other := range replicas {
+		if other != node && state.Node(other) != nil {
+			e.ask(other, state.Index)
+		}
+	}
+}
+
+// adoptErasures keeps the erasures in progress over a restore, also those that only the restored state has.
+func (t *txn) adoptErasures(from *State) {
+	all := &t.state.erasures
+	if t.before.Cluster != from.Cluster {
+		*all = erasures{}
+	}
+	for _, e := range from.erasures.Open {
+		if _, isKnown := t.state.erasure(e.ID); !isKnown {
+			all.Open = append(slices.Clip(all.Open), e)
+		}
+	}
+	t.endErasures()
+}
+
+// endErasures stops waiting for nodes that were removed, and ends the erasures that wait for none.
+func (t *txn) endErasures() {
+	all := &t.state.erasures
+	var open []erasure
+	for _, e := range all.Open {
+		isGone := func(n erasingNode) bool { return t.state.Node(n.Node) == nil }
+		for _, node := range e.Pending {
+			if isGone(node) {
+				e.Removed = append(slices.Clip(e.Removed), node.Node)
+			}
+		}
+		if slices.ContainsFunc(e.Pending, isGone) {
+			e.Pending = slices.DeleteFunc(slices.Clone(e.Pending), isGone)
+		}
+		if e.Position == nil || len(e.Pending) > 0 {
+			open = append(open, e)
+			continue
+		}
+		result := erasedResult
+		if len(e.Removed) > 0 {
+			result = fmt.Sprintf("not erased on nodes that were removed: %v", e.Removed)
+		}
+		t.editChange(e.ID, func(change *Change) { change.Detail = result })
+		e.Key, e.Pending, e.Cut = "", nil, nil
+		all.Ended = append(slices.Clip(all.Ended[max(0, len(all.Ended)+1-api.ErasuresMax):]), e)
+	}
+	all.Open = open
+}

@@ -1,0 +1,136 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/keychange"
+)
+
+const (
+	// keyErasePath takes as long as a node needs for the deletion.
+	keyErasePath = "/v1/keys/erase"
+	// erasureProblemMax is how many bytes of a node's problem are kept.
+	erasureProblemMax = 400
+)
+
+// erasureRoutes erase keys, and hand the nodes their tasks.
+type erasureRoutes struct {
+	replica  Replica
+	commands *commandWriter
+	nodes    *keyNodes
+}
+
+func (g *erasureRoutes) routes() []route {
+	return []route{
+		{"POST", keyErasePath, onLeader, g.eraseKey},
+		{"GET", "/v1/keys/erasures", onLeaderOrStale, g.listErasures},
+		{"GET", "/v1/keys/erasures/{id}", onLeader, g.showErasure},
+		{"POST", "/v1/nodes/{id}/erasures", onLeader, g.reportErasures},
+	}
+}
+
+// eraseKey answers POST /v1/keys/erase. It responds after the deletion, when the nodes have their tasks.
+func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
+	var asked api.KeyDelete
+	if problem := decodeStrict(r, &asked); problem != nil {
+		return problem
+	}
+	key, problem := asked.Decode()
+	if problem != nil {
+		return problem
+	}
+	ctx, nodes, err := g.nodes.forRequest(r)
+	if err != nil {
+		return err
+	}
+	command := fsm.BeginErasure{Key: api.EncodeKey(key), Slot: nodes.View().Slot(key)}
+	begun, err := g.commands.propose(w, r, command)
+	if err != nil {
+		return err
+	}
+	earlier, isKnown := g.replica.State().Erasure(begun.Change)
+	if !isKnown { // an earlier request with this Idempotency-Key has failed
+		w.Header().Del(api.HeaderReplayed)
+		if begun, err = g.commands.proposer.Propose(ctx, fsm.By(actor(r)), command); err != nil {
+			return err
+		}
+	}
+	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
+		if !isKnown || earlier.Status == api.ErasureDeleting {
+			deleted, failure := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: command.Key}, progress)
+			start := fsm.StartErasure{
+				ID: begun.Change, Key: command.Key, Position: api.LogPosition{Epoch: deleted.Epoch, Seq: uint64(deleted.Seq)},
+				Found: deleted.Found || begun.Replayed,
+			}
+			if err := g.start(r, start, failure, begun.Replayed); err != nil {
+				return nil, err
+			}
+		}
+		erasure, _ := g.replica.State().Erasure(begun.Change)
+		erasure.Key = command.Key
+		return api.ErasureResponse{Erasure: erasure, Note: api.ErasureOutOfReach}, nil
+	})
+}
+
+// start records the outcome of a deletion, also if the client has gone. If that is not known, the erasure stays in the list.
+func (g *erasureRoutes) start(r *http.Request, command fsm.StartErasure, failure error, isRepeated bool) error {
+	if command.Refused = api.CodeOf(failure); failure != nil && (isRepeated || command.Refused == api.CodeOutcomeUnknown || command.Refused == "") {
+		return failure
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), keyResultTimeout)
+	defer cancel()
+	_, err := g.commands.proposer.Propose(ctx, fsm.By(actor(r)), command)
+	if err != nil && failure == nil {
+		return api.NewProblem(api.CodeAmbiguous, "the key is deleted, but its erasure may not have started: %v", err).WithNext("repeat the request")
+	}
+	return failure
+}
+
+// listErasures answers GET /v1/keys/erasures.
+func (g *erasureRoutes) listErasures(w http.ResponseWriter, r *http.Request) error {
+	list := g.replica.State().Erasures()
+	if !seesKeys(r) {
+		list = list.WithoutKeys()
+	}
+	return writeJSON(w, http.StatusOK, list)
+}
+
+// showErasure answers GET /v1/keys/erasures/{id}.
+func (g *erasureRoutes) showErasure(w http.ResponseWriter, r *http.Request) error {
+	id, err := strconv.ParseUint(r.PathValue("id"), 10, 64)
+	erasure, isKnown := g.replica.State().Erasure(api.ChangeID(id))
+	if err != nil || !isKnown {
+		return api.NewProblem(api.CodeNotFound, "there is no erasure %s; the last %d that have ended are kept", api.Truncate(r.PathValue("id")), api.ErasuresMax)
+	}
+	if !seesKeys(r) {
+		erasure = erasure.WithoutKey()
+	}
+	return writeJSON(w, http.StatusOK, erasure)
+}
+
+// reportErasures answers POST /v1/nodes/{id}/erasures.
+func (g *erasureRoutes) reportErasures(w http.ResponseWriter, r *http.Request) error {
+	command := fsm.ReportErasures{Node: api.NodeID(r.PathValue("id"))}
+	if problem := decodeLenient(r, &command.ErasureReport); problem != nil {
+		return problem
+	}
+	if len(command.Results) > api.ErasuresMax {
+		return api.NewProblem(api.CodeInvalid, "a report has at most %d results", api.ErasuresMax).InField("results")
+	}
+	if problem := g.replica.State().CheckErasing(command.Node, command.Store); problem != nil {
+		return problem
+	}
+	for i, result := range command.Results {
+		command.Results[i].Problem = result.Problem[:min(len(result.Problem), erasureProblemMax)]
+	}
+	if len(command.Results) > 0 {
+		if _, err := g.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), command); err != nil {
+			return err
+		}
+	}
+	return writeJSON(w, http.StatusOK, api.ErasureTasks{Tasks: append([]api.ErasureTask{}, g.replica.State().ErasureTasks(command.Node)...)})
+}
