@@ -33,7 +33,7 @@ func checkErasures(f *Facts, r *report) {
 	waiting, interrupted := make(map[string]bool), 0
 	count := 0
 	for _, erasure := range f.Erasures.Erasures {
-		isLate := f.Now.Sub(erasure.Since) > erasureTime
+		isLate := f.Cluster.Time.Sub(erasure.Since) > erasureTime
 		if erasure.Status == api.ErasureDeleting && isLate {
 			interrupted++
 		} else if isLate || erasure.Status == api.ErasureWaiting {
