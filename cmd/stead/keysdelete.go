@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/keyfile"
+)
+
+const keysDeleteLong = `Delete the state and the alarms of keys, on all replicas. Only a backup brings them back. If a key has a program of its own,
+that is stopped. If an alarm of a key is being sent, the command waits for its response.
+
+A key that has neither state nor alarms is reported, and the exit code is 1. After any other failure the command stops.`
+
+// deletedKeysMax is how many keys one command deletes.
+const deletedKeysMax = 100_000
+
+// keysDeleteFlags are the flags of stead keys delete.
+type keysDeleteFlags struct {
+	yes, isHex bool
+	file       string
+}
+
+func keysDeleteCommand(o *clientFlags) *cobra.Command {
+	f := &keysDeleteFlags{}
+	command := &cobra.Command{
+		Use: "delete {KEY... | --file FILE}", Short: "Delete keys, with their state and alarms", Long: keysDeleteLong, RunE: o.run(f.run),
+		Example: "  stead keys delete acme\n  stead keys delete --file cancelled.txt --yes", ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	command.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
+	command.Flags().BoolVar(&f.isHex, "hex", false, "the keys are in hex")
+	command.Flags().StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
+	return command
+}
+
+func (f *keysDeleteFlags) run(s *clientCommand, args []string) error {
+	keys, err := f.keys(s, args)
+	if err != nil {
+		return err
+	}
+	what := plural(len(keys), "key")
+	if len(keys) == 1 {
+		what = "key " + printableKey(keys[0])
+	} else if s.named || s.command.Flags().Changed("check-change") {
+		return usage("--idempotency-key and --check-change are for one key")
+	}
+	if err := confirm(s.command, fmt.Sprintf("Delete the state and the alarms of %s?", what), f.yes); err != nil {
+		return err
+	}
+	deleted, failure := f.deleteEach(s, keys)
+	return errors.Join(failure, s.print(map[string]any{"keys": deleted}, func(t *table) {
+		for _, key := range deleted {
+			t.add(key.Result, printableKey(key.Key))
+		}
+	}))
+}
+
+// keys returns the encoded keys, each once.
+func (f *keysDeleteFlags) keys(s *clientCommand, args []string) (keys []string, err error) {
+	if (f.file == "") == (len(args) == 0) {
+		return nil, usage("give either keys or --file")
+	}
+	if keys, err = encodeKeyArguments(args, f.isHex); f.file != "" {
+		keys, err = f.readKeys(s.command.InOrStdin())
+	}
+	seen := make(map[string]bool)
+	return slices.DeleteFunc(keys, func(key string) bool {
+		defer func() { seen[key] = true }()
+		return seen[key]
+	}), err
+}
+
+// readKeys reads the whole file first, so that nothing is deleted if one of its lines is not a key.
+func (f *keysDeleteFlags) readKeys(input io.Reader) (keys []string, err error) {
+	if f.file != "-" {
+		file, err := os.Open(f.file)
+		if err != nil {
+			return nil, fmt.Errorf("cannot read keys: %w", err)
+		}
+		defer file.Close()
+		input = file
+	}
+	for lines := keyfile.NewReader(input, f.isHex); len(keys) <= deletedKeysMax; {
+		line, err := lines.Next()
+		switch {
+		case errors.Is(err, io.EOF) && len(keys) == 0:
+			return nil, fmt.Errorf("%s has no keys", f.file)
+		case errors.Is(err, io.EOF):
+			return keys, nil
+		case err != nil:
+			return nil, fmt.Errorf("cannot read keys from %s: %w; nothing was deleted", f.file, err)
+		}
+		keys = append(keys, api.EncodeKey(line.Key))
+	}
+	return nil, fmt.Errorf("%s has more than %d keys; nothing was deleted", f.file, deletedKeysMax)
+}
+
+// deleteEach returns the keys that it has deleted, also with an error.
+func (f *keysDeleteFlags) deleteEach(s *clientCommand, keys []string) ([]api.KeyDeleted, error) {
+	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	defer line.end()
+	deleted, failures := []api.KeyDeleted{}, []error{}
+	for i, key := range keys {
+		progress := line.showKey
+		if len(keys) > 1 {
+			count := fmt.Sprintf("%d of %s", i, plural(len(keys), "key"))
+			line.draw(i, len(keys), count)
+			progress = func(p api.KeyProgress) { line.draw(i, len(keys), count+", "+p.Step) }
+		}
+		result, err := s.DeleteKey(ctx, api.KeyDelete{Key: key}, progress)
+		if err == nil {
+			deleted = append(deleted, result)
+			continue
+		}
+		failures = append(failures, fmt.Errorf("key %s: %w", printableKey(key), err))
+		if left := len(keys) - i - 1; left > 0 && api.CodeOf(err) != api.CodeKeyUnknown {
+			return deleted, errors.Join(append(failures, fmt.Errorf("not tried: %s", plural(left, "key")), context.Cause(ctx))...)
+		}
+	}
+	return deleted, errors.Join(failures...)
+}

@@ -1,0 +1,17 @@
+package fsm
+
+import "github.com/stead-io/stead/api"
+
+// RecordKeyChange begins a change of the kind api.ChangeKindData that is about keys. RecordData ends it.
+type RecordKeyChange struct {
+	Cause string `json:"cause"` // for all readers, such as "keys copy --replace"
+	Keys  string `json:"keys"`  // encoded, with spaces between them; only operators see them, after the cause
+}
+
+func (c RecordKeyChange) apply(t *txn) *api.Problem {
+	if problem := (RecordData{api.DataChange{Cause: c.Cause}}).apply(t); problem != nil {
+		return problem
+	}
+	t.newChanges[len(t.newChanges)-1].Key = c.Keys
+	return nil
+}

@@ -1,0 +1,44 @@
+package keychange
+
+import (
+	"context"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/internal/slotclient"
+)
+
+// Delete asks the node of a key to delete it.
+type Delete struct {
+	Key string `json:"key"` // encoded as in Stead-Key
+	// IsByAlarm says that the handler of one of the key's alarms asks, so the node must not wait for that alarm.
+	IsByAlarm bool `json:"by_alarm,omitempty"`
+}
+
+// Deleted is the result of a deletion. A key that has nothing is deleted like any other.
+type Deleted struct {
+	Slot  api.Slot      `json:"slot"`
+	Epoch api.Epoch     `json:"epoch"`
+	Seq   ownership.Seq `json:"seq"` // a replica that has applied this record has deleted the key
+	// Found says that the key had state or alarms, or that an earlier attempt may have deleted them.
+	Found  bool `json:"found"`
+	Alarms int  `json:"alarms"` // how many the last attempt has deleted
+}
+
+// DeleteKey deletes the state and the alarms of a key. progress may be nil. Errors are *api.Problem.
+func DeleteKey(ctx context.Context, nodes *slotclient.Client, asked Delete, progress func(api.KeyProgress)) (Deleted, error) {
+	var deleted Deleted
+	key, problem := api.KeyDelete{Key: asked.Key}.Decode()
+	if problem != nil {
+		return deleted, problem
+	}
+	a := &attempts{nodes: nodes, progress: progress}
+	err := a.run(ctx, key, DeleteName, func() any { return asked }, &deleted)
+	deleted.Found = deleted.Found || a.isUnsure
+	return deleted, err
+}
+
+// Unknown returns the problem for a key that was not found.
+func Unknown() *api.Problem {
+	return api.NewProblem(api.CodeKeyUnknown, "the key has neither state nor alarms").WithNext("list the keys: stead keys")
+}
