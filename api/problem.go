@@ -176,7 +176,7 @@ var Codes = map[Code]CodeInfo{
 
 	CodeTooManyAlarms: {409, false, "the key has as many alarms as it can have"},
 	CodeKeySuspended:  {503, true, "the key is suspended by an operator, or because the service failed during a request for it, or its own program failed; the request was not sent"},
-	CodeKeyUnknown:    {404, false, "the key was not created, or has no directory"},
+	CodeKeyUnknown:    {404, false, "the key has no state, or was not created"},
 
 	CodeNoKey:              {400, false, "the request has no sharding key"},
 	CodeBadKey:             {400, false, "the sharding key is repeated, malformed, or not 1 to 1024 bytes long"},

@@ -43,6 +43,7 @@ type Node struct {
 	holder      *slotHolder
 	alarms      *keyAlarms
 	alarmSender *alarmSender
+	keyPeers    *keyPeers
 
 	leaveOnce sync.Once
 	leaveErr  error
@@ -150,6 +151,7 @@ func (n *Node) newParts() {
 		slots: n.slots, life: n.life, clock: &n.clock, restrictions: &n.restrictions, public: n.public, parkWait: n.config.ParkWait,
 		responder: n.responder, stats: &n.stats, limiter: n.limiter,
 	}
+	n.keyPeers = newKeyPeers(n.config, n.slots)
 	n.holder = &slotHolder{slots: n.slots, life: n.life}
 	n.alarms = &keyAlarms{slots: n.slots, level: &n.membership.level, allowKeyRecords: n.membership.allowKeyRecords}
 	n.alarmSender = &alarmSender{
@@ -308,6 +310,7 @@ func (n *Node) close(ctx context.Context) error {
 		n.running.Wait()
 		opened := n.slots.opened.Load()
 		closed := errors.Join(n.closeSlots(opened), n.releaseIfRebuilt(opened))
+		n.keyPeers.client.Close()
 		n.closeControl()
 		n.closeResolver()
 		n.dir.close()

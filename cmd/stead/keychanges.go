@@ -19,9 +19,6 @@ import (
 const keysCreateLong = `Create keys in a cluster whose nodes run "stead sidecar --per-key". Each begins with the files of the sidecars' --template, or
 with none. Its program starts at its first request. A key that exists stays as it is, and the exit code is 1.`
 
-const keysDeleteLong = `Delete keys of a cluster whose nodes run "stead sidecar --per-key": stop their programs, and delete their files and alarms on
-all replicas. Only a backup brings them back.`
-
 const keysRestartLong = `Stop the programs of keys, in a cluster whose nodes run "stead sidecar --per-key". The next request of each starts it again,
 also if it had crashed. With --all, it does so for all keys that are awake, one after another: that brings a new version of the
 program to them. Requests wait meanwhile, and do not fail.`
@@ -35,18 +32,10 @@ example by Ctrl-C, they are undone.`
 
 // keyChangeCommands returns the commands for keys that have programs of their own.
 func keyChangeCommands(o *clientFlags) []*cobra.Command {
-	var yes, all bool
+	var all bool
 	create := &cobra.Command{Use: "create KEY...", Short: "Create keys that get a program each", Long: keysCreateLong, Args: cobra.MinimumNArgs(1)}
 	create.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
 		return s.changeKeys(keys, http.MethodPut, sidecar.KeyPath, args)
-	})
-	remove := &cobra.Command{Use: "delete KEY...", Short: "Delete such keys, with their files", Long: keysDeleteLong, Args: cobra.MinimumNArgs(1)}
-	remove.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	remove.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
-		if err := confirm(s.command, fmt.Sprintf("Delete all files of %s?", plural(len(args), "key")), yes); err != nil {
-			return err
-		}
-		return s.changeKeys(keys, http.MethodDelete, sidecar.KeyPath, args)
 	})
 	restart := &cobra.Command{Use: "restart {KEY... | --all}", Short: "Restart the programs of such keys", Long: keysRestartLong}
 	restart.Flags().BoolVar(&all, "all", false, "restart all programs that run")
@@ -65,7 +54,7 @@ func keyChangeCommands(o *clientFlags) []*cobra.Command {
 		Use: "exec KEY -- COMMAND...", Short: "Run a command in the directory of such a key", Long: keysExecLong, RunE: o.withKeys(execInKey),
 		Example: "  stead keys exec acme -- pocketbase superuser upsert ann@example.com \"$PASSWORD\" --dir {data}",
 	}
-	return []*cobra.Command{create, remove, restart, exec}
+	return []*cobra.Command{create, restart, exec}
 }
 
 // withKeys returns the function of a command that sends requests about keys to their nodes.

@@ -51,6 +51,7 @@ var commands = [...]commandSpec{
 	30: spec[ReportSuspects](api.SuspectsLevel),
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
+	33: spec[RecordKeyChange](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.

@@ -73,6 +73,7 @@ func goldenCommands() map[byte]Command {
 		30: ReportSuspects{Node: "n1", SuspectReport: api.SuspectReport{Failure: api.ServiceCrashed, Detail: "exit status 1", Keys: []string{"acme", "a%20b"}}},
 		31: ResumeKeys{api.KeyResume{Key: "acme"}},
 		32: AllowKeyRecords{},
+		33: RecordKeyChange{Cause: "keys copy --replace", Keys: "acme a%20b"},
 	}
 }
 

@@ -213,6 +213,9 @@ func (g *historyRoutes) nameKeys(r *http.Request, changes []api.Change) {
 	for i := range changes {
 		if change, problem := state.Change(changes[i].ID); problem == nil && change.Key != "" {
 			changes[i].Cause = change.Kind + " key " + change.Key
+			if change.Kind == api.ChangeKindData {
+				changes[i].Cause = change.Words + " " + change.Key
+			}
 		}
 	}
 }

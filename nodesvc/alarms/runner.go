@@ -79,6 +79,7 @@ type Runner struct {
 	looks    lookQueue     // when to look at which slot
 	lookAt   map[api.Slot]moment
 	busyKeys map[busyKey]sentAlarm // keys whose alarms are being sent
+	holders  []keyHolder           // that wait for one of those keys
 }
 
 type busyKey struct {
@@ -277,7 +278,9 @@ func (r *Runner) setSent(key busyKey, alarm sentAlarm) {
 // freeKey lets the key have its next turn.
 func (r *Runner) freeKey(key busyKey) {
 	r.mu.Lock()
-	delete(r.busyKeys, key)
+	if !r.passKey(key) {
+		delete(r.busyKeys, key)
+	}
 	r.mu.Unlock()
 	r.config.Store.ServingChanged(key.slot)
 }
