@@ -18,8 +18,10 @@ type rooms struct {
 
 // added is the record of one request.
 type added struct {
-	Room   string `json:"room"`
-	Number int64  `json:"number"`
+	Room    string `json:"room"`
+	Number  int64  `json:"number"`
+	Resets  bool   `json:"resets,omitempty"`  // the room begins at 0 again; see Install
+	Deletes bool   `json:"deletes,omitempty"` // it is deleted
 }
 
 func newRooms() *rooms { return &rooms{sums: make(map[api.Slot]map[string]int64)} }
@@ -39,6 +41,12 @@ func (r *rooms) Apply(slot api.Slot, record []byte) (any, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if add.Resets {
+		delete(r.sums[slot], add.Room)
+	}
+	if add.Deletes {
+		return nil, nil
+	}
 	if r.sums[slot] == nil {
 		r.sums[slot] = make(map[string]int64)
 	}

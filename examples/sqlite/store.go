@@ -30,6 +30,12 @@ type note struct {
 	Text string `json:"text"`
 }
 
+// record adds a note, or replaces all notes of the note's key.
+type record struct {
+	note
+	Replace []note `json:"replace"` // nil: it adds
+}
+
 // store has the notes of all slots. It is the nodesvc.Durable that the node replicates. Commits go to SQLite's write-ahead log
 // without a sync. After a crash the file has the state of an earlier commit, and the node applies the later records again.
 type store struct {
@@ -73,21 +79,26 @@ func (s *store) notes(ctx context.Context, where string, args ...any) (notes []n
 }
 
 // Apply completes nodesvc.Service. The node calls ApplyAt instead.
-func (s *store) Apply(slot api.Slot, record []byte) (any, error) {
+func (s *store) Apply(slot api.Slot, raw []byte) (any, error) {
 	seq, err := s.Applied(slot)
 	if err != nil {
 		return nil, err
 	}
-	return s.ApplyAt(slot, seq+1, record)
+	return s.ApplyAt(slot, seq+1, raw)
 }
 
-// ApplyAt adds the note in a record, on every replica.
-func (s *store) ApplyAt(slot api.Slot, seq ownership.Seq, record []byte) (any, error) {
-	var n note
-	if err := json.Unmarshal(record, &n); err != nil {
+// ApplyAt carries out a record, on every replica.
+func (s *store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, error) {
+	var r record
+	if err := json.Unmarshal(raw, &r); err != nil {
 		return nil, broken("read a record", err)
 	}
-	return nil, s.write(slot, seq, func(tx *sql.Tx) error { return insert(tx, slot, n) })
+	return nil, s.write(slot, seq, func(tx *sql.Tx) error {
+		if r.Replace != nil {
+			return replaceKey(tx, slot, r.Key, r.Replace)
+		}
+		return insert(tx, slot, r.note)
+	})
 }
 
 // Applied returns the number of the last record that was applied to the slot.
