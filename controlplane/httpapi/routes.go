@@ -64,6 +64,7 @@ func (s *Server) attachGroups(config Config) {
 		&keyRecordRoutes{commands: commands},
 		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
+		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},
