@@ -45,8 +45,8 @@ type membership struct {
 	current atomic.Pointer[api.RegisterResponse] // the last registration that was accepted; nil before the first
 	level   atomic.Int64                         // of the cluster, as far as it is known
 
-	erasures chan struct{} // holds a token after a beat has learned of erasures
-	hasKeyRecords atomic.Bool // see allowKeyRecords
+	erasures      chan struct{} // holds a token after a beat has learned of erasures
+	hasKeyRecords atomic.Bool   // see allowKeyRecords
 	moves         movesReport
 	alarms        alarmsReport
 	files         filesReport

@@ -176,7 +176,7 @@ func (n *Node) newMembership() *membership {
 		logger:       n.logger,
 		conditions:   []<-chan struct{}{n.rings.arrived, n.health.firstSuccess},
 		failed:       n.life.failure.Failed(),
-		erasures: make(chan struct{}, 1),
+		erasures:     make(chan struct{}, 1),
 		wakeUps:      make(chan struct{}, 1),
 		leaving:      make(chan struct{}),
 		stopped:      make(chan struct{}),

@@ -26,7 +26,7 @@ type purger struct {
 	log     slotlog.Purger
 	alarms  *nodeAlarms // may be nil
 	service Keyed
-	slots int // of the ring
+	slots   int // of the ring
 }
 
 // newPurger returns nil if the node cannot purge: its service does not know its keys.

@@ -15,12 +15,12 @@ func (c *Client) EraseKey(ctx context.Context, asked api.KeyDelete, progress fun
 
 // Erasure returns an erasure that is in progress, or has ended lately.
 func (c *Client) Erasure(ctx context.Context, id api.ChangeID) (api.Erasure, error) {
-	return call[api.Erasure](ctx, c, get("read the erasure", fmt.Sprintf("/v1/keys/erasures/%d", id)))
+	return call[api.Erasure](ctx, c, get("read the erasure", fmt.Sprintf("/v1/keys/erasures/%d", id), nil))
 }
 
 // Erasures returns the erasures that are in progress.
 func (c *Client) Erasures(ctx context.Context) (api.ErasureList, error) {
-	return call[api.ErasureList](ctx, c, get("list erasures", "/v1/keys/erasures"))
+	return call[api.ErasureList](ctx, c, get("list erasures", "/v1/keys/erasures", nil))
 }
 
 // ReportErasures reports a node's results, if it has any, and returns the erasures that it has yet to confirm.

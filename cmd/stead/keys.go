@@ -34,6 +34,7 @@ func keysCommand() *cobra.Command {
 	command.AddCommand(keyChangeCommands(o)...)
 	command.AddCommand(keysCopyCommand(o), keysDeleteCommand(o))
 	command.AddCommand(suspended, keysResumeCommand(o))
+	command.AddCommand(keysErasuresCommand(o))
 	return command
 }
 

@@ -24,17 +24,18 @@ const deletedKeysMax = 100_000
 
 // keysDeleteFlags are the flags of stead keys delete.
 type keysDeleteFlags struct {
-	yes, isHex bool
-	file       string
+	yes, isHex, erase bool
+	file              string
 }
 
 func keysDeleteCommand(o *clientFlags) *cobra.Command {
 	f := &keysDeleteFlags{}
 	command := &cobra.Command{
-		Use: "delete {KEY... | --file FILE}", Short: "Delete keys, with their state and alarms", Long: keysDeleteLong, RunE: o.run(f.run),
-		Example: "  stead keys delete acme\n  stead keys delete --file cancelled.txt --yes", ValidArgsFunction: cobra.NoFileCompletions,
+		Use: "delete {KEY... | --file FILE}", Short: "Delete keys, with their state and alarms", Long: keysDeleteLong + keysEraseLong, RunE: o.run(f.run),
+		Example: "  stead keys delete acme\n  stead keys delete acme --erase\n  stead keys delete --file cancelled.txt --yes", ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	command.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
+	command.Flags().BoolVar(&f.erase, "erase", false, "wait until no node has a byte of the keys' state in its files")
 	command.Flags().BoolVar(&f.isHex, "hex", false, "the keys are in hex")
 	command.Flags().StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
 	return command
@@ -53,6 +54,9 @@ func (f *keysDeleteFlags) run(s *clientCommand, args []string) error {
 	}
 	if err := confirm(s.command, fmt.Sprintf("Delete the state and the alarms of %s?", what), f.yes); err != nil {
 		return err
+	}
+	if f.erase {
+		return eraseKeys(s, keys)
 	}
 	deleted, failure := f.deleteEach(s, keys)
 	return errors.Join(failure, s.print(map[string]any{"keys": deleted}, func(t *table) {

@@ -56,7 +56,7 @@ var Exceptions = map[string]Rule{
 	"POST /v1/proxies/{id}/addresses": {Self: transport.RoleProxy}, // operators could take an address from its holder
 
 	"POST /v1/nodes/{id}/suspects":    {Roles: operators, Self: transport.RoleNode},
-	"POST /v1/nodes/{id}/erasures": {Roles: operators, Self: transport.RoleNode},
+	"POST /v1/nodes/{id}/erasures":    {Roles: operators, Self: transport.RoleNode},
 	"POST /v1/nodes/{id}/key-records": {Roles: operators, Self: transport.RoleNode},
 }
 

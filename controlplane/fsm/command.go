@@ -52,6 +52,9 @@ var commands = [...]commandSpec{
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
+	34: spec[BeginErasure](api.KeyOperationsLevel),
+	35: spec[StartErasure](api.KeyOperationsLevel),
+	36: spec[ReportErasures](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.

@@ -74,6 +74,9 @@ func goldenCommands() map[byte]Command {
 		31: ResumeKeys{api.KeyResume{Key: "acme"}},
 		32: AllowKeyRecords{},
 		33: RecordKeyChange{Cause: "keys copy --replace", Keys: "acme a%20b"},
+		34: BeginErasure{Key: "acme", Slot: 7},
+		35: StartErasure{ID: 3, Key: "acme", Position: api.LogPosition{Epoch: 2, Seq: 9}, Found: true},
+		36: ReportErasures{Node: "n1", ErasureReport: api.ErasureReport{Results: []api.ErasureResult{{ErasureRound: api.ErasureRound{ID: 3, Round: 5}, Problem: "busy"}}}},
 	}
 }
 

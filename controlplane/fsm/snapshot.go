@@ -56,7 +56,7 @@ type snapshotDocument struct {
 	PlanIndex        uint64            `json:"plan_index,omitempty"`
 	Keys             keyRecords        `json:"keys,omitzero"`
 	HasKeyRecords    bool              `json:"has_key_records,omitempty"`
-	Erasures erasures `json:"erasures,omitzero"`
+	Erasures         erasures          `json:"erasures,omitzero"`
 }
 
 // wantDocument is a want table. Chunks are indexes into the Chunks of the snapshot.

@@ -39,7 +39,7 @@ type State struct {
 	limits      keyLimits
 
 	hasKeyRecords bool // see AllowKeyRecords
-	erasures erasures
+	erasures      erasures
 
 	versions sharedList[*versionRecord]
 	results  sharedList[*keyedResult] // the oldest first

@@ -22,7 +22,7 @@ const (
 //
 // The logs of quiet slots need not be larger than the state: most of what they have was replaced or deleted.
 type logTrimmer struct {
-	engine *Engine
+	engine   *Engine
 	trimming sync.Mutex // held from saving states until their records are removed
 
 	mu    sync.Mutex

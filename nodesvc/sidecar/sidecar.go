@@ -49,7 +49,7 @@ type Sidecar struct {
 	command   *supervisor                   // nil: the sidecar has not started the service
 	restarter *restarts.Restarter           // of the service; nil without databases
 	changes   *keyChanges                   // nil: the sidecar replicates no state
-	erasures erasures
+	erasures  erasures
 	tunnels   tunnelCounts
 	http      *nodesvc.Server
 	admin     *nodesvc.Server // nil: there is no admin port

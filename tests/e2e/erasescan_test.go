@@ -22,7 +22,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
-	"github.com/cockroachdb/pebble/v2/sstable/block"
+	tableblock "github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/klauspost/compress/s2"
@@ -152,7 +152,7 @@ func blobValues(ctx context.Context, raw []byte, _ string, use func([]byte)) err
 	if err != nil {
 		return err
 	}
-	index, err := reader.ReadIndexBlock(ctx, block.NoReadEnv, nil)
+	index, err := reader.ReadIndexBlock(ctx, tableblock.NoReadEnv, nil)
 	if err != nil {
 		return err
 	}
@@ -161,8 +161,8 @@ func blobValues(ctx context.Context, raw []byte, _ string, use func([]byte)) err
 	blocks.Init(index.BlockData(), 4)
 	offsets := colblk.DecodeColumn(&blocks, 1, blocks.Rows()+1, colblk.DataTypeUint, colblk.DecodeUnsafeUints)
 	for i := range blocks.Rows() {
-		handle := block.Handle{Offset: offsets.At(i), Length: offsets.At(i+1) - offsets.At(i) - block.TrailerLen}
-		read, err := reader.ReadValueBlock(ctx, block.NoReadEnv, nil, handle)
+		handle := tableblock.Handle{Offset: offsets.At(i), Length: offsets.At(i+1) - offsets.At(i) - tableblock.TrailerLen}
+		read, err := reader.ReadValueBlock(ctx, tableblock.NoReadEnv, nil, handle)
 		if err != nil {
 			return err
 		}
