@@ -66,7 +66,7 @@ type erasingCluster struct {
 func startErasing(t *testing.T, mode string) *erasingCluster {
 	c := &erasingCluster{t: t, nodes: map[api.NodeID]*cluster.Process{}, dirs: map[api.NodeID]string{}}
 	c.Cluster = cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2,
-		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms", "--keys", "path:/kv/{key}"}})
+		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms", "--keys", "path:/kv/{key}/"}})
 	script, _ := filepath.Abs("testdata/erased.py")
 	var held []*sqliteNode
 	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
@@ -91,14 +91,17 @@ func startErasing(t *testing.T, mode string) *erasingCluster {
 	return c
 }
 
-// send repeats a request until it succeeds.
+// send repeats a request while the cluster is not available.
 func (c *erasingCluster) send(method, path, body string) string {
 	c.t.Helper()
 	var got resp
 	awaitRecovery(c.t, method+" "+path, func(ctx context.Context) bool {
 		got, _ = try(ctx, method, "http://"+c.ProxyAddrs[0]+path, []byte(body))
-		return got.status/100 == 2
+		return got.status > 0 && got.status < 500
 	})
+	if got.status/100 != 2 {
+		c.t.Fatalf("%s %s: %d %s", method, path, got.status, got.body)
+	}
 	return string(got.body)
 }
 
