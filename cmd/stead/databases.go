@@ -44,7 +44,7 @@ first: a directory that changes while it is read is not imported. A key counts a
 
 func importCommand() *cobra.Command {
 	config := &databases.Config{}
-	command := databasesCommand(config, &cobra.Command{
+	command := databasesCommand(config, &keySelection{}, &cobra.Command{
 		Use:   "import {--sqlite | --directories} PATTERN",
 		Short: "Bring SQLite databases, or the directories of keys, into the cluster",
 		Long:  importLong,
@@ -66,42 +66,42 @@ are any.
 
 In the pattern, {key} stands for the sharding key, {slot} for its slot, and * for the name of one of a key's databases.
 
-With --directories, it copies the whole directory of each key, as of one moment, from nodes with --per-key or --files.`
+With --directories, it copies the whole directory of each key, as of one moment, from nodes with --per-key or --files.
+
+With --key, it copies only these keys; one that has nothing to copy is an error. Without a pattern, they go to the current
+directory, as KEY.db, KEY/*.db or KEY/. For one key, the pattern can be a plain path.`
 
 func exportCommand() *cobra.Command {
-	return databasesCommand(&databases.Config{}, &cobra.Command{
-		Use:   "export {--sqlite | --directories} PATTERN",
+	keys := &keySelection{}
+	command := databasesCommand(&databases.Config{}, keys, &cobra.Command{
+		Use:   "export [--key KEY]... [{--sqlite | --directories} PATTERN]",
 		Short: "Copy SQLite databases, or the directories of keys, out of the cluster",
 		Long:  exportLong,
 		Example: `  stead export --sqlite 'out/{key}.db'
-  stead export --directories 'out/{key}/'`,
+  stead export --directories 'out/{key}/'
+  stead export --key acme
+  stead export --key acme --key globex --sqlite 'out/{key}.db'`,
 	}, "exported", "`pattern` for the files, such as 'out/{key}.db' or 'out/{key}/*.db'", databases.Export, databases.ExportDirectories)
+	keys.addFlags(command.Flags())
+	return command
 }
 
 // databasesCommand completes a command that copies databases. verb says what it has done with them.
 func databasesCommand(
-	config *databases.Config, command *cobra.Command, verb, patternUsage string,
+	config *databases.Config, keys *keySelection, command *cobra.Command, verb, patternUsage string,
 	moveDatabases, moveDirectories func(context.Context, databases.Config) (databases.Result, error),
 ) *cobra.Command {
 	var text, directories string
 	command.Args = cobra.NoArgs
 	o := newOperator(command)
 	command.RunE = o.run(func(s *clientCommand, _ []string) (err error) {
-		if (text == "") == (directories == "") {
-			return usage("either --sqlite or --directories is required")
-		}
-		if strings.Contains(directories, "*") {
-			return usage("the pattern of directories has no *: all files of a key are copied")
+		isDirectories, err := s.parsePatterns(config, keys, text, directories)
+		if err != nil {
+			return err
 		}
 		move, noun := moveDatabases, "database"
-		if directories != "" {
+		if isDirectories {
 			move, noun = moveDirectories, "key"
-		}
-		if config.Parallel < 1 {
-			return usage("--parallel is at least 1, not %d", config.Parallel)
-		}
-		if config.Pattern, err = sqlite.ParsePattern(text + directories); err != nil {
-			return usageError{err}
 		}
 		nodes, closeResolver, err := o.nodesConfig(s)
 		if err != nil {
@@ -130,6 +130,28 @@ func databasesCommand(
 	flags.BoolVar(&config.Replace, "replace", false, "replace databases that exist with other content, or with --directories keys that exist")
 	flags.IntVar(&config.Parallel, "parallel", databases.ParallelDefault, "number of databases that are copied at once")
 	return command
+}
+
+// parsePatterns completes a configuration with the values of --sqlite and --directories, and reports whether directories are copied.
+func (s *clientCommand) parsePatterns(config *databases.Config, keys *keySelection, text, directories string) (isDirectories bool, err error) {
+	if config.Selection, err = keys.parse(text + directories); err != nil {
+		return false, err
+	}
+	switch {
+	case (text == "") == (directories == "") && !config.ChoosePattern:
+		return false, usage("either --sqlite or --directories is required")
+	case strings.Contains(directories, "*"):
+		return false, usage("the pattern of directories has no *: all files of a key are copied")
+	case config.Parallel < 1:
+		return false, usage("--parallel is at least 1, not %d", config.Parallel)
+	case config.ChoosePattern:
+		return s.exportsDirectories()
+	case config.Path == "":
+		if config.Pattern, err = sqlite.ParsePattern(text + directories); err != nil {
+			return false, usageError{err}
+		}
+	}
+	return directories != "", nil
 }
 
 // hasFilesBesideDatabases reports whether a node is known to run with --files.

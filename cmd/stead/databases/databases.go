@@ -26,12 +26,13 @@ const ParallelDefault = 4
 
 // Config configures Import and Export.
 type Config struct {
-	Nodes    *slotclient.Client
-	Pattern  sqlite.Pattern // of the files outside of the cluster
-	Parallel int            // databases that are copied at once
-	Replace  bool           // databases that exist with other content
-	DryRun   bool           // an import checks everything, and changes nothing
-	TempDir  string         // for a copy of each database; empty: the system's
+	Nodes     *slotclient.Client
+	Pattern   sqlite.Pattern // of the files outside of the cluster
+	Parallel  int            // databases that are copied at once
+	Replace   bool           // databases that exist with other content
+	DryRun    bool           // an import checks everything, and changes nothing
+	TempDir   string         // for a copy of each database; empty: the system's
+	Selection                // of an export
 	// Progress, if not nil, is called when something was copied. It must not block.
 	Progress func(Progress)
 }

@@ -154,7 +154,10 @@ func (c *countingWriter) Write(part []byte) (int, error) {
 // ExportDirectories is Export for the directories of keys that get a program each.
 func ExportDirectories(ctx context.Context, config Config) (Result, error) {
 	r := &run{Config: config, result: Result{Failed: []Failure{}}}
-	items, err := r.listAll(ctx, r.listKeys)
+	items, err := r.selected(ctx, r.listKeys, "directory")
+	if err == nil {
+		err = r.choosePattern("{key}/")
+	}
 	if err != nil {
 		return Result{}, err
 	}
@@ -174,7 +177,7 @@ func (r *run) listKeys(ctx context.Context, slot api.Slot) (items []item, err er
 }
 
 func (r *run) exportDirectory(ctx context.Context, i item) (outcome, error) {
-	path, err := r.Pattern.Path(i.slot, i.key, "")
+	path, err := r.placeOf(i)
 	if err != nil {
 		return copied, fmt.Errorf("%w: %w", errKey, err)
 	}

@@ -19,11 +19,14 @@ import (
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
-// Export copies all databases of the cluster to where the pattern says. The error says why it could not begin, or was interrupted;
+// Export copies the databases of all keys, or of the selected ones, to where the pattern says. The error says why it could not begin, or was interrupted;
 // databases that were not copied are in the result.
 func Export(ctx context.Context, config Config) (Result, error) {
 	r := &run{Config: config, result: Result{Failed: []Failure{}}}
-	items, err := r.listAll(ctx, r.list)
+	items, err := r.selected(ctx, r.list, "database")
+	if err == nil {
+		err = r.choosePattern(databasesPattern(items))
+	}
 	if err != nil {
 		return Result{}, err
 	}
@@ -135,7 +138,7 @@ func (r *run) pathOf(i item) (string, error) {
 	case i.file == "" && r.Pattern.HasFiles():
 		return "", errors.New("a key has only one database, and the pattern has a *")
 	}
-	path, err := r.Pattern.Path(i.slot, i.key, i.file)
+	path, err := r.placeOf(i)
 	if err != nil {
 		return "", err
 	}
