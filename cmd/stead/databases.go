@@ -69,7 +69,7 @@ In the pattern, {key} stands for the sharding key, {slot} for its slot, and * fo
 With --directories, it copies the whole directory of each key, as of one moment, from nodes with --per-key or --files.
 
 With --key, it copies only these keys; one that has nothing to copy is an error. Without a pattern, they go to the current
-directory, as KEY.db, KEY/*.db or KEY/. For one key, the pattern can be a plain path.`
+directory, as KEY.db, KEY/*.db or KEY/. For one key, --sqlite can be a plain path.`
 
 func exportCommand() *cobra.Command {
 	keys := &keySelection{}
@@ -134,7 +134,7 @@ func databasesCommand(
 
 // parsePatterns completes a configuration with the values of --sqlite and --directories, and reports whether directories are copied.
 func (s *clientCommand) parsePatterns(config *databases.Config, keys *keySelection, text, directories string) (isDirectories bool, err error) {
-	if config.Selection, err = keys.parse(text + directories); err != nil {
+	if config.Selection, err = keys.parse(text, directories); err != nil {
 		return false, err
 	}
 	switch {

@@ -22,8 +22,9 @@ func (k *keySelection) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&k.isHex, "hex", false, "the keys are in hex")
 }
 
-// parse returns the selection for a pattern, which may be empty.
-func (k *keySelection) parse(pattern string) (selection databases.Selection, err error) {
+// parse returns the selection for the patterns of databases and directories, which may be empty. Directories need a pattern: with
+// --replace, a path such as "." would lose all that is in it.
+func (k *keySelection) parse(pattern, directories string) (selection databases.Selection, err error) {
 	for _, text := range k.keys {
 		key, err := parseKey(text, k.isHex)
 		if err == nil {
@@ -34,7 +35,7 @@ func (k *keySelection) parse(pattern string) (selection databases.Selection, err
 		}
 		selection.Keys = append(selection.Keys, key)
 	}
-	selection.ChoosePattern = len(k.keys) > 0 && pattern == ""
+	selection.ChoosePattern = len(k.keys) > 0 && pattern+directories == ""
 	if len(k.keys) == 1 && pattern != "" && !strings.ContainsAny(pattern, "{*") {
 		selection.Path, err = filepath.Abs(pattern)
 	}

@@ -177,7 +177,7 @@ func (r *run) listKeys(ctx context.Context, slot api.Slot) (items []item, err er
 }
 
 func (r *run) exportDirectory(ctx context.Context, i item) (outcome, error) {
-	path, err := r.placeOf(i)
+	path, err := r.Pattern.Path(i.slot, i.key, "")
 	if err != nil {
 		return copied, fmt.Errorf("%w: %w", errKey, err)
 	}

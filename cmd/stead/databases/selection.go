@@ -16,7 +16,7 @@ const ReasonUnknown Reason = "unknown"
 // Selection limits an export to some keys.
 type Selection struct {
 	Keys [][]byte // none: all keys
-	// Path takes the place of the pattern, if there is one key.
+	// Path takes the place of the pattern, if there is one key with one database.
 	Path string
 	// ChoosePattern has the export use the current directory in place of a pattern: KEY.db, KEY/*.db or KEY/.
 	ChoosePattern bool
@@ -58,7 +58,7 @@ func databasesPattern(items []item) string {
 	return "{key}.db"
 }
 
-// placeOf returns the path to which a database or directory is exported.
+// placeOf returns the path to which a database is exported.
 func (r *run) placeOf(i item) (string, error) {
 	if r.Path != "" {
 		return r.Path, nil
