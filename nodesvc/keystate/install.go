@@ -23,13 +23,13 @@ func (s *Store) NamesCheckedBy(check func(Name) error) {
 // Install implements nodesvc.Keyed. It checks each record before it yields it, since a malformed one would stop all replicas. If the
 // image is broken off, it yields a record that deletes what it has staged, and then the error.
 func (s *Store) Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
+	return s.Stamped(slot, key, func(yield func([]byte, error) bool) {
 		i := installer{store: s, slot: slot, key: key, yield: yield}
 		err := i.install(image)
 		if err != nil && !errors.Is(err, errStopped) && (i.parts == 0 || yield(DiscardRecord(key), nil)) {
 			yield(nil, err)
 		}
-	}
+	})
 }
 
 // installer makes the records of an image.

@@ -30,7 +30,16 @@ func reservedPrefix(key []byte) string {
 func (s *Store) Keys(slot api.Slot) iter.Seq2[nodesvc.KeyState, error] {
 	return func(yield func(nodesvc.KeyState, error) bool) {
 		err := s.withKeyScan(slot, func(scan *keyScan) error {
-			return scan.all(func(state nodesvc.KeyState) bool { return yield(state, nil) })
+			stamps, err := newStampScan(scan.slot)
+			if err != nil {
+				return err
+			}
+			defer stamps.cursor.Close() // each move returns its error
+			return scan.all(func(state nodesvc.KeyState) bool {
+				stamp, err := stamps.of(state.Key)
+				state.Written = s.stamps.written(state.Key, stamp)
+				return yield(state, err) && err == nil
+			})
 		})
 		if err != nil && !errors.Is(err, errStopped) {
 			yield(nodesvc.KeyState{}, err)
@@ -49,14 +58,16 @@ func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err erro
 		if err == nil && pages == 0 && !hasValue {
 			return fs.ErrNotExist
 		}
-		state = nodesvc.KeyState{Key: key, Bytes: pages + value}
-		return err
+		stamp, stampErr := stampIn(scan.slot, key)
+		state = nodesvc.KeyState{Key: key, Bytes: pages + value, Written: s.stamps.written(key, stamp)}
+		return errors.Join(err, stampErr)
 	})
 	return state, err
 }
 
 // keyScan reads which keys a slot has. It needs two cursors, since databases are ordered by the length of their key first, and values are not.
 type keyScan struct {
+	slot              slotstore.Reader
 	databases, values *slotstore.Cursor
 	prefix            []byte // of the key whose databases were read last
 }
@@ -67,7 +78,7 @@ func (s *Store) withKeyScan(slot api.Slot, use func(*keyScan) error) error {
 		return err
 	}
 	defer view.Close()
-	var scan keyScan
+	scan := keyScan{slot: view.Reader}
 	if scan.databases, err = view.Cursor([]byte{partDatabases}, []byte{partDatabases + 1}); err != nil {
 		return err
 	}

@@ -40,13 +40,15 @@ type Store struct {
 
 	// committing keeps a Directory from being opened while a commit is applied. Slots share them.
 	committing [64]sync.Mutex
+	stamps     stamps
 
-	mu             sync.RWMutex
-	observers      []func(name Name, numbers []uint32)    // see OnApply
-	valueObservers []func(ValueChange)                    // see OnValue
-	isPrepared     func(api.Slot) bool                    // see PreparedBy; nil: all slots are
-	checkName      func(Name) error                       // see NamesCheckedBy; nil: any name will do
-	pauseWrites    func(api.Slot, []byte) (resume func()) // see WritesPausedBy; may be nil
+	mu              sync.RWMutex
+	observers       []func(name Name, numbers []uint32)    // see OnApply
+	valueObservers  []func(ValueChange)                    // see OnValue
+	deleteObservers []func(api.Slot, []byte)               // see OnDelete
+	isPrepared      func(api.Slot) bool                    // see PreparedBy; nil: all slots are
+	checkName       func(Name) error                       // see NamesCheckedBy; nil: any name will do
+	pauseWrites     func(api.Slot, []byte) (resume func()) // see WritesPausedBy; may be nil
 }
 
 // Open opens the store in a directory, and creates it if need be. With an empty dir the store is in memory.
@@ -117,11 +119,11 @@ func (s *Store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, erro
 	case valueSet, valueAppended, valueDeleted:
 		return nil, s.applyValue(slot, seq, r)
 	case filesCommitted:
-		return nil, s.applyCommit(slot, seq, r.files)
+		return nil, s.noteDeletion(slot, r, s.applyCommit(slot, seq, r.files))
 	case imageStaged:
 		return nil, s.applyStaged(slot, seq, r)
 	case keyReplaced:
-		return nil, s.applyReplacement(slot, seq, r)
+		return nil, s.noteDeletion(slot, r, s.applyReplacement(slot, seq, r))
 	}
 	a := s.newApplier(slot, seq, r)
 	if err := a.apply(); err != nil {

@@ -72,6 +72,8 @@ type Store interface {
 type Config struct {
 	Node  Node
 	Store Store
+	// Update stores the changes of states, in place of Node.Update. It may be nil, and may call propose twice.
+	Update func(ctx context.Context, key []byte, propose func() ([]byte, error)) (any, error)
 	// Set returns the log's record that sets the value of a key; nil deletes it.
 	Set func(key, value []byte) []byte
 	// Append returns the log's record that appends data to the value of a key.
@@ -100,6 +102,9 @@ type States struct {
 func New(config Config) *States {
 	if config.Logger == nil {
 		config.Logger = slog.New(slog.DiscardHandler)
+	}
+	if config.Update == nil {
+		config.Update = config.Node.Update
 	}
 	s := &States{Config: config, entries: make(map[string]*entry), pollAfter: pollAfter}
 	s.warmer.open()
@@ -183,7 +188,7 @@ func (s *States) store(ctx context.Context, e *entry, p proposal) error {
 	var next *content
 	var change []byte
 	err := untilServed(func() error {
-		_, err := s.Node.Update(ctx, e.key, func() (_ []byte, err error) {
+		_, err := s.Update(ctx, e.key, func() (_ []byte, err error) {
 			if err = s.refresh(e); err == nil {
 				next, change, err = s.propose(e, p)
 			}

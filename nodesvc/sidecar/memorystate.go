@@ -7,11 +7,12 @@ import (
 
 // openMemory begins to replicate what the service keeps in memory. The node is open.
 func (s *Sidecar) openMemory() {
+	store := memoryStore{node: s.node, state: s.state}
 	states := memorystate.New(memorystate.Config{
-		Node: s.node, Store: s.state, Set: keystate.ValueRecord, Append: keystate.AppendRecord, Warm: s.warmService(), Logger: s.logger,
+		Node: s.node, Store: store, Update: store.update, Set: keystate.ValueRecord, Append: keystate.AppendRecord, Warm: s.warmService(), Logger: s.logger,
 	})
 	s.state.OnValue(func(c keystate.ValueChange) {
-		if s.config.SQLite == "" || !keystate.IsModeKey(c.Key) {
+		if !keystate.IsStampKey(c.Key) && (s.config.SQLite == "" || !keystate.IsModeKey(c.Key)) {
 			states.Changed(c.Slot, c.Key, c.Appended, c.Data)
 		}
 	})

@@ -153,6 +153,9 @@ func (s *Sidecar) open() error {
 		return errors.Join(err, s.closeState())
 	}
 	s.node = node
+	if s.state != nil {
+		s.state.StampWhen(func() bool { return node.Level() >= api.KeyOperationsLevel })
+	}
 	if s.files != nil {
 		s.files.Start(node)
 	}

@@ -150,7 +150,7 @@ func (r *Replicator) sendReplacement(ctx context.Context, with replacement) erro
 	if with.content != nil {
 		changes = wholeChanges{with.content}
 	}
-	return r.node.UpdateParts(ctx, with.name.Key, func(yield func([]byte, error) bool) {
+	return r.node.UpdateParts(ctx, with.name.Key, r.config.Store.Stamped(with.name.Slot, with.name.Key, func(yield func([]byte, error) bool) {
 		for record, err := range r.config.Store.Records(with.name, changes) {
 			if err == nil && ctx.Err() != nil {
 				record, err = nil, errImportMoving()
@@ -162,5 +162,5 @@ func (r *Replicator) sendReplacement(ctx context.Context, with replacement) erro
 		if with.mode != 0 || with.content == nil {
 			yield(keystate.ModeRecord(with.name, with.mode), nil)
 		}
-	})
+	}))
 }

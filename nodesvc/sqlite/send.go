@@ -29,7 +29,7 @@ func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.Fi
 	r.mu.Unlock()
 	hasPages := false
 	if err = errUndone(); !isOutdated {
-		err = r.node.UpdateParts(ctx, d.name.Key, r.counted(d.records(changes, mode, &hasPages), &sent))
+		err = r.node.UpdateParts(ctx, d.name.Key, r.config.Store.Stamped(d.name.Slot, d.name.Key, r.counted(d.records(changes, mode, &hasPages), &sent)))
 	}
 	info, infoErr := r.config.Store.Info(d.name)
 	r.mu.Lock()

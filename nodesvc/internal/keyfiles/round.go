@@ -141,7 +141,7 @@ func (k *key) replicateFunc(held context.Context) func([][]byte) error {
 		k.commits++
 		k.lastWrite = time.Now()
 		k.mu.Unlock()
-		return k.node.UpdateParts(ctx, []byte(k.name), keydir.Each(records))
+		return k.node.UpdateParts(ctx, []byte(k.name), k.config.Store.Stamped(k.slot(), []byte(k.name), keydir.Each(records)))
 	}
 }
 

@@ -102,7 +102,7 @@ func (l *life) cut(how keydir.Cut) (o outcome) {
 }
 
 func (l *life) replicate(records [][]byte) error {
-	return l.config.Node.UpdateParts(l.held, l.key, keydir.Each(records))
+	return l.config.Node.UpdateParts(l.held, l.key, l.config.Store.Stamped(l.slot, l.key, keydir.Each(records)))
 }
 
 // undo removes what the program has written since the last cut. The program has ended, and no cut runs. isUnused says that no client has

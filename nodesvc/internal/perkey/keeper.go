@@ -80,6 +80,7 @@ func Open(config Config) (*Keeper, error) {
 		config.Logger.Warn("each new key gets a copy of the template, with any secrets in it: a token that one key signs may be valid for all",
 			"template", config.Template)
 	}
+	k.recent.forgetWith(config.Store)
 	k.patient, k.abandon = context.WithCancel(context.Background())
 	k.open, k.close = context.WithCancel(k.patient)
 	k.running.Go(k.measure)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/process"
+	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
 // Limits of the memory for the last lines of programs, in bytes.
@@ -80,6 +81,16 @@ func (o *recentOutput) remove(r *recent) {
 	delete(o.bySlot[r.slot], r.key)
 	o.byUse.Remove(r.element)
 	o.bytes -= recentCost + len(r.key) + r.bytes
+}
+
+// forgetWith forgets what a store deletes. It does so on all replicas, since each may have served the key.
+func (o *recentOutput) forgetWith(store *keystate.Store) {
+	store.OnDelete(o.forget)
+	store.OnApply(func(name keystate.Name, _ []uint32) {
+		if name.Key == nil {
+			o.forget(name.Slot, nil)
+		}
+	})
 }
 
 // forget forgets a key, or with nil all keys of a slot.
