@@ -63,6 +63,7 @@ func (s *Server) attachGroups(config Config) {
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&keyRecordRoutes{commands: commands},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
+		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},
