@@ -38,7 +38,7 @@ type keyLister struct {
 }
 
 func (n *Node) newKeyLister() *keyLister {
-	return &keyLister{id: n.config.ID, slots: n.slots, limiter: n.guard.limiter, scans: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2))}
+	return &keyLister{id: n.config.ID, slots: n.slots, limiter: n.limiter, scans: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2))}
 }
 
 func (l *keyLister) routes() []keyRoute {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -60,9 +61,26 @@ func pageThroughKeys(t *testing.T, c *cluster.Cluster, order api.KeyOrder) (keys
 	}
 }
 
+func checkReadersSeeNoKeys(t *testing.T, c *cluster.Cluster) {
+	t.Helper()
+	reader, err := client.New(client.Config{Members: c.APIs, Security: c.Security(transport.RoleReader, "bob")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	_, listErr := reader.Keys(t.Context(), client.KeyQuery{})
+	_, showErr := reader.Key(t.Context(), []byte("acme"))
+	_, logErr := reader.KeyLog(t.Context(), []byte("acme"), "", 0)
+	for _, err := range []error{listErr, showErr, logErr} {
+		if api.CodeOf(err) != api.CodeForbidden {
+			t.Errorf("a reader gets %v", err)
+		}
+	}
+}
+
 // Each key is listed once while slots move. If a node is gone with its slots, the list says so.
 func TestKeysAreListedOnce(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, ControlArgs: []string{"--slots", "256"}})
+	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, TLS: true, State: api.StateManaged, ControlArgs: []string{"--slots", "256"}})
 	var want []string
 	for i := range 200 {
 		key := fmt.Appendf(nil, "\x1b<%d>\xff", i)
@@ -76,6 +94,7 @@ func TestKeysAreListedOnce(t *testing.T) {
 	if output := stead(t, c, "keys", "--limit", "1", "--hex", "--prefix", "1b3c35"); !strings.Contains(output, "--hex 1b3c35393eff ") {
 		t.Errorf("the largest key with the prefix is missing in %q", output)
 	}
+	checkReadersSeeNoKeys(t, c)
 	wantRefusal(t, c, "belongs to no key", "keys", "logs", "acme")
 	wantRefusal(t, c, "no databases or directories", "export", "--key", "acme")
 
