@@ -1,0 +1,212 @@
+package main
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const keysLimitLong = `Limit the requests and the size of a key. With --default, set the limits of every key that has none of its own. Nodes enforce
+them, so they hold for all proxies and direct clients. The command returns when the nodes know them.
+
+  --rate         further requests get 429 rate_limited. The number is also the burst
+  --concurrency  further requests get 429 concurrency_limited. A request counts until its response begins
+  --bytes        once the key is this large, its requests get 507 key_full, except reads and DELETE
+
+A flag that is left out stays as it is. The value "none" means no limit, whatever the default; with "default", the default
+holds for the key again. Without flags, the command shows the limits of the key; without a key, it lists all.`
+
+const keysLimitExample = `  stead keys limit --default --rate 50/s --concurrency 8 --bytes 1GiB
+  stead keys limit acme --rate 600/m --bytes none
+  stead keys limit acme --clear
+  stead keys limit`
+
+const keysSuspendLong = `Suspend a key until "stead keys resume". Its requests get 503 key_suspended, its sockets and streams end, its program stops,
+and its alarms wait. Its state stays. The command returns when the nodes know that.`
+
+// The words for a limit that is no number.
+const (
+	limitNone    = "none"
+	limitDefault = "default"
+)
+
+// limitFlags are the flags of stead keys limit.
+type limitFlags struct {
+	rate, concurrency, bytes  string
+	isDefault, isClear, isHex bool
+}
+
+func keysLimitCommand(o *clientFlags) *cobra.Command {
+	var f limitFlags
+	command := &cobra.Command{
+		Use: "limit [KEY | --default]", Aliases: []string{"limits"}, Short: "Limit the requests and the size of keys, or list the limits",
+		Long: keysLimitLong, Example: keysLimitExample, Args: cobra.MaximumNArgs(1), ValidArgsFunction: cobra.NoFileCompletions, RunE: o.run(f.run),
+	}
+	flags := command.Flags()
+	flags.StringVar(&f.rate, "rate", "", "`requests` per second, minute or hour, such as 50/s, 600/m or 1000/h")
+	flags.StringVar(&f.concurrency, "concurrency", "", "`number` of requests in progress")
+	flags.StringVar(&f.bytes, "bytes", "", "`size` of the key's state, such as 1GiB")
+	flags.BoolVar(&f.isDefault, "default", false, "the limits of every key that has none of its own")
+	flags.BoolVar(&f.isClear, "clear", false, "remove the limits that no other flag sets")
+	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
+	return command
+}
+
+func (f *limitFlags) run(s *clientCommand, args []string) error {
+	change, err := f.change(s.command.Flags().Changed)
+	if err != nil {
+		return err
+	}
+	isChange := change != api.LimitChange{}
+	if f.isDefault && len(args) > 0 || isChange && !f.isDefault && len(args) == 0 {
+		return usage("give either a KEY or --default")
+	}
+	var key []byte
+	if len(args) > 0 {
+		if key, err = parseWholeKey(args[0], f.isHex); err != nil {
+			return err
+		}
+	}
+	if isChange {
+		change.Key, change.Default = api.EncodeKey(key), f.isDefault
+		changed, err := s.ChangeLimits(s.command.Context(), change)
+		if err != nil {
+			return err
+		}
+		if err := s.printChanged(changed, ""); err != nil || s.json {
+			return err
+		}
+	}
+	return f.show(s, key)
+}
+
+func (f *limitFlags) show(s *clientCommand, key []byte) error {
+	list, err := s.Limits(s.command.Context(), key)
+	if err != nil {
+		return err
+	}
+	if f.isDefault {
+		list.Keys = []api.KeyLimits{}
+	}
+	return s.print(list, func(t *table) {
+		t.header = []string{"KEY", "RATE", "CONCURRENCY", "BYTES"}
+		if key == nil {
+			rate, concurrency, bytes := describeLimits(api.KeyLimits{Own: list.Default, Effective: list.Default})
+			t.add("--default", rate, concurrency, bytes)
+		}
+		for _, limits := range list.Keys {
+			rate, concurrency, bytes := describeLimits(limits)
+			t.add(keyArgument(limits.Key), rate, concurrency, bytes)
+		}
+	})
+}
+
+// describeLimits returns the limits that hold for a key, and marks those that are the default.
+func describeLimits(limits api.KeyLimits) (rate, concurrency, bytes string) {
+	describe := func(text string, isSet, isOwn bool) string {
+		switch {
+		case !isSet:
+			return limitNone
+		case !isOwn:
+			return text + " (default)"
+		}
+		return text
+	}
+	own, holds := limits.Own, limits.Effective
+	return describe(string(holds.Rate), holds.Rate != "", own.Rate != ""),
+		describe(strconv.FormatInt(holds.Concurrency, 10), holds.Concurrency != 0, own.Concurrency != 0),
+		describe(formatSize(holds.Bytes), holds.Bytes != 0, own.Bytes != 0)
+}
+
+// change returns what the flags change, without saying for which key.
+func (f *limitFlags) change(isGiven func(flag string) bool) (change api.LimitChange, err error) {
+	if f.isClear {
+		change = api.ClearLimits(nil)
+	}
+	if isGiven("rate") {
+		if change.Rate = parseRate(f.rate); change.Rate == nil {
+			return change, usage("--rate %q is not a rate such as 50/s, 600/m or 1000/h, nor none or default", f.rate)
+		}
+	}
+	if isGiven("concurrency") {
+		number := func(text string) (uint64, error) { return strconv.ParseUint(text, 10, 63) }
+		if change.Concurrency = parseLimit(f.concurrency, api.LimitCountMax, number); change.Concurrency == nil {
+			return change, usage("--concurrency %q is not a number from 1 to %d, nor none or default", f.concurrency, api.LimitCountMax)
+		}
+	}
+	if isGiven("bytes") {
+		if change.Bytes = parseLimit(f.bytes, api.LimitBytesMax, humanize.ParseBytes); change.Bytes == nil || strings.Contains(f.bytes, ",") {
+			return change, usage("--bytes %q is not a size from 1B to %s, such as 1GiB, nor none or default", f.bytes, formatSize(api.LimitBytesMax))
+		}
+	}
+	return change, nil
+}
+
+// parseRate returns nil for an invalid text. A number alone is per second.
+func parseRate(text string) *api.Rate {
+	count, unit, hasUnit := strings.Cut(text, "/")
+	rate := api.Rate(count + "/" + cmp.Or(map[string]string{"sec": "s", "min": "m"}[unit], unit))
+	if !hasUnit {
+		rate += "s"
+	}
+	switch parsed, _ := rate.Parse(); {
+	case text == limitDefault:
+		return new(api.Rate)
+	case text == limitNone:
+		return new(api.RateUnlimited)
+	case parsed == 0:
+		return nil
+	}
+	return &rate
+}
+
+// parseLimit returns nil for an invalid text. That includes 0, which could mean no limit, or no request.
+func parseLimit(text string, most uint64, parse func(string) (uint64, error)) *int64 {
+	switch value, err := parse(text); {
+	case text == limitDefault:
+		return new(int64)
+	case text == limitNone:
+		return new(int64(api.Unlimited))
+	case err != nil || value == 0 || value > most:
+		return nil
+	default:
+		return new(int64(value))
+	}
+}
+
+func keysSuspendCommand(o *clientFlags) *cobra.Command {
+	var reason string
+	var isHex bool
+	command := &cobra.Command{
+		Use: "suspend KEY", Short: "Refuse all requests of a key until it is resumed", Long: keysSuspendLong, Args: cobra.ExactArgs(1),
+		Example: "  stead keys suspend acme --reason 'unpaid since March'", ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	command.RunE = o.run(func(s *clientCommand, args []string) error {
+		key, err := parseWholeKey(args[0], isHex)
+		if err != nil {
+			return err
+		}
+		changed, err := s.SuspendKey(s.command.Context(), api.KeySuspension{Key: api.EncodeKey(key), Reason: reason})
+		if err != nil {
+			return err
+		}
+		return s.printChanged(changed, "")
+	})
+	command.Flags().StringVar(&reason, "reason", "", "`text` that other operators see; clients do not")
+	command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
+	return command
+}
+
+// parseWholeKey is parseKey, and checks the key's length.
+func parseWholeKey(text string, isHex bool) ([]byte, error) {
+	key, err := parseKey(text, isHex)
+	if err == nil && (len(key) == 0 || len(key) > api.KeyLengthMax) {
+		return nil, usage("a key has 1 to %d bytes", api.KeyLengthMax)
+	}
+	return key, err
+}

@@ -1,0 +1,113 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+)
+
+// nodesNamed is how many nodes a note names.
+const nodesNamed = 10
+
+// limitRoutes set the limits of keys, and suspend keys.
+type limitRoutes struct {
+	replica  Replica
+	commands *commandWriter
+	informed *informedNodes
+}
+
+func (g *limitRoutes) routes() []route {
+	return []route{
+		{"GET", "/v1/keys/limits", onLeaderOrStale, g.list},
+		{"POST", "/v1/keys/limits", onLeader, g.change},
+		{"POST", "/v1/keys/suspend", onLeader, g.suspend},
+		{"GET", "/v1/nodes/{id}/restrictions", anyMember, g.listForNode},
+	}
+}
+
+// list answers GET /v1/keys/limits.
+func (g *limitRoutes) list(w http.ResponseWriter, r *http.Request) error {
+	state, query := g.replica.State(), r.URL.Query()
+	if query.Has("key") || query.Has("key_hex") {
+		key, problem := api.LookupKey(query)
+		if problem != nil {
+			return problem
+		}
+		return writeJSON(w, http.StatusOK, api.LimitList{Default: state.DefaultLimits(), Keys: []api.KeyLimits{state.LimitsOf(key)}})
+	}
+	list := state.Limits()
+	for i := range list.Keys {
+		list.Keys[i].Effective = list.Keys[i].Own.Or(list.Default)
+	}
+	return writeJSON(w, http.StatusOK, list)
+}
+
+// listForNode answers GET /v1/nodes/{id}/restrictions.
+func (g *limitRoutes) listForNode(w http.ResponseWriter, _ *http.Request) error {
+	return writeJSON(w, http.StatusOK, nodeRestrictions(g.replica.State()))
+}
+
+// change answers POST /v1/keys/limits.
+func (g *limitRoutes) change(w http.ResponseWriter, r *http.Request) error {
+	var command fsm.ChangeLimits
+	if problem := decodeStrict(r, &command.LimitChange); problem != nil {
+		return problem
+	}
+	if problem := command.Validate(); problem != nil {
+		return problem
+	}
+	if command.Apply(api.Limits{}).Bytes > 0 {
+		g.informed.await(r.Context(), g.replica) // a new leader has not heard from the nodes yet
+		if blind := g.informed.enforcing(g.replica.State(), api.EnforcesRequests); len(blind) > 0 {
+			return api.NewProblem(api.CodeUnsupported, "the service of node %s does not know the sizes of keys; nothing was changed", blind[0]).
+				InField("bytes").WithNext("limit only rate and concurrency; a service in Go can implement nodesvc.Keyed")
+		}
+	}
+	return g.propose(w, r, command)
+}
+
+// suspend answers POST /v1/keys/suspend.
+func (g *limitRoutes) suspend(w http.ResponseWriter, r *http.Request) error {
+	var command fsm.SuspendKey
+	if problem := decodeStrict(r, &command.KeySuspension); problem != nil {
+		return problem
+	}
+	if problem := command.Validate(); problem != nil {
+		return problem
+	}
+	return g.propose(w, r, command)
+}
+
+// propose responds when the nodes know the result. The note names those that do not enforce it.
+func (g *limitRoutes) propose(w http.ResponseWriter, r *http.Request, command fsm.Command) error {
+	result, err := g.commands.propose(w, r, command)
+	if err != nil {
+		return err
+	}
+	var notes []string
+	if late := g.informed.await(r.Context(), g.replica); len(late) > 0 {
+		notes = append(notes, "these nodes learn of it with their next beat: "+nameNodes(late))
+	}
+	if old := g.informed.enforcing(g.replica.State(), ""); len(old) > 0 {
+		notes = append(notes, "these nodes do not enforce it, because they run an earlier version or send no beats: "+nameNodes(old))
+	}
+	response := api.ChangeResponse{Change: result.Change, Version: result.Version}
+	if len(notes) > 0 {
+		response.Note = "recorded; " + strings.Join(notes, "; ")
+	}
+	return writeJSON(w, http.StatusOK, response)
+}
+
+func nameNodes(ids []api.NodeID) string {
+	var names []string
+	for _, id := range ids[:min(len(ids), nodesNamed)] {
+		names = append(names, string(id))
+	}
+	if more := len(ids) - nodesNamed; more > 0 {
+		names = append(names, fmt.Sprint(more, " more"))
+	}
+	return strings.Join(names, ", ")
+}
