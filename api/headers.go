@@ -37,7 +37,7 @@ const (
 	// HeaderStarting in a node's 421 says that the key's program is starting. The proxy sends the request again at once, and lets its
 	// deadline begin again, for at most as many milliseconds as the value says.
 	HeaderStarting = "Stead-Starting"
-	// HeaderSuspended in a node's response tells the proxy that the status is that of [CodeKeySuspended], and no error of the node.
+	// HeaderSuspended in a node's response tells the proxy that the key is suspended or exceeds a limit: the status is no error of the node.
 	HeaderSuspended = "Stead-Suspended"
 	// HeaderMux is the version in a proxy's request to use the stead-mux protocol on a connection.
 	HeaderMux = "Stead-Mux"

@@ -82,9 +82,18 @@ func (l Limits) String() string {
 	return cmp.Or(strings.Join(parts, ", "), "none")
 }
 
+// Enforcement says which limits a node enforces.
+type Enforcement string
+
+// The kinds of enforcement.
+const (
+	EnforcesRequests Enforcement = "requests" // rate and concurrency: its service does not know the sizes of keys
+	EnforcesAll      Enforcement = "all"
+)
+
 // KeyLimits are the limits of one key.
 type KeyLimits struct {
-	Key       string `json:"key,omitempty"` // encoded as in Stead-Key; only operators and nodes see it
+	Key       string `json:"key"` // encoded as in Stead-Key
 	Own       Limits `json:"own"`
 	Effective Limits `json:"effective,omitzero"` // its own, and the default for the others; nodes do not get this
 }

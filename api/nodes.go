@@ -302,6 +302,8 @@ type Beat struct {
 	Moves *Moves `json:"moves,omitempty"`
 	// Restrictions is the revision of the suspended keys and suspects that the node has: 0 at first. Without it, the node gets none.
 	Restrictions *uint64 `json:"restrictions,omitempty"`
+	// Enforces says which limits of keys the node enforces. Earlier versions leave it out, and enforce none.
+	Enforces Enforcement `json:"enforces,omitempty"`
 	// Links is about the connections with other nodes.
 	Links *Links `json:"links,omitempty"`
 	// Alarms is about the alarms of the node's slots. Beats have it every few seconds.

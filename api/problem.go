@@ -101,6 +101,7 @@ const (
 	CodeKeySuspended       Code = "key_suspended"
 	CodeRateLimited        Code = "rate_limited"
 	CodeConcurrencyLimited Code = "concurrency_limited"
+	CodeKeyBusy            Code = "key_busy"
 	CodeKeyFull            Code = "key_full"
 	CodeTooManyLimits      Code = "too_many_limits"
 	CodeKeyUnknown         Code = "key_unknown"
@@ -171,6 +172,7 @@ var Codes = map[Code]CodeInfo{
 
 	CodeRateLimited:        {429, true, "the key has had as many requests as its rate allows; the request was not sent"},
 	CodeConcurrencyLimited: {429, true, "the key has as many requests in progress as it may have; the request was not sent"},
+	CodeKeyBusy:            {429, true, "the service is saturated, and the request has waited too long behind others of its key; it was not sent"},
 	CodeKeyFull:            {507, true, "the key's state is as large as it may be; reads and DELETE are served, other requests are not sent"},
 	CodeTooManyLimits:      {409, false, "as many keys as possible are suspended or have limits of their own"},
 
@@ -271,7 +273,8 @@ func (p *Problem) WriteTo(w http.ResponseWriter) {
 	if p.RetryAfter > 0 {
 		w.Header().Set("Retry-After", RetryAfterSeconds(p.RetryAfter))
 	}
-	if p.Code == CodeKeySuspended {
+	switch p.Code {
+	case CodeKeySuspended, CodeRateLimited, CodeConcurrencyLimited, CodeKeyBusy, CodeKeyFull:
 		w.Header().Set(HeaderSuspended, "yes")
 	}
 	w.WriteHeader(p.Status)

@@ -81,7 +81,7 @@ type Restriction struct {
 	Since    time.Time `json:"since"`
 	Until    time.Time `json:"until"`
 	Offences int       `json:"offences,omitempty"` // how often the key was suspended lately
-	Node     NodeID    `json:"node"`               // whose service has failed
+	Node     NodeID    `json:"node,omitempty"`     // whose service has failed
 	Reason   string    `json:"reason"`
 	// ByOperator says that an operator has suspended the key, until one resumes it. Until is then in the year 9999, and Node is empty.
 	ByOperator bool `json:"by_operator,omitempty"`
@@ -101,11 +101,20 @@ func (r Restrictions) Of(status KeyStatus) []Restriction {
 	return slices.DeleteFunc(slices.Clone(r.Keys), func(key Restriction) bool { return key.Status != status })
 }
 
+// AfterFailures returns the list without the keys that operators have suspended.
+func (r Restrictions) AfterFailures() Restrictions {
+	r.Keys = slices.DeleteFunc(slices.Clone(r.Keys), func(key Restriction) bool { return key.ByOperator })
+	return r
+}
+
 // WithoutKeys returns the list for those who may not see keys.
 func (r Restrictions) WithoutKeys() Restrictions {
 	r.Keys = slices.Clone(r.Keys)
 	for i := range r.Keys {
 		r.Keys[i].Key = ""
+		if r.Keys[i].ByOperator {
+			r.Keys[i].Reason = "" // it may name the key
+		}
 	}
 	return r
 }

@@ -61,9 +61,9 @@ func (x *exchange) observeLatency(began time.Time, response upstream.Response, e
 	x.nodeStats.traffic.Observe(time.Since(began))
 }
 
-// isSuspended reports whether a node has refused a request because its key is suspended. Every other node would do the same.
+// isSuspended reports whether a node has refused a request because its key is suspended or exceeds a limit. Every other node would do the same.
 func isSuspended(head *wire.Response) bool {
-	return head.Status == 503 && steadField(&head.Head, api.HeaderSuspended) != nil
+	return (head.Status == 503 || head.Status == 507 || head.Status == 429) && steadField(&head.Head, api.HeaderSuspended) != nil
 }
 
 // streamsBody reports whether the node may have had to wait for the client to send the body.

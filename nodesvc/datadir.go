@@ -19,10 +19,11 @@ import (
 
 // Names in a data directory. All others belong to the service.
 const (
-	identityName = "store.json" // identity
-	ringName     = "ring"       // the last ring the node acted on, as ring.View encodes it
-	logName      = "log"        // directory with the log and saved states of the slots
-	legacyKVName = "kv"         // directory with the entries of a key-value node from before replication
+	identityName = "store.json"  // identity
+	ringName     = "ring"        // the last ring the node acted on, as ring.View encodes it
+	limitsName   = "limits.json" // the limits of keys, in mode none
+	logName      = "log"         // directory with the log and saved states of the slots
+	legacyKVName = "kv"          // directory with the entries of a key-value node from before replication
 )
 
 // Layouts of a data directory.

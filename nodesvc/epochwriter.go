@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/keytable"
 )
 
 // epochWriter sets the epoch header of the final response, whatever the handler does to the headers.
@@ -21,6 +22,9 @@ type epochWriter struct {
 	final   bool            // the final header has been written, or the connection was hijacked
 	direct  *directTransfer // nil: the response goes through the proxy
 	moved   bool            // the client gets the response directly: nothing more is written
+
+	admission admission
+	stream    keyStream
 }
 
 // The types of an epochWriter whose connection can do more than write.
@@ -51,15 +55,19 @@ func (w *epochWriter) forHandler() http.ResponseWriter {
 	}
 }
 
-// supports reports whether a ResponseWriter, or one that it wraps, is a T. http.ResponseController finds the same one.
+// supports reports whether a ResponseWriter, or one that it wraps, is a T.
 func supports[T any](w http.ResponseWriter) bool {
+	_, found := unwrapTo[T](w)
+	return found
+}
+
+// unwrapTo returns the first T among a ResponseWriter and those that it wraps. http.ResponseController finds the same one.
+func unwrapTo[T any](w http.ResponseWriter) (T, bool) {
 	for {
-		if _, ok := w.(T); ok {
-			return true
-		}
-		wrapper, ok := w.(interface{ Unwrap() http.ResponseWriter })
-		if !ok {
-			return false
+		found, ok := w.(T)
+		wrapper, isWrapper := w.(interface{ Unwrap() http.ResponseWriter })
+		if ok || !isWrapper {
+			return found, ok
 		}
 		w = wrapper.Unwrap()
 	}
@@ -115,6 +123,7 @@ func (w *epochWriter) ReadFrom(source io.Reader) (int64, error) {
 // FlushError is called by http.ResponseController.
 func (w *epochWriter) FlushError() error {
 	w.finish()
+	w.beginStream(nil)
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
@@ -132,6 +141,8 @@ func (w *epochWriter) hijack() (net.Conn, *bufio.ReadWriter, error) {
 	conn, buffered, err := http.NewResponseController(w.ResponseWriter).Hijack()
 	if err == nil {
 		w.final = true
+		w.admission.end(keytable.Served, false)
+		w.beginStream(conn)
 	}
 	return conn, buffered, err
 }
@@ -143,21 +154,34 @@ func (w *epochWriter) finish() {
 	}
 }
 
+// close is called when the handler has returned, or has panicked.
+func (w *epochWriter) close() {
+	w.admission.end(keytable.Served, false)
+	w.endStream()
+}
+
+// setEpoch is called before the final header is written. It ends the admission, so a client that has its response can send the next request.
 func (w *epochWriter) setEpoch(status int) {
 	w.final = true
 	header, epoch := w.Header(), w.request.route.Epoch
 	if status == http.StatusMisdirectedRequest {
 		misdirected := w.request.misdirected.Load()
 		if misdirected == nil {
+			w.admission.end(keytable.Served, true)
 			delete(header, api.HeaderEpoch)
 			return
 		}
+		w.admission.end(keytable.Repeated, false)
 		epoch = misdirected.Epoch
 	}
 	w.request.epoch[0] = formatEpoch(epoch)
 	header[api.HeaderEpoch] = w.request.epoch[:]
 	if w.direct != nil {
-		w.moved = w.direct.isDownload(status, header) && w.direct.redirect(w.ResponseWriter)
+		if w.direct.isDownload(status, header) {
+			w.admission.end(keytable.Direct, true)
+			w.moved = w.direct.redirect(w.ResponseWriter)
+		}
 		delete(header, api.HeaderDirect)
 	}
+	w.admission.end(keytable.Served, !w.request.refused.Load())
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 )
 
 // savedRingDelay is how long a node that starts waits for a ring from the control plane before it uses the one on its
@@ -18,8 +19,9 @@ type ringFollower struct {
 	config        Config
 	ring          *ringHolder
 	dir           *dataDir
-	arrived       chan struct{} // closed at the first ring from the control plane
-	newGeneration func()        // is called when a ring begins one
+	arrived       chan struct{}    // closed at the first ring from the control plane
+	newGeneration func()           // is called when a ring begins one
+	beforeFirst   func(*ring.View) // is called before the node uses the first ring from the control plane
 	life          *lifecycle
 	logger        *slog.Logger
 }
@@ -47,14 +49,16 @@ func (f *ringFollower) update(view *ring.View) {
 			f.config.Security.Resolver.Prepare(api.HostPort(node.Address)) // before a connection to the node is needed
 		}
 	}
+	isFirst := !chans.IsClosed(f.arrived)
+	if isFirst {
+		f.beforeFirst(view)
+	}
 	last := f.ring.current.Load().view
 	f.ring.advance(view)
 	if last != nil && last.Table.Version.Generation < view.Table.Version.Generation {
 		f.newGeneration()
 	}
-	select {
-	case <-f.arrived:
-	default:
+	if isFirst {
 		close(f.arrived)
 	}
 }

@@ -1,6 +1,7 @@
 package nodesvc
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"time"
@@ -39,6 +40,7 @@ func decide(status replication.SlotStatus, routed api.Epoch) decision {
 // that node; the request has changed nothing, and its body has not been read. While a slot is being handed over to
 // this node, its requests wait for up to Config.ParkWait. A request that arrives after its proxy has stopped waiting for the
 // response gets 421 too, and so does one for a node that had this node's address before.
+// Guard also enforces the limits of keys, and lets keys take turns while next is saturated.
 //
 // Every response carries the epoch of the slot in the header Stead-Epoch, except a 421 that next writes itself, and what
 // next writes to a hijacked connection. On a node with a Service, the guard also serves the paths below InternalPrefix.
@@ -62,15 +64,14 @@ func (n *Node) Guard(next http.Handler) http.Handler {
 
 // guard passes a request to the service only while the node serves the request's slot.
 type guard struct {
-	slots        *nodeSlots
-	life         *lifecycle
-	clock        *requestClock
-	restrictions *restrictions
-	limiter      *keyLimiter
-	public       *publicServer // may be nil
-	parkWait     time.Duration
-	responder    *responder
-	stats        *counters
+	slots     *nodeSlots
+	life      *lifecycle
+	clock     *requestClock
+	limiter   *keyLimiter
+	public    *publicServer // may be nil
+	parkWait  time.Duration
+	responder *responder
+	stats     *counters
 }
 
 // around is Node.Guard without the paths below InternalPrefix.
@@ -130,38 +131,75 @@ func (g *guard) handedAway(slot api.Slot) bool {
 	return g.slots.isOpen() && g.life.failure.Err() == nil && g.slots.status(slot).State == replication.NotServedHere
 }
 
-// admit serves, parks or redirects a request with a key.
+// admit serves, parks, redirects or refuses a request with a key.
 func (g *guard) admit(w http.ResponseWriter, r *http.Request, next http.Handler, route Route, former *requestContext) {
-	status, problem := g.parkUntilKnown(r, route)
+	// The service gets no request below InternalPrefix, so the alarms of a key can be read and deleted whatever its limits.
+	isLimited := !strings.HasPrefix(r.URL.Path, InternalPrefix)
+	if !g.screen(w, r, &route, isLimited) {
+		return
+	}
+	direct := g.public.transferOf(r, g.slots.view())
+	if direct != nil && direct.isUpload() && direct.redirectUpload(w, route.Epoch) {
+		return
+	}
+	c := g.responder.newContext(r, route, former)
+	c.writer = epochWriter{ResponseWriter: w, request: c, context: r.Context(), direct: direct}
+	defer c.writer.close()
+	if isLimited && !g.limit(w, r, c) {
+		return
+	}
+	if r.Header["Upgrade"] != nil {
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		r, c.writer.stream.cancel = r.WithContext(ctx), cancel
+	}
+	g.stats.served.Add(1)
+	c.serve(next, c.writer.forHandler(), r)
+	c.writer.finish()
+}
+
+// screen reports whether the service may get a request now, and sets the epoch of its route. Otherwise it responds.
+func (g *guard) screen(w http.ResponseWriter, r *http.Request, route *Route, isLimited bool) bool {
+	status, problem := g.parkUntilKnown(r, *route)
 	switch {
 	case problem != nil:
 		g.responder.refuse(w, r, problem)
-		return
+		return false
 	case status.State == replication.NotServedHere:
 		g.stats.redirected.Add(1)
 		g.responder.redirect(w, r, status, route.Slot)
-		return
-	case g.clock.expired(w.Header(), r):
-		w.Header().Set(api.HeaderEpoch, formatEpoch(status.Epoch)) // a proxy that still waits sends the request again
-		g.responder.refuse(w, r, api.NewProblem(api.CodeExpired, "the request arrived after its deadline"))
-		return
+		return false
+	case g.clock.expired(w.Header(), r): // a proxy that still waits sends the request again
+		problem = api.NewProblem(api.CodeExpired, "the request arrived after its deadline")
+	case isLimited:
+		problem = g.limiter.check(r, *route)
 	}
-	// The service gets no request below InternalPrefix, so the alarms of a suspended key can be read and deleted.
-	if problem := g.restrictions.checkSuspended(route.Key); problem != nil && !strings.HasPrefix(r.URL.Path, InternalPrefix) {
-		w.Header().Set(api.HeaderEpoch, formatEpoch(status.Epoch))
-		g.responder.refuse(w, r, problem)
-		return
+	if route.Epoch = status.Epoch; problem != nil {
+		g.refuseIn(route.Epoch, w, r, problem)
 	}
-	route.Epoch = status.Epoch
-	direct := g.public.transferOf(r, g.slots.view())
-	if direct != nil && direct.isUpload() && direct.redirectUpload(w, status.Epoch) {
-		return
+	return problem == nil
+}
+
+// limit reports whether a request is within its key's limits, and waits for its turn. Otherwise it responds.
+func (g *guard) limit(w http.ResponseWriter, r *http.Request, c *requestContext) bool {
+	admitted, problem := g.limiter.admit(r, c.route, g.public.hasAccepted(r))
+	if admitted.mustWait {
+		problem = admitted.awaitTurn(r.Context(), g.clock.patience(r, turnWaitMax))
 	}
-	pass, _ := g.limiter.table.Begin(route.Key, &keytable.Rule{}, false, g.limiter.now())
-	defer pass.End(keytable.Served)
-	g.stats.served.Add(1)
-	c := g.responder.newContext(r, route, former)
-	c.writer = epochWriter{ResponseWriter: w, request: c, context: r.Context(), direct: direct}
-	c.serve(next, c.writer.forHandler(), r)
-	c.writer.finish()
+	if problem != nil {
+		g.refuseIn(c.route.Epoch, w, r, problem)
+		return false
+	}
+	if admitted.mustWait && !g.screen(w, r, &c.route, true) { // it has held no slot meanwhile
+		admitted.end(keytable.Repeated, false)
+		return false
+	}
+	c.writer.admission, c.writer.stream.restrictions = admitted, g.limiter.restrictions
+	return true
+}
+
+// refuseIn refuses a request for a slot that the node serves in an epoch.
+func (g *guard) refuseIn(epoch api.Epoch, w http.ResponseWriter, r *http.Request, problem *api.Problem) {
+	w.Header().Set(api.HeaderEpoch, formatEpoch(epoch))
+	g.responder.refuse(w, r, problem)
 }

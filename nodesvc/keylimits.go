@@ -17,8 +17,8 @@ import (
 const (
 	// turnWaitMax is how long a request waits for its turn, unless its proxy stops waiting earlier.
 	turnWaitMax = 30 * time.Second
-	// fullRetryAfter is the Retry-After of a key that is as large as it may be.
-	fullRetryAfter = time.Minute
+	// operatorRetryAfter is the Retry-After of a key that is full, or that an operator has suspended: neither ends by itself.
+	operatorRetryAfter = time.Minute
 )
 
 // keyLimiter counts the requests of each key, enforces its limits, and lets keys take turns.
@@ -84,7 +84,7 @@ func (l *keyLimiter) checkSize(r *http.Request, route Route) *api.Problem {
 	default:
 		l.overBytes.Add(1)
 		problem := api.NewProblem(api.CodeKeyFull, "the key has %d bytes, and its limit is %d", state.Bytes, limit)
-		problem.RetryAfter = fullRetryAfter
+		problem.RetryAfter = operatorRetryAfter
 		return problem.WithNext("delete some of its state, or have an operator raise the limit: stead keys limit KEY --bytes SIZE")
 	}
 }

@@ -35,7 +35,8 @@ type membership struct {
 	unhealthy    func(time.Time) string // why the node must not count as alive; "" if it may
 	accepted     func()                 // is called after each registration, before the session begins
 	lost         *lostPeers
-	restrictions *restrictions
+	limits       *earlyLimits
+	enforces     api.Enforcement
 	stats        *counters
 	logger       *slog.Logger
 
@@ -147,7 +148,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	beat.Files = m.files.next(time.Now())
 	beat.Mark = m.marks.next(m.mark())
 	beat.Store = m.withLostRing(m.store.next(time.Now()))
-	beat.Restrictions = m.restrictions.revision()
+	beat.Restrictions, beat.Enforces = m.limits.restrictions.revision(), m.enforces
 	if reason := m.unhealthy(time.Now()); reason != "" {
 		beat.Unhealthy = api.Truncate(reason)
 	}
@@ -161,7 +162,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	}
 	m.level.Store(int64(response.Level))
 	m.hasKeyRecords.Store(response.KeyRecords)
-	if m.restrictions.replace(response.Restrictions, m.logger) {
+	if m.limits.replace(response.Restrictions, m.slots.view()) {
 		m.wake() // the control plane waits until a heartbeat names the new revision
 	}
 	m.stats.beats.Add(1)

@@ -34,6 +34,7 @@ type Node struct {
 	clock        requestClock
 	restrictions restrictions
 	limiter      *keyLimiter
+	limits       *earlyLimits
 
 	slots       *nodeSlots
 	rings       *ringFollower
@@ -139,15 +140,16 @@ func (n *Node) newParts() {
 	n.life, n.clock = newLifecycle(), newRequestClock()
 	n.health, n.canary = newHealth(n.config.Healthy, n.config.TTL), newCanary(n.canaryWrite(), n.config.TTL)
 	n.slots = newNodeSlots(newRingHolder(n.config.ID), n.config.Service, newParking(n.config))
+	n.restrictions.current.Store(newRestrictionList(0, nil))
+	n.limiter, n.limits = newKeyLimiter(&n.restrictions, n.config.Service), n.newEarlyLimits()
 	n.rings = &ringFollower{
 		config: n.config, ring: n.slots.ring, dir: n.dir, arrived: make(chan struct{}), life: n.life, logger: n.logger,
 	}
 	n.membership = n.newMembership()
 	n.rings.newGeneration = n.membership.wake
 	n.responder = &responder{id: n.config.ID, slots: n.slots, dir: n.dir, stats: &n.stats, logger: n.logger}
-	n.limiter = newKeyLimiter()
 	n.guard = &guard{
-		slots: n.slots, life: n.life, clock: &n.clock, restrictions: &n.restrictions, public: n.public, parkWait: n.config.ParkWait,
+		slots: n.slots, life: n.life, clock: &n.clock, public: n.public, parkWait: n.config.ParkWait,
 		responder: n.responder, stats: &n.stats, limiter: n.limiter,
 	}
 	n.holder = &slotHolder{slots: n.slots, life: n.life}
@@ -166,7 +168,8 @@ func (n *Node) newMembership() *membership {
 		unhealthy:    n.unhealthyReason,
 		accepted:     n.recordKind,
 		lost:         newLostPeers(),
-		restrictions: &n.restrictions,
+		limits:       n.limits,
+		enforces:     n.limiter.enforcement(),
 		alarms:       alarmsReport{read: n.slots.reportAlarms},
 		files:        filesReport{read: n.config.Files},
 		programs:     n.config.Programs,
@@ -197,11 +200,13 @@ func (n *Node) start() {
 		saved := n.rings.savedRing() // read before the watch below replaces it
 		n.slots.ring.setFormer(saved)
 		if saved != nil {
+			n.limits.load()
 			n.membership.older.saved = saved.Table.Version
 		}
 		n.running.Go(func() { n.rings.startFromSavedRing(ctx, saved) })
 		n.running.Go(func() { n.rings.saveRings(ctx) })
 	}
+	n.rings.beforeFirst = func(view *ring.View) { n.limits.fetch(ctx, view) }
 	n.running.Go(func() { _ = n.control.Watch(ctx, nil, n.rings.update) })
 	n.running.Go(func() { n.health.run(ctx, api.NodeBeatInterval) })
 	n.running.Go(func() { n.canary.run(ctx) })

@@ -62,6 +62,11 @@ func listenPublic(config Config, logger *slog.Logger) (*publicServer, error) {
 
 func (s *publicServer) url() string { return s.scheme + "://" + s.address }
 
+// hasAccepted reports whether a request has come with a link. s may be nil.
+func (s *publicServer) hasAccepted(r *http.Request) bool {
+	return s != nil && r.Context().Value(http.ServerContextKey) == any(s.http)
+}
+
 // ServePublic begins to serve clients at Config.PublicListen. The handler is the one that proxies reach, with [Node.Guard]. ServePublic
 // does nothing if there is no such address. Close ends it.
 func (n *Node) ServePublic(handler http.Handler) {

@@ -91,7 +91,7 @@ func (m *membership) registerOnce(ctx context.Context, registration api.Registra
 		m.stats.registrations.Add(1)
 		m.current.Store(&registered)
 		m.level.Store(int64(registered.Level))
-		m.restrictions.replace(registered.Restrictions, m.logger)
+		m.limits.replace(registered.Restrictions, m.slots.view())
 	}
 	return registered, err
 }

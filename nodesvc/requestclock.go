@@ -55,6 +55,14 @@ func (c *requestClock) expiry(request *http.Request) (expires int64, known bool)
 	return expires, err == nil && now-clockRestart < expires && expires < now+clockRestart
 }
 
+// patience returns how long a request may wait, so that its proxy still waits for the response: at most limit.
+func (c *requestClock) patience(request *http.Request, limit time.Duration) time.Duration {
+	if expires, known := c.expiry(request); known {
+		return min(limit, time.Duration(expires-c.now())*time.Millisecond*3/4)
+	}
+	return limit
+}
+
 // isRepeatableWrite reports whether a request may change something, and is sent again by its proxy if it is refused. The
 // proxies of earlier versions, which do not name the node, know no deadlines and would repeat it without one.
 func isRepeatableWrite(r *http.Request) bool {

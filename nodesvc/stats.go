@@ -28,6 +28,8 @@ type Stats struct {
 	Registrations uint64 // accepted registrations
 	Beats         uint64 // accepted heartbeats
 	BeatFailures  uint64 // failed heartbeats
+	// Limits counts what the limits of keys have refused, and what waits for its turn.
+	Limits LimitStats
 	// Replication has the statistics of the node's slots; nil without a Service.
 	Replication *replication.Stats
 	// Alarms has the statistics of the alarms in slots that the node serves; nil without a Service.
@@ -56,6 +58,7 @@ func (n *Node) Stats() Stats {
 		Registrations: n.stats.registrations.Load(),
 		Beats:         n.stats.beats.Load(),
 		BeatFailures:  n.stats.beatFailures.Load(),
+		Limits:        n.limiter.stats(),
 		Canary:        n.canary.duration(time.Now()),
 	}
 	if opened := n.slots.opened.Load(); opened != nil {

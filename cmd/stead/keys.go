@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -9,16 +10,16 @@ import (
 	"github.com/stead-io/stead/api/client"
 )
 
-const suspendedLong = `List the keys that were in progress when a service died or froze:
+const suspendedLong = `List the keys that an operator has suspended, and those that were in progress when a service died or froze:
 
-  suspended  it is to blame. Its requests get 503 key_suspended, and its alarms wait
+  suspended  an operator has suspended it, or it is to blame. Its requests get 503 key_suspended, and its alarms wait
   suspect    it may be to blame. On each node, suspects run one at a time
 
-Both end by themselves at the time shown. Only operators see the keys.`
+An operator's suspension lasts until "stead keys resume"; the others end at the time shown. Only operators see the keys.`
 
-const keysResumeLong = `Let a key run again that is suspended or a suspect, or with --all, all of them. Its alarms that are due are sent at once: if
-one of them has caused the failure, repair the service or delete the alarm first. The next offence of the key is suspended for
-longer.`
+const keysResumeLong = `Let a key run again that is suspended or a suspect, or with --all, all of them, also those that operators have suspended. Its
+alarms that are due are sent at once: if one of them has made the service fail, repair the service or delete the alarm first.
+The next offence of the key is suspended for longer.`
 
 var suspendedColumns = []string{"KEY", "STATUS", "UNTIL", "OFFENCES", "NODE", "REASON"}
 
@@ -32,7 +33,7 @@ func keysCommand() *cobra.Command {
 	suspended := &cobra.Command{Use: "suspended", Short: "List suspended keys and suspects", Long: suspendedLong, Args: cobra.NoArgs}
 	o.list(suspended, suspendedColumns, listSuspended)
 	command.AddCommand(keyChangeCommands(o)...)
-	command.AddCommand(suspended, keysResumeCommand(o))
+	command.AddCommand(suspended, keysResumeCommand(o), keysSuspendCommand(o), keysLimitCommand(o))
 	return command
 }
 
@@ -48,7 +49,11 @@ func listSuspended(s *clientCommand, _ []string) error {
 	return s.print(list, func(t *table) {
 		t.header = suspendedColumns
 		for _, key := range list.Keys {
-			t.add(keyArgument(key.Key), key.Status, formatTime(key.Until), key.Offences, key.Node, key.Reason)
+			if key.ByOperator {
+				t.add(keyArgument(key.Key), key.Status, "resumed", "-", "-", strings.TrimSuffix("by an operator: "+key.Reason, ": "))
+			} else {
+				t.add(keyArgument(key.Key), key.Status, formatTime(key.Until), key.Offences, key.Node, key.Reason)
+			}
 		}
 	})
 }
@@ -65,12 +70,9 @@ func keysResumeCommand(o *clientFlags) *cobra.Command {
 		}
 		resume := api.KeyResume{All: all}
 		if !all {
-			key, err := parseKey(args[0], isHex)
+			key, err := parseWholeKey(args[0], isHex)
 			if err != nil {
 				return err
-			}
-			if len(key) == 0 || len(key) > api.KeyLengthMax {
-				return usage("a key has 1 to %d bytes", api.KeyLengthMax)
 			}
 			resume.Key = api.EncodeKey(key)
 		}

@@ -55,6 +55,9 @@ var Exceptions = map[string]Rule{
 
 	"POST /v1/proxies/{id}/addresses": {Self: transport.RoleProxy}, // operators could take an address from its holder
 
+	"GET /v1/keys/limits":             {Roles: operators},
+	"GET /v1/nodes/{id}/restrictions": {Roles: operators, Self: transport.RoleNode},
+
 	"POST /v1/nodes/{id}/suspects":    {Roles: operators, Self: transport.RoleNode},
 	"POST /v1/nodes/{id}/key-records": {Roles: operators, Self: transport.RoleNode},
 }

@@ -16,7 +16,7 @@ func checkKeys(f *Facts, r *report) {
 		r.ok("not known: the members are of an earlier version")
 		return
 	}
-	suspended := f.Restrictions.Of(api.KeySuspended)
+	suspended := f.Restrictions.AfterFailures().Of(api.KeySuspended)
 	for _, key := range suspended[:min(len(suspended), keysNamed)] {
 		name, argument := "a key", "KEY"
 		if key.Key != "" {
@@ -38,6 +38,10 @@ func checkKeys(f *Facts, r *report) {
 	}
 	if f.Cluster.Level < api.SuspectsLevel {
 		r.ok("none can be suspended below cluster level %d", api.SuspectsLevel)
+		return
+	}
+	if chosen := len(f.Restrictions.Of(api.KeySuspended)) - len(suspended); chosen > 0 {
+		r.ok("operators have suspended %s", counted(int64(chosen), "key"))
 		return
 	}
 	r.ok("none is suspended")

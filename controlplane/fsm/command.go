@@ -51,6 +51,8 @@ var commands = [...]commandSpec{
 	30: spec[ReportSuspects](api.SuspectsLevel),
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
+	33: spec[ChangeLimits](api.KeyOperationsLevel),
+	34: spec[SuspendKey](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.

@@ -73,6 +73,8 @@ func goldenCommands() map[byte]Command {
 		30: ReportSuspects{Node: "n1", SuspectReport: api.SuspectReport{Failure: api.ServiceCrashed, Detail: "exit status 1", Keys: []string{"acme", "a%20b"}}},
 		31: ResumeKeys{api.KeyResume{Key: "acme"}},
 		32: AllowKeyRecords{},
+		33: ChangeLimits{api.LimitChange{Key: "acme", Rate: new(api.Rate("50/s")), Concurrency: new(int64(-1)), Bytes: new(int64(0))}},
+		34: SuspendKey{api.KeySuspension{Key: "acme", Reason: "unpaid"}},
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
 )
@@ -53,7 +54,9 @@ func (l *keyLimits) put(record limitedKey) *api.Problem {
 		return api.NewProblem(api.CodeTooManyLimits, "at most %d keys, of %d bytes together, can be suspended or have limits of their own",
 			api.LimitedKeysMax, api.LimitedKeyBytesMax).WithNext("use stead keys limit --default, and remove those of other keys: stead keys limit KEY --clear")
 	}
-	l.Keys = keys
+	if l.Keys = keys; len(keys) == 0 {
+		l.Keys = nil // as in a snapshot
+	}
 	return nil
 }
 
@@ -75,6 +78,14 @@ func (s *State) Limits() api.LimitList {
 		}
 	}
 	return list
+}
+
+// takeLimits replaces the limits by those of a snapshot. It changes nothing if neither has any, as before api.KeyOperationsLevel.
+func (t *txn) takeLimits(from *State) {
+	if own := &t.state.limits; own.Default != from.limits.Default || !slices.Equal(own.Keys, from.limits.Keys) {
+		*own = from.limits
+		t.editKeys()
+	}
 }
 
 // ChangeLimits changes the limits of a key, or the default.
@@ -127,6 +138,19 @@ func (c SuspendKey) apply(t *txn) *api.Problem {
 	change := t.addChange("suspend", "", api.ChangeDone)
 	change.Words, change.Key, change.Detail = "suspend a key", record.Key, "until an operator resumes it"
 	return nil
+}
+
+// appendSuspended appends the keys that operators have suspended.
+func (l *keyLimits) appendSuspended(list []api.Restriction) []api.Restriction {
+	for _, k := range l.Keys {
+		if k.Suspended != 0 {
+			list = append(list, api.Restriction{
+				Key: k.Key, Status: api.KeySuspended, ByOperator: true, Reason: k.Reason,
+				Since: time.UnixMilli(k.Suspended).UTC(), Until: time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC),
+			})
+		}
+	}
+	return list
 }
 
 // resume ends the suspensions that operators have set, and returns their number.

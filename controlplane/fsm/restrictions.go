@@ -82,18 +82,21 @@ func (s *State) Restrictions(now time.Time) api.Restrictions {
 	list := api.Restrictions{Keys: []api.Restriction{}, Revision: s.keys.Revision, Time: now.UTC()}
 	for _, status := range []api.KeyStatus{api.KeySuspended, api.KeySuspect} {
 		for _, r := range s.keys.Records {
-			if r.is(status, max(now.UnixMilli(), s.Clock)) {
+			if r.is(status, max(now.UnixMilli(), s.Clock)) && s.limits.of(r.Key).Suspended == 0 {
 				list.Keys = append(list.Keys, api.Restriction{
 					Key: r.Key, Status: r.Status, Since: time.UnixMilli(r.Since).UTC(), Until: time.UnixMilli(r.Until).UTC(),
 					Offences: r.Offences, Node: r.Node, Reason: r.Reason,
 				})
 			}
 		}
+		if status == api.KeySuspended {
+			list.Keys = s.limits.appendSuspended(list.Keys)
+		}
 	}
 	return list
 }
 
-// ResumeKeys ends the restriction of a key, or of all keys. Their offences are remembered.
+// ResumeKeys ends the restriction of a key, or of all keys, also if an operator has suspended them. Their offences are remembered.
 type ResumeKeys struct {
 	api.KeyResume
 }
@@ -102,7 +105,7 @@ func (c ResumeKeys) apply(t *txn) *api.Problem {
 	if problem := c.Validate(); problem != nil {
 		return problem
 	}
-	now, resumed := t.state.Clock, 0
+	now, resumed := t.state.Clock, t.state.limits.resume(c.KeyResume)
 	keys := t.editKeys()
 	for i, record := range keys.Records {
 		if now < record.Until && (c.All || record.Key == c.Key) {

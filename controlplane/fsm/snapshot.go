@@ -55,6 +55,7 @@ type snapshotDocument struct {
 	SlotsIndex       uint64            `json:"slots_index,omitempty"`
 	PlanIndex        uint64            `json:"plan_index,omitempty"`
 	Keys             keyRecords        `json:"keys,omitzero"`
+	Limits           keyLimits         `json:"limits,omitzero"`
 	HasKeyRecords    bool              `json:"has_key_records,omitempty"`
 }
 
@@ -103,7 +104,7 @@ func (s *State) document() *snapshotDocument {
 		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
 		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
 		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys,
-		HasKeyRecords: s.hasKeyRecords,
+		HasKeyRecords: s.hasKeyRecords, Limits: s.limits,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))

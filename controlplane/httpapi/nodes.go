@@ -196,7 +196,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 		})
 	}
 	state := g.replica.State()
-	response := api.BeatResponse{Version: state.Version(), Level: state.Level, Restrictions: g.informed.exchange(state, id, beat.Restrictions)}
+	response := api.BeatResponse{Version: state.Version(), Level: state.Level, Restrictions: g.informed.exchange(state, id, beat)}
 	response.KeyRecords = state.HasKeyRecords()
 	if node := state.Node(id); node != nil {
 		response.Status = node.Status

@@ -90,36 +90,49 @@ func restrictionsFor(state *fsm.State, has uint64) *api.Restrictions {
 	if has == state.RestrictionsRevision() {
 		return nil
 	}
-	list := state.Restrictions(time.Now())
+	return nodeRestrictions(state)
+}
+
+// nodeRestrictions returns the restrictions with the limits.
+func nodeRestrictions(state *fsm.State) *api.Restrictions {
+	list, limits := state.Restrictions(time.Now()), state.Limits()
+	if len(limits.Keys) > 0 || limits.Default != (api.Limits{}) {
+		list.Limits = &limits
+	}
 	return &list
 }
 
-// informedNodes has the revision of the restrictions that each node has named in its last beat.
+// informedNodes has what each node has said about the restrictions in its last beat.
 type informedNodes struct {
-	mu        sync.Mutex
-	revisions map[api.NodeID]*uint64 // nil: the node knows no restrictions
-	changed   chan struct{}          // closed at the next beat; nil: no request waits
+	mu      sync.Mutex
+	nodes   map[api.NodeID]informedNode
+	changed chan struct{} // closed at the next beat; nil: no request waits
 }
 
-// exchange records the revision in a node's beat, and returns the restrictions for the response.
-func (n *informedNodes) exchange(state *fsm.State, id api.NodeID, has *uint64) *api.Restrictions {
-	n.record(state, id, has)
-	if has == nil {
+type informedNode struct {
+	revision *uint64 // nil: the node knows no restrictions
+	enforces api.Enforcement
+}
+
+// exchange records a node's beat, and returns the restrictions for the response.
+func (n *informedNodes) exchange(state *fsm.State, id api.NodeID, beat api.Beat) *api.Restrictions {
+	n.record(state, id, informedNode{beat.Restrictions, beat.Enforces})
+	if beat.Restrictions == nil {
 		return nil
 	}
-	return restrictionsFor(state, *has)
+	return restrictionsFor(state, *beat.Restrictions)
 }
 
-func (n *informedNodes) record(state *fsm.State, id api.NodeID, has *uint64) {
+func (n *informedNodes) record(state *fsm.State, id api.NodeID, node informedNode) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.revisions == nil {
-		n.revisions = make(map[api.NodeID]*uint64)
+	if n.nodes == nil {
+		n.nodes = make(map[api.NodeID]informedNode)
 	}
-	before := len(n.revisions)
-	n.revisions[id] = has
-	if count := len(n.revisions); count > before && count&(count-1) == 0 { // whenever the number has doubled
-		maps.DeleteFunc(n.revisions, func(id api.NodeID, _ *uint64) bool { return state.Node(id) == nil })
+	before := len(n.nodes)
+	n.nodes[id] = node
+	if count := len(n.nodes); count > before && count&(count-1) == 0 { // whenever the number has doubled
+		maps.DeleteFunc(n.nodes, func(id api.NodeID, _ informedNode) bool { return state.Node(id) == nil })
 	}
 	if n.changed != nil {
 		close(n.changed)
@@ -149,8 +162,9 @@ func (n *informedNodes) lacking(state *fsm.State, revision uint64) (late []api.N
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, node := range state.Nodes() {
-		has, heard := n.revisions[node.Registration.ID]
-		if node.Status != api.NodeDown && !node.Static() && (!heard || has != nil && *has < revision) {
+		said, heard := n.nodes[node.Registration.ID]
+		has := said.revision // a higher one than the state's is from before a restore
+		if node.Status != api.NodeDown && !node.Static() && (!heard || has != nil && (*has < revision || *has > state.RestrictionsRevision())) {
 			late = append(late, node.Registration.ID)
 		}
 	}
@@ -158,4 +172,16 @@ func (n *informedNodes) lacking(state *fsm.State, revision uint64) (late []api.N
 		n.changed = make(chan struct{})
 	}
 	return late, n.changed
+}
+
+// enforcing returns the nodes that are not down, and whose beats name an enforcement. Static nodes have none.
+func (n *informedNodes) enforcing(state *fsm.State, enforces api.Enforcement) (ids []api.NodeID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, node := range state.Nodes() {
+		if said, heard := n.nodes[node.Registration.ID]; node.Status != api.NodeDown && (heard || node.Static()) && said.enforces == enforces {
+			ids = append(ids, node.Registration.ID)
+		}
+	}
+	return ids
 }

@@ -61,6 +61,7 @@ func (s *Server) attachGroups(config Config) {
 		&locateRoutes{replica: control},
 		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
+		&limitRoutes{replica: control, commands: commands, informed: informed},
 		&keyRecordRoutes{commands: commands},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
 		&alarmRoutes{beats: control},

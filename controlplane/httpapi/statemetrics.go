@@ -192,7 +192,7 @@ var gauges = []gauge{
 	single("stead_ring_changes_pending", "Changes that wait to be planned.", func(r stateSample) int { return len(r.state.Pending()) }),
 	single("stead_ring_changes_held", "Changes that the eviction governor holds until an operator decides.", func(r stateSample) int { return len(r.state.HeldChanges()) }),
 	single("stead_keys_suspended", "Keys that are suspended because a service has failed during their requests.", func(r stateSample) int {
-		return len(r.state.Restrictions(time.Now()).Of(api.KeySuspended))
+		return len(r.state.Restrictions(time.Now()).AfterFailures().Of(api.KeySuspended))
 	}),
 	single("stead_nodes_draining", "Registered nodes that are draining.", func(r stateSample) int { return r.draining }),
 	single("stead_nodes_held", "Registered nodes that are down and keep their slots because of the eviction governor.", func(r stateSample) int { return r.held }),

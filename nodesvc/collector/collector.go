@@ -72,6 +72,7 @@ func (counters) Describe(out chan<- *prometheus.Desc) {
 	out <- freezeDesc
 	describeAlarms(out)
 	describeChecks(out)
+	describeLimits(out)
 }
 
 // Collect implements prometheus.Collector. The metrics of replication are there once the node has opened its slots.
@@ -84,6 +85,7 @@ func (c counters) Collect(out chan<- prometheus.Metric) {
 	if stats.Alarms != nil {
 		collectAlarms(stats.Alarms, out)
 	}
+	collectLimits(stats.Limits, out)
 	for _, metric := range nodeMetrics {
 		out <- prometheus.MustNewConstMetric(metric.desc, metric.kind, metric.value(stats))
 	}

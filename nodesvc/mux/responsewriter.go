@@ -299,6 +299,9 @@ func (w *responseWriter) CloseOnCancel(closer io.Closer) error {
 	return w.context.closeOnCancel(closer)
 }
 
+// Cancel ends the context of the request, as if the proxy had cancelled it. It must be called before the handler returns.
+func (w *responseWriter) Cancel() { w.context.end(false) }
+
 // GoAway asks the proxy to send no more requests over this connection.
 func (w *responseWriter) GoAway() {
 	if !w.returned.Load() {

@@ -16,7 +16,7 @@ var limitOperations = []operation{
 		endpoint: "GET /v1/keys/limits", id: "listLimits", tag: keysTag, query: []string{"key", "key_hex", "consistency"},
 		summary:   "List the default limits and the keys that have their own, or show the limits of one key.",
 		responses: responses{200: jsonOf(api.LimitList{})}, codes: []api.Code{api.CodeBadKey},
-		requests:  []apiRequest{{status: 200}, {path: "/v1/keys/limits?key=other", status: 200}, {path: "/v1/keys/limits?key=", status: 400}},
+		requests: []apiRequest{{status: 200}, {path: "/v1/keys/limits?key=other", status: 200}, {path: "/v1/keys/limits?key=", status: 400}},
 	},
 	{
 		endpoint: "POST /v1/keys/suspend", id: "suspendKey", tag: keysTag, write: true,

@@ -67,7 +67,7 @@ var tags = []tag{
 }
 
 // operations has a row for every endpoint. The tests try them in this order, on one member.
-var operations = slices.Concat(keyListOperations, nodeOperations, ringOperations, clusterOperations)
+var operations = slices.Concat(keyListOperations, nodeOperations, ringOperations, clusterOperations, limitOperations)
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{

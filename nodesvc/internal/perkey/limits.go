@@ -27,6 +27,9 @@ const (
 
 // wake gives a sleeping key a life that runs its program. The Keeper is locked.
 func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool) (*life, error) {
+	if problem := k.config.Node.CheckSuspended(key); problem != nil { // since the guard has looked
+		return nil, problem
+	}
 	if b := k.backoffs[string(key)]; time.Now().Before(b.until) {
 		return nil, b.problem()
 	}

@@ -107,8 +107,11 @@ func (l *life) watch() {
 	idle, due := time.NewTimer(l.config.Idle), time.NewTimer(pollInterval)
 	defer idle.Stop()
 	defer due.Stop()
+	restricted := l.stopIfSuspended()
 	for changed, warned := (<-chan struct{})(nil), false; ; {
 		select {
+		case <-restricted:
+			restricted = l.stopIfSuspended()
 		case <-l.stopping.Done():
 			return
 		case <-l.program.Ended():
@@ -140,6 +143,15 @@ func (l *life) cutInBackground() (mayChange bool, err error) {
 		err = l.last.err
 	}
 	return l.dir.MayChange(), err
+}
+
+// stopIfSuspended returns a channel that is closed when it is time to ask again.
+func (l *life) stopIfSuspended() <-chan struct{} {
+	changed := l.config.Node.RestrictionsChanged()
+	if l.config.Node.CheckSuspended(l.key) != nil {
+		l.stop()
+	}
+	return changed
 }
 
 // stopIfIdle returns after what time to ask again.
