@@ -19,8 +19,8 @@ const (
 
 // Unlimited and RateUnlimited exempt a key from a default limit.
 const (
-	Unlimited          = -1
-	RateUnlimited Rate = "none"
+	Unlimited     = -1
+	RateUnlimited = "none"
 )
 
 // Rate is a number of requests per second, minute or hour: "50/s", "600/m", "1000/h". The number is also the burst.

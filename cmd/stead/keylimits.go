@@ -158,7 +158,7 @@ func parseRate(text string) *api.Rate {
 	case text == limitDefault:
 		return new(api.Rate)
 	case text == limitNone:
-		return new(api.RateUnlimited)
+		return new(api.Rate(api.RateUnlimited))
 	case parsed == 0:
 		return nil
 	}

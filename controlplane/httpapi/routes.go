@@ -64,6 +64,7 @@ func (s *Server) attachGroups(config Config) {
 		&limitRoutes{replica: control, commands: commands, informed: informed},
 		&keyRecordRoutes{commands: commands},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
+		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},
