@@ -142,6 +142,9 @@ type Config struct {
 	// the slot (see Node.HoldSlot), and bring the rest in line with the store. isDeletion is false for a copy. Nil: the node calls change.
 	AroundKeyChange func(ctx context.Context, key []byte, isDeletion bool, change func(held context.Context) error) error
 
+	// CreateKey gives a key its first state, for a service whose keys must be created: see [Node.CreateKey]. It may be nil.
+	CreateKey func(ctx context.Context, key []byte) error
+
 	// Security holds the certificates for connections from proxies, between nodes, and to the control plane.
 	Security transport.Security
 	// Token returns the token with which the node authenticates to the control plane. Nil means none.

@@ -22,6 +22,7 @@ type KeyFunc func(w http.ResponseWriter, r *http.Request) error
 // keyRoutes lists the requests about keys. Each part of the node that has some is a line here.
 func (n *Node) keyRoutes() []keyRoute {
 	return slices.Concat(
+		keyCreation(n.config.CreateKey).routes(),
 		n.newKeyLister().routes(),
 	)
 }

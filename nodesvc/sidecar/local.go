@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -21,6 +22,8 @@ type localPort struct {
 	listener net.Listener
 	server   *nodesvc.Server
 	sender   *keySender
+	open     context.Context // ends when the port is closed
+	close    context.CancelFunc
 }
 
 // validateStateListen returns an error unless the address is one that only this machine reaches.
@@ -35,6 +38,7 @@ func validateStateListen(address string) error {
 // serveLocal serves the requests of the service.
 func (s *Sidecar) serveLocal(listener net.Listener) {
 	s.local = &localPort{listener: listener, sender: &keySender{config: s.config.Node, logger: s.logger}}
+	s.local.open, s.local.close = context.WithCancel(context.Background())
 	s.local.server = nodesvc.NewServer(s.localRoutes(), s.logger)
 	s.running.Go(func() {
 		if err := s.local.server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
@@ -65,6 +69,7 @@ func (s *Sidecar) closeLocal() error {
 	if s.local == nil {
 		return nil
 	}
+	s.local.close()
 	defer s.local.sender.close()
 	return s.local.server.Close()
 }

@@ -31,7 +31,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	if s.config.PerKey != nil {
 		s.openWarnings(config)
 		s.checker.problem = nil // the programs of keys do not count for the node's health
-		config.Programs = s.programReport
+		config.Programs, config.CreateKey = s.programReport, s.createProgramKey
 	}
 	if s.config.SQLite != "" {
 		s.openWarnings(config)
