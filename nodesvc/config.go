@@ -142,6 +142,9 @@ type Config struct {
 	// the slot (see Node.HoldSlot), and bring the rest in line with the store. isDeletion is false for a copy. Nil: the node calls change.
 	AroundKeyChange func(ctx context.Context, key []byte, isDeletion bool, change func(held context.Context) error) error
 
+	// CreateKey gives a key its first state, for a service whose keys must be created: see [Node.CreateKey]. It may be nil.
+	CreateKey func(ctx context.Context, key []byte) error
+
 	// EraseFiles is for such a service too. The node calls it for each erasure, whether or not it has the slot, when its store includes the
 	// deletion. It returns nil when the files outside of the store have nothing of the key from before. May be nil.
 	EraseFiles func(ctx context.Context, slot api.Slot, key []byte) error

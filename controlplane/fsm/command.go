@@ -52,9 +52,11 @@ var commands = [...]commandSpec{
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
-	34: spec[BeginErasure](api.KeyOperationsLevel),
-	35: spec[StartErasure](api.KeyOperationsLevel),
-	36: spec[ReportErasures](api.KeyOperationsLevel),
+	34: spec[ChangeLimits](api.KeyOperationsLevel),
+	35: spec[SuspendKey](api.KeyOperationsLevel),
+	36: spec[BeginErasure](api.KeyOperationsLevel),
+	37: spec[StartErasure](api.KeyOperationsLevel),
+	38: spec[ReportErasures](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.
