@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 
 	"github.com/stead-io/stead/api/ownership"
@@ -149,6 +150,34 @@ func BenchmarkCompare(b *testing.B) {
 	for b.Loop() {
 		if count := mustRecord(b, testName, f, s); count > 0 {
 			b.Fatal(count, "records")
+		}
+	}
+}
+
+func BenchmarkKeys(b *testing.B) {
+	const count = 10_000
+	s, f := openTest(b), newFile(rand.New(rand.NewPCG(1, 1)), 512, 1)
+	for i := range count {
+		mustRecord(b, named(strconv.Itoa(i), ""), f, s)
+	}
+	for b.Loop() {
+		for range s.Keys(testSlot) {
+		}
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*count), "ns/key")
+}
+
+func BenchmarkCopy(b *testing.B) {
+	s := openOnDisk(b)
+	mustRecord(b, named("source", ""), newFile(rand.New(rand.NewPCG(1, 1)), 4096, 2560), s)
+	b.SetBytes(10 << 20)
+	for b.Loop() {
+		records, err := installRecords(s, "to", bytes.NewReader(imageOf(b, s, "source")))
+		for i := 0; err == nil && i < len(records); i++ {
+			_, err = s.Apply(testSlot, records[i])
+		}
+		if err != nil {
+			b.Fatal(err)
 		}
 	}
 }

@@ -11,5 +11,5 @@
 //   - No byte of the service reaches a client before every keeper has settled since that byte arrived.
 //   - Every request that the service may have received is settled, also if the service breaks off or the client has gone.
 //   - A socket, an event stream or a waiting poll does not keep its slot from moving.
-//   - The gate remembers no key. It keeps only requests in progress, sockets until their grace has ended, and keys while they are excluded.
+//   - The gate remembers no key. It keeps only requests in progress, those for which the service may still write, and excluded keys.
 package gate

@@ -11,10 +11,12 @@ import (
 )
 
 const (
-	// ExclusionWaitMax is how long Exclude waits for a key's requests in progress.
-	ExclusionWaitMax = 8 * time.Second
+	// exclusionWaitMax is how long Exclude waits for a key's requests in progress.
+	exclusionWaitMax = 8 * time.Second
 	// downloadTime is how long the response to a safe request may continue then.
 	downloadTime = 2 * time.Second
+	// abandonedTime is for how long the service may still write for an unsafe request whose client has gone.
+	abandonedTime = 5 * time.Second
 	// pauseMax is how long Pause waits.
 	pauseMax = time.Second
 	// excludedMax is for how long a proxy sends a request again whose key is excluded.
@@ -36,7 +38,7 @@ func (g *Gate) trafficOf(slot api.Slot) *traffic { return &g.traffic[int(slot)%l
 // event streams and polls as a move does. It never ends an unsafe request, whose write could come later: if one takes too long, Exclude
 // fails.
 func (g *Gate) Exclude(ctx context.Context, slot api.Slot, key []byte) (end func(), err error) {
-	ctx, cancel := context.WithTimeout(ctx, ExclusionWaitMax+g.config.MoveGrace)
+	ctx, cancel := context.WithTimeout(ctx, exclusionWaitMax+g.config.MoveGrace)
 	defer cancel()
 	t, inUse := g.trafficOf(slot), api.NewProblem(api.CodeOwnerTimeout, "the key is still in use; nothing was changed")
 	for end == nil {
@@ -144,8 +146,9 @@ func (t *traffic) tryAdd(p *passage) (excluded <-chan struct{}) {
 	return nil
 }
 
-// addGrace adds a stand-in for a socket that has closed, since the service may still save its room. The caller calls its method depart.
-func (g *Gate) addGrace(of Request) *passage {
+// addStandIn adds a stand-in for a socket or request that has ended, since the service may still write for it. The caller calls its
+// method depart.
+func (g *Gate) addStandIn(of Request) *passage {
 	p, t := &passage{Request: of, gate: g}, g.trafficOf(of.Slot)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -158,6 +161,14 @@ func (t *traffic) link(p *passage) {
 		p.next.previous = p
 	}
 	t.first = p
+}
+
+// noteAbandoned leaves a stand-in for an unsafe request whose client has gone before the service responded.
+func (p *passage) noteAbandoned() {
+	hasResponse := p.response.state != awaited && p.response.state != broken
+	if p.traffic != nil && p.mayWrite && p.outcome == Failed && !hasResponse && p.HTTP.Context().Err() != nil {
+		time.AfterFunc(abandonedTime, p.gate.addStandIn(Request{Key: bytes.Clone(p.Key), Slot: p.Slot}).depart)
+	}
 }
 
 // depart removes the request from the traffic, if it is there.

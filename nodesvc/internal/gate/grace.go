@@ -44,7 +44,7 @@ func (p *passage) beginGrace() {
 		return
 	}
 	key, slot, delay := bytes.Clone(p.Key), p.Slot, p.delay.Extend()
-	grace := g.addGrace(Request{Key: key, Slot: slot})
+	grace := g.addStandIn(Request{Key: key, Slot: slot})
 	g.graces.Go(func() {
 		defer grace.depart()
 		defer delay.End()

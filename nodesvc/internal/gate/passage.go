@@ -201,6 +201,7 @@ func (p *passage) leave() {
 	if p.delay != nil {
 		p.delay.End()
 	}
+	p.noteAbandoned()
 	p.depart()
 }
 

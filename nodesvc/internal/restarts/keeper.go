@@ -14,7 +14,7 @@ import (
 var (
 	errNotSent = gate.Repeatable{Problem: api.NewProblem(api.CodeServiceUnhealthy, "the service is being restarted; nothing was sent")}
 	errCutOff  = gate.Repeatable{Problem: api.NewProblem(api.CodeOwnerFailed, "the service was restarted before it responded")}
-	errEmptied = gate.Repeatable{Problem: api.NewProblem(api.CodeWriteUndone, "the service had a deleted database of the key open, and is restarted")}
+	errEmptied = gate.Repeatable{Problem: api.NewProblem(api.CodeServiceUnhealthy, "the service had a deleted database of the key open, and is restarted")}
 	errGone    = api.NewProblem(api.CodeServiceUnhealthy, "the request ended while it waited for a restart of the service; nothing was sent")
 )
 
@@ -99,20 +99,23 @@ func (v *visit) Settle(own []byte) error {
 	if err == nil && v.status == 0 && chans.IsClosed(v.process.stopped) && v.request.IsSafe() && v.request.HTTP.ContentLength == 0 {
 		return errCutOff
 	}
-	if err == nil && v.hasFailedOnEmptied() {
-		v.process.emptied.Store(string(v.request.Key), true)
-		v.process.wantEnd()
+	hasFailed := v.status >= http.StatusInternalServerError || v.status == 0 && v.request.IsSafe()
+	if err == nil && hasFailed && v.restartIfEmptied() && v.request.IsSafe() {
 		return errEmptied
 	}
 	return err
 }
 
-// hasFailedOnEmptied reports whether the service has failed a request while it kept a deleted database open. Many services create their
-// tables only when they open a connection, so the key would fail for as long as the process runs.
-func (v *visit) hasFailedOnEmptied() bool {
-	hasFailed := v.status >= http.StatusInternalServerError || v.status == 0 && v.request.HTTP.Context().Err() == nil
+// restartIfEmptied is called when the service has failed a request. It asks for a restart if the service keeps a deleted database of the
+// key open. Many services create their tables only when they open a connection, so the key would fail for as long as the process runs.
+func (v *visit) restartIfEmptied() bool {
 	databases, knows := v.Visit.(interface{ FoundEmptied() bool })
-	return hasFailed && knows && v.restarter.config.Service != nil && databases.FoundEmptied() && !v.Replicated()
+	if !knows || v.restarter.config.Service == nil || v.request.HTTP.Context().Err() != nil || !databases.FoundEmptied() {
+		return false
+	}
+	v.process.emptied.Store(string(v.request.Key), true)
+	v.process.wantEnd()
+	return true
 }
 
 // Undone implements gate.Visit. A restart also replaces the service's state of the key, so it ends sockets and event streams.
@@ -135,6 +138,9 @@ func (v *visit) Undone() <-chan struct{} {
 
 // Leave implements gate.Visit.
 func (v *visit) Leave(outcome gate.Outcome) {
+	if outcome == gate.Failed && v.status == 0 { // the service has broken off
+		v.restartIfEmptied()
+	}
 	v.Visit.Leave(outcome)
 	if v.left != nil {
 		close(v.left)
