@@ -102,6 +102,13 @@ const (
 	CodeKeyUnknown         Code = "key_unknown"
 )
 
+// Codes of queries, see [KeyQuery].
+const (
+	CodeQueryFailed   Code = "query_failed"
+	CodeQueryTimeout  Code = "query_timeout"
+	CodeQueryTooLarge Code = "query_too_large"
+)
+
 // CodeInfo describes a [Code].
 type CodeInfo struct {
 	Status  int    // HTTP status
@@ -168,6 +175,10 @@ var Codes = map[Code]CodeInfo{
 	CodeTooManyAlarms: {409, false, "the key has as many alarms as it can have"},
 	CodeKeySuspended:  {503, true, "the key is suspended, because the service failed during a request for it, or its own program failed; the request was not sent"},
 	CodeKeyUnknown:    {404, false, "the key was not created, or has no directory"},
+
+	CodeQueryFailed:   {422, false, "the statement has failed on the key's database, or it is not known which database is meant"},
+	CodeQueryTimeout:  {422, false, "the statement has exceeded its time limit"},
+	CodeQueryTooLarge: {422, false, "the statement needs too much memory, or its result is too large"},
 
 	CodeNoKey:              {400, false, "the request has no sharding key"},
 	CodeBadKey:             {400, false, "the sharding key is repeated, malformed, or not 1 to 1024 bytes long"},

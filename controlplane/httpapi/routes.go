@@ -3,6 +3,8 @@ package httpapi
 import (
 	"log/slog"
 	"net/http"
+
+	"github.com/stead-io/stead/internal/keysql"
 )
 
 // handlerFunc is a handler that returns its error.
@@ -62,6 +64,7 @@ func (s *Server) attachGroups(config Config) {
 		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&keyRecordRoutes{commands: commands},
+		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},

@@ -34,6 +34,9 @@ const databaseType = "application/vnd.sqlite3"
 //	GET  /.stead/database/check?key=K&file=F  refuses the names that PUT refuses
 //	PUT  /.stead/offer?key=K&file=F     for other sidecars, see offerDatabase
 func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
+	if s.queries != nil {
+		node = s.queryRoute(node)
+	}
 	if s.programs != nil || s.files != nil {
 		node = s.keyRoutes(node)
 	}

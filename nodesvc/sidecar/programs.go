@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/process"
+	"github.com/stead-io/stead/nodesvc/internal/sqlquery"
 )
 
 // PerKey says how the program of each key runs. NewPerKey returns one with defaults.
@@ -16,8 +17,12 @@ type PerKey = perkey.Settings
 // NewPerKey returns a PerKey with every default filled in.
 func NewPerKey() PerKey { return perkey.NewSettings() }
 
-// RunHelper does not return if a sidecar has started this process as its helper. A program that uses PerKey calls it first in main.
-func RunHelper() { process.RunHelper() }
+// RunHelper does not return if a sidecar has started this process as its helper. A program that uses PerKey, or lets operators query
+// databases, calls it first in main.
+func RunHelper() {
+	process.RunHelper()
+	sqlquery.RunHelper()
+}
 
 // openPrograms prepares to run a program for each key. The node is open.
 func (s *Sidecar) openPrograms(localPort string) error {

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/internal/keyfiles"
+	"github.com/stead-io/stead/nodesvc/internal/keyquery"
 	"github.com/stead-io/stead/nodesvc/internal/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/restarts"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -44,6 +45,7 @@ type Sidecar struct {
 	memory    *memorystate.States           // nil: the service keeps nothing in memory that is replicated
 	programs  *perkey.Keeper                // nil: one service has all keys
 	reported  atomic.Pointer[perkey.Keeper] // the same, for heartbeats, which begin before it is open
+	queries   *keyquery.Server              // nil: no key has databases
 	gate      *gate.Gate                    // nil: slots have no state
 	local     *localPort                    // nil: slots have no state
 	command   *supervisor                   // nil: the sidecar has not started the service
@@ -104,6 +106,7 @@ func Open(config Config) (*Sidecar, error) {
 	if s.programs == nil {
 		s.failures = s.watchFailures()
 	}
+	s.openQueries()
 	handler := s.routes() // it completes the forwarder, which the checks use
 	if s.programs == nil {
 		s.running.Go(func() { s.failures.run(ctx) })
@@ -298,6 +301,9 @@ func (s *Sidecar) close(ctx context.Context) error {
 		defer context.AfterFunc(ctx, s.programs.Abandon)()
 	}
 	leaveErr := s.node.Leave(ctx)
+	if s.queries != nil {
+		s.queries.Close()
+	}
 	shutdownErr := s.http.Shutdown(ctx)
 	if shutdownErr != nil {
 		_ = s.http.Close()
