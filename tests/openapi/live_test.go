@@ -179,6 +179,9 @@ func TestMembersKeepToTheDocument(t *testing.T) {
 		if o.managed {
 			m = managed
 		}
+		if o.start != nil {
+			m = o.start(t)
+		}
 		for _, request := range o.requests {
 			if request.path == "" {
 				request.path = path
@@ -276,6 +279,9 @@ func (d *document) check(described described, got *http.Response, body []byte) e
 	content, known := promised.Content[kind]
 	if !known {
 		return fmt.Errorf("status %d has type %s, which is not described", got.StatusCode, kind)
+	}
+	if kind == api.TypeLines {
+		return d.validateLines(content.Schema, body)
 	}
 	if !strings.HasSuffix(kind, "json") {
 		return nil

@@ -2,6 +2,7 @@ package openapi
 
 import (
 	"slices"
+	"testing"
 
 	"github.com/stead-io/stead/api"
 )
@@ -19,8 +20,9 @@ type operation struct {
 	managed   bool     // the requests need a cluster with replicas: 9-9 in a body is n1's session; in a path, CHANGE is the newest change, STRANDED a slot that no node serves, VERSION the ring's version and CURSOR that of the slots
 	open      bool     // unknown fields in the body are ignored
 	responses responses
-	codes     []api.Code   // in addition to those that every request can get
-	requests  []apiRequest // sent in order, all to one member; their statuses may be those of codes
+	start     func(*testing.T) member // starts a member of its own for the requests; may be nil
+	codes     []api.Code              // in addition to those that every request can get
+	requests  []apiRequest            // sent in order, all to one member; their statuses may be those of codes
 }
 
 // responses maps each status to its content by media type: a value of the Go type for JSON, or nil for text and bytes.
@@ -66,7 +68,7 @@ var tags = []tag{
 }
 
 // operations has a row for every endpoint. The tests try them in this order, on one member.
-var operations = slices.Concat(nodeOperations, ringOperations, clusterOperations)
+var operations = slices.Concat(nodeOperations, ringOperations, clusterOperations, sqlOperations)
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{

@@ -24,6 +24,7 @@ var plain = map[reflect.Type]*schema{
 	reflect.TypeFor[time.Time]():     {Type: "string", Format: "date-time"},
 	reflect.TypeFor[api.Duration]():  {Type: "string", Pattern: durationPattern, Description: "A Go duration string: 250ms, 2s, 1h30m."},
 	reflect.TypeFor[api.Latencies](): {Type: "string", Pattern: `^([0-9]+:[0-9]+( [0-9]+:[0-9]+)*)?$`},
+	reflect.TypeFor[api.QueryRows](): {Type: "array", Items: &schema{Type: "array", Items: &schema{}}},
 	reflect.TypeFor[api.NodeID]():    {Type: "string", Pattern: namePattern},
 	reflect.TypeFor[api.ProxyID]():   {Type: "string", Pattern: namePattern},
 	reflect.TypeFor[api.ClusterID](): {Type: "string", Pattern: hex32Pattern},

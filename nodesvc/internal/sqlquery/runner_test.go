@@ -44,6 +44,9 @@ PRAGMA user_version = 7;`
 // written returns the path and bytes of a database that the command sqlite3 has written.
 func written(t *testing.T, script string) (string, []byte) {
 	t.Helper()
+	if _, err := exec.LookPath("sqlite3"); err != nil {
+		t.Skip("sqlite3 is not installed")
+	}
 	path := filepath.Join(t.TempDir(), "test.db")
 	sqliteCommand(t, path, "PRAGMA synchronous = OFF;"+script)
 	content, err := os.ReadFile(path)
