@@ -65,6 +65,7 @@ func (s *Server) attachGroups(config Config) {
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&keyRecordRoutes{commands: commands},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
+		&keyListRoutes{replica: control, nodes: s.keyNodes},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},

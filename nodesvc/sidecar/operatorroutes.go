@@ -37,6 +37,7 @@ func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
 	if s.queries != nil {
 		node = s.queryRoute(node)
 	}
+	node = s.showRoutes(node)
 	if s.programs != nil || s.files != nil {
 		node = s.keyRoutes(node)
 	}

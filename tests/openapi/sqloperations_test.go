@@ -5,15 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"testing"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysql"
 )
 
 var sqlOperations = []operation{{
-	endpoint: "POST /v1/keys/sql", id: "queryKeys", tag: keysTag, start: startWithDatabases,
+	endpoint: "POST /v1/keys/sql", id: "queryKeys", tag: keysTag, node: nodeResponses{"sql": http.HandlerFunc(respondToQuery)},
 	summary: "Run an SQL statement that reads the SQLite database of a key, or that of each key. Each line of the response is a QueryEvent. " +
 		"With all, keys and slots can fail although the status is 200. Every member responds.",
 	body: api.KeyQuery{}, responses: responses{200: {api.TypeLines: api.QueryEvent{}}},
@@ -30,32 +28,21 @@ var sqlOperations = []operation{{
 	},
 }}
 
-// startWithDatabases starts a member with a node that has the key kN in each slot N. Statements fail for k0.
-func startWithDatabases(t *testing.T) member {
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var request keysql.Request
-		_ = json.NewDecoder(r.Body).Decode(&request)
-		for _, from := range request.Slots {
-			frame, rows := keysql.Frame{Slot: from.Slot, Key: request.Key, Columns: []string{"a", "b"}}, `[[1,"x"],[null,{"blob_hex":"ff"}]]`
-			if request.All {
-				frame.Key = fmt.Sprint("k", from.Slot)
-			}
-			if frame.Key == "k0" {
-				frame.Error, rows = api.NewProblem(api.CodeQueryFailed, "no such table: t"), ""
-			}
-			_ = keysql.WriteFrame(w, frame, api.QueryRows(rows))
-			_ = keysql.WriteFrame(w, keysql.Frame{Slot: from.Slot}, nil)
+// respondToQuery is a node that has the key kN in each slot N. Statements fail for k0.
+func respondToQuery(w http.ResponseWriter, r *http.Request) {
+	var request keysql.Request
+	_ = json.NewDecoder(r.Body).Decode(&request)
+	for _, from := range request.Slots {
+		frame, rows := keysql.Frame{Slot: from.Slot, Key: request.Key, Columns: []string{"a", "b"}}, `[[1,"x"],[null,{"blob_hex":"ff"}]]`
+		if request.All {
+			frame.Key = fmt.Sprint("k", from.Slot)
 		}
-	}))
-	t.Cleanup(node.Close)
-	m := startWith(t, api.StateManaged, 1)
-	m.send("POST", apiRequest{path: "/v1/nodes", body: fmt.Sprintf(
-		`{"id":"n1","address":%q,"state":"managed","store_id":"%032x","ttl":"10m"}`, node.Listener.Addr(), 1)})
-	m.await("/v1/cluster", func(_ int, body []byte) bool {
-		var cluster api.Cluster
-		return json.Unmarshal(body, &cluster) == nil && cluster.Unassigned == 0
-	})
-	return m
+		if frame.Key == "k0" {
+			frame.Error, rows = api.NewProblem(api.CodeQueryFailed, "no such table: t"), ""
+		}
+		_ = keysql.WriteFrame(w, frame, api.QueryRows(rows))
+		_ = keysql.WriteFrame(w, keysql.Frame{Slot: from.Slot}, nil)
+	}
 }
 
 // validateLines validates each line of a body.
