@@ -153,6 +153,7 @@ func TestKeysSQLPerKey(t *testing.T) {
 			t.Errorf("queries have woken keys: %s", got.body)
 		}
 	}
+	stead(t, c, "keys", "create", "live")
 	for _, note := range []string{"first", "second"} {
 		postQueriedNote(t, c, "live", note)
 		prints("max(text)\n"+note+"\n", "live", "SELECT max(text) FROM note")
