@@ -183,7 +183,7 @@ var Codes = map[Code]CodeInfo{
 
 	CodeTooManyAlarms: {409, false, "the key has as many alarms as it can have"},
 	CodeKeySuspended:  {503, true, "the key is suspended by an operator, or because the service failed during a request for it, or its own program failed; the request was not sent"},
-	CodeKeyUnknown:    {404, false, "the key was not created, or has no directory"},
+	CodeKeyUnknown:    {404, false, "the key has no state, or was not created"},
 
 	CodeQueryFailed:   {422, false, "the statement has failed on the key's database, or it is not known which database is meant"},
 	CodeQueryTimeout:  {422, false, "the statement has exceeded its time limit"},

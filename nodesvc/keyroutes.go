@@ -23,6 +23,9 @@ type KeyFunc func(w http.ResponseWriter, r *http.Request) error
 func (n *Node) keyRoutes() []keyRoute {
 	return slices.Concat(
 		n.newKeyLister().routes(),
+		keyImages{n}.routes(),
+		newKeyCopier(n).routes(),
+		keyDeleter{keyChanger{n}}.routes(),
 	)
 }
 

@@ -33,6 +33,7 @@ func keysCommand() *cobra.Command {
 	o.list(suspended, suspendedColumns, listSuspended)
 	command.AddCommand(keyChangeCommands(o)...)
 	command.AddCommand(keysSQLCommand(o))
+	command.AddCommand(keysCopyCommand(o), keysDeleteCommand(o))
 	command.AddCommand(suspended, keysResumeCommand(o))
 	return command
 }

@@ -66,6 +66,7 @@ func (s *Server) attachGroups(config Config) {
 		&keyRecordRoutes{commands: commands},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
+		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},
