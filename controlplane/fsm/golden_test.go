@@ -74,6 +74,8 @@ func goldenCommands() map[byte]Command {
 		31: ResumeKeys{api.KeyResume{Key: "acme"}},
 		32: AllowKeyRecords{},
 		33: RecordKeyChange{Cause: "keys copy --replace", Keys: "acme a%20b"},
+		34: ChangeLimits{api.LimitChange{Key: "acme", Rate: new(api.Rate("50/s")), Concurrency: new(int64(-1)), Bytes: new(int64(0))}},
+		35: SuspendKey{api.KeySuspension{Key: "acme", Reason: "unpaid"}},
 	}
 }
 
