@@ -84,7 +84,9 @@ func TestKeysAreListedOnce(t *testing.T) {
 	var want []string
 	for i := range 200 {
 		key := fmt.Appendf(nil, "\x1b<%d>\xff", i)
-		wait.For(t, "a write", func() bool { return must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], key), make([]byte, i+1)).status < 300 })
+		wait.For(t, "a write", func() bool {
+			return must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], key), make([]byte, i+1)).status < 300
+		})
 		want = slices.Insert(want, 0, api.EncodeKey(key))
 	}
 	wait.For(t, "the keys by size", func() bool {
@@ -138,7 +140,9 @@ func TestKeyWithDatabaseIsShown(t *testing.T) {
 	awaitShares(t, c, "n1", "n2")
 	stead(t, c, "nodes", "wait")
 	for _, key := range []string{"globex", "acme"} {
-		wait.For(t, "a write", func() bool { return must(t, http.MethodPost, "http://"+c.ProxyAddrs[0]+"/notes/"+key, []byte("milk")).status == 200 })
+		wait.For(t, "a write", func() bool {
+			return must(t, http.MethodPost, "http://"+c.ProxyAddrs[0]+"/notes/"+key, []byte("milk")).status == 200
+		})
 	}
 	shown, _ := printedBy[api.KeyDetail](t, c, "keys", "show", "acme")
 	if shown.Written.Before(begun) || shown.Requests == 0 || len(shown.Replicas) != 2 || !shown.Replicas[0].Primary ||
@@ -175,7 +179,9 @@ func TestKeyWithProgramIsShown(t *testing.T) {
 	if shown, _ := printedBy[api.KeyDetail](t, c, "keys", "show", "acme"); shown.Process == nil || shown.Process.Awake || shown.Written.IsZero() {
 		t.Fatalf("a new key is %+v", shown)
 	}
-	wait.For(t, "a response", func() bool { return must(t, http.MethodGet, "http://"+c.ProxyAddrs[0]+"/note", nil, "X-Shard-Key", "acme").status == 200 })
+	wait.For(t, "a response", func() bool {
+		return must(t, http.MethodGet, "http://"+c.ProxyAddrs[0]+"/note", nil, "X-Shard-Key", "acme").status == 200
+	})
 	shown, _ := printedBy[api.KeyDetail](t, c, "keys", "show", "acme")
 	if !shown.Process.Awake || shown.Process.MemoryBytes == 0 || !slices.Equal(shown.Files, []api.KeyFile{{Name: "note", Kind: "file", Bytes: 5}}) {
 		t.Fatalf("got %+v with %+v", shown, shown.Process)
