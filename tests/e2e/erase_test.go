@@ -35,21 +35,22 @@ func (e *erasedTenant) write(round string) {
 		noise.WriteString(rand.Text())
 	}
 	e.markers = append(e.markers, plain, large, alarm, front+back)
-	for name, value := range map[string]string{
+	values := map[string]string{
 		"plain":  plain,
 		"packed": strings.Repeat(front+" and "+back+", ", 20) + front + back + strings.Repeat(".", 1000),
 		"large":  noise.String() + large + noise.String()[:100] + strings.ToLower(noise.String()),
-	} {
-		e.values[name+round] = value
-		e.send("PUT", "/kv/"+e.key+"/"+name+round, value)
 	}
-	e.send("PUT", "/.stead/alarms/a"+round+"?key="+e.key, fmt.Sprintf(`{"in": 9000, "method": "PUT", "path": "/kv/%s/late", "body": %q}`, e.key, alarm))
+	for _, name := range []string{"packed", "plain", "large"} {
+		e.values[name+round] = values[name]
+		e.send("PUT", "/kv/"+e.key+"."+name+round, values[name])
+	}
+	e.send("PUT", "/.stead/alarms/a"+round+"?key="+e.key, fmt.Sprintf(`{"in": 9000, "method": "PUT", "path": "/kv/%s.late", "body": %q}`, e.key, alarm))
 }
 
 func (e *erasedTenant) check() {
 	e.t.Helper()
 	for name, value := range e.values {
-		if got := e.send("GET", "/kv/"+e.key+"/"+name, ""); got != value {
+		if got := e.send("GET", "/kv/"+e.key+"."+name, ""); got != value {
 			e.t.Errorf("%s of %s has %d other bytes", name, e.key, len(got))
 		}
 	}
@@ -66,7 +67,7 @@ type erasingCluster struct {
 func startErasing(t *testing.T, mode string) *erasingCluster {
 	c := &erasingCluster{t: t, nodes: map[api.NodeID]*cluster.Process{}, dirs: map[api.NodeID]string{}}
 	c.Cluster = cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2,
-		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms", "--keys", "path:/kv/{key}/"}})
+		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms", "--keys", "header:X-Shard-Key"}})
 	script, _ := filepath.Abs("testdata/erased.py")
 	var held []*sqliteNode
 	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
@@ -92,11 +93,12 @@ func startErasing(t *testing.T, mode string) *erasingCluster {
 }
 
 // send repeats a request while the cluster is not available.
-func (c *erasingCluster) send(method, path, body string) string {
+func (e *erasedTenant) send(method, path, body string) string {
+	c := e.erasingCluster
 	c.t.Helper()
 	var got resp
 	awaitRecovery(c.t, method+" "+path, func(ctx context.Context) bool {
-		got, _ = try(ctx, method, "http://"+c.ProxyAddrs[0]+path, []byte(body))
+		got, _ = try(ctx, method, "http://"+c.ProxyAddrs[0]+path, []byte(body), "X-Shard-Key", e.key)
 		return got.status > 0 && got.status < 500
 	})
 	if got.status/100 != 2 {
@@ -118,6 +120,18 @@ func (c *erasingCluster) tenants(count int) (tenants []*erasedTenant, slot api.S
 		}
 	}
 	return tenants, slot
+}
+
+// keyOutside returns a key of another slot.
+func (c *erasingCluster) keyOutside(slot api.Slot) string {
+	view, err := c.Client.Ring(c.t.Context())
+	for i := 0; err == nil; i++ {
+		if view.Slot(keyNumber(i)) != slot {
+			return string(keyNumber(i))
+		}
+	}
+	c.t.Fatal(err)
+	return ""
 }
 
 // replicas returns the primary and the follower of a slot, once it has the wanted ones.
@@ -201,19 +215,16 @@ func TestErase(t *testing.T) {
 
 func testErase(t *testing.T, mode string) {
 	c := startErasing(t, mode)
-	tenants, slot := c.tenants(3)
-	erased, kept, unused := tenants[0], tenants[1], tenants[2]
+	tenants, slot := c.tenants(2)
+	erased, kept := tenants[0], tenants[1]
 	former, _ := c.replicas(slot)
 	erased.write("1")
 	kept.write("1")
 	erased.mustHave(former, nil, "data/log/log")
-	c.erase(unused.key, 0, "deleted before", "erased on all nodes") // the other keys are in tables now
+	c.erase(c.keyOutside(slot), 0, "deleted before", "erased on all nodes") // the other keys are in tables now
 	erased.write("2")
-	kinds := []string{"bytes", "table", "table only", "blob", "wal"}
-	if mode != "kv" {
-		kinds = append(kinds, "s2 only")
-	}
-	erased.mustHave(former, kinds, "data/log/log", "data/log/alarms")
+	hidden := map[string]string{"kv": "table only", "memory": "s2", "per-key": "s2 only", "sqlite": "s2 only"}[mode]
+	erased.mustHave(former, []string{"bytes", "table", "blob", "wal", hidden}, "data/log/log", "data/log/alarms")
 	if mode == "per-key" {
 		erased.setAside(mode, former, slot)
 		erased.mustHave(former, nil, "data/set-aside", "data/keys")

@@ -1,4 +1,4 @@
-"""A service for TestErase. PUT /kv/KEY/NAME stores a value of a key, and GET reads it.
+"""A service for TestErase. PUT /kv/KEY.NAME stores a value of a key, and GET reads it.
 
     erased.py sqlite PORT DIRECTORY   a database for each key, which stays open, and a copy of each value in files/KEY/
     erased.py per-key PORT DIRECTORY  the same for one key
@@ -29,14 +29,14 @@ class App(BaseHTTPRequestHandler):
     def do_GET(self):
         if not self.path.startswith("/kv/"):
             return self.respond(b"")
-        key, name = self.path.split("/")[2:]
+        key, name = self.path.removeprefix("/kv/").split(".")
         if mode == "memory":
             return self.respond(state(key).get(name, "").encode())
         row = database(key).execute("SELECT value FROM t WHERE name = ?", [name]).fetchone()
         self.respond(row[0].encode() if row else b"")
 
     def do_PUT(self):
-        key, name = self.path.split("/")[2:]
+        key, name = self.path.removeprefix("/kv/").split(".")
         value = self.rfile.read(int(self.headers["Content-Length"])).decode()
         if mode == "memory":
             return self.respond(b"", json.dumps({**state(key), name: value}).encode())
