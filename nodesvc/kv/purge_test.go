@@ -28,9 +28,9 @@ func hasBytes(dir, text string) (has bool) {
 func TestDeletedValueIsPurged(t *testing.T) {
 	dir, secret, kept := t.TempDir(), rand.Text(), rand.Text()
 	server := openServer(t, dir)
-	expect(t, "put", do(t, server, "PUT", "/kv/a", rand.Text()+secret+strings.Repeat(rand.Text(), 1000), "Stead-Key: acme"), 201, "")
-	expect(t, "put", do(t, server, "PUT", "/kv/b", kept, "Stead-Key: acme"), 201, "")
-	expect(t, "delete", do(t, server, "DELETE", "/kv/a", "", "Stead-Key: acme"), 204, "")
+	expect(t, "put", do(t, server, "PUT", "/kv/a", rand.Text()+secret+strings.Repeat(rand.Text(), 1000)), 201, "")
+	expect(t, "put", do(t, server, "PUT", "/kv/b", kept), 201, "")
+	expect(t, "delete", do(t, server, "DELETE", "/kv/a", ""), 204, "")
 	if err := server.Close(context.Background()); err != nil || !hasBytes(dir+"/kv", secret) || !hasBytes(dir+"/log", secret) {
 		t.Fatalf("the value is not in the store and the log before the purge: %v", err)
 	}
@@ -45,7 +45,7 @@ func TestDeletedValueIsPurged(t *testing.T) {
 	if err := server.Close(context.Background()); err != nil || hasBytes(dir, secret) {
 		t.Errorf("the value is in a file after the purge: %v", err)
 	}
-	if got := do(t, openServer(t, dir), "GET", "/kv/b", "", "Stead-Key: acme"); got.body != kept {
+	if got := do(t, openServer(t, dir), "GET", "/kv/b", ""); got.body != kept {
 		t.Errorf("the other value: %+v", got)
 	}
 }
