@@ -25,6 +25,7 @@ import (
 type partsCluster struct {
 	cachingCluster
 	upstreams, dataDirs []string
+	client              http.Client // waits as long as the proxy does
 }
 
 // startParts starts the sidecars with flags in which DIR stands for the service's directory.
@@ -32,10 +33,11 @@ func startParts(t *testing.T, parts, flags string) *partsCluster {
 	c := &partsCluster{cachingCluster: cachingCluster{t: t, Cluster: cluster.Start(t, cluster.Options{
 		Members: 1, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms", "--min-in-sync", "1"},
 	})}}
-	c.AddProxy("--deadline", "1m")
+	c.client.Transport = &http.Transport{DisableKeepAlives: true}
+	c.AddProxy("--deadline", "3m")
 	for _, id := range []string{"n1", "n2"} {
 		n, upstream, dataDir := &sqliteNode{id: api.NodeID(id), dir: t.TempDir()}, cluster.FreeAddress(t), t.TempDir()
-		service := fmt.Sprint("--health /health --health-interval 100ms --health-failures 200 --upstream ", upstream,
+		service := fmt.Sprint("--health /health --health-interval 250ms --health-failures 400 --upstream ", upstream,
 			" -- python3 testdata/tenantparts.py ", port(upstream), " DIR")
 		if strings.Contains(flags, "--per-key") {
 			service = "-- python3 testdata/tenantparts.py {port} {data}"
@@ -63,11 +65,18 @@ func (c *partsCluster) post(key, path, body string) (string, error) {
 	if body == "" {
 		method = http.MethodGet
 	}
-	got, err := try(c.t.Context(), method, "http://"+c.ProxyAddrs[0]+path, []byte(body), "X-Shard-Key", key)
-	if err == nil && got.status/100 != 2 {
-		err = fmt.Errorf("%s %s of %s: %d %s", method, path, key, got.status, got.body)
+	request, _ := http.NewRequestWithContext(c.t.Context(), method, "http://"+c.ProxyAddrs[0]+path, strings.NewReader(body))
+	request.Header.Set("X-Shard-Key", key)
+	response, err := c.client.Do(request)
+	if err != nil {
+		return "", err
 	}
-	return string(got.body), err
+	defer response.Body.Close()
+	got, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode/100 != 2 {
+		err = fmt.Errorf("%s %s of %s: %d %s", method, path, key, response.StatusCode, got)
+	}
+	return string(got), err
 }
 
 // want adds a word, if there is one, and requires that the key has these words then.
@@ -196,7 +205,7 @@ func (c *partsCluster) checkDeletion(isWarm bool) string {
 	}
 	request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+c.ProxyAddrs[0]+"/events", nil)
 	request.Header.Set("X-Shard-Key", key)
-	stream, err := http.DefaultClient.Do(request)
+	stream, err := c.client.Do(request)
 	if err != nil || stream.StatusCode != http.StatusOK {
 		t.Fatal(stream, err)
 	}

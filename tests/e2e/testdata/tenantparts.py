@@ -117,4 +117,12 @@ class App(BaseHTTPRequestHandler):
     do_POST = do_GET
 
 
-ThreadingHTTPServer(("127.0.0.1", int(sys.argv[1])), App).serve_forever()
+class Server(ThreadingHTTPServer):
+    request_queue_size = 128
+
+    def handle_error(self, *args: object) -> None:
+        if not isinstance(sys.exc_info()[1], ConnectionError):
+            super().handle_error(*args)
+
+
+Server(("127.0.0.1", int(sys.argv[1])), App).serve_forever()
