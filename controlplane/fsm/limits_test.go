@@ -1,0 +1,88 @@
+package fsm
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+func rateOf(key string, rate api.Rate) ChangeLimits {
+	return ChangeLimits{api.LimitChange{Key: key, Default: key == "", Rate: &rate}}
+}
+
+func TestLimits(t *testing.T) {
+	h := twoNodes(t)
+	f := func(command ChangeLimits, want string) {
+		t.Helper()
+		before := h.state.RestrictionsRevision()
+		h.must(command)
+		if got := h.state.LimitsOf([]byte("a")).Effective.String(); got != want || h.state.RestrictionsRevision() == before {
+			t.Errorf("got %q, want %q and a new revision", got, want)
+		}
+	}
+	f(rateOf("", "50/s"), "rate 50/s")
+	f(ChangeLimits{api.LimitChange{Key: "a", Bytes: new(int64(9))}}, "rate 50/s, bytes 9")
+	f(rateOf("a", "1/h"), "rate 1/h, bytes 9")
+	f(rateOf("a", api.RateUnlimited), "bytes 9")
+	f(ChangeLimits{api.ClearLimits([]byte("a"))}, "rate 50/s")
+	f(rateOf("", api.RateUnlimited), "none")
+	if list := h.state.Limits(); len(list.Keys) != 0 || list.Default != (api.Limits{}) {
+		t.Errorf("%+v remains", list)
+	}
+	for _, rate := range []api.Rate{"0/s", "5", "+5/s", "1.5/s", "5/d", "1000000001/s"} {
+		h.refuse(api.CodeInvalid, rateOf("a", rate))
+	}
+}
+
+func TestSuspensionByAnOperator(t *testing.T) {
+	h := twoNodes(t)
+	h.must(rateOf("a", "1/s"))
+	h.must(SuspendKey{api.KeySuspension{Key: "a", Reason: "unpaid"}})
+	h.must(failureOf(api.ServiceCrashed, "a"))
+	for _, now := range []time.Time{time.UnixMilli(h.clock), time.UnixMilli(h.clock).AddDate(10, 0, 0)} {
+		list := h.state.Restrictions(now)
+		if len(list.Keys) != 1 || !list.Keys[0].ByOperator || list.Keys[0].Reason != "unpaid" || list.WithoutKeys().Keys[0].Reason != "" {
+			t.Errorf("at %v: %+v", now, list.Keys)
+		}
+	}
+	h.must(ResumeKeys{api.KeyResume{Key: "a"}})
+	if h.restricted() != "" || h.state.LimitsOf([]byte("a")).Own.Rate != "1/s" {
+		t.Errorf("after resume: %q, %+v", h.restricted(), h.state.Limits())
+	}
+}
+
+func TestLimitsAreNotDroppedForRoom(t *testing.T) {
+	f := func(count, length int) {
+		var limits keyLimits
+		for i := range count {
+			limits.Keys = append(limits.Keys, limitedKey{Key: fmt.Sprintf("%0*d", length, i), Suspended: 1})
+		}
+		if problem := limits.put(limitedKey{Key: strings.Repeat("x", length), Suspended: 1}); problem == nil || len(limits.Keys) != count {
+			t.Errorf("%d keys of %d bytes: %v, and %d are left", count, length, problem, len(limits.Keys))
+		}
+		if problem := limits.put(limitedKey{Key: limits.Keys[0].Key, Suspended: 2}); problem != nil {
+			t.Errorf("a change needs no room: %v", problem)
+		}
+	}
+	f(api.LimitedKeysMax, 5)
+	f(api.LimitedKeyBytesMax/api.KeyLengthMax, api.KeyLengthMax)
+}
+
+func TestLimitsInSnapshots(t *testing.T) {
+	h := twoNodes(t)
+	h.must(rateOf("", "9/s"))
+	h.must(rateOf("a", "1/s"))
+	h.must(SuspendKey{api.KeySuspension{Key: "b"}})
+	decoded, err := h.state.document().state()
+	if err != nil {
+		t.Fatal(err)
+	}
+	rebuilt := &txn{state: *twoNodes(t).state}
+	rebuilt.takeLimits(decoded)
+	if got, want := fmt.Sprint(rebuilt.state.limits), fmt.Sprint(h.state.limits); got != want || rebuilt.state.RestrictionsRevision() == 0 {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
