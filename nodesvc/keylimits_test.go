@@ -135,6 +135,7 @@ func TestWaitingForATurn(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
+		crowd(n.t.Context(), 50)
 		crowd(n.t.Context(), 500)
 		n.control.publish(testView(t, 2, 2, "n1"))
 		clients.Wait()

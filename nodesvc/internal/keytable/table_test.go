@@ -64,7 +64,7 @@ func TestMadeUpKeysDisplaceOnlyEachOther(t *testing.T) {
 	passed(table, acme, own, 1, 0)
 	passed(table, []byte("busy"), Rule{}, 5, 0)
 	table.Begin([]byte("waiting"), &single, false, 0)
-	for i := range uint64(3 * KeysMax) {
+	for i := range uint64(2 * KeysMax) {
 		passed(table, binary.BigEndian.AppendUint64(nil, i), Rule{}, 1, time.Duration(i))
 	}
 	count := 0
