@@ -15,6 +15,9 @@ const (
 	// samplesMin is from how many requests that latency is measured, again after each periodsMeasured periods.
 	samplesMin      = 4
 	periodsMeasured = 10
+	// A result that is surprise times the last one may be due to a pause, so the measurement is repeated, at most repeatsMax times.
+	surprise   = 1.5
+	repeatsMax = 2
 	// A period lasts periodMin, and as long as periodRequests requests take one after another.
 	periodMin      = 200 * time.Millisecond
 	periodRequests = 8
@@ -51,10 +54,12 @@ type controller struct {
 	narrowed time.Duration // when draining began
 	measured period        // the samples since measuring began
 	total    time.Duration // their latencies
+	repeats  int
 
 	current   period // in which requests have been waiting
 	periods   int    // since measuring ended
 	confirmed time.Duration
+	collapses int // periods in a row
 
 	wasRight bool // a measurement has succeeded since the last failure
 	failures int
@@ -70,20 +75,36 @@ func (c *controller) observe(s sample, hasNeighbours bool) {
 		}
 		return
 	}
-	if c.lastCrowded = max(c.lastCrowded, s.began); c.phase == draining || s.began >= c.narrowed { // older ones that outlast the queue are polls
+	isFast, isNew := s.latency() < c.slowFrom(), s.began >= c.narrowed
+	if c.lastCrowded = max(c.lastCrowded, s.began); isFast {
+		c.lastFast = s.ended
+	}
+	if isNew || !c.wasOvertaken(s) { // the others are long polls, which end whatever the window
 		c.current.count++
 	}
 	switch {
-	case c.phase == draining && s.began >= c.narrowed && (s.isCrowded || s.latency() < c.slowFrom()):
-		c.phase, c.measured, c.total, c.current = measuring, period{since: s.ended}, 0, period{since: s.ended}
+	case c.phase == draining && isNew && (s.isCrowded || isFast):
+		c.phase, c.measured, c.total, c.repeats = measuring, period{since: s.ended}, 0, 0
 	case c.phase == measuring && s.began >= c.measured.since && s.isCrowded:
 		c.total += s.latency()
 		if c.measured.count++; c.measured.count >= max(samplesMin, c.window) {
-			c.phase, c.unloaded, c.wasRight = limiting, c.total/time.Duration(c.measured.count), true
-			c.periods, c.current = 0, period{since: s.ended}
-			c.resize()
+			c.endMeasurement(s.ended)
 		}
 	}
+}
+
+func (c *controller) endMeasurement(now time.Duration) {
+	mean := c.total / time.Duration(c.measured.count)
+	change := float64(mean) / float64(c.unloaded)
+	c.measured, c.total, c.current = period{since: now}, 0, period{since: now}
+	if c.repeats++; change > surprise && c.repeats <= repeatsMax {
+		return
+	}
+	c.phase, c.unloaded, c.wasRight, c.periods = limiting, max(mean, 1), true, 0
+	if change > surprise || change < 1/surprise { // it has not settled
+		c.periods = periodsMeasured - 1
+	}
+	c.resize()
 }
 
 // advance lets time pass. isWaiting says whether a request has been waiting since the last call.
@@ -92,7 +113,7 @@ func (c *controller) advance(now time.Duration, isWaiting, hasNeighbours bool) {
 	case c.phase == open:
 	case !hasNeighbours || now-c.confirmed > activeTime+c.periodLength():
 		c.phase = open
-	case !isWaiting:
+	case !isWaiting || now-c.current.since > 2*c.periodLength(): // or this process has not run
 		c.current = period{since: now}
 	case now-c.current.since >= c.periodLength():
 		c.endPeriod(now)
@@ -106,12 +127,13 @@ func (c *controller) periodLength() time.Duration {
 func (c *controller) endPeriod(now time.Duration) {
 	rate := c.current.rate(now)
 	c.current, c.confirmed = period{since: now}, now
-	switch hasCollapsed := rate < c.capacity/collapse; {
-	case hasCollapsed && c.phase == limiting: // the service may only have paused
-		c.narrow(now)
-	case hasCollapsed:
+	if c.collapses++; rate >= c.capacity/collapse {
+		c.collapses = 0
+	}
+	switch {
+	case c.collapses > 1 || c.collapses == 1 && !c.wasRight: // one may be a pause of a saturated service
 		c.giveUp(now)
-	case c.phase == limiting:
+	case c.collapses == 0 && c.phase == limiting:
 		c.capacity = (c.capacity + rate) / 2
 		c.resize()
 		if c.periods++; c.periods == periodsMeasured {
@@ -139,5 +161,6 @@ func (c *controller) giveUp(now time.Duration) {
 		c.detector = detector{}
 	}
 	c.phase, c.wasRight, c.retry = open, false, now+min(retryMin<<min(c.failures, 10), retryMax)
+	c.collapses = 0
 	c.failures++
 }

@@ -46,6 +46,9 @@ func (p period) rate(now time.Duration) float64 { return float64(p.count) / (now
 
 func (d *detector) slowFrom() time.Duration { return max(slowMin, slowFactor*d.fastest) }
 
+// wasOvertaken reports whether a much later request was fast. The sample has then not waited in a queue of all requests.
+func (d *detector) wasOvertaken(s sample) bool { return s.began < d.lastFast-2*d.slowFrom() }
+
 // observe returns the responses per second at the end of a streak, and otherwise 0.
 func (d *detector) observe(s sample) (rate float64) {
 	if s.isCrowded {
@@ -62,7 +65,7 @@ func (d *detector) observe(s sample) (rate float64) {
 		d.slow = 0
 	}
 	d.streak.count++
-	if wasOvertaken := s.began < d.lastFast-2*d.slowFrom(); wasOvertaken || !s.isCrowded {
+	if d.wasOvertaken(s) || !s.isCrowded {
 		return 0
 	}
 	if d.slow == 0 {
