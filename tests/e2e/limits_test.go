@@ -163,7 +163,7 @@ func TestSuspensionWithoutState(t *testing.T) {
 	}
 
 	c.Static("static", service.Listener.Addr().String())
-	if output, err := steadTry(t, c, "keys", "limit", "acme", "--rate", "5/s"); err != nil || !strings.Contains(output, "send no beats: static") {
+	if output := stead(t, c, "keys", "limit", "acme", "--rate", "5/s", "-o", "json"); !strings.Contains(output, "send no beats: static") {
 		t.Errorf("with a static node:\n%s", output)
 	}
 	c.Members[0].Kill()
