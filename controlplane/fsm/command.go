@@ -54,6 +54,9 @@ var commands = [...]commandSpec{
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
 	34: spec[ChangeLimits](api.KeyOperationsLevel),
 	35: spec[SuspendKey](api.KeyOperationsLevel),
+	36: spec[BeginErasure](api.KeyOperationsLevel),
+	37: spec[StartErasure](api.KeyOperationsLevel),
+	38: spec[ReportErasures](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.
