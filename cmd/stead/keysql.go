@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -109,7 +110,11 @@ type sqlRun struct {
 }
 
 func (r *sqlRun) run(query api.KeyQuery) error {
-	err := r.QueryKeys(r.command.Context(), query, r.handle)
+	ctx := r.command.Context()
+	err := r.QueryKeys(ctx, query, r.handle)
+	if err != nil && ctx.Err() != nil { // not the fault of the members
+		err = fmt.Errorf("the query was stopped: %w", context.Cause(ctx))
+	}
 	r.line.end()
 	if !r.hasEvents {
 		return err
