@@ -37,6 +37,7 @@ func keysCommand() *cobra.Command {
 	command.AddCommand(keysCopyCommand(o), keysDeleteCommand(o))
 	command.AddCommand(suspended, keysResumeCommand(o))
 	command.AddCommand(keysSuspendCommand(o), keysLimitCommand(o))
+	command.AddCommand(keysErasuresCommand(o))
 	return command
 }
 

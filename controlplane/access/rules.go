@@ -59,6 +59,7 @@ var Exceptions = map[string]Rule{
 	"GET /v1/nodes/{id}/restrictions": {Roles: operators, Self: transport.RoleNode},
 
 	"POST /v1/nodes/{id}/suspects":    {Roles: operators, Self: transport.RoleNode},
+	"POST /v1/nodes/{id}/erasures":    {Roles: operators, Self: transport.RoleNode},
 	"POST /v1/nodes/{id}/key-records": {Roles: operators, Self: transport.RoleNode},
 }
 

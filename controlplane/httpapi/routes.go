@@ -66,6 +66,7 @@ func (s *Server) attachGroups(config Config) {
 		&limitRoutes{replica: control, commands: commands, informed: informed},
 		&keyRecordRoutes{commands: commands},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
+		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
 		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
