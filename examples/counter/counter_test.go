@@ -169,3 +169,31 @@ func TestSnapshots(t *testing.T) {
 		t.Errorf("dropped: %v", err)
 	}
 }
+
+func TestRoomIsCopiedAndDeleted(t *testing.T) {
+	r := newRooms()
+	r.sums[1] = map[string]int64{"blue": -5, "red": 7}
+	install := func(image io.Reader) {
+		for record, err := range r.Install(1, []byte("red"), image) {
+			if _, errApply := r.Apply(1, record); err != nil || errApply != nil {
+				t.Fatal(err, errApply)
+			}
+		}
+	}
+	var image bytes.Buffer
+	view, err := r.ViewKey(1, []byte("blue"))
+	if err == nil {
+		_, err = view.WriteTo(&image)
+	}
+	if install(&image); err != nil || r.sum(1, "red") != -5 {
+		t.Errorf("the copy: %d, %v", r.sum(1, "red"), err)
+	}
+	install(nil)
+	var left []string
+	for room := range r.Keys(1) {
+		left = append(left, string(room.Key))
+	}
+	if _, err := r.Key(1, []byte("red")); err == nil || fmt.Sprint(left) != "[blue]" {
+		t.Errorf("after the deletion: %v, %v", left, err)
+	}
+}
