@@ -117,6 +117,10 @@ func (c *keyCopy) pull(ctx context.Context, nodes *slotclient.Client, node ring.
 	}
 	defer response.Body.Close()
 	c.bytes, _ = strconv.ParseInt(response.Header.Get(headerKeyBytes), 10, 64)
+	if limit := c.node.restrictions.ruleOf(c.to).Bytes; limit > 0 && c.bytes > limit {
+		return api.NewProblem(api.CodeKeyFull, "the source has %d bytes, and the target's limit is %d", c.bytes, limit).
+			WithNext("raise the limit: stead keys limit KEY --bytes SIZE")
+	}
 	c.report.begin("reading", c.bytes)
 	c.image.discard()
 	digest := sha256.New()

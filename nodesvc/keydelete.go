@@ -69,6 +69,7 @@ func (d *keyDeletion) run(_, ctx context.Context, mayApply func()) error {
 	if err := d.install(ctx, d.key, d.records, mayApply); err != nil {
 		return err
 	}
+	d.node.limiter.forget(d.key)
 	return d.node.Read(ctx, d.key, func() error {
 		for _, held := range d.opened.engine.Slots() {
 			if held.Slot == d.result.Slot {

@@ -36,7 +36,7 @@ func keysCopyCommand(o *clientFlags) *cobra.Command {
 			return err
 		}
 		return s.print(copied, func(t *table) {
-			t.add(fmt.Sprintf("copied %s to %s", printableKey(copied.From), printableKey(copied.To)), formatSize(copied.Bytes))
+			t.add(fmt.Sprintf("copied %s to %s", printableKey(copied.From), printableKey(copied.To)), formatBytes(uint64(copied.Bytes)))
 		})
 	})
 	return command
@@ -64,6 +64,6 @@ func (p *progressLine) showKey(progress api.KeyProgress) {
 		return
 	}
 	done := min(progress.Bytes, progress.Total)
-	text := fmt.Sprintf("%s, %s of %s", progress.Step, formatSize(done), formatSize(progress.Total))
+	text := fmt.Sprintf("%s, %s of %s", progress.Step, formatBytes(uint64(done)), formatBytes(uint64(progress.Total)))
 	p.draw(int(100*done/progress.Total), 100, text)
 }

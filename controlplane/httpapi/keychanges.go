@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/keychange"
 )
 
@@ -73,7 +74,8 @@ func (g *keyChangeRoutes) deleteKey(w http.ResponseWriter, r *http.Request) erro
 	if problem := decodeStrict(r, &asked); problem != nil {
 		return problem
 	}
-	if _, problem := asked.Decode(); problem != nil {
+	key, problem := asked.Decode()
+	if problem != nil {
 		return problem
 	}
 	ctx, nodes, err := g.nodes.forRequest(r)
@@ -94,8 +96,22 @@ func (g *keyChangeRoutes) deleteKey(w http.ResponseWriter, r *http.Request) erro
 		if err == nil && !deleted.Found && !entry.isRepeated {
 			err = keychange.Unknown()
 		}
+		if err == nil {
+			err = clearLimits(r, g.history.commands, key)
+		}
 		entry.end(fmt.Sprintf(deletedResult, deleted.Alarms), err)
 		response.Alarms = deleted.Alarms
 		return response, err
 	})
+}
+
+// clearLimits removes the own limits of a key that was deleted. A suspension stays: it may be meant to keep the key from coming back.
+func clearLimits(r *http.Request, commands *commandWriter, key []byte) error {
+	if commands.replica.State().LimitsOf(key).Own == (api.Limits{}) {
+		return nil
+	}
+	if _, err := commands.proposer.Propose(r.Context(), fsm.By(actor(r)), fsm.ChangeLimits{LimitChange: api.ClearLimits(key)}); err != nil {
+		return api.NewProblem(api.CodeAmbiguous, "the key is deleted, but its limits may be left: %v", err).WithNext("stead keys limit KEY --clear")
+	}
+	return nil
 }

@@ -24,5 +24,6 @@
 //   - A write is acknowledged only when it is on the disk of every replica in sync.
 //   - No client reads a write that a crash could undo.
 //   - A request whose body is incomplete stores nothing.
+//   - A copy of a sharding key takes effect as a whole.
 //   - After a storage error nothing is served.
 package kv

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
@@ -61,6 +62,11 @@ func TestCopyAndDeleteKeys(t *testing.T) {
 		t.Errorf("the repeated command has printed %q, and left %q", again, get("a b").body)
 	}
 	checkRacingCopies(t, c)
+	stead(t, c, "keys", "limit", "only-alarm", "--bytes", "1")
+	c.Await("the limit to refuse a copy", func(ctx context.Context) bool { // if a node has not heard of the limit, the copy succeeds
+		_, err := c.Client.CopyKey(ctx, api.KeyCopy{From: "acme", To: "only-alarm", Replace: true}, nil)
+		return api.CodeOf(err) == api.CodeKeyFull
+	})
 
 	steadRefuses(t, c, "--yes", "keys", "delete", "acme")
 	file := filepath.Join(t.TempDir(), "keys.txt")
@@ -71,6 +77,9 @@ func TestCopyAndDeleteKeys(t *testing.T) {
 	if strings.Count(output, "deleted  ") != 2 || get("acme").status != http.StatusNotFound || get("a b").status != http.StatusOK ||
 		listAlarms(t, c).Counts != (api.AlarmCounts{}) {
 		t.Errorf("after the deletion: %s%+v", output, listAlarms(t, c))
+	}
+	if limits := stead(t, c, "keys", "limit", "only-alarm", "-o", "json"); strings.Contains(limits, `"bytes"`) {
+		t.Errorf("a deleted key has limits: %s", limits)
 	}
 	if history := stead(t, c, "ring", "history", "-o", "json"); !strings.Contains(history, "keys copy --replace acme a%20b") {
 		t.Errorf("the history: %s", history)
@@ -153,8 +162,10 @@ func TestCopiesSurviveFaults(t *testing.T) {
 		func() { c.Members[c.Leader()].Kill() },
 	} {
 		fault()
+		began := time.Now()
 		until := rounds.Load() + 9
 		wait.For(t, "more copies", func() bool { return rounds.Load() >= until })
+		logTime(t, "nine copies after a fault", time.Since(began))
 	}
 }
 

@@ -7,6 +7,7 @@ const withProgress = " It takes as long as the node needs. With Accept: text/eve
 
 var keyChangeCodes = []api.Code{
 	api.CodeKeyUnknown, api.CodeUnsupported, api.CodeOutcomeUnknown, api.CodeOwnerDown, api.CodeSlotMoving, api.CodeTooFewInSync, api.CodeStorageFull,
+	api.CodeBadKey, api.CodeKeyFull,
 }
 
 var copyOperations = []operation{
