@@ -5,6 +5,7 @@ package bench
 import (
 	"flag"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,7 +25,11 @@ var (
 // copy must have the rows of the source.
 func measureCopy(t *testing.T) {
 	const script = "../e2e/testdata/databases.py"
-	c, binary, source := startNotesSidecars(t), cluster.Binary(t), t.TempDir()
+	binary, source := cluster.Binary(t), t.TempDir()
+	c := startTenantsCluster(t, binary, func(address, dir string) []string {
+		_, port, _ := net.SplitHostPort(address) // the address is valid
+		return []string{"python3", "testdata/visits.py", port, dir}
+	}, 0)
 	run := func(name string, args ...string) (seconds float64) {
 		t.Helper()
 		command, began := exec.Command(name, args...), time.Now()
@@ -64,5 +69,5 @@ func measureCopy(t *testing.T) {
 	seconds := func(value float64) string { return fmt.Sprintf("%.2f", value) }
 	table.add("stead keys copy", seconds(median(ours)), seconds(slices.Max(ours)), fmt.Sprintf("%.1f", medianRatio(theirs, ours)))
 	table.add("stead export --key, stead import", seconds(median(theirs)), seconds(slices.Max(theirs)), "1.0")
-	table.print(fmt.Sprintf("a copy of an SQLite database of %.1f MB, three nodes, two replicas, %d rounds", float64(file.Size())/1e6, *copyRounds))
+	table.print(fmt.Sprintf("a copy of an SQLite database of %.1f MB, two nodes, two replicas, %d rounds", float64(file.Size())/1e6, *copyRounds))
 }
