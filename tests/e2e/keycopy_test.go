@@ -62,23 +62,23 @@ func TestCopyAndDeleteKeys(t *testing.T) {
 		t.Errorf("the repeated command has printed %q, and left %q", again, get("a b").body)
 	}
 	checkRacingCopies(t, c)
-	stead(t, c, "keys", "limit", "only-alarm", "--bytes", "1")
+	stead(t, c, "keys", "limit", "race", "--bytes", "1")
 	c.Await("the limit to refuse a copy", func(ctx context.Context) bool { // if a node has not heard of the limit, the copy succeeds
-		_, err := c.Client.CopyKey(ctx, api.KeyCopy{From: "acme", To: "only-alarm", Replace: true}, nil)
+		_, err := c.Client.CopyKey(ctx, api.KeyCopy{From: "acme", To: "race", Replace: true}, nil)
 		return api.CodeOf(err) == api.CodeKeyFull
 	})
 
 	steadRefuses(t, c, "--yes", "keys", "delete", "acme")
 	file := filepath.Join(t.TempDir(), "keys.txt")
-	if err := os.WriteFile(file, []byte("\ufeffacme\r\n\r\nabsent\r\nacme\r\nonly-alarm"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("\ufeffacme\r\n\r\nabsent\r\nacme\r\nrace\r\nonly-alarm"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	output := steadRefuses(t, c, "key absent: ", "keys", "delete", "--file", file, "--yes")
-	if strings.Count(output, "deleted  ") != 2 || get("acme").status != http.StatusNotFound || get("a b").status != http.StatusOK ||
+	if strings.Count(output, "deleted  ") != 3 || get("acme").status != http.StatusNotFound || get("a b").status != http.StatusOK ||
 		listAlarms(t, c).Counts != (api.AlarmCounts{}) {
 		t.Errorf("after the deletion: %s%+v", output, listAlarms(t, c))
 	}
-	if limits := stead(t, c, "keys", "limit", "only-alarm", "-o", "json"); strings.Contains(limits, `"bytes"`) {
+	if limits := stead(t, c, "keys", "limit", "race", "-o", "json"); strings.Contains(limits, `"bytes"`) {
 		t.Errorf("a deleted key has limits: %s", limits)
 	}
 	if history := stead(t, c, "ring", "history", "-o", "json"); !strings.Contains(history, "keys copy --replace acme a%20b") {
