@@ -76,6 +76,9 @@ func goldenCommands() map[byte]Command {
 		33: RecordKeyChange{Cause: "keys copy --replace", Keys: "acme a%20b"},
 		34: ChangeLimits{api.LimitChange{Key: "acme", Rate: new(api.Rate("50/s")), Concurrency: new(int64(-1)), Bytes: new(int64(0))}},
 		35: SuspendKey{api.KeySuspension{Key: "acme", Reason: "unpaid"}},
+		36: BeginErasure{Key: "acme", Slot: 7},
+		37: StartErasure{ID: 3, Key: "acme", Position: api.LogPosition{Epoch: 2, Seq: 9}, Found: true},
+		38: ReportErasures{Node: "n1", ErasureReport: api.ErasureReport{Results: []api.ErasureResult{{ErasureRound: api.ErasureRound{ID: 3, Round: 5}, Problem: "busy"}}}},
 	}
 }
 
