@@ -70,6 +70,9 @@ func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
 				return nil, err
 			}
 		}
+		if err := clearLimits(r, g.commands, key); err != nil {
+			return nil, err
+		}
 		erasure, _ := g.replica.State().Erasure(begun.Change)
 		erasure.Key = command.Key
 		return api.ErasureResponse{Erasure: erasure, Note: api.ErasureOutOfReach}, nil
