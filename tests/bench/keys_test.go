@@ -8,4 +8,5 @@ import "testing"
 func TestKeys(t *testing.T) {
 	t.Run("largest", measureLargestKeys)
 	t.Run("sql", measureQuery)
+	t.Run("copy", measureCopy)
 }
