@@ -169,7 +169,7 @@ type JobKeys struct {
 
 // JobKeysAdded is the response to JobKeys.
 type JobKeysAdded struct {
-	WithoutState int64 `json:"without_state"` // how many of the keys have no state; they get the request too
+	WithoutState int64 `json:"without_state"` // how many of the keys have no state that the nodes know of; they get the request too
 }
 
 // JobFailure is a key whose request has failed.

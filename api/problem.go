@@ -56,6 +56,9 @@ const (
 	CodeMembersFull      Code = "members_full"
 	CodeLastMember       Code = "last_member"
 	CodeQuorumAtRisk     Code = "quorum_at_risk"
+	CodeJobUnknown       Code = "job_unknown"
+	CodeJobStatus        Code = "job_status"
+	CodeTooManyJobs      Code = "too_many_jobs"
 	CodeWrongCluster     Code = "wrong_cluster"
 	CodeNoLeader         Code = "no_leader"
 	CodeAmbiguous        Code = "ambiguous"
@@ -156,6 +159,9 @@ var Codes = map[Code]CodeInfo{
 	CodeMembersFull:      {409, false, "the control plane has the maximum number of members"},
 	CodeLastMember:       {409, false, "it is the only member with a vote"},
 	CodeQuorumAtRisk:     {409, false, "the members that are up would not be a majority of those that remain"},
+	CodeJobUnknown:       {404, false, "there is no such job, or the cluster has forgotten it"},
+	CodeJobStatus:        {409, false, "the job's status does not allow this"},
+	CodeTooManyJobs:      {409, false, "as many jobs as possible have not ended"},
 	CodeWrongCluster:     {409, false, "the request names another cluster"},
 	CodeNoLeader:         {503, true, "this member knows no leader"},
 	CodeAmbiguous:        {503, false, "the leader was lost while it processed the request, which may or may not have been applied"},

@@ -72,7 +72,7 @@ const (
 // Change is a change of the ring by an operator or by the system.
 type Change struct {
 	ID       ChangeID     `json:"id"`
-	Kind     string       `json:"kind"`           // register, drain, undrain, weight, zone, remove, replace, older, expire, leave, return, rebalance, plan, rollback, maintenance, suspend, resume, settings, bootstrap, restore, recover, report, recovered, rebuild, data
+	Kind     string       `json:"kind"`           // register, drain, undrain, weight, zone, remove, replace, older, expire, leave, return, rebalance, plan, rollback, maintenance, suspend, resume, settings, bootstrap, restore, recover, report, recovered, rebuild, data, job
 	Node     NodeID       `json:"node,omitempty"` // the node that the change is about, if it is about one
 	Cause    string       `json:"cause"`          // in words, such as "drain n2"
 	Actor    string       `json:"actor"`          // who requested it: an operator's name, a node, or "system"

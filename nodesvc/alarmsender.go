@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -18,9 +19,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
 )
 
-// HandleAlarms sets the handler that gets the requests of alarms, see [Node.Schedule]. The node calls it only while it serves the slot of
+// HandleAlarms sets the handler that gets the requests of alarms, see [Node.Schedule], and of jobs. The node calls it only while it serves the slot of
 // the alarm's key, so the handler must not be one that [Node.Guard] has returned. KeyOf, SlotOf and RouteOf work as behind the guard.
 //
 // Without HandleAlarms, the handler of the first call of Guard gets alarms. Call HandleAlarms before Guard, or that handler may get some
@@ -33,8 +35,14 @@ func (n *Node) HandleAlarms(handler http.Handler) { n.alarmSender.handler.Store(
 func (n *Node) QueueAlarms() { n.alarmSender.isQueued.Store(true) }
 
 // BeginAlarm says that the service gets a request now, see [Node.QueueAlarms]. It returns an error if that is the request of an alarm
-// which was deleted, replaced or paused while it waited: the handler must then only pass the error to [WriteError]. It may be called again.
-func BeginAlarm(r *http.Request) error { return alarms.Begin(r.Context()) }
+// which was deleted, replaced or paused while it waited, or that of a job whose key was deleted: the handler must then only pass the error to
+// [WriteError]. It may be called again.
+func BeginAlarm(r *http.Request) error {
+	if err := jobrunner.Begin(r.Context()); err != nil {
+		return err
+	}
+	return alarms.Begin(r.Context())
+}
 
 // alarmSender makes requests of the alarms that are due, and passes them to the service.
 type alarmSender struct {
@@ -61,20 +69,33 @@ func (s *alarmSender) newRunner(opened *openedSlots) *alarms.Runner {
 }
 
 // send passes the request of an alarm to the service. The caller has confirmed that this node serves the slot, and holds it.
-func (s *alarmSender) send(ctx context.Context, slots engine, slot api.Slot, key []byte, alarm api.Alarm, attempt int) (err error) {
+func (s *alarmSender) send(ctx context.Context, slots engine, slot api.Slot, key []byte, alarm api.Alarm, attempt int) error {
+	own := http.Header{api.HeaderAlarm: {url.PathEscape(alarm.Name)}, api.HeaderAlarmAttempt: {strconv.Itoa(attempt)}}
+	w, c, err := s.deliver(ctx, slot, key, alarm, own)
+	if err != nil || w.status/100 == 2 {
+		return err
+	}
+	problem := w.problem()
+	if c.isOwnRefusal(problem, slots) {
+		return alarms.ErrNotSent
+	}
+	return fmt.Errorf("status %d: %s", w.status, cmp.Or(problem.Detail, problem.Title))
+}
+
+// deliver passes a request with the node's own headers to the service, and returns its response.
+func (s *alarmSender) deliver(ctx context.Context, slot api.Slot, key []byte, alarm api.Alarm, own http.Header) (w *alarmResponse, c *requestContext, err error) {
 	handler, view := s.handler.Load(), s.slots.view()
 	if handler == nil || view == nil || s.health.failureReason(time.Now()) != "" {
-		return alarms.ErrNotSent
+		return nil, nil, alarms.ErrNotSent
 	}
 	r, err := alarmRequest(ctx, alarm)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	r.Header.Set(api.HeaderKey, api.EncodeKey(key))
 	r.Header.Set(api.HeaderSlot, strconv.Itoa(int(slot)))
-	r.Header.Set(api.HeaderAlarm, url.PathEscape(alarm.Name))
-	r.Header.Set(api.HeaderAlarmAttempt, strconv.Itoa(attempt))
-	w := &alarmResponse{header: make(http.Header)}
+	maps.Copy(r.Header, own)
+	w = &alarmResponse{header: make(http.Header)}
 	defer func() {
 		if cause := recover(); cause != nil {
 			if cause != http.ErrAbortHandler {
@@ -85,18 +106,11 @@ func (s *alarmSender) send(ctx context.Context, slots engine, slot api.Slot, key
 	}()
 	route := Route{Key: key, Hash: view.Hash(key), Slot: slot, Epoch: s.slots.status(slot).Epoch}
 	s.stats.served.Add(1)
-	c := s.responder.newContext(r, route, nil)
-	c.writer = epochWriter{ResponseWriter: w, request: c, context: ctx}
+	c = s.responder.newContext(r, route, nil)
+	c.isJob, c.writer = own[api.HeaderJob] != nil, epochWriter{ResponseWriter: w, request: c, context: ctx}
 	c.serve(*handler, c.writer.forHandler(), r)
 	w.WriteHeader(http.StatusOK) // if the handler has written nothing
-	if w.status/100 == 2 {
-		return nil
-	}
-	problem := w.problem()
-	if c.isOwnRefusal(problem, slots) {
-		return alarms.ErrNotSent
-	}
-	return fmt.Errorf("status %d: %s", w.status, cmp.Or(problem.Detail, problem.Title))
+	return w, c, nil
 }
 
 // isOwnRefusal reports whether a problem says that this node could not carry out an alarm: the service has not got it, or what it did was

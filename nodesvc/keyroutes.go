@@ -21,7 +21,9 @@ type KeyFunc func(w http.ResponseWriter, r *http.Request) error
 
 // keyRoutes lists the requests about keys. Each part of the node that has some is a line here.
 func (n *Node) keyRoutes() []keyRoute {
-	return slices.Concat[[]keyRoute]()
+	return slices.Concat(
+		n.jobs.routes(),
+	)
 }
 
 // KeyHandler returns a handler for a service's own path below api.NodeKeysPath. It is [OperatorHandler], but also serves the members of

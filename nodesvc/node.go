@@ -43,6 +43,7 @@ type Node struct {
 	holder      *slotHolder
 	alarms      *keyAlarms
 	alarmSender *alarmSender
+	jobs        *jobRoutes
 
 	leaveOnce sync.Once
 	leaveErr  error
@@ -155,6 +156,7 @@ func (n *Node) newParts() {
 	n.alarmSender = &alarmSender{
 		slots: n.slots, health: n.health, restrictions: &n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
 	}
+	n.jobs = &jobRoutes{slots: n.slots, life: n.life, membership: n.membership, sender: n.alarmSender}
 }
 
 func (n *Node) newMembership() *membership {

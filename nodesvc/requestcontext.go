@@ -15,6 +15,7 @@ type requestContext struct {
 	responder *responder
 	route     Route // Key is nil if the request has none
 	local     bool  // reads need no confirmation by the replicas
+	isJob     bool  // a job has sent it
 
 	writer epochWriter // of the response
 	epoch  [1]string   // value of its epoch header

@@ -1,12 +1,14 @@
 package nodesvc
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"iter"
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -27,7 +29,13 @@ import (
 // propose must not call Update. It may be called again if the slot moves to another node and back.
 func (n *Node) Update(ctx context.Context, key []byte, propose func() ([]byte, error)) (any, error) {
 	var proposed atomic.Bool
+	c := requestContextFrom(ctx)
 	recording := func() ([]byte, error) {
+		if c != nil && c.isJob && bytes.Equal(key, c.route.Key) {
+			if err := jobrunner.BeginUpdate(ctx); err != nil {
+				return nil, err
+			}
+		}
 		record, err := propose()
 		proposed.Store(err == nil && record != nil)
 		return record, err
@@ -37,7 +45,7 @@ func (n *Node) Update(ctx context.Context, key []byte, propose func() ([]byte, e
 		result, err = slots.Update(ctx, slot, key, recording)
 		return err
 	})
-	if c := requestContextFrom(ctx); c != nil && proposed.Load() && !nothingAppended(err) {
+	if c != nil && proposed.Load() && !nothingAppended(err) {
 		c.appended.Store(true)
 	}
 	return result, err

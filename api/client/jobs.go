@@ -17,7 +17,9 @@ func (c *Client) CreateJob(ctx context.Context, job api.NewJob) (api.Job, error)
 
 // AddJobKeys sends a part of the list of a job that is preparing. It is fastest if the keys are in few slots.
 func (c *Client) AddJobKeys(ctx context.Context, id api.JobID, keys api.JobKeys) (api.JobKeysAdded, error) {
-	return call[api.JobKeysAdded](ctx, c, post(fmt.Sprintf("add keys to job %d", id), jobPath(id)+"/keys", keys))
+	add := post(fmt.Sprintf("add keys to job %d", id), jobPath(id)+"/keys", keys)
+	add.keyed = false // it can be repeated as it is
+	return call[api.JobKeysAdded](ctx, c, add)
 }
 
 // Jobs returns the jobs that the cluster remembers.

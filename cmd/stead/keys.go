@@ -31,6 +31,7 @@ func keysCommand() *cobra.Command {
 	suspended := &cobra.Command{Use: "suspended", Short: "List suspended keys and suspects", Long: suspendedLong, Args: cobra.NoArgs}
 	o.list(suspended, suspendedColumns, listSuspended)
 	command.AddCommand(keyChangeCommands(o)...)
+	command.AddCommand(keysEachCommand(o))
 	command.AddCommand(suspended, keysResumeCommand(o))
 	return command
 }

@@ -53,6 +53,8 @@ var Exceptions = map[string]Rule{
 
 	"POST /v1/nodes/{id}/suspects":    {Roles: operators, Self: transport.RoleNode},
 	"POST /v1/nodes/{id}/key-records": {Roles: operators, Self: transport.RoleNode},
+
+	"GET /v1/jobs/{id}/failures": {Roles: operators}, // it has keys and responses
 }
 
 // BetweenMembers are the requests that members send to each other. Members have no tokens, so without certificates these requests

@@ -51,6 +51,9 @@ var commands = [...]commandSpec{
 	30: spec[ReportSuspects](api.SuspectsLevel),
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
+	33: spec[CreateJob](api.KeyOperationsLevel),
+	34: spec[ChangeJob](api.KeyOperationsLevel),
+	35: spec[JobProgress](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.

@@ -56,6 +56,7 @@ type snapshotDocument struct {
 	PlanIndex        uint64            `json:"plan_index,omitempty"`
 	Keys             keyRecords        `json:"keys,omitzero"`
 	HasKeyRecords    bool              `json:"has_key_records,omitempty"`
+	Jobs             jobList           `json:"jobs,omitzero"`
 }
 
 // wantDocument is a want table. Chunks are indexes into the Chunks of the snapshot.
@@ -103,7 +104,7 @@ func (s *State) document() *snapshotDocument {
 		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
 		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
 		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys,
-		HasKeyRecords: s.hasKeyRecords,
+		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))

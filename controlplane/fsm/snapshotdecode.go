@@ -19,7 +19,7 @@ func (doc *snapshotDocument) state() (*State, error) {
 		lastID: doc.LastChange, pending: doc.Pending,
 		lastDropped: doc.Forgotten, deliveries: doc.Deliveries, removed: doc.Removed,
 		slotsIndex: doc.SlotsIndex, planIndex: doc.PlanIndex, kind: doc.Kind, keys: doc.Keys,
-		hasKeyRecords: doc.HasKeyRecords,
+		hasKeyRecords: doc.HasKeyRecords, jobs: doc.Jobs,
 	}
 	for _, result := range doc.Results {
 		if result == nil {

@@ -39,6 +39,7 @@ type State struct {
 	limits      keyLimits
 
 	hasKeyRecords bool // see AllowKeyRecords
+	jobs          jobList
 
 	versions sharedList[*versionRecord]
 	results  sharedList[*keyedResult] // the oldest first

@@ -62,6 +62,7 @@ func (s *Server) attachGroups(config Config) {
 		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&keyRecordRoutes{commands: commands},
+		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},

@@ -41,6 +41,10 @@ type change struct {
 
 // apply changes what the record says. refused is the result if that is not possible; then nothing changes.
 func (c *change) apply(r record, order uint64) (result any, refused error) {
+	if r.Do == opMark {
+		c.changeMarks(r.Marks)
+		return nil, nil
+	}
 	if r.Key == nil {
 		c.totals.paused = r.Do == opPause
 		return nil, nil

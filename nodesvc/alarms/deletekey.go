@@ -6,7 +6,7 @@ import "encoding/json"
 // below api.KeyOperationsLevel misread it.
 func DeleteKey(key []byte) []byte { return record{Do: opDeleteKey, Key: key}.encode() }
 
-// deleteKey deletes all alarms of the key, and its pause.
+// deleteKey deletes all alarms of the key, its pause, and the marks of jobs.
 func (c *change) deleteKey() (count int) {
 	from := keyed(entryPart, c.key)
 	for stored, err := range c.stored.Range(from, after(from)) {
@@ -23,5 +23,6 @@ func (c *change) deleteKey() (count int) {
 		count++
 	}
 	c.pauseKey(false)
+	c.deleteKeyMarks()
 	return count
 }

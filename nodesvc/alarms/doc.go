@@ -4,6 +4,8 @@
 // and its state in copies and backups. A Store keeps the alarms of a node. Its Runner sends those that are due, if the node serves their
 // slot.
 //
+// The Store also has the marks of jobs, which say which keys of the slot a job has run. They must move with the slot, as alarms do.
+//
 // The invariants:
 //
 //   - An alarm is deleted only after a response with status 2xx, or by request. So it is sent at least once. One that repeats

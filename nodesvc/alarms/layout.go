@@ -19,16 +19,18 @@ import (
 //	first      0x03 | time u64 | key                   → nothing
 //	keys       0x04 | key                              → keyInfo
 //	troubled   0x05 | status | time u64 | order u64 | key | name → nothing
+//	marks      0x06 | job u64 | token u64 | key, without its length → Mark, as JSON
 //
 // The first one has what has to be done, by key and name. The second has the alarms of a key that are not dead in the order in which
 // they are sent, and the third the time of the first of them, unless the key is paused. So the slot's next time is in one place, and a
-// key with thousands of alarms does not delay others. The last one is for operators.
+// key with thousands of alarms does not delay others. The fifth is for operators, and the last one for jobs.
 const (
 	entryPart   byte = 0x01
 	waitingPart byte = 0x02
 	firstPart   byte = 0x03
 	keyPart     byte = 0x04
 	troublePart byte = 0x05
+	markPart    byte = 0x06
 
 	failingTrouble byte = 0x01
 	deadTrouble    byte = 0x02
@@ -43,7 +45,7 @@ var format = slotstore.Format{
 		if key == nil {
 			return len(value) == totalsSize
 		}
-		return key[0] != keyPart || len(value) == keyInfoSize
+		return (key[0] != keyPart || len(value) == keyInfoSize) && (key[0] != markPart || len(key) > 1+jobSize)
 	},
 }
 
@@ -163,14 +165,21 @@ type totals struct {
 	waiting, failing, dead uint64
 	pausedKeys             uint64
 	paused                 bool // the whole slot
+	hasMarks               bool
 }
 
 const totalsSize = 4*8 + 1
 
+// Bits of the last byte of totals.
+const (
+	pausedBit   = 1
+	hasMarksBit = 2
+)
+
 func readTotals(raw []byte) totals {
 	return totals{
 		waiting: binary.BigEndian.Uint64(raw), failing: binary.BigEndian.Uint64(raw[8:]), dead: binary.BigEndian.Uint64(raw[16:]),
-		pausedKeys: binary.BigEndian.Uint64(raw[24:]), paused: raw[32] != 0,
+		pausedKeys: binary.BigEndian.Uint64(raw[24:]), paused: raw[32]&pausedBit != 0, hasMarks: raw[32]&hasMarksBit != 0,
 	}
 }
 
@@ -179,7 +188,7 @@ func (t totals) put(raw []byte) {
 	binary.BigEndian.PutUint64(raw[8:], t.failing)
 	binary.BigEndian.PutUint64(raw[16:], t.dead)
 	binary.BigEndian.PutUint64(raw[24:], t.pausedKeys)
-	raw[32] = flagOf(t.paused)
+	raw[32] = flagOf(t.paused)*pausedBit | flagOf(t.hasMarks)*hasMarksBit
 }
 
 // has reports whether the slot may have alarms of a status, or any if there is none.

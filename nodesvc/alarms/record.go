@@ -21,6 +21,7 @@ const (
 	opResume operation = "resume"
 
 	opDeleteKey operation = "delete-key" // deletes all alarms of a key
+	opMark      operation = "mark"       // changes the marks of a job
 )
 
 // record is an instruction to change the alarms of a slot.
@@ -37,6 +38,8 @@ type record struct {
 	Error    string     `json:"error,omitempty"`   // why the attempt has failed
 	// Continues says that the alarm to put repeats, and was given no time: see entry.continues.
 	Continues bool `json:"continues,omitempty"`
+
+	Marks *markChange `json:"marks,omitempty"`
 }
 
 // encode returns the record as it is in the log.
@@ -51,6 +54,9 @@ func (r record) encode() []byte {
 func decodeRecord(raw []byte) (r record, err error) {
 	if err = json.Unmarshal(raw, &r); err == nil && r.Do == opPut && r.Alarm == nil {
 		err = fmt.Errorf("%s without an alarm", r.Do)
+	}
+	if err == nil && r.Do == opMark && r.Marks == nil {
+		err = fmt.Errorf("%s without marks", r.Do)
 	}
 	return r, err
 }

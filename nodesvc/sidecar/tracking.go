@@ -22,7 +22,7 @@ func (x *exchange) beginCall() error {
 	if key == nil {
 		return nil
 	}
-	if err := x.forwarder.tracker.Begin(x.incoming.Context(), &x.call, key); err != nil || x.incoming.Header[api.HeaderAlarm] == nil {
+	if err := x.forwarder.tracker.Begin(x.incoming.Context(), &x.call, key); err != nil || !nodesvc.IsAlarmOrJob(x.incoming) {
 		return err
 	}
 	if err := nodesvc.BeginAlarm(x.incoming); err != nil {

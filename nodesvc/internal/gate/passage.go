@@ -104,7 +104,7 @@ func (p *passage) forward(service http.Handler) (complete bool) {
 	}
 	defer p.cancel()
 	p.silence.begin()
-	if p.isRepeatable() && p.HTTP.Header[api.HeaderAlarm] == nil {
+	if p.isRepeatable() && !nodesvc.IsAlarmOrJob(p.HTTP) {
 		defer time.AfterFunc(pollWatchDelay, p.watchPoll).Stop()
 	}
 	defer func() {

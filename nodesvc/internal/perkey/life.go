@@ -35,6 +35,7 @@ type life struct {
 	// The Keeper's lock guards these.
 	pid          int           // of the program
 	hasSuccessor bool          // another key waits for its end, to take its place
+	isOnlyForJob bool          // all its requests were those of jobs
 	visits       int           // that have begun, also those that wait for the start
 	unused       chan struct{} // has one after the last visit has left
 	lastUsed     time.Time

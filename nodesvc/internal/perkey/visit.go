@@ -85,7 +85,7 @@ func (k *Keeper) join(r *gate.Request) (l *life, hasJoined bool, err error) {
 	k.mu.Lock()
 	l = k.lives[string(r.Key)]
 	k.mu.Unlock()
-	mayCreate := k.config.CreateOnRequest && r.HTTP.Header[api.HeaderAlarm] == nil
+	mayCreate := k.config.CreateOnRequest && !nodesvc.IsAlarmOrJob(r.HTTP)
 	if l == nil && !mayCreate {
 		if mayCreate, err = k.checkKnown(r); err != nil {
 			return nil, false, err
@@ -97,9 +97,11 @@ func (k *Keeper) join(r *gate.Request) (l *life, hasJoined bool, err error) {
 		if l, err = k.wake(r.Key, r.Slot, mayCreate); err != nil {
 			return nil, false, err
 		}
+		l.isOnlyForJob = true
 	}
 	if hasJoined = l != nil && l.serves && l.stopping.Err() == nil; hasJoined {
 		l.visits++
+		l.isOnlyForJob = l.isOnlyForJob && r.HTTP.Header[api.HeaderJob] != nil
 	}
 	return l, hasJoined, nil
 }
@@ -135,6 +137,9 @@ func (l *life) leave(wasSocket bool) {
 		l.lastSocket = l.lastUsed
 	}
 	if l.visits--; l.visits == 0 {
+		if l.isOnlyForJob { // otherwise a job would wake as many programs as may be awake, in place of those that clients use
+			l.stop()
+		}
 		select {
 		case l.unused <- struct{}{}:
 		default:

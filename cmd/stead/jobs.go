@@ -1,0 +1,132 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+)
+
+const jobsLong = `List the jobs that "stead keys each" has started, the newest first. The cluster remembers the last 32.
+
+  preparing  it gets its list of keys
+  running    it sends requests
+  paused     by an operator, after its first keys, or because too many keys have failed
+  done       every key has succeeded
+  failed     it has ended, and not every key has succeeded
+  cancelled  by an operator
+
+Only operators see requests, keys and responses.`
+
+var jobColumns = []string{"ID", "STATUS", "SUCCEEDED", "FAILED", "REMAINING", "CREATED", "ACTOR", "REQUEST", "DETAIL"}
+
+func jobsCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use: "jobs", Short: "List, pause, resume and cancel jobs, which send a request to each key", Long: jobsLong, Args: cobra.NoArgs,
+		Example: "  stead jobs\n  stead jobs show 3",
+	}
+	o := newOperator(command)
+	o.list(command, jobColumns, listJobs)
+	list := &cobra.Command{Use: "list", Short: "List the jobs", Long: jobsLong, Example: "  stead jobs list -o json", Args: cobra.NoArgs}
+	o.list(list, jobColumns, listJobs)
+	show := o.jobCommand("show", "Show a job, and its failed keys with their responses", nil)
+	o.list(show, nil, withJobID(showJob))
+	command.AddCommand(list, show,
+		o.jobCommand("wait", "Wait until a job has ended, or has paused by itself; the exit code is that of keys each", (*clientCommand).awaitJob),
+		o.jobCommand("pause", "Pause a job, and wait for its requests in progress", stopJob((*client.Client).PauseJob)),
+		o.jobCommand("cancel", "End a job, and wait for its requests in progress", stopJob((*client.Client).CancelJob)),
+		o.continueCommand("resume", "Continue a paused job, or change the limits of a running one", (*client.Client).ResumeJob),
+		o.continueCommand("retry", "Send the request again to the failed keys of a job; a paused one then continues", (*client.Client).RetryJob),
+	)
+	return command
+}
+
+// jobCommand returns a command whose argument is a job.
+func (o *clientFlags) jobCommand(name, short string, run func(*clientCommand, api.JobID) error) *cobra.Command {
+	return &cobra.Command{
+		Use: name + " ID", Short: short, Example: "  stead jobs " + name + " 3", Args: cobra.ExactArgs(1),
+		ValidArgsFunction: o.complete(1, jobWords), RunE: o.run(withJobID(run)),
+	}
+}
+
+func withJobID(run func(*clientCommand, api.JobID) error) func(*clientCommand, []string) error {
+	return func(s *clientCommand, args []string) error {
+		id, err := strconv.ParseUint(args[0], 10, 53)
+		if err != nil {
+			return usage("%q is not the number of a job", args[0])
+		}
+		return run(s, api.JobID(id))
+	}
+}
+
+func jobWords(ctx context.Context, c *client.Client) (words []string) {
+	list, _ := c.Jobs(ctx) // without a response there are no words
+	for _, job := range list.Jobs {
+		words = append(words, fmt.Sprintf("%d\t%s %s", job.ID, job.Status, requestLine(job)))
+	}
+	return words
+}
+
+func listJobs(s *clientCommand, _ []string) error {
+	list, err := s.Jobs(s.command.Context())
+	if err != nil {
+		return err
+	}
+	if len(list.Jobs) == 0 && !s.json {
+		s.say("there are no jobs; stead keys each starts one")
+		return nil
+	}
+	return s.printJobs(list, list.Jobs...)
+}
+
+// printJobs prints a value as JSON, or jobs as a table.
+func (s *clientCommand) printJobs(value any, jobs ...api.Job) error {
+	return s.print(value, func(t *table) {
+		t.header = jobColumns
+		for _, job := range jobs {
+			t.add(job.ID, job.Status, job.Succeeded, job.Failed, job.Remaining, formatTime(job.Created), job.Actor, requestLine(job), job.Detail)
+		}
+	})
+}
+
+func requestLine(job api.Job) string {
+	if job.Request == nil {
+		return ""
+	}
+	return job.Request.Method + " " + job.Request.Path
+}
+
+func stopJob(stop func(*client.Client, context.Context, api.JobID) (api.Job, error)) func(*clientCommand, api.JobID) error {
+	return func(s *clientCommand, id api.JobID) error {
+		job, err := stop(s.Client, s.command.Context(), id)
+		if err == nil {
+			job, err = s.followJob(id, func(job api.Job) bool { return !job.Active || job.Status == api.JobRunning }, func(api.Job) {})
+		}
+		if err != nil {
+			return err
+		}
+		return s.printJobs(job, job)
+	}
+}
+
+func (o *clientFlags) continueCommand(name, short string, do func(*client.Client, context.Context, api.JobID, api.JobOptions) (api.Job, error)) *cobra.Command {
+	var f jobOptionFlags
+	command := o.jobCommand(name, short, func(s *clientCommand, id api.JobID) error {
+		options, err := f.options(s.command.Flags())
+		if err != nil {
+			return err
+		}
+		job, err := do(s.Client, s.command.Context(), id, options)
+		if err != nil {
+			return err
+		}
+		s.say("job %d runs; to wait for it: stead jobs wait %d", id, id)
+		return s.printJobs(job, job)
+	})
+	f.add(command.Flags(), 0)
+	return command
+}

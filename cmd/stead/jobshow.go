@@ -1,0 +1,206 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+)
+
+const (
+	// jobPollInterval is the time between two looks at a job that a command waits for.
+	jobPollInterval = 200 * time.Millisecond
+	// jobContactMax is for how long a command for a job repeats a request that fails for a reason that may pass.
+	jobContactMax = time.Minute
+	// failuresAtEnd is how many failed keys the table at a job's end has.
+	failuresAtEnd = 20
+)
+
+// jobReport is a job with its failed keys.
+type jobReport struct {
+	api.Job
+	Failures    []api.JobFailure `json:"failures"`
+	Unavailable []api.Slot       `json:"unavailable,omitempty"` // slots whose failures are missing
+}
+
+func showJob(s *clientCommand, id api.JobID) error {
+	job, err := s.Job(s.command.Context(), id)
+	if err != nil {
+		return err
+	}
+	return s.printJob(job, math.MaxInt)
+}
+
+// printJob prints a job. Its table has at most limit failed keys.
+func (s *clientCommand) printJob(job api.Job, limit int) error {
+	if s.json {
+		limit = math.MaxInt
+	}
+	report, listErr := s.reportOf(job, limit)
+	if api.CodeOf(listErr) == api.CodeForbidden {
+		s.say("only operators see the failed keys")
+		listErr = nil
+	}
+	err := s.print(report, func(t *table) { describeJob(t, job) })
+	if err == nil && !s.json && len(report.Failures) > 0 {
+		t := table{header: []string{"FAILED KEY", "STATUS", "TIME", "RESPONSE"}}
+		for _, failure := range report.Failures[:min(limit, len(report.Failures))] {
+			t.add(keyArgument(failure.Key), strings.TrimPrefix(strconv.Itoa(failure.Status), "0"), formatTime(failure.Time), printableText(failure.Response))
+		}
+		fmt.Fprintln(s.stdout())
+		err = t.write(s.stdout())
+	}
+	if missing := report.Unavailable; len(missing) > 0 {
+		listErr = fmt.Errorf("the list of failed keys is incomplete: %s could not be asked, such as slot %d", plural(len(missing), "slot"), missing[0])
+	}
+	return errors.Join(err, listErr)
+}
+
+// printableText replaces what a terminal would not show as it is, also the characters that change the direction of text.
+func printableText(text string) string {
+	return strings.TrimSpace(strings.Map(func(r rune) rune {
+		if !strconv.IsPrint(r) {
+			return ' '
+		}
+		return r
+	}, text))
+}
+
+func (s *clientCommand) reportOf(job api.Job, limit int) (jobReport, error) {
+	report := jobReport{Job: job, Failures: []api.JobFailure{}}
+	for after, hasMore := "", job.Failed > 0; hasMore && len(report.Failures) < limit; {
+		page, err := s.JobFailures(s.command.Context(), job.ID, after)
+		if err != nil {
+			return report, err
+		}
+		report.Failures, report.Unavailable = append(report.Failures, page.Failures...), append(report.Unavailable, page.Unavailable...)
+		after, hasMore = page.Next, page.Next != ""
+	}
+	return report, nil
+}
+
+func describeJob(t *table, job api.Job) {
+	add := func(name, value string) {
+		if value != "" {
+			t.add(name, value)
+		}
+	}
+	t.add("job", job.ID)
+	t.add("status", job.Status)
+	add("detail", job.Detail)
+	add("request", requestLine(job))
+	add("prefix", printableKey(job.Prefix))
+	t.add("keys", countsOf(job))
+	if job.Rate > 0 {
+		t.add("rate", fmt.Sprintf("%.4g/s", job.Rate))
+	}
+	t.add("max failures", job.MaxFailures)
+	t.add("created", formatTime(job.Created)+" by "+job.Actor)
+	add("ended", formatTime(job.Ended))
+	if !job.Covered.IsZero() {
+		t.add("covers", "every key created before "+formatTime(job.Covered))
+	}
+}
+
+func countsOf(job api.Job) string {
+	return fmt.Sprintf("%d succeeded, %d failed, %d remaining", job.Succeeded, job.Failed, job.Remaining)
+}
+
+// awaitJob waits until a job has ended or has paused by itself, and prints it. It returns nil only if all keys so far have succeeded.
+func (s *clientCommand) awaitJob(id api.JobID) error {
+	line, began, doneBefore := newProgressLine(s.command.ErrOrStderr()), time.Now(), -1
+	job, err := s.followJob(id, func(job api.Job) bool {
+		return !job.Active && (job.Status.HasEnded() || job.Status == api.JobPaused && job.PausedBy != api.JobPausedByOperator)
+	}, func(job api.Job) {
+		done, left := int(job.Succeeded+job.Failed), int(job.Remaining)
+		if doneBefore < 0 {
+			doneBefore = done
+		}
+		switch text := countsOf(job); {
+		case job.Status != api.JobRunning:
+			line.draw(done, done+left, fmt.Sprintf("%s; the job is %s", text, job.Status))
+		case job.Detail != "":
+			line.draw(done, max(1, done+left), text+"; it "+job.Detail)
+		case done+left > 0:
+			line.draw(done, done+left, text+remaining(time.Since(began), done-doneBefore, left))
+		}
+	})
+	if line.end(); err != nil {
+		return err
+	}
+	return errors.Join(s.printJob(job, failuresAtEnd), s.verdictOf(job))
+}
+
+// verdictOf returns the error for a job that has stopped, or says what has become of it.
+func (s *clientCommand) verdictOf(job api.Job) error {
+	next := fmt.Sprintf("stead jobs show %[1]d lists the failed keys; stead jobs retry %[1]d sends them the request again", job.ID)
+	switch {
+	case job.Status == api.JobDone && job.Succeeded == 0:
+		s.say("job %d has found no keys, and sent nothing", job.ID)
+		return nil
+	case job.Status == api.JobDone:
+		s.say("job %d has succeeded for %s in %v", job.ID, plural(int(job.Succeeded), "key"), job.Ended.Sub(job.Created).Round(time.Millisecond))
+		return nil
+	case job.PausedBy == api.JobPausedByFirst && job.Failed == 0:
+		s.say("job %[1]d is paused after its first keys; to run the other %[2]d: stead jobs resume %[1]d", job.ID, job.Remaining)
+		return nil
+	case job.Status == api.JobCancelled:
+		return fmt.Errorf("job %d was cancelled: %s", job.ID, countsOf(job))
+	case job.Status == api.JobPaused:
+		next += fmt.Sprintf("; stead jobs resume %d continues without them", job.ID)
+		return advisedError{fmt.Errorf("job %d is paused: %s; %s", job.ID, job.Detail, countsOf(job)), next}
+	case job.Failed == 0:
+		return fmt.Errorf("job %d has failed: %s", job.ID, job.Detail)
+	default:
+		return advisedError{fmt.Errorf("job %d has failed for %s", job.ID, plural(int(job.Failed), "key")), next}
+	}
+}
+
+// followJob looks at a job until it has reached a status.
+func (s *clientCommand) followJob(id api.JobID, hasReached func(api.Job) bool, show func(api.Job)) (api.Job, error) {
+	ctx := s.command.Context()
+	for {
+		job, err := persistently(ctx, func(ctx context.Context) (api.Job, error) { return s.Job(ctx, id) })
+		switch {
+		case err == nil && hasReached(job), api.CodeOf(err) == api.CodeJobUnknown:
+			return job, err
+		case err == nil:
+			show(job)
+		case ctx.Err() != nil:
+			err = errors.New("interrupted")
+		}
+		if err != nil { // not wrapped: this advice replaces that for an unreachable control plane
+			return job, advisedError{
+				fmt.Errorf("no longer waiting for job %d, which the cluster continues: %v", id, err),
+				fmt.Sprintf("stead jobs wait %[1]d; to end it: stead jobs cancel %[1]d", id),
+			}
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(jobPollInterval):
+		}
+	}
+}
+
+// persistently repeats a request that can be repeated while the members elect a leader, or slots move.
+func persistently[Result any](ctx context.Context, send func(context.Context) (Result, error)) (Result, error) {
+	for began := time.Now(); ; {
+		result, err := send(ctx)
+		code := api.CodeOf(err)
+		mayPass := errors.Is(err, client.ErrUnreachable) && !errors.Is(err, client.ErrUntrusted) || api.Codes[code].Retry || code == api.CodeAmbiguous
+		if !mayPass || time.Since(began) > jobContactMax {
+			return result, err
+		}
+		select {
+		case <-ctx.Done():
+			return result, err
+		case <-time.After(jobPollInterval):
+		}
+	}
+}

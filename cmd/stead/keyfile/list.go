@@ -1,0 +1,93 @@
+package keyfile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/stead-io/stead/api"
+)
+
+// separators are what spreadsheets put between the cells of a row.
+const separators = ",;\t"
+
+// Listed is a key in a list.
+type Listed struct {
+	Key  []byte
+	Line int // from 1
+	// Doubt says why the line may not be meant as this key; empty: it is.
+	Doubt string
+}
+
+// ReadList returns the distinct keys of a file that an editor or a spreadsheet has saved, at most limit. Unlike a Reader, it takes a line
+// for a row with one cell, which may be in quotes. It stops at the first line that has no key.
+func ReadList(file io.Reader, isHex bool, limit int) ([]Listed, error) {
+	var list []Listed
+	lines, seen := NewReader(file, isHex), make(map[string]bool)
+	for {
+		line, err := lines.Next()
+		if errors.Is(err, io.EOF) {
+			return list, nil
+		}
+		listed := Listed{Key: line.Key, Line: lines.number}
+		if err == nil && !isHex {
+			err = listed.readCell()
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case len(listed.Key) == 0 || seen[string(listed.Key)]:
+			continue
+		case len(list) == limit:
+			return nil, fmt.Errorf("it has more than %d keys", limit)
+		}
+		listed.Key, seen[string(listed.Key)] = bytes.Clone(listed.Key), true
+		list = append(list, listed)
+	}
+}
+
+// readCell replaces the line in Key by its cell.
+func (l *Listed) readCell() error {
+	cell := bytes.TrimRight(l.Key, separators+" ") // empty cells may follow
+	switch {
+	case len(cell) > 0 && cell[0] == '"':
+		inner, isClosed := bytes.CutSuffix(cell[1:], []byte{'"'})
+		if !isClosed || bytes.ContainsRune(bytes.ReplaceAll(inner, []byte(`""`), nil), '"') {
+			return &LineError{l.Line, "is not one cell in quotes; keep only the column with the keys: " + strconv.Quote(api.Truncate(string(l.Key)))}
+		}
+		cell = bytes.ReplaceAll(inner, []byte(`""`), []byte(`"`))
+		if len(bytes.TrimSpace(cell)) < len(cell) {
+			l.Doubt = "has spaces around it"
+		}
+	case bytes.ContainsAny(cell, separators):
+		l.Doubt = "seems to have several columns"
+	case bytes.HasPrefix(cell, []byte("#")) || bytes.HasPrefix(cell, []byte("sep=")):
+		l.Doubt = "seems to be a comment"
+	case bytes.ContainsAny(cell, `"'“”`) || len(cell) < len(l.Key):
+		l.Doubt = "has quotes or separators"
+	}
+	if l.Key = cell; !utf8.Valid(cell) {
+		l.Doubt = "is not in UTF-8"
+	} else if bytes.ContainsFunc(cell, func(r rune) bool { return !strconv.IsPrint(r) && r != '\t' }) {
+		l.Doubt = "has an invisible character"
+	}
+	return nil
+}
+
+// IsHeading reports whether a key is a word that people write above a column of keys.
+func IsHeading(key []byte) bool {
+	word := strings.TrimSuffix(strings.ToLower(string(key)), "s")
+	for _, suffix := range []string{"key", "id", "name"} {
+		word = strings.TrimRight(strings.TrimSuffix(word, suffix), " _-")
+	}
+	switch word {
+	case "", "tenant", "customer", "account", "user", "shard":
+		return len(key) > 1
+	default:
+		return false
+	}
+}

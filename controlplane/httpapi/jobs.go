@@ -1,0 +1,138 @@
+package httpapi
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/jobcall"
+)
+
+// jobCheckTimeout is how long a new job waits for a node to say that it cannot run it. Without a response, the job finds out later.
+const jobCheckTimeout = time.Second
+
+// jobRoutes create, show and change jobs. The leader runs them: see package jobdriver.
+type jobRoutes struct {
+	replica  Replica
+	commands *commandWriter
+	nodes    *keyNodes
+}
+
+func (g *jobRoutes) routes() []route {
+	routes := []route{
+		{"POST", "/v1/jobs", onLeader, g.create},
+		{"GET", "/v1/jobs", onLeaderOrStale, g.list},
+		{"GET", "/v1/jobs/{id}", onLeaderOrStale, g.get},
+		{"POST", "/v1/jobs/{id}/keys", onLeader, g.addKeys},
+		{"GET", "/v1/jobs/{id}/failures", onLeaderOrStale, g.listFailures},
+	}
+	for _, action := range []fsm.JobAction{fsm.PauseJob, fsm.ResumeJob, fsm.RetryJob, fsm.CancelJob} {
+		routes = append(routes, route{"POST", "/v1/jobs/{id}/" + string(action), onLeader, func(w http.ResponseWriter, r *http.Request) error {
+			return g.change(w, r, action)
+		}})
+	}
+	return routes
+}
+
+// create answers POST /v1/jobs.
+func (g *jobRoutes) create(w http.ResponseWriter, r *http.Request) error {
+	command := fsm.CreateJob{Token: rand.Uint64()}
+	if problem := decodeStrict(r, &command.NewJob); problem != nil {
+		return problem
+	}
+	if problem := command.Validate(); problem != nil {
+		return problem
+	}
+	if problem := g.check(r, command.NewJob); problem != nil {
+		return problem
+	}
+	result, err := g.commands.propose(w, r, command)
+	if err != nil {
+		return err
+	}
+	for _, job := range slices.Backward(g.replica.State().Jobs()) {
+		if job.Change == result.Change {
+			return writeJSON(w, http.StatusCreated, job.Job)
+		}
+	}
+	return api.NewProblem(api.CodeJobUnknown, "an earlier request with this key has created the job, and the cluster has forgotten it")
+}
+
+// check refuses a job that would fail for every key.
+func (g *jobRoutes) check(r *http.Request, job api.NewJob) *api.Problem {
+	state := g.replica.State()
+	for _, key := range []string{"key1", "key2"} { // the request may have one of them by chance
+		if _, problem := jobcall.RequestFor(state.Settings, job.Request, []byte(key)); problem != nil {
+			return problem
+		}
+	}
+	ctx, nodes, err := g.nodes.forRequest(r)
+	if err != nil || !state.HandsOver() || state.Level < api.KeyOperationsLevel {
+		return nil // the command says what is missing
+	}
+	ctx, cancel := context.WithTimeout(ctx, jobCheckTimeout)
+	defer cancel()
+	for _, result := range jobcall.Ask(ctx, nodes, jobcall.Count, jobcall.Request{Slots: []api.Slot{0}, Job: jobcall.Job{OnlyMarked: job.Listed > 0}}) {
+		if result.Problem != nil && result.Problem.Code == api.CodeUnsupported {
+			return result.Problem
+		}
+	}
+	return nil
+}
+
+// list answers GET /v1/jobs.
+func (g *jobRoutes) list(w http.ResponseWriter, r *http.Request) error {
+	list := api.Jobs{Jobs: []api.Job{}}
+	for _, job := range slices.Backward(g.replica.State().Jobs()) {
+		list.Jobs = append(list.Jobs, shownJob(r, job))
+	}
+	return writeJSON(w, http.StatusOK, list)
+}
+
+// get answers GET /v1/jobs/{id}.
+func (g *jobRoutes) get(w http.ResponseWriter, r *http.Request) error {
+	job, problem := g.jobOf(r)
+	if problem != nil {
+		return problem
+	}
+	return writeJSON(w, http.StatusOK, shownJob(r, job))
+}
+
+// change answers POST /v1/jobs/{id}/pause, resume, retry and cancel.
+func (g *jobRoutes) change(w http.ResponseWriter, r *http.Request, action fsm.JobAction) error {
+	job, problem := g.jobOf(r)
+	if problem != nil {
+		return problem
+	}
+	command, body := fsm.ChangeJob{ID: job.ID, Do: action}, any(&struct{}{})
+	if action == fsm.ResumeJob || action == fsm.RetryJob {
+		body = &command.JobOptions
+	}
+	if problem := decodeStrict(r, body); problem != nil {
+		return problem
+	}
+	if _, err := g.commands.propose(w, r, command); err != nil {
+		return err
+	}
+	return g.get(w, r)
+}
+
+func (g *jobRoutes) jobOf(r *http.Request) (fsm.Job, *api.Problem) {
+	id, err := strconv.ParseUint(r.PathValue("id"), 10, 53)
+	if err != nil {
+		return fsm.Job{}, api.NewProblem(api.CodeInvalid, "%q is not the number of a job", api.Truncate(r.PathValue("id"))).InField("id")
+	}
+	return g.replica.State().Job(api.JobID(id))
+}
+
+func shownJob(r *http.Request, job fsm.Job) api.Job {
+	if !seesKeys(r) {
+		job.Request, job.Prefix = nil, ""
+	}
+	return job.Job
+}

@@ -1,0 +1,162 @@
+// Package jobdriver is the leader's part of jobs: it asks the primaries of slots to run keys, and records the progress.
+//
+// It decides how many keys run and when, so a job's rate, its first keys and its limit of failures hold for the whole cluster. It knows no
+// key: the marks in the slots say which are done, and a new leader continues from them.
+package jobdriver
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/slotclient"
+)
+
+const (
+	// preparingMax is how long a job may wait for its list before it is cancelled.
+	preparingMax = time.Hour
+	// idleInterval is how often the jobs are looked at while the state does not change.
+	idleInterval = 10 * time.Second
+	// A node has askTimeout to respond, and batchTimeout if it runs keys: the service may take a minute for the last one.
+	askTimeout   = 30 * time.Second
+	batchTimeout = 3 * time.Minute
+)
+
+// Replica has the replicated state.
+type Replica interface {
+	State() *fsm.State
+	// Changed is closed when State returns a newer state than at the time of the call.
+	Changed() <-chan struct{}
+}
+
+// Proposer replicates commands.
+type Proposer interface {
+	Propose(context.Context, fsm.Origin, fsm.Command) (fsm.Result, error)
+}
+
+// cluster is what runs and sweeps work with.
+type cluster struct {
+	Replica
+	proposer Proposer
+	logger   *slog.Logger
+	// ask is jobcall.Ask with the current ring.
+	ask func(context.Context, jobcall.Verb, jobcall.Request) []jobcall.Result
+}
+
+// Run drives the jobs that are active, until ctx ends.
+func Run(ctx context.Context, replica Replica, proposer Proposer, security transport.Security, logger *slog.Logger) {
+	rings := &rings{replica: replica}
+	nodes := slotclient.New(slotclient.Config{
+		Cluster: rings, Scheme: security.Scheme(), Actor: "system",
+		Node: func(id api.NodeID) *http.Transport {
+			via := security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
+			via.MaxIdleConnsPerHost, via.IdleConnTimeout = 2*batchesPerNodeMax, idleInterval
+			return via
+		},
+	}, nil)
+	defer nodes.Close()
+	c := cluster{Replica: replica, proposer: proposer, logger: logger}
+	c.ask = func(ctx context.Context, verb jobcall.Verb, request jobcall.Request) []jobcall.Result {
+		view, err := rings.Ring(ctx)
+		if err != nil {
+			return nil
+		}
+		nodes.SetView(view)
+		timeout := askTimeout
+		if verb == jobcall.Run {
+			timeout = batchTimeout
+		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return jobcall.Ask(ctx, nodes, verb, request)
+	}
+	c.drive(ctx)
+}
+
+// drive has one goroutine for each active job, and one that sweeps.
+func (c cluster) drive(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { c.sweep(ctx) })
+	driven, ended := make(map[api.JobID]bool), make(chan api.JobID)
+	for {
+		changed := c.Changed()
+		state := c.State()
+		for _, job := range state.Jobs() {
+			if job.Status == api.JobPreparing && time.Since(job.Created) > preparingMax {
+				c.propose(ctx, fsm.ChangeJob{ID: job.ID, Do: fsm.CancelJob})
+			}
+			if !job.Active || driven[job.ID] {
+				continue
+			}
+			driven[job.ID] = true
+			running.Go(func() {
+				newRun(c, state, job).drive(ctx)
+				select {
+				case ended <- job.ID:
+				case <-ctx.Done():
+				}
+			})
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case id := <-ended:
+			delete(driven, id)
+		case <-changed:
+		case <-time.After(idleInterval):
+		}
+	}
+}
+
+// propose reports whether a command was applied.
+func (c cluster) propose(ctx context.Context, command fsm.Command) bool {
+	_, err := c.proposer.Propose(ctx, fsm.By("system"), command)
+	if err != nil {
+		c.logger.Debug("cannot record the progress of a job", "error", err)
+	}
+	return err == nil
+}
+
+// pause reports whether the time has passed before ctx has ended.
+func pause(ctx context.Context, wait time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(wait):
+		return true
+	}
+}
+
+// rings builds the ring once for each version.
+type rings struct {
+	replica Replica
+
+	mu   sync.Mutex
+	view *ring.View
+}
+
+// Ring implements slotclient.Cluster.
+func (r *rings) Ring(context.Context) (_ *ring.View, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if state := r.replica.State(); r.view == nil || r.view.Table.Version != state.Version() {
+		r.view, err = ring.NewView(state.Settings, state.Table())
+	}
+	return r.view, err
+}
+
+// ForNodes returns what nodes need to know of a job, without its request.
+func ForNodes(job fsm.Job) jobcall.Job {
+	prefix, _ := api.DecodeKey(job.Prefix) // nil if there is none
+	return jobcall.Job{
+		Ref: jobcall.Ref{ID: job.ID, Token: job.Token}, Prefix: prefix, OnlyMarked: job.Listed > 0 || job.Since > 0, Pass: job.Pass, Since: job.Since,
+	}
+}

@@ -1,0 +1,141 @@
+// Package jobcall has the requests with which the control plane has the nodes work on a job, and sends them.
+//
+// A request names slots that one node serves, and the response has a result for each. Any request can be repeated.
+package jobcall
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/slotclient"
+)
+
+// Verb says what a Request asks for. It is the end of the path, after api.NodeKeysPath.
+type Verb string
+
+// The verbs.
+const (
+	Add      Verb = "jobs/add"      // mark Keys as to do
+	Count    Verb = "jobs/count"    // count the job's keys
+	Run      Verb = "jobs/run"      // send the job's request to at most Limit keys, one after another, until one fails; then count
+	Failures Verb = "jobs/failures" // list at most Limit failed keys that follow After
+	Sweep    Verb = "jobs/sweep"    // delete the marks that Kept does not name
+)
+
+// BeginTime is for how long a node begins with further slots of a request, or with further keys of a slot.
+const BeginTime = time.Second
+
+// Ref identifies a job in the marks of slots.
+type Ref struct {
+	ID api.JobID `json:"id"`
+	// Token is random. Marks in a restored backup therefore do not count for another job with the same id.
+	Token uint64 `json:"token"`
+}
+
+// Job is what nodes need to know of a job.
+type Job struct {
+	Ref
+	Request api.JobRequest `json:"request,omitzero"` // only with Run
+	Prefix  []byte         `json:"prefix,omitempty"`
+	// OnlyMarked says that the job is for the keys that have its marks. Otherwise it is also for all keys with state.
+	OnlyMarked bool `json:"only_marked,omitempty"`
+	// Pass is how often the job was retried. Keys that have failed in an earlier pass are to do.
+	Pass uint32 `json:"pass,omitempty"`
+	// Since is the first pass whose marks count, except for failures, which always do.
+	Since uint32 `json:"since,omitempty"`
+}
+
+// Request is the body of all requests.
+type Request struct {
+	Slots []api.Slot `json:"slots"`
+	Job   Job        `json:"job,omitzero"`
+
+	Keys  map[api.Slot][][]byte `json:"keys,omitempty"`
+	Limit int                   `json:"limit,omitempty"`
+	After map[api.Slot][]byte   `json:"after,omitempty"`
+	// Kept has the jobs that the cluster remembers, with Ref and Since. Marks of jobs after Newest stay: the sender may be out of date.
+	Kept   []Job     `json:"kept,omitempty"`
+	Newest api.JobID `json:"newest,omitempty"`
+}
+
+// Result is what a request has led to in a slot.
+type Result struct {
+	Slot api.Slot `json:"slot"`
+	// Problem says why the other fields are not known.
+	Problem *api.Problem `json:"problem,omitempty"`
+
+	api.JobCounts
+	// Begun is how many of the remaining keys may have had the request before. They are run first.
+	Begun int64 `json:"begun,omitempty"`
+	// Refused is the code with which the node has refused a key's request. The key remains.
+	Refused      api.Code         `json:"refused,omitempty"`
+	WithoutState int64            `json:"without_state,omitempty"`
+	Failures     []api.JobFailure `json:"failures,omitempty"`
+}
+
+// Response is the response to all requests. It leaves out the slots with which the node has not begun within BeginTime.
+type Response struct {
+	Results []Result `json:"results"`
+}
+
+// Ask sends a request to the primaries of its slots at once, each with its own slots. Slots without a result have to be asked for again.
+func Ask(ctx context.Context, nodes *slotclient.Client, verb Verb, request Request) []Result {
+	var (
+		asking  sync.WaitGroup
+		mu      sync.Mutex
+		results []Result
+	)
+	table := nodes.View().Table
+	byNode := make(map[ring.NodeIndex][]api.Slot)
+	for _, slot := range request.Slots {
+		byNode[table.Primary(slot)] = append(byNode[table.Primary(slot)], slot)
+	}
+	for index, slots := range byNode {
+		asking.Go(func() {
+			var response Response
+			err := error(api.NewProblem(api.CodeSlotUnassigned, "no node holds the slot"))
+			if node, isHeld := table.Node(index); isHeld && node.Status == ring.StatusDown {
+				err = api.NewProblem(api.CodeOwnerDown, "node %s is down", node.ID)
+			} else if isHeld {
+				err = nodes.Call(ctx, node, slotclient.Request{Method: http.MethodPost, Target: api.NodeKeysPath + string(verb), Body: request.only(slots)}, &response)
+			}
+			if err != nil {
+				response.Results = allFailed(slots, err)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			results = append(results, response.Results...)
+		})
+	}
+	asking.Wait()
+	return results
+}
+
+// only returns the request for some of its slots.
+func (r Request) only(slots []api.Slot) Request {
+	all := r.Keys
+	r.Slots, r.Keys = slots, make(map[api.Slot][][]byte)
+	for _, slot := range slots {
+		if keys := all[slot]; keys != nil {
+			r.Keys[slot] = keys
+		}
+	}
+	return r
+}
+
+func allFailed(slots []api.Slot, err error) []Result {
+	problem, isProblem := errors.AsType[*api.Problem](err)
+	if !isProblem {
+		problem = api.NewProblem(api.CodeOwnerFailed, "%v", err)
+	}
+	results := make([]Result, len(slots))
+	for i, slot := range slots {
+		results[i] = Result{Slot: slot, Problem: problem}
+	}
+	return results
+}
