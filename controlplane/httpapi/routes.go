@@ -63,6 +63,7 @@ func (s *Server) attachGroups(config Config) {
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&keyRecordRoutes{commands: commands},
 		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
+		&keyListRoutes{replica: control, nodes: s.keyNodes},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},
