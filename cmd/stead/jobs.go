@@ -66,7 +66,7 @@ func withJobID(run func(*clientCommand, api.JobID) error) func(*clientCommand, [
 func jobWords(ctx context.Context, c *client.Client) (words []string) {
 	list, _ := c.Jobs(ctx) // without a response there are no words
 	for _, job := range list.Jobs {
-		words = append(words, fmt.Sprintf("%d\t%s %s", job.ID, job.Status, requestLine(job)))
+		words = append(words, fmt.Sprintf("%d\t%s %s", job.ID, job.Status, jobRequestLine(job)))
 	}
 	return words
 }
@@ -88,12 +88,12 @@ func (s *clientCommand) printJobs(value any, jobs ...api.Job) error {
 	return s.print(value, func(t *table) {
 		t.header = jobColumns
 		for _, job := range jobs {
-			t.add(job.ID, job.Status, job.Succeeded, job.Failed, job.Remaining, formatTime(job.Created), job.Actor, requestLine(job), job.Detail)
+			t.add(job.ID, job.Status, job.Succeeded, job.Failed, job.Remaining, formatTime(job.Created), job.Actor, jobRequestLine(job), job.Detail)
 		}
 	})
 }
 
-func requestLine(job api.Job) string {
+func jobRequestLine(job api.Job) string {
 	if job.Request == nil {
 		return ""
 	}

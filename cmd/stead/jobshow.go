@@ -94,7 +94,7 @@ func describeJob(t *table, job api.Job) {
 	t.add("job", job.ID)
 	t.add("status", job.Status)
 	add("detail", job.Detail)
-	add("request", requestLine(job))
+	add("request", jobRequestLine(job))
 	add("prefix", printableKey(job.Prefix))
 	t.add("keys", countsOf(job))
 	if job.Rate > 0 {
