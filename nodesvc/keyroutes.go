@@ -24,6 +24,9 @@ func (n *Node) keyRoutes() []keyRoute {
 	return slices.Concat(
 		n.jobs.routes(),
 		n.newKeyLister().routes(),
+		keyImages{n}.routes(),
+		newKeyCopier(n).routes(),
+		keyDeleter{keyChanger{n}}.routes(),
 	)
 }
 

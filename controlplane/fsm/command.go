@@ -51,9 +51,10 @@ var commands = [...]commandSpec{
 	30: spec[ReportSuspects](api.SuspectsLevel),
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
-	33: spec[CreateJob](api.KeyOperationsLevel),
-	34: spec[ChangeJob](api.KeyOperationsLevel),
-	35: spec[JobProgress](api.KeyOperationsLevel),
+	33: spec[RecordKeyChange](api.KeyOperationsLevel),
+	34: spec[CreateJob](api.KeyOperationsLevel),
+	35: spec[ChangeJob](api.KeyOperationsLevel),
+	36: spec[JobProgress](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.

@@ -73,6 +73,10 @@ func goldenCommands() map[byte]Command {
 		30: ReportSuspects{Node: "n1", SuspectReport: api.SuspectReport{Failure: api.ServiceCrashed, Detail: "exit status 1", Keys: []string{"acme", "a%20b"}}},
 		31: ResumeKeys{api.KeyResume{Key: "acme"}},
 		32: AllowKeyRecords{},
+		33: RecordKeyChange{Cause: "keys copy --replace", Keys: "acme a%20b"},
+		34: CreateJob{Token: 7, NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/t/{key}", Body: "x"}, Prefix: "a", First: 5}},
+		35: ChangeJob{ID: 3, Do: ResumeJob, JobOptions: api.JobOptions{Rate: new(0.5), MaxFailures: new(int64(4))}},
+		36: JobProgress{ID: 3, Token: 7, Run: 1, JobCounts: api.JobCounts{Succeeded: 4, Failed: 1}, Covered: 9, Stopped: true, Status: api.JobFailed},
 	}
 }
 

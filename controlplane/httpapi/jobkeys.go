@@ -28,11 +28,11 @@ const (
 
 // addKeys answers POST /v1/jobs/{id}/keys. What it has added stays if it fails, so a repetition has less to do.
 func (g *jobRoutes) addKeys(w http.ResponseWriter, r *http.Request) error {
-	job, problem := g.jobOf(r)
 	var page api.JobKeys
-	if problem == nil {
-		problem = decodeStrict(r, &page)
+	if problem := decodeStrict(r, &page); problem != nil {
+		return problem
 	}
+	job, problem := g.jobOf(r)
 	switch {
 	case problem != nil:
 		return problem

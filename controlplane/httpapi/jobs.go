@@ -105,17 +105,18 @@ func (g *jobRoutes) get(w http.ResponseWriter, r *http.Request) error {
 
 // change answers POST /v1/jobs/{id}/pause, resume, retry and cancel.
 func (g *jobRoutes) change(w http.ResponseWriter, r *http.Request, action fsm.JobAction) error {
-	job, problem := g.jobOf(r)
-	if problem != nil {
-		return problem
-	}
-	command, body := fsm.ChangeJob{ID: job.ID, Do: action}, any(&struct{}{})
+	command, body := fsm.ChangeJob{Do: action}, any(&struct{}{})
 	if action == fsm.ResumeJob || action == fsm.RetryJob {
 		body = &command.JobOptions
 	}
 	if problem := decodeStrict(r, body); problem != nil {
 		return problem
 	}
+	job, problem := g.jobOf(r)
+	if problem != nil {
+		return problem
+	}
+	command.ID = job.ID
 	if _, err := g.commands.propose(w, r, command); err != nil {
 		return err
 	}

@@ -214,8 +214,11 @@ func TestMembersKeepToTheDocument(t *testing.T) {
 	}
 }
 
-// settle waits for the effects of a registration.
+// settle waits for the effects of a registration, and of the start of a job.
 func settle(m member, o operation) {
+	if o.id == "resumeJob" {
+		awaitJobFailure(m)
+	}
 	if o.id != "registerNode" {
 		return
 	}

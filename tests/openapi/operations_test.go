@@ -61,13 +61,14 @@ var tags = []tag{
 	{ringTag, "Which node has which slot, now and earlier."},
 	{slotsTag, "The configuration of each slot: the node that serves it, its in-sync replicas, and the planned ones."},
 	{keysTag, "Sharding keys: their state, traffic and limits."},
+	{jobsTag, "Jobs, which send a request to each key."},
 	{proxiesTag, "The proxies."},
 	{clusterTag, "Settings, members and leadership."},
 	{processTag, "One member's health and metrics."},
 }
 
 // operations has a row for every endpoint. The tests try them in this order, on one member.
-var operations = slices.Concat(keyListOperations, nodeOperations, ringOperations, clusterOperations)
+var operations = slices.Concat(keyListOperations, jobOperations, nodeOperations, ringOperations, clusterOperations, copyOperations)
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{
