@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
 )
 
@@ -76,6 +77,21 @@ func (j *jobRoutes) open() {
 		}
 	}
 	j.runner = jobrunner.New(config)
+}
+
+// deleteMarks deletes the marks that jobs have for a key, with their responses.
+func (o *openedSlots) deleteMarks(ctx context.Context, slot api.Slot, key []byte) error {
+	if o.alarms == nil {
+		return nil
+	}
+	jobs, err := o.alarms.store.Jobs(slot)
+	for i := 0; err == nil && i < len(jobs); i++ {
+		var hasMark bool
+		if hasMark, err = o.alarms.store.HasMark(slot, jobs[i], key); hasMark {
+			_, err = o.engine.UpdateAlarms(ctx, slot, alarms.SetMarks(jobs[i], []alarms.KeyMark{{Key: key}}))
+		}
+	}
+	return err
 }
 
 func keysOnly(states iter.Seq2[KeyState, error]) iter.Seq2[[]byte, error] {

@@ -69,6 +69,9 @@ func (d *keyDeletion) run(_, ctx context.Context, mayApply func()) error {
 	if err := d.install(ctx, d.key, d.records, mayApply); err != nil {
 		return err
 	}
+	if err := d.opened.deleteMarks(ctx, d.result.Slot, d.key); err != nil { // a job may have run the key in between
+		return err
+	}
 	return d.node.Read(ctx, d.key, func() error {
 		for _, held := range d.opened.engine.Slots() {
 			if held.Slot == d.result.Slot {
