@@ -52,9 +52,11 @@ var commands = [...]commandSpec{
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
-	34: spec[CreateJob](api.KeyOperationsLevel),
-	35: spec[ChangeJob](api.KeyOperationsLevel),
-	36: spec[JobProgress](api.KeyOperationsLevel),
+	34: spec[ChangeLimits](api.KeyOperationsLevel),
+	35: spec[SuspendKey](api.KeyOperationsLevel),
+	36: spec[CreateJob](api.KeyOperationsLevel),
+	37: spec[ChangeJob](api.KeyOperationsLevel),
+	38: spec[JobProgress](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.

@@ -74,9 +74,11 @@ func goldenCommands() map[byte]Command {
 		31: ResumeKeys{api.KeyResume{Key: "acme"}},
 		32: AllowKeyRecords{},
 		33: RecordKeyChange{Cause: "keys copy --replace", Keys: "acme a%20b"},
-		34: CreateJob{Token: 7, NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/t/{key}", Body: "x"}, Prefix: "a", First: 5}},
-		35: ChangeJob{ID: 3, Do: ResumeJob, JobOptions: api.JobOptions{Rate: new(0.5), MaxFailures: new(int64(4))}},
-		36: JobProgress{ID: 3, Token: 7, Run: 1, JobCounts: api.JobCounts{Succeeded: 4, Failed: 1}, Covered: 9, Stopped: true, Status: api.JobFailed},
+		34: ChangeLimits{api.LimitChange{Key: "acme", Rate: new(api.Rate("50/s")), Concurrency: new(int64(-1)), Bytes: new(int64(0))}},
+		35: SuspendKey{api.KeySuspension{Key: "acme", Reason: "unpaid"}},
+		36: CreateJob{Token: 7, NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/t/{key}", Body: "x"}, Prefix: "a", First: 5}},
+		37: ChangeJob{ID: 3, Do: ResumeJob, JobOptions: api.JobOptions{Rate: new(0.5), MaxFailures: new(int64(4))}},
+		38: JobProgress{ID: 3, Token: 7, Run: 1, JobCounts: api.JobCounts{Succeeded: 4, Failed: 1}, Covered: 9, Stopped: true, Status: api.JobFailed},
 	}
 }
 

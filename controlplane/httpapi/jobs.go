@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -43,7 +44,7 @@ func (g *jobRoutes) routes() []route {
 func (g *jobRoutes) create(w http.ResponseWriter, r *http.Request) error {
 	command := fsm.CreateJob{Token: rand.Uint64()}
 	if problem := decodeStrict(r, &command.NewJob); problem != nil {
-		return problem
+		return problem.InField(strings.TrimPrefix(problem.Field, "JobOptions.")) // JSON does not have the name of an embedded type
 	}
 	if problem := command.Validate(); problem != nil {
 		return problem
