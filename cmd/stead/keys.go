@@ -34,6 +34,7 @@ func keysCommand() *cobra.Command {
 	o.list(suspended, suspendedColumns, listSuspended)
 	command.AddCommand(keyChangeCommands(o)...)
 	command.AddCommand(keysEachCommand(o))
+	command.AddCommand(keysSQLCommand(o))
 	command.AddCommand(keysCopyCommand(o), keysDeleteCommand(o))
 	command.AddCommand(suspended, keysResumeCommand(o))
 	command.AddCommand(keysSuspendCommand(o), keysLimitCommand(o))

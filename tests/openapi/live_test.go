@@ -283,6 +283,9 @@ func (d *document) check(described described, got *http.Response, body []byte) e
 	if !known {
 		return fmt.Errorf("status %d has type %s, which is not described", got.StatusCode, kind)
 	}
+	if kind == api.TypeLines {
+		return d.validateLines(content.Schema, body)
+	}
 	if !strings.HasSuffix(kind, "json") {
 		return nil
 	}
