@@ -54,9 +54,12 @@ var commands = [...]commandSpec{
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
 	34: spec[ChangeLimits](api.KeyOperationsLevel),
 	35: spec[SuspendKey](api.KeyOperationsLevel),
-	36: spec[CreateJob](api.KeyOperationsLevel),
-	37: spec[ChangeJob](api.KeyOperationsLevel),
-	38: spec[JobProgress](api.KeyOperationsLevel),
+	36: spec[BeginErasure](api.KeyOperationsLevel),
+	37: spec[StartErasure](api.KeyOperationsLevel),
+	38: spec[ReportErasures](api.KeyOperationsLevel),
+	39: spec[CreateJob](api.KeyOperationsLevel),
+	40: spec[ChangeJob](api.KeyOperationsLevel),
+	41: spec[JobProgress](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.

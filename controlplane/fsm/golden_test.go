@@ -76,9 +76,12 @@ func goldenCommands() map[byte]Command {
 		33: RecordKeyChange{Cause: "keys copy --replace", Keys: "acme a%20b"},
 		34: ChangeLimits{api.LimitChange{Key: "acme", Rate: new(api.Rate("50/s")), Concurrency: new(int64(-1)), Bytes: new(int64(0))}},
 		35: SuspendKey{api.KeySuspension{Key: "acme", Reason: "unpaid"}},
-		36: CreateJob{Token: 7, NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/t/{key}", Body: "x"}, Prefix: "a", First: 5}},
-		37: ChangeJob{ID: 3, Do: ResumeJob, JobOptions: api.JobOptions{Rate: new(0.5), MaxFailures: new(int64(4))}},
-		38: JobProgress{ID: 3, Token: 7, Run: 1, JobCounts: api.JobCounts{Succeeded: 4, Failed: 1}, Covered: 9, Stopped: true, Status: api.JobFailed},
+		36: BeginErasure{Key: "acme", Slot: 7},
+		37: StartErasure{ID: 3, Key: "acme", Position: api.LogPosition{Epoch: 2, Seq: 9}, Found: true},
+		38: ReportErasures{Node: "n1", ErasureReport: api.ErasureReport{Results: []api.ErasureResult{{ErasureRound: api.ErasureRound{ID: 3, Round: 5}, Problem: "busy"}}}},
+		39: CreateJob{Token: 7, NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/t/{key}", Body: "x"}, Prefix: "a", First: 5}},
+		40: ChangeJob{ID: 3, Do: ResumeJob, JobOptions: api.JobOptions{Rate: new(0.5), MaxFailures: new(int64(4))}},
+		41: JobProgress{ID: 3, Token: 7, Run: 1, JobCounts: api.JobCounts{Succeeded: 4, Failed: 1}, Covered: 9, Stopped: true, Status: api.JobFailed},
 	}
 }
 

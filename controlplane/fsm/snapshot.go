@@ -57,6 +57,7 @@ type snapshotDocument struct {
 	Keys             keyRecords        `json:"keys,omitzero"`
 	Limits           keyLimits         `json:"limits,omitzero"`
 	HasKeyRecords    bool              `json:"has_key_records,omitempty"`
+	Erasures         erasures          `json:"erasures,omitzero"`
 	Jobs             jobList           `json:"jobs,omitzero"`
 }
 
@@ -105,7 +106,7 @@ func (s *State) document() *snapshotDocument {
 		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
 		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
 		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys,
-		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs, Limits: s.limits,
+		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs, Limits: s.limits, Erasures: s.erasures,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))

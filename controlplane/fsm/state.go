@@ -40,6 +40,7 @@ type State struct {
 
 	hasKeyRecords bool // see AllowKeyRecords
 	jobs          jobList
+	erasures      erasures
 
 	versions sharedList[*versionRecord]
 	results  sharedList[*keyedResult] // the oldest first
