@@ -44,6 +44,7 @@ type Node struct {
 	holder      *slotHolder
 	alarms      *keyAlarms
 	alarmSender *alarmSender
+	jobs        *jobRoutes
 	keyPeers    *keyPeers
 
 	leaveOnce sync.Once
@@ -159,6 +160,7 @@ func (n *Node) newParts() {
 	n.alarmSender = &alarmSender{
 		slots: n.slots, health: n.health, restrictions: &n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
 	}
+	n.jobs = &jobRoutes{slots: n.slots, life: n.life, membership: n.membership, sender: n.alarmSender}
 }
 
 func (n *Node) newMembership() *membership {

@@ -57,6 +57,9 @@ var commands = [...]commandSpec{
 	36: spec[BeginErasure](api.KeyOperationsLevel),
 	37: spec[StartErasure](api.KeyOperationsLevel),
 	38: spec[ReportErasures](api.KeyOperationsLevel),
+	39: spec[CreateJob](api.KeyOperationsLevel),
+	40: spec[ChangeJob](api.KeyOperationsLevel),
+	41: spec[JobProgress](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.

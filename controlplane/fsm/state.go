@@ -39,6 +39,7 @@ type State struct {
 	limits      keyLimits
 
 	hasKeyRecords bool // see AllowKeyRecords
+	jobs          jobList
 	erasures      erasures
 
 	versions sharedList[*versionRecord]

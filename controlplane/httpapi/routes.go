@@ -65,6 +65,7 @@ func (s *Server) attachGroups(config Config) {
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&limitRoutes{replica: control, commands: commands, informed: informed},
 		&keyRecordRoutes{commands: commands},
+		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
 		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},

@@ -113,7 +113,7 @@ func (p *passage) forward(service http.Handler) (complete bool) {
 	}
 	defer p.cancel()
 	p.silence.begin()
-	if p.isRepeatable() && p.HTTP.Header[api.HeaderAlarm] == nil {
+	if p.isRepeatable() && !nodesvc.IsAlarmOrJob(p.HTTP) {
 		p.mayBePoll.Store(true)
 		defer time.AfterFunc(pollWatchDelay, p.watchPoll).Stop()
 	}
