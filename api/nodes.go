@@ -281,7 +281,7 @@ type NodeList struct {
 type Load struct {
 	Requests uint64 `json:"requests,omitempty"` // since it started
 	Keys     uint64 `json:"keys,omitempty"`
-	Bytes    uint64 `json:"bytes,omitempty"`
+	Bytes    uint64 `json:"bytes,omitempty"` // about how large the state of its slots is, including those that it only follows
 	// Programs is only for sidecars that run a program for each key.
 	Programs *ProgramReport `json:"programs,omitempty"`
 }

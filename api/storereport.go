@@ -35,6 +35,9 @@ func (r StoreReport) Limited() StoreReport {
 	return r
 }
 
+// HasDisk reports whether Room is that of a disk. The room of a node without one has no limit.
+func (r StoreReport) HasDisk() bool { return r.Room < storeSizeMax && r.Damaged == "" }
+
 // CheckOutcome is what the comparison of a slot's replicas has shown.
 type CheckOutcome string
 

@@ -40,3 +40,43 @@ func TestConsoleIsServed(t *testing.T) {
 	f("PATCH", "/v1/cluster", "Origin: http://example.com", 403, "")
 	f("PATCH", "/v1/cluster", "Origin: http://"+member.APIAddr(), 200, "")
 }
+
+// TestOtherSitesGetNoKeys: a member takes requests about keys and jobs from its own pages and from programs, but not from other pages.
+func TestOtherSitesGetNoKeys(t *testing.T) {
+	t.Parallel()
+	member := newLone(t, nil)
+	f := func(refused bool, headers ...string) {
+		t.Helper()
+		for _, path := range []string{"/v1/keys", "/v1/keys/show?key=a", "/v1/%6beys", "/v1/jobs"} {
+			request, err := http.NewRequest("GET", "http://"+member.APIAddr()+path, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, header := range headers {
+				name, value, _ := strings.Cut(header, ": ")
+				request.Header.Set(name, value)
+			}
+			request.Host = request.Header.Get("Host")
+			response, err := http.DefaultClient.Do(request)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = response.Body.Close()
+			if (response.StatusCode == http.StatusForbidden) != refused || response.Header.Get("Access-Control-Allow-Origin") != "" {
+				t.Errorf("%s with %q: %d %v", path, headers, response.StatusCode, response.Header)
+			}
+		}
+	}
+	const browser, actor = "Accept-Language: en", "Stead-Actor: console"
+	f(false)
+	f(false, "Host: control.example")
+	f(false, "Host: control.example", "Accept-Language: *", "Sec-Fetch-Mode: cors") // Node.js
+	f(false, browser, "Sec-Fetch-Site: same-origin")
+	f(false, browser, "Sec-Fetch-Site: none", "Host: localhost:7400")
+	f(false, browser, actor, "Host: [2001:db8::1]:7400")
+	f(true, browser, "Sec-Fetch-Site: cross-site")
+	f(true, browser, actor, "Sec-Fetch-Site: same-site")
+	f(true, browser)
+	f(true, browser, actor, "Host: other.example")
+	f(true, browser, "Sec-Fetch-Site: same-origin", "Host: other.example")
+}

@@ -26,6 +26,7 @@ const (
 // storeReport has what heartbeats say about the data directory and the disks.
 type storeReport struct {
 	latest atomic.Pointer[api.StoreReport] // nil: they say nothing
+	bytes  atomic.Uint64                   // for api.Load
 
 	sent   api.StoreReport
 	sentAt time.Time
@@ -73,7 +74,9 @@ func (w *storeWatch) run(ctx context.Context) {
 		}
 		if report.Full != last.Full || now.After(sizeDue) {
 			began := time.Now()
-			report.Used = w.usedSize()
+			bytes := w.checks.engine.Size()
+			w.report.bytes.Store(bytes)
+			report.Used = w.onDisk(bytes)
 			sizeDue = now.Add(sizePause + min(sizePauseFactor*time.Since(began), time.Hour))
 		}
 		last, report = report, report.Limited()
@@ -128,13 +131,12 @@ func roomIn(dir string, configured uint64) (bytes uint64, isFull bool) {
 	return free - min(free, kept), free < kept
 }
 
-// usedSize returns about how many bytes the node's slots take. It assumes that a service with files of its own needs as much as the
-// store: it may have too many files to list them.
-func (w *storeWatch) usedSize() (bytes uint64) {
+// onDisk returns about how much of the disks the node needs for slots of this size. It assumes that a service with files of its own needs
+// as much as the store: it may have too many files to list them.
+func (w *storeWatch) onDisk(bytes uint64) uint64 {
 	if w.dir.path == "" {
 		return 0
 	}
-	bytes = w.checks.engine.Size()
 	if w.config.ServiceDir != "" {
 		bytes *= 2
 	}

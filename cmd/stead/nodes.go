@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -16,7 +17,7 @@ func nodesCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 	}
 	o := newOperator(command)
-	o.list(command, nodeColumns, listNodes)
+	o.list(command, slices.Concat(nodeColumns, spaceColumns), listNodes)
 	command.AddCommand(
 		drainCommand(o),
 		nodeChange(o, "undrain ID", "Allow a drained node to hold slots again", undrainNode),
@@ -29,7 +30,10 @@ func nodesCommand() *cobra.Command {
 	return command
 }
 
-var nodeColumns = []string{"ID", "ADDRESS", "STATUS", "SLOTS", "WEIGHT", "ZONE", "ON-DOWN", "HEARD", "SINCE"}
+var (
+	nodeColumns  = []string{"ID", "ADDRESS", "STATUS", "SLOTS", "WEIGHT", "ZONE", "ON-DOWN", "HEARD", "SINCE"}
+	spaceColumns = []string{"BYTES", "FREE"} // only if a node reports about its store
+)
 
 func listNodes(s *clientCommand, _ []string) error {
 	list, err := s.Nodes(s.command.Context())
@@ -42,7 +46,29 @@ func listNodes(s *clientCommand, _ []string) error {
 			t.add(node.ID, node.Address, nodeStatus(node), node.Slots, node.Weight, node.Zone, node.OnDown,
 				lastSeen(node), formatTime(node.Since))
 		}
+		if slices.ContainsFunc(list.Nodes, func(node api.Node) bool { return node.Store != nil }) {
+			t.header = slices.Concat(nodeColumns, spaceColumns)
+			for i, node := range list.Nodes {
+				t.rows[i] = append(t.rows[i], nodeBytes(node), nodeFree(node))
+			}
+		}
 	})
+}
+
+// nodeBytes returns the size of a node's state. A node of an earlier version says only how much of its disks it uses.
+func nodeBytes(node api.Node) string {
+	if node.Load == nil || node.Load.Bytes == 0 && (node.Store == nil || node.Store.Used > 0) {
+		return "-"
+	}
+	return formatBytes(node.Load.Bytes)
+}
+
+// nodeFree returns how much a node can store before a disk is nearly full.
+func nodeFree(node api.Node) string {
+	if node.Store == nil || !node.Store.HasDisk() {
+		return "-"
+	}
+	return formatBytes(node.Store.Room)
 }
 
 func nodeStatus(node api.Node) string {

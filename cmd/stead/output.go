@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -129,13 +130,16 @@ func compareCells(a, b string) int {
 	return cmp.Compare(alignNumbers(a), alignNumbers(b))
 }
 
-// quantity returns the number or, in seconds, the duration with which a cell begins: "12.5 %", "1m30s ago".
+// quantity returns the number, the duration in seconds or the size in bytes with which a cell begins: "12.5 %", "1m30s ago", "1.5 MB".
 func quantity(cell string) (float64, bool) {
-	word, _, _ := strings.Cut(cell, " ")
+	word, unit, _ := strings.Cut(cell, " ")
 	if length, err := time.ParseDuration(word); err == nil {
 		return length.Seconds(), true
 	}
 	number, err := strconv.ParseFloat(word, 64)
+	if power := slices.Index([]string{"B", "kB", "MB", "GB", "TB", "PB", "EB"}, unit); power > 0 {
+		number *= math.Pow10(3 * power)
+	}
 	return number, err == nil
 }
 

@@ -67,6 +67,7 @@ type Server struct {
 
 	roster   *rosterFollower
 	keyNodes *keyNodes
+	pages    pageGuard
 }
 
 // New returns a server. Long-polls get a response only while Run is running.
@@ -82,6 +83,7 @@ func New(config Config) *Server {
 	}
 	s.roster = &rosterFollower{replica: control, roster: control, forward: s.forward, logger: config.Logger}
 	s.keyNodes = newKeyNodes(control, config.Security)
+	s.pages = pageGuard{auth: s.auth, members: control}
 	s.metrics = newMetrics(control, s.ring, s.slots, config.CertificateExpires)
 	s.metrics.registry.MustRegister(config.Collectors...)
 	s.subscribers = newSubscribers(s.metrics.registry)
@@ -139,7 +141,7 @@ func (s *Server) handler() http.Handler {
 		}
 		api.NewProblem(api.CodeNotFound, "%s is not a path of the control API", api.Truncate(r.URL.Path)).WriteTo(w)
 	})
-	return s.setHeaders(refuseOtherPages(mux))
+	return s.setHeaders(refuseOtherPages(s.pages.wrap(mux)))
 }
 
 // refuseOtherPages refuses a request to change something that a browser sends for a page of another server. The person who reads

@@ -8,7 +8,11 @@ import { dismiss } from './parts/dialog.js'
 import { frame, listenForKeys } from './parts/frame.js'
 import { alarms } from './pages/alarms.js'
 import { history } from './pages/history.js'
+import { job } from './pages/job.js'
+import { jobs } from './pages/jobs.js'
 import { key } from './pages/key.js'
+import { keyDetail } from './pages/keydetail.js'
+import { keys } from './pages/keys.js'
 import { member } from './pages/member.js'
 import { moves } from './pages/moves.js'
 import { node } from './pages/node.js'
@@ -24,6 +28,7 @@ import { traffic } from './pages/traffic.js'
  * @property {string} title
  * @property {() => import('./lib/view.js').Content} view
  * @property {() => Promise<void>} [refresh]  reads what the page shows besides app.live; called again while the page is open
+ * @property {() => void} [close]  ends what the page still waits for
  *
  * @typedef {(app: App, name: string, query: URLSearchParams) => Page} Open
  */
@@ -31,6 +36,7 @@ import { traffic } from './pages/traffic.js'
 /** Pages by the first part of the address after #/. With a slash, another part follows: a name. @type {Record<string, Open>} */
 const pages = {
   '': overview, traffic, nodes, 'nodes/': node, proxies, 'proxies/': proxy, 'members/': member, ring, key, history, 'history/': history, moves, alarms,
+  keys, 'keys/': keyDetail, jobs, 'jobs/': job,
 }
 
 /** A page reads its own data again at most this often, in ms. */
@@ -116,6 +122,7 @@ export class App {
 
   #show() {
     dismiss()
+    this.page.close?.()
     this.page = this.#open()
     this.problem = null
     this.update()

@@ -20,6 +20,10 @@ export class Problem extends Error {
 const anotherServer = 'open the page of another member, or start stead console again'
 const readTimeout = 10_000
 const writeTimeout = 30_000
+/** How long a member may need to ask the nodes, in ms. */
+const askTimeout = 60_000
+/** Pages of other sites cannot send this header, so members know by it that the console asks. */
+const actor = { 'Stead-Actor': 'console' }
 
 /**
  * Reads from the API.
@@ -29,6 +33,17 @@ const writeTimeout = 30_000
  */
 export async function get(path, query = {}) {
   return decode(await read(path, query, 'application/json'))
+}
+
+/**
+ * Reads what a member has to ask the nodes for.
+ * @param {string} path
+ * @param {Record<string, string | number | undefined>} query
+ * @param {AbortSignal} [signal]  says that the response is no longer wanted
+ * @returns {Promise<any>}
+ */
+export async function ask(path, query, signal) {
+  return decode(await read(path, query, 'application/json', AbortSignal.any([AbortSignal.timeout(askTimeout), ...signal ? [signal] : []])))
 }
 
 /**
@@ -55,11 +70,12 @@ export async function getBytes(path, query, type) {
  * @param {string} path
  * @param {Record<string, string | number | undefined>} query
  * @param {string} type
+ * @param {AbortSignal} [signal]
  */
-function read(path, query, type) {
+function read(path, query, type, signal = AbortSignal.timeout(readTimeout)) {
   const url = new URL(path, root)
   for (const [name, value] of Object.entries(query)) if (value !== undefined && value !== '') url.searchParams.set(name, String(value))
-  return request(url, { headers: { Accept: type }, signal: AbortSignal.timeout(readTimeout) })
+  return request(url, { headers: { Accept: type, ...actor }, signal })
 }
 
 /**
@@ -70,7 +86,7 @@ function read(path, query, type) {
  * @returns {Promise<any>}
  */
 export async function send(path, body, method = 'POST') {
-  const headers = { 'Idempotency-Key': newKey(), 'Stead-Actor': 'console', 'Content-Type': 'application/json' }
+  const headers = changeHeaders()
   const attempt = () => request(new URL(path, root), { method, headers, body: body && JSON.stringify(body), signal: AbortSignal.timeout(writeTimeout) })
   try {
     return decode(await attempt())
@@ -79,6 +95,35 @@ export async function send(path, body, method = 'POST') {
     return decode(await attempt())
   }
 }
+
+/**
+ * Changes something that can take long, and follows its events. The request is sent only once.
+ * @param {string} path
+ * @param {object} body
+ * @param {(progress: any) => void} progressed
+ * @returns {Promise<any>}
+ */
+export async function sendLong(path, body, progressed) {
+  const headers = { ...changeHeaders(), Accept: 'text/event-stream' }
+  const response = await request(new URL(path, root), { method: 'POST', headers, body: JSON.stringify(body) })
+  if (!response.body || !response.headers.get('Content-Type')?.startsWith(headers.Accept)) return decode(response)
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
+  for (let rest = ''; ;) {
+    const { value } = await reader.read().catch(() => ({ value: undefined }))
+    if (value === undefined) throw new Problem('ambiguous', 'The connection has ended before the result arrived.')
+    const events = (rest + value).split('\n\n')
+    rest = events.pop() ?? ''
+    for (const event of events) {
+      const [kind, data] = ['event', 'data'].map(name => event.split('\n').find(line => line.startsWith(`${name}:`))?.slice(name.length + 1).trim())
+      const content = data && JSON.parse(data)
+      if (kind === 'result') return content
+      if (kind === 'problem') throw new Problem(content.code, content.detail, content.next)
+      if (kind === 'progress') progressed(content)
+    }
+  }
+}
+
+const changeHeaders = () => ({ 'Idempotency-Key': newKey(), 'Content-Type': 'application/json', ...actor })
 
 /** @returns {string} */
 function newKey() { // crypto.randomUUID exists only on HTTPS pages and loopback
@@ -104,6 +149,7 @@ async function request(url, init) {
  */
 async function decode(response) {
   const body = await response.json().catch(() => null)
+  if (response.ok && body === null && response.status !== 204) throw new Problem('unreachable', 'The response has not arrived whole.')
   if (response.ok) return body
   throw new Problem(body?.code ?? String(response.status), body?.detail ?? `The server responded with status ${response.status}.`, body?.next)
 }

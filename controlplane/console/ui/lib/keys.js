@@ -15,6 +15,28 @@ const hex = key => [...key.matchAll(/%([0-9A-Fa-f]{2})|[^]/g)].map(([one, code])
 export const keyQuery = key => new URLSearchParams(isText(key) ? { key: decode(key) } : { key_hex: hex(key) })
 
 /**
+ * Writes a key as the API has it.
+ * @param {string} text
+ */
+export const encodeKey = text => encodeBytes([...new TextEncoder().encode(text)])
+
+/** @param {number[]} bytes */
+const encodeBytes = bytes => bytes.map(byte => {
+  const character = String.fromCharCode(byte)
+  return /[\w.~-]/.test(character) ? character : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`
+}).join('')
+
+/**
+ * The key that keyQuery has put into a query; empty if it has none.
+ * @param {URLSearchParams} query
+ */
+export function keyOf(query) {
+  const digits = query.get('key_hex')
+  if (digits === null) return encodeKey(query.get('key') ?? '')
+  return /^([0-9a-f]{2})+$/i.test(digits) ? encodeBytes((digits.match(/../g) ?? []).map(pair => parseInt(pair, 16))) : ''
+}
+
+/**
  * The arguments of a command for a key, as people can paste them into a shell.
  * @param {string} key
  * @param {...string} others

@@ -29,7 +29,7 @@
  *   ttl?: string, lease?: string, on_down?: string, volatile?: boolean, meta?: Record<string, string>,
  *   load?: { requests?: number, keys?: number, bytes?: number,
  *     programs?: { awake: number, starts: number, crashes: number, memory_bytes: number } },
- *   moves?: NodeMoves, files?: FileReport }} Node
+ *   moves?: NodeMoves, files?: FileReport, store?: { room: number, used: number, full?: string, damaged?: string } }} Node
  * @typedef {{ kind: string, path: string, kept_at?: string, reason: string, remedy: string, time: string }} FileWarning
  * @typedef {{ kinds: { kind: string, count: number, more?: boolean }[], examples?: FileWarning[] }} FileReport
  *

@@ -1,10 +1,10 @@
 // Alarms: requests that the service gets later. How many there are, which need attention, and what to do. What `stead alarms` shows.
 
 import { get } from '../lib/api.js'
-import { clock, count, decode } from '../lib/format.js'
-import { keyArguments, keyQuery } from '../lib/keys.js'
+import { clock, count } from '../lib/format.js'
+import { keyArguments } from '../lib/keys.js'
 import { h } from '../lib/view.js'
-import { nodeLink } from '../parts/links.js'
+import { keyLink, nodeLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
 import { table } from '../parts/table.js'
 
@@ -55,7 +55,7 @@ export function alarms(app) {
       known ? table({
         label: `${title} alarms`, rows, key: ({ key, name }) => `${key} ${name}`, columns: [
           { name: 'Alarm', cell: ({ name }) => h('div', { class: 'word' }, mark(mood), name) },
-          { name: 'Key', cell: ({ key = '' }) => h('div', { class: 'word' }, h('a', { href: `#/key?${keyQuery(key)}` }, decode(key))) },
+          { name: 'Key', cell: ({ key = '' }) => h('div', { class: 'word' }, keyLink(key)) },
           { name: due, minor: true, cell: ({ at }) => clock(new Date(at), app.live.now()) },
           { name: 'Error', cell: ({ error, failures = 0, attempts }) => [error, failures > 0 && h('small', null, `${count(failures)} of ${count(attempts)} attempts`)] },
           { name: 'Node', cell: ({ node }) => nodeLink(node) },

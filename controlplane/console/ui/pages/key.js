@@ -1,10 +1,12 @@
 // Where a key lives, or to which node a request goes, and why.
 
 import { get, send } from '../lib/api.js'
+import { keyOf, keyQuery } from '../lib/keys.js'
 import { h } from '../lib/view.js'
 import { facts } from '../parts/facts.js'
 import { listed, nodeLink, slotLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
+import { keyName } from '../parts/usertext.js'
 
 /** @typedef {{ id: string, address: string, public_address?: string, status: string }} Replica */
 /** @typedef {{ key?: string, key_hex: string, hash: string, slot: number, epoch: number, replicas: Replica[] }} Location */
@@ -47,12 +49,12 @@ export function key(app, _, query) {
 
   /** @param {Location | Explanation} location */
   function answer(location) {
-    const name = location.key ?? location.key_hex
-    if (!name) return h('p', { class: 'lead', role: 'status' }, 'The request has no key: ', /** @type {Explanation} */ (location).why, '.')
+    if (!location.key_hex) return h('p', { class: 'lead', role: 'status' }, 'The request has no key: ', /** @type {Explanation} */ (location).why, '.')
+    const encoded = keyOf(new URLSearchParams({ key_hex: location.key_hex }))
     const [primary, ...copies] = location.replicas
     const wanted = app.live.overview?.cluster.copies ?? 0
     return h('section', null,
-      h('p', { class: 'lead', role: 'status' }, h('b', null, name),
+      h('p', { class: 'lead', role: 'status' }, h('b', null, keyName(encoded)),
         primary ? [' is on ', nodeLink(primary.id), '. ', state(primary)] : [' has no node now. ', mark('bad', 'requests fail')]),
       facts([
         ['Rule', 'rule' in location && h('code', null, location.rule)],
@@ -61,7 +63,8 @@ export function key(app, _, query) {
         ['Copies', copies.length > 0 && listed(copies.map(copy => [nodeLink(copy.id), copy.status === 'down' && ' (down)']))],
         ['Copies', primary && !copies.length && wanted > 1 && mark('warn', 'none in sync now')],
         ['Why', why(location)],
-      ]))
+      ]),
+      app.operator && h('p', null, h('a', { href: `#/keys/show?${keyQuery(encoded)}` }, 'Its size, traffic and limits')))
   }
 
   /** @param {Location} location */

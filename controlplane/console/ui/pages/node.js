@@ -10,6 +10,7 @@ import { findingList } from '../parts/findings.js'
 import { mark } from '../parts/mark.js'
 import { findingsAbout } from '../parts/mentions.js'
 import { nodeButtons } from '../parts/nodebuttons.js'
+import { freeSpace, stateSize } from '../parts/space.js'
 import { nodeState } from '../parts/state.js'
 import { byID, figures } from '../parts/traffic.js'
 
@@ -69,7 +70,8 @@ export function node(app, id) {
     return [
       ['Serves', h('a', { href: `#/ring?node=${encodeURIComponent(id)}` }, counted(node.slots, 'slot'))],
       ['Keys', load?.keys && count(load.keys)],
-      ['State', load?.bytes && size(load.bytes)],
+      ['Size of its state', stateSize(node)],
+      ['Free space', freeSpace(node)],
       ['Awake', load?.programs && `${counted(load.programs.awake, 'key')}, with ${size(load.programs.memory_bytes)} of memory`],
       ['Programs', load?.programs && `${count(load.programs.starts)} started, ${count(load.programs.crashes)} failed`],
       ['Moving', moves?.running && [counted(moves.running, 'slot'), moves.bytes_left && `, ${size(moves.bytes_left)} to copy`]],

@@ -6,6 +6,7 @@ import { h } from '../lib/view.js'
 import { choice, field } from '../parts/fields.js'
 import { nodeLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
+import { spaceColumns } from '../parts/space.js'
 import { nodeState, severity } from '../parts/state.js'
 import { Order, table } from '../parts/table.js'
 import { byID, trafficColumns } from '../parts/traffic.js'
@@ -54,6 +55,7 @@ export function nodes(app) {
             ...(traffic.size ? trafficColumns((/** @type {Node} */ node) => traffic.get(node.id)) : []),
             { name: 'Slots', number: true, minor: true, by: node => node.slots, cell: node => count(node.slots) },
             { name: 'Share', number: true, minor: true, cell: node => percent(node.slots, slots) },
+            ...(list.some(({ store }) => store) ? spaceColumns : []),
             { name: 'Zone', minor: true, by: ({ zone }) => zone ?? '', cell: ({ zone }) => zone },
             { name: 'Since', minor: true, by: ({ since }) => since, cell: ({ since }) => h('time', { datetime: since }, clock(new Date(since), app.live.now())) },
             { name: 'Address', minor: true, by: ({ address }) => address, cell: ({ address }) => address },

@@ -1,11 +1,10 @@
 // Traffic: requests, errors and latency by node, proxy, slot and key. What `stead top` shows.
 
 import { get } from '../lib/api.js'
-import { count, decode, duration, percent, rate, seconds } from '../lib/format.js'
-import { keyQuery } from '../lib/keys.js'
+import { count, duration, percent, rate, seconds } from '../lib/format.js'
 import { h } from '../lib/view.js'
 import { choice } from '../parts/fields.js'
-import { nodeLink, proxyLink, slotLink } from '../parts/links.js'
+import { keyLink, nodeLink, proxyLink, slotLink } from '../parts/links.js'
 import { mark } from '../parts/mark.js'
 import { briefState, severity } from '../parts/state.js'
 import { Order, table } from '../parts/table.js'
@@ -37,7 +36,7 @@ export function traffic(app) {
         h('div', { class: 'columns' },
           processes('Nodes', 'nodes', found.nodes),
           processes('Proxies', 'proxies', found.proxies),
-          found.keys && busiest('Busiest keys', found.keys, 'Key', ({ key }) => h('a', { href: `#/key?${keyQuery(key)}` }, decode(key))),
+          found.keys && busiest('Busiest keys', found.keys, 'Key', ({ key }) => keyLink(key)),
           busiest('Busiest slots', found.slots, 'Slot', ({ slot }) => slotLink(slot))),
       ],
     ],

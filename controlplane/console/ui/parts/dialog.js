@@ -9,16 +9,20 @@ import { explain } from './problem.js'
 
 /**
  * @typedef {object} Proposal
- * @property {string} title
+ * @property {Content} title
  * @property {string} button  what the button says that makes the change
  * @property {() => Promise<{ view: View, possible: boolean }>} plan  finds out what would happen
- * @property {() => Promise<Content>} apply  makes the change, and says what has happened
+ * @property {(progressed: (text: string) => void) => Promise<Content>} apply  makes the change, and says what has happened
+ * @property {boolean} [loses]  the change loses data
  */
 
-/** @typedef {{ proposal: Proposal, plan?: { view: View, possible: boolean }, busy: boolean, done?: Content, problem?: Problem }} Step */
+/**
+ * @typedef {{ proposal: Proposal, plan?: { view: View, possible: boolean }, busy: boolean, progress?: string, done?: Content,
+ *   problem?: Problem, tried?: boolean }} Step
+ */
 
 /** Codes of problems that leave it open whether a change was made. */
-const unknown = ['unreachable', 'ambiguous']
+const unknown = ['unreachable', 'ambiguous', 'outcome_unknown']
 
 /** The open dialog; there is one at most. @type {Step | null} */
 let open = null
@@ -65,18 +69,38 @@ export function dialog(app) {
   const current = open
   const { proposal, plan, busy, done, problem } = current
   const close = () => { open = null; app.refresh() }
-  const apply = () => work(app, current, async () => { current.done = await proposal.apply() })
-  return h('dialog', { 'aria-labelledby': 'dialog-title', onclose: close, drawn: show },
+  const progressed = (/** @type {string} */ text) => { current.progress = text; app.update() }
+  const possible = !done && plan?.possible
+  const apply = (/** @type {SubmitEvent} */ event) => {
+    event.preventDefault()
+    if (!possible || busy) return
+    Object.assign(current, { progress: 'Working', tried: true })
+    work(app, current, async () => { current.done = await proposal.apply(progressed) })
+  }
+  return h('dialog', { 'aria-labelledby': 'dialog-title', onclose: close, drawn: (/** @type {HTMLDialogElement} */ element) => show(element, busy) },
     h('h2', { id: 'dialog-title' }, proposal.title),
-    problem && h('p', { class: 'note bad', role: 'alert' }, explain(problem, app.live.overview),
-      plan && unknown.includes(problem.code) && [' The change may have been made: see the ', h('a', { href: '#/history' }, 'history'), '.']),
-    done ? h('p', { role: 'status' }, done) : plan ? plan.view(app) : busy && h('p', { role: 'status' }, 'Finding out what would happen …'),
-    h('p', { class: 'buttons' },
-      h('button', { onclick: close }, done ? 'Close' : 'Change nothing'),
-      !done && plan?.possible && h('button', { class: 'main', disabled: busy, onclick: apply }, proposal.button)))
+    h('form', { onsubmit: apply },
+      h('div', null, problem && h('p', { class: 'note bad', role: 'alert' }, explain(problem, app.live.overview),
+        plan && unknown.includes(problem.code) && [' The change may have been made: see the ', h('a', { href: '#/history' }, 'history'), '.'])),
+      h('div', { role: done ? 'status' : undefined }, done ? h('p', null, done) : plan?.view(app)),
+      h('div', { role: 'status' }, busy && h('p', null, `${current.progress ?? 'Finding out what would happen'} …`)),
+      h('p', { class: 'buttons' },
+        h('button', { type: 'button', onclick: close }, current.tried ? 'Close' : 'Change nothing'),
+        possible && h('button', { class: proposal.loses ? 'main loses' : 'main', disabled: busy }, proposal.button))))
 }
 
-/** @param {HTMLDialogElement} element */
-function show(element) {
+/** @type {WeakSet<Element>} the fields that have had the focus */
+const focused = new WeakSet()
+
+/**
+ * Opens the dialog. Its first field gets the focus, or the button that changes nothing.
+ * @param {HTMLDialogElement} element
+ * @param {boolean} busy
+ */
+function show(element, busy) {
   if (!element.open) element.showModal()
+  const first = element.querySelector('input') ?? element.querySelector('button')
+  if (!first || busy || focused.has(first) && document.activeElement?.matches('dialog :not(:disabled)')) return
+  focused.add(first)
+  first.focus()
 }

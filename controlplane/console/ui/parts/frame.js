@@ -10,7 +10,8 @@ import { verdict } from './verdict.js'
 /** @typedef {import('../app.js').App} App */
 
 const links = [
-  ['', 'Overview'], ['traffic', 'Traffic'], ['nodes', 'Nodes'], ['proxies', 'Proxies'], ['ring', 'Ring'], ['moves', 'Moves'], ['alarms', 'Alarms'], ['history', 'History'],
+  ['', 'Overview'], ['traffic', 'Traffic'], ['keys', 'Keys'], ['jobs', 'Jobs'], ['nodes', 'Nodes'], ['proxies', 'Proxies'], ['ring', 'Ring'], ['moves', 'Moves'],
+  ['alarms', 'Alarms'], ['history', 'History'],
 ]
 
 /** @param {App} app */

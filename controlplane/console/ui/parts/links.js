@@ -1,6 +1,8 @@
 // Links to the pages of things.
 
+import { keyQuery } from '../lib/keys.js'
 import { h } from '../lib/view.js'
+import { keyName } from './usertext.js'
 
 /** @param {string} id */
 export const nodeLink = id => h('a', { href: `#/nodes/${encodeURIComponent(id)}` }, id)
@@ -10,6 +12,12 @@ export const proxyLink = id => h('a', { href: `#/proxies/${encodeURIComponent(id
 
 /** @param {string} name */
 export const memberLink = name => h('a', { href: `#/members/${encodeURIComponent(name)}` }, name)
+
+/** @param {string} key  as the API has it */
+export const keyLink = key => h('a', { href: `#/keys/show?${keyQuery(key)}` }, keyName(key))
+
+/** @param {number} id */
+export const jobLink = id => h('a', { href: `#/jobs/${id}` }, `Job ${id}`)
 
 /** @param {number} slot */
 export const slotLink = slot => h('a', { href: `#/ring?slot=${slot}` }, String(slot))

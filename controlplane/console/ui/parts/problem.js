@@ -1,5 +1,6 @@
 // Says why something has failed, and what to do.
 
+import { h } from '../lib/view.js'
 import { linked } from './mentions.js'
 
 /**
@@ -12,3 +13,18 @@ export function explain({ code, message, next }, overview) {
   if (code === 'no_leader') return 'The control plane has no leader now, so nothing can change. The members usually elect one within seconds.'
   return [linked(message, overview), !message.endsWith('.') && '.', next && ` What to do: ${next}.`]
 }
+
+/**
+ * Why a part of a page is missing, if it is.
+ * @param {import('../app.js').App} app
+ * @param {import('../lib/api.js').Problem | null} problem
+ */
+export const problemNote = (app, problem) => problem && h('p', { class: 'note bad', role: 'alert' }, explain(problem, app.live.overview))
+
+/**
+ * What readers get instead of keys.
+ * @param {import('../app.js').App} app
+ * @param {string} what
+ */
+export const onlyOperators = ({ caller }, what) =>
+  caller && h('p', { class: 'note' }, `Only operators see ${what}, because they are users' data. Your role is ${caller.role}.`)

@@ -1,13 +1,13 @@
 // The keys that were in progress when a service failed. What `stead keys suspended` shows.
 
 import { get, send } from '../lib/api.js'
-import { clock, count, decode } from '../lib/format.js'
-import { keyQuery } from '../lib/keys.js'
+import { clock, count } from '../lib/format.js'
 import { h } from '../lib/view.js'
 import { propose } from './dialog.js'
-import { nodeLink } from './links.js'
+import { keyLink, nodeLink } from './links.js'
 import { mark } from './mark.js'
 import { table } from './table.js'
+import { keyName } from './usertext.js'
 
 /** @typedef {{ key?: string, status: string, until: string, offences?: number, node: string, reason: string }} Restriction */
 
@@ -29,7 +29,7 @@ export function suspendedKeys(app, keys) {
     h('p', null, 'A service has died or frozen during their requests. A suspended key gets no requests and no alarms; suspects run one at a time.'),
     table({
       label: 'Suspended keys and suspects', rows: keys.slice(0, rowsMax), key: ({ key = '' }) => key, columns: [
-        { name: 'Key', cell: ({ key = '' }) => h('div', { class: 'word' }, h('a', { href: `#/key?${keyQuery(key)}` }, decode(key))) },
+        { name: 'Key', cell: ({ key = '' }) => h('div', { class: 'word' }, keyLink(key)) },
         { name: 'Status', cell: ({ status }) => mark(status === 'suspended' ? 'bad' : 'warn', status) },
         { name: 'Until', cell: ({ until }) => clock(new Date(until), app.live.now()) },
         { name: 'Node', minor: true, cell: ({ node }) => nodeLink(node) },
@@ -46,7 +46,7 @@ export function suspendedKeys(app, keys) {
  */
 function resume(key) {
   return {
-    title: `Resume ${decode(key)}?`, button: 'Resume the key',
+    title: ['Resume ', keyName(key), '?'], button: 'Resume the key',
     async plan() {
       const text = 'The service gets its requests again, and its alarms that are due. If the cause is not repaired, another node fails.'
       return { possible: true, view: () => h('p', null, text) }
