@@ -25,7 +25,7 @@ export function figures(now, course = []) {
  * @param {number[]} course
  * @param {string | false} [remark]
  */
-function figure(name, value, course, remark) {
+export function figure(name, value, course, remark) {
   return h('div', null, h('dt', null, name), h('dd', null, value, remark && h('small', null, remark)), course.length > 0 && line(course))
 }
 

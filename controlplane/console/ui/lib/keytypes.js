@@ -1,0 +1,30 @@
+// The parts of the API's responses about keys and jobs that the pages use. Keys are percent-encoded.
+
+/**
+ * @typedef {{ key: string, bytes: number, written?: string, requests: number, slot: number, node: string }} KeySummary
+ * @typedef {{ slots: number[], node?: string, reason: string }} MissingSlots
+ * @typedef {{ keys: KeySummary[], next?: string, total?: { keys: number, bytes: number }, missing?: MissingSlots[] }} KeyPage
+ *
+ * @typedef {{ key?: string, status: string, since: string, until: string, offences?: number, node: string, reason: string,
+ *   by_operator?: boolean }} Restriction
+ * @typedef {{ name: string, at?: string, method?: string, path: string, status: string, error?: string, every?: number, cron?: string,
+ *   time_zone?: string }} KeyAlarm
+ * @typedef {KeySummary & { has_state: boolean, files: { name: string, kind: string, bytes: number }[], more_files?: number,
+ *   replicas: { node: string, status: string, primary: boolean, in_sync: boolean }[], alarms: KeyAlarm[], more_alarms?: boolean,
+ *   process?: { awake: boolean, pid?: number, started?: string, memory_bytes?: number, crashes: number },
+ *   minutes: { start: string, requests: number, refused: number }[] }} KeyDetail
+ * @typedef {{ lines: { time: string, text: string }[], node: string }} KeyLog
+ *
+ * @typedef {{ rate?: string, concurrency?: number, bytes?: number }} Limits  "none" and -1: no limit, whatever the default
+ * @typedef {{ default: Limits, keys: { own: Limits, effective?: Limits }[] }} LimitList
+ *
+ * @typedef {{ id: number, key?: string, status: 'deleting' | 'running' | 'waiting' | 'done' | 'incomplete', since: string,
+ *   pending: { node: string, down?: boolean, problem?: string }[], removed?: string[] }} Erasure
+ *
+ * @typedef {{ id: number, status: string, paused_by?: string, detail?: string, active: boolean, succeeded: number, failed: number,
+ *   remaining: number, request?: { method: string, path: string }, prefix?: string, listed?: number, rate?: number,
+ *   max_failures: number, actor: string, created: string, ended?: string }} Job
+ * @typedef {{ failures: { key: string, status?: number, response: string, time: string }[], next?: string, unavailable?: number[] }} JobFailures
+ */
+
+export {}

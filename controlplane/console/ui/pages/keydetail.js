@@ -1,0 +1,99 @@
+// One key: its size, traffic, limits, replicas, files, alarms and program, and what an operator can do with it. What `stead keys show` shows.
+
+import { ask, get } from '../lib/api.js'
+import { keyPieces } from '../lib/escapes.js'
+import { clock } from '../lib/format.js'
+import { keyOf, keyQuery } from '../lib/keys.js'
+import { Reading } from '../lib/reading.js'
+import { h } from '../lib/view.js'
+import { propose } from '../parts/dialog.js'
+import { erasures } from '../parts/erasures.js'
+import { copy, deletion, detailOf, erasure } from '../parts/keychanges.js'
+import { limit, limitList, limitsOf, suspend } from '../parts/keylimits.js'
+import { alarmSection, fileSection, keyFigures, logLines, processSection, replicaSection, section } from '../parts/keysections.js'
+import { onlyOperators, problemNote } from '../parts/problem.js'
+import { resume } from '../parts/suspended.js'
+import { keyName, keyTitle, nameLengthMax, userText, wholeKey } from '../parts/usertext.js'
+
+/** @typedef {import('../lib/keytypes.js').KeyDetail} KeyDetail */
+/** @typedef {import('../lib/keytypes.js').Restriction} Restriction */
+
+const linesShown = 50
+
+/**
+ * The members know limits and suspensions. So the page has these also if the key's node is down, or its service does not know its keys.
+ * @type {import('../app.js').Open}
+ */
+export function keyDetail(app, _, query) {
+  const key = keyOf(query)
+  if (!key) return { title: 'No such key', view: () => [h('h1', { tabindex: -1 }, 'No such key'), h('p', null, 'The address names no key.')] }
+  /** @type {Reading<{ found: KeyDetail | null }>} */
+  const detail = new Reading(() => app.update())
+  /** @type {Reading<import('../lib/keytypes.js').KeyLog>} */
+  const log = new Reading(() => app.update())
+  /** @type {import('../lib/keytypes.js').LimitList | undefined} */
+  let limits
+  /** @type {Restriction | undefined} */
+  let restriction
+  const pending = erasures(app, key)
+  return {
+    title: `Key ${keyTitle(key)}`,
+    async refresh() {
+      if (!app.operator) return
+      pending.refresh()
+      readFromNode()
+      const [list, { keys }] = await Promise.all([limitsOf(key), get('keys/suspended')])
+      limits = list
+      restriction = keys.find((/** @type {Restriction} */ one) => one.key === key)
+    },
+    close() { detail.stop(); log.stop() },
+    view: () => [h('h1', { tabindex: -1 }, 'Key ', keyName(key)), app.operator ? describe(detail.value?.found) : onlyOperators(app, 'keys')],
+  }
+
+  async function readFromNode() {
+    await detail.renew(async signal => ({ found: await detailOf(key, signal) }))
+    if (detail.value?.found?.process) await log.renew(signal => ask('keys/logs', { ...Object.fromEntries(keyQuery(key)), limit: linesShown }, signal))
+  }
+
+  /** @param {KeyDetail | null | undefined} found  undefined: the node has not said */
+  function describe(found) {
+    const now = app.live.now()
+    return [
+      h('div', null,
+        keyPieces(key).length > nameLengthMax && h('details', null, h('summary', null, 'The whole key'), h('p', null, wholeKey(key))),
+        detail.problem?.message !== app.problem?.message && problemNote(app, detail.problem),
+        found === null && h('p', { class: 'lead' }, 'The key has no state and no alarms.'),
+        !detail.value && !detail.problem && h('p', { role: 'status' }, 'Asking its node …'),
+        restriction && restrictionNote(restriction),
+        pending.view()),
+      buttons(found),
+      found && keyFigures(found, now),
+      h('div', { key: 'columns', class: 'columns' }, limits && section('Limits', limitList(limits)), found && replicaSection(found)),
+      found && [fileSection(found), alarmSection(found, now), processSection(found, now)],
+      found?.process && section('Output', problemNote(app, log.problem), log.value && logLines(key, log.value)),
+    ]
+  }
+
+  /** @param {Restriction} restriction */
+  function restrictionNote({ status, by_operator, since, until, reason }) {
+    const at = (/** @type {string} */ time) => clock(new Date(time), app.live.now())
+    const what = by_operator ? `An operator has suspended this key at ${at(since)}`
+      : status === 'suspended' ? `This key is suspended until ${at(until)}` : `This key is a suspect until ${at(until)}`
+    return h('p', { class: `note ${status === 'suspended' ? 'bad' : 'warn'}` }, what, reason ? [': ', userText(reason)] : '.')
+  }
+
+  /** @param {KeyDetail | null | undefined} found */
+  function buttons(found) {
+    const button = (/** @type {string} */ text, /** @type {() => import('../parts/dialog.js').Proposal} */ proposal) =>
+      h('button', { key: text, onclick: () => propose(app, proposal()) }, text)
+    return h('p', { class: 'buttons' },
+      limits && [
+        button('Limit …', () => limit(key)),
+        !restriction?.by_operator && button('Suspend …', () => suspend(key)),
+        restriction && button('Resume …', () => resume({ ...restriction, key })),
+      ],
+      found?.has_state && button('Copy …', () => copy(app, key)),
+      (found?.has_state || found?.alarms?.length) && button('Delete …', () => deletion(app, key)),
+      found !== undefined && button('Erase …', () => erasure(app, key)))
+  }
+}

@@ -1,0 +1,52 @@
+// The erasures that nodes have yet to confirm.
+
+import { get } from '../lib/api.js'
+import { clock, count } from '../lib/format.js'
+import { Reading } from '../lib/reading.js'
+import { h } from '../lib/view.js'
+import { changeLink, keyLink, listed, nodeLink } from './links.js'
+import { mark } from './mark.js'
+import { table } from './table.js'
+import { userText } from './usertext.js'
+
+/** @typedef {import('../lib/keytypes.js').Erasure} Erasure */
+
+const rowsMax = 20
+
+/**
+ * A part of a page.
+ * @param {import('../app.js').App} app
+ * @param {string} [only]  a key
+ */
+export function erasures(app, only) {
+  /** @type {Reading<{ erasures: Erasure[] }>} */
+  const list = new Reading(() => app.update())
+  return {
+    refresh: () => list.renew(() => get('keys/erasures')),
+    view() {
+      if (list.problem) return list.problem.code !== 'not_found' && h('p', { class: 'quiet' }, 'It is not known now whether erasures are pending.')
+      const rows = (list.value?.erasures ?? []).filter(({ key }) => !only || key === only)
+      return rows.length > 0 && h('section', null, h('h2', null, 'Pending erasures ', h('small', null, count(rows.length))),
+        table({
+          label: 'Pending erasures', rows: rows.slice(0, rowsMax), key: ({ id }) => id, columns: [
+            { name: 'Erasure', cell: ({ id, key }) => h('div', { class: 'word' }, key ? [keyLink(key), h('small', null, changeLink(id))] : changeLink(id)) },
+            { name: 'Status', cell: erasureState },
+            { name: 'Since', minor: true, cell: ({ since }) => clock(new Date(since), app.live.now()) },
+          ],
+        }),
+        rows.length > rowsMax && h('p', { class: 'quiet' }, `These are the oldest ${rowsMax}.`))
+    },
+  }
+}
+
+/** Says who may still have the key's data. @param {Erasure} erasure */
+export function erasureState({ status, pending, removed }) {
+  if (status === 'done') return [mark('good', 'Erased.'), ' No node has a byte of the key\'s state.']
+  if (status === 'deleting') return [mark('warn', 'Not deleted yet.'), ' If this lasts, erase the key again.']
+  return [
+    mark('warn', status === 'incomplete' ? 'Not erased everywhere.' : 'Not erased yet.'),
+    pending?.length > 0 && [' It waits for ', listed(pending.map(({ node, down, problem }) =>
+      [nodeLink(node), down ? ' (down; it erases when it returns)' : problem && [' (', userText(problem), ')']])), '.'],
+    removed && ` Removed nodes may still have the data: ${removed.join(', ')}.`,
+  ]
+}
