@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -23,7 +24,7 @@ const (
 	bufferSize   = 32 << 10
 	readTimeout  = 5 * time.Second  // until a member responds to a read; then the next one is tried
 	writeTimeout = 15 * time.Second // until a member responds to a write, which may wait for a plan
-	pollTimeout  = 60 * time.Second // until a member responds to a long-poll
+	pollTimeout  = 60 * time.Second // until a member responds to a long-poll, or has listed keys
 
 	// A response ends if nothing arrives for this long. GET /v1/overview has an event at least every 5 s, GET /v1/events every 15 s.
 	overviewSilenceMax = 12 * time.Second
@@ -117,7 +118,7 @@ func (r *response) close() {
 // respond with something better.
 func (m *members) try(r *http.Request, base, path string, body []byte) (got *response, next bool, err error) {
 	ctx, cancel := context.WithCancel(r.Context())
-	silence := time.AfterFunc(timeout(r), cancel)
+	silence := time.AfterFunc(timeout(r, path), cancel)
 	abandon := func() { silence.Stop(); cancel() }
 	request, err := http.NewRequestWithContext(ctx, r.Method, base+path, bytes.NewReader(body))
 	if err != nil {
@@ -148,10 +149,12 @@ func (m *members) try(r *http.Request, base, path string, body []byte) (got *res
 	return got, err == nil && (reads || json.Unmarshal(refusal, &problem) == nil && problem.Code == api.CodeNoLeader), nil
 }
 
-func timeout(r *http.Request) time.Duration {
+func timeout(r *http.Request, path string) time.Duration {
 	switch {
-	case r.URL.Query().Has("after"):
+	case r.URL.Query().Has("after") || path == "/v1/keys":
 		return pollTimeout
+	case path == "/v1/keys/show" || path == "/v1/keys/logs" || strings.HasSuffix(path, "/failures"): // the member asks nodes
+		return writeTimeout
 	case r.Method == http.MethodGet:
 		return readTimeout
 	default:
@@ -182,6 +185,7 @@ func relay(w http.ResponseWriter, from *response) {
 	}
 	header.Set("Cache-Control", "no-store")
 	header.Set("X-Content-Type-Options", "nosniff")
+	header.Set("Cross-Origin-Resource-Policy", "same-origin")
 	w.WriteHeader(from.StatusCode)
 	controller := http.NewResponseController(w)
 	buffer := make([]byte, bufferSize)

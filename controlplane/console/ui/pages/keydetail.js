@@ -90,7 +90,7 @@ export function keyDetail(app, _, query) {
       limits && [
         button('Limit …', () => limit(key)),
         !restriction?.by_operator && button('Suspend …', () => suspend(key)),
-        restriction && button('Resume …', () => resume({ ...restriction, key })),
+        restriction && button('Resume …', () => resume(/** @type {Restriction} */ (restriction))),
       ],
       found?.has_state && button('Copy …', () => copy(app, key)),
       (found?.has_state || found?.alarms?.length) && button('Delete …', () => deletion(app, key)),

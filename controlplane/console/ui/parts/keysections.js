@@ -75,7 +75,7 @@ export const alarmSection = ({ key, alarms, more_alarms }, now) => section('Alar
       { name: 'Status', cell: ({ status, error }) => [mark(moods[status] ?? 'off', status), error && h('small', null, userText(error))] },
     ],
   }) : h('p', { class: 'quiet' }, 'The key has none.'),
-  more_alarms && h('p', { class: 'quiet' }, 'There are more: ', h('code', null, `stead alarms ${keyArguments(key)}`)))
+  more_alarms && h('p', { class: 'quiet' }, 'There are more: ', h('code', null, `stead alarms ${keyArguments(key).replace(/^(--hex )?(-- )?/, '$1--key=')}`)))
 
 /** @param {import('../lib/keytypes.js').KeyAlarm} alarm */
 const repetition = ({ every, cron, time_zone = 'UTC' }) => every ? `every ${count(every)} s` : cron && userText(`${cron} (${time_zone})`)

@@ -1,15 +1,16 @@
-// The keys that were in progress when a service failed. What `stead keys suspended` shows.
+// The keys that an operator has suspended, or that were in progress when a service failed. What `stead keys suspended` shows.
 
 import { get, send } from '../lib/api.js'
 import { clock, count } from '../lib/format.js'
 import { h } from '../lib/view.js'
 import { propose } from './dialog.js'
+import { outcome } from './keylimits.js'
 import { keyLink, nodeLink } from './links.js'
 import { mark } from './mark.js'
 import { table } from './table.js'
-import { keyName } from './usertext.js'
+import { keyName, userText } from './usertext.js'
 
-/** @typedef {{ key?: string, status: string, until: string, offences?: number, node: string, reason: string }} Restriction */
+/** @typedef {import('../lib/keytypes.js').Restriction} Restriction */
 
 const rowsMax = 20
 
@@ -24,16 +25,17 @@ export const restrictions = () => get('keys/suspended').then(({ keys }) => keys.
  * @param {Restriction[]} keys
  */
 export function suspendedKeys(app, keys) {
-  const button = (/** @type {Restriction} */ { key = '' }) => h('button', { onclick: () => propose(app, resume(key)) }, 'Resume …')
+  const button = (/** @type {Restriction} */ restriction) => h('button', { onclick: () => propose(app, resume(restriction)) }, 'Resume …')
   return keys.length > 0 && h('section', { key: 'suspended' }, h('h2', null, 'Suspended keys and suspects ', h('small', null, count(keys.length))),
-    h('p', null, 'A service has died or frozen during their requests. A suspended key gets no requests and no alarms; suspects run one at a time.'),
+    h('p', null, keys.some(({ by_operator }) => !by_operator) && 'A service has died or frozen during the requests of those with a node. ',
+      'A suspended key gets no requests and no alarms; suspects run one at a time.'),
     table({
       label: 'Suspended keys and suspects', rows: keys.slice(0, rowsMax), key: ({ key = '' }) => key, columns: [
         { name: 'Key', cell: ({ key = '' }) => h('div', { class: 'word' }, keyLink(key)) },
         { name: 'Status', cell: ({ status }) => mark(status === 'suspended' ? 'bad' : 'warn', status) },
-        { name: 'Until', cell: ({ until }) => clock(new Date(until), app.live.now()) },
-        { name: 'Node', minor: true, cell: ({ node }) => nodeLink(node) },
-        { name: 'Reason', minor: true, cell: ({ reason }) => reason },
+        { name: 'Until', cell: ({ until, by_operator }) => by_operator ? 'an operator resumes it' : clock(new Date(until), app.live.now()) },
+        { name: 'Node', minor: true, cell: ({ node }) => node && nodeLink(node) },
+        { name: 'Reason', minor: true, cell: ({ reason }) => userText(reason) },
         ...(app.operator ? [{ name: 'Action', cell: button }] : []),
       ],
     }),
@@ -41,19 +43,16 @@ export function suspendedKeys(app, keys) {
 }
 
 /**
- * @param {string} key
+ * @param {Restriction} restriction
  * @returns {import('./dialog.js').Proposal}
  */
-function resume(key) {
+export function resume({ key = '', by_operator }) {
   return {
     title: ['Resume ', keyName(key), '?'], button: 'Resume the key',
     async plan() {
-      const text = 'The service gets its requests again, and its alarms that are due. If the cause is not repaired, another node fails.'
-      return { possible: true, view: () => h('p', null, text) }
+      const text = 'The service gets its requests again, and its alarms that are due.'
+      return { possible: true, view: () => h('p', null, text, !by_operator && ' If the cause is not repaired, another node fails.') }
     },
-    async apply() {
-      await send('keys/resume', { key })
-      return 'The key runs again.'
-    },
+    apply: async () => outcome('The key runs again.', await send('keys/resume', { key })),
   }
 }
