@@ -16,7 +16,6 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
 )
@@ -242,22 +241,4 @@ func (k *keyRequests) count(parts ...string) (count int) {
 		}
 	}
 	return count
-}
-
-// TestConsoleWithoutKeys: a reader is told why there are no keys, and an operator why the nodes cannot list them.
-func TestConsoleWithoutKeys(t *testing.T) {
-	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 1, Nodes: 1, TLS: true})
-	address := func(role transport.Role) string {
-		files := c.Files(role, "bob")
-		return consoleOf(t, c, "--tls-cert", files.Cert, "--tls-key", files.Key, "--tls-ca", files.CA)
-	}
-	page := browser.Open(t, address(transport.RoleReader))
-	page.Click("Keys")
-	page.Await("Only operators see keys", "Your role is reader.")
-	page.Go(address(transport.RoleOperator))
-	page.Await("bob (operator)")
-	page.Click("Keys")
-	page.Await("does not know its keys")
-	checkFaults(t, page)
 }

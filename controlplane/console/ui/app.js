@@ -28,6 +28,7 @@ import { traffic } from './pages/traffic.js'
  * @property {string} title
  * @property {() => import('./lib/view.js').Content} view
  * @property {() => Promise<void>} [refresh]  reads what the page shows besides app.live; called again while the page is open
+ * @property {boolean} [polls]  what it shows can change without news of the cluster
  * @property {() => void} [close]  ends what the page still waits for
  *
  * @typedef {(app: App, name: string, query: URLSearchParams) => Page} Open
@@ -79,6 +80,7 @@ export class App {
   async refresh() {
     this.#refreshed = Date.now()
     await this.attempt(async () => this.page.refresh?.())
+    if (this.page.polls && !document.hidden) this.#refreshLater()
   }
 
   /**
@@ -105,6 +107,10 @@ export class App {
   #changed() {
     if (!this.caller) this.#identify()
     this.update()
+    this.#refreshLater()
+  }
+
+  #refreshLater() {
     if (this.#next) return
     this.#next = setTimeout(() => {
       this.#next = undefined

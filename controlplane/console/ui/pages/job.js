@@ -31,6 +31,7 @@ export function job(app, id) {
   let readFor = '' // the nodes are asked for the failures again only when the job has changed
   return {
     title: `Job ${id}`,
+    polls: true,
     async refresh() {
       const { failed, status, active } = found = /** @type {Job} */ (await get(path))
       const now = `${failed} ${status} ${active}`

@@ -14,6 +14,7 @@ export function jobs(app) {
   let list = null
   return {
     title: 'Jobs',
+    polls: true,
     async refresh() { list = (await get('jobs')).jobs ?? [] },
     view: () => [
       h('h1', { tabindex: -1 }, 'Jobs ', h('small', null, 'a request to each key')),

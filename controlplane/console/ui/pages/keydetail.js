@@ -38,6 +38,7 @@ export function keyDetail(app, _, query) {
   const pending = erasures(app, key)
   return {
     title: `Key ${keyTitle(key)}`,
+    polls: true,
     async refresh() {
       if (!app.operator) return
       pending.refresh()

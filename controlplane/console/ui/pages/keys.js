@@ -41,6 +41,7 @@ export function keys(app, _, query) {
   const isOutdated = () => list.busy || typing !== undefined
   return {
     title: 'Keys',
+    polls: true, // only the erasures
     async refresh() {
       if (app.operator && list.untouched) read()
       await pending.refresh()

@@ -29,6 +29,7 @@ export function node(app, id) {
   let changes = []
   return {
     title: `Node ${id}`,
+    polls: true,
     async refresh() {
       const [read, history, [now]] = await Promise.all([get(`nodes/${encodeURIComponent(id)}`), get('ring/changes', { limit: changesRead }), trafficOf([id])])
       traffic = now

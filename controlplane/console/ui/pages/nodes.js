@@ -29,6 +29,7 @@ export function nodes(app) {
   const order = new Order('State')
   return {
     title: 'Nodes',
+    polls: true,
     async refresh() {
       const asked = { after, match, status }
       const found = await get('nodes', { limit: pageSize, ...asked })

@@ -12,6 +12,8 @@ import { userText } from './usertext.js'
 /** @typedef {import('../lib/keytypes.js').Erasure} Erasure */
 
 const rowsMax = 20
+/** A dialog asks this often, with a pause in ms, whether its erasure has ended. */
+const [asksMax, askPause] = [120, 500]
 
 /**
  * A part of a page.
@@ -37,6 +39,18 @@ export function erasures(app, only) {
         rows.length > rowsMax && h('p', { class: 'quiet' }, `These are the oldest ${rowsMax}.`))
     },
   }
+}
+
+/**
+ * Waits for the nodes that are up, and returns what is known last.
+ * @param {Erasure} erasure
+ */
+export async function ended(erasure) {
+  for (let asks = 0; erasure.status === 'running' && asks < asksMax; asks++) {
+    await new Promise(resolve => setTimeout(resolve, askPause))
+    erasure = await get(`keys/erasures/${erasure.id}`).catch(() => erasure)
+  }
+  return erasure
 }
 
 /** Says who may still have the key's data. @param {Erasure} erasure */

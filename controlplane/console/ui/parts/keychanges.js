@@ -1,11 +1,11 @@
 // Copying, deleting and erasing a key. Each first says what would be lost.
 
-import { ask, Problem, send, sendLong } from '../lib/api.js'
+import { ask, Problem, sendLong } from '../lib/api.js'
 import { clock, count, counted, size } from '../lib/format.js'
 import { encodeKey, keyQuery } from '../lib/keys.js'
 import { h } from '../lib/view.js'
 import { propose } from './dialog.js'
-import { erasureState } from './erasures.js'
+import { ended, erasureState } from './erasures.js'
 import { field } from './fields.js'
 import { changeLink, keyLink } from './links.js'
 import { keyName, wholeKey } from './usertext.js'
@@ -83,9 +83,10 @@ export function erasure(app, key) {
         ],
       }
     },
-    async apply() {
-      const result = await send('keys/erasures', { key })
-      return [erasureState(result), ' This is ', changeLink(result.id), '. ', result.note]
+    async apply(progressed) {
+      const begun = await sendLong('keys/erase', { key }, inWords(progressed))
+      progressed('The key is deleted. The nodes erase its bytes')
+      return [erasureState(await ended(begun)), ' This is ', changeLink(begun.id), '. ', begun.note]
     },
   }
 }
