@@ -95,7 +95,7 @@ export function job(app, id) {
           { name: 'Time', number: true, minor: true, cell: ({ time }) => clock(new Date(time), app.live.now()) },
         ],
       }),
-      failures.length > failuresShown && h('p', { class: 'quiet' }, 'There are more: ', h('code', null, `stead jobs failed ${id}`)),
+      failures.length > failuresShown && h('p', { class: 'quiet' }, 'There are more: ', h('code', null, `stead jobs show ${id}`)),
     ]
   }
 }
