@@ -52,6 +52,8 @@ var commands = [...]commandSpec{
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
+	34: spec[ChangeLimits](api.KeyOperationsLevel),
+	35: spec[SuspendKey](api.KeyOperationsLevel),
 }
 
 // commandSpec describes a type of command.
