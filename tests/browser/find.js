@@ -6,7 +6,7 @@ name => {
   const element = all.find(one => one.closest('dialog')) ?? all[0]
   if (!element) return { problem: 'it is not shown' }
   element.scrollIntoView({ block: 'center' })
-  const box = element.getBoundingClientRect()
+  const [box] = element.getClientRects() // the first line of a link that has several
   const [x, y] = [box.left + box.width / 2, box.top + box.height / 2]
   const top = document.elementFromPoint(x, y)
   document.missedClick = false
