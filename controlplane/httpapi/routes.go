@@ -3,6 +3,8 @@ package httpapi
 import (
 	"log/slog"
 	"net/http"
+
+	"github.com/stead-io/stead/internal/keysql"
 )
 
 // handlerFunc is a handler that returns its error.
@@ -63,6 +65,7 @@ func (s *Server) attachGroups(config Config) {
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&limitRoutes{replica: control, commands: commands, informed: informed},
 		&keyRecordRoutes{commands: commands},
+		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
 		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
