@@ -149,7 +149,7 @@ func limitKeyInConsole(t *testing.T, c *cluster.Cluster, page *browser.Page) {
 }
 
 func copyAndDeleteInConsole(t *testing.T, c *cluster.Cluster, page *browser.Page) {
-	schedule(t, c, markupKey, "report", `{"path": "/kv/a", "every": 3600}`)
+	schedule(t, c, markupKey, "report", `{"path": "/none", "every": 3600}`)
 	page.Await("report", "every 3,600 s")
 	pictures(t, page)("key-detail")
 	const target = "tenant-00"
@@ -164,7 +164,7 @@ func copyAndDeleteInConsole(t *testing.T, c *cluster.Cluster, page *browser.Page
 	page.Click(target)
 	page.Await("Key "+target, "100 kB")
 
-	schedule(t, c, target, "report", `{"path": "/kv/a", "in": 3600}`)
+	schedule(t, c, target, "report", `{"path": "/none", "in": 3600}`)
 	page.Click("Delete …")
 	page.Await("loses 100 kB of state", "and 1 alarm, on all replicas")
 	pictures(t, page)("key-delete")
