@@ -2,8 +2,6 @@ package nodesvc
 
 import (
 	"context"
-	"errors"
-	"net"
 	"net/http"
 
 	"github.com/stead-io/stead/api"
@@ -40,10 +38,7 @@ var errNoCreation = api.NewProblem(api.CodeUnsupported, "keys of this service ex
 
 // mayHaveArrived reports whether a request that has failed may have had an effect.
 func mayHaveArrived(err error) bool {
-	if dial, isNetwork := errors.AsType[*net.OpError](err); err == nil || isNetwork && dial.Op == "dial" {
-		return false
-	}
-	return api.CodeOf(err) == "" || api.CodeOf(err) == api.CodeOutcomeUnknown
+	return err != nil && api.CodeOf(err) == "" && !slotclient.IsUnsent(err) || api.CodeOf(err) == api.CodeOutcomeUnknown
 }
 
 // keyCreation is Config.CreateKey.

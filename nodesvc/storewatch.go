@@ -18,9 +18,11 @@ const (
 	storeInterval = time.Second     // how often the node looks at its disks
 	storeRepeat   = 2 * time.Second // how often heartbeats say what it has found, unless that has changed in a way that matters
 
-	// The node adds up the sizes of its slots after sizePause, plus sizePauseFactor times as long as that has last taken.
-	sizePause       = 5 * time.Second
-	sizePauseFactor = 1000
+	// The node adds up the sizes of its slots after sizePause, plus sizePauseFactor times as long as that has last taken. If they have changed
+	// meanwhile, changedPauseFactor counts instead.
+	sizePause          = 5 * time.Second
+	sizePauseFactor    = 1000
+	changedPauseFactor = 30
 )
 
 // storeReport has what heartbeats say about the data directory and the disks.
@@ -59,7 +61,7 @@ func (w *storeWatch) run(ctx context.Context) {
 	ticker := time.NewTicker(storeInterval)
 	defer ticker.Stop()
 	var last api.StoreReport
-	var sizeDue time.Time
+	var sizes sizeSchedule
 	for ctx.Err() == nil {
 		if damage := findDamage(w.slots, w.life); damage != nil {
 			w.life.fail(damage)
@@ -72,12 +74,12 @@ func (w *storeWatch) run(ctx context.Context) {
 		if report.Full != last.Full {
 			w.logRoom(report.Full)
 		}
-		if report.Full != last.Full || now.After(sizeDue) {
-			began := time.Now()
+		if report.Full != last.Full || sizes.isDue(now, w.position) {
+			began, position := time.Now(), w.position()
 			bytes := w.checks.engine.Size()
 			w.report.bytes.Store(bytes)
 			report.Used = w.onDisk(bytes)
-			sizeDue = now.Add(sizePause + min(sizePauseFactor*time.Since(began), time.Hour))
+			sizes.measured(began, time.Since(began), position)
 		}
 		last, report = report, report.Limited()
 		w.report.latest.Store(&report)
@@ -86,6 +88,33 @@ func (w *storeWatch) run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// position returns a number that is another one, most likely, once a slot has changed, come or gone.
+func (w *storeWatch) position() (sum uint64) {
+	for _, held := range w.checks.engine.Slots() {
+		sum += uint64(held.Committed) + 1
+	}
+	return sum
+}
+
+// sizeSchedule says when to add up the sizes of the slots.
+type sizeSchedule struct {
+	due, dueIfChanged time.Time
+	position          uint64 // when they were last added up
+}
+
+func (s *sizeSchedule) isDue(now time.Time, position func() uint64) bool {
+	if now.Before(s.dueIfChanged) {
+		return false
+	}
+	s.dueIfChanged = now.Add(sizePause)
+	return now.After(s.due) || position() != s.position
+}
+
+func (s *sizeSchedule) measured(at time.Time, took time.Duration, position uint64) {
+	s.due, s.dueIfChanged = at.Add(sizePause+min(sizePauseFactor*took, time.Hour)), at.Add(sizePause+changedPauseFactor*took)
+	s.position = position
 }
 
 func (w *storeWatch) logRoom(full string) {

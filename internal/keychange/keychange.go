@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 
 	"github.com/stead-io/stead/api"
@@ -47,7 +46,7 @@ func (a *attempts) run(ctx context.Context, key []byte, name string, body func()
 	err := a.nodes.Retry(ctx, a.nodes.View().Slot(key), func(node ring.Node) error {
 		response, err := a.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodPost, Target: api.NodeKeysPath + name, Body: body()})
 		if err != nil {
-			a.isUnsure = a.isUnsure || api.CodeOf(err) == "" && !isUnsent(err)
+			a.isUnsure = a.isUnsure || api.CodeOf(err) == "" && !slotclient.IsUnsent(err)
 			return err
 		}
 		defer response.Body.Close()
@@ -61,11 +60,6 @@ func (a *attempts) run(ctx context.Context, key []byte, name string, body func()
 	default:
 		return ProblemOf(err)
 	}
-}
-
-func isUnsent(err error) bool {
-	failure, isNetwork := errors.AsType[*net.OpError](err)
-	return isNetwork && failure.Op == "dial"
 }
 
 // follow reads the events of one attempt.

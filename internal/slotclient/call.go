@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 
 	"github.com/stead-io/stead/api"
@@ -65,6 +67,12 @@ func KeyProblemOf(response *http.Response, node api.NodeID) error {
 		return api.NewProblem(api.CodeUnsupported, "node %s does not know the request: %s", node, why)
 	}
 	return err
+}
+
+// IsUnsent reports whether the error of a request says that there was no connection, so that the node has not got it.
+func IsUnsent(err error) bool {
+	failure, isNetwork := errors.AsType[*net.OpError](err)
+	return isNetwork && failure.Op == "dial"
 }
 
 // Call is Open for a response in JSON. It ignores the response if result is nil.

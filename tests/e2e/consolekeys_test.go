@@ -40,8 +40,8 @@ func TestConsoleOfKeys(t *testing.T) {
 	page.Click("Nodes")
 	page.Await("Size", "Free space")
 	pictures(t, page)("nodes-space")
-	c.Await("the bytes of the nodes", func(context.Context) bool { // a busy node measures them seldom, so they may still be 0
-		return regexp.MustCompile(`(?m)^n1 .* [0-9.]+ [kM]?B +[0-9.]+ [MGT]B$`).MatchString(stead(t, c, "nodes"))
+	c.Await("the bytes of the nodes", func(context.Context) bool {
+		return regexp.MustCompile(`(?m)^n1 .* [1-9][0-9.]* [kM]?B +[0-9.]+ [MGT]B$`).MatchString(stead(t, c, "nodes"))
 	})
 	checkFaults(t, page)
 	askFromOtherSite(t, c, page, member)

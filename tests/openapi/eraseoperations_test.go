@@ -1,6 +1,9 @@
 package openapi
 
-import "github.com/stead-io/stead/api"
+import (
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keychange"
+)
 
 var eraseOperations = []operation{
 	{
@@ -9,7 +12,8 @@ var eraseOperations = []operation{
 			"deletion: only the status done of its erasure says that the bytes are gone." + withProgress,
 		body: api.KeyDelete{}, responses: responses{200: {api.TypeJSON: api.ErasureResponse{}, api.TypeEvents: api.KeyProgress{}}},
 		codes:    append([]api.Code{api.CodeConflict}, keyChangeCodes...),
-		requests: []apiRequest{{body: `{"key": ""}`, status: 400}},
+		node:     nodeResponses{keychange.DeleteName: map[string]any{"result": keychange.Deleted{Found: true, Epoch: 1, Seq: 2}}},
+		requests: []apiRequest{{body: `{"key": "acme"}`, status: 200}, {body: `{"key": ""}`, status: 400}},
 	},
 	{
 		endpoint: "GET /v1/keys/erasures", id: "listErasures", tag: keysTag, query: []string{"consistency"},
@@ -21,12 +25,17 @@ var eraseOperations = []operation{
 		endpoint: "GET /v1/keys/erasures/{id}", id: "getErasure", tag: keysTag,
 		summary:   "Show an erasure that is in progress, or is among the last 1,000 that have ended.",
 		responses: responses{200: jsonOf(api.Erasure{})}, codes: []api.Code{api.CodeNotFound},
-		requests: []apiRequest{{path: "/v1/keys/erasures/1", status: 404}},
+		node:     nodeResponses{},
+		requests: []apiRequest{{path: "/v1/keys/erasures/CHANGE", status: 200}, {path: "/v1/keys/erasures/1", status: 404}},
 	},
 	{
 		endpoint: "POST /v1/nodes/{id}/erasures", id: "reportErasures", tag: nodesTag,
 		summary: "A node reports its attempts at erasures, and gets those that it has yet to confirm.",
 		body:    api.ErasureReport{}, open: true, responses: responses{200: jsonOf(api.ErasureTasks{})}, codes: []api.Code{api.CodeNodeUnknown},
-		requests: []apiRequest{{path: "/v1/nodes/n9/erasures", body: `{"store_id": "", "results": []}`, status: 404}},
+		node: nodeResponses{},
+		requests: []apiRequest{
+			{path: "/v1/nodes/n1/erasures", body: `{"store_id": "00000000000000000000000000000001", "results": []}`, status: 200},
+			{path: "/v1/nodes/n9/erasures", body: `{"store_id": "", "results": []}`, status: 404},
+		},
 	},
 }

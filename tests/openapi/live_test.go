@@ -194,6 +194,8 @@ func TestMembersKeepToTheDocument(t *testing.T) {
 				request.body = strings.ReplaceAll(request.body, `"9-9"`, strconv.Quote(string(session)))
 				version, cursor := m.position()
 				request.path = strings.NewReplacer("CHANGE", m.newestChange(), "STRANDED", m.stranded(), "VERSION", version, "CURSOR", cursor).Replace(request.path)
+			} else if o.node != nil {
+				request.path = strings.ReplaceAll(request.path, "CHANGE", m.newestChange())
 			}
 			response, body := m.send(method, request)
 			if response.StatusCode != request.status {
