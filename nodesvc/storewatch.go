@@ -92,7 +92,7 @@ func (w *storeWatch) run(ctx context.Context) {
 
 // position returns a number that is another one, most likely, once a slot has changed, come or gone.
 func (w *storeWatch) position() (sum uint64) {
-	for _, held := range w.checks.engine.Slots() {
+	for _, held := range w.slots.opened.Load().engine.Slots() {
 		sum += uint64(held.Committed) + 1
 	}
 	return sum
