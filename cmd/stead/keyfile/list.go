@@ -67,7 +67,7 @@ func (l *Listed) readCell() error {
 		l.Doubt = "seems to have several columns"
 	case bytes.HasPrefix(cell, []byte("#")) || bytes.HasPrefix(cell, []byte("sep=")):
 		l.Doubt = "seems to be a comment"
-	case bytes.ContainsAny(cell, `"'“”`) || len(cell) < len(l.Key):
+	case bytes.ContainsAny(cell, "\"'`“”") || len(cell) < len(l.Key):
 		l.Doubt = "has quotes or separators"
 	}
 	if l.Key = cell; !utf8.Valid(cell) {
