@@ -16,8 +16,10 @@ const (
 	samplesMin      = 4
 	periodsMeasured = 10
 	// A result that is surprise times the last one may be due to a pause, so the measurement is repeated, at most repeatsMax times.
-	surprise   = 1.5
-	repeatsMax = 2
+	// Requests wait meanwhile, so one that has lasted repeatTimeMax is not.
+	surprise      = 1.5
+	repeatsMax    = 2
+	repeatTimeMax = time.Second
 	// A period lasts periodMin, and as long as periodRequests requests take one after another.
 	periodMin      = 200 * time.Millisecond
 	periodRequests = 8
@@ -95,9 +97,9 @@ func (c *controller) observe(s sample, hasNeighbours bool) {
 
 func (c *controller) endMeasurement(now time.Duration) {
 	mean := c.total / time.Duration(c.measured.count)
-	change := float64(mean) / float64(c.unloaded)
+	change, lasted := float64(mean)/float64(c.unloaded), now-c.measured.since
 	c.measured, c.total, c.current = period{since: now}, 0, period{since: now}
-	if c.repeats++; change > surprise && c.repeats <= repeatsMax {
+	if c.repeats++; change > surprise && c.repeats <= repeatsMax && lasted < repeatTimeMax {
 		return
 	}
 	c.phase, c.unloaded, c.wasRight, c.periods = limiting, max(mean, 1), true, 0

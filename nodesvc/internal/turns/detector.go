@@ -14,6 +14,9 @@ const (
 	// A streak has so many slow requests of a crowd, lasts so long, and has no fast request of any key.
 	streakCount = 16
 	streakTime  = 100 * time.Millisecond
+	// A queue grows from nothing, so its first streak has a mean latency of at most shortStreak. Requests that take longer from the
+	// start are long polls, or slow by themselves. Trying a window would delay them by several times their latency.
+	shortStreak = 1500 * time.Millisecond
 )
 
 // sample is a request whose response has begun.
@@ -30,9 +33,11 @@ type detector struct {
 	lastCrowded time.Duration
 	lastFast    time.Duration
 
-	streak   period // of all keys
-	slow     int    // the crowd's requests in it
+	streak   period        // of all keys
+	slow     int           // the crowd's requests in it
+	slowTime time.Duration // their latencies
 	lastSlow time.Duration
+	wasShort bool // a streak has been short since the queue was last empty
 }
 
 // period counts responses from a time on.
@@ -58,23 +63,26 @@ func (d *detector) observe(s sample) (rate float64) {
 		d.lastCrowded = s.ended
 	}
 	if s.latency() < d.slowFrom() {
-		d.lastFast, d.slow = s.ended, 0
+		d.lastFast, d.slow, d.wasShort = s.ended, 0, false
 		return 0
 	}
 	if s.began > d.lastSlow { // the queue has been empty
-		d.slow = 0
+		d.slow, d.wasShort = 0, false
 	}
 	d.streak.count++
 	if d.wasOvertaken(s) || !s.isCrowded {
 		return 0
 	}
 	if d.slow == 0 {
-		d.streak = period{since: s.ended}
+		d.streak, d.slowTime = period{since: s.ended}, 0
 	}
-	d.slow, d.lastSlow = d.slow+1, s.ended
+	d.slow, d.slowTime, d.lastSlow = d.slow+1, d.slowTime+s.latency(), s.ended
 	if d.slow < streakCount || s.ended-d.streak.since < streakTime {
 		return 0
 	}
-	d.slow = 0
+	d.wasShort = d.wasShort || d.slowTime/time.Duration(d.slow) <= shortStreak
+	if d.slow = 0; !d.wasShort {
+		return 0
+	}
 	return d.streak.rate(s.ended)
 }

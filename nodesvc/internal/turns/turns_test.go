@@ -200,6 +200,14 @@ func TestNoRequestWaitsWithoutSaturation(t *testing.T) {
 		wait := exponential(3 * time.Second)
 		w.connect(heavy, 300, 0, func() { time.Sleep(wait()) })
 	})
+	f("slow but concurrent, with one fast request", func(w *world) {
+		w.neighbours(sleep(4 * time.Second))
+		for range 40 {
+			w.connect(heavy, 1, 0, sleep(4*time.Second))
+			time.Sleep(100 * ms)
+		}
+		w.send(heavy, false, sleep(ms))
+	})
 }
 
 // These services look saturated, and the controller finds out that they are not.
