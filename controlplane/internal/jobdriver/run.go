@@ -27,7 +27,7 @@ const (
 // run drives a job from its start, a resumption or an election until it pauses or ends. Only the goroutine of drive uses its fields.
 //
 // It works in rounds. A round counts the keys of every slot, and has the slot run them until none remains. So it covers every key that
-// existed when it began. The next round finds the keys that were created meanwhile.
+// existed when it began. The next round finds the keys that were created, replaced or restored meanwhile.
 type run struct {
 	cluster
 	job        fsm.Job // as it was when the run began
@@ -68,11 +68,10 @@ func (r *run) drive(ctx context.Context) {
 		if ran, isComplete = r.round(ctx); !isComplete {
 			break
 		}
-		onlyMarked := ForNodes(r.job).OnlyMarked
-		if !onlyMarked {
+		if !ForNodes(r.job).OnlyMarked {
 			r.report.Covered = began.UnixMilli()
 		}
-		if onlyMarked || ran == 0 || round > 2 && ran >= ranBefore || round == roundsMax {
+		if ran == 0 || round > 2 && ran >= ranBefore || round == roundsMax {
 			r.end()
 		}
 	}
