@@ -94,6 +94,27 @@ func (o *openedSlots) deleteMarks(ctx context.Context, slot api.Slot, key []byte
 	return err
 }
 
+// resetMarks has jobs send their request again to a key whose state was replaced. A failure stays, for a retry.
+func (o *openedSlots) resetMarks(ctx context.Context, slot api.Slot, key []byte) error {
+	if o.alarms == nil {
+		return nil
+	}
+	jobs, err := o.alarms.store.Jobs(slot)
+	for i := 0; err == nil && i < len(jobs); i++ {
+		var mark alarms.Mark
+		next := alarms.KeyMark{Key: key}
+		switch mark, err = o.alarms.store.MarkOf(slot, jobs[i], key); {
+		case mark.Status == alarms.MarkDone:
+			next.Mark = alarms.Mark{Status: alarms.MarkToDo, Pass: mark.Pass}
+		case mark.Status == alarms.MarkToDo && mark.Tries > 0: // without a mark, an outcome for the former state is not stored
+		default:
+			continue
+		}
+		_, err = o.engine.UpdateAlarms(ctx, slot, alarms.SetMarks(jobs[i], []alarms.KeyMark{next}))
+	}
+	return err
+}
+
 func keysOnly(states iter.Seq2[KeyState, error]) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for state, err := range states {

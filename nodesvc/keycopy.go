@@ -36,7 +36,7 @@ func (c keyCopier) routes() []keyRoute {
 
 func (c keyCopier) serve(w http.ResponseWriter, r *http.Request) (err error) {
 	attempt := &keyCopy{keyChanger: c.keyChanger}
-	if _, attempt.service, err = c.read(w, r, &attempt.asked); err != nil {
+	if attempt.opened, attempt.service, err = c.read(w, r, &attempt.asked); err != nil {
 		return err
 	}
 	var problem *api.Problem
@@ -64,6 +64,7 @@ func (c keyCopier) serve(w http.ResponseWriter, r *http.Request) (err error) {
 // keyCopy is one attempt to copy a key.
 type keyCopy struct {
 	keyChanger
+	opened   *openedSlots
 	service  Keyed
 	asked    keychange.Copy
 	from, to []byte
@@ -151,10 +152,13 @@ func (c *keyCopy) change(held, ctx context.Context, mayApply func()) error {
 			mayApply()
 		}
 	})
-	if err != nil || isNeeded {
+	if err == nil && !isNeeded {
+		err = c.node.Read(ctx, c.to, func() error { return refusal })
+	}
+	if err != nil || !c.asked.Replace {
 		return err
 	}
-	return c.node.Read(ctx, c.to, func() error { return refusal })
+	return c.opened.resetMarks(ctx, c.slot, c.to)
 }
 
 // decide reports whether to install the image. It runs with the target locked.

@@ -182,6 +182,15 @@ func (s *Store) HasMark(slot api.Slot, job Job, key []byte) (bool, error) {
 	return found, c.err
 }
 
+// MarkOf returns the mark that a job has for a key. It has no status if there is none.
+func (s *Store) MarkOf(slot api.Slot, job Job, key []byte) (mark Mark, err error) {
+	err = s.slots.Load().Slot(slot).Read(job.markKey(key), func(raw []byte) error { return json.Unmarshal(raw, &mark) })
+	if errors.Is(err, ErrAbsent) {
+		err = nil
+	}
+	return mark, err
+}
+
 // Jobs returns the jobs that have marks in a slot.
 func (s *Store) Jobs(slot api.Slot) ([]Job, error) {
 	if !s.info(slot).totals.hasMarks {

@@ -34,7 +34,7 @@ func TestJobs(t *testing.T) {
 		run  func(*tenantCluster)
 	}{
 		{"first", testFirstKeys}, {"failures", testFailedKeys}, {"file", testFileOfKeys}, {"refusals", testRefusedJobs},
-		{"pause", testPausedJob}, {"unserved", testUnservedSlots},
+		{"replaced", testReplacedKey}, {"pause", testPausedJob}, {"unserved", testUnservedSlots},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			own := *c
@@ -171,6 +171,17 @@ func testFileOfKeys(c *tenantCluster) {
 	c.expect(false, c.newest("wait"), "1 of the 3 listed keys have no result")
 	c.expectMigrated(1)
 	c.signUp(gone)
+}
+
+func testReplacedKey(c *tenantCluster) {
+	c.expect(true, append(migrateEach, "--prefix", "t3", "--first", "1"))
+	key := slices.Collect(maps.Keys(c.service.reset(nil)))[0]
+	c.expect(true, []string{"keys", "copy", "t0", key, "--replace"})
+	c.expect(true, c.newest("resume"))
+	c.expect(true, c.newest("wait"), "11 succeeded")
+	if requests := c.service.reset(nil); requests[key] == 0 {
+		c.t.Errorf("%s has got no request after it was replaced: %v", key, requests)
+	}
 }
 
 func testRefusedJobs(c *tenantCluster) {
