@@ -142,7 +142,7 @@ func (s *clientCommand) verdictOf(job api.Job) error {
 	next := fmt.Sprintf("stead jobs show %[1]d lists the failed keys; stead jobs retry %[1]d sends them the request again", job.ID)
 	switch {
 	case job.Status == api.JobDone && job.Succeeded == 0:
-		s.say("job %d has found no keys, and sent nothing", job.ID)
+		s.say("job %d has found no keys, or only ones that were deleted meanwhile", job.ID)
 		return nil
 	case job.Status == api.JobDone:
 		s.say("job %d has succeeded for %s in %v", job.ID, plural(int(job.Succeeded), "key"), job.Ended.Sub(job.Created).Round(time.Millisecond))
