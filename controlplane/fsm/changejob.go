@@ -84,6 +84,7 @@ func (s *State) checkRetry(job Job) *api.Problem {
 func (j *Job) retry(options api.JobOptions) {
 	if j.Pass++; j.Status.HasEnded() {
 		j.Since, j.SucceededBefore, j.First, j.Ended = j.Pass, j.Succeeded, 0, time.Time{}
+		j.Expected = j.Succeeded + j.Failed
 	}
 	j.Remaining, j.Failed, j.FailedBefore = j.Remaining+j.Failed, 0, 0
 	j.start(options)

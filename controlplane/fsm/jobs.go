@@ -20,6 +20,8 @@ type Job struct {
 	Pass            uint32 `json:"pass,omitempty"`
 	Since           uint32 `json:"since,omitempty"`
 	SucceededBefore int64  `json:"succeeded_before,omitempty"`
+	// Expected is how many keys had a result when that pass began. If fewer have one at its end, marks were lost.
+	Expected int64 `json:"expected,omitempty"`
 	// FailedBefore is how many keys had failed when it was resumed. They do not count against MaxFailures.
 	FailedBefore int64 `json:"failed_before,omitempty"`
 }

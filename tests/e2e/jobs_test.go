@@ -137,7 +137,7 @@ func testFailedKeys(c *tenantCluster) {
 	}
 	c.service.reset(nil)
 	c.expect(true, c.newest("retry"))
-	c.expect(true, c.newest("wait"), "39 succeeded, 0 failed")
+	c.expect(false, c.newest("wait"), "39 succeeded, 0 failed", "deleted or restored from a backup since: 1") // the job cannot tell which
 	c.expectMigrated(2)
 	c.signUp("t2")
 }

@@ -39,6 +39,9 @@ func (r *run) end() {
 	switch missing := r.job.Listed - all.Succeeded - all.Failed; {
 	case missing > 0:
 		r.stop(api.JobFailed, "", "%d of the %d listed keys have no result: they were deleted meanwhile, or the list was incomplete", missing, r.job.Listed)
+	case all.Succeeded+all.Failed < r.job.Expected:
+		r.stop(api.JobFailed, "", "keys that had failed, and were deleted or restored from a backup since: %d; they have not got the request again",
+			r.job.Expected-all.Succeeded-all.Failed)
 	case all.Failed > 0:
 		r.stop(api.JobFailed, "", "")
 	default:
