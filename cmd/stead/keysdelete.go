@@ -72,7 +72,7 @@ func (f *keysDeleteFlags) keys(s *clientCommand, args []string) (keys []string, 
 		return nil, usage("give either keys or --file")
 	}
 	if keys, err = encodeKeyArguments(args, f.isHex); f.file != "" {
-		keys, err = f.readKeys(s.command.InOrStdin())
+		keys, err = f.readKeys(s)
 	}
 	seen := make(map[string]bool)
 	return slices.DeleteFunc(keys, func(key string) bool {
@@ -82,7 +82,8 @@ func (f *keysDeleteFlags) keys(s *clientCommand, args []string) (keys []string, 
 }
 
 // readKeys reads the whole file first, so that nothing is deleted if one of its lines is not a key.
-func (f *keysDeleteFlags) readKeys(input io.Reader) (keys []string, err error) {
+func (f *keysDeleteFlags) readKeys(s *clientCommand) (keys []string, err error) {
+	input := s.command.InOrStdin()
 	if f.file != "-" {
 		file, err := os.Open(f.file)
 		if err != nil {
@@ -93,6 +94,9 @@ func (f *keysDeleteFlags) readKeys(input io.Reader) (keys []string, err error) {
 	}
 	for lines := keyfile.NewReader(input, f.isHex); len(keys) <= deletedKeysMax; {
 		line, err := lines.Next()
+		if err == nil && !f.isHex {
+			err = checkDoubtful(s, line)
+		}
 		switch {
 		case errors.Is(err, io.EOF) && len(keys) == 0:
 			return nil, fmt.Errorf("%s has no keys", f.file)
@@ -104,6 +108,23 @@ func (f *keysDeleteFlags) readKeys(input io.Reader) (keys []string, err error) {
 		keys = append(keys, api.EncodeKey(line.Key))
 	}
 	return nil, fmt.Errorf("%s has more than %d keys; nothing was deleted", f.file, deletedKeysMax)
+}
+
+// checkDoubtful refuses a line that may have been misread, unless it spells a key that exists. Otherwise --erase would succeed for a key
+// that has never existed, and leave the one that was meant. It does not guess that one: a deletion cannot be undone.
+func checkDoubtful(s *clientCommand, line keyfile.Line) error {
+	doubt := keyfile.Doubt(line.Key)
+	if doubt == "" {
+		return nil
+	}
+	_, err := s.Key(s.command.Context(), line.Key)
+	if api.CodeOf(err) != api.CodeKeyUnknown {
+		return err
+	}
+	return advisedError{
+		fmt.Errorf("line %d %s, and there is no key %q", line.Number, doubt, api.Truncate(string(line.Key))),
+		"save only the keys, in UTF-8 and without quotes; if the line is a key, give it as an argument",
+	}
 }
 
 // deleteEach returns the keys that it has deleted, also with an error.

@@ -70,6 +70,12 @@ func TestCopyAndDeleteKeys(t *testing.T) {
 
 	steadRefuses(t, c, "--yes", "keys", "delete", "acme")
 	file := filepath.Join(t.TempDir(), "keys.txt")
+	for _, misread := range []string{"acme,2030-01-31", `"acme"`, "acme;", "m\xfcller"} {
+		if err := os.WriteFile(file, []byte("race\n"+misread), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		steadRefuses(t, c, "line 2 ", "keys", "delete", "--file", file, "--erase", "--yes")
+	}
 	if err := os.WriteFile(file, []byte("\ufeffacme\r\n\r\nabsent\r\nacme\r\nrace\r\nonly-alarm"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -18,8 +18,9 @@ const lineMax = 4 * api.KeyLengthMax
 
 // Line is a line with a key. Its slices are valid until the next call of Next.
 type Line struct {
-	Text []byte // without white space around it
-	Key  []byte
+	Text   []byte // without white space around it
+	Key    []byte
+	Number int // from 1
 }
 
 // LineError says why a line has no valid key.
@@ -77,7 +78,7 @@ func (r *Reader) parse(text []byte) (Line, error) {
 	if len(key) > api.KeyLengthMax {
 		return Line{}, r.tooLong()
 	}
-	return Line{Text: text, Key: key}, nil
+	return Line{Text: text, Key: key, Number: r.number}, nil
 }
 
 func (r *Reader) tooLong() error {

@@ -78,6 +78,15 @@ func (l *Listed) readCell() error {
 	return nil
 }
 
+// Doubt says why a line may not be meant as the key that it spells; empty: it is.
+func Doubt(line []byte) string {
+	listed := Listed{Key: line}
+	if err := listed.readCell(); err != nil || listed.Doubt == "" && !bytes.Equal(listed.Key, line) {
+		return "has quotes or separators"
+	}
+	return listed.Doubt
+}
+
 // IsHeading reports whether a key is a word that people write above a column of keys.
 func IsHeading(key []byte) bool {
 	word := strings.TrimSuffix(strings.ToLower(string(key)), "s")
