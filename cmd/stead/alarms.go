@@ -264,10 +264,8 @@ func (f *alarmFlags) showOne(s *clientCommand, nodes alarms.Client, args []strin
 	return s.print(alarm, func(t *table) {
 		t.add("status", alarm.Status)
 		t.add("due", formatTime(alarm.At))
-		if alarm.Every > 0 {
-			t.add("repeats", fmt.Sprintf("every %v s", alarm.Every))
-		} else if alarm.Cron != "" {
-			t.add("repeats", alarm.Cron+" in "+cmp.Or(alarm.TimeZone, "UTC"))
+		if alarm.Repeats() {
+			t.add("repeats", describeRepetition(alarm))
 		}
 		t.add("attempts", fmt.Sprintf("%d of %d have failed", alarm.Failures, alarm.Attempts))
 		t.add("error", alarm.Error)
@@ -297,4 +295,15 @@ func (f *alarmFlags) completeAlarm(arguments int) cobra.CompletionFunc {
 			return words
 		})(command, args, word)
 	}
+}
+
+// describeRepetition returns "" for an alarm that does not repeat.
+func describeRepetition(alarm api.Alarm) string {
+	switch {
+	case alarm.Every > 0:
+		return fmt.Sprintf("every %v s", alarm.Every)
+	case alarm.Cron != "":
+		return alarm.Cron + " in " + cmp.Or(alarm.TimeZone, "UTC")
+	}
+	return ""
 }

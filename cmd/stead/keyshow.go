@@ -139,12 +139,12 @@ func keyFilesTable(detail api.KeyDetail) table {
 }
 
 func keyAlarmsTable(detail api.KeyDetail, key []byte) table {
-	t := table{header: []string{"ALARM", "DUE", "STATUS", "REQUEST"}}
+	t := table{header: []string{"ALARM", "DUE", "REPEATS", "STATUS", "REQUEST"}}
 	for _, alarm := range detail.Alarms {
-		t.add(alarm.Name, formatTime(alarm.At), alarm.Status, alarm.Method+" "+alarm.Path)
+		t.add(alarm.Name, formatTime(alarm.At), describeRepetition(alarm), alarm.Status, alarm.Method+" "+alarm.Path)
 	}
 	if detail.MoreAlarms {
-		t.add("and more", "", "", listCommand(key))
+		t.add("and more", "", "", "", listCommand(key))
 	}
 	return t
 }
