@@ -2,6 +2,7 @@ package jobcall
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -36,6 +37,8 @@ func RequestFor(settings api.Settings, request api.JobRequest, key []byte) (api.
 		found, rule, err = extract(rules, alarm)
 	}
 	switch {
+	case errors.As(err, &problem): // without its own code
+		return alarm, api.NewProblem(api.CodeBadKey, "the request does not have the key: %s", cmp.Or(problem.Detail, problem.Title))
 	case err != nil:
 		return alarm, api.NewProblem(api.CodeBadKey, "the request does not have the key: %v", err)
 	case !bytes.Equal(found, key):
