@@ -82,6 +82,14 @@ func forKey(serve serveKey) http.HandlerFunc {
 
 var noKeyForAlarms = api.NewProblem(api.CodeNoKey, "an alarm belongs to a sharding key, and the request has none")
 
+// hasZeroInterval reports whether an alarm has "every": 0. In api.Alarm, that looks like an alarm that is not meant to repeat.
+func hasZeroInterval(body []byte) bool {
+	var alarm struct {
+		Every *float64 `json:"every"`
+	}
+	return json.Unmarshal(body, &alarm) == nil && alarm.Every != nil && *alarm.Every == 0
+}
+
 func (a alarmRoutes) put(w http.ResponseWriter, r *http.Request, key []byte, by scheduler) error {
 	var alarm api.Alarm
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, alarmRequestMax))
@@ -96,6 +104,9 @@ func (a alarmRoutes) put(w http.ResponseWriter, r *http.Request, key []byte, by 
 	}
 	if problem := api.DecodeStrict(body, &alarm); problem != nil {
 		return problem
+	}
+	if hasZeroInterval(body) {
+		return api.NewProblem(api.CodeInvalid, "every must be at least 1 second; leave it out for an alarm that does not repeat").InField("every")
 	}
 	name := r.PathValue("name")
 	if alarm.Name != "" && alarm.Name != name {

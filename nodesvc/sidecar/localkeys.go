@@ -2,6 +2,7 @@ package sidecar
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -66,6 +67,10 @@ func (s *Sidecar) changeKey(w http.ResponseWriter, r *http.Request) {
 		change.Result, err = "copied", s.node.CopyKey(ctx, order.from, order.key, order.replace)
 	default:
 		change.Result, err = "created", s.node.CreateKey(ctx, order.key)
+	}
+	if order.from != nil && errors.As(err, &problem) && problem.Code == api.CodePrecondition {
+		exists := *problem
+		err = exists.WithNext("to overwrite it, add replace=true to the query")
 	}
 	if err != nil {
 		nodesvc.WriteError(w, r, err)

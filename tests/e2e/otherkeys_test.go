@@ -73,6 +73,7 @@ func TestSignUpByTheService(t *testing.T) {
 		c.expect("POST", "signup/sidecar/send/t/"+key+"/", "welcome", 200, "hello welcome")
 		c.expect("GET", key+"/", "", 200, "hello welcome")
 	}
+	c.expect("PUT", "signup/sidecar/keys/bob0?from=bob1", "", 412, "replace=true")
 	c.expect("PUT", "signup/sidecar/keys/bob0?from=bob1&replace=true", "", 200, "copied")
 	c.expect("PUT", "signup/sidecar/keys/new?from=absent", "", 404, "key_unknown")
 	c.expect("PUT", "signup/sidecar/keys/new?form=template", "", 400, "invalid")
@@ -101,6 +102,7 @@ func TestRepeatingAlarmOfAnotherKey(t *testing.T) {
 	c.expect("GET", "ann/", "", 404, "key_unknown")
 	c.expect("PUT", "signup/sidecar/keys/ann", "", 200, "created")
 	c.expect("PUT", "signup/sidecar/keys/ann", "", 412, "precondition_failed")
+	c.expect("PUT", "signup/sidecar/send/.stead/alarms/tick?key=ann", `{"every": 0, "path": "/t/ann/"}`, 400, "at least 1 second")
 	c.expect("PUT", "signup/sidecar/send/.stead/alarms/tick?key=ann", `{"every": 1, "path": "/t/ann/", "body": "tick"}`, 201, `"every":1`)
 	awaitTicks := func(least int) (ticks int, node string) {
 		wait.For(t, fmt.Sprint(least, " rounds"), func() bool {
