@@ -29,6 +29,9 @@ func (r *Replicator) Erase(ctx context.Context, slot api.Slot, key []byte) error
 		for _, d := range k.list() {
 			d.setStandbyWrong(isServed)
 			failure = errors.Join(failure, d.erase(isServed), d.removeStandby())
+			if isServed && failure == nil {
+				failure = d.emptyLog()
+			}
 		}
 		standbys := filepath.Join(filepath.Dir(r.config.Pattern.path(slot, key, "x")), standbyDir)
 		return errors.Join(failure, r.removeTemporary(standbys), r.removeTemporary(r.config.Aside), syncIfThere(standbys), syncIfThere(filepath.Dir(standbys)))
@@ -144,6 +147,22 @@ func (d *database) erase(isServed bool) error {
 		err = fmt.Errorf("the service has a transaction open on %s", d.path)
 	}
 	return err
+}
+
+// emptyLog removes earlier versions of pages from a database that the key has got since its deletion. If the service was reading then, the
+// deletion was only added to the log. The caller has the turn.
+func (d *database) emptyLog() error {
+	if log, err := os.Stat(d.path + "-wal"); errors.Is(err, fs.ErrNotExist) || err == nil && log.Size() == 0 {
+		return nil
+	}
+	if err := d.open(); err != nil {
+		return err
+	}
+	if err := d.lock(backgroundWait); err != nil {
+		return err
+	}
+	defer d.file.Unlock()
+	return d.file.EmptyLog()
 }
 
 func (r *Replicator) isStored(name keystate.Name) (bool, error) {

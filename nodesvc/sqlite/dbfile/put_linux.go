@@ -155,6 +155,11 @@ func (f *File) overwrite(s *snapshot, p *placement) error {
 	if err := truncate(f.db, SizeOf(p)); err != nil {
 		return err
 	}
+	return f.endLog()
+}
+
+// endLog discards the log or journal. The caller has locked everyone out.
+func (f *File) endLog() error {
 	if f.hold == holdAlone {
 		return removeBesides(f.path)
 	}

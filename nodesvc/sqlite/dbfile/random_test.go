@@ -83,7 +83,7 @@ func (r *randomRun) step() {
 	}
 	at := r.random.IntN(len(r.connections))
 	c := r.connections[at]
-	switch r.random.IntN(20) {
+	switch r.random.IntN(21) {
 	case 0:
 		if len(r.connections) < 5 {
 			r.connect()
@@ -109,8 +109,22 @@ func (r *randomRun) step() {
 		r.reopen()
 	case 9:
 		r.crash(c.service)
+	case 10:
+		r.emptyLog()
 	default:
 		r.run(c)
+	}
+}
+
+// emptyLog does nothing while a transaction is in the way.
+func (r *randomRun) emptyLog() {
+	err := r.file.Lock(0)
+	if err == nil {
+		err = r.file.EmptyLog()
+		r.file.Unlock()
+	}
+	if err != nil && !errors.Is(err, ErrBusy) {
+		r.t.Fatal(err)
 	}
 }
 

@@ -47,6 +47,43 @@ func (f *File) tidy() error {
 	return errors.Join(removeBesides(f.path), f.resume())
 }
 
+// EmptyLog copies the log into the database and cuts it to 0 bytes, also while connections are open. Then neither has an earlier version
+// of a page. Nothing is lost by it. The caller has called Lock. The error is ErrBusy while a connection reads.
+func (f *File) EmptyLog() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.endReading()
+	if err := f.emptyLog(); err != nil {
+		return fmt.Errorf("cannot copy the log of %s back: %w", f.name, err)
+	}
+	return nil
+}
+
+func (f *File) emptyLog() error {
+	if f.hold == holdWriters {
+		return ErrBusy
+	}
+	now, err := f.follow()
+	if err != nil || f.pending.damage != nil {
+		return errors.Join(err, f.pending.damage)
+	}
+	s, err := f.snapshot(now)
+	defer s.close()
+	if err != nil {
+		return err
+	}
+	if s.journal != nil || s.pageCount == 0 { // SQLite decides what becomes of an interrupted transaction
+		return ErrBusy
+	}
+	if err := s.flatten(); err != nil {
+		return err
+	}
+	if err := f.db.Sync(); err != nil {
+		return err
+	}
+	return errors.Join(f.endLog(), f.resume())
+}
+
 func hasBesides(path string) bool {
 	return slices.ContainsFunc(Suffixes[:], func(suffix string) bool {
 		if suffix == "" {

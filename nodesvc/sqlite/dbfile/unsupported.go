@@ -60,6 +60,7 @@ func (*File) Move(string) error                              { return errLinux }
 func (*File) Copy(string) error                              { return errLinux }
 func (*File) Remove() error                                  { return errLinux }
 func (*File) Tidy() error                                    { return errLinux }
+func (*File) EmptyLog() error                                { return errLinux }
 func (*File) Close() error                                   { return errLinux }
 func (*File) Accept(*Changes)                                {}
 func (*File) PageSize() int                                  { return 0 }
