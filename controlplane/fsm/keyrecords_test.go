@@ -18,4 +18,9 @@ func TestKeyRecords(t *testing.T) {
 	h.refuse(api.CodeServiceMismatch, onDisk("n2", 7502, 'a', 3))
 	h.refuse(api.CodeServiceMismatch, onDisk("n3", 7503, 'a', 1))
 	h.must(upgraded(onDisk("n3", 7503, 'a', 1)))
+
+	restored := managed(t, 2)
+	if restored.restoreState(h.state); !restored.state.HasKeyRecords() {
+		t.Error("a restore lets nodes of earlier versions join again")
+	}
 }

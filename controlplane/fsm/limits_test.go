@@ -80,6 +80,11 @@ func TestLimitsInSnapshots(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	restored := twoNodes(t)
+	restored.restoreState(decoded)
+	if got, want := fmt.Sprint(restored.state.limits), fmt.Sprint(h.state.limits); got != want || restored.state.RestrictionsRevision() == 0 {
+		t.Errorf("after a restore: got %s, want %s", got, want)
+	}
 	rebuilt := &txn{state: *twoNodes(t).state}
 	rebuilt.takeLimits(decoded)
 	if got, want := fmt.Sprint(rebuilt.state.limits), fmt.Sprint(h.state.limits); got != want || rebuilt.state.RestrictionsRevision() == 0 {

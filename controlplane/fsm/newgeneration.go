@@ -49,6 +49,8 @@ func (g GenerationStart) apply(t *txn, from *State) {
 	next.versions, next.history = sharedList[*versionRecord]{}, 0
 	next.want, next.removed = from.want, from.removed
 	next.slotsIndex, next.planIndex = next.Index, next.Index
+	next.hasKeyRecords = was.hasKeyRecords || from.hasKeyRecords
+	t.takeLimits(from)
 	next.adoptNodes(from)
 	next.adoptSlots(from, was)
 	next.adoptHistory(from, was)
