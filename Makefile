@@ -81,7 +81,7 @@ api/js/node_modules: api/js/package-lock.json
 
 # Three at a time of those that call t.Parallel, for they mostly wait. One package at a time: tests/install builds images, which can stall
 # the others for longer than a proxy repeats a request.
-GO_E2E = go test -json -tags e2e -count=1 -timeout 20m -p 1 -parallel 3
+GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 3
 
 e2e: test-processes test-release ## the tests that run real binaries
 

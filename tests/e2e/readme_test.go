@@ -22,9 +22,8 @@ import (
 // notRun lists the shell blocks of the docs that are not run, by page and in order. Each has a line <!-- not run:
 // REASON --> before it. The list makes sure that a block is not marked by accident.
 var notRun = map[string][]string{
-	"README.md": {"it is how this is run", "needs PocketBase", "needs PocketBase"},
-	"docs/services/alarms.md": {"needs a cluster of state managed", "needs a cluster of state managed", "needs a service behind a sidecar",
-		"does not end; TestReservations runs it", "TestReservations runs it"},
+	"README.md":                         {"it is how this is run", "needs PocketBase", "needs PocketBase"},
+	"docs/services/alarms.md":           {"needs a cluster of state managed", "needs a cluster of state managed", "needs a service behind a sidecar", "does not end; TestReservations runs it", "TestReservations runs it", "needs a service behind a sidecar"},
 	"docs/internals/testing.md":         {"it takes ten minutes"},
 	"docs/operating/backup.md":          {"TestTotalLoss runs it", "undoes what is shown elsewhere", "needs a majority that is lost", "needs the files of an old service", "needs a cluster with databases"},
 	"docs/operating/changes.md":         {"exit codes of its own", "exit codes of its own"},
@@ -32,6 +31,13 @@ var notRun = map[string][]string{
 	"docs/operating/direct.md":          {"TestDirectClients tries these clients"},
 	"docs/operating/dns.md":             {"needs root"},
 	"docs/operating/install.md":         {"TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestImage runs it", "needs root"},
+	"docs/operating/keys/copy.md":       {"needs a cluster that has these keys"},
+	"docs/operating/keys/delete.md":     {"needs a cluster with these keys"},
+	"docs/operating/keys/jobs.md":       {"needs a service with this path"},
+	"docs/operating/keys/limits.md":     {"it would limit the keys of other examples"},
+	"docs/operating/keys/see.md":        {"needs a cluster with tenants", "needs a cluster with --per-key", "needs a cluster with databases"},
+	"docs/operating/keys/sql.md":        {"it needs a service with these tables"},
+	"docs/services/other-keys.md":       {"needs a service behind a sidecar"},
 	"docs/operating/kubernetes.md":      slices.Repeat([]string{"needs a Kubernetes cluster"}, 5),
 	"docs/operating/members.md":         {"needs another machine"},
 	"docs/operating/monitoring.md":      {"does not end"},
