@@ -126,8 +126,27 @@ func draw(seed uint64, habits []habit) sequence {
 	for _, h := range dealt {
 		q = append(q, d.step(h))
 	}
+	d.separatePageSizes(q)
 	d.addFaults(q)
 	return q
+}
+
+// separatePageSizes changes no page size of a key that has a reader that stays. The habit closes only its own node's connections. If the
+// key returns to a node whose reader is still in its transaction, the sidecar cannot replace the pages, and rightly refuses requests.
+func (d *drawer) separatePageSizes(q sequence) {
+	hasNoReader := func(key int) bool {
+		return !slices.ContainsFunc(q, func(s step) bool { return s.habit == "reader-stays" && s.key == key })
+	}
+	for i := range q {
+		if s := &q[i]; s.habit != "page-size" || hasNoReader(s.key) {
+			continue
+		} else if other := slices.IndexFunc(d.keys, hasNoReader); other >= 0 && s.route != byParallel {
+			s.key = d.keys[other]
+		} else {
+			s.key = d.newKey
+			d.newKey++
+		}
+	}
 }
 
 type drawer struct {

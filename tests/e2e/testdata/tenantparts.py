@@ -5,7 +5,8 @@
 Parts: `db` is DIR/KEY.db; `dbs` is DIR/KEY/a.db and b.db; `files` is DIR/KEY/files/; `memory`; `cache` is a copy that is never read again.
 Connections stay open, and create their tables only when they are opened. Keys that begin with `j` have a rollback journal and larger pages.
 
-POST /add appends its body, and GET / does not. Both respond with the words, or with 409 if the parts differ. POST /fill adds so many megabytes.
+POST /add appends its body, and GET / does not. Both respond with the words, or with 409 if the parts differ.
+POST /fill adds so many megabytes.
 """
 from __future__ import annotations
 
