@@ -53,6 +53,7 @@ func TestNeighbours(t *testing.T) {
 	}
 	measure("absent", proxy, 0, 0)
 	measure("without Stead", service, noisyRate, noisyOnset)
+	awaitResponses(t, "stead", proxy) // that load has also delayed the sidecar's health checks
 	measure("no limit", proxy, noisyRate, noisyOnset)
 	if _, err := c.Client.ChangeLimits(t.Context(), api.LimitChange{Key: "noisy", Rate: new(api.Rate(*neighboursLimit))}); err != nil {
 		t.Fatal(err)
