@@ -94,7 +94,7 @@ func TestADirectTransferCountsOnce(t *testing.T) {
 	}
 }
 
-// TestWaitingForATurn: a request that waits ends with its client, follows its slot, and does not wait for ever.
+// TestWaitingForATurn: a request that waits ends with its client, follows its slot, and does not wait forever.
 func TestWaitingForATurn(t *testing.T) {
 	withLimits(t, api.Limits{}, func(n limitedNode) {
 		thread := make(chan struct{}, 1)

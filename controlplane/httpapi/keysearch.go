@@ -27,7 +27,7 @@ const (
 type keySearch struct {
 	client    *slotclient.Client
 	query     keylist.Query // without slots
-	hasWaited bool          // in vain; slots get only one attempt from then on
+	hasWaited bool          // without success; slots get only one attempt from then on
 	missing   []api.MissingSlots
 
 	mu          sync.Mutex

@@ -11,7 +11,7 @@ import (
 type Cursor struct {
 	Order api.KeyOrder `json:"order"`
 	Position
-	// HasWaited says that an earlier page has waited in vain for a slot. Later pages do not wait again.
+	// HasWaited says that an earlier page has waited for a slot without success. Later pages do not wait again.
 	HasWaited bool `json:"waited,omitempty"`
 }
 

@@ -119,7 +119,7 @@ func (e *entry) hasScheduleOf(other *entry) bool {
 }
 
 // continues makes a new alarm take over the round of an old one. A program that schedules its alarms at each start would otherwise
-// postpone them for ever.
+// postpone them forever.
 func (e *entry) continues(old *entry) {
 	e.At, e.Start, e.Order, e.Accepted = old.At, old.Start, old.Order, old.Accepted
 	e.Status, e.Failures, e.Error = old.Status, old.Failures, old.Error

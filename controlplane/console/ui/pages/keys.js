@@ -13,7 +13,7 @@ import { Order, table } from '../parts/table.js'
 /** @typedef {import('../lib/keytypes.js').KeyPage} KeyPage */
 
 const pageSize = 50
-/** The search begins when nobody has typed for this long, in ms. */
+/** The search begins after this long without a keystroke, in ms. */
 const typingPause = 400
 
 /** The API's orders, by column. @type {Record<string, string>} */
