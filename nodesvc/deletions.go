@@ -62,7 +62,7 @@ func (d *deletionSweeper) run(ctx context.Context) {
 			continue
 		}
 		if err := d.purge(ctx, work); err != nil && ctx.Err() == nil {
-			d.logger.Info("deleted bytes stay until the next purge", "reason", err)
+			d.logger.Warn("deleted bytes stay until the next purge", "reason", err)
 		}
 		pause = max(look, min(purgeRest*time.Since(began), purgeRestMax))
 	}
