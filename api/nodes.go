@@ -241,6 +241,7 @@ type RegisterResponse struct {
 	Mark   uint64     `json:"mark,omitempty"`  // the highest that the store has reported; it continues above it
 	// Restrictions are the keys that are suspended or suspects, if there have ever been any.
 	Restrictions *Restrictions `json:"restrictions,omitempty"`
+	Archive      *ArchiveOrder `json:"archive,omitempty"` // nil: the cluster has no archive
 }
 
 // Node is a registered node.
@@ -312,6 +313,8 @@ type Beat struct {
 	Files *FileReport `json:"files,omitempty"`
 	// Store is about the data directory and the disks. Beats have it every few seconds.
 	Store *StoreReport `json:"store,omitempty"`
+	// Archive is about the node's uploads.
+	Archive *ArchiveReport `json:"archive,omitempty"`
 }
 
 // Links says what a node knows of its connections with other nodes.
@@ -355,6 +358,7 @@ type BeatResponse struct {
 	Erasures bool `json:"erasures,omitempty"`
 	// Restrictions are the keys that are suspended or suspects, if the beat has named another revision of them.
 	Restrictions *Restrictions `json:"restrictions,omitempty"`
+	Archive      *ArchiveOrder `json:"archive,omitempty"` // nil: the cluster has no archive
 }
 
 // NodePatch is the body of PATCH /v1/nodes/{id}.

@@ -154,6 +154,9 @@ type Config struct {
 	// waits longer if it would spend more than a twentieth of its time on that. 0: PurgeDelayDefault.
 	PurgeDelay time.Duration
 
+	// Archive has the key and the credentials with which a node with a Service uploads its changes.
+	Archive ArchiveConfig
+
 	// Security holds the certificates for connections from proxies, between nodes, and to the control plane.
 	Security transport.Security
 	// Token returns the token with which the node authenticates to the control plane. Nil means none.

@@ -36,6 +36,7 @@ type membership struct {
 	accepted     func()                 // is called after each registration, before the session begins
 	lost         *lostPeers
 	limits       *earlyLimits
+	archive      *nodeArchive
 	enforces     api.Enforcement
 	stats        *counters
 	logger       *slog.Logger
@@ -147,6 +148,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 		beat.Load.Programs = new(m.programs())
 	}
 	beat.Files = m.files.next(time.Now())
+	beat.Archive = m.archive.report()
 	beat.Mark = m.marks.next(m.mark())
 	beat.Store = m.withLostRing(m.store.next(time.Now()))
 	beat.Restrictions, beat.Enforces = m.limits.restrictions.revision(), m.enforces
@@ -163,6 +165,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	}
 	m.level.Store(int64(response.Level))
 	m.hasKeyRecords.Store(response.KeyRecords)
+	m.archive.take(response.Archive)
 	if response.Erasures && len(m.erasures) < cap(m.erasures) { // only beats send
 		m.erasures <- struct{}{}
 	}

@@ -46,6 +46,7 @@ type Node struct {
 	alarmSender *alarmSender
 	jobs        *jobRoutes
 	keyPeers    *keyPeers
+	archive     *nodeArchive
 
 	leaveOnce sync.Once
 	leaveErr  error
@@ -70,6 +71,9 @@ func Open(config Config) (*Node, error) {
 	}
 	n := &Node{config: config, logger: config.logger()}
 	var err error
+	if n.archive, err = newNodeArchive(config.Archive); err != nil {
+		return nil, fmt.Errorf("cannot open node: %w", err)
+	}
 	if n.control, n.closeControl, err = config.connect(n.logger); err != nil {
 		return nil, err
 	}
@@ -173,6 +177,7 @@ func (n *Node) newMembership() *membership {
 		accepted:     n.recordKind,
 		lost:         newLostPeers(),
 		limits:       n.limits,
+		archive:      n.archive,
 		enforces:     n.limiter.enforcement(),
 		alarms:       alarmsReport{read: n.slots.reportAlarms},
 		files:        filesReport{read: n.config.Files},
@@ -319,6 +324,7 @@ func (n *Node) close(ctx context.Context) error {
 		opened := n.slots.opened.Load()
 		closed := errors.Join(n.closeSlots(opened), n.releaseIfRebuilt(opened))
 		n.keyPeers.client.Close()
+		n.archive.close()
 		n.closeControl()
 		n.closeResolver()
 		n.dir.close()

@@ -77,7 +77,7 @@ func rootCommand() (root *cobra.Command, started *bool) {
 	}
 	for _, command := range []*cobra.Command{
 		nodesCommand(), slotsCommand(), ringCommand(), clusterCommand(), membersCommand(), proxiesCommand(), topCommand(), explainCommand(), alarmsCommand(),
-		keysCommand(), jobsCommand(),
+		keysCommand(), jobsCommand(), archiveCommand(),
 		doctorCommand(), consoleCommand(), snapshotCommand(), backupCommand(), restoreCommand(), importCommand(), exportCommand(), simulateCommand(),
 	} {
 		command.GroupID = groupLook

@@ -1,0 +1,14 @@
+package main
+
+import "github.com/spf13/cobra"
+
+func archiveCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:   "archive",
+		Short: "Back up every change to a bucket, and return keys to any moment",
+	}
+	command.AddCommand(
+	// one line for each subcommand
+	)
+	return command
+}

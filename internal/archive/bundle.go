@@ -1,0 +1,153 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/random"
+)
+
+// Limits that nodes keep, in bytes.
+const (
+	BundleSizeMax = 8 << 20 // of Bundle.Size, give or take one record
+	ChunkSizeMax  = 1 << 20
+)
+
+// Position is the place after a record in the log of a slot. It is zero before the first one.
+type Position struct {
+	Epoch  api.Epoch `json:"epoch,omitempty"` // in which the record was appended
+	Seq    uint64    `json:"seq,omitempty"`
+	Digest uint64    `json:"digest,omitempty"` // of the log up to here
+}
+
+// Is reports whether two logs are the same up to these positions.
+func (p Position) Is(other Position) bool { return p.Seq == other.Seq && p.Digest == other.Digest }
+
+// Part is one of the two things that a key has. Each has images and records of its own.
+type Part uint8
+
+// Parts are in buckets: never renumber them.
+const (
+	State  Part = 0 // the service's
+	Alarms Part = 1
+)
+
+// Effect says what a record means to the archive.
+type Effect uint8
+
+// Effects are in buckets: never renumber them.
+const (
+	Changes Effect = 0 // a part of a key
+	Passes  Effect = 1 // it changes nothing that is archived
+	Breaks  Effect = 2 // it changes the slot in a way that the archive cannot follow, and so ends the line
+)
+
+// Record is a committed record of a slot's log. Only one that Changes needs more than Position, Effect and Time.
+type Record struct {
+	Position
+	Effect   Effect
+	Time     time.Time // when the primary appended it, by its clock; zero: that is not known
+	Part     Part
+	Key      []byte
+	Requests []string // the ids of the requests whose writes it may have
+	// Continues says that the record belongs to the same change as the one before it of this key and part.
+	Continues bool
+	// Deletes says that an operator or the service has deleted the key with this change.
+	Deletes bool
+	Data    []byte // as the service or the store of alarms applies it
+}
+
+// Segment is records that follow each other in a log.
+type Segment struct {
+	Slot    api.Slot
+	After   Position // of the record before the first
+	Records []Record
+}
+
+// Begin begins a line. The primary has listed the keys of the slot at the position, and will upload an image of each: the line's base.
+// A key without one in the base has no state at the position.
+type Begin struct {
+	Slot   api.Slot  `json:"slot"`
+	Line   LineID    `json:"line"`
+	At     Position  `json:"at"`
+	Time   time.Time `json:"time"`
+	Reason string    `json:"reason,omitempty"` // why the line before cannot continue, for operators
+	// Whole says that the service's state is not kept by key. Its images are snapshots of the slot, without a key.
+	Whole bool `json:"whole,omitempty"`
+}
+
+// Complete says that all chunks of a line's base were uploaded.
+type Complete struct {
+	Slot   api.Slot `json:"slot"`
+	Line   LineID   `json:"line"`
+	Chunks uint64   `json:"chunks"`
+}
+
+// Chunk is a piece of an image: of one part of a key, at a position between two of its changes.
+type Chunk struct {
+	Slot   api.Slot
+	Part   Part
+	Key    []byte
+	At     Position
+	Time   time.Time // when the image was taken; the same in all of its chunks
+	Index  uint32    // from 0
+	IsLast bool
+	// IsAbsent says that the key does not have this part. The image has one chunk then, without data.
+	IsAbsent bool
+	// Base is the line to whose base the image belongs, or zero. Number counts all chunks of that base, from 0.
+	Base   LineID
+	Number uint64
+	Data   []byte
+}
+
+// Bundle is what a node uploads at once, for any of its slots. Bundles may arrive in any order, and repeat each other.
+type Bundle struct {
+	Begins    []Begin    `json:"begins,omitempty"`
+	Completes []Complete `json:"completes,omitempty"`
+	Segments  []Segment  `json:"-"`
+	Chunks    []Chunk    `json:"-"`
+}
+
+// IsEmpty reports whether the bundle has nothing.
+func (b *Bundle) IsEmpty() bool {
+	return len(b.Begins)+len(b.Completes)+len(b.Segments)+len(b.Chunks) == 0
+}
+
+// Size returns about how many bytes the bundle has.
+func (b *Bundle) Size() int {
+	const overhead = 128
+	size := overhead * (len(b.Begins) + len(b.Completes))
+	for _, segment := range b.Segments {
+		for _, record := range segment.Records {
+			size += overhead + len(record.Key) + len(record.Data)
+		}
+	}
+	for _, chunk := range b.Chunks {
+		size += overhead + len(chunk.Key) + len(chunk.Data)
+	}
+	return size
+}
+
+func (b *Bundle) add(other *Bundle) {
+	b.Begins, b.Completes = append(b.Begins, other.Begins...), append(b.Completes, other.Completes...)
+	b.Segments, b.Chunks = append(b.Segments, other.Segments...), append(b.Chunks, other.Chunks...)
+}
+
+// Upload stores a bundle. After an error it may have been stored.
+func (a *Archive) Upload(ctx context.Context, b *Bundle) error {
+	return a.put(ctx, fmt.Sprintf("%s%016x-%s", dirIn, microsOf(time.Now()), random.Hex(8)), b.encode())
+}
+
+func (a *Archive) getBundle(ctx context.Context, name string) (*Bundle, error) {
+	raw, err := a.get(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	b, ok := decodeBundle(raw)
+	if !ok {
+		return nil, &ObjectError{a.path(name), ErrDamaged}
+	}
+	return b, nil
+}

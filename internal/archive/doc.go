@@ -1,0 +1,18 @@
+// Package archive keeps the history of all keys in a bucket, and reads any moment of it.
+//
+// It owns what is stored, and how: nodes upload bundles (bundle.go), one archiver sorts them by key into runs (table.go) and commits a
+// catalog (catalog.go), and a Reader finds the image and the records that make up a key at a moment. It does not know what images and
+// records mean, nor when a node uploads them.
+//
+// Below the archive's ID, a bucket has:
+//
+//	in/TIME-RANDOM                bundles that the archiver has yet to merge
+//	data/TERM-RANDOM              the files and manifests of runs, snapshots of the control plane, and what waits for a missing bundle
+//	catalog/NUMBER-TERM-RANDOM    catalogs, each with a copy
+//
+// The invariants:
+//
+//   - Objects never change. Each is encrypted, and bound to its name.
+//   - A record is part of a line only if its digest continues that line. So a reader knows of every gap and fork.
+//   - An object is deleted only after the control plane has committed a catalog that does not need it.
+package archive

@@ -1,0 +1,96 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/stead-io/stead/internal/archive/bucket"
+)
+
+const (
+	// batchSizeMax is how many bytes of bundles are taken at once, give or take one group of requests.
+	batchSizeMax = 128 << 20
+	// groupSizeMax is how many bytes such a group reads from the bucket.
+	groupSizeMax = 8 << 20
+	// clockSlack is how far a node's clock may be ahead of both the bucket's and the reader's.
+	clockSlack = time.Minute
+)
+
+// batch is bundles that were read together.
+type batch struct {
+	Bundle
+	names    []string                // of the bundles
+	unusable map[string]*ObjectError // by name
+}
+
+// unmerged returns the objects of a listing of bundles that a catalog neither includes nor has refused.
+func (c *Catalog) unmerged(objects []bucket.Object) []bucket.Object {
+	merged := make(map[string]bool, len(c.Merged))
+	for _, name := range c.Merged {
+		merged[name] = true
+	}
+	return slices.DeleteFunc(slices.Clone(objects), func(o bucket.Object) bool {
+		_, isRefused := c.Faults[o.Name]
+		return merged[o.Name] || isRefused
+	})
+}
+
+// waiting reads what a catalog has put aside.
+func (a *Archive) waiting(ctx context.Context, c *Catalog) (*Bundle, error) {
+	if c.Waiting == "" {
+		return new(Bundle), nil
+	}
+	return a.getBundle(ctx, c.Waiting)
+}
+
+// readBatch reads the first of some bundles, and returns the others.
+func (a *Archive) readBatch(ctx context.Context, objects []bucket.Object) (b batch, rest []bucket.Object, err error) {
+	b.unusable = make(map[string]*ObjectError)
+	for size := 0; len(objects) > 0 && size < batchSizeMax; {
+		count, stored := 0, int64(0)
+		for count < len(objects) && count < 8*requestsMax && stored < groupSizeMax {
+			count, stored = count+1, stored+objects[count].Size
+		}
+		bundles, failures := make([]*Bundle, count), make([]error, count)
+		var reading errgroup.Group
+		reading.SetLimit(requestsMax)
+		for i := range count {
+			reading.Go(func() error { bundles[i], failures[i] = a.getBundle(ctx, objects[i].Name); return nil })
+		}
+		_ = reading.Wait()
+		for i, object := range objects[:count] {
+			if unusable, is := errors.AsType[*ObjectError](failures[i]); is {
+				b.unusable[object.Name] = unusable
+				continue
+			} else if failures[i] != nil {
+				return batch{}, nil, failures[i]
+			}
+			bundles[i].limitTimes(object.Modified)
+			b.add(bundles[i])
+			b.names, size = append(b.names, object.Name), size+bundles[i].Size()
+		}
+		objects = objects[count:]
+	}
+	return b, objects, nil
+}
+
+// limitTimes replaces times in the future by that of the upload. One such time would hide every later gap.
+func (b *Bundle) limitTimes(uploaded time.Time) {
+	limit := func(at *time.Time) {
+		if at.After(uploaded.Add(clockSlack)) && time.Until(*at) > clockSlack {
+			*at = uploaded
+		}
+	}
+	for i := range b.Begins {
+		limit(&b.Begins[i].Time)
+	}
+	for _, segment := range b.Segments {
+		for i := range segment.Records {
+			limit(&segment.Records[i].Time)
+		}
+	}
+}

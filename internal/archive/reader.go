@@ -1,0 +1,142 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archive/bucket"
+)
+
+// readAttempts is how often Read begins again because the archiver has deleted what it had listed.
+const readAttempts = 5
+
+// ReadOptions say what a Reader is for.
+type ReadOptions struct {
+	// Wants reports whether a key will be read; that of a Whole line is empty. Nil: all are, in the order of their slots.
+	Wants func(slot api.Slot, key []byte) bool
+	// Scratch takes what the archiver has not merged yet, sorted and encrypted. The caller empties it afterwards. Nil: memory does.
+	Scratch bucket.Bucket
+}
+
+// Reader reads an archive with all that was uploaded before Read, merged or not. Its methods are safe for concurrent use.
+//
+// The archiver deletes the files that it has merged after an hour, and at once for an erasure. Errors then wrap ErrMissing, and a new
+// Reader succeeds.
+type Reader struct {
+	catalog *Catalog
+	scanner scanner
+	// hasLost says that an unusable bundle is not known to have been replaced.
+	hasLost error
+}
+
+// Read returns a Reader.
+func (a *Archive) Read(ctx context.Context, options ReadOptions) (r *Reader, err error) {
+	options.Scratch = cmp.Or(options.Scratch, bucket.Bucket(new(bucket.Memory)))
+	for range readAttempts {
+		if r, err = a.read(ctx, options); !errors.Is(err, ErrMissing) {
+			break
+		}
+	}
+	return r, err
+}
+
+// read lists the bundles before it reads the catalog: a bundle that the listing lacks is then in the catalog.
+func (a *Archive) read(ctx context.Context, options ReadOptions) (*Reader, error) {
+	objects, err := a.list(ctx, dirIn)
+	if err != nil {
+		return nil, err
+	}
+	c, err := a.Newest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{catalog: c.clone(), scanner: scanner{cache: new(blockCache)}}
+	if options.Wants == nil {
+		r.scanner.ahead = aheadSize
+	}
+	if r.scanner.tables, err = a.tables(ctx, c.Runs); err != nil {
+		return nil, err
+	}
+	return r, r.takeBundles(ctx, a, c.unmerged(objects), options)
+}
+
+func (r *Reader) takeBundles(ctx context.Context, a *Archive, objects []bucket.Object, options ReadOptions) error {
+	if len(objects) == 0 {
+		return nil
+	}
+	waiting, err := a.waiting(ctx, r.catalog)
+	if err != nil {
+		return err
+	}
+	scratch := Open(options.Scratch, a.key, a.id)
+	for len(objects) > 0 {
+		var b batch
+		if b, objects, err = a.readBatch(ctx, objects); err != nil {
+			return err
+		}
+		for name, unusable := range b.unusable {
+			if errors.Is(unusable, ErrMissing) {
+				return unusable
+			}
+			r.catalog.Faults[name] = faultOf(unusable, time.Now())
+			if !errors.Is(unusable, ErrForeign) || isBundleName(name) {
+				r.hasLost = unusable
+			}
+		}
+		b.add(waiting)
+		in := intake{catalog: r.catalog, now: time.Now(), wants: options.Wants}
+		in.take(&b.Bundle)
+		runs, err := scratch.writeRun(ctx, 0, run{}, in.items)
+		tables, tablesErr := scratch.tables(ctx, runs)
+		if err = errors.Join(err, tablesErr); err != nil {
+			return fmt.Errorf("cannot keep what is not merged yet: %w", err)
+		}
+		r.scanner.tables, waiting = append(r.scanner.tables, tables...), &in.waiting
+	}
+	return nil
+}
+
+// Catalog returns the catalog as it would be after the archiver's next round.
+func (r *Reader) Catalog() *Catalog { return r.catalog }
+
+// Faults names the objects that are known to be damaged, missing or foreign.
+func (r *Reader) Faults() []string { return r.catalog.faults() }
+
+// Lost returns an error if one of the last uploads cannot be read. Any slot may then lack its last changes, although its line has no gap.
+// A running cluster uploads them again.
+func (r *Reader) Lost() error { return r.hasLost }
+
+// Keys yields the keys of a slot that have had state or alarms at some moment. That of a Whole line is empty.
+func (r *Reader) Keys(ctx context.Context, slot api.Slot) iter.Seq2[[]byte, error] {
+	return r.scanner.keys(ctx, slot)
+}
+
+// envelopes yields the envelopes of a key in a line, in their order.
+func (r *Reader) envelopes(ctx context.Context, slot api.Slot, key []byte, line LineID) iter.Seq2[envelope, error] {
+	return func(yield func(envelope, error) bool) {
+		from := place{slot: slot, key: key, line: line}
+		to := from
+		to.line.Number++
+		for it, err := range r.scanner.scan(ctx, span{from.id(sectionEnvelopes), to.id(sectionEnvelopes)}) {
+			if err != nil {
+				yield(envelope{}, err)
+				return
+			}
+			if e := envelopeOf(it); !r.catalog.isErased(e.place) && !yield(e, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (r *Reader) lines(slot api.Slot) lines {
+	if int(slot) >= len(r.catalog.Lines) {
+		return nil
+	}
+	return r.catalog.Lines[slot]
+}
