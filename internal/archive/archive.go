@@ -24,13 +24,16 @@ const requestsMax = 32
 
 // Archive is one archive in a bucket. Its methods are safe for concurrent use.
 type Archive struct {
-	bucket bucket.Bucket
-	key    Key
-	id     string
+	bucket  bucket.Bucket
+	key     Key
+	id      string
+	uploads uploads
 }
 
 // Open returns the archive with an ID. It sends no request.
-func Open(b bucket.Bucket, key Key, id string) *Archive { return &Archive{bucket: b, key: key, id: id} }
+func Open(b bucket.Bucket, key Key, id string) *Archive {
+	return &Archive{bucket: b, key: key, id: id, uploads: uploads{process: random.Hex(8)}}
+}
 
 // ID returns the archive's ID.
 func (a *Archive) ID() string { return a.id }

@@ -2,11 +2,9 @@ package archive
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/random"
 )
 
 // Limits that nodes keep, in bytes.
@@ -104,6 +102,7 @@ type Chunk struct {
 
 // Bundle is what a node uploads at once, for any of its slots. Bundles may arrive in any order, and repeat each other.
 type Bundle struct {
+	Previous  string     `json:"previous,omitempty"` // Upload sets it
 	Begins    []Begin    `json:"begins,omitempty"`
 	Completes []Complete `json:"completes,omitempty"`
 	Segments  []Segment  `json:"-"`
@@ -133,11 +132,6 @@ func (b *Bundle) Size() int {
 func (b *Bundle) add(other *Bundle) {
 	b.Begins, b.Completes = append(b.Begins, other.Begins...), append(b.Completes, other.Completes...)
 	b.Segments, b.Chunks = append(b.Segments, other.Segments...), append(b.Chunks, other.Chunks...)
-}
-
-// Upload stores a bundle. After an error it may have been stored.
-func (a *Archive) Upload(ctx context.Context, b *Bundle) error {
-	return a.put(ctx, fmt.Sprintf("%s%016x-%s", dirIn, microsOf(time.Now()), random.Hex(8)), b.encode())
 }
 
 func (a *Archive) getBundle(ctx context.Context, name string) (*Bundle, error) {

@@ -45,6 +45,10 @@ type Catalog struct {
 	Merged  []string `json:"merged,omitempty"`  // bundles that the runs include, and that may still be there
 	Waiting string   `json:"waiting,omitempty"` // the object with what continues no line yet
 
+	// Uploaders has the last merged bundle of each process. Those up to Forgotten are left out.
+	Uploaders map[string]string `json:"uploaders,omitempty"`
+	Forgotten string            `json:"forgotten,omitempty"`
+
 	Snapshot string `json:"snapshot,omitempty"` // the object with the state of the control plane
 	Revision uint64 `json:"revision,omitempty"` // of that state
 
@@ -84,9 +88,10 @@ func (c *Catalog) Changed() (last time.Time) {
 func (c *Catalog) clone() *Catalog {
 	next := *c
 	next.Lines, next.Runs, next.Retired = slices.Clone(c.Lines), slices.Clone(c.Runs), slices.Clone(c.Retired)
-	next.Erasures, next.Faults = make(map[string]erasure), make(map[string]fault)
+	next.Erasures, next.Faults, next.Uploaders = make(map[string]erasure), make(map[string]fault), make(map[string]string)
 	maps.Copy(next.Erasures, c.Erasures)
 	maps.Copy(next.Faults, c.Faults)
+	maps.Copy(next.Uploaders, c.Uploaders)
 	return &next
 }
 

@@ -6,7 +6,7 @@
 //
 // Below the archive's ID, a bucket has:
 //
-//	in/TIME-RANDOM                bundles that the archiver has yet to merge
+//	in/TIME-PROCESS               bundles that the archiver has yet to merge
 //	data/TERM-RANDOM              the files and manifests of runs, snapshots of the control plane, and what waits for a missing bundle
 //	catalog/NUMBER-TERM-RANDOM    catalogs, each with a copy
 //

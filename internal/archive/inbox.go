@@ -24,6 +24,7 @@ const (
 type batch struct {
 	Bundle
 	names    []string                // of the bundles
+	previous []string                // the names in their fields Previous
 	unusable map[string]*ObjectError // by name
 }
 
@@ -71,6 +72,7 @@ func (a *Archive) readBatch(ctx context.Context, objects []bucket.Object) (b bat
 			}
 			bundles[i].limitTimes(object.Modified)
 			b.add(bundles[i])
+			b.previous = append(b.previous, bundles[i].Previous)
 			b.names, size = append(b.names, object.Name), size+bundles[i].Size()
 		}
 		objects = objects[count:]

@@ -30,8 +30,7 @@ type ReadOptions struct {
 type Reader struct {
 	catalog *Catalog
 	scanner scanner
-	// hasLost says that an unusable bundle is not known to have been replaced.
-	hasLost error
+	hasLost error // see Lost
 }
 
 // Read returns a Reader.
@@ -62,42 +61,70 @@ func (a *Archive) read(ctx context.Context, options ReadOptions) (*Reader, error
 	if r.scanner.tables, err = a.tables(ctx, c.Runs); err != nil {
 		return nil, err
 	}
-	return r, r.takeBundles(ctx, a, c.unmerged(objects), options)
+	unmerged := unmergedReader{Reader: r, archive: a, options: options, isListed: make(map[string]bool)}
+	for _, object := range objects {
+		unmerged.isListed[object.Name] = true
+	}
+	r.hasLost = c.lostBundle()
+	return r, unmerged.take(ctx, c.unmerged(objects))
 }
 
-func (r *Reader) takeBundles(ctx context.Context, a *Archive, objects []bucket.Object, options ReadOptions) error {
+// unmergedReader adds the bundles that the archiver has not merged to a Reader.
+type unmergedReader struct {
+	*Reader
+	archive  *Archive
+	options  ReadOptions
+	isListed map[string]bool // by name; false: another bundle has named it
+}
+
+func (r unmergedReader) take(ctx context.Context, objects []bucket.Object) error {
 	if len(objects) == 0 {
 		return nil
 	}
-	waiting, err := a.waiting(ctx, r.catalog)
-	if err != nil {
-		return err
-	}
-	scratch := Open(options.Scratch, a.key, a.id)
-	for len(objects) > 0 {
+	waiting, err := r.archive.waiting(ctx, r.catalog)
+	for err == nil && len(objects) > 0 {
 		var b batch
-		if b, objects, err = a.readBatch(ctx, objects); err != nil {
+		if b, objects, err = r.archive.readBatch(ctx, objects); err != nil {
 			return err
 		}
-		for name, unusable := range b.unusable {
-			if errors.Is(unusable, ErrMissing) {
-				return unusable
-			}
-			r.catalog.Faults[name] = faultOf(unusable, time.Now())
-			if !errors.Is(unusable, ErrForeign) || isBundleName(name) {
-				r.hasLost = unusable
+		if err := r.noteUnusable(b.unusable); err != nil {
+			return err
+		}
+		for _, name := range b.previous { // a listing can miss an object that is stored meanwhile
+			if _, isKnown := r.isListed[name]; !isKnown && !r.catalog.mayHaveMerged(name) {
+				r.isListed[name], objects = false, append(objects, bucket.Object{Name: name, Modified: time.Now()})
 			}
 		}
 		b.add(waiting)
-		in := intake{catalog: r.catalog, now: time.Now(), wants: options.Wants}
+		in := intake{catalog: r.catalog, now: time.Now(), wants: r.options.Wants}
 		in.take(&b.Bundle)
-		runs, err := scratch.writeRun(ctx, 0, run{}, in.items)
-		tables, tablesErr := scratch.tables(ctx, runs)
-		if err = errors.Join(err, tablesErr); err != nil {
-			return fmt.Errorf("cannot keep what is not merged yet: %w", err)
-		}
-		r.scanner.tables, waiting = append(r.scanner.tables, tables...), &in.waiting
+		waiting, err = &in.waiting, r.addItems(ctx, in.items)
 	}
+	return err
+}
+
+// noteUnusable returns an error if the archiver has deleted a bundle since the listing.
+func (r unmergedReader) noteUnusable(all map[string]*ObjectError) error {
+	for name, unusable := range all {
+		if errors.Is(unusable, ErrMissing) && r.isListed[name] {
+			return unusable
+		}
+		r.catalog.Faults[name] = faultOf(unusable, time.Now())
+		if _, isBundle := uploaderOf(name); isBundle {
+			r.hasLost = unusable
+		}
+	}
+	return nil
+}
+
+func (r unmergedReader) addItems(ctx context.Context, items []item) error {
+	scratch := Open(r.options.Scratch, r.archive.key, r.archive.id)
+	runs, err := scratch.writeRun(ctx, 0, run{}, items)
+	tables, tablesErr := scratch.tables(ctx, runs)
+	if err = errors.Join(err, tablesErr); err != nil {
+		return fmt.Errorf("cannot keep what is not merged yet: %w", err)
+	}
+	r.scanner.tables = append(r.scanner.tables, tables...)
 	return nil
 }
 

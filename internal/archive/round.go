@@ -149,7 +149,8 @@ func (a *archiver) takeBatch(ctx context.Context, next *Catalog, objects []bucke
 	if err != nil {
 		return nil, err
 	}
-	next.Runs, next.Merged = append(next.Runs, runs...), append(slices.Clip(next.Merged), b.names...)
+	next.Runs = append(next.Runs, runs...)
+	next.noteMerged(b.names)
 	return rest, a.putWaiting(ctx, next, &in.waiting)
 }
 
@@ -163,12 +164,6 @@ func (a *archiver) putWaiting(ctx context.Context, next *Catalog, waiting *Bundl
 
 func faultOf(unusable *ObjectError, now time.Time) fault {
 	return fault{Since: now, Text: faultText(unusable), IsOwn: errors.Is(unusable, ErrDamaged) || errors.Is(unusable, ErrMissing)}
-}
-
-// isBundleName reports whether a name has the form that Upload gives it.
-func isBundleName(name string) bool {
-	at, rest, _ := strings.Cut(strings.TrimPrefix(name, dirIn), "-")
-	return IsID(at) && IsID(rest)
 }
 
 // faultText returns the text of an error, at most a few lines.
