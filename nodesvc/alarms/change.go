@@ -36,7 +36,7 @@ type change struct {
 	info    keyInfo
 	wasKey  keyInfo
 	removed map[string]bool // keys in waitingPart that are deleted
-	added   moment          // time of the alarm that is added
+	added   moment          // earliest time of the alarms that are added
 }
 
 // apply changes what the record says. refused is the result if that is not possible; then nothing changes.
@@ -58,6 +58,8 @@ func (c *change) apply(r record, order uint64) (result any, refused error) {
 		c.pauseKey(r.Do == opPause)
 	case opDeleteKey:
 		result = c.deleteKey()
+	case opReplace, opAdd:
+		c.install(r)
 	case opPut:
 		result, refused = c.put(r, order)
 	default:
@@ -195,7 +197,9 @@ func (c *change) add(e *entry) {
 		c.batch.Set(waitingKey(c.key, e))
 		c.info.waiting++
 		c.totals.waiting++
-		c.added = momentOf(e.At)
+		if at := momentOf(e.At); c.added == 0 || at < c.added {
+			c.added = at
+		}
 	}
 	if e.Status != api.AlarmWaiting {
 		c.batch.Set(troubleKey(c.key, e))

@@ -8,6 +8,13 @@ func DeleteKey(key []byte) []byte { return record{Do: opDeleteKey, Key: key}.enc
 
 // deleteKey deletes all alarms of the key, its pause, and the marks of jobs.
 func (c *change) deleteKey() (count int) {
+	count = c.deleteAlarms()
+	c.pauseKey(false)
+	c.deleteKeyMarks()
+	return count
+}
+
+func (c *change) deleteAlarms() (count int) {
 	from := keyed(entryPart, c.key)
 	for stored, err := range c.stored.Range(from, after(from)) {
 		var e entry
@@ -22,7 +29,5 @@ func (c *change) deleteKey() (count int) {
 		c.batch.Delete(stored.Key)
 		count++
 	}
-	c.pauseKey(false)
-	c.deleteKeyMarks()
 	return count
 }

@@ -22,6 +22,9 @@ const (
 
 	opDeleteKey operation = "delete-key" // deletes all alarms of a key
 	opMark      operation = "mark"       // changes the marks of a job
+
+	opReplace operation = "replace" // replaces the alarms and the pause of a key, see Install
+	opAdd     operation = "add"     // adds those for which the record before had no room
 )
 
 // record is an instruction to change the alarms of a slot.
@@ -40,6 +43,9 @@ type record struct {
 	Continues bool `json:"continues,omitempty"`
 
 	Marks *markChange `json:"marks,omitempty"`
+
+	Entries []*entry `json:"entries,omitempty"` // to install
+	Paused  bool     `json:"paused,omitempty"`
 }
 
 // encode returns the record as it is in the log.

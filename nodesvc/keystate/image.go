@@ -92,7 +92,19 @@ func (s *Store) WritesPausedBy(pause func(slot api.Slot, key []byte) (resume fun
 
 // ViewKey implements nodesvc.Keyed.
 func (s *Store) ViewKey(slot api.Slot, key []byte) (nodesvc.View, error) {
-	view, err := s.viewBetweenWrites(slot, key)
+	s.mu.RLock()
+	pause := s.pauseWrites
+	s.mu.RUnlock()
+	return s.viewKey(slot, key, pause)
+}
+
+// ViewKeyNow is ViewKey without waiting for a moment between two requests. It is for a caller that keeps records of the key away.
+func (s *Store) ViewKeyNow(slot api.Slot, key []byte) (nodesvc.View, error) {
+	return s.viewKey(slot, key, nil)
+}
+
+func (s *Store) viewKey(slot api.Slot, key []byte, pause func(api.Slot, []byte) (resume func())) (nodesvc.View, error) {
+	view, err := s.viewBetweenWrites(slot, key, pause)
 	if err != nil {
 		return nil, err
 	}
@@ -107,10 +119,7 @@ func (s *Store) ViewKey(slot api.Slot, key []byte) (nodesvc.View, error) {
 	return v, nil
 }
 
-func (s *Store) viewBetweenWrites(slot api.Slot, key []byte) (*slotstore.View, error) {
-	s.mu.RLock()
-	pause := s.pauseWrites
-	s.mu.RUnlock()
+func (s *Store) viewBetweenWrites(slot api.Slot, key []byte, pause func(api.Slot, []byte) (resume func())) (*slotstore.View, error) {
 	if pause != nil {
 		defer pause(slot, key)()
 	}
