@@ -44,6 +44,7 @@ var importRules = []importRule{
 	{from: "", except: []string{"controlplane/dns"}, to: "github.com/miekg/dns", direct: true, reason: "only controlplane/dns handles DNS messages; other packages use rosters"},
 	{from: "", except: []string{"dataplane/tracing"}, to: "go.opentelemetry.io/", direct: true, reason: "only dataplane/tracing imports OpenTelemetry, in a goroutine that delays no request"},
 	{from: "", except: []string{"dataplane/floating/netif"}, to: "github.com/vishvananda/", direct: true, reason: "only dataplane/floating/netif changes the addresses of the host"},
+	{from: "", except: []string{"internal/archive/bucket"}, to: "github.com/minio/", direct: true, reason: "only internal/archive/bucket speaks S3; other packages use a Bucket"},
 	{from: "controlplane/dns", to: "controlplane/fsm", reason: "DNS responds from rosters and works without a leader; it does not need the replicated state"},
 	{from: "controlplane/dns", to: "controlplane/consensus", reason: "DNS responds from rosters and works without a leader; it does not need Raft"},
 	{from: "", except: []string{"dataplane/admin", "dataplane/inbound", "tests"}, to: "github.com/valyala/fasthttp", direct: true, reason: "fasthttp serves the proxy's two ports; other servers use net/http, which notices a client that disconnects"},

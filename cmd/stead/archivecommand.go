@@ -8,6 +8,7 @@ func archiveCommand() *cobra.Command {
 		Short: "Back up every change to a bucket, and return keys to any moment",
 	}
 	command.AddCommand(
+		archiveKeygenCommand(),
 	// one line for each subcommand
 	)
 	return command

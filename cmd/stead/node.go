@@ -20,6 +20,8 @@ type membershipFlags struct {
 	id     string
 	onDown string
 
+	archive nodeArchiveFlags
+
 	publicCert, publicKey string
 }
 
@@ -43,6 +45,7 @@ func (f *membershipFlags) add(command *cobra.Command, listen *string) {
 	flags.StringVar(&config.ServiceName, "service", config.ServiceName, "name of the service; a cluster with another one rejects the node")
 	flags.BoolVar(&config.Replace, "replace", config.Replace, "take over the id of a node that is down, with another data directory; or register again after being removed")
 	flags.DurationVar(&config.CheckEvery, "check-every", config.CheckEvery, "time in which the background check reads all files and compares the replicas of all slots; 0: never")
+	f.archive.add(flags)
 	completeWords(command, "on-down", string(api.OnDownWait), string(api.OnDownReset))
 }
 
@@ -55,6 +58,9 @@ func (f *membershipFlags) complete(command *cobra.Command) (config nodesvc.Confi
 		return config, usage("--id: %w", err)
 	}
 	config.OnDown = api.OnDown(f.onDown)
+	if config.Archive, err = f.archive.read(); err != nil {
+		return config, err
+	}
 	if config.Logger, err = f.logger(command); err != nil {
 		return config, err
 	}

@@ -27,6 +27,7 @@ var sidecarFlagGroups = []flagGroup{
 	{"Flags for the server", "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen allow-keys"},
 	{"Flags for the node's place in the cluster", "advertise zone weight service ttl on-down replace"},
 	{"Flags for security", "tls-ca tls-cert tls-key token-file insecure"},
+	{"Flags for the archive", "archive-key-file archive-credentials-file archive-metadata-credentials archive-hold"},
 	{"Flags for direct transfers", "public-listen public-address public-tls-cert public-tls-key"},
 }
 
@@ -98,7 +99,7 @@ func (f *sidecarFlags) readPerKey(command *cobra.Command, config *sidecar.Config
 	if !command.Flags().Changed("health") {
 		config.HealthPath = ""
 	}
-	secrets := []string{"/etc/stead", f.tokenFile, f.tls.dir, f.tls.files.Key}
+	secrets := []string{"/etc/stead", f.tokenFile, f.tls.dir, f.tls.files.Key, config.Node.Archive.KeyFile, config.Node.Archive.CredentialsFile}
 	config.PerKey.Hidden = slices.DeleteFunc(secrets, func(path string) bool { return path == "" })
 	return nil
 }

@@ -38,6 +38,8 @@ func main() {
 	control := flag.String("control", "127.0.0.1:7400", "control-plane members, separated by commas")
 	store := flag.String("store", "memory", "where the sums are kept: memory (the other replicas are the only copies) or disk")
 	dataDir := flag.String("data-dir", "", "directory for --store=disk")
+	flag.StringVar(&config.Archive.KeyFile, "archive-key-file", "", "file with the key that encrypts the archive")
+	flag.StringVar(&config.Archive.CredentialsFile, "archive-credentials-file", "", "file with the credentials for the archive's bucket")
 	flag.Parse()
 
 	config.ID, config.Control = api.NodeID(*id), strings.Split(*control, ",")

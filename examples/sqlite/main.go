@@ -27,6 +27,8 @@ func main() {
 	listen := flag.String("listen", "127.0.0.1:7500", "address for requests")
 	control := flag.String("control", "127.0.0.1:7400", "control-plane members, separated by commas")
 	flag.StringVar(&config.DataDir, "data-dir", "", "directory for the node's data")
+	flag.StringVar(&config.Archive.KeyFile, "archive-key-file", "", "file with the key that encrypts the archive")
+	flag.StringVar(&config.Archive.CredentialsFile, "archive-credentials-file", "", "file with the credentials for the archive's bucket")
 	flag.Parse()
 	config.ID, config.Control = api.NodeID(*id), strings.Split(*control, ",")
 	config.Logger = slog.Default()

@@ -1,7 +1,7 @@
 package bucket
 
 import (
-	"errors"
+	"cmp"
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
@@ -31,8 +31,13 @@ func (c *Counter) Requests() api.ArchiveRequests {
 
 // Open returns the bucket at a location. It sends no request. The caller calls release when it no longer needs the bucket.
 func Open(location api.ArchiveLocation, options Options) (b Bucket, release func(), err error) {
-	return nil, nil, errors.ErrUnsupported
+	at, err := parseLocation(location)
+	if err != nil {
+		return nil, nil, err
+	}
+	options.Counter = cmp.Or(options.Counter, new(Counter))
+	if at.bucket == "" {
+		return &directory{root: at.path, counter: options.Counter}, func() {}, nil
+	}
+	return openS3(at, options, stallMax)
 }
-
-// Dir returns the bucket in a directory, which must exist.
-func Dir(path string) Bucket { return nil }

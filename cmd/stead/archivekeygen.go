@@ -1,0 +1,47 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/internal/archive"
+)
+
+func archiveKeygenCommand() *cobra.Command {
+	var output string
+	command := &cobra.Command{
+		Use:   "keygen FILE",
+		Short: "Create the key that encrypts the archive",
+		Long: `Create the key that encrypts the archive, in a new file that only you can read. Give the same file to every node
+with --archive-key-file. Keep a copy outside the cluster and the bucket: without the key, nobody can read the archive.`,
+		Example: "  stead archive keygen archive.key",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(command *cobra.Command, args []string) error {
+			path := args[0]
+			switch {
+			case output != outputTable && output != outputJSON:
+				return usage("--output is table or json, not %q", output)
+			case path == "" || path == "-":
+				return usage("the key is written only to a file; name one, such as archive.key")
+			}
+			key, err := archive.CreateKey(path)
+			if errors.Is(err, fs.ErrExist) {
+				return fmt.Errorf("%s exists and stays as it is: an archive may need the key in it", path)
+			} else if err != nil {
+				return err
+			}
+			command.PrintErrln("keep a copy outside the cluster and the bucket: without the key, nobody can read the archive")
+			if output == outputJSON {
+				return writeJSON(command.OutOrStdout(), map[string]string{"file": path, "key_id": key.ID()})
+			}
+			_, err = fmt.Fprintf(command.OutOrStdout(), "created key %s; start every node with --archive-key-file %s\n", key.ID(), path)
+			return err
+		},
+	}
+	command.Flags().StringVarP(&output, "output", "o", outputTable, "table or json")
+	completeWords(command, "output", outputTable, outputJSON)
+	return command
+}
