@@ -190,6 +190,7 @@ bench-sqlite: TEST := TestSQLite ## a Python service with SQLite files, alone an
 bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
 bench-per-key: TEST := TestPerKey ## a program for each key: waking and requests beside the program alone; 1,000, 10,000 and 100,000 sleeping keys
 bench-keys: TEST := TestKeys ## the ten largest of 1,000,000 keys, a query over 10,000 databases, a copy of 10 MB
+bench-archive: TEST := TestArchive ## 100, 10,000 and 100,000 databases into a bucket and back, beside Litestream if it is installed: needs rclone
 bench-neighbours: TEST := TestNeighbours ## one tenant sends 50 times the requests of the others: their p99 without it, with it, and with a limit, about a minute
 bench-large: TEST := TestLargeDatabases ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
 bench-sidecar: TEST := TestSidecar ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute

@@ -17,8 +17,8 @@ import (
 // roleTenants is a service with a database for each tenant. Its arguments are address, directory and template.
 const roleTenants = "tenants"
 
-// tenantsMain serves /tenants/{key}. PUT copies the template, which is the fastest way to a new database. POST adds a row, and GET
-// counts the rows; each opens the database and closes it.
+// tenantsMain serves /tenants/{key}. PUT copies the template, which is the fastest way to a new database. POST adds a row, PATCH
+// one of 1 MB, and GET counts the rows; each opens the database and closes it.
 func tenantsMain() {
 	address, dir := os.Args[1], os.Args[2]
 	template, err := os.ReadFile(os.Args[3])
@@ -34,6 +34,7 @@ func tenantsMain() {
 	}
 	handle(http.MethodPut, func(path string) error { return os.WriteFile(path, template, 0o600) })
 	handle(http.MethodPost, func(path string) error { return runSQL(path, "rw", "INSERT INTO note VALUES ('buy milk')") })
+	handle(http.MethodPatch, func(path string) error { return runSQL(path, "rw", "INSERT INTO note VALUES (randomblob(1000000))") })
 	handle(http.MethodGet, func(path string) error { return runSQL(path, "rw", "SELECT count(*) FROM note") })
 	log.Fatal(http.ListenAndServe(address, nil))
 }

@@ -25,6 +25,7 @@ var notRun = map[string][]string{
 	"README.md":                         {"it is how this is run", "needs PocketBase", "needs PocketBase"},
 	"docs/services/alarms.md":           {"needs a cluster of state managed", "needs a cluster of state managed", "needs a service behind a sidecar", "does not end; TestReservations runs it", "TestReservations runs it", "needs a service behind a sidecar"},
 	"docs/internals/testing.md":         {"it takes ten minutes"},
+	"docs/operating/archive/bucket.md":  {"needs a Kubernetes cluster"},
 	"docs/operating/backup.md":          {"TestTotalLoss runs it", "undoes what is shown elsewhere", "needs a majority that is lost", "needs the files of an old service", "needs a cluster with databases"},
 	"docs/operating/changes.md":         {"exit codes of its own", "exit codes of its own"},
 	"docs/operating/damage.md":          {"needs a cluster of state managed", "needs replicas that differ"},
@@ -79,7 +80,7 @@ func TestReadme(t *testing.T) {
 				marked[page] = append(marked[page], block.reason)
 				continue
 			}
-			command := exec.Command("sh", "-ec", ports.Replace(block.script))
+			command := exec.Command("sh", "-ec", acceptLowDisk(t, ports.Replace(block.script)))
 			command.Env, command.Dir = environment, dir
 			begun := time.Now()
 			output, err := command.CombinedOutput()

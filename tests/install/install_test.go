@@ -148,7 +148,8 @@ func (m machine) removes(t *testing.T) {
 	}
 	data := []string{"var/lib/stead/control", "var/lib/stead/node-n3", "etc/stead/tls/member-c3-key.pem"}
 	f("apt-get remove --yes stead", append(data, "etc/stead/control.env"), []string{"usr/bin/stead", "usr/lib/systemd/system/stead-control.service",
-		"usr/share/stead/stead-proxy.service.d/floating-addresses.conf", "usr/share/stead/stead-sidecar@.service.d/databases.conf"})
+		"usr/share/stead/stead-proxy.service.d/floating-addresses.conf", "usr/share/stead/stead-sidecar@.service.d/databases.conf",
+		"usr/share/stead/archive.conf"})
 	f("apt-get purge --yes stead", data, []string{"etc/stead/control.env", "etc/stead/proxy.env", "etc/stead/node.env"})
 	if running := m.run(t, "systemctl list-units --plain --no-legend --state=active 'stead-*'"); strings.Contains(running, "loaded") {
 		t.Errorf("after the removal: %s", running)

@@ -62,9 +62,11 @@ func TestProgramForEachKey(t *testing.T) {
 		}, "\n"))
 		killOnDeniedCalls(t, d.sidecar(instance))
 	}
+	giveArchiveSecrets(t, "stead-program@")
 	run(t, "systemctl", "daemon-reload")
 	d.startControlAndProxy(t)
 	d.join(t, 1)
+	checkArchiveSecrets(t, d.sidecar(1))
 	d.stead(t, append([]string{"keys", "create"}, countedKeys...)...)
 	d.count(t, 1)
 	d.join(t, 2)

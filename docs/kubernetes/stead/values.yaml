@@ -57,6 +57,11 @@ proxies:
     annotations: {}
   tlsSecret: ""           # Secret of type kubernetes.io/tls, to serve clients by HTTPS
 
+# Secrets with which the nodes take part in the archive. `stead archive enable` then says where it is.
+archive:
+  keySecret: ""           # its entry `key` is the file of `stead archive keygen`
+  credentialsSecret: ""   # its entry `credentials` has the lines AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=…
+
 # Certificates for the processes of the cluster.
 tls:
   enabled: true

@@ -41,6 +41,7 @@ printf '%s\n' stead:x:990:990::/:/usr/sbin/nologin app1:x:991:991::/:/usr/sbin/n
 for directory in bin:/usr/local/bin run:/run var:/var dev:/dev etc:/etc tmp:/tmp; do
 	mount --bind "$root/${directory%%:*}" "${directory#*:}"
 done
+mount --make-shared /run # as on a real machine; otherwise units do not get their credentials
 mount -t devpts -o newinstance,ptmxmode=666 devpts /dev/pts
 mount -o remount,bind,ro /sys
 ip link set lo up

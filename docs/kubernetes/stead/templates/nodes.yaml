@@ -16,6 +16,17 @@
 {{- if and (not $own) (eq .Values.cluster.state "hooks") -}}
 {{- fail "cluster.state hooks is for your own service: set service.image" -}}
 {{- end -}}
+{{- $archive := .Values.archive | default dict -}}
+{{- if and $archive.credentialsSecret (not $archive.keySecret) -}}
+{{- fail "archive.credentialsSecret needs archive.keySecret" -}}
+{{- end -}}
+{{- /* The archive's Secrets that are set, each with its entry. */ -}}
+{{- $secrets := list -}}
+{{- range $entry := list "key" "credentials" -}}
+{{- with get $archive (printf "%sSecret" $entry) -}}
+{{- $secrets = append $secrets (dict "entry" $entry "name" .) -}}
+{{- end -}}
+{{- end -}}
 {{- $program := ternary "/opt/stead/stead" "/usr/bin/stead" $own -}}
 apiVersion: v1
 kind: Service
@@ -138,6 +149,9 @@ spec:
             {{- if not .Values.tls.enabled }}
             - --insecure
             {{- end }}
+            {{- range $secrets }}
+            - --archive-{{ .entry }}-file=/etc/stead/archive-{{ .entry }}/{{ .entry }}
+            {{- end }}
             {{- if $own }}
             {{- if $perKey }}
             - --per-key
@@ -213,8 +227,18 @@ spec:
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/stead/tls, readOnly: true}
             {{- end }}
-      {{- if or $own .Values.tls.enabled }}
+            {{- range $secrets }}
+            - {name: archive-{{ .entry }}, mountPath: /etc/stead/archive-{{ .entry }}, readOnly: true}
+            {{- end }}
+      {{- if or $own .Values.tls.enabled $secrets }}
       volumes:
+        {{- range $secrets }}
+        - name: archive-{{ .entry }}
+          secret:
+            secretName: {{ .name | quote }}
+            items: [{key: {{ .entry }}, path: {{ .entry }}}]
+            defaultMode: 0440
+        {{- end }}
         {{- if $own }}
         - {name: program, emptyDir: {}}
         - {name: tmp, emptyDir: {}}
