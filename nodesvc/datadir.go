@@ -131,6 +131,9 @@ func (d *dataDir) open() (err error) {
 	saved.Boot++
 	saved.Layout = d.layout
 	d.identity = saved
+	if err := d.emptyScratch(); err != nil {
+		return err
+	}
 	return d.saveIdentity()
 }
 

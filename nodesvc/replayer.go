@@ -7,7 +7,8 @@ package nodesvc
 type Replayer interface {
 	Keyed
 	// OpenScratch returns a second instance of the service, without state. The node applies an image and records of a key to it, and takes
-	// the image that results. It may use dir, which is empty and is deleted afterwards. It need not sync anything.
+	// the image that results. It may use dir, which is empty and is deleted afterwards. It need not sync anything. On a node without a data
+	// directory, dir is "", and the instance keeps its state in memory.
 	OpenScratch(dir string) (Scratch, error)
 }
 

@@ -32,6 +32,9 @@ func routes(node *nodesvc.Node, rooms *rooms) http.Handler {
 		}
 		room := nodesvc.KeyOf(r.Context())
 		sum, err := node.Update(r.Context(), room, func() ([]byte, error) {
+			if err := checkRoom(room); err != nil {
+				return nil, err
+			}
 			return json.Marshal(added{Room: string(room), Number: number})
 		})
 		writeSum(w, r, sum, err)

@@ -14,8 +14,9 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 )
 
-// With the methods of this file, stead keys lists, copies and deletes rooms. A service also works without them.
-var _ nodesvc.Keyed = (*rooms)(nil)
+// With the methods of this file, stead keys lists, copies and deletes rooms, and stead archive restores them. A service also works without
+// them.
+var _ nodesvc.Replayer = (*rooms)(nil)
 
 // sumSize is the size of a room's state, in bytes.
 const sumSize = 8
@@ -69,8 +70,8 @@ func (r *rooms) Install(_ api.Slot, room []byte, image io.Reader) iter.Seq2[[]by
 }
 
 func installRecord(room []byte, image io.Reader) ([]byte, error) {
-	if !utf8.Valid(room) { // JSON would make it the name of another room
-		return nil, api.NewProblem(api.CodeBadKey, "the name of a room is text")
+	if err := checkRoom(room); err != nil {
+		return nil, err
 	}
 	record := added{Room: string(room), Resets: true, Deletes: image == nil}
 	if image != nil {
@@ -81,5 +82,16 @@ func installRecord(room []byte, image io.Reader) ([]byte, error) {
 	return json.Marshal(record)
 }
 
+// checkRoom refuses a name that JSON would turn into the name of another room.
+func checkRoom(room []byte) error {
+	if !utf8.Valid(room) {
+		return api.NewProblem(api.CodeBadKey, "the name of a room is text")
+	}
+	return nil
+}
+
 // Purge has nothing to do: the sums are in memory, and the node takes care of its own files.
 func (r *rooms) Purge(context.Context, api.Slot) error { return nil }
+
+// OpenScratch returns empty rooms, to which the node applies what the archive has of a room.
+func (r *rooms) OpenScratch(string) (nodesvc.Scratch, error) { return newRooms(), nil }

@@ -10,14 +10,16 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"path/filepath"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 )
 
-// With the methods of this file, stead keys lists, copies, deletes and erases keys. A service also works without them.
-var _ nodesvc.Keyed = (*store)(nil)
+// With the methods of this file, stead keys lists, copies, deletes and erases keys, and stead archive restores them. A service also works
+// without them.
+var _ nodesvc.Replayer = (*store)(nil)
 
 // imageMax limits a copy, in bytes, so that it fits into one record. A larger one would need a table for its parts.
 const imageMax = 15 << 20
@@ -137,4 +139,12 @@ func (s *store) Purge(ctx context.Context, _ api.Slot) error {
 		return errors.New("cannot purge: another process reads the file")
 	}
 	return s.Sync()
+}
+
+// OpenScratch returns an empty store, to which the node applies what the archive has of a key.
+func (s *store) OpenScratch(dir string) (nodesvc.Scratch, error) {
+	if dir == "" {
+		return openFile(":memory:", "OFF")
+	}
+	return openFile(filepath.Join(dir, "notes.db"), "OFF")
 }

@@ -47,8 +47,11 @@ func openStore(dir string) (*store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("cannot create the store: %w", err)
 	}
-	path := filepath.Join(dir, "notes.db")
-	db, err := sql.Open("sqlite", path+"?_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)")
+	return openFile(filepath.Join(dir, "notes.db"), "NORMAL")
+}
+
+func openFile(path, synchronous string) (*store, error) {
+	db, err := sql.Open("sqlite", path+"?_pragma=journal_mode(WAL)&_pragma=synchronous("+synchronous+")&_pragma=busy_timeout(10000)")
 	if err != nil {
 		return nil, fmt.Errorf("cannot open %s: %w", path, err)
 	}

@@ -41,6 +41,8 @@ type recordWriter struct {
 	changes Changes
 	yield   func([]byte, error) bool
 	stages  bool // also a small change
+	// isStaged says that parts of an earlier change are on their way, which the store may not have yet.
+	isStaged bool
 
 	record  record
 	old     content // pages with which the new ones are compared
@@ -59,7 +61,7 @@ func (w *recordWriter) write(s *Store, name Name) error {
 	}
 	w.record.base = d.version
 	if w.changes == nil || w.changes.PageCount() == 0 {
-		if d == (database{}) {
+		if d == (database{}) && !w.isStaged {
 			return nil
 		}
 		return w.emit(databaseDeleted)

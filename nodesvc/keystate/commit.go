@@ -21,12 +21,13 @@ type Commit struct {
 	stage func(record []byte) error
 	lasts map[FileID][]byte // the last record of each file that changes
 	size  int               // of these
+	parts map[FileID]bool   // the files of which stage has got records
 }
 
 // NewCommit returns an empty Commit. stage gets the records that have to be applied before the last one, in their order. They change
 // nothing that is read.
 func (s *Store) NewCommit(slot api.Slot, key []byte, stage func(record []byte) error) *Commit {
-	return &Commit{store: s, slot: slot, key: key, stage: stage, lasts: make(map[FileID][]byte)}
+	return &Commit{store: s, slot: slot, key: key, stage: stage, lasts: make(map[FileID][]byte), parts: make(map[FileID]bool)}
 }
 
 // Set says how a file is to change, instead of an earlier call. It reports whether the file then differs from the stored one. With nil,
@@ -35,10 +36,11 @@ func (c *Commit) Set(id FileID, changes Changes) (differs bool, err error) {
 	c.Unset(id)
 	name := fileName(c.slot, c.key, id)
 	w := recordWriter{store: c.store.Slot(c.slot), changes: changes, stages: c.size > inlineMax, record: record{key: c.key, file: []byte(name.File)}}
+	w.isStaged = c.parts[id]
 	var stageErr error
 	w.yield = func(raw []byte, _ error) bool {
 		if recordKind(raw[1]) == changePart {
-			stageErr = c.stage(raw)
+			c.parts[id], stageErr = true, c.stage(raw)
 		} else {
 			c.lasts[id], c.size = raw, c.size+len(raw)
 		}

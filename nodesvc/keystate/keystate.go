@@ -34,13 +34,14 @@ type Name struct {
 	File string // which of the key's databases it is, at most 1024 bytes; may be empty
 }
 
-// Store keeps the state of all slots. It implements nodesvc.Durable, Viewer, Checker, Sizer, Preparer and Keyed.
+// Store keeps the state of all slots. It implements nodesvc.Durable, Viewer, Checker, Sizer, Preparer and Replayer.
 type Store struct {
 	*slotstore.Store
 
 	// committing keeps a Directory from being opened while a commit is applied. Slots share them.
 	committing [64]sync.Mutex
 	stamps     stamps
+	isScratch  bool // see OpenScratch
 
 	mu              sync.RWMutex
 	observers       []func(name Name, numbers []uint32)    // see OnApply
@@ -114,6 +115,11 @@ func (s *Store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, erro
 	r, err := readRecord(raw)
 	if err != nil {
 		return nil, s.Fail(fmt.Sprintf("apply record %d of slot %d", seq, slot), err)
+	}
+	if s.isScratch {
+		if err := s.rebase(slot, &r); err != nil {
+			return nil, err
+		}
 	}
 	switch r.kind {
 	case valueSet, valueAppended, valueDeleted:

@@ -117,6 +117,9 @@ func deleteImage(batch *slotstore.Batch, d database) {
 
 // skip counts a stale record as applied.
 func (s *Store) skip(slot api.Slot, seq ownership.Seq) error {
+	if s.isScratch {
+		return s.Fail("replay a record", errUnfit)
+	}
 	return errors.Join(ErrStale, s.Update(slot, seq, func(*slotstore.Batch) error { return nil }))
 }
 

@@ -44,11 +44,16 @@ func (s *Store) StampWhen(isOn func() bool) { s.stamps.isOn.Store(&isOn) }
 
 // Stamped yields the records of a change of a key, and with them the one that renews or deletes its stamp, if that is due. The key is
 // locked. The stamp comes just before the record that takes effect: it costs no round trip, and no write is applied without it.
+//
+// In place of a record that would be stale it yields ErrStale, so that no log has such a record: see OpenScratch.
 func (s *Store) Stamped(slot api.Slot, key []byte, records iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		isStamped := false
+		isStamped, stale := false, staleCheck{store: s, slot: slot}
 		for raw, err := range records {
-			if err != nil || isStamped || !takesEffect(raw) {
+			if err == nil {
+				err = stale.check(raw)
+			}
+			if err != nil || isStamped || !TakesEffect(raw) {
 				if !yield(raw, err) {
 					return
 				}
@@ -68,8 +73,8 @@ func (s *Store) Stamped(slot api.Slot, key []byte, records iter.Seq2[[]byte, err
 	}
 }
 
-// takesEffect reports whether a record changes what can be read of a key's state.
-func takesEffect(raw []byte) bool {
+// TakesEffect reports whether a record changes what can be read of a key's state.
+func TakesEffect(raw []byte) bool {
 	switch recordKind(raw[1]) {
 	case changePart, imageStaged:
 		return false

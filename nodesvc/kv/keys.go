@@ -24,6 +24,9 @@ var _ nodesvc.Keyed = (*store)(nil)
 
 // view returns the ring.
 func (s *store) view() (*ring.View, error) {
+	if s.fixedView != nil {
+		return s.fixedView, nil
+	}
 	if node := s.node.Load(); node != nil && node.View() != nil {
 		return node.View(), nil
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/slotstore"
 )
@@ -28,6 +29,8 @@ type store struct {
 	*slotstore.Store
 	versions *versions
 	node     atomic.Pointer[nodesvc.Node] // has the ring, which hashes keys; nil until it is open
+
+	fixedView *ring.View // the ring of a scratch store, which has no node
 }
 
 // openStore opens the store that config describes.

@@ -52,6 +52,9 @@ func Open(config Config) (*Store, error) {
 	if config.Memory {
 		return openMemory(config)
 	}
+	if config.Scratch {
+		return openScratch(config)
+	}
 	dir, fs, logger := config.Dir, config.FS, config.Logger
 	if fs == nil {
 		fs = vfs.OnDiskFull(vfs.Default, func() { fulldisk.AwaitSpace(dir, durable.DiskSpace, logger) })
@@ -78,7 +81,7 @@ func Open(config Config) (*Store, error) {
 
 func newStore(config Config) *Store {
 	return &Store{
-		Error: sticky.New(), format: config.Format, durably: pebble.NoSync,
+		Error: sticky.New(), format: config.Format, durably: pebble.NoSync, isScratch: config.Scratch,
 		restoreBatch: cmp.Or(config.RestoreBatch, restoreBatchDefault),
 	}
 }

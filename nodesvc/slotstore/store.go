@@ -38,6 +38,9 @@ type Config struct {
 	Logger *slog.Logger // required
 	Format Format
 
+	// Scratch says that the state is of no use after Close. The store then syncs nothing, and cannot be purged or verified.
+	Scratch bool
+
 	// TableSize: a change of at least as many bytes is written as a table, so that others need not wait. 0: 2 MiB. Not in memory.
 	TableSize int
 	// RestoreBatch is how many bytes RestoreAt collects before it writes them. 0: 1 MiB. From TableSize on, it writes about a third as
@@ -73,6 +76,7 @@ type Store struct {
 	reclaimer    *reclaim.Reclaimer
 	purger       *scrub.Purger
 	deletions    deletions
+	isScratch    bool
 }
 
 // Update stores what record seq changes in a slot, together with seq. It is not synced. If change returns an error, the store fails:
@@ -203,7 +207,7 @@ func (s *Store) recoverPanic(err *error) {
 // Close closes the store. It does nothing if the store has failed: the next process that opens it recovers all durable writes.
 func (s *Store) Close() error {
 	s.reclaimer.Close()
-	if s.Err() != nil {
+	if s.Err() != nil && !s.isScratch { // the process continues without a scratch store
 		return nil
 	}
 	return s.close()

@@ -45,7 +45,7 @@ type Program interface {
 
 // Cut says how a directory is replicated.
 type Cut struct {
-	// Replicate returns when all replicas have applied some records.
+	// Replicate returns when all replicas have applied some records. If they are only staged, it may return before: see Sender.
 	Replicate func(records [][]byte) error
 	// Program is nil if none runs. The cut then looks at every file.
 	Program Program
@@ -291,14 +291,11 @@ func (c *cut) draft() (*draft, error) {
 	return draft, draft.check()
 }
 
-// deleteTransient has the staged pages deleted of files that came and went during the cut. The commit finds only those that the store has.
+// deleteTransient has the staged pages deleted of files that came and went during the cut.
 func (c *cut) deleteTransient() error {
 	for id := c.index.lastID + 1; id <= c.lastID; id++ {
 		if _, isClaimed := c.claims[id]; isClaimed {
 			continue
-		}
-		if err := c.sendStaged(); err != nil {
-			return err
 		}
 		if _, err := c.commit.Set(id, nil); err != nil {
 			return err

@@ -3,6 +3,7 @@ package keyfiles
 import (
 	"context"
 	"errors"
+	"iter"
 	"os"
 	"path/filepath"
 	"time"
@@ -118,7 +119,9 @@ func (k *key) isOtherFile() bool {
 }
 
 func (k *key) cut(held context.Context, origin keydir.Origin) error {
-	if _, err := k.dir.Cut(keydir.Cut{Replicate: k.replicateFunc(held), Program: keydir.Service{}, Origin: origin}); err != nil {
+	var sender keydir.Sender
+	defer sender.Close() // only a cut that has failed leaves an update open
+	if _, err := k.dir.Cut(keydir.Cut{Replicate: k.replicateBy(held, &sender), Program: keydir.Service{}, Origin: origin}); err != nil {
 		return err
 	}
 	k.mu.Lock()
@@ -129,9 +132,17 @@ func (k *key) cut(held context.Context, origin keydir.Origin) error {
 
 // replicateFunc returns a function that replicates records of the key, unless its files have vanished with the root.
 func (k *key) replicateFunc(held context.Context) func([][]byte) error {
-	return func(records [][]byte) error {
+	return k.replicateBy(held, new(keydir.Sender))
+}
+
+// replicateBy is replicateFunc for records that may be only staged.
+func (k *key) replicateBy(held context.Context, sender *keydir.Sender) func([][]byte) error {
+	update := func(records iter.Seq2[[]byte, error]) error {
 		ctx, cancel := k.lasting(held)
 		defer cancel()
+		return k.node.UpdateParts(ctx, []byte(k.name), k.config.Store.Stamped(k.slot(), []byte(k.name), records))
+	}
+	return func(records [][]byte) error {
 		k.awaitQuiet(ownWaitMax)
 		k.mu.Lock()
 		if k.root != k.rootsLost {
@@ -141,7 +152,7 @@ func (k *key) replicateFunc(held context.Context) func([][]byte) error {
 		k.commits++
 		k.lastWrite = time.Now()
 		k.mu.Unlock()
-		return k.node.UpdateParts(ctx, []byte(k.name), k.config.Store.Stamped(k.slot(), []byte(k.name), keydir.Each(records)))
+		return sender.Send(records, update)
 	}
 }
 

@@ -3,6 +3,7 @@ package perkey
 import (
 	"cmp"
 	"errors"
+	"iter"
 	"net/http"
 	"path/filepath"
 	"sync/atomic"
@@ -91,7 +92,9 @@ func (l *life) mayPass(err error) bool {
 }
 
 func (l *life) cut(how keydir.Cut) (o outcome) {
-	how.Replicate = l.replicate
+	var sender keydir.Sender
+	defer sender.Close() // only a cut that has failed leaves an update open
+	how.Replicate = func(records [][]byte) error { return sender.Send(records, l.update) }
 	if o.isReplicated, o.err = l.dir.Cut(how); o.isReplicated {
 		l.cuts.Add(1)
 	}
@@ -101,8 +104,8 @@ func (l *life) cut(how keydir.Cut) (o outcome) {
 	return o
 }
 
-func (l *life) replicate(records [][]byte) error {
-	return l.config.Node.UpdateParts(l.held, l.key, l.config.Store.Stamped(l.slot, l.key, keydir.Each(records)))
+func (l *life) update(records iter.Seq2[[]byte, error]) error {
+	return l.config.Node.UpdateParts(l.held, l.key, l.config.Store.Stamped(l.slot, l.key, records))
 }
 
 // undo removes what the program has written since the last cut. The program has ended, and no cut runs. isUnused says that no client has

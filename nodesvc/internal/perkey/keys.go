@@ -130,7 +130,7 @@ func (k *Keeper) Delete(ctx context.Context, key []byte) error {
 			err = k.config.Node.UnscheduleAll(l.held, key)
 		}
 		if err == nil {
-			err = l.replicate([][]byte{record})
+			err = l.update(keydir.Each([][]byte{record}))
 		}
 		if err != nil {
 			return err
