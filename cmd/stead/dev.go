@@ -79,6 +79,7 @@ func devCommand() *cobra.Command {
 	set.Var(&flags.slots, "slots", "number of slots of a new cluster, a power of two from 256 to 65536")
 	flags.state.addKind(command)
 	flags.addService(command)
+	set.BoolVar(&flags.config.Archive, "archive", false, "archive every change in the data directory, so that you can try stead archive restore")
 	set.StringVar(&flags.ports, "ports", portsDefault, "default: the usual ports if they are free; free: any free ports")
 	set.StringVar(&flags.config.DataDir, "data-dir", "", "`directory` for data and logs, kept for the next start; by default a temporary one, removed at the end")
 	set.StringVar(&flags.config.LogLevel, "log-level", "info", "log level of every process: debug, info, warn or error")

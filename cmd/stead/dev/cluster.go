@@ -34,6 +34,8 @@ type Config struct {
 	NoKey    api.NoKey
 	// Service runs on the nodes. Without one, they are key-value nodes.
 	Service Service
+	// Archive enables an archive in DataDir, unless the cluster has one.
+	Archive bool
 	// FreePorts selects free ports even if the default ones are free.
 	FreePorts bool
 	// DataDir has a directory and a log file for each process. A later start needs only this directory. If it is
@@ -47,6 +49,8 @@ type Config struct {
 	Verbose bool
 	// Output receives the progress of the start and reports about processes that end unexpectedly.
 	Output io.Writer
+
+	keyFile string // of the archive, set by Open; empty: there is none
 }
 
 // NewConfig returns the defaults: three members, two proxies and three nodes, all run by the binary of this process.
@@ -76,6 +80,8 @@ func (c Config) Validate() error {
 		return fmt.Errorf("state: the key-value nodes support managed and none, not %q; run your own service with --hooks -- COMMAND, or start its nodes yourself: --nodes 0", c.State)
 	case c.Replicas < 1 || c.Replicas > api.ReplicasMax || c.Replicas > 1 && c.State != api.StateManaged:
 		return fmt.Errorf("replicas: %d is not between 1 and %d; only state managed has more than 1", c.Replicas, api.ReplicasMax)
+	case c.Archive && (c.State != api.StateManaged || c.Nodes == 0):
+		return errors.New("archive: it needs nodes with state managed: key-value nodes, --sqlite, --per-key or --memory-state")
 	case c.Service.exists():
 		return c.Service.validate(c.State, c.Nodes)
 	default:
@@ -90,6 +96,7 @@ type Cluster struct {
 	spawner   *spawner
 	processes []*process
 	settings  api.Settings // of the running cluster
+	archive   *Archive     // likewise; nil: it has none
 	temporary bool         // Close removes the data directory
 
 	reporters sync.WaitGroup
@@ -108,6 +115,9 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 	temporary := config.DataDir == ""
 	config.DataDir = dir
 	if err := checkMembers(config); err != nil {
+		return nil, err
+	}
+	if config.keyFile, err = prepareArchive(config); err != nil {
 		return nil, err
 	}
 	c := &Cluster{

@@ -142,6 +142,9 @@ func arguments(config Config, s processSpec, members string) []string {
 		}
 	case roleNode:
 		args = []string{"--id", s.id, "--listen", s.address, "--public-listen", "127.0.0.1:0", "--control", members}
+		if config.keyFile != "" {
+			args = append(args, "--archive-key-file", config.keyFile)
+		}
 		if config.Service.exists() {
 			return config.Service.arguments(s, append(args, common...))
 		}

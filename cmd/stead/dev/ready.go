@@ -70,7 +70,7 @@ func (c *Cluster) awaitReady(ctx context.Context) error {
 			}
 		}
 	}
-	return nil
+	return r.enableArchive(ctx)
 }
 
 // readyTimeout returns how long the cluster may take to start.

@@ -7,6 +7,8 @@ type Summary struct {
 	Nodes   []Node   `json:"nodes"`
 	// IsPerKey says that each key gets a program of its own, so that nodes have no Service.
 	IsPerKey bool `json:"per_key,omitempty"`
+	// Archive is nil if the cluster has none.
+	Archive *Archive `json:"archive,omitempty"`
 }
 
 // Member is a control-plane member of a summary.
@@ -43,7 +45,7 @@ type ServiceProcess struct {
 
 // Summary returns the processes of the cluster.
 func (c *Cluster) Summary() Summary {
-	summary := Summary{Control: []Member{}, Proxies: []Proxy{}, Nodes: []Node{}, IsPerKey: c.config.Service.PerKey != nil}
+	summary := Summary{Control: []Member{}, Proxies: []Proxy{}, Nodes: []Node{}, IsPerKey: c.config.Service.PerKey != nil, Archive: c.archive}
 	for _, p := range c.processes {
 		switch s := p.spec; s.role {
 		case roleControl:
