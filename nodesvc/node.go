@@ -47,6 +47,7 @@ type Node struct {
 	jobs        *jobRoutes
 	keyPeers    *keyPeers
 	archive     *nodeArchive
+	drills      *archiveDrills
 
 	leaveOnce sync.Once
 	leaveErr  error
@@ -164,6 +165,7 @@ func (n *Node) newParts() {
 	n.alarmSender = &alarmSender{
 		slots: n.slots, health: n.health, restrictions: &n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
 	}
+	n.drills = newArchiveDrills(n)
 	n.jobs = &jobRoutes{slots: n.slots, life: n.life, membership: n.membership, sender: n.alarmSender}
 }
 
@@ -222,6 +224,7 @@ func (n *Node) start() {
 	n.running.Go(func() { n.canary.run(ctx) })
 	if n.config.Service != nil {
 		n.running.Go(func() { n.runSlots(ctx) })
+		n.running.Go(func() { n.drills.run(ctx) })
 	}
 	n.running.Go(func() {
 		if err := n.membership.run(memberCtx); err != nil {

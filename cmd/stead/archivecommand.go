@@ -9,6 +9,8 @@ func archiveCommand() *cobra.Command {
 	}
 	command.AddCommand(
 		archiveKeygenCommand(),
+		archiveExportCommand(),
+		archiveDrillCommand(),
 	// one line for each subcommand
 	)
 	return command

@@ -68,6 +68,7 @@ func (s *Server) attachGroups(config Config) {
 		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
 		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes},
+		&drillRoutes{nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
 		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},

@@ -111,7 +111,7 @@ func (i *instance) load(ctx context.Context, s *archive.Stream) error {
 		}
 		// Apply depends only on the state and the record, so the live service has returned the same error.
 		if err := i.apply(s.Slot, record.Data); errors.Is(err, replication.ErrBroken) {
-			return fmt.Errorf("record %d: %v", record.Seq, err) // not %w: the live service is not broken
+			return fmt.Errorf("%w: record %d: %v", ErrUnfit, record.Seq, err) // not %w: the live service is not broken
 		}
 	}
 	return nil
@@ -119,20 +119,37 @@ func (i *instance) load(ctx context.Context, s *archive.Stream) error {
 
 func (i *instance) install(ctx context.Context, s *archive.Stream) error {
 	var image io.Reader
+	stored := &watchedReader{}
 	if s.HasImage {
-		stored := s.Image(ctx)
+		stored.ReadCloser, image = s.Image(ctx), stored
 		defer stored.Close()
-		image = stored
 	}
 	for record, err := range i.service.Install(s.Slot, s.Key, image) {
-		if err = errors.Join(err, ctx.Err()); err != nil {
-			return err
+		if err == nil {
+			err = i.apply(s.Slot, record)
 		}
-		if err := i.apply(s.Slot, record); err != nil {
-			return fmt.Errorf("its image: %v", err)
+		if cause := errors.Join(stored.err, ctx.Err()); cause != nil {
+			return cause
+		} else if err != nil {
+			return fmt.Errorf("%w: the image: %v", ErrUnfit, err)
 		}
 	}
-	return nil
+	return stored.err
+}
+
+// watchedReader keeps the error of the bucket, which a service may not pass on.
+type watchedReader struct {
+	io.ReadCloser
+	err error
+}
+
+// Read implements io.Reader.
+func (r *watchedReader) Read(data []byte) (int, error) {
+	count, err := r.ReadCloser.Read(data)
+	if err != nil && err != io.EOF {
+		r.err = err
+	}
+	return count, err
 }
 
 // apply applies a record as a node does.
@@ -167,7 +184,7 @@ func (i *instance) replayAlarms(ctx context.Context, s *archive.Stream, to io.Wr
 		}
 	}
 	if exists, err = i.alarms.Replay(s.Key, image, records, to); errors.Is(err, replication.ErrBroken) {
-		err = fmt.Errorf("cannot replay the alarms of the key: %v", err)
+		err = fmt.Errorf("%w: the alarms: %v", ErrUnfit, err)
 	}
 	return exists, err
 }

@@ -34,6 +34,9 @@ const (
 // ErrUnsupported says that a stream has records of a service that has no scratch instances.
 var ErrUnsupported = errors.New("the service cannot replay the records of single keys")
 
+// ErrUnfit says that an instance has refused an image or a record, which the bucket has delivered intact.
+var ErrUnfit = errors.New("the service refuses what the archive has")
+
 // Service is the part of a nodesvc.Scratch that replays. If it is an io.Closer, it is closed.
 type Service interface {
 	Apply(slot api.Slot, record []byte) (any, error)

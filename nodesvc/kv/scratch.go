@@ -19,24 +19,43 @@ func (s *store) OpenScratch(dir string) (nodesvc.Scratch, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openScratch(dir, view)
+	return OpenScratch(dir, view)
 }
 
-// scratch is a store that replays the records of single keys.
-type scratch struct{ *store }
+// Scratch is a store that replays the records of single keys, for the archive. It implements nodesvc.Scratch.
+type Scratch struct{ *store }
 
-func openScratch(dir string, view *ring.View) (nodesvc.Scratch, error) {
+// OpenScratch opens a Scratch for a cluster with the settings of a ring. With an empty dir it is in memory.
+func OpenScratch(dir string, view *ring.View) (*Scratch, error) {
 	s, err := newStore(slotstore.Config{Dir: dir, Memory: dir == "", Scratch: true, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return nil, err
 	}
 	s.fixedView = view
-	return scratch{s}, nil
+	return &Scratch{s}, nil
+}
+
+// EachEntry calls do for the entries of a key, in the order of their names. Its arguments are valid until it returns.
+func (s *Scratch) EachEntry(slot api.Slot, key []byte, do func(name []byte, entry Entry) error) error {
+	from, to := rangeIn(partEntries, Place{Hash: s.fixedView.Hash(key), Key: key})
+	for stored, err := range s.Slot(slot).Range(from, to) {
+		var entry Entry
+		if err == nil {
+			entry, err = readEntry(stored.Value)
+		}
+		if err == nil {
+			err = do(stored.Key[len(from):], entry)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Install yields a record for each entry. Nothing reads the key meanwhile, so they need not take effect together, and a key of any size
 // needs little memory.
-func (s scratch) Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]byte, error] {
+func (s *Scratch) Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		at, err := s.placeOf(slot, key)
 		if !yield(newKeyRecord(flagFirst|flagLast, at), err) || err != nil || image == nil {

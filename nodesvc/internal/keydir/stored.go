@@ -26,7 +26,12 @@ type Stored struct {
 
 // Stored returns what the store has of a key, which may be nothing. The caller closes it.
 func (h *Host) Stored(slot api.Slot, key []byte) (*Stored, error) {
-	files, err := h.config.Store.Directory(slot, key)
+	return StoredIn(h.config.Store, slot, key)
+}
+
+// StoredIn is Host.Stored for any store.
+func StoredIn(store *keystate.Store, slot api.Slot, key []byte) (*Stored, error) {
+	files, err := store.Directory(slot, key)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/random"
+)
+
+// drillPollInterval is the time between two questions about a drill.
+const drillPollInterval = 250 * time.Millisecond
+
+func archiveDrillCommand() *cobra.Command {
+	var all bool
+	command := &cobra.Command{
+		Use: "drill", Short: "Restore keys from the bucket, and compare them with the live state", Args: cobra.NoArgs,
+		Long: `Each node restores up to 100 of its keys from the bucket alone, and compares them with its live state. No key changes. The exit
+code is 1 if a key differs, or if the nodes could not compare. Nodes also do this by themselves, once a day.`,
+		Example: "  stead archive drill\n  stead archive drill --all",
+	}
+	command.RunE = newOperator(command).run(func(s *clientCommand, _ []string) error {
+		progress, err := s.awaitDrill(api.DrillRequest{ID: random.Hex(8), All: all})
+		if err != nil {
+			return err
+		}
+		return errors.Join(s.printDrill(progress), drillVerdict(progress, all))
+	})
+	command.Flags().BoolVar(&all, "all", false, "compare all keys, which reads the current state of each from the bucket")
+	return command
+}
+
+func (s *clientCommand) awaitDrill(request api.DrillRequest) (api.DrillProgress, error) {
+	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	defer line.end()
+	for {
+		progress, err := s.DrillArchive(ctx, request)
+		if err != nil || progress.Done {
+			return progress, err
+		}
+		sum := sumOfDrills(progress)
+		line.show(min(sum.SlotsDone, progress.Slots), progress.Slots, fmt.Sprintf(", %s compared", plural(sum.Keys, "key")))
+		select {
+		case <-ctx.Done():
+			return progress, ctx.Err()
+		case <-time.After(drillPollInterval):
+		}
+	}
+}
+
+// sumOfDrills adds up the nodes. Its problem is the first one.
+func sumOfDrills(progress api.DrillProgress) (sum api.NodeDrill) {
+	for _, node := range progress.Nodes {
+		sum.Slots, sum.SlotsDone = sum.Slots+node.Slots, sum.SlotsDone+node.SlotsDone
+		sum.Keys, sum.Different, sum.Skipped = sum.Keys+node.Keys, sum.Different+node.Different, sum.Skipped+node.Skipped
+		if sum.Problem == "" {
+			sum.Problem = node.Problem
+		}
+	}
+	return sum
+}
+
+func (s *clientCommand) printDrill(progress api.DrillProgress) error {
+	for _, node := range progress.Nodes {
+		for _, difference := range node.Differences {
+			what := fmt.Sprintf("slot %d", difference.Slot)
+			if difference.Key != "" {
+				what = "key " + printableKey(difference.Key)
+			}
+			s.say("%s: %s", what, strings.Map(withoutControls, difference.Reason))
+		}
+	}
+	return s.print(progress, func(t *table) {
+		t.header = []string{"NODE", "COMPARED", "DIFFERENT", "SKIPPED", "PROBLEM"}
+		for _, node := range progress.Nodes {
+			t.add(node.Node, node.Keys, node.Different, node.Skipped, node.Problem)
+		}
+	})
+}
+
+// drillVerdict returns nil if the drill has shown what it was to show.
+func drillVerdict(progress api.DrillProgress, all bool) error {
+	const again = "run it again when no slot moves, and the archive is complete: stead archive status"
+	switch sum := sumOfDrills(progress); {
+	case sum.Different > 0:
+		return advisedError{
+			fmt.Errorf("the archive does not restore %d of %s as the nodes have them", sum.Different, plural(sum.Keys, "key")),
+			"the nodes upload those slots anew; when stead archive status says that they are complete: stead archive drill --all",
+		}
+	case sum.Problem != "":
+		return advisedError{fmt.Errorf("the drill could not compare: %s", strings.Map(withoutControls, sum.Problem)), "stead archive status"}
+	case sum.Slots == 0 || all && sum.Slots < progress.Slots:
+		return advisedError{fmt.Errorf("the drill has covered only %d of %s", sum.Slots, plural(progress.Slots, "slot")), again}
+	case sum.Skipped > 0 && (all || sum.Keys == 0):
+		return advisedError{fmt.Errorf("the drill found no difference, but could not compare %s", plural(sum.Skipped, "key")), again}
+	default:
+		return nil
+	}
+}

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/cmd/stead/internal/archiveexport"
+	"github.com/stead-io/stead/cmd/stead/internal/moment"
+	"github.com/stead-io/stead/internal/archive"
+)
+
+const archiveExportLong = `Write keys from the archive as plain files: KEY.db, a directory KEY/, KEY.state and KEY.alarms.json. With --from it needs no
+cluster, only the bucket and the key file. It exports all that it can, names the rest, and then exits with 1.`
+
+const archiveExportExample = `  stead archive export --all --from s3://bucket/prod --archive-key-file archive.key --out dbs
+  stead archive export acme --at '11 minutes ago' --archive-key-file archive.key --out dbs`
+
+// archiveExportFlags are the flags of stead archive export.
+type archiveExportFlags struct {
+	bucket              *bucketFlags
+	from, out, at       string
+	all, isHex, replace bool
+}
+
+func archiveExportCommand() *cobra.Command {
+	f := new(archiveExportFlags)
+	command := &cobra.Command{
+		Use: "export KEY|--all --out DIR", Short: "Write keys from the archive as plain files, also without a cluster",
+		Long: archiveExportLong, Example: archiveExportExample, Args: cobra.MaximumNArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	command.RunE = newOperator(command).run(f.run)
+	flags := command.Flags()
+	flags.BoolVar(&f.all, "all", false, "export all keys")
+	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
+	flags.StringVar(&f.out, "out", "", "`directory` for the files")
+	flags.StringVar(&f.at, "at", "", "`time` such as 2026-12-26T14:03:00Z or '11 minutes ago'; by default the last upload")
+	flags.StringVar(&f.from, "from", "", "`URL` of the archive; by default the cluster says where it is")
+	flags.BoolVar(&f.replace, "replace", false, "replace files that exist and differ")
+	f.bucket = addBucketFlags(flags)
+	return command
+}
+
+func (f *archiveExportFlags) run(s *clientCommand, args []string) error {
+	config, err := f.config(s, args)
+	if err != nil {
+		return err
+	}
+	url, id := archive.SplitURL(f.from)
+	if f.from == "" {
+		if url, id, err = f.askCluster(s); err != nil {
+			return err
+		}
+	}
+	var release func()
+	if config.Bucket, config.ArchiveKey, release, err = f.bucket.open(url); err != nil {
+		return err
+	}
+	defer release()
+	line := newProgressLine(s.command.ErrOrStderr())
+	if config.ID = id; f.all {
+		config.Progress = func(p archiveexport.Progress) {
+			line.show(p.Slots, p.SlotCount, fmt.Sprintf(", %s, %s", plural(p.Keys, "key"), formatBytes(uint64(p.Bytes))))
+		}
+	}
+	result, err := archiveexport.Run(s.command.Context(), config)
+	if line.end(); err != nil {
+		return err
+	}
+	return f.print(s, result)
+}
+
+func (f *archiveExportFlags) config(s *clientCommand, args []string) (config archiveexport.Config, err error) {
+	config = archiveexport.Config{Dir: f.out, Replace: f.replace}
+	switch changed := s.command.Flags().Changed; {
+	case f.all == (len(args) == 1):
+		return config, usage("name either one key, or --all")
+	case f.out == "":
+		return config, usage("name the directory for the files with --out")
+	case f.from == "" && changed("from"):
+		return config, usage("--from is empty")
+	case f.bucket.secrets.KeyFile == "":
+		return config, usage("the archive is encrypted: name its key with --archive-key-file")
+	case changed("at"):
+		if config.At, err = moment.Parse(f.at, time.Now()); err != nil {
+			return config, usageError{err}
+		}
+		if config.At.IsZero() {
+			return config, usage("--at %q is before any archive", f.at)
+		}
+	}
+	if f.all {
+		return config, nil
+	}
+	if config.Key, err = parseKey(args[0], f.isHex); err != nil {
+		return config, err
+	}
+	return config, checkKeys(string(config.Key))
+}
+
+// askCluster returns where the cluster's archive is. It sets endpoint and region, unless flags have.
+func (f *archiveExportFlags) askCluster(s *clientCommand) (url, id string, err error) {
+	return "", "", errors.New("TODO")
+}
+
+func (f *archiveExportFlags) print(s *clientCommand, result archiveexport.Result) error {
+	say := func(format string, args ...any) {
+		s.say("%s", strings.Map(withoutControls, fmt.Sprintf(format, args...)))
+	}
+	for _, text := range result.Foreign {
+		say("ignored: %s", text)
+	}
+	for _, failure := range result.Failed {
+		if failure.Key == "" {
+			say("not exported: keys of slot %d: %s", failure.Slot, failure.Error)
+		} else {
+			say("not exported: key %s: %s", printableKey(failure.Key), failure.Error)
+		}
+	}
+	for _, text := range result.Lacking {
+		say("may lack changes: %s", text)
+	}
+	err := s.print(result, func(t *table) {
+		text := fmt.Sprintf("exported %s (%s) from archive %s to %s", plural(result.Keys, "key"), formatBytes(uint64(result.Bytes)), result.Archive, f.out)
+		if result.Equal > 0 {
+			text += fmt.Sprintf(", of which %d were there already", result.Equal)
+		}
+		if t.add(text); !result.At.IsZero() {
+			t.add("as of " + result.At.Format(time.RFC3339Nano))
+		} else if !result.Changed.IsZero() {
+			t.add("the archive's last change is of " + result.Changed.UTC().Format(time.RFC3339Nano))
+		}
+	})
+	switch {
+	case err != nil || result.IsComplete():
+		return err
+	case len(result.Failed) > 0:
+		return fmt.Errorf("the export is incomplete: %s, named above", plural(len(result.Failed), "failure"))
+	default:
+		return errors.New("the files were written, but may lack changes: see above")
+	}
+}

@@ -1,0 +1,19 @@
+package sidecar
+
+import (
+	"io"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/keydir"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+// WriteDirectory writes the directory that a store has of a key, as the tar archive that a GET of KeyFilesPath returns.
+func WriteDirectory(w io.Writer, store *keystate.Store, slot api.Slot, key []byte) error {
+	stored, err := keydir.StoredIn(store, slot, key)
+	if err != nil {
+		return err
+	}
+	defer stored.Close()
+	return stored.WriteArchive(w)
+}
