@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -103,7 +104,15 @@ func (f *archiveExportFlags) config(s *clientCommand, args []string) (config arc
 
 // askCluster returns where the cluster's archive is. It sets endpoint and region, unless flags have.
 func (f *archiveExportFlags) askCluster(s *clientCommand) (url, id string, err error) {
-	return "", "", errors.New("TODO")
+	status, err := s.ArchiveStatus(s.command.Context())
+	if err != nil {
+		return "", "", fmt.Errorf("cannot ask the cluster where its archive is (without a cluster, use --from): %w", err)
+	}
+	if status.Settings == nil {
+		return "", "", advisedError{errors.New("the cluster has no archive"), "name an earlier one with --from URL"}
+	}
+	f.bucket.endpoint, f.bucket.region = cmp.Or(f.bucket.endpoint, status.Settings.Endpoint), cmp.Or(f.bucket.region, status.Settings.Region)
+	return status.Settings.URL, status.Settings.ID, nil
 }
 
 func (f *archiveExportFlags) print(s *clientCommand, result archiveexport.Result) error {

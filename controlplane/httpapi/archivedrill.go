@@ -25,7 +25,7 @@ func (g *drillRoutes) routes() []route {
 // drill answers POST /v1/archive/drill.
 func (g *drillRoutes) drill(w http.ResponseWriter, r *http.Request) error {
 	var request api.DrillRequest
-	if problem := decode(r, &request); problem != nil {
+	if problem := decodeStrict(r, &request); problem != nil {
 		return problem
 	}
 	if problem := request.Validate(); problem != nil {
