@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
 )
@@ -108,6 +109,9 @@ func (s *alarmSender) deliver(ctx context.Context, slot api.Slot, key []byte, al
 	s.stats.served.Add(1)
 	c = s.responder.newContext(r, route, nil)
 	c.isJob, c.writer = own[api.HeaderJob] != nil, epochWriter{ResponseWriter: w, request: c, context: ctx}
+	if c.id = fmt.Sprintf("alarm:%.200s:%s", own.Get(api.HeaderAlarm), random.Hex(4)); c.isJob {
+		c.id = "job:" + own.Get(api.HeaderJob)
+	}
 	c.serve(*handler, c.writer.forHandler(), r)
 	w.WriteHeader(http.StatusOK) // if the handler has written nothing
 	return w, c, nil

@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/internal/shipper"
 )
 
 // ArchiveHoldDefault is the default of ArchiveConfig.Hold.
@@ -34,6 +35,9 @@ type nodeArchive struct {
 	counter bucket.Counter
 
 	current atomic.Pointer[orderedArchive] // nil: the cluster has no archive, or has not said so yet
+
+	shipper atomic.Pointer[shipper.Shipper] // nil until the slots are open
+	origins origins
 
 	mu        sync.Mutex
 	observers []func(*orderedArchive)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -20,6 +21,8 @@ const (
 	purgeRestMax = 12 * time.Hour
 	// purgeLooks is how often the node looks for deletions in each PurgeDelay.
 	purgeLooks = 10
+	// archiveRoundsMax is for how many rounds of the archiver a purge waits until the archive has the records that it removes.
+	archiveRoundsMax = 5
 )
 
 // deletionKeeper is a store that knows from which slots something was deleted, as a slotstore.Store does.
@@ -31,10 +34,11 @@ type deletionKeeper interface {
 // deletionSweeper purges the slots from which something was deleted, some time later. It does nothing while nothing is deleted. If the
 // service does not tell of its deletions, every record counts as one, and so does the start of the process.
 type deletionSweeper struct {
-	purger *purger
-	engine engine
-	config Config
-	logger *slog.Logger
+	purger  *purger
+	engine  engine
+	config  Config
+	logger  *slog.Logger
+	archive *nodeArchive // may be nil
 
 	purged  map[api.Slot]ownership.Seq // of such a service: how far each slot was applied at its last purge
 	changed time.Time                  // when a slot was first seen to differ from that; zero: none does
@@ -44,7 +48,8 @@ type deletionSweeper struct {
 type sweep struct {
 	oldest          time.Time
 	service, alarms []slotstore.Deletion
-	applied         map[api.Slot]ownership.Seq // the new values of purged
+	applied         map[api.Slot]ownership.Seq   // the new values of purged
+	positions       map[api.Slot]api.LogPosition // up to which the logs are cut
 }
 
 func (d *deletionSweeper) run(ctx context.Context) {
@@ -61,6 +66,9 @@ func (d *deletionSweeper) run(ctx context.Context) {
 		if pause = look; work.oldest.IsZero() || !work.oldest.After(began) && began.Sub(work.oldest) < delay-2*look {
 			continue
 		}
+		work.positions = d.positionsOf(work)
+		d.awaitArchive(ctx, work.positions, look)
+		began = time.Now()
 		if err := d.purge(ctx, work); err != nil && ctx.Err() == nil {
 			d.logger.Warn("deleted bytes stay until the next purge", "reason", err)
 		}
@@ -102,16 +110,46 @@ func (d *deletionSweeper) findChanged() (changed []slotstore.Deletion, applied m
 	return changed, applied
 }
 
-// purge returns one of the errors, if there are any.
-func (d *deletionSweeper) purge(ctx context.Context, work sweep) (err error) {
-	positions, inService := make(map[api.Slot]api.LogPosition), make(map[api.Slot]bool)
-	for i, deletion := range append(work.service, work.alarms...) {
+func (d *deletionSweeper) positionsOf(work sweep) map[api.Slot]api.LogPosition {
+	positions := make(map[api.Slot]api.LogPosition)
+	for _, deletion := range slices.Concat(work.service, work.alarms) {
 		if int(deletion.Slot) < d.purger.slots {
 			positions[deletion.Slot] = d.purger.cutter.Applied(deletion.Slot)
-			inService[deletion.Slot] = inService[deletion.Slot] || i < len(work.service)
 		}
 	}
-	failures := d.purger.purge(ctx, positions, func(slot api.Slot) bool { return !inService[slot] })
+	return positions
+}
+
+// awaitArchive waits until the archive has the records up to the positions, for archiveRoundsMax at most. A busy slot never has all of
+// its records there.
+func (d *deletionSweeper) awaitArchive(ctx context.Context, positions map[api.Slot]api.LogPosition, look time.Duration) {
+	engine, canArchive := d.engine.(archivingEngine)
+	if !canArchive || d.archive == nil {
+		return
+	}
+	began := time.Now()
+	for slot, at := range positions {
+		for engine.Archiving().Holds(slot, at) {
+			// Until the node has registered, it does not know whether there is an archive.
+			if ordered := d.archive.current.Load(); ordered != nil && time.Since(began) > archiveRoundsMax*ordered.Round() {
+				return
+			}
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(min(look, time.Second)):
+			}
+		}
+	}
+}
+
+// purge returns one of the errors, if there are any.
+func (d *deletionSweeper) purge(ctx context.Context, work sweep) (err error) {
+	inService := make(map[api.Slot]bool)
+	for _, deletion := range work.service {
+		inService[deletion.Slot] = true
+	}
+	failures := d.purger.purge(ctx, work.positions, func(slot api.Slot) bool { return !inService[slot] })
 	if d.config.PurgeFiles != nil && len(work.service) > 0 {
 		if err := d.config.PurgeFiles(ctx); err != nil {
 			return err

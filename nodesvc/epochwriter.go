@@ -141,6 +141,7 @@ func (w *epochWriter) hijack() (net.Conn, *bufio.ReadWriter, error) {
 	conn, buffered, err := http.NewResponseController(w.ResponseWriter).Hijack()
 	if err == nil {
 		w.final = true
+		w.request.hasResponded.Store(true)
 		w.admission.end(keytable.Served, false)
 		w.beginStream(conn)
 	}
@@ -163,6 +164,7 @@ func (w *epochWriter) close() {
 // setEpoch is called before the final header is written. It ends the admission, so a client that has its response can send the next request.
 func (w *epochWriter) setEpoch(status int) {
 	w.final = true
+	w.request.hasResponded.Store(true)
 	header, epoch := w.Header(), w.request.route.Epoch
 	if status == http.StatusMisdirectedRequest {
 		misdirected := w.request.misdirected.Load()

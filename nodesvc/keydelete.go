@@ -56,6 +56,7 @@ type keyDeletion struct {
 
 // run deletes the alarms before the state: if the node ends in between, no alarm brings the state back.
 func (d *keyDeletion) run(_, ctx context.Context, mayApply func()) error {
+	ctx = asDeletion(ctx)
 	if d.opened.alarms != nil && d.opened.alarms.store.InUse() {
 		count, err := d.node.alarms.update(ctx, d.key, alarms.DeleteKey(d.key))
 		if err != nil {

@@ -33,6 +33,9 @@ func (n *Node) Leave(ctx context.Context) error {
 	n.leaveOnce.Do(func() {
 		d := &departure{config: n.config, control: n.control, membership: n.membership, slots: n.slots, dir: n.dir, life: n.life, logger: n.logger}
 		n.leaveErr = d.leave(ctx)
+		if err := n.archive.flushAll(ctx); err != nil {
+			n.logger.Warn("the node stops before the archive has its last changes", "error", err)
+		}
 	})
 	return n.leaveErr
 }

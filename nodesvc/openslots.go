@@ -39,6 +39,7 @@ func (n *Node) runSlots(ctx context.Context) {
 		}
 		n.running.Go(func() { watch.run(ctx) })
 	}
+	n.startShipper(ctx, opened, layout)
 	close(n.slots.ready)
 	n.logger.Info("slots opened", "state", opened.state, "held", len(opened.engine.Slots()))
 	if opened.alarms != nil {
@@ -113,6 +114,7 @@ func (o slotsOpener) open(layout storeLayout) (*openedSlots, error) {
 func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err error) {
 	config := o.engineConfig(layout)
 	config.WithoutLog = opened.state == api.StateHooks
+	config.Archive = o.membership.archive.engineConfig(opened.state, o.config.Service)
 	if opened.log, err = o.openLog(); err != nil {
 		return err
 	}

@@ -81,7 +81,7 @@ func (n *Node) startPurges(ctx context.Context, opened *openedSlots, layout stor
 	if p == nil {
 		return
 	}
-	sweeper := &deletionSweeper{purger: p, engine: opened.engine, config: n.config, logger: n.logger}
+	sweeper := &deletionSweeper{purger: p, engine: opened.engine, config: n.config, logger: n.logger, archive: n.archive}
 	n.running.Go(func() { sweeper.run(ctx) })
 	if control, canErase := n.control.(erasureReporter); canErase {
 		e := &eraser{

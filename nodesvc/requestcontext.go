@@ -23,6 +23,12 @@ type requestContext struct {
 	appended    atomic.Bool                            // a record of the request may have been appended to a log
 	refused     atomic.Bool                            // the response is one of WriteError or SendAgain
 	misdirected atomic.Pointer[replication.SlotStatus] // the status that WriteError sent with a 421
+
+	// These are for the archive, see origins.go.
+	id                     string // empty: it has none
+	hasResponded, hasEnded atomic.Bool
+	shared                 atomic.Pointer[writer]      // see Node.ShareWrites
+	listedIn               atomic.Pointer[originShard] // where it may be the last one that has updated its key
 }
 
 type requestContextKey struct{}
@@ -44,6 +50,9 @@ func (s *responder) newContext(r *http.Request, route Route, former *requestCont
 		former = new(requestContext)
 	}
 	*former = requestContext{responder: s, route: route, local: r.Header.Get(api.HeaderRead) == api.ReadLocal}
+	if ids := r.Header[headerRequestID]; len(ids) > 0 && len(ids[0]) <= replication.RequestLengthMax {
+		former.id = ids[0]
+	}
 	return former
 }
 
@@ -52,6 +61,7 @@ func (c *requestContext) serve(next http.Handler, w http.ResponseWriter, r *http
 	if holder, ok := r.Context().(interface{ Attach(key, value any) bool }); !ok || !holder.Attach(requestContextKey{}, c) {
 		r = r.WithContext(context.WithValue(r.Context(), requestContextKey{}, c))
 	}
+	defer c.end()
 	next.ServeHTTP(w, r)
 }
 

@@ -81,7 +81,7 @@ func (e *Engine) UpdateAlarms(ctx context.Context, number api.Slot, record []byt
 	if err != nil {
 		return nil, err
 	}
-	update, err := op.append(recordAlarms, record, op.end)
+	update, err := op.append(ctx, change{kind: recordAlarms, record: record}, op.end)
 	if err != nil {
 		op.end()
 		return nil, err

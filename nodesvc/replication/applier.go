@@ -105,6 +105,7 @@ func (a *applier) applyNext() error {
 		a.tip = entry.Digest
 		a.finish(entry.Seq, result, err)
 	}
+	a.slot.keepFresh(entries)
 	if a.applied-a.stored < alarmsAdvanceMin {
 		return nil
 	}
@@ -154,7 +155,11 @@ func (a *applier) next() ([]slotlog.Entry, error) {
 }
 
 func (a *applier) applyOne(entry slotlog.Entry) (any, error) {
-	switch {
+	inner, err := unwrap(entry)
+	if err != nil {
+		return nil, err
+	}
+	switch entry.Kind, entry.Record = inner.kind, inner.record; {
 	case entry.Kind == recordRestore:
 		return nil, a.applyPiece(entry)
 	case entry.Kind == recordAlarms:
@@ -276,6 +281,8 @@ func (a *applier) reset(hasState bool, at seq, digest uint64, history []ownershi
 	a.applied, a.ahead, a.alarmsAhead, a.tip = at, 0, 0, digest // in one step with the log
 	a.alarms, a.stored = AlarmsPosition{Service: at}, at
 	s.check.stateReplaced()
+	s.takeFresh()
+	s.archive = slotArchive{epoch: s.archive.epoch, end: s.archive.end, changed: s.archive.changed}
 	s.log.reset(hasState, at, digest, history, func(err error) { done <- err })
 	s.mu.Unlock()
 	if err := <-done; err != nil {

@@ -46,6 +46,8 @@ type Config struct {
 	// IsServiceFull reports whether another disk is nearly full, which the service needs to serve slots. The node then takes no writes as
 	// a primary, but as a follower. Nil: there is no such disk.
 	IsServiceFull func() bool
+	// Archive is nil if the cluster never has an archive. Otherwise the engine keeps its records until Archiving.Enable says.
+	Archive *ArchiveConfig
 }
 
 // Defaults of a Config.

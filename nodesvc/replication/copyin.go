@@ -40,6 +40,9 @@ func (f *follower) onOffer(from api.Replica, offer Offer) (have transfer.Progres
 		in.lastSeen = time.Now()
 		return in.state.Resume(), ""
 	}
+	if refusal := s.refuseCopy(time.Now()); refusal != "" {
+		return have, refusal
+	}
 	f.dropIncoming()
 	spool, err := f.log.store.Spool()
 	if err != nil {

@@ -86,6 +86,9 @@ func (out *outgoingCopy) run() error {
 	if err := out.captureState(); err != nil {
 		return err
 	}
+	if err := out.slot.saveCommitForCopy(); err != nil {
+		return err
+	}
 	for range copyAttemptsMax {
 		err = out.attempt()
 		if errors.Is(err, errLarge) {

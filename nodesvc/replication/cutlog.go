@@ -89,6 +89,9 @@ func (s *slot) checkCut(at api.LogPosition) (hasRecords bool, err error) {
 	if s.primary != nil && s.primary.isSendingBefore(last) {
 		return false, errCutNeeded
 	}
+	if s.isCutHeld(last) {
+		return false, errCutHeld
+	}
 	return s.log.meta.Base < last, nil
 }
 
@@ -140,6 +143,7 @@ func (s *slot) cut(at api.LogPosition, saved savedState, done chan<- error) erro
 	if stale := slices.IndexFunc(s.log.tail, func(e slotlog.Entry) bool { return e.Seq == last }); stale >= 0 {
 		s.log.tail = slices.Clone(s.log.tail[stale+1:])
 	}
+	s.takeFresh()
 	log.Cut(s.number, meta, func(err error) { done <- err })
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 
 // mayDeleteState reports whether this store's state of the slot is to be deleted. The control plane must have said so since
 // this process registered, in an epoch above all in which the store acknowledged anything. The slot's primary must be up:
-// it could return with an older disk.
+// it could return with an older disk. And the archive must have the records.
 func (f *follower) mayDeleteState() bool {
 	s, e := f.slot, f.engine
 	hasState := f.log.meta.HasState || f.log.last > 0 || f.incoming != nil
@@ -17,7 +17,7 @@ func (f *follower) mayDeleteState() bool {
 		s.config.Epoch >= f.log.meta.AdoptedEpoch && !s.isUnreported(s.config.Epoch)
 	_, hasPrimary := e.cluster.node(s.config.Primary.Node)
 	isSpare := !f.isDisputing() && (!hasPrimary || e.cluster.isUp(s.config.Primary))
-	return hasState && isCurrent && isSpare && f.work == workNone &&
+	return hasState && isCurrent && isSpare && f.work == workNone && !s.isHeld() &&
 		ownership.MayDelete(s.config, e.options.Self, s.isWanted(e.options.Self.Node), f.log.meta.AckedEpoch)
 }
 

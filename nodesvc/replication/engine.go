@@ -61,6 +61,7 @@ type Engine struct {
 	commits      *commitNotifier
 	commitSaver  commitSaver
 	trimmer      *logTrimmer
+	archiving    *Archiving
 	copies       *copyManager
 	bulk         *bulkSender
 	paces        checkPaces
@@ -98,6 +99,7 @@ func Open(config Config) (*Engine, error) {
 	}
 	e.proposer, e.confirms, e.commits = newConfigProposer(e), newReadConfirmer(e), newCommitNotifier(e)
 	e.trimmer, e.copies, e.limits, e.bulk = newLogTrimmer(e), newCopyManager(e), newChangeLimits(e), newBulkSender(e)
+	e.archiving = newArchiving(e)
 	if err := e.load(); err != nil {
 		return nil, fmt.Errorf("cannot open the slots: %w", err)
 	}

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -61,7 +62,7 @@ func (t *logTrimmer) run(now time.Time) error {
 			}
 		}
 	}
-	if len(large) == 0 {
+	if large = slices.DeleteFunc(large, (*slot).isTrimHeld); len(large) == 0 {
 		return nil
 	}
 	return t.trim(large)
@@ -168,8 +169,9 @@ func (t *logTrimmer) syncService(durable Durable, slots []*slot, saved map[*slot
 	return nil
 }
 
-// trimLog removes records up to saved, the last one that the saved state includes, as far as trimLimit allows. truncations is
-// from before the state was saved: if the log was truncated since, it may have other records, which the state does not include.
+// trimLog removes records up to saved, the last one that the saved state includes, as far as trimLimit and the hold allow.
+// truncations is from before the state was saved: if the log was truncated since, it may have other records, which the state
+// does not include.
 func (s *slot) trimLog(saved seq, truncations int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -180,8 +182,10 @@ func (s *slot) trimLog(saved seq, truncations int) {
 		}
 		saved = limit
 	}
+	saved = min(saved, s.holdLimit())
 	if saved > s.log.meta.Base && s.follower.work != workDeleting && s.log.mark.truncationCount() == truncations {
 		s.log.store.Trim(s.number, saved)
+		s.archive.trimmed = saved
 	}
 }
 

@@ -23,6 +23,7 @@ func (e *Engine) maintenanceLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
+			e.archiving.limitHold(now)
 			if err := e.trimmer.run(now); err != nil {
 				e.fail(err)
 				return

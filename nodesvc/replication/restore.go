@@ -222,7 +222,7 @@ func readPiece(piece []byte, state io.Reader) (filled []byte, ended bool, err er
 
 // appendPiece appends a piece and waits until it is applied.
 func (o *slotOp) appendPiece(ctx context.Context, piece []byte) error {
-	update, err := o.append(recordRestore, piece, func() {})
+	update, err := o.append(ctx, change{kind: recordRestore, record: piece}, func() {})
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,8 @@ type slot struct {
 	primary  *primary // nil: this store is not primary
 	follower *follower
 
-	check slotCheck
+	check   slotCheck
+	archive slotArchive
 
 	proposing     bool   // a proposal is in flight
 	releaseChange func() // gives back the proposal's place in a changeLimiter; nil: it took none

@@ -50,4 +50,5 @@ func (s *slot) notifyStatus() {
 	close(s.statusChanged)
 	s.statusChanged = make(chan struct{})
 	s.engine.options.Alarms.ServingChanged(s.number)
+	s.engine.archiving.noteChange(s)
 }

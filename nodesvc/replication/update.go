@@ -16,6 +16,8 @@ const (
 	recordService uint8 = 0 // the service's
 	recordRestore uint8 = 1 // a piece of a state to be restored, see restore.go
 	recordAlarms  uint8 = 2 // of Alarms. Versions without alarms take it for the service's
+	// recordEnveloped wraps one of the others, see envelope.go. Versions without an archive take it for the service's.
+	recordEnveloped uint8 = 3
 )
 
 // pendingUpdate is an update whose record is in the log and not applied. primary.updateCommit commits the record once the
@@ -65,7 +67,7 @@ func (e *Engine) Update(ctx context.Context, number api.Slot, key []byte, makeRe
 		defer free()
 		return nil, op.confirm(ctx, err)
 	}
-	update, err := op.append(recordService, record, free)
+	update, err := op.append(ctx, change{kind: recordService, key: key, record: record}, free)
 	if err != nil {
 		free()
 		return nil, err
@@ -93,9 +95,13 @@ func callUnlocking(makeRecord func() ([]byte, error), free func()) (record []byt
 }
 
 // append appends a record to the log. free is called when its outcome is known, unless append fails.
-func (o *slotOp) append(kind uint8, record []byte, free func()) (*pendingUpdate, error) {
-	if len(record) > RecordSizeMax {
+func (o *slotOp) append(ctx context.Context, c change, free func()) (*pendingUpdate, error) {
+	if len(c.record) > RecordSizeMax {
 		return nil, api.NewProblem(api.CodeTooLarge, "a record is at most %d bytes", RecordSizeMax)
+	}
+	kind, record, err := o.slot.engine.archiving.enclose(ctx, o.slot.number, c)
+	if err != nil {
+		return nil, err
 	}
 	o.slot.mu.Lock()
 	defer o.slot.mu.Unlock()
@@ -105,6 +111,9 @@ func (o *slotOp) append(kind uint8, record []byte, free func()) (*pendingUpdate,
 	p := o.primary
 	update := &pendingUpdate{seq: p.log.last + 1, done: make(chan struct{}), free: free}
 	p.waiting = append(p.waiting, update)
+	if kind == recordEnveloped {
+		stamp(record, time.Now()) // with the slot locked, so that times are in the order of the log
+	}
 	p.appendRecord(kind, record)
 	for _, r := range p.replicas {
 		if !r.started && p.engine.cluster.hasLeft(r.replica.Node) {

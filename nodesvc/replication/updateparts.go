@@ -29,7 +29,7 @@ func (e *Engine) UpdateParts(ctx context.Context, number api.Slot, key []byte, r
 		unlock()
 		return err
 	}
-	u := &partedUpdate{op: op, unlock: unlock}
+	u := &partedUpdate{op: op, key: key, unlock: unlock}
 	u.users.Store(1)
 	defer u.free()
 	for record, err := range records {
@@ -45,10 +45,12 @@ func (e *Engine) UpdateParts(ctx context.Context, number api.Slot, key []byte, r
 
 // partedUpdate is a change that is made by several records.
 type partedUpdate struct {
-	op      *slotOp
-	unlock  func()
-	users   atomic.Int64     // the caller, and records whose outcome is not known
-	pending []*pendingUpdate // records for which the caller has not waited
+	op       *slotOp
+	key      []byte
+	hasBegun bool // a record was appended
+	unlock   func()
+	users    atomic.Int64     // the caller, and records whose outcome is not known
+	pending  []*pendingUpdate // records for which the caller has not waited
 }
 
 // free unlocks the key once the outcome of all records is known.
@@ -65,12 +67,12 @@ func (u *partedUpdate) append(ctx context.Context, record []byte) error {
 		return err
 	}
 	u.users.Add(1)
-	update, err := u.op.append(recordService, record, u.free)
+	update, err := u.op.append(ctx, change{kind: recordService, key: u.key, record: record, continues: u.hasBegun}, u.free)
 	if err != nil {
 		u.free()
 		return err
 	}
-	u.pending = append(u.pending, update)
+	u.pending, u.hasBegun = append(u.pending, update), true
 	return nil
 }
 

@@ -168,6 +168,10 @@ func (p *passage) noteAbandoned() {
 	hasResponse := p.response.state != awaited && p.response.state != broken
 	if p.traffic != nil && p.mayWrite && p.outcome == Failed && !hasResponse && p.HTTP.Context().Err() != nil {
 		time.AfterFunc(abandonedTime, p.gate.addStandIn(Request{Key: bytes.Clone(p.Key), Slot: p.Slot}).depart)
+		if p.endWrites != nil {
+			time.AfterFunc(abandonedTime, p.endWrites)
+			p.endWrites = nil
+		}
 	}
 }
 

@@ -33,6 +33,7 @@ type passage struct {
 	traffic        *traffic // nil: the request is not in one
 	next, previous *passage // in the traffic, whose lock guards them
 	mayWrite       bool     // the request is not safe
+	endWrites      func()   // of Node.ShareWrites; nil: the service cannot write for the request
 }
 
 // visit is a Visit with what the service sends for it.
@@ -66,6 +67,7 @@ func (p *passage) run(service http.Handler) error {
 			return err
 		}
 	}
+	p.endWrites = p.gate.config.Node.ShareWrites(p.HTTP)
 	complete := p.forward(service)
 	return p.response.finish(complete)
 }
@@ -202,6 +204,10 @@ func (p *passage) leave() {
 		p.delay.End()
 	}
 	p.noteAbandoned()
+	if p.endWrites != nil {
+		p.endWrites()
+		p.endWrites = nil
+	}
 	p.depart()
 }
 

@@ -215,3 +215,13 @@ func (q *writeQueue) Size(slot api.Slot) int64 {
 	}
 	return 0
 }
+
+// SizeAfter returns about how many bytes the records of a slot have that follow one.
+func (q *writeQueue) SizeAfter(slot api.Slot, seq ownership.Seq) int64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if index := q.slots[slot]; index != nil {
+		return int64(index.total() - index.totalAt(max(seq, index.first-1)))
+	}
+	return 0
+}
