@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/stead-io/stead/api"
@@ -63,7 +64,7 @@ func (n *Node) ShareWrites(r *http.Request) (end func()) {
 	if c == nil || c.id == "" || c.route.Key == nil || n.archive.current.Load() == nil {
 		return func() {}
 	}
-	w := &writer{id: c.id, isSafe: wire.IsSafeMethod(r.Method), isSocket: r.Header["Upgrade"] != nil}
+	w := &writer{id: strings.Clone(c.id), isSafe: wire.IsSafeMethod(r.Method), isSocket: r.Header["Upgrade"] != nil}
 	key, shard := string(c.route.Key), n.archive.origins.shardOf(c.route.Slot)
 	shard.change(key, func(k *keyOrigins) { k.writers = append(k.writers, w) })
 	c.shared.Store(w)
