@@ -161,7 +161,7 @@ func TestFoldsGiveTheLiveImagesAndLeaveNoFiles(t *testing.T) {
 		folding.Go(func() { p.expect(pool, r, fmt.Sprint(i%3)) }) // an instance gets a key again
 	}
 	folding.Wait()
-	wait.Until(t, "the idle instances are gone", func() bool {
+	wait.For(t, "the idle instances are gone", func() bool {
 		left, err := os.ReadDir(dir)
 		return err == nil && len(left) == 0
 	})
