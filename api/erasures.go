@@ -15,13 +15,13 @@ const ErasureOutOfReach = "Earlier backups and exports keep the data, and so do 
 // ErasureStatus says how far an erasure is.
 type ErasureStatus string
 
-// The statuses of an erasure. Only ErasureDone says that no node has a byte of the key's state.
+// The statuses of an erasure. Only ErasureDone says that no node and no archive has a byte of the key's state.
 const (
 	ErasureDeleting   ErasureStatus = "deleting"   // the deletion is not confirmed; if that lasts, its request has to be repeated
-	ErasureRunning    ErasureStatus = "running"    // nodes that are up have yet to confirm it
-	ErasureWaiting    ErasureStatus = "waiting"    // only nodes that are down have
+	ErasureRunning    ErasureStatus = "running"    // nodes that are up, or the archive, have yet to confirm it
+	ErasureWaiting    ErasureStatus = "waiting"    // only nodes that are down have, or an archive that has a problem
 	ErasureDone       ErasureStatus = "done"       // all nodes have confirmed it
-	ErasureIncomplete ErasureStatus = "incomplete" // it has ended, but nodes were removed before they confirmed it
+	ErasureIncomplete ErasureStatus = "incomplete" // it has ended, but removed nodes or archives may still have the data
 )
 
 // Erasure is the removal of a deleted key's bytes from the files of all nodes.
@@ -37,6 +37,11 @@ type Erasure struct {
 	Pending []ErasureNode `json:"pending"`
 	// Removed are the nodes that were removed before they confirmed it. Their disks may still have the data.
 	Removed []NodeID `json:"removed,omitempty"`
+	// AwaitsArchive says that the archive has yet to confirm it. ArchiveProblem says what keeps the archive from that, if anything.
+	AwaitsArchive  bool   `json:"awaits_archive,omitempty"`
+	ArchiveProblem string `json:"archive_problem,omitempty"`
+	// Remains says which archives may still have the key, and why.
+	Remains []string `json:"remains,omitempty"`
 }
 
 // WithoutKey returns the erasure as readers see it.

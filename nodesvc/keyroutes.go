@@ -23,6 +23,7 @@ type KeyFunc func(w http.ResponseWriter, r *http.Request) error
 func (n *Node) keyRoutes() []keyRoute {
 	return slices.Concat(
 		n.jobs.routes(),
+		archiveProber{n.archive}.routes(),
 		keyCreation(n.config.CreateKey).routes(),
 		n.newKeyLister().routes(),
 		keyImages{n}.routes(),

@@ -221,6 +221,7 @@ func (n *Node) start() {
 	n.running.Go(func() { n.health.run(ctx, api.NodeBeatInterval) })
 	n.running.Go(func() { n.canary.run(ctx) })
 	if n.config.Service != nil {
+		n.startArchiver(ctx)
 		n.running.Go(func() { n.runSlots(ctx) })
 	}
 	n.running.Go(func() {

@@ -9,6 +9,7 @@ func archiveCommand() *cobra.Command {
 	}
 	command.AddCommand(
 		archiveKeygenCommand(),
+		archiveEnableCommand(), archiveStatusCommand(), archiveDisableCommand(), archiveDropCommand(),
 	// one line for each subcommand
 	)
 	return command

@@ -62,6 +62,10 @@ var Exceptions = map[string]Rule{
 	"POST /v1/nodes/{id}/erasures":    {Roles: operators, Self: transport.RoleNode},
 	"POST /v1/nodes/{id}/key-records": {Roles: operators, Self: transport.RoleNode},
 
+	"POST /v1/nodes/{id}/archive/term":    {Roles: operators, Self: transport.RoleNode},
+	"POST /v1/nodes/{id}/archive/commit":  {Roles: operators, Self: transport.RoleNode},
+	"GET /v1/nodes/{id}/archive/snapshot": {Roles: operators, Self: transport.RoleNode}, // see fsm.State.ForArchive
+
 	"GET /v1/jobs/{id}/failures": {Roles: operators}, // it has keys and responses
 }
 

@@ -16,6 +16,7 @@ type Result struct {
 	Node    *Node  // of a registration
 	Created bool   // the registration added a node
 	Note    string
+	Term    api.ArchiveTerm // that a BeginArchiveTerm has begun
 	// Verdicts are the results of the proposals in a ProposeSlots, in the same order.
 	Verdicts []api.ProposalResult
 	// Replayed reports that this is the stored result of an earlier command with the same idempotency key.

@@ -60,6 +60,13 @@ var commands = [...]commandSpec{
 	39: spec[CreateJob](api.KeyOperationsLevel),
 	40: spec[ChangeJob](api.KeyOperationsLevel),
 	41: spec[JobProgress](api.KeyOperationsLevel),
+	42: spec[EnableArchive](api.ArchiveLevel),
+	43: spec[DisableArchive](api.ArchiveLevel),
+	44: spec[ForgetArchive](api.ArchiveLevel),
+	45: spec[BeginArchiveTerm](api.ArchiveLevel),
+	46: spec[CommitArchive](api.ArchiveLevel),
+	47: spec[RecordDrill](api.ArchiveLevel),
+	48: spec[RecordBackup](api.ArchiveLevel),
 }
 
 // commandSpec describes a type of command.

@@ -26,6 +26,10 @@ type erasure struct {
 	Pending  []erasingNode    `json:",omitempty"` // in the order of their ids
 	Cut      []api.NodeID     `json:",omitempty"` // in-sync replicas that can no longer send old records
 	Removed  []api.NodeID     `json:",omitempty"`
+	// AwaitsArchive says that the archiver has yet to confirm the position. InArchive is what it could not erase.
+	AwaitsArchive bool     `json:",omitempty"`
+	InArchive     string   `json:",omitempty"`
+	Remains       []string `json:",omitempty"` // all that archives may still have; set at the end
 }
 
 // erasingNode is a node that has yet to confirm an erasure.
@@ -98,6 +102,7 @@ func (c StartErasure) apply(t *txn) *api.Problem {
 			continue
 		}
 		e.Slot, e.Position, e.Pending, e.Cut = own.Slot, &c.Position, nil, nil
+		e.AwaitsArchive, e.InArchive = t.state.Archive() != nil, ""
 		for _, node := range t.state.Nodes() {
 			if !node.Static() {
 				e.ask(node.Registration.ID, t.state.Index)
@@ -186,7 +191,7 @@ func (t *txn) adoptErasures(from *State) {
 	t.endErasures()
 }
 
-// endErasures stops waiting for nodes that were removed, and ends the erasures that wait for none.
+// endErasures stops waiting for nodes that were removed and for an archive that is off, and ends the erasures that wait for nothing.
 func (t *txn) endErasures() {
 	all := &t.state.erasures
 	var open []erasure
@@ -200,13 +205,19 @@ func (t *txn) endErasures() {
 		if slices.ContainsFunc(e.Pending, isGone) {
 			e.Pending = slices.DeleteFunc(slices.Clone(e.Pending), isGone)
 		}
-		if e.Position == nil || len(e.Pending) > 0 {
+		e.AwaitsArchive = e.AwaitsArchive && t.state.Archive() != nil
+		if e.Position == nil || len(e.Pending) > 0 || e.AwaitsArchive {
 			open = append(open, e)
 			continue
 		}
 		result := erasedResult
 		if len(e.Removed) > 0 {
 			result = fmt.Sprintf("not erased on nodes that were removed: %v", e.Removed)
+		}
+		if e.Remains = t.state.remainsOf(e); len(e.Remains) > 0 {
+			result += "; archives may still have the key"
+		} else if t.state.Archive() != nil {
+			result += "; erased in the archive"
 		}
 		t.editChange(e.ID, func(change *Change) { change.Detail = result })
 		e.Key, e.Pending, e.Cut = "", nil, nil

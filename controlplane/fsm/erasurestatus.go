@@ -35,6 +35,9 @@ func (s *State) showErasure(e erasure) api.Erasure {
 	shown := api.Erasure{
 		ID: e.ID, Key: e.Key, Slot: e.Slot, Since: time.UnixMilli(e.Since).UTC(), Found: e.Found, Pending: []api.ErasureNode{}, Removed: e.Removed,
 	}
+	if shown.AwaitsArchive, shown.Remains = e.AwaitsArchive, e.Remains; e.Key != "" {
+		shown.Remains = s.remainsOf(e)
+	}
 	for _, pending := range e.Pending {
 		node := s.Node(pending.Node)
 		shown.Pending = append(shown.Pending, api.ErasureNode{Node: pending.Node, Down: node == nil || node.Status == api.NodeDown, Problem: pending.Problem})
@@ -42,11 +45,11 @@ func (s *State) showErasure(e erasure) api.Erasure {
 	switch {
 	case e.Position == nil:
 		shown.Status = api.ErasureDeleting
-	case slices.ContainsFunc(shown.Pending, func(n api.ErasureNode) bool { return !n.Down }):
+	case e.AwaitsArchive, slices.ContainsFunc(shown.Pending, func(n api.ErasureNode) bool { return !n.Down }):
 		shown.Status = api.ErasureRunning
 	case len(e.Pending) > 0:
 		shown.Status = api.ErasureWaiting
-	case len(e.Removed) > 0:
+	case len(e.Removed) > 0 || len(e.Remains) > 0:
 		shown.Status = api.ErasureIncomplete
 	default:
 		shown.Status = api.ErasureDone

@@ -82,6 +82,16 @@ func goldenCommands() map[byte]Command {
 		39: CreateJob{Token: 7, NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/t/{key}", Body: "x"}, Prefix: "a", First: 5}},
 		40: ChangeJob{ID: 3, Do: ResumeJob, JobOptions: api.JobOptions{Rate: new(0.5), MaxFailures: new(int64(4))}},
 		41: JobProgress{ID: 3, Token: 7, Run: 1, JobCounts: api.JobCounts{Succeeded: 4, Failed: 1}, Covered: 9, Stopped: true, Status: api.JobFailed},
+		42: EnableArchive{Settings: testArchive("00000000000000b2"), Replaces: "00000000000000a1", Contested: true, Versioned: true},
+		43: DisableArchive{},
+		44: ForgetArchive{ID: "00000000000000a1", Result: "deleted 3 objects with 57 bytes"},
+		45: BeginArchiveTerm{Archive: "00000000000000a1", Node: "n1"},
+		46: CommitArchive{api.ArchiveCommit{
+			Archive: "00000000000000a1", Term: 2, Catalog: api.ArchiveCatalog{Number: 7, Name: "catalog/7"},
+			Summary: api.ArchiveSummary{Bytes: 57, Objects: 3}, Erased: []api.ArchiveErased{{ID: 3, Position: api.LogPosition{Epoch: 2, Seq: 9}}},
+		}},
+		47: RecordDrill{Archive: "00000000000000a1", Node: "n1", Drill: api.ArchiveDrill{Keys: 100, Different: 1}},
+		48: RecordBackup{},
 	}
 }
 

@@ -55,6 +55,7 @@ func (g GenerationStart) apply(t *txn, from *State) {
 	next.adoptSlots(from, was)
 	next.adoptHistory(from, was)
 	t.ownChanges = true
+	t.continueArchive(from)
 	t.adoptErasures(from)
 	change := t.addChange(g.Kind, "", api.ChangePending)
 	change.Lossy = true

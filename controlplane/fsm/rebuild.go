@@ -39,8 +39,11 @@ func (c Rebuild) apply(t *txn) *api.Problem {
 	next.clearSlots()
 	next.hasKeyRecords = next.hasKeyRecords || from.hasKeyRecords
 	t.takeLimits(from)
+	t.retireArchive(next.Archive(), false)
+	next.archives.Current = nil
 	next.continueHistory(from)
 	t.ownChanges = true
+	t.endErasures()
 	change := t.addChange("rebuild", "", api.ChangeDone)
 	change.Lossy = true
 	change.Detail = fmt.Sprintf("from a snapshot of cluster %s, %s", from.Cluster, from.Time().Format(time.RFC3339))

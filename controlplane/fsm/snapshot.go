@@ -59,6 +59,7 @@ type snapshotDocument struct {
 	HasKeyRecords    bool              `json:"has_key_records,omitempty"`
 	Erasures         erasures          `json:"erasures,omitzero"`
 	Jobs             jobList           `json:"jobs,omitzero"`
+	Archives         archives          `json:"archives,omitzero"`
 }
 
 // wantDocument is a want table. Chunks are indexes into the Chunks of the snapshot.
@@ -106,7 +107,7 @@ func (s *State) document() *snapshotDocument {
 		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
 		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
 		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys,
-		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs, Limits: s.limits, Erasures: s.erasures,
+		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs, Limits: s.limits, Erasures: s.erasures, Archives: s.archives,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))

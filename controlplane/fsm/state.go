@@ -41,6 +41,7 @@ type State struct {
 	hasKeyRecords bool // see AllowKeyRecords
 	jobs          jobList
 	erasures      erasures
+	archives      archives
 
 	versions sharedList[*versionRecord]
 	results  sharedList[*keyedResult] // the oldest first

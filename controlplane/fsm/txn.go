@@ -188,6 +188,7 @@ func (t *txn) supersedeExpiries(node *Node) {
 func (t *txn) commit() {
 	t.assignVersion()
 	t.updateProgress()
+	t.reviseArchive()
 	t.result.Version = t.state.Version()
 }
 

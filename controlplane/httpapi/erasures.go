@@ -22,6 +22,7 @@ type erasureRoutes struct {
 	replica  Replica
 	commands *commandWriter
 	nodes    *keyNodes
+	archive  *archiveRoutes
 }
 
 func (g *erasureRoutes) routes() []route {
@@ -96,6 +97,9 @@ func (g *erasureRoutes) start(r *http.Request, command fsm.StartErasure, failure
 // listErasures answers GET /v1/keys/erasures.
 func (g *erasureRoutes) listErasures(w http.ResponseWriter, r *http.Request) error {
 	list := g.replica.State().Erasures()
+	for i := range list.Erasures {
+		g.archive.explainErasure(r, &list.Erasures[i])
+	}
 	if !seesKeys(r) {
 		list = list.WithoutKeys()
 	}
@@ -109,7 +113,7 @@ func (g *erasureRoutes) showErasure(w http.ResponseWriter, r *http.Request) erro
 	if err != nil || !isKnown {
 		return api.NewProblem(api.CodeNotFound, "there is no erasure %s; the last %d that have ended are kept", api.Truncate(r.PathValue("id")), api.ErasuresMax)
 	}
-	if !seesKeys(r) {
+	if g.archive.explainErasure(r, &erasure); !seesKeys(r) {
 		erasure = erasure.WithoutKey()
 	}
 	return writeJSON(w, http.StatusOK, erasure)

@@ -96,6 +96,7 @@ type localMember struct {
 	nodes   func(nodePage) api.NodeList
 	proxies func() api.ProxyList
 	changes func(before api.ChangeID, limit int) api.ChangeList
+	archive func(seesKeys bool) api.ArchiveStatus
 }
 
 func (m localMember) Cluster(context.Context) (api.Cluster, error) { return m.cluster(), nil }
@@ -145,6 +146,11 @@ func (m localMember) Restrictions(context.Context) (api.Restrictions, error) {
 // Erasures has no keys: the findings do not name them.
 func (m localMember) Erasures(context.Context) (api.ErasureList, error) {
 	return m.replica.State().Erasures().WithoutKeys(), nil
+}
+
+// ArchiveStatus has the texts that may name keys only if the cluster has no roles.
+func (m localMember) ArchiveStatus(context.Context) (api.ArchiveStatus, error) {
+	return m.archive(m.auth.disabled()), nil
 }
 
 func (m localMember) Changes(_ context.Context, before api.ChangeID, limit int) (api.ChangeList, error) {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -46,7 +47,7 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	if r.URL.Path == keyCopyPath || r.URL.Path == keyDeletePath || r.URL.Path == keyErasePath {
+	if r.URL.Path == keyCopyPath || r.URL.Path == keyDeletePath || r.URL.Path == keyErasePath || strings.HasPrefix(r.URL.Path, archivePrefix) {
 		return f.send(w, r, f.noTimeout, base, bytes.NewReader(body), int64(len(body)))
 	}
 	return f.send(w, r, f.http, base, bytes.NewReader(body), int64(len(body)))

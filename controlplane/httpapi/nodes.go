@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/internal/archivewatch"
 )
 
 // nodeRoutes register nodes, take their beats, and show and change them.
@@ -15,6 +16,7 @@ type nodeRoutes struct {
 	beats    Beats
 	commands *commandWriter
 	informed *informedNodes
+	archive  *archiveRoutes
 }
 
 func (g *nodeRoutes) routes() []route {
@@ -74,6 +76,7 @@ func (g *nodeRoutes) registerNode(w http.ResponseWriter, r *http.Request) error 
 		Report: asked.Reports && g.replica.State().InRecovery(), Cursor: cursor, Level: g.replica.State().Level,
 		Mark:         result.Node.Mark,
 		Restrictions: restrictionsFor(g.replica.State(), 0),
+		Archive:      archivewatch.Order(g.replica.State()),
 	})
 }
 
@@ -198,6 +201,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	state := g.replica.State()
 	response := api.BeatResponse{Version: state.Version(), Level: state.Level, Restrictions: g.informed.exchange(state, id, beat)}
 	response.KeyRecords = state.HasKeyRecords()
+	response.Archive = g.archive.exchange(state, id, beat)
 	response.Erasures = len(state.ErasureTasks(id)) > 0
 	if node := state.Node(id); node != nil {
 		response.Status = node.Status

@@ -40,7 +40,7 @@ func (s *Server) attachGroups(config Config) {
 	progress := &progressReporter{replica: control, beats: control, replace: config.Replace}
 	informed := &informedNodes{}
 
-	nodes := &nodeRoutes{replica: control, beats: control, commands: commands, informed: informed}
+	nodes := &nodeRoutes{replica: control, beats: control, commands: commands, informed: informed, archive: s.archive}
 	history := &historyRoutes{replica: control, commands: commands, progress: progress}
 	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}
 	proxies := &proxyRoutes{replica: control, beats: control, addresses: control}
@@ -51,7 +51,7 @@ func (s *Server) attachGroups(config Config) {
 			members: control,
 			local: localMember{
 				replica: control, beats: control, auth: s.auth, registry: s.metrics.registry,
-				cluster: cluster.cluster, nodes: nodes.nodes, proxies: proxies.proxies, changes: history.changes,
+				cluster: cluster.cluster, nodes: nodes.nodes, proxies: proxies.proxies, changes: history.changes, archive: s.archive.status,
 			},
 			remote: remoteMember{http: config.HTTP, auth: s.auth, cluster: cluster.cluster},
 		},
@@ -67,7 +67,8 @@ func (s *Server) attachGroups(config Config) {
 		&keyRecordRoutes{commands: commands},
 		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
-		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes},
+		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes, archive: s.archive},
+		s.archive, &archiveSettingRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
 		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},

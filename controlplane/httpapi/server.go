@@ -67,6 +67,7 @@ type Server struct {
 
 	roster   *rosterFollower
 	keyNodes *keyNodes
+	archive  *archiveRoutes
 	pages    pageGuard
 }
 
@@ -83,6 +84,7 @@ func New(config Config) *Server {
 	}
 	s.roster = &rosterFollower{replica: control, roster: control, forward: s.forward, logger: config.Logger}
 	s.keyNodes = newKeyNodes(control, config.Security)
+	s.archive = &archiveRoutes{replica: control, proposer: control, logger: config.Logger, drilled: make(chan struct{}, 1)}
 	s.pages = pageGuard{auth: s.auth, members: control}
 	s.metrics = newMetrics(control, s.ring, s.slots, config.CertificateExpires)
 	s.metrics.registry.MustRegister(config.Collectors...)
@@ -107,6 +109,7 @@ func (s *Server) Run(ctx context.Context) {
 	var publishing sync.WaitGroup
 	publishing.Go(func() { s.slots.run(ctx) })
 	publishing.Go(func() { s.overviews.run(ctx) })
+	publishing.Go(func() { s.archive.recordDrills(ctx) })
 	s.ring.run(ctx)
 	publishing.Wait()
 	s.keyNodes.client.Close()

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const archiveDisableLong = `Stop archiving. Changes that the nodes have not uploaded yet are not archived. The archive stays in the bucket as a former one:
+stead archive export --from and stead archive rebuild can read it, and nothing in it expires until stead archive drop deletes it.
+It cannot be continued: stead archive enable begins a new one.`
+
+const archiveDropLong = `Delete a former archive of this cluster from its bucket. stead archive status lists them. The command refuses the current archive,
+one that was written to lately, and any while the current one lacks slots. It deletes only objects with names that Stead gives.
+If it is interrupted, run it again.`
+
+func archiveDisableCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use: "disable", Short: "Stop archiving; the archive stays in the bucket", Long: archiveDisableLong, Args: cobra.NoArgs,
+		Example: "  stead archive disable",
+	}
+	command.Flags().Bool("yes", false, "has no effect: the command deletes nothing, and does not ask")
+	_ = command.Flags().MarkHidden("yes") // the flag exists
+	command.RunE = newOperator(command).run(func(s *clientCommand, _ []string) error {
+		changed, err := s.DisableArchive(s.command.Context())
+		if err != nil {
+			return err
+		}
+		return s.printChanged(changed, "")
+	})
+	return command
+}
+
+func archiveDropCommand() *cobra.Command {
+	var asked api.ArchiveDrop
+	var yes bool
+	command := &cobra.Command{
+		Use: "drop ID", Short: "Delete a former archive", Long: archiveDropLong, Args: cobra.ExactArgs(1),
+		Example: "  stead archive drop 5f0c2a9e71b3d846", ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	command.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	command.Flags().BoolVar(&asked.Forget, "forget", false, "delete nothing, and only remove it from the list: you have deleted it in another way")
+	command.RunE = newOperator(command).run(func(s *clientCommand, args []string) error {
+		asked.ID = args[0]
+		if err := confirmDrop(s, asked, yes); err != nil {
+			return err
+		}
+		dropped, err := s.DropArchive(s.command.Context(), asked)
+		if err != nil {
+			return err
+		}
+		if dropped.Foreign > 0 {
+			s.say("objects that stay, because Stead has not written them: %d", dropped.Foreign)
+		}
+		return s.print(dropped, func(t *table) {
+			t.add("dropped", dropped.ID, plural(dropped.Objects, "object"), formatBytes(uint64(dropped.Bytes)))
+		})
+	})
+	return command
+}
+
+func confirmDrop(s *clientCommand, asked api.ArchiveDrop, yes bool) error {
+	status, err := s.ArchiveStatus(s.command.Context())
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(status.Former, func(f api.FormerArchive) bool { return f.ID == asked.ID })
+	if i < 0 {
+		return nil // the control plane says why it refuses
+	}
+	former := status.Former[i]
+	question := fmt.Sprintf("Delete %s/%s, with the history of all keys until %s?", former.URL, former.ID, formatTime(former.Ended))
+	if asked.Forget {
+		question = fmt.Sprintf("Forget %s/%s? Erasures then no longer say that it may have their keys.", former.URL, former.ID)
+	} else if former.Inherited {
+		question = "Another cluster has written this archive, and must no longer use it. " + question
+	}
+	return confirm(s.command, question, yes)
+}

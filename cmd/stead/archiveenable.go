@@ -1,0 +1,175 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+)
+
+const archiveEnableLong = `Begin to upload every change to a bucket (s3://BUCKET/PATH), or to a directory that all nodes share (file:///PATH). All nodes
+must be up and have the same --archive-key-file. Each of them first proves that it can write, list, read and delete there. Nothing
+that is at the URL already is overwritten. The command waits until the archive has all slots.
+
+With the URL of the current archive, the command changes the settings that you give. Another URL begins a new archive.`
+
+const (
+	// archivePoll is the time between two looks at an archive that is starting.
+	archivePoll = 100 * time.Millisecond
+	// archiveStuck is how long the command waits for an archive that has findings and makes no progress.
+	archiveStuck = time.Minute
+	day          = 24 * time.Hour
+)
+
+// archiveEnableFlags are the flags of stead archive enable.
+type archiveEnableFlags struct {
+	location    *locationFlags
+	keep        daysValue
+	every       time.Duration
+	yes, noWait bool
+}
+
+func archiveEnableCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use: "enable URL", Short: "Begin to archive every change, or change the archive's settings", Long: archiveEnableLong,
+		Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  stead archive enable s3://bucket/prod\n  stead archive enable file:///shared/archive --keep 7d",
+	}
+	flags := command.Flags()
+	f := &archiveEnableFlags{location: addLocationFlags(flags), keep: daysValue(api.ArchiveKeepDefault)}
+	flags.Var(&f.keep, "keep", "how far back keys can be restored, from 1m to 3650d")
+	flags.DurationVar(&f.every, "every", api.ArchiveEveryDefault, "time between two uploads of a node, from 10ms to 1m")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask before a shorter --keep lets history expire")
+	flags.BoolVar(&f.noWait, "no-wait", false, "do not wait until the archive has all slots")
+	command.RunE = newOperator(command).run(f.run)
+	return command
+}
+
+func (f *archiveEnableFlags) run(s *clientCommand, args []string) error {
+	asked, err := f.request(s, args[0])
+	if err != nil {
+		return err
+	}
+	enabled, err := s.EnableArchive(s.command.Context(), asked)
+	if err != nil {
+		return err
+	}
+	for _, note := range enabled.Notes {
+		s.say("%s", strings.Map(withoutControls, note))
+	}
+	if !f.noWait {
+		if err := awaitArchive(s, enabled.ID); err != nil {
+			return err
+		}
+	}
+	return s.print(enabled, func(t *table) {
+		done := "changed"
+		if enabled.New {
+			done = "enabled"
+		} else if enabled.Change == 0 {
+			done = "unchanged"
+		}
+		t.add(done, enabled.URL+"/"+enabled.ID, describeArchiveSettings(enabled.ArchiveSettings))
+	})
+}
+
+// request has only the settings that were given, so that the others stay as they are.
+func (f *archiveEnableFlags) request(s *clientCommand, url string) (asked api.ArchiveEnable, err error) {
+	if asked.ArchiveLocation, err = f.location.location(url); err != nil {
+		return asked, err
+	}
+	if f.keep <= 0 || f.every <= 0 {
+		return asked, usage("--keep and --every are longer than 0")
+	}
+	if s.command.Flags().Changed("every") {
+		asked.Every = api.Duration(f.every)
+	}
+	if !s.command.Flags().Changed("keep") {
+		return asked, nil
+	}
+	asked.Keep = api.Duration(f.keep)
+	status, err := s.ArchiveStatus(s.command.Context())
+	if now := status.Settings; err != nil || now == nil || now.URL != strings.TrimRight(asked.URL, "/") || asked.Keep >= now.Keep {
+		return asked, err
+	}
+	asked.Shorten = true
+	question := fmt.Sprintf("Keep %s of history instead of %s? What is older is deleted.", f.keep, daysValue(status.Settings.Keep))
+	return asked, confirm(s.command, question, f.yes)
+}
+
+// awaitArchive waits until an archive has all slots.
+func awaitArchive(s *clientCommand, id string) error {
+	const goesOn = "the archive is enabled, and the nodes go on: see stead archive status"
+	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	defer line.end()
+	cluster, err := s.Cluster(ctx)
+	all, best, moved := 1<<cluster.Settings.SlotBits, 0, time.Now()
+	for err == nil {
+		var status api.ArchiveStatus
+		if status, err = s.ArchiveStatus(ctx); err != nil {
+			break
+		}
+		done := 0
+		if status.Summary != nil {
+			done = all - status.Summary.Incomplete
+		}
+		if done > best || len(status.Findings) == 0 {
+			best, moved = done, time.Now()
+		}
+		switch {
+		case status.Settings == nil || status.Settings.ID != id:
+			return errors.New("the archive was disabled or replaced before it had all slots")
+		case status.IsComplete():
+			line.show(all, all, " archived")
+			return nil
+		case time.Since(moved) > archiveStuck:
+			return advisedError{fmt.Errorf("the archive has %d of %d slots: %s", done, all, status.Findings[0].What), goesOn}
+		}
+		line.show(done, all, " archived")
+		select {
+		case <-time.After(archivePoll):
+		case <-ctx.Done():
+			err = context.Cause(ctx)
+		}
+	}
+	return advisedError{err, goesOn}
+}
+
+func describeArchiveSettings(s api.ArchiveSettings) string {
+	return fmt.Sprintf("keep %s, every %s, key %s", daysValue(s.Keep), s.Every, s.KeyID)
+}
+
+// daysValue is a flag for a duration that may begin with days: 30d, 1d12h, 90m.
+type daysValue time.Duration
+
+func (*daysValue) Type() string { return "duration" }
+
+func (v daysValue) String() string {
+	if length := time.Duration(v); length > 0 && length%day == 0 {
+		return fmt.Sprintf("%dd", length/day)
+	}
+	return time.Duration(v).String()
+}
+
+func (v *daysValue) Set(text string) error {
+	const daysMax = 100_000 // far from an overflow
+	count, rest, hasDays := strings.Cut(text, "d")
+	if !hasDays {
+		count, rest = "0", text
+	} else if rest == "" {
+		rest = "0"
+	}
+	days, daysErr := strconv.ParseFloat(count, 64)
+	length, err := time.ParseDuration(rest)
+	if daysErr != nil || err != nil || !(days >= 0 && days <= daysMax) || length < 0 {
+		return errors.New("it is not a duration such as 30d, 1d12h or 90m")
+	}
+	*v = daysValue(time.Duration(days*float64(day)) + length)
+	return nil
+}

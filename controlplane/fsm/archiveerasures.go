@@ -1,0 +1,66 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+)
+
+// Limits of the erasures in the archiver's order, which each of its beats gets. The others wait.
+const (
+	orderedErasuresMax = 256
+	orderedKeyBytesMax = 128 << 10
+)
+
+// remainingArchivesMax is how many former archives an erasure names.
+const remainingArchivesMax = 3
+
+// ArchiveErasures returns the oldest erasures that wait for the archive.
+func (s *State) ArchiveErasures() (list []api.ArchiveErasure) {
+	size := 0
+	for _, e := range s.erasures.Open {
+		if e.AwaitsArchive && e.Position != nil && len(list) < orderedErasuresMax && size < orderedKeyBytesMax {
+			list, size = append(list, api.ArchiveErasure{ID: e.ID, Key: e.Key, Slot: e.Slot, Position: *e.Position}), size+len(e.Key)
+		}
+	}
+	return list
+}
+
+// confirmErased takes the archiver's confirmations. One for an earlier position does not count: the key was deleted again since.
+func (t *txn) confirmErased(list []api.ArchiveErased) {
+	if len(list) == 0 {
+		return
+	}
+	open := slices.Clone(t.state.erasures.Open)
+	t.state.erasures.Open = open
+	for _, erased := range list {
+		i := slices.IndexFunc(open, func(e erasure) bool { return e.ID == erased.ID })
+		if i >= 0 && open[i].AwaitsArchive && open[i].Position != nil && *open[i].Position == erased.Position {
+			open[i].AwaitsArchive, open[i].InArchive = false, erased.Remains
+		}
+	}
+	t.endErasures()
+}
+
+// remainsOf says which archives may still have the key of an erasure.
+func (s *State) remainsOf(e erasure) (remains []string) {
+	if e.InArchive != "" {
+		remains = append(remains, e.InArchive)
+	}
+	if current := s.Archive(); current != nil && current.Versioned {
+		remains = append(remains, "the bucket keeps versions of deleted objects, which may have the key until you remove them")
+	}
+	if former := s.archives.Former; len(former) > 0 {
+		var names []string
+		for _, f := range former[:min(len(former), remainingArchivesMax)] {
+			names = append(names, f.ID)
+		}
+		if more := len(former) - len(names); more > 0 {
+			names = append(names, fmt.Sprintf("and %d more", more))
+		}
+		remains = append(remains, "former archives may have the key until stead archive drop deletes them: "+strings.Join(names, ", "))
+	}
+	return remains
+}

@@ -1,0 +1,66 @@
+package fsm
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"reflect"
+	"slices"
+)
+
+// continueArchive gives a new generation an archive of its own, because the former one may have catalogs that the state does not know
+// of. What the cluster has done to its archive after the snapshot stays. Two clusters that restore one snapshot get different IDs,
+// because their members have.
+func (t *txn) continueArchive(from *State) {
+	all, parent := &t.state.archives, from.Archive()
+	if was := t.before.archives; t.before.Cluster == from.Cluster && (was.Current != nil || was.Former != nil) {
+		parent = was.Current
+		t.retireArchive(parent, false)
+	} else {
+		t.retireArchive(was.Current, false)
+		for _, former := range from.archives.Former {
+			former.Inherited = true
+			all.addFormer(former)
+		}
+		t.retireArchive(parent, true)
+	}
+	if all.Current = nil; t.before.Cluster != from.Cluster {
+		all.Backup = from.archives.Backup
+	}
+	if parent == nil {
+		return
+	}
+	sum := sha256.Sum256(fmt.Append(nil, parent.ID, t.before.Cluster, t.state.Members, t.state.Generation, t.state.Index, t.header.Time))
+	all.Current = &Archive{ArchiveSettings: parent.ArchiveSettings, Enabled: t.header.Time, Versioned: parent.Versioned, Revision: t.state.Index}
+	all.Current.ID, all.Current.Parent = hex.EncodeToString(sum[:8]), parent.ID
+}
+
+// reviseArchive gives the archive a new revision if the command has changed what a rebuild needs.
+func (t *txn) reviseArchive() {
+	was, next := t.before, &t.state
+	if next.Archive() == nil {
+		return
+	}
+	if was.keys.Revision != next.keys.Revision || was.kind != next.kind || was.Level != next.Level || !reflect.DeepEqual(was.Settings, next.Settings) {
+		t.editArchive().Revision = next.Index
+	}
+}
+
+// ForArchive returns the state without what a rebuild does not use and a node may not read: jobs, erasures, and the keys in the history.
+// Nodes know the hash key and the limits of keys anyway.
+func (s *State) ForArchive() *State {
+	lean := *s
+	lean.versions, lean.history = sharedList[*versionRecord]{}, 0
+	lean.results, lean.deliveries = sharedList[*keyedResult]{}, nil
+	lean.jobs, lean.erasures, lean.keys.Records = jobList{}, erasures{}, nil
+	if lean.archives.Current != nil {
+		lean.archives.Current = new(*s.archives.Current)
+		lean.archives.Current.Summary, lean.archives.Current.Drills = nil, nil
+	}
+	lean.changes = slices.Clone(s.changes)
+	for i, change := range lean.changes {
+		lean.changes[i] = new(*change)
+		lean.changes[i].Key = ""
+	}
+	return &lean
+}
