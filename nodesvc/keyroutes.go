@@ -24,6 +24,7 @@ func (n *Node) keyRoutes() []keyRoute {
 	return slices.Concat(
 		n.jobs.routes(),
 		archiveProber{n.archive}.routes(),
+		n.drills.routes(),
 		keyCreation(n.config.CreateKey).routes(),
 		n.newKeyLister().routes(),
 		keyImages{n}.routes(),

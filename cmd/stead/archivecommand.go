@@ -10,6 +10,8 @@ func archiveCommand() *cobra.Command {
 	command.AddCommand(
 		archiveKeygenCommand(),
 		archiveEnableCommand(), archiveStatusCommand(), archiveDisableCommand(), archiveDropCommand(),
+		archiveExportCommand(),
+		archiveDrillCommand(),
 	// one line for each subcommand
 	)
 	return command
