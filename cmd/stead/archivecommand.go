@@ -9,6 +9,7 @@ func archiveCommand() *cobra.Command {
 	}
 	command.AddCommand(
 		archiveKeygenCommand(),
+		archiveEnableCommand(), archiveStatusCommand(), archiveDisableCommand(), archiveDropCommand(),
 		archiveExportCommand(),
 		archiveDrillCommand(),
 	// one line for each subcommand
