@@ -51,6 +51,7 @@ the control plane. That is all that stead restore --new-cluster needs. Keep it s
 		if err != nil {
 			return resumeHint(command.Context(), err)
 		}
+		s.recordBackup()
 		return s.print(manifest, func(t *table) {
 			t.add("backed up", out, plural(len(manifest.Slots), "slot"), sizeOf(manifest))
 		})
@@ -58,6 +59,16 @@ the control plane. That is all that stead restore --new-cluster needs. Keep it s
 	command.Flags().StringVar(&out, "out", "", "`directory` for the backup: a new or empty one, or that of an interrupted backup")
 	addParallelFlag(command, &parallel)
 	return command
+}
+
+// recordBackup lets stead doctor know of a backup. Members of earlier versions or levels cannot record it.
+func (s *clientCommand) recordBackup() {
+	ctx, cancel := context.WithTimeout(context.Background(), recordTimeout)
+	defer cancel()
+	err := s.RecordBackup(ctx)
+	if code := api.CodeOf(err); err != nil && code != api.CodeUnsupported && code != api.CodeNotFound {
+		s.say("stead doctor will not know of this backup: %v", err)
+	}
 }
 
 // resumeHint adds to the error of an interrupted command how to continue.

@@ -14,8 +14,8 @@ import (
 	"github.com/stead-io/stead/cmd/stead/keyfile"
 )
 
-const keysDeleteLong = `Delete the state, the alarms and the limits of keys, on all replicas. Only a backup brings the state back. If a key has a program
-of its own, that is stopped. If an alarm of a key is being sent, the command waits for its response.
+const keysDeleteLong = `Delete the state, the alarms and the limits of keys, on all replicas. Only the archive or a backup brings the state back. If a key has
+a program of its own, that is stopped. If an alarm of a key is being sent, the command waits for its response.
 
 A key that has neither state nor alarms is reported, and the exit code is 1. After any other failure the command stops.`
 
@@ -35,7 +35,7 @@ func keysDeleteCommand(o *clientFlags) *cobra.Command {
 		Example: "  stead keys delete acme\n  stead keys delete acme --erase\n  stead keys delete --file cancelled.txt --yes", ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	command.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
-	command.Flags().BoolVar(&f.erase, "erase", false, "wait until no node has a byte of the keys' state in its files")
+	command.Flags().BoolVar(&f.erase, "erase", false, "wait until no node has a byte of the keys' state in its files, nor the archive")
 	command.Flags().BoolVar(&f.isHex, "hex", false, "the keys are in hex")
 	command.Flags().StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
 	return command

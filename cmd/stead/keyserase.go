@@ -17,18 +17,22 @@ const keysEraseLong = `
 
 The deleted bytes leave the nodes' files some minutes later. With --erase the command waits until no node that is up has any, and also
 removes files that were set aside. It accepts keys that were deleted before. Its exit code is 0 only if all nodes have confirmed the
-erasure. It is 3 if nodes are down: they erase when they return, see stead keys erasures.`
+erasure. It is 3 if nodes are down: they erase when they return, see stead keys erasures.
+
+If the cluster has an archive, --erase also removes the key's history there, so that nothing can restore it. The exit code is 3 if
+the archive cannot do that now, or if former archives or versions of objects may still have the key.`
 
 const keysErasuresLong = `List the erasures that nodes have yet to confirm:
 
   deleting  the deletion is not confirmed. If that lasts, repeat stead keys delete KEY --erase
-  running   nodes that are up have yet to confirm it
-  waiting   only nodes that are down have. They erase when they return
+  running   nodes that are up, or the archive, have yet to confirm it
+  waiting   only nodes that are down have, or an archive that has a problem. They erase when they can
 
 Only operators see the keys. The history has the erasures that have ended.`
 
 const (
-	// exitNotEverywhere is the exit code of an erasure that nodes have not confirmed, because they are down or were removed.
+	// exitNotEverywhere is the exit code of an erasure that nodes have not confirmed, because they are down or were removed,
+	// or whose key an archive may still have.
 	exitNotEverywhere = 3
 	// erasuresAtOnce is how many erasures a command starts before it waits for them.
 	erasuresAtOnce = 200
@@ -80,6 +84,11 @@ func describePending(e api.Erasure) string {
 	for _, node := range e.Removed {
 		nodes = append(nodes, fmt.Sprintf("%s (removed)", node))
 	}
+	if e.ArchiveProblem != "" {
+		nodes = append(nodes, fmt.Sprintf("the archive (%q)", e.ArchiveProblem))
+	} else if e.AwaitsArchive {
+		nodes = append(nodes, "the archive")
+	}
 	return strings.Join(nodes, ", ")
 }
 
@@ -102,7 +111,10 @@ func eraseKeys(s *clientCommand, keys []string) error {
 	}
 	err := s.print(map[string]any{"keys": run.erasures, "note": api.ErasureOutOfReach}, func(t *table) {
 		for _, e := range run.erasures {
-			t.add(describeErasure(e))
+			t.add(describeErasure(e, run.hasArchive))
+			for _, remains := range e.Remains {
+				t.add("but " + remains)
+			}
 		}
 		t.add(api.ErasureOutOfReach)
 	})
@@ -112,17 +124,21 @@ func eraseKeys(s *clientCommand, keys []string) error {
 	return err
 }
 
-func describeErasure(e api.Erasure) string {
+func describeErasure(e api.Erasure, hasArchive bool) string {
 	text := "deleted " + printableKey(e.Key)
 	if !e.Found {
 		text = printableKey(e.Key) + " had no state or alarms: it was deleted before, or has never existed"
 	}
-	switch e.Status {
-	case api.ErasureDone:
+	switch {
+	case e.Status == api.ErasureDone && hasArchive:
+		return text + "; erased on all nodes and in the archive"
+	case e.Status == api.ErasureDone, e.Status == api.ErasureIncomplete && len(e.Removed) == 0:
 		return text + "; erased on all nodes"
-	case api.ErasureWaiting:
+	case e.Status == api.ErasureWaiting && e.AwaitsArchive:
+		return fmt.Sprintf("%s; not yet erased on %s. The erasure goes on: see stead keys erasures", text, describePending(e))
+	case e.Status == api.ErasureWaiting:
 		return fmt.Sprintf("%s; erased except on %s. A node that is down erases when it returns: see stead keys erasures", text, describePending(e))
-	case api.ErasureIncomplete:
+	case e.Status == api.ErasureIncomplete:
 		return fmt.Sprintf("%s; erased except on %s", text, describePending(e))
 	default:
 		return fmt.Sprintf("%s; not yet erased on %s. The nodes go on: see stead keys erasures", text, describePending(e))
@@ -136,6 +152,8 @@ type erasing struct {
 	all      int
 	erasures []api.Erasure // that were started
 	awaited  int           // how many of them no node that is up still works on
+	// hasArchive says that an erasure has waited for the archive.
+	hasArchive bool
 }
 
 func (r *erasing) start(keys []string) error {
@@ -144,7 +162,7 @@ func (r *erasing) start(keys []string) error {
 		if err != nil {
 			return fmt.Errorf("key %s: %w", printableKey(key), err)
 		}
-		r.erasures = append(r.erasures, started.Erasure)
+		r.erasures, r.hasArchive = append(r.erasures, started.Erasure), r.hasArchive || started.AwaitsArchive
 	}
 	return nil
 }

@@ -64,6 +64,7 @@ var checks = []check{
 	{"traffic", checkTraffic},
 	{"files", checkFiles},
 	{"keys", checkKeys},
+	{"archive", checkArchive},
 	{"key-alarms", checkKeyAlarms},
 	{"alarms", checkWarnings}, // scripts match this name
 	{"old-disks", checkOlderDisks},

@@ -31,13 +31,18 @@ func checkErasures(f *Facts, r *report) {
 		return
 	}
 	waiting, interrupted := make(map[string]bool), 0
-	count := 0
+	count, inArchive := 0, 0
 	for _, erasure := range f.Erasures.Erasures {
 		isLate := f.Cluster.Time.Sub(erasure.Since) > erasureTime
 		if erasure.Status == api.ErasureDeleting && isLate {
 			interrupted++
 		} else if isLate || erasure.Status == api.ErasureWaiting {
-			count++
+			if erasure.AwaitsArchive {
+				inArchive++
+			}
+			if !erasure.AwaitsArchive || len(erasure.Pending) > 0 {
+				count++
+			}
 			for _, node := range erasure.Pending {
 				waiting[string(node.Node)] = true
 			}
@@ -46,6 +51,9 @@ func checkErasures(f *Facts, r *report) {
 	if count > 0 {
 		r.warn("start those that are down, or remove them and destroy their disks; see: stead keys erasures",
 			"erasures that wait: %d; these nodes may still have the data: %s", count, joinLimited(slices.Sorted(maps.Keys(waiting))))
+	}
+	if inArchive > 0 {
+		r.warn("see: stead archive status, stead keys erasures", "erasures that wait for the archive: %d", inArchive)
 	}
 	if interrupted > 0 {
 		r.warn("repeat stead keys delete KEY --erase; for the keys, see: stead keys erasures", "erasures whose deletion is not confirmed: %d", interrupted)

@@ -27,6 +27,9 @@ type Facts struct {
 	Restrictions *api.Restrictions
 	// Erasures are those that are in progress.
 	Erasures *api.ErasureList
+	// Archive is nil if the cluster cannot have one, or ArchiveErr says why it is not known.
+	Archive    *api.ArchiveStatus
+	ArchiveErr error
 	// NodesFull reports for each node whether its disk is nearly full. It lacks nodes that do not export this.
 	NodesFull map[api.NodeID]bool
 	// WrongNodes says for each node whose address another node uses which one that is.

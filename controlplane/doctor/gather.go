@@ -230,6 +230,7 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 				facts.Restrictions = &keys
 			}
 			askErasures(ctx, asker, facts)
+			askArchive(ctx, asker, facts)
 			if facts.Cluster.Leader == "" {
 				return nil // only a leader knows the proxies
 			}

@@ -88,6 +88,7 @@ func New(config Config) *Server {
 	s.pages = pageGuard{auth: s.auth, members: control}
 	s.metrics = newMetrics(control, s.ring, s.slots, config.CertificateExpires)
 	s.metrics.registry.MustRegister(config.Collectors...)
+	s.metrics.registry.MustRegister(archiveCollector{s.archive})
 	s.subscribers = newSubscribers(s.metrics.registry)
 	s.attachGroups(config)
 	s.http = &http.Server{

@@ -261,6 +261,32 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} files that are not replicated ({{ $labels.kind }})."
           description: No other node has their bytes. `stead doctor` names the files, and says what to do.
+      - alert: SteadArchiveLags
+        expr: max by (cluster) (stead_archive_lag_seconds) > 300 or max by (cluster) (stead_archive_nodes_failing) > 0
+        for: 10m
+        labels: {severity: page}
+        annotations:
+          summary: Changes do not reach the archive.
+          description: The nodes keep them up to --archive-hold; then the archive gets a gap. `stead archive status` names the nodes and the cause.
+      - alert: SteadArchiveGap
+        expr: max by (cluster) (stead_archive_gaps) > min_over_time(max by (cluster) (stead_archive_gaps)[1h:1m])
+        labels: {severity: ticket}
+        annotations:
+          summary: The archive has got a gap.
+          description: Some keys cannot return to some moments. `stead archive status` has the times and the reason.
+      - alert: SteadArchiveDrillFailed
+        expr: max by (cluster) (stead_archive_drill_keys_different) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "In a drill, {{ $value }} keys differed from the archive."
+          description: The nodes upload their slots again. Then run `stead archive drill`.
+      - alert: SteadArchiveDegraded
+        expr: max by (cluster) (stead_archive_findings) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "For 30 minutes, the archive has had {{ $value }} problems."
+          description: "`stead archive status` says what to do."
       - alert: SteadNotScraped
         expr: up == 0 and on (cluster, job, instance) last_over_time(stead_build_info[1d])
         for: 15m

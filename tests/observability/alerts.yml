@@ -509,6 +509,43 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadNodeBeatsFail", cluster="a", instance="n1", severity="ticket"}', value: 1}]
 
+  - name: SteadArchiveLags
+    interval: 1m
+    input_series:
+      - {series: 'stead_archive_lag_seconds{cluster="a",instance="c1"}', values: 'NaNx99'}
+      - {series: 'stead_archive_nodes_failing{cluster="a",instance="c1"}', values: '1x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadArchiveLags", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadArchiveLags", cluster="a", severity="page"}', value: 1}]
+
+  - name: SteadArchiveGap
+    interval: 1m
+    input_series:
+      - {series: 'stead_archive_gaps{cluster="a",instance="c1"}', values: '0x30 1x69'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadArchiveGap", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadArchiveGap", cluster="a", severity="ticket"}', value: 1}]
+
+  - name: SteadArchiveDrillFailed
+    interval: 1m
+    input_series:
+      - {series: 'stead_archive_drill_keys_different{cluster="a",instance="c1"}', values: '2x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadArchiveDrillFailed", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadArchiveDrillFailed", cluster="a", severity="ticket"}', value: 1}]
+
+  - name: SteadArchiveDegraded
+    interval: 1m
+    input_series:
+      - {series: 'stead_archive_findings{cluster="a",instance="c1"}', values: '1x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadArchiveDegraded", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadArchiveDegraded", cluster="a", severity="ticket"}', value: 1}]
+
   - name: SteadNotScraped
     interval: 1m
     input_series:

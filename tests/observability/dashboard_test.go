@@ -60,7 +60,7 @@ func TestDashboardIsComplete(t *testing.T) {
 			t.Errorf("panel %q has no description or no query", panel.Title)
 		}
 	}
-	if want := []string{"Cluster", "Ring", "Nodes", "Proxies", "Requests", "Alarms of keys"}; !slices.Equal(rows, want) {
+	if want := []string{"Cluster", "Ring", "Nodes", "Proxies", "Requests", "Alarms of keys", "Archive"}; !slices.Equal(rows, want) {
 		t.Errorf("the rows are %v, not %v", rows, want)
 	}
 }

@@ -197,6 +197,9 @@ func TestMembersKeepToTheDocument(t *testing.T) {
 			} else if o.node != nil {
 				request.path = strings.ReplaceAll(request.path, "CHANGE", m.newestChange())
 			}
+			if strings.Contains(request.body, "ARCHIVE") {
+				request.body = strings.ReplaceAll(request.body, "ARCHIVE", m.prepareArchiver())
+			}
 			response, body := m.send(method, request)
 			if response.StatusCode != request.status {
 				t.Errorf("%s %s %s: status %d, want %d: %s", method, request.path, request.body, response.StatusCode, request.status, api.Truncate(string(body)))

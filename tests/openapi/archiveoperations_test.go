@@ -1,0 +1,94 @@
+package openapi
+
+import (
+	"encoding/json"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archiveprobe"
+)
+
+// probedNode responds like a node that can use any bucket.
+var probedNode = nodeResponses{
+	archiveprobe.ProbeName: archiveprobe.Response{KeyID: archiveKeyID},
+	archiveprobe.DropName:  archiveprobe.Dropped{},
+}
+
+const archiveKeyID = "0011223344556677"
+
+// archiveOperations begin an archive and end it. ARCHIVE in a body is the ID of the last one.
+var archiveOperations = []operation{
+	{
+		endpoint: "POST /v1/archive/enable", id: "enableArchive", tag: clusterTag, write: true,
+		summary: "Have each node try a bucket, and then begin an archive there, or change the settings of the current one." + withProgress,
+		body:    api.ArchiveEnable{}, responses: responses{200: {api.TypeJSON: api.ArchiveEnabled{}, api.TypeEvents: api.KeyProgress{}}},
+		codes: []api.Code{api.CodeUnsupported, api.CodeConflict, api.CodeNoNodes}, node: probedNode,
+		requests: []apiRequest{
+			{body: `{"url": "s3://bucket/prod", "keep": "24h"}`, status: 200},
+			{body: `{"url": "s3://bucket/prod", "keep": "1h"}`, status: 400},
+			{body: `{"url": "s3://ann:secret@bucket/prod"}`, status: 400},
+		},
+	},
+	{
+		endpoint: "POST /v1/nodes/{id}/archive/term", id: "beginArchiveTerm", tag: nodesTag,
+		summary: "The node that was ordered to be the archiver gets the right to commit catalogs.",
+		body:    api.ArchiveTermRequest{}, open: true, responses: responses{200: jsonOf(api.ArchiveTerm{})}, codes: []api.Code{api.CodeConflict},
+		node: probedNode,
+		requests: []apiRequest{
+			{path: "/v1/nodes/n1/archive/term", body: `{"archive": "ARCHIVE"}`, status: 200},
+			{path: "/v1/nodes/n2/archive/term", body: `{"archive": "ARCHIVE"}`, status: 409},
+		},
+	},
+	{
+		endpoint: "POST /v1/nodes/{id}/archive/commit", id: "commitArchive", tag: nodesTag,
+		summary: "The archiver makes a catalog the current one.",
+		body:    api.ArchiveCommit{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeConflict},
+		node: probedNode,
+		requests: []apiRequest{
+			{path: "/v1/nodes/n1/archive/commit", status: 200, body: `{"archive": "ARCHIVE", "term": 1, "catalog": {"number": 1, "name": "c"},
+				"summary": {"time": "2030-01-01T00:00:00Z", "bytes": 0, "objects": 0, "incomplete": 1, "stalled": 0, "gap_count": 0}}`},
+			{path: "/v1/nodes/n1/archive/commit", status: 409, body: `{"archive": "ARCHIVE", "term": 2}`},
+		},
+	},
+	{
+		endpoint: "GET /v1/nodes/{id}/archive/snapshot", id: "getArchiveSnapshot", tag: nodesTag,
+		summary:   "The archiver gets a snapshot of the control plane that has only what a rebuild needs.",
+		responses: responses{200: {api.TypeSnapshot: nil}}, codes: []api.Code{api.CodeConflict}, node: probedNode,
+		requests: []apiRequest{{path: "/v1/nodes/n1/archive/snapshot", status: 200}, {path: "/v1/nodes/n2/archive/snapshot", status: 409}},
+	},
+	{
+		endpoint: "GET /v1/archive", id: "getArchive", tag: clusterTag, query: []string{"consistency"},
+		summary:   "Show how the archive is doing, also if there is none. Only operators see the texts of faults and problems.",
+		responses: responses{200: jsonOf(api.ArchiveStatus{})}, node: probedNode, requests: []apiRequest{{status: 200}},
+	},
+	{
+		endpoint: "POST /v1/archive/disable", id: "disableArchive", tag: clusterTag, write: true,
+		summary:   "End the uploads. The archive stays in the bucket, as a former one.",
+		responses: responses{200: jsonOf(api.ChangeResponse{})}, node: probedNode, requests: []apiRequest{{status: 200}},
+	},
+	{
+		endpoint: "POST /v1/archive/drop", id: "dropArchive", tag: clusterTag, write: true,
+		summary: "Delete a former archive of this cluster." + withProgress,
+		body:    api.ArchiveDrop{}, responses: responses{200: {api.TypeJSON: api.ArchiveDropped{}, api.TypeEvents: api.KeyProgress{}}},
+		codes: []api.Code{api.CodeUnsupported, api.CodeConflict, api.CodeNoNodes}, node: probedNode,
+		requests: []apiRequest{{body: `{"id": "ARCHIVE"}`, status: 200}, {body: `{"id": "00000000000000a1"}`, status: 400}},
+	},
+	{
+		endpoint: "POST /v1/backups", id: "recordBackup", tag: clusterTag,
+		summary:   "Record that a backup of all slots has just been completed, for stead doctor and the metrics.",
+		responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeUnsupported}, requests: []apiRequest{{status: 200}},
+	},
+}
+
+// prepareArchiver lets n1 send a beat with the key, and returns the ID of the cluster's last archive.
+func (m member) prepareArchiver() string {
+	m.send("POST", apiRequest{path: "/v1/nodes/n1/beat", body: `{"archive": {"key_id": "` + archiveKeyID + `"}}`})
+	_, body := m.send("GET", apiRequest{path: "/v1/archive"})
+	var status api.ArchiveStatus
+	if err := json.Unmarshal(body, &status); err != nil || status.Settings == nil && len(status.Former) == 0 {
+		m.t.Fatalf("there is no archive: %v: %s", err, body)
+	}
+	if status.Settings == nil {
+		return status.Former[len(status.Former)-1].ID
+	}
+	return status.Settings.ID
+}
