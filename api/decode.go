@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -98,6 +99,9 @@ func duplicateName(body []byte) (name string, found bool) {
 	}
 }
 
+// embeddedName matches the names of embedded structs in the path of a field. JSON does not have them.
+var embeddedName = regexp.MustCompile(`(^|\.)(?:[A-Z]\w*\.)+`)
+
 // malformed turns a decoder's error into a problem that names the field.
 func malformed(err error) *Problem {
 	var wrongType *json.UnmarshalTypeError
@@ -105,7 +109,7 @@ func malformed(err error) *Problem {
 	var notTime *time.ParseError
 	switch {
 	case errors.As(err, &wrongType):
-		return NewProblem(CodeInvalid, "a JSON %s does not fit here", wrongType.Value).InField(wrongType.Field)
+		return NewProblem(CodeInvalid, "a JSON %s does not fit here", wrongType.Value).InField(embeddedName.ReplaceAllString(wrongType.Field, "$1"))
 	case errors.As(err, &syntax):
 		return NewProblem(CodeInvalid, "not JSON: %v at byte %d", syntax, syntax.Offset)
 	case errors.As(err, &notTime):

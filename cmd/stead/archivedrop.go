@@ -76,7 +76,7 @@ func confirmDrop(s *clientCommand, asked api.ArchiveDrop, yes bool) error {
 	if asked.Forget {
 		question = fmt.Sprintf("Forget %s/%s? Erasures then no longer say that it may have their keys.", former.URL, former.ID)
 	} else if former.Inherited {
-		question = "Another cluster has written this archive, and must no longer use it. " + question
+		question = "Make sure that no other cluster still uses this archive. " + question
 	}
 	return confirm(s.command, question, yes)
 }

@@ -15,15 +15,14 @@ func (t *txn) continueArchive(from *State) {
 	all, parent := &t.state.archives, from.Archive()
 	if was := t.before.archives; t.before.Cluster == from.Cluster && (was.Current != nil || was.Former != nil) {
 		parent = was.Current
-		t.retireArchive(parent, false)
 	} else {
 		t.retireArchive(was.Current, false)
 		for _, former := range from.archives.Former {
 			former.Inherited = true
 			all.addFormer(former)
 		}
-		t.retireArchive(parent, true)
 	}
+	t.retireArchive(parent, true)
 	if all.Current = nil; t.before.Cluster != from.Cluster {
 		all.Backup = from.archives.Backup
 	}

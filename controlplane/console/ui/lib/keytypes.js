@@ -19,7 +19,8 @@
  * @typedef {{ default: Limits, keys: { own: Limits, effective?: Limits }[] }} LimitList
  *
  * @typedef {{ id: number, key?: string, status: 'deleting' | 'running' | 'waiting' | 'done' | 'incomplete', since: string,
- *   pending: { node: string, down?: boolean, problem?: string }[], removed?: string[] }} Erasure
+ *   pending: { node: string, down?: boolean, problem?: string }[], removed?: string[], awaits_archive?: boolean,
+ *   archive_problem?: string, remains?: string[] }} Erasure
  *
  * @typedef {{ id: number, status: string, paused_by?: string, detail?: string, active: boolean, succeeded: number, failed: number,
  *   remaining: number, request?: { method: string, path: string }, prefix?: string, listed?: number, rate?: number,

@@ -54,7 +54,7 @@ export async function ended(erasure) {
 }
 
 /** Says who may still have the key's data. @param {Erasure} erasure */
-export function erasureState({ status, pending, removed }) {
+export function erasureState({ status, pending, removed, awaits_archive, archive_problem, remains }) {
   if (status === 'done') return [mark('good', 'Erased.'), ' No node has a byte of the key\'s state.']
   if (status === 'deleting') return [mark('warn', 'Not deleted yet.'), ' If this lasts, erase the key again.']
   return [
@@ -62,5 +62,7 @@ export function erasureState({ status, pending, removed }) {
     pending?.length > 0 && [' It waits for ', listed(pending.map(({ node, down, problem }) =>
       [nodeLink(node), down ? ' (down; it erases when it returns)' : problem && [' (', userText(problem), ')']])), '.'],
     removed && ` Removed nodes may still have the data: ${removed.join(', ')}.`,
+    awaits_archive && [' It waits for the archive', archive_problem && [' (', userText(archive_problem), ')'], '.'],
+    remains && ` Note that ${remains.join('; ')}.`,
   ]
 }
