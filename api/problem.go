@@ -110,6 +110,9 @@ const (
 	CodeKeyUnknown         Code = "key_unknown"
 )
 
+// CodeNotRestorable says that the archive cannot return a key to a moment.
+const CodeNotRestorable Code = "not_restorable"
+
 // Codes of queries, see [KeyQuery].
 const (
 	CodeQueryFailed   Code = "query_failed"
@@ -192,6 +195,7 @@ var Codes = map[Code]CodeInfo{
 	CodeTooManyAlarms: {409, false, "the key has as many alarms as it can have"},
 	CodeKeySuspended:  {503, true, "the key is suspended by an operator, or because the service failed during a request for it, or its own program failed; the request was not sent"},
 	CodeKeyUnknown:    {404, false, "the key has no state, or was not created"},
+	CodeNotRestorable: {409, false, "the archive cannot return the key to that moment; nothing was applied"},
 
 	CodeQueryFailed:   {422, false, "the statement has failed on the key's database, or it is not known which database is meant"},
 	CodeQueryTimeout:  {422, false, "the statement has exceeded its time limit"},

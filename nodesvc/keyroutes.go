@@ -28,6 +28,7 @@ func (n *Node) keyRoutes() []keyRoute {
 		keyImages{n}.routes(),
 		newKeyCopier(n).routes(),
 		keyDeleter{keyChanger{n}}.routes(),
+		newKeyRestorer(n).routes(),
 	)
 }
 

@@ -50,7 +50,7 @@ func callWithProgress[Result any](ctx context.Context, c *Client, req request, p
 		}
 		isOver := c.failFast && !tries.repeated && tries.allRefused() || time.Since(heard) > callTimeout
 		if isOver || wait(ctx, callBackoff.after(attempt/len(tries.failures))) != nil {
-			if err = c.finalError(ctx, tries); tries.repeated {
+			if err = c.finalError(ctx, tries); tries.repeated && !req.once {
 				err = api.NewProblem(api.CodeOutcomeUnknown, "it may or may not have been done: %v", err).WithNext("see: stead ring history")
 			}
 			return result, wrap(req.aim, err)
@@ -79,7 +79,8 @@ func (c *Client) followProgress(ctx context.Context, member int, req request, re
 		return got.json(result)
 	}
 	var event sseEvent
-	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
+	lines := bufio.NewScanner(response.Body)
+	for lines.Buffer(nil, eventLineMax); lines.Scan(); {
 		silence.Reset(progressSilenceMax)
 		if event.add(lines.Text()); lines.Text() != "" {
 			continue

@@ -62,6 +62,8 @@ var Exceptions = map[string]Rule{
 	"POST /v1/nodes/{id}/erasures":    {Roles: operators, Self: transport.RoleNode},
 	"POST /v1/nodes/{id}/key-records": {Roles: operators, Self: transport.RoleNode},
 
+	"GET /v1/archive/history": {Roles: operators},
+
 	"GET /v1/jobs/{id}/failures": {Roles: operators}, // it has keys and responses
 }
 

@@ -46,7 +46,7 @@ func (f *forwarder) forward(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	if r.URL.Path == keyCopyPath || r.URL.Path == keyDeletePath || r.URL.Path == keyErasePath {
+	if r.URL.Path == keyCopyPath || r.URL.Path == keyDeletePath || r.URL.Path == keyErasePath || r.URL.Path == restorePath {
 		return f.send(w, r, f.noTimeout, base, bytes.NewReader(body), int64(len(body)))
 	}
 	return f.send(w, r, f.http, base, bytes.NewReader(body), int64(len(body)))

@@ -70,6 +70,7 @@ func (s *Server) attachGroups(config Config) {
 		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes},
 		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
+		&restoreRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},

@@ -1,4 +1,4 @@
-// Package keychange has nodes copy and delete keys, for members and for other nodes. It owns the messages, and decides what an attempt may
+// Package keychange has nodes copy, delete and restore keys, for members and for other nodes. It owns the messages, and decides what an attempt may
 // do after an earlier one has ended with an unknown outcome. Package nodesvc owns the work itself.
 //
 // The invariant: a call that returns another error than outcome_unknown has changed nothing.

@@ -67,14 +67,20 @@ func (c *Client) Close() {
 // Retry calls try until it succeeds, fails with another error than ErrAgain, or was called often enough. It gets the slot's current
 // primary for each attempt.
 func (c *Client) Retry(ctx context.Context, slot api.Slot, try func(node ring.Node) error) error {
+	return c.Repeat(ctx, func(view *ring.View) error {
+		if node, held := view.Table.Node(view.Table.Primary(slot)); held {
+			return try(node)
+		}
+		return fmt.Errorf("%w: no node serves it", ErrAgain)
+	})
+}
+
+// Repeat is Retry for work on several slots: try gets the current ring.
+func (c *Client) Repeat(ctx context.Context, try func(*ring.View) error) error {
 	var last error
 	for range attemptsMax {
 		view := c.View()
-		node, held := view.Table.Node(view.Table.Primary(slot))
-		last = fmt.Errorf("%w: no node serves it", ErrAgain)
-		if held {
-			last = try(node)
-		}
+		last = try(view)
 		if !errors.Is(last, ErrAgain) {
 			return last
 		}

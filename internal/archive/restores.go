@@ -1,0 +1,62 @@
+package archive
+
+import (
+	"context"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// The request id of a restore has this prefix, and then a nonce and a signature of this many bytes each, in hex.
+const (
+	restorePrefix   = "restore-"
+	restorePartSize = 6
+)
+
+// RestoreID returns a request id for a restore that writes to a key. Each seed gives another one. Clients choose the ids of their
+// requests, but cannot make one of these.
+func (k Key) RestoreID(key []byte, seed string) string {
+	return k.signRestore(key, hex.EncodeToString(k.derive([]byte(seed), "restore nonce", restorePartSize)))
+}
+
+// IsRestoreID reports whether RestoreID has made an id for a key.
+func (k Key) IsRestoreID(key []byte, id string) bool {
+	rest, hasPrefix := strings.CutPrefix(id, restorePrefix)
+	return hasPrefix && len(rest) == 4*restorePartSize && id == k.signRestore(key, rest[:2*restorePartSize])
+}
+
+func (k Key) signRestore(key []byte, nonce string) string {
+	return restorePrefix + nonce + hex.EncodeToString(k.derive(append([]byte(nonce), key...), "restore", restorePartSize))
+}
+
+// Knows reports whether the archive has an image or a record of a key.
+func (r *Reader) Knows(ctx context.Context, slot api.Slot, key []byte) (bool, error) {
+	for _, l := range r.lines(slot) {
+		for _, err := range r.envelopes(ctx, slot, key, l.ID) {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// ErasedAt returns when a key was erased, or zero.
+func (c *Catalog) ErasedAt(slot api.Slot, key []byte) time.Time {
+	erased, _ := c.erasureOf(slot, key)
+	return erased.Time
+}
+
+// Span returns the first moment to which the keys of a slot can return, and the gaps that follow. earliest is zero if there is none.
+func (r *Reader) Span(slot api.Slot) (earliest time.Time, gaps []api.ArchiveGap) {
+	ls := r.lines(slot)
+	first := ls.at(slices.IndexFunc(ls, func(l Line) bool { return l.IsComplete }))
+	if first == nil {
+		return time.Time{}, nil
+	}
+	if earliest = first.Began; earliest.Before(r.catalog.Horizon) {
+		earliest = r.catalog.Horizon
+	}
+	return earliest, slices.DeleteFunc(ls.gaps(slot), func(gap api.ArchiveGap) bool { return gap.To.Before(earliest) })
+}
