@@ -138,6 +138,17 @@ func (r *changeReport) begin(step string, total int64) {
 	r.progress = api.KeyProgress{Step: step, Total: total}
 }
 
+// awaitPlace begins a step that waits until places has room for a token.
+func (r *changeReport) awaitPlace(ctx context.Context, places chan struct{}, step string) (release func(), err error) {
+	r.begin(step, 0)
+	select {
+	case places <- struct{}{}:
+		return func() { <-places }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
 // Write counts bytes that the step has done.
 func (r *changeReport) Write(data []byte) (int, error) {
 	r.mu.Lock()

@@ -48,13 +48,11 @@ func (c keyCopier) serve(w http.ResponseWriter, r *http.Request) (err error) {
 		return err
 	}
 	reportChange(w, func(report *changeReport) (any, error) {
-		report.begin("waiting for other copies", 0)
-		select {
-		case c.places <- struct{}{}:
-			defer func() { <-c.places }()
-		case <-r.Context().Done():
-			return nil, r.Context().Err()
+		release, err := report.awaitPlace(r.Context(), c.places, "waiting for other copies")
+		if err != nil {
+			return nil, err
 		}
+		defer release()
 		attempt.report = report
 		return attempt.run(r.Context())
 	})
@@ -88,8 +86,12 @@ func (c *keyCopy) checkFree() error {
 	case err != nil:
 		return err
 	default:
-		return api.NewProblem(api.CodePrecondition, "the target exists").InField("to").WithNext("to overwrite it, add --replace")
+		return targetExists("to")
 	}
+}
+
+func targetExists(field string) *api.Problem {
+	return api.NewProblem(api.CodePrecondition, "the target exists").InField(field).WithNext("to overwrite it, add --replace")
 }
 
 func (c *keyCopy) run(ctx context.Context) (copied api.KeyCopied, err error) {
@@ -167,12 +169,8 @@ func (c *keyCopy) decide(held context.Context) (isNeeded bool, err error) {
 		err := c.checkFree()
 		return err == nil, err
 	}
-	target := ""
-	if view, err := c.service.ViewKey(c.slot, c.to); err == nil {
-		if target, err = writeImage(held, io.Discard, view); err != nil {
-			return false, err
-		}
-	} else if !errors.Is(err, fs.ErrNotExist) {
+	target, err := digestOf(held, func() (View, error) { return c.service.ViewKey(c.slot, c.to) })
+	if err != nil {
 		return false, err
 	}
 	isNeeded, problem := c.asked.Earlier.Decide(target, c.digest)

@@ -163,7 +163,7 @@ func (k Key) Attempts(ctx context.Context, head, id string) (a Attempts, err err
 		case !slices.Equal(c.Requests, []string{id}):
 			count(&others, c)
 			a.IsOvertaken = a.IsOvertaken || hasBegun && c.Part == archive.State
-		case c.Part == archive.State && !a.IsOvertaken:
+		case c.Part == archive.State:
 			a.Before, a.After, a.Late, hasBegun = s.fullName(c.Before), s.fullName(c.After), others, true
 		default:
 			hasBegun = true

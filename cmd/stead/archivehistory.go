@@ -1,0 +1,139 @@
+package main
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/moment"
+)
+
+const archiveHistoryLong = `List the changes that the archive has of a key, newest first. The key may be deleted. REQUESTS has the X-Request-Id of each request
+whose writes a change may have, and BYTES the size of its records.
+
+To return to one of them, use "stead archive restore KEY --change CHANGE", or "--before REQUEST".`
+
+// archiveHistoryMax is how many changes one command lists.
+const archiveHistoryMax = 1_000_000
+
+// archiveHistoryFlags are the flags of stead archive history.
+type archiveHistoryFlags struct {
+	since, until, after string
+	limit               int
+	isHex               bool
+}
+
+func archiveHistoryCommand(o *clientFlags) *cobra.Command {
+	f := &archiveHistoryFlags{}
+	command := &cobra.Command{
+		Use: "history KEY", Short: "List the changes of a key", Long: archiveHistoryLong, Args: cobra.ExactArgs(1), RunE: o.run(f.run),
+		Example:           "  stead archive history acme\n  stead archive history acme --since '2 hours ago' --limit 500",
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	flags := command.Flags()
+	flags.StringVar(&f.since, "since", "", "list only changes from this `time` on")
+	flags.StringVar(&f.until, "until", "", "list only changes up to this `time`")
+	flags.StringVar(&f.after, "after", "", "continue a list: begin after this `change`, with the next older one")
+	flags.IntVar(&f.limit, "limit", api.ArchiveHistoryDefault, "how many changes to list at most")
+	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
+	return command
+}
+
+func (f *archiveHistoryFlags) run(s *clientCommand, args []string) error {
+	key, err := parseKey(args[0], f.isHex)
+	if err == nil {
+		err = checkKeys(string(key))
+	}
+	if err != nil {
+		return err
+	}
+	query, err := f.query(s.command)
+	if err != nil {
+		return err
+	}
+	history, err := s.ArchiveHistory(s.command.Context(), key, query)
+	for err == nil && history.Next != "" && len(history.Changes) < f.limit {
+		var page api.ArchiveHistory
+		query.After, query.Limit = history.Next, min(f.limit-len(history.Changes), api.ArchiveHistoryMax)
+		page, err = s.ArchiveHistory(s.command.Context(), key, query)
+		history.Changes, history.Next = append(history.Changes, page.Changes...), page.Next
+	}
+	if err != nil {
+		return err
+	}
+	defer sayHistoryLimits(s, history)
+	return s.print(history, func(t *table) {
+		t.header = []string{"CHANGE", "TIME", "KIND", "BYTES", "REQUESTS"}
+		for _, change := range history.Changes {
+			t.add(change.ID, formatMoment(change.Time), change.Kind, change.Bytes, printableRequests(change.Requests))
+		}
+	})
+}
+
+func (f *archiveHistoryFlags) query(command *cobra.Command) (query api.ArchiveHistoryQuery, err error) {
+	if f.limit < 1 || f.limit > archiveHistoryMax {
+		return query, usage("--limit is from 1 to %d", archiveHistoryMax)
+	}
+	now := time.Now()
+	query = api.ArchiveHistoryQuery{After: f.after, Limit: min(f.limit, api.ArchiveHistoryMax)}
+	if query.Since, err = momentOfFlag(command, "since", now); err != nil {
+		return query, err
+	}
+	if query.Until, err = momentOfFlag(command, "until", now); err == nil && !query.Until.IsZero() && query.Until.Before(query.Since) {
+		err = usage("--until is before --since")
+	}
+	return query, err
+}
+
+// momentOfFlag returns the time in a flag, or zero if the flag is not set.
+func momentOfFlag(command *cobra.Command, name string, now time.Time) (time.Time, error) {
+	flag := command.Flags().Lookup(name)
+	if !flag.Changed {
+		return time.Time{}, nil
+	}
+	at, err := moment.Parse(flag.Value.String(), now)
+	if err != nil {
+		return at, usage("--%s: %v", name, err)
+	}
+	return at, nil
+}
+
+// sayHistoryLimits says what a history lacks. Output in JSON has all of it, but a script may not look.
+func sayHistoryLimits(s *clientCommand, history api.ArchiveHistory) {
+	if history.Behind != "" {
+		s.say("warning: %s", history.Behind)
+	}
+	if s.json {
+		return
+	}
+	if history.Next != "" {
+		s.say("there are older changes: add --after %s, or raise --limit", history.Next)
+	}
+	for _, gap := range history.Gaps {
+		s.say("gap: no restore to a moment from %s to %s (%s)", formatMoment(gap.From), formatMoment(gap.To), cmp.Or(gap.Reason, "no reason is known"))
+	}
+	for _, note := range history.Notes {
+		s.say("%s", note)
+	}
+	if !history.Earliest.IsZero() {
+		s.say("the earliest moment that can be restored is %s", formatMoment(history.Earliest))
+	}
+}
+
+// formatMoment returns a time as exactly as the archive has it, so that --at can take it.
+func formatMoment(at time.Time) string { return at.UTC().Format("2006-01-02T15:04:05.000000Z") }
+
+// printableRequests returns the ids of requests, which clients may have chosen.
+func printableRequests(ids []string) string {
+	words := make([]string, len(ids))
+	for i, id := range ids {
+		if words[i] = strconv.Quote(id); words[i] == `"`+id+`"` && !strings.Contains(id, " ") {
+			words[i] = id
+		}
+	}
+	return strings.Join(words, " ")
+}

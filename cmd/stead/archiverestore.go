@@ -1,0 +1,231 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/keyfile"
+)
+
+const archiveRestoreLong = `Return a key to an earlier moment, while all other keys are served. The key may be deleted. The command first shows what it will
+undo, and asks. The restore takes effect as a whole or not at all, and --undo undoes it.
+
+If the key had no state at that moment, the restore deletes its state. Its alarms become those of that moment, and are paused.
+With --as, another key gets the state, without alarms, and the key itself stays as it is.
+
+With --file, the command plans all keys first, and asks once. If a key fails, the others are restored, and the exit code is 1.`
+
+// restoresMax is how many keys one command restores at a time.
+const restoresMax = 8
+
+// archiveRestoreFlags are the flags of stead archive restore.
+type archiveRestoreFlags struct {
+	asked                api.RestoreRequest
+	as, file             string
+	yes, isDryRun, isHex bool
+}
+
+// keyRestore is what the command has found out about a key.
+type keyRestore struct {
+	Key      string           `json:"key"`
+	Plan     *api.RestorePlan `json:"plan,omitempty"`
+	Restored *api.Restored    `json:"restored,omitempty"`
+	Problem  *api.Problem     `json:"problem,omitempty"`
+}
+
+func archiveRestoreCommand(o *clientFlags) *cobra.Command {
+	f := &archiveRestoreFlags{}
+	command := &cobra.Command{
+		Use: "restore {KEY | --file FILE} {--at TIME | --before REQUEST | --change ID | --undo}", Args: cobra.MaximumNArgs(1),
+		Short: "Return a key to an earlier moment", Long: archiveRestoreLong, RunE: o.run(f.run), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  stead archive restore acme --at '11 minutes ago'\n  stead archive restore acme --before 4bf92f3577b34da6 --as acme-copy --yes\n" +
+			"  stead archive restore acme --undo",
+	}
+	flags := command.Flags()
+	flags.String("at", "", "return to this `time`: RFC 3339, a local time with a zone, or such as '11 minutes ago'")
+	flags.StringVar(&f.asked.Before, "before", "", "return to just before the `request` with this X-Request-Id")
+	flags.StringVar(&f.asked.Change, "change", "", "return to just after the change with this `id`, from stead archive history")
+	flags.BoolVar(&f.asked.Undo, "undo", false, "return to just before the key's last restore")
+	flags.StringVar(&f.as, "as", "", "give the state to this other `key`")
+	flags.BoolVar(&f.asked.Replace, "replace", false, "with --as: overwrite that key's state, if it has any")
+	flags.StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
+	flags.BoolVar(&f.isDryRun, "dry-run", false, "only show what would happen")
+	flags.BoolVar(&f.isHex, "hex", false, "the keys are in hex")
+	return command
+}
+
+func (f *archiveRestoreFlags) run(s *clientCommand, args []string) error {
+	if err := f.parse(s, args); err != nil {
+		return err
+	}
+	list, err := f.keys(s, args)
+	if err != nil {
+		return err
+	}
+	keys, err := f.plan(s, list)
+	if err != nil {
+		return err
+	}
+	view := restoreView{s: s, keys: keys, moment: f.asked.RestoreMoment, isList: f.file != ""}
+	if f.file == "" && keys[0].Problem != nil {
+		return fmt.Errorf("cannot restore key %s: %w", printableKey(keys[0].Key), keys[0].Problem)
+	}
+	if f.isDryRun || view.count(isPlanned) == 0 {
+		return errors.Join(view.printPlans(s.stdout()), view.failure())
+	}
+	if !s.json || !f.yes {
+		view.writePlans(s.command.ErrOrStderr())
+	}
+	if err := confirm(s.command, view.question(), f.yes); err != nil {
+		return err
+	}
+	applyRestores(s, keys)
+	return errors.Join(view.printResults(), view.failure())
+}
+
+// parse completes the request, except for its keys. A relative time counts from here.
+func (f *archiveRestoreFlags) parse(s *clientCommand, args []string) (err error) {
+	flags, moments := s.command.Flags(), 0
+	for _, name := range []string{"at", "before", "change", "undo", "as", "file"} {
+		flag := flags.Lookup(name)
+		if flag.Changed && flag.Value.String() == "" {
+			return usage("--%s is empty", name)
+		}
+		if flag.Changed && name != "as" && name != "file" && (name != "undo" || f.asked.Undo) {
+			moments++
+		}
+	}
+	switch {
+	case (f.file == "") == (len(args) == 0):
+		return usage("give either a key or --file")
+	case moments != 1:
+		return usage("give exactly one of --at, --before, --change and --undo")
+	case f.file != "" && (f.as != "" || f.asked.Change != "" || s.named || flags.Changed("check-change")):
+		return usage("--as, --change, --idempotency-key and --check-change are for one key")
+	case f.asked.Replace && f.as == "":
+		return usage("--replace needs --as")
+	case f.as != "":
+		keys, err := encodeKeyArguments([]string{args[0], f.as}, f.isHex)
+		if err != nil {
+			return err
+		} else if f.asked.As = keys[1]; keys[0] == keys[1] {
+			return usage("--as must name another key")
+		}
+	}
+	f.asked.At, err = momentOfFlag(s.command, "at", time.Now())
+	return err
+}
+
+func (f *archiveRestoreFlags) keys(s *clientCommand, args []string) (keyList, error) {
+	if f.file != "" {
+		return readKeyList(s, f.file, f.isHex)
+	}
+	key, err := parseKey(args[0], f.isHex)
+	if err == nil {
+		err = checkKeys(string(key))
+	}
+	return keyList{keys: []keyfile.Listed{{Key: key}}}, err
+}
+
+// plan plans all keys. It refuses a list in which a line may have been misread, unless the archive has its key.
+func (f *archiveRestoreFlags) plan(s *clientCommand, list keyList) (keys []*keyRestore, err error) {
+	line := newProgressLine(s.command.ErrOrStderr())
+	defer line.end()
+	for len(keys) < len(list.keys) {
+		asked, size, progress := f.asked, 0, line.showKey
+		for _, listed := range list.keys[len(keys):min(len(keys)+api.RestoreKeysMax, len(list.keys))] {
+			key := api.EncodeKey(listed.Key)
+			if size += len(key); size > api.RestoreKeyBytesMax {
+				break
+			}
+			asked.Keys = append(asked.Keys, key)
+		}
+		if f.file != "" {
+			count := fmt.Sprintf("%d of %s planned", len(keys), plural(len(list.keys), "key"))
+			progress = func(api.KeyProgress) { line.draw(len(keys), len(list.keys), count) }
+		}
+		plans, err := s.PlanRestore(s.command.Context(), asked, progress)
+		if err != nil {
+			return nil, err
+		} else if len(plans) != len(asked.Keys) {
+			return nil, fmt.Errorf("the response has %s for %s", plural(len(plans), "plan"), plural(len(asked.Keys), "key"))
+		}
+		for _, plan := range plans {
+			key := &keyRestore{Key: plan.Key, Problem: plan.Problem}
+			if plan.Problem == nil {
+				key.Plan = &plan
+			} else if err := list.checkMisread(len(keys), plan.Problem); err != nil {
+				return nil, err
+			}
+			keys = append(keys, key)
+		}
+	}
+	return keys, nil
+}
+
+// checkMisread refuses a doubtful line whose key the archive does not have.
+func (l keyList) checkMisread(i int, problem *api.Problem) error {
+	listed := l.keys[i]
+	if i == 0 && len(l.keys) > 1 && keyfile.IsHeading(listed.Key) {
+		listed.Doubt = "seems to be a heading"
+	}
+	if listed.Doubt == "" || problem.Code != api.CodeKeyUnknown {
+		return nil
+	}
+	return fmt.Errorf("cannot use %s: line %d %s, and the archive has no key %q; nothing was restored",
+		l.source, listed.Line, listed.Doubt, api.Truncate(string(listed.Key)))
+}
+
+// applyRestores gives each planned key a result or a problem.
+func applyRestores(s *clientCommand, keys []*keyRestore) {
+	ctx, line := s.command.Context(), newProgressLine(s.command.ErrOrStderr())
+	defer line.end()
+	var (
+		restoring errgroup.Group
+		mu        sync.Mutex // guards line and done
+		done      int
+	)
+	show := func(progress api.KeyProgress, ended int) {
+		mu.Lock()
+		defer mu.Unlock()
+		if done += ended; len(keys) > 1 {
+			line.draw(done, len(keys), fmt.Sprintf("%d of %s", done, plural(len(keys), "key")))
+		} else if ended == 0 {
+			line.showKey(progress)
+		}
+	}
+	restoring.SetLimit(restoresMax)
+	for _, key := range keys {
+		restoring.Go(func() error {
+			defer show(api.KeyProgress{}, 1)
+			if isPlanned(key) {
+				key.apply(ctx, s, func(progress api.KeyProgress) { show(progress, 0) })
+			}
+			return nil
+		})
+	}
+	_ = restoring.Wait() // the keys have the problems
+}
+
+func (k *keyRestore) apply(ctx context.Context, s *clientCommand, progress func(api.KeyProgress)) {
+	if ctx.Err() != nil {
+		k.Problem = api.NewProblem(api.CodeClientGone, "not tried: %v", context.Cause(ctx))
+		return
+	}
+	restored, err := s.Restore(ctx, *k.Plan.Restore, progress)
+	if err == nil {
+		k.Restored = &restored
+	} else if !errors.As(err, &k.Problem) {
+		k.Problem = api.NewProblem(api.CodeOutcomeUnknown, "%v", err).WithNext("see whether it was done: stead archive history KEY")
+	}
+}
+
+func isPlanned(key *keyRestore) bool { return key.Plan != nil }

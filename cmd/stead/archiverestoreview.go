@@ -1,0 +1,211 @@
+package main
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+)
+
+// restoreView prints the plans and results of stead archive restore.
+type restoreView struct {
+	s      *clientCommand
+	keys   []*keyRestore
+	moment api.RestoreMoment
+	isList bool // the keys are from a file
+}
+
+func (v restoreView) count(matches func(*keyRestore) bool) (count int) {
+	for _, key := range v.keys {
+		if matches(key) {
+			count++
+		}
+	}
+	return count
+}
+
+// printPlans prints the plans as the command's result.
+func (v restoreView) printPlans(to io.Writer) error {
+	if v.s.json {
+		return writeJSON(to, map[string]any{"keys": v.keys})
+	}
+	v.writePlans(to)
+	return nil
+}
+
+func (v restoreView) writePlans(to io.Writer) {
+	fmt.Fprintf(to, "Restore %s to %s:\n", v.subject(), v.when())
+	if !v.isList {
+		for _, line := range v.describe(v.keys[0].Plan) {
+			fmt.Fprintf(to, "  %s\n", line)
+		}
+		return
+	}
+	t := table{header: []string{"KEY", "LAST CHANGE KEPT", "UNDOES", "PLAN"}}
+	for _, key := range v.keys {
+		if key.Plan == nil {
+			t.add(printableKey(key.Key), "", "", "cannot be restored: "+key.Problem.Error())
+			continue
+		}
+		last := ""
+		if key.Plan.Last != nil {
+			last = formatMoment(key.Plan.Last.Time)
+		}
+		t.add(printableKey(key.Key), last, plural(key.Plan.Undone.Changes, "change"), strings.Join(effectsOf(key.Plan), "; "))
+	}
+	_ = t.write(to) // a result would fail in the same way
+}
+
+func (v restoreView) subject() string {
+	if v.isList {
+		return plural(v.count(isPlanned), "key")
+	}
+	subject := "key " + printableKey(v.keys[0].Key)
+	if as := v.keys[0].Plan.Restore.As; as != "" {
+		subject += " as " + printableKey(as)
+	}
+	return subject
+}
+
+func (v restoreView) when() string {
+	switch {
+	case v.moment.Undo:
+		return "just before the last restore"
+	case v.moment.Before != "":
+		return "just before request " + printableRequests([]string{v.moment.Before})
+	case v.moment.Change != "":
+		return "just after change " + v.moment.Change
+	default:
+		return formatMoment(v.moment.At)
+	}
+}
+
+// describe returns the lines of the plan of one key.
+func (v restoreView) describe(plan *api.RestorePlan) []string {
+	lines := []string{"the archive has no earlier change of the key", "undoes " + describeChanges(plan.Undone)}
+	if last := plan.Last; last != nil {
+		lines[0] = fmt.Sprintf("the last change that stays is %s of %s (%s)", last.ID, formatMoment(last.Time),
+			strings.TrimSpace(last.Kind+" "+printableRequests(last.Requests)))
+	}
+	if plan.Restore.As != "" {
+		lines[1] = fmt.Sprintf("leaves out %s; %s stays as it is", describeChanges(plan.Undone), printableKey(plan.Key))
+	}
+	if lines = append(lines, effectsOf(plan)...); plan.Irreversible == "" {
+		lines = append(lines, "this restore can be undone")
+	}
+	return lines
+}
+
+func effectsOf(plan *api.RestorePlan) (effects []string) {
+	size := formatBytes(uint64(plan.Bytes))
+	switch {
+	case plan.Restore.Deletes && plan.Replaces:
+		effects = []string{"DELETES the key's state: it had none at that moment"}
+	case plan.Restore.Deletes:
+		effects = []string{"the key had no state at that moment, and has none now"}
+	case plan.Restore.As != "" && plan.Replaces:
+		effects = []string{fmt.Sprintf("REPLACES the state of %s by %s", printableKey(plan.Restore.As), size)}
+	default:
+		effects = []string{"writes " + size + " of state"}
+	}
+	if plan.Alarms > 0 {
+		effects = append(effects, fmt.Sprintf("brings back %s, paused", plural(plan.Alarms, "alarm")))
+	}
+	if plan.Irreversible != "" {
+		effects = append(effects, "CANNOT BE UNDONE: "+plan.Irreversible)
+	}
+	return append(effects, plan.Notes...)
+}
+
+func describeChanges(count api.ChangeCount) string {
+	text := plural(count.Changes, "change")
+	switch {
+	case len(count.Requests) == 1:
+		return text + ", by request " + printableRequests(count.Requests)
+	case count.More:
+		return text + ", by requests " + printableRequests(count.Requests) + " and others"
+	case len(count.Requests) > 1:
+		return text + ", by requests " + printableRequests(count.Requests)
+	default:
+		return text
+	}
+}
+
+func (v restoreView) question() string {
+	deleted := v.count(func(key *keyRestore) bool { return isPlanned(key) && key.Plan.Restore.Deletes && key.Plan.Replaces })
+	if deleted > 0 {
+		return fmt.Sprintf("Restore %s? This deletes the state of %s.", v.subject(), plural(deleted, "key"))
+	}
+	return fmt.Sprintf("Restore %s?", v.subject())
+}
+
+func (v restoreView) printResults() error {
+	defer v.advise()
+	return v.s.print(map[string]any{"keys": v.keys}, func(t *table) {
+		for _, key := range v.keys {
+			switch restored := key.Restored; {
+			case restored == nil && v.isList:
+				t.add("failed", printableKey(key.Key), "", key.Problem)
+			case restored == nil:
+			case restored.Deleted:
+				t.add("deleted", printableKey(restored.Key), "", restored.ID)
+			default:
+				t.add("restored", printableKey(cmp.Or(restored.As, restored.Key)), formatBytes(uint64(restored.Bytes)), restored.ID)
+			}
+		}
+	})
+}
+
+// advise says what the operator may have to do after the restores.
+func (v restoreView) advise() {
+	for _, key := range v.keys {
+		restored := key.Restored
+		if restored == nil {
+			continue
+		}
+		target := cmp.Or(restored.As, restored.Key)
+		if late := restored.Late; late != nil && late.Changes == 0 {
+			v.s.say("warning: %s was written after the plan; that was undone too", printableKey(target))
+		} else if late != nil {
+			v.s.say("warning: %s was written after the plan; also undone: at least %s", printableKey(target), describeChanges(*late))
+		}
+		if restored.Alarms > 0 {
+			v.s.say("paused: %s; to send them: stead alarms resume %s", plural(restored.Alarms, "alarm"), keyArgument(target))
+		}
+		if !v.isList && !v.s.json && key.Plan.Irreversible == "" {
+			v.s.say("to undo it: stead archive restore --before %s %s", restored.ID, keyArgument(target))
+		}
+	}
+}
+
+var plainWord = regexp.MustCompile(`^[\w.,:=@%+/][\w.,:=@%+/-]*$`)
+
+// keyArgument returns an encoded key as the last arguments of a command, which people can paste into a shell.
+func keyArgument(encoded string) string {
+	key, _ := api.DecodeKey(encoded)
+	switch text := string(key); {
+	case plainWord.MatchString(text):
+		return text
+	case printableKey(encoded) == text:
+		return "-- '" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	default:
+		return "--hex " + hex.EncodeToString(key)
+	}
+}
+
+// failure returns an error if a key has a problem.
+func (v restoreView) failure() error {
+	failed := v.count(func(key *keyRestore) bool { return key.Problem != nil })
+	switch {
+	case failed == 0:
+		return nil
+	case v.isList:
+		return fmt.Errorf("%d of %s failed", failed, plural(len(v.keys), "key"))
+	default:
+		return fmt.Errorf("cannot restore key %s: %w", printableKey(v.keys[0].Key), v.keys[0].Problem)
+	}
+}

@@ -1,0 +1,100 @@
+package nodesvc
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/keypast"
+)
+
+// checkFits refuses an image that exceeds the limit of a key.
+func (r *restoring) checkFits(key []byte, size int64) error {
+	if limit := r.node.restrictions.ruleOf(key).Bytes; limit > 0 && size > limit {
+		return api.NewProblem(api.CodeKeyFull, "the state of that moment has %d bytes, and the key's limit is %d", size, limit).
+			WithNext("raise the limit: stead keys limit KEY --bytes SIZE")
+	}
+	return nil
+}
+
+// noDigests is what present returns for a key that has nothing.
+const noDigests = "/"
+
+// present returns the digests of what a restore would replace.
+func (r *restoring) present(ctx context.Context, key []byte, withAlarms bool) (digests string, hasState bool, err error) {
+	slot, ofAlarms := r.node.View().Slot(key), ""
+	ofState, err := digestOf(ctx, func() (View, error) { return r.service.ViewKey(slot, key) })
+	if err == nil && withAlarms && r.opened.alarms != nil {
+		ofAlarms, err = digestOf(ctx, func() (View, error) { return r.opened.alarms.store.ViewKey(slot, key) })
+	}
+	return ofState + noDigests + ofAlarms, ofState != "", err
+}
+
+// digestOf returns the digest of an image, which is empty if there is none.
+func digestOf(ctx context.Context, open func() (View, error)) (string, error) {
+	view, err := open()
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	return writeImage(ctx, io.Discard, view)
+}
+
+// foldedPart is the image of a part of a key at a point.
+type foldedPart struct {
+	point  string
+	exists bool
+	digest string // empty unless it exists
+	image  imageSpool
+}
+
+// fold returns a part of a key, which the caller releases.
+func (r *restoring) fold(ctx context.Context, past keypast.Key, point string, part archive.Part) (*foldedPart, error) {
+	stream, err := past.Open(ctx, point, part)
+	if err != nil {
+		return nil, err
+	}
+	folded, digest := &foldedPart{point: point, image: imageSpool{dir: r.node.dir.path}}, sha256.New()
+	if stream.IsEmpty() {
+		return folded, nil
+	}
+	r.report.begin("reading the archive", max(stream.ImageBytes, stream.RecordBytes))
+	if folded.exists, err = r.folder(ctx, stream, io.MultiWriter(&folded.image, digest, r.report)); err != nil {
+		folded.release()
+		return nil, err
+	}
+	if folded.exists {
+		folded.digest = hex.EncodeToString(digest.Sum(nil))
+	}
+	return folded, nil
+}
+
+// release closes the image's file. An image without one stays readable, so a plan can share it. f may be nil.
+func (f *foldedPart) release() {
+	if f != nil && f.image.file != nil {
+		f.image.discard()
+	}
+}
+
+// reader returns nil if the key does not have the part.
+func (f *foldedPart) reader() io.Reader {
+	if !f.exists {
+		return nil
+	}
+	return f.image.reader()
+}
+
+func (f *foldedPart) countAlarms() (int, error) {
+	image, err := alarms.ReadImage(f.reader())
+	if err != nil {
+		return 0, err
+	}
+	return int(image.Count), nil
+}
