@@ -26,8 +26,8 @@ func (c *Client) PlanRestore(ctx context.Context, asked api.RestoreRequest, prog
 	return planned.Plans, err
 }
 
-// Restore applies a plan. progress and errors are as for CopyKey. A second call with the same plan never undoes what was written after
+// RestoreKey applies a plan. progress and errors are as for CopyKey. A second call with the same plan never undoes what was written after
 // the first one took effect.
-func (c *Client) Restore(ctx context.Context, planned api.Restore, progress func(api.KeyProgress)) (api.Restored, error) {
+func (c *Client) RestoreKey(ctx context.Context, planned api.Restore, progress func(api.KeyProgress)) (api.Restored, error) {
 	return callWithProgress[api.Restored](ctx, c, post("restore the key", "/v1/archive/restore", planned), progress)
 }

@@ -7,8 +7,10 @@ func archiveCommand() *cobra.Command {
 		Use:   "archive",
 		Short: "Back up every change to a bucket, and return keys to any moment",
 	}
+	o := newOperator(command)
 	command.AddCommand(
-	// one line for each subcommand
+		archiveHistoryCommand(o),
+		archiveRestoreCommand(o),
 	)
 	return command
 }

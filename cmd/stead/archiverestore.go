@@ -220,7 +220,7 @@ func (k *keyRestore) apply(ctx context.Context, s *clientCommand, progress func(
 		k.Problem = api.NewProblem(api.CodeClientGone, "not tried: %v", context.Cause(ctx))
 		return
 	}
-	restored, err := s.Restore(ctx, *k.Plan.Restore, progress)
+	restored, err := s.RestoreKey(ctx, *k.Plan.Restore, progress)
 	if err == nil {
 		k.Restored = &restored
 	} else if !errors.As(err, &k.Problem) {

@@ -174,18 +174,18 @@ func (v restoreView) advise() {
 			v.s.say("warning: %s was written after the plan; also undone: at least %s", printableKey(target), describeChanges(*late))
 		}
 		if restored.Alarms > 0 {
-			v.s.say("paused: %s; to send them: stead alarms resume %s", plural(restored.Alarms, "alarm"), keyArgument(target))
+			v.s.say("paused: %s; to send them: stead alarms resume %s", plural(restored.Alarms, "alarm"), pastableKey(target))
 		}
 		if !v.isList && !v.s.json && key.Plan.Irreversible == "" {
-			v.s.say("to undo it: stead archive restore --before %s %s", restored.ID, keyArgument(target))
+			v.s.say("to undo it: stead archive restore --before %s %s", restored.ID, pastableKey(target))
 		}
 	}
 }
 
 var plainWord = regexp.MustCompile(`^[\w.,:=@%+/][\w.,:=@%+/-]*$`)
 
-// keyArgument returns an encoded key as the last arguments of a command, which people can paste into a shell.
-func keyArgument(encoded string) string {
+// pastableKey returns an encoded key as the last arguments of a command, which people can paste into a shell.
+func pastableKey(encoded string) string {
 	key, _ := api.DecodeKey(encoded)
 	switch text := string(key); {
 	case plainWord.MatchString(text):
