@@ -11,6 +11,8 @@ func archiveCommand() *cobra.Command {
 	command.AddCommand(
 		archiveHistoryCommand(o),
 		archiveRestoreCommand(o),
+		archiveKeygenCommand(),
+	// one line for each subcommand
 	)
 	return command
 }
