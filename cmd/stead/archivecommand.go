@@ -12,6 +12,8 @@ func archiveCommand() *cobra.Command {
 		archiveHistoryCommand(o),
 		archiveRestoreCommand(o),
 		archiveKeygenCommand(),
+		archiveExportCommand(),
+		archiveDrillCommand(),
 	// one line for each subcommand
 	)
 	return command
