@@ -7,10 +7,9 @@ func archiveCommand() *cobra.Command {
 		Use:   "archive",
 		Short: "Back up every change to a bucket, and return keys to any moment",
 	}
-	o := newOperator(command)
 	command.AddCommand(
-		archiveHistoryCommand(o),
-		archiveRestoreCommand(o),
+		archiveHistoryCommand(),
+		archiveRestoreCommand(),
 		archiveKeygenCommand(),
 		archiveExportCommand(),
 		archiveDrillCommand(),

@@ -27,13 +27,14 @@ type archiveHistoryFlags struct {
 	isHex               bool
 }
 
-func archiveHistoryCommand(o *clientFlags) *cobra.Command {
+func archiveHistoryCommand() *cobra.Command {
 	f := &archiveHistoryFlags{}
 	command := &cobra.Command{
-		Use: "history KEY", Short: "List the changes of a key", Long: archiveHistoryLong, Args: cobra.ExactArgs(1), RunE: o.run(f.run),
+		Use: "history KEY", Short: "List the changes of a key", Long: archiveHistoryLong, Args: cobra.ExactArgs(1),
 		Example:           "  stead archive history acme\n  stead archive history acme --since '2 hours ago' --limit 500",
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
+	command.RunE = newOperator(command).run(f.run)
 	flags := command.Flags()
 	flags.StringVar(&f.since, "since", "", "list only changes from this `time` on")
 	flags.StringVar(&f.until, "until", "", "list only changes up to this `time`")

@@ -40,14 +40,15 @@ type keyRestore struct {
 	Problem  *api.Problem     `json:"problem,omitempty"`
 }
 
-func archiveRestoreCommand(o *clientFlags) *cobra.Command {
+func archiveRestoreCommand() *cobra.Command {
 	f := &archiveRestoreFlags{}
 	command := &cobra.Command{
 		Use: "restore {KEY | --file FILE} {--at TIME | --before REQUEST | --change ID | --undo}", Args: cobra.MaximumNArgs(1),
-		Short: "Return a key to an earlier moment", Long: archiveRestoreLong, RunE: o.run(f.run), ValidArgsFunction: cobra.NoFileCompletions,
+		Short: "Return a key to an earlier moment", Long: archiveRestoreLong, ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  stead archive restore acme --at '11 minutes ago'\n  stead archive restore acme --before 4bf92f3577b34da6 --as acme-copy --yes\n" +
 			"  stead archive restore acme --undo",
 	}
+	command.RunE = newOperator(command).run(f.run)
 	flags := command.Flags()
 	flags.String("at", "", "return to this `time`: RFC 3339, a local time with a zone, or such as '11 minutes ago'")
 	flags.StringVar(&f.asked.Before, "before", "", "return to just before the `request` with this X-Request-Id")
