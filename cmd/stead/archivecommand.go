@@ -11,6 +11,7 @@ func archiveCommand() *cobra.Command {
 		archiveHistoryCommand(),
 		archiveRestoreCommand(),
 		archiveKeygenCommand(),
+		archiveEnableCommand(), archiveStatusCommand(), archiveDisableCommand(), archiveDropCommand(),
 		archiveExportCommand(),
 		archiveDrillCommand(),
 	// one line for each subcommand
