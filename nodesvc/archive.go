@@ -38,6 +38,7 @@ type nodeArchive struct {
 
 	shipper atomic.Pointer[shipper.Shipper] // nil until the slots are open
 	origins origins
+	planned plannedReads
 
 	mu        sync.Mutex
 	observers []func(*orderedArchive)

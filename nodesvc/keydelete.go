@@ -74,6 +74,7 @@ func (d *keyDeletion) run(_, ctx context.Context, mayApply func()) error {
 		return err
 	}
 	d.node.limiter.forget(d.key)
+	d.node.archive.planned.forgetKey(d.key)
 	return d.node.Read(ctx, d.key, func() error {
 		for _, held := range d.opened.engine.Slots() {
 			if held.Slot == d.result.Slot {

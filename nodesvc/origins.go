@@ -20,7 +20,7 @@ type (
 	deletionKey  struct{}
 )
 
-// withRequestID returns a context whose updates have this id in the archive.
+// withRequestID returns a context whose updates have only this id in the archive. They must have no writes of requests.
 func withRequestID(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, requestIDKey{}, id)
 }
@@ -97,7 +97,9 @@ func (o *origins) of(ctx context.Context, slot api.Slot, key []byte) (origin rep
 	origin.Deletes = ctx.Value(deletionKey{}) != nil
 	c, name, shard := requestContextFrom(ctx), string(key), o.shardOf(slot)
 	if id, isSet := ctx.Value(requestIDKey{}).(string); isSet {
-		origin.Requests, c = []string{id}, nil
+		shard.change(name, func(k *keyOrigins) { k.last, k.lastNamed = nil, nil })
+		origin.Requests = []string{id}
+		return origin
 	}
 	shard.change(name, func(k *keyOrigins) {
 		if c != nil && c.hasEnded.Load() {

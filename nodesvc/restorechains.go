@@ -88,6 +88,13 @@ func (p *plannedReads) forget() {
 	p.sets, p.set, p.chain, p.state = nil, nil, nil, nil
 }
 
+// forgetKey is called when a key is deleted. That may begin its erasure, of which the node hears later than the operator.
+func (p *plannedReads) forgetKey(key []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.sets, string(key))
+}
+
 // dropOutdated drops the last reading unless it is of the current catalog.
 func (p *plannedReads) dropOutdated(ordered *orderedArchive) {
 	p.mu.Lock()

@@ -15,12 +15,12 @@ import (
 type keyRestorer struct {
 	keyChanger
 	places  chan struct{} // has a token for each plan or restore in progress
-	planned plannedReads
+	planned *plannedReads
 	running sync.Map // has the ids of the restores in progress
 }
 
 func newKeyRestorer(n *Node) *keyRestorer {
-	k := &keyRestorer{keyChanger: keyChanger{n}, places: make(chan struct{}, copiesMax)}
+	k := &keyRestorer{keyChanger: keyChanger{n}, places: make(chan struct{}, copiesMax), planned: &n.archive.planned}
 	n.archive.observe(k.planned.dropOutdated)
 	return k
 }

@@ -11,9 +11,6 @@ import (
 	"github.com/stead-io/stead/internal/keychange"
 )
 
-// restorePath is a path whose requests take as long as a node needs.
-const restorePath = "/v1/archive/restore"
-
 // historyTimeout is how long a member waits for a page of a key's history.
 const historyTimeout = 100 * time.Second
 
@@ -34,7 +31,7 @@ func (g *restoreRoutes) routes() []route {
 	return []route{
 		{"GET", "/v1/archive/history", anyMember, g.keyHistory},
 		{"POST", "/v1/archive/plans", anyMember, g.plan},
-		{"POST", restorePath, onLeader, g.restore},
+		{"POST", "/v1/archive/restore", onLeader, g.restore},
 	}
 }
 
@@ -58,7 +55,20 @@ func (g *restoreRoutes) keyHistory(w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return err
 	}
+	if problem := g.erasing()[history.Key]; problem != nil {
+		history.Notes = append(history.Notes, problem.Detail)
+	}
 	return writeJSON(w, http.StatusOK, history)
+}
+
+// erasing returns a problem for each key whose erasure has not ended. The archive may still have its state, which must not come back.
+func (g *restoreRoutes) erasing() map[string]*api.Problem {
+	problems := make(map[string]*api.Problem)
+	for _, e := range g.replica.State().Erasures().Erasures {
+		problems[e.Key] = api.NewProblem(api.CodeNotRestorable, "the key is being erased (erasure %d), so it cannot be restored", e.ID).
+			WithNext("stead keys erasures")
+	}
+	return problems
 }
 
 func parseHistoryQuery(values url.Values) (query api.ArchiveHistoryQuery, problem *api.Problem) {
@@ -88,7 +98,13 @@ func (g *restoreRoutes) plan(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
-		return api.RestorePlans{Plans: keychange.PlanRestores(ctx, nodes, asked, progress)}, nil
+		plans, erasing := keychange.PlanRestores(ctx, nodes, asked, progress), g.erasing()
+		for i, plan := range plans {
+			if key, _ := api.DecodeKey(plan.Key); erasing[api.EncodeKey(key)] != nil { // a key has several encodings
+				plans[i] = api.RestorePlan{Key: plan.Key, Problem: erasing[api.EncodeKey(key)]}
+			}
+		}
+		return api.RestorePlans{Plans: plans}, nil
 	})
 }
 
@@ -98,11 +114,15 @@ func (g *restoreRoutes) restore(w http.ResponseWriter, r *http.Request) error {
 	if problem := decodeStrict(r, &asked); problem != nil {
 		return problem
 	}
-	if _, _, problem := asked.Keys(); problem != nil {
+	source, _, problem := asked.Keys()
+	if problem != nil {
 		return problem
 	}
 	if asked.ID == "" || asked.Point == "" || max(len(asked.ID), len(asked.Point), len(asked.Head), len(asked.Digest)) > api.RestoreTextMax {
 		return api.NewProblem(api.CodeInvalid, "the body is not from a plan").WithNext("send the field restore of a response to POST /v1/archive/plans")
+	}
+	if problem := g.erasing()[api.EncodeKey(source)]; problem != nil {
+		return problem
 	}
 	ctx, nodes, err := g.nodes.forRequest(r)
 	if err != nil {

@@ -68,7 +68,7 @@ var tags = []tag{
 }
 
 // operations has a row for every endpoint. The tests try them in this order, on one member.
-var operations = slices.Concat(keyListOperations, drillOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, copyOperations, eraseOperations, limitOperations)
+var operations = slices.Concat(keyListOperations, drillOperations, restoreOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, copyOperations, eraseOperations, limitOperations)
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{
@@ -102,6 +102,9 @@ var parameters = map[string]parameter{
 	"next_keys":  {Name: "after", Description: "The field next of the previous page.", Schema: &schema{Type: "string"}},
 	"lines":      {Name: "limit", Description: "Maximum number of lines; all by default.", Schema: integerRange(1, api.KeyLogLinesMax)},
 	"next_lines": {Name: "after", Description: "Only later lines than those of an earlier response: its field next.", Schema: &schema{Type: "string"}},
+
+	"changes_since": {Name: "since", Description: "Only changes from this time on, in RFC 3339.", Schema: &schema{Type: "string"}},
+	"changes_until": {Name: "until", Description: "Only changes up to this time, in RFC 3339.", Schema: &schema{Type: "string"}},
 }
 
 func integerRange(least, most int64) *schema {
