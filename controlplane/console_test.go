@@ -47,7 +47,7 @@ func TestOtherSitesGetNoKeys(t *testing.T) {
 	member := newLone(t, nil)
 	f := func(refused bool, headers ...string) {
 		t.Helper()
-		for _, path := range []string{"/v1/keys", "/v1/keys/show?key=a", "/v1/%6beys", "/v1/jobs"} {
+		for _, path := range []string{"/v1/keys", "/v1/keys/show?key=a", "/v1/%6beys", "/v1/jobs", "/v1/archive", "/v1/archive/history?key=a"} {
 			request, err := http.NewRequest("GET", "http://"+member.APIAddr()+path, nil)
 			if err != nil {
 				t.Fatal(err)

@@ -30,9 +30,10 @@ func (g pageGuard) wrap(next http.Handler) http.Handler {
 	})
 }
 
-// isAboutKeys reports whether a path is one of keys or jobs. The paths that earlier versions have keep their rules.
+// isAboutKeys reports whether a path is one of keys, jobs or the archive. The paths that earlier versions have keep their rules.
 func isAboutKeys(path string) bool {
-	return (strings.HasPrefix(path, "/v1/keys") || strings.HasPrefix(path, "/v1/jobs")) && path != "/v1/keys/suspended" && path != "/v1/keys/resume"
+	isBelow := strings.HasPrefix(path, "/v1/keys") || strings.HasPrefix(path, "/v1/jobs") || strings.HasPrefix(path, "/v1/archive")
+	return isBelow && path != "/v1/keys/suspended" && path != "/v1/keys/resume"
 }
 
 func (g pageGuard) check(r *http.Request) *api.Problem {

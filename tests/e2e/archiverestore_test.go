@@ -227,7 +227,10 @@ func (c restoringCluster) checkErasure() {
 		follower = c.Nodes[1]
 	}
 	follower.Kill()
-	wait.NoError(c.t, func() error { _, err := c.Client.EraseKey(c.t.Context(), api.KeyDelete{Key: "erased"}, nil); return err })
+	wait.NoError(c.t, func() error {
+		_, err := c.Client.EraseKey(c.t.Context(), api.KeyDelete{Key: "erased"}, nil)
+		return err
+	})
 	f := func(text string) {
 		c.t.Helper()
 		c.refuses(text, "erased", "--before", mistake)

@@ -54,7 +54,7 @@ var notRun = map[string][]string{
 	"docs/services/recipes.md":          {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it", "TestDjango runs it", "TestHocuspocus runs it", "TestSocketIO runs it"},
 	"docs/services/sqlite.md":           {"needs a cluster; the next example is run", "TestNotesExample runs it", "TestNotesExample runs it", "needs root"},
 	"docs/services/stateless.md":        {"needs a cluster of state none", "needs a cluster of state none"},
-	"docs/tutorial.md":                  slices.Concat(slices.Repeat([]string{"TestTutorialDev runs it"}, 2), slices.Repeat([]string{"TestTutorial runs it"}, 12)),
+	"docs/tutorial.md":                  slices.Concat(slices.Repeat([]string{"TestTutorialDev runs it"}, 5), slices.Repeat([]string{"TestTutorial runs it"}, 12)),
 }
 
 // TestReadme: the shell blocks of README and docs work as they are, except for the ports.

@@ -25,18 +25,20 @@ const (
 	tutorialTimeout = 4 * time.Minute // ends a step that hangs
 )
 
-// TestTutorialDev runs the first section of the tutorial: stead dev in one terminal, and requests in another.
+// TestTutorialDev runs the first section of the tutorial: stead dev in one terminal, and requests and a restore in another.
 func TestTutorialDev(t *testing.T) {
 	t.Parallel()
 	steps := tutorialSteps(t)
 	arguments, found := strings.CutPrefix(steps[0].script, "bin/stead dev ")
-	if !found || len(steps) != 2 {
+	if !found || len(steps) != 5 {
 		t.Fatalf("the section has other steps: %+v", steps)
 	}
 	arguments = strings.NewReplacer("'", "", "examples/", "../../examples/").Replace(arguments)
 	dev(t, func(stdout *bufio.Reader, _ string) {
-		proxies := readSummary(t, stdout).Proxies
-		followTutorial(t, steps[1:], "http://127.0.0.11:8080", proxies[0].URL, "http://127.0.0.12:8080", proxies[1].URL)
+		summary := readSummary(t, stdout)
+		archive := "STEAD_CONTROL=" + strings.TrimPrefix(summary.Control[0].API, "http://") + " bin/stead archive"
+		followTutorial(t, steps[1:], "http://127.0.0.11:8080", summary.Proxies[0].URL, "http://127.0.0.12:8080", summary.Proxies[1].URL,
+			"bin/stead archive", archive, "REQUEST_ID", `"$(`+archive+` history ann | awk 'NR == 2 { print $NF }')" --yes`)
 	}, append([]string{"--json"}, strings.Fields(arguments)...)...)
 }
 

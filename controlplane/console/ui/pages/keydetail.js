@@ -1,4 +1,4 @@
-// One key: its size, traffic, limits, replicas, files, alarms and program, and what an operator can do with it. What `stead keys show` shows.
+// One key: its size, traffic, limits, replicas, files, alarms, program and history, and what an operator can do with it.
 
 import { ask, get } from '../lib/api.js'
 import { keyPieces } from '../lib/escapes.js'
@@ -9,6 +9,7 @@ import { h } from '../lib/view.js'
 import { propose } from '../parts/dialog.js'
 import { erasures } from '../parts/erasures.js'
 import { copy, deletion, detailOf, erasure } from '../parts/keychanges.js'
+import { keyHistory } from '../parts/keyhistory.js'
 import { limit, limitList, limitsOf, suspend } from '../parts/keylimits.js'
 import { alarmSection, fileSection, keyFigures, logLines, processSection, replicaSection, section } from '../parts/keysections.js'
 import { onlyOperators, problemNote } from '../parts/problem.js'
@@ -36,6 +37,7 @@ export function keyDetail(app, _, query) {
   /** @type {Restriction | undefined} */
   let restriction
   const pending = erasures(app, key)
+  const history = keyHistory(app, key)
   return {
     title: `Key ${keyTitle(key)}`,
     polls: true,
@@ -47,12 +49,13 @@ export function keyDetail(app, _, query) {
       limits = list
       restriction = keys.find((/** @type {Restriction} */ one) => one.key === key)
     },
-    close() { detail.stop(); log.stop() },
+    close() { detail.stop(); log.stop(); history.close() },
     view: () => [h('h1', { tabindex: -1 }, 'Key ', keyName(key)), app.operator ? describe(detail.value?.found) : onlyOperators(app, 'keys')],
   }
 
   async function readFromNode() {
     await detail.renew(async signal => ({ found: await detailOf(key, signal) }))
+    if (detail.value || detail.problem) history.refresh(String(detail.value?.found?.has_state))
     if (detail.value?.found?.process) await log.renew(signal => ask('keys/logs', { ...Object.fromEntries(keyQuery(key)), limit: linesShown }, signal))
   }
 
@@ -71,6 +74,7 @@ export function keyDetail(app, _, query) {
       found && keyFigures(found, now),
       h('div', { key: 'columns', class: 'columns' }, limits && section('Limits', limitList(limits)), found && replicaSection(found)),
       found && [fileSection(found), alarmSection(found, now), processSection(found, now)],
+      history.view(),
       found?.process && section('Output', problemNote(app, log.problem), log.value && logLines(key, log.value)),
     ]
   }

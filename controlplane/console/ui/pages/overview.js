@@ -3,6 +3,7 @@
 import { get } from '../lib/api.js'
 import { count, counted, duration, percent } from '../lib/format.js'
 import { h } from '../lib/view.js'
+import { archivePanel } from '../parts/archive.js'
 import { changeList } from '../parts/changes.js'
 import { findingList } from '../parts/findings.js'
 import { memberLink } from '../parts/links.js'
@@ -30,9 +31,11 @@ export function overview(app) {
   /** @type {import('../parts/suspended.js').Restriction[]} */
   let keys = []
   let title = 'Overview'
+  const archive = archivePanel(app)
   return {
     get title() { return title },
     async refresh() {
+      archive.refresh()
       const [history, someNodes, allProxies, restricted] = await Promise.all([
         get('ring/changes', { limit: changesShown }), get('nodes', { limit: notableMax, status: 'up' }), get('proxies'), restrictions()])
       keys = restricted
@@ -55,7 +58,8 @@ export function overview(app) {
           notable('Nodes', 'nodes', now.nodes, now.traffic?.nodes, nodes, Boolean(now.cluster.leader)),
           notable('Proxies', 'proxies', now.proxies, now.traffic?.proxies, proxies, Boolean(now.cluster.leader)),
           h('section', null, h('h2', null, 'Last changes'), changeList(changes, app.live.now()), h('p', null, h('a', { href: '#/history' }, 'All changes'))),
-          members(now)),
+          members(now),
+          archive.view()),
       ]
     },
   }

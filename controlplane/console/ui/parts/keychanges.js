@@ -43,7 +43,7 @@ function loss(app, detail) {
 }
 
 /** @param {(text: string) => void} progressed */
-const inWords = progressed => (/** @type {{ step: string, bytes?: number, total?: number }} */ { step, bytes, total }) =>
+export const inWords = progressed => (/** @type {{ step: string, bytes?: number, total?: number }} */ { step, bytes, total }) =>
   progressed(step.replace(/^./, first => first.toUpperCase()) + (bytes ? `: ${size(bytes)}${total ? ` of about ${size(total)}` : ''}` : ''))
 
 /**
