@@ -7,8 +7,8 @@ import (
 	"io"
 	"maps"
 	"reflect"
-	"slices"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
