@@ -150,6 +150,7 @@ func (r *backupRun) timeStep(row string, unit time.Duration, work func(context.C
 
 // measureIdle waits, and counts what the processes and the bucket do meanwhile.
 func (r *backupRun) measureIdle(processes ...*cluster.Process) {
+	time.Sleep(*archiveIdle) // for what follows the first upload: snapshots, listings, a drill
 	cpu := r.cpu(processes...)
 	r.bucket.ResetCounts()
 	time.Sleep(*archiveIdle)

@@ -48,7 +48,6 @@ func measureLitestream(run *backupRun) {
 		r.explainFailure(litestream)
 		return
 	}
-	time.Sleep(*archiveIdle) // for the snapshots and listings of its start
 	r.measureIdle(litestream)
 	cpu := r.cpu(litestream)
 	writes := r.measureBusy(*archiveBusy/2, func(key string) error {
