@@ -123,6 +123,7 @@ sim: ## a cluster in one process under seeded faults: SIM_SEEDS (20) scenes of t
 # on with it. docs/internals/testing.md names the other variables.
 chaos: export CHAOS_TIME := $(CHAOS_TIME)
 chaos: export CHAOS_FOLDER := $(CHAOS_FOLDER)
+chaos: export CHAOS_ARCHIVE ?= $(ARCHIVE)
 chaos: export CHAOS_BINARY ?= bin/stead
 chaos: build ## a cluster under load, faults and moves, every operation checked: CHAOS_TIME (60s), root on Linux
 	@go test -c -tags chaos -o bin/chaos.test ./tests/chaos && mkdir -p $(CHAOS_FOLDER)

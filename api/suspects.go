@@ -94,6 +94,8 @@ type Restrictions struct {
 	Time     time.Time     `json:"time"`     // of the member's clock, by which the times count
 	// Limits are only in the lists that nodes get, and only if there are any.
 	Limits *LimitList `json:"limits,omitempty"`
+	// Rebuild is there while the cluster is being rebuilt from an archive. All keys count as suspended then.
+	Rebuild *ArchiveRebuild `json:"rebuild,omitempty"`
 }
 
 // Of returns the keys with a status.

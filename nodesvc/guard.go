@@ -173,6 +173,8 @@ func (g *guard) screen(w http.ResponseWriter, r *http.Request, route *Route, isL
 		problem = api.NewProblem(api.CodeExpired, "the request arrived after its deadline")
 	case isLimited:
 		problem = g.limiter.check(r, *route)
+	default:
+		problem = g.limiter.restrictions.checkRebuilding()
 	}
 	if route.Epoch = status.Epoch; problem != nil {
 		g.refuseIn(route.Epoch, w, r, problem)

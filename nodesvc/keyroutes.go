@@ -27,6 +27,7 @@ func (n *Node) keyRoutes() []keyRoute {
 		n.newKeyLister().routes(),
 		keyImages{n}.routes(),
 		newKeyCopier(n).routes(),
+		newRebuildRoutes(n).routes(),
 		keyDeleter{keyChanger{n}}.routes(),
 	)
 }

@@ -23,7 +23,8 @@ type restrictionList struct {
 	byKey    map[string]api.Restriction // with Until by this node's clock
 	rules    map[string]*keytable.Rule  // of the keys with limits of their own
 	defaults keytable.Rule
-	replaced chan struct{} // closed when there is a newer list
+	rebuild  *api.ArchiveRebuild // nil: the cluster is not being rebuilt
+	replaced chan struct{}       // closed when there is a newer list
 }
 
 func newRestrictionList(revision uint64, limits *api.LimitList) *restrictionList {
@@ -48,6 +49,7 @@ func (r *restrictions) replace(sent *api.Restrictions, logger *slog.Logger) bool
 		return false
 	}
 	now, next := time.Now(), newRestrictionList(sent.Revision, sent.Limits)
+	next.rebuild = sent.Rebuild
 	for _, restriction := range sent.Keys {
 		key, err := api.DecodeKey(restriction.Key)
 		if err != nil {
@@ -105,7 +107,7 @@ func (n *Node) RestrictionsChanged() <-chan struct{} {
 func (r *restrictions) checkSuspended(key []byte) *api.Problem {
 	restriction, _ := r.of(key)
 	if restriction.Status != api.KeySuspended {
-		return nil
+		return r.checkRebuilding()
 	}
 	if restriction.ByOperator {
 		problem := api.NewProblem(api.CodeKeySuspended, "an operator has suspended this key")

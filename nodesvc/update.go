@@ -28,6 +28,9 @@ import (
 //
 // propose must not call Update. It may be called again if the slot moves to another node and back.
 func (n *Node) Update(ctx context.Context, key []byte, propose func() ([]byte, error)) (any, error) {
+	if problem := n.checkOwnWrite(); problem != nil {
+		return nil, problem
+	}
 	var proposed atomic.Bool
 	c := requestContextFrom(ctx)
 	recording := func() ([]byte, error) {
@@ -56,6 +59,9 @@ func (n *Node) Update(ctx context.Context, key []byte, propose func() ([]byte, e
 // first error: one of records, of Service.Apply, or an *api.Problem as for Update. The records before the error are applied. So the
 // service puts them aside, and lets them take effect with the last one.
 func (n *Node) UpdateParts(ctx context.Context, key []byte, records iter.Seq2[[]byte, error]) error {
+	if problem := n.checkOwnWrite(); problem != nil {
+		return problem
+	}
 	appended := false
 	recording := func(yield func([]byte, error) bool) {
 		for record, err := range records {

@@ -9,6 +9,7 @@ func archiveCommand() *cobra.Command {
 	}
 	command.AddCommand(
 		archiveKeygenCommand(),
+		archiveRebuildCommand(),
 	// one line for each subcommand
 	)
 	return command

@@ -79,7 +79,7 @@ func (s *State) RestrictionsRevision() uint64 { return s.keys.Revision }
 
 // Restrictions returns the keys that are suspended or suspects at a time.
 func (s *State) Restrictions(now time.Time) api.Restrictions {
-	list := api.Restrictions{Keys: []api.Restriction{}, Revision: s.keys.Revision, Time: now.UTC()}
+	list := api.Restrictions{Keys: []api.Restriction{}, Revision: s.keys.Revision, Time: now.UTC(), Rebuild: s.rebuild}
 	for _, status := range []api.KeyStatus{api.KeySuspended, api.KeySuspect} {
 		for _, r := range s.keys.Records {
 			if r.is(status, max(now.UnixMilli(), s.Clock)) && s.limits.of(r.Key).Suspended == 0 {

@@ -19,6 +19,7 @@ func (doc *snapshotDocument) state() (*State, error) {
 		lastID: doc.LastChange, pending: doc.Pending,
 		lastDropped: doc.Forgotten, deliveries: doc.Deliveries, removed: doc.Removed,
 		slotsIndex: doc.SlotsIndex, planIndex: doc.PlanIndex, kind: doc.Kind, keys: doc.Keys,
+		rebuild:       doc.Rebuild,
 		hasKeyRecords: doc.HasKeyRecords, jobs: doc.Jobs, limits: doc.Limits, erasures: doc.Erasures,
 	}
 	for _, result := range doc.Results {

@@ -64,6 +64,7 @@ func (s *Server) attachGroups(config Config) {
 		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
 		&limitRoutes{replica: control, commands: commands, informed: informed},
+		&rebuildRoutes{limitRoutes{replica: control, commands: commands, informed: informed}},
 		&keyRecordRoutes{commands: commands},
 		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},

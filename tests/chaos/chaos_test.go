@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stead-io/stead/tests/hosts"
@@ -33,6 +34,9 @@ func TestChaos(t *testing.T) {
 	config, err := ReadConfig()
 	if err != nil {
 		t.Fatal(err)
+	}
+	if config.Archive {
+		config.Bucket = StartBucket(t, filepath.Join(config.Dir, "s3"))
 	}
 	err = Run(t.Context(), config, log.New(os.Stdout, "", log.Ltime))
 	switch {

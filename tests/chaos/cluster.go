@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -78,7 +79,7 @@ func OpenCluster(config Config, logger *log.Logger, counts *counts) (*Cluster, e
 		return nil, fmt.Errorf("cannot make directory of logs: %w", err)
 	}
 	var err error
-	if l.network, err = NewNetwork(append(l.fleet.All(), lateProxy, foreignMember)); err != nil {
+	if l.network, err = NewNetwork(slices.Concat(l.fleet.All(), []string{lateProxy, foreignMember}, rebuiltFleet.All())); err != nil {
 		return nil, err
 	}
 	if l.disk, err = MountSmallDisk(l.path("small.img"), l.path(l.fleet.Small)); err != nil {
@@ -89,7 +90,7 @@ func OpenCluster(config Config, logger *log.Logger, counts *counts) (*Cluster, e
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	l.stop = stop
-	if err := l.startServices(ctx); err != nil {
+	if err := errors.Join(l.serveBucket(ctx), l.startServices(ctx)); err != nil {
 		return nil, err
 	}
 	for _, name := range append(l.fleet.All(), lateProxy) {
@@ -125,6 +126,9 @@ func (l *Cluster) Close() error {
 	l.stop()
 	l.supervisors.Wait()
 	l.client.Close()
+	if l.disk == nil {
+		return l.failure
+	}
 	return errors.Join(l.failure, l.disk.Unmount())
 }
 
@@ -164,7 +168,7 @@ func (l *Cluster) command(name string) []string {
 		}
 		return append([]string{l.config.NodeBinary, "node", "--id", name, "--listen", l.at(name, nodePort),
 			"--control", members,
-			"--log-bytes", fmt.Sprint(l.config.Slots * logBytesPerSlot)}, common...)
+			"--log-bytes", fmt.Sprint(l.config.Slots * logBytesPerSlot)}, append(common, l.archiveFlags()...)...)
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"github.com/stead-io/stead/tests/s3"
 )
 
 // Config configures a run. ReadConfig reads it from the environment.
@@ -25,13 +27,17 @@ type Config struct {
 	Moves      bool // whether slots move
 	// ExpectViolation makes the run succeed only if it finds a violation. It is for nodes that are broken on purpose.
 	ExpectViolation bool
+	// Archive turns the archive on. The caller then sets Bucket, see StartBucket.
+	Archive bool
+	Bucket  *s3.Server
+	KeyFile string // of the archive
 }
 
 // hasAlarms reports whether clients schedule alarms.
 func (c Config) hasAlarms() bool { return c.State == "managed" }
 
 // ReadConfig reads CHAOS_FOLDER, CHAOS_BINARY, CHAOS_NODE_BINARY, CHAOS_TIME, CHAOS_SEED, CHAOS_STATE,
-// CHAOS_SERVICE, CHAOS_REPLICAS, CHAOS_SLOTS, CHAOS_RATE, CHAOS_MOVES and CHAOS_EXPECT.
+// CHAOS_SERVICE, CHAOS_REPLICAS, CHAOS_SLOTS, CHAOS_RATE, CHAOS_MOVES, CHAOS_EXPECT and CHAOS_ARCHIVE.
 func ReadConfig() (c Config, err error) {
 	c.Dir, c.Binary = os.Getenv("CHAOS_FOLDER"), os.Getenv("CHAOS_BINARY")
 	if c.Dir == "" || c.Binary == "" {
@@ -68,6 +74,10 @@ func ReadConfig() (c Config, err error) {
 	}
 	c.Moves = variable("CHAOS_MOVES", "on") == "on"
 	c.ExpectViolation = variable("CHAOS_EXPECT", "") == "violation"
+	c.Archive, c.KeyFile = variable("CHAOS_ARCHIVE", "0") != "0", filepath.Join(c.Dir, "archive.key")
+	if c.Archive && c.State != "managed" {
+		return c, fmt.Errorf("CHAOS_ARCHIVE needs state managed, not %s", c.State)
+	}
 	return c, nil
 }
 

@@ -42,7 +42,10 @@ func (e *experiment) checkFinalState(ctx context.Context) error {
 		return err
 	}
 	e.log.Printf("comparing the replicas of %d slots", e.config.Slots)
-	return e.compareAll(ctx)
+	if err := e.compareAll(ctx); err != nil {
+		return err
+	}
+	return e.checkArchive(ctx)
 }
 
 func (e *experiment) awaitSettled(ctx context.Context) error {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/tests/history"
 )
 
@@ -41,6 +42,10 @@ type experiment struct {
 	alarms   *alarmLoad
 	checked  int // number of keys that have been checked
 
+	bucket        bucket.Bucket // nil until the archive is read
+	archivedSince time.Time     // when this process found the archive complete
+	archivedKeys  int           // number of keys that the history had then
+
 	mu     sync.Mutex
 	places map[string]string // nodes by the key that they have served last, after the faults
 }
@@ -62,6 +67,9 @@ func Run(ctx context.Context, config Config, logger *log.Logger) (err error) {
 	}
 	defer func() { err = errors.Join(err, e.close()) }()
 	if err := e.awaitCluster(ctx); err != nil {
+		return err
+	}
+	if err := e.enableArchive(ctx); err != nil {
 		return err
 	}
 	if err := e.runFaults(ctx); err != nil {
@@ -87,6 +95,9 @@ func (e *experiment) begin() error {
 		return err
 	case !found:
 		tally = NewTally(e.config.Seed, e.config.State, e.config.Service, e.config.Replicas)
+		tally.Archive.On = e.config.Archive
+	case tally.Archive.On != e.config.Archive:
+		return fmt.Errorf("the run in %s has another CHAOS_ARCHIVE", e.config.Dir)
 	case tally.Finished:
 		return fmt.Errorf("the run in %s has finished; remove the directory to start another", e.config.Dir)
 	case tally.Service != e.config.Service || tally.State != e.config.State || tally.Replicas != e.config.Replicas:
@@ -143,6 +154,9 @@ func (e *experiment) runFaults(whole context.Context) error {
 	}
 	if e.config.Moves {
 		all.Go(func() { e.mover.run(background) })
+	}
+	if e.config.Archive {
+		all.Go(func() { e.breakBucket(background) })
 	}
 	delayer := newDelayer(e)
 	all.Go(func() {

@@ -34,6 +34,7 @@ func serviceOf(node string) string { return "service-" + node }
 func (l *Cluster) sidecarCommand(name string) []string {
 	command := []string{l.config.NodeBinary, "sidecar", "--id", name, "--insecure", "--data-dir", l.path(name),
 		"--listen", l.at(name, nodePort), "--admin-listen", l.at(name, adminPort), "--control", strings.Join(l.members(), ",")}
+	command = append(command, l.archiveFlags()...)
 	if l.config.Service == ServicePerKey {
 		program, _ := os.Executable() // otherwise the sidecar says that it has no command
 		return append(command, "--per-key", "--create-on-request", "--idle", "2s", "--append-only", "*.log", "--env", programVariable+"=1", "--", program)

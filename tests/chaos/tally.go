@@ -20,6 +20,7 @@ const (
 	faultsPerHour = 40 // of each kind
 	movesPerHour  = 2_000
 	alarmsPerHour = 5_000
+	valuesPerHour = 500 // read from the archive
 	secondsShare  = 0.95
 )
 
@@ -42,6 +43,8 @@ type Tally struct {
 	// to be sent again.
 	AlarmsMoved    int `json:"alarms_moved"`
 	AlarmsRepeated int `json:"alarms_repeated"`
+
+	Archive ArchiveTally `json:"archive,omitzero"`
 
 	Answers map[string]int `json:"answers"` // operations by outcome
 	Exits   map[string]int `json:"exits"`   // processes that exited unexpectedly
@@ -86,7 +89,15 @@ func (t Tally) Save(path string) error {
 
 // hasAllFaults reports whether every kind of fault has occurred.
 func (t Tally) hasAllFaults() bool {
-	return !slices.ContainsFunc(t.Service.FaultKinds(), func(kind FaultKind) bool { return t.Faults[kind] == 0 })
+	return !slices.ContainsFunc(t.faultKinds(), func(kind FaultKind) bool { return t.Faults[kind] == 0 })
+}
+
+// faultKinds lists the kinds of faults of the service, and of the bucket if there is one.
+func (t Tally) faultKinds() []FaultKind {
+	if t.Archive.On {
+		return slices.Concat(t.Service.FaultKinds(), bucketKinds)
+	}
+	return t.Service.FaultKinds()
 }
 
 // TooLittle describes what there was too little of. moves says whether slots were supposed to move.
@@ -103,6 +114,10 @@ func (t Tally) TooLittle(moves bool) (reasons []string) {
 	}
 	for _, fault := range t.Service.FaultKinds() {
 		few(string(fault), t.Faults[fault], faultsPerHour)
+	}
+	if t.Archive.On {
+		few("moments with a value in the archive", t.Archive.Values, valuesPerHour)
+		few("keys in the rebuilt cluster", t.Archive.Rebuilt, alarmsPerHour/2)
 	}
 	if moves {
 		few("moves of slots", t.Moves, movesPerHour)
@@ -126,7 +141,12 @@ func (t Tally) Table() string {
 	row("seconds without cuts", fmt.Sprintf("%d, writes acknowledged in %d", t.Seconds, t.Served))
 	row("changes that move slots", t.Asked)
 	row("slots moved, promoted", fmt.Sprintf("%d, %d", t.Moves, t.Promoted))
-	for _, fault := range t.Service.FaultKinds() {
+	if a := t.Archive; a.On {
+		row("archive: moments that agree", fmt.Sprintf("%d, %d with a value", a.Pairs, a.Values))
+		row("archive: gaps by a full disk", fmt.Sprintf("%d, with %d moments that were refused", a.Gaps, a.Refused))
+		row("archive: keys rebuilt equal", a.Rebuilt)
+	}
+	for _, fault := range t.faultKinds() {
 		row("fault "+string(fault), t.Faults[fault])
 	}
 	for _, name := range sortedKeys(t.Answers) {

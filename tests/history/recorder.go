@@ -61,6 +61,9 @@ func (r *Recorder) replay(next line) time.Duration {
 	return r.settle(*next.End)
 }
 
+// Began returns the time from which this process counts the times of operations.
+func (r *Recorder) Began() time.Time { return r.began }
+
 // Close writes the rest of the journal and closes it.
 func (r *Recorder) Close() error {
 	r.mu.Lock()

@@ -68,7 +68,7 @@ var tags = []tag{
 }
 
 // operations has a row for every endpoint. The tests try them in this order, on one member.
-var operations = slices.Concat(keyListOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, copyOperations, eraseOperations, limitOperations)
+var operations = slices.Concat(keyListOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, copyOperations, eraseOperations, limitOperations, rebuildOperations)
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{

@@ -34,6 +34,11 @@ func (r *restoreRun) rebuild(ctx context.Context) error {
 	if err := r.checkNewCluster(ctx, feed, saved.settings); err != nil {
 		return err
 	}
+	return r.takeSettings(ctx, feed, saved, "the backup")
+}
+
+// takeSettings gives the cluster the settings and the history in a snapshot. Its nodes start again.
+func (r *restoreRun) takeSettings(ctx context.Context, feed api.SlotFeed, saved snapshot, origin string) error {
 	r.isChanged = true
 	changed, err := r.Cluster.Rebuild(ctx, bytes.NewReader(saved.content), int64(len(saved.content)))
 	if status := statusOf(err); status >= 400 && status < 500 {
@@ -42,7 +47,7 @@ func (r *restoreRun) rebuild(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.say("the cluster has the settings and the history of the backup (change %d)", changed.Change)
+	r.say("the cluster has the settings and the history of %s (change %d)", origin, changed.Change)
 	r.expected, r.generation = feed.Nodes, changed.Version.Generation
 	return nil
 }
@@ -75,23 +80,31 @@ func (r *restoreRun) checkNewCluster(ctx context.Context, feed api.SlotFeed, nex
 	return r.checkSpace(ctx, next.Replicas)
 }
 
-// checkUnwritten returns an error if a slot on a node has had a write.
-func (r *restoreRun) checkUnwritten(ctx context.Context, node ring.Node) error {
+// holdings returns the slots that a node holds.
+func (r *restoreRun) holdings(ctx context.Context, node ring.Node) (slots []replication.Holding, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.nodes.URL(node, "/.stead/slots"), nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	response, err := r.nodes.Send(request, node.ID)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return slotclient.ProblemOf(response, node.ID, unsupported)
+		return nil, slotclient.ProblemOf(response, node.ID, unsupported)
 	}
-	var slots []replication.Holding
 	if err := json.NewDecoder(io.LimitReader(response.Body, slotListSizeMax)).Decode(&slots); err != nil {
-		return fmt.Errorf("cannot read the response of node %s: %w", node.ID, err)
+		return nil, fmt.Errorf("cannot read the response of node %s: %w", node.ID, err)
+	}
+	return slots, nil
+}
+
+// checkUnwritten returns an error if a slot on a node has had a write.
+func (r *restoreRun) checkUnwritten(ctx context.Context, node ring.Node) error {
+	slots, err := r.holdings(ctx, node)
+	if err != nil {
+		return err
 	}
 	for _, held := range slots {
 		if held.Last > 0 {

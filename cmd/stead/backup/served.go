@@ -47,10 +47,13 @@ func awaitRing(ctx context.Context, config Config, options Options) (*ring.View,
 }
 
 // awaitSlots waits until every slot is served or lost, and then takes the current ring. It says what it waits for.
-func (r *restoreRun) awaitSlots(ctx context.Context) error {
+func (r *restoreRun) awaitSlots(ctx context.Context) error { return r.await(ctx, r.look) }
+
+// await waits until look finds no obstacle, or one has lasted too long.
+func (r *restoreRun) await(ctx context.Context, look func(context.Context) (*obstacle, error)) error {
 	said := ""
 	for begun := time.Now(); ; {
-		found, err := r.look(ctx)
+		found, err := look(ctx)
 		switch {
 		case err != nil || found == nil:
 			return err

@@ -1,0 +1,225 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/backup"
+	"github.com/stead-io/stead/cmd/stead/internal/moment"
+	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archivefill"
+)
+
+const archiveRebuildLong = `Rebuild a lost cluster from its archive. Start new members, and any number of empty nodes with --archive-key-file and
+the bucket's credentials. The cluster gets the settings, the history, the data and the alarms of the lost one.
+
+The command only reads the archive. The cluster serves no key until all are back. If the command is interrupted, run it
+again. At the end it begins a new archive below the same URL. If the URL has several archives, add the ID of one to it.
+
+If the archive lacks something, the command fills all that it can, lists the rest, and has exit code 1. The cluster then
+serves no key until you run it again with --partial.`
+
+// lossesShown is how many losses the command shows before it asks for confirmation. Its result lists all.
+const lossesShown = 10
+
+type archiveRebuildFlags struct {
+	*clientFlags
+	bucket                  *bucketFlags
+	at                      string
+	yes, partial, noArchive bool
+}
+
+// archiveRebuilt is the result of stead archive rebuild.
+type archiveRebuilt struct {
+	backup.Rebuilt
+	IsServed   bool   `json:"served"`
+	NewArchive string `json:"new_archive,omitempty"` // its ID
+}
+
+func archiveRebuildCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use:     "rebuild URL",
+		Short:   "Rebuild a lost cluster from its archive, on empty members and nodes",
+		Long:    archiveRebuildLong,
+		Example: "  stead archive rebuild s3://bucket/prod\n  stead archive rebuild s3://bucket/prod --at '2 hours ago' --no-archive",
+		Args:    cobra.ExactArgs(1),
+	}
+	flags := command.Flags()
+	f := &archiveRebuildFlags{clientFlags: newOperator(command), bucket: addBucketFlags(flags)}
+	command.RunE = f.run(func(s *clientCommand, args []string) error { return f.rebuild(s, args[0]) })
+	for _, name := range []string{"archive-key-file", "archive-credentials-file", "archive-metadata-credentials"} {
+		_ = flags.MarkHidden(name) // they are accepted, but the nodes read the archive with their own
+	}
+	flags.StringVar(&f.at, "at", "", "`time` to which all keys return, such as '2 hours ago'; their alarms are paused. By default their last state")
+	flags.BoolVar(&f.noArchive, "no-archive", false, "begin no new archive, as for a rehearsal")
+	flags.BoolVar(&f.partial, "partial", false, "serve the keys although the archive lacks some changes or keys")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
+	return command
+}
+
+func (f *archiveRebuildFlags) rebuild(s *clientCommand, url string) error {
+	line := newProgressLine(s.command.ErrOrStderr())
+	options, err := f.options(s, url, line)
+	if err != nil {
+		return err
+	}
+	config, closeResolver, err := f.backupConfig(s, backup.ParallelDefault, line)
+	if err != nil {
+		return err
+	}
+	defer closeResolver()
+	if cache, err := os.UserCacheDir(); err == nil {
+		config.RecordDir = filepath.Join(cache, "stead")
+	}
+	var result archiveRebuilt
+	result.Rebuilt, err = backup.FromArchive(s.command.Context(), config, options)
+	line.end()
+	if refusal, isRefused := errors.AsType[*backup.Refusal](err); isRefused {
+		return advisedError{err, refusal.Next}
+	} else if err != nil && nextStep(err) == "" && errors.Is(err, backup.ErrIncomplete) {
+		return advisedError{err, "to continue, run the command again"}
+	} else if err != nil {
+		return err
+	}
+	if len(result.Losses) == 0 || f.partial {
+		err = f.serve(s, options.Location, &result)
+	}
+	return cmp.Or(printRebuilt(s, result), err, lossOf(result, options.Location.URL))
+}
+
+func (f *archiveRebuildFlags) options(s *clientCommand, url string, line *progressLine) (options backup.ArchiveOptions, err error) {
+	options = backup.ArchiveOptions{Control: s.Client, Partial: f.partial}
+	if s.named || f.checkChange != 0 {
+		return options, usage("a rebuild makes several changes, and can be repeated as it is: leave out --idempotency-key and --check-change")
+	}
+	url, options.Wanted.Archive = archive.SplitURL(url)
+	if options.Location, err = f.bucket.location(url); err != nil {
+		return options, err
+	}
+	if s.command.Flags().Changed("at") {
+		if options.Wanted.At, err = moment.Parse(f.at, time.Now()); err != nil {
+			return options, usage("--at: %w", err)
+		}
+		options.Wanted.AtText = strings.Join(strings.Fields(f.at), " ")
+	}
+	if f.bucket.secrets.KeyFile != "" {
+		s.say("this command needs no key file: the nodes read the archive with theirs")
+	}
+	options.Confirm = func(survey archivefill.Survey, service string, rebuild api.ArchiveRebuild) error {
+		describeSurvey(s, survey, service, rebuild)
+		return confirm(s.command, "Rebuild it?", f.yes)
+	}
+	var drawn time.Time
+	options.Progress = func(done, total int, keys int64) {
+		if !s.json && (time.Since(drawn) >= drawInterval || done == total) {
+			drawn = time.Now()
+			line.show(done, total, ", "+plural(int(keys), "key"))
+		}
+	}
+	return options, nil
+}
+
+func describeSurvey(s *clientCommand, survey archivefill.Survey, service string, rebuild api.ArchiveRebuild) {
+	s.say("This cluster gets the settings, the history and the data of cluster %s, service %s, from archive %s.",
+		survey.Cluster, service, rebuild.Archive)
+	s.say("The archive's last change is from %s. The nodes start again by themselves.", formatMoment(survey.Changed))
+	if rebuild.At.IsZero() {
+		s.say("Alarms that are due are sent when the rebuild ends.")
+	} else {
+		s.say("All keys return to %s, and their alarms are paused.", formatMoment(rebuild.At))
+	}
+	for _, fault := range survey.Faults {
+		s.say("warning: %s", escapeControls(fault))
+	}
+	for _, loss := range survey.Losses[:min(len(survey.Losses), lossesShown)] {
+		s.say("warning: %s", escapeControls(loss.Reason))
+	}
+	if more := len(survey.Losses) - lossesShown; more > 0 {
+		s.say("warning: %d more slots lack changes", more)
+	}
+}
+
+// serve begins the new archive, and only then ends the rebuild: after a failure in between, the same command continues.
+func (f *archiveRebuildFlags) serve(s *clientCommand, location api.ArchiveLocation, result *archiveRebuilt) (err error) {
+	ctx := s.command.Context()
+	if !f.noArchive {
+		if result.NewArchive, err = continueArchive(s, location, result.Archive); err != nil {
+			return advisedError{
+				fmt.Errorf("the slots are filled, but the cluster serves no key, because its new archive cannot begin: %w", err),
+				"correct that and run the command again; to serve without an archive, add --no-archive",
+			}
+		}
+	}
+	ended, err := s.EndRebuild(ctx)
+	if err != nil {
+		return advisedError{err, "run the command again"}
+	}
+	if result.IsServed = true; ended.Note != "" {
+		s.say("%s", ended.Note)
+	}
+	result.ForgetProgress()
+	return nil
+}
+
+func printRebuilt(s *clientCommand, result archiveRebuilt) error {
+	err := s.print(result, func(t *table) {
+		verb := "rebuilt"
+		if len(result.Losses) > 0 {
+			verb = "rebuilt in part"
+		}
+		what := plural(result.Slots, "slot")
+		if result.Keys > 0 {
+			what += ", " + plural(int(result.Keys), "key")
+		}
+		t.add(verb, what+", from archive "+result.Archive.ID)
+		t.add("last change", formatMoment(result.LastChange))
+		if result.IsServed {
+			t.add("new archive", cmp.Or(result.NewArchive, "none"))
+		}
+	})
+	if err != nil || s.json || len(result.Losses) == 0 {
+		return err
+	}
+	t := table{header: []string{"SLOT", "KEY", "WHAT IS LACKING"}}
+	for _, loss := range result.Losses {
+		slot := "any"
+		if loss.Slot != nil {
+			slot = fmt.Sprint(*loss.Slot)
+		}
+		t.add(slot, cmp.Or(loss.Key, "any"), loss.Reason)
+	}
+	return t.write(s.stdout())
+}
+
+// formatMoment returns a time in UTC, to the millisecond.
+func formatMoment(at time.Time) string {
+	if at.IsZero() {
+		return ""
+	}
+	return at.UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+// lossOf returns an error if the cluster lacks something.
+func lossOf(result archiveRebuilt, url string) error {
+	switch {
+	case len(result.Losses) == 0:
+		return nil
+	case !result.IsServed:
+		return advisedError{
+			errors.New("the cluster lacks what is listed, and serves no key"),
+			"put missing or damaged objects back and run the command again; to serve what is there, add --partial",
+		}
+	}
+	return advisedError{
+		errors.New("the cluster is served, but lacks what is listed"),
+		fmt.Sprintf("keep %s/%s: only it has the earlier states of these keys, and commands no longer choose it without its ID", url, result.Archive.ID),
+	}
+}

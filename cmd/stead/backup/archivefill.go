@@ -1,0 +1,219 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/archivefill"
+	"github.com/stead-io/stead/internal/slotclient"
+)
+
+// fillRoundsMax is how many rounds in a row may fill no slot, once they have lasted for nodesWait. Slots may be moving, a node restarting,
+// or the bucket away.
+const fillRoundsMax = 4
+
+// archiveFill has the nodes fill their slots, in rounds. The copier's mutex guards its fields.
+type archiveFill struct {
+	*archiveRun
+	name    string // of the file in Config.RecordDir. It is optional: without it, all slots are filled again
+	total   int
+	filled  map[api.Slot]archivefill.Filled
+	keys    int64
+	failure error // the last one of this round
+	final   error // one that another round would not mend
+}
+
+func (r *archiveRun) fill(ctx context.Context) (Rebuilt, error) {
+	if err := r.awaitSlots(ctx); err != nil {
+		return Rebuilt{}, err
+	}
+	r.expected = nil
+	table := r.nodes.View().Table
+	f := &archiveFill{archiveRun: r, name: fmt.Sprintf("rebuild-%s-%d.json", table.Cluster, table.Version.Generation), total: table.Bits.Slots()}
+	f.readProgress()
+	before := len(f.filled)
+	for idle, advanced := 0, time.Now(); ; {
+		done := len(f.filled)
+		isComplete, err := f.round(ctx)
+		if f.saveProgress(); len(f.filled) > done {
+			idle, advanced = 0, time.Now()
+		}
+		switch idle++; {
+		case isComplete:
+			return f.result(before), nil
+		case ctx.Err() != nil:
+			return Rebuilt{}, context.Cause(ctx)
+		case f.final != nil:
+			return Rebuilt{}, f.final
+		case idle > fillRoundsMax && time.Since(advanced) > nodesWait:
+			return Rebuilt{}, cmp.Or(err, errors.New("the nodes fill no more slots"))
+		case idle == fillRoundsMax && err != nil:
+			r.say("trying again: %v", err)
+		}
+		if err != nil {
+			_ = sleep(ctx, 2*lookInterval) // the next round notices the end of ctx
+		}
+	}
+}
+
+// round asks each node for its slots that are not filled. It reports whether there are none.
+func (f *archiveFill) round(ctx context.Context) (isComplete bool, err error) {
+	if err := f.awaitSlots(ctx); err != nil {
+		return false, err
+	}
+	if err := f.recreateLost(ctx); err != nil {
+		return false, err
+	}
+	table, byNode := f.nodes.View().Table, make(map[ring.NodeIndex][]api.Slot)
+	for i := range f.total {
+		byNode[table.Primary(api.Slot(i))] = append(byNode[table.Primary(api.Slot(i))], api.Slot(i))
+	}
+	var asking sync.WaitGroup
+	f.failure, isComplete = nil, true
+	for index, slots := range byNode {
+		asking.Go(func() {
+			left, err := slots, errors.New("no node serves them")
+			if node, isServed := table.Node(index); isServed {
+				if left, err = f.unfilled(ctx, node, slots); err == nil && len(left) > 0 {
+					err = f.askFill(ctx, node, left)
+				}
+			}
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.noteFailure(err)
+			isComplete = isComplete && err == nil && len(left) == 0
+		})
+	}
+	asking.Wait()
+	return isComplete, f.failure
+}
+
+// unfilled returns those of a node's slots that were not filled, or have lost records since.
+func (f *archiveFill) unfilled(ctx context.Context, node ring.Node, slots []api.Slot) (left []api.Slot, err error) {
+	holdings, err := f.holdings(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	last := make(map[api.Slot]uint64)
+	for _, held := range holdings {
+		if held.Role == "primary" {
+			last[held.Slot] = uint64(held.Last)
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, slot := range slots {
+		filled, wasFilled := f.filled[slot]
+		seq, isServed := last[slot]
+		switch {
+		case wasFilled && !isServed:
+			err = fmt.Errorf("slot %d is moving", slot)
+		case !wasFilled || seq < filled.Seq:
+			delete(f.filled, slot)
+			left = append(left, slot)
+		}
+	}
+	if len(left) > 0 {
+		return left, nil
+	}
+	return nil, err
+}
+
+func (f *archiveFill) askFill(ctx context.Context, node ring.Node, slots []api.Slot) error {
+	asked := f.source
+	asked.Slots = slots
+	response, err := f.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodPost, Target: api.NodeKeysPath + archivefill.FillName, Body: asked})
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	for events := json.NewDecoder(response.Body); ; {
+		var event archivefill.Event
+		if err := events.Decode(&event); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("the response of node %s is incomplete: %w", node.ID, err)
+		}
+		f.take(node.ID, event)
+	}
+}
+
+func (f *archiveFill) take(node api.NodeID, event archivefill.Event) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.keys += event.Keys; event.Filled != nil {
+		f.filled[event.Filled.Slot] = *event.Filled
+	}
+	if event.Failed != nil {
+		f.noteFailure(fmt.Errorf("node %s: %w", node, event.Failed))
+	}
+	if f.options.Progress != nil {
+		f.options.Progress(len(f.filled), f.total, f.keys)
+	}
+	if event.Filled != nil && f.isSaveDue() {
+		f.saveProgress()
+	}
+}
+
+// noteFailure needs the mutex.
+func (f *archiveFill) noteFailure(err error) {
+	if err != nil {
+		f.failure = err
+	}
+	switch api.CodeOf(err) {
+	case api.CodeInvalid, api.CodeUnsupported, api.CodeServiceMismatch, api.CodeForbidden, api.CodeUnauthenticated:
+		f.final = err
+	case api.CodeStorageFull:
+		f.final = &Refusal{err.Error(), "free disk space there, or add nodes, and run the command again"}
+	}
+}
+
+// readProgress takes the slots that an earlier run has filled without a loss. The others may be readable by now.
+func (f *archiveFill) readProgress() {
+	if f.RecordDir != "" {
+		if ok, _ := directory(f.RecordDir).read(f.name, &f.filled); !ok {
+			f.filled = nil
+		}
+	}
+	if f.filled == nil {
+		f.filled = make(map[api.Slot]archivefill.Filled)
+	}
+	maps.DeleteFunc(f.filled, func(_ api.Slot, filled archivefill.Filled) bool { return len(filled.Losses) > 0 })
+}
+
+func (f *archiveFill) saveProgress() {
+	if f.RecordDir != "" && durable.MakeDirectories(f.RecordDir, 0o700) == nil {
+		_ = directory(f.RecordDir).write(f.name, f.filled)
+	}
+}
+
+func (f *archiveFill) result(before int) Rebuilt {
+	rebuilt := Rebuilt{Archive: f.survey.Settings, At: f.source.At, Slots: f.total, Before: before, Losses: []archivefill.Loss{}}
+	for _, slot := range slices.Sorted(maps.Keys(f.filled)) {
+		filled := f.filled[slot]
+		if rebuilt.Keys += filled.Keys; filled.Changed.After(rebuilt.LastChange) {
+			rebuilt.LastChange = filled.Changed
+		}
+		for _, loss := range filled.Losses {
+			if loss.Slot != nil || !slices.Contains(rebuilt.Losses, loss) { // each slot reports those of the whole archive
+				rebuilt.Losses = append(rebuilt.Losses, loss)
+			}
+		}
+	}
+	if f.RecordDir != "" {
+		rebuilt.progressFile = directory(f.RecordDir).file(f.name)
+	}
+	return rebuilt
+}

@@ -1,0 +1,26 @@
+package fsm
+
+import "github.com/stead-io/stead/api"
+
+// SetRebuild begins or ends a rebuild from an archive. Nodes learn of it with the restrictions. It outlasts the command Rebuild.
+type SetRebuild struct {
+	Rebuild *api.ArchiveRebuild `json:"rebuild,omitempty"` // nil: it ends
+}
+
+func (c SetRebuild) apply(t *txn) *api.Problem {
+	words, detail := "end the rebuild", "keys are served"
+	if c.Rebuild != nil {
+		if problem := c.Rebuild.Validate(); problem != nil {
+			return problem
+		}
+		words, detail = "begin a rebuild", "from archive "+c.Rebuild.Archive+"; no key is served until it ends"
+	} else if t.state.rebuild == nil {
+		t.result.Note = "the cluster is not being rebuilt"
+		return nil
+	}
+	t.state.rebuild = c.Rebuild
+	t.editKeys()
+	change := t.addChange("archive", "", api.ChangeDone)
+	change.Words, change.Detail = words, detail
+	return nil
+}

@@ -1,0 +1,188 @@
+package nodesvc
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"iter"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/nodesvc/alarms"
+)
+
+// fillKey gives a key its state, and then its alarms. It replaces what an earlier attempt has written.
+func (f *slotFill) fillKey(ctx context.Context, key []byte) error {
+	at, changed, err := f.keyPoint(ctx, f.result.Slot, key, f.last)
+	if errors.Is(err, archive.ErrErased) {
+		return nil
+	}
+	hasState := false
+	if err == nil && !f.isWhole {
+		err = f.withImage(ctx, key, archive.State, at, func(image io.Reader) error {
+			hasState = image != nil
+			return f.installState(ctx, key, image)
+		})
+	}
+	if err == nil {
+		err = f.withImage(ctx, key, archive.Alarms, at, func(image io.Reader) error { return f.installAlarms(ctx, key, image) })
+	}
+	if err == nil {
+		f.note(changed, hasState)
+	}
+	return err
+}
+
+// withImage calls install with the image of a part of a key, or with nil if the key does not have that part.
+func (f *slotFill) withImage(ctx context.Context, key []byte, part archive.Part, at archive.Point, install func(io.Reader) error) error {
+	stream, err := f.reader.Open(ctx, f.result.Slot, key, part, at)
+	if err != nil {
+		return err
+	}
+	if stream.IsEmpty() {
+		return install(nil)
+	}
+	size := min(stream.ImageBytes+stream.RecordBytes, fillBytesMax)
+	if err := f.bytes.Acquire(ctx, size); err != nil {
+		return err
+	}
+	defer f.bytes.Release(size)
+	image := &imageSpool{dir: f.node.dir.path}
+	defer image.discard()
+	switch exists, err := f.fold(ctx, stream, image); {
+	case err != nil:
+		return err
+	case !exists:
+		return install(nil)
+	}
+	return install(bufio.NewReaderSize(image.reader(), int(min(image.size, imageBufferSize))))
+}
+
+func (f *slotFill) installState(ctx context.Context, key []byte, image io.Reader) error {
+	slot := f.result.Slot
+	service, isKeyed := f.node.slots.service.(Keyed)
+	if !isKeyed {
+		return api.NewProblem(api.CodeServiceMismatch, "the archive has single keys, which the service cannot install").WithNext(sameService)
+	}
+	if image == nil {
+		if _, err := service.Key(slot, key); errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+	}
+	// Without mayApply an error keeps its code. An unknown outcome does no harm here.
+	return keyChanger{f.node}.around(ctx, key, image == nil, func(_, lasting context.Context, _ func()) error {
+		return f.opened.engine.UpdateParts(lasting, slot, key, f.whileClosed(service.Install(slot, key, image)))
+	})
+}
+
+// installAlarms pauses the alarms of an earlier moment, which the lost cluster may have sent since.
+func (f *slotFill) installAlarms(ctx context.Context, key []byte, image io.Reader) error {
+	if image == nil {
+		view, err := f.opened.alarms.store.ViewKey(f.result.Slot, key)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		} else if err == nil {
+			_ = view.Close() // it has only read
+		}
+	}
+	for record, err := range f.whileClosed(alarms.Install(key, image, !f.at.IsZero())) {
+		if err == nil {
+			_, err = f.opened.engine.UpdateAlarms(ctx, f.result.Slot, record)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// whileClosed yields records as long as the node serves no client. Another command may have ended the rebuild.
+func (f *slotFill) whileClosed(records iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for record, err := range records {
+			if err == nil {
+				err = f.node.checkFilling(f.archive.ID(), f.at)
+			}
+			if !yield(record, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// fillWhole restores the slot's snapshot, and appends the records that followed it. Without a snapshot, the slot's log has only these
+// records, of which earlier attempts have written a number.
+func (f *slotFill) fillWhole(ctx context.Context, written uint64) error {
+	slot := f.result.Slot
+	at, changed, err := f.keyPoint(ctx, slot, nil, f.last)
+	if err != nil {
+		return err
+	}
+	stream, err := f.reader.Open(ctx, slot, nil, archive.State, at)
+	if err != nil {
+		return err
+	}
+	// Only a whole stream is written: after a part, the alarms' records would count as the service's.
+	for _, err := range stream.Records(ctx) {
+		if err != nil {
+			return err
+		}
+	}
+	held, end, err := f.opened.engine.BeginHold(ctx, slot)
+	if err != nil {
+		return err
+	}
+	defer end()
+	if stream.HasImage {
+		written, err = 0, f.restoreSnapshot(held, stream)
+	}
+	if err == nil && written < uint64(stream.RecordCount) {
+		err = f.appendRecords(held, stream, written)
+	}
+	if err == nil {
+		f.note(changed, false)
+	}
+	return err
+}
+
+func (f *slotFill) restoreSnapshot(held context.Context, stream *archive.Stream) error {
+	image := stream.Image(held)
+	defer image.Close()
+	spool := &imageSpool{dir: f.node.dir.path} // the engine would report a missing object as a state that is malformed
+	defer spool.discard()
+	if _, err := io.Copy(spool, image); err != nil {
+		return err
+	}
+	if err := f.node.checkFilling(f.archive.ID(), f.at); err != nil {
+		return err
+	}
+	return f.opened.engine.Restore(held, stream.Slot, spool.reader(), true)
+}
+
+// appendRecords appends the records of a stream, except the first ones. An error of Service.Apply was a result in the lost cluster too,
+// so the records after it follow. All are committed if the hold lasts to the end.
+func (f *slotFill) appendRecords(held context.Context, stream *archive.Stream, skipped uint64) error {
+	next, stop := iter.Pull2(stream.Records(held))
+	defer stop()
+	record, readErr, more := next()
+	for ; skipped > 0 && more && readErr == nil; skipped-- {
+		record, readErr, more = next()
+	}
+	for idle := 0; ; {
+		idle++
+		err := f.opened.engine.UpdateParts(held, stream.Slot, nil, f.whileClosed(func(yield func([]byte, error) bool) {
+			for more && yield(record.Data, readErr) {
+				record, readErr, more = next()
+				idle = 0
+			}
+		}))
+		switch {
+		case !f.opened.engine.Holds(held, stream.Slot):
+			return api.NewProblem(api.CodeSlotMoving, "slot %d has got another primary", stream.Slot)
+		case err == nil || idle > 0 || held.Err() != nil:
+			return err
+		}
+	}
+}

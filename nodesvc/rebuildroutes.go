@@ -1,0 +1,215 @@
+package nodesvc
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archivefill"
+)
+
+// rebuildSamples is how many states a survey tries before it says that the node runs another service.
+const rebuildSamples = 4
+
+// rebuildRoutes serve `stead archive rebuild`.
+type rebuildRoutes struct {
+	node *Node
+	turn chan struct{} // has a token while a request is served
+}
+
+func newRebuildRoutes(n *Node) rebuildRoutes { return rebuildRoutes{n, make(chan struct{}, 1)} }
+
+func (g rebuildRoutes) routes() []keyRoute {
+	return []keyRoute{
+		{method: http.MethodPost, name: archivefill.SurveyName, serve: g.inTurn(g.serveSurvey)},
+		{method: http.MethodPost, name: archivefill.FillName, serve: g.inTurn(g.serveFill)},
+	}
+}
+
+// inTurn decodes a request, and serves it when the one before has ended. It breaks it off when the node leaves.
+func (g rebuildRoutes) inTurn(serve func(context.Context, http.ResponseWriter, archivefill.Request) error) KeyFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		var asked archivefill.Request
+		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, archivefill.RequestSizeMax))
+		if err == nil {
+			err = json.Unmarshal(body, &asked)
+		}
+		if err != nil || asked.ID != "" && !archive.IsID(asked.ID) {
+			return api.NewProblem(api.CodeInvalid, "the body is not a request in JSON that names an archive")
+		}
+		select {
+		case g.turn <- struct{}{}:
+			defer func() { <-g.turn }()
+		case <-r.Context().Done():
+			return r.Context().Err()
+		}
+		var watching sync.WaitGroup
+		defer watching.Wait()
+		ctx, cancel := context.WithCancelCause(r.Context())
+		defer cancel(nil)
+		watching.Go(func() {
+			select {
+			case <-g.node.life.draining:
+				cancel(draining())
+			case <-ctx.Done():
+			}
+		})
+		return serve(ctx, w, asked)
+	}
+}
+
+func (g rebuildRoutes) serveSurvey(ctx context.Context, w http.ResponseWriter, asked archivefill.Request) error {
+	var survey archivefill.Survey
+	err := g.node.withRebuildSource(ctx, asked, func(ctx context.Context, s *rebuildSource) error {
+		catalog, err := s.archive.Newest(ctx)
+		if err == nil {
+			err = s.checkService(catalog)
+		}
+		if err != nil || asked.IsBrief {
+			return err
+		}
+		survey, err = s.survey(ctx)
+		return err
+	})
+	if err == nil {
+		writeJSON(w, survey)
+	}
+	return err
+}
+
+const sameService = "start the nodes with the service and the flags that the lost cluster had"
+
+// checkService refuses a node that could not serve the archive's state.
+func (s *rebuildSource) checkService(catalog *archive.Catalog) error {
+	own, had := s.node.config.kind(), catalog.Cluster.Kind
+	_, isReplayer := s.node.slots.service.(Replayer)
+	summary := catalog.Summary(time.Time{})
+	switch {
+	case had != "" && !own.Serves(had):
+		return api.NewProblem(api.CodeServiceMismatch, "it is of kind %s, and the archive is of kind %s", own.Describe(), had.Describe()).
+			WithNext(sameService)
+	case !isReplayer && !summary.Whole && !summary.Since.IsZero():
+		return api.NewProblem(api.CodeServiceMismatch, "the archive has single keys, which its service cannot replay").WithNext(sameService)
+	}
+	return nil
+}
+
+func (s *rebuildSource) survey(ctx context.Context) (survey archivefill.Survey, err error) {
+	if err := s.read(ctx); err != nil {
+		return survey, err
+	}
+	catalog := s.reader.Catalog()
+	survey = archivefill.Survey{
+		Settings: catalog.Settings, Cluster: catalog.Cluster.ID, Changed: catalog.Changed(), Faults: s.reader.Faults(), Losses: s.lostUploads(),
+	}
+	if survey.Snapshot, err = s.archive.Snapshot(ctx, catalog); err != nil {
+		return survey, err
+	}
+	var refusals []error // of the samples; nil for one that fits
+	for i := range catalog.Lines {
+		slot := api.Slot(i)
+		at, lacks, err := s.slotPoint(ctx, slot)
+		if missing := errors.Join(lacks, err); missing != nil {
+			survey.Losses = append(survey.Losses, archivefill.Loss{Slot: &slot, Reason: missing.Error()})
+		}
+		if err != nil {
+			survey.Empty++
+		} else if len(refusals) < rebuildSamples && !slices.Contains(refusals, nil) {
+			if isTried, refusal := s.trySample(ctx, slot, at); isTried {
+				refusals = append(refusals, refusal)
+			}
+		}
+	}
+	if len(refusals) > 0 && !slices.Contains(refusals, nil) {
+		return survey, api.NewProblem(api.CodeServiceMismatch, "its service cannot read the archive's state: %v", refusals[0]).WithNext(sameService)
+	}
+	return survey, nil
+}
+
+// trySample has the service read the first state of a slot. An object that cannot be read says nothing about the service.
+func (s *rebuildSource) trySample(ctx context.Context, slot api.Slot, at archive.Point) (isTried bool, refusal error) {
+	for key, err := range s.reader.Keys(ctx, slot) {
+		if err != nil {
+			break
+		}
+		stream, err := s.reader.Open(ctx, slot, key, archive.State, at)
+		switch {
+		case err != nil, stream.IsEmpty(), len(key) == 0 && !stream.HasImage:
+			return false, nil
+		case len(key) == 0:
+			image := stream.Image(ctx)
+			defer image.Close()
+			if _, err := io.Copy(io.Discard, image); err != nil {
+				return false, nil
+			}
+			again := stream.Image(ctx)
+			defer again.Close()
+			if err := s.opened.engine.CheckRestore(0, again); api.CodeOf(err) == api.CodeInvalid { // every ring has slot 0
+				return true, err
+			}
+			return true, nil
+		}
+		_, err = s.fold(ctx, stream, io.Discard)
+		_, isUnusable := errors.AsType[*archive.ObjectError](err)
+		return !isUnusable && !errors.Is(err, archive.ErrDamaged), err
+	}
+	return false, nil
+}
+
+func (g rebuildRoutes) serveFill(ctx context.Context, w http.ResponseWriter, asked archivefill.Request) error {
+	if err := g.node.checkFilling(asked.ID, asked.At); err != nil {
+		return err
+	}
+	if view := g.node.View(); view == nil || slices.ContainsFunc(asked.Slots, func(s api.Slot) bool { return int(s) >= view.Table.Bits.Slots() }) {
+		return api.NewProblem(api.CodeNoRing, "the node's ring does not have these slots")
+	}
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	report := &fillReport{to: w}
+	err := g.node.withRebuildSource(ctx, asked, func(ctx context.Context, s *rebuildSource) error {
+		return newSlotFiller(s, report).fillAll(ctx, asked.Slots)
+	})
+	if err != nil {
+		report.send(archivefill.Event{Failed: problemOf(err)})
+	}
+	return nil
+}
+
+// checkFilling returns an error unless the node knows that the cluster is being rebuilt to this state, and so serves no client.
+func (n *Node) checkFilling(id string, at time.Time) error {
+	if rebuild := n.restrictions.current.Load().rebuild; rebuild == nil || rebuild.Archive != id || !rebuild.At.Equal(at) {
+		return api.NewProblem(api.CodeNoRing, "the node knows of no rebuild from archive %s to this moment", id)
+	}
+	return nil
+}
+
+// fillReport is the response to a request to fill slots.
+type fillReport struct {
+	keys atomic.Int64 // that no event has counted
+	sent atomic.Int64 // when the last event was, in milliseconds since 1970
+
+	mu sync.Mutex
+	to http.ResponseWriter
+}
+
+func (r *fillReport) countKey() {
+	if r.keys.Add(1); time.Since(time.UnixMilli(r.sent.Load())) >= changeReportInterval {
+		r.send(archivefill.Event{})
+	}
+}
+
+func (r *fillReport) send(event archivefill.Event) {
+	r.sent.Store(time.Now().UnixMilli())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	event.Keys = r.keys.Swap(0)
+	_ = json.NewEncoder(r.to).Encode(event) // if the caller has gone, the request's context ends
+	_ = http.NewResponseController(r.to).Flush()
+}

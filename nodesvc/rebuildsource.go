@@ -1,0 +1,178 @@
+package nodesvc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/internal/archivefill"
+)
+
+// rebuildScratchName is the directory with the uploads that a rebuild has sorted. One request uses it at a time.
+const rebuildScratchName = "rebuild"
+
+// rebuildSource is the archive of a lost cluster, during one request. It is only read.
+type rebuildSource struct {
+	node    *Node
+	opened  *openedSlots
+	at      time.Time // zero: the last state
+	archive *archive.Archive
+	reader  *archive.Reader // nil before read
+	fold    archive.Folder
+}
+
+// withRebuildSource finds an archive, and calls use. If the bucket fails, use's context ends, and that failure is the result: so a key
+// never counts as lost because the bucket was away.
+func (n *Node) withRebuildSource(ctx context.Context, asked archivefill.Request, use func(context.Context, *rebuildSource) error) error {
+	opened, problem := n.slots.require()
+	if problem != nil {
+		return problem
+	}
+	b, release, problem := n.archive.openBucket(asked.ArchiveLocation)
+	if problem != nil {
+		return problem
+	}
+	defer release()
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	found, err := archive.Locate(ctx, watchedBucket{b, fail}, *n.archive.key, asked.ID)
+	if err == nil {
+		fold, closeFolder := n.newFolder()
+		defer closeFolder()
+		source := &rebuildSource{node: n, opened: opened, at: asked.At, archive: found, fold: fold}
+		defer source.discardScratch()
+		err = use(ctx, source)
+	}
+	return sourceProblem(cmp.Or(context.Cause(ctx), err))
+}
+
+// sourceProblem gives an error of the archive or its bucket a code and advice.
+func sourceProblem(err error) error {
+	_, isUnusable := errors.AsType[*archive.ObjectError](err)
+	switch {
+	case err == nil || api.CodeOf(err) != "":
+		return err
+	case errors.Is(err, archive.ErrWrongKey):
+		return api.NewProblem(api.CodeInvalid, "wrong key file: %v", err).WithNext("start the nodes with the archive's --archive-key-file")
+	case errors.Is(err, archive.ErrNoCatalog):
+		return api.NewProblem(api.CodeInvalid, "%v", err).WithNext("check the URL and --endpoint")
+	case errors.Is(err, fs.ErrPermission):
+		return api.NewProblem(api.CodeInvalid, "%v", err).WithNext("check the nodes' credentials")
+	case isUnusable:
+		return api.NewProblem(api.CodeInvalid, "%v", err).WithNext("put the object back, such as from the bucket's earlier versions")
+	}
+	return api.NewProblem(api.CodeInternal, "%v", err)
+}
+
+// watchedBucket reports when a bucket does not respond to a read.
+type watchedBucket struct {
+	bucket.Bucket
+	fail func(error)
+}
+
+// Get implements bucket.Bucket.
+func (w watchedBucket) Get(ctx context.Context, name string) ([]byte, error) {
+	data, err := w.Bucket.Get(ctx, name)
+	return data, w.watch(ctx, err)
+}
+
+// GetRange implements bucket.Bucket.
+func (w watchedBucket) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	data, err := w.Bucket.GetRange(ctx, name, offset, length)
+	return data, w.watch(ctx, err)
+}
+
+func (w watchedBucket) watch(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() == nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, bucket.ErrShort) {
+		w.fail(err)
+	}
+	return err
+}
+
+// read replaces the reader by one of the archive as it is now.
+func (s *rebuildSource) read(ctx context.Context) (err error) {
+	var options archive.ReadOptions
+	if s.discardScratch(); s.node.dir.path != "" {
+		path := s.node.dir.file(rebuildScratchName)
+		if err := os.MkdirAll(path, 0o700); err != nil {
+			return err
+		}
+		options.Scratch = bucket.Dir(path)
+	}
+	s.reader, err = s.archive.Read(ctx, options)
+	return err
+}
+
+func (s *rebuildSource) discardScratch() {
+	if s.node.dir.path != "" {
+		_ = os.RemoveAll(s.node.dir.file(rebuildScratchName)) // what stays is encrypted, and never read
+	}
+}
+
+// slotPoint returns the point of a slot's line. lacks is not nil if the slot had later changes; after an error it cannot be filled.
+func (s *rebuildSource) slotPoint(ctx context.Context, slot api.Slot) (at archive.Point, lacks, err error) {
+	if s.at.IsZero() {
+		return s.reader.Latest(slot)
+	}
+	at, err = s.reader.At(ctx, slot, nil, s.at)
+	return at, nil, err
+}
+
+// keyPoint returns the point to which a key returns, and the time of its last change up to there, or of the slot's.
+func (s *rebuildSource) keyPoint(ctx context.Context, slot api.Slot, key []byte, last archive.Point) (at archive.Point, changed time.Time, err error) {
+	if s.at.IsZero() {
+		return last, s.lineOf(slot, last).Ended, nil
+	}
+	if at, err = s.reader.At(ctx, slot, key, s.at); err != nil {
+		return at, changed, err
+	}
+	for change, err := range s.reader.Changes(ctx, slot, key) {
+		if err != nil || at.Before(change.After) {
+			return at, changed, err
+		}
+		changed = change.Time
+	}
+	return at, changed, nil
+}
+
+func (s *rebuildSource) lineOf(slot api.Slot, at archive.Point) archive.Line {
+	for _, line := range s.reader.Catalog().Lines[slot] {
+		if line.ID == at.Line {
+			return line
+		}
+	}
+	return archive.Line{}
+}
+
+// lostUploads returns a loss if any slot may lack its last changes.
+func (s *rebuildSource) lostUploads() []archivefill.Loss {
+	if err := s.reader.Lost(); err != nil {
+		return []archivefill.Loss{{Reason: fmt.Sprintf("any slot may lack its last changes: %v", err)}}
+	}
+	return nil
+}
+
+// checkRebuilding returns the problem for a client while the cluster is being rebuilt, and otherwise nil.
+func (r *restrictions) checkRebuilding() *api.Problem {
+	if r.current.Load().rebuild == nil {
+		return nil
+	}
+	return api.NewProblem(api.CodeKeySuspended, "the cluster is being rebuilt from its archive, and serves no key until that has ended").
+		WithNext("if `stead archive rebuild` is not running, run it again")
+}
+
+// checkOwnWrite refuses what a service writes by itself while the cluster is being rebuilt: the archive's state would replace it. A
+// sidecar writes its service's changes before that, and sets them aside.
+func (n *Node) checkOwnWrite() *api.Problem {
+	if n.config.AroundKeyChange != nil {
+		return nil
+	}
+	return n.restrictions.checkRebuilding()
+}

@@ -1,0 +1,176 @@
+//go:build chaos
+
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/tests/history"
+)
+
+const (
+	// An hour checks pairsPerHour keys at moments, and a shorter run its share, but at least pairsMin.
+	pairsPerHour = 1000
+	pairsMin     = 100
+	// momentSpread is how far a moment is at most from the call of an operation.
+	momentSpread = 50 * time.Millisecond
+	// clockSlack covers the difference between the history's monotonic clock and the times in the archive.
+	clockSlack = time.Millisecond
+)
+
+// checkArchive checks the archive, once the cluster has no more writes and the bucket works.
+func (e *experiment) checkArchive(ctx context.Context) error {
+	if e.config.Bucket == nil {
+		return nil
+	}
+	e.log.Printf("waiting until the archive has the last record of each slot")
+	var reader *archive.Reader
+	why := errors.New("it was not read")
+	err := await(ctx, "the archive to catch up", func(ctx context.Context) bool {
+		if reader, why = e.readArchive(ctx); why == nil {
+			why = e.checkCaughtUp(ctx, reader)
+		}
+		if why != nil {
+			sleep(ctx, time.Second) // reading is expensive
+		}
+		return why == nil
+	})
+	if err != nil {
+		return fmt.Errorf("%w: %w: %w", ErrViolation, err, why)
+	}
+	gaps, err := e.explainedGaps(reader.Catalog())
+	if err != nil {
+		return err
+	}
+	if err := e.checkPairs(ctx, reader, gaps); err != nil {
+		return err
+	}
+	return e.checkRebuild(ctx, reader)
+}
+
+func (e *experiment) readArchive(ctx context.Context) (*archive.Reader, error) {
+	key, err := archive.LoadKey(e.config.KeyFile)
+	if err != nil {
+		return nil, err
+	}
+	if e.bucket == nil {
+		options := bucket.Options{CredentialsFile: e.config.Bucket.CredentialsFile}
+		if e.bucket, _, err = bucket.Open(e.cluster.bucketLocation(), options); err != nil { // its connections end with the run
+			return nil, err
+		}
+	}
+	found, err := archive.Locate(ctx, e.bucket, key, "")
+	if err != nil {
+		return nil, err
+	}
+	return found.Read(ctx, archive.ReadOptions{})
+}
+
+func (e *experiment) checkCaughtUp(ctx context.Context, reader *archive.Reader) error {
+	for _, slot := range e.observer.all() {
+		at, lacks, err := reader.Latest(slot.Slot)
+		live, liveErr := e.digest(ctx, slot.Slot, slot.Primary)
+		if err := errors.Join(lacks, err, liveErr); err != nil {
+			return err
+		}
+		if at.Seq != live.Seq {
+			return fmt.Errorf("slot %d has %d records, and the archive %d", slot.Slot, live.Seq, at.Seq)
+		}
+	}
+	if faults := reader.Faults(); len(faults) > 0 {
+		return fmt.Errorf("no object was damaged, but the archive says: %s", strings.Join(faults, "; "))
+	}
+	return reader.Lost()
+}
+
+// explainedGaps returns the gaps by slot. Only a node without room may give up records that the bucket lacks: any other gap is a violation.
+func (e *experiment) explainedGaps(catalog *archive.Catalog) (map[api.Slot][]Interval, error) {
+	gaps, full := make(map[api.Slot][]Interval), e.counts.snapshot().Archive.FullDisks
+	count := 0
+	for slot := range catalog.Lines {
+		one := archive.Catalog{Lines: catalog.Lines[slot : slot+1]} // a summary lists only a few gaps
+		for _, gap := range one.Summary(time.Now()).Gaps {
+			during := Interval{gap.From, gap.To}
+			if !slices.ContainsFunc(full, during.overlaps) || !strings.Contains(gap.Reason, "disk") {
+				return nil, fmt.Errorf("%w: no fault explains the archive's gap in slot %d from %v to %v: %s", ErrViolation, slot, gap.From, gap.To, gap.Reason)
+			}
+			gaps[api.Slot(slot)], count = append(gaps[api.Slot(slot)], during), count+1
+		}
+	}
+	e.counts.do(func(t *Tally) { t.Archive.Gaps = count })
+	return gaps, nil
+}
+
+// checkPairs reads random keys at moments close to their writes. Each counts as a read at that moment, which the key's history must allow.
+func (e *experiment) checkPairs(ctx context.Context, reader *archive.Reader, gaps map[api.Slot][]Interval) error {
+	view, err := e.cluster.client.Ring(ctx)
+	if err != nil {
+		return err
+	}
+	var writes []history.Operation
+	for _, key := range e.recorder.Keys()[e.archivedKeys:] { // the times of an interrupted run are not known
+		writes = append(writes, slices.DeleteFunc(e.recorder.Operations(key), func(o history.Operation) bool { return o.Kind == history.Get })...)
+	}
+	if len(writes) == 0 {
+		return fmt.Errorf("%w: no write since the archive was complete", ErrTooLittle)
+	}
+	count := max(pairsMin, int(pairsPerHour*e.config.Time.Hours()))
+	e.log.Printf("reading %d keys at moments from the bucket", count)
+	e.counts.do(func(t *Tally) { t.Archive.Pairs, t.Archive.Values, t.Archive.Refused = 0, 0, 0 })
+	random := rand.New(rand.NewPCG(e.config.Seed, 5))
+	checking, ctx := errgroup.WithContext(ctx)
+	checking.SetLimit(runtime.NumCPU() + 1)
+	for checked, refused := 0, 0; checked < count && ctx.Err() == nil; {
+		write := writes[random.IntN(len(writes))]
+		moment := e.recorder.Began().Add(write.Call - momentSpread + time.Duration(random.Int64N(int64(2*momentSpread))))
+		if moment.Before(e.archivedSince) {
+			moment = e.archivedSince
+		}
+		slot := view.Slot([]byte(write.Key))
+		if _, err := reader.At(ctx, slot, []byte(write.Key), moment); errors.Is(err, archive.ErrGap) &&
+			slices.ContainsFunc(gaps[slot], Interval{moment, moment}.overlaps) {
+			e.counts.do(func(t *Tally) { t.Archive.Refused++ })
+			if refused++; refused > count {
+				return errors.Join(fmt.Errorf("%w: most moments are within gaps", ErrTooLittle), checking.Wait())
+			}
+			continue
+		}
+		checked++
+		checking.Go(func() error { return e.checkPair(ctx, write.Key, moment) })
+	}
+	return checking.Wait()
+}
+
+func (e *experiment) checkPair(ctx context.Context, key string, moment time.Time) error {
+	value, err := e.cluster.exportValue(ctx, key, moment)
+	if err != nil {
+		return fmt.Errorf("%w: the archive does not have %s at %v: %w", ErrViolation, key, moment, err)
+	}
+	at := moment.Sub(e.recorder.Began())
+	operations := append(e.recorder.Operations(key), history.Operation{
+		Client: workers + lateWorkers, Key: key, Kind: history.Get, Call: at - clockSlack,
+		Response: &history.Response{Return: at + clockSlack, Value: value},
+	})
+	if err := history.Check(operations); err != nil {
+		page, failed := history.Save(e.config.Dir, operations)
+		return errors.Join(fmt.Errorf("%w: the archive has %q for %s at %v: %w; see %s", ErrViolation, value, key, moment, err, page), failed)
+	}
+	e.counts.do(func(t *Tally) {
+		if t.Archive.Pairs++; value != "" {
+			t.Archive.Values++
+		}
+	})
+	return nil
+}
