@@ -1,9 +1,6 @@
 package api
 
-import (
-	"regexp"
-	"time"
-)
+import "time"
 
 // ArchiveRebuild is a rebuild from an archive that has begun and not ended. Nodes serve no key meanwhile, and send no alarm.
 type ArchiveRebuild struct {
@@ -13,12 +10,10 @@ type ArchiveRebuild struct {
 	AtText string `json:"at_text,omitempty"`
 }
 
-var rebuiltArchiveForm = regexp.MustCompile(`^[0-9a-f]{16}$`)
-
 // Validate returns a problem that names the first invalid field, or nil.
 func (r ArchiveRebuild) Validate() *Problem {
 	switch {
-	case !rebuiltArchiveForm.MatchString(r.Archive):
+	case !archiveIDForm.MatchString(r.Archive):
 		return NewProblem(CodeInvalid, "%q is not 16 hex digits", Truncate(r.Archive)).InField("archive")
 	case len(r.AtText) > MetaTextMax || escapeUnprintable(r.AtText) != r.AtText:
 		return NewProblem(CodeInvalid, "it is not printable text of at most %d bytes", MetaTextMax).InField("at_text")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -100,7 +101,7 @@ func (w watchedBucket) watch(ctx context.Context, err error) error {
 func (s *rebuildSource) read(ctx context.Context) (err error) {
 	var options archive.ReadOptions
 	if s.discardScratch(); s.node.dir.path != "" {
-		path := s.node.dir.file(rebuildScratchName)
+		path := filepath.Join(s.node.dir.scratchDir(), rebuildScratchName)
 		if err := os.MkdirAll(path, 0o700); err != nil {
 			return err
 		}
@@ -112,7 +113,7 @@ func (s *rebuildSource) read(ctx context.Context) (err error) {
 
 func (s *rebuildSource) discardScratch() {
 	if s.node.dir.path != "" {
-		_ = os.RemoveAll(s.node.dir.file(rebuildScratchName)) // what stays is encrypted, and never read
+		_ = os.RemoveAll(filepath.Join(s.node.dir.scratchDir(), rebuildScratchName)) // or the next start does
 	}
 }
 

@@ -223,3 +223,13 @@ func lossOf(result archiveRebuilt, url string) error {
 		fmt.Sprintf("keep %s/%s: only it has the earlier states of these keys, and commands no longer choose it without its ID", url, result.Archive.ID),
 	}
 }
+
+// continueArchive enables an archive with the settings of its parent, and returns its ID. A repetition finds the same one.
+func continueArchive(s *clientCommand, location api.ArchiveLocation, parent api.ArchiveSettings) (id string, err error) {
+	enabled, err := s.EnableArchive(s.command.Context(),
+		api.ArchiveEnable{ArchiveLocation: location, Keep: parent.Keep, Every: parent.Every, Parent: parent.ID})
+	for _, note := range enabled.Notes {
+		s.say("%s", escapeControls(note))
+	}
+	return enabled.ID, err
+}

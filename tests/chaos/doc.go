@@ -58,6 +58,11 @@
 // each slot must have equal digests. The other cluster's node must have stored nothing. A history that is not linearizable is saved
 // as JSON and as a page that shows it.
 //
+// With the archive on, its bucket has faults beside the others: errors, throttling, truncated responses, and no response for up to a twelfth
+// of the run. No network cut concerns it. At the end the archive must reach each slot's last record, and have no gap that a full disk does not
+// explain. Keys are exported at moments within 50 ms of their writes, 1,000 in an hour and at least 100: each value is added to the key's
+// history as a read at that moment. Then a second cluster is rebuilt from the bucket, and each key must have the same digest in both.
+//
 // An hour needs 100,000 acknowledged writes, 5,000 alarms, 40 of each fault and 2,000 moved slots, and a shorter run its share, with
 // at least one of each. Writes must be acknowledged in 95 % of the seconds without a network cut or a power cut.
 package chaos
