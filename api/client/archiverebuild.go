@@ -13,5 +13,5 @@ func (c *Client) BeginRebuild(ctx context.Context, rebuild api.ArchiveRebuild) (
 
 // EndRebuild lets the nodes serve keys again. It returns when they know that; the note names those that do not.
 func (c *Client) EndRebuild(ctx context.Context) (api.ChangeResponse, error) {
-	return call[api.ChangeResponse](ctx, c, post("end the rebuild", "/v1/archive/rebuild/end", struct{}{}))
+	return call[api.ChangeResponse](ctx, c, post("end the rebuild", "/v1/archive/rebuild/end", nil))
 }

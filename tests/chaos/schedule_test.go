@@ -68,3 +68,16 @@ func TestFaultsHaveVictims(t *testing.T) {
 		}
 	}
 }
+
+func TestBucketIsAwayForMinutesInAnHour(t *testing.T) {
+	schedule, counts, longest := NewBucketSchedule(1, time.Hour), make(map[FaultKind]int), time.Duration(0)
+	for passed := time.Duration(0); passed < time.Hour; {
+		fault, rest := schedule.Next()
+		if passed, counts[fault.Kind] = passed+fault.Length+rest, counts[fault.Kind]+1; fault.Kind == BucketAway {
+			longest = max(longest, fault.Length)
+		}
+	}
+	if len(counts) != len(bucketKinds) || counts[BucketAway] < 3 || longest < 2*time.Minute || longest > awayMax {
+		t.Errorf("the faults are %v, and the bucket is away for at most %v", counts, longest)
+	}
+}
