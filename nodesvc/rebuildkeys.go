@@ -112,9 +112,8 @@ func (f *slotFill) whileClosed(records iter.Seq2[[]byte, error]) iter.Seq2[[]byt
 	}
 }
 
-// fillWhole restores the slot's snapshot, and appends the records that followed it. Without a snapshot, the slot's log has only these
-// records, of which earlier attempts have written a number.
-func (f *slotFill) fillWhole(ctx context.Context, written uint64) error {
+// fillWhole restores the slot's snapshot, and appends the records that followed it.
+func (f *slotFill) fillWhole(ctx context.Context) error {
 	slot := f.result.Slot
 	at, changed, err := f.keyPoint(ctx, slot, nil, f.last)
 	if err != nil {
@@ -124,22 +123,16 @@ func (f *slotFill) fillWhole(ctx context.Context, written uint64) error {
 	if err != nil {
 		return err
 	}
-	// Only a whole stream is written: after a part, the alarms' records would count as the service's.
-	for _, err := range stream.Records(ctx) {
-		if err != nil {
-			return err
-		}
+	if !stream.HasImage {
+		return errors.New("the archive has no snapshot of the slot")
 	}
 	held, end, err := f.opened.engine.BeginHold(ctx, slot)
 	if err != nil {
 		return err
 	}
 	defer end()
-	if stream.HasImage {
-		written, err = 0, f.restoreSnapshot(held, stream)
-	}
-	if err == nil && written < uint64(stream.RecordCount) {
-		err = f.appendRecords(held, stream, written)
+	if err = f.restoreSnapshot(held, stream); err == nil {
+		err = f.appendRecords(held, stream)
 	}
 	if err == nil {
 		f.note(changed, false)
@@ -161,15 +154,12 @@ func (f *slotFill) restoreSnapshot(held context.Context, stream *archive.Stream)
 	return f.opened.engine.Restore(held, stream.Slot, spool.reader(), true)
 }
 
-// appendRecords appends the records of a stream, except the first ones. An error of Service.Apply was a result in the lost cluster too,
-// so the records after it follow. All are committed if the hold lasts to the end.
-func (f *slotFill) appendRecords(held context.Context, stream *archive.Stream, skipped uint64) error {
+// appendRecords appends the records of a stream. An error of Service.Apply was a result in the lost cluster too, so the
+// records after it follow. All are committed if the hold lasts to the end.
+func (f *slotFill) appendRecords(held context.Context, stream *archive.Stream) error {
 	next, stop := iter.Pull2(stream.Records(held))
 	defer stop()
 	record, readErr, more := next()
-	for ; skipped > 0 && more && readErr == nil; skipped-- {
-		record, readErr, more = next()
-	}
 	for idle := 0; ; {
 		idle++
 		err := f.opened.engine.UpdateParts(held, stream.Slot, nil, f.whileClosed(func(yield func([]byte, error) bool) {

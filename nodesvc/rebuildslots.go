@@ -92,15 +92,14 @@ func (f *slotFill) run(ctx context.Context) error {
 		return err
 	}
 	slot := f.result.Slot
-	before, err := f.position(ctx)
-	if err != nil {
-		return err
+	if !f.node.slots.serves(slot) {
+		return api.NewProblem(api.CodeSlotMoving, "the node does not serve slot %d", slot)
 	}
 	f.result.Losses = f.lostUploads()
 	last, lacks, err := f.slotPoint(ctx, slot)
 	if f.lose(nil, errors.Join(lacks, err)); err == nil {
 		f.last, f.isWhole = last, f.reader.IsWhole(slot, last)
-		if err := f.fillKeys(ctx, before); err != nil {
+		if err := f.fillKeys(ctx); err != nil {
 			return err
 		}
 	}
@@ -121,10 +120,9 @@ func (f *slotFill) position(ctx context.Context) (seq uint64, err error) {
 	return seq, err
 }
 
-// fillKeys fills the slot, which has a number of records from earlier attempts.
-func (f *slotFill) fillKeys(ctx context.Context, written uint64) error {
+func (f *slotFill) fillKeys(ctx context.Context) error {
 	if f.isWhole {
-		if err := f.sortOut(nil, f.fillWhole(ctx, written)); err != nil {
+		if err := f.sortOut(nil, f.fillWhole(ctx)); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +25,8 @@ import (
 const (
 	bucketPort = "9000"
 	bucketPath = "chaos"
+	// everyMax makes a round short enough that a line which has stalled at the end is renewed within the timeout.
+	everyMax = 200 * time.Millisecond
 	// fullDiskLasts is how long a node may take to notice that its disk has room again.
 	fullDiskLasts = 5 * time.Second
 )
@@ -102,7 +105,7 @@ func (e *experiment) enableArchive(ctx context.Context) error {
 		return nil
 	}
 	if e.counts.snapshot().Elapsed == 0 {
-		at, every := l.bucketLocation(), min(max(e.config.Time/3600, 100*time.Millisecond), time.Second)
+		at, every := l.bucketLocation(), min(max(e.config.Time/3600, 100*time.Millisecond), everyMax)
 		if _, err := l.runCommand(ctx, "archive", "enable", at.URL, "--endpoint", at.Endpoint, "--every", every.String()); err != nil {
 			return err
 		}
@@ -133,6 +136,19 @@ func (e *experiment) breakBucket(ctx context.Context) {
 		proxy.SetFault(s3.None)
 		e.counts.do(func(t *Tally) { t.Faults[fault.Kind]++ })
 		sleep(ctx, rest)
+	}
+}
+
+// noteFullDisk notes for how long the small disk will be full, and which slots it has.
+func (n *nemesis) noteFullDisk(fault Fault) {
+	full := FullDisk{Interval: Interval{time.Now(), time.Now().Add(fault.Length + fullDiskLasts)}}
+	for _, slot := range n.observer.all() {
+		if slices.ContainsFunc(slot.ISR, func(r api.Replica) bool { return string(r.Node) == fault.Victim }) {
+			full.Slots = append(full.Slots, slot.Slot)
+		}
+	}
+	if n.cluster.config.Archive {
+		n.counts.do(func(t *Tally) { t.Archive.FullDisks = append(t.Archive.FullDisks, full) })
 	}
 }
 

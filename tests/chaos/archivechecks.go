@@ -103,7 +103,7 @@ func (e *experiment) explainedGaps(catalog *archive.Catalog) (map[api.Slot][]Int
 		one := archive.Catalog{Lines: catalog.Lines[slot : slot+1]} // a summary lists only a few gaps
 		for _, gap := range one.Summary(time.Now()).Gaps {
 			during := Interval{gap.From, gap.To}
-			if !slices.ContainsFunc(full, during.overlaps) || !strings.Contains(gap.Reason, "disk") {
+			if !slices.ContainsFunc(full, func(d FullDisk) bool { return d.overlaps(during) && slices.Contains(d.Slots, api.Slot(slot)) }) {
 				return nil, fmt.Errorf("%w: no fault explains the archive's gap in slot %d from %v to %v: %s", ErrViolation, slot, gap.From, gap.To, gap.Reason)
 			}
 			gaps[api.Slot(slot)], count = append(gaps[api.Slot(slot)], during), count+1
@@ -138,9 +138,7 @@ func (e *experiment) checkPairs(ctx context.Context, reader *archive.Reader, gap
 		if moment.Before(e.archivedSince) {
 			moment = e.archivedSince
 		}
-		slot := view.Slot([]byte(write.Key))
-		if _, err := reader.At(ctx, slot, []byte(write.Key), moment); errors.Is(err, archive.ErrGap) &&
-			slices.ContainsFunc(gaps[slot], Interval{moment, moment}.overlaps) {
+		if slot := view.Slot([]byte(write.Key)); isInGap(ctx, reader, slot, write.Key, moment, gaps[slot]) {
 			e.counts.do(func(t *Tally) { t.Archive.Refused++ })
 			if refused++; refused > count {
 				return errors.Join(fmt.Errorf("%w: most moments are within gaps", ErrTooLittle), checking.Wait())
@@ -151,6 +149,19 @@ func (e *experiment) checkPairs(ctx context.Context, reader *archive.Reader, gap
 		checking.Go(func() error { return e.checkPair(ctx, write.Key, moment) })
 	}
 	return checking.Wait()
+}
+
+// isInGap reports whether the archive refuses a moment because of one of these gaps: it is within it, or before the key's first image after it.
+func isInGap(ctx context.Context, reader *archive.Reader, slot api.Slot, key string, moment time.Time, gaps []Interval) bool {
+	at, err := reader.At(ctx, slot, []byte(key), moment)
+	for _, line := range reader.Catalog().Lines[slot] {
+		if err == nil && line.ID == at.Line {
+			_, stateErr := reader.Open(ctx, slot, []byte(key), archive.State, at)
+			_, alarmsErr := reader.Open(ctx, slot, []byte(key), archive.Alarms, at)
+			moment, err = line.Began, errors.Join(stateErr, alarmsErr)
+		}
+	}
+	return errors.Is(err, archive.ErrGap) && slices.ContainsFunc(gaps, Interval{moment, moment}.overlaps)
 }
 
 func (e *experiment) checkPair(ctx context.Context, key string, moment time.Time) error {

@@ -3,6 +3,8 @@ package chaos
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/stead-io/stead/api"
 )
 
 // Faults of the archive's bucket. They happen beside the others.
@@ -54,11 +56,16 @@ func (i Interval) overlaps(other Interval) bool {
 	return !i.To.Before(other.From) && !other.To.Before(i.From)
 }
 
+// FullDisk is a time in which a node may have had no room for the records of its slots that the bucket lacked.
+type FullDisk struct {
+	Interval
+	Slots []api.Slot `json:"slots"`
+}
+
 // ArchiveTally counts what concerns the archive.
 type ArchiveTally struct {
-	On bool `json:"on"`
-	// FullDisks are the times in which a node may have had no room for the records that the bucket lacked.
-	FullDisks []Interval `json:"full_disks,omitempty"`
+	On        bool       `json:"on"`
+	FullDisks []FullDisk `json:"full_disks,omitempty"`
 	Gaps      int        `json:"gaps"`    // that the archive reports, and a full disk explains
 	Pairs     int        `json:"pairs"`   // keys at moments that were read, and agree with the history
 	Values    int        `json:"values"`  // of these, with a value

@@ -182,8 +182,7 @@ func (n *nemesis) fill(ctx context.Context, s Fault) error {
 	if s.Low {
 		leaves = lowFree
 	}
-	full := Interval{time.Now(), time.Now().Add(s.Length + fullDiskLasts)}
-	n.counts.do(func(t *Tally) { t.Archive.FullDisks = append(t.Archive.FullDisks, full) })
+	n.noteFullDisk(s)
 	if err := n.cluster.disk.Fill(leaves); err != nil {
 		return err
 	}

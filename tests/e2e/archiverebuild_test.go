@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -75,7 +76,9 @@ func (a *lostArchive) awaitUploads(t *testing.T, c *cluster.Cluster) {
 		last := make([]uint64, len(feed.Slots))
 		for _, node := range feed.Nodes {
 			var holdings []replication.Holding
-			getJSON(t, "http://"+node.Address+"/.stead/slots", &holdings)
+			if err := json.Unmarshal(must(t, "GET", "http://"+node.Address+"/.stead/slots", nil).body, &holdings); err != nil {
+				return err
+			}
 			for _, held := range holdings {
 				last[held.Slot] = max(last[held.Slot], uint64(held.Last))
 			}
@@ -237,7 +240,6 @@ func TestArchiveRebuildsValues(t *testing.T) {
 		awaitReplicas(t, c, 1)
 		write(t, c, "PUT", "early", "kept")
 		a.rebuild(t, c, nil, 1, "nothing was changed", "not empty")
-		write(t, c, "DELETE", "early", "")
 	})
 	t.Run("earlier", func(t *testing.T) {
 		c := startEmpty(t, 1, a.flags)
