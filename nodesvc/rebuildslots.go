@@ -107,13 +107,11 @@ func (f *slotFill) run(ctx context.Context) error {
 	return err
 }
 
-// position returns the last committed record of the slot, if this node is its primary.
+// position returns the slot's last record, if this node is its primary.
 func (f *slotFill) position(ctx context.Context) (seq uint64, err error) {
 	err = f.opened.engine.Read(ctx, f.result.Slot, func() error {
-		for _, held := range f.opened.engine.Slots() {
-			if held.Slot == f.result.Slot {
-				seq = uint64(held.Committed)
-			}
+		if engine, canSay := f.opened.engine.(archivingEngine); canSay {
+			seq = engine.Archiving().Applied(f.result.Slot).Seq
 		}
 		return nil
 	}, false)

@@ -9,6 +9,9 @@ func archiveCommand() *cobra.Command {
 	}
 	command.AddCommand(
 		archiveKeygenCommand(),
+		archiveEnableCommand(), archiveStatusCommand(), archiveDisableCommand(), archiveDropCommand(),
+		archiveExportCommand(),
+		archiveDrillCommand(),
 		archiveRebuildCommand(),
 	// one line for each subcommand
 	)

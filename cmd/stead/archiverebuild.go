@@ -130,11 +130,11 @@ func (f *archiveRebuildFlags) options(s *clientCommand, url string, line *progre
 func describeSurvey(s *clientCommand, survey archivefill.Survey, service string, rebuild api.ArchiveRebuild) {
 	s.say("This cluster gets the settings, the history and the data of cluster %s, service %s, from archive %s.",
 		survey.Cluster, service, rebuild.Archive)
-	s.say("The archive's last change is from %s. The nodes start again by themselves.", formatMoment(survey.Changed))
+	s.say("The archive's last change is from %s. The nodes start again by themselves.", rebuildTime(survey.Changed))
 	if rebuild.At.IsZero() {
 		s.say("Alarms that are due are sent when the rebuild ends.")
 	} else {
-		s.say("All keys return to %s, and their alarms are paused.", formatMoment(rebuild.At))
+		s.say("All keys return to %s, and their alarms are paused.", rebuildTime(rebuild.At))
 	}
 	for _, fault := range survey.Faults {
 		s.say("warning: %s", escapeControls(fault))
@@ -180,7 +180,7 @@ func printRebuilt(s *clientCommand, result archiveRebuilt) error {
 			what += ", " + plural(int(result.Keys), "key")
 		}
 		t.add(verb, what+", from archive "+result.Archive.ID)
-		t.add("last change", formatMoment(result.LastChange))
+		t.add("last change", rebuildTime(result.LastChange))
 		if result.IsServed {
 			t.add("new archive", cmp.Or(result.NewArchive, "none"))
 		}
@@ -199,8 +199,8 @@ func printRebuilt(s *clientCommand, result archiveRebuilt) error {
 	return t.write(s.stdout())
 }
 
-// formatMoment returns a time in UTC, to the millisecond.
-func formatMoment(at time.Time) string {
+// rebuildTime returns a time in UTC, to the millisecond.
+func rebuildTime(at time.Time) string {
 	if at.IsZero() {
 		return ""
 	}

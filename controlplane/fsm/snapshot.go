@@ -56,10 +56,11 @@ type snapshotDocument struct {
 	PlanIndex        uint64              `json:"plan_index,omitempty"`
 	Keys             keyRecords          `json:"keys,omitzero"`
 	Limits           keyLimits           `json:"limits,omitzero"`
-	Rebuild          *api.ArchiveRebuild `json:"rebuild,omitempty"`
 	HasKeyRecords    bool                `json:"has_key_records,omitempty"`
 	Erasures         erasures            `json:"erasures,omitzero"`
+	Rebuild          *api.ArchiveRebuild `json:"rebuild,omitempty"`
 	Jobs             jobList             `json:"jobs,omitzero"`
+	Archives         archives            `json:"archives,omitzero"`
 }
 
 // wantDocument is a want table. Chunks are indexes into the Chunks of the snapshot.
@@ -107,7 +108,7 @@ func (s *State) document() *snapshotDocument {
 		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
 		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
 		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys, Rebuild: s.rebuild,
-		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs, Limits: s.limits, Erasures: s.erasures,
+		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs, Limits: s.limits, Erasures: s.erasures, Archives: s.archives,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))
