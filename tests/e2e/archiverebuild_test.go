@@ -228,7 +228,7 @@ func TestArchiveRebuildsValues(t *testing.T) {
 				t.Errorf("%s: %d %s, want %q", key, got.status, got.body, values[i])
 			}
 		}
-		if list := listAlarms(t, c); len(list.Alarms) != 1 || list.Alarms[0].Status != status {
+		if list := listAlarms(t, c, "--key", "changed"); len(list.Alarms) != 1 || list.Alarms[0].Status != status {
 			t.Errorf("the alarms are %+v, want one that is %s", list.Alarms, status)
 		}
 	}

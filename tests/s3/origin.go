@@ -9,7 +9,7 @@ import (
 )
 
 // origin forwards requests to rclone. Unlike S3, rclone shows an object while it is being written, and may remove a directory into which
-// another request writes. So puts, deletions and reads take turns.
+// another request writes. After concurrent puts into a new directory, it may serve one of them as empty. So only reads run together.
 type origin struct {
 	address   string
 	transport *http.Transport
@@ -48,7 +48,7 @@ func (o *origin) await(kind Kind) {
 	}
 	o.queue.Lock()
 	defer o.queue.Unlock()
-	if kind != o.turn || kind == Delete {
+	if kind != o.turn || kind != Get {
 		o.busy.Wait()
 	}
 	o.turn = kind
