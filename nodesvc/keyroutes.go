@@ -31,6 +31,7 @@ func (n *Node) keyRoutes() []keyRoute {
 		newKeyCopier(n).routes(),
 		newRebuildRoutes(n).routes(),
 		keyDeleter{keyChanger{n}}.routes(),
+		newKeyRestorer(n).routes(),
 	)
 }
 
