@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -33,12 +34,17 @@ type scenario struct {
 	TrustsDisks bool `json:",omitempty"`
 	// BrokenAlarms breaks a rule of alarms, so the run must fail.
 	BrokenAlarms alarmsRule `json:",omitempty"`
+	// Archive is empty if the cluster has none.
+	Archive archiveMode `json:",omitempty"`
 }
 
 func (s scenario) String() string {
 	kind := "disk"
 	if s.Memory {
 		kind = "memory"
+	}
+	if s.Archive != "" {
+		kind += "+archive-" + string(s.Archive)
 	}
 	return fmt.Sprintf("R=%d/%s/seed=%d", s.Replicas, kind, s.Seed)
 }
@@ -53,6 +59,7 @@ type cluster struct {
 	nodes        []*node
 	history      *operations
 	alarms       *alarmHistory
+	archive      *archiveSite
 	// sparingCopies is held while a disk is restored, and by the faults that could take the other copies of its writes away.
 	sparingCopies sync.Mutex
 }
@@ -60,6 +67,7 @@ type cluster struct {
 func newCluster(t *testing.T, scenario scenario) *cluster {
 	record := newTranscript(scenario)
 	s := &cluster{T: t, scenario: scenario, checker: newChecker(record), history: newOperations(record)}
+	s.archive = &archiveSite{key: archive.NewKey(), acked: make(map[api.Slot]map[string][]ackedWrite)}
 	s.alarms = newAlarmHistory(s.checker)
 	s.network = newNetwork(rand.New(rand.NewPCG(scenario.Seed, 2)))
 	s.network.listen(clients, nil)
@@ -196,6 +204,12 @@ func (c *cluster) start() (end func()) {
 	if !until(30*time.Second, c.settled) {
 		c.checker.violation("the cluster does not start: %s", c.state())
 	}
+	if c.scenario.Archive != "" {
+		running.Go(func() { c.archive.runArchiver(ctx) })
+		if !until(30*time.Second, c.archive.isComplete) {
+			c.checker.violation("archive: it does not get all slots")
+		}
+	}
 	sampling, stopSampling := context.WithCancel(ctx)
 	running.Go(func() { every(sampling, sampleInterval, c.sample) })
 	return func() {
@@ -244,6 +258,9 @@ func (c *cluster) checkFinalState() {
 		c.checker.violation("the control plane's state at the end: %v", err)
 	}
 	c.history.check(c.checker)
+	if c.scenario.Archive != "" && c.checker.ok() {
+		c.checkArchive()
+	}
 }
 
 // replicaDifference describes a slot whose replicas have different states, or returns "".

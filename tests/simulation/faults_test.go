@@ -61,6 +61,9 @@ func (c *cluster) injectFaults() {
 		n := &nemesis{cluster: c, random: rand.New(rand.NewPCG(c.scenario.Seed, uint64(10+i)))}
 		making.Go(func() { n.run(kinds) })
 	}
+	if c.scenario.Archive != "" {
+		making.Go(c.injectBucketFaults)
+	}
 	making.Wait()
 }
 
@@ -301,6 +304,9 @@ func (n *nemesis) changeWeight() {
 }
 
 func (n *nemesis) fillDisk() {
+	if n.scenario.Archive == archiveKept {
+		return // the hold would give way
+	}
 	at := n.one()
 	at.setDiskFull(true)
 	n.wait(3 * time.Second)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -198,8 +199,11 @@ func (p *process) serve(ctx context.Context, slot api.Slot, o history.Operation)
 		return response, err
 	}
 	var record []byte
+	write := ackedWrite{id: strconv.Itoa(o.ID)}
+	ctx = context.WithValue(ctx, requestIDKey{}, write.id)
 	_, err = p.engine.Update(ctx, slot, []byte(o.Key), func() (_ []byte, err error) {
 		record, err = p.propose(slot, o, &response)
+		write.proposed = time.Now()
 		return record, err
 	})
 	switch {
@@ -209,6 +213,9 @@ func (p *process) serve(ctx context.Context, slot api.Slot, o history.Operation)
 		return response, err
 	}
 	p.acknowledge(slot, record)
+	if p.shipper != nil && p.alive() {
+		p.archive.noteAcked(slot, o.Key, write)
+	}
 	return response, nil
 }
 

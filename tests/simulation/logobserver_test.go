@@ -103,7 +103,7 @@ func (o *logObserver) Load() (map[api.Slot]slotlog.LoadedSlot, error) {
 
 func (e *durableSlot) add(entries []slotlog.Entry) {
 	for _, entry := range entries {
-		e.records[entry.Seq], e.last = durableRecord{entry.Digest, xxhash.Sum64(entry.Record)}, entry.Seq
+		e.records[entry.Seq], e.last = durableRecord{entry.Digest, xxhash.Sum64(innerRecord(entry.Record))}, entry.Seq
 	}
 }
 

@@ -16,6 +16,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/shipper"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/peer"
@@ -40,6 +42,7 @@ type node struct {
 	disk         *vfs.MemFS
 	diskBroken   atomic.Bool // the disk accepts no writes
 	hasOlderDisk atomic.Bool // until a process has registered with it
+	lacksBucket  atomic.Bool
 	boot         uint64
 	store        api.StoreID
 	last         *logObserver
@@ -67,6 +70,10 @@ type process struct {
 	// generation is the newest one that the control plane has reported; hint is the index of the member that led last.
 	generation atomic.Uint64
 	hint       atomic.Int64
+
+	shipper         *shipper.Shipper // nil: the cluster has no archive
+	remote          *archive.Archive
+	reportedUploads uint64
 
 	leaving    atomic.Bool   // the process sends no more beats but the last one
 	beatsEnded chan struct{} // closed once it sends none
@@ -140,7 +147,7 @@ func (p *process) open() error {
 		p.engine, err = replication.Open(replication.Config{
 			Self: p.self, Bits: slotBits, Service: p.entries, Alarms: p.keptAlarms(), Log: p.log, Network: p.links, Control: p, Volatile: p.memory,
 			AckTimeout: p.byClock(ackTimeout), DrainTimeout: p.byClock(replication.DrainTimeoutDefault), LogBytes: logBytes, Reserve: reserve,
-			ComparesLogs: func() bool { return true },
+			ComparesLogs: func() bool { return true }, Archive: p.archiveConfig(),
 		})
 	}
 	if err != nil {
@@ -149,6 +156,7 @@ func (p *process) open() error {
 		return err
 	}
 	p.log.open()
+	p.openShipper()
 	p.runner = alarms.NewRunner(p.runnerConfig())
 	handler.Handler = p.engine
 	return nil
@@ -233,6 +241,9 @@ func (n *node) leave() {
 			return struct{}{}, s.beat(p.id, api.Beat{Session: registered.Session, Leaving: true})
 		})
 	}
+	if p.shipper != nil {
+		_ = p.shipper.FlushAll(ctx) // the bucket may be away
+	}
 	cancel()
 	n.markEnded(p)
 	p.close()
@@ -250,6 +261,9 @@ func (n *node) markEnded(p *process) {
 
 func (p *process) close() {
 	p.stop()
+	if p.shipper != nil {
+		p.shipper.Close()
+	}
 	_ = p.links.Close()
 	_ = p.engine.Close()
 	p.running.Wait()

@@ -55,6 +55,7 @@ func (p *process) registerAndBeat() {
 			pause(p.ctx, registerDelay)
 			continue
 		}
+		p.exchangeArchive()
 		p.session.Store(&registered)
 		p.continueMark(registered)
 		p.engine.Registered(registered.Cursor)
@@ -99,6 +100,9 @@ func (p *process) beat(session api.SessionID) bool {
 	_, err := callLeader(ctx, p, func(_ context.Context, s *raftMember) (struct{}, error) {
 		return struct{}{}, s.beat(p.id, api.Beat{Session: session, Mark: p.mark().Value()})
 	})
+	if err == nil {
+		p.exchangeArchive()
+	}
 	code := api.CodeOf(err)
 	return p.ctx.Err() == nil && code != api.CodeNodeUnknown && code != api.CodeUnknownSession
 }

@@ -60,6 +60,9 @@ func (c *cluster) isNoticed(at *node, mark uint64) bool {
 // restoreOne takes a snapshot of a node's disk, and restores it after a crash of that node or of all. The node returns at once, first
 // or last. It does so only while every write has another copy, and the control plane is not restored.
 func (n *nemesis) restoreOne() {
+	if n.scenario.Archive == archiveKept {
+		return // the disk may be the only one with records from before a copy
+	}
 	at := n.one()
 	if n.scenario.Memory || n.scenario.Replicas == 1 || at.process() == nil || !n.sparingCopies.TryLock() {
 		return

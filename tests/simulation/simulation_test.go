@@ -30,6 +30,9 @@
 // fault. No node may send an alarm before its time by the node's own clock, two alarms of a key at a time, or any after another node
 // has taken over the slot. No alarm may be sent after it was replaced or deleted. Those that the service gets again are counted.
 //
+// With an archive, the bucket is away now and then, for all nodes or for one. At the end the archive must have each slot's state and each
+// acknowledged write. Only a run with older disks, full disks and a small hold may have gaps, which the archive must report.
+//
 // A run fails if too little happened in it. TestForgetfulDisks, TestOlderDiskReturnsFirst and TestBrokenAlarms break rules on
 // purpose, and the checks must find each.
 package simulation
@@ -90,6 +93,9 @@ func scenarios(t *testing.T) []scenario {
 		seed := first + i
 		s := scenario{Seed: seed, Replicas: 1 + int(seed%3), Length: longLength}
 		s.Memory = s.Replicas > 1 && seed/3%2 == 1
+		if s.Archive = []archiveMode{"", archiveKept, "", archiveKept, archiveLossy}[seed%5]; s.Memory && s.Archive != "" {
+			s.Archive = archiveLossy // a crash loses the records
+		}
 		all = append(all, s)
 	}
 	return all
