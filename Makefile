@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-stream bench-request bench-proxy bench-proxy-latency model sim chaos chaos-mutants twin twin-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -118,6 +118,13 @@ model: ## the ownership protocol within large bounds: up to 25 million states ea
 
 sim: ## a cluster in one process under seeded faults: SIM_SEEDS (20) scenes of three minutes, from SIM_SEED on
 	@SIM_SEEDS=$${SIM_SEEDS:-20} go test -count=1 -v -timeout 3h -run '^TestSimulation$$' ./tests/simulation
+
+sim-mutants: ## the simulation with nodes that drop records before the archive has them: fails unless it finds them all
+	@for mutant in $${MUTANTS:-$$(go run ./tests/chaos/mutants sim)}; do \
+		go run ./tests/chaos/mutants sim $$mutant bin/sim-$$mutant || exit 1; \
+		printf '%s: ' $$mutant; \
+		bin/sim-$$mutant -test.run '^TestArchive$$' -test.count 3 -test.failfast | grep -m 1 -o 'archive: .*' || { echo 'not found'; exit 1; }; \
+	done
 
 # The run is detached: interrupting make leaves it running, and CHAOS_FOLDER=... of a run that was broken off goes
 # on with it. docs/internals/testing.md names the other variables.

@@ -49,6 +49,7 @@ type archiveSite struct {
 	objects bucket.Memory
 	isAway  atomic.Bool
 	uploads atomic.Uint64
+	started time.Time // when all nodes knew that each slot has a line
 
 	mu      sync.Mutex
 	term    uint64

@@ -19,7 +19,7 @@ func TestArchive(t *testing.T) {
 	scenarios := []scenario{
 		{Seed: 21, Replicas: 1, Archive: archiveKept}, {Seed: 22, Replicas: 2, Archive: archiveKept}, {Seed: 24, Replicas: 2, Archive: archiveLossy},
 	}
-	length := shortLength
+	length := 15 * time.Second
 	if raceDetector {
 		scenarios, length = scenarios[:1], raceDetectorLength
 	}
@@ -30,7 +30,7 @@ func TestArchive(t *testing.T) {
 }
 
 // checkArchive checks that the archive ends with the state of each slot, and that it has each acknowledged write. With archiveLossy it may
-// report a gap instead. Otherwise no slot may have begun a second line.
+// report a gap instead. Otherwise no slot may have begun another line.
 func (c *cluster) checkArchive() {
 	var (
 		r   *archive.Reader
@@ -49,7 +49,7 @@ func (c *cluster) checkArchive() {
 		return
 	}
 	for slot := range api.Slot(1) << slotBits {
-		if line, _ := r.Catalog().Line(slot); len(r.Catalog().Lines[slot]) > 1 {
+		if line, _ := r.Catalog().Line(slot); line.Began.After(c.archive.started) {
 			c.checker.count(func(c *counts) { c.Renewed++ })
 			if c.scenario.Archive == archiveKept {
 				c.checker.violation("archive: slot %d has begun line %v: %s", slot, line.ID, line.Reason)
@@ -153,4 +153,12 @@ func (c *cluster) findWrites(r *archive.Reader, slot api.Slot, byKey map[string]
 		}
 	}
 	return nil
+}
+
+// warmUpArchive has package archive create its shared compressors, whose channels must belong to no simulation.
+func warmUpArchive() {
+	ctx, site := context.Background(), &archiveSite{key: archive.NewKey()}
+	a := site.open(site.reach)
+	_ = a.Upload(ctx, new(archive.Bundle))
+	_, _ = a.Catalog(ctx, string(a.LastUpload())) // it is none
 }

@@ -209,6 +209,8 @@ func (c *cluster) start() (end func()) {
 		if !until(30*time.Second, c.archive.isComplete) {
 			c.checker.violation("archive: it does not get all slots")
 		}
+		time.Sleep(time.Second)
+		c.archive.started = time.Now()
 	}
 	sampling, stopSampling := context.WithCancel(ctx)
 	running.Go(func() { every(sampling, sampleInterval, c.sample) })

@@ -35,7 +35,7 @@ type counts struct {
 	Crashes, Restarts, Elections   int
 	Faults, Resizes, Cancelled     int
 	OlderDisks                     int
-	Renewed                        int // slots with several lines in the archive
+	Renewed                        int // slots that have begun another line in the archive
 	DiskFailures, Copies           uint64
 
 	Alarms         int // that the service got

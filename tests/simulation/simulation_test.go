@@ -49,7 +49,10 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	warmUpArchive()
+	goleak.VerifyTestMain(m)
+}
 
 // shortScenarios run with every test.
 var shortScenarios = []scenario{

@@ -3,7 +3,9 @@
 //
 //	mutants                list the mutants for chaos runs
 //	mutants twin           list those for the twin test
+//	mutants sim            list those for the simulation
 //	mutants NAME OUTPUT    build one, and print the CHAOS_SERVICE to run it with
+//	mutants sim NAME OUT   build the simulation's test binary with one
 package main
 
 import (
@@ -61,6 +63,14 @@ var twinMutants = []mutant{
 	{"misses-subdirectories", "nodesvc/internal/keydir/events.go", "name, m := path.Join(dir, entry), marksOfOps[op]", "name, m := path.Join(dir, entry), marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
 }
 
+// simMutants break the hold of the archive. TestArchive of the simulation must fail with each.
+var simMutants = []mutant{
+	// Replicas trim records that the archive lacks.
+	{"trims-unarchived", "nodesvc/replication/logtrim.go", "saved = min(saved, s.holdLimit())", "saved = min(saved, s.log.last)"},
+	// A node deletes a slot that has moved, with records that its successor and the archive lack.
+	{"deletes-unarchived", "nodesvc/replication/deletestate.go", "!s.isHeld() &&", ""},
+}
+
 // service returns what the nodes of the run must be, see chaos.Service.
 func (m mutant) service() string {
 	if strings.HasPrefix(m.file, "nodesvc/internal/gate/") {
@@ -84,17 +94,34 @@ func run(args []string) error {
 	case len(args) == 1 && args[0] == "twin":
 		list(twinMutants)
 		return nil
+	case len(args) == 1 && args[0] == "sim":
+		list(simMutants)
+		return nil
 	case len(args) == 2:
-		for _, m := range slices.Concat(mutants, twinMutants) {
-			if m.name == args[0] {
-				fmt.Println(m.service())
-				return m.build(args[1])
-			}
+		m, err := find(args[0])
+		if err != nil {
+			return err
 		}
-		return fmt.Errorf("there is no mutant %q", args[0])
+		fmt.Println(m.service())
+		return m.build("build", "-o", args[1], "./cmd/stead")
+	case len(args) == 3 && args[0] == "sim":
+		m, err := find(args[1])
+		if err != nil {
+			return err
+		}
+		return m.build("test", "-vet=off", "-c", "-o", args[2], "./tests/simulation")
 	default:
-		return errors.New("usage: mutants [twin | NAME OUTPUT]")
+		return errors.New("usage: mutants [twin | sim | [sim] NAME OUTPUT]")
 	}
+}
+
+func find(name string) (mutant, error) {
+	for _, m := range slices.Concat(mutants, twinMutants, simMutants) {
+		if m.name == name {
+			return m, nil
+		}
+	}
+	return mutant{}, fmt.Errorf("there is no mutant %q", name)
 }
 
 func list(mutants []mutant) {
@@ -103,8 +130,8 @@ func list(mutants []mutant) {
 	}
 }
 
-// build compiles the mutant. It fails if the text to change does not occur exactly once.
-func (m mutant) build(output string) error {
+// build runs a go command with the mutant. It fails if the text to change does not occur exactly once.
+func (m mutant) build(command string, args ...string) error {
 	source, err := os.ReadFile(m.file)
 	if err != nil {
 		return fmt.Errorf("cannot read the source, run from the module's directory: %w", err)
@@ -132,7 +159,7 @@ func (m mutant) build(output string) error {
 	if err := os.WriteFile(overlay, replace, 0o600); err != nil {
 		return err
 	}
-	build := exec.Command("go", "build", "-overlay", overlay, "-o", output, "./cmd/stead")
+	build := exec.Command("go", append([]string{command, "-overlay", overlay}, args...)...)
 	build.Stdout, build.Stderr = os.Stdout, os.Stderr
 	return build.Run()
 }
