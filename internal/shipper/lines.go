@@ -87,7 +87,7 @@ func (u *recordUploader) reviewLine(s *slotState, line archive.Line, exists bool
 	if s.renewal == "" {
 		s.renewal = u.reasonToBegin(s, line, exists)
 	}
-	hasTime := time.Since(u.began) < u.every()/4+10*time.Millisecond // records wait meanwhile
+	hasTime := u.listed < u.every()/4+50*time.Millisecond // records wait meanwhile
 	if s.renewal == "" || u.isFailing && s.hasCursor || u.images.queuedKeys.Load() > queuedKeysMax || !hasTime {
 		return nil
 	}
@@ -160,6 +160,7 @@ func (u *recordUploader) noteBreaks(s *slotState, records []archive.Record) {
 
 // begin lists the keys of a slot for a new line. newest is the catalog's line, or zero.
 func (u *recordUploader) begin(s *slotState, newest archive.Line) error {
+	defer func(began time.Time) { u.listed += time.Since(began) }(time.Now())
 	b := &base{begin: archive.Begin{Slot: s.number, Reason: s.renewal, Whole: u.State == nil}}
 	moment, err := u.Log.Pause(s.number, func() error {
 		b.begin.Time = time.Now()

@@ -30,8 +30,9 @@ type recordUploader struct {
 	pending []*flush
 	growth  growth
 
-	isFailing bool      // the last upload has failed
-	began     time.Time // the present pass
+	isFailing bool          // the last upload has failed
+	began     time.Time     // the present pass
+	listed    time.Duration // how long it has listed keys
 }
 
 // shipment is what a bundle has of one slot.
@@ -56,7 +57,7 @@ func (u *recordUploader) run() {
 		if !isFull && !u.pause(time.Until(u.began.Add(u.every())), u.demanded) {
 			return
 		}
-		u.began = time.Now()
+		u.began, u.listed = time.Now(), 0
 		u.takeNews()
 		var err error
 		if u.known == nil {

@@ -188,7 +188,8 @@ func (p *process) openShipper() {
 	if p.scenario.Archive == "" {
 		return
 	}
-	config := shipper.Config{Log: p.engine.Archiving(), Slots: 1 << slotBits, Alarms: alarmImages{p.alarms}, Logger: slog.New(slog.DiscardHandler)}
+	config := shipper.Config{Log: p.engine.Archiving(), Slots: 1 << slotBits, Alarms: alarmImages{p.alarms}}
+	config.Logger = slog.New(slog.DiscardHandler)
 	if p.scenario.isArchivedByKey() {
 		config.State = p.entries
 	}

@@ -17,7 +17,8 @@ import (
 // TestArchive runs the faults with an archive, whose bucket is away more than half of the time.
 func TestArchive(t *testing.T) {
 	scenarios := []scenario{
-		{Seed: 21, Replicas: 1, Archive: archiveKept}, {Seed: 22, Replicas: 2, Archive: archiveKept}, {Seed: 24, Replicas: 2, Archive: archiveLossy},
+		{Seed: 21, Replicas: 1, Archive: archiveKept}, {Seed: 22, Replicas: 2, Archive: archiveKept},
+		{Seed: 24, Replicas: 2, Archive: archiveLossy},
 	}
 	length := 15 * time.Second
 	if raceDetector {

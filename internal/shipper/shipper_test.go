@@ -1,0 +1,152 @@
+package shipper
+
+import (
+	"errors"
+	"io/fs"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archive"
+)
+
+const largeHold = 1 << 30
+
+// running returns a node whose slots have their first lines.
+func (s *site) running(t *testing.T, hold int64) *testNode {
+	n := s.start(t, 1, hold)
+	n.put("old", "from before")
+	time.Sleep(testRound)
+	return n
+}
+
+func TestOneUploadEachSecondAndNoneWhenIdle(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		n := s.running(t, largeHold)
+		before := n.report().Uploads
+		for i := range 1000 {
+			n.put(strconv.Itoa(i), "new")
+			time.Sleep(10 * time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		s.expect(t, 1, reasonFirst, "999", "new")
+		s.expect(t, 1, reasonFirst, "old", "from before")
+		if report := n.report(); report.Uploads-before > 11 || report.Lag != 0 {
+			t.Errorf("after 10 s of writes and %d uploads before: %+v", before, report)
+		}
+		time.Sleep(2 * testRound)
+		requests := s.requests.Load()
+		if time.Sleep(10 * testRound); s.requests.Load() != requests || n.report().HeldBytes != 0 {
+			t.Errorf("%d requests while idle: %+v", s.requests.Load()-requests, n.report())
+		}
+	})
+}
+
+func TestBucketAway(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		n := s.running(t, largeHold)
+		s.isAway.Store(true)
+		n.put("a", "1")
+		n.put("a", "2")
+		time.Sleep(6 * testRound)
+		if _, err := n.Flush(t.Context(), 0); api.CodeOf(err) == "" || !strings.Contains(err.Error(), "the bucket is away") {
+			t.Errorf("flush: %v", err)
+		}
+		if report := n.report(); report.Lag < api.Duration(6*testRound) || report.HeldBytes == 0 || report.Problem == "" {
+			t.Errorf("%+v", report)
+		}
+		cut := map[api.Slot]api.LogPosition{0: n.engine.Applied(0)}
+		if err := n.engine.CutLogs(cut)[0]; err == nil || !strings.Contains(err.Error(), "archive") {
+			t.Errorf("cut: %v", err)
+		}
+		s.isAway.Store(false)
+		if at, err := n.Flush(t.Context(), 0); at.Seq != 3 || err != nil {
+			t.Errorf("flush: %+v, %v", at, err)
+		}
+		s.expect(t, 1, reasonFirst, "a", "2")
+		time.Sleep(2 * testRound)
+		if err := n.engine.CutLogs(cut)[0]; err != nil {
+			t.Error(err)
+		}
+		n.put("a", "3")
+		time.Sleep(2 * time.Second)
+		s.expect(t, 1, reasonFirst, "a", "3")
+	})
+}
+
+func TestLostBundlesAreSentAgain(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		n := s.running(t, largeHold)
+		s.isLosing.Store(true)
+		n.put("a", "1")
+		time.Sleep(2 * time.Second)
+		s.isLosing.Store(false)
+		time.Sleep(4 * testRound)
+		s.expect(t, 1, reasonFirst, "a", "1")
+
+		s.isLosing.Store(true)
+		n.Renew(0, "a drill has failed")
+		time.Sleep(5 * time.Second)
+		s.isLosing.Store(false)
+		time.Sleep(6 * testRound)
+		s.expect(t, 2, reasonIncomplete, "a", "1")
+	})
+}
+
+func TestNewLines(t *testing.T) {
+	f := func(reason string, gaps int, cause func(*testing.T, *site, *testNode)) {
+		t.Run(reason, func(t *testing.T) {
+			withSite(t, func(t *testing.T, s *site) {
+				cause(t, s, s.running(t, 1000))
+				time.Sleep(10 * testRound)
+				s.expect(t, 2, reason, "a", "last")
+				if summary := s.read(t).Catalog().Summary(time.Now()); summary.GapCount != gaps {
+					t.Errorf("want %d gaps: %+v", gaps, summary)
+				}
+			})
+		})
+	}
+	f("asked", 0, func(_ *testing.T, _ *site, n *testNode) {
+		n.put("a", "last")
+		n.Renew(0, "asked")
+	})
+	f(reasonBroken, 0, func(t *testing.T, _ *site, n *testNode) {
+		n.put("a", "last")
+		if err := n.engine.Restore(t.Context(), 0, strings.NewReader("state"), true); err != nil {
+			t.Fatal(err)
+		}
+	})
+	f(reasonForked, 1, func(t *testing.T, s *site, n *testNode) {
+		n.stop()
+		s.start(t, 2, largeHold).put("a", "last")
+	})
+	f(reasonLost, 1, func(_ *testing.T, s *site, n *testNode) {
+		s.isAway.Store(true)
+		for range 5 {
+			n.put("a", strings.Repeat("x", 1000))
+		}
+		n.put("a", "last")
+		time.Sleep(testRound)
+		s.isAway.Store(false)
+	})
+}
+
+func TestKeyGetsAnotherImage(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		n, large := s.running(t, largeHold), strings.Repeat("0123456789", archive.BundleSizeMax/9)
+		n.put("large", large)
+		n.put("small", "1")
+		time.Sleep(2 * testRound)
+		if stream := s.expect(t, 1, reasonFirst, "large", large); !stream.HasImage || stream.RecordCount != 0 {
+			t.Errorf("the large key has %d records", stream.RecordCount)
+		}
+		if s.expect(t, 1, reasonFirst, "small", "1").HasImage {
+			t.Error("the small key has an image")
+		}
+		if _, at, err := n.Image(t.Context(), 0, []byte("none"), archive.State); !errors.Is(err, fs.ErrNotExist) || at.Seq != 3 {
+			t.Errorf("the image of no key: %+v, %v", at, err)
+		}
+	})
+}

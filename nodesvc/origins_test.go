@@ -1,0 +1,46 @@
+package nodesvc
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestOrigins(t *testing.T) {
+	n, key := &Node{archive: new(nodeArchive)}, []byte("acme")
+	n.archive.current.Store(new(orderedArchive))
+	begin := func(method, id string) (ctx context.Context, end func()) {
+		c := &requestContext{id: id, route: Route{Key: key}}
+		c.appended.Store(true)
+		ctx = context.WithValue(t.Context(), requestContextKey{}, c)
+		endWrites := n.ShareWrites((&http.Request{Method: method}).WithContext(ctx))
+		return ctx, func() { endWrites(); c.end() }
+	}
+	f := func(ctx context.Context, requests string, continues bool) {
+		t.Helper()
+		if got := n.archive.origins.of(ctx, 0, key); strings.Join(got.Requests, " ") != requests || got.Continues != continues {
+			t.Errorf("got %+v, want %q, continues %v", got, requests, continues)
+		}
+	}
+	a, endA := begin(http.MethodPost, "a")
+	f(a, "a", false)
+	f(a, "a", true)
+	b, endB := begin(http.MethodPost, "b")
+	poll, endPoll := begin(http.MethodGet, "poll")
+	f(b, "b a", false)
+	f(t.Context(), "a b", false) // a round in the background
+	f(poll, "a b", false)        // an earlier change may have its write
+	f(a, "a b", false)
+	endB()
+	f(a, "a", false) // b has its response
+	requestContextFrom(a).hasResponded.Store(true)
+	f(a, "a", false)
+	endA()
+	endPoll()
+	f(a, "", false)
+	f(withRequestID(a, "restore"), "restore", false)
+	if !n.archive.origins.of(asDeletion(t.Context()), 0, key).Deletes || len(n.archive.origins.shardOf(0).keys) != 0 {
+		t.Error("a deletion is not marked, or the key stays in the table")
+	}
+}
