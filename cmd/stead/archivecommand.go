@@ -14,6 +14,7 @@ func archiveCommand() *cobra.Command {
 		archiveEnableCommand(), archiveStatusCommand(), archiveDisableCommand(), archiveDropCommand(),
 		archiveExportCommand(),
 		archiveDrillCommand(),
+		archiveRebuildCommand(),
 	// one line for each subcommand
 	)
 	return command

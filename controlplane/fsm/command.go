@@ -67,6 +67,7 @@ var commands = [...]commandSpec{
 	46: spec[CommitArchive](api.ArchiveLevel),
 	47: spec[RecordDrill](api.ArchiveLevel),
 	48: spec[RecordBackup](api.ArchiveLevel),
+	49: spec[SetRebuild](api.ArchiveLevel),
 }
 
 // commandSpec describes a type of command.

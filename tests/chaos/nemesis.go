@@ -182,6 +182,7 @@ func (n *nemesis) fill(ctx context.Context, s Fault) error {
 	if s.Low {
 		leaves = lowFree
 	}
+	n.noteFullDisk(s)
 	if err := n.cluster.disk.Fill(leaves); err != nil {
 		return err
 	}
