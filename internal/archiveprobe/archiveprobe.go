@@ -6,6 +6,7 @@
 package archiveprobe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -146,30 +147,34 @@ func (p *probe) each(ctx context.Context, step Step, shift int) ([]Response, err
 // problemOf names the nodes that have failed and why, with the advice of the first. It returns nil if none has.
 func problemOf(nodes []ring.Node, failures []error) error {
 	var texts []string
-	next := ""
+	names, next := make(map[string][]string), "" // of the nodes, by text
 	for i, err := range failures {
 		if err == nil {
 			continue
 		}
 		text, advice := err.Error(), "check that the members reach the node, and that the node reaches the bucket"
 		if problem, is := errors.AsType[*api.Problem](err); is {
-			text, advice = fmt.Sprintf("node %s: %s", nodes[i].ID, problem.Detail), problem.Next
+			text, advice = problem.Detail, problem.Next
 		}
-		if texts = append(texts, text); next == "" {
-			next = advice
+		if names[text] == nil {
+			texts = append(texts, text)
 		}
+		names[text], next = append(names[text], "node "+string(nodes[i].ID)), cmp.Or(next, advice)
+	}
+	for i, text := range texts {
+		texts[i] = joinLimited(names[text], ", ") + ": " + text
 	}
 	if len(texts) == 0 {
 		return nil
 	}
-	return api.NewProblem(api.CodeUnsupported, "%s", joinLimited(texts)).WithNext("%s", next)
+	return api.NewProblem(api.CodeUnsupported, "%s", joinLimited(texts, "; ")).WithNext("%s", next)
 }
 
-func joinLimited(texts []string) string {
+func joinLimited(texts []string, separator string) string {
 	if len(texts) > failuresMax {
 		texts = append(texts[:failuresMax], fmt.Sprintf("and %d more", len(texts)-failuresMax))
 	}
-	return strings.Join(texts, "; ")
+	return strings.Join(texts, separator)
 }
 
 // checkKeys names the nodes whose key is not the wanted one, or else not that of the most nodes.
@@ -193,7 +198,7 @@ func (p *probe) checkKeys(keys []Response, wanted string) error {
 	if len(texts) == 0 {
 		return nil
 	}
-	return api.NewProblem(api.CodeUnsupported, "%s; %s key %s", joinLimited(texts), whose, wanted).WithNext("%s", next)
+	return api.NewProblem(api.CodeUnsupported, "%s; %s key %s", joinLimited(texts, "; "), whose, wanted).WithNext("%s", next)
 }
 
 // DropAll has the first node that can delete an archive. Errors are *api.Problem.

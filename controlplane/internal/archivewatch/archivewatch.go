@@ -109,7 +109,7 @@ func (p *period) record(state *fsm.State, registered *fsm.Node, beat api.Beat, n
 	}
 	if was, is := known.report, beat.Archive; is != nil {
 		isSameProcess := was != nil && was.Requests.Since.Equal(is.Requests.Since)
-		if isSameProcess {
+		if summary := state.Archive().Summary; isSameProcess && summary != nil && !summary.Since.IsZero() { // the first upload is no rate
 			p.rate.add(was.Requests, is.Requests, now)
 		}
 		if !isSameProcess || was.Uploads != is.Uploads {
