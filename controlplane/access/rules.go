@@ -62,6 +62,8 @@ var Exceptions = map[string]Rule{
 	"POST /v1/nodes/{id}/erasures":    {Roles: operators, Self: transport.RoleNode},
 	"POST /v1/nodes/{id}/key-records": {Roles: operators, Self: transport.RoleNode},
 
+	"GET /v1/archive/history": {Roles: operators},
+
 	"POST /v1/nodes/{id}/archive/term":    {Roles: operators, Self: transport.RoleNode},
 	"POST /v1/nodes/{id}/archive/commit":  {Roles: operators, Self: transport.RoleNode},
 	"GET /v1/nodes/{id}/archive/snapshot": {Roles: operators, Self: transport.RoleNode}, // see fsm.State.ForArchive
