@@ -92,6 +92,7 @@ func goldenCommands() map[byte]Command {
 		}},
 		47: RecordDrill{Archive: "00000000000000a1", Node: "n1", Drill: api.ArchiveDrill{Keys: 100, Different: 1}},
 		48: RecordBackup{},
+		49: SetRebuild{&api.ArchiveRebuild{Archive: "00000000000000a1", AtText: "now"}},
 	}
 }
 
