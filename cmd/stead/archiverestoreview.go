@@ -206,6 +206,6 @@ func (v restoreView) failure() error {
 	case v.isList:
 		return fmt.Errorf("%d of %s failed", failed, plural(len(v.keys), "key"))
 	default:
-		return fmt.Errorf("cannot restore key %s: %w", printableKey(v.keys[0].Key), v.keys[0].Problem)
+		return fmt.Errorf("cannot restore %s: %w", v.subject(), v.keys[0].Problem)
 	}
 }

@@ -137,7 +137,7 @@ func (t *erasing) findDeletion(ctx context.Context, r *Reader) error {
 		case err != nil:
 			return err
 		case e.seq > t.Position.Seq || e.image != 0 || e.part != State:
-		case e.deletes:
+		case e.deletes, e.continues && deletion != 0 && deletionBefore == 0: // only the first record of a deletion has the flag
 			deletion, deletionBefore, t.mark.Time = e.seq, 0, e.time
 		default:
 			deletionBefore = deletion

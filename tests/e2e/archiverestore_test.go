@@ -284,6 +284,14 @@ func TestArchiveRestoresBehindSidecars(t *testing.T) {
 			c.want(key, "six", "j six")
 			r.restore(key, "--undo")
 
+			c.keys("delete", journal, "--erase", "--yes")
+			steadRefuses(t, c.Cluster, "was erased", "archive", "history", journal)
+			c.want(journal, "anew", "anew")
+			moment = restoreMomentNow()
+			c.want(journal, "oops", "anew oops")
+			r.restore(journal, "--at", moment)
+			c.want(journal, "", "anew")
+
 			c.nodes[0].sidecar.Kill()
 			awaitRecovery(t, "the fail-over", func(context.Context) bool { _, err := c.post(key, "/", ""); return err == nil })
 			c.want(key, "last", "one two five last")

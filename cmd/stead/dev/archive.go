@@ -46,7 +46,7 @@ func prepareArchive(config Config) (keyFile string, _ error) {
 	return keyFile, err
 }
 
-// enableArchive enables the archive if that was asked for and the cluster has none. Then it waits until all nodes upload.
+// enableArchive enables the archive if that was asked for and the cluster has none. Then it waits until the archive has all slots.
 func (r readiness) enableArchive(ctx context.Context) error {
 	if r.config.keyFile == "" {
 		return nil
@@ -84,6 +84,9 @@ func (r readiness) archiveNotReady(ctx context.Context) string {
 	}
 	if missing := r.firstWithout(roleNode, func(s processSpec) bool { return uploads[s.id] }); missing != "" {
 		return missing + " to upload to the archive"
+	}
+	if !status.IsComplete() { // an earlier write might be part of an image, and could not be undone
+		return "the archive to have all slots"
 	}
 	return ""
 }
