@@ -35,7 +35,7 @@ func keysDeleteCommand(o *clientFlags) *cobra.Command {
 		Example: "  stead keys delete acme\n  stead keys delete acme --erase\n  stead keys delete --file cancelled.txt --yes", ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	command.Flags().BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
-	command.Flags().BoolVar(&f.erase, "erase", false, "wait until no node has a byte of the keys' state in its files")
+	command.Flags().BoolVar(&f.erase, "erase", false, "wait until no node has a byte of the keys' state in its files, nor the archive")
 	command.Flags().BoolVar(&f.isHex, "hex", false, "the keys are in hex")
 	command.Flags().StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
 	return command
