@@ -286,6 +286,7 @@ func TestArchiveRestoresBehindSidecars(t *testing.T) {
 
 			c.keys("delete", journal, "--erase", "--yes")
 			steadRefuses(t, c.Cluster, "was erased", "archive", "history", journal)
+			c.want(journal, "", "") // this restarts a service that has the deleted database open
 			c.want(journal, "anew", "anew")
 			moment = restoreMomentNow()
 			c.want(journal, "oops", "anew oops")
