@@ -9,13 +9,15 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-const archiveDisableLong = `Stop archiving. Changes that the nodes have not uploaded yet are not archived. The archive stays in the bucket as a former one:
-stead archive export --from and stead archive rebuild can read it, and nothing in it expires until stead archive drop deletes it.
-It cannot be continued: stead archive enable begins a new one.`
+const archiveDisableLong = `Stop archiving. Changes that the nodes have not uploaded yet are not archived.
 
-const archiveDropLong = `Delete a former archive of this cluster from its bucket. stead archive status lists them. The command refuses the current archive,
-one that was written to lately, and any while the current one lacks slots. It deletes only objects with names that Stead gives.
-If it is interrupted, run it again.`
+The archive stays in the bucket as a former one: stead archive export --from and stead archive rebuild can read it, and nothing in it
+expires until stead archive drop deletes it. It cannot be continued: stead archive enable begins a new one.`
+
+const archiveDropLong = `Delete a former archive of this cluster from its bucket. stead archive status lists them.
+
+The command refuses the current archive, one that was written to lately, and any while the current one lacks slots. It deletes only
+objects with names that Stead gives. If it is interrupted, run it again.`
 
 func archiveDisableCommand() *cobra.Command {
 	command := &cobra.Command{
@@ -42,7 +44,7 @@ func archiveDropCommand() *cobra.Command {
 		Example: "  stead archive drop 5f0c2a9e71b3d846", ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	command.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
-	command.Flags().BoolVar(&asked.Forget, "forget", false, "delete nothing, and only remove it from the list: you have deleted it in another way")
+	command.Flags().BoolVar(&asked.Forget, "forget", false, "only remove it from the list: you have deleted it in another way")
 	command.RunE = newOperator(command).run(func(s *clientCommand, args []string) error {
 		asked.ID = args[0]
 		if err := confirmDrop(s, asked, yes); err != nil {

@@ -38,7 +38,8 @@ func checkArchive(f *Facts, r *report) {
 	case status == nil:
 		r.ok("none: an archive needs cluster level %d", api.ArchiveLevel)
 	case status.Settings == nil && f.Cluster.Time.Sub(status.Backup) > backupAge:
-		r.add(OK, "stead archive enable URL, or stead backup", "no archive, and no backup in the last 7 days: replicas do not undo a wrong write")
+		r.add(OK, "stead archive enable URL, or stead backup",
+			"no archive, and no backup in the last 7 days: replicas do not undo a wrong write")
 	case status.Settings == nil:
 		r.ok("no archive; the last backup is of %s", status.Backup.Format(time.RFC3339))
 	default:
@@ -61,7 +62,8 @@ func describeArchive(status api.ArchiveStatus) string {
 		drill = status.Drill.Time.UTC().Format(time.RFC3339)
 	}
 	text := fmt.Sprintf("restores since %s; lag %s; last drill %s; %.1f MB; gaps: %d",
-		status.Summary.Since.Add(time.Second-1).UTC().Format(time.RFC3339), lag, drill, float64(status.Summary.Bytes)/1e6, status.Summary.GapCount)
+		status.Summary.Since.Add(time.Second-1).UTC().Format(time.RFC3339), lag, drill,
+		float64(status.Summary.Bytes)/1e6, status.Summary.GapCount)
 	if month := status.Monthly; month != nil {
 		text += fmt.Sprintf("; %d requests a month", month.Writes+month.Reads+month.Deletes)
 	}

@@ -30,7 +30,9 @@ func (t *txn) continueArchive(from *State) {
 		return
 	}
 	sum := sha256.Sum256(fmt.Append(nil, parent.ID, t.before.Cluster, t.state.Members, t.state.Generation, t.state.Index, t.header.Time))
-	all.Current = &Archive{ArchiveSettings: parent.ArchiveSettings, Enabled: t.header.Time, Versioned: parent.Versioned, Revision: t.state.Index}
+	all.Current = &Archive{
+		ArchiveSettings: parent.ArchiveSettings, Enabled: t.header.Time, Versioned: parent.Versioned, Revision: t.state.Index,
+	}
 	all.Current.ID, all.Current.Parent = hex.EncodeToString(sum[:8]), parent.ID
 }
 
@@ -40,7 +42,8 @@ func (t *txn) reviseArchive() {
 	if next.Archive() == nil {
 		return
 	}
-	if was.keys.Revision != next.keys.Revision || was.kind != next.kind || was.Level != next.Level || !reflect.DeepEqual(was.Settings, next.Settings) {
+	if was.keys.Revision != next.keys.Revision || was.kind != next.kind || was.Level != next.Level ||
+		!reflect.DeepEqual(was.Settings, next.Settings) {
 		t.editArchive().Revision = next.Index
 	}
 }

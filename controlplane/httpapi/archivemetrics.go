@@ -26,7 +26,8 @@ func ofArchive[N int | int64 | float64](name, help string, value func(archiveSam
 var archiveGauges = []archiveGauge{
 	ofArchive("stead_archive_enabled", "1 if the cluster has an archive. Only the leader exports the metrics of the archive.",
 		func(s archiveSample) float64 { return asNumber(s.Settings != nil) }),
-	ofArchive("stead_archive_findings", "Problems of the archive that `stead archive status` names.", func(s archiveSample) int { return len(s.Findings) }),
+	ofArchive("stead_archive_findings", "Problems of the archive that `stead archive status` names.",
+		func(s archiveSample) int { return len(s.Findings) }),
 	ofArchive("stead_archive_lag_seconds", "Age of the oldest committed change that is not uploaded; NaN if a primary does not report it.",
 		func(s archiveSample) float64 {
 			if s.Lag == nil {
@@ -34,17 +35,22 @@ var archiveGauges = []archiveGauge{
 			}
 			return time.Duration(*s.Lag).Seconds()
 		}),
-	ofArchive("stead_archive_held_bytes", "Records that all nodes keep only for the archive.", func(s archiveSample) int64 { return s.HeldBytes }),
-	ofArchive("stead_archive_nodes_failing", "Nodes that upload nothing, because they lack the key or cannot use the bucket.", archiveSample.failing),
-	ofArchive("stead_archive_bytes", "Size of the archive, without uploads that are not merged.", func(s archiveSample) int64 { return s.Summary.Bytes }),
+	ofArchive("stead_archive_held_bytes", "Records that all nodes keep only for the archive.",
+		func(s archiveSample) int64 { return s.HeldBytes }),
+	ofArchive("stead_archive_nodes_failing", "Nodes that upload nothing, because they lack the key or cannot use the bucket.",
+		archiveSample.failing),
+	ofArchive("stead_archive_bytes", "Size of the archive, without uploads that are not merged.",
+		func(s archiveSample) int64 { return s.Summary.Bytes }),
 	ofArchive("stead_archive_gaps", "Times in the retention to which the keys of a slot cannot return.",
 		func(s archiveSample) int { return s.Summary.GapCount }),
-	ofArchive("stead_archive_faults", "Objects that are damaged, missing or foreign; at most 16.", func(s archiveSample) int { return len(s.Summary.Faults) }),
+	ofArchive("stead_archive_faults", "Objects that are damaged, missing or foreign; at most 16.",
+		func(s archiveSample) int { return len(s.Summary.Faults) }),
 	ofArchive("stead_archive_slots_incomplete", "Slots that are being uploaded anew, or of which the archive lacks changes.",
 		func(s archiveSample) int { return s.Summary.Incomplete + s.Summary.Stalled }),
 	ofArchive("stead_archive_since_timestamp_seconds", "The earliest moment to which all keys can return; 0: there is none yet.",
 		func(s archiveSample) int64 { return unixOrZero(s.Summary.Since) }),
-	ofArchive("stead_archive_commit_timestamp_seconds", "When the archiver last committed a catalog, which it does only after changes; 0: not yet.",
+	ofArchive("stead_archive_commit_timestamp_seconds",
+		"When the archiver last committed a catalog, which it does only after changes; 0: not yet.",
 		func(s archiveSample) int64 { return unixOrZero(s.Summary.Time) }),
 	ofArchive("stead_archive_drill_timestamp_seconds", "When a node last did a drill; 0: not yet.",
 		func(s archiveSample) int64 { return unixOrZero(s.Drill.Time) }),

@@ -512,7 +512,7 @@ tests:
   - name: SteadArchiveLags
     interval: 1m
     input_series:
-      - {series: 'stead_archive_lag_seconds{cluster="a",instance="c1"}', values: 'NaNx99'}
+      - {series: 'stead_archive_lag_seconds{cluster="a",instance="c1"}', values: '0x99'}
       - {series: 'stead_archive_nodes_failing{cluster="a",instance="c1"}', values: '1x99'}
     promql_expr_test:
       - expr: count without (alertstate) (ALERTS{alertname="SteadArchiveLags", alertstate="firing"})
