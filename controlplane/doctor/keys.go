@@ -17,6 +17,10 @@ func checkKeys(f *Facts, r *report) {
 		return
 	}
 	checkErasures(f, r)
+	if rebuild := f.Restrictions.Rebuild; rebuild != nil {
+		r.warn("if stead archive rebuild is not running, run it again", "no key is served: the cluster is being rebuilt from archive %s", rebuild.Archive)
+		return
+	}
 	suspended := f.Restrictions.AfterFailures().Of(api.KeySuspended)
 	for _, key := range suspended[:min(len(suspended), keysNamed)] {
 		name, argument := "a key", "KEY"

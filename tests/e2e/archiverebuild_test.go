@@ -21,7 +21,9 @@ import (
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/tests/chaos"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/history"
 	"github.com/stead-io/stead/tests/s3"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -76,11 +78,14 @@ func (a *lostArchive) awaitUploads(t *testing.T, c *cluster.Cluster) {
 		last := make([]uint64, len(feed.Slots))
 		for _, node := range feed.Nodes {
 			var holdings []replication.Holding
-			if err := json.Unmarshal(must(t, "GET", "http://"+node.Address+"/.stead/slots", nil).body, &holdings); err != nil {
+			got, err := try(t.Context(), "GET", "http://"+node.Address+"/.stead/slots", nil)
+			if err = errors.Join(err, json.Unmarshal(got.body, &holdings)); err != nil {
 				return err
 			}
 			for _, held := range holdings {
-				last[held.Slot] = max(last[held.Slot], uint64(held.Last))
+				if held.Role == "primary" {
+					last[held.Slot] = uint64(held.Last)
+				}
 			}
 		}
 		for slot, seq := range last {
@@ -179,6 +184,9 @@ func TestArchiveRebuildsDatabases(t *testing.T) {
 	_ = errors.Join(first.Process.Kill(), first.Wait())
 	addReadyProxy(c)
 	expectRebuilding(t, "http://"+c.ProxyAddrs[0]+"/notes/t0")
+	if found, _ := steadTry(t, c, "doctor"); !strings.Contains(found, "being rebuilt") {
+		t.Errorf("stead doctor says:\n%s", found)
+	}
 	a.rebuild(t, c, []string{"--at", "1 second ago"}, 1, "another moment")
 	server.SetFault(s3.None)
 	third.Stop()
@@ -280,4 +288,16 @@ func addDamagedUpload(t *testing.T, a *lostArchive) string {
 		t.Fatal(err)
 	}
 	return strings.TrimPrefix(added.Name, a.id+"/")
+}
+
+// checkRebuiltSQLite rebuilds a cluster of service.py after its faults. What it has of each key counts as a last read in the key's history.
+func checkRebuiltSQLite(t *testing.T, c *cluster.Cluster, a *lostArchive, recorder *history.Recorder, operations *chaos.Operations) {
+	t.Helper()
+	a.awaitUploads(t, c)
+	second := startEmpty(t, 0, nil)
+	nodes := []*sqliteNode{startSQLiteNode(t, second, "m1", false, a.flags...), startSQLiteNode(t, second, "m2", false, a.flags...)}
+	a.rebuild(t, second, []string{"--no-archive"}, 0)
+	addReadyProxy(second)
+	awaitSlots(t, second, nodes)
+	checkSQLite(t, second, nodes, recorder, operations)
 }

@@ -26,6 +26,7 @@ var notRun = map[string][]string{
 	"docs/services/alarms.md":           {"needs a cluster of state managed", "needs a cluster of state managed", "needs a service behind a sidecar", "does not end; TestReservations runs it", "TestReservations runs it", "needs a service behind a sidecar"},
 	"docs/internals/testing.md":         {"it takes ten minutes"},
 	"docs/operating/archive/bucket.md":  {"needs a Kubernetes cluster"},
+	"docs/operating/archive/rebuild.md": {"needs an archive whose cluster is lost"},
 	"docs/operating/backup.md":          {"TestTotalLoss runs it", "undoes what is shown elsewhere", "needs a majority that is lost", "needs the files of an old service", "needs a cluster with databases"},
 	"docs/operating/changes.md":         {"exit codes of its own", "exit codes of its own"},
 	"docs/operating/damage.md":          {"needs a cluster of state managed", "needs replicas that differ"},

@@ -40,7 +40,8 @@ const sqliteTimeout = 5 * time.Second
 type sqliteNode struct {
 	id      api.NodeID
 	address string
-	dir     string // of the databases
+	dir     string   // of the databases
+	flags   []string // of the sidecar, beside the usual ones
 	sidecar *cluster.Process
 	service *cluster.Process // nil: the sidecar starts it
 	ended   uint64           // start of the sidecar that was stopped or killed last
@@ -58,12 +59,13 @@ func (n *sqliteNode) noteStart(c *cluster.Cluster) {
 	}
 }
 
-func startSQLiteNode(t *testing.T, c *cluster.Cluster, id string, isChild bool) *sqliteNode {
+func startSQLiteNode(t *testing.T, c *cluster.Cluster, id string, isChild bool, flags ...string) *sqliteNode {
 	t.Helper()
-	n := &sqliteNode{id: api.NodeID(id), address: cluster.FreeAddress(t), dir: t.TempDir()}
+	n := &sqliteNode{id: api.NodeID(id), address: cluster.FreeAddress(t), dir: t.TempDir(), flags: flags}
 	upstream := cluster.FreeAddress(t)
 	args := []string{"sidecar", "--id", id, "--listen", n.address, "--control", c.APIs[0], "--data-dir", t.TempDir(),
 		"--sqlite", filepath.Join(n.dir, "{key}.db"), "--upstream", upstream}
+	args = append(args, flags...)
 	service := append(strings.Fields(*faultsService), "127.0.0.1", port(upstream), n.dir)
 	if isChild {
 		args = append(append(args, "--"), service...)
@@ -103,7 +105,8 @@ func (n *sqliteNode) killService(t *testing.T, c *cluster.Cluster) {
 }
 
 // TestSQLiteUnderFaults: while processes are killed and paused and nodes come and go, a service in plain Python loses no acknowledged
-// write, and no value that was read is gone later. At the end, all databases are whole and all replicas equal.
+// write, and no value that was read is gone later. At the end, all databases are whole and all replicas equal, and a
+// cluster that is rebuilt from the archive has the same values.
 func TestSQLiteUnderFaults(t *testing.T) {
 	t.Parallel()
 	seed := *faultsSeed
@@ -111,10 +114,14 @@ func TestSQLiteUnderFaults(t *testing.T) {
 		seed = uint64(time.Now().UnixNano() % 1_000_000)
 	}
 	t.Logf("-faults-seed %d", seed)
+	a := newLostArchive(t, nil)
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
-	nodes := []*sqliteNode{startSQLiteNode(t, c, "n1", true), startSQLiteNode(t, c, "n2", true), startSQLiteNode(t, c, "n3", false)}
+	nodes := []*sqliteNode{
+		startSQLiteNode(t, c, "n1", true, a.flags...), startSQLiteNode(t, c, "n2", true, a.flags...), startSQLiteNode(t, c, "n3", false, a.flags...),
+	}
 	awaitSlots(t, c, nodes)
+	a.enable(t, c)
 
 	recorder, err := history.Open(filepath.Join(t.ArtifactDir(), "journal"), *faultsKeys)
 	if err != nil {
@@ -158,6 +165,7 @@ func TestSQLiteUnderFaults(t *testing.T) {
 	default:
 	}
 	checkSQLite(t, c, nodes, recorder, operations)
+	checkRebuiltSQLite(t, c, a, recorder, operations)
 	if acknowledgedWrites == 0 {
 		t.Error("no write was acknowledged")
 	}
@@ -221,7 +229,7 @@ func injectFaults(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode, random 
 	began := time.Now()
 	for i := 0; time.Since(began) < *faultsTime; i++ {
 		if i == len(faults)/2 {
-			joins := startSQLiteNode(t, c, "n4", false)
+			joins := startSQLiteNode(t, c, "n4", false, nodes[0].flags...)
 			nodes = append(nodes, joins)
 			awaitSlots(t, c, []*sqliteNode{joins})
 		}
