@@ -27,8 +27,12 @@ again. At the end it begins a new archive below the same URL. If the URL has sev
 If the archive lacks something, the command fills all that it can, lists the rest, and has exit code 1. The cluster then
 serves no key until you run it again with --partial.`
 
-// lossesShown is how many losses the command shows before it asks for confirmation. Its result lists all.
-const lossesShown = 10
+const (
+	// lossesShown is how many losses the command shows before it asks for confirmation. Its result lists all.
+	lossesShown = 10
+	// enableAttempts is how often the new archive is tried, once a second.
+	enableAttempts = 60
+)
 
 type archiveRebuildFlags struct {
 	*clientFlags
@@ -174,6 +178,8 @@ func printRebuilt(s *clientCommand, result archiveRebuilt) error {
 		verb := "rebuilt"
 		if len(result.Losses) > 0 {
 			verb = "rebuilt in part"
+		} else if !result.IsServed {
+			verb = "filled"
 		}
 		what := plural(result.Slots, "slot")
 		if result.Keys > 0 {
@@ -224,10 +230,21 @@ func lossOf(result archiveRebuilt, url string) error {
 	}
 }
 
-// continueArchive enables an archive with the settings of its parent, and returns its ID. A repetition finds the same one.
+// continueArchive enables an archive with the settings of its parent, and returns its ID. A repetition finds the same one. It waits for
+// nodes that are restarting, because each must try the bucket.
 func continueArchive(s *clientCommand, location api.ArchiveLocation, parent api.ArchiveSettings) (id string, err error) {
-	enabled, err := s.EnableArchive(s.command.Context(),
-		api.ArchiveEnable{ArchiveLocation: location, Keep: parent.Keep, Every: parent.Every, Parent: parent.ID})
+	ctx, asked := s.command.Context(), api.ArchiveEnable{ArchiveLocation: location, Keep: parent.Keep, Every: parent.Every, Parent: parent.ID}
+	enabled, err := s.EnableArchive(ctx, asked)
+	for attempt := 1; attempt < enableAttempts && (api.CodeOf(err) == api.CodeConflict || api.CodeOf(err) == api.CodeOwnerDown); attempt++ {
+		if attempt == 1 {
+			s.say("waiting: %v", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+		enabled, err = s.EnableArchive(ctx, asked)
+	}
 	for _, note := range enabled.Notes {
 		s.say("%s", escapeControls(note))
 	}

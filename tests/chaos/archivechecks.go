@@ -170,7 +170,11 @@ func (e *experiment) checkPair(ctx context.Context, key string, moment time.Time
 		return fmt.Errorf("%w: the archive does not have %s at %v: %w", ErrViolation, key, moment, err)
 	}
 	at := moment.Sub(e.recorder.Began())
-	operations := append(e.recorder.Operations(key), history.Operation{
+	// A write has the time at which it was appended, and reads see it only once it is committed. So later reads may show an earlier value.
+	operations := slices.DeleteFunc(e.recorder.Operations(key), func(o history.Operation) bool {
+		return o.Kind == history.Get && (o.Response == nil || o.Response.Return >= at-clockSlack)
+	})
+	operations = append(operations, history.Operation{
 		Client: workers + lateWorkers, Key: key, Kind: history.Get, Call: at - clockSlack,
 		Response: &history.Response{Return: at + clockSlack, Value: value},
 	})
