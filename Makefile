@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-stream bench-request bench-proxy bench-proxy-latency model sim chaos chaos-mutants twin twin-mutants release image clean
+.PHONY: help run build check record-api lint test test-packages packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -119,10 +119,18 @@ model: ## the ownership protocol within large bounds: up to 25 million states ea
 sim: ## a cluster in one process under seeded faults: SIM_SEEDS (20) scenes of three minutes, from SIM_SEED on
 	@SIM_SEEDS=$${SIM_SEEDS:-20} go test -count=1 -v -timeout 3h -run '^TestSimulation$$' ./tests/simulation
 
+sim-mutants: ## the simulation with nodes that drop records before the archive has them: fails unless it finds them all
+	@for mutant in $${MUTANTS:-$$(go run ./tests/chaos/mutants sim)}; do \
+		go run ./tests/chaos/mutants sim $$mutant bin/sim-$$mutant || exit 1; \
+		printf '%s: ' $$mutant; \
+		bin/sim-$$mutant -test.run '^TestArchive$$' -test.count 3 -test.failfast | grep -m 1 -o 'archive: .*' || { echo 'not found'; exit 1; }; \
+	done
+
 # The run is detached: interrupting make leaves it running, and CHAOS_FOLDER=... of a run that was broken off goes
 # on with it. docs/internals/testing.md names the other variables.
 chaos: export CHAOS_TIME := $(CHAOS_TIME)
 chaos: export CHAOS_FOLDER := $(CHAOS_FOLDER)
+chaos: export CHAOS_ARCHIVE ?= $(ARCHIVE)
 chaos: export CHAOS_BINARY ?= bin/stead
 chaos: build ## a cluster under load, faults and moves, every operation checked: CHAOS_TIME (60s), root on Linux
 	@go test -c -tags chaos -o bin/chaos.test ./tests/chaos && mkdir -p $(CHAOS_FOLDER)
@@ -190,6 +198,7 @@ bench-sqlite: TEST := TestSQLite ## a Python service with SQLite files, alone an
 bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
 bench-per-key: TEST := TestPerKey ## a program for each key: waking and requests beside the program alone; 1,000, 10,000 and 100,000 sleeping keys
 bench-keys: TEST := TestKeys ## the ten largest of 1,000,000 keys, a query over 10,000 databases, a copy of 10 MB
+bench-archive: TEST := TestArchive ## 100, 10,000 and 100,000 databases into a bucket and back, beside Litestream if it is installed: needs rclone
 bench-neighbours: TEST := TestNeighbours ## one tenant sends 50 times the requests of the others: their p99 without it, with it, and with a limit, about a minute
 bench-large: TEST := TestLargeDatabases ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
 bench-sidecar: TEST := TestSidecar ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute

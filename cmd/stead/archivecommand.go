@@ -8,6 +8,13 @@ func archiveCommand() *cobra.Command {
 		Short: "Back up every change to a bucket, and return keys to any moment",
 	}
 	command.AddCommand(
+		archiveHistoryCommand(),
+		archiveRestoreCommand(),
+		archiveKeygenCommand(),
+		archiveEnableCommand(), archiveStatusCommand(), archiveDisableCommand(), archiveDropCommand(),
+		archiveExportCommand(),
+		archiveDrillCommand(),
+		archiveRebuildCommand(),
 	// one line for each subcommand
 	)
 	return command

@@ -37,10 +37,12 @@ type State struct {
 	kind        api.Kind  // that an operator has set; see Kinds
 	keys        keyRecords
 	limits      keyLimits
+	rebuild     *api.ArchiveRebuild // see SetRebuild
 
 	hasKeyRecords bool // see AllowKeyRecords
 	jobs          jobList
 	erasures      erasures
+	archives      archives
 
 	versions sharedList[*versionRecord]
 	results  sharedList[*keyedResult] // the oldest first

@@ -25,6 +25,9 @@ var notRun = map[string][]string{
 	"README.md":                         {"it is how this is run", "needs PocketBase", "needs PocketBase"},
 	"docs/services/alarms.md":           {"needs a cluster of state managed", "needs a cluster of state managed", "needs a service behind a sidecar", "does not end; TestReservations runs it", "TestReservations runs it", "needs a service behind a sidecar"},
 	"docs/internals/testing.md":         {"it takes ten minutes"},
+	"docs/operating/archive/bucket.md":  {"needs a Kubernetes cluster"},
+	"docs/operating/archive/watch.md":   {"needs a cluster with an archive", "needs a cluster with an archive"},
+	"docs/operating/archive/rebuild.md": {"needs an archive whose cluster is lost"},
 	"docs/operating/backup.md":          {"TestTotalLoss runs it", "undoes what is shown elsewhere", "needs a majority that is lost", "needs the files of an old service", "needs a cluster with databases"},
 	"docs/operating/changes.md":         {"exit codes of its own", "exit codes of its own"},
 	"docs/operating/damage.md":          {"needs a cluster of state managed", "needs replicas that differ"},
@@ -53,7 +56,7 @@ var notRun = map[string][]string{
 	"docs/services/recipes.md":          {"TestPerKeyPocketBase runs it", "TestPerKeyDokuWiki runs it", "TestPerKeyFossil runs it", "TestPerKeyDatasette runs it", "TestPerKeyDjango runs it", "TestDjango runs it", "TestHocuspocus runs it", "TestSocketIO runs it"},
 	"docs/services/sqlite.md":           {"needs a cluster; the next example is run", "TestNotesExample runs it", "TestNotesExample runs it", "needs root"},
 	"docs/services/stateless.md":        {"needs a cluster of state none", "needs a cluster of state none"},
-	"docs/tutorial.md":                  slices.Concat(slices.Repeat([]string{"TestTutorialDev runs it"}, 2), slices.Repeat([]string{"TestTutorial runs it"}, 12)),
+	"docs/tutorial.md":                  slices.Concat(slices.Repeat([]string{"TestTutorialDev runs it"}, 5), slices.Repeat([]string{"TestTutorial runs it"}, 12)),
 }
 
 // TestReadme: the shell blocks of README and docs work as they are, except for the ports.
@@ -79,7 +82,7 @@ func TestReadme(t *testing.T) {
 				marked[page] = append(marked[page], block.reason)
 				continue
 			}
-			command := exec.Command("sh", "-ec", ports.Replace(block.script))
+			command := exec.Command("sh", "-ec", acceptLowDisk(t, ports.Replace(block.script)))
 			command.Env, command.Dir = environment, dir
 			begun := time.Now()
 			output, err := command.CombinedOutput()
