@@ -77,7 +77,9 @@ func TestArchiveExportsValues(t *testing.T) {
 	c.Nodes[0].Kill()
 	c.Members[0].Kill()
 
-	all := func(out string, more ...string) []string { return a.exportArgs(out, append(more, "--all", "--from", a.url)...) }
+	all := func(out string, more ...string) []string {
+		return a.exportArgs(out, append(more, "--all", "--from", a.url)...)
+	}
 	exitsWith(t, c, 1, all(out), "exported 2 keys", "key acme: ", "--replace")
 	expectExported(t, out, "acme/acme", "first")
 	exitsWith(t, c, 0, all(out, "--replace"), "exported 3 keys", "2 were there")
