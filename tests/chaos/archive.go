@@ -118,9 +118,11 @@ func (e *experiment) enableArchive(ctx context.Context) error {
 		}
 		return why == nil
 	})
-	if e.archivedSince, e.archivedKeys = time.Now(), len(e.recorder.Keys()); err != nil {
+	if err != nil {
 		return fmt.Errorf("%w: %w", err, why)
 	}
+	sitting := Sitting{Began: e.recorder.Began(), Archived: time.Now(), FirstKey: len(e.recorder.Keys())}
+	e.counts.do(func(t *Tally) { t.Archive.Sittings = append(t.Archive.Sittings, sitting) })
 	return nil
 }
 

@@ -119,12 +119,9 @@ func (e *experiment) checkPairs(ctx context.Context, reader *archive.Reader, gap
 	if err != nil {
 		return err
 	}
-	var writes []history.Operation
-	for _, key := range e.recorder.Keys()[e.archivedKeys:] { // the times of an interrupted run are not known
-		writes = append(writes, slices.DeleteFunc(e.recorder.Operations(key), func(o history.Operation) bool { return o.Kind == history.Get })...)
-	}
+	writes := e.writes()
 	if len(writes) == 0 {
-		return fmt.Errorf("%w: no write since the archive was complete", ErrTooLittle)
+		return fmt.Errorf("%w: there is no write", ErrTooLittle)
 	}
 	count := max(pairsMin, int(pairsPerHour*e.config.Time.Hours()))
 	e.log.Printf("reading %d keys at moments from the bucket", count)
@@ -134,9 +131,9 @@ func (e *experiment) checkPairs(ctx context.Context, reader *archive.Reader, gap
 	checking.SetLimit(runtime.NumCPU() + 1)
 	for checked, refused := 0, 0; checked < count && ctx.Err() == nil; {
 		write := writes[random.IntN(len(writes))]
-		moment := e.recorder.Began().Add(write.Call - momentSpread + time.Duration(random.Int64N(int64(2*momentSpread))))
-		if moment.Before(e.archivedSince) {
-			moment = e.archivedSince
+		moment := write.Began.Add(write.Call - momentSpread + time.Duration(random.Int64N(int64(2*momentSpread))))
+		if moment.Before(write.Archived) {
+			moment = write.Archived
 		}
 		if slot := view.Slot([]byte(write.Key)); isInGap(ctx, reader, slot, write.Key, moment, gaps[slot]) {
 			e.counts.do(func(t *Tally) { t.Archive.Refused++ })
@@ -146,9 +143,30 @@ func (e *experiment) checkPairs(ctx context.Context, reader *archive.Reader, gap
 			continue
 		}
 		checked++
-		checking.Go(func() error { return e.checkPair(ctx, write.Key, moment) })
+		checking.Go(func() error { return e.checkPair(ctx, write.Key, moment, moment.Sub(write.Began)) })
 	}
 	return checking.Wait()
+}
+
+// timedWrite is an operation other than a read, with the sitting that has sent it.
+type timedWrite struct {
+	history.Operation
+	Sitting
+}
+
+func (e *experiment) writes() (writes []timedWrite) {
+	sittings := e.counts.snapshot().Archive.Sittings
+	for i, key := range e.recorder.Keys() {
+		for len(sittings) > 1 && sittings[1].FirstKey <= i {
+			sittings = sittings[1:]
+		}
+		for _, o := range e.recorder.Operations(key) {
+			if o.Kind != history.Get && i >= sittings[0].FirstKey {
+				writes = append(writes, timedWrite{o, sittings[0]})
+			}
+		}
+	}
+	return writes
 }
 
 // isInGap reports whether the archive refuses a moment because of one of these gaps: it is within it, or before the key's first image after it.
@@ -164,12 +182,12 @@ func isInGap(ctx context.Context, reader *archive.Reader, slot api.Slot, key str
 	return errors.Is(err, archive.ErrGap) && slices.ContainsFunc(gaps, Interval{moment, moment}.overlaps)
 }
 
-func (e *experiment) checkPair(ctx context.Context, key string, moment time.Time) error {
+// checkPair checks a key at a moment, which the history calls at.
+func (e *experiment) checkPair(ctx context.Context, key string, moment time.Time, at time.Duration) error {
 	value, err := e.cluster.exportValue(ctx, key, moment)
 	if err != nil {
 		return fmt.Errorf("%w: the archive does not have %s at %v: %w", ErrViolation, key, moment, err)
 	}
-	at := moment.Sub(e.recorder.Began())
 	// A write has the time at which it was appended, and reads see it only once it is committed. So later reads may show an earlier value.
 	operations := slices.DeleteFunc(e.recorder.Operations(key), func(o history.Operation) bool {
 		return o.Kind == history.Get && (o.Response == nil || o.Response.Return >= at-clockSlack)

@@ -62,9 +62,17 @@ type FullDisk struct {
 	Slots []api.Slot `json:"slots"`
 }
 
+// Sitting is the part of a run between two interruptions.
+type Sitting struct {
+	Began    time.Time `json:"began"`     // from which the times of its operations count
+	Archived time.Time `json:"archived"`  // when it found the archive complete
+	FirstKey int       `json:"first_key"` // in the history
+}
+
 // ArchiveTally counts what concerns the archive.
 type ArchiveTally struct {
 	On        bool       `json:"on"`
+	Sittings  []Sitting  `json:"sittings,omitempty"`
 	FullDisks []FullDisk `json:"full_disks,omitempty"`
 	Gaps      int        `json:"gaps"`    // that the archive reports, and a full disk explains
 	Pairs     int        `json:"pairs"`   // keys at moments that were read, and agree with the history

@@ -44,7 +44,7 @@ func (e *experiment) checkRebuild(ctx context.Context, reader *archive.Reader) (
 		return err
 	}
 	at := e.cluster.bucketLocation()
-	output, err := second.runCommand(ctx, "archive", "rebuild", at.URL, "--endpoint", at.Endpoint, "--no-archive", "--yes", "--insecure")
+	output, err := second.runCommand(ctx, "archive", "rebuild", at.URL, "--endpoint", at.Endpoint, "--no-archive", "--yes")
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrViolation, err)
 	}

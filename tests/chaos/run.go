@@ -42,9 +42,7 @@ type experiment struct {
 	alarms   *alarmLoad
 	checked  int // number of keys that have been checked
 
-	bucket        bucket.Bucket // nil until the archive is read
-	archivedSince time.Time     // when this process found the archive complete
-	archivedKeys  int           // number of keys that the history had then
+	bucket bucket.Bucket // nil until the archive is read
 
 	mu     sync.Mutex
 	places map[string]string // nodes by the key that they have served last, after the faults
