@@ -168,7 +168,8 @@ func (g rebuildRoutes) serveFill(ctx context.Context, w http.ResponseWriter, ask
 	if err := g.node.checkFilling(asked.ID, asked.At); err != nil {
 		return err
 	}
-	if view := g.node.View(); view == nil || slices.ContainsFunc(asked.Slots, func(s api.Slot) bool { return int(s) >= view.Table.Bits.Slots() }) {
+	view := g.node.View()
+	if view == nil || slices.ContainsFunc(asked.Slots, func(s api.Slot) bool { return int(s) >= view.Table.Bits.Slots() }) {
 		return api.NewProblem(api.CodeNoRing, "the node's ring does not have these slots")
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")

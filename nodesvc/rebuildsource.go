@@ -127,7 +127,9 @@ func (s *rebuildSource) slotPoint(ctx context.Context, slot api.Slot) (at archiv
 }
 
 // keyPoint returns the point to which a key returns, and the time of its last change up to there, or of the slot's.
-func (s *rebuildSource) keyPoint(ctx context.Context, slot api.Slot, key []byte, last archive.Point) (at archive.Point, changed time.Time, err error) {
+func (s *rebuildSource) keyPoint(
+	ctx context.Context, slot api.Slot, key []byte, last archive.Point,
+) (at archive.Point, changed time.Time, err error) {
 	if s.at.IsZero() {
 		return last, s.lineOf(slot, last).Ended, nil
 	}

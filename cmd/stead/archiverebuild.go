@@ -18,8 +18,9 @@ import (
 	"github.com/stead-io/stead/internal/archivefill"
 )
 
-const archiveRebuildLong = `Rebuild a lost cluster from its archive. Start new members, and any number of empty nodes with --archive-key-file and
-the bucket's credentials. The cluster gets the settings, the history, the data and the alarms of the lost one.
+const archiveRebuildLong = `Rebuild a lost cluster from its archive. Start new members, and any number of empty nodes with
+--archive-key-file and the bucket's credentials. The cluster gets the settings, the history,
+the data and the alarms of the lost one.
 
 The command only reads the archive. The cluster serves no key until all are back. If the command is interrupted, run it
 again. At the end it begins a new archive below the same URL. If the URL has several archives, add the ID of one to it.
@@ -62,7 +63,7 @@ func archiveRebuildCommand() *cobra.Command {
 	for _, name := range []string{"archive-key-file", "archive-credentials-file", "archive-metadata-credentials"} {
 		_ = flags.MarkHidden(name) // they are accepted, but the nodes read the archive with their own
 	}
-	flags.StringVar(&f.at, "at", "", "`time` to which all keys return, such as '2 hours ago'; their alarms are paused. By default their last state")
+	flags.StringVar(&f.at, "at", "", "`time` to which all keys return, such as '2 hours ago'; their alarms are paused")
 	flags.BoolVar(&f.noArchive, "no-archive", false, "begin no new archive, as for a rehearsal")
 	flags.BoolVar(&f.partial, "partial", false, "serve the keys although the archive lacks some changes or keys")
 	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
@@ -226,7 +227,7 @@ func lossOf(result archiveRebuilt, url string) error {
 	}
 	return advisedError{
 		errors.New("the cluster is served, but lacks what is listed"),
-		fmt.Sprintf("keep %s/%s: only it has the earlier states of these keys, and commands no longer choose it without its ID", url, result.Archive.ID),
+		fmt.Sprintf("keep %s/%s, which has their earlier states; a new archive takes its place at the URL", url, result.Archive.ID),
 	}
 }
 

@@ -104,7 +104,8 @@ func (e *experiment) explainedGaps(catalog *archive.Catalog) (map[api.Slot][]Int
 		for _, gap := range one.Summary(time.Now()).Gaps {
 			during := Interval{gap.From, gap.To}
 			if !slices.ContainsFunc(full, func(d FullDisk) bool { return d.overlaps(during) && slices.Contains(d.Slots, api.Slot(slot)) }) {
-				return nil, fmt.Errorf("%w: no fault explains the archive's gap in slot %d from %v to %v: %s", ErrViolation, slot, gap.From, gap.To, gap.Reason)
+				return nil, fmt.Errorf("%w: no fault explains the archive's gap in slot %d from %v to %v: %s",
+					ErrViolation, slot, gap.From, gap.To, gap.Reason)
 			}
 			gaps[api.Slot(slot)], count = append(gaps[api.Slot(slot)], during), count+1
 		}
@@ -169,7 +170,7 @@ func (e *experiment) writes() (writes []timedWrite) {
 	return writes
 }
 
-// isInGap reports whether the archive refuses a moment because of one of these gaps: it is within it, or before the key's first image after it.
+// isInGap reports whether the archive refuses a moment within one of the gaps, or before the key's first image after one.
 func isInGap(ctx context.Context, reader *archive.Reader, slot api.Slot, key string, moment time.Time, gaps []Interval) bool {
 	at, err := reader.At(ctx, slot, []byte(key), moment)
 	for _, line := range reader.Catalog().Lines[slot] {

@@ -23,7 +23,8 @@ func (l *Cluster) exportValue(ctx context.Context, key string, moment time.Time)
 	}
 	defer os.RemoveAll(out)
 	at := l.bucketLocation()
-	args := []string{"archive", "export", key, "--at", moment.Format(time.RFC3339Nano), "--from", at.URL, "--endpoint", at.Endpoint, "--out", out}
+	args := []string{"archive", "export", key, "--at", moment.Format(time.RFC3339Nano), "--from", at.URL, "--endpoint", at.Endpoint}
+	args = append(args, "--out", out)
 	if _, err := l.runCommand(ctx, append(args, l.archiveFlags()...)...); err != nil {
 		if strings.Contains(err.Error(), "had neither state nor alarms") {
 			return "", nil

@@ -58,7 +58,8 @@ func newLostArchive(t *testing.T, server *s3.Server) *lostArchive {
 // enable returns when the archive has all slots.
 func (a *lostArchive) enable(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	enabled, err := c.Client.EnableArchive(t.Context(), api.ArchiveEnable{ArchiveLocation: a.ArchiveLocation, Every: api.Duration(50 * time.Millisecond)})
+	asked := api.ArchiveEnable{ArchiveLocation: a.ArchiveLocation, Every: api.Duration(50 * time.Millisecond)}
+	enabled, err := c.Client.EnableArchive(t.Context(), asked)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,7 +110,8 @@ func (a *lostArchive) rebuild(t *testing.T, c *cluster.Cluster, flags []string, 
 	t.Helper()
 	command := a.command(t, c, flags...)
 	output, _ := command.CombinedOutput()
-	if command.ProcessState.ExitCode() != code || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(string(output), text) }) {
+	if command.ProcessState.ExitCode() != code ||
+		slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(string(output), text) }) {
 		t.Fatalf("%v: %v, want exit code %d and %q:\n%s", flags, command.ProcessState, code, texts, output)
 	}
 }
@@ -155,7 +157,8 @@ func TestArchiveRebuildsDatabases(t *testing.T) {
 			if i == lostTenants/2 {
 				a.enable(t, c)
 			}
-			if got := must(t, "POST", fmt.Sprintf("http://%s/notes/t%d", c.ProxyAddrs[0], i), fmt.Append(nil, "note ", i)); got.status != http.StatusOK {
+			got := must(t, "POST", fmt.Sprintf("http://%s/notes/t%d", c.ProxyAddrs[0], i), fmt.Append(nil, "note ", i))
+			if got.status != http.StatusOK {
 				t.Fatalf("%d %s", got.status, got.body)
 			}
 		}
@@ -212,7 +215,8 @@ func TestArchiveRebuildsValues(t *testing.T) {
 	}
 	if !t.Run("lost", func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{
-			Members: 1, Proxies: 1, Nodes: 1, NodeArgs: a.flags, State: api.StateManaged, ControlArgs: append([]string{"--slots", "256"}, planAtOnce...),
+			Members: 1, Proxies: 1, Nodes: 1, NodeArgs: a.flags, State: api.StateManaged,
+			ControlArgs: append([]string{"--slots", "256"}, planAtOnce...),
 		})
 		awaitReplicas(t, c, 1)
 		write(t, c, "PUT", "changed", "old")

@@ -41,7 +41,8 @@ func (r *archiveRun) fill(ctx context.Context) (Rebuilt, error) {
 	}
 	r.expected = nil
 	table := r.nodes.View().Table
-	f := &archiveFill{archiveRun: r, name: fmt.Sprintf("rebuild-%s-%d.json", table.Cluster, table.Version.Generation), total: table.Bits.Slots()}
+	name := fmt.Sprintf("rebuild-%s-%d.json", table.Cluster, table.Version.Generation)
+	f := &archiveFill{archiveRun: r, name: name, total: table.Bits.Slots()}
 	f.readProgress()
 	before := len(f.filled)
 	for idle, advanced := 0, time.Now(); ; {
@@ -134,7 +135,8 @@ func (f *archiveFill) unfilled(ctx context.Context, node ring.Node, slots []api.
 func (f *archiveFill) askFill(ctx context.Context, node ring.Node, slots []api.Slot) error {
 	asked := f.source
 	asked.Slots = slots
-	response, err := f.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodPost, Target: api.NodeKeysPath + archivefill.FillName, Body: asked})
+	request := slotclient.Request{Method: http.MethodPost, Target: api.NodeKeysPath + archivefill.FillName, Body: asked}
+	response, err := f.nodes.Open(ctx, node, request)
 	if err != nil {
 		return err
 	}

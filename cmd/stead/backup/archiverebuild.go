@@ -99,7 +99,8 @@ func (r *archiveRun) begin(ctx context.Context) error {
 		return err
 	}
 	wanted, begun := r.options.Wanted, restrictions.Rebuild
-	isSame := begun != nil && (wanted.Archive == "" || wanted.Archive == begun.Archive) && (wanted.AtText == begun.AtText || wanted.At.Equal(begun.At))
+	isSame := begun != nil && (wanted.Archive == "" || wanted.Archive == begun.Archive) &&
+		(wanted.AtText == begun.AtText || wanted.At.Equal(begun.At))
 	if isSame {
 		wanted = *begun
 	} else if begun != nil {
