@@ -32,8 +32,7 @@ func TestConsole(t *testing.T) {
 	page := browser.Open(t, address)
 	picture := pictures(t, page)
 
-	awaitAllWell(t, page)
-	page.Await("4 of 4 up", "2 of 2 up", "c1", "leader")
+	page.Await("All is well", "4 of 4 up", "2 of 2 up", "c1", "leader")
 	picture("overview")
 	c.Nodes[3].Kill()
 	page.Await("Works, with", "n4 is down", "What to do:", "3 of 4 up", "expire n4")

@@ -50,9 +50,9 @@ func (d diagnosis) says(level, check, text string) bool {
 func TestDoctor(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3})
-	well := diagnose(t, c).withoutLowDisk()
+	well := diagnose(t, c)
 	for _, finding := range well.Findings {
-		if finding.Level != "ok" {
+		if finding.Level != "ok" && finding.Check != "disks" { // the disk of this machine may be full
 			t.Errorf("healthy: %+v", finding)
 		}
 	}

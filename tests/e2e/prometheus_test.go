@@ -117,9 +117,6 @@ func (p *prometheusServer) alerts() (lines []string) {
 	}
 	p.get("/api/v1/alerts", &list)
 	for _, alert := range list.Data.Alerts {
-		if alert.Labels["alertname"] == "SteadMemberDiskLow" && isDiskLow() {
-			continue
-		}
 		if alert.State == "firing" && !slices.Contains(lookBack, alert.Labels["alertname"]) {
 			lines = append(lines, alert.Labels["alertname"]+": "+alert.Annotations["summary"])
 		}

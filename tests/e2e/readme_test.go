@@ -79,7 +79,7 @@ func TestReadme(t *testing.T) {
 				marked[page] = append(marked[page], block.reason)
 				continue
 			}
-			command := exec.Command("sh", "-ec", acceptLowDisk(t, ports.Replace(block.script)))
+			command := exec.Command("sh", "-ec", ports.Replace(block.script))
 			command.Env, command.Dir = environment, dir
 			begun := time.Now()
 			output, err := command.CombinedOutput()
