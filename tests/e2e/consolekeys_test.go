@@ -155,7 +155,7 @@ func copyAndDeleteInConsole(t *testing.T, c *cluster.Cluster, page *browser.Page
 	const target = "tenant-00"
 	page.Click("Copy …")
 	page.Type("To the key", target)
-	page.Await("Replace "+target+"?", "bytes of state", "Only a backup can undo this.")
+	page.Await("Replace "+target+"?", "bytes of state", "Only a backup or the archive can undo this.")
 	if got := must(t, http.MethodGet, kvURL(c.ProxyAddrs[0], []byte(target)), nil); len(got.body) != 100 {
 		t.Fatalf("the target has %d bytes before anyone has agreed", len(got.body))
 	}

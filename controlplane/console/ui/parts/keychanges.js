@@ -39,7 +39,7 @@ const stateOf = (app, { bytes, written }) => `${size(bytes)} of state${written ?
 function loss(app, detail) {
   const alarms = detail?.more_alarms ? `more than ${count(detail.alarms.length)} alarms` : detail?.alarms?.length && counted(detail.alarms.length, 'alarm')
   const lost = [detail?.has_state && stateOf(app, detail), alarms].filter(Boolean).join(' and ')
-  return detail && lost && h('p', { class: 'note bad' }, 'The key ', h('b', null, wholeKey(detail.key)), ` loses ${lost}, on all replicas. Only a backup can undo this.`)
+  return detail && lost && h('p', { class: 'note bad' }, 'The key ', h('b', null, wholeKey(detail.key)), ` loses ${lost}, on all replicas. Only a backup or the archive can undo this.`)
 }
 
 /** @param {(text: string) => void} progressed */
@@ -130,7 +130,7 @@ function replacement(app, from, to) {
       const detail = await detailOf(to)
       return {
         possible: true, view: () => h('p', { class: 'note bad' }, 'The key ', h('b', null, wholeKey(to)), ' exists. It loses ',
-          detail?.has_state ? stateOf(app, detail) : 'what it has', ', and gets a copy of ', h('b', null, wholeKey(from)), '. Only a backup can undo this.'),
+          detail?.has_state ? stateOf(app, detail) : 'what it has', ', and gets a copy of ', h('b', null, wholeKey(from)), '. Only a backup or the archive can undo this.'),
       }
     },
     apply: progressed => copyNow({ from, to, replace: true }, progressed),
