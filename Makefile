@@ -131,6 +131,7 @@ sim-mutants: ## the simulation with nodes that drop records before the archive h
 chaos: export CHAOS_TIME := $(CHAOS_TIME)
 chaos: export CHAOS_FOLDER := $(CHAOS_FOLDER)
 chaos: export CHAOS_ARCHIVE ?= $(ARCHIVE)
+chaos: export CHAOS_BALANCE ?= $(BALANCE)
 chaos: export CHAOS_BINARY ?= bin/stead
 chaos: build ## a cluster under load, faults and moves, every operation checked: CHAOS_TIME (60s), root on Linux
 	@go test -c -tags chaos -o bin/chaos.test ./tests/chaos && mkdir -p $(CHAOS_FOLDER)
@@ -199,6 +200,7 @@ bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases 
 bench-per-key: TEST := TestPerKey ## a program for each key: waking and requests beside the program alone; 1,000, 10,000 and 100,000 sleeping keys
 bench-keys: TEST := TestKeys ## the ten largest of 1,000,000 keys, a query over 10,000 databases, a copy of 10 MB
 bench-archive: TEST := TestArchive ## 100, 10,000 and 100,000 databases into a bucket and back, beside Litestream if it is installed: needs rclone
+bench-balance: TEST := TestBalance ## tenants by Zipf's law, then a shift, on 4 and 10 nodes: balance=count beside balance=load, about 13 minutes
 bench-neighbours: TEST := TestNeighbours ## one tenant sends 50 times the requests of the others: their p99 without it, with it, and with a limit, about a minute
 bench-large: TEST := TestLargeDatabases ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
 bench-sidecar: TEST := TestSidecar ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute

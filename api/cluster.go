@@ -53,6 +53,8 @@ type Settings struct {
 	// Direct is the number of bytes from which on a body goes directly between client and node, which redirects the client to
 	// its public address. 0 means never.
 	Direct int64 `json:"direct,omitempty"`
+	// Balance says what the nodes get equal shares of. It is left out for count.
+	Balance Balance `json:"balance,omitempty"`
 }
 
 // OnLastCopy says what happens to a slot whose last copy is lost.
@@ -78,7 +80,7 @@ func (s Settings) Equal(other Settings) bool {
 	return s.Service == other.Service && s.State == other.State && s.NoKey == other.NoKey &&
 		s.SlotBits == other.SlotBits && s.Replicas == other.Replicas &&
 		s.Hash == other.Hash && s.HashKey == other.HashKey &&
-		s.MinInSync == other.MinInSync && s.OnLastCopy == other.OnLastCopy && s.Direct == other.Direct
+		s.MinInSync == other.MinInSync && s.OnLastCopy == other.OnLastCopy && s.Direct == other.Direct && s.Balance == other.Balance
 }
 
 // Validate returns a problem that names the first invalid setting, or nil. It does not parse the key rules;
@@ -126,6 +128,12 @@ func (s Settings) validateReplication() *Problem {
 	}
 	if s.OnLastCopy != "" && s.OnLastCopy != OnLastCopyWait && s.OnLastCopy != OnLastCopyRecreate {
 		return NewProblem(CodeInvalid, "%q is neither wait nor recreate", Truncate(string(s.OnLastCopy))).InField("on_last_copy")
+	}
+	if s.Balance != "" && s.Balance != BalanceCount && s.Balance != BalanceLoad {
+		return NewProblem(CodeInvalid, "%q is neither count nor load", Truncate(string(s.Balance))).InField("balance")
+	}
+	if s.Balance == BalanceLoad && s.State == StateNone {
+		return NewProblem(CodeInvalid, "in mode none, slots would move without their state").InField("balance")
 	}
 	return nil
 }
@@ -187,6 +195,7 @@ type SettingsPatch struct {
 	Replicas   *int        `json:"replicas,omitempty"`
 	MinInSync  *int        `json:"min_in_sync,omitempty"`
 	OnLastCopy *OnLastCopy `json:"on_last_copy,omitempty"`
+	Balance    *Balance    `json:"balance,omitempty"`
 	Direct     *int64      `json:"direct,omitempty"` // 0 turns direct answers off
 	Kind       *Kind       `json:"kind,omitempty"`   // of service that new nodes must have
 	Level      *int        `json:"level,omitempty"`  // a higher cluster level, after an upgrade of all members

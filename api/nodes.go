@@ -315,6 +315,8 @@ type Beat struct {
 	Store *StoreReport `json:"store,omitempty"`
 	// Archive is about the node's uploads.
 	Archive *ArchiveReport `json:"archive,omitempty"`
+	// Slots has the requests and the size of each slot. Beats have it every few seconds.
+	Slots *LoadReport `json:"slots,omitempty"`
 }
 
 // Links says what a node knows of its connections with other nodes.

@@ -35,6 +35,13 @@ type PlanRequest struct {
 	// Replicas is the new number of replicas of each slot; 0: it stays. Nodes first copy what is missing, and then delete what
 	// is no longer needed.
 	Replicas int `json:"replicas,omitempty"`
+	// Balance moves slots until each node has its share of the load. With the setting balance=load, an empty request does so, too.
+	Balance bool `json:"balance,omitempty"`
+	// Move gives slots other primaries. They stay there until they are balanced again, or their nodes leave.
+	Move []SlotMove `json:"move,omitempty"`
+	// Pin keeps the slots of keys on nodes. Unpin has keys, percent-encoded, whose slots may leave again.
+	Pin   []Pin    `json:"pin,omitempty"`
+	Unpin []string `json:"unpin,omitempty"`
 	// Force removes nodes even if they have the last copy of some state. That state is lost.
 	Force bool `json:"force,omitempty"`
 	// Apply makes the changes.
@@ -82,6 +89,9 @@ func (p PlanRequest) Validate() *Problem {
 	}
 	if p.Replicas < 0 || p.Replicas > ReplicasMax {
 		return NewProblem(CodeInvalid, "%d is not between 1 and %d", p.Replicas, ReplicasMax).InField("replicas")
+	}
+	if problem := p.validatePlacing(); problem != nil {
+		return problem
 	}
 	return p.Weights.validate(named)
 }
@@ -191,6 +201,8 @@ type PlanNode struct {
 	Fate string `json:"fate,omitempty"`
 	// Bytes is about how much state stays on the node's disk, estimated from its last beat; 0 if unknown.
 	Bytes uint64 `json:"bytes,omitempty"`
+	// Load is left out if the nodes report none.
+	Load *PlanLoad `json:"load,omitempty"`
 }
 
 // PlanProblem is a part of a plan that is not possible.

@@ -79,6 +79,7 @@ func (b *beats) Beat(id api.NodeID, beat api.Beat, now time.Time) *api.Problem {
 		return noLeader()
 	}
 	b.noteMark(node, beat)
+	b.recordLoad(id, beat.Slots, now)
 	if late > 0 {
 		b.useTraffic(func(windows *traffic.Windows) { windows.RecordNodePause(id, late, now) })
 	}

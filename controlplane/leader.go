@@ -41,6 +41,7 @@ var bySystem = fsm.By("system")
 type leaderState struct {
 	trackers *trackers
 	traffic  *trafficWindows
+	loads    loadWindow
 	marks    newMarks
 	wake     chan struct{} // capacity 1: the next round starts now
 }
@@ -63,6 +64,8 @@ type leader struct {
 	pendingSince map[api.ChangeID]time.Time
 	detours      detours
 	storesSeen   time.Time // when relieveStores last did its work
+	balancer     planner.Balancer
+	balanced     time.Time // the same for balanceLoad
 }
 
 // repeatTasks runs the leader's tasks when the state has changed, and at least every taskInterval.
@@ -142,12 +145,13 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 		return // the next plan is made from a state that includes this
 	}
 	if len(due.Plan) > 0 {
-		want, moved := planner.Plan(state, due.Plan)
+		command, moved := planner.Command(state, due.Plan)
 		l.logger.Info("ring planned", "changes", formatChanges(due.Plan), "moved", moved)
-		l.proposer.proposeTask(ctx, fsm.Want{PlanBase: state.PlanBase(), Want: fsm.PackWant(want), Changes: due.Plan})
+		l.proposer.proposeTask(ctx, command)
 		return
 	}
 	l.unblockMoves(ctx, now)
+	l.balanceLoad(ctx, now)
 }
 
 // markNodesOut marks nodes as out that have been down for ReplaceAfter or ReplaceLastAfter, so that others get their slots. A

@@ -39,7 +39,7 @@ type Verifier = replication.Verifier
 type checkedEngine interface {
 	checker.Engine
 	Differing() []api.Slot
-	Size() uint64
+	Sizes() []uint64
 }
 
 // nodeChecks are the checks of a node's files and replicas.

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc/internal/keytable"
+	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 	"github.com/stead-io/stead/nodesvc/internal/turns"
 )
 
@@ -25,6 +26,7 @@ const (
 type keyLimiter struct {
 	table        *keytable.Table
 	turns        *turns.Scheduler
+	meter        *loadmeter.Meter
 	restrictions *restrictions
 	sizes        Keyed // nil: the service does not know them
 
@@ -34,7 +36,7 @@ type keyLimiter struct {
 func newKeyLimiter(restrictions *restrictions, service Service) *keyLimiter {
 	table := keytable.New(time.Now())
 	sizes, _ := service.(Keyed)
-	return &keyLimiter{table: table, turns: turns.New(table.Origin()), restrictions: restrictions, sizes: sizes}
+	return &keyLimiter{table: table, turns: turns.New(table.Origin()), meter: loadmeter.New(time.Now()), restrictions: restrictions, sizes: sizes}
 }
 
 func (l *keyLimiter) now() time.Duration { return time.Since(l.table.Origin()) }
@@ -95,6 +97,8 @@ type admission struct {
 	pass     keytable.Pass
 	ticket   turns.Ticket
 	mustWait bool // for its turn
+	slot     api.Slot
+	began    time.Duration // when the service got it
 }
 
 // admit counts a request, and refuses it if it exceeds its key's rate or concurrency. Otherwise the caller must end the admission.
@@ -112,7 +116,7 @@ func (l *keyLimiter) admit(r *http.Request, route Route, isDirect bool) (admissi
 		return admission{}, problem
 	}
 	ticket, mustWait := l.turns.Enter(route.Hash, wire.IsSafeMethod(r.Method), now)
-	return admission{limiter: l, pass: pass, ticket: ticket, mustWait: mustWait}, nil
+	return admission{limiter: l, pass: pass, ticket: ticket, mustWait: mustWait, slot: route.Slot, began: now}, nil
 }
 
 // awaitTurn waits for at most the given time. If it returns a problem, the admission has ended.
@@ -120,6 +124,7 @@ func (a *admission) awaitTurn(ctx context.Context, wait time.Duration) *api.Prob
 	bounded, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	if a.limiter.turns.Await(bounded, a.ticket) {
+		a.began = a.limiter.now()
 		return nil
 	}
 	if ctx.Err() == nil {
@@ -132,8 +137,12 @@ func (a *admission) awaitTurn(ctx context.Context, wait time.Duration) *api.Prob
 // end ends the admission, unless it has ended. isAnswered says that the response is the service's.
 func (a *admission) end(outcome keytable.Outcome, isAnswered bool) {
 	if l := a.limiter; l != nil {
+		now := l.now()
 		a.limiter = nil
-		l.turns.Leave(a.ticket, isAnswered, a.pass.End(outcome), l.now())
+		l.turns.Leave(a.ticket, isAnswered, a.pass.End(outcome), now)
+		if outcome == keytable.Served {
+			l.meter.Count(a.slot, a.began, now)
+		}
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 )
 
 // leaveCallTimeout limits each call with which a node takes leave of the control plane: the node must stop in time
@@ -39,6 +40,7 @@ type membership struct {
 	archive      *nodeArchive
 	enforces     api.Enforcement
 	stats        *counters
+	meter        *loadmeter.Meter
 	logger       *slog.Logger
 
 	conditions []<-chan struct{} // all are closed before the node registers
@@ -149,6 +151,9 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	}
 	beat.Files = m.files.next(time.Now())
 	beat.Archive = m.archive.report()
+	if view := m.slots.view(); view != nil {
+		beat.Slots = m.meter.Next(view.Table.Bits.Slots(), time.Now())
+	}
 	beat.Mark = m.marks.next(m.mark())
 	beat.Store = m.withLostRing(m.store.next(time.Now()))
 	beat.Restrictions, beat.Enforces = m.limits.restrictions.revision(), m.enforces

@@ -181,6 +181,7 @@ func (n *Node) newMembership() *membership {
 		limits:       n.limits,
 		archive:      n.archive,
 		enforces:     n.limiter.enforcement(),
+		meter:        n.limiter.meter,
 		alarms:       alarmsReport{read: n.slots.reportAlarms},
 		files:        filesReport{read: n.config.Files},
 		programs:     n.config.Programs,

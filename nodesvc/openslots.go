@@ -35,7 +35,8 @@ func (n *Node) runSlots(ctx context.Context) {
 	n.slots.opened.Store(opened)
 	if opened.checks != nil {
 		watch := &storeWatch{
-			config: n.config, dir: n.dir, slots: n.slots, checks: opened.checks, report: &n.membership.store, life: n.life, logger: n.logger,
+			config: n.config, dir: n.dir, slots: n.slots, checks: opened.checks, report: &n.membership.store, meter: n.limiter.meter,
+			life: n.life, logger: n.logger,
 		}
 		n.running.Go(func() { watch.run(ctx) })
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 )
 
 const (
@@ -51,6 +52,7 @@ type storeWatch struct {
 	slots  *nodeSlots
 	checks *nodeChecks
 	report *storeReport
+	meter  *loadmeter.Meter
 	life   *lifecycle
 	logger *slog.Logger
 }
@@ -76,9 +78,7 @@ func (w *storeWatch) run(ctx context.Context) {
 		}
 		if report.Full != last.Full || sizes.isDue(now, w.position) {
 			began, position := time.Now(), w.position()
-			bytes := w.checks.engine.Size()
-			w.report.bytes.Store(bytes)
-			report.Used = w.onDisk(bytes)
+			report.Used = w.onDisk(w.measure())
 			sizes.measured(began, time.Since(began), position)
 		}
 		last, report = report, report.Limited()
@@ -88,6 +88,17 @@ func (w *storeWatch) run(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+}
+
+// measure passes the sizes of the slots on to the heartbeats, and returns their sum.
+func (w *storeWatch) measure() (bytes uint64) {
+	sizes := w.checks.engine.Sizes()
+	for _, size := range sizes {
+		bytes += size
+	}
+	w.meter.SetSizes(sizes)
+	w.report.bytes.Store(bytes)
+	return bytes
 }
 
 // position returns a number that is another one, most likely, once a slot has changed, come or gone.

@@ -46,6 +46,9 @@ func showCluster(s *clientCommand, _ []string) error {
 	facts.add("no key", settings.NoKey)
 	facts.add("ring", fmt.Sprintf("%s, %d slots, %s each, %s", cluster.Version, 1<<settings.SlotBits,
 		plural(settings.Replicas, "replica"), settings.Hash))
+	if settings.Balance != "" {
+		facts.add("balance", settings.Balance)
+	}
 	if settings.Direct > 0 {
 		facts.add("direct", "bodies from "+formatSize(settings.Direct)+" on")
 	}

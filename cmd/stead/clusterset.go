@@ -23,6 +23,7 @@ func clusterSetCommand(o *clientFlags) *cobra.Command {
   replicas=N                    number of replicas of each slot, 1 to 3; nodes copy or delete slots
   min-in-sync=N                 in-sync replicas that a slot needs to accept writes
   on-last-copy=wait|recreate    what to do with a slot whose last copy is lost
+  balance=count|load            what nodes get equal shares of; with load, the leader moves slots by itself
   direct=SIZE|off               size from which on bodies go directly between client and node, such as 8MiB
   kind=KIND                     kind of service that new nodes must have: kv, sqlite, memory, sqlite+memory, sqlite+files,
                                 sqlite+files+memory, per-key, hooks, plain, go
@@ -48,10 +49,13 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
   stead cluster set keys=cookie:session,host:{key}.example.com,json:/user/id
   stead cluster set no-key=sticky
   stead cluster set replicas=3
+  stead cluster set balance=load
   stead cluster set direct=8MiB
   stead cluster set --dry-run --file requests.txt keys=path:/tenants/{key}/`,
-		Args:      cobra.MinimumNArgs(1),
-		ValidArgs: []string{"service=", "state=", "keys=", "no-key=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "direct=", "kind=", "level="},
+		Args: cobra.MinimumNArgs(1),
+		ValidArgs: []string{
+			"service=", "state=", "keys=", "no-key=", "slots=", "replicas=", "min-in-sync=", "on-last-copy=", "balance=", "direct=", "kind=", "level=",
+		},
 	}
 	set := o.run(func(s *clientCommand, args []string) error {
 		patch, err := parseSettings(args)
@@ -128,6 +132,8 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 		patch.MinInSync, err = number(name, value)
 	case "on-last-copy":
 		patch.OnLastCopy = (*api.OnLastCopy)(&value)
+	case "balance":
+		patch.Balance = (*api.Balance)(&value)
 	case "direct":
 		patch.Direct, err = directSize(value)
 	case "kind":
@@ -135,7 +141,7 @@ func setSetting(patch *api.SettingsPatch, name, value string) (err error) {
 	case "level":
 		patch.Level, err = number(name, value)
 	default:
-		return usage("%q is none of service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, direct, kind, level", name)
+		return usage("%q is none of service, state, keys, no-key, slots, replicas, min-in-sync, on-last-copy, balance, direct, kind, level", name)
 	}
 	return err
 }

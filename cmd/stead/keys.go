@@ -25,7 +25,7 @@ var suspendedColumns = []string{"KEY", "STATUS", "UNTIL", "OFFENCES", "NODE", "R
 
 func keysCommand() *cobra.Command {
 	command := &cobra.Command{
-		Use: "keys", Short: "List keys; show, query, copy, limit or delete one", Args: cobra.NoArgs,
+		Use: "keys", Short: "List keys; show, query, copy, limit, pin or delete one", Args: cobra.NoArgs,
 	}
 	o := newOperator(command)
 	addKeyList(command, o)
@@ -39,6 +39,7 @@ func keysCommand() *cobra.Command {
 	command.AddCommand(suspended, keysResumeCommand(o))
 	command.AddCommand(keysSuspendCommand(o), keysLimitCommand(o))
 	command.AddCommand(keysErasuresCommand(o))
+	command.AddCommand(keysPinCommand(o), keysUnpinCommand(o))
 	return command
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +27,10 @@ func (s *clientCommand) printPlan(plan api.RingPlan) error {
 	if s.json {
 		return writeJSON(s.stdout(), plan)
 	}
-	if rows := planTable(plan); len(rows.rows) > 0 {
+	for _, rows := range []table{planTable(plan), planLoadTable(plan)} {
+		if len(rows.rows) == 0 {
+			continue
+		}
 		if err := rows.write(s.stdout()); err != nil {
 			return err
 		}
@@ -63,6 +67,20 @@ func planTable(plan api.RingPlan) table {
 		t.rows[i] = trimmed(t.rows[i])
 	}
 	t.header = trimmed(t.header)
+	return t
+}
+
+// planLoadTable returns the load and the bytes of the nodes. It is empty if they have had no requests lately.
+func planLoadTable(plan api.RingPlan) (t table) {
+	if !slices.ContainsFunc(plan.Nodes, func(node api.PlanNode) bool { return node.Load != nil && node.Load.Before > 0 }) {
+		return t
+	}
+	t.header = []string{"NODE", "LOAD", "THEN", "SIZE", "THEN"}
+	for _, node := range plan.Nodes {
+		if load := node.Load; load != nil && *load != (api.PlanLoad{}) {
+			t.add(node.ID, formatLoad(load.Before), formatLoad(load.After), formatBytes(load.BytesBefore), formatBytes(load.BytesAfter))
+		}
+	}
 	return t
 }
 

@@ -35,6 +35,7 @@ func ringCommand() *cobra.Command {
 			RunE:  o.run(rebalance),
 		},
 		watchCommand(o),
+		loadCommand(o),
 	)
 	return command
 }

@@ -17,9 +17,9 @@ const exitChanges = 1
 type planFlags struct {
 	add, remove, drain, undrain, weight []string
 
-	rebalance, force, apply bool
-	replicas                int
-	expect                  string
+	rebalance, balance, force, apply bool
+	replicas                         int
+	expect                           string
 }
 
 func planCommand(o *clientFlags) *cobra.Command {
@@ -33,6 +33,7 @@ that you have seen, add --expect with its digest, or --check-change with the new
 --add gives slots to a node. It can be registered, even drained, or not registered yet; with an address it is then
 registered without a lease. --add, --weight and --rebalance distribute all slots by the weights of the nodes.
 --drain and --remove move only the slots of these nodes.
+--balance evens out the load once, whatever the setting balance. With balance=load, a plan without flags does so, too.
 
 Exit codes: 0 nothing to change, 1 changes (with --apply they were made), 2 failure.`,
 		Example: `  stead ring plan --add n9:weight=2,zone=b --remove n1 --drain n3
@@ -47,6 +48,7 @@ Exit codes: 0 nothing to change, 1 changes (with --apply they were made), 2 fail
 	list(&flags.undrain, "undrain", nil, "drained `node` that may hold slots again")
 	list(&flags.weight, "weight", nil, "new weight of a node, as `ID=WEIGHT`")
 	command.Flags().BoolVar(&flags.rebalance, "rebalance", false, "distribute the slots by the weights of the nodes")
+	command.Flags().BoolVar(&flags.balance, "balance", false, "move slots until each node has its share of the load")
 	command.Flags().IntVar(&flags.replicas, "replicas", 0, "new `number` of replicas of each slot; 0: it stays")
 	command.Flags().BoolVar(&flags.force, "force", false, "remove nodes even if the only copy of some state is lost")
 	command.Flags().BoolVar(&flags.apply, "apply", false, "make the changes")
@@ -115,7 +117,7 @@ func (s *clientCommand) plan(request api.PlanRequest, apply bool) (api.RingPlan,
 func (f planFlags) request() (request api.PlanRequest, err error) {
 	request = api.PlanRequest{
 		Remove: nodeIDs(f.remove), Drain: nodeIDs(f.drain), Undrain: nodeIDs(f.undrain), Weights: api.PlanWeight{},
-		Rebalance: f.rebalance, Force: f.force, Replicas: f.replicas, Expect: f.expect,
+		Rebalance: f.rebalance, Balance: f.balance, Force: f.force, Replicas: f.replicas, Expect: f.expect,
 	}
 	for _, text := range f.add {
 		add, err := parseAdd(text)

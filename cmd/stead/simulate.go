@@ -22,13 +22,17 @@ MOVED is the number of keys whose node has changed. RATIO is that number divided
 for each node to have its share; if it is below 1, new nodes have less than their share. PEAK is the highest load of
 a node relative to the mean, taking weights into account. NS is the time of a lookup without hashing the key.
 
---file reads your own keys, one per line, each 1 to 1024 bytes long.`
+--file reads your own keys, one per line, each 1 to 1024 bytes long.
+
+With --zipf or --loads, keys differ in load, and the command compares the settings balance=count and balance=load instead.
+Each line of --loads has a key and a number, such as its requests per day, with a space, tab or comma between them.`
 
 type simulateFlags struct {
 	config simulate.Config
 	slots  slotsFlag
 	file   string
 	output string
+	loads  loadFlags
 }
 
 func simulateCommand() *cobra.Command {
@@ -41,7 +45,8 @@ func simulateCommand() *cobra.Command {
 		Short: "Compare Stead with other hashing schemes: keys that move, and balance",
 		Long:  simulateLong,
 		Example: `  stead simulate --nodes 10 --add 1 --keys 1000000
-  stead simulate --nodes 100 --remove 1 --add 0 --file keys.txt`,
+  stead simulate --nodes 100 --remove 1 --add 0 --file keys.txt
+  stead simulate --nodes 10 --keys 10000 --zipf 1`,
 		Args: cobra.NoArgs,
 		RunE: func(command *cobra.Command, _ []string) error { return f.run(command) },
 	}
@@ -55,6 +60,7 @@ func simulateCommand() *cobra.Command {
 	flags.Var(&f.slots, "slots", "number of slots in Stead's ring, a power of two from 256 to 65536")
 	flags.Uint64Var(&f.config.Seed, "seed", f.config.Seed, "seed for the hash key and the nodes to remove")
 	flags.StringVarP(&f.output, "output", "o", outputTable, "table or json")
+	f.loads.addTo(command)
 	completeWords(command, "output", outputTable, outputJSON)
 	return command
 }
@@ -66,6 +72,11 @@ func (f *simulateFlags) run(command *cobra.Command) error {
 	f.config.Bits = ring.Bits(f.slots.bits)
 	if err := f.config.Validate(); err != nil {
 		return usageError{err}
+	}
+	if isGiven := command.Flags().Changed; isGiven("loads") || isGiven("zipf") {
+		return f.loads.run(command, f.config, f.output)
+	} else if isGiven("replicas") {
+		return usage("--replicas is for --loads and --zipf")
 	}
 	source, done, err := f.source(command)
 	if err != nil {

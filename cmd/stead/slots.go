@@ -59,6 +59,7 @@ also wait for a node that was restarted.
 	addTimeoutFlag(command.Flags(), &timeout)
 	command.AddCommand(
 		&cobra.Command{Use: "show SLOT", Short: "Show one slot's configuration", Args: cobra.ExactArgs(1), RunE: o.run(showSlot), ValidArgsFunction: o.complete(1, slotWords)},
+		slotsMoveCommand(o),
 		forceCommand(o),
 		checkCommand(o),
 	)
@@ -220,7 +221,7 @@ func forceCommand(o *clientFlags) *cobra.Command {
 the last resort for a slot whose nodes will not come back. The state on other nodes is lost, including writes
 that a node has acknowledged while it was cut off. The history marks the change as lossy.
 
-If the primary is up, use stead nodes drain or stead ring plan, which move the slot with its state.
+If the primary is up, use stead slots move or stead nodes drain, which move the slot with its state.
 
 With --diverged, force every slot in which the node and another one each have writes that the other lacks.`,
 		Example:           "  stead slots force 1234 --node n3 --yes\n  stead slots force --diverged --node n2 --yes",

@@ -52,6 +52,7 @@ var Exceptions = map[string]Rule{
 	"GET /v1/keys":      {Roles: operators},
 	"GET /v1/keys/show": {Roles: operators},
 	"GET /v1/keys/logs": {Roles: operators},
+	"GET /v1/keys/pins": {Roles: operators},
 
 	"POST /v1/proxies/{id}/addresses": {Self: transport.RoleProxy}, // operators could take an address from its holder
 

@@ -243,6 +243,7 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 			if alarms, err := asker.Alarms(ctx); facts.KeyAlarms == nil && err == nil {
 				facts.KeyAlarms = &alarms
 			}
+			askLoad(ctx, asker, facts)
 			askFileNames(ctx, asker, facts.Nodes)
 			return nil
 		})

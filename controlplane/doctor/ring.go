@@ -53,7 +53,7 @@ func checkPorts(f *Facts, r *report) {
 	r.ok("%d advertised addresses can be reached from this machine", len(f.Ports))
 }
 
-// checkRing: each slot has a node, and each node has its share by weight.
+// checkRing: each slot has a node, and each node has its share by weight, besides slots that were balanced, moved or pinned.
 func checkRing(f *Facts, r *report) {
 	slots := 1 << f.Cluster.Settings.SlotBits
 	if f.Nodes == nil {
@@ -67,16 +67,16 @@ func checkRing(f *Facts, r *report) {
 	if f.Cluster.Unassigned > 0 {
 		r.fail("see stead ring history", "%d of %d slots have no node: requests for their keys get 503", f.Cluster.Unassigned, slots)
 	}
-	weights := 0
+	weights, loads := 0, loadsOf(f)
 	for _, node := range f.Nodes.Nodes {
-		if !node.Draining {
+		if !node.Draining && !loads[node.ID].Alone {
 			weights += max(node.Weight, 1)
 		}
 	}
 	worst, skew := api.Node{}, 0.0
 	for _, node := range f.Nodes.Nodes {
 		share := float64(slots) * float64(max(node.Weight, 1)) / float64(max(weights, 1))
-		if ratio := float64(node.Slots) / share; ratio > skew {
+		if ratio := float64(node.Slots-loads[node.ID].Placed) / share; ratio > skew {
 			worst, skew = node, ratio
 		}
 	}
@@ -139,6 +139,7 @@ func checkNodes(f *Facts, r *report) {
 	}
 	checkKinds(f, r)
 	var suspect, empty []string
+	loads := loadsOf(f)
 	for _, node := range f.Nodes.Nodes {
 		name := string(node.ID)
 		switch {
@@ -152,6 +153,7 @@ func checkNodes(f *Facts, r *report) {
 			r.warn(returnAdvice(f, name), "%s is down; %s", name, whoServes(f))
 		case node.Status == api.NodeSuspect:
 			suspect = append(suspect, name)
+		case loads[node.ID].Alone || loads[node.ID].Placed < 0: // it may lack slots on purpose
 		case node.Slots == 0 && !node.Draining && (node.Store == nil || node.Store.Full == ""):
 			empty = append(empty, name)
 		}

@@ -9,7 +9,7 @@ import (
 // failedShareMin is the share of a node's requests from which on its errors are a failure, not a warning.
 const failedShareMin = 0.25
 
-// checkTraffic: no node responds with errors, and no node or proxy is slower than the others.
+// checkTraffic: no node responds with errors, no node or proxy is slower than the others, and no key is too heavy.
 func checkTraffic(f *Facts, r *report) {
 	traffic := f.Traffic
 	if traffic == nil {
@@ -28,11 +28,13 @@ func checkTraffic(f *Facts, r *report) {
 			r.warn("check CPU and network of its machine", "proxy %s is slow: %s", proxy.ID, proxy.Slow)
 		}
 	}
+	heavy := checkHeavy(f, r)
 	if traffic.Rate == 0 {
-		r.ok("no requests in the last minute")
+		r.ok("no requests in the last minute%s", heavy)
 		return
 	}
-	r.ok("%.1f requests/s, %.1f errors/s, p99 %.1f ms; no node or proxy is slower than the others", traffic.Rate, traffic.Errors, traffic.P99)
+	r.ok("%.1f requests/s, %.1f errors/s, p99 %.1f ms; no node or proxy is slower than the others%s",
+		traffic.Rate, traffic.Errors, traffic.P99, heavy)
 }
 
 // checkFailing reports a node that responds with errors, unless it is down or removed: then it gets no more requests.

@@ -23,12 +23,20 @@ type ApplyPlan struct {
 	Cancels api.ChangeID   `json:"cancels,omitempty"`
 	Want    []byte         `json:"want"`   // R big-endian uint16 node indexes per slot; see PackWant
 	Planned []api.ChangeID `json:"settle"` // pending changes that the plan includes
+
+	Homes *Homes `json:"homes,omitempty"` // nil: they stay
+	// Places describes the slots that the plan pins or moves. Balance is why it moves others because of their load; empty if it does not.
+	Places  []string `json:"places,omitempty"`
+	Balance string   `json:"balance,omitempty"`
 }
 
 func (c ApplyPlan) fieldLevel() int {
 	level := 1
 	if c.Edits.Replicas != 0 {
 		level = ReplicasLevel
+	}
+	if c.Homes != nil || len(c.Edits.Pin)+len(c.Edits.Unpin)+len(c.Places) > 0 || c.Balance != "" {
+		level = api.BalanceLevel
 	}
 	for _, added := range c.Edits.Add {
 		level = max(level, registrationLevel(added))
@@ -47,12 +55,11 @@ func (c ApplyPlan) apply(t *txn) *api.Problem {
 	if problem != nil {
 		return problem
 	}
-	kind := "plan"
-	if c.Rollback != 0 {
-		kind = "rollback"
+	if problem := t.setHomes(c.Homes); problem != nil {
+		return problem
 	}
-	change := t.addChange(kind, "", api.ChangePending)
-	change.Words = c.words()
+	change := t.addChange(c.kind(), "", api.ChangePending)
+	change.Words, change.Detail = c.words(), c.Balance
 	if was := t.before.Settings.Replicas; t.state.Settings.Replicas != was {
 		change.ReplicasBefore = was
 	}
@@ -69,6 +76,17 @@ func (c ApplyPlan) apply(t *txn) *api.Problem {
 	t.replaceWants(rows)
 	t.finishPlanned(planned, flipped)
 	return nil
+}
+
+func (c ApplyPlan) kind() string {
+	switch {
+	case c.Rollback != 0:
+		return "rollback"
+	case c.Balance != "":
+		return ChangeKindBalance
+	default:
+		return "plan"
+	}
 }
 
 // checkUnchanged refuses a plan that was made from another state.
@@ -139,6 +157,9 @@ func (c ApplyPlan) words() string {
 	}
 	if c.Rebalance {
 		words = append(words, "rebalance")
+	}
+	if words = append(words, c.Places...); c.Balance != "" {
+		words = append(words, "balance the load")
 	}
 	if more := len(words) - wordsMax; more > 0 {
 		words = append(words[:wordsMax], fmt.Sprintf("and %d more", more))

@@ -38,6 +38,9 @@ func (c Cancel) apply(t *txn) *api.Problem {
 	}
 	t.state.pending = without(t.state.pending, []api.ChangeID{change.ID})
 	t.result.Note = fmt.Sprintf("cancelled by %s; %d slots stay where they are", t.header.Actor, kept)
+	if t.removePins(func(pin Pin) bool { return pin.Change == change.ID }) > 0 {
+		t.result.Note += "; its keys are not pinned"
+	}
 	c.end(t, t.result.Note)
 	t.cause, t.result.Change = "cancel "+change.cause(), change.ID
 	return nil

@@ -22,6 +22,9 @@ func (c Bootstrap) fieldLevel() int {
 	if c.Settings.Direct != 0 {
 		level = max(level, DirectLevel)
 	}
+	if c.Settings.Balance != "" {
+		level = max(level, api.BalanceLevel)
+	}
 	return level
 }
 
@@ -80,6 +83,7 @@ type Settings struct {
 	MinInSync  *int            `json:"min_in_sync,omitempty"`
 	OnLastCopy *api.OnLastCopy `json:"on_last_copy,omitempty"`
 	Direct     *int64          `json:"direct,omitempty"`
+	Balance    *api.Balance    `json:"balance,omitempty"`
 }
 
 func (c Settings) fieldLevel() int {
@@ -89,6 +93,9 @@ func (c Settings) fieldLevel() int {
 	}
 	if c.Direct != nil {
 		level = max(level, DirectLevel)
+	}
+	if c.Balance != nil {
+		level = max(level, api.BalanceLevel)
 	}
 	return level
 }
@@ -144,6 +151,11 @@ func (c Settings) applyTo(settings api.Settings) api.Settings {
 	}
 	if c.Direct != nil {
 		settings.Direct = *c.Direct
+	}
+	if c.Balance != nil {
+		if settings.Balance = *c.Balance; *c.Balance == api.BalanceCount {
+			settings.Balance = ""
+		}
 	}
 	return settings
 }

@@ -17,6 +17,8 @@ type Edits struct {
 	Patch   []Patch            `json:"patch,omitempty"`
 	Remove  []api.NodeID       `json:"remove,omitempty"`
 	Drain   []api.NodeID       `json:"drain,omitempty"`
+	Unpin   []string           `json:"unpin,omitempty"` // keys, as api.EncodeKey returns them
+	Pin     []api.Pin          `json:"pin,omitempty"`
 	Force   bool               `json:"force,omitempty"` // lose state that only the removed nodes have
 }
 
@@ -29,7 +31,7 @@ type Refusal struct {
 
 // Empty reports whether there are no edits.
 func (e Edits) Empty() bool {
-	return e.Replicas == 0 && len(e.Add)+len(e.Undrain)+len(e.Patch)+len(e.Remove)+len(e.Drain) == 0
+	return e.Replicas == 0 && len(e.Add)+len(e.Undrain)+len(e.Patch)+len(e.Remove)+len(e.Drain)+len(e.Unpin)+len(e.Pin) == 0
 }
 
 // WithEdits returns the state after the edits, before any plan for it. Planners start from this state. Edits that cannot
@@ -75,6 +77,16 @@ func (e Edits) apply(t *txn) (done Edits, refused []Refusal) {
 	for _, id := range e.Drain {
 		if ok("drain", id, e.setDraining(t, id, true)) {
 			done.Drain = append(done.Drain, id)
+		}
+	}
+	for _, key := range e.Unpin {
+		if t.removePins(func(pin Pin) bool { return pin.Key == key }) > 0 {
+			done.Unpin = append(done.Unpin, key)
+		}
+	}
+	for _, pin := range e.Pin {
+		if ok("pin", pin.Node, t.pin(pin)) {
+			done.Pin = append(done.Pin, pin)
 		}
 	}
 	return done, refused

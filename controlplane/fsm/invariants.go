@@ -27,6 +27,7 @@ func (s *State) Check() error {
 	}
 	for _, check := range []func() error{
 		s.checkNodes, s.checkSlots, s.checkWants, s.checkChanges, s.checkProgress, s.checkVersions, s.checkMembers, s.checkRecovery,
+		s.checkPlacement,
 	} {
 		if err := check(); err != nil {
 			return err

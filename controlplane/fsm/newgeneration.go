@@ -47,7 +47,7 @@ func (g GenerationStart) apply(t *txn, from *State) {
 	next.Generation = max(was.Generation, from.Generation) + 1
 	next.Number = max(was.Number, from.Number) + 1
 	next.versions, next.history = sharedList[*versionRecord]{}, 0
-	next.want, next.removed = from.want, from.removed
+	next.want, next.removed, next.placement = from.want, from.removed, from.placement
 	next.slotsIndex, next.planIndex = next.Index, next.Index
 	next.hasKeyRecords = was.hasKeyRecords || from.hasKeyRecords
 	t.takeLimits(from)

@@ -37,6 +37,7 @@ func (c Rebuild) apply(t *txn) *api.Problem {
 	next.nodes, next.byID, next.removed, next.awaited, next.recovering = nil, nil, nil, 0, 0
 	next.slotsIndex, next.planIndex = next.Index, next.Index
 	next.clearSlots()
+	next.placement = placement{Pins: from.placement.Pins} // new nodes may have the old names
 	next.hasKeyRecords = next.hasKeyRecords || from.hasKeyRecords
 	t.takeLimits(from)
 	t.retireArchive(next.Archive(), false)

@@ -61,6 +61,7 @@ type snapshotDocument struct {
 	Rebuild          *api.ArchiveRebuild `json:"rebuild,omitempty"`
 	Jobs             jobList             `json:"jobs,omitzero"`
 	Archives         archives            `json:"archives,omitzero"`
+	Placement        placement           `json:"placement,omitzero"`
 }
 
 // wantDocument is a want table. Chunks are indexes into the Chunks of the snapshot.
@@ -108,7 +109,7 @@ func (s *State) document() *snapshotDocument {
 		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
 		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
 		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys, Rebuild: s.rebuild,
-		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs, Limits: s.limits, Erasures: s.erasures, Archives: s.archives,
+		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs, Limits: s.limits, Erasures: s.erasures, Archives: s.archives, Placement: s.placement,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))

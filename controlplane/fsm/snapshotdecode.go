@@ -20,7 +20,7 @@ func (doc *snapshotDocument) state() (*State, error) {
 		lastDropped: doc.Forgotten, deliveries: doc.Deliveries, removed: doc.Removed,
 		slotsIndex: doc.SlotsIndex, planIndex: doc.PlanIndex, kind: doc.Kind, keys: doc.Keys,
 		hasKeyRecords: doc.HasKeyRecords, jobs: doc.Jobs, limits: doc.Limits, erasures: doc.Erasures, archives: doc.Archives,
-		rebuild: doc.Rebuild,
+		rebuild: doc.Rebuild, placement: doc.Placement,
 	}
 	for _, result := range doc.Results {
 		if result == nil {

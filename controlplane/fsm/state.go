@@ -37,6 +37,7 @@ type State struct {
 	kind        api.Kind  // that an operator has set; see Kinds
 	keys        keyRecords
 	limits      keyLimits
+	placement   placement
 	rebuild     *api.ArchiveRebuild // see SetRebuild
 
 	hasKeyRecords bool // see AllowKeyRecords

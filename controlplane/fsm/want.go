@@ -10,9 +10,17 @@ import (
 // Want is a result of the planner: the replicas that every slot should have. With state none the slots move in the same
 // command; in a managed cluster their primaries move them step by step.
 type Want struct {
-	PlanBase uint64         `json:"base"`    // State.PlanBase at the time of planning; the command is refused if it has changed
-	Want     []byte         `json:"want"`    // R big-endian uint16 node indexes per slot; see PackWant
-	Changes  []api.ChangeID `json:"changes"` // pending changes that the plan includes
+	PlanBase uint64         `json:"base"`            // State.PlanBase at the time of planning; the command is refused if it has changed
+	Want     []byte         `json:"want"`            // R big-endian uint16 node indexes per slot; see PackWant
+	Changes  []api.ChangeID `json:"changes"`         // pending changes that the plan includes
+	Homes    *Homes         `json:"homes,omitempty"` // nil: they stay
+}
+
+func (c Want) fieldLevel() int {
+	if c.Homes != nil {
+		return api.BalanceLevel
+	}
+	return 1
 }
 
 func (c Want) apply(t *txn) *api.Problem {
@@ -21,6 +29,9 @@ func (c Want) apply(t *txn) *api.Problem {
 	}
 	rows, problem := t.unpackRows(c.Want)
 	if problem != nil {
+		return problem
+	}
+	if problem := t.setHomes(c.Homes); problem != nil {
 		return problem
 	}
 	if t.state.HandsOver() {

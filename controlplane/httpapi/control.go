@@ -7,6 +7,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/balance"
 )
 
 // Control is what the API needs from a member. Each group of routes gets only the parts that it uses.
@@ -82,6 +83,8 @@ type Beats interface {
 	FilesOf(id api.NodeID) *api.FileReport
 	// StoreOf is what a node reports about its data directory and its disks. Every member knows of damage.
 	StoreOf(node *fsm.Node) *api.StoreReport
+	// Loads sums up what the nodes report about their slots. The result must not be changed.
+	Loads(now time.Time) (*balance.Loads, *api.Problem)
 	// KeyAlarms sums up what the nodes report about the alarms of their keys.
 	KeyAlarms(now time.Time) (api.AlarmSummary, *api.Problem)
 }

@@ -122,7 +122,15 @@ func (m localMember) Traffic(_ context.Context, window time.Duration) (api.Traff
 	if problem != nil {
 		return api.Traffic{}, problem
 	}
-	return *traffic, nil
+	shown := *traffic
+	if !m.auth.disabled() {
+		shown.Keys = nil // everyone who may read sees the findings
+	}
+	return shown, nil
+}
+
+func (m localMember) Load(context.Context) (api.ClusterLoad, error) {
+	return clusterLoad(m.replica, m.beats)
 }
 
 // Alarms, those of keys, has no details of examples, because everyone who may read sees the findings.

@@ -105,8 +105,12 @@ func (g *keyChangeRoutes) deleteKey(w http.ResponseWriter, r *http.Request) erro
 	})
 }
 
-// clearLimits removes the own limits of a key that was deleted. A suspension stays: it may be meant to keep the key from coming back.
+// clearLimits removes the pin and the own limits of a key that was deleted. A suspension stays: it may be meant to keep the key from
+// coming back.
 func clearLimits(r *http.Request, commands *commandWriter, key []byte) error {
+	if err := unpin(r, commands, key); err != nil {
+		return err
+	}
 	if commands.replica.State().LimitsOf(key).Own == (api.Limits{}) {
 		return nil
 	}

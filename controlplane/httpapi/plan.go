@@ -16,6 +16,7 @@ type planRoutes struct {
 	proposer Proposer
 	beats    Beats
 	commands *commandWriter
+	shown    shownLoads
 }
 
 func (g *planRoutes) routes() []route {
@@ -47,7 +48,7 @@ func (g *planRoutes) planRing(w http.ResponseWriter, r *http.Request) error {
 	return g.plan(w, r, intent{
 		apply: request.Apply, expect: request.Expect,
 		propose: func(state *fsm.State, changes []api.ChangeID) (planner.Proposal, *api.Problem) {
-			return planner.Propose(state, request, changes)
+			return g.proposeWithLoads(state, request, changes)
 		},
 	})
 }

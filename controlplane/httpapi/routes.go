@@ -75,6 +75,7 @@ func (s *Server) attachGroups(config Config) {
 		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&restoreRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
+		&loadRoutes{replica: control, beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&memberRoutes{members: control},
 		&snapshotRoutes{replica: control, proposer: control, commands: commands, decoders: make(chan struct{}, decodersMax)},

@@ -2,7 +2,7 @@
 //
 // The package is pure and runs only on the leader, which then commits the result through Raft. It decides when a plan is
 // due, which nodes may hold slots, and which changes may move which slots. Package api/ring distributes the slots evenly,
-// and package fsm applies the plan.
+// and package fsm applies the plan. A second pass makes the exceptions: for pins, moves by hand, and what package balance decides.
 //
 // A Proposal is a plan requested by an operator: a command, and its effect on a copy of the state.
 //
@@ -173,8 +173,22 @@ const maxInt = int(^uint(0) >> 1)
 
 // Plan returns the wanted replicas of every slot, and the number of slots for which they change.
 func Plan(state *fsm.State, changes []api.ChangeID) (want []ring.NodeIndex, moved int) {
-	table := current(state)
-	want = spread(state, table, changes, mayMoveWaiting(state, changes))
+	want, _, moved = plan(state, changes)
+	return want, moved
+}
+
+// Command is Plan, as the command that applies it.
+func Command(state *fsm.State, changes []api.ChangeID) (command fsm.Want, moved int) {
+	want, homes, moved := plan(state, changes)
+	return fsm.Want{PlanBase: state.PlanBase(), Want: fsm.PackWant(want), Changes: changes, Homes: homes}, moved
+}
+
+func plan(state *fsm.State, changes []api.ChangeID) (want []ring.NodeIndex, homes *fsm.Homes, moved int) {
+	table, ends := current(state), endsExceptions(state, false, changes)
+	l := newLayout(state, spread(state, evenTable(state), changes, mayMoveWaiting(state, changes)), changes)
+	l.keepExceptions(func(ring.Slot) bool { return !ends })
+	l.applyPins(changes)
+	want, homes = l.want, l.homes()
 	keepCopies(state, want, nil)
 	for slot := range table.Epochs {
 		row := want[slot*table.Replicas : (slot+1)*table.Replicas]
@@ -182,7 +196,7 @@ func Plan(state *fsm.State, changes []api.ChangeID) (want []ring.NodeIndex, move
 			moved++
 		}
 	}
-	return want, moved
+	return want, homes, moved
 }
 
 // current returns the ring that a plan starts from: the present one, or in managed clusters the wanted one.
@@ -266,12 +280,13 @@ func mayMoveWaiting(state *fsm.State, changes []api.ChangeID) bool {
 	return false
 }
 
-// candidates returns the nodes that may hold slots. Draining nodes are not among them. With takeFromWaiting, slots may also
-// leave nodes with on_down "wait".
+// candidates returns the nodes that may hold slots. Draining nodes are not among them, nor those that are set aside. With
+// takeFromWaiting, slots may also leave nodes with on_down "wait".
 func candidates(state *fsm.State, takeFromWaiting bool) []ring.Candidate {
 	var list []ring.Candidate
+	aside := setAside(state)
 	for _, node := range state.Nodes() {
-		if !node.Schedulable() {
+		if !node.Schedulable() || aside[node.Index] {
 			continue
 		}
 		list = append(list, ring.Candidate{

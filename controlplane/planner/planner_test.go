@@ -64,8 +64,8 @@ func (w *world) settle() int {
 	if len(agenda.Plan) == 0 {
 		return -1
 	}
-	want, moved := Plan(w.state, agenda.Plan)
-	w.apply(fsm.Want{PlanBase: w.state.PlanBase(), Want: fsm.PackWant(want), Changes: agenda.Plan})
+	command, moved := Command(w.state, agenda.Plan)
+	w.apply(command)
 	return moved
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/balance"
 )
 
 // Proposal is a command that applies a plan, and its effect. The effect is found by applying the command to a copy of the
@@ -21,11 +22,18 @@ type Proposal struct {
 // Propose plans what an operator requested, together with the given pending changes. Edits that are refused are left out
 // and listed as blocked.
 func Propose(state *fsm.State, ask api.PlanRequest, changes []api.ChangeID) (Proposal, *api.Problem) {
-	return propose(state, ask, 0, changes)
+	return propose(state, ask, 0, changes, nil)
+}
+
+// ProposeWithLoads is Propose for a plan that may balance, and shows the load of each node. loads may be nil.
+func ProposeWithLoads(state *fsm.State, ask api.PlanRequest, changes []api.ChangeID, loads *balance.Loads) (Proposal, *api.Problem) {
+	isEmpty := len(ask.Add)+len(ask.Remove)+len(ask.Drain)+len(ask.Undrain)+len(ask.Weights)+len(ask.Move)+len(ask.Pin)+len(ask.Unpin) == 0
+	ask.Balance = ask.Balance || isEmpty && ask.Replicas == 0 && state.Settings.Balance == api.BalanceLoad
+	return propose(state, ask, 0, changes, loads)
 }
 
 // propose is Propose, or reverses a running change of the number of replicas.
-func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, changes []api.ChangeID) (Proposal, *api.Problem) {
+func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, changes []api.ChangeID, loads *balance.Loads) (Proposal, *api.Problem) {
 	request := planRequest{state: state, noAddress: make(map[api.NodeID]bool)}
 	edits := request.edits(ask)
 	edited, done, refused := state.WithEdits(edits)
@@ -33,22 +41,30 @@ func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, change
 		request.block(fieldOf(ask, refusal), refusal.Node, refusal.Problem)
 	}
 	takeFromWaiting := ask.Rebalance || request.joins || len(done.Patch) > 0 || mayMoveWaiting(state, changes)
-	var want []ring.NodeIndex
-	if done.Replicas != 0 {
-		want = resize(state, edited, changes)
-	} else {
-		want = spread(edited, current(edited), changes, takeFromWaiting)
+	var even []ring.NodeIndex
+	switch {
+	case done.Replicas != 0:
+		even = resize(state, edited, changes)
+	case onlyPlaces(state, edited, ask, done, changes):
+		even = evenTable(edited).Owners
+	default:
+		even = spread(edited, evenTable(edited), changes, takeFromWaiting)
 	}
-	keepCopies(edited, want, done.Remove)
 	command := fsm.ApplyPlan{
 		PlanBase: state.PlanBase(), BaseChange: state.NewestChange(), Edits: done, Rebalance: ask.Rebalance, Planned: changes, Cancels: cancels,
-		Want: fsm.PackWant(want),
 	}
-	plan, problem := preview(state, command)
+	l, note := newLayout(edited, even, changes), ""
+	if command.Places = request.place(l, ask, done, changes); ask.Balance {
+		command.Balance, note = l.balance(loads)
+	}
+	command.Homes = l.homes()
+	keepCopies(edited, l.want, done.Remove)
+	command.Want = fsm.PackWant(l.want)
+	plan, problem := preview(state, command, loads)
 	if problem != nil {
 		return Proposal{}, problem
 	}
-	plan.Blocked = request.blocked
+	plan.Blocked, plan.Note = request.blocked, joinNotes(plan.Note, command.Balance, note)
 	if done.Replicas != 0 {
 		plan.Note = joinNotes(plan.Note, tooFewNodes(edited))
 	}
@@ -93,6 +109,7 @@ func (r *planRequest) edits(ask api.PlanRequest) fsm.Edits {
 			edits.Patch = append(edits.Patch, fsm.Patch{Node: id, Patch: api.NodePatch{Weight: &weight}})
 		}
 	}
+	r.pinEdits(ask, &edits)
 	return edits
 }
 
@@ -213,7 +230,7 @@ func joinNotes(notes ...string) string {
 }
 
 // preview returns the effect of a command, by applying it to a copy of the state.
-func preview(state *fsm.State, command fsm.ApplyPlan) (api.RingPlan, *api.Problem) {
+func preview(state *fsm.State, command fsm.ApplyPlan, loads *balance.Loads) (api.RingPlan, *api.Problem) {
 	after, result := state.Preview(command)
 	if result.Problem != nil {
 		return api.RingPlan{}, result.Problem
@@ -236,6 +253,7 @@ func preview(state *fsm.State, command fsm.ApplyPlan) (api.RingPlan, *api.Proble
 		Changes: !command.Edits.Empty() || len(diff.Slots) > 0 || command.Rollback != 0 && len(command.Planned) > 0,
 	}
 	plan.Digest = digest(plan.Cause, diff)
+	addLoads(&plan, was, is, loads)
 	if state.HandsOver() {
 		plan.Copied, plan.Deleted = countCopies(diff)
 		plan.Estimate = estimate(state, len(diff.Slots))

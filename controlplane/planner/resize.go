@@ -46,7 +46,7 @@ func replicasToKeep(state *fsm.State, number ring.Slot, replicas int) []ring.Nod
 
 // CancelResize plans the return to the number of replicas that slots had before a change.
 func CancelResize(state *fsm.State, cancelled *fsm.Change, changes []api.ChangeID) (Proposal, *api.Problem) {
-	return propose(state, api.PlanRequest{Replicas: cancelled.ReplicasBefore}, cancelled.ID, changes)
+	return propose(state, api.PlanRequest{Replicas: cancelled.ReplicasBefore}, cancelled.ID, changes, nil)
 }
 
 // tooFewNodes says that slots cannot have as many replicas as the settings say, or returns "".

@@ -13,7 +13,7 @@ const rollbackNote = "only the slots go back to their nodes; the list of nodes, 
 
 // Rollback plans the ring that resulted from an earlier change, together with the given pending changes. Other nodes
 // take the places of nodes that were removed, are down or are draining, as evenly as possible. A node that registered again
-// under its old ID counts as the same. Slots of pinned nodes stay there.
+// under its old ID counts as the same. Slots of pinned nodes stay there, and so do those of pinned keys.
 func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Proposal, *api.Problem) {
 	rows, problem := wantOf(state, to)
 	if problem != nil {
@@ -24,11 +24,15 @@ func Rollback(state *fsm.State, to api.ChangeID, changes []api.ChangeID) (Propos
 		return Proposal{}, api.NewProblem(api.CodeNoNodes, "no node could take slots").WithNext("start a node, or undrain one")
 	}
 	want := restore(state, rows, nodes, changes)
+	now := current(state)
+	for slot := range pinnedSlots(state) {
+		copy(want[int(slot)*now.Replicas:], now.ReplicasOf(slot))
+	}
 	keepCopies(state, want, nil)
 	command := fsm.ApplyPlan{
 		PlanBase: state.PlanBase(), BaseChange: state.NewestChange(), Rollback: to, Planned: changes, Want: fsm.PackWant(want),
 	}
-	plan, problem := preview(state, command)
+	plan, problem := preview(state, command, nil)
 	if problem != nil {
 		return Proposal{}, problem
 	}

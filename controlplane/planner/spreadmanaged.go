@@ -20,9 +20,9 @@ func assignManaged(state *fsm.State, rows []ring.NodeIndex, width int, changes [
 	replicas := state.Settings.Replicas
 	pinned := pinnedNodes(state, changes)
 	available := candidates(state, false)
-	all := slices.Clone(available)
+	all, aside := slices.Clone(available), setAside(state)
 	for _, node := range state.Nodes() {
-		if pinned[node.Index] {
+		if pinned[node.Index] && !aside[node.Index] {
 			all = append(all, ring.Candidate{
 				Index: node.Index, ID: node.Registration.ID, Weight: node.Registration.Weight, Zone: node.Registration.Zone, Pinned: true,
 			})

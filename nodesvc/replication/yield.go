@@ -44,11 +44,12 @@ func (rs replicas) lacksRoom(replica api.Replica) bool {
 	return rs[replica] != nil && rs[replica].noRoom
 }
 
-// Size returns about how many bytes other nodes would have to store of this store's slots.
-func (e *Engine) Size() (bytes uint64) {
+// Sizes returns, by slot, about how many bytes other nodes would have to store of this store's slots. It ends with the last one.
+func (e *Engine) Sizes() (bytes []uint64) {
 	e.forEachSlot(func(s *slot) {
 		if _, holds := s.holding(); holds {
-			bytes += s.size()
+			bytes = append(bytes, make([]uint64, max(0, int(s.number)+1-len(bytes)))...)
+			bytes[s.number] = s.size()
 		}
 	})
 	return bytes

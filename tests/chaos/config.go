@@ -25,6 +25,8 @@ type Config struct {
 	Slots      int
 	Rate       int  // requests per second
 	Moves      bool // whether slots move
+	// BalancesLoad sets balance=load, and adds pins and moves by hand to the moves.
+	BalancesLoad bool
 	// ExpectViolation makes the run succeed only if it finds a violation. It is for nodes that are broken on purpose.
 	ExpectViolation bool
 	// Archive turns the archive on. The caller then sets Bucket, see StartBucket.
@@ -37,7 +39,7 @@ type Config struct {
 func (c Config) hasAlarms() bool { return c.State == "managed" }
 
 // ReadConfig reads CHAOS_FOLDER, CHAOS_BINARY, CHAOS_NODE_BINARY, CHAOS_TIME, CHAOS_SEED, CHAOS_STATE,
-// CHAOS_SERVICE, CHAOS_REPLICAS, CHAOS_SLOTS, CHAOS_RATE, CHAOS_MOVES, CHAOS_EXPECT and CHAOS_ARCHIVE.
+// CHAOS_SERVICE, CHAOS_REPLICAS, CHAOS_SLOTS, CHAOS_RATE, CHAOS_MOVES, CHAOS_BALANCE, CHAOS_EXPECT and CHAOS_ARCHIVE.
 func ReadConfig() (c Config, err error) {
 	c.Dir, c.Binary = os.Getenv("CHAOS_FOLDER"), os.Getenv("CHAOS_BINARY")
 	if c.Dir == "" || c.Binary == "" {
@@ -73,6 +75,7 @@ func ReadConfig() (c Config, err error) {
 		return c, fmt.Errorf("CHAOS_SERVICE is %s or, with state managed, %s or %s, not %q", ServiceKV, ServicePython, ServicePerKey, c.Service)
 	}
 	c.Moves = variable("CHAOS_MOVES", "on") == "on"
+	c.BalancesLoad = variable("CHAOS_BALANCE", "count") == "load"
 	c.ExpectViolation = variable("CHAOS_EXPECT", "") == "violation"
 	c.Archive, c.KeyFile = variable("CHAOS_ARCHIVE", "0") != "0", filepath.Join(c.Dir, "archive.key")
 	if c.Archive && c.State != "managed" {

@@ -68,6 +68,9 @@ func (m *mover) rest(ctx context.Context) {
 
 func (m *mover) once(ctx context.Context) error {
 	node := api.NodeID(m.cluster.fleet.Nodes[m.random.IntN(len(m.cluster.fleet.Nodes))])
+	if m.cluster.config.BalancesLoad && m.random.IntN(2) == 0 {
+		return m.place(ctx, node)
+	}
 	switch dice := m.random.IntN(10); {
 	case dice < 3 && m.drained == "":
 		_, err := m.cluster.client.Drain(ctx, node)

@@ -39,6 +39,7 @@ var clusterFaults = []fault{
 	{"evict", 2, (*nemesis).evictOne},
 	{"change weight", 4, (*nemesis).changeWeight},
 	{"change replicas", 4, (*nemesis).changeReplicas},
+	{"place slots", 4, (*nemesis).placeSlots},
 	{"reset connections", 4, (*nemesis).resetSome},
 	{"election", 2, func(n *nemesis) { n.controlPlane.dropLeader() }},
 	{"pause of a member", 3, (*nemesis).pauseMember},

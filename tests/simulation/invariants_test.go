@@ -34,7 +34,7 @@ type counts struct {
 	Shrinks, Restores, Reports     int
 	Crashes, Restarts, Elections   int
 	Faults, Resizes, Cancelled     int
-	OlderDisks                     int
+	OlderDisks, Placed             int
 	Renewed                        int // slots that have begun another line in the archive
 	DiskFailures, Copies           uint64
 

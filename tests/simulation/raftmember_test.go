@@ -116,8 +116,8 @@ func (m *raftMember) nextCommand() fsm.Command {
 	case len(due.Hold) > 0:
 		return fsm.Hold{Changes: due.Hold, Reason: "too many nodes went down at once"}
 	case len(due.Plan) > 0:
-		want, _ := planner.Plan(state, due.Plan)
-		return fsm.Want{PlanBase: state.PlanBase(), Want: fsm.PackWant(want), Changes: due.Plan}
+		command, _ := planner.Command(state, due.Plan)
+		return command
 	case ledFor < replanAfterElection:
 		return nil
 	}

@@ -172,5 +172,6 @@ func (c *counts) add(other counts) {
 	c.Elections += other.Elections
 	c.Restores += other.Restores
 	c.Resizes += other.Resizes
+	c.Placed += other.Placed
 	c.AlarmsRepeated += other.AlarmsRepeated
 }

@@ -20,11 +20,15 @@ func newSlots(bits ring.Bits, nodes []node) slots {
 
 // with returns the ring after a change to these nodes.
 func (s slots) with(nodes []node) slots {
+	return slots{bits: s.bits, owners: ring.Assign(s.owners, 1, candidatesOf(nodes)).Want}
+}
+
+func candidatesOf(nodes []node) []ring.Candidate {
 	candidates := make([]ring.Candidate, len(nodes))
 	for i, node := range nodes {
 		candidates[i] = ring.Candidate{Index: ring.NodeIndex(node.id), ID: api.NodeID(node.name()), Weight: node.weight}
 	}
-	return slots{bits: s.bits, owners: ring.Assign(s.owners, 1, candidates).Want}
+	return candidates
 }
 
 func (s slots) locate(hashes []uint64, holders []int32) {

@@ -2,12 +2,14 @@
 
 import { get } from '../lib/api.js'
 import { clock, count, counted, duration, percent, readable, size } from '../lib/format.js'
+import { Reading } from '../lib/reading.js'
 import { h } from '../lib/view.js'
-import { cancel, rebalance } from '../parts/actions.js'
+import { balance, cancel, rebalance } from '../parts/actions.js'
 import { propose } from '../parts/dialog.js'
 import { nodeButtons } from '../parts/nodebuttons.js'
 import { choice } from '../parts/fields.js'
 import { changeLink, nodeLink } from '../parts/links.js'
+import { loadView } from '../parts/load.js'
 import { mark } from '../parts/mark.js'
 import { changeState, nodeState } from '../parts/state.js'
 
@@ -24,9 +26,13 @@ export function moves(app) {
   /** @type {Node[]} */
   let nodes = []
   let wanted = ''
+  /** @type {Reading<import('../parts/load.js').ClusterLoad>} */
+  const load = new Reading(() => app.update())
   return {
     title: 'Moves',
+    polls: true,
     async refresh() {
+      load.renew(() => get('load'))
       const [changes, list] = await Promise.all([get('ring/changes', { limit: changesRead }), get('nodes', { limit: nodesRead })])
       running = changes.changes.filter((/** @type {Change} */ { status }) => ['pending', 'running', 'held'].includes(status))
       nodes = list.nodes
@@ -36,6 +42,8 @@ export function moves(app) {
       running?.length === 0 && h('p', null, 'No change is moving slots.'),
       app.live.overview?.cluster.degraded && h('p', { class: 'note warn' }, readable(app.live.overview.cluster.degraded.summary), '.'),
       running?.map(change => progress(change)),
+      load.value && app.live.overview?.cluster.settings.state !== 'none' && h('section', null, h('h2', null, 'Load'), loadView(load.value),
+        app.operator && h('p', { class: 'buttons' }, h('button', { onclick: () => propose(app, balance()) }, 'Even out the load …'))),
       app.operator && start(),
     ],
   }

@@ -91,6 +91,9 @@ export function ring(app, _, query) {
     const shares = groups.flatMap(({ share }) => share ?? []).toSorted((a, b) => a - b)
     if (!shares.length) return
     const [least, most] = [shares[0], shares[shares.length - 1]].map(share => share.toFixed(2))
+    if (app.live.overview?.cluster.settings.balance === 'load') {
+      return h('p', null, 'Slots are placed by their ', h('a', { href: '#/moves' }, 'load'), `: nodes have ${least} to ${most} times their share of slots.`)
+    }
     const even = Number(most) <= evenMax
     return [
       h('p', null, even ? mark('good', 'Spread evenly') : mark('warn', 'Not spread evenly'),

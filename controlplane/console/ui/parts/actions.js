@@ -56,6 +56,8 @@ export const remove = id => ofRing(`Remove ${id} from the cluster?`, `Remove ${i
 
 export const rebalance = () => ofRing('Spread the slots evenly?', 'Spread them', { rebalance: true })
 
+export const balance = () => ofRing('Even out the load?', 'Even it out', { balance: true })
+
 /** @param {import('../lib/types.js').Change} change */
 export const rollBack = ({ id, cause }) => planned(`Give the slots back to the nodes that had them after change ${id} (${cause})?`,
   'Roll back', 'ring/rollback', { change: id, dry_run: true }, { change: id })

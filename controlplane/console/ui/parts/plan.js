@@ -2,10 +2,11 @@
 
 import { count, counted, duration, percent, seconds, size } from '../lib/format.js'
 import { h } from '../lib/view.js'
+import { plannedLoadView } from './load.js'
 import { table } from './table.js'
 
 /**
- * @typedef {{ id: string, before: number, after: number, fate?: string }} PlanNode
+ * @typedef {{ id: string, before: number, after: number, fate?: string } & import('./load.js').PlannedLoad} PlanNode
  * @typedef {{ cause: string, digest: string, slots: number, moved: number, copied?: number, copied_bytes?: number, leaves_state: number,
  *   lossy: number, nodes: PlanNode[], estimate?: { takes: string, change: number }, changes: boolean, note?: string,
  *   blocked?: { node: string, detail: string, next?: string }[], applied?: { change: number } }} Plan
@@ -36,6 +37,7 @@ export function planView(plan, down) {
       ],
     }),
     changed.length > nodesShown && h('p', null, `${counted(changed.length - nodesShown, 'other node')} would change less.`),
+    plannedLoadView(plan.nodes),
     plan.note && h('p', null, plan.note),
   ]
 }

@@ -1,0 +1,215 @@
+package planner
+
+import (
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/balance"
+)
+
+// layout is a plan in two passes. The first distributes the slots by their number. The second makes exceptions to that: for slots that
+// were balanced, moved by hand, or pinned.
+type layout struct {
+	state      *fsm.State
+	even, want []ring.NodeIndex        // the results of the passes
+	usable     map[ring.NodeIndex]bool // nodes that may keep their places in exceptions
+	kept       map[api.NodeID]bool     // for pinned keys
+}
+
+// newLayout continues a first pass.
+func newLayout(state *fsm.State, even []ring.NodeIndex, changes []api.ChangeID) *layout {
+	l := &layout{state: state, even: even, usable: pinnedNodes(state, changes), kept: state.KeptNodes()}
+	for _, node := range candidates(state, false) {
+		l.usable[node.Index] = true
+	}
+	for index := range setAside(state) {
+		delete(l.usable, index)
+	}
+	l.spareKeptNodes()
+	l.want = slices.Clone(l.even)
+	return l
+}
+
+// evenTable returns the ring that a first pass starts from: the exceptions are at home.
+func evenTable(state *fsm.State) *ring.Table {
+	table := current(state)
+	for slot, home := range state.Homes() {
+		copy(table.ReplicasOf(slot), home)
+	}
+	return table
+}
+
+func (l *layout) row(rows []ring.NodeIndex, slot ring.Slot) []ring.NodeIndex {
+	replicas := l.state.Settings.Replicas
+	return rows[int(slot)*replicas : (int(slot)+1)*replicas]
+}
+
+func (l *layout) isKept(index ring.NodeIndex) bool {
+	node := l.state.NodeAt(index)
+	return node != nil && l.kept[node.Registration.ID]
+}
+
+func (l *layout) zoneOf(index ring.NodeIndex) string {
+	if node := l.state.NodeAt(index); node != nil {
+		return node.Registration.Zone
+	}
+	return ""
+}
+
+// setAside returns the nodes that get nothing in a first pass, because they are kept for pinned keys. It returns none if the others are
+// too few for the replicas of a slot, or are in too few zones.
+func setAside(state *fsm.State) map[ring.NodeIndex]bool {
+	kept := state.KeptNodes()
+	if len(kept) == 0 {
+		return nil
+	}
+	aside := make(map[ring.NodeIndex]bool)
+	var all, others []ring.NodeIndex
+	for _, node := range state.Nodes() {
+		switch {
+		case node.Draining || node.Out:
+		case kept[node.Registration.ID]:
+			all, aside[node.Index] = append(all, node.Index), true
+		default:
+			all, others = append(all, node.Index), append(others, node.Index)
+		}
+	}
+	zoneOf, replicas := (&layout{state: state}).zoneOf, state.Settings.Replicas
+	if len(others) < min(replicas, len(all)) || balance.Zones(others, zoneOf) < min(replicas, balance.Zones(all, zoneOf)) {
+		return nil
+	}
+	return aside
+}
+
+// spareKeptNodes makes followers of the nodes that are kept for pinned keys, and could not be set aside. A slot keeps the primary
+// that it had, or gets the one with the fewest slots.
+func (l *layout) spareKeptNodes() {
+	if len(l.kept) == 0 {
+		return
+	}
+	primaries, before := make(map[ring.NodeIndex]int), evenTable(l.state)
+	for row := range slices.Chunk(l.even, l.state.Settings.Replicas) {
+		primaries[row[0]]++
+	}
+	share := func(index ring.NodeIndex) float64 {
+		return float64(primaries[index]) / float64(l.state.NodeAt(index).Registration.Weight)
+	}
+	for number := range l.state.SlotCount() {
+		row, best := l.row(l.even, ring.Slot(number)), 0
+		if !l.isKept(row[0]) || l.state.Slot(ring.Slot(number)).Recovering() {
+			continue
+		}
+		was := before.Primary(ring.Slot(number))
+		for place, index := range row {
+			if l.usable[index] && !l.isKept(index) && (best == 0 || index == was || row[best] != was && share(index) < share(row[best])) {
+				best = place
+			}
+		}
+		primaries[row[best]]++
+		balance.MakePrimary(row, best)
+	}
+}
+
+// keepExceptions leaves those exceptions where they are that stay, as long as their nodes can hold them. The others go home.
+func (l *layout) keepExceptions(stays func(ring.Slot) bool) {
+	if !l.state.HasHomes() {
+		return
+	}
+	table := current(l.state)
+	for slot := range l.state.Homes() {
+		row, home := table.ReplicasOf(slot), l.row(l.even, slot)
+		isHomeGone := !l.isSound(slot, home, ring.NoNode) // no first pass has followed the loss of its node
+		if l.state.Slot(slot).Recovering() || isHomeGone || stays(slot) && l.isSound(slot, row, ring.NoNode) && !l.isKept(row[0]) {
+			copy(l.row(l.want, slot), row)
+		}
+	}
+}
+
+// isSound reports whether a slot may have a row: it is as safe as that of the first pass. pinned is a node that may be in it anyway.
+func (l *layout) isSound(slot ring.Slot, row []ring.NodeIndex, pinned ring.NodeIndex) bool {
+	even := l.row(l.even, slot)
+	for place, index := range row {
+		if index == ring.NoNode && even[place] != ring.NoNode || index != ring.NoNode && index != pinned && !l.usable[index] {
+			return false
+		}
+	}
+	return balance.Zones(row, l.zoneOf) >= balance.Zones(even, l.zoneOf)
+}
+
+// applyPins gives pinned slots to their nodes. A node that is down keeps its slots until it is out, and gets no others.
+func (l *layout) applyPins(changes []api.ChangeID) {
+	if len(l.state.Pins()) == 0 {
+		return
+	}
+	table, awaited := current(l.state), pinnedNodes(l.state, changes)
+	for _, pin := range l.state.Pins() {
+		node, row, was := l.state.Node(pin.Node), l.row(l.want, pin.Slot), table.ReplicasOf(pin.Slot)
+		if node == nil || l.state.Slot(pin.Slot).Recovering() || !node.Schedulable() && !(awaited[node.Index] && was[0] == node.Index) {
+			continue
+		}
+		if l.isSound(pin.Slot, was, node.Index) {
+			copy(row, was)
+		}
+		l.moveTo(row, node.Index)
+	}
+}
+
+// moveTo makes a node the primary of a row. If it is new there, it takes a vacant place, that of a node in its zone, or the primary's.
+func (l *layout) moveTo(row []ring.NodeIndex, to ring.NodeIndex) {
+	place := slices.Index(row, to)
+	if place < 0 {
+		place = slices.Index(row, ring.NoNode)
+	}
+	if place < 0 {
+		place = l.placeFor(row, to)
+	}
+	row[place] = to
+	balance.MakePrimary(row, place)
+}
+
+// placeFor returns the first place of a row at which a node leaves it with the most zones.
+func (l *layout) placeFor(row []ring.NodeIndex, to ring.NodeIndex) (best int) {
+	most := 0
+	for place := range row {
+		next := slices.Clone(row)
+		next[place] = to
+		if zones := balance.Zones(next, l.zoneOf); zones > most {
+			best, most = place, zones
+		}
+	}
+	return best
+}
+
+// homes returns the homes of the exceptions for a command: nil if there neither are nor were any.
+func (l *layout) homes() *fsm.Homes {
+	homes := fsm.Homes{}
+	for number := range l.state.SlotCount() {
+		if slot := ring.Slot(number); !slices.Equal(l.row(l.want, slot), l.row(l.even, slot)) {
+			homes = homes.Add(slot, l.row(l.even, slot))
+		}
+	}
+	if len(homes) == 0 && !l.state.HasHomes() {
+		return nil
+	}
+	return &homes
+}
+
+// endsExceptions reports whether an operator has asked for equal numbers of slots. Pins stay.
+func endsExceptions(state *fsm.State, isAsked bool, changes []api.ChangeID) bool {
+	isRequest := func(id api.ChangeID) bool {
+		change, problem := state.Change(id)
+		return problem == nil && change.Kind == "rebalance" && change.Actor != "system"
+	}
+	return state.Settings.Balance != api.BalanceLoad && (isAsked || slices.ContainsFunc(changes, isRequest))
+}
+
+// pinnedSlots returns the node of each slot that has a pinned key.
+func pinnedSlots(state *fsm.State) map[ring.Slot]api.NodeID {
+	pinned := make(map[ring.Slot]api.NodeID)
+	for _, pin := range state.Pins() {
+		pinned[pin.Slot] = pin.Node
+	}
+	return pinned
+}

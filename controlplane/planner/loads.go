@@ -1,0 +1,95 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/balance"
+)
+
+// loadsByNode adds up the slots of a table.
+func loadsByNode(table *ring.Table, loads *balance.Loads) map[api.NodeID]api.NodeLoad {
+	sums := make([]api.NodeLoad, len(table.Nodes))
+	for number, slot := range loads.Slots[:min(len(loads.Slots), len(table.Epochs))] {
+		for place, index := range table.ReplicasOf(ring.Slot(number)) {
+			if int(index) >= len(sums) {
+				continue
+			}
+			sum := &sums[index]
+			if sum.Bytes += slot.Bytes; place == 0 {
+				sum.Rate, sum.Busy, sum.Load = sum.Rate+slot.Rate, sum.Busy+slot.Busy, sum.Load+slot.Load
+			}
+		}
+	}
+	byID := make(map[api.NodeID]api.NodeLoad, len(sums))
+	for index, sum := range sums {
+		sum.ID = table.Nodes[index].ID
+		byID[sum.ID] = sum
+	}
+	return byID
+}
+
+// addLoads adds to a plan what it does to the load and the bytes of each node, if any were reported.
+func addLoads(plan *api.RingPlan, was, is *ring.Table, loads *balance.Loads) {
+	if loads == nil || len(loads.Nodes) == 0 {
+		return
+	}
+	before, after := loadsByNode(was, loads), loadsByNode(is, loads)
+	for i, node := range plan.Nodes {
+		from, to := before[node.ID], after[node.ID]
+		plan.Nodes[i].Load = &api.PlanLoad{Before: from.Load, After: to.Load, BytesBefore: from.Bytes, BytesAfter: to.Bytes}
+	}
+}
+
+// DescribeLoad returns the load of each node once all moves have ended, and the busiest slots.
+func DescribeLoad(state *fsm.State, loads *balance.Loads, now time.Time) api.ClusterLoad {
+	table, kept := current(state), state.KeptNodes()
+	described := api.ClusterLoad{
+		Balance: cmp.Or(state.Settings.Balance, api.BalanceCount), Measured: api.Duration(loads.Measured.Round(time.Second)), Rate: loads.Rate,
+		Resting: Resting(state, loads, now), Nodes: []api.NodeLoad{}, Slots: busiestSlots(table, loads),
+	}
+	sums, placed := loadsByNode(table, loads), make(map[ring.NodeIndex]int)
+	for slot, home := range state.Homes() {
+		placed[table.Primary(slot)]++
+		placed[home[0]]--
+	}
+	var shared, weights float64
+	for _, node := range state.Nodes() {
+		if sharesLoad(node, kept) {
+			shared, weights = shared+sums[node.Registration.ID].Load, weights+float64(node.Registration.Weight)
+		}
+	}
+	for _, node := range state.Nodes() {
+		id := node.Registration.ID
+		sum, reporter := sums[id], loads.Nodes[id]
+		if sum.Placed, sum.Alone = placed[node.Index], kept[id]; sharesLoad(node, kept) {
+			sum.Share = shared * float64(node.Registration.Weight) / weights
+		}
+		if reporter.Disk.IsKnown {
+			sum.FreeDisk = &reporter.Disk.Room
+		}
+		if reporter.Memory > 0 {
+			sum.FreeMemory = &reporter.FreeMemory
+		}
+		described.Nodes = append(described.Nodes, sum)
+	}
+	return described
+}
+
+func busiestSlots(table *ring.Table, loads *balance.Loads) []api.SlotLoad {
+	slots := []api.SlotLoad{}
+	for number, slot := range loads.Slots[:min(len(loads.Slots), len(table.Epochs))] {
+		if slot.Load > 0 {
+			node, _ := table.Node(table.Primary(ring.Slot(number)))
+			slots = append(slots, api.SlotLoad{
+				Slot: api.Slot(number), Node: node.ID, Rate: slot.Rate, Busy: slot.Busy, Load: slot.Load, Bytes: slot.Bytes,
+			})
+		}
+	}
+	slices.SortStableFunc(slots, func(a, b api.SlotLoad) int { return cmp.Compare(b.Load, a.Load) })
+	return slots[:min(len(slots), api.LoadBusiestMax)]
+}
