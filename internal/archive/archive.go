@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,7 +45,21 @@ func (a *Archive) path(name string) string { return a.id + "/" + name }
 // put stores an object with one block.
 func (a *Archive) put(ctx context.Context, name string, plain []byte) error {
 	s := newSealer(a.key, a.path(name), nil)
-	return a.bucket.Put(ctx, s.name, s.appendBlock(s.header(a.key), plain))
+	return a.store(ctx, name, s.appendBlock(s.header(a.key), plain))
+}
+
+// store stores an object, and reads its end back: a server may confirm an object that it then serves empty or cut off, and what the
+// object replaces is soon deleted. A bundle needs no check, since replicas keep its records until the archiver has read it.
+func (a *Archive) store(ctx context.Context, name string, object []byte) error {
+	if err := a.bucket.Put(ctx, a.path(name), object); err != nil || strings.HasPrefix(name, dirIn) {
+		return err
+	}
+	at := len(object) - tagSize
+	end, err := a.bucket.GetRange(ctx, a.path(name), int64(at), tagSize)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, bucket.ErrShort) || err == nil && !bytes.Equal(end, object[at:]) {
+		return fmt.Errorf("the bucket has confirmed %s, but does not return it", a.path(name))
+	}
+	return err
 }
 
 // get reads what put has stored.

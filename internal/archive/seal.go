@@ -26,6 +26,7 @@ const (
 	objectFormat = 1
 	nameHashSize = 8
 	saltSize     = 24
+	tagSize      = 16 // of GCM, which ends each block
 	headerSize   = len(objectMark) + 1 + keyIDSize + nameHashSize + saltSize + 4
 )
 

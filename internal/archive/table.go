@@ -94,10 +94,10 @@ func (w *tableWriter) endFile(ctx context.Context) error {
 		return nil
 	}
 	w.file.IndexAt = int64(len(w.object))
-	object := w.sealer.appendBlock(w.object, w.index)
+	name, object := w.file.Name, w.sealer.appendBlock(w.object, w.index)
 	w.file.Size = int64(len(object))
 	w.files, w.file, w.object, w.index = append(w.files, w.file), file{}, nil, nil
-	return w.archive.bucket.Put(ctx, w.sealer.name, object)
+	return w.archive.store(ctx, name, object)
 }
 
 // finish stores the rest, and the manifest. It returns r with these files, or no run if there are none.

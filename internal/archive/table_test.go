@@ -2,9 +2,12 @@ package archive
 
 import (
 	"bytes"
+	"context"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive/bucket"
@@ -46,5 +49,36 @@ func TestTables(t *testing.T) {
 		if found != len(all) {
 			t.Errorf("found %d of %d items", found, len(all))
 		}
+	}
+}
+
+// emptyingBucket confirms all objects, but stores one of them empty.
+type emptyingBucket struct {
+	bucket.Bucket
+	sound int // objects before that one
+}
+
+func (b *emptyingBucket) Put(ctx context.Context, name string, data []byte) error {
+	if b.sound--; b.sound == -1 {
+		data = nil
+	}
+	return b.Bucket.Put(ctx, name, data)
+}
+
+// TestObjectsAreReadBack: a round commits and deletes nothing if the bucket does not return its snapshot, file, manifest or catalogs.
+func TestObjectsAreReadBack(t *testing.T) {
+	for sound := range 5 {
+		inWorld(t, time.Second, day, func(w *world) {
+			w.write("key1", "r", "+a")
+			w.upload()
+			config := w.archiverConfig()
+			config.Archive = Open(&emptyingBucket{w.bucket, sound}, w.archive.key, testID)
+			a, _ := beginTerm(w.Context(), config)
+			err := a.round(w.Context())
+			bundles, _ := w.archive.list(w.Context(), dirIn)
+			if err == nil || !strings.Contains(err.Error(), "does not return it") || len(bundles) != 2 || w.control.catalog.Number != 0 {
+				w.Errorf("object %d: got %v, %d bundles and catalog %d", sound, err, len(bundles), w.control.catalog.Number)
+			}
+		})
 	}
 }
