@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/tests/s3"
 )
@@ -20,6 +21,9 @@ func TestConformance(t *testing.T) {
 	kinds := map[string]func(*testing.T) bucket.Bucket{
 		"memory":    func(*testing.T) bucket.Bucket { return new(bucket.Memory) },
 		"directory": func(t *testing.T) bucket.Bucket { return bucket.Dir(t.TempDir()) },
+		"share": func(t *testing.T) bucket.Bucket {
+			return open(t, api.ArchiveLocation{URL: "file://" + t.TempDir()}, bucket.Options{})
+		},
 		"s3": func(t *testing.T) bucket.Bucket {
 			server := s3.Start(t)
 			put(t, server.Open(t, "a b+c/ü&=%41-other"), "x/y", "of a neighbour")
