@@ -1,6 +1,8 @@
 package bucket
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -66,4 +68,11 @@ func TestCredentialsFile(t *testing.T) {
 	f(strings.Repeat("#", credentialsSizeMax+1), "more than")
 	t.Setenv("AWS_PROFILE", "other")
 	f(profiles, "o hunter ")
+}
+
+func TestMissingFileIsNoMissingObject(t *testing.T) {
+	_, missing := os.ReadFile(filepath.Join(t.TempDir(), "token"))
+	if err := new(s3).explain(reading, "o", missing); errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "token") {
+		t.Errorf("got %v", err)
+	}
 }

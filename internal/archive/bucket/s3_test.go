@@ -145,6 +145,16 @@ func TestManyObjects(t *testing.T) {
 	}
 }
 
+func TestUnknownCAIsNamed(t *testing.T) {
+	t.Parallel()
+	credentials := filepath.Join(t.TempDir(), "credentials")
+	must(t, os.WriteFile(credentials, []byte("AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b"), 0o600))
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	b := open(t, api.ArchiveLocation{URL: "s3://bucket", Endpoint: server.URL}, bucket.Options{CredentialsFile: credentials})
+	wantError(t, b.Put(t.Context(), "o", nil), nil, "SSL_CERT_FILE")
+}
+
 // TestOddResponses has responses that rclone never sends.
 func TestOddResponses(t *testing.T) {
 	credentials := filepath.Join(t.TempDir(), "credentials")
@@ -178,6 +188,12 @@ func TestOddResponses(t *testing.T) {
 	list := func(b bucket.Bucket) error { _, err := b.List(t.Context(), ""); return err }
 	write := func(b bucket.Bucket) error { return b.Put(t.Context(), "o", []byte("x")) }
 	remove := func(b bucket.Bucket) error { return b.Delete(t.Context(), "o") }
+	versions := func(b bucket.Bucket) error {
+		keeps, err := bucket.KeepsVersions(t.Context(), b)
+		return fmt.Errorf("keeps: %t, %v", keeps, err)
+	}
+	f(versions, 200, "", "<VersioningConfiguration/>", nil, "keeps: false, <nil>")
+	f(versions, 200, "", "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>", nil, "keeps: true, <nil>")
 	const page = "<ListBucketResult><IsTruncated>true</IsTruncated><Contents><Key>o</Key></Contents>"
 	f(read, 200, "", "0123456789", nil, "read <234>")
 	f(read, 206, "Content-Range: bytes 3-5/10", "345", nil, "for 3 bytes at 2")

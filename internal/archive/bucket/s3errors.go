@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -30,10 +31,24 @@ func (s *s3) explain(o operation, name string, err error) error {
 	}
 	if response, isResponse := errors.AsType[minio.ErrorResponse](err); isResponse {
 		err = s.explainResponse(o, response)
-	} else if failed, isURL := errors.AsType[*url.Error](err); isURL {
-		err = failed.Err
+	} else {
+		err = explainFailure(err)
 	}
 	return fmt.Errorf("cannot %s s3://%s/%s%s: %w", o.verb, s.bucket, s.path, name, err)
+}
+
+// explainFailure says why a request has got no response.
+func explainFailure(err error) error {
+	if failed, isURL := errors.AsType[*url.Error](err); isURL {
+		err = failed.Err
+	}
+	if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](err); isUnknown {
+		return fmt.Errorf("%w; for a private CA, set SSL_CERT_FILE to a readable file with its certificate", err)
+	}
+	if errors.Is(err, fs.ErrNotExist) { // a missing file, such as the token of a pod's role, is not a missing object
+		return errors.New(err.Error())
+	}
+	return err
 }
 
 // explainResponse says what an error of the server means for the operator.
