@@ -34,6 +34,7 @@ func TestArchiveSecrets(t *testing.T) {
 	f("")
 	f("archive=null")
 	f("archive.keySecret=k,tls.enabled=false", key)
+	f("archive.keySecret=k,archive.caSecret=ca,tls.enabled=false", key)
 	f("archive.keySecret=k,archive.credentialsSecret=c", key, credentials)
 	f("archive.keySecret=k,archive.credentialsSecret=c,service.image=a,service.command={a},service.perKey=true", key, credentials)
 	if _, err := render("archive.credentialsSecret=c"); err == nil || !strings.Contains(err.Error(), "needs archive.keySecret") {

@@ -61,6 +61,7 @@ proxies:
 archive:
   keySecret: ""           # its entry `key` is the file of `stead archive keygen`
   credentialsSecret: ""   # its entry `credentials` has the lines AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=…
+  caSecret: ""            # its entry `ca.crt` is the certificate of a private CA of the S3 server
 
 # Certificates for the processes of the cluster.
 tls:

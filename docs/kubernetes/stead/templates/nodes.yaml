@@ -17,8 +17,10 @@
 {{- fail "cluster.state hooks is for your own service: set service.image" -}}
 {{- end -}}
 {{- $archive := .Values.archive | default dict -}}
-{{- if and $archive.credentialsSecret (not $archive.keySecret) -}}
-{{- fail "archive.credentialsSecret needs archive.keySecret" -}}
+{{- range $name := list "credentialsSecret" "caSecret" -}}
+{{- if and (get $archive $name) (not $archive.keySecret) -}}
+{{- fail (printf "archive.%s needs archive.keySecret" $name) -}}
+{{- end -}}
 {{- end -}}
 {{- /* The archive's Secrets that are set, each with its entry. */ -}}
 {{- $secrets := list -}}
@@ -230,8 +232,18 @@ spec:
             {{- range $secrets }}
             - {name: archive-{{ .entry }}, mountPath: /etc/stead/archive-{{ .entry }}, readOnly: true}
             {{- end }}
+            {{- if $archive.caSecret }}
+            # Stead trusts each file of this directory. SSL_CERT_FILE would also replace the CAs of your service.
+            - {name: archive-ca, mountPath: /etc/ssl/certs/stead-archive-ca.crt, subPath: ca.crt, readOnly: true}
+            {{- end }}
       {{- if or $own .Values.tls.enabled $secrets }}
       volumes:
+        {{- with $archive.caSecret }}
+        - name: archive-ca
+          secret:
+            secretName: {{ . | quote }}
+            items: [{key: ca.crt, path: ca.crt}]
+        {{- end }}
         {{- range $secrets }}
         - name: archive-{{ .entry }}
           secret:
