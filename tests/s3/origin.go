@@ -9,8 +9,8 @@ import (
 )
 
 // origin forwards requests to rclone. Unlike S3, rclone shows an object while it is being written, and may remove a directory into which
-// another request writes. Concurrent puts into a new directory each replace it in rclone's cache, which then keeps the size of a file that
-// is not written yet, and serves it as empty. So only reads run together.
+// another request writes. Concurrent puts into a new directory each replace it in rclone's cache, which may then serve a file as missing
+// or empty that is whole on the disk. So only reads run together.
 type origin struct {
 	address   string
 	transport *http.Transport
