@@ -19,6 +19,30 @@ var (
 	offset = regexp.MustCompile(`^(?i:UTC|GMT)?([+-])(?:(\d\d):?(\d\d)|(\d\d?))(?: [A-Z]{3,5})?$`)
 )
 
+// weekday is ignored: the date says it.
+const weekday = `^(?i:(?:mon|tue|wed|thu|fri|sat|sun),? )?`
+
+// namedMonths match the forms of HTTP and access logs, and that of the command date.
+var namedMonths = []*regexp.Regexp{
+	regexp.MustCompile(weekday + `(?P<day>\d\d?)[ /](?P<month>[A-Za-z]{3})[ /](?P<year>\d{4})[ :](?P<clock>\d.*)$`),
+	regexp.MustCompile(weekday + `(?P<month>[A-Za-z]{3}) (?P<day>\d\d?) (?P<clock>\d\d?:.*) (?P<year>\d{4})$`),
+}
+
+// withNumericDate rewrites a time with the name of a month for absolute. Other texts stay as they are.
+func withNumericDate(text string) string {
+	for _, form := range namedMonths {
+		parts := form.FindStringSubmatch(text)
+		if parts == nil {
+			continue
+		}
+		part := func(name string) string { return parts[form.SubexpIndex(name)] }
+		if month, err := time.Parse("Jan", part("month")); err == nil {
+			return fmt.Sprintf("%s-%02d-%02s %s", part("year"), month.Month(), part("day"), part("clock"))
+		}
+	}
+	return text
+}
+
 const localLayout = "2006-01-02T15:04:05.999999999"
 
 // parseAbsolute reads the parts that absolute has matched.

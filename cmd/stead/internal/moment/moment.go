@@ -22,6 +22,7 @@ const (
 //
 //	2026-12-26T14:03:00.25+01:00      RFC 3339; also with a space, in lower case, with a comma, and with +0100 or +01
 //	2026-12-26 14:03 Europe/Berlin    a local time with its zone, or with UTC or Z
+//	Sat, 26 Dec 2026 13:03:00 GMT     a Date header; also as access logs and the command date print it
 //	11 minutes ago, 1h30m ago, now    a day has 24 hours
 func Parse(text string, now time.Time) (time.Time, error) {
 	if len(text) > lengthMax {
@@ -50,7 +51,7 @@ func parse(text string, now time.Time) (time.Time, error) {
 		ago, err := parseSpan(span)
 		return now.Add(-ago), err
 	}
-	if parts := absolute.FindStringSubmatch(text); parts != nil {
+	if parts := absolute.FindStringSubmatch(withNumericDate(text)); parts != nil {
 		return parseAbsolute(parts)
 	}
 	var err error

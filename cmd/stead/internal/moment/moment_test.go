@@ -21,6 +21,8 @@ func TestParse(t *testing.T) {
 		"2026-12-26T15:03:00+02:00", "2026-12-26T15:03:00+0200", "2026-12-26 15:03 +02", "2026-12-26 8:03 America/New_York",
 		"2026-12-26T09:33-03:30", "2026-12-26 14:03:00 +0100 CET", "2026-12-26 14:03 UTC+1", "2026/12/26 13:03:00 utc")
 	f("2026-12-26T13:03:00.25Z", "2026-12-26T13:03:00.250Z", "2026-12-26 13:03:00,25Z", "2026-12-26T13:03:00.250000000001Z")
+	f("2026-12-06T13:03:00Z", "Sun, 06 Dec 2026 13:03:00 GMT", "Sun, 6 Dec 2026 14:03:00 +0100", "06/Dec/2026:08:03:00 -0500",
+		"Sun Dec  6 13:03:00 UTC 2026", "Sun Dec 6 14:03:00 +01 2026", "6 dec 2026 14:03 Europe/Berlin")
 	f("2026-10-25T02:00:00Z", "2026-10-25 03:00 Europe/Berlin")
 	f("2026-03-29T01:00:00Z", "2026-03-29 03:00 Europe/Berlin")
 	f("2026-12-26T20:00:00Z", "now", "NOW", "0s ago")
@@ -38,10 +40,11 @@ func TestRefusalsGiveTheReason(t *testing.T) {
 			}
 		}
 	}
-	f("no zone; write 2026-12-26T14:03:00Z", "2026-12-26 14:03", "2026-12-26T14:03:00")
+	f("no zone; write 2026-12-26T14:03:00Z", "2026-12-26 14:03", "2026-12-26T14:03:00", "Sat Dec 26 14:03:00 2026")
 	f("a date alone", "2026-12-26", "2026-12-26 UTC")
 	f("no date", "14:03", "14:03:00.250 UTC")
-	f("abbreviation", "2026-12-26 14:03 CST", "2026-12-26 14:03 IST", "2026-07-01 14:03 CET", "2026-12-26 14:03 Local")
+	f("abbreviation", "2026-12-26 14:03 CST", "2026-12-26 14:03 IST", "2026-07-01 14:03 CET", "2026-12-26 14:03 Local",
+		"Sat Dec 26 14:03:00 CST 2026")
 	f("2026-10-25T02:30:00+02:00 for the first time, or 2026-10-25T02:30:00+01:00", "2026-10-25 02:30 Europe/Berlin")
 	f("skipped", "2026-03-29 02:30 Europe/Berlin", "2011-12-30 12:00 Pacific/Apia")
 	f("order of day and month", "01/02/2026", "1.2.2026 14:03 UTC")
@@ -51,7 +54,7 @@ func TestRefusalsGiveTheReason(t *testing.T) {
 	f("no such date", "2026-02-30T10:00:00Z", "2026-12-26T24:00:00Z")
 	f("no offset", "2026-12-26T10:00:00+25:00")
 	f("no zone \"", "2026-12-26 14:03 Europe/Atlantis", "2026-12-26 14:03 ../../etc/passwd")
-	f("24-hour", "2026-12-26 2:03 PM UTC")
+	f("24-hour", "2026-12-26 2:03 PM UTC", "Sat 26 Dec 2026 02:03:00 PM UTC", "Sat Dec 26 02:03:00 PM UTC 2026")
 	f("numbers with units", "-5 minutes ago", "5 ago")
 	f("hundred years", "99999999999 days ago")
 	f("no known form", "", "soon", "1798315200")
