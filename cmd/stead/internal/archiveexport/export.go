@@ -85,6 +85,8 @@ type export struct {
 	view    *ring.View
 	pool    *replay.Pool
 	output  *databases.Output
+	// hasFiles says that the nodes have --files.
+	hasFiles bool
 
 	mu       sync.Mutex
 	result   Result
@@ -114,6 +116,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	e.hasFiles = cluster.Kind == api.KindSQLiteFiles || cluster.Kind == api.KindSQLiteFilesMemory
 	e.pool = replay.NewPool(replay.Config{Dir: temp, Open: open, Logger: slog.New(slog.DiscardHandler)})
 	defer e.pool.Close()
 	e.result = Result{Archive: catalog.Settings.ID, At: config.At, Changed: catalog.Changed(), Failed: []Failure{}}

@@ -48,6 +48,8 @@ type keyFiles struct {
 	key   []byte
 	base  string
 	bytes int64
+	// hasFiles says that the key may have a directory. Its names are the tenant's, so no database may go there.
+	hasFiles bool
 }
 
 // writeKey names the files of a key only when it has all of them.
@@ -65,7 +67,7 @@ func (e *export) writeKey(ctx context.Context, r *archive.Reader, slot api.Slot,
 		return done, err
 	}
 	defer dirtar.RemoveAll(work)
-	f := &keyFiles{slot: slot, key: key, base: filepath.Join(work, "key")}
+	f := &keyFiles{slot: slot, key: key, base: filepath.Join(work, "key"), hasFiles: e.hasFiles}
 	if !state.IsEmpty() {
 		err = e.pool.Load(ctx, state, f.writeState)
 	}
@@ -75,7 +77,7 @@ func (e *export) writeKey(ctx context.Context, r *archive.Reader, slot api.Slot,
 	if err != nil {
 		return done, err
 	}
-	for _, suffix := range []string{suffixDatabase, "", suffixState, suffixTypes, suffixAlarms} {
+	for _, suffix := range []string{suffixDatabase, suffixDatabases, "", suffixState, suffixTypes, suffixAlarms} {
 		if _, err := os.Lstat(f.base + suffix); errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -163,7 +165,8 @@ func (f *keyFiles) writeDirectory(store *keystate.Store) error {
 	if version, err := store.DirectoryVersion(f.slot, f.key); err != nil || version == 0 {
 		return err
 	}
-	if err := os.Mkdir(f.base, 0o755); err != nil {
+	f.hasFiles = true
+	if err := os.Mkdir(f.base, 0o700); err != nil { // as on the node: its files may rely on that
 		return err
 	}
 	state, err := store.Key(f.slot, f.key)
@@ -183,8 +186,11 @@ func (f *keyFiles) writeDatabase(store *keystate.Store, file string) error {
 	}
 	defer database.Close()
 	path := f.base + suffixDatabase
-	if file != "" {
-		path = filepath.Join(f.base, entryName([]byte(file))+suffixDatabase)
+	switch name := entryName([]byte(file)) + suffixDatabase; {
+	case file != "" && f.hasFiles:
+		path = filepath.Join(f.base+suffixDatabases, name)
+	case file != "":
+		path = filepath.Join(f.base, name)
 	}
 	return f.create(path, func(w io.Writer) error {
 		page := make([]byte, database.PageSize())

@@ -10,17 +10,18 @@ import (
 
 // What follows the name of a key. A directory has no suffix.
 const (
-	suffixDatabase = ".db"
-	suffixState    = ".state"
-	suffixAlarms   = ".alarms.json"
-	suffixTypes    = ".types.json"
+	suffixDatabase  = ".db"
+	suffixDatabases = ".databases" // a directory, for a key that may have one of its own too
+	suffixState     = ".state"
+	suffixAlarms    = ".alarms.json"
+	suffixTypes     = ".types.json"
 )
 
 // elementMax is how many bytes an element of a path has, give or take one character and without a suffix.
 const elementMax = 220
 
 // reservedEnd matches the end of a key whose directory would have the name of another key's file, or of SQLite's files beside it.
-var reservedEnd = regexp.MustCompile(`(?i)\.(db|db-wal|db-shm|db-journal|state|json)$`)
+var reservedEnd = regexp.MustCompile(`(?i)\.(db|db-wal|db-shm|db-journal|databases|state|json)$`)
 
 // nameOf returns the relative path for a key, without a suffix. No two keys have the same one.
 func nameOf(key []byte) string {

@@ -19,6 +19,7 @@ func TestNames(t *testing.T) {
 	f("../x", "%2E.%2Fx")
 	f("50%\x00\xff\n", "50%25%00%FF%0A")
 	f("acme.db", "acme%2Edb")
+	f("acme.databases", "acme%2Edatabases")
 	f("acme.alarms.json", "acme.alarms%2Ejson")
 	f(strings.Repeat("x", elementMax)+"..", strings.Repeat("x", elementMax)+"%/%2E.")
 }
