@@ -68,7 +68,9 @@ func (f *archiveExportFlags) run(s *clientCommand, args []string) error {
 		}
 	}
 	result, err := archiveexport.Run(s.command.Context(), config)
-	if line.end(); err != nil {
+	if line.end(); errors.Is(err, archive.ErrNoCatalog) {
+		return advisedError{fmt.Errorf("cannot export from %s: %w", url, err), "give the URL of stead archive enable, with its whole path"}
+	} else if err != nil {
 		return err
 	}
 	return f.print(s, result)
@@ -122,12 +124,8 @@ func (f *archiveExportFlags) print(s *clientCommand, result archiveexport.Result
 	for _, text := range result.Foreign {
 		say("ignored: %s", text)
 	}
-	for _, failure := range result.Failed {
-		if failure.Key == "" {
-			say("not exported: keys of slot %d: %s", failure.Slot, failure.Error)
-		} else {
-			say("not exported: key %s: %s", printableKey(failure.Key), failure.Error)
-		}
+	for _, text := range describeNotExported(result.Failed) {
+		say("not exported: %s", text)
 	}
 	for _, text := range result.Lacking {
 		say("may lack changes: %s", text)
@@ -151,4 +149,25 @@ func (f *archiveExportFlags) print(s *clientCommand, result archiveexport.Result
 	default:
 		return errors.New("the files were written, but may lack changes: see above")
 	}
+}
+
+// describeNotExported returns a line for each key, and for each row of slots with the same error. The failures are sorted by slot.
+func describeNotExported(failed []archiveexport.Failure) (lines []string) {
+	for len(failed) > 0 {
+		first, count := failed[0], 1
+		for first.Key == "" && count < len(failed) &&
+			failed[count] == (archiveexport.Failure{Slot: failed[count-1].Slot + 1, Error: first.Error}) {
+			count++
+		}
+		switch {
+		case first.Key != "":
+			lines = append(lines, fmt.Sprintf("key %s: %s", printableKey(first.Key), first.Error))
+		case count == 1:
+			lines = append(lines, fmt.Sprintf("keys of slot %d: %s", first.Slot, first.Error))
+		default:
+			lines = append(lines, fmt.Sprintf("keys from slot %d to slot %d: %s", first.Slot, failed[count-1].Slot, first.Error))
+		}
+		failed = failed[count:]
+	}
+	return lines
 }
