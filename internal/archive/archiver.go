@@ -61,6 +61,7 @@ type archiver struct {
 	catalog   *Catalog
 	unswept   int // commits since the last sweep
 	isDeposed bool
+	manifests map[string][]file // of the runs at the last audit
 
 	reporting          sync.Mutex
 	roundErr, mergeErr error

@@ -144,6 +144,80 @@ func TestDamagedRun(t *testing.T) {
 	})
 }
 
+// TestLostObjects: the next round names an object that was deleted, whichever it is, and the new lines can be read without it.
+func TestLostObjects(t *testing.T) {
+	for _, lost := range []string{"file", "manifest", "snapshot", "all"} {
+		inWorld(t, time.Second, 30*day, func(w *world) {
+			w.startArchiver()
+			before := w.write("key1", "r", "+a")
+			w.upload()
+			w.rounds(2)
+			r := w.read()
+			names := map[string][]string{
+				"file": {r.scanner.tables[0].files[0].Name}, "manifest": {r.catalog.Runs[0].Manifest}, "snapshot": {r.catalog.Snapshot},
+			}
+			all, _ := w.objects()
+			for _, object := range all {
+				names["all"] = append(names["all"], strings.TrimPrefix(object.Name, w.archive.path("")))
+			}
+			_ = w.archive.delete(w.Context(), names[lost])
+			w.write("key2", "r", "+b")
+			w.upload()
+			w.rounds(2)
+			if _, err := w.archive.Snapshot(w.Context(), w.read().catalog); err != nil {
+				t.Errorf("%s: %v", lost, err)
+			}
+			if lost == "snapshot" {
+				return
+			}
+			if summary := w.control.lastSummary(); summary.Incomplete == 0 || len(summary.Faults) == 0 {
+				t.Errorf("%s: the summary is %+v", lost, summary)
+			}
+			slot := slotOf("key1")
+			for _, err := range w.read().Keys(w.Context(), slot) {
+				if !errors.Is(err, ErrMissing) {
+					t.Errorf("%s: the keys of a damaged slot: %v", lost, err)
+				}
+			}
+			w.beginLine(slot, "damage")
+			w.upload()
+			w.rounds(2)
+			r = w.read()
+			w.check(r, "key1", time.Now())
+			w.refuses("key1", before, ErrMissing)
+			if _, err := r.At(w.Context(), slot, nil, before); !errors.Is(err, ErrMissing) {
+				t.Errorf("%s: the slot before the loss: %v", lost, err)
+			}
+			var keys []string
+			for key, err := range r.Keys(w.Context(), slot) {
+				keys = append(keys, fmt.Sprint(string(key), " ", err))
+			}
+			if !slices.Equal(keys, []string{"key1 <nil>"}) {
+				t.Errorf("%s: the keys are %q", lost, keys)
+			}
+		})
+	}
+}
+
+// TestBeforeGap: a slot that was forced to be empty still has its last state before that.
+func TestBeforeGap(t *testing.T) {
+	inWorld(t, time.Second, day, func(w *world) {
+		w.startArchiver()
+		slot, moment := slotOf("key1"), w.write("key1", "r", "+a").Add(time.Second)
+		w.upload()
+		w.rounds(1)
+		w.logs[slot] = slotLog{epoch: 2}
+		w.beginLine(slot, "forced")
+		w.upload()
+		w.refuses("key1", moment, ErrGap)
+		r := w.read()
+		at, err := r.BeforeGap(w.Context(), slot, moment)
+		if got, readErr := w.textAt(r, "key1", at); got != "a" || err != nil {
+			t.Errorf("got %q, %v, %v", got, err, readErr)
+		}
+	})
+}
+
 // TestFrozenArchiver: an archiver that wakes after another one has taken over deletes nothing, and misleads no reader.
 func TestFrozenArchiver(t *testing.T) {
 	for _, rounds := range []int{0, 1, 3} {
@@ -222,6 +296,26 @@ func TestLocate(t *testing.T) {
 		f(second)
 		add(third, second, true, 0) // a rehearsal, while the cluster goes on
 		f("")
+	})
+}
+
+// TestLocateUnmerged: a rehearsal does not hide what the cluster has uploaded since, although that is not merged.
+func TestLocateUnmerged(t *testing.T) {
+	inWorld(t, time.Second, day, func(w *world) {
+		stop := w.startArchiver()
+		w.rounds(2)
+		stop()
+		child := Catalog{Created: time.Now(), Settings: api.ArchiveSettings{Parent: testID}}
+		child.Lines = []lines{{{IsComplete: true, Began: child.Created}}}
+		_ = Open(w.bucket, w.archive.key, "00000000000000bb").putJSON(w.Context(), newCatalogName(1, 1).String(), child)
+		for _, isLate := range []bool{false, true} {
+			w.write("key1", "r", "+a")
+			w.upload()
+			if _, err := Locate(w.Context(), w.bucket, w.archive.key, ""); (err != nil) != isLate {
+				t.Errorf("late: %v; got %v", isLate, err)
+			}
+			time.Sleep(switchSlack)
+		}
 	})
 }
 

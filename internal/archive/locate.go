@@ -9,8 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive/bucket"
 )
+
+// switchSlack is how long nodes may still upload changes to an archive after the next one has begun.
+const switchSlack = 10 * time.Second
 
 var idForm = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
@@ -83,6 +87,11 @@ func Locate(ctx context.Context, b bucket.Bucket, key Key, id string) (*Archive,
 	if err != nil {
 		return nil, err
 	}
+	for i := range all {
+		if err := all[i].addUnmerged(ctx, Open(b, key, all[i].ID), all); err != nil {
+			return nil, err
+		}
+	}
 	current := slices.DeleteFunc(slices.Clone(all), func(f Found) bool { return f.isSuperseded(all) })
 	switch {
 	case len(current) == 0:
@@ -93,6 +102,26 @@ func Locate(ctx context.Context, b bucket.Bucket, key Key, id string) (*Archive,
 		return nil, all[0].Err
 	}
 	return nil, fmt.Errorf("there are several archives; add the ID of one to the URL: %v", current)
+}
+
+// addUnmerged adds the uploads to the catalog, if they show that the archive's cluster has gone on after a child had begun.
+func (f *Found) addUnmerged(ctx context.Context, a *Archive, all []Found) error {
+	if !f.isSuperseded(all) {
+		return nil
+	}
+	r, err := a.Read(ctx, ReadOptions{Wants: func(api.Slot, []byte) bool { return false }})
+	if isObjectError(err) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	isLater := func(child Found) bool {
+		return child.Catalog != nil && child.Catalog.Settings.Parent == f.ID && child.created().Add(switchSlack).After(r.catalog.Changed())
+	}
+	if !slices.ContainsFunc(all, isLater) {
+		f.Catalog = r.catalog
+	}
+	return nil
 }
 
 // isSuperseded reports whether a complete archive descends from this one, which has had no change since.

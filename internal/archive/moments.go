@@ -50,6 +50,9 @@ func (r *Reader) At(ctx context.Context, slot api.Slot, key []byte, moment time.
 		return Point{}, fmt.Errorf("%w at %s", ErrErased, formatTime(erased.Time))
 	}
 	l, err := r.lineAt(slot, moment)
+	if err == nil && l.IsDamaged && len(key) == 0 { // the caller will list the slot's keys
+		err = r.checkKeys(ctx, slot)
+	}
 	if err != nil {
 		return Point{}, err
 	}
@@ -66,6 +69,20 @@ func (r *Reader) At(ctx context.Context, slot api.Slot, key []byte, moment time.
 		}
 	}
 	return at, nil
+}
+
+// BeforeGap returns the last point of a slot before a gap. moment is in that gap.
+func (r *Reader) BeforeGap(ctx context.Context, slot api.Slot, moment time.Time) (Point, error) {
+	for _, l := range slices.Backward(r.lines(slot)) {
+		if !l.IsComplete || l.Began.After(moment) {
+			continue
+		}
+		if l.IsDamaged {
+			return Point{l.ID, l.End.Seq}, r.checkKeys(ctx, slot)
+		}
+		return Point{l.ID, l.End.Seq}, nil
+	}
+	return Point{}, fmt.Errorf("%w: slot %d", ErrIncomplete, slot)
 }
 
 // lineAt returns the line that has a moment.

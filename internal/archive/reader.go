@@ -31,6 +31,8 @@ type Reader struct {
 	catalog *Catalog
 	scanner scanner
 	hasLost error // see Lost
+	// withLost also reads the objects that the catalog knows to be lost, and scanner does not. Nil: there are none.
+	withLost *scanner
 }
 
 // Read returns a Reader.
@@ -58,7 +60,7 @@ func (a *Archive) read(ctx context.Context, options ReadOptions) (*Reader, error
 	if options.Wants == nil {
 		r.scanner.ahead = aheadSize
 	}
-	if r.scanner.tables, err = a.tables(ctx, c.Runs); err != nil {
+	if err := r.openRuns(ctx, a); err != nil {
 		return nil, err
 	}
 	unmerged := unmergedReader{Reader: r, archive: a, options: options, isListed: make(map[string]bool)}
@@ -124,7 +126,9 @@ func (r unmergedReader) addItems(ctx context.Context, items []item) error {
 	if err = errors.Join(err, tablesErr); err != nil {
 		return fmt.Errorf("cannot keep what is not merged yet: %w", err)
 	}
-	r.scanner.tables = append(r.scanner.tables, tables...)
+	if r.scanner.tables = append(r.scanner.tables, tables...); r.withLost != nil {
+		r.withLost.tables = append(r.withLost.tables, tables...)
+	}
 	return nil
 }
 
@@ -138,18 +142,13 @@ func (r *Reader) Faults() []string { return r.catalog.faults() }
 // A running cluster uploads them again.
 func (r *Reader) Lost() error { return r.hasLost }
 
-// Keys yields the keys of a slot that have had state or alarms at some moment. That of a Whole line is empty.
-func (r *Reader) Keys(ctx context.Context, slot api.Slot) iter.Seq2[[]byte, error] {
-	return r.scanner.keys(ctx, slot)
-}
-
 // envelopes yields the envelopes of a key in a line, in their order.
 func (r *Reader) envelopes(ctx context.Context, slot api.Slot, key []byte, line LineID) iter.Seq2[envelope, error] {
 	return func(yield func(envelope, error) bool) {
 		from := place{slot: slot, key: key, line: line}
 		to := from
 		to.line.Number++
-		for it, err := range r.scanner.scan(ctx, span{from.id(sectionEnvelopes), to.id(sectionEnvelopes)}) {
+		for it, err := range r.scannerOf(r.lines(slot).find(line)).scan(ctx, span{from.id(sectionEnvelopes), to.id(sectionEnvelopes)}) {
 			if err != nil {
 				yield(envelope{}, err)
 				return

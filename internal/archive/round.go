@@ -77,6 +77,9 @@ func (a *archiver) round(ctx context.Context) error {
 	next := a.catalog.clone()
 	maps.DeleteFunc(next.Faults, func(name string, _ fault) bool { return strings.HasPrefix(name, dirIn) && !isThere[name] })
 	next.Merged = slices.DeleteFunc(slices.Clone(next.Merged), func(name string) bool { return !isThere[name] })
+	if err := a.audit(ctx, next); err != nil {
+		return err
+	}
 	if err := a.takeSnapshot(ctx, next); err != nil {
 		return err
 	}

@@ -23,7 +23,8 @@ const (
 type scanner struct {
 	tables []table
 	cache  *blockCache
-	ahead  int // how many bytes a request reads at least, also beyond what was asked for
+	ahead  int   // how many bytes a request reads at least, also beyond what was asked for
+	err    error // why a table is lacking; every scan ends with it
 }
 
 // span is the ids from from up to, not including, to. A nil to follows all.
@@ -58,6 +59,9 @@ func (s scanner) scanBy(ctx context.Context, of span, fetchMax int) iter.Seq2[it
 
 // open returns a cursor for each table. It asks the bucket for all of them at once.
 func (s scanner) open(ctx context.Context, of span, fetchMax int) (cursors []*cursor, err error) {
+	if s.err != nil {
+		return nil, s.err
+	}
 	var fetching errgroup.Group
 	fetching.SetLimit(requestsMax)
 	for _, t := range s.tables {

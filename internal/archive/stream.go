@@ -45,7 +45,7 @@ func (r *Reader) Open(ctx context.Context, slot api.Slot, key []byte, part Part,
 	case l.Whole && part == State && len(key) > 0:
 		return nil, fmt.Errorf("the archive has slot %d only as a whole, because the service cannot replay single keys", slot)
 	}
-	s := &Stream{Slot: slot, Key: key, Part: part, scanner: r.scanner, upTo: at.Seq}
+	s := &Stream{Slot: slot, Key: key, Part: part, scanner: r.scannerOf(l), upTo: at.Seq}
 	s.image.place = place{slot: slot, key: key, line: at.Line, part: part}
 	if erased, was := r.catalog.erasureOf(slot, key); was && erased.Line == at.Line {
 		s.image.seq = erased.Seq

@@ -23,6 +23,10 @@ func (c *Catalog) Summary(now time.Time) api.ArchiveSummary {
 		if hasAll = hasAll && first != nil; first != nil && first.Began.After(s.Since) {
 			s.Since = first.Began
 		}
+		sound := ls.at(slices.IndexFunc(ls, func(l Line) bool { return l.IsComplete && !l.IsDamaged }))
+		if sound != nil && sound.Began.After(s.Since) {
+			s.Since = sound.Began
+		}
 		if l == nil || !l.IsComplete || l.IsBroken || l.IsDamaged {
 			s.Incomplete++
 		} else if !l.Stalled.IsZero() && now.Sub(l.Stalled) >= stalledRounds*c.Settings.Round() {
