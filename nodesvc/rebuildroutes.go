@@ -106,9 +106,13 @@ func (s *rebuildSource) survey(ctx context.Context) (survey archivefill.Survey, 
 	if err := s.read(ctx); err != nil {
 		return survey, err
 	}
+	if err := s.checkMoment(); err != nil {
+		return survey, err
+	}
 	catalog := s.reader.Catalog()
 	survey = archivefill.Survey{
-		Settings: catalog.Settings, Cluster: catalog.Cluster.ID, Changed: catalog.Changed(), Faults: s.reader.Faults(), Losses: s.lostUploads(),
+		Settings: catalog.Settings, Cluster: catalog.Cluster.ID, Changed: catalog.Changed(),
+		Faults: append(s.reader.Faults(), s.gapWarning()...), Losses: s.lostUploads(),
 	}
 	if survey.Snapshot, err = s.archive.Snapshot(ctx, catalog); err != nil {
 		return survey, err

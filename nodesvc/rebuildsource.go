@@ -122,8 +122,12 @@ func (s *rebuildSource) slotPoint(ctx context.Context, slot api.Slot) (at archiv
 	if s.at.IsZero() {
 		return s.reader.Latest(slot)
 	}
-	at, err = s.reader.At(ctx, slot, nil, s.at)
-	return at, nil, err
+	if at, err = s.reader.At(ctx, slot, nil, s.at); !errors.Is(err, archive.ErrGap) {
+		return at, nil, err
+	}
+	lacks = fmt.Errorf("%w; only its last state before that is known", err)
+	at, err = s.reader.BeforeGap(ctx, slot, s.at)
+	return at, lacks, err
 }
 
 // keyPoint returns the point to which a key returns, and the time of its last change up to there, or of the slot's.
@@ -133,7 +137,9 @@ func (s *rebuildSource) keyPoint(
 	if s.at.IsZero() {
 		return last, s.lineOf(slot, last).Ended, nil
 	}
-	if at, err = s.reader.At(ctx, slot, key, s.at); err != nil {
+	if at, err = s.reader.At(ctx, slot, key, s.at); errors.Is(err, archive.ErrGap) { // slotPoint has named it
+		return last, s.lineOf(slot, last).Ended, nil
+	} else if err != nil {
 		return at, changed, err
 	}
 	for change, err := range s.reader.Changes(ctx, slot, key) {
@@ -152,6 +158,29 @@ func (s *rebuildSource) lineOf(slot api.Slot, at archive.Point) archive.Line {
 		}
 	}
 	return archive.Line{}
+}
+
+// checkMoment refuses a moment after the archive's last change: it may have been disabled, or the uploads may have failed since.
+func (s *rebuildSource) checkMoment() error {
+	last := s.reader.Catalog().Changed().UTC()
+	if !s.at.After(last) {
+		return nil
+	}
+	return api.NewProblem(api.CodeInvalid, "archive %s has its last change at %s, and cannot show that none followed until %s",
+		s.archive.ID(), last.Format(time.RFC3339Nano), s.at.UTC().Format(time.RFC3339Nano)).
+		WithNext("for its last state, leave out --at, or give that time")
+}
+
+// gapWarning returns a warning if the last state follows a gap. A slot that was forced is then empty, and its keys are in the history.
+func (s *rebuildSource) gapWarning() []string {
+	summary := s.reader.Catalog().Summary(time.Time{})
+	if !s.at.IsZero() || summary.GapCount == 0 {
+		return nil
+	}
+	gap := summary.Gaps[0]
+	const next = "for the state before a gap, add --partial, and --at with a time in it"
+	return []string{fmt.Sprintf("gaps: %d; the latest is in slot %d, from %s to %s: %s; %s",
+		summary.GapCount, gap.Slot, gap.From.UTC().Format(time.RFC3339), gap.To.UTC().Format(time.RFC3339), gap.Reason, next)}
 }
 
 // lostUploads returns a loss if any slot may lack its last changes.

@@ -248,6 +248,7 @@ func TestArchiveRebuildsValues(t *testing.T) {
 		a.rebuild(t, startEmpty(t, 1, newLostArchive(t, nil).flags), nil, 1, "nothing was changed", "key file")
 		c := startEmpty(t, 1, a.flags)
 		a.rebuild(t, c, []string{"--at", "1 day ago"}, 1, "nothing was changed", "the archive begins later")
+		a.rebuild(t, c, []string{"--at", time.Now().Format(time.RFC3339Nano)}, 1, "nothing was changed", "cannot show that none followed")
 		addReadyProxy(c)
 		awaitReplicas(t, c, 1)
 		write(t, c, "PUT", "early", "kept")
