@@ -244,6 +244,17 @@ func (g *archiveSettingRoutes) deleteObjects(r *http.Request, state *fsm.State, 
 	if err != nil {
 		return api.ArchiveDropped{}, err
 	}
+	if current := state.Archive(); current != nil { // an idle cluster does not notice that its bucket was emptied
+		survey, err := archiveprobe.Probe(ctx, nodes, up, current.ArchiveLocation, current.KeyID)
+		if err != nil {
+			return api.ArchiveDropped{}, err
+		}
+		isCurrent := func(f archiveprobe.Found) bool { return f.ID == current.ID && f.Catalog >= current.Catalog.Number }
+		if !slices.ContainsFunc(survey.Archives, isCurrent) {
+			problem := api.NewProblem(api.CodeConflict, "the bucket lacks the catalog of the current archive, so %s may be needed", former.ID)
+			return api.ArchiveDropped{}, problem.WithNext("begin a new archive: stead archive enable %s", current.URL)
+		}
+	}
 	quiet := 2 * former.Round()
 	if !former.Inherited { // what this cluster has written does not count
 		quiet = min(quiet, time.Since(former.Ended).Truncate(time.Second)-archiveEndSlack)

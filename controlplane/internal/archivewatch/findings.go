@@ -138,6 +138,7 @@ func (e *examination) checkCatalog() {
 			s.GapCount, gap.Slot, gap.From.UTC().Format(time.RFC3339), gap.To.UTC().Format(time.RFC3339), gap.Reason)
 	}
 	for _, fault := range slices.Compact(slices.Clone(s.Faults)) {
-		e.warn("Stead neither uses nor overwrites it; find out what else writes to the bucket", "the archive has a fault: %s", fault)
+		e.warn("find out what else writes to the bucket or deletes there; to begin a sound archive: stead archive disable, then enable",
+			"the archive has a fault: %s", fault)
 	}
 }
