@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -202,13 +203,14 @@ func (r *archiveRun) succeed(ctx context.Context, saved snapshot, wanted api.Arc
 
 // checkMoment refuses a rebuild that would fill no slot. Another moment cannot be chosen later, so it also refuses one that slots lack.
 func (r *archiveRun) checkMoment(slots int) error {
-	if r.survey.Empty == 0 || r.survey.Empty < slots && (r.source.At.IsZero() || r.options.Partial) {
+	lacking := slices.DeleteFunc(slices.Clone(r.survey.Losses), func(loss archivefill.Loss) bool { return loss.Slot == nil })
+	if len(lacking) == 0 || r.survey.Empty < slots && (r.source.At.IsZero() || r.options.Partial) {
 		return nil
 	}
-	reason := fmt.Sprintf("%d of %d slots cannot be filled: %s", r.survey.Empty, slots, r.survey.Losses[len(r.survey.Losses)-1].Reason)
+	reason := fmt.Sprintf("%d of %d slots cannot be filled: %s", len(lacking), slots, lacking[len(lacking)-1].Reason)
 	next := "choose another time with --at"
 	if r.survey.Empty < slots {
-		next += "; to leave these slots empty, add --partial"
+		next += "; with --partial, a slot in a gap gets its last state before that, and the others stay empty"
 	}
 	if parent := r.survey.Settings.Parent; parent != "" {
 		next += fmt.Sprintf("; the archive before this one is %s/%s", r.source.URL, parent)
