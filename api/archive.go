@@ -78,6 +78,9 @@ type ArchiveCommit struct {
 	Erased  []ArchiveErased `json:"erased,omitempty"`
 }
 
+// ArchiveKeepsVersions is what remains of an erased key in a bucket with versioning.
+const ArchiveKeepsVersions = "the bucket keeps versions of deleted objects, which may have the key until you remove them"
+
 // ArchiveErased confirms an ArchiveErasure.
 type ArchiveErased struct {
 	ID       ChangeID    `json:"id"`
@@ -96,7 +99,7 @@ type ArchiveSummary struct {
 	Bytes   int64     `json:"bytes"`           // in the bucket, without uploads that are not merged
 	Objects int       `json:"objects"`         // likewise
 	Whole   bool      `json:"whole,omitempty"` // slots are archived as a whole, because the service cannot replay single keys
-	// Incomplete is how many slots are being uploaded anew. Stalled is how many have lacked changes for several rounds.
+	// Incomplete is how many slots are being uploaded again. Stalled is how many have lacked changes for several rounds.
 	Incomplete int `json:"incomplete"`
 	Stalled    int `json:"stalled"`
 	// GapCount is how many gaps the retention has, and Gaps lists the latest.

@@ -68,7 +68,7 @@ func (l ArchiveLocation) validate() *Problem {
 		if len(text) > archiveTextMax || strings.ContainsFunc(text, unicode.IsControl) {
 			return NewProblem(CodeInvalid, "it has control characters, or more than %d bytes", archiveTextMax).InField(name)
 		}
-		if parsed, err := url.Parse(text); err != nil || parsed.User != nil || parsed.RawQuery != "" {
+		if parsed, err := url.Parse(strings.ReplaceAll(text, "%", "%25")); err != nil || parsed.User != nil || parsed.RawQuery != "" {
 			return NewProblem(CodeInvalid, "it is malformed, or has credentials or a query").InField(name).
 				WithNext("give credentials to the nodes, with --archive-credentials-file")
 		}

@@ -64,12 +64,12 @@ func (d *drilledNode) Flush(ctx context.Context, slot api.Slot) (archive.Positio
 // Differs implements drill.Node. It logs the first difference of each slot.
 func (d *drilledNode) Differs(difference api.DrillDifference) {
 	if _, isKnown := d.differing.LoadOrStore(difference.Slot, true); !isKnown {
-		d.node.logger.Warn("the archive does not restore a key as the node has it, so its slot is uploaded anew",
+		d.node.logger.Warn("the archive does not restore a key as the node has it, so its slot is uploaded again",
 			"slot", difference.Slot, "key", api.Truncate(difference.Key), "reason", difference.Reason)
 	}
 }
 
-// renewSlots has the slots with differences uploaded anew. During the drill, that would keep it from comparing their other keys.
+// renewSlots has the slots with differences uploaded again. During the drill, that would keep it from comparing their other keys.
 func (d *drilledNode) renewSlots() {
 	for slot := range d.differing.Range {
 		d.node.archive.renew(slot.(api.Slot), "a drill found a difference")

@@ -187,7 +187,7 @@ func (p archiveProber) drop(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// dropSome deletes in the order of the names, and so the catalogs first: nobody takes the rest for an archive.
+// dropSome deletes in the order of the names, and so the catalogs first: no reader takes the rest for an archive.
 func dropSome(ctx context.Context, b bucket.Bucket, asked archiveprobe.Drop) (dropped archiveprobe.Dropped, err error) {
 	objects, err := b.List(ctx, asked.ID+"/")
 	if err != nil {

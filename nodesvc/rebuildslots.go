@@ -19,7 +19,7 @@ const (
 	fillSlotsMax = 32        // at a time
 	fillKeysMax  = 64        // at a time
 	fillBytesMax = 128 << 20 // of these keys together; a larger one is alone
-	// fillReadsMax is how often the archive is read anew for slots that miss an object: a cluster that still runs may have merged it.
+	// fillReadsMax is how often the archive is read again for slots that miss an object: a cluster that still runs may have merged it.
 	fillReadsMax = 3
 )
 

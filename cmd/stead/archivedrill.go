@@ -89,7 +89,7 @@ func drillVerdict(progress api.DrillProgress, all bool) error {
 	case sum.Different > 0:
 		return advisedError{
 			fmt.Errorf("the archive does not restore %d of %s as the nodes have them", sum.Different, plural(sum.Keys, "key")),
-			"the nodes upload those slots anew; when stead archive status says that they are complete: stead archive drill --all",
+			"the nodes upload those slots again; when stead archive status says that they are complete: stead archive drill --all",
 		}
 	case sum.Problem != "":
 		return advisedError{fmt.Errorf("the drill could not compare: %s", strings.Map(withoutControls, sum.Problem)), "stead archive status"}

@@ -127,8 +127,16 @@ func (f *archiveExportFlags) print(s *clientCommand, result archiveexport.Result
 	for _, text := range describeNotExported(result.Failed) {
 		say("not exported: %s", text)
 	}
-	for _, text := range result.Lacking {
+	const lackingMax = 20 // each slot may have a line
+	for _, text := range result.Lacking[:min(len(result.Lacking), lackingMax)] {
 		say("may lack changes: %s", text)
+	}
+	if more := len(result.Lacking) - lackingMax; more > 0 {
+		say("may lack changes: for %d more reasons, which -o json lists", more)
+	}
+	if gap := result.Gap; gap != nil {
+		say("the archive has gaps, the latest in slot %d until %s: %s; if keys are missing, add --at with an earlier time",
+			gap.Slot, gap.To.UTC().Format(time.RFC3339Nano), gap.Reason)
 	}
 	err := s.print(result, func(t *table) {
 		text := fmt.Sprintf("exported %s (%s) from archive %s to %s", plural(result.Keys, "key"), formatBytes(uint64(result.Bytes)), result.Archive, f.out)

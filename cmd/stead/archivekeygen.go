@@ -16,7 +16,7 @@ func archiveKeygenCommand() *cobra.Command {
 		Use:   "keygen FILE",
 		Short: "Create the key that encrypts the archive",
 		Long: `Create the key that encrypts the archive, in a new file that only you can read. Give the same file to every node
-with --archive-key-file. Keep a copy outside the cluster and the bucket: without the key, nobody can read the archive.`,
+with --archive-key-file. Keep a copy outside the cluster and the bucket: without the key, the archive cannot be read.`,
 		Example: "  stead archive keygen archive.key",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(command *cobra.Command, args []string) error {
@@ -33,7 +33,7 @@ with --archive-key-file. Keep a copy outside the cluster and the bucket: without
 			} else if err != nil {
 				return err
 			}
-			command.PrintErrln("keep a copy outside the cluster and the bucket: without the key, nobody can read the archive")
+			command.PrintErrln("keep a copy outside the cluster and the bucket: without the key, the archive cannot be read")
 			if output == outputJSON {
 				return writeJSON(command.OutOrStdout(), map[string]string{"file": path, "key_id": key.ID()})
 			}

@@ -49,8 +49,8 @@ func (s *State) remainsOf(e erasure) (remains []string) {
 	if e.InArchive != "" {
 		remains = append(remains, e.InArchive)
 	}
-	if current := s.Archive(); current != nil && current.Versioned {
-		remains = append(remains, "the bucket keeps versions of deleted objects, which may have the key until you remove them")
+	if current := s.Archive(); current != nil && current.Versioned && e.InArchive != api.ArchiveKeepsVersions {
+		remains = append(remains, api.ArchiveKeepsVersions)
 	}
 	if former := s.archives.Former; len(former) > 0 {
 		var names []string

@@ -45,7 +45,7 @@ var archiveGauges = []archiveGauge{
 		func(s archiveSample) int { return s.Summary.GapCount }),
 	ofArchive("stead_archive_faults", "Objects that are damaged, missing or foreign; at most 16.",
 		func(s archiveSample) int { return len(s.Summary.Faults) }),
-	ofArchive("stead_archive_slots_incomplete", "Slots that are being uploaded anew, or of which the archive lacks changes.",
+	ofArchive("stead_archive_slots_incomplete", "Slots that are being uploaded again, or of which the archive lacks changes.",
 		func(s archiveSample) int { return s.Summary.Incomplete + s.Summary.Stalled }),
 	ofArchive("stead_archive_since_timestamp_seconds", "The earliest moment to which all keys can return; 0: there is none yet.",
 		func(s archiveSample) int64 { return unixOrZero(s.Summary.Since) }),

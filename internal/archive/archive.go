@@ -125,9 +125,10 @@ func (a *Archive) delete(ctx context.Context, names []string) error {
 // newDataName returns a new name for an object that the archiver of a term writes.
 func newDataName(term uint64) string { return fmt.Sprintf("%s%08x-%s", dirData, term, random.Hex(8)) }
 
-// termOf returns the term in a name of newDataName. ok is false for other names.
+// termOf returns the term in a name of newDataName, or in that of its copy. ok is false for other names.
 func termOf(name string) (term uint64, ok bool) {
 	var rest uint64
+	name = strings.TrimSuffix(name, copySuffix)
 	_, err := fmt.Sscanf(name, dirData+"%08x-%016x", &term, &rest)
 	return term, err == nil && name == fmt.Sprintf("%s%08x-%016x", dirData, term, rest)
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/stead-io/stead/api/random"
 )
 
-// copySuffix ends the name of a catalog's second object. With two, a lost catalog is never taken for one that was not written.
+// copySuffix ends the name of the second object of a catalog or snapshot. With two, a lost catalog is never taken for one that was not
+// written, and one lost object does not prevent a rebuild.
 const copySuffix = "-copy"
 
 // ErrNoCatalog says that an archive has no catalog: it does not exist, or has only just been enabled.
@@ -124,9 +125,15 @@ func (a *Archive) Newest(ctx context.Context) (*Catalog, error) {
 	return a.Catalog(ctx, names[len(names)-1].String())
 }
 
-// Snapshot reads the state of the control plane that a catalog names, as `stead snapshot save` writes it.
+// Snapshot reads the state of the control plane that a catalog names, or its copy, as `stead snapshot save` writes it.
 func (a *Archive) Snapshot(ctx context.Context, c *Catalog) ([]byte, error) {
-	return a.get(ctx, c.Snapshot)
+	snapshot, err := a.get(ctx, c.Snapshot)
+	if isObjectError(err) {
+		if copied, copyErr := a.get(ctx, c.Snapshot+copySuffix); copyErr == nil {
+			return copied, nil
+		}
+	}
+	return snapshot, err
 }
 
 // catalogName is the name of a catalog. If two have the same number, the control plane has refused the one of the lower term.

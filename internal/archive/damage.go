@@ -20,8 +20,8 @@ func (a *archiver) audit(ctx context.Context, next *Catalog) error {
 	for _, object := range objects {
 		sizes[object.Name] = object.Size
 	}
-	if _, isThere := sizes[next.Snapshot]; !isThere && next.Snapshot != "" {
-		a.Logger.Warn("the archive has lost its snapshot of the control plane, and gets another", "object", a.Archive.path(next.Snapshot))
+	if size := sizes[next.Snapshot]; next.Snapshot != "" && (size == 0 || size != sizes[next.Snapshot+copySuffix]) {
+		a.Logger.Warn("the archive has lost a copy of its snapshot of the control plane, and gets another", "object", a.Archive.path(next.Snapshot))
 		next.Snapshot = ""
 	}
 	manifests := make(map[string][]file, len(next.Runs))
@@ -41,7 +41,7 @@ func (a *archiver) auditRun(ctx context.Context, next *Catalog, r run, sizes map
 		if !is {
 			return err
 		}
-		a.Logger.Error("the archive has lost an object; its slots are uploaded anew", "error", unusable)
+		a.Logger.Error("the archive has lost an object; its slots are uploaded again", "error", unusable)
 		next.markDamaged(r, from, to, name, faultOf(unusable, a.clock.read()))
 		return nil
 	}
@@ -99,7 +99,7 @@ func (r *Reader) scannerOf(l *Line) scanner {
 
 // Keys yields the keys of a slot that have had state or alarms at some moment. That of a Whole line is empty.
 //
-// If a lost object has some, and the slot was uploaded anew since, it yields those of the new lines. At refuses the earlier moments then.
+// If a lost object has some, and the slot was uploaded again since, it yields those of the new lines. At refuses the earlier moments then.
 func (r *Reader) Keys(ctx context.Context, slot api.Slot) iter.Seq2[[]byte, error] {
 	if at, _, err := r.Latest(slot); err == nil && !r.lines(slot).find(at.Line).IsDamaged && isObjectError(r.checkKeys(ctx, slot)) {
 		return r.scanner.keys(ctx, slot)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/archive/bucket"
 )
 
 // erasure says that a key's items up to a record are erased. It stays for a retention, because a bundle may arrive late.
@@ -77,8 +78,13 @@ func (a *archiver) erase(ctx context.Context) (did bool, err error) {
 		return false, err
 	}
 	var erased []api.ArchiveErased
+	versions := ""
+	if keeps, _ := bucket.KeepsVersions(ctx, a.Archive.bucket); keeps { // it may have begun after the archive was enabled
+		versions = api.ArchiveKeepsVersions
+	}
 	for _, task := range tasks {
-		erased = append(erased, api.ArchiveErased{ID: task.ID, Position: task.Position, Remains: a.current().remainsOf(task)})
+		remains := cmp.Or(a.current().remainsOf(task), versions)
+		erased = append(erased, api.ArchiveErased{ID: task.ID, Position: task.Position, Remains: remains})
 	}
 	if err := a.update(ctx, func(*Catalog) {}, erased...); err != nil {
 		return false, err

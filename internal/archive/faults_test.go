@@ -161,6 +161,9 @@ func TestLostObjects(t *testing.T) {
 				names["all"] = append(names["all"], strings.TrimPrefix(object.Name, w.archive.path("")))
 			}
 			_ = w.archive.delete(w.Context(), names[lost])
+			if _, err := w.archive.Snapshot(w.Context(), r.catalog); (err != nil) != (lost == "all") {
+				t.Errorf("%s: before the next round, the snapshot or its copy: %v", lost, err)
+			}
 			w.write("key2", "r", "+b")
 			w.upload()
 			w.rounds(2)
@@ -264,6 +267,10 @@ func TestOlderControlPlane(t *testing.T) {
 		stop()
 		w.control.catalog = old
 		before, _ := w.objects()
+		sweeper, _ := beginTerm(w.Context(), w.archiverConfig())
+		if err := sweeper.sweep(w.Context(), 0); !errors.Is(err, errDeposed) {
+			t.Errorf("a sweep before any round: %v", err)
+		}
 		err := RunArchiver(w.Context(), w.archiverConfig())
 		if after, _ := w.objects(); !errors.Is(err, errDeposed) || !slices.Equal(before, after) {
 			t.Errorf("got %v, and %d objects after %d", err, len(after), len(before))

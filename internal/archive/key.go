@@ -16,7 +16,7 @@ const (
 	keyIDSize = 8
 )
 
-// Key encrypts an archive. Without it, nobody can read the archive.
+// Key encrypts an archive. Without it, the archive cannot be read.
 type Key struct{ secret [keySize]byte }
 
 // NewKey returns a random key.

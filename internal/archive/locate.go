@@ -48,6 +48,11 @@ func List(ctx context.Context, b bucket.Bucket, key Key) (all []Found, err error
 		if _, isUnusable := errors.AsType[*ObjectError](err); err != nil && !isUnusable && !errors.Is(err, ErrNoCatalog) {
 			return nil, err
 		}
+		if errors.Is(err, ErrNoCatalog) { // with versioning, some servers still list a directory whose objects are deleted
+			if objects, err := b.List(ctx, id+"/"); err == nil && len(objects) == 0 {
+				continue
+			}
+		}
 		all = append(all, Found{ID: id, Catalog: c, Err: err})
 	}
 	slices.SortStableFunc(all, func(a, b Found) int { return a.created().Compare(b.created()) })
@@ -66,7 +71,10 @@ func (f Found) String() string {
 	if f.Catalog == nil {
 		return fmt.Sprintf("%s (%v)", f.ID, f.Err)
 	}
-	text := fmt.Sprintf("%s (from %s to %s", f.ID, formatTime(f.Catalog.Created), formatTime(f.Catalog.Changed()))
+	text := fmt.Sprintf("%s (from %s", f.ID, formatTime(f.Catalog.Created))
+	if changed := f.Catalog.Changed(); !changed.IsZero() {
+		text += ", merged up to " + formatTime(changed)
+	}
 	if !f.isComplete() {
 		text += ", incomplete"
 	}
@@ -101,7 +109,7 @@ func Locate(ctx context.Context, b bucket.Bucket, key Key, id string) (*Archive,
 	case !slices.ContainsFunc(all, func(f Found) bool { return !errors.Is(f.Err, ErrWrongKey) }):
 		return nil, all[0].Err
 	}
-	return nil, fmt.Errorf("there are several archives; add the ID of one to the URL: %v", current)
+	return nil, api.NewProblem(api.CodeInvalid, "there are several archives; add the ID of one to the URL: %v", current)
 }
 
 // addUnmerged adds the uploads to the catalog, if they show that the archive's cluster has gone on after a child had begun.

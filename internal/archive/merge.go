@@ -101,7 +101,7 @@ func (a *archiver) noteDamage(ctx context.Context, err error) error {
 		} else if r.Manifest != name {
 			continue
 		}
-		a.Logger.Error("the archive has lost an object; its slots are uploaded anew", "error", unusable)
+		a.Logger.Error("the archive has lost an object; its slots are uploaded again", "error", unusable)
 		return a.update(ctx, func(next *Catalog) { next.markDamaged(r, from, to, name, faultOf(unusable, a.clock.read())) })
 	}
 	return err

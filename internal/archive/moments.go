@@ -104,7 +104,7 @@ func (r *Reader) lineAt(slot api.Slot, moment time.Time) (*Line, error) {
 	l, next := &ls[i], ls.at(i+1)
 	from, until := l.Ended, "now"
 	if next != nil {
-		until = formatTime(next.Began) + " (" + cmp.Or(next.Reason, "the slot was uploaded anew") + ")"
+		until = formatTime(next.Began) + " (" + cmp.Or(next.Reason, "the slot was uploaded again") + ")"
 	}
 	switch {
 	case !l.IsComplete && next == nil:

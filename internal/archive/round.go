@@ -120,7 +120,10 @@ func (a *archiver) takeSnapshot(ctx context.Context, next *Catalog) error {
 		return fmt.Errorf("cannot get a snapshot of the control plane: %w", err)
 	}
 	next.Snapshot, next.Revision = newDataName(a.term), revision
-	return a.Archive.put(ctx, next.Snapshot, snapshot)
+	if err := a.Archive.put(ctx, next.Snapshot, snapshot); err != nil {
+		return err
+	}
+	return a.Archive.put(ctx, next.Snapshot+copySuffix, snapshot)
 }
 
 // takeBatch adds the first of some bundles to a catalog, as a run, and returns the others.

@@ -34,6 +34,9 @@ func (a *archiver) sweepIfDue(ctx context.Context) (did bool, err error) {
 func (a *archiver) sweep(ctx context.Context, grace time.Duration) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if err := a.checkAlone(ctx); err != nil {
+		return err
+	}
 	next, now := a.catalog.clone(), a.clock.read()
 	next.Retired = slices.DeleteFunc(next.Retired, func(r run) bool { return now.Sub(r.Time) >= grace })
 	var unneeded []string
@@ -66,7 +69,7 @@ func (a *archiver) unneeded(ctx context.Context, next *Catalog) (names []string,
 	if err != nil {
 		return nil, err
 	}
-	isNeeded := map[string]bool{next.Waiting: true, next.Snapshot: true}
+	isNeeded := map[string]bool{next.Waiting: true, next.Snapshot: true, next.Snapshot + copySuffix: true}
 	for _, r := range runs {
 		isNeeded[r.Manifest] = true
 	}

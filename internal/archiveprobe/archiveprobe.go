@@ -79,7 +79,7 @@ type Found struct {
 type Drop struct {
 	Location api.ArchiveLocation `json:"location"`
 	ID       string              `json:"id"`
-	// Quiet is how long nobody must have written to the archive.
+	// Quiet is how long the archive must have had no writes.
 	Quiet api.Duration `json:"quiet"`
 }
 

@@ -184,7 +184,7 @@ func (u *recordUploader) begin(s *slotState, newest archive.Line) error {
 		s.hasCursor, s.sent = true, moment.At
 	}
 	if s.renewal != reasonFirst {
-		u.Logger.Info("the slot is uploaded anew", "slot", s.number, "reason", s.renewal)
+		u.Logger.Info("the slot is uploaded again", "slot", s.number, "reason", s.renewal)
 	}
 	s.abandonLine()
 	s.own, s.lastID, s.renewal, s.rewound = b, id, "", archive.Position{}

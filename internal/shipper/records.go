@@ -51,7 +51,7 @@ func newRecordUploader(s *session) *recordUploader {
 	return u
 }
 
-// run uploads a bundle each Every, and at once if the last one was full or somebody waits.
+// run uploads a bundle each Every, and at once if the last one was full or a caller waits.
 func (u *recordUploader) run() {
 	for isFull := false; u.ctx.Err() == nil; {
 		if !isFull && !u.pause(time.Until(u.began.Add(u.every())), u.demanded) {

@@ -74,7 +74,7 @@ type keyView struct {
 	info    keyInfo
 }
 
-// WriteTo writes the image. It encodes each entry anew, because another version may have stored it.
+// WriteTo writes the image. It encodes each entry again, because another version may have stored it.
 func (v *keyView) WriteTo(w io.Writer) (written int64, err error) {
 	writeLine := func(value any) error {
 		line, err := json.Marshal(value)

@@ -73,7 +73,7 @@ func archiveStatusOf(t *testing.T, c *cluster.Cluster) (status api.ArchiveStatus
 	return status
 }
 
-// awaitArchived waits until the committed catalog has all that was acknowledged before the call. Nobody may write meanwhile.
+// awaitArchived waits until the committed catalog has all that was acknowledged before the call. No client may write meanwhile.
 func (a *testArchive) awaitArchived(t *testing.T, c *cluster.Cluster) api.ArchiveStatus {
 	t.Helper()
 	var status api.ArchiveStatus

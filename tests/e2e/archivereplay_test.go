@@ -194,7 +194,7 @@ func TestArchiveDrillFindsDifferences(t *testing.T) {
 	}
 	exitsWith(t, c, 1, append(drill, "--all"), `"keys":4,"different":3`, "key other: ", "key extra: ", "key lacking: ")
 	wait.For(t, "the status to show the differences", func() bool { return archiveStatusOf(t, c).Drill.Different == 3 })
-	wait.NoError(t, func() error { // the slots are uploaded anew
+	wait.NoError(t, func() error { // the slots are uploaded again
 		output, err := steadTry(t, c, append(drill, "--all")...)
 		if err != nil {
 			return fmt.Errorf("%w: %s", err, output)

@@ -55,7 +55,7 @@ func credentialsIn(lookUp func(name string) string) (credentials.Value, error) {
 	get := func(name string) string { return strings.TrimSpace(lookUp(name)) }
 	for _, name := range []string{nameID, nameSecret} {
 		if get(name) == "" {
-			return credentials.Value{}, fmt.Errorf("it has no line %s=...", name)
+			return credentials.Value{}, fmt.Errorf("it has no line that sets %s", name)
 		}
 	}
 	return credentials.Value{

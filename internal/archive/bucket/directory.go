@@ -75,7 +75,7 @@ func (d *directory) put(name string, data []byte) error {
 		_ = os.Remove(temp)
 		return err
 	}
-	for _, dir := range slices.Backward(dirs) { // all: whoever has created one may not have synced it yet
+	for _, dir := range slices.Backward(dirs) { // all: the process that has created one may not have synced it yet
 		if err := syncNames(dir); err != nil {
 			return err
 		}

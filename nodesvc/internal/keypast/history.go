@@ -93,7 +93,10 @@ func (k Key) History(ctx context.Context, query api.ArchiveHistoryQuery, behind 
 			isInTime := !c.Time.Before(query.Since) && (query.Until.IsZero() || !c.Time.After(query.Until))
 			return isInTime && (!isValid || s.id != pageID || c.After.Before(pageEnd))
 		})
-		if err != nil {
+		if err != nil && s.isParent {
+			history.Notes = append(history.Notes, fmt.Sprintf("older changes are missing: %v", err))
+			break
+		} else if err != nil {
 			return history, err
 		}
 		for _, c := range slices.Backward(latest) {

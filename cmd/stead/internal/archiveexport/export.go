@@ -64,6 +64,8 @@ type Result struct {
 	Failed  []Failure `json:"failed"`
 	Lacking []string  `json:"lacking"`
 	Foreign []string  `json:"foreign"` // objects that are not part of the archive
+	// Gap is the latest gap, if the last state was asked for. A slot that was forced has lost its keys there.
+	Gap *api.ArchiveGap `json:"gap,omitempty"`
 }
 
 // Failure is a key that was not exported, or a slot whose keys were not all found.
@@ -127,6 +129,9 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		e.exportAll(ctx)
 	}
 	e.result.Lacking, e.result.Foreign = e.sources.notes()
+	if gaps := catalog.Summary(time.Time{}).Gaps; config.At.IsZero() && len(gaps) > 0 {
+		e.result.Gap = &gaps[0]
+	}
 	slices.SortFunc(e.result.Failed, func(a, b Failure) int { return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key, b.Key)) })
 	return e.result, context.Cause(ctx)
 }

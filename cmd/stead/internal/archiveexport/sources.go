@@ -34,7 +34,7 @@ type sources struct {
 type source struct {
 	archive *archive.Archive
 	reader  *archive.Reader
-	missing map[string]bool // the objects because of which it was read anew
+	missing map[string]bool // the objects because of which it was read again
 	isUsed  bool            // it has the moment for a slot
 }
 
@@ -115,8 +115,10 @@ func (s *sources) pointIn(ctx context.Context, from *source, r *archive.Reader, 
 	var lacks error
 	if s.At.IsZero() {
 		at, lacks, err = r.Latest(slot)
-	} else {
-		at, err = r.At(ctx, slot, key, s.At)
+	} else if at, err = r.At(ctx, slot, key, s.At); errors.Is(err, archive.ErrGap) {
+		if before, beforeErr := r.BeforeGap(ctx, slot, s.At); beforeErr == nil {
+			at, lacks, err = before, fmt.Errorf("%w; the files have the last state before that", err), nil
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,7 +128,7 @@ func (s *sources) pointIn(ctx context.Context, from *source, r *archive.Reader, 
 	return at, err
 }
 
-// renew reports whether there is a later reader than the one that has missed an object. It reads anew once for each such object.
+// renew reports whether there is a later reader than the one that has missed an object. It reads again once for each such object.
 func (s *sources) renew(ctx context.Context, from *source, old *archive.Reader, cause error) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
