@@ -77,6 +77,9 @@ func (a *archiver) round(ctx context.Context) error {
 	next := a.catalog.clone()
 	maps.DeleteFunc(next.Faults, func(name string, _ fault) bool { return strings.HasPrefix(name, dirIn) && !isThere[name] })
 	next.Merged = slices.DeleteFunc(slices.Clone(next.Merged), func(name string) bool { return !isThere[name] })
+	if err := a.audit(ctx, next); err != nil {
+		return err
+	}
 	if err := a.takeSnapshot(ctx, next); err != nil {
 		return err
 	}
@@ -117,7 +120,10 @@ func (a *archiver) takeSnapshot(ctx context.Context, next *Catalog) error {
 		return fmt.Errorf("cannot get a snapshot of the control plane: %w", err)
 	}
 	next.Snapshot, next.Revision = newDataName(a.term), revision
-	return a.Archive.put(ctx, next.Snapshot, snapshot)
+	if err := a.Archive.put(ctx, next.Snapshot, snapshot); err != nil {
+		return err
+	}
+	return a.Archive.put(ctx, next.Snapshot+copySuffix, snapshot)
 }
 
 // takeBatch adds the first of some bundles to a catalog, as a run, and returns the others.

@@ -1,6 +1,8 @@
 package bucket
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -61,9 +63,16 @@ func TestCredentialsFile(t *testing.T) {
 	f("# AWS_SESSION_TOKEN=old\nexport AWS_ACCESS_KEY_ID=\"id\" # mine\nexport AWS_SECRET_ACCESS_KEY='a #b'\n", "id a #b ")
 	f("[default]\naws_access_key_id = id # mine\naws_secret_access_key = s\naws_session_token = t\n"+profiles, "id s t")
 	f(profiles, "no section [default]")
-	f("", "no line AWS_ACCESS_KEY_ID")
-	f("AWS_ACCESS_KEY_ID=id\nhunter\n", "no line AWS_SECRET_ACCESS_KEY")
+	f("", "no line that sets AWS_ACCESS_KEY_ID")
+	f("AWS_ACCESS_KEY_ID=id\nhunter\n", "no line that sets AWS_SECRET_ACCESS_KEY")
 	f(strings.Repeat("#", credentialsSizeMax+1), "more than")
 	t.Setenv("AWS_PROFILE", "other")
 	f(profiles, "o hunter ")
+}
+
+func TestMissingFileIsNoMissingObject(t *testing.T) {
+	_, missing := os.ReadFile(filepath.Join(t.TempDir(), "token"))
+	if err := new(s3).explain(reading, "o", missing); errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "token") {
+		t.Errorf("got %v", err)
+	}
 }

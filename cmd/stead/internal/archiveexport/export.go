@@ -64,6 +64,8 @@ type Result struct {
 	Failed  []Failure `json:"failed"`
 	Lacking []string  `json:"lacking"`
 	Foreign []string  `json:"foreign"` // objects that are not part of the archive
+	// Gap is the latest gap, if the last state was asked for. A slot that was forced has lost its keys there.
+	Gap *api.ArchiveGap `json:"gap,omitempty"`
 }
 
 // Failure is a key that was not exported, or a slot whose keys were not all found.
@@ -85,6 +87,8 @@ type export struct {
 	view    *ring.View
 	pool    *replay.Pool
 	output  *databases.Output
+	// hasFiles says that the nodes have --files.
+	hasFiles bool
 
 	mu       sync.Mutex
 	result   Result
@@ -114,6 +118,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	e.hasFiles = cluster.Kind == api.KindSQLiteFiles || cluster.Kind == api.KindSQLiteFilesMemory
 	e.pool = replay.NewPool(replay.Config{Dir: temp, Open: open, Logger: slog.New(slog.DiscardHandler)})
 	defer e.pool.Close()
 	e.result = Result{Archive: catalog.Settings.ID, At: config.At, Changed: catalog.Changed(), Failed: []Failure{}}
@@ -124,6 +129,9 @@ func Run(ctx context.Context, config Config) (Result, error) {
 		e.exportAll(ctx)
 	}
 	e.result.Lacking, e.result.Foreign = e.sources.notes()
+	if gaps := catalog.Summary(time.Time{}).Gaps; config.At.IsZero() && len(gaps) > 0 {
+		e.result.Gap = &gaps[0]
+	}
 	slices.SortFunc(e.result.Failed, func(a, b Failure) int { return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Key, b.Key)) })
 	return e.result, context.Cause(ctx)
 }
