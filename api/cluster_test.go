@@ -51,7 +51,7 @@ func TestSettingsValidate(t *testing.T) {
 // TestSettingsEqual changes one field after the other, by its JSON name, so that no field is missing in Equal.
 func TestSettingsEqual(t *testing.T) {
 	full := validSettings()
-	full.MinInSync, full.OnLastCopy, full.Direct = 1, api.OnLastCopyWait, api.DirectMin
+	full.MinInSync, full.OnLastCopy, full.Direct, full.Balance = 1, api.OnLastCopyWait, api.DirectMin, api.BalanceLoad
 	raw, err := json.Marshal(full)
 	if err != nil {
 		t.Fatal(err)

@@ -86,11 +86,15 @@ func setAside(state *fsm.State) map[ring.NodeIndex]bool {
 // spareKeptNodes makes followers of the nodes that are kept for pinned keys, and could not be set aside. A slot keeps the primary
 // that it had, or gets the one with the fewest slots.
 func (l *layout) spareKeptNodes() {
-	if len(l.kept) == 0 {
+	if len(l.kept) == 0 || len(setAside(l.state)) > 0 {
 		return
 	}
 	primaries, before := make(map[ring.NodeIndex]int), evenTable(l.state)
-	for row := range slices.Chunk(l.even, l.state.Settings.Replicas) {
+	for number := range l.state.SlotCount() {
+		row, was := l.row(l.even, ring.Slot(number)), before.ReplicasOf(ring.Slot(number))
+		if slices.Equal(slices.Sorted(slices.Values(row)), slices.Sorted(slices.Values(was))) && l.usable[was[0]] && !l.isKept(was[0]) {
+			copy(row, was) // the first pass has only made room for primaries of kept nodes
+		}
 		primaries[row[0]]++
 	}
 	share := func(index ring.NodeIndex) float64 {
