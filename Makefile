@@ -201,6 +201,7 @@ bench-per-key: TEST := TestPerKey ## a program for each key: waking and requests
 bench-keys: TEST := TestKeys ## the ten largest of 1,000,000 keys, a query over 10,000 databases, a copy of 10 MB
 bench-archive: TEST := TestArchive ## 100, 10,000 and 100,000 databases into a bucket and back, beside Litestream if it is installed: needs rclone
 bench-balance: TEST := TestBalance ## tenants by Zipf's law, then a shift, on 4 and 10 nodes: balance=count beside balance=load, about 13 minutes
+bench-peers: TEST := TestPeers ## the key-value store beside etcd, and SQLite sidecars beside PostgreSQL and rqlite, about six minutes
 bench-neighbours: TEST := TestNeighbours ## one tenant sends 50 times the requests of the others: their p99 without it, with it, and with a limit, about a minute
 bench-large: TEST := TestLargeDatabases ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
 bench-sidecar: TEST := TestSidecar ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute

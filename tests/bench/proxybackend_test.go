@@ -30,7 +30,9 @@ const (
 )
 
 // roles run instead of the tests.
-var roles = map[string]func(){roleBackend: backendMain, roleLoad: loadMain, roleTenants: tenantsMain, roleOneTenant: oneTenantMain}
+var roles = map[string]func(){
+	roleBackend: backendMain, roleLoad: loadMain, roleTenants: tenantsMain, roleOneTenant: oneTenantMain, roleNotes: notesMain,
+}
 
 func init() {
 	if main, known := roles[os.Getenv(roleVariable)]; known {

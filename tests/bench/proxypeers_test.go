@@ -54,7 +54,7 @@ func contenders() []contender {
 		{"nginx", startNginx},
 		{"caddy", startCaddy},
 	}
-	for _, build := range strings.FieldsFunc(*besideBuilds, func(r rune) bool { return r == ',' }) {
+	for _, build := range commaList(*besideBuilds) {
 		all = append(all, contender{filepath.Base(build), func(t testing.TB, at backends) (*cluster.Process, string, error) {
 			return startStead(t, build, at.plain)
 		}})

@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -27,7 +26,7 @@ var (
 func TestSidecar(t *testing.T) {
 	at := startBackends(t, 1)
 	all := []running{startSidecar(t, "stead", cluster.Binary(t), at.plain[0])}
-	for _, build := range strings.FieldsFunc(*sidecarBuilds, func(r rune) bool { return r == ',' }) {
+	for _, build := range commaList(*sidecarBuilds) {
 		all = append(all, startSidecar(t, build, build, at.plain[0]))
 	}
 	if twice, err := startHAProxyTwice(t, at); err == nil {
