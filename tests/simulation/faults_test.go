@@ -39,7 +39,6 @@ var clusterFaults = []fault{
 	{"evict", 2, (*nemesis).evictOne},
 	{"change weight", 4, (*nemesis).changeWeight},
 	{"change replicas", 4, (*nemesis).changeReplicas},
-	{"place slots", 4, (*nemesis).placeSlots},
 	{"reset connections", 4, (*nemesis).resetSome},
 	{"election", 2, func(n *nemesis) { n.controlPlane.dropLeader() }},
 	{"pause of a member", 3, (*nemesis).pauseMember},
@@ -47,6 +46,9 @@ var clusterFaults = []fault{
 	{"clock jump of a node", 2, (*nemesis).jumpNodeClock},
 	{"restore", 1, (*nemesis).restore},
 }
+
+// This occurs at the same time as all others.
+var placingFaults = []fault{{"place slots", 1, (*nemesis).placeSlots}}
 
 // nemesis injects one fault after another. The seed fixes their order, victims and durations. Some last until the
 // cluster has recovered.
@@ -58,7 +60,7 @@ type nemesis struct {
 // injectFaults injects faults for the duration of the scenario.
 func (c *cluster) injectFaults() {
 	var making sync.WaitGroup
-	for i, kinds := range [][]fault{nodeFaults, clusterFaults} {
+	for i, kinds := range [][]fault{nodeFaults, clusterFaults, placingFaults} {
 		n := &nemesis{cluster: c, random: rand.New(rand.NewPCG(c.scenario.Seed, uint64(10+i)))}
 		making.Go(func() { n.run(kinds) })
 	}

@@ -28,7 +28,7 @@ func (n *nemesis) placeSlots() {
 	if isPlaced {
 		n.checker.count(func(c *counts) { c.Placed++ })
 	}
-	n.wait(time.Second)
+	n.wait(4 * time.Second)
 }
 
 // randomLoads returns complete reports in which the slots have loads by Zipf's law.

@@ -73,7 +73,7 @@ func TestSimulation(t *testing.T) {
 		t.Run(scenario.String(), func(t *testing.T) { sum.add(runScenario(t, scenario)) })
 	}
 	n := len(all)
-	isTooLittle := sum.Crashes < n || sum.Elections < 2*n || n >= len(shortScenarios) && min(sum.Restores, sum.Resizes, sum.AlarmsRepeated) == 0
+	isTooLittle := sum.Crashes < n || sum.Elections < 2*n || n >= len(shortScenarios) && min(sum.Restores, sum.Resizes, sum.Placed, sum.AlarmsRepeated) == 0
 	if !raceDetector && isTooLittle {
 		t.Errorf("too little happened: %d crashes, %d elections, %d restores, %d changes of the number of replicas, %d alarms sent again",
 			sum.Crashes, sum.Elections, sum.Restores, sum.Resizes, sum.AlarmsRepeated)
