@@ -23,7 +23,7 @@ const (
 	// meanwhile, changedPauseFactor counts instead.
 	sizePause          = 5 * time.Second
 	sizePauseFactor    = 1000
-	changedPauseFactor = 30
+	changedPauseFactor = 100
 )
 
 // storeReport has what heartbeats say about the data directory and the disks.

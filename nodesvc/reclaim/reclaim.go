@@ -1,7 +1,8 @@
 // Package reclaim frees the disk space of what was deleted from a Pebble database. Pebble by itself flushes deletions only when a
 // memtable is full, and compacts only when much more is written.
 //
-// Its invariant: a compaction writes at most GarbageShare-1 times as many bytes as it frees.
+// Its invariant: a compaction writes at most GarbageShare-1 times as many bytes as it frees. It goes by Pebble's estimate, which leaves
+// out values that were deleted while they were in level 0. Those few megabytes wait for further writes.
 package reclaim
 
 import (

@@ -82,7 +82,7 @@ func Open(config Config) (*Store, error) {
 func newStore(config Config) *Store {
 	return &Store{
 		Error: sticky.New(), format: config.Format, durably: pebble.NoSync, isScratch: config.Scratch,
-		restoreBatch: cmp.Or(config.RestoreBatch, restoreBatchDefault),
+		restoreBatch: cmp.Or(config.RestoreBatch, restoreBatchDefault), cache: new(valueCache),
 	}
 }
 

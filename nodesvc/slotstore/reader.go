@@ -20,13 +20,29 @@ type Reader struct {
 // Slot returns a Reader of a slot as it is at each call.
 func (s *Store) Slot(slot api.Slot) Reader { return Reader{store: s, slot: slot, from: s.db} }
 
-// Read calls use with a value, which is valid until use returns. If there is none, it returns ErrAbsent.
+// Read calls use with a value, which is valid until use returns, and must not be changed. If there is none, it returns ErrAbsent.
 func (r Reader) Read(key []byte, use func(value []byte) error) (err error) {
 	defer r.store.recoverPanic(&err)
 	if err := r.store.Err(); err != nil {
 		return err
 	}
-	found, closer, err := r.from.Get(keyOf(r.slot, key))
+	if key = keyOf(r.slot, key); r.from != r.store.db {
+		return r.readStored(key, use)
+	}
+	shard := r.store.cache.shardOf(key)
+	value, since, isCached := shard.get(key)
+	if isCached {
+		return use(value)
+	}
+	return r.readStored(key, func(value []byte) error {
+		shard.add(key, value, since)
+		return use(value)
+	})
+}
+
+// readStored is Read with a key of the database, without the cache.
+func (r Reader) readStored(key []byte, use func(value []byte) error) error {
+	found, closer, err := r.from.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return ErrAbsent
 	}

@@ -28,7 +28,7 @@ func TestDeletedValuesFreeDisk(t *testing.T) {
 			metrics := store.db.Metrics()
 			return metrics.DiskSpaceUsage() - metrics.WAL.PhysicalSize - metrics.WAL.ObsoletePhysicalSize
 		}
-		if err := store.db.Flush(); err != nil || used() < total {
+		if err := store.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil || used() < total {
 			t.Fatalf("the values take %d bytes, %v", used(), err)
 		}
 		for i := range total / valueSize {

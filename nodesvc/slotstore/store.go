@@ -71,6 +71,7 @@ type Store struct {
 	files   *scrub.Database      // nil: the store is in memory
 	durably *pebble.WriteOptions // for writes that must survive a crash
 
+	cache        *valueCache
 	tables       tableWriter
 	restoreBatch int // bytes
 	reclaimer    *reclaim.Reclaimer
@@ -166,12 +167,13 @@ func (s *Store) writeSlot(slot api.Slot, options *pebble.WriteOptions, fill func
 // commit writes a batch, unless filling it has failed with err, and closes it. Pebble only logs some failures, see
 // sticky.PebbleLogger, so commit checks for one before it reports success.
 func (s *Store) commit(batch *pebble.Batch, options *pebble.WriteOptions, err error) error {
-	switch {
-	case err != nil:
-	case s.tables.sizeMin > 0 && batch.Len() >= s.tables.sizeMin:
-		err = s.commitLarge(batch)
-	default:
-		err = batch.Commit(options)
+	if err == nil {
+		err = s.cache.commit(batch, func() error {
+			if s.tables.sizeMin > 0 && batch.Len() >= s.tables.sizeMin {
+				return s.commitLarge(batch)
+			}
+			return batch.Commit(options)
+		})
 	}
 	err = errors.Join(err, batch.Close())
 	if err != nil {

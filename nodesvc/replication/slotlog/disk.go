@@ -67,6 +67,7 @@ type disk struct {
 	reclaimer *reclaim.Reclaimer
 	purger    *scrub.Purger
 	mark      *Mark
+	metas     map[api.Slot]string // as they were last written; only commit uses it
 }
 
 type diskStore struct {
@@ -108,7 +109,7 @@ func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, er
 	if err != nil {
 		return nil, sticky.OpenError(err)
 	}
-	d := &disk{Error: failed, db: db, files: scrub.New(db, path, opening, failed), purger: purger}
+	d := &disk{Error: failed, db: db, files: scrub.New(db, path, opening, failed), purger: purger, metas: make(map[api.Slot]string)}
 	if err := d.checkLayout(); err != nil {
 		return nil, errors.Join(err, sticky.ClosePebble(db))
 	}
@@ -183,7 +184,7 @@ func (d *disk) commit(writes []*write) (err error) {
 			sync = pebble.Sync
 		}
 		removes = removes || w.from < w.to
-		if err := put(batch, w); err != nil {
+		if err := d.put(batch, w); err != nil {
 			return fmt.Errorf("cannot write log of slot %d: %w", w.slot, err)
 		}
 	}
@@ -204,7 +205,7 @@ func batchSize(writes []*write) int {
 	return size
 }
 
-func put(batch *pebble.Batch, w *write) error {
+func (d *disk) put(batch *pebble.Batch, w *write) error {
 	if w.piece != nil {
 		return batch.Set(pieceKey(w.slot, w.from, w.piece.number), w.piece.data, nil)
 	}
@@ -227,7 +228,12 @@ func put(batch *pebble.Batch, w *write) error {
 	if err := batch.Set(commitKey(w.slot), appendCommit(nil, w.meta), nil); err != nil {
 		return err
 	}
-	return batch.Set(metaKey(w.slot), appendMeta(nil, w.meta), nil)
+	meta := appendMeta(nil, w.meta)
+	if d.metas[w.slot] == string(meta) { // most writes save only the commit
+		return nil
+	}
+	d.metas[w.slot] = string(meta)
+	return batch.Set(metaKey(w.slot), meta, nil)
 }
 
 // putEntry puts a record, of which the first bytes may already be there in pieces.
