@@ -19,6 +19,7 @@ const (
 	// of tasks. A round costs about a microsecond per node. While thousands of nodes register, each with an entry in the
 	// log, a round after every entry would take all of the leader's time.
 	pausePerNode        = 5 * time.Microsecond
+	pauseMin            = 100 * time.Microsecond // a shorter pause costs more than it saves
 	forgetInterval      = time.Minute
 	establishRetryDelay = 50 * time.Millisecond
 	progressInterval    = time.Second // between two records of how many slots the changes have yet to move
@@ -103,7 +104,9 @@ func (l *leader) repeatTasks(ctx context.Context) {
 			l.trackers.forget(l.local.State(), now)
 			lastForget = now
 		}
-		sleep(ctx, min(taskInterval, time.Duration(len(nodes))*pausePerNode))
+		if pause := min(taskInterval, time.Duration(len(nodes))*pausePerNode); pause >= pauseMin {
+			sleep(ctx, pause)
+		}
 	}
 }
 

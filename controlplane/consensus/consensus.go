@@ -119,8 +119,8 @@ func Open(config Config, founders []api.MemberID) (_ *Replica, err error) {
 		MaxPool:                 transportPool,
 		Timeout:                 transportTimeout,
 		MsgpackUseNewTimeFormat: true,
-	}), new(heartbeatGate), newOpenPipelines()}
-	logs, err := newLogStore(store)
+	}), new(heartbeatGate), newOpenPipelines(), newLogEnd()}
+	logs, err := newLogStore(store, transport.log)
 	if err != nil {
 		_ = transport.Close()
 		_ = store.Close()

@@ -7,7 +7,7 @@ import (
 )
 
 // emptyInterval is how often a request without news is still sent through a pipeline, so that a broken connection is noticed.
-const emptyInterval = 50 * time.Millisecond
+const emptyInterval = 200 * time.Millisecond
 
 // filteredTransport drops requests that hold no news for the receiver. With a short commitTimeout, Raft sends more than a
 // hundred of them a second to each member while nothing happens. Heartbeats are sent separately, and are not dropped.
@@ -15,6 +15,7 @@ type filteredTransport struct {
 	*raft.NetworkTransport
 	heartbeats *heartbeatGate
 	pipelines  *openPipelines
+	log        *logEnd
 }
 
 // SetHeartbeatHandler implements raft.Transport.
@@ -35,22 +36,27 @@ func (t filteredTransport) AppendEntriesPipeline(id raft.ServerID, target raft.S
 		return nil, err
 	}
 	t.pipelines.add(pipeline)
-	return &filteredPipeline{AppendPipeline: pipeline, open: t.pipelines}, nil
+	return &filteredPipeline{AppendPipeline: pipeline, open: t.pipelines, log: t.log}, nil
 }
 
 // filteredPipeline is used by one goroutine, as every pipeline is.
 type filteredPipeline struct {
 	raft.AppendPipeline
 	open   *openPipelines
+	log    *logEnd
 	commit uint64 // the last commit index sent
 	sent   time.Time
 }
 
 // AppendEntries sends entries and new commit indexes. It drops other requests, as a network may do too: Raft does not wait
-// for the response to a request without entries.
+// for the response to a request without entries. If all entries are committed, only another one can be news: the call waits for that,
+// so that an idle leader does not wake every commitTimeout.
 func (p *filteredPipeline) AppendEntries(request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	now := time.Now()
 	if len(request.Entries) == 0 && request.LeaderCommitIndex == p.commit && now.Sub(p.sent) < emptyInterval {
+		if request.LeaderCommitIndex == request.PrevLogEntry {
+			p.log.awaitAfter(request.PrevLogEntry, emptyInterval-now.Sub(p.sent))
+		}
 		return nil, nil
 	}
 	p.commit, p.sent = request.LeaderCommitIndex, now

@@ -49,3 +49,25 @@ func TestPipelineDropsRequestsWithoutNews(t *testing.T) {
 		}
 	})
 }
+
+// TestIdlePipelineWaits: a request without news returns when there may be some, and not earlier.
+func TestIdlePipelineWaits(t *testing.T) {
+	f := func(commit uint64, storedAfter, want time.Duration) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			pipeline := &filteredPipeline{AppendPipeline: &recorder{}, log: newLogEnd(), commit: commit, sent: time.Now()}
+			pipeline.log.set(7)
+			defer time.AfterFunc(storedAfter, func() { pipeline.log.set(8) }).Stop()
+			synctest.Wait()
+			began := time.Now()
+			_, err := pipeline.AppendEntries(&raft.AppendEntriesRequest{PrevLogEntry: 7, LeaderCommitIndex: commit}, nil)
+			if took := time.Since(began); err != nil || took != want {
+				t.Errorf("committed up to %d, the next entry after %v: took %v, %v", commit, storedAfter, took, err)
+			}
+		})
+	}
+	f(7, time.Hour, emptyInterval)
+	f(7, time.Millisecond, time.Millisecond)
+	f(7, 0, 0)
+	f(6, time.Hour, 0) // the commit of the last entry will be news
+}

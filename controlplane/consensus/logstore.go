@@ -18,6 +18,7 @@ import (
 // them in the usual way.
 type logStore struct {
 	*raft.LogCache
+	end  *logEnd
 	base atomic.Pointer[position] // of the last snapshot whose entries were dropped
 }
 
@@ -27,12 +28,21 @@ type position struct{ index, term uint64 }
 // cachedEntries is how many of the newest entries are kept in memory, to be sent to the other members.
 const cachedEntries = 256
 
-func newLogStore(store guardedStore) (*logStore, error) {
+func newLogStore(store guardedStore, end *logEnd) (*logStore, error) {
 	cache, err := raft.NewLogCache(cachedEntries, store)
 	if err != nil {
 		return nil, fmt.Errorf("cannot cache the Raft log: %w", err)
 	}
-	return &logStore{LogCache: cache}, nil
+	return &logStore{LogCache: cache, end: end}, nil
+}
+
+// StoreLogs implements raft.LogStore. Raft does not call StoreLog, except to found a cluster.
+func (s *logStore) StoreLogs(logs []*raft.Log) error {
+	err := s.LogCache.StoreLogs(logs)
+	if err == nil && len(logs) > 0 {
+		s.end.set(logs[len(logs)-1].Index)
+	}
+	return err
 }
 
 // GetLog implements raft.LogStore.

@@ -26,6 +26,7 @@ func (c *commitNotifier) add(s *slot) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.slots[s] = true
+	c.engine.notifySoon()
 }
 
 // send sends each replica one message.

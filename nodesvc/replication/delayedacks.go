@@ -31,6 +31,7 @@ func (d *delayedAcks) add(delay time.Duration, to api.NodeID, ack ChunkAck) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.acks = append(d.acks, delayedAck{time.Now().Add(delay), to, ack})
+	d.engine.notifySoon()
 }
 
 // send sends those that are due.
@@ -40,5 +41,8 @@ func (d *delayedAcks) send(now time.Time) {
 	for len(d.acks) > 0 && !d.acks[0].due.After(now) {
 		d.engine.send(d.acks[0].to, d.acks[0].ChunkAck)
 		d.acks = d.acks[1:]
+	}
+	if len(d.acks) > 0 {
+		d.engine.notifySoon()
 	}
 }

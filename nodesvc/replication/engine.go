@@ -59,6 +59,7 @@ type Engine struct {
 	acked        *ackTimes
 	suspensions  suspensions
 	commits      *commitNotifier
+	notices      chan struct{} // holds one if notifyLoop has something to send
 	commitSaver  commitSaver
 	trimmer      *logTrimmer
 	archiving    *Archiving
@@ -88,6 +89,7 @@ func Open(config Config) (*Engine, error) {
 		mover:  managedMover{}, disk: diskSpace{log: config.Log, reserve: config.Reserve, isServiceFull: config.IsServiceFull},
 		work: newWorkQueue(0), stateChanges: newWorkQueue(max(stateWorkersMin, 2*runtime.GOMAXPROCS(0))),
 		reconciles: newReconcileQueue(), stopping: newStoppingPeers(), acked: newAckTimes(),
+		notices: make(chan struct{}, 1),
 		closing: make(chan struct{}), failure: sticky.New(), commitSaver: newCommitSaver(config), paces: newCheckPaces(),
 	}
 	if config.WithoutLog {
@@ -139,6 +141,7 @@ func (e *Engine) start() {
 	}
 	e.running.Go(func() { e.reconcileLoop(ctx) })
 	e.running.Go(func() { e.notifyLoop(ctx) })
+	e.running.Go(func() { e.pulseLoop(ctx) })
 	e.running.Go(func() { e.maintenanceLoop(ctx) })
 	e.running.Go(func() { e.watchLog(ctx) })
 	e.running.Go(func() { e.commitSaver.run(ctx) })
@@ -149,21 +152,22 @@ func (e *Engine) start() {
 	}
 }
 
-// notifyLoop sends, every commitInterval, how far slots are committed, and the acknowledgements that are due.
+// notifyLoop sends how far slots are committed, and the acknowledgements that are due: every commitInterval, while there are any.
 func (e *Engine) notifyLoop(ctx context.Context) {
-	tick := time.NewTicker(commitInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case now := <-tick.C:
-			e.suspensions.running(time.Now()) // now is from before a suspension
-			e.commits.send()
-			e.copies.delayed.send(now)
+		case <-e.notices:
 		}
+		time.Sleep(commitInterval)
+		e.commits.send()
+		e.copies.delayed.send(time.Now())
 	}
 }
+
+// notifySoon has notifyLoop do another round.
+func (e *Engine) notifySoon() { trySend(e.notices, struct{}{}) }
 
 func (e *Engine) watchLog(ctx context.Context) {
 	select {

@@ -5,13 +5,33 @@ import (
 	"time"
 )
 
-const maintenanceInterval = time.Second
+const (
+	maintenanceInterval = time.Second
+	pulseInterval       = paceInterval / 2
+)
 
 // countLatency counts an update or read that began at start and ends now.
 func (e *Engine) countLatency(start time.Time) {
 	took := time.Since(start)
 	e.latencies.add(took)
 	e.limits.pace.count(took)
+}
+
+// pulseLoop shows that the process runs, and adjusts the pace of changes. It waits for neither slots nor disks.
+func (e *Engine) pulseLoop(ctx context.Context) {
+	tick := time.NewTicker(pulseInterval)
+	defer tick.Stop()
+	for pulses := 1; ; pulses++ {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		e.suspensions.running(time.Now()) // the time of the tick is from before a suspension
+		if pulses%int(paceInterval/pulseInterval) == 0 {
+			e.limits.pace.adjust()
+		}
+	}
 }
 
 // maintenanceLoop trims logs, watches the disk, adapts how fast copies are sent, and deletes copies that stopped arriving.

@@ -55,30 +55,28 @@ func (q *reconcileQueue) drain(tick bool) map[*slot]bool {
 // scheduleReconcile queues a slot for reconcileLoop.
 func (e *Engine) scheduleReconcile(s *slot) { e.reconciles.add(s) }
 
-// reconcileLoop brings slots to the nodes where they are wanted, one step at a time, until the engine closes.
+// reconcileLoop brings slots to the nodes where they are wanted, one step at a time, until the engine closes. It ticks only while slots
+// change.
 func (e *Engine) reconcileLoop(ctx context.Context) {
-	tick := time.NewTicker(reconcileInterval)
-	defer tick.Stop()
-	pace := time.NewTicker(paceInterval)
-	defer pace.Stop()
+	var tick <-chan time.Time
 	for {
 		ticked := false
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
-			ticked = true
+		case <-tick:
+			ticked, tick = true, nil
 			e.limits.wake()
-		case <-pace.C:
-			e.limits.pace.adjust()
-			continue
 		case <-e.reconciles.wake:
 		}
-		now := time.Now()
-		for s := range e.reconciles.drain(ticked) {
+		now, due := time.Now(), e.reconciles.drain(ticked)
+		for s := range due {
 			if s.reconcile(now) {
 				e.reconciles.addLater(s)
 			}
+		}
+		if tick == nil && len(due) > 0 {
+			tick = time.After(reconcileInterval)
 		}
 	}
 }

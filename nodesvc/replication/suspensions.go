@@ -6,7 +6,7 @@ import (
 )
 
 // suspendedMin is how long this process must have done nothing to count as suspended, for instance because others use the CPU.
-const suspendedMin = 250 * time.Millisecond
+const suspendedMin = 3 * pulseInterval
 
 // suspensions knows when this process was suspended. Meanwhile the answers of other nodes arrive, and are not read.
 type suspensions struct {
@@ -14,7 +14,7 @@ type suspensions struct {
 	end     atomic.Int64 // of the last suspension
 }
 
-// running is called at short intervals.
+// running is called every pulseInterval.
 func (s *suspensions) running(now time.Time) {
 	if last := s.lastRun.Swap(now.UnixNano()); last > 0 && now.UnixNano()-last > int64(suspendedMin) {
 		s.end.Store(now.UnixNano())
