@@ -43,7 +43,7 @@ func TestModule(t *testing.T) {
 
 	program := filepath.Join(dir, "counter")
 	makeDirs(t, program)
-	for _, name := range []string{"main.go", "handlers.go", "rooms.go"} {
+	for _, name := range []string{"main.go", "handlers.go", "rooms.go", "keys.go"} {
 		writeFile(t, filepath.Join(program, name), readFile(t, filepath.Join("../../examples/counter", name)))
 	}
 	run(program, "go", "mod", "init", "example.com/counter")
