@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/balance"
 	"github.com/stead-io/stead/tests/fakelog"
 )
 
@@ -35,6 +36,10 @@ func (p *fakeControl) Stopping(api.NodeID) bool { return false }
 func (p *fakeControl) StoreOf(*fsm.Node) *api.StoreReport { return nil }
 
 func (p *fakeControl) FilesOf(api.NodeID) *api.FileReport { return nil }
+
+func (p *fakeControl) Loads(time.Time) (*balance.Loads, *api.Problem) {
+	return nil, api.NewProblem(api.CodeUnsupported, "no node reports its load")
+}
 
 func newFakeControl(t *testing.T, level int) *fakeControl {
 	founding := fakelog.Founding()
