@@ -200,3 +200,30 @@ func TestFillingDisk(t *testing.T) {
 		t.Errorf("%+v leaves the disk %.2f full", round, left)
 	}
 }
+
+// TestHeavySlots: slots that each have more load than a node's share get a node each. A single one stays where it is.
+// After cockroachdb/cockroach#31135 and tikv/pd#5021.
+func TestHeavySlots(t *testing.T) {
+	f := func(nodes, replicas, count int, others float64) {
+		t.Helper()
+		r := evenRing(nodes, replicas)
+		r.Slots = zipf(rand.New(rand.NewPCG(1, 5)), 5000, 0, others)
+		heavy, primaries := r.primaryOf(0, count), make(map[ring.NodeIndex]bool)
+		for i, slot := range heavy {
+			r.Slots[slot].Load = 2400 - 50*float64(i)
+		}
+		sum, _ := r.settle(t)
+		for _, slot := range heavy {
+			primaries[r.Rows[int(slot)*replicas]] = true
+		}
+		if len(primaries) != count || !primaries[0] || r.peak() > 1.05 {
+			t.Errorf("%d nodes, %d replicas: %d heavy slots are on %v, peak %.2f after %+v", nodes, replicas, count, primaries, r.peak(), sum)
+		}
+	}
+	f(2, 1, 2, 0)
+	f(4, 3, 2, 0)
+	f(10, 1, 2, 1000)
+	f(30, 3, 4, 3000)
+	f(10, 3, 1, 1000)
+	f(10, 1, 1, 5000)
+}

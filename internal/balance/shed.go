@@ -80,7 +80,7 @@ func (p *placing) bestStep(from *node, least, limit float64, takersOf takers) (b
 		nodes, cost := takersOf(slot)
 		for _, to := range nodes {
 			gain := load * ((2*from.load-load)/from.share - (2*to.load+load)/to.share) / cost // of the sum of load² / share
-			if gain > best.gain && to.load+load <= limit*to.goal() {
+			if gain > best.gain && to.load+load <= limit*max(to.goal(), load) { // the slot may become the taker's busiest
 				best = step{slot, to, gain}
 			}
 		}
