@@ -71,14 +71,15 @@ func (s *cacheShard) put(key, value []byte) {
 	s.size += size
 }
 
+// remove removes a key from both generations. Both may have it, if two readers have added it.
 func (s *cacheShard) remove(key []byte) (found bool) {
+	_, found = s.older[string(key)]
+	delete(s.older, string(key))
 	if value, found := s.newer[string(key)]; found {
 		delete(s.newer, string(key))
 		s.size -= entrySize + len(key) + len(value)
 		return true
 	}
-	_, found = s.older[string(key)]
-	delete(s.older, string(key))
 	return found
 }
 

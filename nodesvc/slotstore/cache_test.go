@@ -129,3 +129,25 @@ func TestCacheIsBounded(t *testing.T) {
 		}
 	}
 }
+
+// TestValueAddedTwice: two readers miss the same key, and the second one's value begins a generation. A deletion removes both values.
+func TestValueAddedTwice(t *testing.T) {
+	s := mustOpen(t, vfs.NewMem())
+	defer mustClose(t, s)
+	slot, key := sharingSlots[0], keyNamed("twice")
+	if err := s.Update(slot, 1, func(b *Batch) error { b.Set(key, []byte("old")); return nil }); err != nil {
+		t.Fatal(err)
+	}
+	stored := keyOf(slot, key)
+	shard := s.cache.shardOf(stored)
+	_, since, _ := shard.get(stored)
+	shard.add(stored, []byte("old"), since)
+	shard.size = generationSize // other keys were read
+	shard.add(stored, []byte("old"), since)
+	if err := s.Update(slot, 2, func(b *Batch) error { b.Delete(key); return nil }); err != nil {
+		t.Fatal(err)
+	}
+	if value, err := s.Slot(slot).Get(key); !errors.Is(err, ErrAbsent) {
+		t.Errorf("the deleted key has %q, %v", value, err)
+	}
+}
