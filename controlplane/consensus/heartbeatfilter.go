@@ -46,6 +46,9 @@ type filteredPipeline struct {
 	log    *logEnd
 	commit uint64 // the last commit index sent
 	sent   time.Time
+	// hadNews says that the last request sent had news. The member may still be storing entries. A transfer of leadership to it calls
+	// AppendEntries until it has responded, and refuses proposals meanwhile, so that call must not wait.
+	hadNews bool
 }
 
 // AppendEntries sends entries and new commit indexes. It drops other requests, as a network may do too: Raft does not wait
@@ -53,13 +56,14 @@ type filteredPipeline struct {
 // so that an idle leader does not wake every commitTimeout.
 func (p *filteredPipeline) AppendEntries(request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	now := time.Now()
-	if len(request.Entries) == 0 && request.LeaderCommitIndex == p.commit && now.Sub(p.sent) < emptyInterval {
-		if request.LeaderCommitIndex == request.PrevLogEntry {
+	hasNews := len(request.Entries) > 0 || request.LeaderCommitIndex != p.commit
+	if !hasNews && now.Sub(p.sent) < emptyInterval {
+		if !p.hadNews && request.LeaderCommitIndex == request.PrevLogEntry {
 			p.log.awaitAfter(request.PrevLogEntry, emptyInterval-now.Sub(p.sent))
 		}
 		return nil, nil
 	}
-	p.commit, p.sent = request.LeaderCommitIndex, now
+	p.commit, p.sent, p.hadNews = request.LeaderCommitIndex, now, hasNews
 	return p.AppendPipeline.AppendEntries(request, response)
 }
 

@@ -71,3 +71,23 @@ func TestIdlePipelineWaits(t *testing.T) {
 	f(7, 0, 0)
 	f(6, time.Hour, 0) // the commit of the last entry will be news
 }
+
+// TestPipelineDoesNotWaitAfterNews: a transfer of leadership polls through the pipeline until the member has stored the last entry.
+func TestPipelineDoesNotWaitAfterNews(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pipeline := &filteredPipeline{AppendPipeline: &recorder{}, log: newLogEnd()}
+		f := func(want time.Duration) {
+			t.Helper()
+			began := time.Now()
+			_, err := pipeline.AppendEntries(&raft.AppendEntriesRequest{PrevLogEntry: 7, LeaderCommitIndex: 7}, nil)
+			if took := time.Since(began); err != nil || took != want {
+				t.Errorf("took %v, %v; want %v", took, err, want)
+			}
+		}
+		f(0) // the commit is news
+		f(0)
+		time.Sleep(emptyInterval)
+		f(0) // sent without news
+		f(emptyInterval)
+	})
+}
