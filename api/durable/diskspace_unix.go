@@ -18,6 +18,6 @@ func DiskSpace(dir string) (free, size uint64, err error) {
 	if stat.Files > 0 && stat.Ffree < filesFreeMin { // file systems without a limit report no files
 		stat.Bavail = 0
 	}
-	block := uint64(stat.Bsize)
+	block := blockSize(&stat)
 	return uint64(stat.Bavail) * block, uint64(stat.Blocks) * block, nil
 }
