@@ -52,4 +52,8 @@ func TestMemory(t *testing.T) {
 		"sys/fs/cgroup/pod/memory.max": "4000\n", "sys/fs/cgroup/pod/memory.current": "3900\n",
 		"sys/fs/cgroup/pod/memory.stat": "anon 3000\ninactive_file 600\nactive_file 300\n",
 	}, 4000, 1000)
+	f(map[string]string{"sys/fs/cgroup/pod/memory.stat": "inactive_file 600\nslab_reclaimable 2000\n"}, 4000, 2700)
+	f(map[string]string{"proc/meminfo": ""}, 4000, 2700) // hidden, as by systemd's ProcSubset=pid
+	clear(root)
+	f(map[string]string{"proc/meminfo": "MemTotal: 16 kB\nMemFree: 1 kB\n"}, 0, 0) // not known, which is not the same as none
 }

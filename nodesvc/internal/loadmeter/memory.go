@@ -11,21 +11,23 @@ import (
 var system = os.DirFS("/")
 
 // memory returns how many bytes the process can have, and how many of them are available: of the machine, or of the cgroup (version 2)
-// with the least room. Both are 0 on other systems than Linux.
+// with the least room. Both are 0 if that is not known, as on other systems than Linux.
 func memory(root fs.FS) (total, free uint64) {
 	read := func(name ...string) string {
 		text, _ := fs.ReadFile(root, path.Join(name...)) // what is missing counts as 0
 		return string(text)
 	}
-	machine := read("proc/meminfo")
-	total, free = field(machine, "MemTotal:")<<10, field(machine, "MemAvailable:")<<10
+	if machine := read("proc/meminfo"); strings.Contains(machine, "MemAvailable:") {
+		total, free = field(machine, "MemTotal:")<<10, field(machine, "MemAvailable:")<<10
+	}
 	_, own, _ := strings.Cut("\n"+read("proc/self/cgroup"), "\n0::")
 	own, _, _ = strings.Cut(own, "\n")
 	for group := path.Clean("/" + own); ; group = path.Dir(group) {
 		if limit := number(read("sys/fs/cgroup", group, "memory.max")); limit > 0 {
 			stats, used := read("sys/fs/cgroup", group, "memory.stat"), number(read("sys/fs/cgroup", group, "memory.current"))
-			used -= min(used, field(stats, "active_file")+field(stats, "inactive_file")) // the kernel can drop cached files
-			if room := limit - min(limit, used); room < free {
+			cached := field(stats, "active_file") + field(stats, "inactive_file") + field(stats, "slab_reclaimable")
+			used -= min(used, cached) // the kernel can drop cached files, and their names and inodes
+			if room := limit - min(limit, used); total == 0 || room < free {
 				total, free = limit, room
 			}
 		}
