@@ -58,9 +58,9 @@ type reports struct {
 	latest []api.LoadReport
 }
 
-// Record adds a node's report.
+// Record adds a node's report, unless it covers a silence: a node that was starting or suspended would look idle.
 func (w *Window) Record(id api.NodeID, report api.LoadReport, now time.Time) {
-	if report.Period <= 0 {
+	if report.Period <= 0 || time.Duration(report.Period) > silenceMax {
 		return
 	}
 	if w.nodes == nil {

@@ -52,3 +52,18 @@ func TestWindow(t *testing.T) {
 		t.Errorf("nodes that are silent still count: %+v", silent.Nodes)
 	}
 }
+
+// TestSlowStart: the first report of a node covers the time before it has served. That does not make its slots look idle.
+// After apache/pulsar#13119.
+func TestSlowStart(t *testing.T) {
+	var w Window
+	now := time.Unix(0, 0)
+	w.Record("n1", api.LoadReport{Period: api.Duration(10 * time.Minute)}, now)
+	for !w.Sum(256, now).Nodes["n1"].IsComplete {
+		now = now.Add(api.LoadInterval)
+		w.Record("n1", report(0, func(api.Slot) time.Duration { return time.Millisecond }), now)
+	}
+	if loads := w.Sum(256, now); loads.Measured != WindowLength || math.Abs(loads.Rate-100) > 0.01 {
+		t.Errorf("%v requests a second in %v", loads.Rate, loads.Measured)
+	}
+}
