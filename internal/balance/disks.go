@@ -11,23 +11,32 @@ import (
 // take fillAfter. No copy brings a node above that, so no replica comes back.
 const fillBegin, fillAfter = 0.8, 0.7
 
-// fill returns how much of its room a node would use with a slot of so many more bytes; 0 if that is not known.
-func (p *placing) fill(n *node, bytes uint64) float64 {
-	if !n.Disk.IsKnown {
+// IsFilling reports whether a round would move replicas to emptier disks.
+func (d Disk) IsFilling() bool { return d.fill(0) > fillBegin }
+
+// fill returns how much of its room a disk would use with so many more bytes; 0 if that is not known.
+func (d Disk) fill(more float64) float64 {
+	if !d.IsKnown {
 		return 0
 	}
-	return (float64(n.Disk.Used) + float64(bytes)*p.diskPerByte) / max(1, float64(n.Disk.Used)+float64(n.Disk.Room))
+	return (float64(d.Used) + more) / max(1, float64(d.Used)+float64(d.Room))
+}
+
+// fill returns how much of its room a node would use with a slot of so many more bytes. The replicas that it gives away in this round
+// still count: it may delete them only after the slot has arrived.
+func (p *placing) fill(n *node, bytes uint64) float64 {
+	return n.Disk.fill(float64(bytes) * p.diskPerByte)
 }
 
 // relieveDisks moves the largest replicas of filling disks to the emptiest ones.
 func (p *placing) relieveDisks() {
 	for _, from := range p.nodes {
-		if p.fill(from, 0) <= fillBegin {
+		if !from.Disk.IsFilling() {
 			continue
 		}
 		copied := p.round.Copied
 		for _, slot := range p.largestOf(from) {
-			if p.fill(from, 0) <= fillAfter || !p.mayCopyMore() {
+			if from.Disk.fill(-float64(from.given)) <= fillAfter || !p.mayCopyMore() {
 				break
 			}
 			p.giveAway(slot, from)
@@ -53,7 +62,7 @@ func (p *placing) giveAway(slot ring.Slot, from *node) {
 	place, bytes := slices.Index(p.row(slot), from.Index), p.Slots[slot].Bytes
 	var emptiest *node
 	for _, to := range p.nodes {
-		if p.mayChange(slot) && p.mayCopy(slot, place, to) && (emptiest == nil || p.fill(to, bytes) < p.fill(emptiest, bytes)) {
+		if p.mayChange(slot, place) && p.mayCopy(slot, place, to) && (emptiest == nil || p.fill(to, bytes) < p.fill(emptiest, bytes)) {
 			emptiest = to
 		}
 	}

@@ -40,6 +40,7 @@ type node struct {
 	share  float64 // of the load
 	chance float64 // how far chance may put its load above its share, relative to that
 	before float64 // its load at the start, relative to its goal
+	given  uint64  // bytes on its disk of the replicas that it gives away
 
 	slots []ring.Slot // that have load
 	load  float64     // of those that count at present
@@ -117,8 +118,9 @@ func (p *placing) isWorthIt() bool {
 	return p.round.After <= p.round.Before && slices.ContainsFunc(p.nodes, isRelieved)
 }
 
-func (p *placing) mayChange(slot ring.Slot) bool {
-	return !p.Fixed[slot] && !p.changed[slot] && len(p.changed) < len(p.Slots)/changesDivisor
+// mayChange reports whether a place of a slot's row may get another node.
+func (p *placing) mayChange(slot ring.Slot, place int) bool {
+	return (place > 0 || !p.Fixed[slot]) && !p.changed[slot] && len(p.changed) < len(p.Slots)/changesDivisor
 }
 
 func (p *placing) mayCopyMore() bool {
@@ -146,7 +148,7 @@ func (p *placing) zoneOf(index ring.NodeIndex) string { return p.byIndex[index].
 func (p *placing) copyTo(slot ring.Slot, place int, to *node) {
 	row, bytes := p.row(slot), p.Slots[slot].Bytes
 	from, onDisk := p.byIndex[row[place]], uint64(float64(bytes)*p.diskPerByte)
-	from.Disk.Used, from.Disk.Room = from.Disk.Used-min(from.Disk.Used, onDisk), from.Disk.Room+onDisk
+	from.given += onDisk
 	to.Disk.Used, to.Disk.Room = to.Disk.Used+onDisk, to.Disk.Room-min(to.Disk.Room, onDisk)
 	row[place], p.changed[slot] = to.Index, true
 	p.round.Copied, p.round.CopiedBytes = p.round.Copied+1, p.round.CopiedBytes+bytes

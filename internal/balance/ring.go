@@ -13,7 +13,7 @@ type Ring struct {
 	Replicas int
 	// Nodes may give and take slots. The slots of other primaries stay, and their load does not count.
 	Nodes []Node
-	Fixed map[ring.Slot]bool // slots that stay, and whose load counts
+	Fixed map[ring.Slot]bool // slots that keep their primaries, and whose load counts
 
 	Slots []SlotLoad
 	// Measured is for how long the loads were counted, which tells how exact they are. 0: they are exact.

@@ -227,3 +227,31 @@ func TestHeavySlots(t *testing.T) {
 	f(10, 3, 1, 1000)
 	f(10, 1, 1, 5000)
 }
+
+// TestRoomIsFreeOnlyLater: a replica takes room until its copy is complete, so a disk gets nothing for it in the same round.
+// After cockroachdb/cockroach#21400.
+func TestRoomIsFreeOnlyLater(t *testing.T) {
+	r := evenRing(2, 1)
+	large, busy := r.primaryOf(0, 2), r.primaryOf(1, 20)
+	r.Slots[large[0]].Bytes, r.Slots[large[1]].Bytes = 500, 350
+	for _, slot := range busy {
+		r.Slots[slot] = SlotLoad{Load: 10, Bytes: 30}
+	}
+	r.Nodes[0].Disk, r.Nodes[1].Disk = Disk{IsKnown: true, Used: 850, Room: 150}, Disk{IsKnown: true, Used: 600, Room: 10_000}
+	if round := r.Even(); round.Copied != 1 || r.Rows[large[0]] != 1 {
+		t.Errorf("%+v, want only a copy of the largest slot", round)
+	}
+}
+
+// TestFollowerOfFixedSlot: a pin names only the primary. A follower whose disk is filling gives the replica away.
+func TestFollowerOfFixedSlot(t *testing.T) {
+	r := evenRing(3, 2)
+	r.Slots[0].Bytes, r.Fixed[0] = 900, true
+	primary, follower := r.Rows[0], r.Rows[1]
+	for _, index := range r.Rows[:2] {
+		r.Nodes[index].Disk = Disk{IsKnown: true, Used: 900, Room: 100}
+	}
+	if round := r.Even(); r.Rows[0] != primary || r.Rows[1] == follower {
+		t.Errorf("the slot has the nodes %v after %+v", r.Rows[:2], round)
+	}
+}

@@ -74,13 +74,13 @@ type takers func(slot ring.Slot) (nodes []*node, cost float64)
 func (p *placing) bestStep(from *node, least, limit float64, takersOf takers) (best step) {
 	for _, slot := range from.slots {
 		load := p.Slots[slot].Load
-		if load < least || !p.mayChange(slot) {
+		if load < least || !p.mayChange(slot, 0) {
 			continue
 		}
 		nodes, cost := takersOf(slot)
 		for _, to := range nodes {
 			gain := load * ((2*from.load-load)/from.share - (2*to.load+load)/to.share) / cost // of the sum of load² / share
-			if gain > best.gain && to.load+load <= limit*max(to.goal(), load) { // the slot may become the taker's busiest
+			if gain > best.gain && to.load+load <= limit*max(to.goal(), load) {               // the slot may become the taker's busiest
 				best = step{slot, to, gain}
 			}
 		}
