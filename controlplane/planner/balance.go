@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// balanceRateMin is the number of requests per second below which the leader does not balance.
+	// balanceRateMin is the number of requests per second below which the leader does not balance, unless a disk is filling.
 	balanceRateMin = 50
 	// unevenMin is how long the load must have been uneven before a round, so that a burst moves no slots.
 	unevenMin = 15 * time.Second
@@ -55,13 +55,21 @@ func Resting(state *fsm.State, loads *balance.Loads, now time.Time) string {
 	switch {
 	case len(state.Pending())+len(state.RunningChanges()) > 0:
 		return "another change is in progress"
-	case loads.Rate < balanceRateMin:
+	case loads.Rate < balanceRateMin && !hasFillingDisk(state, loads):
 		return fmt.Sprintf("there are fewer than %d requests a second", balanceRateMin)
 	}
 	if until, after := pauseEnd(state, now); now.Before(until) {
 		return fmt.Sprintf("it waits for another %v after change %d", until.Sub(now).Round(time.Second), after)
 	}
 	return ""
+}
+
+// hasFillingDisk reports whether a node that takes part in rounds has a disk to relieve.
+func hasFillingDisk(state *fsm.State, loads *balance.Loads) bool {
+	kept := state.KeptNodes()
+	return slices.ContainsFunc(state.Nodes(), func(node *fsm.Node) bool {
+		return sharesLoad(node, kept) && loads.Nodes[node.Registration.ID].Disk.IsFilling()
+	})
 }
 
 // cannotBalance returns why not even an operator gets a round now, or "".

@@ -110,3 +110,41 @@ func TestPauses(t *testing.T) {
 		t.Errorf("%d rounds in an hour", rounds)
 	}
 }
+
+// TestFillingDiskWithoutRequests: the leader relieves a disk however few requests there are.
+func TestFillingDiskWithoutRequests(t *testing.T) {
+	w := newBalanced(t)
+	loads := w.loadsOn("n1")
+	for i := range loads.Slots {
+		loads.Slots[i].Rate, loads.Slots[i].Load, loads.Rate = 0, 0, 0
+	}
+	loads.Nodes["n1"] = balance.Reporter{IsComplete: true, Disk: balance.Disk{IsKnown: true, Used: 24_000, Room: 1000}}
+	if round, waited := w.nextRound(loads); !strings.HasPrefix(round.Command.Balance, "the disk of n1 is filling") {
+		t.Errorf("after %v, the reason is %q", waited, round.Command.Balance)
+	}
+}
+
+// TestRoundsKeepPins: no round moves a pinned slot, or gives it back to a node that drains.
+// After cockroachdb/cockroach#84863 and #66103.
+func TestRoundsKeepPins(t *testing.T) {
+	w := newBalanced(t)
+	w.place(pinRequest("acme", "n1", false))
+	w.finish()
+	slot := w.state.Pins()[0].Slot
+	f := func(isOnPinnedNode bool) {
+		t.Helper()
+		loads := w.loadsOn(w.state.SlotConfig(slot).Primary)
+		loads.Slots[slot].Load = 300
+		round, _ := w.nextRound(loads)
+		w.apply(round.Command)
+		w.finish()
+		w.expectPrimary(slot, "n1", isOnPinnedNode)
+	}
+	f(true)
+	w.apply(fsm.Drain{Node: "n1", On: true})
+	w.finish()
+	f(false)
+	if replicas, _ := w.wanted(); replicas["n1"] > 0 {
+		t.Errorf("the drained node has %d replicas", replicas["n1"])
+	}
+}
