@@ -70,7 +70,8 @@ func (p *placing) chooseStep(from *node, least float64) step {
 // takers returns the nodes that may become the primary of a slot, and what that costs: at least 1.
 type takers func(slot ring.Slot) (nodes []*node, cost float64)
 
-// bestStep returns the step that evens the load out most for its cost, and leaves the taker at or below a level.
+// bestStep returns the step that evens the load out most for its cost, and leaves the taker at or below a level. The slot counts
+// towards the taker's goal, since it may become its busiest.
 func (p *placing) bestStep(from *node, least, limit float64, takersOf takers) (best step) {
 	for _, slot := range from.slots {
 		load := p.Slots[slot].Load
@@ -80,7 +81,7 @@ func (p *placing) bestStep(from *node, least, limit float64, takersOf takers) (b
 		nodes, cost := takersOf(slot)
 		for _, to := range nodes {
 			gain := load * ((2*from.load-load)/from.share - (2*to.load+load)/to.share) / cost // of the sum of load² / share
-			if gain > best.gain && to.load+load <= limit*max(to.goal(), load) {               // the slot may become the taker's busiest
+			if gain > best.gain && to.load+load <= limit*max(to.goal(), load) {
 				best = step{slot, to, gain}
 			}
 		}
