@@ -200,3 +200,58 @@ func TestFillingDisk(t *testing.T) {
 		t.Errorf("%+v leaves the disk %.2f full", round, left)
 	}
 }
+
+// TestHeavySlots: slots that each have more load than a node's share get a node each. A single one stays where it is.
+// After cockroachdb/cockroach#31135 and tikv/pd#5021.
+func TestHeavySlots(t *testing.T) {
+	f := func(nodes, replicas, count int, others float64) {
+		t.Helper()
+		r := evenRing(nodes, replicas)
+		r.Slots = zipf(rand.New(rand.NewPCG(1, 5)), 5000, 0, others)
+		heavy, primaries := r.primaryOf(0, count), make(map[ring.NodeIndex]bool)
+		for i, slot := range heavy {
+			r.Slots[slot].Load = 2400 - 50*float64(i)
+		}
+		sum, _ := r.settle(t)
+		for _, slot := range heavy {
+			primaries[r.Rows[int(slot)*replicas]] = true
+		}
+		if len(primaries) != count || !primaries[0] || r.peak() > 1.05 {
+			t.Errorf("%d nodes, %d replicas: %d heavy slots are on %v, peak %.2f after %+v", nodes, replicas, count, primaries, r.peak(), sum)
+		}
+	}
+	f(2, 1, 2, 0)
+	f(4, 3, 2, 0)
+	f(10, 1, 2, 1000)
+	f(30, 3, 4, 3000)
+	f(10, 3, 1, 1000)
+	f(10, 1, 1, 5000)
+}
+
+// TestRoomIsFreeOnlyLater: a replica takes room until its copy is complete, so a disk gets nothing for it in the same round.
+// After cockroachdb/cockroach#21400.
+func TestRoomIsFreeOnlyLater(t *testing.T) {
+	r := evenRing(2, 1)
+	large, busy := r.primaryOf(0, 2), r.primaryOf(1, 20)
+	r.Slots[large[0]].Bytes, r.Slots[large[1]].Bytes = 500, 350
+	for _, slot := range busy {
+		r.Slots[slot] = SlotLoad{Load: 10, Bytes: 30}
+	}
+	r.Nodes[0].Disk, r.Nodes[1].Disk = Disk{IsKnown: true, Used: 850, Room: 150}, Disk{IsKnown: true, Used: 600, Room: 10_000}
+	if round := r.Even(); round.Copied != 1 || r.Rows[large[0]] != 1 {
+		t.Errorf("%+v, want only a copy of the largest slot", round)
+	}
+}
+
+// TestFollowerOfFixedSlot: a pin names only the primary. A follower whose disk is filling gives the replica away.
+func TestFollowerOfFixedSlot(t *testing.T) {
+	r := evenRing(3, 2)
+	r.Slots[0].Bytes, r.Fixed[0] = 900, true
+	primary, follower := r.Rows[0], r.Rows[1]
+	for _, index := range r.Rows[:2] {
+		r.Nodes[index].Disk = Disk{IsKnown: true, Used: 900, Room: 100}
+	}
+	if round := r.Even(); r.Rows[0] != primary || r.Rows[1] == follower {
+		t.Errorf("the slot has the nodes %v after %+v", r.Rows[:2], round)
+	}
+}
