@@ -53,6 +53,8 @@ func startRqlite(t *testing.T) (system, error) {
 		_, err := send("/db/execute", insert, string(peersValue), tenantKey(number))
 		return err
 	}
-	s.read = func(number int) error { return expectValue(send("/db/query?level=linearizable", last, tenantKey(number))) }
+	s.read = func(number int) error {
+		return expectValue(send("/db/query?level=linearizable", last, tenantKey(number)))
+	}
 	return s, nil
 }
