@@ -1,13 +1,15 @@
 package simulate
 
 import (
-	"bytes"
+	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -51,8 +53,8 @@ func ZipfLoads(config Config, exponent float64, observer Observer) (*Loads, erro
 	return loads, nil
 }
 
-// LoadsFromLines reads a key and its load from each line. White space, a semicolon or a comma is between them. The first line may be a
-// heading.
+// LoadsFromLines reads a key and its load from each line. White space, a semicolon or a comma is between them, and quotes are as in CSV.
+// The first line may be a heading.
 func LoadsFromLines(config Config, file io.Reader, observer Observer) (*Loads, error) {
 	loads, add := newLoads(config)
 	lines := keyfile.NewReader(file, false)
@@ -63,14 +65,14 @@ func LoadsFromLines(config Config, file io.Reader, observer Observer) (*Loads, e
 		} else if err != nil {
 			return nil, err
 		}
-		key, text := splitLoad(line.Text)
+		key, text := splitLoad(string(line.Text))
 		load, err := strconv.ParseFloat(text, 64)
 		switch {
-		case count == 0 && len(key) > 0 && !bytes.ContainsAny([]byte(text), "0123456789"):
-		case len(key) == 0 || err != nil || !(load >= 0 && load <= loadMax):
+		case count == 0 && key != "" && err != nil && !strings.ContainsAny(text, "0123456789"):
+		case key == "" || err != nil || !(load >= 0 && load <= loadMax):
 			return nil, fmt.Errorf("line %d is not a key and a number such as 12.5: %s", line.Number, api.Truncate(strconv.Quote(string(line.Text))))
 		default:
-			add(key, load)
+			add([]byte(key), load)
 		}
 		if count%blockSize == 0 {
 			if err := observer.Progress(count); err != nil {
@@ -84,14 +86,24 @@ func LoadsFromLines(config Config, file io.Reader, observer Observer) (*Loads, e
 	return loads, nil
 }
 
-// splitLoad prefers other separators to the comma, so that a decimal comma is an error, and not a wrong number.
-func splitLoad(line []byte) (key []byte, load string) {
-	for _, separators := range []string{"\t;", " ", ","} {
-		if at := bytes.LastIndexAny(line, separators); at >= 0 {
-			return bytes.Trim(line[:at], " ,"), string(bytes.TrimSpace(line[at+1:]))
+// decimalComma matches a line such as "acme 1,5", which could be misread as the key "acme 1".
+var decimalComma = regexp.MustCompile(`^[^"\t;]* \d+,\d+$`)
+
+// splitLoad returns the two columns of a line, or nothing if there are others.
+func splitLoad(line string) (key, load string) {
+	for _, separator := range "\t;, " {
+		if !strings.ContainsRune(line, separator) || decimalComma.MatchString(line) {
+			continue
+		}
+		columns := csv.NewReader(strings.NewReader(strings.TrimRight(line, " \t;,")))
+		columns.Comma, columns.TrimLeadingSpace = separator, separator != '\t'
+		if fields, err := columns.Read(); err == nil && len(fields) == 2 {
+			return strings.TrimSpace(fields[0]), strings.TrimSpace(fields[1])
+		} else if err == nil && len(fields) > 2 {
+			break
 		}
 	}
-	return nil, ""
+	return "", ""
 }
 
 // LoadReport is the result of a simulation with loads.

@@ -32,10 +32,15 @@ func TestLoadsFromLines(t *testing.T) {
 			t.Errorf("%q: got %s, want %s", file, got, want)
 		}
 	}
-	f("acme 10\nbig corp\t2.5\n\na,b,1\nc;0\nd, 1e2", "5 keys, 113.5")
+	f("acme 10\nbig corp\t2.5\n\n\"a,b\",1\nc;0\nd, 1e2", "5 keys, 113.5")
 	f("\ufeffkey,requests\r\nacme,3\r\n", "1 keys, 3")
 	f("acme;1,5\n", "line 1 is not")
 	f("acme 1\nb NaN\n", "line 2 is not")
+	f("Acme Corp,1200\nb ,1\n\"c\",\"2\"\nd,3,\n\"e;f\",4\ng   5\n\"Studio 54\",6", "7 keys, 1221")
+	f("acme 1,5\n", "line 1 is not")
+	f("acme,100,2024\n", "line 1 is not")
+	f("     12 acme\n      3 b\n", "line 2 is not")
+	f("acme Inf\n", "line 1 is not")
 	f("acme -1\n", "line 1 is not")
 	f("acme\n", "line 1 is not")
 	f("", "no key has any load")
