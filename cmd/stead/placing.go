@@ -11,7 +11,8 @@ import (
 const keysPinLong = `Keep keys on a node. Without a KEY, list the pins.
 
 The node becomes the primary of each key's slot. A slot cannot be split, so its other keys come along. A pin lasts through
-joins and restarts. While the node is down or drained, another one serves the key; afterwards the key returns.
+joins and restarts. While the node is down or drained, another one serves the key; afterwards the key returns. A key need
+not exist yet.
 
 With --alone, the node serves only pinned keys: its other slots move away.
 
@@ -84,7 +85,13 @@ func (f *placingFlags) pin(s *clientCommand, args []string) error {
 	for _, key := range keys {
 		request.Pin = append(request.Pin, api.Pin{Key: key, Node: api.NodeID(f.node), Alone: f.isAlone})
 	}
-	return f.apply(s, request)
+	if err := f.apply(s, request); err != nil || f.isDryRun || s.json {
+		return err
+	}
+	for _, key := range keys {
+		s.say("key %s is pinned to %s", keyArgument(key), f.node)
+	}
+	return nil
 }
 
 func (f *placingFlags) unpin(s *clientCommand, args []string) error {

@@ -159,7 +159,7 @@ func sharesLoad(node *fsm.Node, kept map[api.NodeID]bool) bool {
 	return node.Schedulable() && !kept[node.Registration.ID]
 }
 
-const goalWords = "its share, or its busiest slot"
+const goalWords = "its fair load"
 
 func describeRound(state *fsm.State, round balance.Round) string {
 	var parts []string
@@ -170,5 +170,5 @@ func describeRound(state *fsm.State, round balance.Round) string {
 		parts = append(parts, fmt.Sprintf("the load of %s is %.2f times %s; afterwards at most %.2f",
 			state.NodeAt(round.Busiest).Registration.ID, round.Before, goalWords, round.After))
 	}
-	return strings.Join(append(parts, fmt.Sprintf("followers take over %d slots, and %d are copied", round.Switched, round.Copied)), "; ")
+	return strings.Join(append(parts, fmt.Sprintf("slots that followers take over: %d, that are copied: %d", round.Switched, round.Copied)), "; ")
 }

@@ -58,7 +58,7 @@ func TestRound(t *testing.T) {
 		}
 	}
 	change, _ := w.state.Change(w.apply(round.Command).Change)
-	if change.Kind != "balance" || !strings.HasPrefix(change.Detail, "the load of n1 is 4.00 times its share") {
+	if change.Kind != "balance" || !strings.HasPrefix(change.Detail, "the load of n1 is 4.00 times its fair load") {
 		t.Errorf("%+v", change.API())
 	}
 	w.finish()

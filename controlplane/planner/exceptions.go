@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/stead-io/stead/api"
@@ -86,14 +88,17 @@ func setAside(state *fsm.State) map[ring.NodeIndex]bool {
 // spareKeptNodes makes followers of the nodes that are kept for pinned keys, and could not be set aside. A slot keeps the primary
 // that it had, or gets the one with the fewest slots.
 func (l *layout) spareKeptNodes() {
-	if len(l.kept) == 0 || len(setAside(l.state)) > 0 {
+	shared := slices.DeleteFunc(slices.Sorted(maps.Keys(l.usable)), l.isKept)
+	if len(l.kept) == 0 || len(shared) == 0 || len(setAside(l.state)) > 0 {
 		return
 	}
 	primaries, before := make(map[ring.NodeIndex]int), evenTable(l.state)
 	for number := range l.state.SlotCount() {
 		row, was := l.row(l.even, ring.Slot(number)), before.ReplicasOf(ring.Slot(number))
-		if slices.Equal(slices.Sorted(slices.Values(row)), slices.Sorted(slices.Values(was))) && l.usable[was[0]] && !l.isKept(was[0]) {
-			copy(row, was) // the first pass has only made room for primaries of kept nodes
+		isSame := slices.Equal(slices.Sorted(slices.Values(row)), slices.Sorted(slices.Values(was)))
+		gainsShared := slices.ContainsFunc(row, func(index ring.NodeIndex) bool { return l.isShared(index) && !slices.Contains(was, index) })
+		if l.isShared(was[0]) && (isSame || !gainsShared && l.isSound(ring.Slot(number), was, ring.NoNode)) {
+			copy(row, was) // the first pass has only given the kept nodes their share
 		}
 		primaries[row[0]]++
 	}
@@ -101,20 +106,25 @@ func (l *layout) spareKeptNodes() {
 		return float64(primaries[index]) / float64(l.state.NodeAt(index).Registration.Weight)
 	}
 	for number := range l.state.SlotCount() {
-		row, best := l.row(l.even, ring.Slot(number)), 0
+		row := l.row(l.even, ring.Slot(number))
 		if !l.isKept(row[0]) || l.state.Slot(ring.Slot(number)).Recovering() {
 			continue
 		}
-		was := before.Primary(ring.Slot(number))
-		for place, index := range row {
-			if l.usable[index] && !l.isKept(index) && (best == 0 || index == was || row[best] != was && share(index) < share(row[best])) {
-				best = place
-			}
+		choices := slices.DeleteFunc(slices.Clone(row), func(index ring.NodeIndex) bool { return !l.isShared(index) })
+		if len(choices) == 0 {
+			choices = shared
 		}
-		primaries[row[best]]++
-		balance.MakePrimary(row, best)
+		best := before.Primary(ring.Slot(number))
+		if !slices.Contains(choices, best) {
+			best = slices.MinFunc(choices, func(a, b ring.NodeIndex) int { return cmp.Compare(share(a), share(b)) })
+		}
+		primaries[best]++
+		l.moveTo(row, best)
 	}
 }
+
+// isShared reports whether a node may be the primary of any slot.
+func (l *layout) isShared(index ring.NodeIndex) bool { return l.usable[index] && !l.isKept(index) }
 
 // keepExceptions leaves those exceptions where they are that stay, as long as their nodes can hold them. The others go home.
 func (l *layout) keepExceptions(stays func(ring.Slot) bool) {

@@ -17,6 +17,11 @@ func (r *planRequest) pinEdits(ask api.PlanRequest, edits *fsm.Edits) {
 			edits.Pin = append(edits.Pin, pin)
 		}
 	}
+	for _, key := range ask.Unpin {
+		if !slices.ContainsFunc(r.state.Pins(), func(known fsm.Pin) bool { return known.Key == key }) {
+			r.block("unpin", "", api.NewProblem(api.CodeConflict, "key %s is not pinned", api.Truncate(key)).WithNext("stead keys pin lists the pins"))
+		}
+	}
 	edits.Unpin = ask.Unpin
 }
 

@@ -94,6 +94,27 @@ func TestPinAlone(t *testing.T) {
 	f(2, 3, 256, "a", "b") // or in one zone
 }
 
+// TestSeveralAlone: the kept nodes are enough for all replicas of a slot, and the others are not.
+func TestSeveralAlone(t *testing.T) {
+	f := func(replicas, nodes int) {
+		t.Helper()
+		w := newManaged(t, replicas, nodes)
+		for number := 2; number <= nodes; number++ {
+			w.place(pinRequest(fmt.Sprint("key", number), api.NodeID(fmt.Sprint("n", number)), true))
+		}
+		if _, primaries := w.wanted(); primaries["n1"] != 256-(nodes-1) {
+			t.Errorf("%d replicas, %d nodes: the primaries are %v", replicas, nodes, primaries)
+		}
+		w.apply(fsm.Rebalance{})
+		if moved := w.settle(); moved != 0 {
+			t.Errorf("%d replicas, %d nodes: the next plan moves %d slots", replicas, nodes, moved)
+		}
+	}
+	f(2, 3)
+	f(2, 4)
+	f(3, 5)
+}
+
 func TestRefusedPlacing(t *testing.T) {
 	w := newManaged(t, 2, 3)
 	w.place(pinRequest("acme", "n1", true))
@@ -118,6 +139,8 @@ func TestRefusedPlacing(t *testing.T) {
 	f(pinRequest("other", "n3", false), api.CodeConflict)
 	f(pinRequest("other", "n9", false), api.CodeNodeUnknown)
 	f(pinRequest("other", "n2", true), api.CodeNoNodes)
+	f(api.PlanRequest{Unpin: []string{"other"}}, api.CodeConflict)
+	f(api.PlanRequest{Balance: true, Apply: true}, api.CodeConflict) // the load is not known
 	f(move(slot, "n2"), api.CodeConflict)
 	f(move((slot+1)%256, "n1"), api.CodeConflict)
 	f(move(256, "n2"), api.CodeInvalid)

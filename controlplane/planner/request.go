@@ -28,7 +28,9 @@ func Propose(state *fsm.State, ask api.PlanRequest, changes []api.ChangeID) (Pro
 // ProposeWithLoads is Propose for a plan that may balance, and shows the load of each node. loads may be nil.
 func ProposeWithLoads(state *fsm.State, ask api.PlanRequest, changes []api.ChangeID, loads *balance.Loads) (Proposal, *api.Problem) {
 	isEmpty := len(ask.Add)+len(ask.Remove)+len(ask.Drain)+len(ask.Undrain)+len(ask.Weights)+len(ask.Move)+len(ask.Pin)+len(ask.Unpin) == 0
-	ask.Balance = ask.Balance || isEmpty && ask.Replicas == 0 && state.Settings.Balance == api.BalanceLoad
+	if isEmpty && ask.Replicas == 0 && state.Settings.Balance == api.BalanceLoad && (!ask.Apply || cannotBalance(state, loads) == "") {
+		ask.Balance = true
+	}
 	return propose(state, ask, 0, changes, loads)
 }
 
@@ -56,6 +58,9 @@ func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, change
 	l, note := newLayout(edited, even, changes), ""
 	if command.Places = request.place(l, ask, done, changes); ask.Balance {
 		command.Balance, note = l.balance(loads)
+		if why := cannotBalance(edited, loads); why != "" && ask.Apply {
+			request.block("balance", "", api.NewProblem(api.CodeConflict, "cannot even out the load: %s", why))
+		}
 	}
 	command.Homes = l.homes()
 	keepCopies(edited, l.want, done.Remove)

@@ -9,7 +9,7 @@ import (
 )
 
 // rollbackNote says what a rollback does not touch.
-const rollbackNote = "only the slots go back to their nodes; the list of nodes, their weights and the settings stay as they are"
+const rollbackNote = "only the slots go back to their nodes; the list of nodes, their weights, pins and the settings stay as they are"
 
 // Rollback plans the ring that resulted from an earlier change, together with the given pending changes. Other nodes
 // take the places of nodes that were removed, are down or are draining, as evenly as possible. A node that registered again
