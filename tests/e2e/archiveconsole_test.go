@@ -54,6 +54,13 @@ func TestArchiveInConsole(t *testing.T) {
 	confirm("one")
 	page.Await(c.changes(markupKey)[0].Requests[0])
 	pictures(t, page)("key-history")
+
+	page.Await("Copy …")
+	page.Click("Time or request id") // which keeps the focus when sections above it disappear
+	stead(t, c.Cluster, "keys", "delete", markupKey, "--yes")
+	page.Await("The key has no state and no alarms.")
+	page.Press("Enter", "\r")
+	confirm("one")
 	if page.Size(390, 844); page.IsTooWide() {
 		t.Errorf("the page is wider than a phone:\n%s", page.Text())
 	}

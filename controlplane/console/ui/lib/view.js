@@ -46,6 +46,7 @@ export function render(parent, content) {
   let next = parent.firstChild
   for (const item of flatten(content)) {
     const node = typeof item === 'object' ? reuse(parent, item, next, keyed) : text(next, String(item))
+    if (node.contains(document.activeElement)) next = makeWay(next, node)
     if (node === next) next = next.nextSibling
     else parent.insertBefore(node, next)
     if (typeof item === 'object') update(/** @type {any} */ (node), item)
@@ -55,6 +56,21 @@ export function render(parent, content) {
     next.remove()
     next = following
   }
+}
+
+/**
+ * Moves the siblings from `first` up to a node behind all others, and returns the one that is in their place. The node would lose the
+ * focus if it were moved itself.
+ * @param {ChildNode | null} first
+ * @param {Node} node
+ */
+function makeWay(first, node) {
+  while (first && first.compareDocumentPosition(node) & Node.DOCUMENT_POSITION_FOLLOWING) {
+    const following = first.nextSibling
+    node.parentNode?.append(first)
+    first = following
+  }
+  return first
 }
 
 /**
