@@ -278,21 +278,30 @@ func checkSQLite(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode, recorder
 	for _, n := range nodes {
 		byID[string(n.id)] = n
 	}
-	var databases []string
+	readAll := func() (databases []string) {
+		for _, key := range recorder.Keys() {
+			var node, why string
+			awaitRecovery(t, "a response for "+key, func(ctx context.Context) bool {
+				node, why = operations.ReadLast(ctx, 0, key, "http://"+c.ProxyAddrs[0])
+				return why == ""
+			})
+			databases = append(databases, filepath.Join(byID[node].dir, key+".db"))
+		}
+		return databases
+	}
+	// After the last fault, slots may still return to their nodes. The node that served one meanwhile removes its files.
+	var damage error
+	for checked, databases := []string(nil), readAll(); !slices.Equal(checked, databases); checked, databases = databases, readAll() {
+		damage = chaos.CheckIntegrity(t.Context(), databases)
+	}
+	if damage != nil {
+		t.Error(damage)
+	}
 	for _, key := range recorder.Keys() {
-		var node, why string
-		awaitRecovery(t, "a response for "+key, func(ctx context.Context) bool {
-			node, why = operations.ReadLast(ctx, 0, key, "http://"+c.ProxyAddrs[0])
-			return why == ""
-		})
 		if err := history.Check(recorder.Operations(key)); err != nil {
 			text, _ := json.MarshalIndent(recorder.Operations(key), "", " ")
 			t.Errorf("%s: %v\n%s", key, err, text)
 		}
-		databases = append(databases, filepath.Join(byID[node].dir, key+".db"))
-	}
-	if err := chaos.CheckIntegrity(t.Context(), databases); err != nil {
-		t.Error(err)
 	}
 	feed, err := c.Client.Slots(t.Context())
 	if err != nil {
