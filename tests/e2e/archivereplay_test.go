@@ -112,7 +112,8 @@ func checkExportsWithFaults(t *testing.T, c *cluster.Cluster, dir string, all fu
 	exitsWith(t, c, 0, all(t.TempDir()), "exported 3 keys", "ignored: ", "notes.txt")
 
 	eachLarge(func(path string, content []byte) error {
-		content[len(content)/2]++
+		content[len(content)/4]++ // the file may have the value twice: as a record, and as an image
+		content[len(content)*3/4]++
 		return os.WriteFile(path, content, 0o600)
 	})
 	out := t.TempDir()
