@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -278,26 +279,18 @@ func checkSQLite(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode, recorder
 	for _, n := range nodes {
 		byID[string(n.id)] = n
 	}
-	readAll := func() (databases []string) {
-		for _, key := range recorder.Keys() {
-			var node, why string
-			awaitRecovery(t, "a response for "+key, func(ctx context.Context) bool {
-				node, why = operations.ReadLast(ctx, 0, key, "http://"+c.ProxyAddrs[0])
-				return why == ""
-			})
-			databases = append(databases, filepath.Join(byID[node].dir, key+".db"))
-		}
-		return databases
-	}
-	// After the last fault, slots may still return to their nodes. The node that served one meanwhile removes its files.
-	var damage error
-	for checked, databases := []string(nil), readAll(); !slices.Equal(checked, databases); checked, databases = databases, readAll() {
-		damage = chaos.CheckIntegrity(t.Context(), databases)
-	}
-	if damage != nil {
-		t.Error(damage)
+	read := func(key string) (database string) {
+		var node, why string
+		awaitRecovery(t, "a response for "+key, func(ctx context.Context) bool {
+			node, why = operations.ReadLast(ctx, 0, key, "http://"+c.ProxyAddrs[0])
+			return why == ""
+		})
+		return filepath.Join(byID[node].dir, key+".db")
 	}
 	for _, key := range recorder.Keys() {
+		if err := checkServedDatabase(t.Context(), func() string { return read(key) }); err != nil {
+			t.Error(err)
+		}
 		if err := history.Check(recorder.Operations(key)); err != nil {
 			text, _ := json.MarshalIndent(recorder.Operations(key), "", " ")
 			t.Errorf("%s: %v\n%s", key, err, text)
@@ -319,5 +312,21 @@ func checkSQLite(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode, recorder
 			}
 			return len(digests) == 1
 		})
+	}
+}
+
+// checkServedDatabase checks the file that locate returns. After the last fault, a slot may still return to its node, and the node that
+// served it meanwhile removes its files. Only then is the file on the new node checked instead.
+func checkServedDatabase(ctx context.Context, locate func() string) error {
+	for path := locate(); ; {
+		damage := chaos.CheckIntegrity(ctx, []string{path})
+		if damage == nil {
+			return nil
+		}
+		next := locate()
+		if _, err := os.Stat(path); !os.IsNotExist(err) || next == path {
+			return damage
+		}
+		path = next
 	}
 }
