@@ -58,6 +58,7 @@ type counts struct {
 	logs        uint64 // how often the log was created or removed
 	lostLogs    uint64 // logs that were written and removed while no File had them open
 	indexEvents uint64 // the index was created, removed, emptied or extended
+	isCopied    bool   // a checkpoint has followed the last write to the log, so the next one is a rewrite
 }
 
 func (c counts) writes() uint64 { return c.journaled + c.checkpoints + c.unexplained + c.suspects }
@@ -240,7 +241,9 @@ func (a *Activity) read() counts {
 	a.drain()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.now
+	now := a.now
+	now.isCopied = a.log == logCopied
+	return now
 }
 
 // update calls change with the Activity locked.

@@ -3,6 +3,7 @@ package dbfile
 import (
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"io"
 	"slices"
 )
@@ -129,6 +130,17 @@ func (l *frames) readRest(log io.ReaderAt, each func(*frameHeader)) error {
 			return err
 		}
 		each(&h)
+	}
+	return nil
+}
+
+// checkSalt returns ErrChanged if the log has restarted since its header was read.
+func (l *frames) checkSalt(log io.ReaderAt) error {
+	if l.pageSize == 0 {
+		return nil
+	}
+	if begun, err := beginFrames(log); err != nil || begun.salt != l.salt {
+		return errors.Join(ErrChanged, err)
 	}
 	return nil
 }

@@ -134,9 +134,8 @@ func (s *snapshot) readAhead(from uint32, pages int) error {
 // check returns ErrChanged if something that was read may have been overwritten before.
 func (s *snapshot) check() error {
 	if s.log != nil {
-		begun, err := beginFrames(s.log)
-		if err != nil || begun.salt != s.frames.salt {
-			return errors.Join(ErrChanged, err)
+		if err := s.frames.checkSalt(s.log); err != nil {
+			return err
 		}
 	}
 	if !s.readsFile {

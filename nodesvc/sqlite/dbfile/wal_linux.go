@@ -129,8 +129,9 @@ func (w *wal) continues(begun frames) (bool, error) {
 }
 
 // mayHaveRestarted reports whether frames may have been overwritten before they were read. That takes a checkpoint, and a write after it.
+// That write may be under way: the index and the log show a restart before its event does.
 func (w *wal) mayHaveRestarted(now counts) bool {
-	return now.checkpoints != w.seen.checkpoints && now.rewrites != w.seen.rewrites
+	return now.checkpoints != w.seen.checkpoints && (now.rewrites != w.seen.rewrites || now.isCopied)
 }
 
 // lostCommits reports whether the frames that were read, and are gone now, had the only copy of a commit.
@@ -264,7 +265,7 @@ func (w *wal) readFrames(header indexHeader, p *pending) (err error) {
 		p.add(page)
 	}
 	if !header.isValid() {
-		err = errors.Join(w.frames.readValid(w.log, each), w.checkRest())
+		err = errors.Join(w.frames.readValid(w.log, each), w.frames.checkSalt(w.log), w.checkRest()) // a restart looks like the log's end
 	} else if err = w.frames.readCommitted(w.log, header.frames(), each); err == ErrChanged {
 		err = w.mismatch(header)
 	}
