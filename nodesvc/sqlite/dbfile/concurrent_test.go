@@ -15,7 +15,7 @@ import (
 func TestConcurrentWriters(t *testing.T) {
 	for _, name := range []string{
 		"plain WAL", "close WAL", "vacuum WAL", "checkpoint WAL", "large WAL", "truncate TRUNCATE", "plain DELETE", "close DELETE",
-		"plain WAL enlarged", "close WAL enlarged", "checkpoint WAL enlarged", "plain DELETE enlarged",
+		"plain WAL enlarged", "close WAL enlarged", "checkpoint WAL enlarged", "restart WAL enlarged", "plain DELETE enlarged",
 	} {
 		t.Run(name, func(t *testing.T) {
 			kind := strings.Fields(name)[0]

@@ -12,6 +12,9 @@ def write(who):
             connection = sqlite3.connect(path, isolation_level=None, timeout=20)
             if kind == "truncate":
                 connection.execute("PRAGMA journal_mode=TRUNCATE")
+            elif kind == "restart":  # the log restarts after a few commits, and is cut then
+                connection.execute("PRAGMA wal_autocheckpoint=10")
+                connection.execute("PRAGMA journal_size_limit=0")
         connection.execute("BEGIN IMMEDIATE")
         size = random.choice([10, 300, 9000])
         connection.execute("INSERT INTO t VALUES (?, randomblob(?))", (who, size))
