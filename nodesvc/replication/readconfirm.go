@@ -8,8 +8,13 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 )
 
-// confirmsInFlight is how many requests to one node may be in flight at a time. Further reads share the next one.
-const confirmsInFlight = 2
+// How many requests to one node may be in flight at a time. Further reads share the next one. Waiting for a near node costs less than a
+// second request does.
+const (
+	confirmsInFlight     = 2
+	confirmsInFlightNear = 1
+	nearWithin           = time.Millisecond // a node is near once it has answered that fast
+)
 
 // readConfirmer asks other nodes whether they still are in the epochs on which reads here depend, many slots in one
 // request.
@@ -25,6 +30,15 @@ type readConfirmer struct {
 type peerRequests struct {
 	inFlight map[uint64]*confirmBatch // by id
 	next     *confirmBatch            // not sent yet; nil: none
+	isNear   bool
+}
+
+// hasRoom reports whether another request may be sent.
+func (p *peerRequests) hasRoom() bool {
+	if p.isNear {
+		return len(p.inFlight) < confirmsInFlightNear
+	}
+	return len(p.inFlight) < confirmsInFlight
 }
 
 // confirmBatch is one request, for many reads.
@@ -68,7 +82,7 @@ func (c *readConfirmer) ask(replica api.Replica, slot SlotEpoch) *confirmation {
 		p.next = &confirmBatch{bySlot: make(map[SlotEpoch]*confirmation)}
 	}
 	a := p.next.add(slot)
-	if len(p.inFlight) < confirmsInFlight {
+	if p.hasRoom() {
 		c.sendNext(replica.Node, p)
 	}
 	return a
@@ -114,6 +128,7 @@ func (c *readConfirmer) onConfirmed(from api.NodeID, m Confirmed) {
 	}
 	batch := p.inFlight[m.ID]
 	delete(p.inFlight, m.ID)
+	p.isNear = p.isNear || time.Since(batch.sentAt) < nearWithin
 	refused := make(map[uint16]bool, len(m.Refused))
 	for _, position := range m.Refused {
 		refused[position] = true
@@ -121,7 +136,7 @@ func (c *readConfirmer) onConfirmed(from api.NodeID, m Confirmed) {
 	for i, a := range batch.answers {
 		a.resolve(!refused[uint16(i)])
 	}
-	if p.next != nil {
+	if p.next != nil && p.hasRoom() {
 		c.sendNext(from, p)
 	}
 }
