@@ -7,7 +7,7 @@ import (
 
 	_ "golang.org/x/crypto/x509roots/fallback" // for webhooks and traces over TLS where the system has no certificates, as in the image
 
-	"github.com/stead-io/stead/cmd/stead/timerslack"
+	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 

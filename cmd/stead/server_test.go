@@ -137,7 +137,7 @@ func TestServes(t *testing.T) {
 	f(true, "control --name c1")
 	f(true, "proxy")
 	f(true, "node --id n1 --listen 127.0.0.1:0")
-	f(false, "sidecar --id n1 -- python3 app.py")
+	f(true, "sidecar --id n1 -- python3 app.py")
 	f(false, "nodes drain n1")
 	f(false, "dev")
 	f(false, "nonsense")

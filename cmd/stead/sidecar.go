@@ -66,7 +66,6 @@ replicated before each response.`,
 		},
 	}
 	f.membershipFlags.add(command, &f.config.Listen)
-	command.Annotations = nil // the command that it starts would inherit the changed timer slack
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&config.Upstream, "upstream", config.Upstream, "`address` of the server: host:port, or unix: with the path of a socket")
 	flags.StringVar(&config.AdminListen, "admin-listen", config.AdminListen, "`address` for health and metrics; by default there is none")

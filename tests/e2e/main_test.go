@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/cmd/stead/timerslack"
+	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/conformance"
 )

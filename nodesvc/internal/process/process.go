@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 )
 
@@ -47,7 +48,7 @@ func Start(child *exec.Cmd) (*Process, error) {
 		// The child gets its parent-death signal when the thread ends that has started it.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		if err := child.Start(); err != nil {
+		if err := timerslack.WithOriginal(child.Start); err != nil {
 			started <- err
 			return
 		}

@@ -5,8 +5,8 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -19,6 +19,10 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	RaiseAndReexec()
+	if os.Getenv(child) == "starts" {
+		startShell()
+		return
+	}
 	fmt.Println(os.Getpid(), present(), os.Args[1:])
 	_, _ = fmt.Fprint(os.NewFile(inherited, "inherited"), "here")
 }
@@ -26,9 +30,23 @@ func TestMain(m *testing.M) {
 // inherited is a file descriptor that the process inherits.
 const inherited = 3
 
-func present() time.Duration {
-	is, _, _ := syscall.RawSyscall(syscall.SYS_PRCTL, getTimerSlack, 0, 0)
-	return time.Duration(is)
+// startShell prints the slack and the mark of another program, and then the slack of the thread that has started it.
+func startShell() {
+	runtime.LockOSThread()
+	shell := exec.Command("sh", "-c", "cat /proc/self/timerslack_ns; echo ${"+mark+"-unmarked}")
+	shell.Stdout = os.Stdout
+	fmt.Println(WithOriginal(shell.Run), present())
+}
+
+func TestOtherProgramsKeepTheirSlack(t *testing.T) {
+	runtime.LockOSThread() // the thread ends with the test
+	set(7 * time.Microsecond)
+	command := exec.Command(os.Args[0])
+	command.Env = append(os.Environ(), child+"=starts")
+	output, err := command.Output()
+	if want := "7000\nunmarked\n<nil> 1ms\n"; err != nil || string(output) != want {
+		t.Errorf("got %q (%v), want %q", output, err, want)
+	}
 }
 
 // The program continues as the same process, with the same arguments and files.
