@@ -58,7 +58,8 @@ type counts struct {
 	logs        uint64 // how often the log was created or removed
 	lostLogs    uint64 // logs that were written and removed while no File had them open
 	indexEvents uint64 // the index was created, removed, emptied or extended
-	isCopied    bool   // a checkpoint has followed the last write to the log, so the next one is a rewrite
+
+	log logState // only in the result of read
 }
 
 func (c counts) writes() uint64 { return c.journaled + c.checkpoints + c.unexplained + c.suspects }
@@ -146,9 +147,7 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 	switch {
 	case a.log != logEmpty:
 		a.now.checkpoints++
-		if a.isCopying = true; a.log == logWritten {
-			a.log = logCopied
-		}
+		a.isCopying, a.log = true, logCopied // old frames too may have been committed since they were read
 		return Upkeep
 	case a.writer == writerJournal || a.writer == writerCommitting:
 		a.now.journaled++
@@ -242,7 +241,7 @@ func (a *Activity) read() counts {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.now
-	now.isCopied = a.log == logCopied
+	now.log = a.log
 	return now
 }
 

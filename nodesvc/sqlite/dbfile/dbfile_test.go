@@ -16,6 +16,12 @@ const patientWait = time.Minute
 // watch returns the activity of a database from now on.
 func watch(t testing.TB, path string) *Activity {
 	t.Helper()
+	return watchThrough(t, path, func(a *Activity, suffix string, op dirwatch.Op) { a.Note(suffix, op) })
+}
+
+// watchThrough is watch, but leaves it to note to pass the events on.
+func watchThrough(t testing.TB, path string, note func(a *Activity, suffix string, op dirwatch.Op)) *Activity {
+	t.Helper()
 	path, err := Target(path)
 	if err != nil {
 		t.Fatal(err)
@@ -27,7 +33,7 @@ func watch(t testing.TB, path string) *Activity {
 			if database, suffix := Split(e.Path); e.Op == dirwatch.Overflow {
 				activity.Lose()
 			} else if database == path && e.Op != dirwatch.Found {
-				activity.Note(suffix, e.Op)
+				note(activity, suffix, e.Op)
 			}
 		},
 	})

@@ -243,7 +243,13 @@ func (f *File) Close() error {
 		f.activity.Lose()
 	}
 	f.wal.close()
-	f.activity.update(func() { f.activity.isMuted, f.activity.isCopying = false, false })
+	a := f.activity
+	a.update(func() {
+		if a.now.logs != f.wal.seen.logs && a.now.logWrites != f.wal.seen.logWrites { // only this File could have read the rest
+			a.now.lostLogs++
+		}
+		a.isMuted, a.isCopying = false, false
+	})
 	db := f.db
 	f.db = nil
 	return db.Close()

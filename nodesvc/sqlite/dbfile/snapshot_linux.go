@@ -168,6 +168,9 @@ func (s *snapshot) isWriting() bool {
 		rest := false
 		return s.frames.readRest(s.log, func(h *frameHeader) { rest = rest || h.pageCount() > 0 }) != nil || rest
 	}
+	if f.activity.read().log != logEmpty { // the log has got frames since, which such a connection copies without a lock of the index
+		return true
+	}
 	// The connection has no journal: it has committed, or it is one that writes without.
 	lacksJournal := false
 	f.activity.update(func() { lacksJournal = f.activity.lacksJournal })

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 )
 
 // mapFile maps the beginning of a file. Writes to the result cause no events.
@@ -101,33 +99,5 @@ func TestPaddingIsNoCommit(t *testing.T) {
 	}
 	if _, err := f.follow(); err != nil || f.wal.frames.commits != 3 || f.wal.frames.count <= 3 {
 		t.Errorf("%d commits in %d frames: %v", f.wal.frames.commits, f.wal.frames.count, err)
-	}
-}
-
-// TestTruncationShowsBeforeItsEvent: commits that were not read yet leave the log, and the log is read before Linux has reported that.
-func TestTruncationShowsBeforeItsEvent(t *testing.T) {
-	for _, locking := range []string{"NORMAL", "EXCLUSIVE"} {
-		for _, before := range []string{"SELECT 1", "INSERT INTO t VALUES (2)"} {
-			t.Run(locking+" "+before, func(t *testing.T) {
-				path, c := newLogged(t, "PRAGMA locking_mode="+locking)
-				c.enlarge()
-				c.do(before)
-				f, replica := open(t, path), &copyOf{}
-				replica.follow(t, f)
-				c.do("INSERT INTO t VALUES (3)")
-				c.do("PRAGMA wal_checkpoint(PASSIVE)")
-				mute := func(is bool) {
-					f.activity.drain()
-					f.activity.update(func() { f.activity.isMuted = is })
-				}
-				mute(true)
-				c.do("PRAGMA wal_checkpoint(TRUNCATE)")
-				mute(false)
-				replica.follow(t, f)
-				f.activity.Note(logSuffix, dirwatch.Written)
-				replica.follow(t, f)
-				replica.check(t, c)
-			})
-		}
 	}
 }

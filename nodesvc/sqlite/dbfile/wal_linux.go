@@ -49,7 +49,8 @@ func (w *wal) follow(now counts, p *pending) error {
 		p.widen(extentAny)
 	}
 	isNew := !w.isOpened || now.logs != w.seen.logs
-	if !isNew && !w.isWriting && now.logWrites == w.seen.logWrites && now.indexEvents == w.seen.indexEvents {
+	isQuiet := now.logWrites == w.seen.logWrites && now.indexEvents == w.seen.indexEvents && now.checkpoints == w.seen.checkpoints
+	if !isNew && !w.isWriting && isQuiet {
 		w.seen = now
 		return nil
 	}
@@ -57,6 +58,8 @@ func (w *wal) follow(now counts, p *pending) error {
 	before := w.frames.last
 	if err == nil && w.log != nil {
 		err = w.read(p)
+	} else if err == nil && now.log >= logWritten { // its removal shows before the event does
+		p.widen(extentAny)
 	}
 	if err != nil {
 		w.isWriting = true // the next call reads again
@@ -131,7 +134,7 @@ func (w *wal) continues(begun frames) (bool, error) {
 // mayHaveRestarted reports whether frames may have been overwritten before they were read. That takes a checkpoint, and a write after it.
 // That write may be under way: the index and the log show a restart before its event does.
 func (w *wal) mayHaveRestarted(now counts) bool {
-	return now.checkpoints != w.seen.checkpoints && (now.rewrites != w.seen.rewrites || now.isCopied)
+	return now.checkpoints != w.seen.checkpoints && (now.rewrites != w.seen.rewrites || now.log == logCopied)
 }
 
 // lostCommits reports whether the frames that were read, and are gone now, had the only copy of a commit.

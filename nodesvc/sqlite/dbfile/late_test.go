@@ -1,0 +1,161 @@
+//go:build linux
+
+package dbfile
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"testing"
+
+	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
+)
+
+// TestRemovalShowsBeforeItsEvent: a log that the File has never opened is gone, and Linux has not reported that yet.
+func TestRemovalShowsBeforeItsEvent(t *testing.T) {
+	path, c := newLogged(t)
+	c.enlarge()
+	c.close()
+	isLate := false
+	activity := watchThrough(t, path, func(a *Activity, suffix string, op dirwatch.Op) {
+		if isLate = isLate || suffix == logSuffix && op == dirwatch.Removed; !isLate {
+			a.Note(suffix, op)
+		}
+	})
+	f, replica := openKnown(t, path, activity, Mark{}), &copyOf{}
+	replica.follow(t, f)
+	c = c.service.connect(path, 0)
+	c.do("INSERT INTO t VALUES (2)")
+	c.close()
+	replica.follow(t, f)
+	replica.check(t, c.service.connect(path, 0))
+}
+
+// TestTruncationShowsBeforeItsEvent: commits that were not read yet leave the log, and the log is read before Linux has reported that.
+func TestTruncationShowsBeforeItsEvent(t *testing.T) {
+	for _, locking := range []string{"NORMAL", "EXCLUSIVE"} {
+		for _, before := range []string{"SELECT 1", "INSERT INTO t VALUES (2)"} {
+			t.Run(locking+" "+before, func(t *testing.T) {
+				path, c := newLogged(t, "PRAGMA locking_mode="+locking)
+				c.enlarge()
+				c.do(before)
+				f, replica := open(t, path), &copyOf{}
+				replica.follow(t, f)
+				c.do("INSERT INTO t VALUES (3)")
+				c.do("PRAGMA wal_checkpoint(PASSIVE)")
+				mute := func(is bool) {
+					f.activity.drain()
+					f.activity.update(func() { f.activity.isMuted = is })
+				}
+				mute(true)
+				c.do("PRAGMA wal_checkpoint(TRUNCATE)")
+				mute(false)
+				replica.follow(t, f)
+				f.activity.Note(logSuffix, dirwatch.Written)
+				replica.follow(t, f)
+				replica.check(t, c)
+			})
+		}
+	}
+}
+
+// TestRebuiltIndexLooksTheSame: each index that is made for an empty log has the same header.
+func TestRebuiltIndexLooksTheSame(t *testing.T) {
+	for _, end := range []string{"killed", "a reader closes last"} {
+		t.Run(end, func(t *testing.T) {
+			path, c := newLogged(t)
+			c.enlarge()
+			c.close()
+			c = c.service.connect(path, 0)
+			c.do("SELECT count(*) FROM t")
+			f, replica := open(t, path), &copyOf{}
+			replica.follow(t, f)
+			c.do("INSERT INTO t VALUES (2)")
+			c.do("PRAGMA wal_checkpoint(TRUNCATE)")
+			if end != "killed" {
+				reader := c.service.connect("file:"+path+"?mode=ro", 0)
+				reader.do("SELECT count(*) FROM t")
+				c.close()
+				reader.close()
+			} else if err := c.service.kill(); err != nil {
+				t.Fatal(err)
+			}
+			c = startService(t).connect(path, 0)
+			c.do("SELECT count(*) FROM t")
+			replica.follow(t, f)
+			c.do("PRAGMA user_version=7")
+			replica.follow(t, f)
+			replica.check(t, c)
+		})
+	}
+}
+
+// TestCloseAfterLogIsRemoved: a File had the log open when it was removed, and is closed before it has read the rest.
+func TestCloseAfterLogIsRemoved(t *testing.T) {
+	path, c := newLogged(t)
+	c.enlarge()
+	f, replica := open(t, path), &copyOf{}
+	replica.follow(t, f)
+	c.do("INSERT INTO t VALUES (2)")
+	c.close()
+	f.activity.drain()
+	if err := errors.Join(f.Tidy(), f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	f = openKnown(t, path, f.activity, f.Mark())
+	replica.follow(t, f)
+	replica.check(t, c.service.connect(path, 0))
+}
+
+// TestCommitOfOldFrames: a transaction has written its frames before the Activity began, and commits after the first read.
+func TestCommitOfOldFrames(t *testing.T) {
+	path, c := newLogged(t)
+	c.enlarge()
+	c.do("PRAGMA user_version=7")
+	headers := mapFile(t, path+indexSuffix, 2*indexHeaderSize)
+	old := bytes.Clone(headers)
+	c.do("INSERT INTO t VALUES (2)")
+	committed := bytes.Clone(headers)
+	c.do("BEGIN IMMEDIATE") // for the writer's lock
+	copy(headers, old)
+	f, replica := open(t, path), &copyOf{}
+	replica.follow(t, f)
+	copy(headers, committed)
+	c.do("COMMIT")
+	c.do("PRAGMA wal_checkpoint(TRUNCATE)")
+	replica.follow(t, f)
+	replica.check(t, c)
+}
+
+// TestCheckpointShowsBeforeItsEvent: the log was empty when the reading began. A connection that takes no locks of the index, like the last
+// one when it closes, has copied the first of two pages.
+func TestCheckpointShowsBeforeItsEvent(t *testing.T) {
+	const pageSize = 4096
+	path, c := newLogged(t, "PRAGMA locking_mode=EXCLUSIVE")
+	c.do("CREATE TABLE u AS SELECT 1 AS a")
+	c.enlarge()
+	pageOfU := mapFile(t, path, 3*pageSize)[2*pageSize:]
+	old := bytes.Clone(pageOfU)
+	f, replica := open(t, path), &copyOf{}
+	changes, err := f.Changes(patientWait)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, sql := range []string{"BEGIN", "UPDATE t SET a = 2", "UPDATE u SET a = 2", "COMMIT"} {
+		c.do(sql)
+	}
+	f.activity.drain()
+	f.activity.update(func() { f.activity.isMuted = true })
+	c.do("PRAGMA wal_checkpoint(PASSIVE)")
+	copy(pageOfU, old)
+	if err := replica.apply(changes); errors.Is(err, ErrChanged) {
+		return
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	copied := filepath.Join(t.TempDir(), "copy.db")
+	if _, err := Create(copied, 0, replica); err != nil {
+		t.Fatal(err)
+	}
+	c.service.connect(copied, 0).want("SELECT t.a, u.a FROM t, u", "[[1, 1]]")
+}
