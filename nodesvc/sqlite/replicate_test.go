@@ -364,3 +364,20 @@ func TestOwnRemovalIsNoJob(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// TestRestAfterWriteWithoutEvent: the ledger does not get the stamp of a write that was not read.
+func TestRestAfterWriteWithoutEvent(t *testing.T) {
+	c, other := newCluster(t, "{key}.db"), filepath.Join(t.TempDir(), "other")
+	c.here.succeed("ann", func() {
+		addRow(t, c.here.path("ann.db"))
+		check(t, os.Link(c.here.path("ann.db"), other), os.Chtimes(other, time.Time{}, time.Now().Add(-time.Minute)))
+	})
+	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k.takeTurn()
+	addRow(t, other)
+	k.rest()
+	k.endTurn()
+	k.release()
+	c.here.wantRows("ann", 2)
+	c.wantReplicated("ann", 2)
+}

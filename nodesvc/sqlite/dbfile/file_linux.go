@@ -84,7 +84,7 @@ func (f *File) open(known Mark) error {
 	}
 	now := f.activity.read()
 	f.activity.update(func() { f.wal.seen = f.activity.seen })
-	f.accepted.Mark, f.habits.closes, f.written = known, now.closes, f.timeNow()
+	f.accepted.Mark, f.habits.closes, f.written = known, now.closes, stamp.Written
 	seen := f.wal.seen
 	isLogOld := now.logWrites == seen.logWrites && now.logs == seen.logs
 	if known.Inode != f.stat.Ino || stamp != known.Stamp && isLogOld && now.writes() == seen.writes() {
@@ -137,6 +137,16 @@ func (f *File) timeNow() int64 {
 // isEventDue reports whether SQLite may have begun a write whose event is not among those of now. The file's time changes before that.
 func (f *File) isEventDue(now counts) bool {
 	return f.isCheckpointing() || lockedBy(f.db, shared, lockShared) == exclusive || f.activity.read().writes() != now.writes()
+}
+
+// hasWriteWithoutEvent reports whether the file's time has changed since the last follow, and no event says so.
+func (f *File) hasWriteWithoutEvent() bool {
+	if f.written == 0 || f.timeNow() == f.written {
+		return false
+	}
+	now, seen := f.activity.read(), counts{}
+	f.activity.update(func() { seen = f.activity.seen })
+	return now.writes() == seen.writes()
 }
 
 func (f *File) isCheckpointing() bool {
@@ -239,7 +249,7 @@ func (f *File) Close() error {
 		return fs.ErrClosed
 	}
 	f.endReading()
-	if !f.pending.isEmpty() || f.wal.isWriting {
+	if !f.pending.isEmpty() || f.wal.isWriting || f.hasWriteWithoutEvent() {
 		f.activity.Lose()
 	}
 	f.wal.close()

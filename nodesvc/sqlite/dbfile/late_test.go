@@ -5,8 +5,10 @@ package dbfile
 import (
 	"bytes"
 	"errors"
+	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 )
@@ -148,14 +150,61 @@ func TestCheckpointShowsBeforeItsEvent(t *testing.T) {
 	f.activity.update(func() { f.activity.isMuted = true })
 	c.do("PRAGMA wal_checkpoint(PASSIVE)")
 	copy(pageOfU, old)
-	if err := replica.apply(changes); errors.Is(err, ErrChanged) {
-		return
-	} else if err != nil {
+	if err := replica.apply(changes); !errors.Is(err, ErrChanged) {
+		t.Errorf("half of a checkpoint is read with the error %v", err)
+	}
+}
+
+// TestFirstWriteWithoutJournalShowsBeforeItsEvent: a connection that has had a journal so far has written the first of two pages without.
+func TestFirstWriteWithoutJournalShowsBeforeItsEvent(t *testing.T) {
+	const pageSize = 4096
+	for _, mode := range []string{"MEMORY", "OFF"} {
+		t.Run(mode, func(t *testing.T) {
+			path, c := newDatabase(t)
+			c.do("CREATE TABLE u AS SELECT 1 AS a")
+			c.enlarge()
+			c.do("PRAGMA journal_mode=" + mode)
+			c.do("PRAGMA locking_mode=EXCLUSIVE") // for the lock of a commit that is under way
+			pageOfU := mapFile(t, path, 3*pageSize)[2*pageSize:]
+			old := bytes.Clone(pageOfU)
+			if err := os.Chtimes(path, time.Time{}, time.Now().Add(-time.Minute)); err != nil {
+				t.Fatal(err)
+			}
+			f, replica := open(t, path), &copyOf{}
+			changes, err := f.Changes(patientWait)
+			if err != nil {
+				t.Fatal(err)
+			}
+			f.activity.update(func() { f.activity.isMuted = true })
+			for _, sql := range []string{"BEGIN", "UPDATE t SET a = 2", "UPDATE u SET a = 2", "COMMIT"} {
+				c.do(sql)
+			}
+			copy(pageOfU, old)
+			if err := replica.apply(changes); !errors.Is(err, ErrChanged) {
+				t.Errorf("half of a commit is read with the error %v", err)
+			}
+		})
+	}
+}
+
+// TestWriteWithoutEventDuringOpen: the file is written by another name after Open has compared its stamp.
+func TestWriteWithoutEventDuringOpen(t *testing.T) {
+	path, c := newDatabase(t)
+	other := filepath.Join(t.TempDir(), "other.db")
+	if err := errors.Join(os.Link(path, other), os.Chtimes(path, time.Time{}, time.Now().Add(-time.Minute))); err != nil {
 		t.Fatal(err)
 	}
-	copied := filepath.Join(t.TempDir(), "copy.db")
-	if _, err := Create(copied, 0, replica); err != nil {
+	f, replica := open(t, path), &copyOf{}
+	replica.follow(t, f)
+	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
-	c.service.connect(copied, 0).want("SELECT t.a, u.a FROM t, u", "[[1, 1]]")
+	drain := f.activity.drain
+	f.activity.drain = func() {
+		f.activity.drain = drain
+		c.service.connect(other, 0).do("INSERT INTO t VALUES (2)")
+		drain()
+	}
+	replica.follow(t, openKnown(t, path, f.activity, f.Mark()))
+	replica.check(t, c)
 }

@@ -171,10 +171,10 @@ func (s *snapshot) isWriting() bool {
 	if f.activity.read().log != logEmpty { // the log has got frames since, which such a connection copies without a lock of the index
 		return true
 	}
-	// The connection has no journal: it has committed, or it is one that writes without.
+	// The connection has no journal: it has committed, or it is one that writes without. Its first write shows only in the file's time.
 	lacksJournal := false
 	f.activity.update(func() { lacksJournal = f.activity.lacksJournal })
-	return lacksJournal || s.journal != nil
+	return lacksJournal || s.journal != nil || f.timeNow() != s.stat.Mtim.Nano()
 }
 
 func (s *snapshot) close() {
