@@ -33,8 +33,8 @@ func (r *Refusal) Unwrap() error { return r.Reason }
 
 const remedyExclude = "change that, or leave it out with --exclude"
 
-// Directory is the directory of a key while a program may use it. Cut, Fill, MayChange and Close are called one at a time; the other
-// methods, at any time.
+// Directory is the directory of a key while a program may use it. Cut, Fill, MayChange, MayCommit and Close are called one at a time;
+// the other methods, at any time.
 type Directory struct {
 	host     *Host
 	slot     api.Slot
@@ -101,7 +101,7 @@ func (d *Directory) watchAll() (err error) {
 	for name, placed := range d.stamps.files {
 		switch kind := d.index.entries[name].kind; {
 		case kind == kindDatabase:
-			d.addDatabase(name, placed.stamp, true)
+			d.addDatabase(name, placed.stamp, placed.size != sizeUnread)
 		case kind == kindDirectory || name == ".":
 			dir, err := d.watch(name)
 			if err != nil && d.host.isShared() {
@@ -141,7 +141,12 @@ func (d *Directory) MayChange() bool {
 	d.mu.Lock()
 	isMarked := len(d.marks) > 0
 	d.mu.Unlock()
-	return isMarked || len(d.writers) > 0 || slices.ContainsFunc(d.openDatabases(), (*database).isWriting)
+	return isMarked || len(d.writers) > 0 || d.MayCommit()
+}
+
+// MayCommit reports whether the last cut has found a transaction that can commit without another event.
+func (d *Directory) MayCommit() bool {
+	return slices.ContainsFunc(d.openDatabases(), (*database).isWriting)
 }
 
 // Fill replaces all files by those that are in another directory of the same file system, which is gone afterwards. No program runs.
@@ -173,13 +178,17 @@ func (d *Directory) Sleep() {
 	databases := d.allDatabases()
 	d.Close()
 	for name, known := range d.stamps.files {
-		known.isExact = true
+		if known.isExact = true; d.host.isShared() && d.writers[name] != nil { // it may be mapped
+			known.size = sizeUnread
+		}
 		d.stamps.files[name] = known
 	}
 	for _, db := range databases {
 		full, known := filepath.Join(d.path, db.name), d.stamps.files[db.name]
 		known.isExact = tidyDatabase(full)
-		known.stamp = databaseStamp(full)
+		if known.stamp = databaseStamp(full); d.host.isShared() && !db.activity.IsUnchanged() { // also if a transaction was open
+			known.size = sizeUnread
+		}
 		d.stamps.files[db.name] = known
 	}
 	_ = d.stamps.save() // otherwise files are compared

@@ -138,17 +138,23 @@ func (p *placement) checkClosed(name string) error {
 	return nil
 }
 
-// checkUnwritten returns an error if the service has written a plain file since it was examined, or was found missing. The next
+// checkUnwritten returns an error if the service has written a file since it was examined, or was found missing. The next
 // placement sets it aside.
 func (p *placement) checkUnwritten(e entry) error {
-	if !p.host.isShared() || e.kind != kindPlain || e.links != 0 {
+	if !p.host.isShared() || !e.kind.hasContent() || e.links != 0 {
 		return nil
 	}
-	info, err := os.Lstat(filepath.Join(p.data, e.path))
+	full := filepath.Join(p.data, e.path)
+	info, err := os.Lstat(full)
 	if err != nil {
 		return ignoreMissing(err)
 	}
-	if now, then := stampOf(info), p.examined[e.path]; now.inode != then.inode || now.size != then.size || now.written != then.written {
+	now, then := stampOf(info), p.examined[e.path]
+	isSame := now.inode == then.inode && now.size == then.size && now.written == then.written
+	if e.kind == kindDatabase { // the placement's own checkpoint changes the stamp, too
+		isSame = databaseStamp(full).logSize == 0 && (isSame || now.inode == then.inode && p.isEqual(full, e))
+	}
+	if !isSame {
 		return fmt.Errorf("the service has written %s meanwhile", e.path)
 	}
 	return nil

@@ -26,6 +26,9 @@ type stamp struct {
 	logSize, logWrittenLast int64 // of a database
 }
 
+// sizeUnread is in the stamp of a file that may have writes which neither a cut has read, nor a stamp shows. It fits no file.
+const sizeUnread = -1
+
 // stamped is the stamp that a file had when it was placed or replicated. That of "." has only the tag of the index.
 type stamped struct {
 	stamp

@@ -214,22 +214,29 @@ func (s *survey) seeVanished() error {
 
 // seeLinks adds the other names of files that have hard links: an event has only the name by which a file was opened.
 func (s *survey) seeLinks() error {
-	wanted := make(map[uint64]mark)
-	for _, found := range s.seen {
+	wanted, left := make(map[uint64]mark), make(map[uint64]mark) // left: the file has lost a name, by which it may have been written
+	for name, found := range s.seen {
+		if inode := s.stampAt(name).inode; s.entryAt(name).links != 0 && (found.info == nil || stampOf(found.info).inode != inode) {
+			left[inode] |= found.mark | markPolled
+		}
 		if found.info != nil && found.info.Mode().IsRegular() && namesOf(found.info) > 1 {
 			wanted[stampOf(found.info).inode] |= found.mark
 		}
 	}
-	if len(wanted) == 0 {
+	if len(wanted)+len(left) == 0 {
 		return nil
 	}
 	for _, name := range slices.Collect(s.eachPath) {
 		inode := s.stampAt(name).inode
-		if m, isWanted := wanted[inode]; isWanted {
+		m, isWanted := wanted[inode]
+		if !isWanted && left[inode] == 0 {
+			continue
+		}
+		if err := s.see(name, (m|left[inode])&^markNamed); err != nil {
+			return err
+		}
+		if info := s.seen[name].info; isWanted || info != nil && stampOf(info).inode == inode && namesOf(info) > 1 {
 			s.links[inode] = max(s.links[inode], s.entryAt(name).links)
-			if err := s.see(name, m&^markNamed); err != nil {
-				return err
-			}
 		}
 	}
 	for inode := range wanted {

@@ -124,9 +124,12 @@ func (k *key) cut(held context.Context, origin keydir.Origin) error {
 	if _, err := k.dir.Cut(keydir.Cut{Replicate: k.replicateBy(held, &sender), Program: keydir.Service{}, Origin: origin}); err != nil {
 		return err
 	}
+	mayCommit := k.dir.MayCommit()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.notePlaced()
+	if k.notePlaced(); mayCommit {
+		k.change.add(change{since: time.Now(), hasWrites: true})
+	}
 	return nil
 }
 
