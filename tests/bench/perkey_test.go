@@ -37,16 +37,17 @@ const (
 // oneTenantMain writes a small file for POST, and reads it for GET.
 func oneTenantMain() {
 	path := filepath.Join(os.Args[2], "note")
-	http.HandleFunc("POST /", func(w http.ResponseWriter, _ *http.Request) {
+	routes := http.NewServeMux() // gRPC has routes in the default one, with which these conflict
+	routes.HandleFunc("POST /", func(w http.ResponseWriter, _ *http.Request) {
 		if err := os.WriteFile(path, []byte(time.Now().String()), 0o600); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
 	})
-	http.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) {
+	routes.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) {
 		note, _ := os.ReadFile(path) // a new key has none
 		_, _ = w.Write(note)
 	})
-	log.Fatal(http.ListenAndServe(os.Args[1], nil))
+	log.Fatal(http.ListenAndServe(os.Args[1], routes))
 }
 
 // TestPerKey compares a program that runs once for each key with the same program alone, and measures what sleeping keys cost.
