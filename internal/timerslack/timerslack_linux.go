@@ -10,7 +10,7 @@ import (
 
 // slack is how late a timer may be. The default of Linux is 50 µs. A thread of the Go runtime that watches system calls sleeps
 // for 20 µs at a time, plus the slack. Without this change, these short sleeps used more than a sixth of the CPU time of a node
-// that synced hundreds of times per second. Stead has no timers shorter than a few milliseconds.
+// that synced hundreds of times per second. Only a sidecar's pauses between two looks at a file, a lock or a port are that short.
 const slack = time.Millisecond
 
 // mark is an environment variable that is set when the program has been executed again. It has the slack before that.
