@@ -29,12 +29,14 @@ const (
 	FileSetAside FileWarningKind = "set_aside"
 	// FileDamaged is a database whose bytes changed without SQLite. The sidecar has put the replicated state back.
 	FileDamaged FileWarningKind = "damaged"
+	// FileHealed is a file with a write that the sidecar had missed. An audit has found it, and it is replicated now.
+	FileHealed FileWarningKind = "healed"
 	// FileUnwatched is a file or directory in which the sidecar cannot see every write.
 	FileUnwatched FileWarningKind = "unwatched"
 )
 
 // FileWarningKinds lists the kinds of FileWarning, the worst first.
-var FileWarningKinds = []FileWarningKind{FileSetAside, FileDamaged, FileUnwatched, FileUnmatched}
+var FileWarningKinds = []FileWarningKind{FileSetAside, FileDamaged, FileHealed, FileUnwatched, FileUnmatched}
 
 // Limits of a FileReport.
 const (
@@ -48,6 +50,15 @@ type FileReport struct {
 	Kinds []FileCount `json:"kinds"`
 	// Examples are some of the files. Their names may contain keys, so only operators see them, in GET /v1/nodes/{id}.
 	Examples []FileWarning `json:"examples,omitempty"`
+	// Audit is missing if the sidecar has found no difference, and no file waits for an audit.
+	Audit AuditReport `json:"audit,omitzero"`
+}
+
+// AuditReport says how a sidecar's audits are doing, which read the service's files again and compare them with the replicated state.
+type AuditReport struct {
+	Differences   uint64 `json:"differences"`    // that were found since the sidecar has started
+	Waiting       int    `json:"waiting"`        // databases and directories with writes that no audit has covered
+	OldestSeconds int64  `json:"oldest_seconds"` // since the oldest of these writes
 }
 
 // FileCount is the number of a node's files of one kind.
@@ -87,7 +98,7 @@ func (r FileReport) ExamplesOf(kind FileWarningKind) []FileWarning {
 // Limited returns the report within its limits, without kinds that this version does not know. Its texts can be printed: bytes that are
 // not UTF-8 and control characters are escaped as in Go, and a long text loses its middle.
 func (r FileReport) Limited() FileReport {
-	limited := FileReport{Kinds: []FileCount{}}
+	limited := FileReport{Kinds: []FileCount{}, Audit: r.Audit}
 	for _, kind := range FileWarningKinds {
 		count := r.CountOf(kind)
 		if count.Count <= 0 {

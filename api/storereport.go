@@ -59,6 +59,8 @@ type SlotCheck struct {
 	Detail   string          `json:"detail,omitempty"`   // why it is incomplete
 	Seq      uint64          `json:"seq,omitempty"`      // the record after which the states were compared
 	Replicas []ReplicaDigest `json:"replicas,omitempty"` // ordered by node
+	// Differed has the paths of the service's files that an audit has found to differ from the replicated state. Both are equal now.
+	Differed []string `json:"differed,omitempty"`
 }
 
 // ReplicaDigest is the digest of the state that one node has of a slot.

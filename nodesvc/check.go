@@ -46,6 +46,7 @@ type checkedEngine interface {
 type nodeChecks struct {
 	*checker.Checker
 	engine checkedEngine
+	audit  func(context.Context, api.Slot) (differed []string, err error)
 }
 
 // openChecks returns nil if the engine cannot be checked.
@@ -54,7 +55,11 @@ func (o slotsOpener) openChecks(opened *openedSlots, layout storeLayout) *nodeCh
 	if !ok {
 		return nil
 	}
-	return &nodeChecks{engine: slots, Checker: checker.New(checker.Config{
+	audit := o.config.AuditFiles
+	if audit == nil {
+		audit = func(context.Context, api.Slot) ([]string, error) { return nil, nil }
+	}
+	return &nodeChecks{engine: slots, audit: audit, Checker: checker.New(checker.Config{
 		Engine: slots, Slots: 1 << layout.SlotBits, Every: o.config.CheckEvery, Compares: opened.state == api.StateManaged,
 		Path: o.dir.besideLog(checkName), Logger: o.logger,
 	})}
@@ -121,7 +126,11 @@ func (s *slotRoutes) checkSlot(ctx context.Context, checks *nodeChecks, r *http.
 			return nil, api.NewProblem(api.CodeInvalid, "%v", err).InField("keep")
 		}
 	}
+	differed, auditErr := checks.audit(ctx, api.Slot(slot))
 	result, err := checks.Compare(ctx, api.Slot(slot), keep, replication.Urgent)
+	if result.Differed = differed; auditErr != nil && result.Outcome == api.CheckSame {
+		result.Outcome, result.Detail = api.CheckIncomplete, "cannot audit the service's files: "+auditErr.Error()
+	}
 	if keep != "" && result.Outcome == api.CheckRepairing {
 		s.logger.Warn("an operator has chosen the replica to keep", "slot", slot, "keep", keep, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
 	}

@@ -133,6 +133,9 @@ type Config struct {
 	// Files returns which files of the service are not replicated, for `stead doctor` and the console. It is called for each heartbeat,
 	// and must not wait. It returns the same pointer until the report changes. Nil: the node reports nothing about files.
 	Files func() *api.FileReport
+	// AuditFiles compares the service's files of a slot with its replicated state, for `stead slots check`, and returns the paths of those
+	// that differed. It may be nil.
+	AuditFiles func(context.Context, api.Slot) (differed []string, err error)
 	// Programs returns the numbers of the programs that the node runs for keys. It is called for each heartbeat, and must not wait. It
 	// may be nil.
 	Programs func() api.ProgramReport

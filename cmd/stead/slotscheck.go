@@ -15,7 +15,8 @@ import (
 )
 
 const checkHelp = `Do now what the nodes do in the background: read all of their files, and compare the replicas of all slots, while the
-cluster is in use. With the numbers of slots, only compare the replicas of these.
+cluster is in use. Sidecars also audit their services' files: they compare them with the replicated state. With the
+numbers of slots, only audit and compare these.
 
 A node whose files are damaged ends, and other nodes copy its slots from the sound replicas. If replicas differ although
 no file is damaged, and two of three agree, the third gets a copy. Otherwise nothing is changed: decide which replica
@@ -145,6 +146,9 @@ func (s *clientCommand) printCheck(report slotcheck.Report) error {
 		addNodeResults(t, report.Nodes)
 		t.add("same", plural(report.Same, "slot"), "all replicas have the same state")
 		addSlotResults(t, "repaired", report.Repaired)
+		for _, path := range report.Differed {
+			t.add("audited", path, "it differed from the replicated state; stead doctor says what was kept")
+		}
 		for _, outcome := range api.CheckOutcomes {
 			addSlotResults(t, string(outcome), slices.DeleteFunc(slices.Clone(report.Open), func(c api.SlotCheck) bool { return c.Outcome != outcome }))
 		}

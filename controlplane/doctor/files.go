@@ -2,16 +2,22 @@ package doctor
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
 )
+
+// auditDelayMax is how long a write may wait for an audit. That of a database of 1 GB takes less.
+const auditDelayMax = 15 * time.Minute
 
 // fileTexts say for each kind what is wrong with files, and what to do if the node's own remedy is not known.
 var fileTexts = map[api.FileWarningKind]struct{ what, do string }{
 	api.FileSetAside:  {"set aside, with writes that are not replicated", "take what you need from them, then delete them"},
 	api.FileDamaged:   {"damaged, and replaced by the replicated state", "check the disk and other programs that write there, then delete the kept files"},
+	api.FileHealed:    {"with writes that only an audit has found, and that are replicated now", "find out what has written them, then delete the kept files"},
 	api.FileUnwatched: {"in which the sidecar cannot see every write", "follow the remedy in the node's log"},
 	api.FileUnmatched: {"that no pattern covers, and that no other node has", "cover them with --sqlite, store them elsewhere, or declare them with --local"},
 }
@@ -37,26 +43,34 @@ func checkFiles(f *Facts, r *report) {
 		r.ok(notKnownNow)
 		return
 	}
-	var reporting int64
+	var reporting, oldest int64
 	for _, node := range f.Nodes.Nodes {
 		if node.Files != nil {
-			reporting++
+			reporting, oldest = reporting+1, max(oldest, node.Files.Audit.OldestSeconds)
 		}
 		r.findings = append(r.findings, FileFindings(node)...)
 	}
 	if reporting == 0 {
-		r.ok("no node reports about files: only sidecars with --sqlite do")
+		r.ok("no node reports about files: only sidecars with --sqlite or --per-key do")
 		return
 	}
-	r.ok("no warnings about files on %s with --sqlite", counted(reporting, "node"))
+	audits := "audits have covered all writes"
+	if oldest > 0 {
+		audits = fmt.Sprintf("the oldest write that no audit has covered is %v old", time.Duration(oldest)*time.Second)
+	}
+	r.ok("no warnings about files on %s; %s", counted(reporting, "node"), audits)
 }
 
-// FileFindings returns a warning for each kind of file that a node reports as not replicated.
+// FileFindings returns a warning for each kind of file that a node reports as not replicated, and one if its audits lag.
 func FileFindings(node api.Node) []Finding {
 	if node.Files == nil {
 		return nil
 	}
 	r, files := report{check: "files"}, node.Files.Limited()
+	if oldest := time.Duration(files.Audit.OldestSeconds) * time.Second; oldest > auditDelayMax {
+		r.warn("stead slots check audits at once, and says what is in the way", "node %s has writes to %s that no audit has covered, the oldest for %v",
+			node.ID, counted(int64(files.Audit.Waiting), "file"), oldest)
+	}
 	for _, count := range files.Kinds {
 		text, examples := fileTexts[count.Kind], files.ExamplesOf(count.Kind)
 		if len(examples) == 0 {

@@ -127,7 +127,7 @@ func (g *nodeRoutes) show(node *fsm.Node, held map[uint16]int) api.Node {
 	shown.Store, shown.DiskFull = g.beats.StoreOf(node), node.DiskFull
 	shown.Moves = g.beats.MovesOf(node.Registration.ID, time.Now())
 	if files := g.beats.FilesOf(node.Registration.ID); files != nil {
-		shown.Files = &api.FileReport{Kinds: files.Kinds}
+		shown.Files = &api.FileReport{Kinds: files.Kinds, Audit: files.Audit}
 	}
 	return shown
 }

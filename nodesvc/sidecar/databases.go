@@ -28,7 +28,7 @@ func (s *Sidecar) openDatabases() error {
 	s.warnings.Drop(func(w api.FileWarning) bool { return w.KeptAt == "" && local.Has(w.Path) })
 	s.pattern = &patternCheck{pattern: pattern, logger: s.logger}
 	config := sqlite.Config{
-		Pattern: pattern, Local: local, Store: s.state, DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir),
+		Pattern: pattern, Local: local, Store: s.state, Auditor: s.auditor, DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir),
 		Warn: s.warnings.Warn, Resolve: s.warnings.End, Offer: s.offerDatabase, Logger: s.logger,
 	}
 	if s.config.Files != "" {
@@ -45,7 +45,8 @@ func (s *Sidecar) openDatabases() error {
 func (s *Sidecar) openFiles(beside sqlite.Config) (err error) {
 	pattern, _ := keyfiles.ParsePattern(s.config.Files) // Validate has checked it
 	s.files, err = keyfiles.Open(keyfiles.Config{
-		Pattern: pattern, Store: s.state, DataDir: beside.DataDir, Aside: beside.Aside, Warn: beside.Warn, Resolve: beside.Resolve, Logger: s.logger,
+		Pattern: pattern, Store: s.state, Auditor: s.auditor, DataDir: beside.DataDir, Aside: beside.Aside,
+		Warn: beside.Warn, Resolve: beside.Resolve, Logger: s.logger,
 	})
 	if err == nil {
 		s.warnings.Drop(func(w api.FileWarning) bool { return w.Kind == api.FileUnmatched && s.files.Has(filepath.Dir(w.Path)) })

@@ -25,6 +25,7 @@ func (s *Sidecar) registry() *prometheus.Registry {
 		})
 	s.databaseMetrics(registry)
 	s.fileMetrics(registry)
+	s.auditMetrics(registry)
 	s.memoryMetrics(registry)
 	s.programMetrics(registry)
 	return registry
@@ -66,7 +67,7 @@ func (s *Sidecar) fileMetrics(registry *prometheus.Registry) {
 		labels := prometheus.Labels{"kind": string(kind)}
 		registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "stead_sidecar_file_warnings_total", ConstLabels: labels,
-			Help: "Warnings about files of the service that are not replicated: set_aside, damaged, unwatched or unmatched.",
+			Help: "Warnings about files of the service that are not replicated: set_aside, damaged, healed, unwatched or unmatched.",
 		}, func() float64 {
 			if s.warnings == nil {
 				return 0
@@ -83,6 +84,22 @@ func (s *Sidecar) fileMetrics(registry *prometheus.Registry) {
 			return float64(s.warnings.Report().CountOf(kind).Count)
 		}))
 	}
+}
+
+// auditMetrics are 0 without --sqlite and --per-key.
+func (s *Sidecar) auditMetrics(registry *prometheus.Registry) {
+	report := func() (report api.AuditReport) {
+		if s.auditor != nil {
+			report = s.auditor.Report()
+		}
+		return report
+	}
+	counter(registry, "stead_sidecar_audit_differences_total", "Times that an audit has found a file that differed from the replicated state.",
+		func() float64 { return float64(report().Differences) })
+	gauge(registry, "stead_sidecar_audit_waiting", "Databases and directories of keys with writes that no audit has covered.",
+		func() float64 { return float64(report().Waiting) })
+	gauge(registry, "stead_sidecar_audit_oldest_seconds", "Age of the oldest of these writes.",
+		func() float64 { return float64(report().OldestSeconds) })
 }
 
 // memoryMetrics are 0 without --memory-state.

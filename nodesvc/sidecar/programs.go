@@ -34,7 +34,7 @@ func (s *Sidecar) openPrograms(localPort string) error {
 		Settings: *s.config.PerKey, Command: s.config.Command, HealthPath: s.config.HealthPath,
 		StopTimeout: s.config.StopTimeout, MoveGrace: s.config.MoveGrace,
 		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: s.node, Store: s.state, LocalPort: localPort,
-		Warn: s.warnings.Warn, Forget: s.forwarder.transport.Forget, Logger: s.logger,
+		Auditor: s.auditor, Warn: s.warnings.Warn, Forget: s.forwarder.transport.Forget, Logger: s.logger,
 	})
 	s.reported.Store(s.programs)
 	return err

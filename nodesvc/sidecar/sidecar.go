@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/internal/keyfiles"
@@ -42,6 +43,7 @@ type Sidecar struct {
 	files     *keyfiles.Keeper              // nil: the service has no files beside its databases
 	pattern   *patternCheck                 // of databases
 	warnings  *filewarnings.List            // about files beside the databases; nil without these
+	auditor   *audit.Auditor                // of all these files; nil without any
 	memory    *memorystate.States           // nil: the service keeps nothing in memory that is replicated
 	programs  *perkey.Keeper                // nil: one service has all keys
 	reported  atomic.Pointer[perkey.Keeper] // the same, for heartbeats, which begin before it is open
@@ -160,6 +162,9 @@ func (s *Sidecar) open() error {
 	s.node = node
 	if s.state != nil {
 		s.state.StampWhen(func() bool { return node.Level() >= api.KeyOperationsLevel })
+	}
+	if s.auditor != nil {
+		s.auditor.Start(node)
 	}
 	if s.files != nil {
 		s.files.Start(node)
@@ -313,7 +318,11 @@ func (s *Sidecar) close(ctx context.Context) error {
 	if s.changes != nil {
 		defer context.AfterFunc(ctx, s.changes.abandon)()
 	}
+	s.finishAudits(ctx)
 	leaveErr := s.node.Leave(ctx)
+	if s.auditor != nil {
+		s.auditor.Close()
+	}
 	if s.queries != nil {
 		s.queries.Close()
 	}

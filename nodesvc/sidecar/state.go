@@ -104,6 +104,9 @@ func (s *Sidecar) closeState() error {
 	if s.state == nil {
 		return nil
 	}
+	if s.auditor != nil {
+		s.auditor.Close()
+	}
 	if s.databases != nil {
 		s.databases.Close()
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -128,7 +129,7 @@ func (d *database) offerOnce() error {
 		r.logger.Info("the service has created a database for a key of another node, which has taken it", "path", d.path)
 	}
 	d.file.Accept(changes)
-	r.ledger.put(d.name, entry{mark: d.file.Mark(), version: versionUnknown, usedAt: time.Now().UnixNano(), isOffered: true})
+	r.ledger.put(d.name, entry{mark: d.file.Mark(), version: versionUnknown, usedAt: time.Now().UnixNano(), standing: audit.Audited, isOffered: true})
 	return nil
 }
 

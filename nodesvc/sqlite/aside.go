@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -29,6 +30,7 @@ const (
 	remedyImport = "stead import brings it into the cluster; --local declares it as a file that may stay behind"
 	remedyCheck  = "take what you need from the copy, then delete the copy"
 	remedyUnseen = "after a crash, these are usually the writes of requests that got an error; " + remedyCheck
+	remedyMissed = "it may have an acknowledged write that the sidecar has missed; " + remedyCheck
 	remedyDamage = "find out what has changed the file, which may be the disk; then delete the copy"
 )
 
@@ -52,13 +54,21 @@ func (d *database) lossBy(content *keystate.Database, reason string) (*api.FileW
 	}
 	changes, err := d.file.Changes(backgroundWait)
 	e, isKnown := d.entry()
+	_, hasDiffered := errors.AsType[*audit.Difference](d.refusal)
 	switch {
 	case errors.Is(d.refusal, dbfile.ErrDamaged):
 		return d.loss(api.FileDamaged, d.refusal.Error(), remedyDamage), nil
 	case errors.Is(err, dbfile.ErrDamaged) || errors.Is(err, dbfile.ErrUnsupported):
 		return d.loss(api.FileDamaged, err.Error(), remedyDamage), nil
-	case err != nil || changes == nil || changes.IsSame() || changes.PageCount() == 0:
+	case hasDiffered:
+		return d.loss(api.FileSetAside, d.refusal.Error(), remedyMissed), nil
+	case err != nil || changes != nil && changes.PageCount() == 0:
 		return nil, err
+	}
+	if difference := d.auditBeforeLoss(content, changes); difference != nil {
+		return d.loss(api.FileSetAside, difference.Error(), remedyMissed), nil
+	} else if changes == nil || changes.IsSame() {
+		return nil, nil
 	}
 	if content != nil {
 		if areIn, err := changes.AreIn(content); err != nil || areIn {

@@ -20,6 +20,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -46,6 +47,7 @@ type testNode struct {
 	*Replicator
 	data, dir string
 	store     *keystate.Store
+	auditor   *audit.Auditor
 
 	warned   sync.Mutex
 	warnings []api.FileWarning
@@ -87,9 +89,10 @@ func (n *testNode) start() {
 	if err = errors.Join(err, localErr); err != nil {
 		n.t.Fatal(err)
 	}
+	n.auditor = audit.New(audit.Config{Aside: filepath.Join(n.dir, "aside"), Warn: n.warn, Logger: slog.New(slog.DiscardHandler)})
 	n.Replicator, err = New(Config{
 		Pattern: pattern, Local: local, Store: n.store, DataDir: n.dir, Aside: filepath.Join(n.dir, "aside"), Logger: slog.New(slog.DiscardHandler),
-		Warn: n.warn, Resolve: func(string) {},
+		Auditor: n.auditor, Warn: n.warn, Resolve: func(string) {},
 		Offer: func(ctx context.Context, offer Offer) error {
 			return n.nodeOf(n.view.Slot(offer.Key)).Adopt(ctx, offer)
 		},
@@ -97,7 +100,15 @@ func (n *testNode) start() {
 	if err != nil {
 		n.t.Fatal(err)
 	}
+	n.auditor.Start(n)
 	n.Start(n)
+}
+
+// Close stops the node.
+func (n *testNode) Close() {
+	n.auditor.Stop(n.t.Context())
+	n.auditor.Close()
+	n.Replicator.Close()
 }
 
 func (n *testNode) warn(warning api.FileWarning) {
@@ -154,6 +165,10 @@ func (n *testNode) HoldSlot(ctx context.Context, key []byte, during func(context
 func (n *testNode) BeforeHandover(ctx context.Context, _ []byte, _ func(context.Context)) error {
 	<-ctx.Done()
 	return ctx.Err()
+}
+
+func (n *testNode) DelayHandover(context.Context, []byte) (*nodesvc.HandoverDelay, error) {
+	return nil, errors.ErrUnsupported
 }
 
 func (n *testNode) UpdateParts(ctx context.Context, key []byte, records iter.Seq2[[]byte, error]) error {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -26,26 +27,26 @@ type database struct {
 	refusal       error        // why the file's changes must not be replicated; nil: they may
 	covered       eventCounts  // the events whose writes are replicated, undone or set aside
 	mode          fs.FileMode  // that the store has; 0: not known
-	verified      uint32       // the next page to check for damage; 0: all are checked
+	noted         dbfile.Stamp // of the file, when its writes were last noted for the audit
 	offered       []uint64     // the sums of what was sent to another node, which may have taken it
 	kept          keptCopy
 	renamesAtOpen uint64
 	warned        map[string]bool // by reason
 
 	// The Replicator's lock guards these.
-	events       eventCounts
-	wrong        pageSet // in which the store may differ from what was last accepted from the file, or put into it or its standby
-	applies      int     // records that have changed it in the store
-	isOutdated   bool    // one of these was not made from the file
-	isSending    bool    // records are being replicated that were
-	isLarge      bool    // it needs a standby
-	isUnverified bool    // it is open, and too large to be checked for damage at once
-	isUnsettled  bool    // the file has changes that wait for the slot, or the ledger does not know all about it
+	events      eventCounts
+	wrong       pageSet // in which the store may differ from what was last accepted from the file, or put into it or its standby
+	applies     int     // records that have changed it in the store
+	isOutdated  bool    // one of these was not made from the file
+	isSending   bool    // records are being replicated that were
+	isLarge     bool    // it needs a standby
+	isUnsettled bool    // the file has changes that wait for the slot, or the ledger does not know all about it
 }
 
 // eventCounts count what the service has done to a database.
 type eventCounts struct {
 	all        uint64
+	writes     uint64 // to any of its files
 	unanswered uint64 // writes while no request for the key was waiting for its response
 	unvisited  uint64 // writes while no request or socket of the key was in the service
 	doubtful   uint64 // writes while all such requests were safe or old, like long polls, and there were some for other keys
@@ -60,11 +61,11 @@ func newDatabase(k *keyFiles, file string) *database {
 	r := k.replicator
 	d := &database{
 		replicator: r, key: k, name: keystate.Name{Slot: k.slot.number, Key: k.key, File: file},
-		path: r.config.Pattern.path(k.slot.number, k.key, file), wrong: pageSet{all: true}, verified: 1,
+		path: r.config.Pattern.path(k.slot.number, k.key, file), wrong: pageSet{all: true},
 	}
 	d.isLocal = r.config.Local.Has(d.path)
 	e, _ := d.entry()
-	d.activity = dbfile.NewActivity(e.mark.Stamp, r.tree.Drain)
+	d.activity, d.noted = dbfile.NewActivity(e.mark.Stamp, r.tree.Drain), e.mark.Stamp
 	if e.isUnseen {
 		d.refusal = errUnseen
 		d.activity.Lose()
@@ -156,11 +157,16 @@ func (d *database) close() {
 // record writes into the ledger that the open file has a version of the store's.
 func (d *database) record(version uint64) {
 	r := d.replicator
-	e, _ := d.entry()
+	e, isKnown := d.entry()
+	if !isKnown {
+		e.standing = audit.Audited // no write is from before
+	}
 	r.mu.Lock()
 	state := max(e.state, d.key.state)
 	r.mu.Unlock()
-	r.ledger.put(d.name, entry{mark: d.file.Mark(), version: version, usedAt: time.Now().UnixNano(), state: state, createdAt: e.createdAt})
+	r.ledger.put(d.name, entry{
+		mark: d.file.Mark(), version: version, usedAt: time.Now().UnixNano(), standing: e.standing, state: state, createdAt: e.createdAt,
+	})
 	d.refusal = nil
 	d.resolve()
 }
@@ -170,6 +176,7 @@ func (d *database) forget() {
 	d.close()
 	d.replicator.ledger.remove(d.name)
 	d.replicator.forgetForeign(d.name)
+	d.replicator.audits.Forget(d.name)
 	d.refusal, d.kept, d.offered = nil, keptCopy{}, nil
 	d.activity.Forget()
 }

@@ -9,6 +9,8 @@
 //	                        ──► replicate these commits (replicate.go)
 //	another node does       ──► offer a new database to that node (adopt.go), or set the file aside (dismiss.go)
 //
+// Afterwards an audit reads each written file again, and heals what these rounds have missed (audit.go).
+//
 // Only keys in use are in memory. Of the others, a ledger says which version each file has (ledger.go). Package dbfile reads and writes a
 // file while the service has it open. Package keystate stores the pages on every replica. The invariants:
 //

@@ -150,6 +150,9 @@ func (d *database) note(suffix string, op dirwatch.Op) {
 		return
 	}
 	k := d.key
+	if op == dirwatch.Written {
+		d.events.writes++
+	}
 	if d.events.all++; effect == dbfile.Write && k.answering == 0 {
 		if d.events.unanswered++; len(k.visits) == 0 {
 			d.events.unvisited++

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -15,10 +16,11 @@ const versionUnknown = ^uint64(0)
 
 // entry says what a file in the service's directory had when the sidecar last read or wrote it.
 type entry struct {
-	file    string // what stands for the * in the pattern
-	mark    dbfile.Mark
-	version uint64 // of that content in the store; 0: the store has no such database, and the file has no tables
-	usedAt  int64  // when the entry was written while the file was in use, in nanoseconds since 1970; 0: the file was closed since
+	file     string // what stands for the * in the pattern
+	mark     dbfile.Mark
+	version  uint64 // of that content in the store; 0: the store has no such database, and the file has no tables
+	usedAt   int64  // when the entry was written while the file was in use, in nanoseconds since 1970; 0: the file was closed since
+	standing audit.Standing
 
 	// These are not saved.
 	state     uint64 // see Visit.State
@@ -28,7 +30,7 @@ type entry struct {
 }
 
 func (e entry) isSavedAs(other entry) bool {
-	return e.mark == other.mark && e.version == other.version && e.usedAt == other.usedAt
+	return e.mark == other.mark && e.version == other.version && e.usedAt == other.usedAt && e.standing == other.standing
 }
 
 // ledger has an entry for each database in the service's directory that is one of the cluster's. It is all that is in memory about a key

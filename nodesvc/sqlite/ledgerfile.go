@@ -9,13 +9,16 @@ import (
 	"os"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // The file of a ledger is ledgerMagic, the kernel's boot id, and then records; a later one replaces an earlier one. Numbers are big-endian.
 //
-//	length u16 | slot u32 | length u16 | key | length u16 | file | the entry's numbers, 8 × u64, unless it was removed | CRC-32
+//	length u16 | slot u32 | length u16 | key | length u16 | file | unless the entry was removed: ledgerNumbers, ledgerAudit | CRC-32
+//
+// Versions without audits write no ledgerAudit, and skip it.
 //
 // Neither it nor the files that it describes are synced. So after a boot, which may follow a loss of power, it vouches for no content.
 const (
@@ -117,6 +120,12 @@ type ledgerNumbers struct {
 	Size, Written, LogSize, LogWritten, UsedAt int64
 }
 
+// ledgerAudit follows them.
+type ledgerAudit struct {
+	Position dbfile.Position
+	Standing audit.Standing
+}
+
 func appendLedgerRecord(dst []byte, name keystate.Name, e *entry) []byte {
 	order, start := binary.BigEndian, len(dst)
 	dst = order.AppendUint32(append(dst, 0, 0), uint32(name.Slot))
@@ -125,6 +134,7 @@ func appendLedgerRecord(dst []byte, name keystate.Name, e *entry) []byte {
 	if e != nil {
 		m := e.mark
 		dst, _ = binary.Append(dst, order, ledgerNumbers{m.Inode, m.Sum, e.version, m.Size, m.Written, m.LogSize, m.LogWritten, e.usedAt})
+		dst, _ = binary.Append(dst, order, ledgerAudit{m.Position, e.standing})
 	}
 	order.PutUint16(dst[start:], uint16(len(dst)-start-2))
 	return order.AppendUint32(dst, crc32.ChecksumIEEE(dst[start:]))
@@ -142,8 +152,12 @@ func readLedgerRecord(raw []byte) (name keystate.Name, e *entry, rest []byte, ok
 		return name, nil, rest[4:], hasKey && hasFile
 	}
 	var n ledgerNumbers
-	_, err := binary.Decode(numbers, binary.BigEndian, &n)
-	e = &entry{file: name.File, version: n.Version, usedAt: n.UsedAt}
+	size, err := binary.Decode(numbers, binary.BigEndian, &n)
+	more := ledgerAudit{Standing: audit.Earlier}
+	if err == nil && size < len(numbers) {
+		_, err = binary.Decode(numbers[size:], binary.BigEndian, &more)
+	}
+	e = &entry{file: name.File, mark: dbfile.Mark{Position: more.Position}, version: n.Version, usedAt: n.UsedAt, standing: more.Standing}
 	e.mark.Inode, e.mark.Size, e.mark.Written, e.mark.LogSize, e.mark.LogWritten, e.mark.Sum = n.Inode, n.Size, n.Written, n.LogSize, n.LogWritten, n.Sum
 	return name, e, rest[4:], err == nil
 }

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -9,12 +10,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// wake makes the files ready for requests: it puts them in place, and checks small ones for damage. The caller has the turn.
-func (k *keyFiles) wake() error {
+// wake makes the files ready for requests: it puts them in place, and checks small ones for damage. If the key is not awake
+// afterwards, the caller tries again. The caller has the turn.
+func (k *keyFiles) wake(held context.Context) error {
 	r := k.replicator
 	if err := r.config.Pattern.check(k.slot.number, k.key, "x"); err != nil {
 		return api.NewProblem(api.CodeBadKey, "%v, and the service keeps a file for each key", err)
@@ -32,10 +35,7 @@ func (k *keyFiles) wake() error {
 	}
 	k.removeEmptied()
 	for _, d := range k.list() {
-		if err := d.wake(); errors.Is(err, dbfile.ErrDamaged) {
-			d.damaged(err)
-			return nil // the caller tries again
-		} else if err != nil {
+		if err := d.wake(held); err != nil {
 			return placeProblem(err)
 		}
 	}
@@ -47,8 +47,8 @@ func (k *keyFiles) wake() error {
 	return nil
 }
 
-func (d *database) wake() error {
-	if e, isKnown := d.entry(); !isKnown || e.version == 0 {
+func (d *database) wake(held context.Context) error {
+	if e, isKnown := d.entry(); !isKnown || e.version == 0 || d.key.currentPhase() != keyPlaced {
 		return nil
 	}
 	if err := d.open(); errors.Is(err, fs.ErrNotExist) {
@@ -56,20 +56,15 @@ func (d *database) wake() error {
 	} else if err != nil {
 		return err
 	}
-	if d.verified == 0 {
-		d.verified = 1
-	}
 	if d.file.Info().Size > dbfile.SmallMax {
 		d.preferLog()
 		d.file.Follow()
-		d.setUnverified(true)
-		return nil // upkeep checks it
 	}
-	err := d.verify(dbfile.SmallMax)
+	d.auditAfterRest(held)
 	if r := d.replicator; r.openFiles.Load() > 2*r.openMax {
 		d.rest()
 	}
-	return err
+	return nil
 }
 
 // place makes the files equal to the replicated state, except for new commits. The caller has the turn.
@@ -252,7 +247,7 @@ func (d *database) overwrite(content *keystate.Database, wrong pageSet, isKnown 
 	if isGone {
 		return true, nil
 	}
-	if !isKnown || loss != nil && loss.Kind == api.FileDamaged {
+	if !isKnown || loss != nil && (loss.Kind == api.FileDamaged || loss.Remedy == remedyMissed) {
 		wrong = pageSet{all: true}
 	}
 	return false, d.put(content, wrong)
@@ -278,6 +273,7 @@ func (d *database) put(content *keystate.Database, wrong pageSet) error {
 		}
 		d.record(content.Version())
 	}
+	d.notePut(content == nil || wrong.all || dbfile.SizeOf(content) <= dbfile.SmallMax)
 	d.replicator.forgetForeign(d.name)
 	return d.removeStandby()
 }
@@ -304,30 +300,8 @@ func (d *database) create(content *keystate.Database, wrong pageSet) error {
 		mark, err = dbfile.Create(d.path, mode, content)
 	}
 	if err == nil {
-		r.ledger.put(d.name, entry{mark: mark, version: content.Version()})
+		r.ledger.put(d.name, entry{mark: mark, version: content.Version(), standing: audit.Audited})
+		d.noted = mark.Stamp
 	}
 	return err
-}
-
-// verify checks about so many bytes of the open file for damage.
-func (d *database) verify(size int) error {
-	content, done, err := d.stored()
-	defer done()
-	if e, _ := d.entry(); err != nil || content == nil || content.Version() != e.version {
-		d.verified = 0
-		return err
-	}
-	d.verified, err = d.file.Verify(content, d.verified, uint32(size/content.PageSize()))
-	return err
-}
-
-// damaged has a file set aside and put back in which verify has found damage.
-func (d *database) damaged(err error) {
-	d.refusal, d.verified = err, 0
-	d.setWrong()
-	r := d.replicator
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	d.key.invalidate(errUndone())
-	d.key.queue(&change{})
 }

@@ -151,6 +151,9 @@ func (s *slotFiles) place() {
 			err = s.placeKey([]byte(key))
 		}
 	}
+	if err == nil {
+		r.audits.Discover(s.number)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {

@@ -38,6 +38,7 @@ func (d *database) replicate(ctx context.Context, c *change, wait time.Duration)
 		}
 		replicated, err = d.replicateOnce(ctx, c, events, wait)
 		if err == nil {
+			d.noteWrites(replicated || events.writes != d.covered.writes)
 			d.cover(events)
 		}
 		if !errors.Is(err, dbfile.ErrChanged) {

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -55,8 +56,9 @@ type Config struct {
 	Local   Local
 	Files   Files           // nil: there are none
 	Store   *keystate.Store // the node's Service
-	DataDir string          // the sidecar's; it is left out if it is in the service's directory
-	Aside   string          // directory for files whose bytes the replicas do not have
+	Auditor *audit.Auditor
+	DataDir string // the sidecar's; it is left out if it is in the service's directory
+	Aside   string // directory for files whose bytes the replicas do not have
 	// Warn tells the operator of a file whose bytes are not replicated. It is called often, and must not wait.
 	Warn func(api.FileWarning)
 	// Resolve says that the writes in a file are replicated by now, of which Warn was told while the file stayed in its place.
@@ -75,6 +77,7 @@ type Replicator struct {
 	matcher matcher
 	tree    *dirwatch.Tree
 	ledger  *ledger
+	audits  *audit.Queue
 	started time.Time
 
 	fence                  atomic.Uint64 // see Fence
@@ -117,6 +120,7 @@ func New(config Config) (_ *Replicator, err error) {
 		slots: make(map[api.Slot]*slotFiles), paths: make(map[string]*database), refused: make(map[string]refusal),
 		changes: newChanges(), directory: newDirectory(),
 	}
+	r.audits = config.Auditor.For(audited{r})
 	r.state = uint64(r.started.UnixMicro()) // higher than any of an earlier process
 	if r.ledger, err = openLedger(filepath.Join(config.DataDir, ledgerName)); err != nil {
 		return nil, fmt.Errorf("cannot read which databases the service's directory has: %w", err)

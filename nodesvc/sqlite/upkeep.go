@@ -3,7 +3,6 @@ package sqlite
 import (
 	"errors"
 	"maps"
-	"slices"
 	"syscall"
 	"time"
 
@@ -18,9 +17,6 @@ const (
 	// descriptorShare of the limit of the process.
 	openFilesMax    = 1000
 	descriptorShare = 10
-	// verifyStep is how many bytes of a large database are checked for damage at once, verifySteps times in each upkeepInterval.
-	verifyStep  = 1 << 20
-	verifySteps = 8
 )
 
 // openMax returns how many databases may stay open.
@@ -42,27 +38,20 @@ func (k *keyFiles) touch() {
 	}
 }
 
-// upkeep closes idle files, and checks large ones for damage.
+// upkeep closes idle files.
 func (r *Replicator) upkeep() {
 	r.tree.Verify()
 	r.mu.Lock()
 	maps.DeleteFunc(r.refused, func(_ string, refusal refusal) bool { return time.Now().After(refusal.until) })
-	var idle, unverified []*keyFiles
+	var idle []*keyFiles
 	for e := r.recent.Front(); e != nil; e = e.Next() {
-		switch k := e.Value.(*keyFiles); {
-		case len(k.visits) == 0 && time.Since(k.lastUsed) > idleMax:
+		if k := e.Value.(*keyFiles); len(k.visits) == 0 && time.Since(k.lastUsed) > idleMax {
 			idle = append(idle, k)
-		case k.phase == keyAwake && slices.ContainsFunc(k.databases, func(d *database) bool { return d.isUnverified }):
-			unverified = append(unverified, k)
 		}
 	}
 	r.mu.Unlock()
 	for _, k := range idle {
 		k.ifFree(k.rest)
-	}
-	for i := 0; i < verifySteps && len(unverified) > 0; i++ {
-		k := unverified[i%len(unverified)]
-		k.ifFree(k.verify)
 	}
 }
 
@@ -151,31 +140,12 @@ func (d *database) rest() {
 		}
 	}
 	mark := d.file.Mark()
-	stamp, err := dbfile.StampOf(d.path)
+	if isKnown && d.refusal == nil && mark.Stamp != d.noted && d.key.slot.isServed() { // such as by that checkpoint
+		d.noteWrites(true)
+	}
 	d.close()
 	r.tree.Drain()
-	if err == nil && stamp.Inode == mark.Inode && d.refusal == nil && d.activity.IsUnchanged() {
-		mark.Stamp = stamp
+	if stamp, err := dbfile.StampOf(d.path); err == nil && stamp == mark.Stamp && d.refusal == nil && d.activity.IsUnchanged() {
 		r.ledger.update(d.name, func(e *entry) { e.mark, e.usedAt = mark, 0 })
 	}
-}
-
-// verify checks the next part of a large database for damage. The caller has the turn.
-func (k *keyFiles) verify() {
-	for _, d := range k.list() {
-		if d.file == nil || d.verified == 0 || k.currentPhase() != keyAwake {
-			d.setUnverified(false)
-			continue
-		}
-		if err := d.verify(verifyStep); errors.Is(err, dbfile.ErrDamaged) {
-			d.damaged(err)
-		}
-		return
-	}
-}
-
-func (d *database) setUnverified(isUnverified bool) {
-	d.replicator.mu.Lock()
-	defer d.replicator.mu.Unlock()
-	d.isUnverified = isUnverified
 }

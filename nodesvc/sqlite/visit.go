@@ -63,7 +63,7 @@ func (k *keyFiles) enter(ctx context.Context) (*Visit, error) {
 		if !k.awaitTurn(ctx) {
 			return nil, api.NewProblem(api.CodeSlotMoving, "the key's databases are being put in place")
 		}
-		err := k.wake()
+		err := k.wake(ctx)
 		k.endTurn()
 		if err != nil {
 			return nil, err

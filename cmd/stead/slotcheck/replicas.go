@@ -14,11 +14,12 @@ import (
 
 // openSlot is a slot without a final result. One goroutine at a time uses it.
 type openSlot struct {
-	last    api.SlotCheck
-	repair  *api.SlotCheck // the comparison at which a repair has begun; nil: none has
-	keep    api.NodeID     // for the next comparison
-	isFinal bool
-	refusal error // of the request to keep a replica
+	last     api.SlotCheck
+	repair   *api.SlotCheck // the comparison at which a repair has begun; nil: none has
+	keep     api.NodeID     // for the next comparison
+	differed []string       // files, at all comparisons
+	isFinal  bool
+	refusal  error // of the request to keep a replica
 }
 
 // Replicas has the replicas of slots compared. If keep names a node, its replicas are the sound ones.
@@ -79,11 +80,12 @@ func (c *Check) compare(ctx context.Context, view *ring.View, s *openSlot) {
 	if result.Outcome == api.CheckRepairing && s.repair == nil {
 		s.repair, s.keep = &result, "" // the operator's choice is about the states that were compared now
 	}
-	s.last = result
+	s.last, s.differed = result, append(s.differed, result.Differed...)
 	s.isFinal = result.Outcome == api.CheckSame || result.Outcome == api.CheckDiffers || err != nil && !errors.Is(err, slotclient.ErrAgain)
 }
 
 func (c *Check) add(s *openSlot) {
+	c.report.Differed = append(c.report.Differed, s.differed...)
 	switch {
 	case s.last.Outcome == api.CheckSame && s.repair != nil:
 		c.report.Repaired = append(c.report.Repaired, *s.repair)

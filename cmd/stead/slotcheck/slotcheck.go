@@ -41,6 +41,8 @@ type Report struct {
 	Same  int          `json:"same"` // slots whose replicas were the same
 	// Repaired has the slots whose replicas differed and are the same now, each with the comparison that has shown the difference.
 	Repaired []api.SlotCheck `json:"repaired"`
+	// Differed has the files of services in which an audit has found something else than the replicas had.
+	Differed []string `json:"differed,omitempty"`
 	// Open has the last comparison of all other slots.
 	Open []api.SlotCheck `json:"open"`
 }
@@ -83,6 +85,7 @@ func (c *Check) Report() Report {
 	slices.SortFunc(c.report.Nodes, func(a, b NodeResult) int { return cmp.Compare(a.Node, b.Node) })
 	slices.SortFunc(c.report.Repaired, bySlot)
 	slices.SortFunc(c.report.Open, bySlot)
+	slices.Sort(c.report.Differed)
 	return c.report
 }
 

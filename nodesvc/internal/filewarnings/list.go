@@ -101,7 +101,7 @@ func (l *List) Warn(w api.FileWarning) {
 
 // isEvent reports whether each warning of a kind stands for bytes that may be lost. The other kinds are repeated at every write.
 func isEvent(kind api.FileWarningKind) bool {
-	return kind == api.FileSetAside || kind == api.FileDamaged
+	return kind == api.FileSetAside || kind == api.FileDamaged || kind == api.FileHealed
 }
 
 // absolute returns a path that is also right for a reader in another directory.

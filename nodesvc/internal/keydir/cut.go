@@ -246,6 +246,10 @@ func (c *cut) replicate() (isChanged bool, err error) {
 		}
 		c.stamps.set(".", stamped{tag: c.index.tag})
 	}
+	isWritten := isChanged
+	for name, m := range c.taken {
+		isWritten = isWritten || name != "." && m&markChanged != 0
+	}
 	for name, v := range c.next {
 		if v.accept != nil {
 			v.accept()
@@ -253,10 +257,12 @@ func (c *cut) replicate() (isChanged bool, err error) {
 		if v.kind == kindNone {
 			delete(c.stamps.files, name)
 		} else {
-			c.stamps.set(name, stamped{stamp: v.stamp, tag: v.tag})
+			isWritten = c.stamps.set(name, stamped{stamp: v.stamp, tag: v.tag}) && v.kind.hasContent() || isWritten
 		}
 	}
-	c.stamps.flush()
+	if c.stamps.flush(); isWritten {
+		c.NoteWrite()
+	}
 	c.closeSomeDatabases()
 	return isChanged, nil
 }

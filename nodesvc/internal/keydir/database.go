@@ -22,6 +22,7 @@ const openDatabasesMax = 8
 // database is a file that SQLite writes. A header does not make one: a file counts from when SQLite has kept a log or journal beside it.
 type database struct {
 	name     string
+	inode    uint64
 	activity *dbfile.Activity
 	known    dbfile.Mark // of the stored state, while the file is closed; zero: every page has to be compared
 
@@ -50,6 +51,10 @@ func splitBeside(name string) (base, suffix string) {
 // databaseStamp returns the stamp of a database with its log. It has no time of the last change, unlike that of a plain file.
 func databaseStamp(full string) stamp {
 	s, _ := dbfile.StampOf(full) // a stamp of zeros fits no file
+	return stampOfDatabase(s)
+}
+
+func stampOfDatabase(s dbfile.Stamp) stamp {
 	return stamp{inode: s.Inode, size: s.Size, written: s.Written, logSize: s.LogSize, logWrittenLast: s.LogWritten}
 }
 
@@ -59,7 +64,7 @@ func (s stamp) ofDatabase() dbfile.Stamp {
 
 // addDatabase begins to follow a database. isStored says that the store has what it holds with this stamp.
 func (d *Directory) addDatabase(name string, now stamp, isStored bool) *database {
-	db := &database{name: name, activity: dbfile.NewActivity(now.ofDatabase(), d.host.watches.Drain)}
+	db := &database{name: name, inode: now.inode, activity: dbfile.NewActivity(now.ofDatabase(), d.host.watches.Drain)}
 	if isStored {
 		db.known.Stamp = now.ofDatabase()
 	}
@@ -141,9 +146,7 @@ func (c *cut) closeSomeDatabases() {
 	open := c.openDatabases()
 	for i, count := 0, len(open); i < len(open) && count > openDatabasesMax; i++ {
 		if db := open[i]; !db.isWriting() && (len(open) > 2*openDatabasesMax || c.next[db.name] == nil || c.next[db.name].database.changes == nil) {
-			now := databaseStamp(db.pathInDir())
 			c.closeDatabase(db)
-			db.known.Stamp = now.ofDatabase() // a later write has an event
 			count--
 		}
 	}
@@ -155,7 +158,7 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 	if found.mark&markNamed != 0 {
 		delete(s.opaque, name)
 	}
-	if db != nil && found.mark&(markNamed|markLost) == 0 && s.stampAt(name).inode == inode && found.info.Size() > 0 {
+	if db != nil && found.mark&(markNamed|markLost) == 0 && s.stampAt(name).inode == inode && db.inode == inode && found.info.Size() > 0 {
 		return true, nil
 	}
 	wasOne := db != nil || s.kindAt(name) == kindDatabase || s.index.entries[name].kind == kindDatabase || s.index.entries[s.former[inode]].kind == kindDatabase
@@ -223,14 +226,15 @@ func (s *survey) readDatabase(name string, found sighting) (isDatabase bool, err
 	db, before, earlier := s.databaseAt(name), s.entryAt(name), s.next[name]
 	now := databaseStamp(s.path + "/" + name)
 	if db.file == nil {
-		if db.activity.IsUnchanged() && now.ofDatabase() == db.known.Stamp && found.mark&markChanged == 0 && earlier == nil {
+		mayRecover := s.Program == nil && now.logSize > 0 // a commit that a killed process has left
+		if db.activity.IsUnchanged() && now.ofDatabase() == db.known.Stamp && found.mark&markChanged == 0 && earlier == nil && !mayRecover {
 			return true, nil
 		}
 		if err := s.openDatabase(db, found.info); err != nil {
 			return true, err
 		}
 	}
-	changes, err := db.file.Changes(0)
+	changes, err := db.file.Changes(s.host.changesWait())
 	if err != nil {
 		return s.judge(db, found, err)
 	}
@@ -289,7 +293,11 @@ func (s *survey) judge(db *database, found sighting, err error) (isDatabase bool
 	switch {
 	case s.failed != nil:
 		return true, err
-	case errors.Is(err, dbfile.ErrBusy) || errors.Is(err, dbfile.ErrChanged) || isDamaged && isRecent: // it may be in the middle of a copy
+	case errors.Is(err, dbfile.ErrRestless) || errors.Is(err, dbfile.ErrChanged): // the cut pauses the program in the end
+		s.addMark(db.name, found.mark&^(markNamed|markLost)|markPolled)
+		s.isChanged = true
+		return true, nil
+	case errors.Is(err, dbfile.ErrBusy) || isDamaged && isRecent: // it may be in the middle of a copy
 		s.wait(db.name, found.mark&^(markNamed|markLost))
 		return true, nil
 	case isDamaged && s.index.entries[db.name].kind == kindDatabase && stored.inode == stampOf(found.info).inode:
@@ -302,19 +310,30 @@ func (s *survey) judge(db *database, found sighting, err error) (isDatabase bool
 	return true, err
 }
 
+// changesWait returns how long a cut waits for a database that keeps changing. A service cannot be paused, and has a busy timeout: after a
+// while it has to wait for a lock.
+func (h *Host) changesWait() time.Duration {
+	if h.isShared() {
+		return patience / 2
+	}
+	return 0
+}
+
+// isAlone reports whether a database is one file.
+func isAlone(full string) bool {
+	return !slices.ContainsFunc(dbfile.Suffixes[:], func(suffix string) bool {
+		_, err := os.Lstat(full + suffix)
+		return suffix != "" && err == nil
+	})
+}
+
 // tidyDatabase leaves a database that no process has open as one file, and reports whether that has worked.
 func tidyDatabase(full string) bool {
-	isAlone := func() bool {
-		return !slices.ContainsFunc(dbfile.Suffixes[:], func(suffix string) bool {
-			_, err := os.Lstat(full + suffix)
-			return suffix != "" && err == nil
-		})
-	}
-	if isAlone() {
+	if isAlone(full) {
 		return true
 	}
 	file, err := openAlone(full)
-	return err == nil && errors.Join(file.Tidy(), file.Close()) == nil && isAlone()
+	return err == nil && errors.Join(file.Tidy(), file.Close()) == nil && isAlone(full)
 }
 
 func openAlone(full string) (*dbfile.File, error) {

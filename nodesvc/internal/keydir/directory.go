@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -33,8 +34,8 @@ func (r *Refusal) Unwrap() error { return r.Reason }
 
 const remedyExclude = "change that, or leave it out with --exclude"
 
-// Directory is the directory of a key while a program may use it. Cut, Fill, MayChange, MayCommit and Close are called one at a time;
-// the other methods, at any time.
+// Directory is the directory of a key while a program may use it. Cut, Audit, Fill, MayChange, MayCommit, Tidy and Close are called
+// one at a time; the other methods, at any time.
 type Directory struct {
 	host     *Host
 	slot     api.Slot
@@ -91,6 +92,9 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 	if h.isShared() { // the service may have written before the watch began
 		d.addMark(".", markNamed)
 	}
+	if standing := d.stamps.standing(); standing != audit.Audited {
+		h.config.Audits.Found(d.auditName(), standing)
+	}
 	return d, nil
 }
 
@@ -101,7 +105,7 @@ func (d *Directory) watchAll() (err error) {
 	for name, placed := range d.stamps.files {
 		switch kind := d.index.entries[name].kind; {
 		case kind == kindDatabase:
-			d.addDatabase(name, placed.stamp, placed.size != sizeUnread)
+			d.addDatabase(name, placed.stamp, placed.isExact && placed.stamp == databaseStamp(d.path+"/"+name))
 		case kind == kindDirectory || name == ".":
 			dir, err := d.watch(name)
 			if err != nil && d.host.isShared() {
@@ -173,8 +177,24 @@ func (d *Directory) unwatchAll() {
 	}
 }
 
+// Tidy leaves each database as one file, unless a process has it open. The last cut has replicated the directory.
+func (d *Directory) Tidy() {
+	for _, db := range d.allDatabases() {
+		full, known := filepath.Join(d.path, db.name), d.stamps.files[db.name]
+		if info, err := d.root.Lstat(db.name); err != nil || isAlone(full) || db.file == nil && d.openDatabase(db, info) != nil {
+			continue
+		}
+		_ = db.file.Tidy() // then its stamp is not exact
+		if d.closeDatabase(db); db.activity.IsUnchanged() && stampOfDatabase(db.known.Stamp) != known.stamp {
+			d.stamps.set(db.name, stamped{stamp: stampOfDatabase(db.known.Stamp), tag: known.tag})
+			d.NoteWrite()
+		}
+	}
+}
+
 // Sleep is Close for a directory whose program has ended, and that the last cut has replicated. The next Place then reads no file.
 func (d *Directory) Sleep() {
+	d.Tidy()
 	databases := d.allDatabases()
 	d.Close()
 	for name, known := range d.stamps.files {
@@ -184,9 +204,8 @@ func (d *Directory) Sleep() {
 		d.stamps.files[name] = known
 	}
 	for _, db := range databases {
-		full, known := filepath.Join(d.path, db.name), d.stamps.files[db.name]
-		known.isExact = tidyDatabase(full)
-		if known.stamp = databaseStamp(full); d.host.isShared() && !db.activity.IsUnchanged() { // also if a transaction was open
+		known := d.stamps.files[db.name]
+		if known.isExact = isAlone(filepath.Join(d.path, db.name)); !db.activity.IsUnchanged() { // also if a transaction was open
 			known.size = sizeUnread
 		}
 		d.stamps.files[db.name] = known

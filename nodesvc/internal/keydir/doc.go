@@ -7,7 +7,8 @@
 // The program is one for the key, or a service that has the directories of all keys (shared.go).
 //
 // In the store, an index has an entry for each path (index.go), and package keystate has the pages. Plain files are compared by the
-// hashes of their pages (plain.go), SQLite databases are read by package dbfile (database.go). The invariants:
+// hashes of their pages (plain.go), SQLite databases are read by package dbfile (database.go). An audit then reads all again
+// (audit.go). The invariants:
 //
 //   - All files of a cut take effect together, or none does.
 //   - Bytes that the replicas do not have are deleted only if the caller says that no client relies on them. Otherwise they are set

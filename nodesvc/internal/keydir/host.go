@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -40,8 +41,9 @@ type Config struct {
 	// Scratch is a directory on the mount of these paths, for files that are not whole yet.
 	Scratch    string
 	Store      *keystate.Store
-	Exclude    Patterns // of files that are not replicated
-	AppendOnly Patterns // of files of which only the end is read
+	Audits     *audit.Queue // its keeper calls Directory.Audit and Host.Standings
+	Exclude    Patterns     // of files that are not replicated
+	AppendOnly Patterns     // of files of which only the end is read
 	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
 	Warn func(api.FileWarning)
 }

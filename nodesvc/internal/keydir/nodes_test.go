@@ -20,8 +20,10 @@ import (
 	_ "modernc.org/sqlite"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 var key = []byte("acme")
@@ -53,6 +55,7 @@ func newPair(t *testing.T, change ...func(*Config)) *pair {
 	p := &pair{t: t, store: store, program: idle{}}
 	for _, host := range []**Host{&p.here, &p.there} {
 		config := Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Warn: func(w api.FileWarning) { p.warnings = append(p.warnings, w) }}
+		config.Audits = audit.New(audit.Config{Aside: config.Aside, Warn: config.Warn, Logger: slog.New(slog.DiscardHandler)}).For(nil)
 		for _, change := range change {
 			change(&config)
 		}
@@ -127,9 +130,20 @@ func (p *pair) wantReplicated() {
 			p.t.Fatalf("%s is %q here, and %q there", name, here[name], there[name])
 		}
 	}
-	if len(p.warnings) > 0 {
+	if check(p.t, p.audit()); len(p.warnings) > 0 {
 		p.t.Fatalf("%+v", p.warnings)
 	}
+}
+
+// audit takes the steps of all rounds.
+func (p *pair) audit() (err error) {
+	wait.For(p.t, "the audit to end", func() bool {
+		for err = nil; err == nil && p.here.config.Audits.Waits(p.auditName()); {
+			_, err = p.Audit(p.tryCut, true)
+		}
+		return !errors.Is(err, audit.ErrLater)
+	})
+	return err
 }
 
 // describe returns what a program can see of each path. Files that end in .db are read with SQLite.

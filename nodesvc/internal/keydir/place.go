@@ -18,7 +18,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
+	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -31,6 +33,7 @@ const (
 
 	reasonUnknown = "it has writes from just before its program or the sidecar ended, or from while neither was running"
 	remedyCheck   = "no response has confirmed them; take what you need from the copy, then delete the copy"
+	remedyMissed  = "it may have an acknowledged write that the sidecar has missed; take what you need from the copy, then delete the copy"
 )
 
 // Leftovers says what becomes of files with bytes that were never replicated.
@@ -44,6 +47,7 @@ type Leftovers struct {
 // placement makes a directory equal to the store. No process uses the directory meanwhile.
 type placement struct {
 	host      *Host
+	key       []byte
 	base      string
 	data      string
 	stored    *Stored
@@ -57,6 +61,8 @@ type placement struct {
 	excluded   []string
 	isChanged  bool
 	checkLeft  int64
+	isWake     bool
+	isRemoval  bool // the files go, so no audit follows
 }
 
 func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*placement, error) {
@@ -66,7 +72,7 @@ func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*pl
 	}
 	base := h.baseOf(slot, key)
 	p := &placement{
-		host: h, base: base, data: filepath.Join(base, dataName), stored: stored, leftovers: leftovers,
+		host: h, key: key, base: base, data: filepath.Join(base, dataName), stored: stored, leftovers: leftovers,
 		stamps: readStamps(filepath.Join(base, stampsName), key, h.boot), linked: make(map[uint64]string), linkStamps: make(map[uint64]stamp),
 		examined: make(map[string]stamp),
 	}
@@ -103,6 +109,8 @@ func (h *Host) Remove(slot api.Slot, key []byte, leftovers Leftovers) error {
 		return err
 	}
 	defer p.stored.Close()
+	h.config.Audits.Forget(keystate.Name{Slot: slot, Key: key})
+	p.isRemoval = true
 	err = p.removeWrong()
 	return errors.Join(err, p.removeIf(err == nil))
 }
@@ -128,7 +136,7 @@ func ignoreMissing(err error) error {
 
 // run makes the directory equal to the store.
 func (p *placement) run() error {
-	p.checkLeft = checkMax
+	p.checkLeft, p.isWake = checkMax, true
 	if err := p.removeWrong(); err != nil {
 		return err
 	}
@@ -243,19 +251,27 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 	}
 	isKnown := now == before.stamp || len(suffixes) > 1 && databaseStamp(full) == before.stamp
 	isCurrent := isKnown && wanted.kind.hasContent() && before.tag == wanted.tag
-	isRight, loss := isCurrent && before.isExact, api.FileWarning{Kind: api.FileSetAside, Reason: p.leftovers.Reason, Remedy: remedyCheck}
+	isRight := isCurrent && before.isExact && (before.standing == audit.Audited || !p.isRemoval || p.leftovers.Discard)
+	standing, loss := before.standing, api.FileWarning{Kind: api.FileSetAside, Reason: p.leftovers.Reason, Remedy: remedyCheck}
 	switch cost := max(now.size, checkMin); {
+	case isRight && standing != audit.Audited: // the audit decides who wins
 	case isRight && cost <= p.checkLeft:
 		p.checkLeft -= cost
 		if isRight = p.isEqual(full, wanted); !isRight {
 			isKnown, loss.Kind, loss.Reason = false, api.FileDamaged, "its bytes have changed while its key was asleep, and its times have not"
 			loss.Remedy = "find out what has changed the file, which may be the disk; then delete the copy"
+			p.host.config.Audits.Count(p.key, full, &audit.Difference{What: loss.Reason})
 		}
+	case isRight && wanted.kind == kindDatabase && p.isWake: // a cut would add pages to what the disk has changed
+		standing = audit.Rested
 	case !isRight && (isCurrent || !isKnown && !p.leftovers.Discard):
-		isRight = p.isEqual(full, wanted)
-		isKnown = isRight // a write in the tick of the clock that the stamp has
+		isRight, standing = p.isEqual(full, wanted), audit.Audited
+		if isKnown = isRight; !isRight && isCurrent && before.isExact { // otherwise a write in the tick of the clock that the stamp has
+			loss.Reason, loss.Remedy = "it differs from what this node has replicated", remedyMissed
+			p.host.config.Audits.Count(p.key, full, &audit.Difference{What: loss.Reason})
+		}
 	}
-	if isRight && p.keep(full, info, wanted) {
+	if isRight && p.keep(full, info, wanted, standing) {
 		return nil
 	}
 	if err := p.checkClosed(name); err != nil {
@@ -273,7 +289,7 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 }
 
 // keep counts a file with the right content as right, unless it has other hard links than it should, or a database cannot be made one file.
-func (p *placement) keep(full string, info fs.FileInfo, wanted entry) bool {
+func (p *placement) keep(full string, info fs.FileInfo, wanted entry, standing audit.Standing) bool {
 	first, hasFirst := p.linked[wanted.links]
 	if hasFirst && dbfile.InodeOf(first) != stampOf(info).inode || wanted.links == 0 && namesOf(info) > 1 {
 		return false
@@ -282,7 +298,7 @@ func (p *placement) keep(full string, info fs.FileInfo, wanted entry) bool {
 		return false
 	}
 	p.examined[wanted.path] = stampOf(info)
-	if p.stamps.files[wanted.path] = (stamped{tag: wanted.tag, isExact: true}); wanted.links != 0 {
+	if p.stamps.files[wanted.path] = (stamped{tag: wanted.tag, isExact: true, standing: standing}); wanted.links != 0 {
 		p.linked[wanted.links] = full
 	}
 	return true
@@ -356,12 +372,13 @@ func (p *placement) create(e entry) (err error) {
 		p.linked[e.links] = full
 	}
 	unfinished := p.unfinished()
+	_ = os.Remove(unfinished) // a crash may have left one that cannot be written
 	file, err := os.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
 	buffered := bufio.NewWriterSize(file, int(min(e.size+1, readSize)))
-	err = errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush())
+	err = errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush(), file.Chmod(e.mode), os.Chtimes(unfinished, time.Time{}, time.Unix(0, e.modified)))
 	info, statErr := file.Stat()
 	if err := errors.Join(err, statErr, file.Close(), p.checkUnwritten(e)); err != nil {
 		return errors.Join(err, os.Remove(unfinished))
@@ -370,20 +387,31 @@ func (p *placement) create(e entry) (err error) {
 	return os.Rename(unfinished, full)
 }
 
-// finish gives a path its mode and time, and notes its stamp.
+// finish gives a path its mode and time, and notes its stamp. That is from the look that finds the file unwritten; otherwise the service
+// may have written it in between, which an audit finds out.
 func (p *placement) finish(e entry) error {
-	if err := p.checkUnwritten(e); err != nil {
-		return err
-	}
 	full := filepath.Join(p.data, e.path)
 	info, err := os.Lstat(full)
-	if err == nil && e.kind != kindLink && (info.Mode().Perm() != e.mode || info.ModTime().UnixNano() != e.modified) {
+	if err != nil {
+		return err
+	}
+	now, isKept := p.stamps.files[e.path]
+	if now.stamp, now.tag, now.isExact = stampFor(e.kind, full, info), e.tag, true; !isKept {
+		now.standing = audit.Audited
+	}
+	if err = p.checkUnwrittenAt(e, info); err == nil && e.kind != kindLink && (info.Mode().Perm() != e.mode || info.ModTime().UnixNano() != e.modified) {
 		if err = errors.Join(os.Chmod(full, e.mode), os.Chtimes(full, time.Time{}, time.Unix(0, e.modified))); err == nil {
 			info, err = os.Lstat(full)
 		}
+		if err == nil {
+			now.stamp = stampFor(e.kind, full, info)
+		}
+		if p.host.isShared() && now.standing == audit.Audited {
+			now.standing = audit.Earlier
+		}
 	}
 	if err == nil {
-		p.stamps.files[e.path] = stamped{stampFor(e.kind, full, info), e.tag, true}
+		p.stamps.files[e.path] = now
 	}
 	return err
 }

@@ -53,6 +53,9 @@ func (h *Host) Resume(slot api.Slot, key []byte) (*Directory, error) {
 		}
 		for name, known := range p.before {
 			if _, isStored := p.stored.index.entries[name]; isStored {
+				if !known.isExact && p.stored.index.entries[name].kind == kindPlain {
+					known.size = sizeUnread
+				}
 				p.stamps.files[name] = known
 			}
 		}
@@ -141,14 +144,19 @@ func (p *placement) checkClosed(name string) error {
 // checkUnwritten returns an error if the service has written a file since it was examined, or was found missing. The next
 // placement sets it aside.
 func (p *placement) checkUnwritten(e entry) error {
+	info, err := os.Lstat(filepath.Join(p.data, e.path))
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	return p.checkUnwrittenAt(e, info)
+}
+
+// checkUnwrittenAt is checkUnwritten for the moment of an earlier look at the file.
+func (p *placement) checkUnwrittenAt(e entry, info fs.FileInfo) error {
 	if !p.host.isShared() || !e.kind.hasContent() || e.links != 0 {
 		return nil
 	}
 	full := filepath.Join(p.data, e.path)
-	info, err := os.Lstat(full)
-	if err != nil {
-		return ignoreMissing(err)
-	}
 	now, then := stampOf(info), p.examined[e.path]
 	isSame := now.inode == then.inode && now.size == then.size && now.written == then.written
 	if e.kind == kindDatabase { // the placement's own checkpoint changes the stamp, too

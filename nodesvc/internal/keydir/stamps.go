@@ -4,13 +4,19 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"os"
+	"slices"
+
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 )
 
 // The stamps of a directory say which of its files have only bytes that were replicated. They are in a file beside it, in which a later
 // record replaces an earlier one:
 //
 //	length u16 | key | length u16 | the kernel's boot id | records
-//	record: length u16 | length u16 | path | the numbers of a stamp, 6 × u64 | tag u64 | is exact u8 | CRC-32
+//	record: length u16 | length u16 | path | the numbers of a stamp, 6 × u64 | tag u64 | exactness u8 | CRC-32
+//
+// Exactness is 0 for a stamp that is not exact, and otherwise one of exactStandings. Versions without audits write 1, and compare the files
+// of other values.
 //
 // Neither it nor the files are synced. So after a boot, which may follow a loss of power, no stamp is exact.
 const (
@@ -18,6 +24,9 @@ const (
 	// outdatedMax is how many more records than files there may be besides as many again, before the file is written afresh.
 	outdatedMax = 1000
 )
+
+// exactStandings are the standings of exact stamps, by their saved values.
+var exactStandings = []audit.Standing{1: audit.Earlier, 2: audit.Audited, 3: audit.Unaudited, 4: audit.Rested}
 
 // stamp is what the file system says about a file. A write changes it.
 type stamp struct {
@@ -35,7 +44,8 @@ type stamped struct {
 	tag uint64 // of its entry then
 	// isExact says that no program was running, so a file with this stamp has the content of that tag. Otherwise it may also have writes
 	// of the next moment, which no response had confirmed.
-	isExact bool
+	isExact  bool
+	standing audit.Standing
 }
 
 // stamps are those of a directory.
@@ -66,11 +76,11 @@ func readStamps(path string, key []byte, boot string) *stamps {
 			return s
 		}
 		number := func(i int) int64 { return int64(binary.BigEndian.Uint64(numbers[8*i:])) }
-		s.files[string(name)] = stamped{
-			stamp{uint64(number(0)), number(1), number(2), number(3), number(4), number(5)},
-			uint64(number(6)), numbers[7*8] == 1 && boot != "" && string(savedBoot) == boot,
+		one := stamped{stamp: stamp{uint64(number(0)), number(1), number(2), number(3), number(4), number(5)}, tag: uint64(number(6))}
+		if exactness := int(numbers[7*8]); exactness > 0 && exactness < len(exactStandings) && boot != "" && string(savedBoot) == boot {
+			one.isExact, one.standing = true, exactStandings[exactness]
 		}
-		raw = rest[4:]
+		s.files[string(name)], raw = one, rest[4:]
 	}
 }
 
@@ -87,17 +97,37 @@ func (s stamped) append(dst []byte, name string) []byte {
 		record = binary.BigEndian.AppendUint64(record, uint64(number))
 	}
 	if record = append(record, 0); s.isExact {
-		record[len(record)-1] = 1
+		record[len(record)-1] = byte(1 + slices.Index(exactStandings[1:], s.standing))
 	}
 	return binary.BigEndian.AppendUint32(appendField(dst, string(record)), crc32.ChecksumIEEE(record))
 }
 
-// set changes a stamp, which flush then saves.
-func (s *stamps) set(name string, to stamped) {
-	if old, exists := s.files[name]; !exists || old.stamp != to.stamp || old.tag != to.tag {
-		s.files[name], s.unsaved = to, to.append(s.unsaved, name)
-		s.records++
+// set changes a stamp, which flush then saves, and reports whether it was another one.
+func (s *stamps) set(name string, to stamped) (isChanged bool) {
+	old, exists := s.files[name]
+	if exists && old.stamp == to.stamp && old.tag == to.tag {
+		return false
 	}
+	if old.standing == audit.Rested && old.inode == to.inode {
+		to.standing = audit.Rested
+	}
+	s.files[name], s.unsaved = to, to.append(s.unsaved, name)
+	s.records++
+	return true
+}
+
+// standing returns the standing of the whole directory: that of the file which the store may overrule first.
+func (s *stamps) standing() audit.Standing {
+	found := make(map[audit.Standing]bool)
+	for _, one := range s.files {
+		found[one.standing] = found[one.standing] || one.inode != 0 // only files have stamps
+	}
+	for _, standing := range [...]audit.Standing{audit.Unaudited, audit.Earlier, audit.Rested} {
+		if found[standing] {
+			return standing
+		}
+	}
+	return audit.Audited
 }
 
 // flush saves the changes. If that fails, files are compared, or set aside needlessly.

@@ -160,7 +160,7 @@ func (s *survey) list(name string, m mark, wasDirectory bool) error {
 		child, inherited := path.Join(name, entry), m&markLost
 		if info, err := s.root.Lstat(child); err == nil && info.IsDir() {
 			inherited |= markNamed
-		} else if s.Program != nil && !s.host.isShared() {
+		} else if s.Program != nil {
 			inherited |= markOpened
 		}
 		if err := s.see(child, inherited); err != nil {

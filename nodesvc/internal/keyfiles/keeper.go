@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -34,8 +35,9 @@ const (
 type Config struct {
 	Pattern Pattern
 	Store   *keystate.Store // the node's Service
-	DataDir string          // the sidecar's; absolute
-	Aside   string          // directory for files whose bytes the replicas do not have
+	Auditor *audit.Auditor
+	DataDir string // the sidecar's; absolute
+	Aside   string // directory for files whose bytes the replicas do not have
 	// Warn tells the operator of a file whose bytes are not replicated. Resolve ends such a warning about a path that has stayed in its place.
 	Warn    func(api.FileWarning)
 	Resolve func(path string)
@@ -47,6 +49,7 @@ type Keeper struct {
 	config   Config
 	node     *nodesvc.Node
 	dirs     *keydir.Host
+	audits   *audit.Queue
 	tree     *dirwatch.Tree
 	awakeMax int
 	rounds   chan struct{} // has one for each round in the background
@@ -89,8 +92,9 @@ func Open(config Config) (_ *Keeper, err error) {
 	if err := errors.Join(os.MkdirAll(config.Pattern.root, 0o755), os.MkdirAll(config.Pattern.scratch(), 0o700)); err != nil {
 		return nil, fmt.Errorf("cannot keep files in %s: %w", config.Pattern.root, err)
 	}
+	k.audits = config.Auditor.For(audited{k})
 	k.dirs, err = keydir.Open(keydir.Config{
-		Root: filepath.Join(config.DataDir, stampsDir), Aside: config.Aside, Store: config.Store, Warn: config.Warn,
+		Root: filepath.Join(config.DataDir, stampsDir), Aside: config.Aside, Store: config.Store, Audits: k.audits, Warn: config.Warn,
 		Scratch: config.Pattern.scratch(), Locate: func(key []byte) string { return config.Pattern.path(string(key)) },
 	})
 	if err != nil {

@@ -91,6 +91,7 @@ func (p *placer) run() {
 		if epoch, serves := p.node.Epoch(slot); serves && p.epochs[slot] != epoch && p.open.Err() == nil {
 			p.epochs[slot] = epoch
 			p.placeSlot(slot)
+			p.audits.Discover(slot)
 		}
 	}
 	p.examineFound()

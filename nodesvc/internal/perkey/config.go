@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/process"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -126,6 +127,8 @@ type Config struct {
 	LocalPort string
 	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
 	Warn func(api.FileWarning)
+	// Auditor has the directories audited.
+	Auditor *audit.Auditor
 	// Forget is called when the program at a target has ended.
 	Forget func(upstream.Target)
 	Logger *slog.Logger

@@ -21,6 +21,9 @@ func (k *Keeper) Erase(ctx context.Context, slot api.Slot, key []byte) error {
 		l, err = k.begin(key, slot, func(l *life) error { return k.dirs.Erase(slot, l.key) })
 	}
 	isAwake := !isOwn && l.serves
+	if !isOwn && l.isAudit {
+		l.stop()
+	}
 	k.mu.Unlock()
 	switch {
 	case err != nil:

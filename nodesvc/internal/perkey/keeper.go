@@ -15,6 +15,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/process"
 )
@@ -29,6 +30,7 @@ const (
 type Keeper struct {
 	config   Config
 	dirs     *keydir.Host
+	audits   *audit.Queue
 	family   *process.Family
 	recent   recentOutput
 	starting chan struct{} // has one for each program that is starting
@@ -67,8 +69,9 @@ func Open(config Config) (*Keeper, error) {
 	}
 	run := filepath.Join(config.DataDir, runDir)
 	if err = errors.Join(dirtar.RemoveAll(run), os.Mkdir(run, 0o700)); err == nil {
+		k.audits = config.Auditor.For(audited{k})
 		k.dirs, err = keydir.Open(keydir.Config{
-			Root: filepath.Join(config.DataDir, keysDir), Aside: config.Aside, Store: config.Store,
+			Root: filepath.Join(config.DataDir, keysDir), Aside: config.Aside, Store: config.Store, Audits: k.audits,
 			Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn,
 		})
 	}

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
+	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
 // life is the time for which a key is awake, or something else is done with its directory.
@@ -15,6 +17,8 @@ type life struct {
 	key    []byte
 	slot   api.Slot
 	serves bool // its job is to run the key's program
+	// isAudit says that its job is to keep the directory of a sleeping key open for an audit. It ends as soon as another life is wanted.
+	isAudit bool
 
 	stopping context.Context // ends when the life is to end: no more requests enter
 	stop     context.CancelFunc
@@ -92,6 +96,9 @@ func holding(job func(*life) error) func(*life) error {
 func (l *life) watchSlot(notice, moving <-chan struct{}) {
 	select {
 	case <-notice:
+		if chans.IsClosed(l.ready) {
+			l.audits.Finish(l.stopping, keystate.Name{Slot: l.slot, Key: l.key})
+		}
 		l.stop()
 		<-moving
 	case <-moving:
@@ -127,7 +134,7 @@ func (k *Keeper) replaceLife(ctx context.Context, key []byte, slot api.Slot, run
 		}
 	}()
 	for l := k.lives[string(key)]; l != nil; l = k.lives[string(key)] {
-		if l.serves {
+		if l.serves || l.isAudit {
 			l.stop()
 		}
 		k.mu.Unlock()

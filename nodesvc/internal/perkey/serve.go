@@ -205,6 +205,8 @@ func (l *life) finish(isUnused bool) error {
 	if l.failure.Load() == nil {
 		if l.last = l.lastCut(keydir.Origin{}); l.last.err != nil {
 			l.fail(l.last.err, isUnused)
+		} else {
+			l.auditBeforeSleep()
 		}
 	}
 	if failed := l.failure.Load(); failed != nil {

@@ -9,7 +9,8 @@ import (
 )
 
 func (k *Keeper) sweep() {
-	for pause(k.open, keydir.SweepInterval) {
+	for discovered := make(map[api.Slot]bool); pause(k.open, keydir.SweepInterval); {
+		k.discover(discovered)
 		k.mu.Lock()
 		maps.DeleteFunc(k.backoffs, func(_ string, b backoff) bool { return time.Since(b.until) > backoffMax })
 		k.mu.Unlock()

@@ -102,6 +102,8 @@ func (k *Keeper) join(r *gate.Request) (l *life, hasJoined bool, err error) {
 	if hasJoined = l != nil && l.serves && l.stopping.Err() == nil; hasJoined {
 		l.visits++
 		l.isOnlyForJob = l.isOnlyForJob && r.HTTP.Header[api.HeaderJob] != nil
+	} else if l != nil && l.isAudit {
+		l.stop()
 	}
 	return l, hasJoined, nil
 }

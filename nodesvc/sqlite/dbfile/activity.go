@@ -28,70 +28,38 @@ func Split(path string) (database, suffix string) {
 	return path, ""
 }
 
-// Activity is what has happened to the files of a database. From the order of the events it tells who has written to the database:
-// SQLite does that only after it has written a journal or a log.
+// Activity is what has happened to the files of a database. Events say when to look, and can force a comparison of all pages.
 type Activity struct {
 	drain func()
 
-	mu           sync.Mutex
-	now          counts
-	seen         counts // by the last File that has read the database
-	lastWrite    time.Time
-	writer       writer
-	log          logState
-	isCopying    bool // the database was written beside the present log, and not closed since
-	isSpilling   bool // the database was written beside a journal that has had no event since, and it was not closed either
-	lacksJournal bool // the database was written without a journal, and no journal since
-	isLogHeld    bool // a File has the current log open
-	isMuted      bool // the writes are those of a File
+	mu        sync.Mutex
+	last      moments
+	marked    uint64 // the moment at which a File took its last Mark
+	lastWrite time.Time
+	hasFrames bool // the log may have some, so a write to the database may be a checkpoint
+	isOpen    bool // the last write was to the database itself; SQLite would go on with its journal or log before it closes the file
+	isMuted   bool // the writes are those of a File
 }
 
-// counts count events.
-type counts struct {
-	journaled, checkpoints, unexplained uint64 // writes to the database, by their cause
-	suspects                            uint64 // closes after what looked like a checkpoint: the last connection would have removed the log before
-	closes                              uint64 // of the database
-	journalEnds                         uint64 // events of the journal that follow a write to the database: each may be a commit
-
-	logWrites   uint64
-	rewrites    uint64 // first writes to the log after a checkpoint: each may have restarted it
-	logs        uint64 // how often the log was created or removed
-	lostLogs    uint64 // logs that were written and removed while no File had them open
-	indexEvents uint64 // the index was created, removed, emptied or extended
-
-	log logState // only in the result of read
+// moments number the events. Each field is the number of the last event of its kind.
+type moments struct {
+	now        uint64 // any
+	write      uint64 // to the database
+	close      uint64 // of the database
+	journal    uint64 // a journal or log was created, written or removed
+	logWrite   uint64
+	logRemoval uint64
+	index      uint64 // it was created, removed, emptied or extended
+	// gap is a write to the database after which its log may have restarted, or a removal of a log after which another one may have been
+	// copied. Commits since before a gap may be in no log.
+	gap     uint64
+	foreign uint64 // another program may have written the database
 }
-
-func (c counts) writes() uint64 { return c.journaled + c.checkpoints + c.unexplained + c.suspects }
-
-// writer says who writes to the database itself.
-type writer uint8
-
-const (
-	writerNone       writer = iota // all have closed it
-	writerJournal                  // a connection has written a rollback journal
-	writerCommitting               // and then the database
-	writerUnknown                  // a connection without a journal, or another program
-)
-
-// logState says what is in the log.
-type logState uint8
-
-const (
-	logEmpty   logState = iota
-	logOld              // frames from before the Activity
-	logWritten          // frames that no checkpoint has followed
-	logCopied           // a checkpoint has followed the last write
-)
 
 // NewActivity returns the Activity of a database whose files were as stamp says until now. drain returns when Note has been called for
 // all that has happened so far.
 func NewActivity(stamp Stamp, drain func()) *Activity {
-	a := &Activity{drain: drain}
-	if stamp.LogSize > 0 {
-		a.log = logOld
-	}
-	return a
+	return &Activity{drain: drain, hasFrames: stamp.LogSize > 0}
 }
 
 // Effect says what an event means for the content of a database.
@@ -108,117 +76,76 @@ const (
 func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	switch {
-	case op == dirwatch.Written && a.isMuted:
+	if op == dirwatch.Written && a.isMuted {
 		return NoEffect
+	}
+	a.last.now++
+	switch {
 	case suffix == "":
 		return a.noteDatabase(op)
 	case op == dirwatch.Closed || op == dirwatch.Attributes:
 		return NoEffect
-	case suffix == logSuffix:
-		return a.noteLog(op)
 	case suffix == indexSuffix:
-		a.now.indexEvents++
+		a.last.index = a.last.now
 		return NoEffect
 	}
-	if a.writer == writerCommitting {
-		a.now.journalEnds++
-	}
-	if a.writer, a.lacksJournal, a.isSpilling = writerJournal, false, false; op == dirwatch.Removed {
-		a.writer = writerNone
+	if a.last.journal, a.isOpen = a.last.now, false; suffix == logSuffix {
+		return a.noteLog(op)
 	}
 	return Upkeep
 }
 
 func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
+	m := &a.last
 	switch op {
-	case dirwatch.Closed:
-		return a.noteClose()
 	case dirwatch.Attributes:
 		return Upkeep
-	case dirwatch.Written:
-	default:
-		if a.lastWrite = time.Now(); op == dirwatch.Created && a.writer == writerNone {
-			a.writer = writerUnknown // one system call may copy the whole file, and has its event only at the end
+	case dirwatch.Closed:
+		if m.close = m.now; !a.isOpen {
+			return NoEffect
 		}
-		return Write // another file, or none: its inode tells
-	}
-	a.lastWrite = time.Now()
-	switch {
-	case a.log != logEmpty:
-		a.now.checkpoints++
-		a.isCopying, a.log = true, logCopied // old frames too may have been committed since they were read
+		m.foreign, a.isOpen = m.now, false
 		return Upkeep
-	case a.writer == writerJournal || a.writer == writerCommitting:
-		a.now.journaled++
-		a.writer, a.isSpilling = writerCommitting, true
-	default:
-		a.now.unexplained++
-		a.writer, a.lacksJournal = writerUnknown, true
+	case dirwatch.Written:
+		if m.write, m.gap, a.isOpen, a.lastWrite = m.now, max(m.gap, m.logRemoval), true, time.Now(); a.hasFrames {
+			return Upkeep
+		}
+	default: // another file, or none: its inode tells. One system call may copy a whole file, and has its event only at the end
+		a.isOpen, a.lastWrite = op == dirwatch.Created, time.Now()
 	}
 	return Write
 }
 
-// noteClose doubts the writes before it, if SQLite would have ended its journal or log first. A journal that a crash has left explains none.
-func (a *Activity) noteClose() Effect {
-	a.now.closes++
-	if a.writer == writerUnknown {
-		a.writer = writerNone
-	}
-	switch {
-	case a.isSpilling:
-		a.now.unexplained++
-	case a.isCopying:
-		a.now.suspects++
-	default:
-		return NoEffect
-	}
-	a.isSpilling, a.isCopying = false, false
-	return Upkeep
-}
-
 func (a *Activity) noteLog(op dirwatch.Op) Effect {
-	if op == dirwatch.Written {
-		if a.log == logCopied {
-			a.now.rewrites++
+	m := &a.last
+	switch op {
+	case dirwatch.Written:
+		if m.logWrite, a.hasFrames = m.now, true; m.write > m.logRemoval {
+			m.gap = m.write
 		}
-		a.now.logWrites++
-		a.log = logWritten
 		return Write
-	}
-	a.now.logs++
-	if op == dirwatch.Removed {
-		if a.log >= logWritten && !a.isLogHeld {
-			a.now.lostLogs++
-		}
-		a.log, a.isLogHeld, a.isCopying = logEmpty, false, false
+	case dirwatch.Removed:
+		m.logRemoval, a.hasFrames = m.now, false
 	}
 	return Upkeep
 }
 
 // Lose says that events are missing, so anything may have happened.
 func (a *Activity) Lose() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.now.unexplained++
-	a.now.logWrites++
-	a.now.logs++
-	a.now.indexEvents++
-	a.isLogHeld, a.lacksJournal, a.lastWrite = false, true, time.Now()
+	a.update(func() {
+		a.last.now++
+		a.last.write, a.last.foreign, a.lastWrite = a.last.now, a.last.now, time.Now()
+	})
 }
 
 // Forget says that the file is gone whose writes were noted so far. A File that is opened later reads all pages.
-func (a *Activity) Forget() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.seen = a.now
-}
+func (a *Activity) Forget() { a.update(func() { a.marked = a.last.now }) }
 
-// IsUnchanged reports whether nothing was written since a File last read the database.
+// IsUnchanged reports whether no event says that the database has changed since a File took its last Mark.
 func (a *Activity) IsUnchanged() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.now.writes() == a.seen.writes() && a.now.logWrites == a.seen.logWrites
+	return max(a.last.write, a.last.logWrite, a.last.foreign) <= a.marked
 }
 
 // Quiet returns for how long the database itself has not been written, created or removed.
@@ -228,21 +155,24 @@ func (a *Activity) Quiet() time.Duration {
 	return time.Since(a.lastWrite)
 }
 
-// IsBeingWritten reports whether a process has created the database, or written to it without a journal, and has not closed it since.
+// IsBeingWritten reports whether a process has created or written the database, and has neither closed it nor ended a transaction since.
 func (a *Activity) IsBeingWritten() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.writer == writerUnknown
+	return a.isOpen
 }
 
-// read returns the counts of all that has happened so far.
-func (a *Activity) read() counts {
+// read returns the moments of all that has happened so far.
+func (a *Activity) read() moments {
 	a.drain()
+	return a.soFar()
+}
+
+// soFar returns the moments of the events that were noted.
+func (a *Activity) soFar() moments {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	now := a.now
-	now.log = a.log
-	return now
+	return a.last
 }
 
 // update calls change with the Activity locked.
@@ -252,11 +182,8 @@ func (a *Activity) update(change func()) {
 	change()
 }
 
-// holdLog records that a File has opened the log, unless it is another one by now than at the time of since.
-func (a *Activity) holdLog(since counts) (isHeld bool) {
+// mute says whether the writes from now on are those of a File.
+func (a *Activity) mute(isMuted bool) {
 	a.drain()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.isLogHeld = a.now.logs == since.logs
-	return a.isLogHeld
+	a.update(func() { a.isMuted = isMuted })
 }

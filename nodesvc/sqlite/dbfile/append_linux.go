@@ -11,16 +11,16 @@ import (
 // append commits pages to the log, as a connection does: readers that have begun keep their state. The File has the writer's lock, and
 // has read the whole log.
 func (w *wal) append(content Content, numbers []uint32) error {
-	if w.log == nil || !w.header.isValid() {
+	if w.log.File == nil || !w.header.isValid() {
 		return ErrBusy // connections use a log that was deleted
 	}
 	l := w.frames
-	if l.sum = w.header.sum(); l.count == 0 {
+	if l.sum = w.header.sum(); l.Frames == 0 {
 		if err := l.restart(w.log, content.PageSize()); err != nil {
 			return err
 		}
 	}
-	before := l.count
+	before := l.Frames
 	if err := l.write(w.log, content, numbers); err != nil {
 		return err
 	}
@@ -38,9 +38,9 @@ func (w *wal) append(content Content, numbers []uint32) error {
 // restart writes the header of an empty log.
 func (l *frames) restart(log io.WriterAt, pageSize int) error {
 	*l = frames{pageSize: pageSize}
-	rand.Read(l.salt[:])
+	rand.Read(l.Salt[:])
 	header := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, logMagic), logVersion)
-	header = append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(header, uint32(pageSize)), 0), l.salt[:]...)
+	header = append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(header, uint32(pageSize)), 0), l.Salt[:]...)
 	l.sum = l.add([2]uint32{}, header)
 	_, err := log.WriteAt(appendSum(header, l.sum), 0)
 	return err
@@ -48,7 +48,7 @@ func (l *frames) restart(log io.WriterAt, pageSize int) error {
 
 // write writes a transaction after the last commit.
 func (l *frames) write(log io.WriterAt, content Content, numbers []uint32) error {
-	out := bufio.NewWriterSize(io.NewOffsetWriter(log, l.offset(l.count+1)), pageBufferSize)
+	out := bufio.NewWriterSize(io.NewOffsetWriter(log, l.offset(l.Frames+1)), pageBufferSize)
 	page := make([]byte, l.pageSize)
 	for i, number := range numbers {
 		if err := content.ReadPage(number, page); err != nil {
@@ -59,9 +59,9 @@ func (l *frames) write(log io.WriterAt, content Content, numbers []uint32) error
 		}
 		header := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(make([]byte, 0, frameHeaderSize), number), l.pageCount)
 		l.sum = l.add(l.add(l.sum, header), page)
-		_, _ = out.Write(appendSum(append(header, l.salt[:]...), l.sum)) // Flush returns the error
+		_, _ = out.Write(appendSum(append(header, l.Salt[:]...), l.sum)) // Flush returns the error
 		_, _ = out.Write(page)
-		l.count++
+		l.Frames++
 	}
 	return out.Flush()
 }

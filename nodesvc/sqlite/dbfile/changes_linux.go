@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // patience is for how long others may change the database while it is read. Then they have to wait, which fails a connection without a busy
@@ -40,15 +38,19 @@ func (f *File) Changes(wait time.Duration) (*Changes, error) {
 		began = began.Add(-patience)
 	}
 	f.endReading()
-	err := retry(wait, func() (err error) {
+	var last error
+	err := retry(wait, func() error {
 		if time.Since(began) >= patience {
 			f.holdReader()
 		}
-		if f.current, err = f.readChanges(); errors.Is(err, ErrChanged) {
+		if f.current, last = f.readChanges(); errors.Is(last, ErrChanged) {
 			return errLocked
 		}
-		return err
+		return last
 	})
+	if err == ErrBusy && last != errWriting {
+		err = ErrRestless
+	}
 	if f.current == nil || f.current.snapshot == nil {
 		f.releaseReader()
 	}
@@ -62,14 +64,13 @@ func (f *File) Changes(wait time.Duration) (*Changes, error) {
 }
 
 func (f *File) readChanges() (*Changes, error) {
-	now, err := f.follow()
-	if err != nil || f.pending.isEmpty() {
+	if err := f.follow(); err != nil || f.pending.isEmpty() {
 		return nil, err
 	}
 	if f.pending.damage != nil {
 		return nil, f.pending.damage
 	}
-	s, err := f.snapshot(now)
+	s, err := f.snapshot()
 	var c *Changes
 	if err == nil {
 		c, err = f.compare(s)
@@ -84,26 +85,14 @@ func (f *File) readChanges() (*Changes, error) {
 		return nil, err
 	}
 	c.covered, f.pending = f.pending, pending{}
-	if s.journal != nil {
-		f.pending.widen(extentAny) // the transaction may have written all its pages by now
-	} else {
-		f.endJournal()
+	if s.journal != nil { // the transaction may have written all its pages by now
+		f.pending = pending{extent: extentAny, isAttached: s.journal.super != ""}
 	}
 	if len(c.numbers) == 0 && s.pageCount == f.accepted.pageCount && s.pageCount > 0 {
 		f.accept(c)
 		return nil, nil
 	}
 	return c, nil
-}
-
-// endJournal says that a journal that is kept between transactions explains no further writes, unless a transaction is open.
-func (f *File) endJournal() {
-	a := f.activity
-	a.update(func() {
-		if a.writer == writerJournal && lockedBy(f.db, exclusive, lockReserved) == unix.F_UNLCK {
-			a.writer = writerNone
-		}
-	})
 }
 
 // compare reads the pages that may have changed, and keeps those that have.
@@ -121,21 +110,23 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 	if before == 0 {
 		before = s.pageCount
 	}
-	c := &Changes{file: f, next: accepted{Mark: Mark{Stamp: stampOf(&s.stat)}, pageSize: s.pageSize, pageCount: s.pageCount, head: old.head}}
+	c := &Changes{file: f, next: accepted{pageSize: s.pageSize, pageCount: s.pageCount, head: old.head}}
+	c.next.Mark, c.next.moment = f.markNow()
 	sum, isNamed, err := c.read(s, f.pending.numbers(before, s.pageCount, nil))
 	if err != nil {
 		return nil, err
 	}
 	extent := f.pending.extent
 	c.isSame = extent != extentNamed && max(sum, 1) == old.Sum || len(c.numbers) == 0 && s.pageCount == old.pageCount
-	isForeign := extent == extentForeign || extent == extentCheckpoints && !isNamed
+	// SQLite writes a journal or a log with each change, unless it is told not to.
+	isForeign := extent != extentNamed && (!isNamed || s.log == nil) && (extent == extentForeign || f.activity.soFar().journal <= old.moment)
 	switch {
 	case c.isSame || s.pageCount == 0:
 	case isForeign && old.Sum != 0 && old.LogSize == 0 && s.log == nil && f.hasOldTime(s):
 		err = errOwnTime
 	case isForeign && s.log == nil && s.journal == nil && int64(declaredPages(c.next.head[:]))*int64(s.pageSize) > s.stat.Size:
 		err = fmt.Errorf("%w: its end is cut off", ErrDamaged)
-	case isForeign || extent == extentAny && !isKnown:
+	case isForeign || extent != extentNamed && !isKnown:
 		err = CheckStructure(s)
 	}
 	return c, err
@@ -188,26 +179,50 @@ func (f *File) Forget() {
 	f.pending.widen(extentAny)
 }
 
+// Distrust is Forget for a File that has missed something. It also reads the log again, and checks that the database is sound.
+func (f *File) Distrust() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.endReading()
+	f.accepted, f.wal.header, f.wal.isCurrent = accepted{}, indexHeader{}, false
+	f.pending.widen(extentForeign)
+	f.wal.frames = frames{}
+}
+
+// Learn keeps the hash of a page of the accepted state, so that a comparison of all pages need not return it.
+func (f *File) Learn(content Content, number uint32, page []byte) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	a := &f.accepted
+	a.pageSize, a.pageCount = content.PageSize(), content.PageCount()
+	a.hashes.resize(a.pageCount)
+	if a.hashes.set(number, hashPage(number, page)); a.hashes.sum() != 0 {
+		a.Sum = a.hashes.sum()
+	}
+	if number == 1 && a.head == (head{}) {
+		a.head = head(page)
+	}
+}
+
 // Accept says that c is replicated: later calls of Changes return what follows.
 func (f *File) Accept(c *Changes) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.accept(c)
 	c.covered = pending{}
-	f.endReading()
+	if f.endReading(); f.pending.isEmpty() {
+		f.setMark(f.markNow())
+	}
 }
 
 func (f *File) accept(c *Changes) {
 	known := f.accepted.hashes
-	known.resize(c.next.pageCount)
-	for i, number := range c.numbers {
-		known.set(number, c.hashes[i])
-	}
-	if c.next.Sum = known.sum(); c.next.Sum == 0 && c.isSame {
+	if c.next.Sum = c.applyTo(&known); c.next.Sum == 0 && c.isSame {
 		c.next.Sum = f.accepted.Sum
 	}
 	f.accepted = c.next
 	f.accepted.hashes = known
+	f.setMark(c.next.Mark, c.next.moment)
 }
 
 // endReading ends the changes that can be read. Unless they were accepted, they are pending again.
@@ -237,6 +252,22 @@ func (c *Changes) Numbers() []uint32 {
 
 // IsSame reports whether SQLite is known to find the same content as in the state that was accepted last.
 func (c *Changes) IsSame() bool { return c.isSame }
+
+// Sum returns what SumOf would return for the database after the changes, or 0 if not all pages were ever read.
+func (c *Changes) Sum() uint64 {
+	known := c.file.accepted.hashes
+	known.list = slices.Clone(known.list)
+	return c.applyTo(&known)
+}
+
+// applyTo changes the hashes of the accepted state, and returns their sum.
+func (c *Changes) applyTo(known *hashes) uint64 {
+	known.resize(c.next.pageCount)
+	for i, number := range c.numbers {
+		known.set(number, c.hashes[i])
+	}
+	return known.sum()
+}
 
 // AreIn reports whether a database has all of these pages already, and no others.
 func (c *Changes) AreIn(content Content) (bool, error) {

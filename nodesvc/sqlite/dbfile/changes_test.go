@@ -80,7 +80,7 @@ func TestOnlyNamedPagesAreRead(t *testing.T) {
 	f = reopen(t, f)
 	expect := func(what string) {
 		t.Helper()
-		if _, err := f.follow(); err != nil || f.pending.extent != extentNamed {
+		if err := f.follow(); err != nil || f.pending.extent != extentNamed {
 			t.Fatalf("%s: all pages would be read (%v)", what, err)
 		}
 		replica.follow(t, f)
@@ -277,22 +277,6 @@ func TestDeletedLogIsDamage(t *testing.T) {
 	}
 	put(t, f, replica, []uint32{})
 	startService(t).connect(path, 0).want("SELECT a FROM t", "[[1], [2]]")
-}
-
-// TestVerify finds a byte that has changed without an event, and does not take a commit for one.
-func TestVerify(t *testing.T) {
-	path, c := newLogged(t)
-	f, replica := open(t, path), &copyOf{}
-	replica.follow(t, f)
-	c.do("INSERT INTO t VALUES (2)")
-	if next, err := f.Verify(replica, 1, 100); next != 0 || err != nil {
-		t.Fatal(next, err)
-	}
-	replica.follow(t, f)
-	replica.pages[1][4000]++
-	if _, err := f.Verify(replica, 1, 100); !errors.Is(err, ErrDamaged) {
-		t.Fatal(err)
-	}
 }
 
 // TestCopyBesideLog: a program that overwrites a large database is no checkpoint, although the log has frames.

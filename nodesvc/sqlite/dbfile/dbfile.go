@@ -4,8 +4,12 @@
 //
 // A File holds at most three descriptors, and no lock between calls. So SQLite behaves as it does alone: the last connection copies the
 // log back and deletes it, and logs restart. A File reads without locks, and checks afterwards that nothing was overwritten meanwhile.
-// An Activity, which the caller feeds with the events of the files, says whether the log names all changed pages. Whenever it may not,
-// the File compares all pages.
+//
+// No commit is missed, for this reason. The accepted state equals the database at a Mark: a stamp of its file, and a Position in its log.
+// In WAL mode SQLite changes a database only by appending commits, and drops them from the log only after it has written them to the
+// file. So the log names every changed page if the file is unwritten, if the log continues the position, if the same live index counts
+// exactly the commits that were found, or if the events show that only the logs that were read can have been copied. In every other case,
+// and always with a rollback journal, all pages are compared. File.follow is that rule.
 //
 // It works on Linux, where locks can belong to an open file instead of a process. SQLite's own locks vanish when any
 // descriptor of the file is closed in the process.
@@ -20,6 +24,8 @@ import (
 var (
 	// ErrBusy says that a transaction of another process is open for longer than the caller wanted to wait.
 	ErrBusy = errors.New("a transaction is open")
+	// ErrRestless is the ErrBusy of a database that has changed each time that it was read. Pausing its writers helps.
+	ErrRestless = fmt.Errorf("%w, or one follows another", ErrBusy)
 	// ErrOpen says that another process has the database open.
 	ErrOpen = errors.New("another process has the database open")
 	// ErrChanged says that the database has changed while it was read: the caller calls Changes again.
@@ -39,9 +45,6 @@ type Content interface {
 	ReadPage(number uint32, dst []byte) error // len(dst) == PageSize()
 }
 
-// SmallMax is the size up to which reading all pages of a database is cheap, in bytes: it takes about a millisecond.
-const SmallMax = 4 << 20
-
 // SizeOf returns the bytes of a database.
 func SizeOf(content Content) int64 { return int64(content.PageSize()) * int64(content.PageCount()) }
 
@@ -52,10 +55,22 @@ type Stamp struct {
 	LogSize, LogWritten int64 // 0 if the log is empty or missing
 }
 
+// withoutLog returns the stamp of the database's own file.
+func (s Stamp) withoutLog() Stamp { return Stamp{Inode: s.Inode, Size: s.Size, Written: s.Written} }
+
+// Position is the last commit that was read in a log. It is zero if the log had none.
+type Position struct {
+	Salt     [8]byte
+	Frames   uint32
+	Last     [frameHeaderSize]byte // the header of the last frame, with the checksum of all
+	LastPage uint64                // the hash of its page
+}
+
 // Mark identifies a state of a database's files, so that a later File knows whether they have changed.
 type Mark struct {
 	Stamp
-	Sum uint64 // see SumOf; 0: not all pages were read
+	Position Position
+	Sum      uint64 // see SumOf; 0: not all pages were read
 }
 
 // Info describes a database's file.

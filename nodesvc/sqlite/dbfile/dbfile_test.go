@@ -66,7 +66,6 @@ func reopen(t testing.TB, f *File) *File {
 		t.Fatal(err)
 	}
 	mark := f.Mark()
-	mark.Stamp, _ = StampOf(f.name)
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}

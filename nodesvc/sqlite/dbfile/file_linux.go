@@ -20,20 +20,21 @@ type File struct {
 	mu          sync.Mutex
 	db          *os.File
 	stat        unix.Stat_t // when Replaced was last called
-	written     int64       // the time of the file after the writes that were followed
 	wal         wal
 	hold        hold
 	readerIndex *os.File // has a lock of holdReader
 	habits      habits
 
+	looked   look // when the files were last followed
 	accepted accepted
-	pending  pending
+	pending  pending  // what lies between the two
 	current  *Changes // that were returned, and are not accepted yet
 }
 
 // accepted is what is known of the state that was accepted or put last.
 type accepted struct {
 	Mark
+	moment    uint64 // at which the mark was taken
 	pageSize  int
 	pageCount uint32 // 0: not known
 	head      head
@@ -52,7 +53,7 @@ func Open(path string, activity *Activity, known Mark) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &File{name: path, path: real, activity: activity, db: db, wal: wal{path: real, db: db, activity: activity}}
+	f := &File{name: path, path: real, activity: activity, db: db, wal: wal{path: real, db: db}}
 	if err := f.open(known); err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot open %s: %w", path, err), f.Close())
 	}
@@ -78,79 +79,13 @@ func (f *File) open(known Mark) error {
 	if err := CheckFileSystem(f.db); err != nil {
 		return err
 	}
-	stamp, err := StampOf(f.name) // before the events: one follows each change of it
-	if err != nil {
-		return err
-	}
-	now := f.activity.read()
-	f.activity.update(func() { f.wal.seen = f.activity.seen })
-	f.accepted.Mark, f.habits.closes, f.written = known, now.closes, stamp.Written
-	seen := f.wal.seen
-	isLogOld := now.logWrites == seen.logWrites && now.logs == seen.logs
-	if known.Inode != f.stat.Ino || stamp != known.Stamp && isLogOld && now.writes() == seen.writes() {
+	f.accepted.Mark = known
+	f.activity.update(func() { f.accepted.moment = f.activity.marked })
+	if f.looked = (look{f.accepted.moment, known.withoutLog()}); known.Inode != f.stat.Ino {
 		f.pending.widen(extentForeign)
+		known.Position = Position{}
 	}
-	if isLogOld {
-		f.skipOldFrames(now)
-	}
-	return nil
-}
-
-// skipOldFrames reads the frames that the known state has already.
-func (f *File) skipOldFrames(now counts) {
-	var old pending
-	if err := f.wal.follow(now, &old); err != nil || f.activity.read().logWrites != now.logWrites {
-		f.pending.merge(old) // the next call of Changes returns the error
-	}
-}
-
-// follow adds to the pending pages what has happened since the last call, and returns the events up to then.
-func (f *File) follow() (counts, error) {
-	written, now := f.timeNow(), f.activity.read()
-	var seen counts
-	f.activity.update(func() { seen, f.activity.seen = f.activity.seen, now })
-	isSmall := f.stat.Size <= SmallMax
-	switch {
-	case now.unexplained != seen.unexplained:
-		f.pending.widen(extentForeign)
-	case now.journaled != seen.journaled:
-		f.pending.widen(extentAny)
-	case now.checkpoints != seen.checkpoints && isSmall, now.suspects != seen.suspects:
-		f.pending.widen(extentCheckpoints)
-	}
-	if now.writes() != seen.writes() {
-		f.written = f.timeNow()
-	} else if written != f.written && !f.isEventDue(now) { // by another name, through a mapping, or by splice before Linux 6.4
-		f.written = written
-		f.pending.widen(extentForeign)
-	}
-	return now, f.wal.follow(now, &f.pending)
-}
-
-// timeNow returns when the file was last written.
-func (f *File) timeNow() int64 {
-	var s unix.Stat_t
-	_ = unix.Fstat(int(f.db.Fd()), &s) // the descriptor is valid
-	return s.Mtim.Nano()
-}
-
-// isEventDue reports whether SQLite may have begun a write whose event is not among those of now. The file's time changes before that.
-func (f *File) isEventDue(now counts) bool {
-	return f.isCheckpointing() || lockedBy(f.db, shared, lockShared) == exclusive || f.activity.read().writes() != now.writes()
-}
-
-// hasWriteWithoutEvent reports whether the file's time has changed since the last follow, and no event says so.
-func (f *File) hasWriteWithoutEvent() bool {
-	if f.written == 0 || f.timeNow() == f.written {
-		return false
-	}
-	now, seen := f.activity.read(), counts{}
-	f.activity.update(func() { seen = f.activity.seen })
-	return now.writes() == seen.writes()
-}
-
-func (f *File) isCheckpointing() bool {
-	return f.wal.index != nil && lockedBy(f.wal.index, shared, lockDatabaseReader) == exclusive
+	return f.wal.open(known.Position)
 }
 
 // Follow reads which pages the log names, before it restarts or is deleted. It saves Changes the comparison of all pages. It does
@@ -166,18 +101,18 @@ func (f *File) Follow() (isUrgent bool) {
 	if f.habits.observe(f.db); f.stat.Size <= SmallMax {
 		return false
 	}
-	_, _ = f.follow() // the next call of Changes returns the error
+	_ = f.follow() // the next call of Changes returns the error
 	f.awaitLog()
 	return true
 }
 
 // awaitLog creates the next log of a large database, as SQLite would. So the File has it open, however briefly it exists.
 func (f *File) awaitLog() {
-	if f.stat.Size < largeMin || f.wal.log != nil {
+	if f.stat.Size < largeMin || f.wal.log.File != nil {
 		return
 	}
 	if h, err := f.readHeader(); err == nil && h.wal && !f.replaced() && createBeside(f.path+logSuffix, f.db) == nil {
-		_, _ = f.follow() // without the log, all pages are compared
+		_ = f.follow() // without the log, all pages are compared
 	}
 }
 
@@ -226,15 +161,21 @@ func (f *File) IsOpenElsewhere() bool {
 	return isOpen
 }
 
+// IsIndexUsed reports whether a connection has the index of the log open.
+func (f *File) IsIndexUsed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.wal.openIndex() == nil && f.wal.isIndexUsed()
+}
+
 // IsWriting reports whether a transaction was open at the last call of Changes that can commit without another event.
 func (f *File) IsWriting() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.wal.isWriting
+	return f.wal.isWriting || f.pending.isAttached
 }
 
-// Mark returns the mark of the state that was accepted or put last. Its stamp leaves the log out, and is outdated after a checkpoint:
-// StampOf returns a whole one.
+// Mark returns the mark of the state that was accepted or put last.
 func (f *File) Mark() Mark {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -249,17 +190,11 @@ func (f *File) Close() error {
 		return fs.ErrClosed
 	}
 	f.endReading()
-	if !f.pending.isEmpty() || f.wal.isWriting || f.hasWriteWithoutEvent() {
+	if !f.pending.isEmpty() || f.wal.isWriting { // neither need have an event
 		f.activity.Lose()
 	}
 	f.wal.close()
-	a := f.activity
-	a.update(func() {
-		if a.now.logs != f.wal.seen.logs && a.now.logWrites != f.wal.seen.logWrites { // only this File could have read the rest
-			a.now.lostLogs++
-		}
-		a.isMuted, a.isCopying = false, false
-	})
+	f.activity.update(func() { f.activity.isMuted, f.activity.isOpen = false, false })
 	db := f.db
 	f.db = nil
 	return db.Close()

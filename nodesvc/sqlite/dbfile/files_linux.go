@@ -38,13 +38,39 @@ func openWritable(path string) (*os.File, error) {
 	return openFile(path, unix.O_RDWR|unix.O_NOFOLLOW, 0)
 }
 
-// openBeside opens a file that SQLite keeps beside a database. It returns nil if there is none.
-func openBeside(path string) (*os.File, error) {
-	file, err := openWritable(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+// beside is a file that SQLite keeps beside a database.
+type beside struct {
+	*os.File       // nil: there is none
+	stamp    Stamp // when it was opened, or last found at its path
+}
+
+// open opens the file that is at the path now, if there is one.
+func (b *beside) open(path string) (err error) {
+	b.close()
+	if b.File, err = openWritable(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
 	}
-	return file, err
+	var s unix.Stat_t
+	err = unix.Fstat(int(b.Fd()), &s)
+	b.stamp = stampOf(&s)
+	return err
+}
+
+// isAt reports whether the path still leads to the open file, or still to none.
+func (b *beside) isAt(path string) bool {
+	var s unix.Stat_t
+	if _ = unix.Lstat(path, &s); s.Ino != b.stamp.Inode { // no file has inode 0
+		return false
+	}
+	b.stamp = stampOf(&s)
+	return true
+}
+
+func (b *beside) close() {
+	closeFile(&b.File)
+	b.stamp = Stamp{}
 }
 
 // createBeside creates an empty file with the owner and mode of a database, as SQLite does, unless it exists.

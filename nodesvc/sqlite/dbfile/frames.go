@@ -27,16 +27,13 @@ func (h *frameHeader) sum() [2]uint32    { return readSum(h[16:]) }
 type frames struct {
 	pageSize  int // 0: the log has no header, so it is empty
 	bigEndian bool
-	salt      [8]byte
 	lacksSums bool // a committed frame has no checksum
 
 	// up to the last commit that was read:
-	count     uint32
-	last      frameHeader
+	Position
 	sum       [2]uint32
 	pageCount uint32 // of the database
 	commits   uint32
-	lastPage  uint64 // the hash of the page with which it has ended
 }
 
 // beginFrames reads the header of a log.
@@ -46,7 +43,7 @@ func beginFrames(log io.ReaderAt) (frames, error) {
 		return frames{}, ignoreEOF(err)
 	}
 	kind, size := binary.BigEndian.Uint32(header[:]), int(binary.BigEndian.Uint32(header[8:]))
-	l := frames{pageSize: size, bigEndian: kind&1 == 1, salt: [8]byte(header[16:]), sum: readSum(header[24:])}
+	l := frames{pageSize: size, bigEndian: kind&1 == 1, Position: Position{Salt: [8]byte(header[16:])}, sum: readSum(header[24:])}
 	if kind&^1 != logMagic || !validPageSize(size) || l.add([2]uint32{}, header[:24]) != l.sum {
 		return frames{}, nil
 	}
@@ -56,13 +53,13 @@ func beginFrames(log io.ReaderAt) (frames, error) {
 // readCommitted goes on up to a frame that the index names as committed, and calls each with the pages. The error is ErrChanged if the
 // log does not have these frames. After a large savepoint was rolled back, some versions of SQLite commit frames without salt and
 // checksum, and its readers trust the index. In a log with such frames, no checksum counts.
-func (l *frames) readCommitted(log io.ReaderAt, last uint32, each func(page, frame uint32)) error {
+func (l *frames) readCommitted(log io.ReaderAt, last uint32, each func(page uint32)) error {
 	buffer := buffers.Get().(*[pageBufferSize]byte)
 	defer buffers.Put(buffer)
 	size, isSound := frameHeaderSize+l.pageSize, true
-	for l.count < last {
-		read := buffer[:size*int(min(last-l.count, uint32(len(buffer)/size)))]
-		if n, err := log.ReadAt(read, l.offset(l.count+1)); n < len(read) {
+	for l.Frames < last {
+		read := buffer[:size*int(min(last-l.Frames, uint32(len(buffer)/size)))]
+		if n, err := log.ReadAt(read, l.offset(l.Frames+1)); n < len(read) {
 			return cmp.Or(ignoreEOF(err), ErrChanged)
 		}
 		for frame := range slices.Chunk(read, size) {
@@ -70,13 +67,13 @@ func (l *frames) readCommitted(log io.ReaderAt, last uint32, each func(page, fra
 			if !l.owns(&h) {
 				return ErrChanged
 			}
-			l.lacksSums = l.lacksSums || h.salt() != l.salt
+			l.lacksSums = l.lacksSums || h.salt() != l.Salt
 			isSound = isSound && l.add(l.add(l.sum, frame[:8]), frame[frameHeaderSize:]) == h.sum()
 			if h.pageCount() > 0 {
-				l.commit(frame, l.last.pageCount() > 0)
+				l.commit(frame, (*frameHeader)(&l.Last).pageCount() > 0)
 			}
-			l.count, l.last, l.sum = l.count+1, h, h.sum()
-			each(h.page(), l.count)
+			l.Frames, l.Last, l.sum = l.Frames+1, h, h.sum()
+			each(h.page())
 		}
 	}
 	if !isSound && !l.lacksSums {
@@ -86,18 +83,18 @@ func (l *frames) readCommitted(log io.ReaderAt, last uint32, each func(page, fra
 }
 
 // readValid goes on up to the last commit whose checksums are right, as SQLite does when it recovers a log.
-func (l *frames) readValid(log io.ReaderAt, each func(page, frame uint32)) error {
+func (l *frames) readValid(log io.ReaderAt, each func(page uint32)) error {
 	if l.pageSize == 0 {
 		return nil
 	}
 	frame, sum := make([]byte, frameHeaderSize+l.pageSize), l.sum
 	var pages []uint32 // of the transaction
 	for {
-		if n, err := log.ReadAt(frame, l.offset(l.count+uint32(len(pages))+1)); n < len(frame) {
+		if n, err := log.ReadAt(frame, l.offset(l.Frames+uint32(len(pages))+1)); n < len(frame) {
 			return ignoreEOF(err)
 		}
 		h := frameHeader(frame)
-		if sum = l.add(l.add(sum, frame[:8]), frame[frameHeaderSize:]); h.salt() != l.salt || h.page() == 0 || h.sum() != sum {
+		if sum = l.add(l.add(sum, frame[:8]), frame[frameHeaderSize:]); h.salt() != l.Salt || h.page() == 0 || h.sum() != sum {
 			return nil
 		}
 		if pages = append(pages, h.page()); h.pageCount() == 0 {
@@ -105,10 +102,10 @@ func (l *frames) readValid(log io.ReaderAt, each func(page, frame uint32)) error
 		}
 		l.commit(frame, len(pages) == 1)
 		for _, page := range pages {
-			l.count++
-			each(page, l.count)
+			l.Frames++
+			each(page)
 		}
-		l.last, l.sum, pages = h, sum, pages[:0]
+		l.Last, l.sum, pages = h, sum, pages[:0]
 	}
 }
 
@@ -116,15 +113,15 @@ func (l *frames) readValid(log io.ReaderAt, each func(page, frame uint32)) error
 func (l *frames) commit(frame []byte, followsCommit bool) {
 	h := frameHeader(frame)
 	hash := hashPage(h.page(), frame[frameHeaderSize:])
-	if !followsCommit || hash != l.lastPage {
+	if !followsCommit || hash != l.LastPage {
 		l.commits++
 	}
-	l.pageCount, l.lastPage = h.pageCount(), hash
+	l.pageCount, l.LastPage = h.pageCount(), hash
 }
 
 // readRest calls each with the frames after the last commit that was read, whether they are committed or not.
 func (l *frames) readRest(log io.ReaderAt, each func(*frameHeader)) error {
-	for number := l.count + 1; l.pageSize > 0; number++ {
+	for number := l.Frames + 1; l.pageSize > 0; number++ {
 		h, isThere, err := l.header(log, number)
 		if !isThere || !l.owns(&h) {
 			return err
@@ -139,19 +136,19 @@ func (l *frames) checkSalt(log io.ReaderAt) error {
 	if l.pageSize == 0 {
 		return nil
 	}
-	if begun, err := beginFrames(log); err != nil || begun.salt != l.salt {
+	if begun, err := beginFrames(log); err != nil || begun.Salt != l.Salt {
 		return errors.Join(ErrChanged, err)
 	}
 	return nil
 }
 
-// isIntact reports whether the log still has the last frame that was read.
+// isIntact reports whether frames were read, and the log still has the last one.
 func (l *frames) isIntact(log io.ReaderAt) (bool, error) {
-	if l.count == 0 {
-		return true, nil
+	if l.Frames == 0 || l.pageSize == 0 {
+		return false, nil
 	}
-	h, isThere, err := l.header(log, l.count)
-	return isThere && h == l.last, err
+	h, isThere, err := l.header(log, l.Frames)
+	return isThere && h == l.Last, err
 }
 
 func (l *frames) header(log io.ReaderAt, number uint32) (h frameHeader, isThere bool, err error) {
@@ -161,7 +158,7 @@ func (l *frames) header(log io.ReaderAt, number uint32) (h frameHeader, isThere 
 
 // owns reports whether a frame may be of this log, and not left from before its restart.
 func (l *frames) owns(h *frameHeader) bool {
-	return h.page() > 0 && (h.salt() == l.salt || h.salt() == [8]byte{})
+	return h.page() > 0 && (h.salt() == l.Salt || h.salt() == [8]byte{})
 }
 
 // offset is where a frame begins. Frames have numbers from 1.

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // hold says which locks a File has.
@@ -34,9 +32,9 @@ func (f *File) holdReader() {
 	if h, err := f.readHeader(); err != nil || !h.wal {
 		return
 	}
-	// The lock is on a descriptor of its own, because the index is opened again after each of its events.
+	// The lock is on a descriptor of its own, because the index may be opened again meanwhile.
 	if createBeside(f.path+indexSuffix, f.db) == nil {
-		f.readerIndex, _ = openBeside(f.path + indexSuffix)
+		f.readerIndex, _ = openWritable(f.path + indexSuffix)
 	}
 	if f.readerIndex == nil || retry(patience, func() error { return lock(f.readerIndex, shared, lockDatabaseReader) }) != nil {
 		f.releaseReader()
@@ -77,8 +75,7 @@ func (f *File) tryLock() error {
 	if err != nil {
 		return err
 	}
-	f.activity.drain()
-	f.activity.update(func() { f.activity.isMuted = true })
+	f.activity.mute(true)
 	return nil
 }
 
@@ -89,26 +86,13 @@ func (f *File) lockAlone() (err error) {
 		return err
 	}
 	w := &f.wal
-	closeFile(&w.index)
-	if w.index, err = openBeside(f.path + indexSuffix); err == nil && w.isIndexUsed() {
+	if err = w.index.open(f.path + indexSuffix); err == nil && w.isIndexUsed() {
 		err = errLocked
 	}
 	if err != nil {
 		unlockAll(f.db)
 	}
 	return err
-}
-
-// isIndexUsed reports whether a connection has the index open, with its lock or after it has lost that.
-func (w *wal) isIndexUsed() bool {
-	if w.index == nil {
-		return false
-	}
-	if kind := lockedBy(w.index, exclusive, lockInUse); kind != unix.F_UNLCK {
-		return kind == shared // otherwise the first connection is about to rebuild it
-	}
-	isOpen, _ := isOpenElsewhere(w.index)
-	return isOpen
 }
 
 // lockLog joins the connections that use the log, and keeps them from writing. If none reads, it keeps them from that too.
@@ -122,21 +106,20 @@ func (f *File) lockLog() (err error) {
 		}
 	}()
 	w := &f.wal
-	closeFile(&w.index)
-	if w.index, err = openBeside(f.path + indexSuffix); err != nil {
+	if err = w.index.open(f.path + indexSuffix); err != nil {
 		return err
 	}
 	if !w.isIndexUsed() {
 		return errLocked
 	}
-	if err := lock(w.index, shared, lockInUse); err != nil {
+	if err := lock(w.index.File, shared, lockInUse); err != nil {
 		return err
 	}
-	if w.isJoined, f.hold = true, holdIdle; lock(w.index, exclusive, lockAll) == nil {
+	if w.isJoined, f.hold = true, holdIdle; lock(w.index.File, exclusive, lockAll) == nil {
 		return nil
 	}
 	f.hold = holdWriters
-	if err := lock(w.index, exclusive, lockWriters); err != nil {
+	if err := lock(w.index.File, exclusive, lockWriters); err != nil {
 		return err
 	}
 	if header, err := w.liveHeader(); err != nil || !header.isValid() {
@@ -169,8 +152,7 @@ func (f *File) Unlock() {
 }
 
 func (f *File) unlock() {
-	f.activity.drain()
-	f.activity.update(func() { f.activity.isMuted = false })
+	f.activity.mute(false)
 	f.release(f.wal.isJoined)
 }
 
@@ -178,7 +160,7 @@ func (f *File) unlock() {
 // completing the database. Then release does that.
 func (f *File) release(wasConnection bool) {
 	if f.wal.isJoined {
-		unlockAll(f.wal.index)
+		unlockAll(f.wal.index.File)
 	}
 	unlockAll(f.db)
 	if f.hold, f.wal.isJoined = holdNone, false; wasConnection {

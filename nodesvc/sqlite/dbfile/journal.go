@@ -3,6 +3,9 @@ package dbfile
 import (
 	"encoding/binary"
 	"io"
+	"os"
+	"path/filepath"
+	"strings"
 )
 
 const (
@@ -16,6 +19,40 @@ type journal struct {
 	pageSize  int
 	pageCount uint32           // of the database before the transaction
 	pages     map[uint32]int64 // where the former content of each page is
+	nonce     uint32           // is another one for each transaction
+	super     string           // the path of the super-journal, once a transaction over several databases has begun to commit
+}
+
+// equals reports whether two readings have found the same of one transaction, or none.
+func (j *journal) equals(other *journal) bool {
+	if j == nil || other == nil {
+		return j == other
+	}
+	return j.nonce == other.nonce && len(j.pages) == len(other.pages) && j.super == other.super
+}
+
+// isCommitted reports whether the journal is one of several whose transaction SQLite has committed, by deleting their super-journal.
+// That is named after the main database. If the service has other paths than this process, both are looked for in dir.
+func (j *journal) isCommitted(dir string) bool {
+	for _, super := range []string{j.super, filepath.Join(dir, filepath.Base(j.super))} {
+		if _, err := os.Lstat(super[:max(0, strings.LastIndex(super, "-mj"))]); err == nil && j.super != "" {
+			_, err = os.Lstat(super)
+			return os.IsNotExist(err)
+		}
+	}
+	return false
+}
+
+// readSuper returns the path of the super-journal at the end of a journal, or "".
+func readSuper(file io.ReadSeeker) string {
+	const pathMax = 4096
+	size, _ := file.Seek(0, io.SeekEnd)
+	_, _ = file.Seek(max(0, size-pathMax), io.SeekStart)
+	end, _ := io.ReadAll(io.LimitReader(file, pathMax)) // after an error, the journal counts as one of a single database
+	if at := len(end) - 16; at > 0 && string(end[at+8:]) == journalMagic && binary.BigEndian.Uint32(end[at:]) <= uint32(at) {
+		return string(end[at-int(binary.BigEndian.Uint32(end[at:])) : at])
+	}
+	return ""
 }
 
 // readJournal reads a journal as SQLite does when it rolls back. It returns nil if there is no transaction in it.
@@ -29,6 +66,7 @@ func readJournal(file io.ReaderAt) (*journal, error) {
 	if !validPageSize(j.pageSize) || sector < 32 || sector > 65536 || sector&(sector-1) != 0 {
 		return nil, nil
 	}
+	j.nonce = binary.BigEndian.Uint32(header[12:])
 	// Each time that SQLite spills its cache, it begins another segment with a header of its own.
 	for at := int64(0); ; {
 		end, err := j.readSegment(file, at+sector, binary.BigEndian.Uint32(header[8:]), binary.BigEndian.Uint32(header[12:]))

@@ -77,22 +77,25 @@ func lockDatabase(db *os.File) error {
 // isOpenElsewhere reports whether the file is open besides this descriptor: only then does the kernel refuse a write lease. Locks do not
 // show idle connections with a rollback journal. Only the file's owner and root can know.
 func isOpenElsewhere(db *os.File) (isOpen, isKnown bool) {
-	err := tryLease(db)
-	var s unix.Stat_t
-	if err == unix.EACCES && os.Geteuid() == 0 && unix.Fstat(int(db.Fd()), &s) == nil { // the root of a container acts as the owner
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		_ = unix.Setfsuid(int(s.Uid)) // for this thread; it reports no errors
-		err = tryLease(db)
-		_ = unix.Setfsuid(0)
-	}
+	err := tryLease(db, exclusive)
 	return err == unix.EAGAIN, err == nil || err == unix.EAGAIN
 }
 
-func tryLease(db *os.File) error {
-	_, err := unix.FcntlInt(db.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
+// hasWriter reports whether a file that is open for reading may be open for writing elsewhere.
+func hasWriter(file *os.File) bool { return tryLease(file, shared) != nil }
+
+func tryLease(file *os.File, kind int) error {
+	_, err := unix.FcntlInt(file.Fd(), unix.F_SETLEASE, kind)
+	var s unix.Stat_t
+	if err == unix.EACCES && os.Geteuid() == 0 && unix.Fstat(int(file.Fd()), &s) == nil { // the root of a container acts as the owner
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		_ = unix.Setfsuid(int(s.Uid)) // for this thread; it reports no errors
+		defer unix.Setfsuid(0)
+		_, err = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, kind)
+	}
 	if err == nil {
-		_, _ = unix.FcntlInt(db.Fd(), unix.F_SETLEASE, unix.F_UNLCK) // cannot fail for a lease that is held
+		_, _ = unix.FcntlInt(file.Fd(), unix.F_SETLEASE, unix.F_UNLCK) // cannot fail for a lease that is held
 	}
 	return err
 }

@@ -51,8 +51,8 @@ func TestFramesReadUpToTheLastCommit(t *testing.T) {
 			if l.pageSize != 512 || err != nil {
 				t.Fatal(l, err)
 			}
-			if err := l.readValid(bytes.NewReader(log), func(_, _ uint32) {}); err != nil || l.count != want {
-				t.Fatalf("%d frames are committed (%v), want %d", l.count, err, want)
+			if err := l.readValid(bytes.NewReader(log), func(uint32) {}); err != nil || l.Frames != want {
+				t.Fatalf("%d frames are committed (%v), want %d", l.Frames, err, want)
 			}
 		}
 		f(log, 5)
@@ -76,20 +76,19 @@ func FuzzFrames(f *testing.F) {
 			return
 		}
 		trusting := l
-		if err := trusting.readCommitted(bytes.NewReader(log), uint32(count), func(_, _ uint32) {}); err == nil && trusting.count != uint32(count) {
-			t.Fatalf("%d frames were read, want %d", trusting.count, count)
+		if err := trusting.readCommitted(bytes.NewReader(log), uint32(count), func(uint32) {}); err == nil && trusting.Frames != uint32(count) {
+			t.Fatalf("%d frames were read, want %d", trusting.Frames, count)
 		}
 		last := uint32(0)
-		err = l.readValid(bytes.NewReader(log), func(page, frame uint32) {
-			if page == 0 || frame != last+1 {
-				t.Fatalf("page %d in frame %d comes after frame %d", page, frame, last)
+		err = l.readValid(bytes.NewReader(log), func(page uint32) {
+			if last++; page == 0 || l.Frames != last {
+				t.Fatalf("page %d in frame %d comes after frame %d", page, l.Frames, last-1)
 			}
-			last = frame
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if l.count > last || l.offset(l.count+1) > int64(len(log)) || l.count > 0 && (l.pageCount == 0 || l.commits == 0) {
+		if l.Frames > last || l.offset(l.Frames+1) > int64(len(log)) || l.Frames > 0 && (l.pageCount == 0 || l.commits == 0) {
 			t.Fatalf("%+v in %d bytes", l, len(log))
 		}
 	})

@@ -10,16 +10,17 @@ type pending struct {
 	pages  map[uint32]struct{}
 	extent extent
 	damage error // commits have vanished from the log
+	// isAttached says that a journal waits for the commit of several databases, which has no event of this one's files.
+	isAttached bool
 }
 
 // extent says which pages may have changed.
 type extent uint8
 
 const (
-	extentNamed       extent = iota // those that the log has named
-	extentCheckpoints               // the same, unless what looked like a checkpoint was another program
-	extentAny                       // SQLite may have changed any
-	extentForeign                   // another program may have changed any
+	extentNamed   extent = iota // those that the log has named
+	extentAny                   // SQLite may have changed any
+	extentForeign               // another program may have changed any
 )
 
 func (p *pending) add(page uint32) {

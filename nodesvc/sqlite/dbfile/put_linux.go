@@ -59,11 +59,7 @@ func (f *File) put(content Content, differing []uint32) error {
 // snapshotToReplace returns the newest state. If it is damaged or has pages of another size, that is the file as it is, in pages of
 // content's size.
 func (f *File) snapshotToReplace(content Content) (*snapshot, error) {
-	s := &snapshot{file: f}
-	now, err := f.follow()
-	if err == nil {
-		s, err = f.snapshot(now)
-	}
+	s, err := f.newest()
 	switch {
 	case err == nil && s.pageSize == content.PageSize():
 		return s, nil
@@ -167,7 +163,7 @@ func (f *File) endLog() error {
 	var random [12]byte
 	rand.Read(random[:])
 	info := emptyIndex([8]byte(random[:]), binary.NativeEndian.Uint32(random[8:]))
-	if _, err := f.wal.index.WriteAt(info[:], 0); err != nil || f.wal.log == nil {
+	if _, err := f.wal.index.WriteAt(info[:], 0); err != nil || f.wal.log.File == nil {
 		return err
 	}
 	return f.wal.log.Truncate(0)

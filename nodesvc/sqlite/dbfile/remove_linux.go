@@ -112,11 +112,7 @@ func (f *File) Copy(to string) error {
 }
 
 func (f *File) copy(to string) error {
-	s := &snapshot{file: f}
-	now, err := f.follow()
-	if err == nil {
-		s, err = f.snapshot(now)
-	}
+	s, err := f.newest()
 	defer s.close()
 	if err == nil && (s.log != nil || s.journal != nil) {
 		return replaceSynced(to, func(file *os.File) error { return writePages(file, s, allPages(s)) })

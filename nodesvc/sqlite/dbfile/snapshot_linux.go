@@ -5,15 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
+
+// errWriting is the ErrChanged of a database that a connection may be writing just now. Pausing that connection does not help.
+var errWriting = fmt.Errorf("%w", ErrChanged)
 
 // snapshot is a database as it is after its newest commit: the file, with some pages from a log or a journal in their places. It
 // implements Content. What was read from it counts only if check succeeds afterwards.
 type snapshot struct {
 	file      *File
-	began     counts
+	began     look
 	stat      unix.Stat_t
 	pageSize  int
 	pageCount uint32 // 0: the file is empty
@@ -29,14 +33,22 @@ type snapshot struct {
 	aheadFrom uint32 // the first page in ahead
 }
 
-// snapshot returns the newest state. The log has been followed since the events now. The caller closes the snapshot.
-func (f *File) snapshot(now counts) (*snapshot, error) {
-	s := &snapshot{file: f, began: now}
+// newest follows the files, and returns their newest state. The caller closes it, also after an error.
+func (f *File) newest() (*snapshot, error) {
+	if err := f.follow(); err != nil {
+		return &snapshot{file: f}, err
+	}
+	return f.snapshot()
+}
+
+// snapshot returns the newest state. The caller has followed the files, and closes the snapshot.
+func (f *File) snapshot() (*snapshot, error) {
+	s := &snapshot{file: f, began: f.looked}
 	if err := unix.Fstat(int(f.db.Fd()), &s.stat); err != nil || s.stat.Size == 0 {
 		return s, err
 	}
-	if w := &f.wal; w.frames.count > 0 {
-		s.log, s.frames, s.newest, s.pageSize, s.pageCount = w.log, w.frames, w.newest, w.frames.pageSize, w.frames.pageCount
+	if w := &f.wal; w.frames.Frames > 0 {
+		s.log, s.frames, s.newest, s.pageSize, s.pageCount = w.log.File, w.frames, w.newest, w.frames.pageSize, w.frames.pageCount
 		if h, err := f.readHeader(); err == nil && h.pageSize != s.pageSize {
 			return s, fmt.Errorf("%w: pages of the log have %d bytes, those of the database %d", ErrDamaged, s.pageSize, h.pageSize)
 		}
@@ -63,7 +75,12 @@ func (s *snapshot) openJournal() (err error) {
 	} else if err != nil {
 		return err
 	}
-	s.journal, err = readJournal(s.journalFile)
+	if s.journal, err = readJournal(s.journalFile); s.journal == nil {
+		return err
+	}
+	if s.journal.super = readSuper(s.journalFile); s.journal.isCommitted(filepath.Dir(s.file.path)) {
+		s.journal = nil
+	}
 	return err
 }
 
@@ -141,40 +158,42 @@ func (s *snapshot) check() error {
 	if !s.readsFile {
 		return nil
 	}
-	// A write shows before its event does. So a writer that may be in the middle of one counts too, unless its journal was read.
-	isWriting := s.isWriting()
-	now := s.file.activity.read()
-	if isWriting || now.writes() != s.began.writes() || s.log == nil && now.journalEnds != s.began.journalEnds {
+	// A write shows before its event does, so the writers come first.
+	f, isCopying, err := s.file, s.file.isCopying(), s.checkWriters()
+	if events := f.activity.read(); events.write > s.began.moment || f.stampNow() != s.began.file {
 		return ErrChanged
+	} else if isCopying && (f.wal.isWriting || events.logWrite > s.began.moment) { // it may have commits that the snapshot lacks
+		return errWriting
 	}
-	return nil
+	return err
 }
 
-// isWriting reports whether a connection may be writing pages to the database that the snapshot does not have from elsewhere.
-func (s *snapshot) isWriting() bool {
+// checkWriters returns an error if a connection without a log may have written a part of a transaction that no journal takes back.
+func (s *snapshot) checkWriters() error {
+	if s.log != nil {
+		return nil
+	}
 	f := s.file
-	if f.isCheckpointing() {
-		return true
-	}
-	if lockedBy(f.db, shared, lockShared) != exclusive {
-		return false
-	}
+	isLocked := lockedBy(f.db, shared, lockShared) == exclusive
 	again := snapshot{file: f}
 	defer again.close()
-	if err := again.openJournal(); err != nil || again.journal != nil {
-		return err != nil || s.journal == nil || len(again.journal.pages) != len(s.journal.pages)
+	if err := again.openJournal(); err != nil || !again.journal.equals(s.journal) {
+		return errors.Join(ErrChanged, err)
 	}
-	if s.log != nil { // the last connection copies the log back, or keeps the database for itself
-		rest := false
-		return s.frames.readRest(s.log, func(h *frameHeader) { rest = rest || h.pageCount() > 0 }) != nil || rest
+	if !isLocked || s.journal != nil || f.wal.log.File != nil {
+		return nil
 	}
-	if f.activity.read().log != logEmpty { // the log has got frames since, which such a connection copies without a lock of the index
-		return true
+	// With locking_mode=EXCLUSIVE a connection keeps its lock and its journal between transactions.
+	if again.journalFile != nil && hasWriter(again.journalFile) {
+		return nil
 	}
-	// The connection has no journal: it has committed, or it is one that writes without. Its first write shows only in the file's time.
-	lacksJournal := false
-	f.activity.update(func() { lacksJournal = f.activity.lacksJournal })
-	return lacksJournal || s.journal != nil || f.timeNow() != s.stat.Mtim.Nano()
+	return errWriting
+}
+
+// isCopying reports whether a connection has the locks with which it may copy a log to the database.
+func (f *File) isCopying() bool {
+	index := f.wal.index.File
+	return lockedBy(f.db, shared, lockShared) == exclusive || index == nil || lockedBy(index, shared, lockDatabaseReader) == exclusive
 }
 
 func (s *snapshot) close() {

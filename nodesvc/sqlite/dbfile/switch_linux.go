@@ -21,7 +21,7 @@ type habits struct {
 	usesLocks bool // unlike nolock=1 and some other VFS, which cannot open a database with a log
 	hadLog    bool // if it has none now, the service has left WAL mode
 
-	closes  uint64 // of the activity, at the last commit
+	closes  uint64 // the moment of the last one, at the last commit
 	since   time.Time
 	commits int // since then, that have followed no close, less those that have
 }
@@ -52,12 +52,10 @@ func (f *File) PreferLog(othersUseLocks bool) (switched bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	h := &f.habits
-	if h.hadLog = h.hadLog || f.wal.frames.count > 0; h.hadLog || f.hold != holdNone {
+	if h.hadLog = h.hadLog || f.wal.frames.Frames > 0; h.hadLog || f.hold != holdNone {
 		return false
 	}
-	var closes uint64
-	f.activity.update(func() { closes = f.activity.now.closes })
-	pays := h.isBusy(closes) || f.stat.Size > SmallMax
+	pays := h.isBusy(f.activity.soFar().close) || f.stat.Size > SmallMax
 	if mayHaveLog := h.usesLocks || othersUseLocks && f.stat.Size >= largeMin; !pays || !mayHaveLog {
 		return false
 	}
@@ -68,7 +66,7 @@ func (f *File) PreferLog(othersUseLocks bool) (switched bool) {
 	if hasBesides(f.path) || f.tryLock() != nil {
 		return false
 	}
-	h.hadLog = f.hold == holdAlone && !hasBesides(f.path) && f.switchToLog() == nil
+	h.hadLog = f.hold == holdAlone && !hasBesides(f.path) && f.follow() == nil && f.switchToLog() == nil
 	f.unlock()
 	f.awaitLog()
 	return h.hadLog
@@ -99,17 +97,14 @@ func (f *File) switchToLog() error {
 	if isAccepted {
 		f.accepted.head = page
 	}
-	if f.written = f.timeNow(); !f.replaced() {
-		f.accepted.Written = f.stat.Mtim.Nano()
-	}
-	return nil
+	return f.resume()
 }
 
 // IsCompared reports whether a large database is read as a whole after each commit, because the service wants a rollback journal.
 func (f *File) IsCompared() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.stat.Size < largeMin || f.wal.log != nil {
+	if f.stat.Size < largeMin || f.wal.log.File != nil {
 		return false
 	}
 	h, err := f.readHeader()

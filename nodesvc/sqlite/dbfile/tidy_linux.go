@@ -8,12 +8,13 @@ import (
 	"slices"
 )
 
-// Tidy leaves the database as one file, as SQLite's last connection does, unless a connection has it open. Nothing is lost by it.
+// Tidy leaves the database as one file, as SQLite's last connection does, unless a connection has it open. Nothing is lost by it. If
+// nothing has changed since the last Accept, Mark is that of the files afterwards.
 func (f *File) Tidy() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
-	if err := f.tidy(); err != nil {
+	if err := errors.Join(f.tidy(), f.follow()); err != nil {
 		return fmt.Errorf("cannot copy the log of %s back: %w", f.name, err)
 	}
 	return nil
@@ -24,16 +25,11 @@ func (f *File) tidy() error {
 		return nil
 	}
 	f.hold = holdAlone
-	f.activity.drain()
-	f.activity.update(func() { f.activity.isMuted = true })
+	f.activity.mute(true)
 	defer f.unlock()
-	now, err := f.follow()
-	if err != nil || f.pending.damage != nil {
-		return err
-	}
-	s, err := f.snapshot(now)
+	s, err := f.newest()
 	defer s.close()
-	if err != nil || s.journal != nil || s.pageCount == 0 { // SQLite decides what becomes of an interrupted transaction
+	if err != nil || f.pending.damage != nil || s.journal != nil || s.pageCount == 0 { // SQLite decides what becomes of an interrupted transaction
 		return err
 	}
 	if err := s.flatten(); err != nil {
@@ -63,14 +59,10 @@ func (f *File) emptyLog() error {
 	if f.hold == holdWriters {
 		return ErrBusy
 	}
-	now, err := f.follow()
+	s, err := f.newest()
+	defer s.close()
 	if err != nil || f.pending.damage != nil {
 		return errors.Join(err, f.pending.damage)
-	}
-	s, err := f.snapshot(now)
-	defer s.close()
-	if err != nil {
-		return err
 	}
 	if s.journal != nil || s.pageCount == 0 { // SQLite decides what becomes of an interrupted transaction
 		return ErrBusy
@@ -109,17 +101,4 @@ func (s *snapshot) flatten() error {
 		return err
 	}
 	return truncate(s.file.db, SizeOf(s))
-}
-
-// resume follows the files from their present state on, which is the File's own work. It has others locked out.
-func (f *File) resume() error {
-	f.wal.forget()
-	now := f.activity.read()
-	f.activity.update(func() { f.activity.seen, f.activity.writer = now, writerNone })
-	f.wal.seen, f.wal.isBegun, f.written = now, false, f.timeNow()
-	if f.replaced() {
-		return nil
-	}
-	f.accepted.Stamp = stampOf(&f.stat)
-	return f.wal.follow(now, &pending{})
 }

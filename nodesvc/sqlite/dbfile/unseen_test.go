@@ -97,7 +97,7 @@ func TestPaddingIsNoCommit(t *testing.T) {
 	for value := range 3 {
 		c.do("UPDATE t SET a = ?", value+10)
 	}
-	if _, err := f.follow(); err != nil || f.wal.frames.commits != 3 || f.wal.frames.count <= 3 {
-		t.Errorf("%d commits in %d frames: %v", f.wal.frames.commits, f.wal.frames.count, err)
+	if err := f.follow(); err != nil || f.wal.frames.commits != 3 || f.wal.frames.Frames <= 3 {
+		t.Errorf("%d commits in %d frames: %v", f.wal.frames.commits, f.wal.frames.Frames, err)
 	}
 }

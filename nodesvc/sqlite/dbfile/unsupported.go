@@ -52,33 +52,37 @@ func Sync(string) error { return errLinux }
 
 // The methods are never called, because Open fails.
 
-func (*File) Changes(time.Duration) (*Changes, error)        { return nil, errLinux }
-func (*File) Verify(Content, uint32, uint32) (uint32, error) { return 0, errLinux }
-func (*File) Put(Content, []uint32) error                    { return errLinux }
-func (*File) Lock(time.Duration) error                       { return errLinux }
-func (*File) Move(string) error                              { return errLinux }
-func (*File) Copy(string) error                              { return errLinux }
-func (*File) Remove() error                                  { return errLinux }
-func (*File) Tidy() error                                    { return errLinux }
-func (*File) EmptyLog() error                                { return errLinux }
-func (*File) Close() error                                   { return errLinux }
-func (*File) Accept(*Changes)                                {}
-func (*File) PageSize() int                                  { return 0 }
-func (*File) UsesLocks() bool                                { return false }
-func (*File) KeptLocked() error                              { return nil }
-func (*File) Forget()                                        {}
-func (*Changes) AreIn(Content) (bool, error)                 { return false, errLinux }
-func (*Changes) Equal(*Changes) bool                         { return false }
-func (*Changes) AreWhole() bool                              { return false }
-func (*File) Follow() bool                                   { return false }
-func (*File) Unlock()                                        {}
-func (*File) Replaced() bool                                 { return false }
-func (*File) IsOpenElsewhere() bool                          { return false }
-func (*File) IsWriting() bool                                { return false }
-func (*File) IsCompared() bool                               { return false }
-func (*File) PreferLog(bool) bool                            { return false }
-func (*File) Info() Info                                     { return Info{} }
-func (*File) Mark() Mark                                     { return Mark{} }
-func (*Changes) Numbers() []uint32                           { return nil }
-func (*Changes) IsSame() bool                                { return false }
-func (*Changes) Check() error                                { return errLinux }
+func (*File) Changes(time.Duration) (*Changes, error)  { return nil, errLinux }
+func (*File) Pending() (func(uint32) bool, bool, bool) { return nil, true, true }
+func (*File) Learn(Content, uint32, []byte)            {}
+func (*File) IsIndexUsed() bool                        { return false }
+func (*File) Put(Content, []uint32) error              { return errLinux }
+func (*File) Lock(time.Duration) error                 { return errLinux }
+func (*File) Move(string) error                        { return errLinux }
+func (*File) Copy(string) error                        { return errLinux }
+func (*File) Remove() error                            { return errLinux }
+func (*File) Tidy() error                              { return errLinux }
+func (*File) EmptyLog() error                          { return errLinux }
+func (*File) Close() error                             { return errLinux }
+func (*File) Accept(*Changes)                          {}
+func (*File) PageSize() int                            { return 0 }
+func (*File) UsesLocks() bool                          { return false }
+func (*File) KeptLocked() error                        { return nil }
+func (*File) Forget()                                  {}
+func (*Changes) AreIn(Content) (bool, error)           { return false, errLinux }
+func (*Changes) Equal(*Changes) bool                   { return false }
+func (*Changes) AreWhole() bool                        { return false }
+func (*File) Follow() bool                             { return false }
+func (*File) Unlock()                                  {}
+func (*File) Replaced() bool                           { return false }
+func (*File) IsOpenElsewhere() bool                    { return false }
+func (*File) IsWriting() bool                          { return false }
+func (*File) IsCompared() bool                         { return false }
+func (*File) PreferLog(bool) bool                      { return false }
+func (*File) Info() Info                               { return Info{} }
+func (*File) Mark() Mark                               { return Mark{} }
+func (*Changes) Numbers() []uint32                     { return nil }
+func (*Changes) IsSame() bool                          { return false }
+func (*Changes) Check() error                          { return errLinux }
+func (*Changes) Sum() uint64                           { return 0 }
+func (*File) Distrust()                                {}

@@ -25,175 +25,170 @@ const (
 
 // wal follows the logs of a database: one after another, because the last connection deletes each.
 type wal struct {
-	path     string // of the database
-	db       *os.File
-	activity *Activity
+	path string // of the database
+	db   *os.File
 
-	log, index *os.File // nil: there is none
-	isJoined   bool     // the File counts as a connection, so the index is valid
-	isOpened   bool     // the files were looked for
-	isBegun    bool     // follow has succeeded: frames that it finds from now on are new
+	log, index beside
+	isJoined   bool // the File counts as a connection, so the index is valid
+	isCurrent  bool // the last read has succeeded
 
-	seen      counts      // before the last read
 	header    indexHeader // at the last read, if connections were using the index
 	isWriting bool        // a transaction was open then: it can commit without another event
 	frames    frames
 	newest    map[uint32]uint32 // page → its newest frame
-	// uncopied is one more than the count of checkpoints at a time when only the log had the last commit; 0: there was no such time.
-	uncopied uint64
 }
 
-// follow reads what was committed since the last call, and adds its pages to p. now are the events so far.
-func (w *wal) follow(now counts, p *pending) error {
-	if now.lostLogs != w.seen.lostLogs {
-		p.widen(extentAny)
-	}
-	isNew := !w.isOpened || now.logs != w.seen.logs
-	isQuiet := now.logWrites == w.seen.logWrites && now.indexEvents == w.seen.indexEvents && now.checkpoints == w.seen.checkpoints
-	if !isNew && !w.isWriting && isQuiet {
-		w.seen = now
-		return nil
-	}
-	err := w.reopen(now, isNew, p)
-	before := w.frames.last
-	if err == nil && w.log != nil {
-		err = w.read(p)
-	} else if err == nil && now.log >= logWritten { // its removal shows before the event does
-		p.widen(extentAny)
-	}
-	if err != nil {
-		w.isWriting = true // the next call reads again
+// reading says how the log relates to the position at which the last read had ended.
+type reading struct {
+	continues  bool // the log has that position, so all commits since were read
+	isCounted  bool // or else the index counts exactly the commits that were found
+	hasCommits bool // the log has some
+	hadCommits bool // so had the one before it, which was removed since, and read to its end
+	hasLost    bool // the log has not restarted, and lacks that position
+}
+
+// open goes to a position that an earlier File has read. Its frames count as committed, also if they have no checksums.
+func (w *wal) open(position Position) error {
+	err := w.log.open(w.path + logSuffix)
+	if w.frames.Position = position; err != nil || w.log.File == nil || position.Frames == 0 {
 		return err
 	}
-	w.tellActivity(now, w.frames.last != before)
-	w.seen, w.isBegun = now, true
-	return nil
-}
-
-// reopen opens the files that are beside the database now.
-func (w *wal) reopen(now counts, isNew bool, p *pending) (err error) {
-	if isNew {
-		if err := w.finish(now, p); err != nil {
-			return err
-		}
-		if w.log, err = openBeside(w.path + logSuffix); err != nil {
-			return err
-		}
-		if w.log != nil && !w.activity.holdLog(now) {
-			closeFile(&w.log)
-			return ErrChanged
-		}
-		w.isOpened = true
-	}
-	if w.isJoined || w.index != nil && !isNew && now.indexEvents == w.seen.indexEvents {
-		return nil
-	}
-	if closeFile(&w.index); w.log != nil {
-		w.index, err = openBeside(w.path + indexSuffix)
-	}
-	return err
-}
-
-// finish reads the rest of a log that was deleted. Its pages are in the database by now.
-func (w *wal) finish(now counts, p *pending) error {
-	if w.log == nil {
-		return nil
-	}
-	defer w.forget()
 	begun, err := beginFrames(w.log)
-	continues, continuesErr := w.continues(begun)
-	if w.lostCommits(now) {
-		p.damage = errLostCommits
+	newest := map[uint32]uint32{}
+	if begun.Salt == position.Salt && begun.readCommitted(w.log, position.Frames, func(page uint32) { newest[page] = begun.Frames }) == nil &&
+		begun.Position == position {
+		w.frames, w.newest = begun, newest
 	}
-	if !continues {
-		if w.frames = begun; w.mayHaveRestarted(now) {
-			p.widen(extentAny)
+	return err
+}
+
+// read reads what was committed since the last call, and adds its pages to p. After an error, the next call reads them again.
+func (w *wal) read(p *pending) (found reading, err error) {
+	w.isCurrent = false
+	hadLog, isSame := w.log.File != nil, w.log.isAt(w.path+logSuffix)
+	if !isSame {
+		if hadLog {
+			found, err = w.readRemoved(p)
+		}
+		w.frames, w.newest, w.header = frames{}, nil, indexHeader{}
+		err = errors.Join(err, w.log.open(w.path+logSuffix))
+	}
+	if w.log.File == nil {
+		if w.frames, w.isWriting = (frames{}), false; !w.isJoined {
+			w.index.close()
+		}
+	} else if err == nil {
+		removed := found
+		found, err = w.readLog(p)
+		found.hadCommits, found.hasLost = removed.hadCommits, found.hasLost || removed.hasLost
+	}
+	if w.isCurrent = err == nil; err != nil && hadLog && !isSame {
+		p.widen(extentAny)
+	}
+	return found, err
+}
+
+// readRemoved reads the rest of a log that was deleted. Its pages are in the database by now, so it does not matter which were committed.
+func (w *wal) readRemoved(p *pending) (found reading, err error) {
+	begun, err := beginFrames(w.log)
+	continues, hasLost, continuesErr := w.continues(begun, indexHeader{})
+	if continues {
+		begun = w.frames
+	}
+	found = reading{hadCommits: continues, hasLost: hasLost}
+	err = errors.Join(err, continuesErr, begun.readRest(w.log, func(h *frameHeader) {
+		p.add(h.page())
+		found.hadCommits = found.hadCommits || h.pageCount() > 0
+	}))
+	return found, err
+}
+
+// continues reports whether the log with these headers still has the frames that were read, of which there are some. If not, hasLost says
+// that it has not restarted either.
+func (w *wal) continues(begun frames, header indexHeader) (continues, hasLost bool, err error) {
+	if w.frames.Frames == 0 || begun.Salt != w.frames.Salt {
+		return false, false, nil
+	}
+	isIntact, err := w.frames.isIntact(w.log)
+	if isIntact && (!header.isValid() || header.frames() >= w.frames.Frames) {
+		return true, false, nil
+	}
+	return false, true, errors.Join(err, begun.checkSalt(w.log))
+}
+
+// readLog reads the open log as far as it is committed.
+func (w *wal) readLog(p *pending) (found reading, err error) {
+	header, err := w.readIndex()
+	if err != nil {
+		return found, err
+	}
+	next, newest, commits := w.frames, w.newest, uint32(0)
+	if found.continues = header.isValid() && header == w.header && next.Frames > 0; !found.continues {
+		begun, err := w.begin(header)
+		if err == nil {
+			found.continues, found.hasLost, err = w.continues(begun, header)
+		}
+		if err != nil {
+			return found, err
+		}
+		if !found.continues {
+			next, newest, commits = begun, map[uint32]uint32{}, w.readOverwritten(begun, p)
 		}
 	}
-	if err = errors.Join(err, continuesErr, w.frames.readRest(w.log, func(h *frameHeader) { p.add(h.page()) })); err != nil {
-		p.widen(extentAny)
+	var pages []uint32
+	if err := w.readFrames(&next, header, func(page uint32) { pages = append(pages, page) }); err != nil {
+		return found, err
 	}
-	return err
+	for i, page := range pages {
+		newest[page] = next.Frames - uint32(len(pages)-1-i)
+		p.add(page)
+	}
+	found.hasCommits = next.Frames > 0
+	found.isCounted = !found.continues && header.isValid() && w.header.isValid() && header.commits()-w.header.commits() == commits+next.commits
+	w.frames, w.newest, w.header = next, newest, header
+	return found, nil
 }
 
-// forget closes the log. The next call of follow reads the one that is there from its beginning.
-func (w *wal) forget() {
-	closeFile(&w.log)
-	w.activity.update(func() { w.activity.isLogHeld = false })
-	w.isOpened, w.isWriting, w.header, w.frames, w.newest, w.uncopied = false, false, indexHeader{}, frames{}, nil, 0
+// readOverwritten reads the commits from before a restart that were not read yet. They are usually still there, after the new frames.
+func (w *wal) readOverwritten(begun frames, p *pending) (commits uint32) {
+	old := w.frames
+	if isIntact, _ := old.isIntact(w.log); isIntact && old.Salt != begun.Salt {
+		_ = old.readValid(w.log, p.add) // after an error the commits do not add up
+	}
+	return old.commits - w.frames.commits
 }
 
-// continues reports whether the log with this header still has the frames that were read, of which there are some.
-func (w *wal) continues(begun frames) (bool, error) {
-	if w.frames.count == 0 || begun.salt != w.frames.salt {
-		return false, nil
+// readIndex returns the header of the index if connections use it, and finds out whether one of them is writing.
+func (w *wal) readIndex() (header indexHeader, err error) {
+	if err := w.openIndex(); err != nil {
+		return header, err
 	}
-	return w.frames.isIntact(w.log)
-}
-
-// mayHaveRestarted reports whether frames may have been overwritten before they were read. That takes a checkpoint, and a write after it.
-// That write may be under way: the index and the log show a restart before its event does.
-func (w *wal) mayHaveRestarted(now counts) bool {
-	return now.checkpoints != w.seen.checkpoints && (now.rewrites != w.seen.rewrites || now.log == logCopied)
-}
-
-// lostCommits reports whether the frames that were read, and are gone now, had the only copy of a commit.
-func (w *wal) lostCommits(now counts) bool {
-	return w.frames.count > 0 && now.checkpoints+1 == w.uncopied
-}
-
-// read reads the open log as far as it is committed.
-func (w *wal) read(p *pending) error {
-	w.isWriting = w.index != nil && lockedBy(w.index, shared, lockWriter) == exclusive // first: a commit ends before the lock does
-	header, err := w.liveHeader()
-	if err == nil && header.isValid() && !w.isWriting {
-		w.isWriting, err = w.isCommittingAlone(header)
+	w.isWriting = w.index.File != nil && lockedBy(w.index.File, shared, lockWriter) == exclusive // first: a commit ends before the lock does
+	if header, err = w.liveHeader(); err != nil || !header.isValid() || w.isWriting || lockedBy(w.db, shared, lockShared) != exclusive {
+		return header, err
 	}
-	if err != nil || header.isValid() && header == w.header {
-		return err
-	}
-	begun, err := w.begin(header)
-	if err != nil {
-		return err
-	}
-	continues, err := w.continues(begun)
-	switch {
-	case err != nil:
-		return err
-	case continues && header.isValid() && header.frames() < w.frames.count && w.isWriting:
-		return nil // a commit was read by its checksums before it has reached the index
-	case continues && (!header.isValid() || header.frames() >= w.frames.count):
-		err = w.readFrames(header, p)
-	default:
-		err = w.readRestarted(begun, header, p)
-	}
-	if w.header = header; err != nil {
-		w.header, w.frames, w.newest = indexHeader{}, frames{}, nil
-		p.widen(extentAny)
-	}
-	return err
-}
-
-// isCommittingAlone reports whether a commit is in the log and not yet in a header of the index. A connection that has turned to
-// locking_mode=EXCLUSIVE keeps the index, but does not take the writer's lock.
-func (w *wal) isCommittingAlone(header indexHeader) (isCommitting bool, err error) {
-	if lockedBy(w.db, shared, lockShared) != exclusive {
-		return false, nil
-	}
+	// A connection that has turned to locking_mode=EXCLUSIVE keeps the index, but does not take the writer's lock.
 	rest, err := beginFrames(w.log)
-	if rest.count = header.frames(); err == nil {
-		err = rest.readRest(w.log, func(h *frameHeader) { isCommitting = isCommitting || h.pageCount() > 0 && h.salt() == rest.salt })
+	if rest.Frames = header.frames(); err == nil {
+		err = rest.readRest(w.log, func(h *frameHeader) { w.isWriting = w.isWriting || h.pageCount() > 0 })
 	}
-	return isCommitting, err
+	return header, err
+}
+
+func (w *wal) openIndex() error {
+	if w.isJoined || w.index.isAt(w.path+indexSuffix) {
+		return nil
+	}
+	return w.index.open(w.path + indexSuffix)
 }
 
 // liveHeader returns the header of the index if connections use it. Otherwise it may be from before a crash, and the result is zero.
 func (w *wal) liveHeader() (header indexHeader, err error) {
-	if w.index == nil {
+	if w.index.File == nil {
 		return header, nil
 	}
 	err = retry(indexWait, func() error {
-		if !w.isJoined && lockedBy(w.index, exclusive, lockInUse) != shared {
+		if !w.isJoined && !w.isIndexUsed() {
 			return nil
 		}
 		var info [2 * indexHeaderSize]byte
@@ -208,10 +203,24 @@ func (w *wal) liveHeader() (header indexHeader, err error) {
 		}
 		return nil
 	})
-	if err == ErrBusy {
-		return header, nil
+	// A connection has the old index open for a moment before it locks and empties it.
+	isOld := header.salt() == w.frames.Salt && header.frames() < w.frames.Frames && !w.isJoined && lockedBy(w.index.File, exclusive, lockInUse) != shared
+	if err == ErrBusy || isOld {
+		return indexHeader{}, nil
 	}
 	return header, err
+}
+
+// isIndexUsed reports whether a connection has the index open, with its lock or after it has lost that.
+func (w *wal) isIndexUsed() bool {
+	if w.index.File == nil {
+		return false
+	}
+	if kind := lockedBy(w.index.File, exclusive, lockInUse); kind != unix.F_UNLCK {
+		return kind == shared // otherwise the first connection is about to rebuild it
+	}
+	isOpen, _ := isOpenElsewhere(w.index.File)
+	return isOpen
 }
 
 // begin returns the beginning of the log that a header of the index is about.
@@ -220,7 +229,7 @@ func (w *wal) begin(header indexHeader) (frames, error) {
 		return frames{}, nil
 	}
 	begun, err := beginFrames(w.log)
-	if err == nil && header.isValid() && (begun.pageSize == 0 || begun.salt != header.salt()) {
+	if err == nil && header.isValid() && (begun.pageSize == 0 || begun.Salt != header.salt()) {
 		err = w.mismatch(header)
 	}
 	return begun, err
@@ -228,60 +237,36 @@ func (w *wal) begin(header indexHeader) (frames, error) {
 
 // mismatch returns the error for a log that does not have what a header of the index says.
 func (w *wal) mismatch(header indexHeader) error {
-	var log unix.Stat_t
-	if again, err := w.liveHeader(); err != nil || again != header || unix.Fstat(int(w.log.Fd()), &log) != nil || log.Nlink == 0 {
+	if again, err := w.liveHeader(); err != nil || again != header || !w.log.isAt(w.path+logSuffix) {
 		return errors.Join(ErrChanged, err)
 	}
 	return errLogHeader
 }
 
-// readRestarted reads a log from its beginning. Commits before the restart that were not read yet are usually still there, after the new
-// frames. The index counts commits, which shows whether all were found.
-func (w *wal) readRestarted(begun frames, header indexHeader, p *pending) error {
-	old, before := w.frames, w.frames.commits
-	if w.lostCommits(w.activity.read()) {
-		p.damage = errLostCommits
-	}
-	if isIntact, err := old.isIntact(w.log); err == nil && isIntact && old.count > 0 && old.salt != begun.salt {
-		_ = old.readValid(w.log, func(page, _ uint32) { p.add(page) }) // after an error the commits do not add up
-	}
-	w.frames, w.newest, w.uncopied = begun, nil, 0
-	if err := w.readFrames(header, p); err != nil {
+// readFrames reads on to the last commit: by the index, or without one by the checksums.
+func (w *wal) readFrames(l *frames, header indexHeader, each func(page uint32)) error {
+	if header.isValid() {
+		err := l.readCommitted(w.log, header.frames(), each)
+		if err == ErrChanged {
+			err = w.mismatch(header)
+		}
 		return err
 	}
-	now := w.activity.read()
-	isCounted := header.isValid() && w.header.isValid() && now.indexEvents == w.seen.indexEvents &&
-		header.commits()-w.header.commits() == old.commits-before+w.frames.commits
-	if w.mayHaveRestarted(now) && !isCounted {
-		p.widen(extentAny)
-	}
-	return nil
-}
-
-// readFrames reads on to the last commit.
-func (w *wal) readFrames(header indexHeader, p *pending) (err error) {
-	if w.newest == nil {
-		w.newest = map[uint32]uint32{}
-	}
-	each := func(page, frame uint32) {
-		w.newest[page] = frame
-		p.add(page)
-	}
-	if !header.isValid() {
-		err = errors.Join(w.frames.readValid(w.log, each), w.frames.checkSalt(w.log), w.checkRest()) // a restart looks like the log's end
-	} else if err = w.frames.readCommitted(w.log, header.frames(), each); err == ErrChanged {
-		err = w.mismatch(header)
+	err := errors.Join(l.readValid(w.log, each), l.checkSalt(w.log), w.checkRest(l)) // a restart looks like the log's end
+	// A connection that has come meanwhile may have a commit with checksums that is not in its index yet.
+	if again, _ := w.readIndex(); again.isValid() {
+		return ErrChanged
 	}
 	return err
 }
 
 // checkRest returns an error if a connection that needs no index has a commit after the last one with checksums.
-func (w *wal) checkRest() error {
+func (w *wal) checkRest(l *frames) error {
 	isCommitted := false
-	err := w.frames.readRest(w.log, func(h *frameHeader) {
+	err := l.readRest(w.log, func(h *frameHeader) {
 		isCommitted = isCommitted || h.salt() == [8]byte{} && h.pageCount() > 0
 	})
-	if !isCommitted || w.index != nil || lockedBy(w.db, shared, lockShared) != exclusive {
+	if !isCommitted || w.index.File != nil || lockedBy(w.db, shared, lockShared) != exclusive {
 		return err
 	}
 	if info, err := w.log.Stat(); err != nil || time.Since(info.ModTime()).Abs() < checksumWait {
@@ -290,23 +275,7 @@ func (w *wal) checkRest() error {
 	return errNoChecksums
 }
 
-// tellActivity says whether there are frames that a checkpoint could copy, unless the log has been written since now.
-func (w *wal) tellActivity(now counts, hasNewCommits bool) {
-	a := w.activity
-	a.update(func() {
-		switch {
-		case a.now.logWrites != now.logWrites || a.now.logs != now.logs || w.isWriting:
-		case w.frames.count == 0:
-			a.log = logEmpty
-		case a.log == logEmpty:
-			a.log = logOld
-		case a.log == logWritten && hasNewCommits && w.isBegun && a.now.checkpoints == w.seen.checkpoints:
-			w.uncopied = a.now.checkpoints + 1
-		}
-	})
-}
-
 func (w *wal) close() {
-	w.forget()
-	closeFile(&w.index)
+	w.log.close()
+	w.index.close()
 }

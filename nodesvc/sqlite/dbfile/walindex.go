@@ -48,11 +48,11 @@ func newIndexHeader(l *frames, commits uint32) (h indexHeader) {
 		h[13] = 1
 	}
 	order.PutUint16(h[14:], uint16(l.pageSize)|uint16(l.pageSize>>16))
-	order.PutUint32(h[16:], l.count)
+	order.PutUint32(h[16:], l.Frames)
 	order.PutUint32(h[20:], l.pageCount)
 	order.PutUint32(h[24:], l.sum[0])
 	order.PutUint32(h[28:], l.sum[1])
-	copy(h[32:], l.salt[:])
+	copy(h[32:], l.Salt[:])
 	sum := checksum(nativeBigEndian, [2]uint32{}, h[:40])
 	order.PutUint32(h[40:], sum[0])
 	order.PutUint32(h[44:], sum[1])
@@ -61,7 +61,7 @@ func newIndexHeader(l *frames, commits uint32) (h indexHeader) {
 
 // emptyIndex is the first part of an index whose log is empty.
 func emptyIndex(salt [8]byte, commits uint32) (info [indexInfoSize]byte) {
-	h := newIndexHeader(&frames{salt: salt}, commits)
+	h := newIndexHeader(&frames{Position: Position{Salt: salt}}, commits)
 	copy(info[:], h[:])
 	copy(info[indexHeaderSize:], h[:])
 	for i := 1; i < readMarkCount; i++ {

@@ -1,0 +1,123 @@
+package audit
+
+import (
+	"bytes"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// StepSize is how many bytes a step compares. The key's requests wait meanwhile, for about a millisecond.
+const StepSize = 512 << 10
+
+// Capture is the part of the dbfile.File that follows a database which an audit uses.
+type Capture interface {
+	IsIndexUsed() bool
+	Pending() (isNamed func(page uint32) bool, isAll, isAny bool)
+	Learn(content dbfile.Content, number uint32, page []byte)
+}
+
+// Difference is the error for a file that the store should be equal to, and is not.
+type Difference struct {
+	What    string
+	IsInLog bool // SQLite has written what differs, so it has not rotted
+}
+
+func (d *Difference) Error() string { return "an audit has found that " + d.What }
+
+// Pages is how far a database is compared. Its zero value is before the first page.
+type Pages struct {
+	done uint32
+	// suspects differed while the capture was about to compare all pages. Each has the checksum of the stored page; page 0 is the size.
+	suspects map[uint32]uint32
+}
+
+// Step compares the next pages with stored, which is the state that the capture has accepted last, and reports whether all are equal.
+// The error is a *Difference, or ErrLater if the capture has to go on first.
+func (p *Pages) Step(open Opener, stored dbfile.Content, capture Capture) (isDone bool, err error) {
+	isIndexUsed := capture.IsIndexUsed()
+	file, err := OpenDatabase(open, isIndexUsed)
+	if err != nil {
+		return false, err
+	}
+	defer file.Close()
+	numbers, done := append(slices.Collect(maps.Keys(p.suspects)), 0), p.done
+	for end := min(stored.PageCount(), done+uint32(max(StepSize/stored.PageSize(), file.frames))); done < end; {
+		done++
+		numbers = append(numbers, done)
+	}
+	differing, err := p.compare(file, stored, numbers, capture)
+	if err == nil {
+		err = file.check()
+	}
+	if err == nil && len(differing) > 0 {
+		if err = judge(differing, file, stored, capture); err != nil && capture.IsIndexUsed() != isIndexUsed {
+			err = ErrLater // a commit may have checksums, and not be in the index
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+	if p.done, p.suspects = done, differing; done >= stored.PageCount() && len(differing) > 0 {
+		return false, ErrLater
+	}
+	return done >= stored.PageCount(), nil
+}
+
+// compare returns the pages that differ, except suspects that the capture has replicated since.
+func (p *Pages) compare(file *Database, stored dbfile.Content, numbers []uint32, capture Capture) (map[uint32]uint32, error) {
+	differing := make(map[uint32]uint32)
+	is, shouldBe := make([]byte, stored.PageSize()), make([]byte, stored.PageSize())
+	for _, number := range numbers {
+		sum, isEqual := stored.PageCount(), dbfile.SizeOf(file) == dbfile.SizeOf(stored)
+		if number > stored.PageCount() {
+			continue
+		} else if number > 0 {
+			if err := stored.ReadPage(number, shouldBe); err != nil {
+				return nil, err
+			}
+			capture.Learn(stored, number, shouldBe)
+			if isEqual = number <= file.pageCount && file.pageSize == len(is); isEqual {
+				if err := file.ReadPage(number, is); err != nil {
+					return nil, err
+				}
+				isEqual = areEqual(number, is, shouldBe)
+			}
+			sum = crc32.ChecksumIEEE(shouldBe)
+		}
+		if before, isSuspect := p.suspects[number]; !isEqual && (!isSuspect || before == sum) {
+			differing[number] = sum
+		}
+	}
+	return differing, nil
+}
+
+// areEqual compares two pages. Of the first one it leaves out the kind of journal, the counters and the version of SQLite.
+func areEqual(number uint32, is, shouldBe []byte) bool {
+	if number == 1 {
+		for _, part := range [...][2]int{{18, 20}, {24, 28}, {40, 44}, {92, 100}} {
+			copy(is[part[0]:part[1]], shouldBe[part[0]:])
+		}
+	}
+	return bytes.Equal(is, shouldBe)
+}
+
+// judge removes the pages that the log has named since the last capture, and returns a *Difference for one that no commit explains.
+func judge(differing map[uint32]uint32, file *Database, stored dbfile.Content, capture Capture) error {
+	isNamed, isAll, isAny := capture.Pending()
+	maps.DeleteFunc(differing, func(number, _ uint32) bool { return isNamed(number) })
+	for _, number := range slices.Sorted(maps.Keys(differing)) {
+		_, isInLog := file.places[number]
+		switch isOfSize := number == 0 || number > file.pageCount; {
+		case isAll || isAny && isOfSize:
+		case isOfSize:
+			return &Difference{fmt.Sprintf("it has %d bytes, and the replicas have %d", dbfile.SizeOf(file), dbfile.SizeOf(stored)), file.isLog}
+		default:
+			return &Difference{fmt.Sprintf("its page %d differs from that of the replicas", number), isInLog && file.isLog}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,258 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/audit"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// audited is the Replicator as an audit.Keeper.
+type audited struct{ *Replicator }
+
+// Standings implements audit.Keeper.
+func (r audited) Standings(slot api.Slot) iter.Seq2[keystate.Name, audit.Standing] {
+	return func(yield func(keystate.Name, audit.Standing) bool) {
+		for _, key := range r.ledger.keys(slot) {
+			for _, e := range r.ledger.ofKey(slot, []byte(key)) {
+				if !yield(keystate.Name{Slot: slot, Key: []byte(key), File: e.file}, e.standing) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Audit implements audit.Keeper. The files of a key that is not in use are closed afterwards.
+func (r audited) Audit(held context.Context, name keystate.Name) error {
+	k := r.use(name.Slot, name.Key)
+	defer k.release()
+	k.takeTurn()
+	defer k.endTurn()
+	if k.currentPhase() == keyUnplaced {
+		if _, err := k.serve(r.Lasting(held), backgroundWait); err != nil {
+			return err
+		}
+	}
+	r.mu.Lock()
+	d := k.add(name.File)
+	r.mu.Unlock()
+	if _, isKnown := d.entry(); !isKnown || d.isLocal {
+		r.audits.Forget(name)
+		return nil
+	}
+	isDone, err := d.audit(held)
+	if isDone && k.currentPhase() == keyPlaced {
+		k.rest()
+	}
+	return err
+}
+
+// audit takes a step, and reports whether it was the last one of its round. The caller has the turn, and holds the slot.
+func (d *database) audit(held context.Context) (isDone bool, err error) {
+	r := d.replicator
+	isAudited, err := r.audits.Step(d.name, func(round *audit.Round) (bool, error) {
+		if round.Progress == nil {
+			round.Progress = new(audit.Pages)
+		}
+		isDone, err = d.compare(round.Progress.(*audit.Pages))
+		if difference, differs := errors.AsType[*audit.Difference](err); differs {
+			round.Progress = nil
+			return false, d.heal(held, round, difference)
+		}
+		return isDone, err
+	})
+	if isAudited {
+		d.setStanding(audit.Audited)
+	} else if isDone {
+		d.setStanding(audit.Unaudited)
+	}
+	return isDone, err
+}
+
+// compare compares the next pages with the store.
+func (d *database) compare(pages *audit.Pages) (isDone bool, err error) {
+	e, _ := d.entry()
+	content, done, err := d.stored()
+	defer done()
+	if err == nil {
+		err = d.open()
+	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist) || d.refusal != nil || d.key.currentPhase() == keyUnplaced || content != nil && content.Version() != e.version:
+		return false, audit.ErrLater // a round comes first
+	case err != nil:
+		return false, err
+	case content != nil:
+		return pages.Step(d.openForAudit, content, d.file)
+	}
+	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
+	if err != nil {
+		return false, err
+	}
+	defer file.Close()
+	if _, _, isAny := d.file.Pending(); !isAny && file.PageCount() > 1 { // the first page alone has no tables
+		return false, &audit.Difference{What: "the replicas do not have it", IsInLog: true}
+	}
+	return true, nil
+}
+
+func (d *database) openForAudit(suffix string) (*os.File, error) {
+	path, err := dbfile.Target(d.path)
+	if err != nil {
+		return nil, err
+	}
+	return os.Open(path + suffix)
+}
+
+// heal ends a difference. If the file wins, a new dbfile.File compares all of it with the store, and refuses it unless it is sound.
+func (d *database) heal(held context.Context, round *audit.Round, difference *audit.Difference) error {
+	r := d.replicator
+	e, _ := d.entry()
+	if !round.FileWins(d.path, e.standing, difference) {
+		if d.refusal = difference; e.standing.MayRot() && !difference.IsInLog {
+			d.refusal = fmt.Errorf("%w: %w, although nothing has written there", dbfile.ErrDamaged, difference)
+		}
+		d.setWrong()
+		r.mu.Lock()
+		d.key.invalidate(errUndone())
+		r.mu.Unlock()
+		_, err := d.key.serve(r.Lasting(held), backgroundWait)
+		return err
+	}
+	before, done, err := d.stored()
+	defer done()
+	if err != nil {
+		return err
+	}
+	d.file.Distrust()
+	if _, err := d.key.serve(r.Lasting(held), busyWait); err != nil {
+		return err
+	}
+	after, doneAfter, _ := d.stored()
+	defer doneAfter()
+	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.root)}
+	if before != nil && after != nil {
+		loser.Size, loser.Before, loser.After = dbfile.SizeOf(before), before, after
+	}
+	if round.Healed(difference, loser); after == nil || before != nil && after.Version() == before.Version() {
+		return fmt.Errorf("cannot heal %s: %w", d.path, difference)
+	}
+	return nil
+}
+
+// noteWrites has the open file audited, if there were writes or its stamp says so. The node serves the key.
+func (d *database) noteWrites(hadWrites bool) {
+	if d.file == nil {
+		return
+	}
+	stamp := d.file.Mark().Stamp
+	if !hadWrites && stamp == d.noted {
+		return
+	}
+	if e, isKnown := d.entry(); isKnown {
+		d.noted = stamp
+		if d.replicator.audits.Written(d.name, e.standing); e.standing == audit.Audited {
+			d.setStanding(audit.Unaudited)
+		}
+	}
+}
+
+// notePut says that the sidecar has written the open file. isWhole says that it has compared all pages.
+func (d *database) notePut(isWhole bool) {
+	r := d.replicator
+	e, _ := d.entry()
+	switch d.noted = e.mark.Stamp; {
+	case isWhole:
+		r.audits.Forget(d.name)
+		d.setStanding(audit.Audited)
+	case e.standing != audit.Audited:
+		if d.setStanding(audit.Unaudited); d.key.slot.isServed() {
+			r.audits.Doubt(d.name)
+		}
+	}
+}
+
+// auditAfterRest checks that the disk has not changed the open file: at once if it is small.
+func (d *database) auditAfterRest(held context.Context) {
+	r, isSmall := d.replicator, d.file.Info().Size <= dbfile.SmallMax
+	if isSmall && d.compareAll() == nil { // without the cost of a round
+		r.audits.Forget(d.name)
+		d.setStanding(audit.Audited)
+		return
+	}
+	if d.standing() == audit.Audited {
+		d.setStanding(audit.Rested)
+	}
+	r.audits.Found(d.name, d.standing())
+	for isDone, err := !isSmall, error(nil); !isDone && err == nil && r.audits.Waits(d.name); {
+		isDone, err = d.audit(held)
+	}
+}
+
+func (d *database) compareAll() (err error) {
+	for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
+		isDone, err = d.compare(pages)
+	}
+	return err
+}
+
+// auditBeforeLoss audits a locked file that is about to be removed or overwritten, unless that was done, or requests would wait for a
+// large one. changes are those that the capture knows of. The store may have gone on since, so the file is compared with their sum then.
+func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.Changes) *audit.Difference {
+	r := d.replicator
+	e, isKnown := d.entry()
+	isAudited := e.standing == audit.Audited && d.file.Mark().Stamp == d.noted
+	if !isKnown || isAudited || content != nil && d.file.Info().Size > dbfile.SmallMax && d.key.slot.isServed() {
+		return nil
+	}
+	defer r.audits.Charge(time.Now())
+	var err error
+	if changes == nil && content != nil && content.Version() == e.version {
+		for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
+			isDone, err = pages.Step(d.openForAudit, content, d.file)
+		}
+	} else if changes == nil {
+		err = d.compareSum(d.file.Mark().Sum)
+	} else {
+		err = d.compareSum(changes.Sum())
+	}
+	difference, differs := errors.AsType[*audit.Difference](err)
+	if differs {
+		r.audits.Count(d.name.Key, d.path, difference)
+	}
+	return difference
+}
+
+func (d *database) compareSum(captured uint64) error {
+	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if captured == 0 {
+		return nil
+	}
+	if sum, err := dbfile.SumOf(file); err != nil || sum == captured {
+		return err
+	}
+	return &audit.Difference{What: "it differs from what this node has replicated"}
+}
+
+func (d *database) standing() audit.Standing {
+	e, _ := d.entry()
+	return e.standing
+}
+
+func (d *database) setStanding(standing audit.Standing) {
+	d.replicator.ledger.update(d.name, func(e *entry) { e.standing = standing })
+}
