@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/internal/terminal"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
@@ -127,7 +128,7 @@ func execInKey(s *clientCommand, keys keyclient.Client, args []string) error {
 			return usage("the input has more than %s", formatSize(api.ExecStdinMax))
 		}
 	}
-	status, err := keys.Exec(s.command.Context(), []byte(args[0]), request, s.command.OutOrStdout(), s.command.ErrOrStderr())
+	status, err := keys.Exec(s.command.Context(), []byte(args[0]), request, terminal.ForData(s.stdout()), terminal.ForData(s.command.ErrOrStderr()))
 	if err == nil && status != 0 {
 		s.record.result = fmt.Sprint("exit code ", status)
 		return resultCode(status)

@@ -6,12 +6,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 const keysShowLong = `Show a key: its size and last write, its replicas, its limits, its program, its files and alarms, and its requests in the last
@@ -219,7 +218,7 @@ func (s *clientCommand) printKeyLog(log api.KeyLog) error {
 func escapeControls(text string) string {
 	var escaped strings.Builder
 	for _, r := range text {
-		if r == '\t' || r == utf8.RuneError || !unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp) {
+		if r == '\t' || !terminal.IsControl(r) {
 			escaped.WriteRune(r)
 		} else {
 			escaped.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/sqlvalue"
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 const keysSQLLong = `Run one SQL statement on the SQLite database of a key, or with --all on that of each key. Then the key is the first column.
@@ -48,6 +49,9 @@ func keysSQLCommand(o *clientFlags) *cobra.Command {
 			return err
 		}
 		out := bufio.NewWriter(s.stdout())
+		if f.output == outputCSV {
+			out.Reset(terminal.ForData(s.stdout()))
+		}
 		printer, err := newRowPrinter(f.output, out, f.all, newProgressLine(s.stdout()).width() > 0)
 		if err != nil {
 			return err

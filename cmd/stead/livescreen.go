@@ -3,10 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
-	"golang.org/x/term"
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 // liveScreen shows lines that change in place, on the terminal's alternate screen: what was on the terminal before is there again
@@ -17,17 +16,7 @@ type liveScreen struct {
 }
 
 func newLiveScreen(to io.Writer) *liveScreen {
-	return &liveScreen{to: to, size: func() (width, height int) {
-		file, isFile := to.(*os.File)
-		if !isFile || !term.IsTerminal(int(file.Fd())) {
-			return 0, 0
-		}
-		width, height, err := term.GetSize(int(file.Fd()))
-		if err != nil {
-			return 0, 0
-		}
-		return width, height
-	}}
+	return &liveScreen{to: terminal.Raw(to), size: func() (width, height int) { return terminal.Size(to) }}
 }
 
 func (s *liveScreen) isTerminal() bool {
@@ -50,6 +39,7 @@ func (s *liveScreen) draw(content func(lines int) []string) {
 		if i > 0 {
 			text.WriteString("\r\n")
 		}
+		line = string(terminal.Escape([]byte(line)))
 		if runes := []rune(line); len(runes) > width {
 			line = string(runes[:width])
 		}

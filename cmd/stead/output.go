@@ -12,8 +12,9 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode"
 	"unicode/utf8"
+
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 // Output formats.
@@ -41,7 +42,7 @@ func (t *table) add(values ...any) {
 
 // withoutControls replaces a character that a terminal would obey by a space.
 func withoutControls(r rune) rune {
-	if unicode.IsControl(r) {
+	if terminal.IsControl(r) {
 		return ' '
 	}
 	return r

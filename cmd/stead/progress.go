@@ -3,11 +3,10 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
-	"golang.org/x/term"
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 const (
@@ -30,14 +29,7 @@ type progressLine struct {
 
 func newProgressLine(to io.Writer) *progressLine {
 	return &progressLine{to: to, width: func() int {
-		file, isFile := to.(*os.File)
-		if !isFile || !term.IsTerminal(int(file.Fd())) {
-			return 0
-		}
-		width, _, err := term.GetSize(int(file.Fd()))
-		if err != nil {
-			return 0
-		}
+		width, _ := terminal.Size(to)
 		return width
 	}}
 }
@@ -58,7 +50,7 @@ func (p *progressLine) draw(done, all int, count string) {
 		}
 		return
 	}
-	fmt.Fprintf(p.to, "\r\x1b[K%s", bar(done, all, width, count))
+	fmt.Fprintf(terminal.Raw(p.to), "\r\x1b[K%s", terminal.Escape([]byte(bar(done, all, width, count))))
 	p.drawn = true
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/keyfile"
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 const locateLong = `Show the slot and the nodes of a key, or of all keys in a file.
@@ -114,9 +115,10 @@ func locateFile(s *clientCommand, path string, isHex bool) error {
 	if err != nil {
 		return err
 	}
-	output := bufio.NewWriter(s.stdout())
+	output := bufio.NewWriter(terminal.ForData(s.stdout())) // lines repeat the keys of the file
 	write := lineLocator(view, output)
 	if s.json {
+		output.Reset(s.stdout())
 		if write, err = jsonLocator(s, view, output); err != nil {
 			return err
 		}

@@ -8,6 +8,8 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 // Groups of the help text.
@@ -27,8 +29,11 @@ Data goes to stdout, messages to stderr. Exit codes: 0 success, 1 failure, 2 wro
 this process, because it was removed from the cluster or its directory is damaged.`
 
 // run executes a command line and returns the exit code. SIGINT and SIGTERM cancel the command's context; a second signal
-// ends the process.
-func run(args []string, stdout, stderr io.Writer) int {
+// ends the process. All output is escaped, because any text may come from a tenant or a visitor.
+func run(args []string, rawStdout, rawStderr io.Writer) int {
+	stdout, stderr := terminal.NewWriter(rawStdout), terminal.NewWriter(rawStderr)
+	defer stdout.Flush()
+	defer stderr.Flush()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)

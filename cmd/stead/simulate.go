@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/simulate"
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 const simulateLong = `Compare hashing schemes: which node has each key before and after nodes are added and removed. The schemes are
@@ -156,12 +157,7 @@ const (
 )
 
 func newPlacingProgress(ctx context.Context, to io.Writer) *simulateProgress {
-	p := &simulateProgress{ctx: ctx, to: to, last: time.Now()}
-	if file, is := to.(*os.File); is {
-		info, err := file.Stat()
-		p.terminal = err == nil && info.Mode()&os.ModeCharDevice != 0
-	}
-	return p
+	return &simulateProgress{ctx: ctx, to: terminal.Raw(to), last: time.Now(), terminal: terminal.Is(to)}
 }
 
 // placed shows the number of keys that were processed. It returns an error if the command was interrupted.

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/controlplane"
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 // snapshotSizeMax is the maximum size of a snapshot in bytes. It is verified in memory.
@@ -68,7 +69,7 @@ func saveSnapshot(s *clientCommand, path string, force bool) error {
 		return fmt.Errorf("cannot save the snapshot: %w", err)
 	}
 	if path == "-" {
-		_, err := s.stdout().Write(content)
+		_, err := terminal.ForData(s.stdout()).Write(content)
 		return err
 	}
 	if err := durable.WriteFile(path, content); err != nil {

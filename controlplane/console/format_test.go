@@ -59,3 +59,15 @@ func TestKeys(t *testing.T) {
 	f("a%0Ab", "x", "key=a%0Ab", "--hex 610A62 x")
 	f("x", "-f", "key=x", "-- x -f")
 }
+
+// TestControls: whatever a page shows, no text or attribute has a control.
+func TestControls(t *testing.T) {
+	got := runScript(t, `import { h, render } from './ui/lib/view.js'
+		const node = () => ({ childNodes: [], contains() {}, insertBefore() {}, setAttribute: (_, value) => console.log(value) })
+		globalThis.Node = { TEXT_NODE: 3 }
+		globalThis.document = { createElement: node, createTextNode: text => (console.log(text), node()) }
+		render(node(), h('p', { title: 'a\u2066b' }, 'é\u202e\x1b\x9b\tx'))`)
+	if want := `é\u{202E}\x1B\u{9B}` + "\tx\n" + `a\u{2066}b`; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/terminal"
 )
 
 // decodeStrict reads a JSON body into target as api.DecodeStrict does.
@@ -33,6 +34,7 @@ func writeJSON(w http.ResponseWriter, status int, value any) error {
 	if err != nil {
 		return err
 	}
+	body = terminal.Escape(body) // people read it with curl
 	w.Header().Set("Content-Type", api.TypeJSON)
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)+1))
 	w.WriteHeader(status)

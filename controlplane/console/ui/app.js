@@ -1,6 +1,7 @@
 // Starts the console: the frame around the pages, and which page is shown for which address.
 
 import { get, Problem } from './lib/api.js'
+import { withoutControls } from './lib/escapes.js'
 import { decode } from './lib/format.js'
 import { Live } from './lib/live.js'
 import { h, render } from './lib/view.js'
@@ -71,7 +72,7 @@ export class App {
     this.#drawing = true
     queueMicrotask(() => {
       this.#drawing = false
-      document.title = `${this.page.title} – Stead`
+      document.title = withoutControls(`${this.page.title} – Stead`)
       render(document.body, frame(this))
     })
   }

@@ -36,6 +36,12 @@ export const keyPieces = key => (key.match(sequences) ?? []).flatMap((sequence, 
 export const textPieces = text => [...text].map(one => unseen.test(one) && one !== '\n' && one !== '\t' ? escaped(one) : { text: one })
 
 /**
+ * Any text, with escapes for the controls except tabs and line feeds, also for those of the writing direction.
+ * @param {string} text
+ */
+export const withoutControls = text => text.replace(/(?![\t\n])[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/gu, one => escaped(one).text)
+
+/**
  * Leaves out the middle of what is too long: keys often differ only at their end.
  * @param {Piece[]} pieces
  * @param {number} lengthMax

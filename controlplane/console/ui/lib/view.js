@@ -1,5 +1,7 @@
 // Builds and updates the page. Pages describe what they show as trees of elements, and render changes only what differs, so
-// focus, selection and what someone is typing stay. Text is always text: nothing here parses HTML.
+// focus, selection and what someone is typing stay. Text is always text: nothing here parses HTML, and controls are escaped.
+
+import { withoutControls } from './escapes.js'
 
 /**
  * @typedef {Element | string | number | null | undefined | false} Single
@@ -45,7 +47,7 @@ export function render(parent, content) {
   }
   let next = parent.firstChild
   for (const item of flatten(content)) {
-    const node = typeof item === 'object' ? reuse(parent, item, next, keyed) : text(next, String(item))
+    const node = typeof item === 'object' ? reuse(parent, item, next, keyed) : text(next, withoutControls(String(item)))
     if (node.contains(document.activeElement)) next = makeWay(next, node)
     if (node === next) next = next.nextSibling
     else parent.insertBefore(node, next)
@@ -131,5 +133,5 @@ function set(element, name, value) {
   else if (liveProperties.has(name)) element[name] = value ?? ''
   else if (name === 'style') for (const [property, of] of Object.entries(value ?? {})) element.style.setProperty(property, of)
   else if (value === undefined || value === null || value === false) element.removeAttribute(name)
-  else element.setAttribute(name, value === true ? '' : value)
+  else element.setAttribute(name, value === true ? '' : withoutControls(String(value)))
 }
