@@ -17,6 +17,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/routing"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/tests/authority"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -245,5 +247,26 @@ func TestPlaintextToTLS(t *testing.T) {
 	_, _ = io.WriteString(secured, "GET /livez HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n")
 	if got, err := io.ReadAll(secured); !strings.HasPrefix(string(got), "HTTP/1.1 200 OK") {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+// TestOnlyProxiesAskForConsent: to consent is to give an address up, so a certificate for monitoring is not enough.
+func TestOnlyProxiesAskForConsent(t *testing.T) {
+	issue := authority.New(t).Security
+	listener, err := issue(transport.RoleProxy, "p1").Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	serve(t, listener, 0, func(config *Config) { config.Consent = func(string) bool { return true } })
+	for _, role := range transport.Roles {
+		via := issue(role, "p2").Transport(transport.Identity{Role: transport.RoleProxy, Name: "p1"})
+		response, err := (&http.Client{Transport: via}).Post(ConsentURL("https", listener.Addr().String(), "192.0.2.1"), "", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = response.Body.Close()
+		if via.CloseIdleConnections(); (response.StatusCode == http.StatusOK) != (role == transport.RoleProxy) {
+			t.Errorf("%s: %s", role, response.Status)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp/fasthttpadaptor"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
 )
 
 // consentPath is where another proxy asks whether it may keep a floating address while the control plane is away.
@@ -51,7 +52,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		ctx.Response.Header.SetProtocol([]byte("HTTP/1.0"))
 	}
 	if ctx.IsPost() && string(ctx.Path()) == consentPath {
-		writeJSON(ctx, Consent{s.config.Consent(string(ctx.QueryArgs().Peek("address")))})
+		s.serveConsent(ctx)
 		return
 	}
 	route, known := s.routes[string(ctx.Path())]
@@ -60,6 +61,16 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	route(ctx)
+}
+
+// serveConsent is the only handler that changes something: a proxy that consents gives the address up.
+func (s *Server) serveConsent(ctx *fasthttp.RequestCtx) {
+	state := ctx.TLSConnectionState()
+	if caller, _ := transport.PeerIdentity(state); state != nil && caller.Role != transport.RoleProxy {
+		writeProblem(ctx, api.NewProblem(api.CodeForbidden, "%s is only for other proxies", consentPath))
+		return
+	}
+	writeJSON(ctx, Consent{s.config.Consent(string(ctx.QueryArgs().Peek("address")))})
 }
 
 // serveReady reports whether clients should be sent to this proxy.
