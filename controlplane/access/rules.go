@@ -77,11 +77,15 @@ var Exceptions = map[string]Rule{
 var BetweenMembers = map[string]bool{"POST /v1/peers": true, "GET /v1/roster": true}
 
 // RuleOf returns the rule of a request. Unless it is an exception, all roles but clients may read, and operators may do everything else.
+// HEAD has the rule of GET.
 func RuleOf(method, path string) Rule {
+	if method == "HEAD" {
+		method = "GET"
+	}
 	if rule, found := Exceptions[method+" "+path]; found {
 		return rule
 	}
-	if method == "GET" || method == "HEAD" {
+	if method == "GET" {
 		return Rule{Roles: readers}
 	}
 	return Rule{Roles: operators}

@@ -61,8 +61,7 @@ func (s *State) ForArchive() *State {
 	}
 	lean.changes = slices.Clone(s.changes)
 	for i, change := range lean.changes {
-		lean.changes[i] = new(*change)
-		lean.changes[i].Key = ""
+		lean.changes[i] = change.withoutKeys()
 	}
 	return &lean
 }

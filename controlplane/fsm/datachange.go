@@ -1,6 +1,12 @@
 package fsm
 
-import "github.com/stead-io/stead/api"
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+)
 
 // withoutResult is the detail of a data change until its command reports the result. It stays if the command is killed.
 const withoutResult = "begun; the command has not reported its end"
@@ -29,4 +35,26 @@ func (c RecordData) apply(t *txn) *api.Problem {
 	t.editChange(c.Change, func(change *Change) { change.Detail, change.Finished = c.Result, t.header.Time })
 	t.result.Change = c.Change
 	return nil
+}
+
+// dataCommand matches the name of a command that changes data, before its arguments.
+var dataCommand = regexp.MustCompile(`^(import|restore|slots check|archive (restore|rebuild)|alarms (delete|replay|pause|resume)|` +
+	`keys (create|copy|delete|restart|exec|import))\b`)
+
+// withoutKeys returns a copy of the change that names no key. Members write keys only into Key. What a command has reported may have them
+// anywhere, so only the command's name and whether it has failed remain.
+func (c *Change) withoutKeys() *Change {
+	lean := *c
+	if lean.Key = ""; c.Kind != api.ChangeKindData || c.Key != "" {
+		return &lean
+	}
+	lean.Words = cmp.Or(dataCommand.FindString(c.Words), "change of data")
+	switch {
+	case c.Finished == 0:
+	case strings.Contains(c.Detail, "failed"):
+		lean.Detail = "failed"
+	default:
+		lean.Detail = "ended"
+	}
+	return &lean
 }

@@ -55,8 +55,11 @@ func (c *Change) cause() string {
 	return c.Kind + " " + string(c.Node)
 }
 
-// API returns the change for the API, without its wanted replicas.
-func (c *Change) API() api.Change {
+// API returns the change as all who may read see it: without keys, and without its wanted replicas.
+func (c *Change) API() api.Change { return c.withoutKeys().ForOperators() }
+
+// ForOperators is API with all that a command has reported, which may name keys.
+func (c *Change) ForOperators() api.Change {
 	shown := api.Change{
 		ID: c.ID, Kind: c.Kind, Node: c.Node, Cause: c.cause(), Actor: c.Actor,
 		Time: time.UnixMilli(c.Time).UTC(), First: c.First, Last: c.Last,

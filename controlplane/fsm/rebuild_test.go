@@ -89,7 +89,7 @@ func TestRecordData(t *testing.T) {
 	h := threeNodes(t, 2)
 	version := h.state.Version()
 	begun := h.must(RecordData{api.DataChange{Cause: "import --replace"}}).Change
-	if shown := h.newest().API(); shown.Cause != "import --replace" || shown.Actor != "test" || shown.Finished != nil || h.state.Version() != version {
+	if shown := h.newest().ForOperators(); shown.Cause != "import --replace" || shown.Actor != "test" || shown.Finished != nil || h.state.Version() != version {
 		t.Errorf("%+v", shown)
 	}
 	end := RecordData{api.DataChange{Change: begun, Result: "imported 2 databases"}}
@@ -97,7 +97,7 @@ func TestRecordData(t *testing.T) {
 		t.Error("another actor has ended the change")
 	}
 	h.must(end)
-	if shown := h.newest().API(); shown.Detail != end.Result || shown.Finished == nil {
+	if shown := h.newest().ForOperators(); shown.Detail != end.Result || shown.Finished == nil {
 		t.Errorf("%+v", shown)
 	}
 	h.refuse(api.CodeConflict, end)

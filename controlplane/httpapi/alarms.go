@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
 )
 
 // alarmRoutes show what the nodes report about the alarms of their keys.
@@ -26,7 +25,7 @@ func (g *alarmRoutes) showAlarms(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	if caller, known := callerOf(r); known && caller.Role != transport.RoleOperator {
+	if !seesKeys(r) {
 		summary = summary.WithoutDetails()
 	}
 	return writeJSON(w, http.StatusOK, summary)

@@ -34,16 +34,17 @@ func callerOf(r *http.Request) (caller transport.Identity, known bool) {
 	return caller, known
 }
 
-// authorize returns the request with its client in the context, or the reason why it is refused.
-func (d *authenticator) authorize(path string, r *http.Request) (*http.Request, *api.Problem) {
-	if d.disabled() || !d.identified && access.BetweenMembers[r.Method+" "+path] {
+// authorize returns the request with its client in the context, or the reason why it is refused. The rule is that of the endpoint
+// that runs, whose method may not be the request's.
+func (d *authenticator) authorize(at Endpoint, r *http.Request) (*http.Request, *api.Problem) {
+	if d.disabled() || !d.identified && access.BetweenMembers[at.Method+" "+at.Path] {
 		return r, nil
 	}
 	caller, problem := d.authenticate(r)
 	if problem != nil {
 		return nil, problem
 	}
-	if problem := access.RuleOf(r.Method, path).Check(caller, r.PathValue("id")); problem != nil {
+	if problem := access.RuleOf(at.Method, at.Path).Check(caller, r.PathValue("id")); problem != nil {
 		return nil, problem
 	}
 	return r.WithContext(context.WithValue(r.Context(), callerKey{}, caller)), nil
@@ -148,7 +149,7 @@ func showCaller(w http.ResponseWriter, r *http.Request) error {
 // wrap authorizes requests to a handler that is not in the table of routes.
 func (d *authenticator) wrap(path string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		authorized, problem := d.authorize(path, r)
+		authorized, problem := d.authorize(Endpoint{http.MethodGet, path}, r)
 		if problem != nil {
 			writeProblem(w, problem)
 			return
@@ -204,10 +205,4 @@ func noParenthesis(c rune) rune {
 		return '?'
 	}
 	return c
-}
-
-// seesKeys reports whether the client of a request may see sharding keys. They can be secrets, such as the ids of sessions.
-func seesKeys(r *http.Request) bool {
-	caller, known := callerOf(r)
-	return !known || caller.Role == transport.RoleOperator
 }

@@ -10,6 +10,8 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,7 +73,7 @@ func TestAuthorize(t *testing.T) {
 			r.Header.Set(name, value)
 		}
 		got := ""
-		if authorized, problem := d.authorize(path, r); problem != nil {
+		if authorized, problem := d.authorize(Endpoint{http.MethodPost, path}, r); problem != nil {
 			got = string(problem.Code)
 		} else {
 			got = actor(authorized)
@@ -142,7 +144,7 @@ func TestOnlyMembersForward(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "/", nil)
 		r.TLS = state
 		r.Header.Set(api.HeaderForwarded, "c1")
-		authorized, problem := (&authenticator{identified: true}).authorize("/v1/nodes", r)
+		authorized, problem := (&authenticator{identified: true}).authorize(Endpoint{http.MethodGet, "/v1/nodes"}, r)
 		if problem != nil {
 			t.Fatal(problem)
 		}
@@ -152,4 +154,47 @@ func TestOnlyMembersForward(t *testing.T) {
 	}
 	f(certified(transport.RoleMember, "c1"), "c1")
 	f(certified(transport.RoleNode, "n1"), "")
+}
+
+// TestEveryRouteMethodAndRole: whatever the method, a handler runs only for the roles of its route.
+func TestEveryRouteMethodAndRole(t *testing.T) {
+	s := New(Config{Control: newFakeControl(t, 1), Identified: true, Logger: slog.New(slog.DiscardHandler)})
+	var ran Endpoint
+	known := make(map[Endpoint]bool)
+	for i, route := range s.routes {
+		at := Endpoint{route.method, route.path}
+		known[at], s.routes[i].at = true, anyMember
+		s.routes[i].handle = func(http.ResponseWriter, *http.Request) error { ran = at; return nil }
+	}
+	handler, wildcards := s.handler(), regexp.MustCompile(`{\w+}`)
+	f := func(method, path string, caller transport.Identity) {
+		t.Helper()
+		r, w := httptest.NewRequest(method, wildcards.ReplaceAllString(path, "n1"), nil), httptest.NewRecorder()
+		if caller.Role != "" {
+			r.TLS = certified(caller.Role, caller.Name)
+		}
+		at := Endpoint{strings.Replace(method, http.MethodHead, http.MethodGet, 1), path}
+		rule, want, wantRan := access.RuleOf(at.Method, path), http.StatusForbidden, Endpoint{}
+		switch {
+		case !known[at]:
+			want = http.StatusMethodNotAllowed
+		case caller.Role == "":
+			want = http.StatusUnauthorized
+		case slices.Contains(rule.Roles, caller.Role), caller.Role == rule.Self && (caller.Name == "n1" || !strings.Contains(path, "{id}")):
+			want, wantRan = http.StatusOK, at
+		}
+		ran = Endpoint{}
+		if handler.ServeHTTP(w, r); w.Code != want || ran != wantRan {
+			t.Errorf("%s %s by %q: %d, want %d; ran %v", method, path, caller, w.Code, want, ran)
+		}
+	}
+	for at := range known {
+		for _, method := range []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE", "get", "QUERY"} {
+			f(method, at.Path, transport.Identity{})
+			for _, role := range transport.Roles {
+				f(method, at.Path, transport.Identity{Role: role, Name: "n1"})
+				f(method, at.Path, transport.Identity{Role: role, Name: "other"})
+			}
+		}
+	}
 }

@@ -85,7 +85,7 @@ func (g *feedRoutes) streamEvents(w http.ResponseWriter, r *http.Request) error 
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	stream := &eventStream{replica: g.replica, ring: g.ring, logger: g.logger, to: w, at: after}
+	stream := &eventStream{replica: g.replica, ring: g.ring, logger: g.logger, to: w, at: after, seesKeys: seesKeys(r)}
 	stream.run(r.Context())
 	return nil
 }
@@ -112,11 +112,12 @@ func eventsAfter(r *http.Request, state *fsm.State) (api.EventID, *api.Problem) 
 
 // eventStream writes the events of one client.
 type eventStream struct {
-	replica Replica
-	ring    *fanout // says when this member is cut off, or is stopping
-	logger  *slog.Logger
-	to      http.ResponseWriter
-	at      api.EventID // the last event written
+	replica  Replica
+	ring     *fanout // says when this member is cut off, or is stopping
+	logger   *slog.Logger
+	to       http.ResponseWriter
+	at       api.EventID // the last event written
+	seesKeys bool
 }
 
 func (e *eventStream) run(ctx context.Context) {
@@ -153,7 +154,11 @@ func (e *eventStream) catchUp(state *fsm.State) bool {
 	}
 	for _, change := range state.Events(e.at) {
 		e.at = state.EventID(change)
-		e.append(&text, api.EventChange, change.API())
+		shown := change.API()
+		if e.seesKeys {
+			shown = change.ForOperators()
+		}
+		e.append(&text, api.EventChange, shown)
 	}
 	return text.Len() == 0 || e.write(text.Bytes())
 }

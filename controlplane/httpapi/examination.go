@@ -93,15 +93,15 @@ type localMember struct {
 	registry *prometheus.Registry
 	// These functions return what the API would respond with.
 	cluster func() api.Cluster
-	nodes   func(nodePage) api.NodeList
+	nodes   func(page nodePage, seesKeys bool) api.NodeList
 	proxies func() api.ProxyList
-	changes func(before api.ChangeID, limit int) api.ChangeList
+	changes func(before api.ChangeID, limit int, seesKeys bool) api.ChangeList
 	archive func(seesKeys bool) api.ArchiveStatus
 }
 
 func (m localMember) Cluster(context.Context) (api.Cluster, error) { return m.cluster(), nil }
 func (m localMember) Nodes(context.Context) (api.NodeList, error) {
-	return m.nodes(nodePage{}), nil
+	return m.nodes(nodePage{}, m.auth.disabled()), nil
 }
 func (m localMember) Close() {}
 
@@ -162,7 +162,7 @@ func (m localMember) ArchiveStatus(context.Context) (api.ArchiveStatus, error) {
 }
 
 func (m localMember) Changes(_ context.Context, before api.ChangeID, limit int) (api.ChangeList, error) {
-	return m.changes(before, limit), nil
+	return m.changes(before, limit, m.auth.disabled()), nil
 }
 
 func (m localMember) Metrics(ctx context.Context) ([]byte, error) {

@@ -82,17 +82,15 @@ func (g *historyRoutes) listChanges(w http.ResponseWriter, r *http.Request) erro
 	if problem != nil {
 		return problem
 	}
-	list := g.changes(api.ChangeID(before), limit)
-	g.nameKeys(r, list.Changes)
-	return writeJSON(w, http.StatusOK, list)
+	return writeJSON(w, http.StatusOK, g.changes(api.ChangeID(before), limit, seesKeys(r)))
 }
 
-func (g *historyRoutes) changes(before api.ChangeID, limit int) api.ChangeList {
+func (g *historyRoutes) changes(before api.ChangeID, limit int, seesKeys bool) api.ChangeList {
 	state := g.replica.State()
 	changes, more := state.Changes(before, limit)
 	list := api.ChangeList{Changes: []api.Change{}, Oldest: state.OldestChange()}
 	for _, change := range changes {
-		list.Changes = append(list.Changes, g.progress.showProgress(change.API()))
+		list.Changes = append(list.Changes, g.show(change, seesKeys))
 	}
 	if more {
 		list.Next = changes[len(changes)-1].ID
@@ -110,10 +108,9 @@ func (g *historyRoutes) showChange(w http.ResponseWriter, r *http.Request) error
 	if problem != nil {
 		return problem
 	}
-	shown := []api.Change{g.progress.showProgress(change.API())}
-	g.nameKeys(r, shown)
-	shown[0].Want = change.Want()
-	return writeJSON(w, http.StatusOK, shown[0])
+	shown := g.show(change, seesKeys(r))
+	shown.Want = change.Want()
+	return writeJSON(w, http.StatusOK, shown)
 }
 
 func changeOf(r *http.Request) (api.ChangeID, *api.Problem) {
@@ -204,20 +201,22 @@ func point(state *fsm.State, text string) (fsm.RingAt, *api.Problem) {
 	return pastAt(state, version)
 }
 
-// nameKeys adds to changes which key they are about, if the client may see that.
-func (g *historyRoutes) nameKeys(r *http.Request, changes []api.Change) {
-	if !seesKeys(r) {
-		return
+// show returns a change with its progress, and with the keys that it is about if the client may see them.
+func (g *historyRoutes) show(change *fsm.Change, seesKeys bool) api.Change {
+	if !seesKeys {
+		shown := g.progress.showProgress(change.API())
+		shown.Progress.Blocked = blockedWithoutKeys(shown.Progress.Blocked)
+		return shown
 	}
-	state := g.replica.State()
-	for i := range changes {
-		if change, problem := state.Change(changes[i].ID); problem == nil && change.Key != "" {
-			changes[i].Cause = change.Kind + " key " + change.Key
-			if change.Kind == api.ChangeKindData {
-				changes[i].Cause = change.Words + " " + change.Key
-			}
-		}
+	shown := g.progress.showProgress(change.ForOperators())
+	switch {
+	case change.Key == "":
+	case change.Kind == api.ChangeKindData:
+		shown.Cause = change.Words + " " + change.Key
+	default:
+		shown.Cause = change.Kind + " key " + change.Key
 	}
+	return shown
 }
 
 // recordData answers POST /v1/ring/changes.

@@ -70,7 +70,7 @@ func (g *nodeRoutes) registerNode(w http.ResponseWriter, r *http.Request) error 
 		status = http.StatusCreated
 	}
 	return writeJSON(w, status, api.RegisterResponse{
-		Node:    g.show(result.Node, nil),
+		Node:    g.show(result.Node, nil, seesKeys(r)),
 		Session: result.Node.Session, BeatEvery: beatEvery(asked),
 		Change: result.Change, Version: result.Version, Note: g.joinNote(result),
 		Report: asked.Reports && g.replica.State().InRecovery(), Cursor: cursor, Level: g.replica.State().Level,
@@ -107,7 +107,7 @@ func (g *nodeRoutes) joinNote(result fsm.Result) string {
 }
 
 // show describes a node for the API. held is the number of slots of each node; if it is nil, the number is left out.
-func (g *nodeRoutes) show(node *fsm.Node, held map[uint16]int) api.Node {
+func (g *nodeRoutes) show(node *fsm.Node, held map[uint16]int, seesKeys bool) api.Node {
 	shown := api.Node{
 		Registration: node.Registration,
 		Status:       node.Status, Draining: node.Draining,
@@ -129,6 +129,9 @@ func (g *nodeRoutes) show(node *fsm.Node, held map[uint16]int) api.Node {
 	if files := g.beats.FilesOf(node.Registration.ID); files != nil {
 		shown.Files = &api.FileReport{Kinds: files.Kinds}
 	}
+	if !seesKeys {
+		return nodeWithoutKeys(shown)
+	}
 	return shown
 }
 
@@ -146,16 +149,16 @@ func (g *nodeRoutes) listNodes(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	return writeJSON(w, http.StatusOK, g.nodes(page))
+	return writeJSON(w, http.StatusOK, g.nodes(page, seesKeys(r)))
 }
 
-func (g *nodeRoutes) nodes(page nodePage) api.NodeList {
+func (g *nodeRoutes) nodes(page nodePage, seesKeys bool) api.NodeList {
 	state := g.replica.State()
 	held := slotsHeld(state)
 	nodes, total := page.of(state.Nodes())
 	list := api.NodeList{Nodes: []api.Node{}, Version: state.Version(), Total: total}
 	for _, node := range nodes {
-		list.Nodes = append(list.Nodes, g.show(node, held))
+		list.Nodes = append(list.Nodes, g.show(node, held, seesKeys))
 	}
 	return list
 }
@@ -167,8 +170,8 @@ func (g *nodeRoutes) showNode(w http.ResponseWriter, r *http.Request) error {
 	if node == nil {
 		return api.NewProblem(api.CodeNodeUnknown, "no node %s is registered", api.Truncate(r.PathValue("id")))
 	}
-	shown := g.show(node, slotsHeld(state))
-	if caller, known := callerOf(r); !known || caller.Role == transport.RoleOperator {
+	shown := g.show(node, slotsHeld(state), seesKeys(r))
+	if seesKeys(r) {
 		shown.Files = g.beats.FilesOf(node.Registration.ID) // with their names, which may contain keys
 	}
 	return writeJSON(w, http.StatusOK, shown)

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -43,4 +44,17 @@ func TestFilesOfReaders(t *testing.T) {
 	f(s.showNode, transport.RoleOperator, true)
 	f(s.showNode, transport.RoleReader, false)
 	f(s.listNodes, transport.RoleOperator, false)
+}
+
+// TestErrorsOfNodes: what a node's service or store has said may name a key.
+func TestErrorsOfNodes(t *testing.T) {
+	node := api.Node{
+		Unhealthy: "acme is stuck", Store: &api.StoreReport{Damaged: "cannot read acme"},
+		Moves: &api.Moves{Blocked: []api.MoveBlocked{{Slot: 7, Reason: "cannot send acme"}}},
+	}
+	shown, _ := json.Marshal(nodeWithoutKeys(node))
+	own, _ := json.Marshal(node)
+	if strings.Contains(string(shown), "acme") || strings.Count(string(shown), api.Withheld) != 3 || strings.Count(string(own), "acme") != 3 {
+		t.Errorf("readers get %s, and the leader keeps %s", shown, own)
+	}
 }

@@ -232,7 +232,7 @@ func (s *Server) serve(route route) http.Handler {
 }
 
 func (s *Server) response(route route, w http.ResponseWriter, r *http.Request) error {
-	r, problem := s.auth.authorize(route.path, r)
+	r, problem := s.auth.authorize(Endpoint{route.method, route.path}, r)
 	if problem != nil {
 		return problem
 	}
@@ -300,7 +300,7 @@ func (s *Server) perform(route route, consistency string, w http.ResponseWriter,
 	if problem != nil {
 		return problem
 	}
-	if consistency == "linearizable" && r.Method == http.MethodGet {
+	if consistency == "linearizable" && route.method == http.MethodGet {
 		if err := s.replica.Linearize(r.Context()); err != nil {
 			return err
 		}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 )
 
@@ -39,7 +38,7 @@ func (g *proxyRoutes) showTraffic(w http.ResponseWriter, r *http.Request) error 
 	if busiest > 0 {
 		shown = busiestTraffic(shown, busiest)
 	}
-	if caller, known := callerOf(r); known && caller.Role != transport.RoleOperator {
+	if !seesKeys(r) {
 		shown.Keys = nil
 	}
 	return writeJSON(w, http.StatusOK, shown)

@@ -10,9 +10,6 @@ import (
 	"github.com/stead-io/stead/controlplane/fsm"
 )
 
-// withheld stands for a text that may name keys.
-const withheld = "only operators see the details"
-
 // View says who asks for a status, and where.
 type View struct {
 	Term     uint64 // of the leader
@@ -26,7 +23,7 @@ func (v View) detail(text string) string {
 	if text == "" || v.SeesKeys {
 		return text
 	}
-	return withheld
+	return api.Withheld
 }
 
 // Status returns how the archive is doing.

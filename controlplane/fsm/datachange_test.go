@@ -1,0 +1,29 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/stead-io/stead/api"
+)
+
+// TestDataChangeWithoutKeys: readers, and the nodes that write the archive, get nothing of a command's arguments and errors.
+func TestDataChangeWithoutKeys(t *testing.T) {
+	f := func(cause, result, want string) {
+		t.Helper()
+		change := &Change{Kind: api.ChangeKindData, Words: cause, Detail: result, Finished: 1}
+		archived := (&State{changes: []*Change{change}}).ForArchive().changes[0]
+		for _, shown := range []api.Change{change.API(), archived.ForOperators()} {
+			if got := shown.Cause + ": " + shown.Detail; got != want {
+				t.Errorf("%q, want %q", got, want)
+			}
+		}
+		if shown := change.ForOperators(); shown.Cause != cause || shown.Detail != result {
+			t.Errorf("operators get %+v", shown)
+		}
+	}
+	f("keys create acme", `changed 0 keys; failed: key "acme": it exists`, "keys create: failed")
+	f("keys exec acme -- sh", "exit code 1; failed", "keys exec: failed")
+	f("alarms delete --key acme", "deleted 1 alarm", "alarms delete: ended")
+	f("import --sqlite acme/{key}.db", "imported 1 database, replaced 0", "import: ended")
+	f("imports.example is repaired", "acme too", "change of data: ended")
+}

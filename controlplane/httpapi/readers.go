@@ -1,0 +1,40 @@
+package httpapi
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
+)
+
+// seesKeys reports whether the client of a request may see sharding keys. They can be secrets, such as the ids of sessions.
+func seesKeys(r *http.Request) bool {
+	caller, known := callerOf(r)
+	return !known || caller.Role == transport.RoleOperator
+}
+
+// nodeWithoutKeys returns a node without the errors of its service and its stores, which may name keys.
+func nodeWithoutKeys(node api.Node) api.Node {
+	if node.Unhealthy != "" {
+		node.Unhealthy = api.Withheld
+	}
+	if node.Store != nil && node.Store.Damaged != "" {
+		node.Store = new(*node.Store)
+		node.Store.Damaged = api.Withheld
+	}
+	if node.Moves != nil {
+		node.Moves = new(*node.Moves)
+		node.Moves.Blocked = blockedWithoutKeys(node.Moves.Blocked)
+	}
+	return node
+}
+
+// blockedWithoutKeys returns the list without its reasons: a copy may have failed at a key.
+func blockedWithoutKeys(blocked []api.MoveBlocked) []api.MoveBlocked {
+	blocked = slices.Clone(blocked)
+	for i := range blocked {
+		blocked[i].Reason = api.Withheld
+	}
+	return blocked
+}
