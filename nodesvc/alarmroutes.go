@@ -33,8 +33,12 @@ func (n *Node) AlarmsHandler() http.Handler { return alarmRoutes{n.alarms}.forSe
 // alarmRoutes serves the requests of clients and of the service for the alarms of one key.
 type alarmRoutes struct{ alarms *keyAlarms }
 
-// forClients returns the handler of requests with a key for the key's alarms. It is behind the guard.
-func (a alarmRoutes) forClients() http.Handler { return a.at(api.AlarmsPath, byClient, forKey) }
+// clientAlarms is the handler of requests with a key for the key's alarms. It is behind the guard, which knows it by its type.
+type clientAlarms struct{ http.Handler }
+
+func (a alarmRoutes) forClients() clientAlarms {
+	return clientAlarms{a.at(api.AlarmsPath, byClient, forKey)}
+}
 
 // forService implements Node.AlarmsHandler.
 func (a alarmRoutes) forService() http.Handler {

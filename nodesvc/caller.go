@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/api/wire"
 )
 
 // servedRoles are the roles whose requests reach the service. Readers and members of the control plane have
@@ -23,4 +24,15 @@ func checkCaller(r *http.Request) *api.Problem {
 		return nil
 	}
 	return api.NewProblem(api.CodeForbidden, "only proxies, nodes, operators and clients may use the service, not %q", caller)
+}
+
+// removeNodeHeaders removes the headers of alarms and jobs, in any spelling. The node sends these itself, past the guard.
+func removeNodeHeaders(header http.Header) {
+	for name := range header {
+		for _, own := range [...]string{api.HeaderAlarm, api.HeaderAlarmAttempt, api.HeaderJob} {
+			if len(name) == len(own) && wire.SameName([]byte(name), own) {
+				delete(header, name)
+			}
+		}
+	}
 }

@@ -40,7 +40,8 @@ func decide(status replication.SlotStatus, routed api.Epoch) decision {
 // that node; the request has changed nothing, and its body has not been read. While a slot is being handed over to
 // this node, its requests wait for up to Config.ParkWait. A request that arrives after its proxy has stopped waiting for the
 // response gets 421 too, and so does one for a node that had this node's address before.
-// Guard also enforces the limits of keys, and lets keys take turns while next is saturated.
+// Guard also enforces the limits of keys, and lets keys take turns while next is saturated. It removes the headers Stead-Alarm,
+// Stead-Alarm-Attempt and Stead-Job, so no caller can pass for an alarm or a job.
 //
 // Every response carries the epoch of the slot in the header Stead-Epoch, except a 421 that next writes itself, and what
 // next writes to a hijacked connection. On a node with a Service, the guard also serves the paths below InternalPrefix.
@@ -84,6 +85,7 @@ func (g *guard) around(next http.Handler) http.Handler {
 			g.responder.refuse(w, r, problem)
 			return
 		}
+		removeNodeHeaders(r.Header)
 		admitted := g.life.gate.add()
 		if admitted {
 			defer g.life.gate.done()
@@ -133,8 +135,9 @@ func (g *guard) handedAway(slot api.Slot) bool {
 
 // admit serves, parks, redirects or refuses a request with a key.
 func (g *guard) admit(w http.ResponseWriter, r *http.Request, next http.Handler, route Route, former *requestContext) {
-	// The service gets no request below InternalPrefix, so the alarms of a key can be read and deleted whatever its limits.
-	isLimited := !strings.HasPrefix(r.URL.Path, InternalPrefix)
+	// Only what neither reaches the service nor stores anything is free: the alarms of a key can be read and deleted whatever its limits.
+	_, isForAlarms := next.(clientAlarms)
+	isLimited := !isForAlarms || mayStore(r)
 	if !g.screen(w, r, &route, isLimited) {
 		return
 	}

@@ -14,6 +14,7 @@ import (
 // keyAlarms reads and changes the alarms of keys, for the service, clients and operators.
 type keyAlarms struct {
 	slots           *nodeSlots
+	limiter         *keyLimiter
 	level           *atomic.Int64 // of the cluster
 	allowKeyRecords func(context.Context) error
 }
@@ -57,7 +58,8 @@ func (a *keyAlarms) schedule(ctx context.Context, key []byte, alarm api.Alarm, b
 	}
 	problem = cmp.Or(alarms.CheckSchedule(alarm, now), addKey(a.slots.view(), key, &alarm))
 	if problem == nil && by == byClient {
-		problem = inheritHeaders(a.slots.view(), key, &alarm, header)
+		view := a.slots.view()
+		problem = cmp.Or(inheritHeaders(view, key, &alarm, header), a.limiter.checkSize(view.Slot(key), key, opened.alarms.store))
 	}
 	if problem != nil {
 		return stored, false, problem

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/wire"
+	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/keytable"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 	"github.com/stead-io/stead/nodesvc/internal/turns"
@@ -63,29 +64,49 @@ func (l *keyLimiter) check(r *http.Request, route Route) *api.Problem {
 	problem := l.restrictions.checkSuspended(route.Key)
 	if problem != nil {
 		l.suspended.Add(1)
-	} else if problem = l.checkSize(r, route); problem == nil {
-		return nil
+	} else if mayStore(r) {
+		problem = l.checkSize(route.Slot, route.Key, nil)
 	}
-	l.table.Refuse(route.Key, l.now())
+	if problem != nil {
+		l.table.Refuse(route.Key, l.now())
+	}
 	return problem
 }
 
-func (l *keyLimiter) checkSize(r *http.Request, route Route) *api.Problem {
-	if l.sizes == nil || wire.IsSafeMethod(r.Method) || r.Method == http.MethodDelete {
+// mayStore reports whether a request's method is meant to store something.
+func mayStore(r *http.Request) bool {
+	return !wire.IsSafeMethod(r.Method) && r.Method != http.MethodDelete
+}
+
+// CheckFull returns the problem key_full if a key's state has reached its limit, and otherwise nil. The guard refuses the writes of such
+// a key. A service that also stores something for reads, such as sessions, calls CheckFull before it does.
+func (n *Node) CheckFull(slot api.Slot, key []byte) *api.Problem {
+	return n.limiter.checkSize(slot, key, nil)
+}
+
+// checkSize refuses a key that has reached its limit, together with its alarms if there is a store of them.
+func (l *keyLimiter) checkSize(slot api.Slot, key []byte, stored *alarms.Store) *api.Problem {
+	limit := l.restrictions.ruleOf(key).Bytes
+	if l.sizes == nil || limit == 0 {
 		return nil
 	}
-	limit := l.restrictions.ruleOf(route.Key).Bytes
-	if limit == 0 {
-		return nil
+	state, err := l.sizes.Key(slot, key)
+	if errors.Is(err, fs.ErrNotExist) {
+		state.Bytes, err = 0, nil
 	}
-	switch state, err := l.sizes.Key(route.Slot, route.Key); {
-	case errors.Is(err, fs.ErrNotExist) || err == nil && state.Bytes < limit:
-		return nil
+	size := state.Bytes
+	if err == nil && stored != nil {
+		size, err = stored.BytesOf(slot, key, limit-size)
+		size += state.Bytes
+	}
+	switch {
 	case err != nil:
 		return api.NewProblem(api.CodeStorageFailed, "cannot compare the key's size with its limit: %v", err)
+	case size < limit:
+		return nil
 	default:
 		l.overBytes.Add(1)
-		problem := api.NewProblem(api.CodeKeyFull, "the key has %d bytes, and its limit is %d", state.Bytes, limit)
+		problem := api.NewProblem(api.CodeKeyFull, "the key has %d bytes, and its limit is %d", size, limit)
 		problem.RetryAfter = operatorRetryAfter
 		return problem.WithNext("delete some of its state, or have an operator raise the limit: stead keys limit KEY --bytes SIZE")
 	}

@@ -159,3 +159,28 @@ func TestLimitsAllocateNothing(t *testing.T) {
 		}
 	})
 }
+
+// TestNoPathEscapesLimits: without a Service, a node passes also the paths below InternalPrefix on.
+func TestNoPathEscapesLimits(t *testing.T) {
+	withLimits(t, api.Limits{Rate: "1/m"}, func(n limitedNode) {
+		n.expect("acme", echoRoute, "200")
+		for _, path := range []string{"/.stead/x", "/.stead/../x", api.AlarmsPath} {
+			r, w := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder()
+			r.Header.Set(api.HeaderKey, "acme")
+			if n.Guard(http.HandlerFunc(echoRoute)).ServeHTTP(w, r); w.Code != http.StatusTooManyRequests {
+				t.Errorf("%s: %d", path, w.Code)
+			}
+		}
+	})
+}
+
+// TestNoCallerPassesForAnAlarm: direct clients do not pass a proxy, which would remove these headers.
+func TestNoCallerPassesForAnAlarm(t *testing.T) {
+	withLimits(t, api.Limits{}, func(n limitedNode) {
+		got := ask(t.Context(), n.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Header) })),
+			"Stead-Key: acme", "Stead-Alarm: x", "stead_alarm: x", "Stead-Alarm-Attempt: 1", "STEAD-JOB: 1", "Stead.Job: 1", "X-Job: 1")
+		if want := "map[Stead-Key:[acme] X-Job:[1]]"; got.Body.String() != want {
+			t.Errorf("the service gets %s, want %s", got.Body, want)
+		}
+	})
+}

@@ -161,7 +161,7 @@ func (n *Node) newParts() {
 	}
 	n.keyPeers = newKeyPeers(n.config, n.slots)
 	n.holder = &slotHolder{slots: n.slots, life: n.life}
-	n.alarms = &keyAlarms{slots: n.slots, level: &n.membership.level, allowKeyRecords: n.membership.allowKeyRecords}
+	n.alarms = &keyAlarms{slots: n.slots, limiter: n.limiter, level: &n.membership.level, allowKeyRecords: n.membership.allowKeyRecords}
 	n.alarmSender = &alarmSender{
 		slots: n.slots, health: n.health, restrictions: &n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
 	}

@@ -73,6 +73,21 @@ func (s *Store) OfKey(slot api.Slot, key []byte, afterName string, limit int, no
 	return found, nil
 }
 
+// BytesOf returns how many bytes the alarms of a key take. It stops counting when they are enough.
+func (s *Store) BytesOf(slot api.Slot, key []byte, enough int64) (size int64, err error) {
+	slots := s.slots.Load()
+	if slots == nil {
+		return 0, nil
+	}
+	for stored, err := range slots.Slot(slot).Range(entryKey(key, ""), after(keyed(entryPart, key))) {
+		if err != nil || size >= enough {
+			return size, err
+		}
+		size += int64(len(stored.Value))
+	}
+	return size, nil
+}
+
 // IsSlotPaused reports whether an operator has paused all alarms of the slot.
 func (s *Store) IsSlotPaused(slot api.Slot) bool { return s.info(slot).totals.paused }
 

@@ -20,6 +20,7 @@ func (s *Server) routes() http.Handler {
 		"/readyz":   readOnly(s.serveReady),
 		"/metrics":  s.metrics.handler(),
 	}
+	forClients := s.node.Guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fixed[rawPath(r.RequestURI)].ServeHTTP(w, r) }))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.node.RefuseWrongNode(w, r) {
 			return
@@ -29,6 +30,8 @@ func (s *Server) routes() http.Handler {
 		switch {
 		case strings.HasPrefix(path, entryPrefix) || strings.HasPrefix(path, nodesvc.InternalPrefix):
 			entries.ServeHTTP(w, r)
+		case known && r.Header[api.HeaderKey] != nil:
+			forClients.ServeHTTP(w, r)
 		case known:
 			handler.ServeHTTP(w, r)
 		default:

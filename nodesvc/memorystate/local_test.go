@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/stead-io/stead/api"
 )
 
 func TestLocal(t *testing.T) {
@@ -69,4 +71,23 @@ func TestWriteWithinRequest(t *testing.T) {
 	if got := h.client("POST", "/", ""); got.status != 200 || h.common() != "inside" {
 		t.Errorf("%+v, the state is %q", got, h.common())
 	}
+}
+
+// The state of a full key does not grow, neither with the response to a read nor by the service's own request. It can still change.
+func TestFullKey(t *testing.T) {
+	h := newHarness(t, func(w http.ResponseWriter, r *http.Request) {
+		respond(w, r.Header.Get(HeaderState), "one more session", "")
+	})
+	h.call("PUT", "one")
+	h.states.CheckFull = func(api.Slot, []byte) *api.Problem { return api.NewProblem(api.CodeKeyFull, "") }
+	f := func(got answer, status int, state string) {
+		t.Helper()
+		if got.status != status || h.common() != state {
+			t.Errorf("%+v and the state %q, want %d and %q", got, h.common(), status, state)
+		}
+	}
+	f(h.client("GET", "/", ""), 507, "one")
+	f(h.call("PUT", "one more"), 507, "one")
+	f(h.call("PUT", "two"), 204, "two")
+	f(h.call("DELETE", ""), 204, "")
 }

@@ -78,6 +78,8 @@ type Config struct {
 	Set func(key, value []byte) []byte
 	// Append returns the log's record that appends data to the value of a key.
 	Append func(key, data []byte) []byte
+	// CheckFull returns why the state of a key may not be replaced by a larger one, or nil. It may be nil.
+	CheckFull func(slot api.Slot, key []byte) *api.Problem
 	// Warm passes a change that another node has replicated on to the service, see States.Changed. Nil: the service gets states only
 	// when it asks for them.
 	Warm   func(context.Context, Change) error
@@ -252,19 +254,44 @@ func (s *States) propose(e *entry, p proposal) (next *content, change []byte, er
 		return next, nil, nil
 	case len(p.data) == 0:
 		return next, s.Set(e.key, nil), nil
-	default:
-		return next, s.Set(e.key, p.data), nil
 	}
+	if err := s.checkGrowth(e, next); err != nil {
+		return nil, nil, err
+	}
+	return next, s.Set(e.key, p.data), nil
+}
+
+// checkGrowth refuses a larger state for a key that is full. The guard lets the reads of such a key pass, and a read may begin a
+// session. Records are not checked: also one that deletes something makes the state larger. The entry must be locked.
+func (s *States) checkGrowth(e *entry, next *content) error {
+	if s.CheckFull == nil {
+		return nil
+	}
+	if err := s.loadCommon(e); err != nil || next.size <= e.common.size {
+		return err
+	}
+	if problem := s.CheckFull(e.slot, e.key); problem != nil {
+		return problem
+	}
+	return nil
+}
+
+// loadCommon makes e.common known. The entry must be locked.
+func (s *States) loadCommon(e *entry) error {
+	if e.common != nil {
+		return nil
+	}
+	state, err := s.value(e)
+	if err == nil {
+		e.common = contentOf(state)
+	}
+	return err
 }
 
 // proposeRecord does the same for a record. The entry must be locked.
 func (s *States) proposeRecord(e *entry, data []byte) (next *content, change []byte, err error) {
-	if e.common == nil {
-		state, err := s.value(e)
-		if err != nil {
-			return nil, nil, err
-		}
-		e.common = contentOf(state)
+	if err := s.loadCommon(e); err != nil {
+		return nil, nil, err
 	}
 	next = e.common.with(data)
 	switch {

@@ -39,8 +39,8 @@ type Config struct {
 	AdminListen string
 	// Upstream is the address of the service: host:port, or unix: with the absolute path of a socket.
 	Upstream string
-	// HealthPath is the path of the service's health check. A response 2xx means healthy. The guard lets requests for it pass. If it
-	// is empty, the service is healthy if it accepts connections.
+	// HealthPath is the path of the service's health check. A response 2xx means healthy. Probes, which have no key, pass no guard.
+	// If it is empty, the service is healthy if it accepts connections.
 	HealthPath string
 	// HealthInterval is the time between health checks, and the timeout of each.
 	HealthInterval time.Duration

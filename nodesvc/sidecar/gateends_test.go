@@ -106,12 +106,25 @@ func TestPartlyReplicatedRequest(t *testing.T) {
 	}
 }
 
-// Requests for the health path have no key. A state in their response is neither shown nor acknowledged.
+// Probes have no key. A state in their response is neither shown nor acknowledged.
 func TestStateWithoutKey(t *testing.T) {
 	t.Parallel()
 	g := openGated(t, keepers{memory: true})
-	g.serve("acme", func(conn net.Conn, _ *http.Request) { send(conn, plainOK+ack, "Stead-State-Length: 12\r\n") })
-	if got := get(t, g.sidecar.Addr(), HealthPathDefault); got.status != 500 || !strings.Contains(got.body, "without a sharding key") {
+	g.serve("", func(conn net.Conn, _ *http.Request) { send(conn, plainOK+ack, "Stead-State-Length: 12\r\n") })
+	if got := get(t, g.sidecar.Addr(), HealthPathDefault, api.HeaderKey); got.status != 500 || !strings.Contains(got.body, "without a sharding key") {
+		t.Errorf("%+v", got)
+	}
+}
+
+// What a client writes at the health path is replicated.
+func TestStateAtHealthPath(t *testing.T) {
+	t.Parallel()
+	g := openGated(t, keepers{memory: true, sqlite: true})
+	g.serve("acme", func(conn net.Conn, _ *http.Request) {
+		g.insert(t, "acme")
+		send(conn, plainOK+ack, "Stead-State-Length: 12\r\n")
+	})
+	if got := get(t, g.sidecar.Addr(), HealthPathDefault); got.status != 200 || !g.isReplicated("acme") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -208,7 +208,7 @@ func get(t *testing.T, address, path string, header ...string) response {
 	return got
 }
 
-// try sends a request with the sharding key acme. header has lines such as "Name: value".
+// try sends a request with the sharding key acme. header has lines such as "Name: value"; "Name" removes one.
 func try(method, address, path string, body io.Reader, header ...string) (response, error) {
 	request, err := http.NewRequest(method, "http://"+address+path, body)
 	if err != nil {
@@ -216,8 +216,10 @@ func try(method, address, path string, body io.Reader, header ...string) (respon
 	}
 	request.Header.Set(api.HeaderKey, "acme")
 	for _, line := range header {
-		name, value, _ := strings.Cut(line, ": ")
-		request.Header.Set(name, value)
+		name, value, isSet := strings.Cut(line, ": ")
+		if request.Header.Set(name, value); !isSet {
+			request.Header.Del(name)
+		}
 	}
 	transport := &http.Transport{DisableKeepAlives: true, DisableCompression: true}
 	got, err := transport.RoundTrip(request)

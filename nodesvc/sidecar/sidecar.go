@@ -185,7 +185,7 @@ func (s *Sidecar) open() error {
 	return nil
 }
 
-// routes passes requests for the health path to the service, and others only if the service is healthy and the guard accepts them.
+// routes passes probes to the service, and other requests only if the service is healthy and the guard accepts them.
 // If slots have state, it also accepts connections of other nodes.
 func (s *Sidecar) routes() http.Handler {
 	s.forwarder.sameContext = s.gate == nil
@@ -211,8 +211,8 @@ func (s *Sidecar) routes() http.Handler {
 			refuseReserved(w, r)
 			return
 		}
-		if rawPath(r.RequestURI) == s.config.HealthPath && s.programs == nil {
-			plain.ServeHTTP(w, r)
+		if s.isProbe(r) {
+			plain.ServeHTTP(w, s.bareProbe(r))
 			return
 		}
 		if s.handsOver() {
@@ -225,6 +225,21 @@ func (s *Sidecar) routes() http.Handler {
 		return transientHandler{handler}
 	}
 	return handler
+}
+
+// isProbe reports whether a request only asks for the service's health. One that a proxy or a direct client has routed does not,
+// whatever its path: it names a key or the cluster.
+func (s *Sidecar) isProbe(r *http.Request) bool {
+	return rawPath(r.RequestURI) == s.config.HealthPath && s.programs == nil &&
+		(r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0 &&
+		r.Header[api.HeaderKey] == nil && r.Header[api.HeaderCluster] == nil
+}
+
+// bareProbe returns a probe as the sidecar sends its own. It passes no guard, so it has nothing in which the service could find a key.
+func (s *Sidecar) bareProbe(r *http.Request) *http.Request {
+	probe := r.WithContext(r.Context()) // a copy
+	probe.RequestURI, probe.Host, probe.Header = s.config.HealthPath, "", make(http.Header)
+	return probe
 }
 
 // whileHealthy passes requests on while the service is healthy.

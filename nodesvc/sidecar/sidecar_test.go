@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -44,7 +45,12 @@ func TestHealth(t *testing.T) {
 		if got.status != 503 || !strings.Contains(got.body, string(api.CodeServiceUnhealthy)) || got.header.Get("Retry-After") == "" {
 			t.Errorf("%s: %+v", when, got)
 		}
-		if got := get(t, sidecar.Addr(), "/healthz?x"); got.status != int(status.Load()) || got.body != "served" {
+		for _, routed := range [][]string{{}, {api.HeaderKey, api.HeaderCluster + ": " + string(control.View().Table.Cluster)}} {
+			if got := get(t, sidecar.Addr(), "/healthz", routed...); got.status != 503 {
+				t.Errorf("%s: a client gets %+v for the health path", when, got)
+			}
+		}
+		if got := get(t, sidecar.Addr(), "/healthz?x", api.HeaderKey); got.status != int(status.Load()) || got.body != "served" {
 			t.Errorf("%s: the response of the health path is %+v", when, got)
 		}
 		for _, path := range []string{"/", "/healthz"} {
@@ -75,6 +81,28 @@ func TestHealth(t *testing.T) {
 	if got := get(t, sidecar.Addr(), "/"); got.status != 503 || !strings.Contains(got.body, string(api.CodeServiceUnhealthy)) {
 		t.Errorf("while the service does not listen: %+v", got)
 	}
+}
+
+// A probe passes no guard, so it can neither write nor name a key to the service. Other requests for its path are guarded.
+func TestProbe(t *testing.T) {
+	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, r.Host, r.RequestURI, " ", r.Header["X-Tenant"], r.Header[api.HeaderAlarm])
+	}))
+	defer upstream.Close()
+	control, address := newTestControl(), strings.TrimPrefix(upstream.URL, "http://")
+	sidecar := openSidecar(t, testConfig(control, address))
+	defer closeSidecar(t, sidecar)
+	awaitStatus(t, sidecar, http.StatusOK)
+	f := func(method, key, want string) {
+		t.Helper()
+		got, err := try(method, sidecar.Addr(), "/healthz?tenant=acme", nil, key, "X-Tenant: acme", api.HeaderAlarm+": x")
+		if err != nil || !strings.Contains(got.body, want) {
+			t.Errorf("%s with %q: %+v, %v", method, key, got, err)
+		}
+	}
+	f("GET", api.HeaderKey, address+"/healthz [] []")
+	f("POST", api.HeaderKey, string(api.CodeNoKey))
+	f("GET", api.HeaderKey+": acme", sidecar.Addr()+"/healthz?tenant=acme [acme] []")
 }
 
 // Without a health path the service is healthy while it accepts connections, and the guard lets no path pass.

@@ -177,7 +177,7 @@ func TestCloseEndsTunnels(t *testing.T) {
 }
 
 // If the service does not switch protocols, its response is forwarded. Protocols that are not allowed are not requested, and none
-// on the health path.
+// by a probe.
 func TestNoTunnel(t *testing.T) {
 	sidecar, _ := openInFrontOfRaw(t, func(conn net.Conn, request *http.Request, _ *bufio.Reader) {
 		body := fmt.Sprint(request.Header["Upgrade"], request.Header["Connection"])
@@ -206,7 +206,8 @@ func TestNoTunnel(t *testing.T) {
 	f("GET /"+upgradeHead+"\r\n", 403, "[websocket] [Upgrade]")
 	f("GET / HTTP/1.1\r\nHost: h\r\nStead-Key: acme\r\nConnection: Upgrade\r\nUpgrade: h2c, stead-mux/1\r\n\r\n", 403, "[] []")
 	f("GET / HTTP/1.1\r\nHost: h\r\nStead-Key: acme\r\nUpgrade: websocket\r\n\r\n", 403, "[] []")
-	f("GET "+HealthPathDefault+" HTTP/1.1\r\nHost: h\r\nX-Raw: 1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", 403, "[] []")
+	f("GET "+HealthPathDefault+upgradeHead+"X-Raw: 1\r\n\r\n", 403, "[websocket] [Upgrade]")
+	f("GET "+HealthPathDefault+" HTTP/1.1\r\nHost: h\r\nX-Raw: 1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", 200, "")
 	f("POST /"+upgradeHead+"Content-Length: 2\r\n\r\nhi", 501, "upgrade_unsupported")
 	f("GET /other"+upgradeHead+"\r\n", 502, "owner_failed")
 }

@@ -135,6 +135,7 @@ func limitKeyInConsole(t *testing.T, c *cluster.Cluster, page *browser.Page) {
 	page.Await("The key runs again.")
 	page.Click("Close")
 	expectKeyStatus(t, c, markupKey, http.StatusOK)
+	schedule(t, c, markupKey, "report", `{"path": "/none", "every": 3600}`) // while its rate allows that
 
 	page.Click("Limit …")
 	page.Type("Rate", "fast")
@@ -149,7 +150,6 @@ func limitKeyInConsole(t *testing.T, c *cluster.Cluster, page *browser.Page) {
 }
 
 func copyAndDeleteInConsole(t *testing.T, c *cluster.Cluster, page *browser.Page) {
-	schedule(t, c, markupKey, "report", `{"path": "/none", "every": 3600}`)
 	page.Await("report", "every 3,600 s")
 	pictures(t, page)("key-detail")
 	const target = "tenant-00"

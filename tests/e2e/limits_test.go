@@ -30,6 +30,31 @@ func limitResult(t *testing.T, method, url, body string, header ...string) strin
 	return fmt.Sprint(got.status / 100 * 100)
 }
 
+// TestLimitsOfAlarms: what a client stores in alarms counts, and it can always read and delete them.
+func TestLimitsOfAlarms(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 1, State: api.StateManaged, Replicas: 1, ControlArgs: []string{"--slots", "256"}})
+	awaitReplicas(t, c, 1)
+	f := func(method, key, name, want string) {
+		t.Helper()
+		alarm := map[string]string{"PUT": fmt.Sprintf(`{"in": 9000, "path": "/kv/%s", "body": "%2000s"}`, key, "")}[method]
+		if got := limitResult(t, method, "http://"+c.ProxyAddrs[0]+"/.stead/alarms/"+name+"?key="+key, alarm); got != want {
+			t.Errorf("%s %s of %s: %s, want %s", method, name, key, got, want)
+		}
+	}
+	stead(t, c, "keys", "limit", "busy", "--rate", "1/h")
+	stead(t, c, "keys", "limit", "large", "--bytes", "1KiB")
+	for key, refusal := range map[string]string{"busy": "429 rate_limited", "large": "507 key_full", "unpaid": "503 key_suspended"} {
+		if f("PUT", key, "first", "200"); key == "unpaid" {
+			stead(t, c, "keys", "suspend", key)
+		}
+		f("PUT", key, "second", refusal)
+		f("GET", key, "first", "200")
+		f("DELETE", key, "first", "200")
+	}
+	f("PUT", "large", "second", "200")
+}
+
 // TestLimitsOfKeys: limits hold when the command has returned, for each proxy, and on the node that takes over.
 func TestLimitsOfKeys(t *testing.T) {
 	t.Parallel()
@@ -67,6 +92,9 @@ func TestLimitsOfKeys(t *testing.T) {
 
 	stead(t, c, "keys", "suspend", "large", "--reason", "unpaid")
 	f("GET", "large", "503 key_suspended")
+	if got := limitResult(t, "GET", "http://"+c.ProxyAddrs[0]+"/metrics", "", "X-Shard-Key", "large"); got != "503 key_suspended" {
+		t.Errorf("a path of the node itself: %s", got)
+	}
 	if output := stead(t, c, "keys", "suspended"); !strings.Contains(output, "by an operator: unpaid") {
 		t.Errorf("the suspended keys:\n%s", output)
 	}
