@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-packages packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants release image clean
+.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -57,15 +57,23 @@ LEFT_OUT = $(if $(COMPLETE),!) echo 'left out:'
 # Four packages at a time, because most tests wait more than they compute. `make model` and SIM_REPLAY run the two that are skipped.
 GO_TEST = go test -json -p 4 -skip '^Test(ModelWithinLargeBounds|ReplayTranscript)$$'
 
-test: ## the tests, with the race detector where goroutines meet; says which it has left out for lack of a program
-	@set -o pipefail; { $(GO_TEST) $(UNRACED) && $(GO_TEST) -race -count=1 $(UNCACHED) && \
-		$(GO_TEST) -race $$(go list ./controlplane ./nodesvc/kv ./dataplane ./... | grep -vxF "$$(go list $(UNRACED) $(UNCACHED))"); } | $(REPORT)
-	@$(MAKE) --no-print-directory test-packages
+test: ## all tests, also after a failure, with the race detector where goroutines meet; says which it has left out for lack of a program
+	@$(MAKE) --no-print-directory --keep-going test-go test-packages
+
+test-go:
+	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; $(GO_TEST) -race -count=1 $(UNCACHED) || failed=1; \
+		$(GO_TEST) -race $$(go list ./controlplane ./nodesvc/kv ./dataplane ./... | grep -vxF "$$(go list $(UNRACED) $(UNCACHED))") && \
+		exit $${failed:-0}; } | $(REPORT)
 
 test-packages: ## the tests of the packages for Node.js and Python
+	@$(MAKE) --no-print-directory --keep-going test-js test-python
+
+test-js:
 	@if command -v node >/dev/null && command -v npm >/dev/null; then \
 		$(MAKE) -s api/js/node_modules && cd api/js && node --test --test-reporter=spec test/*.test.js test/client/*.test.js; \
 	else $(LEFT_OUT) 'Node.js and npm are not installed (the tests of api/js)'; fi
+
+test-python:
 	@if command -v $(PYTHON) >/dev/null; then cd api/python && $(PYTHON) -m tests $(if $(COMPLETE),--complete); \
 	else $(LEFT_OUT) '$(PYTHON) is not installed (the tests of api/python)'; fi
 
