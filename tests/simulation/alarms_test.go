@@ -162,8 +162,9 @@ func (p *process) sendAlarm(ctx context.Context, slot api.Slot, key []byte, requ
 		return errors.New("the service has failed")
 	}
 	var record []byte
-	_, err := p.engine.Update(ctx, slot, key, func() (_ []byte, err error) {
-		record, err = json.Marshal(change{ID: -1 - a.id*1000 - attempt, Key: a.key + "/" + a.name, Value: strconv.Itoa(a.id)})
+	entry := a.key + "/" + a.name // a key of its own, and a record changes only the key that Update has locked
+	_, err := p.engine.Update(ctx, slot, []byte(entry), func() (_ []byte, err error) {
+		record, err = json.Marshal(change{ID: -1 - a.id*1000 - attempt, Key: entry, Value: strconv.Itoa(a.id)})
 		return record, err
 	})
 	if err != nil {

@@ -60,8 +60,8 @@ type archiveSite struct {
 
 // ackedWrite is a write whose client has got the response.
 type ackedWrite struct {
-	id       string
-	proposed time.Time
+	id string
+	at time.Time // when it was acknowledged; the archive may be whole beyond the time when it was proposed
 }
 
 // remoteBucket is the bucket as one process reaches it.

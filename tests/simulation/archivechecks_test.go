@@ -148,8 +148,8 @@ func (c *cluster) findWrites(r *archive.Reader, slot api.Slot, byKey map[string]
 			named[change.Requests[0]] = true
 		}
 		for _, write := range slices.DeleteFunc(writes, func(w ackedWrite) bool { return named[w.id] }) {
-			if _, err := r.At(ctx, slot, stored, write.proposed); !errors.Is(err, archive.ErrGap) || c.scenario.Archive == archiveKept {
-				return fmt.Errorf("it lacks write %s of %s, at %v: %v", write.id, key, write.proposed, err)
+			if _, err := r.At(ctx, slot, stored, write.at); !errors.Is(err, archive.ErrGap) || c.scenario.Archive == archiveKept {
+				return fmt.Errorf("it lacks write %s of %s, at %v: %v", write.id, key, write.at, err)
 			}
 		}
 	}

@@ -199,11 +199,10 @@ func (p *process) serve(ctx context.Context, slot api.Slot, o history.Operation)
 		return response, err
 	}
 	var record []byte
-	write := ackedWrite{id: strconv.Itoa(o.ID)}
-	ctx = context.WithValue(ctx, requestIDKey{}, write.id)
+	id := strconv.Itoa(o.ID)
+	ctx = context.WithValue(ctx, requestIDKey{}, id)
 	_, err = p.engine.Update(ctx, slot, []byte(o.Key), func() (_ []byte, err error) {
 		record, err = p.propose(slot, o, &response)
-		write.proposed = time.Now()
 		return record, err
 	})
 	switch {
@@ -214,7 +213,7 @@ func (p *process) serve(ctx context.Context, slot api.Slot, o history.Operation)
 	}
 	p.acknowledge(slot, record)
 	if p.shipper != nil && p.alive() {
-		p.archive.noteAcked(slot, o.Key, write)
+		p.archive.noteAcked(slot, o.Key, ackedWrite{id, time.Now()})
 	}
 	return response, nil
 }
