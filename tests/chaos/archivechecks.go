@@ -124,7 +124,7 @@ func (e *experiment) checkPairs(ctx context.Context, reader *archive.Reader, gap
 	if len(writes) == 0 {
 		return fmt.Errorf("%w: there is no write", ErrTooLittle)
 	}
-	count := max(pairsMin, int(pairsPerHour*e.config.Time.Hours()))
+	count := max(pairsMin, share(pairsPerHour, e.counts.snapshot().Elapsed))
 	e.log.Printf("reading %d keys at moments from the bucket", count)
 	e.counts.do(func(t *Tally) { t.Archive.Pairs, t.Archive.Values, t.Archive.Refused = 0, 0, 0 })
 	random := rand.New(rand.NewPCG(e.config.Seed, 5))

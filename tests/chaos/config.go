@@ -17,7 +17,7 @@ type Config struct {
 	Dir        string        // directory for data, logs, journal and tally
 	Binary     string        // stead
 	NodeBinary string        // another build for the nodes
-	Time       time.Duration // duration of load and faults
+	Time       time.Duration // planned duration of load and faults
 	Seed       uint64        // fixes the faults
 	State      string        // none or managed
 	Service    Service       // what the nodes run

@@ -64,5 +64,6 @@
 // history as a read at that moment. Then a second cluster is rebuilt from the bucket, and each key must have the same digest in both.
 //
 // An hour needs 100,000 acknowledged writes, 5,000 alarms, 40 of each fault and 2,000 moved slots, and a shorter run its share, with
-// at least one of each. Writes must be acknowledged in 95 % of the seconds without a network cut or a power cut.
+// at least one of each. Writes must be acknowledged in 95 % of the seconds without a network cut or a power cut. A run that lacks
+// faults at the end of its planned time goes on until it has them, for at most three times that time in all.
 package chaos

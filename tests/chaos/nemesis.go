@@ -17,20 +17,20 @@ type nemesis struct {
 	schedule *Schedule
 }
 
-// run injects faults until ctx ends and every kind has occurred. It fails if the cluster does not recover.
-func (n *nemesis) run(ctx, whole context.Context) error {
+// run injects faults until the run is over, or ctx ends. It fails if the cluster does not recover.
+func (n *nemesis) run(ctx context.Context, planned time.Duration) error {
 	for {
 		tally := n.counts.snapshot()
-		if whole.Err() != nil || ctx.Err() != nil && tally.hasAllFaults() {
-			return whole.Err()
+		if ctx.Err() != nil || tally.isOver(planned) {
+			return ctx.Err()
 		}
 		fault := n.schedule.Next()
 		n.cluster.log.Printf("fault %d: %s", tally.Injected+1, fault)
-		if err := n.inject(whole, fault); err != nil {
+		if err := n.inject(ctx, fault); err != nil {
 			return fmt.Errorf("after %s: %w", fault, err)
 		}
 		n.counts.do(func(t *Tally) { t.Injected++; t.Faults[fault.Kind]++ })
-		if err := n.recover(whole); err != nil {
+		if err := n.recover(ctx); err != nil {
 			return fmt.Errorf("after %s: %w", fault, err)
 		}
 	}

@@ -77,7 +77,7 @@ func Run(ctx context.Context, config Config, logger *log.Logger) (err error) {
 		return err
 	}
 	e.counts.do(func(t *Tally) { t.Finished = true })
-	if reasons := e.counts.snapshot().TooLittle(config.Moves); len(reasons) > 0 {
+	if reasons := e.counts.snapshot().TooLittle(config.Time, config.Moves); len(reasons) > 0 {
 		return fmt.Errorf("%w: %s", ErrTooLittle, strings.Join(reasons, "; "))
 	}
 	return nil
@@ -131,12 +131,10 @@ func (e *experiment) awaitCluster(ctx context.Context) error {
 	return e.mover.undrainAll(ctx)
 }
 
-// runFaults runs load, faults and moves for the remaining time.
+// runFaults runs load, faults and moves until the run is over.
 func (e *experiment) runFaults(whole context.Context) error {
 	whole, fail := context.WithCancelCause(whole)
 	defer fail(nil)
-	ctx, stop := context.WithTimeout(whole, e.config.Time-e.counts.snapshot().Elapsed)
-	defer stop()
 	var all sync.WaitGroup
 	defer all.Wait()
 	background, end := context.WithCancel(whole)
@@ -166,7 +164,7 @@ func (e *experiment) runFaults(whole context.Context) error {
 	for range e.counts.snapshot().Injected {
 		nemesis.schedule.Next()
 	}
-	err := nemesis.run(ctx, whole)
+	err := nemesis.run(whole, e.config.Time)
 	if whole.Err() != nil {
 		return context.Cause(whole)
 	}
@@ -206,8 +204,8 @@ func (e *experiment) monitor(ctx context.Context, fail context.CancelCauseFunc) 
 // progress returns the keys that are no longer used since its last call.
 func (e *experiment) progress() (retired []string, err error) {
 	t := e.counts.snapshot()
-	e.log.Printf("%v of %v: %d acknowledged, %d faults, %d slots moved, %d promoted, %d keys",
-		t.Elapsed, e.config.Time, t.Acks, t.Injected, t.Moves, t.Promoted, len(e.recorder.Keys()))
+	e.log.Printf("%v of %v: %d acknowledged, %d faults, %d more needed, %d slots moved, %d promoted, %d keys",
+		t.Elapsed, e.config.Time, t.Acks, t.Injected, t.missingFaults(e.config.Time), t.Moves, t.Promoted, len(e.recorder.Keys()))
 	names, next := e.recorder.Retired(e.checked)
 	e.checked = next
 	return names, errors.Join(e.recorder.Flush(), t.Save(e.tallyPath()), e.check(names))

@@ -24,6 +24,14 @@ const (
 	secondsShare  = 0.95
 )
 
+// stretchMax is how many times its planned time a run may last to get its faults.
+const stretchMax = 3
+
+// share returns the part of an hour's minimum that a run of some length needs.
+func share(perHour int, length time.Duration) int {
+	return max(1, int(float64(perHour)*length.Hours()))
+}
+
 // Tally counts what happened in a run. It is saved in the run's directory, so that an interrupted run can continue.
 type Tally struct {
 	Seed     uint64        `json:"seed"`
@@ -87,6 +95,20 @@ func (t Tally) Save(path string) error {
 	return nil
 }
 
+// isOver reports whether a run has had its planned time, and the faults of that time. On a machine that is too slow for these, the
+// run ends after stretchMax times as long, and TooLittle names them. No run ends before every kind has occurred.
+func (t Tally) isOver(planned time.Duration) bool {
+	return t.Elapsed >= planned && t.hasAllFaults() && (t.missingFaults(planned) == 0 || t.Elapsed >= stretchMax*planned)
+}
+
+// missingFaults returns how many faults a run still needs.
+func (t Tally) missingFaults(planned time.Duration) (missing int) {
+	for _, kind := range t.Service.FaultKinds() {
+		missing += max(0, share(faultsPerHour, planned)-t.Faults[kind])
+	}
+	return missing
+}
+
 // hasAllFaults reports whether every kind of fault has occurred.
 func (t Tally) hasAllFaults() bool {
 	return !slices.ContainsFunc(t.faultKinds(), func(kind FaultKind) bool { return t.Faults[kind] == 0 })
@@ -100,27 +122,27 @@ func (t Tally) faultKinds() []FaultKind {
 	return t.Service.FaultKinds()
 }
 
-// TooLittle describes what there was too little of. moves says whether slots were supposed to move.
-func (t Tally) TooLittle(moves bool) (reasons []string) {
-	few := func(what string, got, perHour int) {
-		want := max(1, int(float64(perHour)*t.Elapsed.Hours()))
+// TooLittle describes what there was too little of. The planned time sets the minimum of faults, and the elapsed time all others.
+// moves says whether slots were supposed to move.
+func (t Tally) TooLittle(planned time.Duration, moves bool) (reasons []string) {
+	few := func(what string, got, want int) {
 		if got < want {
 			reasons = append(reasons, fmt.Sprintf("%d %s in %v, want %d", got, what, t.Elapsed.Round(time.Second), want))
 		}
 	}
-	few("acknowledged writes", t.Acks, acksPerHour)
+	few("acknowledged writes", t.Acks, share(acksPerHour, t.Elapsed))
 	if t.State == "managed" {
-		few("alarms", t.Alarms, alarmsPerHour)
+		few("alarms", t.Alarms, share(alarmsPerHour, t.Elapsed))
 	}
 	for _, fault := range t.Service.FaultKinds() {
-		few(string(fault), t.Faults[fault], faultsPerHour)
+		few(string(fault), t.Faults[fault], share(faultsPerHour, planned))
 	}
 	if t.Archive.On {
-		few("moments with a value in the archive", t.Archive.Values, valuesPerHour)
-		few("keys in the rebuilt cluster", t.Archive.Rebuilt, alarmsPerHour/2)
+		few("moments with a value in the archive", t.Archive.Values, share(valuesPerHour, t.Elapsed))
+		few("keys in the rebuilt cluster", t.Archive.Rebuilt, share(alarmsPerHour/2, t.Elapsed))
 	}
 	if moves {
-		few("moves of slots", t.Moves, movesPerHour)
+		few("moves of slots", t.Moves, share(movesPerHour, t.Elapsed))
 	}
 	if float64(t.Served) < secondsShare*float64(t.Seconds) || t.Seconds == 0 {
 		reasons = append(reasons, fmt.Sprintf("writes were acknowledged in %d of %d seconds without cuts", t.Served, t.Seconds))

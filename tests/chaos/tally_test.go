@@ -21,7 +21,7 @@ func full(elapsed time.Duration, rounds int) Tally {
 func TestTooLittle(t *testing.T) {
 	f := func(want string, tally Tally) {
 		t.Helper()
-		got := strings.Join(tally.TooLittle(true), "; ")
+		got := strings.Join(tally.TooLittle(tally.Elapsed, true), "; ")
 		if (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%q, want %q", got, want)
 		}
@@ -43,15 +43,46 @@ func TestTooLittle(t *testing.T) {
 	f("0 kill", full(time.Minute, 0))
 }
 
-// TestHasAllFaults checks that a run continues until every kind has occurred.
-func TestHasAllFaults(t *testing.T) {
-	tally := full(time.Minute, 1)
-	if !tally.hasAllFaults() {
-		t.Error("a fault of each kind is not enough")
+// TestTooLittleAfterLongerRun checks that further time needs no further faults, but its share of all else.
+func TestTooLittleAfterLongerRun(t *testing.T) {
+	f := func(want string, change func(*Tally)) {
+		t.Helper()
+		tally := full(time.Hour, 20)
+		change(&tally)
+		if got := strings.Join(tally.TooLittle(30*time.Minute, true), "; "); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
 	}
-	delete(tally.Faults, KeepPackets)
-	if tally.hasAllFaults() {
-		t.Error("one kind is missing")
+	f("", func(*Tally) {})
+	f("19 kill in 1h0m0s, want 20", func(t *Tally) { t.Faults[Kill]-- })
+	f("99999 acknowledged writes in 1h0m0s, want 100000", func(t *Tally) { t.Acks-- })
+}
+
+// TestIsOver checks that a run continues until each kind of fault has its count, within bounds.
+func TestIsOver(t *testing.T) {
+	const planned = 30 * time.Minute
+	f := func(elapsed time.Duration, late, missing int, want bool) {
+		t.Helper()
+		tally := full(elapsed, 21)
+		tally.Faults[KeepPackets] = late
+		if tally.isOver(planned) != want || tally.missingFaults(planned) != missing {
+			t.Errorf("over: %v, with %d faults missing; want %v, %d", tally.isOver(planned), tally.missingFaults(planned), want, missing)
+		}
+	}
+	f(planned-time.Second, 20, 0, false)
+	f(planned, 20, 0, true)
+	f(planned, 19, 1, false)
+	f(2*planned, 20, 0, true)
+	f(3*planned-time.Second, 12, 8, false)
+	f(3*planned, 12, 8, true)
+	f(4*planned, 0, 20, false)
+
+	tally := full(time.Minute, 1)
+	if !tally.isOver(time.Minute) {
+		t.Error("a fault of each kind is not enough for a minute")
+	}
+	if tally.Archive.On = true; tally.isOver(time.Minute) {
+		t.Error("the run is over without a fault of the bucket")
 	}
 }
 
