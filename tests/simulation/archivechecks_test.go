@@ -148,7 +148,11 @@ func (c *cluster) findWrites(r *archive.Reader, slot api.Slot, byKey map[string]
 			named[change.Requests[0]] = true
 		}
 		for _, write := range slices.DeleteFunc(writes, func(w ackedWrite) bool { return named[w.id] }) {
-			if _, err := r.At(ctx, slot, stored, write.at); !errors.Is(err, archive.ErrGap) || c.scenario.Archive == archiveKept {
+			_, err := r.At(ctx, slot, stored, write.at)
+			if err == nil { // the next line may have begun just after this write, in the same microsecond: the gap ends there
+				_, err = r.At(ctx, slot, stored, write.at.Add(-time.Microsecond))
+			}
+			if !errors.Is(err, archive.ErrGap) || c.scenario.Archive == archiveKept {
 				return fmt.Errorf("it lacks write %s of %s, at %v: %v", write.id, key, write.at, err)
 			}
 		}
