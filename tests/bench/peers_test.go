@@ -23,7 +23,7 @@ var (
 	peersTime    = flag.Duration("peers-time", 1500*time.Millisecond, "duration of each measurement")
 	peersClients = flag.String("peers-clients", "1,64", "numbers of clients, separated by commas")
 	peersIdle    = flag.Duration("peers-idle", 10*time.Second, "how long the idle systems are measured")
-	peersBeside  = flag.String("peers-beside", "67d8b195", "other builds of stead to measure, as commits or paths, separated by commas")
+	peersBeside  = flag.String("peers-beside", "67d8b195,6ef90ddf", "other builds of stead to measure, as commits or paths, separated by commas")
 	peersOnly    = flag.String("peers-only", "", "measure only key-value, or only sql")
 )
 

@@ -25,13 +25,12 @@ import (
 var (
 	sqliteRounds   = flag.Int("sqlite-rounds", 5, "rounds; in each, every service gets the same requests")
 	sqliteTime     = flag.Duration("sqlite-time", time.Second, "duration of each load")
-	sqliteReleased = flag.String("sqlite-released", "", "a build of commit "+sqliteRelease+"; by default it is built from the history")
+	sqliteReleased = flag.String("sqlite-released", "6ef90ddf", "the build of stead to compare with, as a commit or a path")
 )
 
 const (
 	sqliteTenants = 20 // of each habit
 	sqliteWarmUp  = 40 // writes to each, before the first round
-	sqliteRelease = "67d8b195"
 )
 
 // sqliteHabits say what the service does with its connections. The name of a tenant begins with its habit.
@@ -48,7 +47,7 @@ type sqliteService struct {
 	name     string
 	url      string
 	loads    map[sqliteLoad]loaded
-	released *sqliteService // the same behind sidecars of sqliteRelease, or nil
+	released *sqliteService // the same behind released sidecars, or nil
 }
 
 // TestSQLite measures a Python service with an SQLite database per tenant: alone, with Litestream, which copies the databases after
@@ -56,7 +55,7 @@ type sqliteService struct {
 // requests in turn.
 //
 // A write adds a row, a read returns one. Alone, the service has a rollback journal. Today's sidecar switches only the databases that
-// stay open to WAL mode, so that a closed file is complete. The released one switches all, which saves the service syncs.
+// stay open to WAL mode, so that a closed file is complete. That of 67d8b195 switches all, which saves the service syncs.
 func TestSQLite(t *testing.T) {
 	services := startSQLiteServices(t)
 	var loads []sqliteLoad
@@ -77,7 +76,7 @@ func TestSQLite(t *testing.T) {
 		slices.Reverse(turns) // a service may still be busy in the next one's turn
 	}
 	var table figures
-	table.add("connections", "method", "clients", "service", "requests/s", "p50", "p99", "added to p50", "requests/s / "+sqliteRelease, "p50 / "+sqliteRelease)
+	table.add("connections", "method", "clients", "service", "requests/s", "p50", "p99", "added to p50", "requests/s / released", "p50 / released")
 	for _, load := range loads {
 		alone := services[0].loads[load]
 		for _, s := range services {
@@ -98,8 +97,8 @@ func TestSQLite(t *testing.T) {
 // startSQLiteServices starts all services. The first one runs alone.
 func startSQLiteServices(t *testing.T) []*sqliteService {
 	releasedBinary := *sqliteReleased
-	if releasedBinary == "" {
-		releasedBinary = cluster.BinaryOf(t, sqliteRelease)
+	if !strings.Contains(releasedBinary, "/") {
+		releasedBinary = cluster.BinaryOf(t, releasedBinary)
 	}
 	services := []*sqliteService{visitsAlone(t, "alone", nil)}
 	if litestream, err := exec.LookPath("litestream"); err == nil {
@@ -109,7 +108,7 @@ func startSQLiteServices(t *testing.T) []*sqliteService {
 	}
 	for replicas := 1; replicas <= 3; replicas++ {
 		today := visitsReplicated(t, "today", cluster.Binary(t), replicas)
-		today.released = visitsReplicated(t, sqliteRelease, releasedBinary, replicas)
+		today.released = visitsReplicated(t, "released", releasedBinary, replicas)
 		services = append(services, today.released, today)
 	}
 	return services
