@@ -30,6 +30,7 @@ const stopMax = 30 * time.Second
 type Process struct {
 	Name string
 	t    testing.TB
+	dir  string // "" for the test's working directory
 	path string
 	args []string
 	cmd  *exec.Cmd
@@ -88,7 +89,13 @@ func root() string {
 // Run starts a process that ends with the test.
 func Run(t testing.TB, name, path string, args ...string) *Process {
 	t.Helper()
-	p := &Process{Name: name, t: t, path: path, args: args}
+	return RunIn(t, "", name, path, args...)
+}
+
+// RunIn is Run with another working directory.
+func RunIn(t testing.TB, dir, name, path string, args ...string) *Process {
+	t.Helper()
+	p := &Process{Name: name, t: t, dir: dir, path: path, args: args}
 	p.Start()
 	t.Cleanup(func() {
 		p.Kill()
@@ -108,7 +115,7 @@ func (p *Process) Start(args ...string) {
 	}
 	endOnSignal()
 	p.cmd = exec.Command(p.path, p.args...)
-	p.cmd.Stdout, p.cmd.Stderr = &p.out, &p.out
+	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = p.dir, &p.out, &p.out
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := p.cmd.Start(); err != nil {
 		p.t.Fatalf("cannot start %s: %v", p.Name, err)

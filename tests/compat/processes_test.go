@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
@@ -59,22 +60,50 @@ func extract(path string, header *tar.Header, content io.Reader) error {
 	return errors.Join(err, file.Close(), os.Chtimes(path, header.ModTime, header.ModTime))
 }
 
-// startControl starts a control plane of one member and returns its address once it leads.
-func startControl(t *testing.T, dir string, flags ...string) string {
+// archiveFlags returns the flags that nodes need for the archive of unpacked files, or nil if the release has none. The nodes must run
+// in that directory: the cluster has stored the URL file:///proc/self/cwd/archive.
+func archiveFlags(t *testing.T, dir string) []string {
 	t.Helper()
-	address := cluster.FreeAddress(t)
-	cluster.Run(t, "c1", cluster.Binary(t), append([]string{"control", "--name", "c1", "--data-dir", dir, "--listen", address, "--raft-listen", "127.0.0.1:0"}, flags...)...)
-	wait.For(t, "a leader", func() bool { return get(t, address, "/v1/cluster")["leader"] != nil })
-	return address
+	if _, err := os.Stat(filepath.Join(dir, "archive.key")); err != nil {
+		return nil
+	}
+	if runtime.GOOS != "linux" {
+		t.Skip("the recorded archive needs Linux")
+	}
+	return []string{"--archive-key-file", "archive.key"}
 }
 
-// startProxy starts a proxy and returns its address once it has a ring.
-func startProxy(t *testing.T, dir, control string) string {
+// server is a process with the address that it listens at.
+type server struct {
+	*cluster.Process
+	address string
+}
+
+// startControl starts a control plane of one member and returns once it leads.
+func startControl(t *testing.T, dir string, flags ...string) server {
+	t.Helper()
+	address := cluster.FreeAddress(t)
+	flags = append([]string{"control", "--name", "c1", "--data-dir", dir, "--listen", address, "--raft-listen", "127.0.0.1:0"}, flags...)
+	member := cluster.Run(t, "c1", cluster.Binary(t), flags...)
+	awaitLeader(t, address)
+	return server{member, address}
+}
+
+// frequentSnapshots has a member save its state soon after each change.
+var frequentSnapshots = []string{"--raft-snapshot-interval", "100ms", "--raft-snapshot-threshold", "1"}
+
+func awaitLeader(t *testing.T, control string) {
+	t.Helper()
+	wait.For(t, "a leader", func() bool { return get(t, control, "/v1/cluster")["leader"] != nil })
+}
+
+// startProxy starts a proxy and returns once it has a ring.
+func startProxy(t *testing.T, dir, control string) server {
 	t.Helper()
 	address, admin := cluster.FreeAddress(t), cluster.FreeAddress(t)
-	cluster.Run(t, "p1", cluster.Binary(t), "proxy", "--id", "p1", "--data-dir", dir, "--listen", address, "--admin-listen", admin, "--control", control)
+	proxy := cluster.Run(t, "p1", cluster.Binary(t), "proxy", "--id", "p1", "--data-dir", dir, "--listen", address, "--admin-listen", admin, "--control", control)
 	wait.For(t, "the proxy", func() bool { return get(t, admin, "/v1/ring")["version"] != nil })
-	return address
+	return server{proxy, address}
 }
 
 // serve runs an HTTP server at an address that is part of the recorded files. If another run of this test uses the
@@ -152,11 +181,16 @@ func get(t *testing.T, address, path string) (found object) {
 	return found
 }
 
-// stead runs a command and returns its output.
+// stead runs a command of today's binary and returns its output.
 func stead(t *testing.T, args ...string) []byte {
 	t.Helper()
+	return run(t, cluster.Binary(t), args...)
+}
+
+func run(t *testing.T, binary string, args ...string) []byte {
+	t.Helper()
 	var stdout, stderr bytes.Buffer
-	command := exec.Command(cluster.Binary(t), args...)
+	command := exec.Command(binary, args...)
 	command.Stdout, command.Stderr = &stdout, &stderr
 	if err := command.Run(); err != nil {
 		t.Fatalf("stead %v: %v\n%s%s", args, err, &stdout, &stderr)

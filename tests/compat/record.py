@@ -27,6 +27,8 @@ NODES = {"n1": "127.83.0.11:7500", "n2": "127.83.0.12:7500", "n3": "127.83.0.13:
 PROXY, PROXY_ADMIN = "127.83.0.2:8080", "127.83.0.2:8081"
 WEBHOOK = "127.83.0.3:7600"
 WEBHOOK_KEY = b"0123456789abcdef"
+# The cluster stores this URL. It is in the working directory of the nodes, wherever the test unpacks the files.
+ARCHIVE = "file:///proc/self/cwd/archive"
 
 TIMEOUT = 30.0  # seconds
 
@@ -57,15 +59,17 @@ class Cluster:
     """Processes of a stead binary, each with its own directory."""
 
     def __init__(self, binary: str, root: pathlib.Path) -> None:
-        self.binary = binary
+        self.binary = pathlib.Path(binary).resolve()
         self.root = root
         self.running: dict[str, subprocess.Popen[bytes]] = {}
+        subprocess.run([self.binary, "archive", "keygen", "archive.key"], cwd=root, check=True, capture_output=True)
+        (root / "archive").mkdir()
 
     def start(self, name: str, command: str, *flags: str) -> None:
         """Starts a process."""
-        args = [self.binary, command, "--data-dir", str(self.root / name), *flags]
+        args = [str(self.binary), command, "--data-dir", str(self.root / name), *flags]
         with open(self.root / f"{name}.log", "ab") as log:
-            self.running[name] = subprocess.Popen(args, stdout=log, stderr=log)
+            self.running[name] = subprocess.Popen(args, cwd=self.root, stdout=log, stderr=log)
 
     def start_control(self) -> None:
         """Starts the control plane. It saves snapshots early, so that its directory has one and a log that follows it."""
@@ -76,7 +80,7 @@ class Cluster:
     def start_node(self, name: str) -> None:
         """Starts a node of the key-value store. Its ttl is long, so that nothing changes until the test starts it again."""
         self.start(name, "node", "--id", name, "--listen", NODES[name], "--control", CONTROL, "--zone", f"zone-{name}",
-                   "--ttl", "10m", "--stop-timeout", "2s")
+                   "--ttl", "10m", "--stop-timeout", "2s", "--archive-key-file", "archive.key")
 
     def stop(self, name: str) -> None:
         """Stops a process as an operator does."""
@@ -92,8 +96,12 @@ class Cluster:
 
     def run(self, *args: str) -> str:
         """Runs an operator's command and returns its output."""
-        command = [self.binary, *args, "--control", CONTROL, "--actor", "ann"]
-        return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True, timeout=TIMEOUT).stdout
+        command = [str(self.binary), *args, "--control", CONTROL, "--actor", "ann"]
+        return subprocess.run(command, cwd=self.root, check=True, stdout=subprocess.PIPE, text=True, timeout=TIMEOUT).stdout
+
+    def enable_archive(self) -> None:
+        """Turns on an archive that merges soon, and keeps its history for ten years."""
+        self.run("archive", "enable", ARCHIVE, "--every", "20ms", "--keep", "3650d")
 
     def settled(self) -> bool:
         """Reports whether every change is done, every slot is where it should be, and the proxy knows it."""
@@ -195,6 +203,7 @@ def record(cluster: Cluster) -> dict[str, Any]:
     cluster.start_node("n2")
     cluster.start("p1", "proxy", "--id", "p1", "--listen", PROXY, "--admin-listen", PROXY_ADMIN, "--control", CONTROL)
     wait_for("the slots to settle", cluster.settled)
+    cluster.enable_archive()
     # What a node wrote before it restarts is in tables of its store, the rest in the store's log.
     half = len(WRITES) // 2
     keyed = write(WRITES[:half])
@@ -252,7 +261,7 @@ def main(binary: str, directory: pathlib.Path) -> None:
                 cluster.kill(name)
         directory.mkdir(parents=True, exist_ok=True)
         with tarfile.open(directory / "data.tar.gz", "w:gz") as archive:
-            for name in ("c1", "n1", "n2", "p1", "snapshot", "backup", "webhook.key"):
+            for name in ("c1", "n1", "n2", "p1", "snapshot", "backup", "webhook.key", "archive", "archive.key"):
                 archive.add(cluster.root / name, name)
         lines = [f"{json.dumps(name)}: {json.dumps(part)}" for name, part in seen.items()]
         (directory / "expected.json").write_text("{\n" + ",\n".join(lines) + "\n}\n")

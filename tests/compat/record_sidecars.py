@@ -3,7 +3,7 @@
 
     record_sidecars.py BINARY DIRECTORY
 
-BINARY is the stead of a release. DIRECTORY/sidecars gets an archive and a JSON file for each kind of state and way to end.
+BINARY is the stead of a release. DIRECTORY/sidecars gets an archive and a JSON file for each of CLUSTERS.
 """
 
 import json
@@ -17,12 +17,15 @@ from typing import Any
 
 from record import CONTROL, NODES, PROXY, RAFT, Cluster, get, request, wait_for
 
-SERVICE = pathlib.Path(__file__).parent / "testdata" / "service.py"
+SERVICE = pathlib.Path(__file__).resolve().parent / "testdata" / "service.py"
 SIDECARS = {"s1": NODES["n1"], "s2": NODES["n2"]}
-KEYS = [urllib.parse.quote(key) for key in (*[f"{habit}-{i}" for habit in ("open", "closed") for i in range(4)], "grüß dich", "k" * 200)]
+# The kinds of state, and how the processes end. "files" has databases too.
+CLUSTERS = [("sqlite", "stopped"), ("memory", "stopped"), *[(kind, end) for kind in ("files", "per-key") for end in ("stopped", "killed")]]
+KEYS = [urllib.parse.quote(key) for key in (*[f"{habit}-{i}" for habit in ("open", "closed") for i in range(2)], "grüß dich", "k" * 200)]
 ALARMS: dict[str, tuple[str, dict[str, Any]]] = {  # by name: the key, and the alarm without its path
     "waiting": ("open-0", {"in": 9 * 365 * 86400, "body": "in nine years", "headers": {"Content-Type": "text/plain"}}),
     "paused": ("closed-0", {"body": "from the paused alarm"}),
+    "repeating": ("open-0", {"in": 9 * 365 * 86400, "every": 86400}),
     "dead": ("closed-1", {"attempts": 1}),
 }
 
@@ -33,9 +36,15 @@ def start_sidecar(cluster: Cluster, name: str, kind: str) -> None:
         port = free.getsockname()[1]
     directory = cluster.root / f"{name}-service"
     directory.mkdir()
-    state = ["--sqlite", f"{directory}/{{key}}.db"] if kind == "sqlite" else ["--memory-state"]
+    sqlite = ["--sqlite", f"{directory}/{{key}}.db"]
+    state = {"sqlite": sqlite, "files": [*sqlite, "--files", f"{directory}/uploads/{{key}}/"], "memory": ["--memory-state"]}
+    service = ["--", sys.executable, str(SERVICE)]
+    if kind == "per-key":
+        flags = ["--per-key", "--create-on-request", *service, "{port}", "{data}", kind]
+    else:
+        flags = [*state[kind], "--upstream", f"127.0.0.1:{port}", *service, str(port), str(directory), kind]
     cluster.start(name, "sidecar", "--id", name, "--listen", SIDECARS[name], "--control", CONTROL, "--ttl", "10m", "--health", "",
-                  "--upstream", f"127.0.0.1:{port}", *state, "--", sys.executable, str(SERVICE), str(port), str(directory), kind)
+                  "--archive-key-file", "archive.key", *flags)
 
 
 def send(method: str, path: str, body: str = "") -> str:
@@ -47,7 +56,7 @@ def send(method: str, path: str, body: str = "") -> str:
 
 
 def write(cluster: Cluster) -> None:
-    """Writes lines, one of them longer than a page, and schedules the alarms."""
+    """Writes lines, one of them longer than a page, schedules the alarms, limits a key and runs a job."""
     for number in range(3):
         for key in KEYS:
             send("POST", f"/{key}/add", f"line {number} of {key[:20]}")
@@ -56,23 +65,29 @@ def write(cluster: Cluster) -> None:
     for name, (key, alarm) in ALARMS.items():
         send("PUT", f"/.stead/alarms/{name}?key={key}", json.dumps(alarm | {"path": f"/{key}/{'fail' if name == 'dead' else 'add'}"}))
     wait_for("the alarm to fail", lambda: get(PROXY, f"/.stead/alarms/dead?key={ALARMS['dead'][0]}")["status"] == "dead")
+    cluster.run("keys", "limit", "open-1", "--rate", "1000/s", "--bytes", "1GiB")
+    cluster.run("keys", "each", "GET", "/{key}/lines", "--prefix", "open")
 
 
 def record(cluster: Cluster, kind: str, end: str) -> dict[str, Any]:
     """Has a cluster store things, ends it, and returns what clients saw last."""
+    snapshots = ["--raft-snapshot-interval", "100ms", "--raft-snapshot-threshold", "1"] if end == "stopped" else []
     cluster.start("c1", "control", "--name", "c1", "--listen", CONTROL, "--raft-listen", RAFT, "--slots", "256", "--replicas", "2",
-                  "--keys", "path:/{key}/", "--plan-delay", "500ms")
+                  "--keys", "path:/{key}/", "--plan-delay", "500ms", *snapshots)
     for name in SIDECARS:
         start_sidecar(cluster, name, kind)
     cluster.start("p1", "proxy", "--id", "p1", "--listen", PROXY, "--control", CONTROL)
     wait_for("the slots to settle", cluster.settled)
+    cluster.enable_archive()
     write(cluster)
+    cluster.run("archive", "drill", "--all")
     cluster.run("backup", "--out", str(cluster.root / "backup"))
     seen = {
         "kind": kind,
         "end": end,
         "lines": {key: send("GET", f"/{key}/lines") for key in KEYS},
         "alarms": {name: {"key": key, "shown": get(PROXY, f"/.stead/alarms/{name}?key={key}")} for name, (key, _) in ALARMS.items()},
+        "control": {path: get(CONTROL, path) for path in ("/v1/keys/limits", "/v1/jobs/1", "/v1/archive/history?key=open-1")},
     }
     for name in ("p1", *SIDECARS, "c1"):
         (cluster.stop if end == "stopped" else cluster.kill)(name)
@@ -86,24 +101,23 @@ def pack(root: pathlib.Path, path: pathlib.Path) -> None:
         return member
 
     with tarfile.open(path, "w:gz", format=tarfile.PAX_FORMAT) as archive:
-        for name in ("c1", "s1", "s1-service", "s2", "s2-service", "backup"):
+        for name in ("c1", "s1", "s1-service", "s2", "s2-service", "backup", "archive", "archive.key"):
             archive.add(root / name, name, filter=exact)
 
 
 def main(binary: str, directory: pathlib.Path) -> None:
-    """Records each kind of state with each way to end."""
+    """Records each cluster."""
     directory.mkdir(parents=True, exist_ok=True)
-    for kind in ("sqlite", "memory"):
-        for end in ("stopped", "killed"):
-            with tempfile.TemporaryDirectory() as root:
-                cluster = Cluster(binary, pathlib.Path(root))
-                try:
-                    seen = record(cluster, kind, end)
-                finally:
-                    for name in list(cluster.running):
-                        cluster.kill(name)
-                pack(cluster.root, directory / f"{kind}-{end}.tar.gz")
-                (directory / f"{kind}-{end}.json").write_text(json.dumps(seen, indent=1) + "\n")
+    for kind, end in CLUSTERS:
+        with tempfile.TemporaryDirectory() as root:
+            cluster = Cluster(binary, pathlib.Path(root))
+            try:
+                seen = record(cluster, kind, end)
+            finally:
+                for name in list(cluster.running):
+                    cluster.kill(name)
+            pack(cluster.root, directory / f"{kind}-{end}.tar.gz")
+            (directory / f"{kind}-{end}.json").write_text(json.dumps(seen, indent=1) + "\n")
 
 
 if __name__ == "__main__":

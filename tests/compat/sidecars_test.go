@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,28 +21,35 @@ import (
 
 // sidecarsSeen is what clients saw of a release's sidecars before they ended.
 type sidecarsSeen struct {
-	Kind   string            // sqlite or memory
+	Kind   string            // sqlite, files, per-key or memory
 	End    string            // stopped or killed
 	Lines  map[string]string // by percent-encoded key
 	Alarms map[string]struct {
 		Key   string
 		Shown object
 	} // by name
+	Control map[string]object // responses of the control API, by path
 }
 
-// TestSidecars starts today's sidecars on the directories that those of each release left.
+// TestSidecars starts today's sidecars on the directories that those of each release left, and then the last release again.
 func TestSidecars(t *testing.T) {
-	if _, err := exec.LookPath("python3"); err != nil {
+	python, err := exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output() // a wrapper would slow each key's start
+	if err != nil {
 		t.Skip("python3 is not installed")
 	}
 	files, err := filepath.Glob("testdata/*/sidecars/*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no release has stored anything: %v", err)
 	}
+	service, err := filepath.Abs("testdata/service.py")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, file := range files {
 		name := strings.TrimSuffix(file, ".json")
 		t.Run(strings.TrimPrefix(name, "testdata/"), func(t *testing.T) {
-			s := &sidecars{t: t, dir: unpack(t, name+".tar.gz")}
+			t.Parallel()
+			s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", string(python), service}}
 			text, err := os.ReadFile(file)
 			if err == nil {
 				err = json.Unmarshal(text, &s.want)
@@ -50,6 +58,9 @@ func TestSidecars(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.test()
+			if strings.Contains(name, lastRelease) {
+				s.testGoingBack()
+			}
 		})
 	}
 }
@@ -58,67 +69,115 @@ func TestSidecars(t *testing.T) {
 type sidecars struct {
 	t              *testing.T
 	dir            string
-	control, proxy string
+	service        []string // the end of a sidecar's command line, without the service's arguments
+	archiveFlags   []string
+	control, proxy server
+	running        []*cluster.Process
 	want           sidecarsSeen
 }
 
 func (s *sidecars) test() {
-	s.control = startControl(s.t, filepath.Join(s.dir, "c1"))
-	running := []*cluster.Process{s.start("s1"), s.start("s2")}
-	s.proxy = startProxy(s.t, s.t.TempDir(), s.control)
-	s.awaitReplicas()
+	var flags []string
+	if s.want.End == "stopped" { // otherwise the member's state is in its log
+		flags = frequentSnapshots
+	}
+	s.archiveFlags = archiveFlags(s.t, s.dir)
+	s.control = startControl(s.t, filepath.Join(s.dir, "c1"), flags...)
+	s.running = []*cluster.Process{s.start("s1"), s.start("s2")}
+	s.proxy = startProxy(s.t, s.t.TempDir(), s.control.address)
+	awaitReplicas(s.t, s.control.address)
 	s.compare("after the start")
+	for path, shown := range s.want.Control {
+		same(s.t, path, shown, get(s.t, s.control.address, path))
+	}
 
 	recorded := maps.Clone(s.want.Lines)
-	for key := range recorded {
-		s.request("POST", "/"+key+"/add", "today")
-		s.want.Lines[key] += "today\n"
+	s.addLines("today")
+	if s.archiveFlags != nil {
+		s.stead("archive", "drill", "--all")
 	}
-	for _, sidecar := range running {
+	for _, sidecar := range s.running {
 		sidecar.Stop()
 		s.compare("without " + sidecar.Name)
 		sidecar.Start()
-		s.awaitReplicas()
+		awaitReplicas(s.t, s.control.address)
 	}
-	if aside, _ := filepath.Glob(s.dir + "/s?/set-aside/*"); s.want.End == "stopped" && len(aside) > 0 {
-		s.t.Errorf("after an orderly stop, files were set aside: %q", aside)
-	}
+	s.checkNothingAside()
 	s.resumeAlarm()
 
-	stead(s.t, "restore", filepath.Join(s.dir, "backup"), "--over", "--yes", "--control", s.control)
+	s.stead("restore", filepath.Join(s.dir, "backup"), "--over", "--yes")
 	s.want.Lines = recorded
 	s.compare("after the restore")
 }
 
+// testGoingBack writes with today's binary, and has the last release continue.
+func (s *sidecars) testGoingBack() {
+	backup := filepath.Join(s.t.TempDir(), "backup")
+	s.addLines("before going back")
+	s.stead("keys", "limit", "closed-1", "--rate", "1000/s")
+	s.stead("keys", "each", "GET", "/{key}/lines", "--prefix", "open")
+	s.stead("backup", "--out", backup)
+	s.addLines("after the backup")
+
+	end := map[string]func(*cluster.Process){"stopped": (*cluster.Process).Stop, "killed": (*cluster.Process).Kill}[s.want.End]
+	released := goBack(s.t, end, s.control, s.proxy, s.running)
+	s.compare("after going back")
+	limits, _ := get(s.t, s.control.address, "/v1/keys/limits")["keys"].([]any)
+	same(s.t, "the number of limits", 2, len(limits))
+	same(s.t, "today's job", "done", get(s.t, s.control.address, "/v1/jobs/2")["status"])
+	s.checkNothingAside()
+	if s.want.End == "killed" {
+		return // a backup does not depend on that
+	}
+
+	run(s.t, released, "restore", backup, "--over", "--yes", "--control", s.control.address)
+	for key, lines := range s.want.Lines {
+		s.want.Lines[key] = strings.TrimSuffix(lines, "after the backup\n")
+	}
+	s.compare("after the release has restored today's backup")
+}
+
 // start starts a sidecar with its service, and waits until it has registered.
 func (s *sidecars) start(id string) *cluster.Process {
-	upstream, directory := cluster.FreeAddress(s.t), filepath.Join(s.dir, id+"-service")
-	_, port, _ := net.SplitHostPort(upstream)
-	state := "--memory-state"
-	if s.want.Kind == "sqlite" {
-		state = "--sqlite=" + directory + "/{key}.db"
-	}
-	boot := get(s.t, s.control, "/v1/nodes/"+id)["boot"]
-	process := cluster.Run(s.t, id, cluster.Binary(s.t), "sidecar", "--id", id, "--data-dir", filepath.Join(s.dir, id), "--control", s.control,
-		"--listen", cluster.FreeAddress(s.t), "--ttl", "10m", "--health", "", "--upstream", upstream, state,
-		"--", "python3", "testdata/service.py", port, directory, s.want.Kind)
-	wait.For(s.t, id+" to register", func() bool { return get(s.t, s.control, "/v1/nodes/"+id)["boot"] != boot })
+	control := s.control.address
+	boot := get(s.t, control, "/v1/nodes/"+id)["boot"]
+	flags := []string{"sidecar", "--id", id, "--data-dir", filepath.Join(s.dir, id), "--control", control,
+		"--listen", cluster.FreeAddress(s.t), "--ttl", "10m", "--health", ""}
+	process := cluster.RunIn(s.t, s.dir, id, cluster.Binary(s.t), slices.Concat(flags, s.archiveFlags, s.serviceFlags(id))...)
+	wait.For(s.t, id+" to register", func() bool { return get(s.t, control, "/v1/nodes/"+id)["boot"] != boot })
 	return process
 }
 
-// awaitReplicas waits until both sidecars are in sync for every slot, and the wanted one is its primary.
-func (s *sidecars) awaitReplicas() {
-	wait.For(s.t, "two replicas of each slot", func() bool {
-		slots, _ := get(s.t, s.control, "/v1/slots")["slots"].([]any)
-		for _, slot := range slots {
-			isr, _ := slot.(object)["isr"].([]any)
-			want, _ := slot.(object)["want"].([]any)
-			if len(isr) != 2 || len(want) != 2 || isr[0].(object)["node"] != want[0] {
-				return false
-			}
-		}
-		return len(slots) > 0
-	})
+// serviceFlags returns the flags for the kind of state, and the service's command.
+func (s *sidecars) serviceFlags(id string) []string {
+	if s.want.Kind == "per-key" {
+		return slices.Concat([]string{"--per-key"}, s.service, []string{"{port}", "{data}", s.want.Kind})
+	}
+	upstream, directory := cluster.FreeAddress(s.t), filepath.Join(s.dir, id+"-service")
+	_, port, _ := net.SplitHostPort(upstream)
+	sqlite := "--sqlite=" + directory + "/{key}.db"
+	state := map[string][]string{"memory": {"--memory-state"}, "sqlite": {sqlite}, "files": {sqlite, "--files=" + directory + "/uploads/{key}/"}}
+	return slices.Concat(state[s.want.Kind], []string{"--upstream", upstream}, s.service, []string{port, directory, s.want.Kind})
+}
+
+func (s *sidecars) stead(args ...string) {
+	s.t.Helper()
+	stead(s.t, append(args, "--control", s.control.address)...)
+}
+
+// addLines adds a line to every key.
+func (s *sidecars) addLines(line string) {
+	for key := range s.want.Lines {
+		s.request("POST", "/"+key+"/add", line)
+		s.want.Lines[key] += line + "\n"
+	}
+}
+
+func (s *sidecars) checkNothingAside() {
+	s.t.Helper()
+	if aside, _ := filepath.Glob(s.dir + "/s?/set-aside/*"); s.want.End == "stopped" && len(aside) > 0 {
+		s.t.Errorf("after an orderly stop, files were set aside: %q", aside)
+	}
 }
 
 // request returns the body of a successful response. It sends the request again while a slot moves.
@@ -126,7 +185,7 @@ func (s *sidecars) request(method, path, body string) []byte {
 	s.t.Helper()
 	var got response
 	wait.For(s.t, method+" "+path, func() bool {
-		got = send(s.t, method, "http://"+s.proxy+path, []byte(body))
+		got = send(s.t, method, "http://"+s.proxy.address+path, []byte(body))
 		return got.status != http.StatusServiceUnavailable && got.status != http.StatusBadGateway
 	})
 	if got.status != http.StatusOK {
@@ -139,7 +198,7 @@ func (s *sidecars) request(method, path, body string) []byte {
 func (s *sidecars) compare(when string) {
 	s.t.Helper()
 	for name, alarm := range s.want.Alarms {
-		if at, _ := time.Parse(time.RFC3339, alarm.Shown["at"].(string)); name == "waiting" && time.Until(at) < time.Hour {
+		if at, _ := time.Parse(time.RFC3339, alarm.Shown["at"].(string)); (name == "waiting" || name == "repeating") && time.Until(at) < time.Hour {
 			delete(s.want.Lines, alarm.Key) // the alarm is sent, and adds a line
 			continue
 		}
@@ -157,7 +216,7 @@ func (s *sidecars) compare(when string) {
 // resumeAlarm checks that the service gets the paused alarm.
 func (s *sidecars) resumeAlarm() {
 	alarm := s.want.Alarms["paused"]
-	stead(s.t, "alarms", "resume", alarm.Key, "--control", s.control)
+	s.stead("alarms", "resume", alarm.Key)
 	wait.For(s.t, "the paused alarm", func() bool {
 		return string(s.request("GET", "/"+alarm.Key+"/lines", "")) == s.want.Lines[alarm.Key]+"from the paused alarm\n"
 	})

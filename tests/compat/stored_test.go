@@ -39,6 +39,8 @@ type expected struct {
 	Snapshot object
 	Entries  []entry
 	Keyed    []keyedWrite
+
+	release string
 }
 
 // entry is what the key-value store has at a path.
@@ -77,11 +79,11 @@ func TestStoredFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var want expected
+		want := expected{release: filepath.Base(release)}
 		if err := json.Unmarshal(text, &want); err != nil {
 			t.Fatal(err)
 		}
-		t.Run(filepath.Base(release), func(t *testing.T) { // one at a time: all releases have recorded the same addresses
+		t.Run(want.release, func(t *testing.T) { // one at a time: all releases have recorded the same addresses
 			f := func(what string, test func(t *testing.T, dir string, want expected)) {
 				t.Run(what, func(t *testing.T) {
 					t.Parallel()
@@ -98,11 +100,14 @@ func TestStoredFiles(t *testing.T) {
 // testCluster starts a whole cluster, at other addresses than before.
 func testCluster(t *testing.T, dir string, want expected) {
 	events := receiveEvents(t, want.Webhook.URL)
-	control := startControl(t, filepath.Join(dir, "c1"), "--webhook", want.Webhook.URL, "--webhook-key-file", filepath.Join(dir, "webhook.key"))
+	archive := archiveFlags(t, dir)
+	webhook := []string{"--webhook", want.Webhook.URL, "--webhook-key-file", filepath.Join(dir, "webhook.key")}
+	member := startControl(t, filepath.Join(dir, "c1"), append(webhook, frequentSnapshots...)...)
+	control := member.address
 	now := get(t, control, "/v1/cluster")
 	same(t, "cluster", want.Cluster, now, "members", "nodes", "term", "time")
 	same(t, "member", want.Cluster["members"].([]any)[0], now["members"].([]any)[0], "api", "raft", "applied", "level")
-	same(t, "nodes", want.Nodes, get(t, control, "/v1/nodes")["nodes"], "last_beat", "load", "moves", "status")
+	same(t, "nodes", want.Nodes, get(t, control, "/v1/nodes")["nodes"], "last_beat", "load", "moves", "status", "store")
 	same(t, "slots", want.Slots, get(t, control, "/v1/slots")["slots"])
 	same(t, "changes", want.Changes, get(t, control, "/v1/ring/changes?limit=1000")["changes"])
 	same(t, "versions", want.Versions, get(t, control, "/v1/ring/versions?limit=1000")["versions"])
@@ -115,33 +120,55 @@ func testCluster(t *testing.T, dir string, want expected) {
 		}
 	}
 
+	var nodes []*cluster.Process
 	for _, node := range want.Nodes {
 		id := node["id"].(string)
-		cluster.Run(t, id, cluster.Binary(t), "node", "--id", id, "--data-dir", filepath.Join(dir, id), "--listen", cluster.FreeAddress(t), "--control", control)
+		flags := []string{"node", "--id", id, "--data-dir", id, "--listen", cluster.FreeAddress(t), "--control", control, "--stop-timeout", "2s"}
+		nodes = append(nodes, cluster.RunIn(t, dir, id, cluster.Binary(t), append(flags, archive...)...))
 		wait.For(t, id+" to register", func() bool { return get(t, control, "/v1/nodes/"+id)["boot"] != node["boot"] })
 		now := get(t, control, "/v1/nodes/"+id)
-		same(t, id, node, now, "address", "boot", "last_beat", "load", "moves", "nonce", "since", "slots", "status", "ttl")
+		same(t, id, node, now, "address", "boot", "last_beat", "load", "moves", "nonce", "since", "slots", "status", "store", "ttl")
 		same(t, id+"'s boots", node["boot"].(float64)+1, now["boot"])
 	}
 	proxy := startProxy(t, t.TempDir(), control)
-	sameEntries(t, proxy, want)
+	sameEntries(t, proxy.address, want)
+	if archive != nil {
+		stead(t, "archive", "drill", "--all", "--control", control)
+	}
 
-	for _, e := range want.Entries[:10] {
-		if got := send(t, "PUT", "http://"+proxy+e.Path, []byte("overwritten")); got.status != http.StatusCreated && got.status != http.StatusNoContent {
+	overwrite(t, proxy.address, want.Entries[:10])
+	stead(t, "restore", filepath.Join(dir, "backup"), "--over", "--yes", "--control", control)
+	sameEntries(t, proxy.address, want)
+	restoreIntoNewCluster(t, dir, want)
+
+	if want.release == lastRelease {
+		want.Entries = append(overwrite(t, proxy.address, want.Entries[:10]), want.Entries[10:]...)
+		goBack(t, (*cluster.Process).Stop, member, proxy, nodes)
+		sameEntries(t, proxy.address, want)
+	}
+}
+
+// overwrite gives entries another value, and returns them as they are then.
+func overwrite(t *testing.T, proxy string, entries []entry) (now []entry) {
+	t.Helper()
+	for _, e := range entries {
+		e.Status, e.Type, e.Value = http.StatusOK, "text/plain", []byte("overwritten")
+		got := send(t, "PUT", "http://"+proxy+e.Path, e.Value, "Content-Type", e.Type)
+		if got.status != http.StatusCreated && got.status != http.StatusNoContent {
 			t.Fatalf("PUT %s: %d %s", e.Path, got.status, got.body)
 		}
+		e.ETag = got.header.Get("ETag")
+		now = append(now, e)
 	}
-	stead(t, "restore", filepath.Join(dir, "backup"), "--over", "--yes", "--control", control)
-	sameEntries(t, proxy, want)
-	restoreIntoNewCluster(t, dir, want)
+	return now
 }
 
 // restoreIntoNewCluster restores the backup and the snapshot of a release into a new cluster with one node.
 func restoreIntoNewCluster(t *testing.T, dir string, want expected) {
-	control := startControl(t, t.TempDir(), "--slots", "256", "--plan-delay", "100ms")
+	control := startControl(t, t.TempDir(), "--slots", "256", "--plan-delay", "100ms").address
 	cluster.Run(t, "new", cluster.Binary(t), "node", "--id", "new", "--data-dir", t.TempDir(), "--control", control, "--listen", cluster.FreeAddress(t))
 	stead(t, "restore", filepath.Join(dir, "backup"), "--new-cluster", "--snapshot", filepath.Join(dir, "snapshot"), "--yes", "--control", control)
-	sameEntries(t, startProxy(t, t.TempDir(), control), want)
+	sameEntries(t, startProxy(t, t.TempDir(), control).address, want)
 }
 
 // missedEvents are the ids of the events that the webhook had not taken yet, oldest first.
@@ -180,7 +207,7 @@ func testProxyAlone(t *testing.T, dir string, want expected) {
 			fmt.Fprintf(w, "%v slot %s epoch %s", node["id"], r.Header.Get("Stead-Slot"), r.Header.Get("Stead-Epoch"))
 		})
 	}
-	proxy := startProxy(t, filepath.Join(dir, "p1"), cluster.FreeAddress(t))
+	proxy := startProxy(t, filepath.Join(dir, "p1"), cluster.FreeAddress(t)).address
 	for _, e := range want.Entries {
 		got := send(t, "GET", "http://"+proxy+e.Path, nil)
 		if want := fmt.Sprintf("%s slot %d epoch %d", e.Route.Replicas[0].ID, e.Route.Slot, e.Route.Epoch); string(got.body) != want {
@@ -198,12 +225,12 @@ func testSnapshot(t *testing.T, dir string, want expected) {
 	}
 	same(t, "snapshot", want.Snapshot, shown)
 
-	control := startControl(t, t.TempDir(), "--slots", "256", "--service", "shop")
+	control := startControl(t, t.TempDir(), "--slots", "256", "--service", "shop").address
 	stead(t, "snapshot", "restore", file, "--force", "--yes", "--control", control)
 	now := get(t, control, "/v1/cluster")
 	same(t, "settings", want.Cluster["settings"], now["settings"])
 	same(t, "cluster", want.Cluster["cluster"], now["cluster"])
-	same(t, "nodes", want.Nodes, get(t, control, "/v1/nodes")["nodes"], "last_beat", "load", "moves", "slots", "status")
+	same(t, "nodes", want.Nodes, get(t, control, "/v1/nodes")["nodes"], "last_beat", "load", "moves", "slots", "status", "store")
 	changes := get(t, control, "/v1/ring/changes?limit=1000")["changes"].([]any)
 	same(t, "changes", want.Changes, changes[len(changes)-len(want.Changes):])
 }

@@ -1,10 +1,11 @@
-"""The service behind the recorded sidecars: python3 service.py PORT DIRECTORY sqlite|memory
+"""The service behind the recorded sidecars: python3 service.py PORT DIRECTORY sqlite|files|per-key|memory
 
 POST /{key}/add adds the body as a line, GET /{key}/lines returns all lines, and POST /{key}/fail fails. The recorded files
 depend on the tables and on the format of the state: never change them.
 """
 
 import os
+import pathlib
 import sqlite3
 import sys
 import threading
@@ -35,6 +36,16 @@ def in_sqlite(key: str, line: bytes) -> bytes:
             db.close()
 
 
+def in_both(key: str, line: bytes) -> bytes:
+    """Keeps each line in a file and in a row, and returns all lines if these agree."""
+    uploads = pathlib.Path(directory, "uploads", key, "lines")
+    if line:
+        uploads.mkdir(parents=True, exist_ok=True)
+        (uploads / f"{len(os.listdir(uploads)):04}").write_bytes(line)
+    rows = in_sqlite(key, line)
+    return rows if rows == b"".join(file.read_bytes() for file in sorted(uploads.glob("*"))) else b"files and rows differ"
+
+
 class Service(BaseHTTPRequestHandler):
     """Keeps lines for each key."""
 
@@ -45,7 +56,8 @@ class Service(BaseHTTPRequestHandler):
         line = body + b"\n" if action == "add" else b""
         self.send_response(500 if action == "fail" else 200)
         with lock:
-            response = in_sqlite(urllib.parse.unquote(key), line) if kind == "sqlite" else self.in_memory(line)
+            on_disk = in_sqlite if kind == "sqlite" else in_both
+            response = self.in_memory(line) if kind == "memory" else on_disk(urllib.parse.unquote(key), line)
         self.send_header("Content-Length", str(len(response)))
         self.end_headers()
         self.wfile.write(response)

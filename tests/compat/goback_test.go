@@ -1,0 +1,51 @@
+package compat
+
+import (
+	"testing"
+
+	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
+)
+
+// lastRelease must read all that today's binary writes, until the cluster's level is raised above that of the recorded files.
+const lastRelease = "6ef90dd"
+
+// goBack ends all processes, and starts the last release on their directories. None of today's runs beside it, and could supply what it
+// cannot read. Its replicas must agree with each other and with the archive. goBack returns its binary.
+func goBack(t *testing.T, end func(*cluster.Process), control, proxy server, nodes []*cluster.Process) string {
+	t.Helper()
+	released := cluster.BinaryOf(t, lastRelease)
+	for _, p := range append(append([]*cluster.Process{proxy.Process}, nodes...), control.Process) {
+		end(p)
+		p.Upgrade(released)
+	}
+	control.Start()
+	awaitLeader(t, control.address)
+	for _, node := range nodes {
+		boot := get(t, control.address, "/v1/nodes/"+node.Name)["boot"]
+		node.Start()
+		wait.For(t, node.Name+" to register", func() bool { return get(t, control.address, "/v1/nodes/"+node.Name)["boot"] != boot })
+	}
+	awaitReplicas(t, control.address)
+	proxy.Start()
+	wait.For(t, "the proxy", func() bool { return send(t, "GET", "http://"+proxy.address+"/", nil).status != 0 })
+	run(t, released, "slots", "check", "--control", control.address)
+	run(t, released, "archive", "drill", "--all", "--control", control.address)
+	return released
+}
+
+// awaitReplicas waits until two nodes are in sync for every slot, and the wanted one is its primary.
+func awaitReplicas(t *testing.T, control string) {
+	t.Helper()
+	wait.For(t, "two replicas of each slot", func() bool {
+		slots, _ := get(t, control, "/v1/slots")["slots"].([]any)
+		for _, slot := range slots {
+			isr, _ := slot.(object)["isr"].([]any)
+			want, _ := slot.(object)["want"].([]any)
+			if len(isr) != 2 || len(want) != 2 || isr[0].(object)["node"] != want[0] {
+				return false
+			}
+		}
+		return len(slots) > 0
+	})
+}
