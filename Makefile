@@ -10,10 +10,10 @@ PYTHON ?= python3
 MUTANT_TIME ?= 4m
 TWIN_TIME ?= 5m
 # No file is left out for having one of these.
-TAGS := e2e,bench,chaos
+TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants release image clean
+.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -62,6 +62,7 @@ test: ## all tests, also after a failure, with the race detector where goroutine
 
 test-go:
 	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; $(GO_TEST) -race -count=1 $(UNCACHED) || failed=1; \
+		$(GO_TEST) -tags stops -count=1 -parallel 6 -timeout 30m ./nodesvc/internal/stops || failed=1; \
 		$(GO_TEST) -race $$(go list ./controlplane ./nodesvc/kv ./dataplane ./... | grep -vxF "$$(go list $(UNRACED) $(UNCACHED))") && \
 		exit $${failed:-0}; } | $(REPORT)
 
@@ -169,6 +170,12 @@ twin-mutants: ## the twin test with sidecars that are broken on purpose, at most
 			TWIN_FLAGS=-twin-shrink-time=1m >bin/twin-$$mutant.log 2>&1; \
 		echo "== $$mutant"; grep -m 1 -A 100 'the shortest sequence' bin/twin-$$mutant.log | sed '1d; /fails with/q' | grep . || \
 			{ echo "no difference was found: bin/twin-$$mutant.log"; exit 1; }; \
+	done
+
+audit-mutants: ## sidecars whose capture drops a commit, a page or a truncation: fails unless the audit finds and heals each
+	@for mutant in $${MUTANTS:-$$(go run ./tests/chaos/mutants audit)}; do \
+		go run ./tests/chaos/mutants $$mutant bin/stead-$$mutant >/dev/null && printf '%s: ' $$mutant && \
+		STEAD_TEST_BINARY=$(CURDIR)/bin/stead-$$mutant go test -tags e2e -count=1 -run '^TestAuditHeals$$' ./tests/e2e -audit-mutant || exit 1; \
 	done
 
 fuzz: ## every fuzz target, FUZZTIME each (60s)

@@ -261,6 +261,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} files that are not replicated ({{ $labels.kind }})."
           description: No other node has their bytes. `stead doctor` names the files, and says what to do.
+      - alert: SteadAuditFoundDifference
+        expr: increase(stead_sidecar_audit_differences_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: An audit on {{ $labels.instance }} has found a file that differed from the replicated state.
+          description: The sidecar has made them equal, and kept the loser. `stead doctor` names the file.
+      - alert: SteadAuditLags
+        expr: stead_sidecar_audit_oldest_seconds > 900
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} has writes that no audit has covered for {{ $value | humanizeDuration }}."
+          description: "`stead slots check` audits at once, and says what is in the way."
       - alert: SteadArchiveLags
         expr: max by (cluster) (stead_archive_lag_seconds) > 300 or max by (cluster) (stead_archive_nodes_failing) > 0
         for: 10m

@@ -52,6 +52,7 @@ func (d *database) lossBy(content *keystate.Database, reason string) (*api.FileW
 	if events := d.eventsSoFar(); d.refusal == errSetAside && events.unanswered == d.covered.unanswered && events.renames == d.covered.renames {
 		return nil, nil
 	}
+	_, isAll, _ := d.file.Pending()
 	changes, err := d.file.Changes(backgroundWait)
 	e, isKnown := d.entry()
 	_, hasDiffered := errors.AsType[*audit.Difference](d.refusal)
@@ -65,7 +66,7 @@ func (d *database) lossBy(content *keystate.Database, reason string) (*api.FileW
 	case err != nil || changes != nil && changes.PageCount() == 0:
 		return nil, err
 	}
-	if difference := d.auditBeforeLoss(content, changes); difference != nil {
+	if difference := d.auditBeforeLoss(content, changes, isAll); difference != nil {
 		return d.loss(api.FileSetAside, difference.Error(), remedyMissed), nil
 	} else if changes == nil || changes.IsSame() {
 		return nil, nil

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"iter"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -206,24 +207,25 @@ func (d *database) compareAll() (err error) {
 	return err
 }
 
-// auditBeforeLoss audits a locked file that is about to be removed or overwritten, unless that was done, or requests would wait for a
-// large one. changes are those that the capture knows of. The store may have gone on since, so the file is compared with their sum then.
-func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.Changes) *audit.Difference {
+// auditBeforeLoss audits a locked file that is about to be removed or overwritten, unless that was done. Of a large one that requests wait
+// for it leaves that to a later round, unless all its pages are compared in any case. changes are those that the capture knows of.
+func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.Changes, isAll bool) *audit.Difference {
 	r := d.replicator
 	e, isKnown := d.entry()
 	isAudited := e.standing == audit.Audited && d.file.Mark().Stamp == d.noted
-	if !isKnown || isAudited || content != nil && d.file.Info().Size > dbfile.SmallMax && d.key.slot.isServed() {
+	if !isKnown || isAudited || !isAll && content != nil && d.file.Info().Size > dbfile.SmallMax && d.key.slot.isServed() {
 		return nil
 	}
 	defer r.audits.Charge(time.Now())
 	var err error
-	if changes == nil && content != nil && content.Version() == e.version {
+	switch {
+	case content != nil && content.Version() == e.version:
 		for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
-			isDone, err = pages.Step(d.openForAudit, content, d.file)
+			isDone, err = pages.Step(d.openForAudit, content, lockedCapture{d.file, changes})
 		}
-	} else if changes == nil {
+	case changes == nil: // the store has gone on since, so the file is compared with the sum of what was captured
 		err = d.compareSum(d.file.Mark().Sum)
-	} else {
+	default:
 		err = d.compareSum(changes.Sum())
 	}
 	difference, differs := errors.AsType[*audit.Difference](err)
@@ -231,6 +233,23 @@ func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.C
 		r.audits.Count(d.name.Key, d.path, difference)
 	}
 	return difference
+}
+
+// lockedCapture is the audit.Capture of a file whose changes were read under its lock.
+type lockedCapture struct {
+	*dbfile.File
+	changes *dbfile.Changes // nil: there are none
+}
+
+// Pending implements audit.Capture.
+func (c lockedCapture) Pending() (isNamed func(uint32) bool, isAll, isAny bool) {
+	return func(page uint32) bool {
+		if c.changes == nil {
+			return false
+		}
+		_, isChanged := slices.BinarySearch(c.changes.Numbers(), page)
+		return isChanged || page == 0 || page > c.changes.PageCount()
+	}, false, c.changes != nil
 }
 
 func (d *database) compareSum(captured uint64) error {

@@ -3,11 +3,16 @@
 package chaos
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"sync"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/cluster"
 )
 
 // checkFinalState waits until all slots are settled. Then it reads every key through both proxies, and checks all
@@ -41,11 +46,35 @@ func (e *experiment) checkFinalState(ctx context.Context) error {
 	if err := e.checkDatabases(ctx); err != nil {
 		return err
 	}
+	if err := e.checkAudits(ctx); err != nil {
+		return err
+	}
 	e.log.Printf("comparing the replicas of %d slots", e.config.Slots)
 	if err := e.compareAll(ctx); err != nil {
 		return err
 	}
 	return e.checkArchive(ctx)
+}
+
+// checkAudits has the sidecars audit all files, and fails if an audit has found a difference at any time, also one that it has healed.
+func (e *experiment) checkAudits(ctx context.Context) error {
+	if e.config.Service == ServiceKV {
+		return nil
+	}
+	e.log.Printf("auditing the files of all keys")
+	if output, err := e.cluster.runCommand(ctx, "slots", "check"); err != nil {
+		return fmt.Errorf("cannot audit: %w: %s", err, output)
+	}
+	logs, err := filepath.Glob(e.cluster.path("logs", "*.log"))
+	for _, path := range logs {
+		log, readErr := os.ReadFile(path)
+		if _, rest, found := bytes.Cut(log, []byte(cluster.AuditMessage)); found {
+			line, _, _ := bytes.Cut(rest, []byte("\n"))
+			return fmt.Errorf("%w: %s: %s%s", ErrViolation, path, cluster.AuditMessage, line)
+		}
+		err = errors.Join(err, readErr)
+	}
+	return err
 }
 
 func (e *experiment) awaitSettled(ctx context.Context) error {

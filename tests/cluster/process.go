@@ -36,6 +36,8 @@ type Process struct {
 	cmd  *exec.Cmd
 	done chan struct{} // closed when it has exited
 	out  tail
+	// MayDiffer says that the test gives the audit of a sidecar something to find. Otherwise a difference fails the test.
+	MayDiffer bool
 }
 
 var build struct {
@@ -98,7 +100,9 @@ func RunIn(t testing.TB, dir, name, path string, args ...string) *Process {
 	p := &Process{Name: name, t: t, dir: dir, path: path, args: args}
 	p.Start()
 	t.Cleanup(func() {
-		p.Kill()
+		if p.Kill(); !p.MayDiffer && p.Difference() != "" {
+			t.Errorf("%s: %s", name, p.Difference())
+		}
 		if t.Failed() {
 			output := p.out.String()
 			t.Logf("--- last lines of %s ---\n%s", name, output[max(0, len(output)-shown):])
@@ -206,6 +210,18 @@ func (p *Process) Output() string { return p.out.String() }
 type tail struct {
 	mu  sync.Mutex
 	end bytes.Buffer
+	// difference is the first line with AuditMessage, also if that is not in end any more.
+	difference string
+}
+
+// AuditMessage is what a sidecar logs for each difference between a file and the replicated state.
+const AuditMessage = "an audit has found a file that differs"
+
+// Difference returns the first line in which the process has logged AuditMessage, or "".
+func (p *Process) Difference() string {
+	p.out.mu.Lock()
+	defer p.out.mu.Unlock()
+	return p.out.difference
 }
 
 const (
@@ -221,7 +237,13 @@ func (o *tail) Write(p []byte) (int, error) {
 		o.end.Reset()
 		o.end.Write(kept)
 	}
-	return o.end.Write(p)
+	from := max(0, o.end.Len()-len(AuditMessage))
+	o.end.Write(p)
+	if _, rest, found := bytes.Cut(o.end.Bytes()[from:], []byte(AuditMessage)); found && o.difference == "" {
+		line, _, _ := bytes.Cut(rest, []byte("\n"))
+		o.difference = AuditMessage + string(line)
+	}
+	return len(p), nil
 }
 
 func (o *tail) String() string {

@@ -509,6 +509,24 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadNodeBeatsFail", cluster="a", instance="n1", severity="ticket"}', value: 1}]
 
+  - name: SteadAuditFoundDifference
+    interval: 1m
+    input_series:
+      - {series: 'stead_sidecar_audit_differences_total{cluster="a",instance="n1"}', values: '0x30 1x69'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadAuditFoundDifference", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadAuditFoundDifference", cluster="a", instance="n1", severity="ticket"}', value: 1}]
+
+  - name: SteadAuditLags
+    interval: 1m
+    input_series:
+      - {series: 'stead_sidecar_audit_oldest_seconds{cluster="a",instance="n1"}', values: '0+60x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadAuditLags", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadAuditLags", cluster="a", instance="n1", severity="ticket"}', value: 1}]
+
   - name: SteadArchiveLags
     interval: 1m
     input_series:

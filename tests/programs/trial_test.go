@@ -36,6 +36,7 @@ func (r *trial) run() {
 		r.injectFaults()
 	}
 	r.load.stop()
+	r.stead("slots", "check") // a difference that an audit finds fails the test
 	lost, checked = r.findLost(), true
 	if unexplained := slices.DeleteFunc(slices.Clone(lost), r.killMayLose); len(unexplained) > 0 {
 		first := unexplained[0]

@@ -16,6 +16,9 @@ import (
 
 // compareAll compares the databases of all keys with those of the service alone: each after its node was killed, and in an export.
 func (r *trial) compareAll() error {
+	if err := r.audit(); err != nil {
+		return err
+	}
 	for left := slices.Clone(r.keys); len(left) > 0; {
 		if err := r.bringBack(); err != nil {
 			return err
@@ -41,6 +44,25 @@ func (r *trial) compareAll() error {
 		return err
 	}
 	return r.checkNoOtherWarnings()
+}
+
+// audit has the files of all keys audited. Every difference that a node has found counts, also one that it has healed.
+func (r *trial) audit() error {
+	if err := r.bringBack(); err != nil {
+		return err
+	}
+	args := []string{"slots", "check", "--control", r.cluster.APIs[0], "--wait", "0s"}
+	for _, key := range r.keys {
+		args = append(args, fmt.Sprint(r.slotOf(key).Slot))
+	}
+	_ = exec.CommandContext(r.t.Context(), r.binary, args...).Run() // a connection that keeps its lock leaves the audit incomplete
+	for _, n := range r.nodes {
+		if line := n.Difference(); line != "" && !n.MayDiffer {
+			n.MayDiffer = true // the sequences that are tried next are not to blame
+			return differs("audit", "%s: %s", n.id, line)
+		}
+	}
+	return nil
 }
 
 func contentsOf(key string) call { return call{action: "contents", query: url.Values{"owner": {key}}} }

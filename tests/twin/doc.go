@@ -20,7 +20,7 @@
 //
 // At the end, the tables, integrity_check, page size and file mode of each database must be equal after its node was killed, and all
 // except the mode in stead export. For some requests the test pauses the key's follower, and no response may come meanwhile.
-// oracle_test.go lets only these steps differ, and the refusal or warning must name the file:
+// No audit may find a difference. oracle_test.go lets only these steps differ, and the refusal or warning must name the file:
 //
 //   - The service writes a database of a key that exists on another node, or bytes that are no database. The cluster must set the
 //     bytes aside, warn, and refuse the request with state_unusable. It need not refuse a request without a key, or one within 10 s

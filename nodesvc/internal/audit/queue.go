@@ -102,6 +102,9 @@ func (q *Queue) Step(name keystate.Name, step func(*Round) (isDone bool, err err
 	isDone, err := step(r)
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if r.Progress == nil {
+		r.began = time.Time{}
+	}
 	if q.schedule(r, time.Now()); !isDone || err != nil || !r.isBegun() {
 		return false, err
 	}

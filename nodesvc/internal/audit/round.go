@@ -25,7 +25,7 @@ const (
 
 // Round is the audit of a file or directory that has writes which none has covered. It lasts from the first write to the last step.
 type Round struct {
-	// Progress is the keeper's. It is nil at the first step.
+	// Progress is the keeper's. It is nil at the first step. If a step leaves it nil, the round begins again.
 	Progress any
 	// IsThorough says that an operator has asked for the round, which then also reads the files that were audited before.
 	IsThorough bool

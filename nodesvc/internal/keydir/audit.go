@@ -54,6 +54,7 @@ type auditStep struct {
 	cut       func() error
 	isRunning bool
 	left      int64 // bytes
+	isProven  bool  // the difference is one of a database, whose capture has looked since
 }
 
 // Standings returns the keys of a slot that have directories on this node, for audit.Keeper.
@@ -203,7 +204,7 @@ func (s *auditStep) compareDatabase(wanted entry, info fs.FileInfo) (isDone bool
 	defer content.Close()
 	s.left -= min(wanted.size, audit.StepSize)
 	isDone, err = s.file.pages.Step(func(suffix string) (*os.File, error) { return s.openToRead(wanted.path + suffix) }, content, db.file)
-	if errors.Is(err, audit.ErrLater) {
+	if _, s.isProven = errors.AsType[*audit.Difference](err); errors.Is(err, audit.ErrLater) {
 		s.addMark(wanted.path, markPolled)
 	} else if isDone && len(s.openDatabases()) > openDatabasesMax && !db.isWriting() {
 		s.closeDatabase(db)
@@ -223,6 +224,7 @@ func (s *auditStep) comparePlain(wanted entry, info fs.FileInfo) (isDone bool, e
 		return false, errors.Join(audit.ErrLater, err)
 	}
 	defer file.Close()
+	s.unmark(wanted.path, file)
 	content, err := s.files.File(wanted.id)
 	if err != nil {
 		return false, err
@@ -245,11 +247,19 @@ func (d *Directory) openToRead(name string) (*os.File, error) {
 	return d.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }
 
+// unmark keeps the audit's own open of a file from making a cut read it, which would heal a difference in silence.
+func (d *Directory) unmark(name string, file *os.File) {
+	d.forgetOpen(name)
+	if isOpen, _ := hasWriter(file); isOpen {
+		d.addMark(name, markOpened)
+	}
+}
+
 // judge decides about a path that differs, and reports whether the audit goes on with the next one. The difference counts only if it
 // outlasts a cut, and no event explains it.
 func (s *auditStep) judge(name string, difference *audit.Difference) (isDone bool, err error) {
 	f, wanted := &s.file, s.index.entries[name].entry
-	if f.suspectedAt.IsZero() || f.suspect != wanted || s.isMarked(name) {
+	if !s.isProven && (f.suspectedAt.IsZero() || f.suspect != wanted) || s.isMarked(name) {
 		f.suspect, f.suspectedAt = wanted, time.Now()
 		if err := s.cut(); err != nil {
 			return false, err
@@ -261,7 +271,7 @@ func (s *auditStep) judge(name string, difference *audit.Difference) (isDone boo
 		}
 		return false, nil
 	}
-	if s.isRunning && time.Since(f.suspectedAt) < eventWait {
+	if !s.isProven && s.isRunning && time.Since(f.suspectedAt) < eventWait {
 		return false, audit.ErrLater
 	}
 	known, standing := s.stamps.files[name], audit.Unaudited

@@ -6,5 +6,5 @@
 // must have all commits that had returned, and no part of another. In the end it must have the pages that SQLite reads.
 //
 // The writer is testdata/writer.py. It needs no tracing: SQLite lets a program replace its system calls. It runs with the SQLite of
-// python3, and with the library that the variable NEWEST_SQLITE names.
+// python3, and with that of the Python in the variable NEWEST_SQLITE_PYTHON.
 package stops

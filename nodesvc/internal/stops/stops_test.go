@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -58,14 +59,14 @@ type trial struct {
 // TestStops tries every stop of every scenario, with each capture and what it can do there.
 func TestStops(t *testing.T) {
 	f := func(name string, open func(*testing.T) capture, actions ...func(*trial, *run)) {
-		for library, path := range map[string]string{"python's": "", "newest": os.Getenv("NEWEST_SQLITE")} {
+		for version, python := range map[string]string{"system": "python3", "newest": os.Getenv("NEWEST_SQLITE_PYTHON")} {
 			for scenario, words := range scenarios {
-				t.Run(name+"/"+library+"/"+scenario, func(t *testing.T) {
-					if library == "newest" && path == "" {
-						t.Skip("NEWEST_SQLITE does not name a library of SQLite")
+				t.Run(name+"/"+version+"/"+scenario, func(t *testing.T) {
+					if _, err := exec.LookPath(python); err != nil {
+						t.Skip("python3 is not installed, or NEWEST_SQLITE_PYTHON names no Python with the newest SQLite")
 					}
 					t.Parallel()
-					r := newTrial(t, path, open(t), strings.Fields(words))
+					r := newTrial(t, python, open(t), strings.Fields(words))
 					stops := 0
 					for _, action := range actions {
 						for stops = 0; r.try(stops+1, action); stops++ {
@@ -83,8 +84,8 @@ func TestStops(t *testing.T) {
 	f("files", newShared, (*trial).restThere)
 }
 
-func newTrial(t *testing.T, library string, c capture, words []string) *trial {
-	r := &trial{writers: startWriters(t, library), capture: c, words: words, path: filepath.Join(c.directory(), "main.db"), scratch: filepath.Join(t.TempDir(), "pages")}
+func newTrial(t *testing.T, python string, c capture, words []string) *trial {
+	r := &trial{writers: startWriters(t, python), capture: c, words: words, path: filepath.Join(c.directory(), "main.db"), scratch: filepath.Join(t.TempDir(), "pages")}
 	r.once(r.path, fmt.Sprintf(setup, dbfile.SmallMax/pageSize+10))
 	if slices.Contains(words, "attach") {
 		r.once(r.path+"2", fmt.Sprintf(setup, 20))
@@ -144,7 +145,8 @@ func (r *trial) try(stop int, action func(*trial, *run)) bool {
 		action(r, n)
 	}
 	r.check(n, r.look(), r.audit())
-	if stored, read := r.stored("main.db"), r.pages("writer", r.scratch); !bytes.Equal(stored[100:], read[100:]) {
+	// SQLite shortens the file after its commit, so a kill can leave further pages. The audit has compared the sizes.
+	if stored, read := r.stored("main.db"), r.pages("writer", r.scratch); !bytes.HasPrefix(stored[100:], read[100:]) {
 		r.check(n, errors.New("the store differs from what SQLite reads"))
 	}
 	r.kill("writer")

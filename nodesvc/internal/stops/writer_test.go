@@ -25,13 +25,9 @@ type progress struct {
 	Version, Error string
 }
 
-// startWriters uses the SQLite in a library, or Python's own.
-func startWriters(t *testing.T, library string) *writers {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
-	command := exec.Command("python3", "testdata/writer.py")
-	command.Env, command.Stderr = append(os.Environ(), "LD_PRELOAD="+library), os.Stderr
+func startWriters(t *testing.T, python string) *writers {
+	command := exec.Command(python, "testdata/writer.py")
+	command.Stderr = os.Stderr
 	input, err := command.StdinPipe()
 	output, outputErr := command.StdoutPipe()
 	check(t, err, outputErr, command.Start())
@@ -73,7 +69,7 @@ func (w *writers) resume(name string) { w.do(map[string]any{"command": "send", "
 func (w *writers) pages(name, scratch string) []byte {
 	w.do(map[string]any{"command": "send", "name": name, "path": scratch})
 	pages, err := os.ReadFile(scratch)
-	check(w.t, err)
+	check(w.t, err, os.Remove(scratch))
 	return pages
 }
 

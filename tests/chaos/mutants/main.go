@@ -4,6 +4,7 @@
 //	mutants                list the mutants for chaos runs
 //	mutants twin           list those for the twin test
 //	mutants sim            list those for the simulation
+//	mutants audit          list those that the audit must heal
 //	mutants NAME OUTPUT    build one, and print the CHAOS_SERVICE to run it with
 //	mutants sim NAME OUT   build the simulation's test binary with one
 package main
@@ -71,6 +72,16 @@ var simMutants = []mutant{
 	{"deletes-unarchived", "nodesvc/replication/deletestate.go", "!s.isHeld() &&", ""},
 }
 
+// auditMutants break the capture of SQLite's writes. TestAuditHeals of tests/e2e must find what each has dropped, and no row may be lost.
+var auditMutants = []mutant{
+	// The pages of every fifth commit are not read.
+	{"drops-commits", "nodesvc/sqlite/dbfile/wal_linux.go", "uint32(len(pages)-1-i)\n\t\tp.add(page)", "uint32(len(pages)-1-i)\n\t\tif next.commits%5 != 0 {\n\t\t\tp.add(page)\n\t\t}"},
+	// Every third page that a log has named is read, and not sent.
+	{"drops-pages", "nodesvc/sqlite/dbfile/changes_linux.go", "if hash == f.accepted.hashes.of(number) &&", "if f.pending.extent == extentNamed && number%3 == 0 && number <= f.accepted.pageCount || hash == f.accepted.hashes.of(number) &&"},
+	// A database never becomes shorter.
+	{"drops-truncations", "nodesvc/sqlite/dbfile/changes_linux.go", "accepted{pageSize: s.pageSize, pageCount: s.pageCount,", "accepted{pageSize: s.pageSize, pageCount: max(s.pageCount, old.pageCount),"},
+}
+
 // service returns what the nodes of the run must be, see chaos.Service.
 func (m mutant) service() string {
 	if strings.HasPrefix(m.file, "nodesvc/internal/gate/") {
@@ -97,6 +108,9 @@ func run(args []string) error {
 	case len(args) == 1 && args[0] == "sim":
 		list(simMutants)
 		return nil
+	case len(args) == 1 && args[0] == "audit":
+		list(auditMutants)
+		return nil
 	case len(args) == 2:
 		m, err := find(args[0])
 		if err != nil {
@@ -111,12 +125,12 @@ func run(args []string) error {
 		}
 		return m.build("test", "-vet=off", "-c", "-o", args[2], "./tests/simulation")
 	default:
-		return errors.New("usage: mutants [twin | sim | [sim] NAME OUTPUT]")
+		return errors.New("usage: mutants [twin | sim | audit | [sim] NAME OUTPUT]")
 	}
 }
 
 func find(name string) (mutant, error) {
-	for _, m := range slices.Concat(mutants, twinMutants, simMutants) {
+	for _, m := range slices.Concat(mutants, twinMutants, simMutants, auditMutants) {
 		if m.name == name {
 			return m, nil
 		}

@@ -10,7 +10,7 @@ import (
 
 // TestMutantsFitTheSource checks that the text each mutant changes still occurs exactly once.
 func TestMutantsFitTheSource(t *testing.T) {
-	for _, m := range slices.Concat(mutants, twinMutants, simMutants) {
+	for _, m := range slices.Concat(mutants, twinMutants, simMutants, auditMutants) {
 		source, err := os.ReadFile(filepath.Join("../../..", m.file))
 		if err != nil {
 			t.Fatal(err)

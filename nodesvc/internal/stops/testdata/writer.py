@@ -75,9 +75,11 @@ def run(parent: Connection, path: str, statements: list[str], stop: int) -> None
     stop = 0
     while True:
         parent.send({"Done": done})
-        with open(parent.recv(), "wb") as pages:
-            db = db or sqlite3.connect(path, timeout=30)
-            pages.write(db.serialize())
+        copy = sqlite3.connect(parent.recv())
+        copy.executescript("pragma journal_mode=off; pragma synchronous=off")
+        db = db or sqlite3.connect(path, timeout=30)
+        db.backup(copy)
+        copy.close()
 
 
 def do(command: str, name: str, path: str = "", statements: list[str] | None = None, stop: int = 0) -> Any:
