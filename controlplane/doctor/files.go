@@ -43,10 +43,10 @@ func checkFiles(f *Facts, r *report) {
 		r.ok(notKnownNow)
 		return
 	}
-	var reporting, oldest int64
+	var reporting, waiting, oldest int64
 	for _, node := range f.Nodes.Nodes {
 		if node.Files != nil {
-			reporting, oldest = reporting+1, max(oldest, node.Files.Audit.OldestSeconds)
+			reporting, waiting, oldest = reporting+1, waiting+int64(node.Files.Audit.Waiting), max(oldest, node.Files.Audit.OldestSeconds)
 		}
 		r.findings = append(r.findings, FileFindings(node)...)
 	}
@@ -54,11 +54,11 @@ func checkFiles(f *Facts, r *report) {
 		r.ok("no node reports about files: only sidecars with --sqlite or --per-key do")
 		return
 	}
-	audits := "audits have covered all writes"
-	if oldest > 0 {
-		audits = fmt.Sprintf("the oldest write that no audit has covered is %v old", time.Duration(oldest)*time.Second)
+	backlog := ""
+	if waiting > 0 {
+		backlog = fmt.Sprintf("; audits are due for %s, the oldest write is %v old", counted(waiting, "file"), time.Duration(oldest)*time.Second)
 	}
-	r.ok("no warnings about files on %s; %s", counted(reporting, "node"), audits)
+	r.ok("no warnings about files on %s with --sqlite or --per-key%s", counted(reporting, "node"), backlog)
 }
 
 // FileFindings returns a warning for each kind of file that a node reports as not replicated, and one if its audits lag.

@@ -13,7 +13,7 @@ func TestCheckFiles(t *testing.T) {
 		t.Helper()
 		facts := healthy()
 		if files != nil {
-			facts.Nodes.Nodes[1].Files = &api.FileReport{Kinds: files.Kinds}
+			facts.Nodes.Nodes[1].Files = &api.FileReport{Kinds: files.Kinds, Audit: files.Audit}
 		}
 		askFileNames(t.Context(), fakeAsker{fakeCluster: &fakeCluster{files: map[api.NodeID]*api.FileReport{"n2": files}}}, facts.Nodes)
 		r := &report{check: "files"}
@@ -21,8 +21,12 @@ func TestCheckFiles(t *testing.T) {
 			t.Errorf("got  %v\nwant %s", r.lines(), want)
 		}
 	}
-	f(nil, "[{ok files no node reports about files: only sidecars with --sqlite do }]")
-	f(&api.FileReport{}, "[{ok files no warnings about files on 1 node with --sqlite }]")
+	f(nil, "[{ok files no node reports about files: only sidecars with --sqlite or --per-key do }]")
+	f(&api.FileReport{}, "[{ok files no warnings about files on 1 node with --sqlite or --per-key }]")
+	f(&api.FileReport{Audit: api.AuditReport{Waiting: 3, OldestSeconds: 61}},
+		"[{ok files no warnings about files on 1 node with --sqlite or --per-key; audits are due for 3 files, the oldest write is 1m1s old }]")
+	f(&api.FileReport{Audit: api.AuditReport{Waiting: 1, OldestSeconds: 3600}}, "[{warn files node n2 has writes to 1 file that no audit has covered, "+
+		"the oldest for 1h0m0s stead slots check audits at once, and says what is in the way}]")
 	f(&api.FileReport{Kinds: []api.FileCount{{Kind: api.FileSetAside, Count: 2}}},
 		"[{warn files node n2 has 2 files set aside, with writes that are not replicated take what you need from them, then delete them}]")
 	f(&api.FileReport{

@@ -255,7 +255,7 @@ groups:
           summary: "{{ $value }} keys are suspended, because the service has died or frozen during their requests."
           description: "`stead keys suspended` names them. After the repair, run `stead keys resume KEY`."
       - alert: SteadFilesNotReplicated
-        expr: sum by (cluster, instance, kind) (stead_sidecar_unreplicated_files) > 0
+        expr: sum by (cluster, instance, kind) (stead_sidecar_unreplicated_files{kind!="healed"}) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:

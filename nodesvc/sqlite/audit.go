@@ -136,6 +136,10 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 		return err
 	}
 	d.file.Distrust()
+	r.mu.Lock()
+	d.events.unanswered++ // as for a job, no request can be told of an undo: the write waits for the replicas, or is set aside
+	d.events.unvisited++
+	r.mu.Unlock()
 	if _, err := d.key.serve(r.Lasting(held), busyWait); err != nil {
 		return err
 	}

@@ -48,7 +48,11 @@ func (l *limitedLog) write(w api.FileWarning, now time.Time) bool {
 			}
 		}
 	}
-	l.logger.Warn("a file is not replicated", "kind", w.Kind, "path", w.Path, "kept_at", w.KeptAt, "reason", w.Reason, "remedy", w.Remedy)
+	message := "a file is not replicated"
+	if w.Kind == api.FileHealed {
+		message = "a write that was missed is replicated now"
+	}
+	l.logger.Warn(message, "kind", w.Kind, "path", w.Path, "kept_at", w.KeptAt, "reason", w.Reason, "remedy", w.Remedy)
 	return true
 }
 

@@ -303,6 +303,7 @@ func (d *Directory) isMarked(name string) bool {
 // heal has a cut compare all of a path with the store, as if it had never seen it.
 func (s *auditStep) heal(wanted entry, name string, difference *audit.Difference) error {
 	delete(s.hashes, wanted.id)
+	s.swapUnanswered(true) // no request can be told of an undo
 	s.addMark(".", markNamed)
 	s.addMark(name, markLost)
 	if err := s.cut(); err != nil {

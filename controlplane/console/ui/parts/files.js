@@ -8,7 +8,8 @@ import { table } from './table.js'
 
 /** @type {Record<string, string>} */
 const titles = {
-  set_aside: 'Files set aside', damaged: 'Damaged files', unwatched: 'Files that are not watched', unmatched: 'Files that no pattern covers',
+  set_aside: 'Files set aside', damaged: 'Damaged files', healed: 'Files that an audit has healed',
+  unwatched: 'Files that are not watched', unmatched: 'Files that no pattern covers',
 }
 
 /**
