@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -20,17 +19,14 @@ import (
 // audited is the Replicator as an audit.Keeper.
 type audited struct{ *Replicator }
 
-// Standings implements audit.Keeper.
-func (r audited) Standings(slot api.Slot) iter.Seq2[keystate.Name, audit.Standing] {
-	return func(yield func(keystate.Name, audit.Standing) bool) {
-		for _, key := range r.ledger.keys(slot) {
-			for _, e := range r.ledger.ofKey(slot, []byte(key)) {
-				if !yield(keystate.Name{Slot: slot, Key: []byte(key), File: e.file}, e.standing) {
-					return
-				}
-			}
+// Files implements audit.Keeper.
+func (r audited) Files(slot api.Slot) (files []audit.File, _ error) {
+	for _, key := range r.ledger.keys(slot) {
+		for _, e := range r.ledger.ofKey(slot, []byte(key)) {
+			files = append(files, audit.File{Name: keystate.Name{Slot: slot, Key: []byte(key), File: e.file}, Standing: e.standing})
 		}
 	}
+	return files, nil
 }
 
 // Audit implements audit.Keeper. The files of a key that is not in use are closed afterwards.
@@ -52,7 +48,12 @@ func (r audited) Audit(held context.Context, name keystate.Name) error {
 		return nil
 	}
 	isDone, err := d.audit(held)
-	if isDone && k.currentPhase() == keyPlaced {
+	r.mu.Lock()
+	isRoundDue := k.change != nil
+	r.mu.Unlock()
+	if errors.Is(err, audit.ErrLater) && !isRoundDue { // as after a write without an event
+		_, _ = k.serve(r.Lasting(held), 0) // it tells those whom an error concerns
+	} else if isDone && k.currentPhase() == keyPlaced {
 		k.rest()
 	}
 	return err
@@ -140,19 +141,26 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 	d.events.unanswered++ // as for a job, no request can be told of an undo: the write waits for the replicas, or is set aside
 	d.events.unvisited++
 	r.mu.Unlock()
-	if _, err := d.key.serve(r.Lasting(held), busyWait); err != nil {
-		return err
+	if _, err = d.key.serve(r.Lasting(held), busyWait); d.refusal != nil {
+		return err // the file is set aside
+	} else if err != nil && d.file != nil {
+		if _, unread := d.file.Changes(0); errors.Is(unread, dbfile.ErrDamaged) {
+			return err // so it will be, unless its writer makes it sound
+		}
 	}
 	after, doneAfter, _ := d.stored()
 	defer doneAfter()
 	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.root)}
-	if before != nil && after != nil {
-		loser.Size, loser.Before, loser.After = dbfile.SizeOf(before), before, after
+	if before != nil {
+		loser.Size, loser.Before = dbfile.SizeOf(before), before
 	}
-	if round.Healed(difference, loser); after == nil || before != nil && after.Version() == before.Version() {
-		return fmt.Errorf("cannot heal %s: %w", d.path, difference)
+	if after != nil && (before == nil || after.Version() != before.Version()) {
+		loser.After = after
+	} else if err == nil {
+		err = fmt.Errorf("cannot heal %s: %w", d.path, difference)
 	}
-	return nil
+	round.Healed(difference, loser)
+	return err
 }
 
 // noteWrites has the open file audited, if there were writes or its stamp says so. The node serves the key.
@@ -216,8 +224,11 @@ func (d *database) compareAll() (err error) {
 func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.Changes, isAll bool) *audit.Difference {
 	r := d.replicator
 	e, isKnown := d.entry()
-	isAudited := e.standing == audit.Audited && d.file.Mark().Stamp == d.noted
-	if !isKnown || isAudited || !isAll && content != nil && d.file.Info().Size > dbfile.SmallMax && d.key.slot.isServed() {
+	isSmall := d.file.Info().Size <= dbfile.SmallMax
+	if !isKnown || e.standing == audit.Audited && d.file.Mark().Stamp == d.noted && (changes == nil || isSmall) {
+		return nil
+	}
+	if d.setStanding(audit.Unaudited); !isSmall && !isAll && content != nil && d.key.slot.isServed() {
 		return nil
 	}
 	defer r.audits.Charge(time.Now())
@@ -235,6 +246,10 @@ func (d *database) auditBeforeLoss(content *keystate.Database, changes *dbfile.C
 	difference, differs := errors.AsType[*audit.Difference](err)
 	if differs {
 		r.audits.Count(d.name.Key, d.path, difference)
+	} else if err == nil {
+		d.noted = d.file.Mark().Stamp
+		d.setStanding(audit.Audited)
+		r.audits.Forget(d.name)
 	}
 	return difference
 }
@@ -257,14 +272,14 @@ func (c lockedCapture) Pending() (isNamed func(uint32) bool, isAll, isAny bool) 
 }
 
 func (d *database) compareSum(captured uint64) error {
+	if captured == 0 {
+		return errors.New("not all of its pages were ever read")
+	}
 	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if captured == 0 {
-		return nil
-	}
 	if sum, err := dbfile.SumOf(file); err != nil || sum == captured {
 		return err
 	}

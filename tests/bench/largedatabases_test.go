@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os/exec"
 	"testing"
 	"time"
 
@@ -40,6 +41,7 @@ func TestLargeDatabases(t *testing.T) {
 	r.awaitQuietStores()
 	r.note("resident memory of a sidecar, MB", "%.0f",
 		max(r.nodes[0].metric(t, "process_resident_memory_bytes"), r.nodes[1].metric(t, "process_resident_memory_bytes"))/1e6)
+	r.measureAudit("kept-large")
 	r.measureKill("kept-large")
 	r.table.print(fmt.Sprintf("Two databases of %d MB on two sidecars with two replicas", *largeDatabase))
 }
@@ -77,6 +79,35 @@ func (r *largeRun) measureSmallWrites(habit string) {
 	r.note(habit+" connections: a small write, p50 / p99 / longest in ms", "%s / %s / %s",
 		milliseconds(quantile(large, 0.5)), milliseconds(quantile(large, 0.99)), milliseconds(quantile(large, 1)))
 	r.note(habit+" connections: its p50 / that of a small database", "%.2f", quantile(large, 0.5).Seconds()/quantile(small, 0.5).Seconds())
+}
+
+// measureAudit writes a key once all is audited, and waits for the audit of that write. Earlier builds have no audits.
+func (r *largeRun) measureAudit(key string) {
+	const waitingMetric = "stead_sidecar_audit_waiting"
+	metrics, _ := r.nodes[0].metrics() // after an error, the next step fails
+	if _, hasAudits := metrics[waitingMetric]; !hasAudits {
+		return
+	}
+	sum := func(name string) float64 { return r.nodes[0].metric(r.t, name) + r.nodes[1].metric(r.t, name) }
+	share := func(work func()) (seconds, percent float64) {
+		began, before := time.Now(), sum("process_cpu_seconds_total")
+		work()
+		seconds = time.Since(began).Seconds()
+		return seconds, 100 * (sum("process_cpu_seconds_total") - before) / seconds
+	}
+	began := time.Now()
+	if output, err := exec.Command(cluster.Binary(r.t), "slots", "check", "--control", r.APIs[0]).CombinedOutput(); err != nil {
+		r.t.Fatalf("%v: %s", err, output)
+	}
+	r.note("stead slots check, s", "%.0f", time.Since(began).Seconds())
+	_, idle := share(func() { time.Sleep(10 * time.Second) })
+	seconds, busy := share(func() {
+		r.timed(http.MethodPost, key)
+		time.Sleep(5 * time.Second) // the metric is counted every other second
+		r.await("databases to audit", 2*time.Second, func() int { return int(sum(waitingMetric)) })
+	})
+	r.note("from a write until its audit has ended, s", "%.0f", seconds)
+	r.note("CPU of both sidecars meanwhile / idle, % of a core", "%.1f / %.1f", busy, idle)
 }
 
 // measureKill kills the node of a key, and starts it again.

@@ -173,9 +173,13 @@ func (c *tenantsCluster) awaitPlaced(nodes ...*tenantsNode) {
 	}
 }
 
-// awaitIdle waits until the sidecars have closed all databases, and have stopped writing to their stores.
+// awaitIdle waits until the sidecars have audited and closed all databases, and have stopped writing to their stores.
 func (c *tenantsCluster) awaitIdle() {
 	for _, n := range c.nodes {
+		c.await("databases to audit", time.Second, func() int {
+			metrics, _ := n.metrics() // earlier builds lack this one
+			return int(metrics["stead_sidecar_audit_waiting"])
+		})
 		c.await("open databases", time.Second, func() int { return int(n.metric(c.t, openDatabasesMetric)) })
 	}
 	c.awaitQuietStores()

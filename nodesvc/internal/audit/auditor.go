@@ -4,7 +4,6 @@ import (
 	"container/heap"
 	"context"
 	"errors"
-	"iter"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -47,6 +46,7 @@ const (
 
 // Node is the part of a nodesvc.Node that an Auditor uses.
 type Node interface {
+	Read(ctx context.Context, key []byte, read func() error) error
 	HoldSlot(ctx context.Context, key []byte, during func(context.Context)) error
 	BeforeHandover(ctx context.Context, key []byte, do func(context.Context)) error
 	DelayHandover(ctx context.Context, key []byte) (*nodesvc.HandoverDelay, error)
@@ -56,8 +56,14 @@ type Node interface {
 type Keeper interface {
 	// Audit calls Queue.Step once, or Queue.Forget, or returns an error. held belongs to a hold of the slot.
 	Audit(held context.Context, name keystate.Name) error
-	// Standings yields what the node has of a slot that it serves.
-	Standings(api.Slot) iter.Seq2[keystate.Name, Standing]
+	// Files returns what the node has of a slot that it serves.
+	Files(api.Slot) ([]File, error)
+}
+
+// File is a database or a key's directory.
+type File struct {
+	Name     keystate.Name
+	Standing Standing
 }
 
 // Config configures an Auditor.

@@ -56,8 +56,11 @@ func (a *Auditor) auditAtNotice(ctx context.Context, slot api.Slot, key []byte) 
 // auditAtHandover also returns if the node loses the slot. What is not audited by then is a deposed primary's.
 func (a *Auditor) auditAtHandover(ctx context.Context, slot api.Slot, key []byte) (isServed bool) {
 	err := a.node.BeforeHandover(ctx, key, func(held context.Context) {
-		hurried, cancel := context.WithTimeout(ctx, HurryMax)
+		hurried, cancel := context.WithTimeout(context.WithoutCancel(held), HurryMax)
 		defer cancel()
+		if ctx.Err() != nil || a.node.Read(hurried, key, func() error { return nil }) != nil {
+			return
+		}
 		for _, r := range a.roundsOf(slot) {
 			_ = a.finish(hurried, r, func(context.Context, *Round) error { return r.queue.keeper.Audit(held, r.name) })
 		}
@@ -67,6 +70,7 @@ func (a *Auditor) auditAtHandover(ctx context.Context, slot api.Slot, key []byte
 	defer a.mu.Unlock()
 	for i := 0; i < len(rounds) && ctx.Err() == nil; i++ {
 		if rounds[i].mayWin = false; err != nil {
+			rounds[i].dropped = err
 			a.remove(rounds[i]) // its keeper still knows that it is not audited
 		}
 	}
@@ -107,9 +111,13 @@ func (a *Auditor) Check(ctx context.Context, slot api.Slot) (differed []string, 
 	queues := a.queues
 	a.mu.Unlock()
 	for _, q := range queues {
-		for name, standing := range q.keeper.Standings(slot) {
+		files, err := q.keeper.Files(slot)
+		if err != nil {
+			return differed, err
+		}
+		for _, file := range files {
 			a.mu.Lock()
-			r := q.add(name, standing, 0)
+			r := q.add(file.Name, file.Standing, 0)
 			r.isAskedFor, r.began, r.differed = true, time.Time{}, nil
 			a.mu.Unlock()
 			err = a.finish(ctx, r, a.hold)
@@ -133,10 +141,10 @@ func (a *Auditor) finish(ctx context.Context, r *Round, step func(context.Contex
 	a.mu.Unlock()
 	for advanced := time.Now(); ctx.Err() == nil; {
 		a.mu.Lock()
-		isCovered := r.place < 0 || !r.covered.Before(asked)
+		isOver, dropped := r.place < 0 || !r.covered.Before(asked), r.dropped
 		a.mu.Unlock()
-		if isCovered {
-			return nil
+		if isOver {
+			return dropped
 		}
 		if err := step(ctx, r); err == nil {
 			advanced = time.Now()

@@ -53,9 +53,10 @@ func (q *Queue) Found(name keystate.Name, standing Standing) {
 
 // Discover calls Found for the files of a slot that has arrived, except audited ones.
 func (q *Queue) Discover(slot api.Slot) {
-	for name, standing := range q.keeper.Standings(slot) {
-		if standing != Audited {
-			q.Found(name, standing)
+	files, _ := q.keeper.Files(slot) // after an error, each is found when its key wakes
+	for _, file := range files {
+		if file.Standing != Audited {
+			q.Found(file.Name, file.Standing)
 		}
 	}
 }

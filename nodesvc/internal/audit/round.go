@@ -43,6 +43,7 @@ type Round struct {
 	mayWin     bool
 	isAskedFor bool
 	differed   []string
+	dropped    error // why it has ended without an audit
 }
 
 func (r *Round) id() roundID   { return roundID{r.queue, string(r.name.Key), r.name.File} }
@@ -74,15 +75,15 @@ type Loser struct {
 	Name   string // its end, for filewarnings.AsideName
 	Size   int64
 	Before dbfile.Content // nil: the store had no pages
-	After  dbfile.Content
+	After  dbfile.Content // nil: it is not known
 }
 
-// Healed keeps the loser of a difference that the file has won, and tells the operator.
+// Healed keeps the loser of a difference that the file has won, and tells the operator. The replicas may take the file only later.
 func (r *Round) Healed(d *Difference, loser Loser) {
 	config, now := r.queue.config, time.Now()
 	warning := api.FileWarning{
 		Kind: api.FileHealed, Path: loser.Path, KeptAt: filepath.Join(config.Aside, filewarnings.AsideName(loser.Name, now)), Time: now,
-		Reason: d.Error() + ": the sidecar had missed a write to key " + api.Truncate(string(r.name.Key)) + ", and has replicated it now",
+		Reason: d.Error() + ": the sidecar had missed a write to key " + api.Truncate(string(r.name.Key)) + ", and replicates it now",
 		Remedy: "find out what writes the file without being seen, or report it as a bug; the copy has what the replicas had, then delete it",
 	}
 	err := durable.MakeDirectories(config.Aside, 0o700)

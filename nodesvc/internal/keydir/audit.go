@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
-	"iter"
 	"maps"
 	"os"
 	"path"
@@ -57,29 +56,42 @@ type auditStep struct {
 	isProven  bool  // the difference is one of a database, whose capture has looked since
 }
 
-// Standings returns the keys of a slot that have directories on this node, for audit.Keeper.
-func (h *Host) Standings(slot api.Slot) iter.Seq2[keystate.Name, audit.Standing] {
-	return func(yield func(keystate.Name, audit.Standing) bool) {
-		keys, _ := h.Keys(slot) // after an error no key of the slot can wake either
-		for _, key := range keys {
-			if !yield(keystate.Name{Slot: slot, Key: key}, readStamps(filepath.Join(h.baseOf(slot, key), stampsName), key, h.boot).standing()) {
-				return
-			}
+// Files returns the keys of a slot that have directories on this node, for audit.Keeper.
+func (h *Host) Files(slot api.Slot) (files []audit.File, err error) {
+	keys, err := h.Keys(slot)
+	for _, key := range keys {
+		file := audit.File{Name: keystate.Name{Slot: slot, Key: key}}
+		if d, isOpen := h.opened.Load(string(key)); isOpen {
+			file.Standing = d.(*Directory).standing()
+		} else {
+			file.Standing = readStamps(filepath.Join(h.baseOf(slot, key), stampsName), key, h.boot).standing()
 		}
+		files = append(files, file)
 	}
+	return files, err
+}
+
+func (d *Directory) standing() audit.Standing {
+	if d.isUnaudited.Load() {
+		return audit.Unaudited
+	}
+	return audit.Audited
 }
 
 func (d *Directory) auditName() keystate.Name { return keystate.Name{Slot: d.slot, Key: d.key} }
 
 // NoteWrite has the directory audited.
-func (d *Directory) NoteWrite() { d.host.config.Audits.Written(d.auditName(), audit.Audited) }
+func (d *Directory) NoteWrite() {
+	d.host.config.Audits.Written(d.auditName(), d.standing())
+	d.isUnaudited.Store(true)
+}
 
 // Audit takes a step of the directory's audit, and reports whether none is left to take now. It reads each file whose stamp no audit has
 // seen. cut replicates the directory, and isRunning says that a program may write it. If the error is a *audit.Difference, the store has
 // won: the caller closes the directory, and calls Host.Clean.
 func (d *Directory) Audit(cut func() error, isRunning bool) (isDone bool, err error) {
 	isDone = true
-	_, err = d.host.config.Audits.Step(d.auditName(), func(round *audit.Round) (bool, error) {
+	isAudited, err := d.host.config.Audits.Step(d.auditName(), func(round *audit.Round) (bool, error) {
 		if round.Progress == nil {
 			round.Progress = &walk{paths: append(slices.Collect(maps.Keys(d.index.entries)), ".")}
 		}
@@ -88,6 +100,9 @@ func (d *Directory) Audit(cut func() error, isRunning bool) (isDone bool, err er
 		isDone = len(s.paths) == 0
 		return isDone, err
 	})
+	if isAudited {
+		d.isUnaudited.Store(false)
+	}
 	return isDone, err
 }
 
@@ -259,6 +274,9 @@ func (d *Directory) unmark(name string, file *os.File) {
 // outlasts a cut, and no event explains it.
 func (s *auditStep) judge(name string, difference *audit.Difference) (isDone bool, err error) {
 	f, wanted := &s.file, s.index.entries[name].entry
+	if s.writers[name] != nil { // it may change without events, so each cut reads all of it
+		return true, s.cut()
+	}
 	if !s.isProven && (f.suspectedAt.IsZero() || f.suspect != wanted) || s.isMarked(name) {
 		f.suspect, f.suspectedAt = wanted, time.Now()
 		if err := s.cut(); err != nil {
@@ -306,24 +324,34 @@ func (s *auditStep) heal(wanted entry, name string, difference *audit.Difference
 	s.swapUnanswered(true) // no request can be told of an undo
 	s.addMark(".", markNamed)
 	s.addMark(name, markLost)
-	if err := s.cut(); err != nil {
-		return err
+	err := s.cut()
+	if _, isRefusal := errors.AsType[*Refusal](err); isRefusal || api.CodeOf(err) == api.CodeStateUnusable {
+		return err // the file is set aside
 	}
 	full := filepath.Join(s.path, name)
 	loser := audit.Loser{Path: full, Name: strings.TrimPrefix(full, s.host.config.Root+"/"), Size: wanted.size}
-	files, err := s.host.config.Store.Directory(s.slot, s.key)
-	if err != nil {
-		return err
-	}
-	defer files.Close()
-	for from, to := range map[*keystate.Directory]*dbfile.Content{s.files: &loser.Before, files: &loser.After} {
-		if content, err := from.File(wanted.id); err == nil {
-			defer content.Close()
-			if wanted.kind.hasContent() {
-				*to = content
-			}
+	var done func()
+	loser.Before, done = pagesOf(s.files, wanted)
+	defer done()
+	if err == nil {
+		files, err := s.host.config.Store.Directory(s.slot, s.key)
+		if err != nil {
+			return err
 		}
+		defer files.Close()
+		loser.After, done = pagesOf(files, wanted)
+		defer done()
 	}
 	s.round.Healed(difference, loser)
-	return nil
+	return err
+}
+
+// pagesOf returns the stored pages of an entry, or nil. The caller calls done when it has read them.
+func pagesOf(files *keystate.Directory, e entry) (pages dbfile.Content, done func()) {
+	if e.kind.hasContent() {
+		if content, err := files.File(e.id); err == nil {
+			return content, func() { _ = content.Close() }
+		}
+	}
+	return nil, func() {}
 }

@@ -98,3 +98,13 @@ func TestExchangedDatabases(t *testing.T) {
 	}
 	p.wantReplicated()
 }
+
+// TestOpenDirectoryMayWin: its stamps on the disk say nothing of its audits.
+func TestOpenDirectoryMayWin(t *testing.T) {
+	p := newPair(t)
+	p.write("file", "before")
+	p.wantReplicated()
+	if files, err := p.here.Files(1); err != nil || len(files) != 1 || files[0].Standing != audit.Audited {
+		t.Errorf("%+v, %v", files, err)
+	}
+}

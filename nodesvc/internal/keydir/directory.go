@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -14,6 +15,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // ErrOutdated says that the store has another state of the key than the one from which the directory has changed.
@@ -53,6 +55,7 @@ type Directory struct {
 	opaque   map[string]bool    // files that look like databases, and have to be replicated byte by byte
 	appended map[string]bool    // append-only files of which only the end was read
 
+	isUnaudited atomic.Bool // a round has not ended
 	events
 }
 
@@ -94,7 +97,9 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 	}
 	if standing := d.stamps.standing(); standing != audit.Audited {
 		h.config.Audits.Found(d.auditName(), standing)
+		d.isUnaudited.Store(true)
 	}
+	h.opened.Store(string(key), d)
 	return d, nil
 }
 
@@ -102,10 +107,15 @@ func (d *Directory) watchAll() (err error) {
 	if d.rootInfo, err = d.root.Stat("."); err != nil {
 		return err
 	}
+	kept, _ := d.host.marks.LoadAndDelete(string(d.key))
+	marks, _ := kept.(map[string]dbfile.Mark)
 	for name, placed := range d.stamps.files {
 		switch kind := d.index.entries[name].kind; {
 		case kind == kindDatabase:
-			d.addDatabase(name, placed.stamp, placed.isExact && placed.stamp == databaseStamp(d.path+"/"+name))
+			isUnwritten := placed.stamp == databaseStamp(d.path+"/"+name)
+			if db := d.addDatabase(name, placed.stamp, isUnwritten && placed.isExact); isUnwritten && marks[name].Stamp == placed.ofDatabase() {
+				db.known = marks[name]
+			}
 		case kind == kindDirectory || name == ".":
 			dir, err := d.watch(name)
 			if err != nil && d.host.isShared() {
@@ -195,7 +205,7 @@ func (d *Directory) Tidy() {
 // Sleep is Close for a directory whose program has ended, and that the last cut has replicated. The next Place then reads no file.
 func (d *Directory) Sleep() {
 	d.Tidy()
-	databases := d.allDatabases()
+	databases, marks := d.allDatabases(), make(map[string]dbfile.Mark)
 	d.Close()
 	for name, known := range d.stamps.files {
 		if known.isExact = true; d.host.isShared() && d.writers[name] != nil { // it may be mapped
@@ -207,14 +217,20 @@ func (d *Directory) Sleep() {
 		known := d.stamps.files[db.name]
 		if known.isExact = isAlone(filepath.Join(d.path, db.name)); !db.activity.IsUnchanged() { // also if a transaction was open
 			known.size = sizeUnread
+		} else if !known.isExact && d.host.isShared() {
+			marks[db.name] = db.known
 		}
 		d.stamps.files[db.name] = known
+	}
+	if len(marks) > 0 {
+		d.host.marks.Store(string(d.key), marks)
 	}
 	_ = d.stamps.save() // otherwise files are compared
 }
 
 // Close ends the watch. The caller then calls Host.Clean, unless nothing has changed since the last cut.
 func (d *Directory) Close() {
+	d.host.opened.CompareAndDelete(string(d.key), d)
 	d.unwatchAll()
 	d.stamps.close()
 	if d.root != nil {

@@ -41,7 +41,7 @@ type Config struct {
 	// Scratch is a directory on the mount of these paths, for files that are not whole yet.
 	Scratch    string
 	Store      *keystate.Store
-	Audits     *audit.Queue // its keeper calls Directory.Audit and Host.Standings
+	Audits     *audit.Queue // its keeper calls Directory.Audit and Host.Files
 	Exclude    Patterns     // of files that are not replicated
 	AppendOnly Patterns     // of files of which only the end is read
 	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
@@ -56,6 +56,8 @@ type Host struct {
 	boot    string
 	running sync.WaitGroup
 	gone    map[api.Slot]bool // at the last Sweep
+	opened  sync.Map          // key → its *Directory
+	marks   sync.Map          // key → map[string]dbfile.Mark: where the logs were that a service has kept open while the key sleeps
 
 	mu       sync.Mutex
 	logged   map[*dbfile.File]bool // whose logs were written, and are not followed yet

@@ -110,6 +110,7 @@ func (h *Host) Remove(slot api.Slot, key []byte, leftovers Leftovers) error {
 	}
 	defer p.stored.Close()
 	h.config.Audits.Forget(keystate.Name{Slot: slot, Key: key})
+	h.marks.Delete(string(key))
 	p.isRemoval = true
 	err = p.removeWrong()
 	return errors.Join(err, p.removeIf(err == nil))

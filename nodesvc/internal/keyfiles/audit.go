@@ -3,7 +3,6 @@ package keyfiles
 import (
 	"context"
 	"errors"
-	"iter"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/audit"
@@ -13,10 +12,8 @@ import (
 // audited is the Keeper as an audit.Keeper.
 type audited struct{ *Keeper }
 
-// Standings implements audit.Keeper.
-func (k audited) Standings(slot api.Slot) iter.Seq2[keystate.Name, audit.Standing] {
-	return k.dirs.Standings(slot)
-}
+// Files implements audit.Keeper.
+func (k audited) Files(slot api.Slot) ([]audit.File, error) { return k.dirs.Files(slot) }
 
 // Audit implements audit.Keeper.
 func (k audited) Audit(held context.Context, name keystate.Name) error {

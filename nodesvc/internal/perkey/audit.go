@@ -3,7 +3,6 @@ package perkey
 import (
 	"context"
 	"errors"
-	"iter"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -19,10 +18,8 @@ const auditLifeMax = time.Minute
 // audited is the Keeper as an audit.Keeper.
 type audited struct{ *Keeper }
 
-// Standings implements audit.Keeper.
-func (k audited) Standings(slot api.Slot) iter.Seq2[keystate.Name, audit.Standing] {
-	return k.dirs.Standings(slot)
-}
+// Files implements audit.Keeper.
+func (k audited) Files(slot api.Slot) ([]audit.File, error) { return k.dirs.Files(slot) }
 
 // Audit implements audit.Keeper. It starts no program.
 func (k audited) Audit(held context.Context, name keystate.Name) (err error) {

@@ -41,7 +41,7 @@ func (f *File) follow() error {
 	default:
 		f.pending.widen(extentAny)
 	}
-	if found.hasLost || !found.continues && !isCounted && !isWritten && f.lacks(position) {
+	if found.hasLost || !found.continues && !isCounted && !isWritten && f.lacks(position, before) {
 		f.pending.damage = errLostCommits
 	}
 	if f.looked = now; f.pending.isEmpty() && f.current == nil {
@@ -50,15 +50,16 @@ func (f *File) follow() error {
 	return nil
 }
 
-// lacks reports whether the commit at a position that the log no longer has was not copied to the file either.
-func (f *File) lacks(position Position) bool {
+// lacks reports whether the commit at a position that the log no longer has was not copied to the file either, which is as it was at a
+// look.
+func (f *File) lacks(position Position, before look) bool {
 	number := (*frameHeader)(&position.Last).page()
 	if position.Frames == 0 || f.wal.newest[number] != 0 {
 		return false
 	}
 	page := make([]byte, f.PageSize())
 	_, err := f.db.ReadAt(page, int64(number-1)*int64(len(page)))
-	return err != nil || hashPage(number, page) != position.LastPage
+	return (err != nil || hashPage(number, page) != position.LastPage) && f.stampNow() == before.file && f.activity.read().write <= before.moment
 }
 
 // stampNow returns the stamp of the database's own file.

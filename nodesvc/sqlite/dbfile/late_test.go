@@ -208,3 +208,19 @@ func TestWriteWithoutEventDuringOpen(t *testing.T) {
 	replica.follow(t, openKnown(t, path, f.activity, f.Mark()))
 	replica.check(t, c)
 }
+
+// TestEmptyLogExcusesNoWriter: a File creates the next log of a large database, also while the service leaves WAL mode.
+func TestEmptyLogExcusesNoWriter(t *testing.T) {
+	path, c := newDatabase(t, "PRAGMA journal_mode=MEMORY", "PRAGMA cache_size=5")
+	c.do("INSERT INTO t VALUES (zeroblob(500000))")
+	if err := os.WriteFile(path+logSuffix, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f, replica := open(t, path), &copyOf{}
+	replica.follow(t, f)
+	c.do("BEGIN")
+	c.do("UPDATE t SET a = randomblob(length(a))")
+	if _, err := f.Changes(0); !errors.Is(err, ErrBusy) {
+		t.Fatal(err)
+	}
+}

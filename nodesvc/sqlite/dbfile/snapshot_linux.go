@@ -180,7 +180,7 @@ func (s *snapshot) checkWriters() error {
 	if err := again.openJournal(); err != nil || !again.journal.equals(s.journal) {
 		return errors.Join(ErrChanged, err)
 	}
-	if !isLocked || s.journal != nil || f.wal.log.File != nil {
+	if h, _ := f.readHeader(); !isLocked || s.journal != nil || h.wal {
 		return nil
 	}
 	// With locking_mode=EXCLUSIVE a connection keeps its lock and its journal between transactions.
