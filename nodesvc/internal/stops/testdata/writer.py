@@ -1,4 +1,4 @@
-"""Runs SQL in child processes, and stops them after one of SQLite's system calls. Each line of input is a command in JSON, and gets a line."""
+"""Runs SQL in child processes, and stops them after one of SQLite's system calls. It answers each line of JSON with one."""
 import _sqlite3
 import ctypes
 import json
