@@ -145,13 +145,8 @@ func (p *placement) run() error {
 		return err
 	}
 	paths := slices.DeleteFunc(p.stored.index.paths(), p.host.config.Exclude.have)
-	for _, name := range paths {
-		if _, isRight := p.stamps.files[name]; !isRight {
-			p.isChanged = true
-			if err := p.create(p.stored.index.entries[name].entry); err != nil {
-				return errors.Join(err, p.stamps.save())
-			}
-		}
+	if err := p.createMissing(paths); err != nil {
+		return err
 	}
 	p.removeExcluded()
 	for _, name := range slices.Backward(paths) { // directories last: they may be read-only, and new entries change their times
@@ -163,6 +158,28 @@ func (p *placement) run() error {
 		return nil
 	}
 	return p.stamps.save()
+}
+
+// createMissing saves the stamp of each file at once. So after a crash, the next placement knows that no program has written it.
+func (p *placement) createMissing(paths []string) error {
+	defer p.stamps.close()
+	for _, name := range paths {
+		if _, isRight := p.stamps.files[name]; isRight {
+			continue
+		}
+		e := p.stored.index.entries[name].entry
+		p.isChanged = true
+		if err := p.create(e); err != nil {
+			return err
+		}
+		if e.kind.hasContent() {
+			if err := p.finish(e); err != nil {
+				return err
+			}
+			p.stamps.write(p.stamps.files[name].append(nil, name))
+		}
+	}
+	return nil
 }
 
 // removeExcluded removes the files that are not replicated, unless the directory is as the program has left it: they may be caches of

@@ -139,11 +139,19 @@ func (s *stamps) flush() {
 		_ = s.save()
 		return
 	}
-	if s.file == nil {
-		s.file, _ = os.OpenFile(s.path, os.O_WRONLY|os.O_APPEND, 0)
-	}
-	_, _ = s.file.Write(s.unsaved)
+	s.write(s.unsaved)
 	s.unsaved = nil
+}
+
+// write adds records to the file, which may not exist yet.
+func (s *stamps) write(records []byte) {
+	if s.file == nil {
+		s.file, _ = os.OpenFile(s.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+		if info, err := s.file.Stat(); err == nil && info.Size() == 0 {
+			records = slices.Concat(s.header, records)
+		}
+	}
+	_, _ = s.file.Write(records)
 }
 
 // save writes the file afresh.
