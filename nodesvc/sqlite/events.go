@@ -234,11 +234,21 @@ func (r *Replicator) directoryMoved(dir string) {
 	if !r.matcher.leadsToDatabases(dir) {
 		return
 	}
-	r.ledger.each(func(name keystate.Name, _ entry) {
-		if path := r.config.Pattern.path(name.Slot, name.Key, name.File); strings.HasPrefix(path, dir+"/") {
-			r.note(path, "", dirwatch.Removed)
+	moved := make(map[string]bool)
+	add := func(path string) {
+		if strings.HasPrefix(path, dir+"/") {
+			moved[path] = true
 		}
-	})
+	}
+	r.mu.Lock()
+	for path := range r.paths { // a new database gets into the ledger only after its first write is replicated
+		add(path)
+	}
+	r.mu.Unlock()
+	r.ledger.each(func(name keystate.Name, _ entry) { add(r.config.Pattern.path(name.Slot, name.Key, name.File)) })
+	for path := range moved {
+		r.note(path, "", dirwatch.Removed)
+	}
 }
 
 // rootLost has all databases put back: the service has not deleted them.
