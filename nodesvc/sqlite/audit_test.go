@@ -146,6 +146,8 @@ func TestRotInLargeFile(t *testing.T) {
 		execute(t, db, "PRAGMA journal_mode=WAL; CREATE TABLE last AS SELECT 'sound' AS word")
 	})
 	c.here.restAll()
+	c.here.checkAll(0) // only in an audited file is a difference known to be the disk's
+	c.here.restAll()
 	c.here.flip("sound", "round")
 	_ = c.here.request("ann", c.here.adding("ann.db")) // it fails if the audit is faster
 	c.here.checkAll(1)
