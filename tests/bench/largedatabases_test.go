@@ -103,7 +103,7 @@ func (r *largeRun) measureAudit(key string) {
 	_, idle := share(func() { time.Sleep(10 * time.Second) })
 	seconds, busy := share(func() {
 		r.timed(http.MethodPost, key)
-		time.Sleep(5 * time.Second) // the metric is counted every other second
+		r.await("writes that the metric lacks", time.Second, func() int { return max(0, 1-int(sum(waitingMetric))) })
 		r.await("databases to audit", 2*time.Second, func() int { return int(sum(waitingMetric)) })
 	})
 	r.note("from a write until its audit has ended, s", "%.0f", seconds)
