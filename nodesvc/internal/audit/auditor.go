@@ -17,7 +17,7 @@ import (
 const (
 	// writeDelay is how long a round waits after the first write, so that it covers many.
 	writeDelay = 20 * time.Second
-	// restShare: after steps, the Auditor rests so many times as long. So they take 4 % of a core at most.
+	// restShare: after steps, the Auditor rests so many times as long. So they take 4 % of the time at most.
 	restShare = 24
 	// restMin is the shortest rest. Waking up costs time, too.
 	restMin = 20 * time.Millisecond
