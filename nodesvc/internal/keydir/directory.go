@@ -197,6 +197,7 @@ func (d *Directory) Tidy() {
 		_ = db.file.Tidy() // then its stamp is not exact
 		if d.closeDatabase(db); db.activity.IsUnchanged() && stampOfDatabase(db.known.Stamp) != known.stamp {
 			d.stamps.set(db.name, stamped{stamp: stampOfDatabase(db.known.Stamp), tag: known.tag})
+			d.stamps.flush()
 			d.NoteWrite()
 		}
 	}
