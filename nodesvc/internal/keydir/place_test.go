@@ -4,7 +4,6 @@ package keydir
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
 )
 
@@ -24,14 +23,13 @@ func TestInterruptedPlacement(t *testing.T) {
 // TestTidySavesStamps: after a crash in the audit that follows, its checkpoint is no write of a program.
 func TestTidySavesStamps(t *testing.T) {
 	p := newPair(t)
-	source := filepath.Join(t.TempDir(), "a.db")
-	db := connect(t, source, "PRAGMA journal_mode=WAL;"+insertRow)
-	defer db.Close()
-	for _, suffix := range []string{"", "-wal"} {
-		content, err := os.ReadFile(source + suffix)
-		check(t, err)
-		p.write("a.db"+suffix, string(content))
-	}
+	db := connect(t, p.at("a.db"), "PRAGMA journal_mode=WAL;"+insertRow)
+	p.cut()
+	file, err := os.ReadFile(p.at("a.db"))
+	log, logErr := os.ReadFile(p.at("a.db-wal"))
+	check(t, err, logErr, db.Close())
+	p.write("a.db", string(file)) // as a killed program leaves them
+	p.write("a.db-wal", string(log))
 	p.cut()
 	p.Tidy()
 	saved := readStamps(p.stamps.path, key, p.here.boot).files["a.db"].stamp
