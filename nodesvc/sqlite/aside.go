@@ -47,8 +47,9 @@ type keptCopy struct {
 }
 
 // lossBy returns what the operator must be told before the locked file is overwritten or removed. That is nil if the file has nothing
-// but what was replicated, or what requests have written that have failed. content is what the store has, or nil.
-func (d *database) lossBy(content *keystate.Database, reason string) (*api.FileWarning, error) {
+// but what was replicated, or what requests have written that have failed. content is what the store has, or nil. isWhole says that
+// no page of the file will stay as it is for a later audit.
+func (d *database) lossBy(content *keystate.Database, reason string, isWhole bool) (*api.FileWarning, error) {
 	if events := d.eventsSoFar(); d.refusal == errSetAside && events.unanswered == d.covered.unanswered && events.renames == d.covered.renames {
 		return nil, nil
 	}
@@ -66,7 +67,7 @@ func (d *database) lossBy(content *keystate.Database, reason string) (*api.FileW
 	case err != nil || changes != nil && changes.PageCount() == 0:
 		return nil, err
 	}
-	if difference := d.auditBeforeLoss(content, changes, isAll); difference != nil {
+	if difference := d.auditBeforeLoss(content, changes, isAll || isWhole); difference != nil {
 		return d.loss(api.FileSetAside, difference.Error(), remedyMissed), nil
 	} else if changes == nil || changes.IsSame() {
 		return nil, nil

@@ -169,3 +169,17 @@ func TestEarlierStampCountsAsWritten(t *testing.T) {
 	c.here.wantKept(api.FileHealed, "ann.db", 1)
 	c.wantReplicated("ann", 2)
 }
+
+// TestFileIsAuditedBeforeItIsOverwritten: also if its key has come back already, as no later round would find the missed write.
+func TestFileIsAuditedBeforeItIsOverwritten(t *testing.T) {
+	c := newAnn(t, 5)
+	c.here.miss(c.here.adding("ann.db"))
+	k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+	k.list()[0].setWrong()
+	c.here.Replicator.mu.Lock()
+	k.invalidate(errUndone())
+	c.here.Replicator.mu.Unlock()
+	k.release()
+	c.here.wantRows("ann", 1)
+	c.here.wantKept(api.FileSetAside, "ann.db", 2)
+}

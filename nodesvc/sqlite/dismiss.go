@@ -140,7 +140,7 @@ func (how dismissal) wait() time.Duration {
 }
 
 func (d *database) dismissLocked(content *keystate.Database, how dismissal) (isGone bool, err error) {
-	loss, err := d.lossBy(content, how.reason)
+	loss, err := d.lossBy(content, how.reason, true)
 	if err != nil {
 		return false, err
 	}

@@ -228,7 +228,7 @@ func (d *database) lock(wait time.Duration) error {
 // overwrite writes content into the locked file. It removes the file instead if that is not to be overwritten and no connection has it
 // open. A connection would go on with the removed file, so for it the database is emptied.
 func (d *database) overwrite(content *keystate.Database, wrong pageSet, isKnown bool) (isGone bool, err error) {
-	loss, err := d.lossBy(content, reasonInTheWay)
+	loss, err := d.lossBy(content, reasonInTheWay, wrong.all)
 	if err != nil {
 		return false, err
 	}
