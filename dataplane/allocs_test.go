@@ -8,7 +8,7 @@ func TestRequestsAllocateNothing(t *testing.T) {
 	for _, c := range hotPathCases() {
 		t.Run(c.name, func(t *testing.T) {
 			path := c.open(t)
-			const requests = 300
+			const requests = 2000 // the race detector drops items of pools at random, and the mean of 300 varies by more than 1
 			before := path.muxed()
 			if allocations := testing.AllocsPerRun(requests, path.send); allocations > allocationsMax {
 				t.Errorf("%v allocations per request", allocations)
