@@ -219,7 +219,11 @@ func (d *database) moveFromStandby(content dbfile.Content, wrong pageSet, mode f
 		if mark = file.Mark(); mode != 0 {
 			_ = os.Chmod(d.standbyPath(), mode) // only the file's owner may
 		}
-		return file.Move(d.path)
+		if err := file.Move(d.path); err != nil {
+			return err
+		}
+		d.activity.Settle()
+		return nil
 	})
 	if err == nil {
 		err = d.removeStandby()

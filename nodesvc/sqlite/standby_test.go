@@ -40,6 +40,29 @@ func TestStandby(t *testing.T) {
 	c.there.wantNoWarnings()
 }
 
+// TestStandbyIsNotComparedAtTakeover: the events of the move do not look like another program's copy, after which all pages are compared
+// while the first request waits.
+func TestStandbyIsNotComparedAtTakeover(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	slot := c.view.Slot([]byte("acme"))
+	c.here.succeed("acme", func() {
+		db := connect(t, c.here.path("acme.db"))
+		defer db.Close()
+		execute(t, db, "PRAGMA page_size=65536; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
+	})
+	wait.For(t, "the second node to be prepared", func() bool { return c.there.store.IsPrepared(slot) })
+	k := c.there.use(slot, []byte("acme"))
+	defer k.release()
+	k.takeTurn()
+	defer k.endTurn()
+	check(t, k.place(busyWait))
+	d := k.list()[0]
+	check(t, d.open())
+	if _, isAll, _ := d.file.Pending(); isAll {
+		t.Error("all pages are compared")
+	}
+}
+
 // TestWriteWhileFileBecomesStandby: a record that is applied while the former primary examines its file is in the standby afterwards.
 func TestWriteWhileFileBecomesStandby(t *testing.T) {
 	c := newCluster(t, "{key}.db")

@@ -141,6 +141,13 @@ func (a *Activity) Lose() {
 // Forget says that the file is gone whose writes were noted so far. A File that is opened later reads all pages.
 func (a *Activity) Forget() { a.update(func() { a.marked = a.last.now }) }
 
+// Settle says that the file that has appeared is whole, so that its closing does not count as the end of another program's copy. The caller
+// has moved it there, and still has its lock.
+func (a *Activity) Settle() {
+	a.drain()
+	a.update(func() { a.isOpen = false })
+}
+
 // IsUnchanged reports whether no event says that the database has changed since a File took its last Mark.
 func (a *Activity) IsUnchanged() bool {
 	a.mu.Lock()
