@@ -59,6 +59,8 @@ type SlotCheck struct {
 	Detail   string          `json:"detail,omitempty"`   // why it is incomplete
 	Seq      uint64          `json:"seq,omitempty"`      // the record after which the states were compared
 	Replicas []ReplicaDigest `json:"replicas,omitempty"` // ordered by node
+	// Audited says that the service's files were audited, if it has any. Nodes of earlier versions do not do that.
+	Audited bool `json:"audited,omitempty"`
 	// Differed has the paths of the service's files that an audit has found to differ from the replicated state. Both are equal now.
 	Differed []string `json:"differed,omitempty"`
 }

@@ -128,7 +128,7 @@ func (s *slotRoutes) checkSlot(ctx context.Context, checks *nodeChecks, r *http.
 	}
 	differed, auditErr := checks.audit(ctx, api.Slot(slot))
 	result, err := checks.Compare(ctx, api.Slot(slot), keep, replication.Urgent)
-	if result.Differed = differed; auditErr != nil && result.Outcome == api.CheckSame {
+	if result.Audited, result.Differed = auditErr == nil, differed; auditErr != nil && result.Outcome == api.CheckSame {
 		result.Outcome, result.Detail = api.CheckIncomplete, "cannot audit the service's files: "+auditErr.Error()
 	}
 	if keep != "" && result.Outcome == api.CheckRepairing {

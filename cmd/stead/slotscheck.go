@@ -146,6 +146,9 @@ func (s *clientCommand) printCheck(report slotcheck.Report) error {
 		addNodeResults(t, report.Nodes)
 		t.add("same", plural(report.Same, "slot"), "all replicas have the same state")
 		addSlotResults(t, "repaired", report.Repaired)
+		if report.Unaudited > 0 {
+			t.add("not audited", plural(report.Unaudited, "slot"), "their primaries run a version that does not audit a service's files")
+		}
 		for _, path := range report.Differed {
 			t.add("audited", path, "it differed from the replicated state; stead doctor says what was kept")
 		}

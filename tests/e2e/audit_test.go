@@ -89,7 +89,9 @@ func TestAuditHeals(t *testing.T) {
 		t, keys := c.t, c.keysOfFirst(2)
 		c.archive.enable(t, c.Cluster)
 		checked := c.miss(keys[0])
-		stead(t, c.Cluster, "slots", "check")
+		if output := stead(t, c.Cluster, "slots", "check"); strings.Contains(output, "not audited") {
+			t.Error(output)
+		}
 		wait.For(t, "the doctor to name the file", func() bool {
 			output, _ := steadTry(t, c.Cluster, "doctor")
 			return strings.Contains(output, "only an audit has found") && strings.Contains(output, keys[0]+".db")
