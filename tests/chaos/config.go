@@ -61,7 +61,12 @@ func ReadConfig() (c Config, err error) {
 	if c.Seed, err = strconv.ParseUint(seed, 10, 64); err != nil {
 		return c, fmt.Errorf("CHAOS_SEED: %w", err)
 	}
-	for name, to := range map[string]*int{"CHAOS_REPLICAS 2": &c.Replicas, "CHAOS_SLOTS 256": &c.Slots, "CHAOS_RATE 200": &c.Rate} {
+	c.Service = Service(variable("CHAOS_SERVICE", string(ServiceKV)))
+	rate := "CHAOS_RATE 200"
+	if c.Service == ServicePython {
+		rate = "CHAOS_RATE 120" // more leaves two cores no time to recover from faults
+	}
+	for name, to := range map[string]*int{"CHAOS_REPLICAS 2": &c.Replicas, "CHAOS_SLOTS 256": &c.Slots, rate: &c.Rate} {
 		if err := number(name, to); err != nil {
 			return c, err
 		}
@@ -70,7 +75,6 @@ func ReadConfig() (c Config, err error) {
 	if c.State == "none" {
 		c.Replicas = 1
 	}
-	c.Service = Service(variable("CHAOS_SERVICE", string(ServiceKV)))
 	if c.Service != ServiceKV && (!c.Service.hasSidecars() || c.State != "managed") {
 		return c, fmt.Errorf("CHAOS_SERVICE is %s or, with state managed, %s or %s, not %q", ServiceKV, ServicePython, ServicePerKey, c.Service)
 	}

@@ -65,5 +65,5 @@
 //
 // An hour needs 100,000 acknowledged writes, 5,000 alarms, 40 of each fault and 2,000 moved slots, and a shorter run its share, with
 // at least one of each. Writes must be acknowledged in 95 % of the seconds without a network cut or a power cut. A run that lacks
-// faults at the end of its planned time goes on until it has them, for at most three times that time in all.
+// faults at the end of its planned time goes on until it has them.
 package chaos

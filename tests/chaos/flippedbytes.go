@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/stead-io/stead/api"
 )
@@ -31,13 +30,14 @@ func (n *nemesis) flipBytes(ctx context.Context, s Fault) error {
 	exits := func() int { return n.counts.snapshot().Exits[s.Victim+" exit status 78"] }
 	var flips []flip
 	var failure error
-	before := exits()
+	before, isSound := exits(), true
 	err := await(ctx, s.Victim+" to end because of its damaged files", func(ctx context.Context) bool {
-		if exits() == before && n.cluster.checkFiles(ctx, s.Victim) { // nothing is damaged yet, or the files were deleted in time
+		if isSound { // nothing is damaged yet, or the files were deleted in time
 			var more []flip
 			more, failure = flipSome(n.cluster.path(s.Victim), random)
 			flips = append(flips, more...)
 		}
+		isSound = exits() == before && n.cluster.checkFiles(ctx, s.Victim)
 		return exits() > before || failure != nil
 	})
 	if err = errors.Join(err, failure); err != nil {
@@ -57,9 +57,6 @@ func (n *nemesis) flipBytes(ctx context.Context, s Fault) error {
 
 // checkFiles has a node write what it has in memory to files, and read all of them. It reports whether the node has called them sound.
 func (l *Cluster) checkFiles(ctx context.Context, node string) (isSound bool) {
-	const checkTimeout = 40 * time.Second // a node has some hundred MB after a few minutes
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+l.at(node, nodePort)+"/.stead/check", nil)
 	if err != nil {
 		return false

@@ -84,7 +84,8 @@ def do_something_beside(db: sqlite3.Connection) -> None:
         case 1 | 2:
             db.execute(f"PRAGMA wal_checkpoint({random.choice(['PASSIVE', 'FULL', 'RESTART', 'TRUNCATE'])})").fetchall()
         case 3:
-            db.execute("INSERT INTO beside (text, filler) VALUES ('large', randomblob(?))", [random.randrange(1 << 20)])
+            size_max = 1 << 20 if random.random() < 0.1 else 32 << 10  # with more large ones, two cores cannot keep an archive current
+            db.execute("INSERT INTO beside (text, filler) VALUES ('large', randomblob(?))", [random.randrange(size_max)])
         case 4:
             db.execute("DELETE FROM beside")
         case 5:

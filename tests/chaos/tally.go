@@ -24,9 +24,6 @@ const (
 	secondsShare  = 0.95
 )
 
-// stretchMax is how many times its planned time a run may last to get its faults.
-const stretchMax = 3
-
 // share returns the part of an hour's minimum that a run of some length needs.
 func share(perHour int, length time.Duration) int {
 	return max(1, int(float64(perHour)*length.Hours()))
@@ -95,10 +92,9 @@ func (t Tally) Save(path string) error {
 	return nil
 }
 
-// isOver reports whether a run has had its planned time, and the faults of that time. On a machine that is too slow for these, the
-// run ends after stretchMax times as long, and TooLittle names them. No run ends before every kind has occurred.
+// isOver reports whether a run has had its planned time, and the faults of that time.
 func (t Tally) isOver(planned time.Duration) bool {
-	return t.Elapsed >= planned && t.hasAllFaults() && (t.missingFaults(planned) == 0 || t.Elapsed >= stretchMax*planned)
+	return t.Elapsed >= planned && t.hasAllFaults() && t.missingFaults(planned) == 0
 }
 
 // missingFaults returns how many faults a run still needs.

@@ -58,7 +58,7 @@ func TestTooLittleAfterLongerRun(t *testing.T) {
 	f("99999 acknowledged writes in 1h0m0s, want 100000", func(t *Tally) { t.Acks-- })
 }
 
-// TestIsOver checks that a run continues until each kind of fault has its count, within bounds.
+// TestIsOver checks that a run continues until each kind of fault has its count.
 func TestIsOver(t *testing.T) {
 	const planned = 30 * time.Minute
 	f := func(elapsed time.Duration, late, missing int, want bool) {
@@ -73,8 +73,7 @@ func TestIsOver(t *testing.T) {
 	f(planned, 20, 0, true)
 	f(planned, 19, 1, false)
 	f(2*planned, 20, 0, true)
-	f(3*planned-time.Second, 12, 8, false)
-	f(3*planned, 12, 8, true)
+	f(3*planned, 12, 8, false)
 	f(4*planned, 0, 20, false)
 
 	tally := full(time.Minute, 1)
