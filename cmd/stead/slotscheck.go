@@ -181,7 +181,7 @@ func addNodeResults(t *table, nodes []slotcheck.NodeResult) {
 		}
 	}
 	if sound > 0 {
-		t.add("sound", plural(sound, "node"), "all files have the right checksums")
+		t.add("sound", plural(sound, "node"), "all files of their stores have the right checksums")
 	}
 }
 

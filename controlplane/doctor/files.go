@@ -99,6 +99,8 @@ func fileName(w api.FileWarning) string {
 		return w.Path + " (still in its place, do not delete it: " + w.Reason + ")"
 	case w.KeptAt == "" || w.KeptAt == w.Path:
 		return w.Path
+	case w.Kind == api.FileHealed:
+		return w.KeptAt + " (what the replicas had of " + w.Path + ")"
 	default:
 		return w.KeptAt + " (a copy of " + w.Path + ")"
 	}

@@ -56,8 +56,10 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 	_, isAll, _ := d.file.Pending()
 	changes, err := d.file.Changes(backgroundWait)
 	e, isKnown := d.entry()
-	_, hasDiffered := errors.AsType[*audit.Difference](d.refusal)
+	difference, hasDiffered := errors.AsType[*audit.Difference](d.refusal)
 	switch {
+	case hasDiffered && errors.Is(d.refusal, dbfile.ErrDamaged):
+		return d.loss(api.FileDamaged, difference.Error()+", and the sidecar has seen no write there", "check the disk; if that is sound, "+remedyMissed), nil
 	case errors.Is(d.refusal, dbfile.ErrDamaged):
 		return d.loss(api.FileDamaged, d.refusal.Error(), remedyDamage), nil
 	case errors.Is(err, dbfile.ErrDamaged) || errors.Is(err, dbfile.ErrUnsupported):

@@ -54,7 +54,6 @@ func (r *Round) isBegun() bool { return !r.began.IsZero() }
 func (r *Round) FileWins(path string, standing Standing, d *Difference) bool {
 	r.queue.mu.Lock()
 	wins := r.mayWin && (!standing.MayRot() || d.IsInLog)
-	r.differed = append(r.differed, path)
 	r.queue.mu.Unlock()
 	r.queue.Count(r.name.Key, path, d)
 	return wins
@@ -63,9 +62,16 @@ func (r *Round) FileWins(path string, standing Standing, d *Difference) bool {
 // MayRot reports whether a difference is taken for a fault of the disk, and not for a write that was missed.
 func (s Standing) MayRot() bool { return s == Audited || s == Rested }
 
-// Count counts and logs a difference.
+// Count counts and logs a difference, and notes it for a Check of the key.
 func (a *Auditor) Count(key []byte, path string, d *Difference) {
 	a.differences.Add(1)
+	a.mu.Lock()
+	for _, r := range a.due {
+		if r.isAskedFor && bytes.Equal(r.name.Key, key) {
+			r.differed = append(r.differed, path)
+		}
+	}
+	a.mu.Unlock()
 	a.config.Logger.Error("an audit has found a file that differs from the replicated state", "key", string(key), "path", path, "difference", d.What)
 }
 

@@ -32,7 +32,8 @@ const (
 	checkMin = 32 << 10
 
 	reasonUnknown = "it has writes from just before its program or the sidecar ended, or from while neither was running"
-	remedyCheck   = "no response has confirmed them; take what you need from the copy, then delete the copy"
+	remedyCheck   = "it usually has only writes that no response has confirmed, but may have one that the sidecar has missed; " +
+		"take what you need from the copy, then delete the copy"
 	remedyMissed  = "it may have an acknowledged write that the sidecar has missed; take what you need from the copy, then delete the copy"
 )
 
@@ -277,7 +278,7 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 		p.checkLeft -= cost
 		if isRight = p.isEqual(full, wanted); !isRight {
 			isKnown, loss.Kind, loss.Reason = false, api.FileDamaged, "its bytes have changed while its key was asleep, and its times have not"
-			loss.Remedy = "find out what has changed the file, which may be the disk; then delete the copy"
+			loss.Remedy = "check the disk; if that is sound, " + remedyMissed
 			p.host.config.Audits.Count(p.key, full, &audit.Difference{What: loss.Reason})
 		}
 	case isRight && wanted.kind == kindDatabase && p.isWake: // a cut would add pages to what the disk has changed
