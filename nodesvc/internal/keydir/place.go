@@ -34,7 +34,7 @@ const (
 	reasonUnknown = "it has writes from just before its program or the sidecar ended, or from while neither was running"
 	remedyCheck   = "it usually has only writes that no response has confirmed, but may have one that the sidecar has missed; " +
 		"take what you need from the copy, then delete the copy"
-	remedyMissed  = "it may have an acknowledged write that the sidecar has missed; take what you need from the copy, then delete the copy"
+	remedyMissed = "it may have an acknowledged write that the sidecar has missed; take what you need from the copy, then delete the copy"
 )
 
 // Leftovers says what becomes of files with bytes that were never replicated.
