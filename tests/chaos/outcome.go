@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"strings"
 
 	"github.com/stead-io/stead/api"
 )
@@ -52,8 +51,6 @@ func classify(status int, body []byte) (outcome, string) {
 		return outcomeAnswered, name
 	case unknowns[problem.Code]:
 		return outcomeUnknown, name
-	case problem.Code == api.CodeStateUnusable && strings.Contains(problem.Detail, "another node serves its key"):
-		return outcomeUnknown, name // a service that thaws writes keys that have left, and the only request in it gets the blame
 	case problem.Retryable():
 		return outcomeRefused, name
 	default:

@@ -40,7 +40,6 @@ func TestClassify(t *testing.T) {
 	f(0, api.CodeOwnerTimeout, outcomeUnknown)
 	f(0, api.CodeStorageFailed, outcomeUnknown)
 	f(0, api.CodeNoKey, outcomeInvalid)
-	f(0, api.CodeStateUnusable, outcomeInvalid)
 	f(http.StatusTeapot, "", outcomeInvalid)
 }
 
