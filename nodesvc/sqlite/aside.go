@@ -21,6 +21,7 @@ const (
 	reasonInTheWay  = "it was in the way: the service wrote it while this node did not have the key's current database"
 	reasonElsewhere = "the service wrote it, and another node serves its key"
 	reasonStopped   = "the service wrote it when the sidecar could no longer replicate"
+	reasonUnnamed   = "a write to it is undone, and it also differs from the replicas in pages that this write may not have changed"
 	reasonForeign   = "it was in the way: it was there before the sidecar started, and the cluster does not have it"
 )
 
@@ -89,6 +90,9 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 	case d.refusal == errUnseen:
 		return d.loss(api.FileSetAside, errUnseen.Error(), remedyUnseen), nil
 	case d.hasOnlyFailedWrites() && (isKnown && !e.isOffered || isDiskFull(d.refusal)):
+		if changes.MayBeOld() && e.standing != audit.Audited {
+			return d.loss(api.FileSetAside, reasonUnnamed, remedyMissed), nil
+		}
 		return nil, nil
 	case d.refusal != nil:
 		return d.loss(api.FileSetAside, "its writes could not be replicated, and are undone: "+d.refusal.Error(), remedyCheck), nil
@@ -104,13 +108,14 @@ func (d *database) loss(kind api.FileWarningKind, reason, remedy string) *api.Fi
 	return &api.FileWarning{Kind: kind, Path: d.path, Reason: reason, Remedy: remedy, Time: time.Now()}
 }
 
-// hasOnlyFailedWrites reports whether requests for the key were waiting for their responses at all writes that are not replicated.
+// hasOnlyFailedWrites reports whether there are writes that are not replicated, and requests for the key were waiting for their responses
+// at all of them.
 func (d *database) hasOnlyFailedWrites() bool {
 	r := d.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now, before := d.events, d.covered
-	return now.all != before.all && now.unanswered == before.unanswered && now.doubtful == before.doubtful && !r.crossesKeys
+	return now.answered != before.answered && now.unanswered == before.unanswered && now.doubtful == before.doubtful && !r.crossesKeys
 }
 
 // wasInterrupted reports whether a large file was last written when the former process ended. To keep a copy after each crash could

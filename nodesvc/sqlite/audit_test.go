@@ -183,3 +183,33 @@ func TestFileIsAuditedBeforeItIsOverwritten(t *testing.T) {
 	c.here.wantRows("ann", 1)
 	c.here.wantKept(api.FileSetAside, "ann.db", 2)
 }
+
+// TestMissedWriteIsNoFailedOne: a comparison of all pages finds it after the key has left. Neither a close nor a request that has failed
+// explains it.
+func TestMissedWriteIsNoFailedOne(t *testing.T) {
+	for _, hasFailedWrite := range []bool{false, true} {
+		c := newAnn(t, 5)
+		db := connect(t, c.here.path("ann.db"))
+		defer db.Close()
+		c.here.succeed("ann", func() { execute(t, db, "PRAGMA journal_mode=WAL; PRAGMA user_version=1") })
+		content, err := os.ReadFile(c.here.path("ann.db"))
+		file, openErr := os.OpenFile(c.here.path("ann.db"), os.O_RDWR, 0)
+		check(t, err, openErr)
+		c.here.succeed("ann", func() { // it looks like a checkpoint
+			_, err := file.WriteAt([]byte("balance=2000"), int64(bytes.Index(content, []byte("balance=1000"))))
+			check(t, err)
+		})
+		k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+		visit := c.here.enter("ann")
+		k.takeTurn()
+		c.move("ann", true)
+		if check(t, file.Close()); hasFailedWrite {
+			execute(t, db, "PRAGMA user_version=2")
+		}
+		c.here.tree.Drain()
+		k.endTurn()
+		c.here.wantKept(api.FileSetAside, "ann.db", 0)
+		visit.Leave()
+		k.release()
+	}
+}

@@ -47,7 +47,9 @@ type database struct {
 type eventCounts struct {
 	all        uint64
 	writes     uint64 // to any of its files
-	unanswered uint64 // writes while no request for the key was waiting for its response
+	answered   uint64 // writes while a request for the key was waiting for its response
+	unsafe     uint64 // and one of these was not safe
+	unanswered uint64 // writes while none was
 	unvisited  uint64 // writes while no request or socket of the key was in the service
 	doubtful   uint64 // writes while all such requests were safe or old, like long polls, and there were some for other keys
 	attributes uint64 // changes of its mode or times

@@ -153,12 +153,8 @@ func (d *database) note(suffix string, op dirwatch.Op) {
 	if op == dirwatch.Written {
 		d.events.writes++
 	}
-	if d.events.all++; effect == dbfile.Write && k.answering == 0 {
-		if d.events.unanswered++; len(k.visits) == 0 {
-			d.events.unvisited++
-		}
-	} else if effect == dbfile.Write && len(d.replicator.visited) > 1 && (k.changing == 0 || time.Since(k.lastEntered) > answerWait) {
-		d.events.doubtful++
+	if d.events.all++; effect == dbfile.Write {
+		d.countWrite()
 	}
 	switch {
 	case suffix != "":
@@ -176,6 +172,23 @@ func (d *database) note(suffix string, op dirwatch.Op) {
 		k.lastJob = time.Now()
 	}
 	k.changed(effect == dbfile.Write)
+}
+
+// countWrite counts a write by the requests that may have made it. The Replicator is locked.
+func (d *database) countWrite() {
+	k := d.key
+	if k.answering == 0 {
+		if d.events.unanswered++; len(k.visits) == 0 {
+			d.events.unvisited++
+		}
+		return
+	}
+	if d.events.answered++; k.changing > 0 {
+		d.events.unsafe++
+	}
+	if len(d.replicator.visited) > 1 && (k.changing == 0 || time.Since(k.lastEntered) > answerWait) {
+		d.events.doubtful++
+	}
 }
 
 // noteUnknown records that anything may have happened to a database.

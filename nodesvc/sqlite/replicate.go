@@ -203,6 +203,7 @@ func (d *database) forgetEmpty(isMissing bool) {
 // cover says that the writes of these events need nothing more, except those of a transaction that is still open.
 func (d *database) cover(events eventCounts) {
 	if d.file != nil && d.file.IsWriting() {
+		events.answered, events.unsafe = d.covered.answered, d.covered.unsafe
 		events.unanswered, events.unvisited = d.covered.unanswered, d.covered.unvisited
 	}
 	d.covered = events

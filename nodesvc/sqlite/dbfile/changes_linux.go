@@ -16,12 +16,13 @@ var errOwnTime = fmt.Errorf("%w: its bytes have changed, and its time has not", 
 // Changes are the pages that may differ from the state that was accepted last, as they were after the newest commit. It is a Content
 // of which only these pages can be read, until the next call of a method of the File.
 type Changes struct {
-	file    *File
-	covered pending
-	next    accepted // without hashes
-	numbers []uint32
-	hashes  []uint64 // of these pages
-	isSame  bool
+	file     *File
+	covered  pending
+	next     accepted // without hashes
+	numbers  []uint32
+	hashes   []uint64 // of these pages
+	isSame   bool
+	mayBeOld bool
 
 	pages    []byte    // all of them, or none if they are too many
 	snapshot *snapshot // nil: they are in pages
@@ -118,6 +119,8 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 	}
 	extent := f.pending.extent
 	c.isSame = extent != extentNamed && max(sum, 1) == old.Sum || len(c.numbers) == 0 && s.pageCount == old.pageCount
+	h, _ := parseHeader(c.next.head[:]) // zero if it is damaged
+	c.mayBeOld = extent != extentNamed && !isNamed && h.wal && SizeOf(s) > SmallMax
 	// SQLite writes a journal or a log with each change, unless it is told not to.
 	isForeign := extent != extentNamed && (!isNamed || s.log == nil) && (extent == extentForeign || f.activity.soFar().journal <= old.moment)
 	switch {
@@ -252,6 +255,10 @@ func (c *Changes) Numbers() []uint32 {
 
 // IsSame reports whether SQLite is known to find the same content as in the state that was accepted last.
 func (c *Changes) IsSame() bool { return c.isSame }
+
+// MayBeOld reports whether a page may have changed before the last Accept: no log has named it, and a write to this database can pass for
+// a checkpoint.
+func (c *Changes) MayBeOld() bool { return c.mayBeOld }
 
 // Sum returns what SumOf would return for the database after the changes, or 0 if not all pages were ever read.
 func (c *Changes) Sum() uint64 {

@@ -83,6 +83,7 @@ func (*File) Info() Info                               { return Info{} }
 func (*File) Mark() Mark                               { return Mark{} }
 func (*Changes) Numbers() []uint32                     { return nil }
 func (*Changes) IsSame() bool                          { return false }
+func (*Changes) MayBeOld() bool                        { return false }
 func (*Changes) Check() error                          { return errLinux }
 func (*Changes) Sum() uint64                           { return 0 }
 func (*File) Distrust()                                {}
