@@ -133,6 +133,9 @@ func (v *databaseVisit) Leave(outcome gate.Outcome) {
 	if v.Visit == nil {
 		return
 	}
+	if outcome != gate.NotSent && v.status == 0 {
+		v.MarkUnfinished()
+	}
 	v.Visit.Leave()
 	if outcome == gate.Responded && v.request.Key != nil {
 		v.keeper.pattern.responded(v.request.HTTP.Method, v.status, v.route())

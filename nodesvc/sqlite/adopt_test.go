@@ -109,3 +109,31 @@ func TestSlowCopyWithoutEvents(t *testing.T) {
 	c.there.wantRows("acme", 1)
 	c.here.wantNoWarnings()
 }
+
+// TestRefusedWriteIsNotOffered: a request that is told that it had no effect has created no database on its key's next node.
+func TestRefusedWriteIsNotOffered(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	err := c.here.request("ann", func() {
+		c.move("ann", true)
+		c.here.adding("ann.db")()
+		c.here.wantKept(api.FileSetAside, "ann.db", 1)
+	})
+	if api.CodeOf(err) != api.CodeWriteUndone {
+		t.Error(err)
+	}
+	c.there.wantRows("ann", 0)
+}
+
+// TestLateWriteOfUnfinishedRequest: nothing says which of two requests has written to a key of another node, so the outcome is not known.
+func TestLateWriteOfUnfinishedRequest(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	unfinished := c.here.enter("ann")
+	unfinished.MarkUnfinished()
+	unfinished.Leave()
+	c.wantReplicated("ann", 1)
+	if err := c.here.request("bob", c.here.adding("ann.db")); api.CodeOf(err) != api.CodeOutcomeUnknown {
+		t.Error(err)
+	}
+	c.here.wantKept(api.FileSetAside, "ann.db", 2)
+}

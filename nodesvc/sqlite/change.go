@@ -15,6 +15,8 @@ const (
 	answerWait = 600 * time.Millisecond
 	// jobMemory is for how long after a write without requests the next ones count as those of the same job.
 	jobMemory = 10 * time.Second
+	// unfinishedMax is for how long the service may write for a request that has ended without its response.
+	unfinishedMax = time.Minute
 	// roundsMax is how many rounds run in the background at a time.
 	roundsMax = 32
 )
@@ -25,12 +27,14 @@ type changes struct {
 	changed map[*keyFiles]struct{}
 	visited map[*keyFiles]struct{}
 	keyless *keyFiles
+	// unfinished are the keys of requests that have ended before the service responded, which may still work on them; and when.
+	unfinished map[string]time.Time
 	// crossesKeys says that the service has written to a key without a request for it, while there were requests for others.
 	crossesKeys bool
 }
 
 func newChanges() changes {
-	return changes{changed: make(map[*keyFiles]struct{}), visited: make(map[*keyFiles]struct{})}
+	return changes{changed: make(map[*keyFiles]struct{}), visited: make(map[*keyFiles]struct{}), unfinished: make(map[string]time.Time)}
 }
 
 // change stands for the events of a key's files since its last round.
@@ -132,6 +136,9 @@ func (k *keyFiles) returnChange() {
 func (k *keyFiles) blame(problem *api.Problem) {
 	k.replicator.mu.Lock()
 	defer k.replicator.mu.Unlock()
+	if _, mayBeOthers := k.replicator.unfinished[string(k.key)]; mayBeOthers && problem.Code == api.CodeStateUnusable {
+		problem = api.NewProblem(api.CodeOutcomeUnknown, "%s; this request has written it, or an earlier one that got no response", problem.Detail)
+	}
 	for _, c := range []*change{k.running, k.change} {
 		for i := 0; c != nil && i < len(c.authors); i++ {
 			for v := range c.authors[i].visits {

@@ -41,6 +41,9 @@ func (k *keyFiles) divert(ctx context.Context, c *change) (again, hasArrived boo
 			d.cover(events)
 		case d.isForeign():
 			d.leaveForeign(c)
+		case d.mayBeOffered() && events.unsafe != d.covered.unsafe: // a request for the key is told that it had no effect
+			d.refusal = errUndone()
+			err = d.dismiss(dismissal{reason: reasonElsewhere})
 		case d.mayBeOffered():
 			err = d.offer(ctx, c)
 		case mayWait:

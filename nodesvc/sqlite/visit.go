@@ -205,6 +205,14 @@ func (v *Visit) undo() {
 	}
 }
 
+// MarkUnfinished says that the request ends although the service has not responded. Call it before Leave.
+func (v *Visit) MarkUnfinished() {
+	r := v.files.replicator
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.unfinished[string(v.files.key)] = time.Now()
+}
+
 // Leave says that the service has responded.
 func (v *Visit) Leave() {
 	k, r := v.files, v.files.replicator
