@@ -145,6 +145,17 @@ func TestFilesAreReplicated(t *testing.T) {
 	}
 }
 
+// TestLateWriteOfUnfinishedRequest: the service may still work on a request that it has not answered, so another one is not blamed.
+func TestLateWriteOfUnfinishedRequest(t *testing.T) {
+	t.Parallel()
+	f := openWithFiles(t)
+	own, away := f.newKey(), f.newKey()
+	f.serve(away, func(conn net.Conn, _ *http.Request) { _ = conn.Close() })
+	f.send(away, "/", "")
+	f.giveAway(away)
+	f.want(f.request(own, func() { f.write(away+"/avatar", "face") }), api.NewProblem(api.CodeOutcomeUnknown, "").Status, string(api.CodeOutcomeUnknown))
+}
+
 // TestFilesOfOtherNodes: the request that writes them fails, and the bytes are kept. An open file stays until it is closed.
 func TestFilesOfOtherNodes(t *testing.T) {
 	t.Parallel()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
 const (
@@ -15,26 +16,23 @@ const (
 	answerWait = 600 * time.Millisecond
 	// jobMemory is for how long after a write without requests the next ones count as those of the same job.
 	jobMemory = 10 * time.Second
-	// unfinishedMax is for how long the service may write for a request that has ended without its response.
-	unfinishedMax = time.Minute
 	// roundsMax is how many rounds run in the background at a time.
 	roundsMax = 32
 )
 
 // changes are the keys whose files have had events, and the requests that may have caused them. The Replicator's lock guards them.
 type changes struct {
-	clock   uint64 // counts events
-	changed map[*keyFiles]struct{}
-	visited map[*keyFiles]struct{}
-	keyless *keyFiles
-	// unfinished are the keys of requests that have ended before the service responded, which may still work on them; and when.
-	unfinished map[string]time.Time
+	clock      uint64 // counts events
+	changed    map[*keyFiles]struct{}
+	visited    map[*keyFiles]struct{}
+	keyless    *keyFiles
+	unfinished *gate.Unfinished
 	// crossesKeys says that the service has written to a key without a request for it, while there were requests for others.
 	crossesKeys bool
 }
 
 func newChanges() changes {
-	return changes{changed: make(map[*keyFiles]struct{}), visited: make(map[*keyFiles]struct{}), unfinished: make(map[string]time.Time)}
+	return changes{changed: make(map[*keyFiles]struct{}), visited: make(map[*keyFiles]struct{}), unfinished: new(gate.Unfinished)}
 }
 
 // change stands for the events of a key's files since its last round.
@@ -136,9 +134,7 @@ func (k *keyFiles) returnChange() {
 func (k *keyFiles) blame(problem *api.Problem) {
 	k.replicator.mu.Lock()
 	defer k.replicator.mu.Unlock()
-	if _, mayBeOthers := k.replicator.unfinished[string(k.key)]; mayBeOthers && problem.Code == api.CodeStateUnusable {
-		problem = api.NewProblem(api.CodeOutcomeUnknown, "%s; this request has written it, or an earlier one that got no response", problem.Detail)
-	}
+	problem = k.replicator.unfinished.Blame(string(k.key), problem)
 	for _, c := range []*change{k.running, k.change} {
 		for i := 0; c != nil && i < len(c.authors); i++ {
 			for v := range c.authors[i].visits {

@@ -43,7 +43,6 @@ func (r *Replicator) upkeep() {
 	r.tree.Verify()
 	r.mu.Lock()
 	maps.DeleteFunc(r.refused, func(_ string, refusal refusal) bool { return time.Now().After(refusal.until) })
-	maps.DeleteFunc(r.unfinished, func(_ string, ended time.Time) bool { return time.Since(ended) > unfinishedMax })
 	var idle []*keyFiles
 	for e := r.recent.Front(); e != nil; e = e.Next() {
 		if k := e.Value.(*keyFiles); len(k.visits) == 0 && time.Since(k.lastUsed) > idleMax {

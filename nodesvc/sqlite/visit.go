@@ -206,12 +206,7 @@ func (v *Visit) undo() {
 }
 
 // MarkUnfinished says that the request ends although the service has not responded. Call it before Leave.
-func (v *Visit) MarkUnfinished() {
-	r := v.files.replicator
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.unfinished[string(v.files.key)] = time.Now()
-}
+func (v *Visit) MarkUnfinished() { v.files.replicator.unfinished.Add(string(v.files.key)) }
 
 // Leave says that the service has responded.
 func (v *Visit) Leave() {

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/gate"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -73,6 +74,8 @@ type Keeper struct {
 	awake     int             // keys whose directories are open
 	rootsLost uint64
 	jobs      map[string]time.Time // when a job has last written to a key of another node
+
+	unfinished gate.Unfinished
 	// The times of the present series of stray removals, see removals.go.
 	firstRemoved, lastRemoved time.Time
 	stoppedAt                 time.Time // see StopRemovalClock

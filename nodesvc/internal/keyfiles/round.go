@@ -190,7 +190,8 @@ func (k *key) divert(c change) error {
 }
 
 func (k *key) errSetAside(why string) error {
-	return api.NewProblem(api.CodeStateUnusable, "the changes of %s are not replicated, and what was written is set aside: %s", k.path, why)
+	problem := api.NewProblem(api.CodeStateUnusable, "the changes of %s are not replicated, and what was written is set aside: %s", k.path, why)
+	return k.unfinished.Blame(k.name, problem)
 }
 
 // clean removes what differs from the store. Bytes that the replicas do not have are set aside.

@@ -231,7 +231,10 @@ func (v *visit) LastWrite() time.Time {
 }
 
 // Leave implements gate.Visit.
-func (v *visit) Leave(gate.Outcome) {
+func (v *visit) Leave(outcome gate.Outcome) {
+	if v.key != nil && outcome != gate.NotSent && !v.hasHead {
+		v.keeper.unfinished.Add(v.key.name)
+	}
 	v.keeper.mu.Lock()
 	if delete(v.keeper.answering, v); v.key != nil {
 		delete(v.key.visits, v)
