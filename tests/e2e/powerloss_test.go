@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"net/http"
@@ -65,9 +66,12 @@ func (d *volatileDisk) cutPower() {
 	}
 }
 
+// remount mounts a copy of the image. Any mount namespace that was made meanwhile keeps the stopped file system alive, and the same image
+// would lead to that one.
 func (d *volatileDisk) remount() {
 	wait.NoError(d.t, func() error { return syscall.Unmount(d.dir, 0) })
-	if err := d.mount(); err != nil {
+	next := d.image + ".next"
+	if err := errors.Join(exec.Command("cp", "--sparse=always", d.image, next).Run(), os.Rename(next, d.image), d.mount()); err != nil {
 		d.t.Fatal(err)
 	}
 }

@@ -68,7 +68,8 @@ func (d *Database) openBeside(open Opener, suffix string) (hasHeader bool, err e
 	return n == len(d.header), nil
 }
 
-// readLog finds the committed frames. Without connections, those with right checksums count, too.
+// readLog finds the committed frames: by the index while connections use it, and otherwise by their checksums. An index without
+// connections may be from before a loss of power, so it counts only for frames that SQLite has committed without checksums.
 func (d *Database) readLog(open Opener, isIndexUsed bool) error {
 	pages, count, salt, isValid := readIndex(open)
 	hasHeader, err := d.openBeside(open, "-wal")
@@ -86,7 +87,7 @@ func (d *Database) readLog(open Opener, isIndexUsed bool) error {
 		return nil
 	}
 	if !isIndexUsed {
-		if summed, summedCount := d.readFrames(pageSize); len(summed) > len(pages) {
+		if summed, summedCount := d.readFrames(pageSize); len(summed) >= len(pages) || !d.lacksSums(pages, pageSize) {
 			pages, count, d.frames = summed, summedCount, len(summed)
 		}
 	}
@@ -95,6 +96,18 @@ func (d *Database) readLog(open Opener, isIndexUsed bool) error {
 	}
 	d.pageSize, d.pageCount, d.isLog = pageSize, count, len(pages) > 0
 	return nil
+}
+
+// lacksSums reports whether the log has frames with all these pages, and one of them has no salt and checksum.
+func (d *Database) lacksSums(pages []uint32, pageSize int) (lacks bool) {
+	var header [24]byte
+	for i, page := range pages {
+		if _, err := d.beside.ReadAt(header[:], 32+int64(i)*int64(24+pageSize)); err != nil || order.Uint32(header[:]) != page {
+			return false
+		}
+		lacks = lacks || [16]byte(header[8:]) == [16]byte{}
+	}
+	return lacks
 }
 
 // readIndex returns the page of each frame that the index names as committed, the size of the database, and the salt of the log.
