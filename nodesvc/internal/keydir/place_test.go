@@ -37,3 +37,24 @@ func TestTidySavesStamps(t *testing.T) {
 		t.Errorf("%+v is saved, and the file has %+v", saved, now)
 	}
 }
+
+// TestInterruptedTransactionSleeps: a crash has left a hot journal, which is no write that a cut has not read.
+func TestInterruptedTransactionSleeps(t *testing.T) {
+	for _, p := range []*pair{newPair(t), newSharedPair(t)} {
+		db := connect(t, p.at("a.db"), insertRow+"; PRAGMA cache_size=1; BEGIN; CREATE TABLE more AS SELECT randomblob(200000)")
+		file, err := os.ReadFile(p.at("a.db"))
+		journal, journalErr := os.ReadFile(p.at("a.db-journal"))
+		check(t, err, journalErr)
+		_, err = db.Exec("ROLLBACK")
+		p.cut()
+		check(t, err, db.Close())
+		p.write("a.db-journal", string(journal))
+		p.write("a.db", string(file))
+		p.cut()
+		p.Sleep()
+		saved := readStamps(p.stamps.path, key, p.here.boot).files["a.db"].stamp
+		if now := databaseStamp(p.at("a.db")); isAlone(p.at("a.db")) || saved != now {
+			t.Errorf("%+v is saved, and the file has %+v", saved, now)
+		}
+	}
+}

@@ -29,8 +29,15 @@ func (f *File) tidy() error {
 	defer f.unlock()
 	s, err := f.newest()
 	defer s.close()
-	if err != nil || f.pending.damage != nil || s.journal != nil || s.pageCount == 0 { // SQLite decides what becomes of an interrupted transaction
+	if err != nil || f.pending.damage != nil || s.pageCount == 0 {
 		return err
+	}
+	if s.journal != nil { // SQLite will roll it back: without a connection, the transaction cannot commit any more
+		events := f.activity.read()
+		if s.journal.super == "" && f.looked.file == f.accepted.Stamp && max(events.write, events.journal, events.foreign) <= f.accepted.moment {
+			f.pending = pending{}
+		}
+		return nil
 	}
 	if err := s.flatten(); err != nil {
 		return err
