@@ -89,8 +89,11 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 		a.last.index = a.last.now
 		return NoEffect
 	}
+	mayCommit := a.isOpen // the end of a journal commits what was written to the database
 	if a.last.journal, a.isOpen = a.last.now, false; suffix == logSuffix {
 		return a.noteLog(op)
+	} else if mayCommit {
+		return Write
 	}
 	return Upkeep
 }

@@ -1,0 +1,21 @@
+package dbfile
+
+import (
+	"testing"
+
+	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
+)
+
+// TestCommitIsWrite: a look can come between a transaction's last page and the end of its journal. That end must then name the
+// transaction's author, or a request gets a success although its commit is set aside.
+func TestCommitIsWrite(t *testing.T) {
+	for _, end := range []dirwatch.Op{dirwatch.Removed, dirwatch.Written} {
+		a := NewActivity(Stamp{}, func() {})
+		if a.Note(journalSuffix, dirwatch.Written); a.Note(journalSuffix, end) != Upkeep {
+			t.Errorf("%v: a transaction that has not reached the database counts as a write", end)
+		}
+		if a.Note("", dirwatch.Written); a.Note(journalSuffix, end) != Write {
+			t.Errorf("%v: a commit counts as no write", end)
+		}
+	}
+}
