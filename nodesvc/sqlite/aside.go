@@ -129,8 +129,10 @@ func (d *database) wasInterrupted(e entry) bool {
 // set, it moves the file unless the service has it open.
 func (d *database) setAside(loss api.FileWarning, mayMove bool) (isMoved bool, err error) {
 	r := d.replicator
-	// First: the events of a move would look like writes of the requests that are in the service then.
-	d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
+	// First: the events of a move would look like writes of the requests that are in the service then. So may those of the key's other files.
+	if events := d.eventsSoFar(); events.writes+events.renames > 0 {
+		d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated, and is set aside: %s", d.path, loss.Reason))
+	}
 	if err := durable.MakeDirectories(r.config.Aside, 0o700); err != nil {
 		return false, fmt.Errorf("cannot set %s aside: %w", d.path, err)
 	}

@@ -152,3 +152,18 @@ func TestKeysThatCannotHaveFiles(t *testing.T) {
 		}
 	}
 }
+
+// TestRestartBlamesNoBystander: the sidecar's own work on one file of a key is no reason to fail a request for what another one has.
+func TestRestartBlamesNoBystander(t *testing.T) {
+	c := newCluster(t, "{key}/*.db")
+	names := []string{"ann/a.db", "ann/b.db"}
+	for _, name := range names {
+		c.here.succeed("ann", c.here.adding(name))
+	}
+	c.here.Close()
+	check(t, os.Remove(c.here.path(names[0])))
+	addRow(t, c.here.path(names[1]))
+	c.here.start()
+	c.here.succeed("bob", c.here.placeAll)
+	c.here.wantKept(api.FileSetAside, names[1], 2)
+}
