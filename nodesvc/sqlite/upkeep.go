@@ -135,7 +135,7 @@ func (d *database) rest() {
 	r := d.replicator
 	_, isKnown := d.entry()
 	if isKnown && d.refusal == nil {
-		if err := d.file.Tidy(); err != nil && !errors.Is(err, dbfile.ErrDamaged) && !errors.Is(err, dbfile.ErrChanged) {
+		if err := d.file.Tidy(); err != nil && !errors.Is(err, dbfile.ErrDamaged) {
 			r.logger.Warn("cannot leave an idle database as one file", "error", err)
 		}
 	}

@@ -14,7 +14,7 @@ func (f *File) Tidy() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
-	if err := errors.Join(f.tidy(), f.follow()); err != nil {
+	if err := errors.Join(f.tidy(), f.follow()); err != nil && !errors.Is(err, ErrChanged) { // a connection is at work
 		return fmt.Errorf("cannot copy the log of %s back: %w", f.name, err)
 	}
 	return nil
