@@ -162,7 +162,7 @@ func extractEntry(root *os.Root, h *tar.Header, content io.Reader) error {
 		if err != nil {
 			return err
 		}
-		_, err = io.Copy(file, content)
+		err = WriteSparse(file, func(w io.Writer) error { _, err := io.Copy(w, content); return err })
 		return errors.Join(err, file.Close(), setAttributes(root, h))
 	default:
 		return fmt.Errorf("%s is no file, directory or link; leave it out of the archive", h.Name)

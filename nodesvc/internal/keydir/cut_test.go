@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -301,6 +302,29 @@ func TestFileStaysOpen(t *testing.T) {
 	check(t, err)
 	if p.wantReplicated(); !p.writers["state"].isLasting {
 		t.Error("the next cut has waited, too")
+	}
+}
+
+// TestLargeFileStaysOpen: it is replicated although it is overwritten in place, and the log says once what it costs. It keeps its hole.
+func TestLargeFileStaysOpen(t *testing.T) {
+	var log strings.Builder
+	p := newPair(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+	file, err := os.Create(p.at("table"))
+	check(t, err, file.Truncate(slowSize+1))
+	defer file.Close()
+	p.cut()
+	for _, header := range []string{"one", "two"} {
+		_, err := file.WriteAt([]byte(header), 0)
+		check(t, err)
+		p.cut()
+	}
+	content, err := os.ReadFile(p.elsewhere() + "/table")
+	info, statErr := os.Stat(p.elsewhere() + "/table")
+	if check(t, err, statErr); len(content) != slowSize+1 || string(content[:3]) != "two" || strings.Count(log.String(), "/table") != 1 {
+		t.Errorf("the copy has %d bytes, and begins with %.3q; the log: %s", len(content), content, &log)
+	}
+	if blocks := info.Sys().(*syscall.Stat_t).Blocks; blocks*512 > slowSize/8 {
+		t.Errorf("the copy takes %d blocks", blocks)
 	}
 }
 

@@ -54,6 +54,7 @@ type Directory struct {
 	writers  map[string]*writer // of the plain files that are open for writing
 	opaque   map[string]bool    // files that look like databases, and have to be replicated byte by byte
 	appended map[string]bool    // append-only files of which only the end was read
+	slow     map[string]bool    // files that the log has named for their cost
 
 	isUnaudited atomic.Bool // a round has not ended
 	events
@@ -83,7 +84,8 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 	d := &Directory{
 		host: h, slot: slot, key: key, path: p.data, restores: restores, index: p.stored.index, stamps: p.stamps,
 		hashes: make(map[keystate.FileID][]uint64), watches: make(map[string]*dirwatch.Watch), writers: make(map[string]*writer),
-		opaque: make(map[string]bool), appended: make(map[string]bool), events: newEvents(p.stored.index.version),
+		opaque: make(map[string]bool), appended: make(map[string]bool), slow: make(map[string]bool),
+		events: newEvents(p.stored.index.version),
 	}
 	if d.root, err = os.OpenRoot(d.path); err != nil {
 		return nil, err

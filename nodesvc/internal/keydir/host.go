@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io/fs"
+	"log/slog"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -45,7 +46,8 @@ type Config struct {
 	Exclude    Patterns     // of files that are not replicated
 	AppendOnly Patterns     // of files of which only the end is read
 	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
-	Warn func(api.FileWarning)
+	Warn   func(api.FileWarning)
+	Logger *slog.Logger // nil: the default one
 }
 
 // Host has what the directories of a node share.
@@ -66,6 +68,7 @@ type Host struct {
 
 // Open returns a Host.
 func Open(config Config) (*Host, error) {
+	config.Logger = cmp.Or(config.Logger, slog.Default())
 	if err := os.MkdirAll(config.Root, 0o700); err != nil {
 		return nil, err
 	}

@@ -38,6 +38,7 @@ type index struct {
 	version uint64   // in the store; 0: the key has no directory
 	pages   [][]byte // from page 2 on, without their zeros
 	entries map[string]listed
+	inside  map[string]int // how many entries each directory has that is not empty
 }
 
 // listed is an entry with its place in index.pages.
@@ -47,7 +48,7 @@ type listed struct {
 }
 
 func readIndex(stored *keystate.Directory) (*index, error) {
-	x := &index{entries: make(map[string]listed)}
+	x := &index{entries: make(map[string]listed), inside: make(map[string]int)}
 	file, err := stored.File(keystate.Index)
 	if errors.Is(err, fs.ErrNotExist) {
 		return x, nil
@@ -70,7 +71,8 @@ func readIndex(stored *keystate.Directory) (*index, error) {
 		}
 	}
 	for name := range x.entries {
-		if parent := path.Dir(name); parent != "." && x.entries[parent].kind != kindDirectory {
+		parent := path.Dir(name)
+		if x.inside[parent]++; parent != "." && x.entries[parent].kind != kindDirectory {
 			return nil, errIndex
 		}
 	}
@@ -148,7 +150,7 @@ func (d *draft) check() error {
 	}
 	names, losesDirectory := slices.Collect(maps.Keys(d.entries)), false
 	for name, e := range d.entries {
-		losesDirectory = losesDirectory || e.kind != kindDirectory && d.base.entries[name].kind == kindDirectory
+		losesDirectory = losesDirectory || e.kind != kindDirectory && d.base.inside[name] > 0
 	}
 	if losesDirectory {
 		names = slices.AppendSeq(names, maps.Keys(d.base.entries))
@@ -208,8 +210,15 @@ func (d *draft) accept(version uint64) {
 		x.pages[number] = page
 	}
 	for name, e := range d.entries {
+		parent := path.Dir(name)
+		if _, existed := x.entries[name]; !existed {
+			x.inside[parent]++
+		}
 		if x.entries[name] = e; e.kind == kindNone {
 			delete(x.entries, name)
+			if x.inside[parent]--; x.inside[parent] == 0 {
+				delete(x.inside, parent)
+			}
 		}
 	}
 }

@@ -396,8 +396,11 @@ func (p *placement) create(e entry) (err error) {
 	if err != nil {
 		return err
 	}
-	buffered := bufio.NewWriterSize(file, int(min(e.size+1, readSize)))
-	err = errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush(), file.Chmod(e.mode), os.Chtimes(unfinished, time.Time{}, time.Unix(0, e.modified)))
+	err = dirtar.WriteSparse(file, func(w io.Writer) error {
+		buffered := bufio.NewWriterSize(w, int(min(e.size+1, readSize)))
+		return errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush())
+	})
+	err = errors.Join(err, file.Chmod(e.mode), os.Chtimes(unfinished, time.Time{}, time.Unix(0, e.modified)))
 	info, statErr := file.Stat()
 	if err := errors.Join(err, statErr, file.Close(), p.checkUnwritten(e)); err != nil {
 		return errors.Join(err, os.Remove(unfinished))

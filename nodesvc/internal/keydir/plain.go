@@ -2,7 +2,6 @@ package keydir
 
 import (
 	"errors"
-	"fmt"
 	"hash/maphash"
 	"io"
 	"io/fs"
@@ -18,8 +17,8 @@ import (
 const (
 	// readSize is how many bytes of a file are read at once.
 	readSize = 64 << 10
-	// openMax is the size up to which a program may keep a file open and overwrite it. All of it is read before each response.
-	openMax = 64 << 20
+	// slowSize is the size above which the operator is told of a file that stays open. All of it is read before each response.
+	slowSize = 64 << 20
 )
 
 var buffers = sync.Pool{New: func() any { return new([readSize]byte) }}
@@ -108,13 +107,15 @@ func (s *survey) isHalfWritten(file *os.File, v *version, m mark) (bool, error) 
 		w.since = time.Now()
 	}
 	w.isLasting = w.isLasting || s.IsFirst || s.Program == nil || v.isOverwritten && time.Since(w.since) > patience
-	switch {
-	case v.isOverwritten && !w.isLasting:
+	if v.isOverwritten && !w.isLasting {
 		s.wait(v.path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
 		return true, nil
-	case v.isOverwritten && v.size > openMax:
-		return false, &Refusal{v.path, fmt.Errorf("it has more than %d MiB, stays open, and is overwritten in place", openMax>>20),
-			"keep such data in SQLite or in smaller files, or leave it out with --exclude"}
+	}
+	if int64(len(v.hashes))*pageSize > slowSize && (w.isLasting || time.Since(time.Unix(0, v.stamp.changed)) > patience) && !s.slow[v.path] {
+		s.slow[v.path] = true
+		s.host.config.Logger.Warn("a large file stays open for writing, so it is read as a whole before each response of its key",
+			"key", string(s.key), "path", s.path+"/"+v.path, "size", v.size,
+			"remedy", "keep the data in SQLite or in smaller files; with --per-key, name a file that only grows in --append-only")
 	}
 	return false, nil
 }

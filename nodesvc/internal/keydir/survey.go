@@ -192,8 +192,14 @@ func (s *survey) seeVanished() error {
 	if len(s.listed) == 0 {
 		return nil
 	}
+	paths := maps.Keys(s.next)
+	for dir := range s.listed {
+		if s.index.inside[dir] > 0 {
+			paths = s.eachPath
+		}
+	}
 	var missing []string
-	for name := range s.eachPath {
+	for name := range paths {
 		_, isSeen := s.seen[name]
 		for dir := name; !isSeen && dir != "."; {
 			if dir = path.Dir(dir); s.listed[dir] {

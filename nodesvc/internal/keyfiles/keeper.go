@@ -98,7 +98,7 @@ func Open(config Config) (_ *Keeper, err error) {
 	k.audits = config.Auditor.For(audited{k})
 	k.dirs, err = keydir.Open(keydir.Config{
 		Root: filepath.Join(config.DataDir, stampsDir), Aside: config.Aside, Store: config.Store, Audits: k.audits, Warn: config.Warn,
-		Scratch: config.Pattern.scratch(), Locate: func(key []byte) string { return config.Pattern.path(string(key)) },
+		Scratch: config.Pattern.scratch(), Locate: func(key []byte) string { return config.Pattern.path(string(key)) }, Logger: config.Logger,
 	})
 	if err != nil {
 		return nil, err
