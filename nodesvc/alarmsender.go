@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/random"
+	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
 )
@@ -89,7 +90,7 @@ func (s *alarmSender) deliver(ctx context.Context, slot api.Slot, key []byte, al
 	if handler == nil || view == nil || s.health.failureReason(time.Now()) != "" {
 		return nil, nil, alarms.ErrNotSent
 	}
-	r, err := alarmRequest(ctx, alarm)
+	r, err := alarmRequest(ctx, alarm, jobcall.HostOf(view.Settings, key))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -131,7 +132,8 @@ func (c *requestContext) isOwnRefusal(problem api.Problem, slots engine) bool {
 	}
 }
 
-func alarmRequest(ctx context.Context, alarm api.Alarm) (*http.Request, error) {
+// alarmRequest returns the request of an alarm. It is for host, unless the alarm names another one.
+func alarmRequest(ctx context.Context, alarm api.Alarm, host string) (*http.Request, error) {
 	target, err := url.ParseRequestURI(alarm.Path)
 	if err != nil {
 		return nil, err
@@ -139,7 +141,7 @@ func alarmRequest(ctx context.Context, alarm api.Alarm) (*http.Request, error) {
 	body := alarm.Content()
 	r := (&http.Request{
 		Method: alarm.Method, URL: target, RequestURI: alarm.Path, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
-		Header: make(http.Header), Body: http.NoBody, ContentLength: int64(len(body)), Host: "localhost", RemoteAddr: "127.0.0.1:0",
+		Header: make(http.Header), Body: http.NoBody, ContentLength: int64(len(body)), Host: host, RemoteAddr: "127.0.0.1:0",
 	}).WithContext(ctx)
 	if len(body) > 0 {
 		r.Body = io.NopCloser(bytes.NewReader(body))

@@ -2,10 +2,12 @@ package sidecar
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -15,6 +17,7 @@ import (
 // Limits of connections to the service. Responses have no deadline of the sidecar, only that of their request.
 const (
 	dialTimeout       = 3 * time.Second
+	backlogPause      = 5 * time.Millisecond
 	idleUpstreamMax   = 256       // connections
 	upstreamHeaderMax = 256 << 10 // bytes
 	// idleTimeout is less than that of common servers (Node.js and uvicorn 5 s, gunicorn 2 s). Otherwise the service could close a
@@ -49,7 +52,12 @@ func serviceHost(address string) string {
 func dialService(ctx context.Context, names *resolver.Resolver, address string) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: dialTimeout}
 	if path, isUnix := strings.CutPrefix(address, unixPrefix); isUnix {
-		return dialer.DialContext(ctx, "unix", path)
+		for {
+			// Where TCP waits for room in the backlog, a Unix socket returns EAGAIN.
+			if conn, err := dialer.DialContext(ctx, "unix", path); !errors.Is(err, syscall.EAGAIN) || !passes(ctx, backlogPause, nil) {
+				return conn, err
+			}
+		}
 	}
 	return names.Dial(ctx, address, func(ctx context.Context, address string) (net.Conn, error) {
 		return dialer.DialContext(ctx, "tcp", address)
