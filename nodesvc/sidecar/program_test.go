@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net"
@@ -32,10 +33,18 @@ func programMain(address string) {
 	if awaited, err := os.ReadFile(filepath.Join(dir, "slow")); err == nil { // names a file that must exist first
 		wait.Within(wait.Limit, func() bool { _, err := os.Stat(string(awaited)); return err == nil })
 	}
+	if alarm, err := os.Open(filepath.Join(dir, "alarm")); err == nil { // is scheduled at each start
+		request, _ := http.NewRequest(http.MethodPut, os.Getenv("STEAD_SIDECAR")+"/alarms/own", alarm)
+		if response, err := http.DefaultClient.Do(request); err == nil {
+			_ = response.Body.Close()
+		}
+	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM)
 	go func() {
-		<-signals
+		for <-signals; has("stubborn"); {
+			<-signals
+		}
 		_ = write("saved", "at SIGTERM")
 		os.Exit(0)
 	}()
@@ -78,6 +87,12 @@ func programDoes(verb, name, body string, write func(name, content string) error
 	case "stream":
 		w.Header().Set("Content-Type", "text/event-stream")
 		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	case "download":
+		w.Header().Set("Content-Length", strconv.Itoa(1<<30))
+		_, _ = io.CopyN(w, rand.Reader, 1<<30)
+	case "hang":
+		_ = os.WriteFile(full, nil, 0o644)
 		<-r.Context().Done()
 	case "daemon":
 		child := exec.Command("sleep", "600")

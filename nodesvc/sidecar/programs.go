@@ -32,7 +32,7 @@ func (s *Sidecar) openPrograms(localPort string) error {
 	}
 	s.programs, err = perkey.Open(perkey.Config{
 		Settings: *s.config.PerKey, Command: s.config.Command, HealthPath: s.config.HealthPath,
-		StopTimeout: s.config.StopTimeout, MoveGrace: s.config.MoveGrace,
+		StopTimeout: s.config.StopTimeout, MoveGrace: s.config.MoveGrace, Leaving: s.stopping,
 		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: s.node, Store: s.state, LocalPort: localPort,
 		Auditor: s.auditor, Warn: s.warnings.Warn, Forget: s.forwarder.transport.Forget, Logger: s.logger,
 	})

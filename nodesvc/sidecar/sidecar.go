@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
@@ -319,6 +320,7 @@ func (s *Sidecar) Close(ctx context.Context) error {
 }
 
 func (s *Sidecar) close(ctx context.Context) error {
+	began := time.Now()
 	close(s.stopping)
 	s.erasures.cancel()
 	if s.databases != nil {
@@ -349,6 +351,7 @@ func (s *Sidecar) close(ctx context.Context) error {
 	s.erasures.end()
 	if s.programs != nil {
 		s.programs.Close()
+		leaveErr = errors.Join(leaveErr, s.programs.CheckStops(began))
 	}
 	s.stopChecks()
 	_ = s.closeLocal()

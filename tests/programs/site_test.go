@@ -77,9 +77,12 @@ func (s *site) startNode(id, data string, flags []string) {
 	s.nodes = append(s.nodes, node)
 }
 
-// kill kills a sidecar and the process group of its program.
+// kill kills a sidecar and the process groups of its programs.
 func kill(node *cluster.Process) {
 	groups := cluster.ChildrenOf(node.PID())
+	for _, reaper := range groups {
+		groups = append(groups, cluster.ChildrenOf(reaper)...)
+	}
 	node.Signal(syscall.SIGKILL)
 	for _, group := range groups {
 		_ = syscall.Kill(-group, syscall.SIGKILL) // it may have ended

@@ -22,6 +22,9 @@ const (
 	stopSilence = 5 * time.Second
 	// finishTime is how long any request may continue after a handover has begun. It is less than nodesvc.Config.DrainTimeout.
 	finishTime = 100 * time.Millisecond
+	// lastBytesTime is how long a response that has begun may continue once the key's own service is to stop. The rest of the time of a
+	// stop is for the service, which may save only after SIGTERM.
+	lastBytesTime = 2 * time.Second
 	// polledTime is for how long after a poll others of its slot get only finishTime. Otherwise new polls would fail each handover.
 	polledTime = 10 * time.Second
 )
@@ -33,8 +36,26 @@ func (p *passage) continues(header http.Header) {
 		p.silence.ignore()
 	}
 	p.begin(isEventStream)
+	if p.Ending != nil {
+		go p.after(p.Ending, nil, p.endDownload)
+	}
 	if !isEventStream && p.gate.options.ReleasesEarly {
 		p.releaseSlot()
+	}
+}
+
+// endDownload ends a response after lastBytesTime, also if its client does not read.
+func (p *passage) endDownload() {
+	select {
+	case <-time.After(lastBytesTime):
+	case <-p.forwarded.Done():
+		return
+	}
+	p.ending.Lock()
+	defer p.ending.Unlock()
+	if p.forwarded.Err() == nil {
+		_ = http.NewResponseController(p.response.client).SetWriteDeadline(time.Now()) // without one, the client has to read on
+		p.cancel()
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,7 @@ type passage struct {
 
 	forwarded context.Context // of the request to the service
 	cancel    context.CancelFunc
+	ending    sync.Mutex  // keeps the request from ending, after which its connection may have another one
 	begun     atomic.Bool // the client has the header
 	unheld    atomic.Bool // the response continues without the slot
 	endless   atomic.Bool // it is a socket or an event stream
@@ -113,7 +115,11 @@ func (p *passage) forward(service http.Handler) (complete bool) {
 	} else {
 		p.forwarded, p.cancel = context.WithCancel(ctx)
 	}
-	defer p.cancel()
+	defer func() {
+		p.ending.Lock()
+		defer p.ending.Unlock()
+		p.cancel()
+	}()
 	p.silence.begin()
 	if p.isRepeatable() && !nodesvc.IsAlarmOrJob(p.HTTP) {
 		p.mayBePoll.Store(true)

@@ -118,6 +118,8 @@ type Config struct {
 	StopTimeout time.Duration
 	// MoveGrace is the time between the close of a key's last socket and SIGTERM.
 	MoveGrace time.Duration
+	// Leaving is closed when the sidecar begins to stop.
+	Leaving <-chan struct{}
 
 	DataDir string // the sidecar's; absolute
 	Aside   string // directory for files whose bytes the replicas do not have

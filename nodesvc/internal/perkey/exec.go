@@ -7,6 +7,7 @@ import (
 	"os/exec"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/process"
 )
 
 // Command is what an operator runs in a key's directory. Its words can have {data} and {key}.
@@ -44,7 +45,7 @@ func (l *life) exec(command Command) (status int, err error) {
 	}
 	select {
 	case <-l.program.Ended():
-		if exit, isExit := errors.AsType[*exec.ExitError](l.program.Exit()); isExit {
+		if exit, isExit := errors.AsType[process.ExitError](l.program.Exit()); isExit {
 			status = exit.ExitCode()
 		}
 		if status < 0 {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
@@ -36,6 +37,7 @@ type Keeper struct {
 	starting chan struct{} // has one for each program that is starting
 
 	runs, starts, crashes, cuts, undone atomic.Uint64
+	lastKilled                          atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
 
 	open      context.Context // ends with Close; lives stop then
 	close     context.CancelFunc
@@ -72,11 +74,10 @@ func Open(config Config) (*Keeper, error) {
 		k.audits = config.Auditor.For(audited{k})
 		k.dirs, err = keydir.Open(keydir.Config{
 			Root: filepath.Join(config.DataDir, keysDir), Aside: config.Aside, Store: config.Store, Audits: k.audits,
-			Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn,
+			Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
 		})
 	}
 	if err != nil {
-		k.family.Close()
 		return nil, err
 	}
 	if config.Template != "" {
@@ -116,7 +117,14 @@ func (k *Keeper) Close() {
 	k.running.Wait()
 	k.abandon()
 	k.dirs.Close()
-	k.family.Close()
+}
+
+// CheckStops returns an error if a program had to be killed since a time, because it did not end after SIGTERM.
+func (k *Keeper) CheckStops(since time.Time) error {
+	if killed := k.lastKilled.Load(); killed != nil && killed.After(since) {
+		return errors.New("a key's program did not end in time, and was killed; the log names the key")
+	}
+	return nil
 }
 
 // Report returns the numbers of the node's programs.

@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/process"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -37,13 +38,14 @@ type life struct {
 	cutter
 
 	// The Keeper's lock guards these.
-	pid          int           // of the program
-	started      time.Time     // when the program was; zero while none runs
-	hasSuccessor bool          // another key waits for its end, to take its place
-	isOnlyForJob bool          // all its requests were those of jobs
-	visits       int           // that have begun, also those that wait for the start
-	unused       chan struct{} // has one after the last visit has left
+	alive        *process.Process // of the program; nil: none runs
+	started      time.Time        // when that was
+	hasSuccessor bool             // another key waits for its end, to take its place
+	isOnlyForJob bool             // all its requests were those of jobs
+	visits       int              // that have begun, also those that wait for the start
+	unused       chan struct{}    // has one after the last visit has left
 	lastUsed     time.Time
+	busyUntil    time.Time // with a request whose client has gone
 	lastSocket   time.Time // when one was closed
 }
 
@@ -66,6 +68,14 @@ func (k *Keeper) begin(key []byte, slot api.Slot, run func(*life) error) (*life,
 		close(l.ended)
 	})
 	return l, nil
+}
+
+// idleTime returns for how long the program has had nothing to do. That is negative while it starts or works. The Keeper is locked.
+func (l *life) idleTime() time.Duration {
+	if l.visits > 0 || !chans.IsClosed(l.ready) {
+		return -1
+	}
+	return min(time.Since(l.lastUsed), time.Since(l.busyUntil))
 }
 
 // holding returns a job that runs while the key's slot is on this node. A planned move has the life stop, and waits for it.

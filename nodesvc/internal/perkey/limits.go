@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/process"
 )
@@ -75,9 +74,7 @@ func (k *Keeper) makeRoom() (*life, error) {
 
 // idleFirst returns those lives that are idle, the one that was used longest ago first. The Keeper is locked.
 func idleFirst(lives []*life) []*life {
-	lives = slices.DeleteFunc(lives, func(l *life) bool {
-		return l.visits > 0 || !chans.IsClosed(l.ready) || time.Since(l.lastUsed) < idleMin
-	})
+	lives = slices.DeleteFunc(lives, func(l *life) bool { return l.idleTime() < idleMin })
 	slices.SortFunc(lives, func(a, b *life) int { return a.lastUsed.Compare(b.lastUsed) })
 	return lives
 }
@@ -96,25 +93,29 @@ func (k *Keeper) measure() {
 }
 
 func (k *Keeper) measureOnce() (hasPrograms bool) {
-	groups := make(map[int]uint64)
+	memory := make(map[*process.Process]uint64)
 	k.mu.Lock()
 	for _, l := range k.tokens {
-		groups[l.pid] = 0
+		if l.alive != nil {
+			memory[l.alive] = 0
+		}
 	}
 	k.mu.Unlock()
-	process.MemoryOf(groups)
+	for running := range memory {
+		memory[running] = running.Memory()
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.memory = 0
 	staying := uint64(0)
 	for _, l := range k.tokens {
-		if k.memory += groups[l.pid]; l.stopping.Err() == nil {
-			staying += groups[l.pid]
+		if k.memory += memory[l.alive]; l.stopping.Err() == nil {
+			staying += memory[l.alive]
 		}
 	}
 	for _, l := range idleFirst(slices.Collect(maps.Values(k.tokens))) {
 		if k.config.MemoryMax > 0 && staying > k.config.MemoryMax && l.stopping.Err() == nil {
-			staying -= groups[l.pid]
+			staying -= memory[l.alive]
 			l.stop()
 		}
 	}

@@ -96,7 +96,7 @@ func (l *life) launch(command []string, port int, prepare func(*exec.Cmd)) error
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.program, l.pid, l.started = p, p.PID(), time.Now()
+	l.program, l.alive, l.started = p, p.Process, time.Now()
 	return nil
 }
 
@@ -145,7 +145,7 @@ func (l *life) register(p *program) {
 
 func (l *life) release(p *program) {
 	l.mu.Lock()
-	l.started = time.Time{}
+	l.alive = nil
 	delete(l.tokens, p.token)
 	delete(l.ports, p.port)
 	l.mu.Unlock()
@@ -161,10 +161,7 @@ func (l *life) endProgram() {
 	if p == nil {
 		return
 	}
-	if strays := l.family.End(p.Process); strays > 0 {
-		l.config.Logger.Warn("killed processes that had left the process group of a key's program; they get no SIGTERM", "key", string(l.key), "count", strays)
-	}
-	if p.output != nil {
+	if p.Kill(); p.output != nil {
 		p.output.close()
 	}
 	l.release(p)

@@ -143,15 +143,14 @@ func (k *Keeper) Output(slot api.Slot, key []byte, after string, limit int) api.
 // Process describes a key's program. It does not wake the key.
 func (k *Keeper) Process(slot api.Slot, key []byte) api.KeyProcess {
 	p := api.KeyProcess{Crashes: k.recent.crashesOf(slot, key)}
+	var running *process.Process
 	k.mu.Lock()
-	if l := k.lives[string(key)]; l != nil && l.serves && !l.started.IsZero() {
-		p.Awake, p.PID, p.Started = true, l.pid, l.started.UTC()
+	if l := k.lives[string(key)]; l != nil && l.serves && l.alive != nil {
+		running, p.Started = l.alive, l.started.UTC()
 	}
 	k.mu.Unlock()
-	if p.Awake {
-		groups := map[int]uint64{p.PID: 0}
-		process.MemoryOf(groups)
-		p.MemoryBytes = groups[p.PID]
+	if running != nil {
+		p.Awake, p.PID, p.MemoryBytes = true, running.PID(), running.Memory()
 	}
 	return p
 }

@@ -15,6 +15,8 @@ const (
 	cutDelay = 500 * time.Millisecond
 	// pollInterval is the time between two cuts while files can change without events, or changes wait for the replicas.
 	pollInterval = time.Second
+	// leavingWait is how long requests may take to finish when the sidecar stops. The rest of its time is for the program.
+	leavingWait = 3 * time.Second
 	// lastCutWait is how long the cut after a program's end waits for replicas that refuse it.
 	lastCutWait = 5 * time.Second
 )
@@ -53,12 +55,23 @@ func (l *life) serve(mayCreate bool) error {
 		l.crashed(l.program.Exit(), time.Since(began))
 	} else if l.failure.Load() == nil {
 		_, _ = l.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
-		l.program.Terminate(l.hurried, l.config.StopTimeout)
+		l.terminate()
 	}
 	if l.finish(false) == nil {
 		l.forgive(time.Since(began))
 	}
 	return nil
+}
+
+// terminate gives the program SIGTERM and its time, and tells the operator if that was not enough.
+func (l *life) terminate() {
+	began := time.Now()
+	if l.program.Terminate(l.hurried, l.config.StopTimeout) {
+		return
+	}
+	l.lastKilled.Store(new(time.Now()))
+	l.config.Logger.Warn("a key's program is killed, because its time after SIGTERM is over or its slot has gone; what it has not saved is lost",
+		"key", string(l.key), "waited", time.Since(began).Round(time.Millisecond))
 }
 
 // place puts the key's directory in place.
@@ -158,10 +171,8 @@ func (l *life) stopIfSuspended() <-chan struct{} {
 func (l *life) stopIfIdle() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	left := l.config.Idle - time.Since(l.lastUsed)
-	if l.visits > 0 {
-		return l.config.Idle
-	} else if left <= 0 {
+	left := l.config.Idle - l.idleTime()
+	if left <= 0 {
 		l.stop()
 	}
 	return left
@@ -172,7 +183,7 @@ func (l *life) stopIfIdle() time.Duration {
 func (l *life) finishRequests() {
 	timeout := time.NewTimer(l.config.StopTimeout)
 	defer timeout.Stop()
-	for {
+	for leaving := l.config.Leaving; ; {
 		l.mu.Lock()
 		visits, lastSocket := l.visits, l.lastSocket
 		l.mu.Unlock()
@@ -182,6 +193,10 @@ func (l *life) finishRequests() {
 		}
 		select {
 		case <-l.unused:
+			continue
+		case <-leaving:
+			leaving = nil
+			timeout.Reset(min(l.config.StopTimeout, max(leavingWait, l.config.MoveGrace)))
 			continue
 		case <-grace:
 		case <-l.program.Ended():

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/nodesvc/internal/process"
 )
 
@@ -142,7 +143,7 @@ func (l *life) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _ = conn.Close(); p.port != 0 && !p.Listens(p.port) {
+	if _ = conn.Close(); p.HasEnded() || p.port != 0 && !p.Listens(p.port) {
 		if p.awaitEnd(endDelay); p.HasEnded() && errors.Is(p.Exit(), process.ErrEndedWell) {
 			return errDaemon
 		}
@@ -155,6 +156,7 @@ func (l *life) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	request.Host = jobcall.HostOf(l.config.Node.View().Settings, l.key)
 	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return err

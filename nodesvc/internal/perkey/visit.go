@@ -12,8 +12,12 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/gate"
 )
 
-// endDelay is how long the end of a program may stay unnoticed after it has broken off a request.
-const endDelay = 100 * time.Millisecond
+const (
+	// endDelay is how long the end of a program may stay unnoticed after it has broken off a request.
+	endDelay = 100 * time.Millisecond
+	// abandonedTime is for how long a program counts as busy with an unsafe request whose client has gone.
+	abandonedTime = 30 * time.Second
+)
 
 // Options implements gate.Keeper.
 func (*Keeper) Options() gate.Options { return gate.Options{} }
@@ -22,6 +26,11 @@ func (*Keeper) Options() gate.Options { return gate.Options{} }
 func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 	if r.Key == nil {
 		return nil, api.NewProblem(api.CodeNoKey, "each key has a program of its own, and the request has no key")
+	}
+	if r.HTTP.Header[api.HeaderAlarm] != nil { // before the wake, so that a program that schedules it at its start does not replace it
+		if err := nodesvc.BeginAlarm(r.HTTP); err != nil {
+			return nil, err
+		}
 	}
 	var waiting context.Context
 	for {
@@ -139,7 +148,8 @@ func (l *life) leave(wasSocket bool) {
 		l.lastSocket = l.lastUsed
 	}
 	if l.visits--; l.visits == 0 {
-		if l.isOnlyForJob { // otherwise a job would wake as many programs as may be awake, in place of those that clients use
+		// Otherwise a job would wake as many programs as may be awake, in place of those that clients use. A start goes on.
+		if l.isOnlyForJob && l.idleTime() >= 0 {
 			l.stop()
 		}
 		select {
@@ -241,7 +251,12 @@ func (*visit) Undone() <-chan struct{} { return nil }
 func (*visit) LastWrite() time.Time { return time.Time{} }
 
 // Leave implements gate.Visit.
-func (v *visit) Leave(gate.Outcome) {
+func (v *visit) Leave(outcome gate.Outcome) {
+	if outcome == gate.Failed && v.status == 0 && !v.request.IsSafe() && v.request.HTTP.Context().Err() != nil {
+		v.life.mu.Lock()
+		v.life.busyUntil = time.Now().Add(abandonedTime)
+		v.life.mu.Unlock()
+	}
 	v.endAnswering()
 	v.life.leave(v.status == http.StatusSwitchingProtocols)
 }

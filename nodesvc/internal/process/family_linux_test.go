@@ -2,19 +2,22 @@ package process
 
 import (
 	"bufio"
-	"bytes"
 	"crypto/rand"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/stead-io/stead/nodesvc/internal/process/reaper"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -38,8 +41,7 @@ func beParent(name string) {
 	if err != nil {
 		panic(err)
 	}
-	defer family.Close()
-	child := exec.Command("sh", "-c", `sleep 60 & setsid sh -c 'echo $0 $1 $$; exec sleep 60' $$ $! & wait`)
+	child := exec.Command("sh", "-c", `sleep 60 & setsid sh -c 'echo $0 $1 $$; sleep 60; :' $$ $! & wait`)
 	child.Env, child.Stdout = []string{"PATH=" + os.Getenv("PATH")}, os.Stdout
 	if _, err := family.Start(child, nil); err != nil {
 		panic(err)
@@ -72,43 +74,98 @@ func isRunning(pid int) bool {
 	return exists && !s.isZombie
 }
 
-// watchdogOf returns the watchdog of the Family with a name.
-func watchdogOf(t *testing.T, name string) int {
-	t.Helper()
-	var pids []int
-	wait.For(t, "a watchdog", func() bool {
-		pids = slices.DeleteFunc(allPIDs(), func(pid int) bool {
-			return !bytes.HasPrefix(readProc(pid, "cmdline"), []byte(watchdogName+"\x00"+name+"/"))
-		})
-		return len(pids) > 0
-	})
-	return pids[0]
-}
-
-// TestNoOrphans: whichever of the parent and its watchdog is killed, no process of a Family is left.
+// TestNoOrphans: whichever of the parent and the reaper is killed, no process of a Family is left.
 func TestNoOrphans(t *testing.T) {
-	f := func(what string, kill func(t *testing.T, name string, parent *exec.Cmd, watchdog int)) {
+	f := func(what string, kill func(t *testing.T, name string, parent *exec.Cmd, reaper int)) {
 		t.Run(what, func(t *testing.T) {
 			name := rand.Text()
 			parent, pids := startParent(t, name)
-			kill(t, name, parent, watchdogOf(t, name))
+			kill(t, name, parent, reaper.Below(parent.Process.Pid)[0])
 			wait.For(t, "the end of all processes", func() bool { return !slices.ContainsFunc(pids, isRunning) })
 		})
 	}
 	f("the parent", func(_ *testing.T, _ string, parent *exec.Cmd, _ int) { _ = parent.Process.Kill() })
-	f("the watchdog, and later the parent", func(t *testing.T, name string, parent *exec.Cmd, watchdog int) {
-		_ = syscall.Kill(watchdog, syscall.SIGKILL)
-		wait.For(t, "the next watchdog", func() bool { return watchdogOf(t, name) != watchdog })
+	f("the reaper", func(_ *testing.T, _ string, _ *exec.Cmd, reaper int) { _ = syscall.Kill(reaper, syscall.SIGKILL) })
+	f("both", func(t *testing.T, name string, parent *exec.Cmd, reaper int) {
+		_ = parent.Process.Signal(syscall.SIGSTOP) // so that it does not notice
+		_ = syscall.Kill(reaper, syscall.SIGKILL)
 		_ = parent.Process.Kill()
-	})
-	f("both", func(t *testing.T, name string, parent *exec.Cmd, watchdog int) {
-		_ = parent.Process.Signal(syscall.SIGSTOP) // so that it starts no other watchdog
-		_ = syscall.Kill(watchdog, syscall.SIGKILL)
-		_ = parent.Process.Kill()
-		next, err := NewFamily(name, discard)
-		if err != nil {
+		if _, err := NewFamily(name, discard); err != nil {
 			t.Fatal(err)
 		}
-		next.Close()
 	})
+}
+
+// startStray starts a shell whose grandchild is an orphan with its own session and no environment. That one runs script, and has $0.
+func startStray(t *testing.T, script, zero string) (p *Process, stray int) {
+	if _, err := exec.LookPath("setsid"); err != nil {
+		t.Skip("setsid is not installed")
+	}
+	family, err := NewFamily(rand.Text(), discard)
+	ready, output, pipeErr := os.Pipe()
+	if err != nil || pipeErr != nil {
+		t.Fatal(err, pipeErr)
+	}
+	defer ready.Close()
+	defer output.Close()
+	child := exec.Command("sh", "-c", `(setsid env -i sh -c "$0" "$1" &); exec sleep 60`, script+"; echo $$; while :; do sleep 0.05; done", zero)
+	child.Stdout = output
+	if p, err = family.Start(child, nil); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(p.Kill)
+	if _, err := fmt.Fscan(ready, &stray); err != nil {
+		t.Fatal(err)
+	}
+	return p, stray
+}
+
+// TestStrayIsMember: it is paused, gets SIGTERM and its time, and goes before the sidecar when memory runs out.
+func TestStrayIsMember(t *testing.T) {
+	saved := filepath.Join(t.TempDir(), "saved")
+	p, stray := startStray(t, `trap 'sleep 0.3; : >"$0"; exit' TERM`, saved)
+	if score := string(readProc(stray, "oom_score_adj")); score != "1000\n" {
+		t.Errorf("its score is %q", score)
+	}
+	wait.For(t, "a pause", func() bool { // a shell does not stop while its new child has not executed
+		p.Signal(syscall.SIGCONT)
+		p.Signal(syscall.SIGSTOP)
+		return wait.Within(time.Second, func() bool { return strings.Contains(string(readProc(stray, "stat")), ") T ") })
+	})
+	p.Signal(syscall.SIGCONT)
+	hasEnded := p.Terminate(t.Context(), wait.Limit)
+	if _, err := os.Stat(saved); err != nil || !hasEnded {
+		t.Error(hasEnded, err)
+	}
+}
+
+// TestStrayIsKilled: one that ignores SIGTERM does not outlive its program.
+func TestStrayIsKilled(t *testing.T) {
+	p, stray := startStray(t, "trap '' TERM", "sh")
+	if p.Terminate(t.Context(), 100*time.Millisecond) {
+		t.Error("all count as ended")
+	}
+	p.Kill()
+	wait.For(t, "its end", func() bool { return !isRunning(stray) })
+}
+
+// TestReaperReports: a command ends and fails to start as it would without a reaper.
+func TestReaperReports(t *testing.T) {
+	family, _ := NewFamily(rand.Text(), discard)
+	f := func(want string, argv ...string) {
+		t.Helper()
+		p, err := family.Start(exec.Command(argv[0], argv[1:]...), nil)
+		if err == nil {
+			<-p.Ended()
+			p.Kill()
+			err = p.Exit()
+		}
+		if !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("%v: %v", argv, err)
+		}
+	}
+	f("with status 0", "sh", "-c", "sleep 60 & ! test -e /proc/$$/fd/3")
+	f("exit status 3", "sh", "-c", "exit 3")
+	f("signal: terminated", "sh", "-c", "kill $$")
+	f("exec /no/such: no such file or directory", "/no/such")
 }

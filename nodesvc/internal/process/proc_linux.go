@@ -25,7 +25,6 @@ func sysProcAttr() *syscall.SysProcAttr {
 
 // status is what /proc says about a process.
 type status struct {
-	group    int
 	isZombie bool
 	flags    uint64
 }
@@ -42,7 +41,6 @@ func statusOf(pid int) (s status, exists bool) {
 		return s, false
 	}
 	s.isZombie = fields[0] == "Z"
-	s.group, _ = strconv.Atoi(fields[2])
 	s.flags, _ = strconv.ParseUint(fields[6], 10, 64)
 	return s, true
 }
@@ -66,10 +64,10 @@ func allPIDs() (pids []int) {
 	return pids
 }
 
-// members returns the processes of a group that have not ended. Zombies do not count: in a container, no process may collect them.
-func members(group int) []int {
+// list returns the processes that have not ended. Zombies do not count: in a container, no process may collect them.
+func (g group) list() []int {
 	return slices.DeleteFunc(allPIDs(), func(pid int) bool {
-		if id, err := syscall.Getpgid(pid); err != nil || id != group {
+		if id, err := syscall.Getpgid(pid); err != nil || id != int(g) {
 			return true
 		}
 		s, exists := statusOf(pid)
@@ -77,29 +75,24 @@ func members(group int) []int {
 	})
 }
 
-func groupRuns(group int) bool { return syscall.Kill(-group, 0) == nil && len(members(group)) > 0 }
-
 // IsEnding reports whether the process has ended or is about to. Its files are closed a moment before Ended says so.
 func (p *Process) IsEnding() bool {
 	s, exists := statusOf(p.pid)
 	return !exists || s.isZombie || s.flags&exitingFlag != 0 || p.HasEnded()
 }
 
-// MemoryOf adds to each process group in bytes the resident memory that no file backs.
-func MemoryOf(groups map[int]uint64) {
-	for _, pid := range allPIDs() {
-		group, err := syscall.Getpgid(pid)
-		if _, isAsked := groups[group]; err != nil || !isAsked {
-			continue
-		}
+// Memory returns in bytes the resident memory of all members that no file backs.
+func (p *Process) Memory() (sum uint64) {
+	for _, pid := range p.members.list() {
 		var size, resident, shared uint64
 		if _, err := fmt.Sscan(string(readProc(pid, "statm")), &size, &resident, &shared); err == nil && resident > shared {
-			groups[group] += (resident - shared) * uint64(os.Getpagesize())
+			sum += (resident - shared) * uint64(os.Getpagesize())
 		}
 	}
+	return sum
 }
 
-// Listens reports whether the socket that listens on a TCP port is open in the process group. It is also true if /proc does not say.
+// Listens reports whether the socket that listens on a TCP port is open in a member. It is also true if /proc does not say.
 func (p *Process) Listens(port int) bool {
 	sockets := listenersIn("/proc/net/tcp", port)
 	if len(sockets) == 0 {
@@ -113,7 +106,7 @@ func (p *Process) Listens(port int) bool {
 			return errors.Is(err, fs.ErrPermission) || slices.Contains(sockets, target)
 		})
 	}
-	return len(sockets) == 0 || hasOne(p.pid) || slices.ContainsFunc(members(p.pid), hasOne)
+	return len(sockets) == 0 || hasOne(p.pid) || slices.ContainsFunc(p.members.list(), hasOne)
 }
 
 // listenersIn returns the sockets in a table that listen on a port. They come first, and reading the others takes long.

@@ -9,13 +9,17 @@ import (
 	"syscall"
 )
 
-var errLinux = errors.New("only Linux can confine a program")
+var errLinux = errors.New("a program for each key needs Linux")
 
 // sysProcAttr puts the command in its own process group.
 func sysProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-// groupRuns reports whether a process group has a process.
-func groupRuns(group int) bool { return syscall.Kill(-group, 0) == nil }
+// list returns the first process, which stands for all.
+func (g group) list() []int { return []int{int(g)} }
+
+func checkReaper() error { return errLinux }
+
+func startTree(*exec.Cmd, string) (*Process, error) { return nil, errLinux }
 
 // IsEnding reports whether the process has ended.
 func (p *Process) IsEnding() bool { return p.HasEnded() }
@@ -23,8 +27,8 @@ func (p *Process) IsEnding() bool { return p.HasEnded() }
 // Listens returns true.
 func (*Process) Listens(int) bool { return true }
 
-// MemoryOf adds nothing.
-func MemoryOf(map[int]uint64) {}
+// Memory returns 0.
+func (*Process) Memory() uint64 { return 0 }
 
 func killMarked(string) int { return 0 }
 

@@ -1,5 +1,5 @@
-// Package process runs the programs of a sidecar: each in a process group of its own, which ends as a whole. It also has what a program
-// for each key needs: a watchdog that leaves no orphans, confinement, and what /proc says about groups. It knows nothing of keys.
+// Package process runs the programs of a sidecar, each as a whole: a service with its process group, and a key's program with all its
+// descendants. It also has confinement, and what /proc says about a program. It knows nothing of keys.
 package process
 
 import (
@@ -21,18 +21,38 @@ const (
 	outputDelay = time.Second
 	// killDelay is how long to wait for a command that was killed.
 	killDelay = 2 * time.Second
-	// groupInterval is the time between two checks for processes that the command has left. Their end causes no event here.
-	groupInterval = 20 * time.Millisecond
 )
 
 // ErrEndedWell is the error of Exit for status 0.
 var ErrEndedWell = errors.New("the command has ended, with status 0")
 
-// Process is a child process, with all processes in its process group.
+// ExitError is the wait status of a command of a Family that has failed.
+type ExitError syscall.WaitStatus
+
+// ExitCode returns the command's status, or -1 if a signal has ended it.
+func (e ExitError) ExitCode() int { return syscall.WaitStatus(e).ExitStatus() }
+
+func (e ExitError) Error() string {
+	if status := syscall.WaitStatus(e); status.Signaled() {
+		return "signal: " + status.Signal().String()
+	}
+	return fmt.Sprint("exit status ", e.ExitCode())
+}
+
+// members are the processes that belong to a command, itself included.
+type members interface {
+	list() []int
+	signal(syscall.Signal)
+	kill()
+	await(done <-chan struct{}) (haveEnded bool)
+}
+
+// Process is a command with its members.
 type Process struct {
-	pid   int
-	ended chan struct{}
-	err   error // of Wait; written before ended is closed
+	pid     int
+	members members
+	ended   chan struct{}
+	err     error // of Wait; written before ended is closed
 
 	terminated atomic.Bool // it was told to end
 	killed     atomic.Bool
@@ -52,7 +72,7 @@ func Start(child *exec.Cmd) (*Process, error) {
 			started <- err
 			return
 		}
-		p.pid = child.Process.Pid
+		p.pid, p.members = child.Process.Pid, group(child.Process.Pid)
 		started <- nil
 		p.err = child.Wait()
 		close(p.ended)
@@ -83,17 +103,17 @@ func (p *Process) Exit() error {
 // WasTerminated reports whether the process was told to end.
 func (p *Process) WasTerminated() bool { return p.terminated.Load() }
 
-// Terminate sends SIGTERM to the process group, once. It returns when all its processes have ended, after grace, or when ctx ends.
-// If the process has ended by itself, it does nothing.
-func (p *Process) Terminate(ctx context.Context, grace time.Duration) {
+// Terminate sends SIGTERM to all members, once. It returns when they have ended, after grace, or when ctx ends.
+// If the process has ended by itself, it does nothing. It reports whether they have ended.
+func (p *Process) Terminate(ctx context.Context, grace time.Duration) (hasEnded bool) {
 	if !p.terminated.Load() {
 		if p.HasEnded() {
-			return
+			return true
 		}
 		p.terminated.Store(true)
 		p.Signal(syscall.SIGTERM)
 	}
-	p.awaitGroup(ctx, grace)
+	return p.await(ctx, grace)
 }
 
 // Stop is Terminate, followed by Kill.
@@ -104,33 +124,28 @@ func (p *Process) Stop(ctx context.Context, grace time.Duration) {
 	}
 }
 
-// Kill kills the group, and returns when it has ended.
+// Kill kills all members, and returns when they have ended.
 func (p *Process) Kill() {
 	if !p.killed.Swap(true) {
-		_ = syscall.Kill(-p.pid, syscall.SIGKILL) // also to processes that the command started and did not wait for
-		p.awaitGroup(context.Background(), killDelay)
+		p.members.kill()
+		p.await(context.Background(), killDelay)
 	}
 }
 
-// awaitGroup waits for the command and the processes that it has started: a shell ends at SIGTERM while its server still saves.
-func (p *Process) awaitGroup(ctx context.Context, limit time.Duration) {
+// await waits for the command and the processes that it has started: a shell ends at SIGTERM while its server still saves.
+func (p *Process) await(ctx context.Context, limit time.Duration) (haveEnded bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	select {
 	case <-p.ended:
 	case <-ctx.Done():
 	}
-	for ctx.Err() == nil && groupRuns(p.pid) {
-		select {
-		case <-time.After(groupInterval):
-		case <-ctx.Done():
-		}
-	}
+	return p.HasEnded() && p.members.await(ctx.Done())
 }
 
-// Signal sends a signal to the group. After Kill it does nothing: another process may have the id by then.
+// Signal sends a signal to all members. After Kill it does nothing: another process may have the id by then.
 func (p *Process) Signal(signal syscall.Signal) {
 	if !p.killed.Load() {
-		_ = syscall.Kill(-p.pid, signal)
+		p.members.signal(signal)
 	}
 }

@@ -1,0 +1,27 @@
+package process
+
+import (
+	"syscall"
+	"time"
+)
+
+// groupInterval is the time between two checks for processes that the command has left. Their end causes no event here.
+const groupInterval = 20 * time.Millisecond
+
+// group is the members of a Process that has only its process group.
+type group int
+
+func (g group) signal(signal syscall.Signal) { _ = syscall.Kill(-int(g), signal) }
+
+func (g group) kill() { g.signal(syscall.SIGKILL) }
+
+func (g group) await(done <-chan struct{}) (haveEnded bool) {
+	for syscall.Kill(-int(g), 0) == nil && len(g.list()) > 0 {
+		select {
+		case <-time.After(groupInterval):
+		case <-done:
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,107 @@
+package reaper
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+	"unsafe"
+)
+
+const (
+	// programScore has the kernel end a program before the sidecar when memory runs out.
+	programScore = "1000"
+	scorePath    = "/proc/self/oom_score_adj"
+	killInterval = 10 * time.Millisecond
+)
+
+func init() {
+	if len(os.Args) > 2 && os.Args[0] == Name {
+		run(os.Args[1], os.Args[2:])
+		syscall.Exit(0)
+	}
+}
+
+func run(path string, argv []string) {
+	program, err := start(path, argv)
+	if errno, isErrno := err.(syscall.Errno); isErrno {
+		tell(-int32(errno))
+		return
+	}
+	ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP) // these may reach all processes of a service
+	tell(int32(program))
+	go killAfterSidecar()
+	for err != syscall.ECHILD {
+		var status syscall.WaitStatus
+		var ended int
+		if ended, err = syscall.Wait4(-1, &status, syscall.WALL, nil); ended == program {
+			tell(int32(status))
+			program = 0 // another process may get its id
+		}
+	}
+}
+
+// start runs on the main thread, whose end sends the parent-death signal.
+func start(path string, argv []string) (pid int, err error) {
+	const setChildSubreaper = 36
+	if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setChildSubreaper, 1, 0); errno != 0 {
+		return 0, errno
+	}
+	syscall.CloseOnExec(Descriptor)
+	files := []uintptr{0, 1, 2}
+	// The runtime may have opened a file with that number, but none that would be inherited.
+	if flags, _, errno := syscall.RawSyscall(syscall.SYS_FCNTL, Descriptor+1, syscall.F_GETFD, 0); errno == 0 && flags == 0 {
+		syscall.CloseOnExec(Descriptor + 1)
+		files = append(files, Descriptor+1)
+	}
+	if own, err := os.ReadFile(scorePath); err == nil && os.WriteFile(scorePath, []byte(programScore), 0) == nil {
+		defer os.WriteFile(scorePath, own, 0)
+	}
+	return syscall.ForkExec(path, argv, &syscall.ProcAttr{
+		Env: os.Environ(), Files: files, Sys: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL},
+	})
+}
+
+func tell(number int32) {
+	_ = syscall.Sendto(Descriptor, (*[NumberSize]byte)(unsafe.Pointer(&number))[:], syscall.MSG_NOSIGNAL, nil) // the sidecar may be gone
+}
+
+// ignore does without os/signal, which is initialized late.
+func ignore(signals ...syscall.Signal) {
+	const ignored, maskSize = 1, 8
+	action := [4]uint64{ignored}
+	for _, signal := range signals {
+		_, _, _ = syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(signal), uintptr(unsafe.Pointer(&action)), 0, maskSize, 0, 0)
+	}
+}
+
+// killAfterSidecar kills all processes once the sidecar has shut its end of the socket down.
+func killAfterSidecar() {
+	for err := error(syscall.EINTR); err == syscall.EINTR; {
+		_, err = syscall.Read(Descriptor, make([]byte, 1))
+	}
+	for ; ; time.Sleep(killInterval) {
+		for _, pid := range Below(os.Getpid()) {
+			_ = syscall.Kill(pid, syscall.SIGKILL)
+		}
+	}
+}
+
+// Below returns the descendants of a process, parents first. While some end, others can be missing.
+func Below(pid int) []int {
+	pids := []int{pid}
+	for i := 0; i < len(pids); i++ {
+		tasks := "/proc/" + strconv.Itoa(pids[i]) + "/task/"
+		threads, _ := os.ReadDir(tasks) // it fails if the process has ended
+		for _, thread := range threads {
+			children, _ := os.ReadFile(tasks + thread.Name() + "/children")
+			for child := range strings.FieldsSeq(string(children)) {
+				if pid, err := strconv.Atoi(child); err == nil {
+					pids = append(pids, pid)
+				}
+			}
+		}
+	}
+	return pids[1:]
+}
