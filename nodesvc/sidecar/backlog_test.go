@@ -25,8 +25,8 @@ func TestFullBacklogMeansWait(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer first.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
+	ctx, cancel := context.WithCancel(t.Context()) // a dial can see a deadline before its context does
+	time.AfterFunc(100*time.Millisecond, cancel)
 	if _, err := dialService(ctx, nil, unixPrefix+path); err == nil || ctx.Err() == nil {
 		t.Errorf("the sidecar has not waited: %v", err)
 	}
