@@ -85,6 +85,7 @@ type RestoreRequest struct {
 	Keys    []string `json:"keys"`              // encoded as in Stead-Key; at most 250, with 32 KiB together
 	As      string   `json:"as,omitempty"`      // another key that gets the state, without alarms; only with one key
 	Replace bool     `json:"replace,omitempty"` // that key may have state, which is replaced
+	Force   bool     `json:"force,omitempty"`   // the files may name the directory of another key than that one
 }
 
 // Validate returns a problem that names the invalid field.
@@ -149,6 +150,7 @@ type Restore struct {
 	Key     string `json:"key"`
 	As      string `json:"as,omitempty"`
 	Replace bool   `json:"replace,omitempty"`
+	Force   bool   `json:"force,omitempty"`
 	Point   string `json:"point"`             // the moment
 	Deletes bool   `json:"deletes,omitempty"` // the key had no state then
 	// Head is where the archive was at the time of the plan; empty: it lacked changes. Digest is of what the restore replaces, at that time.

@@ -33,10 +33,12 @@ const (
 	FileHealed FileWarningKind = "healed"
 	// FileUnwatched is a file or directory in which the sidecar cannot see every write.
 	FileUnwatched FileWarningKind = "unwatched"
+	// FileSavedLate is a file that a key's program saves after it has responded to a write.
+	FileSavedLate FileWarningKind = "saved_late"
 )
 
 // FileWarningKinds lists the kinds of FileWarning, the worst first.
-var FileWarningKinds = []FileWarningKind{FileSetAside, FileDamaged, FileHealed, FileUnwatched, FileUnmatched}
+var FileWarningKinds = []FileWarningKind{FileSetAside, FileDamaged, FileHealed, FileUnwatched, FileSavedLate, FileUnmatched}
 
 // Limits of a FileReport.
 const (

@@ -5,6 +5,7 @@ type KeyCopy struct {
 	From    string `json:"from"`              // encoded as in Stead-Key
 	To      string `json:"to"`                // likewise
 	Replace bool   `json:"replace,omitempty"` // the target may have state, which is lost
+	Force   bool   `json:"force,omitempty"`   // the source's files may name the directory of another key than the target
 }
 
 // Keys returns the decoded keys, or a problem that names the invalid field.

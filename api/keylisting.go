@@ -105,6 +105,7 @@ type KeyProcess struct {
 	PID         int       `json:"pid,omitempty"`
 	Started     time.Time `json:"started,omitzero"`
 	MemoryBytes uint64    `json:"memory_bytes,omitempty"` // resident, without what files back
+	Processes   int       `json:"processes,omitempty"`    // the first one, and all that it has started
 	Crashes     int       `json:"crashes"`                // on this node, as far as it remembers
 }
 

@@ -18,6 +18,7 @@ const (
 	KindSQLiteFiles       Kind = "sqlite+files"        // a sidecar that replicates SQLite files, and a directory of each key
 	KindSQLiteFilesMemory Kind = "sqlite+files+memory" // a sidecar that replicates all three
 	KindPerKey            Kind = "per-key"             // a sidecar that runs a program for each key, and replicates its directory
+	KindPerKeySandbox     Kind = "per-key+sandbox"     // one that runs each in a sandbox
 	KindHooks             Kind = "hooks"               // a sidecar whose service exports and imports slots
 	KindPlain             Kind = "plain"               // a sidecar without state
 	KindGo                Kind = "go"                  // any other program on package nodesvc
@@ -45,10 +46,11 @@ var kinds = map[Kind]kindInfo{
 		"stead sidecar --sqlite --files --memory-state", []State{StateManaged}, "keystate",
 		[]Kind{KindSQLite, KindMemory, KindSQLiteMemory, KindSQLiteFiles},
 	},
-	KindPerKey: {"stead sidecar --per-key", []State{StateManaged}, "directories", nil},
-	KindHooks:  {"stead sidecar --hooks", []State{StateHooks}, "hooks", nil},
-	KindPlain:  {"stead sidecar without state", []State{StateNone}, "", nil},
-	KindGo:     {"a service on the Go SDK", []State{StateManaged, StateHooks, StateNone}, "go", nil},
+	KindPerKey:        {"stead sidecar --per-key", []State{StateManaged}, "directories", nil},
+	KindPerKeySandbox: {"stead sidecar --per-key --sandbox", []State{StateManaged}, "directories", []Kind{KindPerKey}},
+	KindHooks:         {"stead sidecar --hooks", []State{StateHooks}, "hooks", nil},
+	KindPlain:         {"stead sidecar without state", []State{StateNone}, "", nil},
+	KindGo:            {"a service on the Go SDK", []State{StateManaged, StateHooks, StateNone}, "go", nil},
 }
 
 // Validate returns a problem unless this version knows the kind.
@@ -91,6 +93,9 @@ func (k Kind) Reads(other Kind) bool {
 func (k Kind) Serves(other Kind) bool {
 	return k == other || other == KindPlain || slices.Contains(kinds[k].serves, other)
 }
+
+// RunsPrograms reports whether nodes of the kind run a program for each key.
+func (k Kind) RunsPrograms() bool { return k == KindPerKey || k == KindPerKeySandbox }
 
 // Kind returns the kind that the node has named. It is empty for nodes of earlier versions, for programs that register by
 // themselves, and if the entry is not a name.

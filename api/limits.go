@@ -13,6 +13,7 @@ const (
 	LimitedKeysMax      = 10_000        // keys that have limits of their own, or that an operator has suspended
 	LimitedKeyBytesMax  = 2 << 20       // their total length, encoded as in Stead-Key
 	LimitCountMax       = 1_000_000_000 // requests in a rate or a concurrency
+	LimitProcessesMax   = 4096
 	LimitBytesMax       = 1 << 50
 	SuspensionReasonMax = MetaTextMax // bytes
 )
@@ -49,6 +50,8 @@ type Limits struct {
 	Rate        Rate  `json:"rate,omitempty"`        // such as 50/s, 600/m or 1000/h; none: no limit, whatever the default
 	Concurrency int64 `json:"concurrency,omitempty"` // requests in progress; -1: no limit, whatever the default
 	Bytes       int64 `json:"bytes,omitempty"`       // of the key's state; -1: no limit, whatever the default
+	Memory      int64 `json:"memory,omitempty"`      // bytes of the key's program; -1: no limit, whatever the default
+	Processes   int64 `json:"processes,omitempty"`   // of the key's program; -1: no limit, whatever the default
 }
 
 // Or returns the limits that hold for a key whose own limits are l. Where none holds, the field is not set.
@@ -57,6 +60,8 @@ func (l Limits) Or(defaults Limits) Limits {
 		Rate:        cmp.Or(l.Rate, defaults.Rate),
 		Concurrency: max(0, cmp.Or(l.Concurrency, defaults.Concurrency)),
 		Bytes:       max(0, cmp.Or(l.Bytes, defaults.Bytes)),
+		Memory:      max(0, cmp.Or(l.Memory, defaults.Memory)),
+		Processes:   max(0, cmp.Or(l.Processes, defaults.Processes)),
 	}
 	if l.Rate == RateUnlimited {
 		l.Rate = ""
@@ -79,6 +84,8 @@ func (l Limits) String() string {
 	}
 	add("concurrency", l.Concurrency)
 	add("bytes", l.Bytes)
+	add("memory", l.Memory)
+	add("processes", l.Processes)
 	return cmp.Or(strings.Join(parts, ", "), "none")
 }
 
@@ -88,7 +95,8 @@ type Enforcement string
 // The kinds of enforcement.
 const (
 	EnforcesRequests Enforcement = "requests" // rate and concurrency: its service does not know the sizes of keys
-	EnforcesAll      Enforcement = "all"
+	EnforcesAll      Enforcement = "all"      // also bytes
+	EnforcesPrograms Enforcement = "programs" // also memory and processes
 )
 
 // KeyLimits are the limits of one key.
@@ -113,6 +121,8 @@ type LimitChange struct {
 	Rate        *Rate  `json:"rate,omitempty"`
 	Concurrency *int64 `json:"concurrency,omitempty"`
 	Bytes       *int64 `json:"bytes,omitempty"`
+	Memory      *int64 `json:"memory,omitempty"` // this and the next need ProgramsLevel
+	Processes   *int64 `json:"processes,omitempty"`
 }
 
 // Validate returns a problem that names the first invalid field, or nil.
@@ -125,35 +135,42 @@ func (c LimitChange) Validate() *Problem {
 	}
 	set := c.Apply(Limits{})
 	switch count, _ := set.Rate.Parse(); {
-	case c.Rate == nil && c.Concurrency == nil && c.Bytes == nil:
-		return NewProblem(CodeInvalid, "one of rate, concurrency and bytes is required").InField("rate")
+	case c == LimitChange{Key: c.Key, Default: c.Default}:
+		return NewProblem(CodeInvalid, "one of rate, concurrency, bytes, memory and processes is required").InField("rate")
 	case count == 0 && set.Rate != "" && set.Rate != RateUnlimited:
 		return NewProblem(CodeInvalid, "%q is not 1 to %d requests with /s, /m or /h, such as 50/s", Truncate(string(set.Rate)), LimitCountMax).InField("rate")
 	case set.Concurrency < Unlimited || set.Concurrency > LimitCountMax:
 		return NewProblem(CodeInvalid, "%d is not -1 to %d", set.Concurrency, LimitCountMax).InField("concurrency")
 	case set.Bytes < Unlimited || set.Bytes > LimitBytesMax:
 		return NewProblem(CodeInvalid, "%d is not -1 to %d", set.Bytes, int64(LimitBytesMax)).InField("bytes")
+	case set.Memory < Unlimited || set.Memory > LimitBytesMax:
+		return NewProblem(CodeInvalid, "%d is not -1 to %d", set.Memory, int64(LimitBytesMax)).InField("memory")
+	case set.Processes < Unlimited || set.Processes > LimitProcessesMax:
+		return NewProblem(CodeInvalid, "%d is not -1 to %d", set.Processes, LimitProcessesMax).InField("processes")
 	}
 	return nil
 }
 
 // Apply returns the limits after the change.
 func (c LimitChange) Apply(l Limits) Limits {
-	if c.Rate != nil {
-		l.Rate = *c.Rate
+	return Limits{
+		Rate: *cmp.Or(c.Rate, &l.Rate), Concurrency: *cmp.Or(c.Concurrency, &l.Concurrency), Bytes: *cmp.Or(c.Bytes, &l.Bytes),
+		Memory: *cmp.Or(c.Memory, &l.Memory), Processes: *cmp.Or(c.Processes, &l.Processes),
 	}
-	if c.Concurrency != nil {
-		l.Concurrency = *c.Concurrency
-	}
-	if c.Bytes != nil {
-		l.Bytes = *c.Bytes
-	}
-	return l
 }
 
-// ClearLimits returns the change that removes a key's own limits.
+// ClearLimits returns the change that removes a key's own rate, concurrency and bytes. Limits.Clear removes all.
 func ClearLimits(key []byte) LimitChange {
 	return LimitChange{Key: EncodeKey(key), Rate: new(Rate), Concurrency: new(int64), Bytes: new(int64)}
+}
+
+// Clear returns the change that removes the limits of a key that has these. It needs ProgramsLevel only if they do.
+func (l Limits) Clear(key []byte) LimitChange {
+	change := ClearLimits(key)
+	if l.Memory != 0 || l.Processes != 0 {
+		change.Memory, change.Processes = new(int64), new(int64)
+	}
+	return change
 }
 
 // KeySuspension is the body of POST /v1/keys/suspend.

@@ -1,5 +1,8 @@
 package api
 
+// ProgramsLevel is the cluster level from which on the programs of keys can have sandboxes, and limits of memory and processes.
+const ProgramsLevel = 12
+
 // ProgramReport is what a sidecar that runs a program for each key says about these programs.
 type ProgramReport struct {
 	Awake       int    `json:"awake"`        // keys whose programs run

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"time"
 
@@ -144,6 +145,10 @@ type Config struct {
 	// node calls it to copy to a key, or to delete one. It must keep the key's requests out, call change once with a context that holds
 	// the slot (see Node.HoldSlot), and bring the rest in line with the store. isDeletion is false for a copy. Nil: the node calls change.
 	AroundKeyChange func(ctx context.Context, key []byte, isDeletion bool, change func(held context.Context) error) error
+
+	// CheckCopy can refuse the image of another key, see [Keyed], before a copy or a restore gives it to a key. It is not called if the
+	// operator forces that, and may be nil.
+	CheckCopy func(image io.Reader, key []byte) error
 
 	// CreateKey gives a key its first state, for a service whose keys must be created: see [Node.CreateKey]. It may be nil.
 	CreateKey func(ctx context.Context, key []byte) error

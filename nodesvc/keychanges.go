@@ -42,6 +42,18 @@ func (c keyChanger) read(w http.ResponseWriter, r *http.Request, request any) (*
 	return opened, service, c.node.membership.allowKeyRecords(r.Context())
 }
 
+// checkCopy calls Config.CheckCopy.
+func (c keyChanger) checkCopy(image *imageSpool, key []byte, report *changeReport) error {
+	if c.node.config.CheckCopy == nil {
+		return nil
+	}
+	report.begin("checking", image.size)
+	if err := c.node.config.CheckCopy(io.TeeReader(image.reader(), report), key); err != nil {
+		return errors.Join(err, errFinal)
+	}
+	return nil
+}
+
 // around calls change within Config.AroundKeyChange. The context lasting holds the slot, and held also ends when the slot is about to
 // move. change calls mayApply before it appends a record that takes effect: any error from then on becomes outcome_unknown.
 func (c keyChanger) around(ctx context.Context, key []byte, isDeletion bool, change func(held, lasting context.Context, mayApply func()) error) error {

@@ -105,6 +105,11 @@ func (c *keyCopy) run(ctx context.Context) (copied api.KeyCopied, err error) {
 	if err := nodes.Retry(ctx, nodes.View().Slot(c.from), func(node ring.Node) error { return c.pull(ctx, nodes, node) }); err != nil {
 		return copied, errors.Join(keychange.ProblemOf(err), errFinal)
 	}
+	if !c.asked.Force {
+		if err := c.checkCopy(c.image, c.to, c.report); err != nil {
+			return copied, err
+		}
+	}
 	c.report.send(keychange.Event{Image: c.digest})
 	c.report.begin("writing", c.image.size)
 	err = c.around(ctx, c.to, false, c.change)

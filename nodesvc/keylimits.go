@@ -52,12 +52,18 @@ func (l *keyLimiter) minutes(key []byte) []api.KeyMinute { return l.table.Minute
 func (l *keyLimiter) forget(key []byte) { l.table.Forget(key) }
 
 // enforcement returns what a heartbeat says about the limits.
-func (l *keyLimiter) enforcement() api.Enforcement {
-	if l.sizes == nil {
+func (n *Node) enforcement() api.Enforcement {
+	switch {
+	case n.limiter.sizes == nil:
 		return api.EnforcesRequests
+	case n.config.kind().RunsPrograms():
+		return api.EnforcesPrograms
 	}
 	return api.EnforcesAll
 }
+
+// LimitsOf returns the limits that hold for a key.
+func (n *Node) LimitsOf(key []byte) api.Limits { return n.restrictions.ruleOf(key).Limits }
 
 // check refuses a request whose key is suspended, or is too large for it, and counts that.
 func (l *keyLimiter) check(r *http.Request, route Route) *api.Problem {

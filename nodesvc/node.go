@@ -180,7 +180,7 @@ func (n *Node) newMembership() *membership {
 		lost:         newLostPeers(),
 		limits:       n.limits,
 		archive:      n.archive,
-		enforces:     n.limiter.enforcement(),
+		enforces:     n.enforcement(),
 		meter:        n.limiter.meter,
 		alarms:       alarmsReport{read: n.slots.reportAlarms},
 		files:        filesReport{read: n.config.Files},

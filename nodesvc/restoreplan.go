@@ -73,7 +73,7 @@ func (p *restorePlanning) run(ctx context.Context) (any, error) {
 
 // look begins a plan with the present state of the key that this node has: the source, or else the target.
 func (p *restorePlanning) look(ctx context.Context, encoded string) (plan api.RestorePlan, key []byte) {
-	plan = api.RestorePlan{Key: encoded, Restore: &api.Restore{Key: encoded, As: p.asked.As, Replace: p.asked.Replace}}
+	plan = api.RestorePlan{Key: encoded, Restore: &api.Restore{Key: encoded, As: p.asked.As, Replace: p.asked.Replace, Force: p.asked.Force}}
 	key, target, _ := plan.Restore.Keys() // they are valid
 	restore := plan.Restore
 	if source := p.asked.Source; source != nil && source.Restore != nil {

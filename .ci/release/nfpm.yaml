@@ -15,6 +15,9 @@ description: |
 homepage: https://github.com/stead-io/stead
 license: Apache-2.0
 
+# For stead sidecar --sandbox.
+recommends: [bubblewrap]
+
 # The installation runs useradd and groupadd, and the proxy's unit /bin/kill.
 overrides:
   deb:

@@ -56,6 +56,7 @@ func archiveRestoreCommand() *cobra.Command {
 	flags.BoolVar(&f.asked.Undo, "undo", false, "return to just before the key's last restore")
 	flags.StringVar(&f.as, "as", "", "give the state to this other `key`")
 	flags.BoolVar(&f.asked.Replace, "replace", false, "with --as: overwrite that key's state, if it has any")
+	flags.BoolVar(&f.asked.Force, "force", false, "with --as: restore also files that have the path of the source's directory")
 	flags.StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
 	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
 	flags.BoolVar(&f.isDryRun, "dry-run", false, "only show what would happen")
@@ -113,6 +114,8 @@ func (f *archiveRestoreFlags) parse(s *clientCommand, args []string) (err error)
 		return usage("--as, --change, --idempotency-key and --check-change are for one key")
 	case f.asked.Replace && f.as == "":
 		return usage("--replace needs --as")
+	case f.asked.Force && f.as == "":
+		return usage("--force needs --as")
 	case f.as != "":
 		keys, err := encodeKeyArguments([]string{args[0], f.as}, f.isHex)
 		if err != nil {

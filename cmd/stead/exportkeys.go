@@ -50,7 +50,7 @@ func (s *clientCommand) exportsDirectories() (bool, error) {
 	}
 	for _, node := range list.Nodes {
 		switch kind := node.Kind(); {
-		case kind == api.KindPerKey:
+		case kind.RunsPrograms():
 			return true, nil
 		case kind.Serves(api.KindSQLite):
 			return false, nil

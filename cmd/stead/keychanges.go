@@ -33,9 +33,13 @@ example by Ctrl-C, they are undone.`
 
 // keyChangeCommands returns the commands for keys that have programs of their own.
 func keyChangeCommands(o *clientFlags) []*cobra.Command {
-	var all bool
+	var all, force bool
 	create := &cobra.Command{Use: "create KEY...", Short: "Create keys that get a program each", Long: keysCreateLong, Args: cobra.MinimumNArgs(1)}
+	create.Flags().BoolVar(&force, "force", false, "also if a file of the template has the path of the template, or of another key's directory")
 	create.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
+		if force {
+			return s.changeKeys(keys, http.MethodPut, sidecar.KeyPath+"?force=true", args)
+		}
 		return s.changeKeys(keys, http.MethodPut, sidecar.KeyPath, args)
 	})
 	restart := &cobra.Command{Use: "restart {KEY... | --all}", Short: "Restart the programs of such keys", Long: keysRestartLong}

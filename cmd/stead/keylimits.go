@@ -11,18 +11,21 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-const keysLimitLong = `Limit the requests and the size of a key. With --default, set the limits of every key that has none of its own. Nodes enforce
-them, so they hold for all proxies and direct clients. The command returns when the nodes know them.
+const keysLimitLong = `Limit the requests, the size and the program of a key. With --default, set the limits of every key that has none of its own. Nodes
+enforce them, so they hold for all proxies and direct clients. The command returns when the nodes know them.
 
   --rate         further requests get 429 rate_limited. The number is also the burst
   --concurrency  further requests get 429 concurrency_limited. A request counts until its response begins
   --bytes        once the key is this large, its requests get 507 key_full, except reads and DELETE
+  --memory       with --per-key: a program with more is killed, and starts again as after a crash
+  --processes    likewise
 
 A flag that is left out stays as it is. The value "none" means no limit, whatever the default; with "default", the default
 holds for the key again. Without flags, the command shows the limits of the key; without a key, it lists all.`
 
 const keysLimitExample = `  stead keys limit --default --rate 50/s --concurrency 8 --bytes 1GiB
   stead keys limit acme --rate 600/m --bytes none
+  stead keys limit acme --memory 256MiB --processes 64
   stead keys limit acme --clear
   stead keys limit`
 
@@ -35,10 +38,13 @@ const (
 	limitDefault = "default"
 )
 
+// limitNames are in the order of describeLimits.
+var limitNames = []string{"rate", "concurrency", "bytes", "memory", "processes"}
+
 // limitFlags are the flags of stead keys limit.
 type limitFlags struct {
-	rate, concurrency, bytes  string
-	isDefault, isClear, isHex bool
+	rate, concurrency, bytes, memory, processes string
+	isDefault, isClear, isHex                   bool
 }
 
 func keysLimitCommand(o *clientFlags) *cobra.Command {
@@ -51,6 +57,8 @@ func keysLimitCommand(o *clientFlags) *cobra.Command {
 	flags.StringVar(&f.rate, "rate", "", "`requests` per second, minute or hour, such as 50/s, 600/m or 1000/h")
 	flags.StringVar(&f.concurrency, "concurrency", "", "`number` of requests in progress")
 	flags.StringVar(&f.bytes, "bytes", "", "`size` of the key's state, such as 1GiB")
+	flags.StringVar(&f.memory, "memory", "", "`size` of the memory of the key's program, such as 256MiB")
+	flags.StringVar(&f.processes, "processes", "", "`number` of processes of the key's program")
 	flags.BoolVar(&f.isDefault, "default", false, "the limits of every key that has none of its own")
 	flags.BoolVar(&f.isClear, "clear", false, "remove the limits that no other flag sets")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
@@ -62,13 +70,18 @@ func (f *limitFlags) run(s *clientCommand, args []string) error {
 	if err != nil {
 		return err
 	}
-	isChange := change != api.LimitChange{}
+	isChange := f.isClear || change != api.LimitChange{}
 	if f.isDefault && len(args) > 0 || isChange && !f.isDefault && len(args) == 0 {
 		return usage("give either a KEY or --default")
 	}
 	var key []byte
 	if len(args) > 0 {
 		if key, err = parseWholeKey(args[0], f.isHex); err != nil {
+			return err
+		}
+	}
+	if f.isClear {
+		if change, err = f.clearOthers(s, key, change); err != nil {
 			return err
 		}
 	}
@@ -85,6 +98,20 @@ func (f *limitFlags) run(s *clientCommand, args []string) error {
 	return f.show(s, key)
 }
 
+// clearOthers adds the removal of the limits that a change does not set.
+func (f *limitFlags) clearOthers(s *clientCommand, key []byte, set api.LimitChange) (api.LimitChange, error) {
+	list, err := s.Limits(s.command.Context(), key)
+	own := list.Default
+	if !f.isDefault && len(list.Keys) > 0 {
+		own = list.Keys[0].Own
+	}
+	clear := own.Clear(nil)
+	return api.LimitChange{
+		Rate: cmp.Or(set.Rate, clear.Rate), Concurrency: cmp.Or(set.Concurrency, clear.Concurrency), Bytes: cmp.Or(set.Bytes, clear.Bytes),
+		Memory: cmp.Or(set.Memory, clear.Memory), Processes: cmp.Or(set.Processes, clear.Processes),
+	}, err
+}
+
 func (f *limitFlags) show(s *clientCommand, key []byte) error {
 	list, err := s.Limits(s.command.Context(), key)
 	if err != nil {
@@ -94,20 +121,22 @@ func (f *limitFlags) show(s *clientCommand, key []byte) error {
 		list.Keys = []api.KeyLimits{}
 	}
 	return s.print(list, func(t *table) {
-		t.header = []string{"KEY", "RATE", "CONCURRENCY", "BYTES"}
+		t.header = []string{"KEY", "RATE", "CONCURRENCY", "BYTES", "MEMORY", "PROCESSES"}
+		add := func(name string, limits api.KeyLimits) {
+			texts := describeLimits(limits)
+			t.add(name, texts[0], texts[1], texts[2], texts[3], texts[4])
+		}
 		if key == nil {
-			rate, concurrency, bytes := describeLimits(api.KeyLimits{Own: list.Default, Effective: list.Default})
-			t.add("--default", rate, concurrency, bytes)
+			add("--default", api.KeyLimits{Own: list.Default, Effective: list.Default})
 		}
 		for _, limits := range list.Keys {
-			rate, concurrency, bytes := describeLimits(limits)
-			t.add(keyArgument(limits.Key), rate, concurrency, bytes)
+			add(keyArgument(limits.Key), limits)
 		}
 	})
 }
 
 // describeLimits returns the limits that hold for a key, and marks those that are the default.
-func describeLimits(limits api.KeyLimits) (rate, concurrency, bytes string) {
+func describeLimits(limits api.KeyLimits) []string {
 	describe := func(text string, isSet, isOwn bool) string {
 		switch {
 		case !isSet:
@@ -118,33 +147,39 @@ func describeLimits(limits api.KeyLimits) (rate, concurrency, bytes string) {
 		return text
 	}
 	own, holds := limits.Own, limits.Effective
-	return describe(string(holds.Rate), holds.Rate != "", own.Rate != ""),
+	return []string{
+		describe(string(holds.Rate), holds.Rate != "", own.Rate != ""),
 		describe(strconv.FormatInt(holds.Concurrency, 10), holds.Concurrency != 0, own.Concurrency != 0),
-		describe(formatSize(holds.Bytes), holds.Bytes != 0, own.Bytes != 0)
+		describe(formatSize(holds.Bytes), holds.Bytes != 0, own.Bytes != 0),
+		describe(formatSize(holds.Memory), holds.Memory != 0, own.Memory != 0),
+		describe(strconv.FormatInt(holds.Processes, 10), holds.Processes != 0, own.Processes != 0),
+	}
 }
 
 // change returns what the flags change, without saying for which key.
 func (f *limitFlags) change(isGiven func(flag string) bool) (change api.LimitChange, err error) {
-	if f.isClear {
-		change = api.ClearLimits(nil)
-	}
 	if isGiven("rate") {
 		if change.Rate = parseRate(f.rate); change.Rate == nil {
 			return change, usage("--rate %q is not a rate such as 50/s, 600/m or 1000/h, nor none or default", f.rate)
 		}
 	}
-	if isGiven("concurrency") {
-		number := func(text string) (uint64, error) { return strconv.ParseUint(text, 10, 63) }
-		if change.Concurrency = parseLimit(f.concurrency, api.LimitCountMax, number); change.Concurrency == nil {
-			return change, usage("--concurrency %q is not a number from 1 to %d, nor none or default", f.concurrency, api.LimitCountMax)
+	number := func(flag, text string, most uint64) *int64 {
+		limit := parseLimit(text, most, func(text string) (uint64, error) { return strconv.ParseUint(text, 10, 63) })
+		if limit == nil && isGiven(flag) {
+			err = usage("--%s %q is not a number from 1 to %d, nor none or default", flag, text, most)
 		}
+		return limit
 	}
-	if isGiven("bytes") {
-		if change.Bytes = parseLimit(f.bytes, api.LimitBytesMax, humanize.ParseBytes); change.Bytes == nil || strings.Contains(f.bytes, ",") {
-			return change, usage("--bytes %q is not a size from 1B to %s, such as 1GiB, nor none or default", f.bytes, formatSize(api.LimitBytesMax))
+	size := func(flag, text string) *int64 {
+		limit := parseLimit(text, api.LimitBytesMax, humanize.ParseBytes)
+		if limit == nil && isGiven(flag) || strings.Contains(text, ",") {
+			err = usage("--%s %q is not a size from 1B to %s, such as 1GiB, nor none or default", flag, text, formatSize(api.LimitBytesMax))
 		}
+		return limit
 	}
-	return change, nil
+	change.Concurrency, change.Processes = number("concurrency", f.concurrency, api.LimitCountMax), number("processes", f.processes, api.LimitProcessesMax)
+	change.Bytes, change.Memory = size("bytes", f.bytes), size("memory", f.memory)
+	return change, err
 }
 
 // parseRate returns nil for an invalid text. A number alone is per second.

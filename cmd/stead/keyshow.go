@@ -108,17 +108,22 @@ func describeKeyReplica(replica api.KeyReplica) string {
 }
 
 func describeKeyLimits(limits api.Limits) string {
-	size := limits.Bytes
-	if limits.Bytes = 0; size <= 0 {
-		return limits.String()
+	var parts []string
+	for i, text := range describeLimits(api.KeyLimits{Own: limits, Effective: limits.Or(api.Limits{})}) {
+		if text != limitNone {
+			parts = append(parts, limitNames[i]+" "+text)
+		}
 	}
-	return strings.TrimPrefix(limits.String()+", bytes "+formatSize(size), "none, ")
+	return cmp.Or(strings.Join(parts, ", "), limitNone)
 }
 
 func describeKeyProcess(p api.KeyProcess) string {
 	text := "asleep"
 	if p.Awake {
 		text = fmt.Sprintf("awake since %s, pid %d, %s of memory", formatTime(p.Started), p.PID, formatBytes(p.MemoryBytes))
+	}
+	if p.Processes > 1 {
+		text += fmt.Sprintf(" in %d processes", p.Processes)
 	}
 	if p.Crashes > 0 {
 		text += ", crashed " + plural(p.Crashes, "time")

@@ -93,6 +93,13 @@ type ChangeLimits struct {
 	api.LimitChange
 }
 
+func (c ChangeLimits) fieldLevel() int {
+	if c.Memory != nil || c.Processes != nil {
+		return api.ProgramsLevel
+	}
+	return api.KeyOperationsLevel
+}
+
 func (c ChangeLimits) apply(t *txn) *api.Problem {
 	if problem := c.Validate(); problem != nil {
 		return problem

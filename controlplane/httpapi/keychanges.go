@@ -51,6 +51,9 @@ func (g *keyChangeRoutes) copyKey(w http.ResponseWriter, r *http.Request) error 
 	if asked.Replace {
 		cause += " --replace"
 	}
+	if asked.Force {
+		cause += " --force"
+	}
 	entry, err := g.history.begin(w, r, cause, asked.From, asked.To)
 	if err != nil {
 		return err
@@ -114,7 +117,7 @@ func clearLimits(r *http.Request, commands *commandWriter, key []byte) error {
 	if commands.replica.State().LimitsOf(key).Own == (api.Limits{}) {
 		return nil
 	}
-	if _, err := commands.proposer.Propose(r.Context(), fsm.By(actor(r)), fsm.ChangeLimits{LimitChange: api.ClearLimits(key)}); err != nil {
+	if _, err := commands.proposer.Propose(r.Context(), fsm.By(actor(r)), fsm.ChangeLimits{LimitChange: commands.replica.State().LimitsOf(key).Own.Clear(key)}); err != nil {
 		return api.NewProblem(api.CodeAmbiguous, "the key is deleted, but its limits may be left: %v", err).WithNext("stead keys limit KEY --clear")
 	}
 	return nil

@@ -44,7 +44,7 @@ func (g *keyQueryRoutes) requireDatabases() *api.Problem {
 	state := g.replica.State()
 	kinds := state.Kinds()
 	switch {
-	case len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k api.Kind) bool { return k == api.KindPerKey || k.Serves(api.KindSQLite) }):
+	case len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k api.Kind) bool { return k.RunsPrograms() || k.Serves(api.KindSQLite) }):
 		return api.NewProblem(api.CodeUnsupported, "%s; this one is %s", needs, kinds[0].Describe())
 	case state.Settings.State != api.StateManaged:
 		return api.NewProblem(api.CodeUnsupported, "%s; this cluster replicates no state", needs)

@@ -87,7 +87,7 @@ func (g *keyListRoutes) logs(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
-	if kinds := g.replica.State().Kinds(); len(kinds) > 0 && !slices.Contains(kinds, api.KindPerKey) {
+	if kinds := g.replica.State().Kinds(); len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms) {
 		return api.NewProblem(api.CodeUnsupported, "the nodes are of the kind %s: one process has all keys, so its output belongs to no key", kinds[0].Describe()).
 			WithNext("read the log of the key's node; stead keys show KEY names it")
 	}

@@ -1,8 +1,10 @@
 package httpapi
 
 import (
+	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/stead-io/stead/api"
@@ -59,14 +61,28 @@ func (g *limitRoutes) change(w http.ResponseWriter, r *http.Request) error {
 	if problem := command.Validate(); problem != nil {
 		return problem
 	}
-	if command.Apply(api.Limits{}).Bytes > 0 {
-		g.informed.await(r.Context(), g.replica) // a new leader has not heard from the nodes yet
-		if blind := g.informed.enforcing(g.replica.State(), api.EnforcesRequests); len(blind) > 0 {
-			return api.NewProblem(api.CodeUnsupported, "the service of node %s does not know the sizes of keys; nothing was changed", blind[0]).
-				InField("bytes").WithNext("limit only rate and concurrency; a service in Go can implement nodesvc.Keyed")
-		}
+	if err := g.checkEnforced(r.Context(), command.Apply(api.Limits{})); err != nil {
+		return err
 	}
 	return g.propose(w, r, command)
+}
+
+// checkEnforced refuses limits that a node cannot enforce.
+func (g *limitRoutes) checkEnforced(ctx context.Context, set api.Limits) error {
+	limitsPrograms := set.Memory > 0 || set.Processes > 0
+	if set.Bytes > 0 || limitsPrograms {
+		g.informed.await(ctx, g.replica) // a new leader has not heard from the nodes yet
+	}
+	enforcing := func(what api.Enforcement) []api.NodeID { return g.informed.enforcing(g.replica.State(), what) }
+	if blind := enforcing(api.EnforcesRequests); set.Bytes > 0 && len(blind) > 0 {
+		return api.NewProblem(api.CodeUnsupported, "the service of node %s does not know the sizes of keys; nothing was changed", blind[0]).
+			InField("bytes").WithNext("limit only rate and concurrency; a service in Go can implement nodesvc.Keyed")
+	}
+	if blind := slices.Concat(enforcing(""), enforcing(api.EnforcesRequests), enforcing(api.EnforcesAll)); limitsPrograms && len(blind) > 0 {
+		return api.NewProblem(api.CodeUnsupported, "node %s cannot limit the memory and processes of a key; nothing was changed", blind[0]).
+			WithNext("all nodes must be sidecars of this version with --per-key")
+	}
+	return nil
 }
 
 // suspend answers POST /v1/keys/suspend.

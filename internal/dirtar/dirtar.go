@@ -12,13 +12,14 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
 
 // Header returns the header of a file. Equal files have equal headers, even with different owners. link is the target of a symbolic link.
 func Header(name string, mode fs.FileMode, modified time.Time, size int64, link string) *tar.Header {
-	h := &tar.Header{Name: name, Mode: int64(mode.Perm()), ModTime: modified, Format: tar.FormatPAX}
+	h := &tar.Header{Name: name, Mode: int64(Bits(KeptMode(mode))), ModTime: modified, Format: tar.FormatPAX}
 	switch {
 	case mode.IsDir():
 		h.Typeflag, h.Name = tar.TypeDir, name+"/"
@@ -56,7 +57,7 @@ func writeEntries(archive *tar.Writer, root *os.Root, dir string) error {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if n := len(name) - len("-shm"); n > 0 && name[n:] == "-shm" && slices.Contains(names, name[:n]+"-wal") {
+		if base, is := strings.CutSuffix(name, "-shm"); is && slices.Contains(names, base+"-wal") && isDatabase(root, path.Join(dir, base)) {
 			continue
 		}
 		if err := writeEntry(archive, root, path.Join(dir, name)); err != nil {
@@ -64,6 +65,18 @@ func writeEntries(archive *tar.Writer, root *os.Root, dir string) error {
 		}
 	}
 	return nil
+}
+
+func isDatabase(root *os.Root, name string) bool {
+	const mark = "SQLite format 3\x00"
+	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	head := make([]byte, len(mark))
+	_, err = file.ReadAt(head, 0)
+	return err == nil && string(head) == mark
 }
 
 func writeEntry(archive *tar.Writer, root *os.Root, name string) error {
@@ -169,8 +182,9 @@ func extractEntry(root *os.Root, h *tar.Header, content io.Reader) error {
 	}
 }
 
+// setAttributes is for a path that root has made, so no link leads from it to outside.
 func setAttributes(root *os.Root, h *tar.Header) error {
-	return errors.Join(root.Chtimes(h.Name, time.Time{}, h.ModTime), root.Chmod(h.Name, fs.FileMode(h.Mode).Perm()))
+	return SetAttributes(root.Name()+"/"+h.Name, KeptMode(h.FileInfo().Mode()), h.ModTime)
 }
 
 // RemoveAll is os.RemoveAll, also for directories that are read-only.

@@ -26,8 +26,8 @@ func TestRoundTrip(t *testing.T) {
 	from, to := t.TempDir()+"/from", t.TempDir()+"/to"
 	defer func() { check(t, RemoveAll(from), RemoveAll(to)) }()
 	check(t, os.MkdirAll(from+"/locked/empty", 0o750), os.Mkdir(to, 0o700))
-	for _, name := range []string{".secret", "a.db", "a.db-shm", "a.db-wal", "b-shm", "locked/page"} {
-		check(t, os.WriteFile(filepath.Join(from, name), []byte(name), 0o640))
+	for _, name := range []string{".secret", "a.db", "a.db-shm", "a.db-wal", "b-shm", "b-wal", "locked/page"} {
+		check(t, os.WriteFile(filepath.Join(from, name), []byte("SQLite format 3\x00"+name), 0o640))
 	}
 	check(t, os.Symlink("../.secret", from+"/locked/link"), syscall.Mkfifo(from+"/pipe", 0o600),
 		os.Chtimes(from+"/locked", time.Time{}, time.Unix(1e9, 123)), os.Chmod(from+"/locked", 0o500))
@@ -41,10 +41,10 @@ func TestRoundTrip(t *testing.T) {
 		names = append(names, name)
 		return err
 	}))
-	if want := strings.Fields(". .secret a.db a.db-wal b-shm locked locked/empty locked/link locked/page"); !slices.Equal(names, want) {
+	if want := strings.Fields(". .secret a.db a.db-wal b-shm b-wal locked locked/empty locked/link locked/page"); !slices.Equal(names, want) {
 		t.Errorf("got %q, want %q", names, want)
 	}
-	if content, err := os.ReadFile(to + "/locked/link"); string(content) != ".secret" {
+	if content, err := os.ReadFile(to + "/locked/link"); string(content) != "SQLite format 3\x00.secret" {
 		t.Errorf("%q, %v", content, err)
 	}
 }

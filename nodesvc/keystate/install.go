@@ -32,6 +32,24 @@ func (s *Store) Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]
 	})
 }
 
+// EachPage calls do for the pages of the directory in an image, in their order. Those of the Index come first.
+func EachPage(image io.Reader, do func(id FileID, number uint32, page []byte) error) error {
+	in := &imageReader{from: image}
+	m, err := in.readManifest()
+	for block := []byte(nil); err == nil; {
+		if block, err = in.readField(block[:0], 2*blockSize); err != nil || len(block) == 0 {
+			break
+		}
+		err = eachPage(block, func(index, number uint32, page []byte) error {
+			if int(index) >= len(m.files) || !isFileName(m.files[index].name) {
+				return nil
+			}
+			return do(FileID(readNumber([]byte(m.files[index].name[len(fileMark):]))), number, page)
+		})
+	}
+	return err
+}
+
 // installer makes the records of an image.
 type installer struct {
 	store *Store
@@ -62,20 +80,9 @@ func (i *installer) install(image io.Reader) error {
 	return nil
 }
 
-func (i *installer) readManifest(in *imageReader) error {
-	mark, err := in.read(nil, len(imageMark))
-	if err != nil {
+func (i *installer) readManifest(in *imageReader) (err error) {
+	if i.manifest, err = in.readManifest(); err != nil {
 		return err
-	} else if string(mark) != imageMark {
-		return errImage
-	}
-	raw, err := in.readField(nil, manifestMax)
-	if err != nil {
-		return err
-	}
-	var ok bool
-	if i.manifest, ok = readManifest(&decoder{rest: raw}); !ok {
-		return errImage
 	}
 	if i.value != nil {
 		if _, err := unpackValue(i.value); err != nil {
@@ -142,6 +149,24 @@ func (i *installer) checkPage(index, number uint32, page []byte) error {
 type imageReader struct {
 	from io.Reader
 	sum  uint32
+}
+
+func (r *imageReader) readManifest() (m manifest, err error) {
+	mark, err := r.read(nil, len(imageMark))
+	if err != nil {
+		return m, err
+	} else if string(mark) != imageMark {
+		return m, errImage
+	}
+	raw, err := r.readField(nil, manifestMax)
+	if err != nil {
+		return m, err
+	}
+	m, ok := readManifest(&decoder{rest: raw})
+	if !ok {
+		return m, errImage
+	}
+	return m, nil
 }
 
 // read appends so many bytes to dst.

@@ -205,6 +205,8 @@ func (c Config) validateService() error {
 // kind returns the kind of service with which the node registers.
 func (c Config) kind() api.Kind {
 	switch {
+	case c.PerKey != nil && c.PerKey.Sandbox:
+		return api.KindPerKeySandbox
 	case c.PerKey != nil:
 		return api.KindPerKey
 	case c.Hooks:

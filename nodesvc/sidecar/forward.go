@@ -42,6 +42,9 @@ func newForwarder(address string, names *resolver.Resolver) *forwarder {
 		target: upstream.Target{Address: address},
 		transport: h1.New(h1.Config{
 			Dial: func(ctx context.Context, to upstream.Target) (net.Conn, error) {
+				if to.Address != address {
+					return dialProgram(ctx, names, to.Address)
+				}
 				return dialService(ctx, names, to.Address)
 			},
 			IdleMax: idleUpstreamMax, IdleTimeout: idleTimeout, CloseAfterError: true,

@@ -26,7 +26,7 @@ const (
 // there are only those that list slots and copy directories.
 //
 //	GET    /.stead/keys?slot=N       the keys of a slot, from its primary; without a slot, those that are awake on this node
-//	PUT    /.stead/key?key=K         creates a key
+//	PUT    /.stead/key?key=K         creates a key; with force=true, also from a template that names its own directory
 //	DELETE /.stead/key?key=K         deletes it
 //	GET    /.stead/key/files?key=K   its directory, as a tar archive
 //	PUT    /.stead/key/files?key=K   creates it from an archive; with replace=true, also if it exists; with dry_run=true, only checks
@@ -114,7 +114,7 @@ func (s *Sidecar) listKeys(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Sidecar) createKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
-	return "created", s.programs.Create(r.Context(), key)
+	return "created", s.programs.Create(r.Context(), key, r.URL.Query().Get("force") == "true")
 }
 
 func (s *Sidecar) deleteKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {

@@ -113,7 +113,7 @@ func readKeyOrder(r *http.Request) (order keyOrder, _ *api.Problem) {
 // createProgramKey is nodesvc.Config.CreateKey. The node may call it before the programs are open.
 func (s *Sidecar) createProgramKey(ctx context.Context, key []byte) error {
 	if programs := s.reported.Load(); programs != nil {
-		return programs.Create(ctx, key)
+		return programs.Create(ctx, key, false)
 	}
 	return api.NewProblem(api.CodeNoRing, "the node is starting")
 }

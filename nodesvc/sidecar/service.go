@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/resolver"
+	"github.com/stead-io/stead/nodesvc/internal/process"
 )
 
 // Limits of connections to the service. Responses have no deadline of the sidecar, only that of their request.
@@ -52,14 +53,26 @@ func serviceHost(address string) string {
 func dialService(ctx context.Context, names *resolver.Resolver, address string) (net.Conn, error) {
 	dialer := net.Dialer{Timeout: dialTimeout}
 	if path, isUnix := strings.CutPrefix(address, unixPrefix); isUnix {
-		for {
-			// Where TCP waits for room in the backlog, a Unix socket returns EAGAIN.
-			if conn, err := dialer.DialContext(ctx, "unix", path); !errors.Is(err, syscall.EAGAIN) || !passes(ctx, backlogPause, nil) {
-				return conn, err
-			}
-		}
+		return awaitBacklog(ctx, func() (net.Conn, error) { return dialer.DialContext(ctx, "unix", path) })
 	}
 	return names.Dial(ctx, address, func(ctx context.Context, address string) (net.Conn, error) {
 		return dialer.DialContext(ctx, "tcp", address)
 	})
+}
+
+// dialProgram connects to the program of a key.
+func dialProgram(ctx context.Context, names *resolver.Resolver, address string) (net.Conn, error) {
+	if path, isUnix := strings.CutPrefix(address, unixPrefix); isUnix {
+		return awaitBacklog(ctx, func() (net.Conn, error) { return process.DialSocket(ctx, path) })
+	}
+	return dialService(ctx, names, address)
+}
+
+// awaitBacklog dials a Unix socket, which returns EAGAIN where TCP waits for room in the backlog.
+func awaitBacklog(ctx context.Context, dial func() (net.Conn, error)) (net.Conn, error) {
+	for {
+		if conn, err := dial(); !errors.Is(err, syscall.EAGAIN) || !passes(ctx, backlogPause, nil) {
+			return conn, err
+		}
+	}
 }

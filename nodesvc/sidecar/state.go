@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -31,7 +32,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	if s.config.PerKey != nil {
 		s.openWarnings(config)
 		s.checker.problem = nil // the programs of keys do not count for the node's health
-		config.Programs, config.CreateKey = s.programReport, s.createProgramKey
+		config.Programs, config.CreateKey, config.CheckCopy = s.programReport, s.createProgramKey, keydir.CheckCopy
 	}
 	if s.config.SQLite != "" {
 		s.openWarnings(config)

@@ -51,6 +51,8 @@ func (l *limitedLog) write(w api.FileWarning, now time.Time) bool {
 	message := "a file is not replicated"
 	if w.Kind == api.FileHealed {
 		message = "a write that was missed is replicated now"
+	} else if w.Kind == api.FileSavedLate {
+		message = "a key's program saves after it has responded"
 	}
 	l.logger.Warn(message, "kind", w.Kind, "path", w.Path, "kept_at", w.KeptAt, "reason", w.Reason, "remedy", w.Remedy)
 	return true

@@ -153,7 +153,7 @@ func (s *auditStep) compare(name string) (isDone bool, err error) {
 	case info.Mode().IsRegular() && wanted.kind.hasContent():
 		return s.compareFile(wanted.entry, info)
 	}
-	if target, err := s.root.Readlink(name); err == nil && target == strings.Replace(wanted.target, rootMark, s.path, 1) {
+	if target, err := s.root.Readlink(name); err == nil && s.host.storedTarget(s.path, target) == wanted.target {
 		return true, nil
 	}
 	return false, &audit.Difference{What: "the replicas do not have it"}
@@ -179,7 +179,7 @@ func (s *auditStep) compareFile(wanted entry, info fs.FileInfo) (isDone bool, er
 	name := wanted.path
 	known, now := s.stamps.files[name], stampFor(wanted.kind, s.path+"/"+name, info)
 	switch {
-	case s.appended[name] && s.isRunning: // it is declared to have no overwrites
+	case s.appended[name] && s.isRunning: // no cut has looked for overwrites yet
 		return true, nil
 	case info.Mode().Perm() != wanted.mode:
 		return false, &audit.Difference{What: "its permissions differ from those of the replicas"}
@@ -274,8 +274,10 @@ func (d *Directory) unmark(name string, file *os.File) {
 // outlasts a cut, and no event explains it.
 func (s *auditStep) judge(name string, difference *audit.Difference) (isDone bool, err error) {
 	f, wanted := &s.file, s.index.entries[name].entry
-	if s.writers[name] != nil { // it may change without events, so each cut reads all of it
-		return true, s.cut()
+	if s.writers[name] != nil { // it may change without events, so each cut reads all of it unless it rests
+		if info, err := s.root.Lstat(name); err != nil || stampOf(info) != s.rested[name] {
+			return true, s.cut()
+		}
 	}
 	if !s.isProven && (f.suspectedAt.IsZero() || f.suspect != wanted) || s.isMarked(name) {
 		f.suspect, f.suspectedAt = wanted, time.Now()
@@ -321,7 +323,7 @@ func (d *Directory) isMarked(name string) bool {
 // heal has a cut compare all of a path with the store, as if it had never seen it.
 func (s *auditStep) heal(wanted entry, name string, difference *audit.Difference) error {
 	delete(s.hashes, wanted.id)
-	s.swapUnanswered(true) // no request can be told of an undo
+	s.swapUnanswered(".") // no request can be told of an undo
 	s.addMark(".", markNamed)
 	s.addMark(name, markLost)
 	err := s.cut()

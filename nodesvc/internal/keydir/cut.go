@@ -13,6 +13,8 @@ import (
 const (
 	// freezeAfter is after how many passes the program is stopped, so that a pass can find nothing new.
 	freezeAfter = 5
+	// slowPass is how long a pass, except the first, may take to find something, before the program is stopped at once.
+	slowPass = 100 * time.Millisecond
 	// waitPause is the time between two passes while a file is half written.
 	waitPause = 500 * time.Microsecond
 	// A cut gives up after passesMax passes, but not before timeMax.
@@ -51,7 +53,9 @@ type Cut struct {
 	Program Program
 	// IsFirst says that the program has just become ready. What it has open for writing now, it keeps open.
 	IsFirst bool
-	Origin  Origin
+	// MayLag says that a request may be writing, and that the cut is for no response to such a request. See writer.go.
+	MayLag bool
+	Origin Origin
 }
 
 // Each yields records as nodesvc.Node.UpdateParts takes them.
@@ -96,6 +100,8 @@ type version struct {
 
 	hashes        []uint64 // of a plain file
 	isOverwritten bool     // and it lacks some of its former bytes
+	lags          bool     // only its end was read
+	restsAt       stamp    // zero: it does not rest
 	database      databaseVersion
 }
 
@@ -105,7 +111,7 @@ type version struct {
 func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 	c := d.newCut(how)
 	d.host.watches.Drain()
-	wasUnanswered := d.swapUnanswered(false)
+	unanswered := d.swapUnanswered("")
 	if how.Program == nil {
 		d.addMark(".", markNamed)
 	}
@@ -119,8 +125,8 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 		for name, m := range c.taken {
 			d.addMark(name, m)
 		}
-		if wasUnanswered {
-			d.swapUnanswered(true)
+		if unanswered != "" {
+			d.swapUnanswered(unanswered)
 		}
 	}
 	if errors.Is(err, keystate.ErrStale) {
@@ -154,11 +160,12 @@ func (c *cut) capture() error {
 	defer freeze(false)
 	for began, passes, restless := time.Now(), 0, 0; ; passes++ {
 		c.isChanged, c.isWaiting = false, false
+		passBegan := time.Now()
 		if err := c.pass(passes == 0); err != nil {
 			return err
 		}
 		switch {
-		case !c.isChanged && !c.isWaiting:
+		case !c.isChanged && !c.isWaiting && !c.catchUp():
 			return c.checkRoot()
 		case passes > passesMax && time.Since(began) > timeMax:
 			return ErrRestless
@@ -167,7 +174,7 @@ func (c *cut) capture() error {
 			time.Sleep(waitPause)
 		default:
 			restless++
-			freeze(restless >= freezeAfter)
+			freeze(isFrozen || restless >= freezeAfter || restless > 1 && time.Since(passBegan) > slowPass)
 		}
 	}
 }
@@ -270,7 +277,7 @@ func (c *cut) replicate() (isChanged bool, err error) {
 // draft returns the change of the index, and has the pages deleted that no path has any more.
 func (c *cut) draft() (*draft, error) {
 	c.noteParents()
-	draft, count := c.index.newDraft(c.lastID, c.Origin), len(c.index.entries)
+	draft, count := c.index.newDraft(c.form(), c.lastID, c.Origin), len(c.index.entries)
 	for name, v := range c.next {
 		old, existed := c.index.entries[name]
 		if v.entry == old.entry || v.kind == kindNone && !existed {
@@ -295,6 +302,14 @@ func (c *cut) draft() (*draft, error) {
 		return nil, &Refusal{".", fmt.Errorf("it has more than %d files", FilesMax), "keep fewer, or leave some out with --exclude"}
 	}
 	return draft, draft.check()
+}
+
+// form returns that of the index after the cut. Only an import takes a directory out of the sandbox.
+func (c *cut) form() byte {
+	if c.host.config.Alias != "" || c.IsSandboxed() && c.Origin == (Origin{}) {
+		return formSandboxed
+	}
+	return formPlain
 }
 
 // deleteTransient has the staged pages deleted of files that came and went during the cut.

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
@@ -52,18 +51,13 @@ type Directory struct {
 	hashes   map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
 	watches  map[string]*dirwatch.Watch
 	writers  map[string]*writer // of the plain files that are open for writing
+	rested   map[string]stamp   // see writer.go
 	opaque   map[string]bool    // files that look like databases, and have to be replicated byte by byte
-	appended map[string]bool    // append-only files of which only the end was read
+	appended map[string]bool    // files of which only the end was read
 	slow     map[string]bool    // files that the log has named for their cost
 
 	isUnaudited atomic.Bool // a round has not ended
 	events
-}
-
-// writer says that a file is open for writing.
-type writer struct {
-	since     time.Time
-	isLasting bool // the program keeps it open, so no cut waits for its close
 }
 
 // Place makes a key's directory equal to the store, and begins to watch it. It is empty if the store has none. The caller calls Close.
@@ -85,7 +79,7 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 		host: h, slot: slot, key: key, path: p.data, restores: restores, index: p.stored.index, stamps: p.stamps,
 		hashes: make(map[keystate.FileID][]uint64), watches: make(map[string]*dirwatch.Watch), writers: make(map[string]*writer),
 		opaque: make(map[string]bool), appended: make(map[string]bool), slow: make(map[string]bool),
-		events: newEvents(p.stored.index.version),
+		rested: make(map[string]stamp), events: newEvents(p.stored.index.version),
 	}
 	if d.root, err = os.OpenRoot(d.path); err != nil {
 		return nil, err
@@ -133,6 +127,9 @@ func (d *Directory) watchAll() (err error) {
 
 // Path returns the path of the directory.
 func (d *Directory) Path() string { return d.path }
+
+// IsSandboxed reports whether the directory was written in a sandbox. No cut runs.
+func (d *Directory) IsSandboxed() bool { return d.index.form == formSandboxed }
 
 // Check returns ErrOutdated unless the store has what the directory was placed with, or its last cut.
 func (d *Directory) Check() error {

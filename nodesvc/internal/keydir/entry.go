@@ -4,9 +4,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"io/fs"
+	"math"
 	"path"
 	"path/filepath"
+	"time"
 
+	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -35,8 +38,8 @@ func (k kind) hasContent() bool { return k == kindPlain || k == kindDatabase }
 type entry struct {
 	path     string
 	kind     kind
-	mode     fs.FileMode // permission bits
-	modified int64       // nanoseconds since 1970
+	mode     fs.FileMode // see dirtar.KeptMode
+	modified int64       // nanoseconds since 1970; see modifiedAt
 	size     int64
 	id       keystate.FileID // an empty file has one, and no pages
 	tag      uint64          // is random, and another one after each change of the content
@@ -51,11 +54,21 @@ const entryNumbersSize = 1 + 2 + 5*8
 
 var errIndex = errors.New("the index of the key's directory is malformed, or one of another version")
 
+// modifiedAt returns the time of modification. The number overflows in 2262, and file systems have no times before 1901, so those
+// numbers stand for the years up to 2485.
+func (e entry) modifiedAt() time.Time {
+	at := time.Unix(0, e.modified)
+	if at.Unix() < math.MinInt32 {
+		return at.Add(math.MaxInt64).Add(math.MaxInt64).Add(2)
+	}
+	return at
+}
+
 func (e entry) append(dst []byte) []byte {
 	order := binary.BigEndian
 	dst = order.AppendUint16(dst, uint16(2+len(e.path)+entryNumbersSize+len(e.target)))
 	dst = append(order.AppendUint16(dst, uint16(len(e.path))), e.path...)
-	dst = order.AppendUint16(append(dst, byte(e.kind)), uint16(e.mode))
+	dst = order.AppendUint16(append(dst, byte(e.kind)), dirtar.Bits(e.mode))
 	for _, number := range [...]uint64{uint64(e.modified), uint64(e.size), uint64(e.id), e.tag, e.links} {
 		dst = order.AppendUint64(dst, number)
 	}
@@ -79,7 +92,7 @@ func readEntry(raw []byte) (entry, error) {
 	}
 	number := func(i int) uint64 { return binary.BigEndian.Uint64(rest[3+8*i:]) }
 	e := entry{
-		path: string(name), kind: kind(rest[0]), mode: fs.FileMode(binary.BigEndian.Uint16(rest[1:])).Perm(), modified: int64(number(0)),
+		path: string(name), kind: kind(rest[0]), mode: dirtar.ModeOf(binary.BigEndian.Uint16(rest[1:])), modified: int64(number(0)),
 		size: int64(number(1)), id: keystate.FileID(number(2)), tag: number(3), links: number(4), target: string(rest[entryNumbersSize:]),
 	}
 	if !isPath(e.path) || e.kind == kindNone || e.kind > kindLink || e.size < 0 || e.kind.hasContent() != (e.id != keystate.Index) {

@@ -6,6 +6,7 @@ import (
 	"path"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -32,23 +33,38 @@ const versionPending = math.MaxUint64
 
 // events are what has happened in a directory since the last cut.
 type events struct {
-	changed chan struct{}
+	changed, changedUnasked chan struct{}
 
 	// Events are handled with the lock of the watches, so none of their methods is called with this one, nor one of a dbfile.File.
-	mu           sync.Mutex
-	marks        map[string]mark
-	databases    map[string]*database
-	version      uint64 // of the index in the store
-	requests     int    // that wait for their responses
-	isUnanswered bool   // a change came while there were none
+	mu         sync.Mutex
+	marks      map[string]mark
+	databases  map[string]*database
+	version    uint64 // of the index in the store
+	requests   int    // that wait for their responses
+	unanswered string // the last path that has changed while there were none
+	changedAt  time.Time
 }
 
 func newEvents(version uint64) events {
-	return events{changed: make(chan struct{}, 1), marks: make(map[string]mark), databases: make(map[string]*database), version: version}
+	return events{
+		changed: make(chan struct{}, 1), changedUnasked: make(chan struct{}, 1), marks: make(map[string]mark),
+		databases: make(map[string]*database), version: version,
+	}
 }
 
 // Changed returns a channel that has a value after an event.
 func (d *Directory) Changed() <-chan struct{} { return d.changed }
+
+// ChangedUnasked returns a channel that has a value after a change of which Unanswered tells.
+func (d *Directory) ChangedUnasked() <-chan struct{} { return d.changedUnasked }
+
+// ChangedAt returns when the last change was noticed.
+func (d *Directory) ChangedAt() time.Time {
+	d.host.watches.Drain()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.changedAt
+}
 
 // AddRequests counts requests that wait for the program's response. Changes during one of them may be its own.
 func (d *Directory) AddRequests(count int) {
@@ -58,13 +74,13 @@ func (d *Directory) AddRequests(count int) {
 	d.requests += count
 }
 
-// HasUnanswered reports whether a change that is not replicated was made while no request was waiting, so that no client can be told
-// of its loss.
-func (d *Directory) HasUnanswered() bool {
+// Unanswered returns a path with a change that is not replicated, and was made while no request was waiting, so that no client can be
+// told of its loss. It is empty if there is none.
+func (d *Directory) Unanswered() string {
 	d.host.watches.Drain()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.isUnanswered
+	return d.unanswered
 }
 
 // watch begins to watch a directory, and returns it open. What is listed afterwards is complete, or has events.
@@ -110,9 +126,18 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 		d.marks[base] |= markJournaled
 	}
 	d.marks[name] |= m
-	d.isUnanswered = d.isUnanswered || isChange && d.requests == 0
+	notify(d.changed)
+	if isChange {
+		if d.changedAt = time.Now(); d.requests == 0 {
+			d.unanswered = name
+			notify(d.changedUnasked)
+		}
+	}
+}
+
+func notify(to chan struct{}) {
 	select {
-	case d.changed <- struct{}{}:
+	case to <- struct{}{}:
 	default:
 	}
 }
@@ -165,11 +190,11 @@ func (d *Directory) forgetOpen(name string) {
 	}
 }
 
-// swapUnanswered sets what HasUnanswered returns, and returns what it was.
-func (d *Directory) swapUnanswered(is bool) (was bool) {
+// swapUnanswered sets what Unanswered returns, and returns what it was.
+func (d *Directory) swapUnanswered(is string) (was string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	was, d.isUnanswered = d.isUnanswered, is
+	was, d.unanswered = d.unanswered, is
 	return was
 }
 

@@ -33,10 +33,15 @@ const (
 	nameMax = 100
 )
 
+// RootName is the last name in Config.Root, if each key has a program.
+const RootName = "keys"
+
 // Config configures a Host.
 type Config struct {
 	Root  string // has the directories of all keys, as SLOT/KEY/data; absolute
 	Aside string // directory for files whose bytes the replicas do not have
+	// Alias is the path at which each program finds its directory, if it runs in a sandbox.
+	Alias string
 	// Locate returns the path of a key's directory if one service has all of them, see shared.go. Root then has only their stamps.
 	Locate func(key []byte) string
 	// Scratch is a directory on the mount of these paths, for files that are not whole yet.
@@ -60,6 +65,9 @@ type Host struct {
 	gone    map[api.Slot]bool // at the last Sweep
 	opened  sync.Map          // key → its *Directory
 	marks   sync.Map          // key → map[string]dbfile.Mark: where the logs were that a service has kept open while the key sleeps
+	copies  sync.Map          // key → *copies
+
+	stampsMappings func() bool // whether files can rest, see writer.go
 
 	mu       sync.Mutex
 	logged   map[*dbfile.File]bool // whose logs were written, and are not followed yet
@@ -81,6 +89,7 @@ func Open(config Config) (*Host, error) {
 		return nil, fmt.Errorf("cannot keep directories in %s: %w", checked, err)
 	}
 	h := &Host{config: config, seed: maphash.MakeSeed(), logged: make(map[*dbfile.File]bool), restores: make(map[api.Slot]uint64)}
+	h.stampsMappings = sync.OnceValue(func() bool { return stampsMappings(checked) })
 	if h.watches, err = dirwatch.NewSet(); err != nil {
 		return nil, err
 	}
@@ -130,9 +139,13 @@ func (h *Host) Close() {
 	_ = h.watches.Close() // nothing is lost by an error
 }
 
-// baseOf returns the directory that has a key's directory and its stamps. Its name has only letters, digits and "-._%~", which need no
-// quotes anywhere.
+// baseOf returns the directory that has a key's directory and its stamps.
 func (h *Host) baseOf(slot api.Slot, key []byte) string {
+	return filepath.Join(h.config.Root, strconv.Itoa(int(slot)), directoryName(key))
+}
+
+// directoryName returns a name with only letters, digits and "-._%~", which need no quotes anywhere.
+func directoryName(key []byte) string {
 	name := strings.NewReplacer("+", "%20", "~", "%7E").Replace(url.QueryEscape(string(key)))
 	if rest, isHidden := strings.CutPrefix(name, "."); isHidden {
 		name = "%2E" + rest
@@ -141,7 +154,7 @@ func (h *Host) baseOf(slot api.Slot, key []byte) string {
 		sum := sha256.Sum256(key)
 		name = name[:nameMax] + "~" + hex.EncodeToString(sum[:16])
 	}
-	return filepath.Join(h.config.Root, strconv.Itoa(int(slot)), name)
+	return name
 }
 
 // Slots returns the slots of which the node has directories.

@@ -17,9 +17,12 @@ import (
 //
 //	page 1   form u8 | tag u64 | last id u64 | origin, 32 bytes
 //	others   entries in any order, then zeros
+const pageSize = 4096
+
+// Forms of an index. They differ only in who may use the directory.
 const (
-	pageSize  = 4096
-	indexForm = 1
+	formPlain     = 1
+	formSandboxed = 2 // its files may name Config.Alias. Nodes below api.ProgramsLevel refuse it
 )
 
 // Origin is the SHA-256 of the archive from which a directory was made. It is zero once the directory has changed.
@@ -27,6 +30,7 @@ type Origin [32]byte
 
 // head is the first page of the index.
 type head struct {
+	form   byte
 	tag    uint64 // is random, and another one after each cut
 	lastID keystate.FileID
 	origin Origin
@@ -57,11 +61,11 @@ func readIndex(stored *keystate.Directory) (*index, error) {
 	}
 	defer file.Close()
 	page := make([]byte, pageSize)
-	if err := file.ReadPage(1, page); err != nil || page[0] != indexForm {
+	if err := file.ReadPage(1, page); err != nil || page[0] != formPlain && page[0] != formSandboxed {
 		return nil, errors.Join(errIndex, err)
 	}
 	x.version = file.Version()
-	x.head = head{binary.BigEndian.Uint64(page[1:]), keystate.FileID(binary.BigEndian.Uint64(page[9:])), Origin(page[17:])}
+	x.head = head{page[0], binary.BigEndian.Uint64(page[1:]), keystate.FileID(binary.BigEndian.Uint64(page[9:])), Origin(page[17:])}
 	for number := uint32(2); number <= file.PageCount(); number++ {
 		if err := file.ReadPage(number, page); err != nil {
 			return nil, err
@@ -105,9 +109,10 @@ type draft struct {
 	entries map[string]listed
 }
 
-func (x *index) newDraft(lastID keystate.FileID, origin Origin) *draft {
+func (x *index) newDraft(form byte, lastID keystate.FileID, origin Origin) *draft {
 	return &draft{
-		head: head{rand.Uint64(), lastID, origin}, base: x, pages: make(map[int][]byte), count: len(x.pages), entries: make(map[string]listed),
+		head: head{form, rand.Uint64(), lastID, origin}, base: x, pages: make(map[int][]byte), count: len(x.pages),
+		entries: make(map[string]listed),
 	}
 }
 
@@ -196,7 +201,7 @@ func (d *draft) ReadPage(number uint32, dst []byte) error {
 		copy(dst, d.page(int(number-2)))
 		return nil
 	}
-	raw := binary.BigEndian.AppendUint64(append(dst[:0], indexForm), d.tag)
+	raw := binary.BigEndian.AppendUint64(append(dst[:0], d.form), d.tag)
 	copy(dst[len(binary.BigEndian.AppendUint64(raw, uint64(d.lastID))):], d.origin[:])
 	return nil
 }

@@ -3,8 +3,8 @@ package keydir
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -13,13 +13,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc/internal/audit"
-	"github.com/stead-io/stead/nodesvc/internal/filewarnings"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -60,6 +57,7 @@ type placement struct {
 	linkStamps map[uint64]stamp  // of files with hard links, by inode: removing one name changes the stamp of the others
 	examined   map[string]stamp  // of the files that are right, when that was found
 	excluded   []string
+	copies     *copies // nil: it has set nothing aside
 	isChanged  bool
 	checkLeft  int64
 	isWake     bool
@@ -253,7 +251,7 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 }
 
 func (p *placement) targetOf(link entry) string {
-	return strings.Replace(link.target, rootMark, p.data, 1)
+	return strings.Replace(link.target, rootMark, cmp.Or(p.host.config.Alias, p.data), 1)
 }
 
 func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) error {
@@ -355,28 +353,6 @@ func (c *comparer) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// setAside moves a file with those beside it to where the operator finds them, and syncs them.
-func (p *placement) setAside(full string, suffixes []string, loss api.FileWarning) error {
-	config := p.host.config
-	if loss.Path, loss.Time = full, time.Now(); loss.Reason == "" {
-		loss.Reason = reasonUnknown
-	}
-	loss.KeptAt = filepath.Join(config.Aside, filewarnings.AsideName(strings.TrimPrefix(full, config.Root+"/"), loss.Time))
-	err := durable.MakeDirectories(config.Aside, 0o700)
-	for i := 0; err == nil && i < len(suffixes); i++ {
-		kept := loss.KeptAt + suffixes[i]
-		if err = move(full+suffixes[i], kept); err == nil {
-			err = errors.Join(os.Chmod(kept, 0o600), dbfile.Sync(kept))
-		}
-		err = ignoreMissing(err)
-	}
-	if err != nil {
-		return fmt.Errorf("cannot set %s aside: %w", full, err)
-	}
-	config.Warn(loss)
-	return dbfile.Sync(config.Aside)
-}
-
 // create makes a path that is missing. A file appears whole, so that the next placement does not set half of it aside.
 func (p *placement) create(e entry) (err error) {
 	full := filepath.Join(p.data, e.path)
@@ -400,7 +376,7 @@ func (p *placement) create(e entry) (err error) {
 		buffered := bufio.NewWriterSize(w, int(min(e.size+1, readSize)))
 		return errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush())
 	})
-	err = errors.Join(err, file.Chmod(e.mode), os.Chtimes(unfinished, time.Time{}, time.Unix(0, e.modified)))
+	err = errors.Join(err, dirtar.SetAttributes(unfinished, e.mode, e.modifiedAt()))
 	info, statErr := file.Stat()
 	if err := errors.Join(err, statErr, file.Close(), p.checkUnwritten(e)); err != nil {
 		return errors.Join(err, os.Remove(unfinished))
@@ -421,8 +397,8 @@ func (p *placement) finish(e entry) error {
 	if now.stamp, now.tag, now.isExact = stampFor(e.kind, full, info), e.tag, true; !isKept {
 		now.standing = audit.Audited
 	}
-	if err = p.checkUnwrittenAt(e, info); err == nil && e.kind != kindLink && (info.Mode().Perm() != e.mode || info.ModTime().UnixNano() != e.modified) {
-		if err = errors.Join(os.Chmod(full, e.mode), os.Chtimes(full, time.Time{}, time.Unix(0, e.modified))); err == nil {
+	if err = p.checkUnwrittenAt(e, info); err == nil && e.kind != kindLink && (dirtar.KeptMode(info.Mode()) != e.mode || info.ModTime().UnixNano() != e.modified) {
+		if err = dirtar.SetAttributes(full, e.mode, e.modifiedAt()); err == nil {
 			info, err = os.Lstat(full)
 		}
 		if err == nil {

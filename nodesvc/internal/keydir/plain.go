@@ -9,17 +9,12 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/stead-io/stead/api"
 )
 
-const (
-	// readSize is how many bytes of a file are read at once.
-	readSize = 64 << 10
-	// slowSize is the size above which the operator is told of a file that stays open. All of it is read before each response.
-	slowSize = 64 << 20
-)
+// readSize is how many bytes of a file are read at once.
+const readSize = 64 << 10
 
 var buffers = sync.Pool{New: func() any { return new([readSize]byte) }}
 
@@ -42,7 +37,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 	before, m := s.entryAt(name), found.mark
 	isTouched := m&^(markOpened|markJournaled) != 0 || before.kind != kindPlain || stampOf(found.info) != s.stampAt(name) ||
 		before.links != s.links[stampOf(found.info).inode] || s.Program == nil && s.appended[name]
-	if !isTouched && m&markOpened == 0 {
+	if !isTouched && m&markOpened == 0 || s.rests(name, stampOf(found.info), m) && s.writers[name] != nil && m&markClosed == 0 {
 		return nil
 	}
 	file, info, err := s.open(name, found.info)
@@ -50,6 +45,9 @@ func (s *survey) readPlain(name string, found sighting) error {
 		return err
 	}
 	defer file.Close()
+	if s.rests(name, stampOf(info), m) {
+		return s.followResting(name, file)
+	}
 	if !isTouched {
 		if isOpen, err := hasWriter(file); err != nil || !isOpen {
 			return err
@@ -58,11 +56,11 @@ func (s *survey) readPlain(name string, found sighting) error {
 	earlier := s.next[name]
 	v, base := s.claim(name, info)
 	v.kind, v.size, v.stamp = kindPlain, info.Size(), stampOf(info)
-	changes, err := s.comparePlain(file, v, base)
+	changes, err := s.comparePlain(file, v, base, m)
 	if err != nil {
 		return err
 	}
-	if isHalf, err := s.isHalfWritten(file, v, m); isHalf || err != nil {
+	if isHalf, err := s.isHalfWritten(file, v, base, m); isHalf || err != nil {
 		return err
 	}
 	if earlier != nil && v.repeats(earlier) {
@@ -70,17 +68,28 @@ func (s *survey) readPlain(name string, found sighting) error {
 	} else if err := s.setContent(v, base, changes); err != nil {
 		return err
 	}
-	v.accept = func() {
-		if s.hashes[v.id] = v.hashes; changes.skipped > 0 {
-			delete(s.hashes, v.id)
-			s.appended[name] = true
-		}
-	}
+	v.accept = func() { s.acceptPlain(v, changes.skipped > 0) }
 	wasChanged := s.isChanged
-	if s.set(v, before, m); s.host.isShared() && s.writers[name] != nil && !v.isOverwritten && m&markNamed == 0 {
-		s.isChanged = wasChanged // it only grows, and nothing can pause its writer
+	if s.set(v, before, m); (v.lags || s.host.isShared()) && s.writers[name] != nil && !v.isOverwritten && m&markNamed == 0 {
+		s.isChanged = wasChanged // it only grows, and its writer is not paused for that
 	}
 	return nil
+}
+
+// acceptPlain notes that the store has a version. lacksHashes says that it has only those of its end.
+func (d *Directory) acceptPlain(v *version, lacksHashes bool) {
+	if d.hashes[v.id] = v.hashes; lacksHashes {
+		delete(d.hashes, v.id)
+	}
+	if delete(d.appended, v.path); lacksHashes || v.lags {
+		d.appended[v.path] = true
+	}
+	if delete(d.rested, v.path); v.restsAt == v.stamp {
+		d.rested[v.path] = v.stamp
+	}
+	if w := d.writers[v.path]; w != nil {
+		w.habit = max(w.habit, appends)
+	}
 }
 
 // repeats reports whether the commit has the pages of a plain file from an earlier pass. It does not if another file has taken the path,
@@ -88,36 +97,6 @@ func (s *survey) readPlain(name string, found sighting) error {
 func (v *version) repeats(earlier *version) bool {
 	isSameFile := earlier.kind == kindPlain && earlier.id == v.id && earlier.stamp.inode == v.stamp.inode
 	return isSameFile && earlier.size == v.size && slices.Equal(earlier.hashes, v.hashes)
-}
-
-// isHalfWritten reports whether the cut has to wait for a file that it has just compared: the file lacks some of its former bytes, and
-// is still open. If it has no writer now, every write so far has its event.
-func (s *survey) isHalfWritten(file *os.File, v *version, m mark) (bool, error) {
-	isOpen, err := hasWriter(file)
-	if err != nil || !isOpen {
-		delete(s.writers, v.path)
-		return false, err
-	}
-	w := s.writers[v.path]
-	if w == nil || m&(markClosed|markNamed) != 0 {
-		w = &writer{}
-		s.writers[v.path] = w
-	}
-	if v.isOverwritten && w.since.IsZero() {
-		w.since = time.Now()
-	}
-	w.isLasting = w.isLasting || s.IsFirst || s.Program == nil || v.isOverwritten && time.Since(w.since) > patience
-	if v.isOverwritten && !w.isLasting {
-		s.wait(v.path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
-		return true, nil
-	}
-	if int64(len(v.hashes))*pageSize > slowSize && (w.isLasting || time.Since(time.Unix(0, v.stamp.changed)) > patience) && !s.slow[v.path] {
-		s.slow[v.path] = true
-		s.host.config.Logger.Warn("a large file stays open for writing, so it is read as a whole before each response of its key",
-			"key", string(s.key), "path", s.path+"/"+v.path, "size", v.size,
-			"remedy", "keep the data in SQLite or in smaller files; with --per-key, name a file that only grows in --append-only")
-	}
-	return false, nil
 }
 
 // plainChanges are the pages in which a file differs from the store. It implements keystate.Changes.
@@ -130,7 +109,7 @@ type plainChanges struct {
 }
 
 // comparePlain reads a file, and sets the hashes of its version.
-func (s *survey) comparePlain(file *os.File, v *version, base entry) (*plainChanges, error) {
+func (s *survey) comparePlain(file *os.File, v *version, base entry, m mark) (*plainChanges, error) {
 	c := &plainChanges{file: file, version: v, seed: s.host.seed, numbers: []uint32{}}
 	isAppendOnly := s.host.config.AppendOnly.have(v.path) && s.continues(v, base)
 	var stored []uint64
@@ -139,11 +118,15 @@ func (s *survey) comparePlain(file *os.File, v *version, base entry) (*plainChan
 		c.skipped = int(base.size / pageSize)
 	} else if stored, err = s.hashesOf(base); err != nil {
 		return nil, err
+	} else if v.lags = s.mayLag(v, base, m); v.lags {
+		v.hashes = slices.Clone(stored[:base.size/pageSize])
+	} else {
+		s.prepareRest(file, v, m)
 	}
 	v.isOverwritten = v.size < base.size || base.kind == kindDatabase
 	buffer := buffers.Get().(*[readSize]byte)
 	defer buffers.Put(buffer)
-	for at := int64(c.skipped) * pageSize; at < v.size; {
+	for at := int64(c.skipped+len(v.hashes)) * pageSize; at < v.size; {
 		chunk := buffer[:min(readSize, v.size-at)]
 		if err := readAt(file, chunk, at); err != nil {
 			return nil, err

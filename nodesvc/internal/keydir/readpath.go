@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -32,7 +33,7 @@ func (s *survey) readPath(name string, found sighting) error {
 	case found.info.IsDir() && found.info.Mode()&0o500 != 0o500:
 		return &Refusal{name, errors.New("it is a directory that its owner cannot read or enter"), remedyExclude}
 	case found.info.IsDir():
-		v.kind, v.mode, v.modified = kindDirectory, found.info.Mode().Perm(), found.info.ModTime().UnixNano()
+		v.kind, v.mode, v.modified = kindDirectory, dirtar.KeptMode(found.info.Mode()), found.info.ModTime().UnixNano()
 	case found.info.Mode()&fs.ModeSymlink != 0:
 		var err error
 		if v.target, err = s.readLink(name); err != nil {
@@ -48,6 +49,7 @@ func (s *survey) readPath(name string, found sighting) error {
 	}
 	s.dropDatabase(name)
 	delete(s.writers, name)
+	delete(s.rested, name)
 	delete(s.opaque, name)
 	s.release(name)
 	s.set(v, s.entryAt(name), found.mark)
@@ -68,22 +70,33 @@ func (c *cut) readLink(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	full := target
-	if !path.IsAbs(target) {
+	stored := c.host.storedTarget(c.path, target)
+	full := strings.Replace(stored, rootMark, c.path, 1)
+	if !path.IsAbs(full) {
 		full = c.path + "/" + path.Dir(name) + "/" + target
 	}
 	realRoot, _ := filepath.EvalSymlinks(c.path)
 	real, err := filepath.EvalSymlinks(full)
-	isBelow := func(name, dir string) bool { return strings.HasPrefix(name+"/", dir+"/") }
+	leadsOutside := err == nil && !isBelow(real, realRoot) && c.host.config.Alias == "" // in a sandbox, links lead elsewhere than here
 	switch {
-	case !isBelow(path.Clean(full), c.path) || !isBelow(full, c.path) || err == nil && !isBelow(real, realRoot):
+	case !isBelow(path.Clean(full), c.path) || !isBelow(full, c.path) || leadsOutside:
 		return "", &Refusal{name, fmt.Errorf("it is a symbolic link to %s, outside of the key's directory", target), remedyExclude}
 	case len(target) > PathMax:
 		return "", &Refusal{name, fmt.Errorf("its target has more than %d bytes", PathMax), remedyExclude}
-	case path.IsAbs(target):
-		return rootMark + strings.TrimPrefix(target, c.path), nil
 	}
-	return target, nil
+	return stored, nil
+}
+
+func isBelow(name, dir string) bool { return strings.HasPrefix(name+"/", dir+"/") }
+
+// storedTarget returns the target of a link with rootMark in place of the path of its key's directory.
+func (h *Host) storedTarget(dir, target string) string {
+	for _, root := range [...]string{dir, h.config.Alias} {
+		if root != "" && isBelow(target, root) {
+			return rootMark + target[len(root):]
+		}
+	}
+	return target
 }
 
 func (s *survey) readFile(name string, found sighting) error {

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
@@ -62,7 +61,7 @@ func (s *Stored) WriteArchive(w io.Writer) error {
 		if below, isAbsolute := strings.CutPrefix(e.target, rootMark); isAbsolute {
 			e.target, _ = filepath.Rel("/"+path.Dir(name), "/"+below) // cannot fail: both are absolute
 		}
-		if err := archive.WriteHeader(dirtar.Header(name, mode, time.Unix(0, e.modified), e.size, e.target)); err != nil {
+		if err := archive.WriteHeader(dirtar.Header(name, mode, e.modifiedAt(), e.size, e.target)); err != nil {
 			return err
 		}
 		if err := writeContent(archive, s.files, e); err != nil {

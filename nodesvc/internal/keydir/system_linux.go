@@ -35,3 +35,27 @@ func hasWriter(file *os.File) (bool, error) {
 	}
 	return err != nil, nil
 }
+
+func syncData(file *os.File) error { return unix.Fdatasync(int(file.Fd())) }
+
+// stampsMappings tries whether a write to a mapping changes the stamp of a file in a directory, once its pages are on the disk. On tmpfs,
+// for one, it does not.
+func stampsMappings(dir string) bool {
+	file, err := os.CreateTemp(dir, ".probe")
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	if _, err := file.WriteString("x"); errors.Join(err, os.Remove(file.Name())) != nil {
+		return false
+	}
+	mapping, err := unix.Mmap(int(file.Fd()), 0, 1, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	if err != nil {
+		return false
+	}
+	defer unix.Munmap(mapping)
+	write := func() error { _, err := file.ReadAt(mapping, 0); return err } // by the kernel, so that a full disk is an error, and no signal
+	err = errors.Join(write(), syncData(file), unix.Futimes(int(file.Fd()), make([]unix.Timeval, 2)), write())
+	info, statErr := file.Stat()
+	return err == nil && statErr == nil && info.ModTime().Nanosecond() != 0 // it is no longer 1970, and times are fine
+}

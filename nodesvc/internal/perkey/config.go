@@ -3,7 +3,6 @@ package perkey
 import (
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -11,11 +10,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
-	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/process"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -25,6 +22,7 @@ const (
 	AwakeMaxDefault     = 500
 	StartTimeoutDefault = time.Minute
 	StartTimeoutMax     = time.Hour
+	SaveWaitMax         = 2 * time.Second
 	envMax              = 1000 // variables
 )
 
@@ -51,13 +49,19 @@ type Settings struct {
 	MemoryMax uint64
 	// StartTimeout is how long a program may take to become ready.
 	StartTimeout time.Duration
+	// SaveWait is how long no file must have changed before the response to an unsafe request is released.
+	SaveWait time.Duration
 
+	// Sandbox gives each program its own files and processes, with its directory at /data. It needs bwrap.
+	Sandbox bool
 	// Confine keeps each program from the files, ports and processes of other keys and of the sidecar.
 	Confine bool
-	// Shared are files and directories that confined programs may read, besides those of the system. Hidden are left out of all these.
+	// Shared are files and directories that isolated programs may read, besides those of the system. Hidden are left out of all these.
 	Shared, Hidden []string
 	// AllowPorts are the TCP ports to which confined programs may connect.
 	AllowPorts []int
+	// MorePorts lets confined programs in a sandbox bind and connect to the ports from which the kernel picks.
+	MorePorts bool
 }
 
 // NewSettings returns Settings with every default filled in.
@@ -84,25 +88,16 @@ func (s Settings) Validate() error {
 		return fmt.Errorf("at least 1 key must be able to be awake, not %d", s.AwakeMax)
 	case s.StartTimeout <= 0 || s.StartTimeout > StartTimeoutMax:
 		return fmt.Errorf("start timeout %v is not between 0s and %v", s.StartTimeout, StartTimeoutMax)
-	case !s.Confine && len(s.Shared)+len(s.AllowPorts) > 0:
-		return errors.New("--shared and --allow-port need --confine; without it, programs reach everything that the sidecar does")
+	case s.SaveWait < 0 || s.SaveWait > SaveWaitMax:
+		return fmt.Errorf("the wait for saves, %v, is not between 0s and %v", s.SaveWait, SaveWaitMax)
+	case !s.Confine && !s.Sandbox && len(s.Shared) > 0:
+		return errors.New("--shared needs --sandbox or --confine; without them, programs read everything that the sidecar does")
+	case !s.Confine && len(s.AllowPorts) > 0:
+		return errors.New("--allow-port needs --confine; without it, programs reach all ports")
+	case s.MorePorts && !(s.Sandbox && s.Confine):
+		return errors.New("--more-ports needs --sandbox and --confine")
 	case slices.ContainsFunc(s.AllowPorts, func(port int) bool { return port < 1 || port > 65535 }):
 		return errors.New("ports are from 1 to 65535")
-	}
-	return nil
-}
-
-// check returns an error if this machine cannot do what the settings say.
-func (s Settings) check() error {
-	if s.Confine {
-		if err := process.CheckConfinement(); err != nil {
-			return fmt.Errorf("cannot confine programs: %w; leave out --confine", err)
-		}
-	}
-	if s.Template != "" {
-		if err := dirtar.Write(io.Discard, s.Template); err != nil {
-			return fmt.Errorf("cannot use the template %s: %w", s.Template, err)
-		}
 	}
 	return nil
 }

@@ -23,6 +23,9 @@ type cutter struct {
 	commits atomic.Uint64 // that have replicated something, or may have
 	failure atomic.Pointer[failure]
 
+	writing       atomic.Int32 // unsafe requests that are in the program
+	acknowledging atomic.Int32 // of these, and of sockets, those that wait for a cut
+
 	// life.cutting guards these.
 	last     outcome // of the cut that has begun last
 	isClosed bool    // the directory is
@@ -72,13 +75,17 @@ func (l *life) cutWhileRunning(isAnswering, isFirst bool) {
 	case l.program.HasEnded() && !l.program.hasEndedWell():
 		l.last = outcome{err: keydir.ErrEnded}
 	default:
-		l.last = l.cut(keydir.Cut{Program: l.program, IsFirst: isFirst})
+		unanswered := l.dir.Unanswered()
+		l.last = l.cut(keydir.Cut{Program: l.program, IsFirst: isFirst, MayLag: l.writing.Load() > 0 && l.acknowledging.Load() == 0})
+		if l.last.isReplicated && unanswered != "" && !isFirst {
+			l.noteUnanswered(unanswered)
+		}
 	}
 	switch err := l.last.err; {
 	case err == nil:
 	case errors.Is(err, keydir.ErrEnded):
-		l.fail(errCrashed, isAnswering)
-	case errors.Is(err, keydir.ErrRestless) || l.mayPass(err) && (!isAnswering || l.dir.HasUnanswered()):
+		l.fail(l.program.crashError(), isAnswering)
+	case errors.Is(err, keydir.ErrRestless) || l.mayPass(err) && (!isAnswering || l.dir.Unanswered() != ""):
 		l.last.err = api.NewProblem(api.CodeOutcomeUnknown, "what the key's program has written is not replicated yet: %v", err)
 	default:
 		l.fail(err, isAnswering)
@@ -112,7 +119,7 @@ func (l *life) update(records iter.Seq2[[]byte, error]) error {
 // used the program.
 func (l *life) undo(isUnused bool) {
 	failed := l.failure.Load()
-	leftovers := keydir.Leftovers{Discard: isUnused || failed.isTold && !l.dir.HasUnanswered(), Reason: "its last writes were undone: " + failed.Error()}
+	leftovers := keydir.Leftovers{Discard: isUnused || failed.isTold && l.dir.Unanswered() == "", Reason: "its last writes were undone: " + failed.Error()}
 	l.dir.Close()
 	l.isClosed = true
 	l.undone.Add(1)

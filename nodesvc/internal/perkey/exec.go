@@ -38,7 +38,7 @@ func (l *life) exec(command Command) (status int, err error) {
 		return 0, err
 	}
 	err = l.launch(command.Argv, 0, func(child *exec.Cmd) {
-		child.Dir, child.Stdin, child.Stdout, child.Stderr = l.dir.Path(), command.Stdin, command.Stdout, command.Stderr
+		child.Dir, child.Stdin, child.Stdout, child.Stderr = l.pathsOf(&program{}).data, command.Stdin, command.Stdout, command.Stderr
 	})
 	if err != nil {
 		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), l.finish(true))

@@ -21,20 +21,18 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/process"
 )
 
-// Subdirectories of the sidecar's data directory.
-const (
-	keysDir = "keys" // see keydir.Config.Root
-	runDir  = "run"  // has one for each program that runs, with its socket and temporary files
-)
+// runDir is the subdirectory of the sidecar's data directory that has one for each program that runs, with its socket and temporary files.
+const runDir = "run"
 
 // Keeper runs the programs of keys, and replicates their directories.
 type Keeper struct {
-	config   Config
-	dirs     *keydir.Host
-	audits   *audit.Queue
-	family   *process.Family
-	recent   recentOutput
-	starting chan struct{} // has one for each program that is starting
+	config    Config
+	dirs      *keydir.Host
+	audits    *audit.Queue
+	family    *process.Family
+	recent    recentOutput
+	lateSaves lateSaves
+	starting  chan struct{} // has one for each program that is starting
 
 	runs, starts, crashes, cuts, undone atomic.Uint64
 	lastKilled                          atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
@@ -46,38 +44,43 @@ type Keeper struct {
 	running   sync.WaitGroup
 	measuring chan struct{} // has one after a program has started
 
-	mu       sync.Mutex
-	lives    map[string]*life // by key
-	tokens   map[string]*life // see Local
-	ports    map[int]bool     // that programs were given
-	awaited  map[string]int   // how many jobs of operators wait for a key
-	backoffs map[string]backoff
-	memory   uint64 // bytes, of all programs
+	mu          sync.Mutex
+	lives       map[string]*life // by key
+	tokens      map[string]*life // see Local
+	ports       map[int]bool     // that programs were given
+	awaited     map[string]int   // how many jobs of operators wait for a key
+	backoffs    map[string]backoff
+	memoryOfAll uint64 // bytes
 }
 
 // Open returns a Keeper. The node is open, and has the lock of the data directory.
 func Open(config Config) (*Keeper, error) {
-	if err := errors.Join(config.check(), checkCommand(config)); err != nil {
+	if err := errors.Join(checkTemplate(config.Template), checkCommand(config)); err != nil {
 		return nil, err
 	}
 	k := &Keeper{
 		config: config, starting: make(chan struct{}, runtime.GOMAXPROCS(0)), measuring: make(chan struct{}, 1),
 		lives: make(map[string]*life), tokens: make(map[string]*life), ports: make(map[int]bool), backoffs: make(map[string]backoff),
 		awaited: make(map[string]int), recent: recentOutput{bySlot: make(map[api.Slot]map[string]*recent)},
+		lateSaves: lateSaves{routine: make(map[string]bool)},
 	}
 	var err error
 	if k.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger); err != nil {
 		return nil, err
 	}
 	run := filepath.Join(config.DataDir, runDir)
-	if err = errors.Join(dirtar.RemoveAll(run), os.Mkdir(run, 0o700)); err == nil {
-		k.audits = config.Auditor.For(audited{k})
-		k.dirs, err = keydir.Open(keydir.Config{
-			Root: filepath.Join(config.DataDir, keysDir), Aside: config.Aside, Store: config.Store, Audits: k.audits,
-			Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
-		})
+	if err = errors.Join(dirtar.RemoveAll(run), os.Mkdir(run, 0o700), k.checkIsolation()); err != nil {
+		return nil, err
 	}
-	if err != nil {
+	k.audits = config.Auditor.For(audited{k})
+	dirs := keydir.Config{
+		Root: filepath.Join(config.DataDir, keydir.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
+		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
+	}
+	if config.Sandbox {
+		dirs.Alias = process.SandboxData
+	}
+	if k.dirs, err = keydir.Open(dirs); err != nil {
 		return nil, err
 	}
 	if config.Template != "" {
@@ -131,7 +134,7 @@ func (k *Keeper) CheckStops(since time.Time) error {
 func (k *Keeper) Report() api.ProgramReport {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memory}
+	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll}
 	for _, l := range k.lives {
 		if l.serves {
 			report.Awake++

@@ -1,34 +1,18 @@
 package perkey
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"io"
 	"maps"
-	"os"
 	"slices"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 )
 
-// Create creates a key from the template. If it exists, the error is api.CodePrecondition, and its program keeps running.
-func (k *Keeper) Create(ctx context.Context, key []byte) error {
-	if _, err := k.checkNew(ctx, key, keydir.Import{}); err != nil {
-		return err
-	}
-	return k.exclusive(ctx, key, func(l *life) error {
-		if _, err := k.checkNew(l.held, key, keydir.Import{}); err != nil {
-			return err
-		}
-		return l.createFromTemplate()
-	})
-}
-
 // checkNew returns what an import would do to a key.
 func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (keydir.Imported, error) {
-	if err := k.checkKey(key, k.config.Command); err != nil {
+	if err := cmp.Or(k.checkKey(key, k.config.Command), k.checkLevel()); err != nil {
 		return "", err
 	}
 	stored, err := k.confirmed(ctx, key)
@@ -37,22 +21,6 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 	}
 	defer stored.Close()
 	return what.Check(stored)
-}
-
-func (l *life) createFromTemplate() error {
-	from := l.newRun()
-	defer dirtar.RemoveAll(from)
-	err := os.Mkdir(from, 0o700)
-	if err == nil && l.config.Template != "" {
-		reader, writer := io.Pipe()
-		l.running.Go(func() { writer.CloseWithError(dirtar.Write(writer, l.config.Template)) })
-		err = errors.Join(dirtar.Extract(reader, from), reader.Close())
-	}
-	if err != nil {
-		l.config.Logger.Error("cannot copy the template", "error", err)
-		return api.NewProblem(api.CodeStateUnusable, "cannot copy the template of keys; the node's log says why")
-	}
-	return l.replaceFiles(from, keydir.Origin{})
 }
 
 // replaceFiles makes a directory the key's, on all replicas.

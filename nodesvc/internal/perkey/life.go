@@ -36,14 +36,17 @@ type life struct {
 
 	cutting sync.Mutex
 	cutter
+	responses responses
 
 	// The Keeper's lock guards these.
 	alive        *process.Process // of the program; nil: none runs
 	started      time.Time        // when that was
-	hasSuccessor bool             // another key waits for its end, to take its place
-	isOnlyForJob bool             // all its requests were those of jobs
-	visits       int              // that have begun, also those that wait for the start
-	unused       chan struct{}    // has one after the last visit has left
+	memory       uint64           // bytes of the program
+	measuredAt   time.Time
+	hasSuccessor bool          // another key waits for its end, to take its place
+	isOnlyForJob bool          // all its requests were those of jobs
+	visits       int           // that have begun, also those that wait for the start
+	unused       chan struct{} // has one after the last visit has left
 	lastUsed     time.Time
 	busyUntil    time.Time // with a request whose client has gone
 	lastSocket   time.Time // when one was closed

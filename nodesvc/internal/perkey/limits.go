@@ -2,18 +2,14 @@ package perkey
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/process"
 )
 
 const (
-	// measureInterval is the time between two measurements of the programs' memory.
-	measureInterval = 2 * time.Second
 	// idleMin is how long a program has to be unused before it makes room for another key: the request that has woken it may be on its way back.
 	idleMin = 50 * time.Millisecond
 
@@ -56,7 +52,7 @@ func (k *Keeper) makeRoom() (*life, error) {
 			awake = append(awake, l)
 		}
 	}
-	lacksMemory := k.config.MemoryMax > 0 && k.memory > k.config.MemoryMax
+	lacksMemory := k.config.MemoryMax > 0 && k.memoryOfAll > k.config.MemoryMax
 	if len(awake) < k.config.AwakeMax && !lacksMemory || len(awake) == 0 {
 		return nil, nil
 	}
@@ -79,62 +75,23 @@ func idleFirst(lives []*life) []*life {
 	return lives
 }
 
-// measure keeps the programs within their memory. It does nothing while none runs.
-func (k *Keeper) measure() {
-	for {
-		select {
-		case <-k.open.Done():
-			return
-		case <-k.measuring:
-		}
-		for pause(k.open, measureInterval) && k.measureOnce() {
-		}
-	}
-}
-
-func (k *Keeper) measureOnce() (hasPrograms bool) {
-	memory := make(map[*process.Process]uint64)
-	k.mu.Lock()
-	for _, l := range k.tokens {
-		if l.alive != nil {
-			memory[l.alive] = 0
-		}
-	}
-	k.mu.Unlock()
-	for running := range memory {
-		memory[running] = running.Memory()
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.memory = 0
-	staying := uint64(0)
-	for _, l := range k.tokens {
-		if k.memory += memory[l.alive]; l.stopping.Err() == nil {
-			staying += memory[l.alive]
-		}
-	}
-	for _, l := range idleFirst(slices.Collect(maps.Values(k.tokens))) {
-		if k.config.MemoryMax > 0 && staying > k.config.MemoryMax && l.stopping.Err() == nil {
-			staying -= memory[l.alive]
-			l.stop()
-		}
-	}
-	return len(k.tokens) > 0
-}
-
 // backoff is why a key's program is not started for a while.
 type backoff struct {
 	crashes int // in a row
 	until   time.Time
-	refusal error // nil: the program has ended
+	cause   error
 }
 
 func (b backoff) problem() *api.Problem {
-	if b.refusal != nil {
-		return problemOf(b.refusal)
+	if errors.As(b.cause, new(*keydir.Refusal)) {
+		return problemOf(b.cause)
 	}
-	return api.NewProblem(api.CodeKeySuspended, "the key's program has failed, and is started again in %v; the node's log says why",
-		max(time.Until(b.until), time.Second).Round(time.Second)).WithNext("to try at once: stead keys restart KEY")
+	reason := "the node's log says why"
+	if limit, isAbove := errors.AsType[aboveLimit](b.cause); isAbove {
+		reason = limit.Error()
+	}
+	return api.NewProblem(api.CodeKeySuspended, "the key's program has failed, and is started again in %v; %s",
+		max(time.Until(b.until), time.Second).Round(time.Second), reason).WithNext("to try at once: stead keys restart KEY")
 }
 
 // crashed has the key back off, and returns the error for its requests. ranFor is 0 if the program has not become ready.
@@ -153,9 +110,7 @@ func (l *life) crashed(cause error, ranFor time.Duration) error {
 	if b.crashes == 1 {
 		wait = 0
 	}
-	if b.until = time.Now().Add(wait); errors.As(cause, new(*keydir.Refusal)) {
-		b.refusal = cause
-	}
+	b.until, b.cause = time.Now().Add(wait), cause
 	l.backoffs[string(l.key)] = b
 	l.mu.Unlock()
 	l.config.Logger.Warn("a key's program has failed", "key", string(l.key), "reason", cause, "output", l.lastOutput(), "next_start_in", wait,

@@ -3,6 +3,7 @@ package perkey
 import (
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -58,6 +59,14 @@ func (p *program) hasEndedWell() bool {
 	return p.WasTerminated() || errors.Is(p.Exit(), process.ErrEndedWell)
 }
 
+// crashError returns errCrashed, with what a client may know of the cause. The program may still be ending.
+func (p *program) crashError() error {
+	if limit, isAbove := errors.AsType[aboveLimit](p.Cause()); isAbove {
+		return fmt.Errorf("%w: %w", errCrashed, limit)
+	}
+	return errCrashed
+}
+
 func (p *program) awaitEnd(limit time.Duration) {
 	select {
 	case <-p.Ended():
@@ -72,23 +81,23 @@ func (k *Keeper) newRun() string {
 // launch starts a command in the key's directory. prepare completes the command. If launch succeeds, the caller calls endProgram.
 func (l *life) launch(command []string, port int, prepare func(*exec.Cmd)) error {
 	p := &program{run: l.newRun(), port: port, token: rand.Text()}
-	socket, temporary := filepath.Join(p.run, socketName), filepath.Join(p.run, temporaryName)
+	socket, seen := filepath.Join(p.run, socketName), l.pathsOf(p)
 	if p.target = (upstream.Target{Node: api.NodeID(p.token), Address: "unix:" + socket}); port != 0 {
 		p.target.Address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	}
-	parts := strings.NewReplacer(portPart, strconv.Itoa(port), socketPart, socket, dataPart, l.dir.Path(), keyPart, string(l.key))
+	parts := strings.NewReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(l.key))
 	var argv []string
 	for _, word := range command {
 		argv = append(argv, parts.Replace(word))
 	}
 	child := exec.Command(argv[0], argv[1:]...)
 	child.Path, _ = filepath.Abs(child.Path) // after an error, the start fails
-	child.Env = l.environment(p, temporary, parts)
+	child.Env = l.environment(p, seen, parts)
 	prepare(child)
-	err := os.MkdirAll(temporary, 0o700)
+	isolation, err := l.isolate(p)
 	if err == nil {
 		l.register(p)
-		p.Process, err = l.family.Start(child, l.confinement(p))
+		p.Process, err = l.family.Start(child, isolation)
 	}
 	if err != nil {
 		l.release(p)
@@ -100,13 +109,13 @@ func (l *life) launch(command []string, port int, prepare func(*exec.Cmd)) error
 	return nil
 }
 
-func (l *life) environment(p *program, temporary string, parts *strings.Replacer) (variables []string) {
+func (l *life) environment(p *program, seen paths, parts *strings.Replacer) (variables []string) {
 	for _, name := range inherited {
 		if value, isSet := os.LookupEnv(name); isSet {
 			variables = append(variables, name+"="+value)
 		}
 	}
-	variables = append(variables, "DATA="+l.dir.Path(), "HOME="+l.dir.Path(), "TMPDIR="+temporary, "STEAD_KEY="+api.EncodeKey(l.key),
+	variables = append(variables, "DATA="+seen.data, "HOME="+seen.data, "TMPDIR="+seen.temporary, "STEAD_KEY="+api.EncodeKey(l.key),
 		"STEAD_SIDECAR=http://"+l.config.LocalPort+"/"+p.token)
 	if p.port != 0 {
 		variables = append(variables, "PORT="+strconv.Itoa(p.port))
@@ -115,22 +124,6 @@ func (l *life) environment(p *program, temporary string, parts *strings.Replacer
 		variables = append(variables, parts.Replace(variable))
 	}
 	return variables
-}
-
-func (l *life) confinement(p *program) *process.Confinement {
-	if !l.config.Confine {
-		return nil
-	}
-	_, local, _ := net.SplitHostPort(l.config.LocalPort)
-	localPort, _ := strconv.Atoi(local)
-	c := &process.Confinement{
-		Writable: []string{l.dir.Path(), p.run}, Readable: l.config.Shared, Hidden: append(slices.Clone(l.config.Hidden), l.config.DataDir),
-		Listen: p.port, Connect: append(slices.Clone(l.config.AllowPorts), localPort),
-	}
-	if p.port != 0 {
-		c.Connect = append(c.Connect, p.port)
-	}
-	return c
 }
 
 func (l *life) register(p *program) {

@@ -150,7 +150,8 @@ func (k *Keeper) Process(slot api.Slot, key []byte) api.KeyProcess {
 	}
 	k.mu.Unlock()
 	if running != nil {
-		p.Awake, p.PID, p.MemoryBytes = true, running.PID(), running.Memory()
+		used := running.Usage(0)
+		p.Awake, p.PID, p.MemoryBytes, p.Processes = true, running.PID(), used.Memory, used.Processes
 	}
 	return p
 }

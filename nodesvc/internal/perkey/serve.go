@@ -1,6 +1,7 @@
 package perkey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,9 +50,9 @@ func (l *life) serve(mayCreate bool) error {
 	l.config.Logger.Debug("a key is awake", "key", string(l.key), "pid", l.program.PID(), "after", time.Since(began))
 	l.watch()
 	l.finishRequests()
-	hasCrashed := l.program.HasEnded() && !l.program.hasEndedWell() && (l.failure.Load() == nil || l.failure.Load().error == errCrashed)
+	hasCrashed := l.program.HasEnded() && !l.program.hasEndedWell() && (l.failure.Load() == nil || errors.Is(l.failure.Load().error, errCrashed))
 	if hasCrashed {
-		l.fail(errCrashed, false)
+		l.fail(l.program.crashError(), false)
 		l.crashed(l.program.Exit(), time.Since(began))
 	} else if l.failure.Load() == nil {
 		_, _ = l.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
@@ -77,13 +78,13 @@ func (l *life) terminate() {
 // place puts the key's directory in place.
 func (l *life) place(mayCreate bool) (err error) {
 	version, err := l.config.Store.DirectoryVersion(l.slot, l.key)
-	switch {
+	switch err = cmp.Or(err, l.checkLevel()); {
 	case err != nil:
 		return err
 	case version == 0 && !mayCreate:
 		return errUnknown()
 	case version == 0:
-		if err := l.createFromTemplate(); err != nil {
+		if err := l.createFromTemplate(false); err != nil {
 			return err
 		}
 	}
@@ -93,6 +94,10 @@ func (l *life) place(mayCreate bool) (err error) {
 			return problem
 		}
 		return api.NewProblem(api.CodeServiceUnhealthy, "cannot put the key's directory in place; the node's log says why")
+	}
+	if l.dir.IsSandboxed() && !l.config.Sandbox {
+		l.dir.Sleep()
+		return errNoSandbox
 	}
 	return nil
 }
@@ -134,6 +139,11 @@ func (l *life) watch() {
 		case <-changed:
 			changed = nil
 			due.Reset(cutDelay)
+		case <-l.dir.ChangedUnasked():
+			if isRecent(l.responses.last.Load()) && !warned && pause(l.stopping, lateDelay) {
+				changed = nil
+				due.Reset(0)
+			}
 		case <-due.C:
 			mayChange, err := l.cutInBackground()
 			if changed = l.dir.Changed(); mayChange {

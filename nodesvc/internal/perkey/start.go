@@ -135,7 +135,7 @@ func (l *life) probe(ctx context.Context) error {
 	p := l.program
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		if socket, isSocket := strings.CutPrefix(p.target.Address, "unix:"); isSocket {
-			return new(net.Dialer).DialContext(ctx, "unix", socket)
+			return process.DialSocket(ctx, socket)
 		}
 		return new(net.Dialer).DialContext(ctx, "tcp", p.target.Address)
 	}

@@ -168,6 +168,7 @@ type visit struct {
 	commits     uint64 // of the life, when it entered
 	status      int    // of the response; 0: there is none yet
 	isAnswering bool   // the directory counts it
+	isWriting   bool   // it is unsafe, and the life counts it
 }
 
 func (l *life) newVisit(r *gate.Request) *visit {
@@ -187,6 +188,9 @@ func (v *visit) Enter(held context.Context) error {
 	}
 	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), l.commits.Load(), true
 	l.dir.AddRequests(1)
+	if v.isWriting = !v.request.IsSafe(); v.isWriting {
+		l.writing.Add(1)
+	}
 	return nil
 }
 
@@ -198,14 +202,11 @@ func (v *visit) Head(status int, _ http.Header) int {
 
 // Settle implements gate.Visit.
 func (v *visit) Settle([]byte) error {
-	l, isAnswering := v.life, v.isAnswering
+	l := v.life
 	if v.status == 0 && v.request.HTTP.Context().Err() == nil && l.program.IsEnding() {
 		l.program.awaitEnd(endDelay) // so that no cut takes half a file from a program that has crashed
 	}
-	isReplicated, err := l.settle(isAnswering)
-	if v.status != 0 {
-		v.endAnswering()
-	}
+	isReplicated, err := v.cut()
 	if err == nil && !isReplicated {
 		err = v.confirm()
 	}
@@ -223,6 +224,26 @@ func (v *visit) Settle([]byte) error {
 		return gate.Repeatable{Problem: problem}
 	}
 	return problem
+}
+
+// cut returns when what the program has written so far is replicated.
+func (v *visit) cut() (isReplicated bool, err error) {
+	l := v.life
+	confirmsWrite := v.isWriting && v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
+	if confirmsWrite {
+		l.awaitQuiet()
+	}
+	if v.isWriting || v.status == http.StatusSwitchingProtocols {
+		l.acknowledging.Add(1)
+		defer l.acknowledging.Add(-1)
+	}
+	if isReplicated, err = l.settle(v.isAnswering); confirmsWrite {
+		l.responses.note(v.Replicated())
+	}
+	if v.status != 0 {
+		v.endAnswering()
+	}
+	return isReplicated, err
 }
 
 // confirm returns once the replicas have confirmed that what the program has read was current.
@@ -257,6 +278,8 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.life.busyUntil = time.Now().Add(abandonedTime)
 		v.life.mu.Unlock()
 	}
-	v.endAnswering()
+	if v.endAnswering(); v.isWriting {
+		v.life.writing.Add(-1)
+	}
 	v.life.leave(v.status == http.StatusSwitchingProtocols)
 }

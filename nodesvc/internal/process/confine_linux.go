@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 
 	"github.com/landlock-lsm/go-landlock/landlock"
 	ll "github.com/landlock-lsm/go-landlock/landlock/syscall"
@@ -20,10 +19,7 @@ const landlockMin = 6
 // rulesDescriptor is where the helper finds its rules.
 const rulesDescriptor = 3
 
-var (
-	systemPaths = []string{"/bin", "/etc", "/etc/resolv.conf", "/lib", "/lib32", "/lib64", "/opt", "/proc", "/sbin", "/sys", "/usr"}
-	devices     = []string{"/dev/full", "/dev/null", "/dev/random", "/dev/urandom", "/dev/zero"}
-)
+var devices = []string{"/dev/full", "/dev/null", "/dev/random", "/dev/urandom", "/dev/zero"}
 
 // CheckConfinement returns an error unless the kernel can confine processes.
 func CheckConfinement() error {
@@ -36,49 +32,70 @@ func CheckConfinement() error {
 	return nil
 }
 
-// apply has a command start by a helper that confines itself first. The caller closes the rules after the start.
-func (c Confinement) apply(child *exec.Cmd) (rules *os.File, err error) {
-	list := []landlock.Rule{landlock.RWDirs(c.Writable...).WithRefer().WithResolveUnix(), landlock.RWFiles(devices...).IgnoreIfMissing()}
-	hidden := realPaths(c.Hidden)
-	for _, path := range realPaths(slices.Concat(systemPaths, c.Readable, []string{child.Path})) {
-		list = appendReadable(list, path, hidden)
+// PickedPorts returns the range from which the kernel picks a port for a socket that names none.
+func PickedPorts() (first, last int, err error) {
+	text, err := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range")
+	if err == nil {
+		_, err = fmt.Sscan(string(text), &first, &last)
 	}
-	if c.Listen != 0 {
-		list = append(list, landlock.BindTCP(uint16(c.Listen)))
+	return first, last, err
+}
+
+// confine has a command start by a helper that confines itself first. The caller closes the rules after the start.
+func (i Isolation) confine(child *exec.Cmd) (rules *os.File, err error) {
+	config, list := landlock.V9.BestEffort(), []landlock.Rule{}
+	if i.Sandbox { // its mounts say which files a program has
+		config.HandledAccessFS = 0
+	} else {
+		list = i.fileRules()
 	}
-	for _, port := range c.Connect {
+	if i.Listen != 0 {
+		list = append(list, landlock.BindTCP(uint16(i.Listen)))
+	}
+	for _, port := range i.Connect {
 		list = append(list, landlock.ConnectTCP(uint16(port)))
 	}
-	descriptor, _, err := landlock.V9.BestEffort().NewRulesetFD(list...)
+	descriptor, _, err := config.NewRulesetFD(list...)
 	if err != nil {
 		return nil, err
 	}
 	if descriptor < 0 {
 		return nil, CheckConfinement()
 	}
-	rules = os.NewFile(uintptr(descriptor), "rules")
-	child.Path, child.Args, child.ExtraFiles = self, append([]string{confineName, child.Path}, child.Args...), []*os.File{rules}
-	return rules, nil
+	child.Path, child.Args = self, append([]string{confineName, child.Path}, child.Args...)
+	if i.MorePorts {
+		err = allowPickedPorts(descriptor)
+	}
+	return os.NewFile(uintptr(descriptor), "rules"), err
 }
 
-// realPaths returns those paths that exist, without symbolic links.
-func realPaths(paths []string) (real []string) {
-	for _, path := range paths {
-		if path, err := filepath.Abs(path); err == nil {
-			if path, err = filepath.EvalSymlinks(path); err == nil {
-				real = append(real, path)
-			}
-		}
+// allowPickedPorts adds a rule for each of these ports, since Landlock knows no ranges, and one for letting the kernel pick.
+func allowPickedPorts(rules int) error {
+	first, last, err := PickedPorts()
+	if err == nil {
+		err = ll.LandlockAddNetPortRule(rules, &ll.NetPortAttr{AllowedAccess: ll.AccessNetBindTCP}, 0)
 	}
-	return real
+	for port := first; err == nil && port <= last; port++ {
+		err = ll.LandlockAddNetPortRule(rules, &ll.NetPortAttr{AllowedAccess: ll.AccessNetBindTCP | ll.AccessNetConnectTCP, Port: uint64(port)}, 0)
+	}
+	return err
+}
+
+func (i Isolation) fileRules() []landlock.Rule {
+	writable := slices.DeleteFunc([]string{i.Data, i.Run}, func(dir string) bool { return dir == "" })
+	list := []landlock.Rule{landlock.RWDirs(writable...).WithRefer().WithResolveUnix(), landlock.RWFiles(devices...).IgnoreIfMissing()}
+	hidden := realPaths(i.Hidden...)
+	for _, path := range realPaths(slices.Concat(systemPaths, i.Shared, []string{"/proc"})...) {
+		list = appendReadable(list, path, hidden)
+	}
+	return list
 }
 
 // appendReadable allows all below a path that is not hidden. Landlock has no exceptions, so the rules name what is beside these.
 func appendReadable(rules []landlock.Rule, path string, hidden []string) []landlock.Rule {
-	isBelow := func(path, dir string) bool { return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/") }
 	info, err := os.Lstat(path)
 	switch {
-	case err != nil || slices.ContainsFunc(hidden, func(secret string) bool { return isBelow(path, secret) }):
+	case err != nil || isBelow(path, hidden...):
 		return rules
 	case info.Mode().IsRegular():
 		return append(rules, landlock.ROFiles(path).IgnoreIfMissing())

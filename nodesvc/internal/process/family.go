@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os/exec"
+	"slices"
 	"strconv"
 	"sync/atomic"
 )
@@ -26,19 +27,13 @@ func NewFamily(name string, logger *slog.Logger) (*Family, error) {
 	return &Family{name: name}, checkReaper()
 }
 
-// Start starts a command, confined unless that is nil; see RunHelper. The Process is the command with all its descendants. The caller
-// calls Kill.
-func (f *Family) Start(child *exec.Cmd, confinement *Confinement) (*Process, error) {
+// Start starts a command; see RunHelper. Its paths are those that it sees. The Process is the command with all its descendants. The
+// caller calls Kill.
+func (f *Family) Start(child *exec.Cmd, isolation Isolation) (*Process, error) {
 	name, mark := child.Args[0], f.name+"/"+strconv.FormatUint(f.started.Add(1), 10)+"/"
 	child.Env = append(child.Env, markVariable+"="+mark) // last: programs that set their title overwrite the first variables
-	if confinement != nil && child.Err == nil {
-		rules, err := confinement.apply(child)
-		if err != nil {
-			return nil, fmt.Errorf("cannot confine %s: %w", name, err)
-		}
-		defer rules.Close()
-	}
-	p, err := startTree(child, mark)
+	isolation.Shared = append(slices.Clip(isolation.Shared), child.Path)
+	p, err := startTree(child, isolation, mark)
 	if err != nil {
 		return nil, fmt.Errorf("cannot start command %s: %w", name, err)
 	}

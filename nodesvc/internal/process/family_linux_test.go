@@ -43,7 +43,7 @@ func beParent(name string) {
 	}
 	child := exec.Command("sh", "-c", `sleep 60 & setsid sh -c 'echo $0 $1 $$; sleep 60; :' $$ $! & wait`)
 	child.Env, child.Stdout = []string{"PATH=" + os.Getenv("PATH")}, os.Stdout
-	if _, err := family.Start(child, nil); err != nil {
+	if _, err := family.Start(child, Isolation{}); err != nil {
 		panic(err)
 	}
 	_, _ = io.Copy(io.Discard, os.Stdin)
@@ -110,7 +110,7 @@ func startStray(t *testing.T, script, zero string) (p *Process, stray int) {
 	defer output.Close()
 	child := exec.Command("sh", "-c", `(setsid env -i sh -c "$0" "$1" &); exec sleep 60`, script+"; echo $$; while :; do sleep 0.05; done", zero)
 	child.Stdout = output
-	if p, err = family.Start(child, nil); err != nil {
+	if p, err = family.Start(child, Isolation{}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.Kill)
@@ -154,7 +154,7 @@ func TestReaperReports(t *testing.T) {
 	family, _ := NewFamily(rand.Text(), discard)
 	f := func(want string, argv ...string) {
 		t.Helper()
-		p, err := family.Start(exec.Command(argv[0], argv[1:]...), nil)
+		p, err := family.Start(exec.Command(argv[0], argv[1:]...), Isolation{})
 		if err == nil {
 			<-p.Ended()
 			p.Kill()

@@ -3,15 +3,19 @@ package process
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // exitingFlag is PF_EXITING, among the flags of a process.
@@ -81,17 +85,6 @@ func (p *Process) IsEnding() bool {
 	return !exists || s.isZombie || s.flags&exitingFlag != 0 || p.HasEnded()
 }
 
-// Memory returns in bytes the resident memory of all members that no file backs.
-func (p *Process) Memory() (sum uint64) {
-	for _, pid := range p.members.list() {
-		var size, resident, shared uint64
-		if _, err := fmt.Sscan(string(readProc(pid, "statm")), &size, &resident, &shared); err == nil && resident > shared {
-			sum += (resident - shared) * uint64(os.Getpagesize())
-		}
-	}
-	return sum
-}
-
 // Listens reports whether the socket that listens on a TCP port is open in a member. It is also true if /proc does not say.
 func (p *Process) Listens(port int) bool {
 	sockets := listenersIn("/proc/net/tcp", port)
@@ -129,6 +122,16 @@ func listenersIn(table string, port int) (sockets []string) {
 		}
 	}
 	return sockets
+}
+
+// DialSocket connects to a Unix socket of a program, which must not be a symbolic link: that could lead to one out of the program's reach.
+func DialSocket(ctx context.Context, path string) (net.Conn, error) {
+	descriptor, err := unix.Open(path, unix.O_PATH|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "unix", Addr: &net.UnixAddr{Name: path}, Err: err}
+	}
+	defer unix.Close(descriptor)
+	return new(net.Dialer).DialContext(ctx, "unix", "/proc/self/fd/"+strconv.Itoa(descriptor))
 }
 
 // killMarked kills the processes whose variable markVariable begins with prefix, and returns how many there were when they have ended.

@@ -3,8 +3,9 @@
 package process
 
 import (
+	"context"
 	"errors"
-	"os"
+	"net"
 	"os/exec"
 	"syscall"
 )
@@ -19,7 +20,7 @@ func (g group) list() []int { return []int{int(g)} }
 
 func checkReaper() error { return errLinux }
 
-func startTree(*exec.Cmd, string) (*Process, error) { return nil, errLinux }
+func startTree(*exec.Cmd, Isolation, string) (*Process, error) { return nil, errLinux }
 
 // IsEnding reports whether the process has ended.
 func (p *Process) IsEnding() bool { return p.HasEnded() }
@@ -27,14 +28,21 @@ func (p *Process) IsEnding() bool { return p.HasEnded() }
 // Listens returns true.
 func (*Process) Listens(int) bool { return true }
 
-// Memory returns 0.
-func (*Process) Memory() uint64 { return 0 }
+// Usage returns nothing.
+func (*Process) Usage(uint64) Usage { return Usage{} }
+
+// DialSocket returns an error.
+func DialSocket(context.Context, string) (net.Conn, error) { return nil, errLinux }
 
 func killMarked(string) int { return 0 }
 
 // CheckConfinement returns an error.
 func CheckConfinement() error { return errLinux }
 
-func (Confinement) apply(*exec.Cmd) (*os.File, error) { return nil, errLinux }
+// CheckSandbox returns an error.
+func (*Family) CheckSandbox(Isolation) error { return errLinux }
+
+// PickedPorts returns an error.
+func PickedPorts() (first, last int, err error) { return 0, 0, errLinux }
 
 func execConfined([]string) error { return errLinux }

@@ -1,8 +1,9 @@
 // Package process runs the programs of a sidecar, each as a whole: a service with its process group, and a key's program with all its
-// descendants. It also has confinement, and what /proc says about a program. It knows nothing of keys.
+// descendants. It also has their isolation, and what /proc says about a program. It knows nothing of keys.
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,7 +57,18 @@ type Process struct {
 
 	terminated atomic.Bool // it was told to end
 	killed     atomic.Bool
+	cause      atomic.Pointer[error] // see Abort
+	measured   atomic.Pointer[measurement]
 }
+
+// Usage is what the members of a Process use.
+type Usage struct {
+	Memory    uint64 // bytes that are resident, and that no disk backs
+	Processes int
+}
+
+// measurement is a Usage, and the one that counts shared memory for each process.
+type measurement struct{ sum, exact Usage }
 
 // Start starts a command in its own process group. So a Ctrl-C in the terminal reaches only the sidecar, which drains the service
 // before it stops it.
@@ -97,17 +109,17 @@ func (p *Process) Exit() error {
 	if p.err == nil {
 		return ErrEndedWell
 	}
-	return fmt.Errorf("the command has ended: %w", p.err)
+	return fmt.Errorf("the command has ended: %w", cmp.Or(p.Cause(), p.err))
 }
 
 // WasTerminated reports whether the process was told to end.
 func (p *Process) WasTerminated() bool { return p.terminated.Load() }
 
 // Terminate sends SIGTERM to all members, once. It returns when they have ended, after grace, or when ctx ends.
-// If the process has ended by itself, it does nothing. It reports whether they have ended.
+// If the process has failed, it does nothing. It reports whether they have ended.
 func (p *Process) Terminate(ctx context.Context, grace time.Duration) (hasEnded bool) {
 	if !p.terminated.Load() {
-		if p.HasEnded() {
+		if p.HasEnded() && p.err != nil {
 			return true
 		}
 		p.terminated.Store(true)
@@ -131,6 +143,16 @@ func (p *Process) Kill() {
 		p.await(context.Background(), killDelay)
 	}
 }
+
+// Abort sends SIGKILL to all members, and has Exit return a cause. It reports whether the process had none before.
+func (p *Process) Abort(cause error) (isFirst bool) {
+	isFirst = p.cause.CompareAndSwap(nil, &cause)
+	p.Signal(syscall.SIGKILL)
+	return isFirst
+}
+
+// Cause returns that of Abort, or nil.
+func (p *Process) Cause() error { return *cmp.Or(p.cause.Load(), new(error)) }
 
 // await waits for the command and the processes that it has started: a shell ends at SIGTERM while its server still saves.
 func (p *Process) await(ctx context.Context, limit time.Duration) (haveEnded bool) {

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -17,10 +18,11 @@ import (
 
 // tree is the members of a Process that runs below a reaper.
 type tree struct {
-	group  int // of the command
-	reaper int
-	socket *os.File      // to the reaper
-	gone   chan struct{} // closed after the reaper's end
+	group     int // of the command; 0: it has ended before its id was known
+	reaper    int
+	isSandbox bool          // the reaper is the first process of one
+	socket    *os.File      // to the reaper
+	gone      chan struct{} // closed after the reaper's end
 }
 
 func checkReaper() error {
@@ -31,29 +33,27 @@ func checkReaper() error {
 }
 
 // startTree starts a command below a reaper. mark is in its environment.
-func startTree(child *exec.Cmd, mark string) (*Process, error) {
+func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, error) {
 	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
 	}
 	_ = syscall.SetNonblock(ends[0], true) // so that no thread waits for it
-	t, other := &tree{socket: os.NewFile(uintptr(ends[0]), "reaper"), gone: make(chan struct{})}, os.NewFile(uintptr(ends[1]), "sidecar")
-	path := child.Path
-	child.Path, child.Args = self, append([]string{reaper.Name, path}, child.Args...)
-	child.ExtraFiles = append([]*os.File{other}, child.ExtraFiles...)
-	child.WaitDelay, child.SysProcAttr = outputDelay, &syscall.SysProcAttr{Setpgid: true}
-	if err := errors.Join(timerslack.WithOriginal(child.Start), other.Close()); err != nil {
+	t, path := &tree{isSandbox: isolation.Sandbox, socket: os.NewFile(uintptr(ends[0]), "reaper"), gone: make(chan struct{})}, child.Path
+	if err := startReaper(child, isolation, mark, os.NewFile(uintptr(ends[1]), "sidecar")); err != nil {
 		return nil, errors.Join(err, t.socket.Close())
 	}
-	t.reaper = child.Process.Pid
 	pid, err := t.receive()
-	if err == nil && pid < 0 {
-		err = &fs.PathError{Op: "exec", Path: path, Err: syscall.Errno(-pid)}
+	if err != nil || pid < 0 {
+		_, ended := t.socket.Close(), child.Wait()
+		if err != nil {
+			return nil, fmt.Errorf("%s has failed: %v", child.Args[0], ended)
+		}
+		return nil, &fs.PathError{Op: "exec", Path: path, Err: syscall.Errno(-pid)}
 	}
-	if err != nil {
-		return nil, errors.Join(err, t.socket.Close(), child.Wait())
+	if t.reaper, t.group = child.Process.Pid, int(pid); t.isSandbox {
+		t.reaper, t.group = cmp.Or(idOutside(t.reaper, 1), t.reaper), idOutside(t.reaper, t.group)
 	}
-	t.group = int(pid)
 	p := &Process{pid: t.group, members: t, ended: make(chan struct{})}
 	go func() {
 		defer close(t.gone)
@@ -67,11 +67,31 @@ func startTree(child *exec.Cmd, mark string) (*Process, error) {
 		}
 		close(p.ended)
 		if _ = child.Wait(); !child.ProcessState.Success() {
-			_ = syscall.Kill(-p.pid, syscall.SIGKILL)
+			t.signalGroup(syscall.SIGKILL)
 			killMarked(mark)
 		}
 	}()
 	return p, nil
+}
+
+// startReaper makes a command that of its reaper, and starts it. It closes socket.
+func startReaper(child *exec.Cmd, isolation Isolation, mark string, socket *os.File) (err error) {
+	var rules *os.File
+	var more []*os.File
+	if isolation.Confine {
+		rules, err = isolation.confine(child)
+	}
+	child.Path, child.Args, child.ExtraFiles = self, append([]string{reaper.Name, child.Path}, child.Args...), []*os.File{socket, rules}
+	if isolation.Sandbox && err == nil {
+		more, err = isolation.enclose(child, mark)
+	}
+	if child.WaitDelay, child.SysProcAttr = outputDelay, (&syscall.SysProcAttr{Setpgid: true}); err == nil {
+		err = timerslack.WithOriginal(child.Start)
+	}
+	for _, file := range append(more, socket, rules) {
+		_ = file.Close() // it may be nil
+	}
+	return err
 }
 
 func (t *tree) receive() (int32, error) {
@@ -90,7 +110,7 @@ func (t *tree) list() []int {
 // signal sends each process the signal once. Those that a handler starts must not get it, but a pause has to reach all.
 func (t *tree) signal(signal syscall.Signal) {
 	pids, reached := t.list(), make(map[int]bool)
-	_ = syscall.Kill(-t.group, signal)
+	t.signalGroup(signal)
 	for {
 		before := len(reached)
 		for _, pid := range pids {
@@ -103,6 +123,12 @@ func (t *tree) signal(signal syscall.Signal) {
 			return
 		}
 		pids = t.list()
+	}
+}
+
+func (t *tree) signalGroup(signal syscall.Signal) {
+	if t.group != 0 {
+		_ = syscall.Kill(-t.group, signal)
 	}
 }
 

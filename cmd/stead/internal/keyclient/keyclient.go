@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -66,8 +67,13 @@ func (c Client) Call(ctx context.Context, node ring.Node, r Request, result any)
 	return nil
 }
 
-// Target returns a path with the query for a key.
-func Target(path string, key []byte) string { return fmt.Sprintf("%s?key_hex=%x", path, key) }
+// Target returns a path, which may have a query, with the parameter for a key.
+func Target(path string, key []byte) string {
+	if strings.Contains(path, "?") {
+		return fmt.Sprintf("%s&key_hex=%x", path, key)
+	}
+	return fmt.Sprintf("%s?key_hex=%x", path, key)
+}
 
 // Change sends a request without a body to the node that serves a key.
 func (c Client) Change(ctx context.Context, method, path string, key []byte) (change api.KeyChange, err error) {

@@ -15,7 +15,8 @@
  *   minutes: { start: string, requests: number, refused: number }[] }} KeyDetail
  * @typedef {{ lines: { time: string, text: string }[], node: string }} KeyLog
  *
- * @typedef {{ rate?: string, concurrency?: number, bytes?: number }} Limits  "none" and -1: no limit, whatever the default
+ * @typedef {{ rate?: string, concurrency?: number, bytes?: number, memory?: number, processes?: number }} Limits
+ *   "none" and -1: no limit, whatever the default
  * @typedef {{ default: Limits, keys: { own: Limits, effective?: Limits }[] }} LimitList
  *
  * @typedef {{ id: number, key?: string, status: 'deleting' | 'running' | 'waiting' | 'done' | 'incomplete', since: string,

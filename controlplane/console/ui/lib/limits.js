@@ -12,10 +12,13 @@ const units = [['TiB', 2 ** 40], ['TB', 1e12], ['GiB', 2 ** 30], ['GB', 1e9], ['
  * @param {Limits} limits
  * @returns {Typed}
  */
-export function written({ rate = '', concurrency = 0, bytes = 0 }) {
-  const [unit, factor] = units.find(([, factor]) => bytes % factor === 0) ?? ['B', 1]
-  const text = (/** @type {number} */ value, /** @type {string} */ inWords) => value < 0 ? 'none' : value ? inWords : ''
-  return { rate, concurrency: text(concurrency, String(concurrency)), bytes: text(bytes, `${bytes / factor} ${unit}`) }
+export function written({ rate = '', concurrency = 0, bytes = 0, memory = 0, processes = 0 }) {
+  const text = (/** @type {number} */ value, inWords = String(value)) => value < 0 ? 'none' : value ? inWords : ''
+  const size = (/** @type {number} */ value) => {
+    const [unit, factor] = units.find(([, factor]) => value % factor === 0) ?? ['B', 1]
+    return text(value, `${value / factor} ${unit}`)
+  }
+  return { rate, concurrency: text(concurrency), bytes: size(bytes), memory: size(memory), processes: text(processes) }
 }
 
 /**
@@ -25,11 +28,14 @@ export function written({ rate = '', concurrency = 0, bytes = 0 }) {
  * @returns {Limits}
  */
 export function changes(before, typed) {
-  const { rate, concurrency, bytes } = typed
+  const { rate, concurrency, bytes, memory, processes } = typed
+  const size = (/** @type {string} */ text) => amount(text.trim(), /^(\d+(?:\.\d+)?) ?([a-z]*)$/i, 'a size, such as 1 GiB')
   return {
     ...rate !== before.rate && { rate: rate.trim() },
     ...concurrency !== before.concurrency && { concurrency: amount(concurrency.trim(), /^(\d+)()$/, 'a number of requests, such as 8') },
-    ...bytes !== before.bytes && { bytes: amount(bytes.trim(), /^(\d+(?:\.\d+)?) ?([a-z]*)$/i, 'a size, such as 1 GiB') },
+    ...bytes !== before.bytes && { bytes: size(bytes) },
+    ...memory !== before.memory && { memory: size(memory) },
+    ...processes !== before.processes && { processes: amount(processes.trim(), /^(\d+)()$/, 'a number of processes, such as 64') },
   }
 }
 

@@ -12,7 +12,10 @@ import { keyName } from './usertext.js'
 /** @typedef {import('../lib/keytypes.js').LimitList} LimitList */
 
 /** @type {{ name: keyof import('../lib/keytypes.js').Limits, label: string }[]} */
-const kinds = [{ name: 'rate', label: 'Rate' }, { name: 'concurrency', label: 'Requests at once' }, { name: 'bytes', label: 'Size' }]
+const kinds = [
+  { name: 'rate', label: 'Rate' }, { name: 'concurrency', label: 'Requests at once' }, { name: 'bytes', label: 'Size' },
+  { name: 'memory', label: 'Memory of its program' }, { name: 'processes', label: 'Processes' },
+]
 
 /**
  * @param {string} key
@@ -41,7 +44,7 @@ export function limit(key) {
       typed = { ...before = written(list.keys[0]?.own ?? {}) }
       return {
         possible: true, view: () => [
-          h('p', null, 'Requests above a limit get the status 429, or 507 if the key is too large.'),
+          h('p', null, 'Requests above a limit get the status 429, or 507 if the key is too large. A program above a limit is killed.'),
           h('div', { class: 'fields' }, kinds.map(({ name, label }) =>
             field(label, typed[name], text => { typed[name] = text }, { type: 'text', placeholder: `default: ${defaults[name] || 'none'}` }))),
           h('p', { class: 'quiet' }, 'For example 50/s, 8 and 1 GiB. With an empty field, the default holds; with "none", no limit.'),

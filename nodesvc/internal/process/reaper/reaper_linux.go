@@ -13,11 +13,15 @@ const (
 	// programScore has the kernel end a program before the sidecar when memory runs out.
 	programScore = "1000"
 	scorePath    = "/proc/self/oom_score_adj"
+	// niceness is by how much a program's priority is lower than the sidecar's.
+	niceness = 5
+	// tasksMax is how many processes and threads a sandbox can have. It stops a loop of forks until the sidecar has measured it.
+	tasksMax     = 4096
 	killInterval = 10 * time.Millisecond
 )
 
 func init() {
-	if len(os.Args) > 2 && os.Args[0] == Name {
+	if len(os.Args) > 2 && strings.HasSuffix(os.Args[0], Name) {
 		run(os.Args[1], os.Args[2:])
 		syscall.Exit(0)
 	}
@@ -58,9 +62,29 @@ func start(path string, argv []string) (pid int, err error) {
 	if own, err := os.ReadFile(scorePath); err == nil && os.WriteFile(scorePath, []byte(programScore), 0) == nil {
 		defer os.WriteFile(scorePath, own, 0)
 	}
+	if inverted, err := syscall.Getpriority(syscall.PRIO_PROCESS, 0); err == nil {
+		_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, 20-inverted+niceness) // anybody may lower it
+	}
+	if os.Getpid() == 1 {
+		if err := guardSandbox(); err != nil {
+			return 0, err
+		}
+	}
 	return syscall.ForkExec(path, argv, &syscall.ProcAttr{
 		Env: os.Environ(), Files: files, Sys: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL},
 	})
+}
+
+// guardSandbox limits the processes of a sandbox, and keeps them from the reaper's memory and descriptors, and from its binary.
+func guardSandbox() error {
+	const setDumpable, limitOfTasks = 4, 6
+	syscall.CloseOnExec(BinaryDescriptor)
+	if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setDumpable, 0, 0); errno != 0 {
+		return errno
+	}
+	var limit syscall.Rlimit
+	_ = syscall.Getrlimit(limitOfTasks, &limit) // it cannot fail
+	return syscall.Setrlimit(limitOfTasks, &syscall.Rlimit{Cur: min(limit.Cur, tasksMax), Max: min(limit.Max, tasksMax)})
 }
 
 func tell(number int32) {
@@ -80,6 +104,9 @@ func ignore(signals ...syscall.Signal) {
 func killAfterSidecar() {
 	for err := error(syscall.EINTR); err == syscall.EINTR; {
 		_, err = syscall.Read(Descriptor, make([]byte, 1))
+	}
+	if os.Getpid() == 1 {
+		syscall.Exit(0) // the kernel kills all at once
 	}
 	for ; ; time.Sleep(killInterval) {
 		for _, pid := range Below(os.Getpid()) {

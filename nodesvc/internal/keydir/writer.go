@@ -1,0 +1,127 @@
+package keydir
+
+import (
+	"os"
+	"time"
+)
+
+// A file that is open for writing may be mapped, and change without an event. So each pass reads all of it, with two exceptions.
+//
+// It rests: its pages were written to the disk before it was last read, and its stamp is the same since. The kernel then has to be
+// told of the next write to a mapping, and changes the stamp.
+//
+// It lags: it has only grown so far, the request that may write it has no response yet, and the cut changes no other file. The cut then
+// reads its end alone. The replicas get the last cut with more bytes at that end, and a response has a whole reading.
+const (
+	// restAfter is how long a stamp must be unchanged: longer than a tick of the clock, and than a write that has set it takes to begin.
+	restAfter = 50 * time.Millisecond
+	// Smaller files are read as a whole.
+	restSizeMin = 256 << 10
+	lagSizeMin  = 1 << 20
+	// slowSize is the size above which the operator is told of a file that is overwritten while it stays open.
+	slowSize = 64 << 20
+)
+
+// writer says that a file is open for writing.
+type writer struct {
+	since     time.Time // when a cut began to wait for its close
+	isLasting bool      // the program keeps it open, so no cut waits for its close
+	habit     habit
+}
+
+// habit is what cuts have seen a writer do.
+type habit uint8
+
+const (
+	unseen habit = iota // none has replicated its file
+	appends
+	overwrites
+)
+
+// rests reports whether the cut has the content of a file that has a stamp.
+func (c *cut) rests(name string, now stamp, m mark) bool {
+	at := c.rested[name]
+	if v := c.next[name]; v != nil {
+		at = v.restsAt
+	}
+	return at == now && m&markChanged == 0 && c.Program != nil
+}
+
+// followResting has passes look at a file that rests for as long as it is open.
+func (c *cut) followResting(name string, file *os.File) error {
+	isOpen, err := hasWriter(file)
+	if !isOpen {
+		delete(c.writers, name)
+	} else if c.writers[name] == nil {
+		c.writers[name] = &writer{}
+	}
+	return err
+}
+
+// prepareRest sets the stamp at which a file rests once it is read, unless the file was just written and closed.
+func (c *cut) prepareRest(file *os.File, v *version, m mark) {
+	mayReturn := c.Program != nil && (c.writers[v.path] != nil || c.IsFirst || m&markChanged == 0)
+	if mayReturn && v.size >= restSizeMin && time.Since(time.Unix(0, v.stamp.changed)) > restAfter && c.host.stampsMappings() && syncData(file) == nil {
+		v.restsAt = v.stamp
+	}
+}
+
+func (c *cut) mayLag(v *version, base entry, m mark) bool {
+	w := c.writers[v.path]
+	return c.MayLag && w != nil && w.habit == appends && m&(markClosed|markLost) == 0 && base.size >= lagSizeMin && c.continues(v, base)
+}
+
+// catchUp has the next pass read the files that lag as a whole, if the cut has other changes. It reports whether there are such files.
+func (c *cut) catchUp() (isNeeded bool) {
+	hasOthers := false
+	for name, v := range c.next {
+		stored, isStored := c.index.entries[name]
+		hasOthers = hasOthers || v.entry != stored.entry && (isStored || v.kind != kindNone) && (!v.lags || v.isOverwritten)
+	}
+	for name, v := range c.next {
+		if v.lags && hasOthers {
+			c.addMark(name, markPolled)
+			c.MayLag, isNeeded = false, true
+		}
+	}
+	return isNeeded
+}
+
+// isHalfWritten reports whether the cut has to wait for a file that it has just compared: the file lacks some of its former bytes, and
+// is still open. If it has no writer now, every write so far has its event.
+func (s *survey) isHalfWritten(file *os.File, v *version, base entry, m mark) (bool, error) {
+	isOpen, err := hasWriter(file)
+	if err != nil || !isOpen {
+		delete(s.writers, v.path)
+		return false, err
+	}
+	w := s.writers[v.path]
+	if w == nil || m&markNamed != 0 || m&markClosed != 0 && v.size < base.size { // otherwise a second descriptor may have been closed
+		w = &writer{}
+		s.writers[v.path] = w
+	}
+	if v.isOverwritten && w.since.IsZero() {
+		w.since = time.Now()
+	}
+	if s.IsFirst || v.isOverwritten && w.habit == appends {
+		w.habit = overwrites
+	}
+	w.isLasting = w.isLasting || s.IsFirst || s.Program == nil || v.isOverwritten && time.Since(w.since) > patience
+	if v.isOverwritten && !w.isLasting {
+		s.wait(v.path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
+		return true, nil
+	}
+	if int64(len(v.hashes))*pageSize > slowSize && w.habit != unseen && w.isLasting && v.stamp != s.stampAt(v.path) {
+		s.warnOfCost(v)
+	}
+	return false, nil
+}
+
+func (s *survey) warnOfCost(v *version) {
+	if !s.slow[v.path] {
+		s.slow[v.path] = true
+		s.host.config.Logger.Warn("a large file stays open for writing, so it is read as a whole after each change, while responses wait",
+			"key", string(s.key), "path", s.path+"/"+v.path, "size", v.size,
+			"remedy", "keep the data in SQLite or in smaller files; with --per-key, name a file that only grows in --append-only")
+	}
+}

@@ -1,0 +1,78 @@
+package perkey
+
+import (
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// Some programs respond to a write from memory, and save a moment later. A kill in between loses an acknowledged write.
+const (
+	// lateWindow is for how long after such a response a change may be its save. It is then replicated after lateDelay, not cutDelay.
+	lateWindow = 5 * time.Second
+	lateDelay  = 2 * time.Millisecond
+	// lateTimes is after how many late saves the operator is told.
+	lateTimes = 3
+	// routineMax is how many names of files are remembered that change without such a response.
+	routineMax = 1000
+	// quietTries is how many times SaveWait a response waits at most.
+	quietTries = 5
+)
+
+// responses has the times of a life's last successful responses to unsafe requests.
+type responses struct {
+	last    atomic.Pointer[time.Time]
+	unsaved atomic.Pointer[time.Time] // to one that has changed no file, if none has changed since
+}
+
+func (r *responses) note(hasSaved bool) {
+	now := new(time.Now())
+	if r.last.Store(now); hasSaved {
+		now = nil
+	}
+	r.unsaved.Store(now)
+}
+
+func isRecent(at *time.Time) bool { return at != nil && time.Since(*at) < lateWindow }
+
+// lateSaves notices the habit. All keys have the same program, so it counts for all, and warns once.
+type lateSaves struct {
+	mu      sync.Mutex
+	count   int
+	routine map[string]bool // such as logs
+}
+
+// noteUnanswered is called after a cut that has replicated a change which was made while no request was in the program.
+func (l *life) noteUnanswered(name string) {
+	s := &l.lateSaves
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.routine[name]:
+	case !isRecent(l.responses.unsaved.Swap(nil)):
+		if len(s.routine) < routineMax && !isRecent(l.responses.last.Load()) {
+			s.routine[name] = true
+		}
+	default:
+		if s.count++; s.count == lateTimes {
+			l.config.Warn(api.FileWarning{
+				Kind: api.FileSavedLate, Path: filepath.Join(l.dir.Path(), name), Remedy: "set or raise --wait-for-saves; if the file is only a log, --exclude it",
+				Reason: "the program has saved it after its response to a write; a crash in between loses that write",
+			})
+		}
+	}
+}
+
+// awaitQuiet returns when no file has changed for SaveWait, or the program cannot save any more.
+func (l *life) awaitQuiet() {
+	for began, left := time.Now(), l.config.SaveWait; left > 0; {
+		l.program.awaitEnd(left)
+		if l.program.HasEnded() {
+			return
+		}
+		left = min(l.config.SaveWait-time.Since(l.dir.ChangedAt()), quietTries*l.config.SaveWait-time.Since(began))
+	}
+}

@@ -1,0 +1,52 @@
+package process
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Where a program in a sandbox finds Isolation.Data, Isolation.Run and its temporary files.
+const (
+	SandboxData      = "/data"
+	SandboxRun       = "/run/stead"
+	SandboxTemporary = "/tmp"
+)
+
+// systemPaths are what every program may read.
+var systemPaths = []string{"/bin", "/etc", "/etc/resolv.conf", "/lib", "/lib32", "/lib64", "/opt", "/sbin", "/sys", "/usr"}
+
+// Isolation says what a program may reach besides the programs, libraries and settings of the system. Without Sandbox and Confine, it
+// reaches all that the sidecar does.
+type Isolation struct {
+	// Sandbox gives it its own files, processes and IPC, by namespaces.
+	Sandbox bool
+	// Confine limits its ports by Landlock, and without a sandbox its files and signals.
+	Confine bool
+
+	Data   string   // the key's directory
+	Run    string   // another one that it may write; may be empty
+	Shared []string // files and directories that it may read
+	Hidden []string // files and directories that are left out of these and of the system's
+
+	Listen    int   // a TCP port; 0: none
+	Connect   []int // TCP ports, of any host
+	MorePorts bool  // it may bind and connect to all ports that the kernel picks from
+}
+
+// realPaths returns those paths that exist, without symbolic links.
+func realPaths(paths ...string) (real []string) {
+	for _, path := range paths {
+		if path, err := filepath.Abs(path); err == nil {
+			if path, err = filepath.EvalSymlinks(path); err == nil {
+				real = append(real, path)
+			}
+		}
+	}
+	return real
+}
+
+// isBelow reports whether a path is one of some directories, or is in one.
+func isBelow(path string, dirs ...string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(path+"/", strings.TrimSuffix(dir, "/")+"/") })
+}

@@ -1,0 +1,57 @@
+package process
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Usage returns what all members use. To count memory once that several of them share, it reads their page tables: if their sum has
+// changed, or is above limit.
+func (p *Process) Usage(limit uint64) Usage {
+	pids, temporary := p.members.list(), uint64(0)
+	if t, isTree := p.members.(*tree); isTree && t.isSandbox {
+		temporary = temporaryBytes(t.reaper)
+	}
+	measure := func(isExact bool) (u Usage) {
+		var shared uint64
+		for _, pid := range pids {
+			var text []byte
+			if isExact {
+				text = readProc(pid, "smaps_rollup")
+			}
+			private, inMemory := "Pss_Anon", "Pss_Shmem"
+			if fieldOf(text, private) == nil { // also if the process has made its page tables secret
+				text, private, inMemory = readProc(pid, "status"), "RssAnon", "RssShmem"
+			}
+			if len(text) > 0 {
+				u.Processes, u.Memory, shared = u.Processes+1, u.Memory+bytesOf(text, private), shared+bytesOf(text, inMemory)
+			}
+		}
+		u.Memory += max(shared, temporary) // each may include the other
+		return u
+	}
+	sum := measure(false)
+	if sum.Processes <= 1 {
+		return sum
+	}
+	last := p.measured.Load()
+	if last == nil || last.sum != sum || sum.Memory > limit {
+		last = &measurement{sum, measure(true)}
+		p.measured.Store(last)
+	}
+	return last.exact
+}
+
+// fieldOf returns the words that follow a name and a colon, in any line but the first.
+func fieldOf(text []byte, name string) []string {
+	_, rest, isFound := strings.Cut(string(text), "\n"+name+":")
+	if line, _, _ := strings.Cut(rest, "\n"); isFound {
+		return strings.Fields(line)
+	}
+	return nil
+}
+
+func bytesOf(text []byte, name string) uint64 {
+	kibibytes, _ := strconv.ParseUint(append(fieldOf(text, name), "0")[0], 10, 64)
+	return kibibytes << 10
+}
