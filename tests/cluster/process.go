@@ -33,6 +33,7 @@ type Process struct {
 	dir  string // "" for the test's working directory
 	path string
 	args []string
+	user *syscall.Credential // nil: that of the test
 	cmd  *exec.Cmd
 	done chan struct{} // closed when it has exited
 	out  tail
@@ -97,7 +98,12 @@ func Run(t testing.TB, name, path string, args ...string) *Process {
 // RunIn is Run with another working directory.
 func RunIn(t testing.TB, dir, name, path string, args ...string) *Process {
 	t.Helper()
-	p := &Process{Name: name, t: t, dir: dir, path: path, args: args}
+	return (&Process{Name: name, t: t, dir: dir, path: path, args: args}).run()
+}
+
+func (p *Process) run() *Process {
+	t, name := p.t, p.Name
+	t.Helper()
 	p.Start()
 	t.Cleanup(func() {
 		if p.Kill(); !p.MayDiffer && p.Difference() != "" {
@@ -120,7 +126,7 @@ func (p *Process) Start(args ...string) {
 	endOnSignal()
 	p.cmd = exec.Command(p.path, p.args...)
 	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = p.dir, &p.out, &p.out
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: p.user}
 	if err := p.cmd.Start(); err != nil {
 		p.t.Fatalf("cannot start %s: %v", p.Name, err)
 	}

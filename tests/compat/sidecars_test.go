@@ -33,36 +33,41 @@ type sidecarsSeen struct {
 
 // TestSidecars starts today's sidecars on the directories that those of each release left, and then the last release again.
 func TestSidecars(t *testing.T) {
-	python, err := exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output() // a wrapper would slow each key's start
-	if err != nil {
-		t.Skip("python3 is not installed")
-	}
 	files, err := filepath.Glob("testdata/*/sidecars/*.json")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no release has stored anything: %v", err)
-	}
-	service, err := filepath.Abs("testdata/service.py")
-	if err != nil {
-		t.Fatal(err)
 	}
 	for _, file := range files {
 		name := strings.TrimSuffix(file, ".json")
 		t.Run(strings.TrimPrefix(name, "testdata/"), func(t *testing.T) {
 			t.Parallel()
-			s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", string(python), service}}
-			text, err := os.ReadFile(file)
-			if err == nil {
-				err = json.Unmarshal(text, &s.want)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			s := unpackSidecars(t, name)
 			s.test()
 			if strings.Contains(name, lastRelease) {
 				s.testGoingBack()
 			}
 		})
 	}
+}
+
+func unpackSidecars(t *testing.T, name string) *sidecars {
+	python, err := exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output() // a wrapper would slow each key's start
+	if err != nil {
+		t.Skip("python3 is not installed")
+	}
+	service, err := filepath.Abs("testdata/service.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", string(python), service}}
+	text, err := os.ReadFile(name + ".json")
+	if err == nil {
+		err = json.Unmarshal(text, &s.want)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
 }
 
 // sidecars is a cluster on recorded directories.

@@ -130,3 +130,9 @@ func (c *tally) log(t *testing.T, verb string) {
 		t.Logf("%s %d times: %.900s", verb, c.counts[kind], c.firsts[i])
 	}
 }
+
+func (l *load) wasRefused() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.refusals.total > 0
+}

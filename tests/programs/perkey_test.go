@@ -60,6 +60,12 @@ func (s *site) postForm(key, path string, form url.Values, status int) (string, 
 
 // TestPerKeyDokuWiki keeps pages, their history, locks and sessions in plain files. Clients save pages with the editor's form.
 func TestPerKeyDokuWiki(t *testing.T) {
+	s := startPerKey(t, nil, "--template", dokuWikiTemplate(t), "--exclude", "data/cache/*", "--", "php", "-d", "auto_prepend_file={data}/conf/preload.php",
+		"-d", "session.save_path={data}/data/sessions", "-S", "127.0.0.1:{port}", "-t", "/usr/share/dokuwiki")
+	(&trial{site: s, users: wikiUsers{s}, pauses: true}).run()
+}
+
+func dokuWikiTemplate(t *testing.T) string {
 	need(t, "install the packages dokuwiki, php-cli and php-xml", "php", "-l", "/usr/share/dokuwiki/doku.php")
 	template := t.TempDir()
 	err := os.CopyFS(template, os.DirFS(testdata(t, "dokuwiki")))
@@ -71,17 +77,19 @@ func TestPerKeyDokuWiki(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := startPerKey(t, nil, "--template", template, "--exclude", "data/cache/*", "--", "php", "-d", "auto_prepend_file={data}/conf/preload.php",
-		"-d", "session.save_path={data}/data/sessions", "-S", "127.0.0.1:{port}", "-t", "/usr/share/dokuwiki")
-	(&trial{site: s, users: wikiUsers{s}, pauses: true}).run()
+	return template
 }
 
 // wikiUsers save a page for each word, with the form of the editor.
 type wikiUsers struct{ *site }
 
 func (u wikiUsers) write(_ int, word string) ([]fact, error) {
-	_, err := u.postForm(tenantOf(word), "/doku.php", url.Values{"id": {word}, "do[save]": {"1"}, "wikitext": {word}}, http.StatusFound)
-	return []fact{{tenantOf(word), word}}, err
+	return []fact{{tenantOf(word), word}}, u.put(tenantOf(word), word)
+}
+
+func (u wikiUsers) put(key, word string) error {
+	_, err := u.postForm(key, "/doku.php", url.Values{"id": {word}, "do[save]": {"1"}, "wikitext": {word}}, http.StatusFound)
+	return err
 }
 
 var wikiPage = regexp.MustCompile(`data-wiki-id="(c\d+w\d+)"`)

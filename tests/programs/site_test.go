@@ -72,7 +72,12 @@ func (s *site) startNode(id, data string, flags []string) {
 	for _, flag := range flags {
 		args = append(args, parts.Replace(flag))
 	}
-	node := cluster.Run(s.t, id, s.binary, args...)
+	var node *cluster.Process
+	if slices.Contains(flags, "--sandbox") { // PostgreSQL and Jupyter refuse to run as root
+		node = cluster.RunUnprivileged(s.t, s.Dir(id), id, s.binary, args...)
+	} else {
+		node = cluster.Run(s.t, id, s.binary, args...)
+	}
 	s.t.Cleanup(func() { kill(node) })
 	s.nodes = append(s.nodes, node)
 }

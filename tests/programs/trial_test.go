@@ -89,6 +89,9 @@ func (r *trial) awaitWrites(after string, count int) {
 	r.t.Logf("%s: %s", time.Now().Format(time.StampMilli), after)
 	before := r.load.acknowledgements()
 	r.await("writes after "+after, func() bool {
+		if r.load.wasRefused() {
+			r.t.FailNow() // the report says why
+		}
 		for client, now := range r.load.acknowledgements() {
 			if now < before[client]+count {
 				return false

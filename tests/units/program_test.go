@@ -47,7 +47,8 @@ func serveProgram(address, dir string) error {
 	return os.WriteFile("saved", saved, 0o644)
 }
 
-// TestProgramForEachKey runs programs in the unit's sandbox. What they save at SIGTERM survives a join, and the stop of their unit.
+// TestProgramForEachKey runs programs in sandboxes, under the unit's rules. What they save at SIGTERM survives a join, and the stop of
+// their unit.
 func TestProgramForEachKey(t *testing.T) {
 	if !underSystemd(t) {
 		return
@@ -58,7 +59,7 @@ func TestProgramForEachKey(t *testing.T) {
 		write(t, "/etc/stead/program-"+d.service(instance)+".env", strings.Join([]string{
 			fmt.Sprintf(`COMMAND="/usr/local/bin/units.test '%s' 127.0.0.1:{port} {data}"`, programArgument),
 			"STEAD_CONTROL=" + d.address(0, controlPort), "STEAD_LISTEN=" + d.address(instance, nodePort), "STEAD_TTL=10s",
-			"STEAD_ADMIN_LISTEN=" + d.address(instance, nodePort+1), fmt.Sprint("STEAD_CONFINE=", version >= 6), "",
+			"STEAD_ADMIN_LISTEN=" + d.address(instance, nodePort+1), fmt.Sprint("STEAD_CONFINE=", version >= 6), "STEAD_SANDBOX=true", "",
 		}, "\n"))
 		killOnDeniedCalls(t, d.sidecar(instance))
 	}

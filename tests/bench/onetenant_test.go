@@ -1,0 +1,85 @@
+//go:build bench && linux
+
+package bench
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"time"
+)
+
+// roleOneTenant is a program for one tenant. Its arguments are address and directory.
+const roleOneTenant = "one tenant"
+
+// oneTenantMain writes a small file for POST, and reads it for GET. The parameter "do" names one of oneTenantDoes instead.
+func oneTenantMain() {
+	path := filepath.Join(os.Args[2], "note")
+	log.Fatal(http.ListenAndServe(os.Args[1], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var err error
+		if what := r.URL.Query().Get("do"); what != "" {
+			err = oneTenantDoes(what, path, w, r.Body)
+		} else if r.Method == http.MethodPost {
+			err = os.WriteFile(path, []byte(time.Now().String()), 0o600)
+		} else {
+			note, _ := os.ReadFile(path) // a new key has none
+			_, _ = w.Write(note)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+		}
+	})))
+}
+
+// keptOpen is the file beside a download.
+var keptOpen *os.File
+
+func oneTenantDoes(what, path string, w io.Writer, body io.Reader) (err error) {
+	const mebibyte, holdTime = 1 << 20, 2 * time.Second
+	switch what {
+	case "upload":
+		file, err := os.Create(path + ".upload")
+		if err == nil {
+			_, err = io.Copy(file, body)
+		}
+		return errors.Join(err, file.Close())
+	case "open":
+		if keptOpen, err = os.Create(path + ".open"); err == nil {
+			_, err = keptOpen.Write(bytes.Repeat([]byte("x"), 48*mebibyte))
+		}
+	case "download":
+		_, err = w.Write(make([]byte, 16*mebibyte))
+	case "files":
+		for i := 0; i < 50_000 && err == nil; i++ {
+			dir := fmt.Sprint(path, ".", i/500)
+			err = errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(fmt.Sprint(dir, "/", i), []byte(dir), 0o600))
+		}
+	case "memory":
+		taken := bytes.Repeat([]byte("x"), 1024*mebibyte)
+		time.Sleep(holdTime)
+		runtime.KeepAlive(taken)
+	case "processes":
+		for i := 0; i < 500 && err == nil; i++ {
+			err = exec.Command("sleep", "60").Start()
+		}
+		time.Sleep(holdTime)
+	case "core":
+		for began := time.Now(); time.Since(began) < holdTime; {
+		}
+	case "tmp":
+		file, err := os.CreateTemp("", "")
+		for i := 0; i < 1024 && err == nil; i++ {
+			_, err = file.Write(make([]byte, mebibyte))
+		}
+		time.Sleep(holdTime)
+		return errors.Join(err, file.Close(), os.Remove(file.Name()))
+	}
+	return err
+}

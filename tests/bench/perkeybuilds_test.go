@@ -1,0 +1,177 @@
+//go:build bench && linux
+
+package bench
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/sidecar"
+	"github.com/stead-io/stead/tests/cluster"
+)
+
+var (
+	perKeyRelease = flag.String("per-key-release", "6ef90dd", "the commit beside which programs are measured")
+	perKeyUpload  = flag.Int64("per-key-upload", 1e9, "bytes of the upload")
+)
+
+const (
+	perKeyTurns = 20
+	perKeyBatch = 100 // requests in a turn
+	// helpedKeys is how many keys are awake on a node while the memory of their helpers is measured, which share some of it.
+	helpedKeys = 20
+)
+
+// perKeySide is one way to run oneTenantMain.
+type perKeySide struct {
+	name  string
+	run   perKeyRun
+	url   string // of a key
+	sleep func()
+	wake  func()
+}
+
+// TestPerKey measures a program alone, behind the last release, and behind today's sidecars with each kind of isolation, in turns.
+func TestPerKey(t *testing.T) {
+	behind := func(name, binary string, flags ...string) *perKeySide {
+		const key = "acme"
+		r := startPerKey(t, &tenantsRun{}, binary, flags...)
+		r.change(http.MethodPut, sidecar.KeyPath, key)
+		r.send(http.MethodPost, key)
+		return &perKeySide{name, r, r.urlOf(key), func() { r.change(http.MethodPost, sidecar.KeyRestartPath, key) }, func() { r.send(http.MethodGet, key) }}
+	}
+	today := cluster.Binary(t)
+	sides := []*perKeySide{
+		behind(*perKeyRelease, cluster.BinaryOf(t, *perKeyRelease)), behind("today", today), behind("--sandbox", today, "--sandbox"),
+		behind("and --confine", today, "--sandbox", "--confine"), behind("and --more-ports", today, "--sandbox", "--confine", "--more-ports"),
+	}
+	small := perKeyTable{sides: append(sides, startAlone(sides[0].run))}
+	small.addHead("p50 in ms")
+	small.compare("start and first response", perKeyTurns, 1, func(s *perKeySide) { s.sleep() }, func(s *perKeySide) error { s.wake(); return nil })
+	small.compare("read of a small file", perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodGet, s.url) })
+	small.compare("write of a small file", perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodPost, s.url) })
+	row := []any{"reaper and bwrap, KiB of PSS"}
+	for _, side := range sides {
+		row = append(row, side.run.helperMemory())
+	}
+	small.add(append(row, "")...)
+	small.print("A program behind a proxy and sidecars with two replicas; one client. Ratios are to the first column")
+	compareLargeFiles(sides[:3])
+}
+
+func compareLargeFiles(sides []*perKeySide) {
+	large := perKeyTable{sides: sides}
+	large.addHead("p50 in ms")
+	does := func(key, method, what string) func(*perKeySide) error {
+		return func(s *perKeySide) error { return s.run.request(method, s.run.urlOf(key)+"?do="+what) }
+	}
+	create := func(key string) func(*perKeySide) {
+		return func(s *perKeySide) { s.run.change(http.MethodPut, sidecar.KeyPath, key) }
+	}
+	large.compare("write of 48 MiB, left open", 1, 1, create("open"), does("open", http.MethodPost, "open"))
+	large.compare("download of 16 MiB beside it", 3, 1, nil, does("open", http.MethodGet, "download"))
+	large.compare("write of 50,000 files", 1, 1, create("many"), does("many", http.MethodPost, "files"))
+	large.compare("start beside them", 3, 1, func(s *perKeySide) { s.run.change(http.MethodPost, sidecar.KeyRestartPath, "many") }, does("many", http.MethodGet, ""))
+	large.compare("small write beside them", 3, 20, nil, does("many", http.MethodPost, ""))
+	large.compare(fmt.Sprintf("upload of %d MB", *perKeyUpload/1e6), 1, 1, create("upload"), func(s *perKeySide) error {
+		response, err := http.Post(s.run.urlOf("upload")+"?do=upload", "", io.LimitReader(rand.NewChaCha8([32]byte{}), *perKeyUpload))
+		if err == nil && (response.Body.Close() != nil || response.StatusCode != http.StatusOK) {
+			err = fmt.Errorf("status %d", response.StatusCode)
+		}
+		for _, node := range s.run.nodes { // so that their stores take no time from the next side
+			node.Kill()
+		}
+		return err
+	})
+	large.print("Large files, and many")
+}
+
+func (r perKeyRun) urlOf(key string) string { return "http://" + r.ProxyAddrs[0] + "/tenants/" + key }
+
+// startAlone returns the side without Stead.
+func startAlone(r perKeyRun) *perKeySide {
+	self, _ := os.Executable() // startPerKey has checked it
+	address, dir := cluster.FreeAddress(r.t), r.t.TempDir()
+	s := &perKeySide{name: "alone", run: r, url: "http://" + address, sleep: func() {}}
+	r.t.Cleanup(func() { s.sleep() })
+	s.wake = func() {
+		program := exec.Command(self, address, dir)
+		program.Env = []string{roleVariable + "=" + roleOneTenant}
+		if err := program.Start(); err != nil {
+			r.t.Fatal(err)
+		}
+		s.sleep = func() { _, _ = program.Process.Kill(), program.Wait() }
+		r.await("programs to start", time.Millisecond, func() int { return map[bool]int{false: 1}[r.request(http.MethodGet, s.url) == nil] })
+	}
+	return s
+}
+
+// helperMemory returns what the processes between the first sidecar and a program take.
+func (r perKeyRun) helperMemory() int {
+	for number := 0; r.nodes[0].metric(r.t, awakeMetric) < helpedKeys; number++ {
+		r.change(http.MethodPut, sidecar.KeyPath, tenantKey(number))
+		r.send(http.MethodGet, tenantKey(number))
+	}
+	sum, size := 0, regexp.MustCompile(`\nPss: +(\d+)`)
+	for pids := cluster.ChildrenOf(r.nodes[0].PID()); len(pids) > 0; pids = pids[1:] {
+		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pids[0]))
+		if children, match := cluster.ChildrenOf(pids[0]), size.FindSubmatch(text); len(children) > 0 && match != nil {
+			kibibytes, _ := strconv.Atoi(string(match[1]))
+			sum, pids = sum+kibibytes, append(pids, children...)
+		}
+	}
+	return sum / helpedKeys
+}
+
+// perKeyTable has a column for each side.
+type perKeyTable struct {
+	figures
+	sides []*perKeySide
+}
+
+func (p *perKeyTable) addHead(unit string) {
+	head := []any{unit}
+	for _, side := range p.sides {
+		head = append(head, side.name)
+	}
+	p.add(head...)
+}
+
+// compare adds a row. In each turn, each side is prepared, unless that is nil, and does something count times.
+func (p *perKeyTable) compare(name string, turns, count int, prepare func(*perKeySide), do func(*perKeySide) error) {
+	fmt.Println(name)
+	times, errs := make([][]time.Duration, len(p.sides)), make([]error, len(p.sides))
+	for range turns {
+		for i, side := range p.sides {
+			if prepare != nil {
+				prepare(side)
+			}
+			for range count {
+				began := time.Now()
+				if err := do(side); err != nil {
+					errs[i] = err
+				}
+				times[i] = append(times[i], time.Since(began))
+			}
+		}
+	}
+	row := []any{name}
+	for i := range p.sides {
+		median := quantile(times[i], 0.5).Seconds()
+		cell := fmt.Sprintf("%.2f (%.2f)", median*1000, median/quantile(times[0], 0.5).Seconds())
+		if errs[i] != nil {
+			cell += fmt.Sprintf(" FAILED: %.20s", errs[i])
+		}
+		row = append(row, cell)
+	}
+	p.add(row...)
+}
