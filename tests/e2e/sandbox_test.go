@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -120,6 +121,19 @@ func TestSandboxIsolates(t *testing.T) {
 	}
 }
 
+// TestSandboxFollowsLinks: a shared path may lead through several links, and the working directory is none that a tenant can write.
+func TestSandboxFollowsLinks(t *testing.T) {
+	dir := t.TempDir()
+	cluster.Expose(t, dir)
+	err := errors.Join(os.MkdirAll(dir+"/releases/1", 0o755), os.WriteFile(dir+"/releases/1/app", []byte("first"), 0o644),
+		os.Symlink("releases/1", dir+"/current"), os.Symlink(dir+"/current/app", dir+"/app"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := startEval(t, "{port}", "--sandbox", "--shared", "CODE", "--shared", dir+"/app")
+	c.want("acme", `open("`+dir+`/app").read(), os.getcwd()`, "('first', '/')")
+}
+
 // TestSocketIsNoLink: a program cannot have the sidecar connect to another socket than its own.
 func TestSocketIsNoLink(t *testing.T) {
 	c := startEval(t, "{socket}", "--sandbox", "--shared", "CODE")
@@ -179,6 +193,13 @@ func TestProgramLimits(t *testing.T) {
 	c := startEval(t, "{port}", "--sandbox", "--shared", "CODE")
 	stead(t, c.Cluster, "keys", "limit", "--default", "--memory", "64MiB", "--processes", "8")
 	c.eval("acme", `kept.append(b"x" * (30 << 20)), [os.fork() or time.sleep(600) for _ in range(5)]`)
+	c.eval("spawns", `kept.append(b"x" * (40 << 20)), os.mkfifo("/tmp/wait")`)
+	c.eval("spawns", `subprocess.Popen("sleep 1; : >/tmp/wait", shell=True), os.posix_spawn("/bin/true", ["true"], {},
+		file_actions=[(os.POSIX_SPAWN_OPEN, 0, "/tmp/wait", os.O_RDONLY, 0)])`) // the child waits between vfork and exec
+	c.eval("saves", `open("/data/state", "w").write("whole"), subprocess.Popen(["sh", "-c",
+		"trap 'printf half >/data/state; fallocate -l 100M /tmp/x; sleep 600' TERM; echo; sleep 600"], stdout=-1).stdout.readline()`)
+	stead(t, c.Cluster, "keys", "restart", "saves")
+	c.await("saves", `open("/data/state").read()`, "whole")
 	for key, code := range map[string]string{
 		"heap":      `kept.append(b"x" * (100 << 20))`,
 		"shared":    `kept.append(mmap.mmap(-1, 100 << 20)), [kept[0].write(bytes(1 << 20)) for _ in range(100)]`,

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -115,12 +116,17 @@ func TestSandboxJupyter(t *testing.T) {
 	s := startSandboxed(t, "mkdir notes", "--more-ports", "--env", "PATH=/usr/bin", "--env", "JUPYTER_RUNTIME_DIR=/tmp", "--", "/usr/bin/jupyter-server",
 		"--ip=127.0.0.1", "--port={port}", "--ServerApp.root_dir={data}/notes", "--ServerApp.token=", "--ServerApp.disable_check_xsrf=True",
 		"--ServerApp.allow_remote_access=True")
-	s.trySandboxed(jupyter{s})
+	s.trySandboxed(jupyter{s, new(sync.Mutex)})
 }
 
-type jupyter struct{ *site }
+type jupyter struct {
+	*site
+	turn *sync.Mutex // so that a key gets one kernel
+}
 
 func (j jupyter) put(key, word string) error {
+	j.turn.Lock()
+	defer j.turn.Unlock()
 	text, err := j.get(key, "/api/kernels")
 	if err == nil && !strings.Contains(text, `"id"`) {
 		text, err = j.postText(key, "/api/kernels", "{}", http.StatusCreated)
@@ -134,8 +140,8 @@ func (j jupyter) put(key, word string) error {
 		return err
 	}
 	defer socket.Close()
-	request := fmt.Sprintf(`{"channel": "shell", "parent_header": {}, "metadata": {}, "content": {"code": "open('%s', 'w').close()", "silent": true},
-		"header": {"msg_id": "%[1]s", "session": "%[1]s", "msg_type": "execute_request", "version": "5.3"}}`, word)
+	request := fmt.Sprintf(`{"channel": "shell", "parent_header": {}, "metadata": {}, "content": {"code": "open('/data/notes/%s', 'w').close()",
+		"silent": true}, "header": {"msg_id": "%[1]s", "session": "%[1]s", "msg_type": "execute_request", "version": "5.3"}}`, word)
 	err = errors.Join(socket.SetReadDeadline(time.Now().Add(cluster.Timeout)), socket.WriteMessage(websocket.TextMessage, []byte(request)))
 	for err == nil {
 		var message struct {
@@ -145,7 +151,7 @@ func (j jupyter) put(key, word string) error {
 		if err = socket.ReadJSON(&message); message.Channel == "shell" && string(message.Content.Status) == `"ok"` {
 			return nil
 		} else if message.Channel == "shell" {
-			return fmt.Errorf("the kernel says %s", message.Content.Status)
+			return refusal{fmt.Errorf("the kernel says %s", message.Content.Status)}
 		}
 	}
 	return err

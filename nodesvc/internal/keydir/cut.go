@@ -53,9 +53,10 @@ type Cut struct {
 	Program Program
 	// IsFirst says that the program has just become ready. What it has open for writing now, it keeps open.
 	IsFirst bool
-	// MayLag says that a request may be writing, and that the cut is for no response to such a request. See writer.go.
-	MayLag bool
-	Origin Origin
+	// WritingSince is when the oldest unsafe request began that has no response yet. It is zero if there is none, or if the cut is for
+	// the response to another one. See writer.go.
+	WritingSince time.Time
+	Origin       Origin
 }
 
 // Each yields records as nodesvc.Node.UpdateParts takes them.

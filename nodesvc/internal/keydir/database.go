@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -65,6 +64,7 @@ func (s stamp) ofDatabase() dbfile.Stamp {
 // addDatabase begins to follow a database. isStored says that the store has what it holds with this stamp.
 func (d *Directory) addDatabase(name string, now stamp, isStored bool) *database {
 	db := &database{name: name, inode: now.inode, activity: dbfile.NewActivity(now.ofDatabase(), d.host.watches.Drain)}
+	db.activity.Alias = dbfile.Alias{Dir: d.path, Path: d.host.config.Alias}
 	if isStored {
 		db.known.Stamp = now.ofDatabase()
 	}
@@ -328,26 +328,28 @@ func isAlone(full string) bool {
 }
 
 // tidyDatabase leaves a database that no process has open as one file, and reports whether that has worked.
-func tidyDatabase(full string) bool {
+func (p *placement) tidyDatabase(full string) bool {
 	if isAlone(full) {
 		return true
 	}
-	file, err := openAlone(full)
+	file, err := p.openAlone(full)
 	return err == nil && errors.Join(file.Tidy(), file.Close()) == nil && isAlone(full)
 }
 
-func openAlone(full string) (*dbfile.File, error) {
-	return dbfile.Open(full, dbfile.NewActivity(databaseStamp(full).ofDatabase(), func() {}), dbfile.Mark{})
+func (p *placement) openAlone(full string) (*dbfile.File, error) {
+	activity := dbfile.NewActivity(databaseStamp(full).ofDatabase(), func() {})
+	activity.Alias = dbfile.Alias{Dir: p.data, Path: p.host.config.Alias}
+	return dbfile.Open(full, activity, dbfile.Mark{})
 }
 
 // isEqualDatabase reports whether SQLite finds the content of an entry in a database that no process has open.
-func isEqualDatabase(full string, files *keystate.Directory, wanted entry) bool {
-	content, err := files.File(wanted.id)
+func (p *placement) isEqualDatabase(full string, wanted entry) bool {
+	content, err := p.stored.files.File(wanted.id)
 	if err != nil {
 		return false
 	}
 	defer content.Close()
-	file, err := openAlone(full)
+	file, err := p.openAlone(full)
 	if err != nil {
 		return false
 	}

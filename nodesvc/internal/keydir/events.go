@@ -33,7 +33,7 @@ const versionPending = math.MaxUint64
 
 // events are what has happened in a directory since the last cut.
 type events struct {
-	changed, changedUnasked chan struct{}
+	changed, written chan struct{}
 
 	// Events are handled with the lock of the watches, so none of their methods is called with this one, nor one of a dbfile.File.
 	mu         sync.Mutex
@@ -47,7 +47,7 @@ type events struct {
 
 func newEvents(version uint64) events {
 	return events{
-		changed: make(chan struct{}, 1), changedUnasked: make(chan struct{}, 1), marks: make(map[string]mark),
+		changed: make(chan struct{}, 1), written: make(chan struct{}, 1), marks: make(map[string]mark),
 		databases: make(map[string]*database), version: version,
 	}
 }
@@ -55,8 +55,8 @@ func newEvents(version uint64) events {
 // Changed returns a channel that has a value after an event.
 func (d *Directory) Changed() <-chan struct{} { return d.changed }
 
-// ChangedUnasked returns a channel that has a value after a change of which Unanswered tells.
-func (d *Directory) ChangedUnasked() <-chan struct{} { return d.changedUnasked }
+// Written returns a channel that has a value after an event that is a change.
+func (d *Directory) Written() <-chan struct{} { return d.written }
 
 // ChangedAt returns when the last change was noticed.
 func (d *Directory) ChangedAt() time.Time {
@@ -130,8 +130,8 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 	if isChange {
 		if d.changedAt = time.Now(); d.requests == 0 {
 			d.unanswered = name
-			notify(d.changedUnasked)
 		}
+		notify(d.written)
 	}
 }
 

@@ -311,7 +311,7 @@ func (p *placement) keep(full string, info fs.FileInfo, wanted entry, standing a
 	if hasFirst && dbfile.InodeOf(first) != stampOf(info).inode || wanted.links == 0 && namesOf(info) > 1 {
 		return false
 	}
-	if wanted.kind == kindDatabase && !tidyDatabase(full) {
+	if wanted.kind == kindDatabase && !p.tidyDatabase(full) {
 		return false
 	}
 	p.examined[wanted.path] = stampOf(info)
@@ -324,7 +324,7 @@ func (p *placement) keep(full string, info fs.FileInfo, wanted entry, standing a
 // isEqual reports whether a file has the content of an entry.
 func (p *placement) isEqual(full string, wanted entry) bool {
 	if wanted.kind == kindDatabase {
-		return isEqualDatabase(full, p.stored.files, wanted)
+		return p.isEqualDatabase(full, wanted)
 	}
 	file, err := os.Open(full)
 	if err != nil {

@@ -60,7 +60,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 	if err != nil {
 		return err
 	}
-	if isHalf, err := s.isHalfWritten(file, v, base, m); isHalf || err != nil {
+	if isHalf, err := s.isHalfWritten(changes, base, m); isHalf || err != nil {
 		return err
 	}
 	if earlier != nil && v.repeats(earlier) {

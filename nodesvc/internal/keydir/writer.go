@@ -10,8 +10,9 @@ import (
 // It rests: its pages were written to the disk before it was last read, and its stamp is the same since. The kernel then has to be
 // told of the next write to a mapping, and changes the stamp.
 //
-// It lags: it has only grown so far, the request that may write it has no response yet, and the cut changes no other file. The cut then
-// reads its end alone. The replicas get the last cut with more bytes at that end, and a response has a whole reading.
+// It lags: it was begun during a request that has no response yet, it has only grown since, and the cut changes no other file. The cut then
+// reads its end alone. A failover can leave such a file without an overwrite of its beginning, but no response has confirmed its bytes:
+// the cut for a write's response reads all of it.
 const (
 	// restAfter is how long a stamp must be unchanged: longer than a tick of the clock, and than a write that has set it takes to begin.
 	restAfter = 50 * time.Millisecond
@@ -27,6 +28,7 @@ type writer struct {
 	since     time.Time // when a cut began to wait for its close
 	isLasting bool      // the program keeps it open, so no cut waits for its close
 	habit     habit
+	begunAt   time.Time // when a cut saw that it had begun the file afresh; zero: it has not
 }
 
 // habit is what cuts have seen a writer do.
@@ -68,7 +70,8 @@ func (c *cut) prepareRest(file *os.File, v *version, m mark) {
 
 func (c *cut) mayLag(v *version, base entry, m mark) bool {
 	w := c.writers[v.path]
-	return c.MayLag && w != nil && w.habit == appends && m&(markClosed|markLost) == 0 && base.size >= lagSizeMin && c.continues(v, base)
+	isUnconfirmed := w != nil && !c.WritingSince.IsZero() && w.begunAt.After(c.WritingSince)
+	return isUnconfirmed && w.habit == appends && m&(markClosed|markLost) == 0 && base.size >= lagSizeMin && c.continues(v, base)
 }
 
 // catchUp has the next pass read the files that lag as a whole, if the cut has other changes. It reports whether there are such files.
@@ -81,7 +84,7 @@ func (c *cut) catchUp() (isNeeded bool) {
 	for name, v := range c.next {
 		if v.lags && hasOthers {
 			c.addMark(name, markPolled)
-			c.MayLag, isNeeded = false, true
+			c.WritingSince, isNeeded = time.Time{}, true
 		}
 	}
 	return isNeeded
@@ -89,8 +92,9 @@ func (c *cut) catchUp() (isNeeded bool) {
 
 // isHalfWritten reports whether the cut has to wait for a file that it has just compared: the file lacks some of its former bytes, and
 // is still open. If it has no writer now, every write so far has its event.
-func (s *survey) isHalfWritten(file *os.File, v *version, base entry, m mark) (bool, error) {
-	isOpen, err := hasWriter(file)
+func (s *survey) isHalfWritten(changes *plainChanges, base entry, m mark) (bool, error) {
+	v := changes.version
+	isOpen, err := hasWriter(changes.file)
 	if err != nil || !isOpen {
 		delete(s.writers, v.path)
 		return false, err
@@ -98,7 +102,9 @@ func (s *survey) isHalfWritten(file *os.File, v *version, base entry, m mark) (b
 	w := s.writers[v.path]
 	if w == nil || m&markNamed != 0 || m&markClosed != 0 && v.size < base.size { // otherwise a second descriptor may have been closed
 		w = &writer{}
-		s.writers[v.path] = w
+		if s.writers[v.path] = w; changes.skipped == 0 && len(changes.numbers) == len(v.hashes) || v.size < base.size/2 {
+			w.begunAt = time.Now()
+		}
 	}
 	if v.isOverwritten && w.since.IsZero() {
 		w.since = time.Now()

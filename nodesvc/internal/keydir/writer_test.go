@@ -5,6 +5,7 @@ package keydir
 import (
 	"bytes"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -70,14 +71,18 @@ func TestAuditOfRestingFile(t *testing.T) {
 // TestLaggingFile: a cut reads only the end of an upload, unless it is for a response or has another change.
 func TestLaggingFile(t *testing.T) {
 	f := func(what string, mayLag, isWhole bool, also func(*pair)) {
-		p := newPair(t)
+		p, began := newPair(t), map[bool]time.Time{true: time.Now()}[mayLag]
+		if strings.Contains(what, "stored") {
+			p.write("upload", string(make([]byte, lagSizeMin)))
+			p.cut()
+		}
 		file := p.keepOpen("upload", lagSizeMin)
 		p.cut()
 		p.writers["upload"].isLasting = true
 		_, headErr := file.WriteAt([]byte("head"), 0)
 		_, endErr := file.WriteAt([]byte("end"), lagSizeMin)
 		also(p)
-		_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, MayLag: mayLag})
+		_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, WritingSince: began})
 		there, readErr := os.ReadFile(p.elsewhere() + "/upload")
 		if check(t, headErr, endErr, err, readErr); bytes.HasPrefix(there, []byte("head")) != isWhole || !bytes.HasSuffix(there, []byte("end")) {
 			t.Errorf("%s: the replicas have %q and %q", what, there[:4], there[lagSizeMin-1:])
@@ -85,6 +90,8 @@ func TestLaggingFile(t *testing.T) {
 		p.wantReplicated()
 	}
 	f("alone", true, false, func(*pair) {})
+	f("with stored content", true, true, func(*pair) {})
+	f("begun before the request", true, true, func(p *pair) { p.writers["upload"].begunAt = time.Now().Add(-time.Hour) })
 	f("for a response", false, true, func(*pair) {})
 	f("beside another change", true, true, func(p *pair) { p.write("other", "") })
 	f("after an overwrite", true, true, func(p *pair) { p.writers["upload"].habit = overwrites })

@@ -23,9 +23,6 @@ type cutter struct {
 	commits atomic.Uint64 // that have replicated something, or may have
 	failure atomic.Pointer[failure]
 
-	writing       atomic.Int32 // unsafe requests that are in the program
-	acknowledging atomic.Int32 // of these, and of sockets, those that wait for a cut
-
 	// life.cutting guards these.
 	last     outcome // of the cut that has begun last
 	isClosed bool    // the directory is
@@ -76,7 +73,7 @@ func (l *life) cutWhileRunning(isAnswering, isFirst bool) {
 		l.last = outcome{err: keydir.ErrEnded}
 	default:
 		unanswered := l.dir.Unanswered()
-		l.last = l.cut(keydir.Cut{Program: l.program, IsFirst: isFirst, MayLag: l.writing.Load() > 0 && l.acknowledging.Load() == 0})
+		l.last = l.cut(keydir.Cut{Program: l.program, IsFirst: isFirst, WritingSince: l.writes.since()})
 		if l.last.isReplicated && unanswered != "" && !isFirst {
 			l.noteUnanswered(unanswered)
 		}

@@ -3,7 +3,6 @@ package perkey
 import (
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -22,21 +21,11 @@ const (
 	quietTries = 5
 )
 
-// responses has the times of a life's last successful responses to unsafe requests.
-type responses struct {
-	last    atomic.Pointer[time.Time]
-	unsaved atomic.Pointer[time.Time] // to one that has changed no file, if none has changed since
+// mayBeLateSave reports whether a change now may be the save of a write that was confirmed, and no other write's response is to come.
+func (l *life) mayBeLateSave() (may bool) {
+	l.writes.change(func() { may = len(l.writes.unanswered) == 0 && time.Since(l.writes.confirmedAt) < lateWindow })
+	return may
 }
-
-func (r *responses) note(hasSaved bool) {
-	now := new(time.Now())
-	if r.last.Store(now); hasSaved {
-		now = nil
-	}
-	r.unsaved.Store(now)
-}
-
-func isRecent(at *time.Time) bool { return at != nil && time.Since(*at) < lateWindow }
 
 // lateSaves notices the habit. All keys have the same program, so it counts for all, and warns once.
 type lateSaves struct {
@@ -47,16 +36,19 @@ type lateSaves struct {
 
 // noteUnanswered is called after a cut that has replicated a change which was made while no request was in the program.
 func (l *life) noteUnanswered(name string) {
-	s := &l.lateSaves
+	s, w := &l.lateSaves, &l.writes
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	switch {
 	case s.routine[name]:
-	case !isRecent(l.responses.unsaved.Swap(nil)):
-		if len(s.routine) < routineMax && !isRecent(l.responses.last.Load()) {
+	case time.Since(w.unsavedAt) > lateWindow:
+		if len(s.routine) < routineMax && time.Since(w.confirmedAt) > lateWindow {
 			s.routine[name] = true
 		}
 	default:
+		w.unsavedAt = time.Time{}
 		if s.count++; s.count == lateTimes {
 			l.config.Warn(api.FileWarning{
 				Kind: api.FileSavedLate, Path: filepath.Join(l.dir.Path(), name), Remedy: "set or raise --wait-for-saves; if the file is only a log, --exclude it",

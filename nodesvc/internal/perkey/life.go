@@ -36,7 +36,7 @@ type life struct {
 
 	cutting sync.Mutex
 	cutter
-	responses responses
+	writes writes
 
 	// The Keeper's lock guards these.
 	alive        *process.Process // of the program; nil: none runs
@@ -58,6 +58,7 @@ func (k *Keeper) begin(key []byte, slot api.Slot, run func(*life) error) (*life,
 		return nil, api.NewProblem(api.CodeDraining, "the node is leaving")
 	}
 	l := &life{Keeper: k, key: []byte(string(key)), slot: slot, ready: make(chan struct{}), ended: make(chan struct{}), unused: make(chan struct{}, 1)}
+	l.writes.unanswered = make(map[*visit]time.Time)
 	l.stopping, l.stop = context.WithCancel(k.open)
 	l.hurried, l.hurry = context.WithCancel(k.patient)
 	k.lives[string(key)] = l

@@ -59,6 +59,9 @@ func (p *program) hasEndedWell() bool {
 	return p.WasTerminated() || errors.Is(p.Exit(), process.ErrEndedWell)
 }
 
+// WasTerminated reports whether the program was told to end, and was not killed at a limit while it did.
+func (p *program) WasTerminated() bool { return p.Process.WasTerminated() && p.Cause() == nil }
+
 // crashError returns errCrashed, with what a client may know of the cause. The program may still be ending.
 func (p *program) crashError() error {
 	if limit, isAbove := errors.AsType[aboveLimit](p.Cause()); isAbove {

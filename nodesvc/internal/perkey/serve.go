@@ -56,7 +56,9 @@ func (l *life) serve(mayCreate bool) error {
 		l.crashed(l.program.Exit(), time.Since(began))
 	} else if l.failure.Load() == nil {
 		_, _ = l.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
-		l.terminate()
+		if l.terminate(); l.program.Cause() != nil {
+			l.fail(l.program.crashError(), false)
+		}
 	}
 	if l.finish(false) == nil {
 		l.forgive(time.Since(began))
@@ -139,8 +141,8 @@ func (l *life) watch() {
 		case <-changed:
 			changed = nil
 			due.Reset(cutDelay)
-		case <-l.dir.ChangedUnasked():
-			if isRecent(l.responses.last.Load()) && !warned && pause(l.stopping, lateDelay) {
+		case <-l.dir.Written():
+			if l.mayBeLateSave() && !warned && pause(l.stopping, lateDelay) {
 				changed = nil
 				due.Reset(0)
 			}

@@ -73,6 +73,9 @@ func (l *life) enforceLimits(running *process.Process) {
 	limits := l.limits()
 	memoryMax := uint64(cmp.Or(limits.Memory, math.MaxInt64))
 	used := running.Usage(memoryMax)
+	if used.Memory > memoryMax { // processes that come and go meanwhile can have their shares counted twice
+		used.Memory = min(used.Memory, running.Usage(memoryMax).Memory)
+	}
 	l.mu.Lock()
 	l.memory = used.Memory
 	l.mu.Unlock()

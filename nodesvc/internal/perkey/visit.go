@@ -168,7 +168,6 @@ type visit struct {
 	commits     uint64 // of the life, when it entered
 	status      int    // of the response; 0: there is none yet
 	isAnswering bool   // the directory counts it
-	isWriting   bool   // it is unsafe, and the life counts it
 }
 
 func (l *life) newVisit(r *gate.Request) *visit {
@@ -188,8 +187,8 @@ func (v *visit) Enter(held context.Context) error {
 	}
 	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), l.commits.Load(), true
 	l.dir.AddRequests(1)
-	if v.isWriting = !v.request.IsSafe(); v.isWriting {
-		l.writing.Add(1)
+	if !v.request.IsSafe() {
+		l.writes.change(func() { l.writes.unanswered[v] = time.Now() })
 	}
 	return nil
 }
@@ -228,21 +227,31 @@ func (v *visit) Settle([]byte) error {
 
 // cut returns when what the program has written so far is replicated.
 func (v *visit) cut() (isReplicated bool, err error) {
-	l := v.life
-	confirmsWrite := v.isWriting && v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
-	if confirmsWrite {
+	l, w := v.life, &v.life.writes
+	if v.status != 0 {
+		defer v.endAnswering()
+	}
+	if v.request.IsSafe() && v.status != http.StatusSwitchingProtocols {
+		return l.settle(v.isAnswering)
+	}
+	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
+	if isConfirmation {
 		l.awaitQuiet()
 	}
-	if v.isWriting || v.status == http.StatusSwitchingProtocols {
-		l.acknowledging.Add(1)
-		defer l.acknowledging.Add(-1)
-	}
-	if isReplicated, err = l.settle(v.isAnswering); confirmsWrite {
-		l.responses.note(v.Replicated())
-	}
-	if v.status != 0 {
-		v.endAnswering()
-	}
+	w.change(func() {
+		if w.acknowledging++; isConfirmation {
+			delete(w.unanswered, v)
+			w.confirmedAt = time.Now()
+		}
+	})
+	isReplicated, err = l.settle(v.isAnswering)
+	w.change(func() {
+		if w.acknowledging--; isConfirmation && v.Replicated() || v.status == http.StatusSwitchingProtocols { // a message may be saved next
+			w.unsavedAt = time.Time{}
+		} else if isConfirmation {
+			w.unsavedAt = time.Now()
+		}
+	})
 	return isReplicated, err
 }
 
@@ -259,6 +268,7 @@ func (v *visit) endAnswering() {
 	if v.isAnswering {
 		v.isAnswering = false
 		v.life.dir.AddRequests(-1)
+		v.life.writes.change(func() { delete(v.life.writes.unanswered, v) })
 	}
 }
 
@@ -278,8 +288,6 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.life.busyUntil = time.Now().Add(abandonedTime)
 		v.life.mu.Unlock()
 	}
-	if v.endAnswering(); v.isWriting {
-		v.life.writing.Add(-1)
-	}
+	v.endAnswering()
 	v.life.leave(v.status == http.StatusSwitchingProtocols)
 }

@@ -2,11 +2,11 @@ package process
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,13 +65,11 @@ func (i Isolation) enclose(child *exec.Cmd, mark string) (files []*os.File, err 
 		return nil, errors.New("bwrap is not installed (the package bubblewrap)")
 	}
 	const link = "/run/" + reaper.Name
+	v := i.view()
 	options := append([]string{
 		"--unshare-user", "--unshare-pid", "--unshare-ipc", "--disable-userns", "--cap-drop", "ALL", "--new-session", "--as-pid-1",
-		"--symlink", "/proc/self/fd/" + strconv.Itoa(reaper.BinaryDescriptor), link,
-	}, i.mounts()...)
-	if child.Dir != "" {
-		options = append(options, "--chdir", child.Dir)
-	}
+		"--symlink", "/proc/self/fd/" + strconv.Itoa(reaper.BinaryDescriptor), link, "--chdir", cmp.Or(child.Dir, v.workingDir),
+	}, v.options...)
 	for _, variable := range child.Env {
 		name, value, _ := strings.Cut(variable, "=")
 		options = append(options, "--setenv", name, value)
@@ -89,99 +87,6 @@ func (i Isolation) enclose(child *exec.Cmd, mark string) (files []*os.File, err 
 	child.Args = append([]string{"bwrap", "--args", strconv.Itoa(optionsDescriptor), link}, child.Args[1:]...)
 	child.Path, child.Dir, child.Env, child.ExtraFiles = bwrap, "", []string{markVariable + "=" + mark}, append(child.ExtraFiles, files...)
 	return files, err
-}
-
-// mounts returns the options that give a sandbox its files. Nothing can be written but the key's directory, Run and inMemory.
-func (i Isolation) mounts() []string {
-	v := view{hidden: realPaths(i.Hidden...), readOnly: []string{"/dev", "/"}}
-	v.add("--proc", "/proc", "--dev", "/dev")
-	for _, dir := range inMemory {
-		v.add("--size", strconv.Itoa(temporaryMax), "--perms", "1777", "--tmpfs", dir)
-	}
-	wanted := slices.DeleteFunc(slices.Concat(systemPaths, i.Shared), func(path string) bool { return isBelow(path, SandboxData) })
-	for _, path := range slices.Sorted(slices.Values(realPaths(wanted...))) {
-		v.show(path)
-	}
-	v.hide()
-	for _, path := range wanted {
-		for _, real := range realPaths(path) {
-			v.link(path, real)
-		}
-	}
-	for _, real := range realPaths(i.Data) { // for the paths that the program has stored before it had a sandbox
-		if !isBelow(real, SandboxData) {
-			v.add("--symlink", SandboxData, real)
-		}
-		if real != i.Data {
-			v.link(i.Data, SandboxData)
-		}
-	}
-	if i.Run != "" {
-		v.add("--bind", i.Run, SandboxRun)
-	}
-	v.add("--bind", i.Data, SandboxData)
-	for _, dir := range v.readOnly {
-		v.add("--remount-ro", dir)
-	}
-	return v.options
-}
-
-// view collects what a sandbox has of the machine's files.
-type view struct {
-	options  []string
-	hidden   []string
-	shown    []string // paths that are mounted, or are links
-	readOnly []string // mounts that are written until the last one is made
-}
-
-func (v *view) add(options ...string) { v.options = append(v.options, options...) }
-
-func (v *view) show(real string) {
-	if !isBelow(real, v.shown...) && !isBelow(real, v.hidden...) && !isBelow(real, SandboxData) {
-		v.add("--ro-bind", real, real)
-		v.shown = append(v.shown, real)
-	}
-}
-
-// link has a path lead to its target, unless the sandbox has that path already.
-func (v *view) link(path, target string) {
-	if path, _ = filepath.Abs(path); path != target && !isBelow(path, v.shown...) && !isBelow(path, SandboxData) {
-		v.add("--symlink", target, path)
-		v.shown = append(v.shown, path)
-	}
-}
-
-// hide covers the hidden directories. Of a hidden file it covers the directory, and mounts the rest of that again: a mount on the file
-// itself would end when the file is replaced, as a key is when its certificate is renewed.
-func (v *view) hide() {
-	var covered []string
-	for _, path := range v.hidden {
-		if info, err := os.Stat(path); err == nil && isBelow(path, v.shown...) {
-			if !info.IsDir() {
-				path = filepath.Dir(path)
-			}
-			covered = append(covered, path)
-		}
-	}
-	slices.Sort(covered)
-	for _, dir := range slices.Compact(covered) {
-		if isBelow(filepath.Dir(dir), v.hidden...) {
-			continue
-		}
-		v.add("--tmpfs", dir)
-		v.readOnly = append(v.readOnly, dir)
-		entries, _ := os.ReadDir(dir) // what cannot be listed stays out of reach
-		for _, entry := range entries {
-			path := filepath.Join(dir, entry.Name())
-			if isBelow(path, v.hidden...) {
-				continue
-			} else if target, err := os.Readlink(path); err == nil {
-				v.add("--symlink", target, path)
-			} else {
-				v.add("--ro-bind-try", path, path)
-			}
-		}
-	}
 }
 
 // idOutside returns the id here of a process in the sandbox below bwrap, or 0 if it has ended.

@@ -3,6 +3,8 @@ package process
 import (
 	"strconv"
 	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
 // Usage returns what all members use. To count memory once that several of them share, it reads their page tables: if their sum has
@@ -16,7 +18,10 @@ func (p *Process) Usage(limit uint64) Usage {
 		var shared uint64
 		for _, pid := range pids {
 			var text []byte
-			if isExact {
+			if isExact && sharesMemoryWithParent(pid) {
+				u.Processes++
+				continue
+			} else if isExact {
 				text = readProc(pid, "smaps_rollup")
 			}
 			private, inMemory := "Pss_Anon", "Pss_Shmem"
@@ -40,6 +45,14 @@ func (p *Process) Usage(limit uint64) Usage {
 		p.measured.Store(last)
 	}
 	return last.exact
+}
+
+// sharesMemoryWithParent reports whether a process is between vfork and exec. It then has all of its parent's memory as its own share.
+func sharesMemoryWithParent(pid int) bool {
+	const compareMemory = 1
+	parent, _ := strconv.Atoi(append(fieldOf(readProc(pid, "status"), "PPid"), "")[0])
+	order, _, errno := unix.Syscall6(unix.SYS_KCMP, uintptr(pid), uintptr(parent), compareMemory, 0, 0, 0)
+	return errno == 0 && order == 0
 }
 
 // fieldOf returns the words that follow a name and a colon, in any line but the first.

@@ -30,6 +30,7 @@ func Split(path string) (database, suffix string) {
 
 // Activity is what has happened to the files of a database. Events say when to look, and can force a comparison of all pages.
 type Activity struct {
+	Alias Alias // of the paths that the service writes into journals; set before Open
 	drain func()
 
 	mu        sync.Mutex

@@ -23,6 +23,9 @@ type journal struct {
 	super     string           // the path of the super-journal, once a transaction over several databases has begun to commit
 }
 
+// Alias says that the service finds the directory Dir at Path, as in a sandbox.
+type Alias struct{ Dir, Path string }
+
 // equals reports whether two readings have found the same of one transaction, or none.
 func (j *journal) equals(other *journal) bool {
 	if j == nil || other == nil {
@@ -32,9 +35,13 @@ func (j *journal) equals(other *journal) bool {
 }
 
 // isCommitted reports whether the journal is one of several whose transaction SQLite has committed, by deleting their super-journal.
-// That is named after the main database. If the service has other paths than this process, both are looked for in dir.
-func (j *journal) isCommitted(dir string) bool {
-	for _, super := range []string{j.super, filepath.Join(dir, filepath.Base(j.super))} {
+// That is named after the main database. If the service has other paths than this process, both are looked for below alias, or else in dir.
+func (j *journal) isCommitted(dir string, alias Alias) bool {
+	places := []string{j.super, filepath.Join(dir, filepath.Base(j.super))}
+	if below, isBelow := strings.CutPrefix(j.super, alias.Path+"/"); isBelow && alias.Path != "" {
+		places = []string{filepath.Join(alias.Dir, below)}
+	}
+	for _, super := range places {
 		if _, err := os.Lstat(super[:max(0, strings.LastIndex(super, "-mj"))]); err == nil && j.super != "" {
 			_, err = os.Lstat(super)
 			return os.IsNotExist(err)

@@ -78,7 +78,7 @@ func (s *snapshot) openJournal() (err error) {
 	if s.journal, err = readJournal(s.journalFile); s.journal == nil {
 		return err
 	}
-	if s.journal.super = readSuper(s.journalFile); s.journal.isCommitted(filepath.Dir(s.file.path)) {
+	if s.journal.super = readSuper(s.journalFile); s.journal.isCommitted(filepath.Dir(s.file.path), s.file.activity.Alias) {
 		s.journal = nil
 	}
 	return err

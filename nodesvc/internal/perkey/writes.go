@@ -1,0 +1,33 @@
+package perkey
+
+import (
+	"sync"
+	"time"
+)
+
+// writes is what a life knows of its unsafe requests.
+type writes struct {
+	mu            sync.Mutex
+	unanswered    map[*visit]time.Time // since when each is in the program
+	acknowledging int                  // responses to them, and sockets, that wait for a cut
+	confirmedAt   time.Time            // of the last successful response
+	unsavedAt     time.Time            // of one that has changed no file, if none has changed since
+}
+
+func (w *writes) change(do func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	do()
+}
+
+// since returns keydir.Cut.WritingSince.
+func (w *writes) since() (first time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, began := range w.unanswered {
+		if w.acknowledging == 0 && (first.IsZero() || began.Before(first)) {
+			first = began
+		}
+	}
+	return first
+}
