@@ -150,7 +150,6 @@ type Restore struct {
 	Key     string `json:"key"`
 	As      string `json:"as,omitempty"`
 	Replace bool   `json:"replace,omitempty"`
-	Force   bool   `json:"force,omitempty"`
 	Point   string `json:"point"`             // the moment
 	Deletes bool   `json:"deletes,omitempty"` // the key had no state then
 	// Head is where the archive was at the time of the plan; empty: it lacked changes. Digest is of what the restore replaces, at that time.

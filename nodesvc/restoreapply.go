@@ -75,11 +75,6 @@ func (r *keyRestore) run(ctx context.Context) (any, error) {
 	if err := r.checkFits(r.target, r.state.image.size); err != nil {
 		return nil, errors.Join(err, errFinal)
 	}
-	if r.asked.As != "" && !r.asked.Force {
-		if err := r.checkCopy(&r.state.image, r.target, r.report); err != nil {
-			return nil, err
-		}
-	}
 	r.report.begin("writing", r.state.image.size)
 	return &r.result, r.around(ctx, r.target, r.asked.Deletes, r.change)
 }

@@ -73,7 +73,7 @@ func (p *restorePlanning) run(ctx context.Context) (any, error) {
 
 // look begins a plan with the present state of the key that this node has: the source, or else the target.
 func (p *restorePlanning) look(ctx context.Context, encoded string) (plan api.RestorePlan, key []byte) {
-	plan = api.RestorePlan{Key: encoded, Restore: &api.Restore{Key: encoded, As: p.asked.As, Replace: p.asked.Replace, Force: p.asked.Force}}
+	plan = api.RestorePlan{Key: encoded, Restore: &api.Restore{Key: encoded, As: p.asked.As, Replace: p.asked.Replace}}
 	key, target, _ := plan.Restore.Keys() // they are valid
 	restore := plan.Restore
 	if source := p.asked.Source; source != nil && source.Restore != nil {
@@ -127,13 +127,16 @@ func (p *restorePlanning) choose(ctx context.Context, plan *api.RestorePlan, pas
 		return err
 	}
 	plan.Restore.Deletes, plan.Bytes = !state.exists, state.image.size
+	if _, target, _ := plan.Restore.Keys(); p.asked.As != "" && !p.asked.Force && state.exists {
+		err = p.checkCopy(&state.image, target, p.report)
+	}
 	if len(p.asked.Keys) == 1 && state.image.file == nil {
 		p.state = state
 	} else {
 		state.release()
 	}
 	if p.asked.As != "" {
-		return nil
+		return err
 	}
 	scheduled, err := p.fold(ctx, past, choice.Point, archive.Alarms)
 	if err != nil {

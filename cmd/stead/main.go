@@ -4,6 +4,7 @@ package main
 
 import (
 	"os"
+	"runtime"
 
 	_ "golang.org/x/crypto/x509roots/fallback" // for webhooks and traces over TLS where the system has no certificates, as in the image
 
@@ -11,10 +12,14 @@ import (
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
+// main begins on the first thread. If another one executed a program, the process would lose the signal for its parent's death.
+func init() { runtime.LockOSThread() }
+
 func main() {
 	sidecar.RunHelper()
 	if serves(os.Args[1:]) {
 		timerslack.RaiseAndReexec()
 	}
+	runtime.UnlockOSThread()
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }

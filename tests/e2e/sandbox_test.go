@@ -18,7 +18,7 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// evalCluster has one unprivileged sidecar, whose programs evaluate what they get: testdata/tenant.
+// evalCluster has one sidecar, mostly unprivileged, whose programs evaluate what they get: testdata/tenant.
 type evalCluster struct {
 	*cluster.Cluster
 	t       *testing.T
@@ -26,24 +26,32 @@ type evalCluster struct {
 	sidecar *cluster.Process
 }
 
-// startEval replaces CODE in the flags. listen is {port} or {socket}.
 func startEval(t *testing.T, listen string, flags ...string) *evalCluster {
 	if _, err := exec.LookPath("bwrap"); err != nil {
 		t.Skip("bubblewrap is not installed")
 	}
 	t.Parallel()
-	c := &evalCluster{t: t, code: cluster.Share(t, "testdata/tenant"), Cluster: cluster.Start(t, cluster.Options{
+	c := newEvalCluster(t)
+	c.write("token", "a-secret-of-the-node-0123456789abcdef")
+	c.sidecar = cluster.RunUnprivileged(t, c.Dir("n1"), "n1", cluster.Binary(t), c.sidecarArgs(listen, flags)...)
+	c.await("acme", "1", "1")
+	return c
+}
+
+func newEvalCluster(t *testing.T) *evalCluster {
+	return &evalCluster{t: t, code: cluster.Share(t, "testdata/tenant"), Cluster: cluster.Start(t, cluster.Options{
 		Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 1, ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"},
 	})}
-	c.write("token", "a-secret-of-the-node-0123456789abcdef")
-	args := slices.Concat([]string{"sidecar", "--id", "n1", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", c.Dir("n1"),
+}
+
+// sidecarArgs replaces CODE in the flags. listen is {port} or {socket}.
+func (c *evalCluster) sidecarArgs(listen string, flags []string) []string {
+	args := slices.Concat([]string{"sidecar", "--id", "n1", "--listen", cluster.FreeAddress(c.t), "--control", c.APIs[0], "--data-dir", c.Dir("n1"),
 		"--per-key", "--create-on-request", "--allow-exec"}, flags, []string{"--", "/usr/bin/python3", "CODE/tenant.py", listen})
 	for i := range args {
 		args[i] = strings.ReplaceAll(args[i], "CODE", c.code)
 	}
-	c.sidecar = cluster.RunUnprivileged(t, c.Dir("n1"), "n1", cluster.Binary(t), args...)
-	c.await("acme", "1", "1")
-	return c
+	return args
 }
 
 // write replaces a file beside the program's code.
@@ -243,4 +251,19 @@ func TestLateSaves(t *testing.T) {
 	if c.eval("acme", save); stored() != before+1 {
 		t.Error("the response came before the save was replicated")
 	}
+}
+
+// TestRestoreAsNamesSource: already the plan refuses files that have the path of their key's directory.
+func TestRestoreAsNamesSource(t *testing.T) {
+	t.Parallel()
+	archive, c := newTestArchive(t), newEvalCluster(t)
+	c.sidecar = cluster.Run(t, "n1", cluster.Binary(t), c.sidecarArgs("{port}", archive.nodeArgs())...)
+	c.await("acme", "1", "1")
+	archive.enable(t, c.Cluster)
+	c.eval("acme", `open(os.environ["DATA"] + "/config", "w").write(os.environ["DATA"])`)
+	request := c.try("acme", `os.remove(os.environ["DATA"] + "/config")`).header.Get("X-Request-Id")
+	restore := []string{"archive", "restore", "acme", "--before", request, "--as", "copy"}
+	steadRefuses(t, c.Cluster, `file "config" has the path`, append(restore, "--dry-run")...)
+	stead(t, c.Cluster, append(restore, "--force", "--yes")...)
+	c.want("copy", `os.listdir(os.environ["DATA"])`, "config")
 }

@@ -68,3 +68,18 @@ func TestLinksInSandbox(t *testing.T) {
 		}
 	}
 }
+
+// TestLinkThatReturns: an archive has it as one that stays inside.
+func TestLinkThatReturns(t *testing.T) {
+	p, out := newPair(t), t.TempDir()
+	p.write("sub/page", "text")
+	check(t, os.Symlink("../../../acme/data/sub/page", p.at("sub/link")), p.tryCut())
+	stored, err := p.here.Stored(1, key)
+	check(t, err)
+	defer stored.Close()
+	var archive bytes.Buffer
+	check(t, stored.WriteArchive(&archive), dirtar.Extract(&archive, out))
+	if target, _ := os.Readlink(out + "/sub/link"); target != "page" {
+		t.Error(target)
+	}
+}

@@ -60,6 +60,9 @@ func (s *Stored) WriteArchive(w io.Writer) error {
 		mode := e.mode | map[kind]fs.FileMode{kindDirectory: fs.ModeDir, kindLink: fs.ModeSymlink}[e.kind]
 		if below, isAbsolute := strings.CutPrefix(e.target, rootMark); isAbsolute {
 			e.target, _ = filepath.Rel("/"+path.Dir(name), "/"+below) // cannot fail: both are absolute
+		} else if full := path.Join(path.Dir(name), e.target); strings.HasPrefix(full, "../") { // it leaves the directory, and returns
+			names := strings.Split(full, "/")
+			e.target, _ = filepath.Rel("/"+path.Dir(name), "/"+path.Join(names[min(2*strings.Count(full, "../"), len(names)):]...))
 		}
 		if err := archive.WriteHeader(dirtar.Header(name, mode, e.modifiedAt(), e.size, e.target)); err != nil {
 			return err

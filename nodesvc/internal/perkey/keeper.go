@@ -125,7 +125,7 @@ func (k *Keeper) Close() {
 // CheckStops returns an error if a program had to be killed since a time, because it did not end after SIGTERM.
 func (k *Keeper) CheckStops(since time.Time) error {
 	if killed := k.lastKilled.Load(); killed != nil && killed.After(since) {
-		return errors.New("a key's program did not end in time, and was killed; the log names the key")
+		return errors.New("a key's program was killed while it stopped; the log names the key")
 	}
 	return nil
 }

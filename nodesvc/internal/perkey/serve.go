@@ -57,7 +57,9 @@ func (l *life) serve(mayCreate bool) error {
 	} else if l.failure.Load() == nil {
 		_, _ = l.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
 		if l.terminate(); l.program.Cause() != nil {
+			l.lastKilled.Store(new(time.Now()))
 			l.fail(l.program.crashError(), false)
+			l.crashed(l.program.Cause(), time.Since(began))
 		}
 	}
 	if l.finish(false) == nil {
