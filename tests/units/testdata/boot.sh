@@ -8,7 +8,6 @@ root=$1 units=$2 stead=$3 test=$4 own=${0%/*}/units
 	mount -t proc proc /proc
 	mount --bind /proc/sys /proc/sys
 	mount -o remount,bind,ro /proc/sys /proc/sys
-	mkdir "$root.proc" && mount -t proc proc "$root.proc" # a sandbox can mount its own only if there is one of which nothing is covered
 	mount -t cgroup2 cgroup2 /sys/fs/cgroup
 	mount -t tmpfs tmpfs "$root"
 } || exit 77
