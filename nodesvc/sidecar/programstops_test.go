@@ -3,7 +3,9 @@
 package sidecar
 
 import (
+	"bufio"
 	"context"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -48,6 +50,30 @@ func TestDownloadHoldsUpNoStop(t *testing.T) {
 	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
 	if p.stored("acme")["saved"] == "" {
 		t.Error("the program has not saved")
+	}
+}
+
+// TestUploadHoldsUpNoStop: nor does a client that does not send. It learns that the program may have kept a part.
+func TestUploadHoldsUpNoStop(t *testing.T) {
+	t.Parallel()
+	p := openPerKey(t, func(c *Config) { c.StopTimeout = time.Hour }, "acme")
+	conn, err := net.Dial("tcp", p.sidecar.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_, _ = io.WriteString(conn, "POST / HTTP/1.1\r\nHost: test\r\nExpect: 100-continue\r\nContent-Length: 9\r\n"+api.HeaderKey+": acme\r\n\r\n")
+	responses := bufio.NewReader(conn)
+	if _, err := http.ReadResponse(responses, nil); err != nil { // the program has begun to read
+		t.Fatal(err)
+	}
+	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
+	got, err := http.ReadResponse(responses, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if body, _ := io.ReadAll(got.Body); !strings.Contains(string(body), string(api.CodeOutcomeUnknown)) || p.stored("acme")["saved"] == "" {
+		t.Errorf("%d %s, %v", got.StatusCode, body, p.stored("acme"))
 	}
 }
 

@@ -22,7 +22,7 @@ const (
 	stopSilence = 5 * time.Second
 	// finishTime is how long any request may continue after a handover has begun. It is less than nodesvc.Config.DrainTimeout.
 	finishTime = 100 * time.Millisecond
-	// lastBytesTime is how long a response that has begun may continue once the key's own service is to stop. The rest of the time of a
+	// lastBytesTime is how long an upload or a download may continue once the key's own service is to stop. The rest of the time of a
 	// stop is for the service, which may save only after SIGTERM.
 	lastBytesTime = 2 * time.Second
 	// polledTime is for how long after a poll others of its slot get only finishTime. Otherwise new polls would fail each handover.
@@ -46,6 +46,14 @@ func (p *passage) continues(header http.Header) {
 
 // endDownload ends a response after lastBytesTime, also if its client does not read.
 func (p *passage) endDownload() {
+	p.afterLastBytes(func() {
+		_ = http.NewResponseController(p.response.client).SetWriteDeadline(time.Now()) // without one, the client has to read on
+		p.cancel()
+	})
+}
+
+// afterLastBytes calls do after lastBytesTime, unless the request has ended. It cannot end during the call.
+func (p *passage) afterLastBytes(do func()) {
 	select {
 	case <-time.After(lastBytesTime):
 	case <-p.forwarded.Done():
@@ -54,8 +62,7 @@ func (p *passage) endDownload() {
 	p.ending.Lock()
 	defer p.ending.Unlock()
 	if p.forwarded.Err() == nil {
-		_ = http.NewResponseController(p.response.client).SetWriteDeadline(time.Now()) // without one, the client has to read on
-		p.cancel()
+		do()
 	}
 }
 
@@ -164,6 +171,13 @@ func (s *silence) end() error {
 	defer s.mu.Unlock()
 	s.since = time.Time{}
 	return s.cause
+}
+
+// abort records the cause of an interruption, whatever the service does.
+func (s *silence) abort(cause error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cause = cause
 }
 
 func (s *silence) ignore() {

@@ -130,7 +130,11 @@ func (p *passage) forward(service http.Handler) (complete bool) {
 			panic(cause)
 		}
 	}()
-	service.ServeHTTP(&p.response, p.HTTP.WithContext(p.forwarded))
+	r := p.HTTP.WithContext(p.forwarded)
+	if p.Ending != nil && r.ContentLength != 0 {
+		defer p.watchUpload(r).Stop()
+	}
+	service.ServeHTTP(&p.response, r)
 	return true
 }
 
