@@ -47,7 +47,7 @@ func TestTypedLimits(t *testing.T) {
 		for (const typed of [{}, { rate: '', concurrency: ' 8' }, { bytes: '1.5mb' }, { bytes: 'none' }, { bytes: '' }, { bytes: '0' }, { bytes: '1 G' }, { concurrency: '1.5' }]) {
 			try { console.log(JSON.stringify(changes(before, { ...before, ...typed }))) } catch ({ code }) { console.log(code) }
 		}`)
-	const want = `{"rate":"5/s","concurrency":"none","bytes":"1 GiB"}
+	const want = `{"rate":"5/s","concurrency":"none","bytes":"1 GiB","memory":"","processes":""}
 {}
 {"rate":"","concurrency":8}
 {"bytes":1500000}
