@@ -7,7 +7,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/perkey"
-	"github.com/stead-io/stead/nodesvc/internal/process"
 	"github.com/stead-io/stead/nodesvc/internal/sqlquery"
 )
 
@@ -17,12 +16,9 @@ type PerKey = perkey.Settings
 // NewPerKey returns a PerKey with every default filled in.
 func NewPerKey() PerKey { return perkey.NewSettings() }
 
-// RunHelper does not return if a sidecar has started this process as its helper. A program that uses PerKey, or lets operators query
-// databases, calls it first in main.
-func RunHelper() {
-	process.RunHelper()
-	sqlquery.RunHelper()
-}
+// RunHelper does not return if a sidecar has started this process as its helper. A program that lets operators query databases calls it
+// first in main.
+func RunHelper() { sqlquery.RunHelper() }
 
 // openPrograms prepares to run a program for each key. The node is open.
 func (s *Sidecar) openPrograms(localPort string) error {

@@ -57,8 +57,9 @@ func oneTenantDoes(what, path string, w io.Writer, body io.Reader) (err error) {
 	case "download":
 		_, err = w.Write(make([]byte, 16*mebibyte))
 	case "files":
-		for i := 0; i < 50_000 && err == nil; i++ {
-			dir := fmt.Sprint(path, ".", i/500)
+		began := time.Now().UnixNano()
+		for i := 0; i < 5000 && err == nil; i++ {
+			dir := fmt.Sprint(path, ".", began, ".", i/500)
 			err = errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(fmt.Sprint(dir, "/", i), []byte(dir), 0o600))
 		}
 	case "memory":

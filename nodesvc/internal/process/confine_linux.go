@@ -10,14 +10,12 @@ import (
 
 	"github.com/landlock-lsm/go-landlock/landlock"
 	ll "github.com/landlock-lsm/go-landlock/landlock/syscall"
-	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/nodesvc/internal/process/reaper"
 )
 
 // landlockMin is the first version of Landlock that covers files, TCP ports and signals.
 const landlockMin = 6
-
-// rulesDescriptor is where the helper finds its rules.
-const rulesDescriptor = 3
 
 var devices = []string{"/dev/full", "/dev/null", "/dev/random", "/dev/urandom", "/dev/zero"}
 
@@ -62,8 +60,9 @@ func (i Isolation) confine(child *exec.Cmd) (rules *os.File, err error) {
 	if descriptor < 0 {
 		return nil, CheckConfinement()
 	}
-	child.Path, child.Args = self, append([]string{confineName, child.Path}, child.Args...)
-	if i.MorePorts {
+	filter, err := detourFilter()
+	child.Path, child.Args = self, reaper.ConfinedArguments(filter, child.Path, child.Args)
+	if i.MorePorts && err == nil {
 		err = allowPickedPorts(descriptor)
 	}
 	return os.NewFile(uintptr(descriptor), "rules"), err
@@ -109,24 +108,4 @@ func appendReadable(rules []landlock.Rule, path string, hidden []string) []landl
 		rules = appendReadable(rules, filepath.Join(path, name), hidden)
 	}
 	return rules
-}
-
-// execConfined is the helper. args are the path of the program, and its argv.
-func execConfined(args []string) error {
-	runtime.LockOSThread() // the program continues this thread
-	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return err
-	}
-	var none [2]unix.CapUserData // with those of root, the variables of other processes stay readable
-	if err := unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0]); err != nil {
-		return err
-	}
-	if err := ll.LandlockRestrictSelf(rulesDescriptor, 0); err != nil {
-		return err
-	}
-	if err := closeDetours(); err != nil {
-		return err
-	}
-	unix.CloseOnExec(rulesDescriptor)
-	return unix.Exec(args[0], args[1:], os.Environ())
 }

@@ -27,7 +27,7 @@ func NewFamily(name string, logger *slog.Logger) (*Family, error) {
 	return &Family{name: name}, checkReaper()
 }
 
-// Start starts a command; see RunHelper. Its paths are those that it sees. The Process is the command with all its descendants. The
+// Start starts a command. Its paths are those that it sees. The Process is the command with all its descendants. The
 // caller calls Kill.
 func (f *Family) Start(child *exec.Cmd, isolation Isolation) (*Process, error) {
 	name, mark := child.Args[0], f.name+"/"+strconv.FormatUint(f.started.Add(1), 10)+"/"

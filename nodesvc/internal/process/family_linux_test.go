@@ -27,7 +27,6 @@ const familyVariable = "STEAD_TEST_FAMILY"
 var discard = slog.New(slog.DiscardHandler)
 
 func TestMain(m *testing.M) {
-	RunHelper()
 	if name := os.Getenv(familyVariable); name != "" {
 		beParent(name)
 		return

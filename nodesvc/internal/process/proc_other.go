@@ -44,5 +44,3 @@ func (*Family) CheckSandbox(Isolation) error { return errLinux }
 
 // PickedPorts returns an error.
 func PickedPorts() (first, last int, err error) { return 0, 0, errLinux }
-
-func execConfined([]string) error { return errLinux }

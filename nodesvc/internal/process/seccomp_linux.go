@@ -1,8 +1,8 @@
 package process
 
 import (
+	"encoding/binary"
 	"runtime"
-	"unsafe"
 
 	"golang.org/x/net/bpf"
 	"golang.org/x/sys/unix"
@@ -11,10 +11,10 @@ import (
 // architectures are those for which the filter is right, with their ids in seccomp.
 var architectures = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}
 
-// closeDetours keeps this thread from connecting in the ways that Landlock does not check: by Multipath TCP or SMC, which fall back to
+// detourFilter keeps a program from connecting in the ways that Landlock does not check: by Multipath TCP or SMC, which fall back to
 // TCP, by TCP Fast Open, and by io_uring or the calls of another architecture, which the filter cannot read. Programs take the errors
 // for those of a kernel without these features.
-func closeDetours() error {
+func detourFilter() ([]byte, error) {
 	const x32Calls, protocolSMC = 0x40000000, 256
 	load := func(offset uint32) bpf.Instruction { return bpf.LoadAbsolute{Off: offset, Size: 4} }
 	call, architecture := load(0), load(4)
@@ -40,11 +40,7 @@ func closeDetours() error {
 	filter = append(filter, refuseIf(unix.SYS_SENDMMSG, 3, bpf.JumpBitsSet, unix.MSG_FASTOPEN, unix.EOPNOTSUPP)...)
 	raw, err := bpf.Assemble(append(filter, bpf.RetConstant{Val: unix.SECCOMP_RET_ALLOW}))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	program := unix.SockFprog{Len: uint16(len(raw)), Filter: (*unix.SockFilter)(unsafe.Pointer(&raw[0]))}
-	if _, _, errno := unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, uintptr(unsafe.Pointer(&program))); errno != 0 {
-		return errno
-	}
-	return nil
+	return binary.Append(nil, binary.NativeEndian, raw)
 }

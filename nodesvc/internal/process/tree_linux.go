@@ -16,6 +16,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/process/reaper"
 )
 
+// self is the sidecar's own binary, also after an upgrade has replaced its file.
+const self = "/proc/self/exe"
+
 // tree is the members of a Process that runs below a reaper.
 type tree struct {
 	group     int // of the command; 0: it has ended before its id was known

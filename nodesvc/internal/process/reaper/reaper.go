@@ -3,7 +3,8 @@
 // In a sandbox it is the first process.
 //
 // It is the sidecar's own binary, started with Name in argv, then the program's path and argv. It runs while this package is initialized,
-// and imports next to nothing, so that it spends no time and memory on the initialization of other packages.
+// and imports next to nothing, so that it spends no time and memory on the initialization of other packages. So does the step
+// that confines a program.
 package reaper
 
 // Name is the first argument of a reaper, or its end.

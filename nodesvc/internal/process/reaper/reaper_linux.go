@@ -10,6 +10,7 @@ import (
 )
 
 const (
+	confineName = "stead-confine"
 	// programScore has the kernel end a program before the sidecar when memory runs out.
 	programScore = "1000"
 	scorePath    = "/proc/self/oom_score_adj"
@@ -20,7 +21,12 @@ const (
 	killInterval = 10 * time.Millisecond
 )
 
+// init runs on the main thread.
 func init() {
+	if len(os.Args) > 3 && os.Args[0] == confineName {
+		println("cannot start", os.Args[2], "confined:", confine(os.Args[1], os.Args[2], os.Args[3:]).Error())
+		syscall.Exit(126) // as a shell does
+	}
 	if len(os.Args) > 2 && strings.HasSuffix(os.Args[0], Name) {
 		run(os.Args[1], os.Args[2:])
 		syscall.Exit(0)

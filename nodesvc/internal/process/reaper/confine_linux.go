@@ -1,0 +1,47 @@
+package reaper
+
+import (
+	"os"
+	"syscall"
+	"unsafe"
+)
+
+// confine restricts this thread, and has it execute a program. filter is a seccomp filter, with two letters from a to p for each byte.
+func confine(filter, path string, argv []string) error {
+	const (
+		noNewPrivileges, setSeccomp, modeFilter = 38, 22, 2
+		restrictSelf                            = 446 // of Landlock
+		capabilitiesVersion, instructionSize    = 0x20080522, 8
+	)
+	code := make([]byte, len(filter)/2)
+	for i := range code {
+		code[i] = (filter[2*i]-'a')<<4 | (filter[2*i+1] - 'a')
+	}
+	program := syscall.SockFprog{Len: uint16(len(code) / instructionSize), Filter: (*syscall.SockFilter)(unsafe.Pointer(&code[0]))}
+	header, none := [2]uint32{capabilitiesVersion}, [6]uint32{} // with those of root, the variables of other processes stay readable
+	_, _, errno := syscall.RawSyscall6(syscall.SYS_PRCTL, noNewPrivileges, 1, 0, 0, 0, 0)
+	if errno == 0 {
+		_, _, errno = syscall.RawSyscall(syscall.SYS_CAPSET, uintptr(unsafe.Pointer(&header)), uintptr(unsafe.Pointer(&none)), 0)
+	}
+	if errno == 0 {
+		_, _, errno = syscall.RawSyscall(restrictSelf, Descriptor, 0, 0)
+	}
+	if errno == 0 {
+		_, _, errno = syscall.RawSyscall(syscall.SYS_PRCTL, setSeccomp, modeFilter, uintptr(unsafe.Pointer(&program)))
+	}
+	if errno != 0 {
+		return errno
+	}
+	syscall.CloseOnExec(Descriptor)
+	return syscall.Exec(path, argv, os.Environ())
+}
+
+// ConfinedArguments returns the argv with which the sidecar's binary confines itself and becomes a program. It finds the rules of Landlock
+// at Descriptor.
+func ConfinedArguments(filter []byte, path string, argv []string) []string {
+	var letters []byte
+	for _, b := range filter {
+		letters = append(letters, 'a'+b>>4, 'a'+b&0xf)
+	}
+	return append([]string{confineName, string(letters), path}, argv...)
+}
