@@ -40,9 +40,11 @@ type Request struct {
 	Slot api.Slot
 
 	// A keeper that runs a service for each key sets these in Begin. Target is where the service listens. Ending is closed when it is to
-	// stop, which ends sockets, event streams and polls as a move does.
-	Target upstream.Target
-	Ending <-chan struct{}
+	// stop, which ends sockets, event streams and polls as a move does. CatchUp returns when what the service has written is replicated:
+	// an upload waits for it now and then, so that its response has little left to wait for.
+	Target  upstream.Target
+	Ending  <-chan struct{}
+	CatchUp func()
 }
 
 // IsSafe reports whether the request's method changes nothing (RFC 9110, section 9.2.1), so that it may be sent again.

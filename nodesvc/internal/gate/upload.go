@@ -9,18 +9,28 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
+// uploadStep is how many bytes of a body the service gets between two calls of Request.CatchUp.
+const uploadStep = 16 << 20
+
 var errUploadCut = api.NewProblem(api.CodeOutcomeUnknown, "the key's program had to stop before the whole body had arrived")
 
 // upload is the body of a request to a service that may have to stop. Other keys of its slot may wait for that.
 type upload struct {
 	io.ReadCloser
+	catchUp    func()
+	unpaced    int   // bytes since its last call
 	left       int64 // bytes; negative: that is not known
 	hasArrived atomic.Bool
 }
 
 // Read implements io.Reader.
 func (u *upload) Read(to []byte) (int, error) {
+	if u.unpaced >= uploadStep {
+		u.unpaced = 0
+		u.catchUp()
+	}
 	n, err := u.ReadCloser.Read(to)
+	u.unpaced += n
 	if u.left -= int64(n); u.left == 0 || err != nil {
 		u.hasArrived.Store(true)
 	}
@@ -29,7 +39,7 @@ func (u *upload) Read(to []byte) (int, error) {
 
 // watchUpload has a request end lastBytesTime after Ending, unless its body has arrived by then. The caller stops the timer.
 func (p *passage) watchUpload(r *http.Request) *time.Timer {
-	body := &upload{ReadCloser: r.Body, left: r.ContentLength}
+	body := &upload{ReadCloser: r.Body, catchUp: p.CatchUp, left: r.ContentLength}
 	r.Body = body
 	return time.AfterFunc(pollWatchDelay, func() {
 		p.after(p.Ending, nil, func() {

@@ -117,7 +117,7 @@ func (s *survey) isHalfWritten(changes *plainChanges, base entry, m mark) (bool,
 		s.wait(v.path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
 		return true, nil
 	}
-	if int64(len(v.hashes))*pageSize > slowSize && w.habit != unseen && w.isLasting && v.stamp != s.stampAt(v.path) {
+	if int64(len(v.hashes))*pageSize > slowSize && w.habit != unseen && w.isLasting && !v.lags && v.stamp != s.stampAt(v.path) {
 		s.warnOfCost(v)
 	}
 	return false, nil

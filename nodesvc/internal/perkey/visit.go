@@ -172,6 +172,7 @@ type visit struct {
 
 func (l *life) newVisit(r *gate.Request) *visit {
 	r.Target, r.Ending = l.program.target, l.stopping.Done()
+	r.CatchUp = func() { _, _ = l.settle(false) } // the response gets the error
 	return &visit{life: l, request: r}
 }
 
