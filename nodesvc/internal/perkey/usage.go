@@ -16,7 +16,8 @@ import (
 
 const (
 	// measureInterval is the time between two measurements of a program. It is busyInterval while one with limits is in use, unless these
-	// measurements would take more than one part in measureShare of the time.
+	// measurements would take more than one part in measureShare of the time. It is reportInterval if no limit depends on them.
+	reportInterval  = 10 * time.Second
 	measureInterval = 2 * time.Second
 	busyInterval    = 250 * time.Millisecond
 	measureShare    = 20
@@ -52,9 +53,13 @@ func (k *Keeper) dueForMeasuring() map[*life]*process.Process {
 	defer k.mu.Unlock()
 	due := make(map[*life]*process.Process)
 	for _, l := range k.tokens {
-		limits := l.limits()
-		isBusy := limits.Memory+limits.Processes > 0 && l.idleTime() < measureInterval
-		if l.alive != nil && (isBusy || time.Since(cmp.Or(l.measuredAt, l.started)) >= measureInterval) {
+		limits, interval := l.limits(), measureInterval
+		if isLimited := limits.Memory+limits.Processes > 0; isLimited && l.idleTime() < measureInterval {
+			interval = 0
+		} else if !isLimited && k.config.MemoryMax == 0 && !l.measuredAt.IsZero() {
+			interval = reportInterval
+		}
+		if l.alive != nil && time.Since(cmp.Or(l.measuredAt, l.started)) >= interval {
 			due[l], l.measuredAt = l.alive, time.Now()
 		}
 	}
