@@ -143,6 +143,7 @@ func testCluster(t *testing.T, dir string, want expected) {
 
 	if want.release == lastRelease {
 		want.Entries = append(overwrite(t, proxy.address, want.Entries[:10]), want.Entries[10:]...)
+		want.Keyed = writeAfresh(t, proxy.address, want.Keyed)
 		goBack(t, (*cluster.Process).Stop, member, proxy, nodes)
 		sameEntries(t, proxy.address, want)
 	}
@@ -159,6 +160,18 @@ func overwrite(t *testing.T, proxy string, entries []entry) (now []entry) {
 		}
 		e.ETag = got.header.Get("ETag")
 		now = append(now, e)
+	}
+	return now
+}
+
+// writeAfresh makes keyed writes again, at other paths. The recorded results are older than a day, so a write to their slot ends them.
+func writeAfresh(t *testing.T, proxy string, recorded []keyedWrite) (now []keyedWrite) {
+	t.Helper()
+	for _, w := range recorded {
+		w.Path, w.IdempotencyKey = w.Path+"-today", w.IdempotencyKey+"-today"
+		got := send(t, w.Method, "http://"+proxy+w.Path, w.Body, "Idempotency-Key", w.IdempotencyKey)
+		w.Status, w.ETag = got.status, got.header.Get("ETag")
+		now = append(now, w)
 	}
 	return now
 }
