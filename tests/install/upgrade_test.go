@@ -67,7 +67,8 @@ func (l *laptop) installEarlier(t *testing.T) {
 	const control = "10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400"
 	for i, m := range l.machines {
 		number := i + 1
-		m.run(t, fmt.Sprintf("apt-get install ./%s && mkdir -p /etc/stead/tls && install -m 640 -g stead machine%d/* /etc/stead/tls/", earlierPackage, number))
+		m.run(t, fmt.Sprintf("apt-get install --no-install-recommends ./%s && mkdir -p /etc/stead/tls && "+
+			"install -m 640 -g stead machine%d/* /etc/stead/tls/", earlierPackage, number))
 		for name, settings := range map[string][]string{
 			"control": {"member-c", "STEAD_NAME=c%[1]d", "STEAD_LISTEN=%[2]s:7400", "STEAD_RAFT_LISTEN=%[2]s:7401", "STEAD_JOIN=%[3]s", "STEAD_EXPECT=3", "STEAD_SERVICE=shop"},
 			"node-n":  {"node-n", "STEAD_LISTEN=%[2]s:7500", "STEAD_CONTROL=%[3]s", "STEAD_SERVICE=shop"},
