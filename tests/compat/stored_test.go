@@ -143,7 +143,7 @@ func testCluster(t *testing.T, dir string, want expected) {
 
 	if want.release == lastRelease {
 		want.Entries = append(overwrite(t, proxy.address, want.Entries[:10]), want.Entries[10:]...)
-		want.Keyed = writeAfresh(t, proxy.address, want.Keyed)
+		want.Keyed = writeAfresh(t, proxy.address, want.Keyed, want.Entries[:10])
 		goBack(t, (*cluster.Process).Stop, member, proxy, nodes)
 		sameEntries(t, proxy.address, want)
 	}
@@ -164,10 +164,14 @@ func overwrite(t *testing.T, proxy string, entries []entry) (now []entry) {
 	return now
 }
 
-// writeAfresh makes keyed writes again, at other paths. The recorded results are older than a day, so a write to their slot ends them.
-func writeAfresh(t *testing.T, proxy string, recorded []keyedWrite) (now []keyedWrite) {
+// writeAfresh makes keyed writes again, at other paths. It returns them, and the recorded ones whose results are left: these are older than
+// a day, so those of overwritten entries have ended.
+func writeAfresh(t *testing.T, proxy string, recorded []keyedWrite, overwritten []entry) (now []keyedWrite) {
 	t.Helper()
 	for _, w := range recorded {
+		if !slices.ContainsFunc(overwritten, func(e entry) bool { return e.Path == w.Path }) {
+			now = append(now, w)
+		}
 		w.Path, w.IdempotencyKey = w.Path+"-today", w.IdempotencyKey+"-today"
 		got := send(t, w.Method, "http://"+proxy+w.Path, w.Body, "Idempotency-Key", w.IdempotencyKey)
 		w.Status, w.ETag = got.status, got.header.Get("ETag")

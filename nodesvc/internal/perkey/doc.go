@@ -7,7 +7,8 @@
 //	place the directory ──► start ──► ready ──► requests, each with a cut ──► finish them ──► SIGTERM ──► last cut
 //	                                   └──────── a crash, or a cut that fails ──► SIGKILL ──► undo
 //
-// Operators' jobs create and delete a key, or run a command in its directory (keys.go, exec.go). Package keydir replicates the files, and
+// Operators' jobs create and delete a key, or run a command in its directory (template.go, keys.go, exec.go). The package also decides
+// what a program may reach (isolation.go) and use (usage.go), and notices late saves (late.go). Package keydir replicates the files, and
 // package process runs the programs. The invariants:
 //
 //   - A key has at most one life on a node, and its directory is changed only in that life.
