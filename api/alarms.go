@@ -95,7 +95,7 @@ type AlarmCounts struct {
 	Late    int64 `json:"late"`    // keys that have a late alarm
 	Failing int64 `json:"failing"`
 	Dead    int64 `json:"dead"`
-	Paused  int64 `json:"paused"` // slots and keys that are paused
+	Paused  int64 `json:"paused"` // slots and keys that are paused, and alarms that a restore has paused
 }
 
 // Alarms is a list of alarms.

@@ -5,6 +5,10 @@ import "time"
 // ArchiveLevel is the level from which on a cluster can have an archive.
 const ArchiveLevel = 11
 
+// RecoveryLevel is the level from which on a cluster keeps records of erasures, restores many keys as a job, pauses single alarms, and
+// rotates the archive's key.
+const RecoveryLevel = 12
+
 // Defaults of ArchiveSettings.
 const (
 	ArchiveKeepDefault  = 30 * 24 * time.Hour
@@ -28,6 +32,8 @@ type ArchiveSettings struct {
 	KeyID  string   `json:"key_id"` // identifies the key file, without revealing it
 	Keep   Duration `json:"keep"`   // how far back keys can be restored
 	Every  Duration `json:"every"`  // the time between two uploads of a node
+	// OldKeyID is the key that some objects still have during a rotation. Nodes need both keys then.
+	OldKeyID string `json:"old_key_id,omitempty"`
 }
 
 // Round is how often the archiver collects the uploads.
@@ -45,6 +51,15 @@ type ArchiveOrder struct {
 	Catalog ArchiveCatalog `json:"catalog"` // the last one that was committed
 	// Archiver is the work of the one node that merges the uploads. For the others it is nil.
 	Archiver *ArchiverOrder `json:"archiver,omitempty"`
+	// Uploaded goes into the archive with each upload, so that a rebuild knows it.
+	Uploaded ArchiveUploaded `json:"uploaded,omitzero"`
+}
+
+// ArchiveUploaded says how far the nodes had uploaded their changes at some time, by the leader's clock.
+type ArchiveUploaded struct {
+	Time    time.Time `json:"time"`
+	Until   time.Time `json:"until,omitzero"`    // every slot had its earlier changes in the bucket; zero: that is not known
+	Lagging string    `json:"lagging,omitempty"` // names the nodes that were known to be far behind
 }
 
 // ArchiverOrder says what the archiver has to do.
@@ -52,6 +67,7 @@ type ArchiverOrder struct {
 	Uploads  uint64           `json:"uploads"`  // changes when a node has reported an upload
 	Revision uint64           `json:"revision"` // changes when the archive needs a new snapshot of the control plane
 	Erasures []ArchiveErasure `json:"erasures,omitempty"`
+	Rotates  bool             `json:"rotates,omitempty"` // all nodes write with the new key, so the objects with the old one can go
 }
 
 // ArchiveErasure is a key that is to be removed from the archive.
@@ -87,6 +103,7 @@ type ArchiveErased struct {
 	Position LogPosition `json:"position"`
 	// Remains says what the archive still has of the key, and why. It is empty if there is nothing.
 	Remains string `json:"remains,omitempty"`
+	Found   bool   `json:"found,omitempty"` // the archive or one of its parents has known the key
 }
 
 // ArchiveListMax is how many gaps and how many faults an ArchiveSummary lists.
@@ -107,6 +124,8 @@ type ArchiveSummary struct {
 	Gaps     []ArchiveGap `json:"gaps,omitempty"`
 	// Faults name objects that are damaged, missing or foreign, and keys that cannot be merged.
 	Faults []string `json:"faults,omitempty"`
+	// Rotated is the key that the archiver has found in all objects, at the end of the last rotation.
+	Rotated string `json:"rotated,omitempty"`
 }
 
 // ArchiveGap is a time to which the keys of a slot cannot return.
@@ -124,6 +143,12 @@ type ArchiveReport struct {
 	Uploads uint64 `json:"uploads,omitempty"` // by this process
 	// Lag is the age of the oldest committed change that the node has yet to upload, and 0 if there is none.
 	Lag Duration `json:"lag,omitempty"`
+	// CaughtUp is how long ago the node had uploaded all that its slots had then. It is nil until this process has done so.
+	CaughtUp *Duration `json:"caught_up,omitempty"`
+	// NewestKeyID is the last key in the node's file, if that is not KeyID.
+	NewestKeyID string `json:"newest_key_id,omitempty"`
+	// Lifecycle names a rule with which the bucket will delete what the node uploads.
+	Lifecycle string `json:"lifecycle,omitempty"`
 	// HeldBytes is about how many bytes of records the node keeps only for the archive, and HoldMax how many it keeps at most.
 	HeldBytes int64 `json:"held_bytes,omitempty"`
 	HoldMax   int64 `json:"hold_max,omitempty"`

@@ -32,6 +32,8 @@ type ArchiveEnable struct {
 	Parent string `json:"parent,omitempty"`
 	// Shorten allows a shorter Keep than the archive has, with which older history expires.
 	Shorten bool `json:"shorten,omitempty"`
+	// KeyID rotates the current archive to this key, which all nodes must have beside the present one.
+	KeyID string `json:"key_id,omitempty"`
 }
 
 // ArchiveEnabled is the response to POST /v1/archive/enable. Nodes begin to upload after their next beat.
@@ -41,6 +43,8 @@ type ArchiveEnabled struct {
 	New    bool     `json:"new"`              // a new archive has begun
 	// Notes say what else is at the URL, whether the bucket keeps versions, and why an archive was not continued.
 	Notes []string `json:"notes,omitempty"`
+	// Remains says why objects that Stead deletes may stay in the bucket. It is empty if they do not.
+	Remains string `json:"remains,omitempty"`
 }
 
 // Validate returns a problem unless the settings are within their limits.
@@ -97,6 +101,13 @@ type ArchiveDropped struct {
 	Bytes   int64    `json:"bytes"`   // of these
 	// Foreign is how many objects stay below the ID, because Stead has not written them.
 	Foreign int `json:"foreign,omitempty"`
+	// Remains says why the bucket may still have the deleted objects. The archive then stays in the cluster's list.
+	Remains string `json:"remains,omitempty"`
+}
+
+// ArchiveCheck is the response to POST /v1/archive/check, for which a node looks at the bucket.
+type ArchiveCheck struct {
+	Findings []Finding `json:"findings"` // none: the bucket lists all objects of the archive, and no rule is known to remove them
 }
 
 // ArchiveTermRequest is the body of POST /v1/nodes/{id}/archive/term. The response is an ArchiveTerm.

@@ -128,7 +128,7 @@ type RestorePlan struct {
 
 	Last   *ArchivedChange `json:"last,omitempty"` // the last change that stays; nil: the archive has no earlier one
 	Undone ChangeCount     `json:"undone"`         // the key's later changes; with as, the key keeps them
-	Bytes  int64           `json:"bytes"`          // of the image of the state
+	Bytes  int64           `json:"bytes"`          // of the state, as the key's limit counts them
 	Alarms int             `json:"alarms"`         // that the key gets, paused
 	// Replaces says that the key which gets the state has some now.
 	Replaces bool `json:"replaces"`
@@ -180,7 +180,7 @@ type Restored struct {
 	As      string `json:"as,omitempty"`
 	ID      string `json:"id"`                // a restore to before this request undoes it
 	Deleted bool   `json:"deleted,omitempty"` // the key has no state now
-	Bytes   int64  `json:"bytes"`             // of the image of the state
+	Bytes   int64  `json:"bytes"`             // of the state, as the key's limit counts them
 	Alarms  int    `json:"alarms"`            // that the key has now, paused
 	// Late is what was written between the plan and the restore, and was undone too. It may not count all; nil: nothing was written.
 	Late   *ChangeCount `json:"late,omitempty"`

@@ -1,12 +1,18 @@
 package api
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
 	"slices"
 	"time"
 )
 
-// ErasuresMax is how many erasures may be in progress.
-const ErasuresMax = 1000
+// Limits of erasures.
+const (
+	ErasuresMax       = 1000    // in progress
+	ErasureRecordsMax = 100_000 // that the cluster remembers; it then forgets the oldest
+)
 
 // ErasureOutOfReach says what no erasure removes.
 const ErasureOutOfReach = "Earlier backups and exports keep the data, and so do the disks of nodes that were removed or got a new directory. " +
@@ -33,6 +39,9 @@ type Erasure struct {
 	Since  time.Time     `json:"since"`
 	// Found says that the key had state or alarms. Otherwise it was deleted before, or has never existed.
 	Found bool `json:"found"`
+	// Unknown says that neither the nodes, the history, the records of erasures nor an archive have known the key. It is final once the
+	// archive has confirmed the erasure.
+	Unknown bool `json:"unknown,omitempty"`
 	// Pending are the nodes that have not confirmed it, in the order of their ids.
 	Pending []ErasureNode `json:"pending"`
 	// Removed are the nodes that were removed before they confirmed it. Their disks may still have the data.
@@ -122,4 +131,27 @@ type ErasureReport struct {
 // ErasureTasks are the erasures that a node has yet to confirm.
 type ErasureTasks struct {
 	Tasks []ErasureTask `json:"tasks"`
+}
+
+// ErasedKey is the record of an erasure. It outlasts the history, snapshots and rebuilds, so that no restore brings the key back.
+type ErasedKey struct {
+	Hash string `json:"hash"` // see HashErased
+	// Key is encoded. Only operators get it. It is empty if it is very long, or the record has come from an archive.
+	Key  string `json:"key,omitempty"`
+	Slot Slot   `json:"slot"`
+	// Position includes the deletion: what the key had before it is erased.
+	Position LogPosition `json:"position"`
+	Time     time.Time   `json:"time"`
+}
+
+// ErasedKeys is the response to GET /v1/keys/erased: the last record of each key.
+type ErasedKeys struct {
+	Keys []ErasedKey `json:"keys"`
+}
+
+// HashErased identifies a key without naming it.
+func HashErased(settings Settings, key []byte) string {
+	mac := hmac.New(sha256.New, []byte(settings.HashKey))
+	mac.Write(key)
+	return hex.EncodeToString(mac.Sum(nil)[:16])
 }

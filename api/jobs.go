@@ -95,8 +95,10 @@ func (o JobOptions) Validate() *Problem {
 
 // NewJob is the body of POST /v1/jobs.
 type NewJob struct {
-	Request JobRequest `json:"request"`
-	Prefix  string     `json:"prefix,omitempty"` // only keys that begin with it; as EncodeKey returns it
+	Request JobRequest `json:"request,omitzero"`
+	// Restore takes the place of Request: the job returns keys to an earlier moment.
+	Restore *JobRestore `json:"restore,omitempty"`
+	Prefix  string      `json:"prefix,omitempty"` // only keys that begin with it; as EncodeKey returns it
 	// Listed is the number of distinct keys in the job's list. Such a job is JobPreparing: send it the list in JobKeys, then resume it.
 	// 0: the job is for all keys that have state.
 	Listed int64 `json:"listed,omitempty"`
@@ -106,13 +108,11 @@ type NewJob struct {
 
 // Validate returns a problem that names the first invalid field.
 func (n NewJob) Validate() *Problem {
-	if _, problem := n.Request.For([]byte("k")); problem != nil {
+	if problem := n.validateWork(); problem != nil {
 		return problem
 	}
 	_, err := DecodeKey(n.Prefix)
 	switch {
-	case n.Request.Method == "":
-		return NewProblem(CodeInvalid, "a job needs a method").InField("method")
 	case n.Prefix != "" && err != nil:
 		return NewProblem(CodeInvalid, "%v", err).InField("prefix")
 	case n.Listed < 0 || n.Listed > JobKeysMax:
@@ -125,6 +125,20 @@ func (n NewJob) Validate() *Problem {
 	return n.JobOptions.Validate()
 }
 
+func (n NewJob) validateWork() *Problem {
+	if n.Restore == nil {
+		_, problem := n.Request.For([]byte("k"))
+		if problem == nil && n.Request.Method == "" {
+			problem = NewProblem(CodeInvalid, "a job needs a method").InField("method")
+		}
+		return problem
+	}
+	if n.Request.Method != "" || n.Request.Path != "" || n.Listed != 0 || n.Restore.Change != "" {
+		return NewProblem(CodeInvalid, "a job that restores has no request, list or change").InField("restore")
+	}
+	return RestoreRequest{RestoreMoment: n.Restore.RestoreMoment, Keys: []string{"k"}}.Validate()
+}
+
 // JobCounts has the number of a job's keys by outcome.
 type JobCounts struct {
 	Succeeded int64 `json:"succeeded"`
@@ -132,7 +146,7 @@ type JobCounts struct {
 	Remaining int64 `json:"remaining"` // as far as they are known: it grows when keys are created
 }
 
-// Job sends a request to each key. Readers get neither Request nor Prefix.
+// Job sends a request to each key, or restores it. Readers get neither Request, Restore nor Prefix.
 type Job struct {
 	ID       JobID     `json:"id"`
 	Status   JobStatus `json:"status"`
@@ -144,6 +158,7 @@ type Job struct {
 	JobCounts
 
 	Request     *JobRequest `json:"request,omitempty"`
+	Restore     *JobRestore `json:"restore,omitempty"`
 	Prefix      string      `json:"prefix,omitempty"`
 	Listed      int64       `json:"listed,omitempty"`
 	First       int64       `json:"first,omitempty"` // 0 once the job was resumed after them

@@ -268,6 +268,9 @@ type Node struct {
 	Store *StoreReport `json:"store,omitempty"`
 	// DiskFull says that the node is draining because a disk was nearly full. It gets slots again when it has room.
 	DiskFull bool `json:"disk_full,omitempty"`
+	// ClockAhead is how far the node's clock is ahead of the leader's, or behind it if it is negative. Only the leader knows, and only of
+	// nodes whose beats have a time.
+	ClockAhead *Duration `json:"clock_ahead,omitempty"`
 }
 
 // NodeList is the response to GET /v1/nodes.
@@ -317,6 +320,8 @@ type Beat struct {
 	Archive *ArchiveReport `json:"archive,omitempty"`
 	// Slots has the requests and the size of each slot. Beats have it every few seconds.
 	Slots *LoadReport `json:"slots,omitempty"`
+	// Time is when the node has sent the beat, by its clock.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // Links says what a node knows of its connections with other nodes.

@@ -1,6 +1,7 @@
 package nodesvc
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
@@ -165,10 +166,7 @@ func (a *alarmAdmin) pauseSlots(w http.ResponseWriter, r *http.Request, opened *
 		places <- struct{}{}
 		running.Go(func() {
 			defer func() { <-places }()
-			var err error
-			if opened.alarms.store.IsSlotPaused(slot) != paused {
-				_, err = opened.engine.UpdateAlarms(r.Context(), slot, alarms.Pause(nil, paused))
-			}
+			err := pauseSlot(r.Context(), opened, slot, paused)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -185,4 +183,25 @@ func (a *alarmAdmin) pauseSlots(w http.ResponseWriter, r *http.Request, opened *
 	}
 	a.logger.Warn("alarms of all slots changed", "paused", paused, "slots", len(done.Slots), "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
 	writeJSON(w, done)
+}
+
+// pauseSlot pauses a slot, or resumes it with the alarms that restores have paused.
+func pauseSlot(ctx context.Context, opened *openedSlots, slot api.Slot, paused bool) error {
+	if opened.alarms.store.IsSlotPaused(slot) != paused {
+		if _, err := opened.engine.UpdateAlarms(ctx, slot, alarms.Pause(nil, paused)); err != nil {
+			return err
+		}
+	}
+	if paused {
+		return nil
+	}
+	for record, err := range opened.alarms.store.ResumeRestored(slot) {
+		if err == nil {
+			_, err = opened.engine.UpdateAlarms(ctx, slot, record)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return opened.engine.Read(ctx, slot, func() error { return nil }, false) // a former primary may have found nothing to resume
 }

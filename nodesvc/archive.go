@@ -1,11 +1,13 @@
 package nodesvc
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/internal/shipper"
@@ -30,15 +32,16 @@ type ArchiveConfig struct {
 // nodeArchive knows the cluster's archive, and opens buckets with the node's key and credentials.
 type nodeArchive struct {
 	config  ArchiveConfig
-	key     *archive.Key // nil: the node has none
+	key     atomic.Pointer[archive.Key] // the last one of the file; nil: the node has none
 	started time.Time
 	counter bucket.Counter
 
 	current atomic.Pointer[orderedArchive] // nil: the cluster has no archive, or has not said so yet
 
-	shipper atomic.Pointer[shipper.Shipper] // nil until the slots are open
-	origins origins
-	planned plannedReads
+	shipper  atomic.Pointer[shipper.Shipper] // nil until the slots are open
+	origins  origins
+	planned  plannedReads
+	readings jobReadings
 
 	mu        sync.Mutex
 	observers []func(*orderedArchive)
@@ -51,6 +54,7 @@ type orderedArchive struct {
 	api.ArchiveOrder
 	archive *archive.Archive // nil: problem says why the node cannot use it
 	bucket  bucket.Bucket
+	key     archive.Key
 	problem *api.Problem
 }
 
@@ -60,7 +64,7 @@ func newNodeArchive(config ArchiveConfig) (*nodeArchive, error) {
 		return a, nil
 	}
 	key, err := archive.LoadKey(config.KeyFile)
-	a.key = &key
+	a.key.Store(&key)
 	return a, err
 }
 
@@ -84,7 +88,7 @@ func (a *nodeArchive) take(order *api.ArchiveOrder) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var next *orderedArchive
-	if last := a.current.Load(); order != nil && last != nil && last.ID == order.ID && last.ArchiveLocation == order.ArchiveLocation {
+	if last := a.current.Load(); order != nil && last.serves(order.ArchiveSettings) {
 		next = new(*last)
 		next.ArchiveOrder = *order
 	} else if a.releaseBucket(); order != nil {
@@ -96,21 +100,39 @@ func (a *nodeArchive) take(order *api.ArchiveOrder) {
 	}
 }
 
+// serves reports whether the archive need not be opened again for some settings. o may be nil.
+func (o *orderedArchive) serves(next api.ArchiveSettings) bool {
+	return o != nil && o.problem == nil && o.ID == next.ID && o.ArchiveLocation == next.ArchiveLocation && o.KeyID == next.KeyID
+}
+
 func (a *nodeArchive) open(order api.ArchiveOrder) *orderedArchive {
 	ordered := &orderedArchive{ArchiveOrder: order}
-	if a.key != nil && a.key.ID() != order.KeyID {
-		ordered.problem = api.NewProblem(api.CodeUnsupported, "the node has the wrong key file: %s has key %s, and the archive needs %s",
-			a.config.KeyFile, a.key.ID(), order.KeyID).WithNext("start the node with the archive's key file")
-	} else if ordered.bucket, a.release, ordered.problem = a.openBucket(order.ArchiveLocation); ordered.problem == nil {
-		ordered.archive = archive.Open(ordered.bucket, *a.key, order.ID)
+	if ordered.bucket, a.release, ordered.problem = a.openBucket(order.ArchiveLocation); ordered.problem != nil {
+		return ordered
 	}
+	newest := a.key.Load()
+	for _, id := range []string{cmp.Or(order.OldKeyID, order.KeyID), order.KeyID} {
+		var has bool
+		if ordered.key, has = newest.Using(id); !has {
+			ordered.problem = api.NewProblem(api.CodeUnsupported, "the node has the wrong key file: %s has key %s, and the archive needs %s",
+				a.config.KeyFile, newest.ID(), id).WithNext("give the node the archive's key file")
+			return ordered
+		}
+	}
+	ordered.archive = archive.Open(ordered.bucket, ordered.key, order.ID)
 	return ordered
 }
 
-// openBucket opens any bucket. If there is no problem, the node has a key, and the caller calls release.
+// openBucket opens any bucket, and reads the key file again: it may have got a new key. If there is no problem, the node has a key, and
+// the caller calls release.
 func (a *nodeArchive) openBucket(location api.ArchiveLocation) (b bucket.Bucket, release func(), problem *api.Problem) {
-	if a.key == nil {
+	if a.key.Load() == nil {
 		return nil, nil, api.NewProblem(api.CodeUnsupported, "the node has no key for the archive").WithNext("start it with --archive-key-file")
+	}
+	if durable.CheckRegular(a.config.KeyFile) == nil { // a pipe can be read only once
+		if key, err := archive.LoadKey(a.config.KeyFile); err == nil {
+			a.key.Store(&key)
+		}
 	}
 	options := bucket.Options{CredentialsFile: a.config.CredentialsFile, UsesMetadata: a.config.UsesMetadata, Counter: &a.counter}
 	b, release, err := bucket.Open(location, options)
@@ -131,12 +153,13 @@ func (a *nodeArchive) require() (*orderedArchive, *api.Problem) {
 
 // report returns what a beat says, or nil if the node has no key.
 func (a *nodeArchive) report() *api.ArchiveReport {
-	if a.key == nil {
+	newest := a.key.Load()
+	if newest == nil {
 		return nil
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	report := &api.ArchiveReport{KeyID: a.key.ID(), Requests: a.counter.Requests()}
+	report := &api.ArchiveReport{KeyID: newest.ID(), Requests: a.counter.Requests()}
 	report.Requests.Since = a.started
 	if ordered := a.current.Load(); ordered != nil {
 		report.Archive = ordered.ID
@@ -146,6 +169,10 @@ func (a *nodeArchive) report() *api.ArchiveReport {
 		if ordered.problem != nil {
 			report.Problem = ordered.problem.Detail
 		}
+		if _, has := newest.Using(ordered.KeyID); report.KeyID != ordered.KeyID && (has || ordered.problem == nil) {
+			report.KeyID, report.NewestKeyID = ordered.KeyID, report.KeyID
+		}
+		report.Lifecycle = bucket.Expiry(ordered.bucket)
 	}
 	return report
 }
@@ -159,6 +186,7 @@ func (a *nodeArchive) releaseBucket() {
 }
 
 func (a *nodeArchive) close() {
+	a.readings.forget()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.releaseBucket()

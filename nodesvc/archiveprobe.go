@@ -33,12 +33,13 @@ const (
 
 var probeObjectForm = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
-// archiveProber tries buckets and deletes former archives, for the members.
+// archiveProber tries buckets, checks the archive and deletes former ones, for the members.
 type archiveProber struct{ archive *nodeArchive }
 
 func (p archiveProber) routes() []keyRoute {
 	return []keyRoute{
 		{method: http.MethodPost, name: archiveprobe.ProbeName, serve: p.probe},
+		{method: http.MethodPost, name: archiveprobe.CheckName, serve: p.check},
 		{method: http.MethodPost, name: archiveprobe.DropName, serve: p.drop},
 	}
 }
@@ -53,7 +54,8 @@ func (p archiveProber) probe(w http.ResponseWriter, r *http.Request) (err error)
 		return problem
 	}
 	defer release()
-	object, response := probeObject{b, asked.Object}, archiveprobe.Response{KeyID: p.archive.key.ID()}
+	key := p.archive.key.Load()
+	object, response := probeObject{b, asked.Object}, archiveprobe.Response{KeyID: key.ID(), KeyIDs: key.IDs()}
 	switch asked.Step {
 	case archiveprobe.StepKey:
 	case archiveprobe.StepWrite:
@@ -144,10 +146,14 @@ func (o probeObject) delete(ctx context.Context) error {
 }
 
 func (p archiveProber) survey(ctx context.Context, b bucket.Bucket, response *archiveprobe.Response) error {
-	if versioned, err := bucket.KeepsVersions(ctx, b); err == nil {
-		response.Versioned = &versioned
+	if _, err := touch(ctx, b); err != nil {
+		return err
 	}
-	all, err := archive.List(ctx, b, *p.archive.key)
+	response.Remains, response.Lifecycle = bucket.Remains(ctx, b), bucket.Lifecycle(ctx, b, "")
+	if isVersioned := response.Remains == api.ArchiveKeepsVersions; isVersioned || response.Remains == "" {
+		response.Versioned = &isVersioned
+	}
+	all, err := archive.List(ctx, b, *p.archive.key.Load())
 	if err != nil {
 		return err
 	}
@@ -162,6 +168,36 @@ func (p archiveProber) survey(ctx context.Context, b bucket.Bucket, response *ar
 	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return dir == probeDir || archive.IsID(dir) })
 	response.Others = dirs[:min(len(dirs), surveyedMax)]
 	return err
+}
+
+// touch writes an object and deletes it, so that the bucket says what its rules do to new objects. It returns the bucket's time.
+func touch(ctx context.Context, b bucket.Bucket) (now time.Time, err error) {
+	object := probeObject{b, random.Hex(16)}
+	now, err = object.write(ctx)
+	return now, errors.Join(err, b.Delete(ctx, object.name()))
+}
+
+func (p archiveProber) check(w http.ResponseWriter, r *http.Request) (err error) {
+	var asked archiveprobe.Check
+	if json.NewDecoder(http.MaxBytesReader(w, r.Body, probeBodyMax)).Decode(&asked) != nil {
+		return api.NewProblem(api.CodeInvalid, "the body does not name an archive")
+	}
+	ordered, problem := p.archive.require()
+	if problem != nil {
+		return problem
+	} else if ordered.ID != asked.ID {
+		return api.NewProblem(api.CodeConflict, "the node does not know archive %s yet", api.Truncate(asked.ID))
+	}
+	var checked archiveprobe.Checked
+	if _, err = touch(r.Context(), ordered.bucket); err == nil {
+		checked.Lacks, err = ordered.archive.Lacks(r.Context(), asked.Catalog)
+	}
+	if err != nil {
+		return bucketProblem(ordered.ArchiveLocation, err)
+	}
+	checked.Lifecycle = bucket.Lifecycle(r.Context(), ordered.bucket, asked.ID+"/")
+	writeJSON(w, checked)
+	return nil
 }
 
 func (p archiveProber) drop(w http.ResponseWriter, r *http.Request) error {
@@ -193,9 +229,8 @@ func dropSome(ctx context.Context, b bucket.Bucket, asked archiveprobe.Drop) (dr
 	if err != nil {
 		return dropped, err
 	}
-	clock := probeObject{b, random.Hex(16)}
-	now, err := clock.write(ctx)
-	if err = errors.Join(err, b.Delete(ctx, clock.name())); err != nil {
+	now, err := touch(ctx, b)
+	if err != nil {
 		return dropped, err
 	}
 	var names []string
@@ -212,5 +247,14 @@ func dropSome(ctx context.Context, b bucket.Bucket, asked archiveprobe.Drop) (dr
 			names, dropped.Objects, dropped.Bytes = append(names, object.Name), dropped.Objects+1, dropped.Bytes+object.Size
 		}
 	}
-	return dropped, b.Delete(ctx, names...)
+	if err := b.Delete(ctx, names...); err != nil || dropped.Left > 0 {
+		return dropped, err
+	}
+	dropped.Remains = bucket.Remains(ctx, b)
+	left, err := b.List(ctx, asked.ID+"/")
+	if err == nil && len(left) > dropped.Foreign {
+		err = api.NewProblem(api.CodeConflict, "after the deletion, the bucket still lists %d objects of archive %s", len(left)-dropped.Foreign, asked.ID).
+			WithNext("stop the cluster that writes to it, and repeat the command")
+	}
+	return dropped, err
 }

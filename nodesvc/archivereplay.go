@@ -14,12 +14,17 @@ const scratchName = "scratch"
 // newFolder returns a Folder that is safe for concurrent use, and the function that frees what it has used. Unless the service is a
 // Replayer, it folds only alarms, and copies images that no record follows.
 func (n *Node) newFolder() (fold archive.Folder, closeFolder func()) {
+	pool := n.newPool()
+	return pool.Fold, pool.Close
+}
+
+// newPool returns the scratch instances of the service, which the caller closes. Each is a Scratch.
+func (n *Node) newPool() *replay.Pool {
 	config := replay.Config{Dir: n.dir.scratchDir(), Logger: n.logger}
 	if service, isReplayer := n.config.Service.(Replayer); isReplayer {
 		config.Open = func(dir string) (replay.Service, error) { return service.OpenScratch(dir) }
 	}
-	pool := replay.NewPool(config)
-	return pool.Fold, pool.Close
+	return replay.NewPool(config)
 }
 
 // scratchDir returns the directory for files that no later process needs, which may not exist yet. It is empty if the store is in memory.

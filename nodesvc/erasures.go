@@ -29,6 +29,7 @@ type eraser struct {
 	control    erasureReporter
 	self       api.Replica
 	eraseFiles func(context.Context, api.Slot, []byte) error // may be nil
+	forget     func()                                        // drops what the node has read of the archive
 	wanted     <-chan struct{}                               // has a token after a beat has learned of tasks
 	logger     *slog.Logger
 
@@ -136,6 +137,7 @@ func (e *eraser) erase(ctx context.Context, tasks []api.ErasureTask) []error {
 }
 
 func (e *eraser) eraseKey(ctx context.Context, task api.ErasureTask) error {
+	e.forget()
 	key, err := api.DecodeKey(task.Key)
 	if err != nil || e.eraseFiles == nil {
 		return err

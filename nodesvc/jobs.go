@@ -23,6 +23,7 @@ type jobRoutes struct {
 	life       *lifecycle
 	membership *membership
 	sender     *alarmSender
+	restorer   jobrunner.Restorer
 
 	opening sync.Once
 	runner  *jobrunner.Runner
@@ -64,7 +65,7 @@ func (j *jobRoutes) serve(w http.ResponseWriter, r *http.Request, verb jobcall.V
 func (j *jobRoutes) open() {
 	opened := j.slots.opened.Load()
 	config := jobrunner.Config{
-		Store: opened.alarms.store, Engine: opened.engine, AllowMarks: j.membership.allowKeyRecords, Stopping: j.life.draining,
+		Store: opened.alarms.store, Engine: opened.engine, AllowMarks: j.membership.allowKeyRecords, Stopping: j.life.draining, Restorer: j.restorer,
 		Send: func(ctx context.Context, job jobcall.Job, slot api.Slot, key []byte) jobrunner.Outcome {
 			return j.sender.sendForJob(ctx, opened.engine, job, slot, key)
 		},
@@ -79,15 +80,15 @@ func (j *jobRoutes) open() {
 	j.runner = jobrunner.New(config)
 }
 
-// deleteMarks deletes the marks that jobs have for a key, with their responses.
-func (o *openedSlots) deleteMarks(ctx context.Context, slot api.Slot, key []byte) error {
+// deleteMarks deletes the marks that jobs have for a key, with their responses. That of one job stays, unless it is 0.
+func (o *openedSlots) deleteMarks(ctx context.Context, slot api.Slot, key []byte, except api.JobID) error {
 	if o.alarms == nil {
 		return nil
 	}
 	jobs, err := o.alarms.store.Jobs(slot)
 	for i := 0; err == nil && i < len(jobs); i++ {
 		var hasMark bool
-		if hasMark, err = o.alarms.store.HasMark(slot, jobs[i], key); hasMark {
+		if hasMark, err = o.alarms.store.HasMark(slot, jobs[i], key); hasMark && jobs[i].ID != except {
 			_, err = o.engine.UpdateAlarms(ctx, slot, alarms.SetMarks(jobs[i], []alarms.KeyMark{{Key: key}}))
 		}
 	}
@@ -104,6 +105,8 @@ func (o *openedSlots) resetMarks(ctx context.Context, slot api.Slot, key []byte)
 		var mark alarms.Mark
 		next := alarms.KeyMark{Key: key}
 		switch mark, err = o.alarms.store.MarkOf(slot, jobs[i], key); {
+		case mark.Restores:
+			continue
 		case mark.Status == alarms.MarkDone:
 			next.Mark = alarms.Mark{Status: alarms.MarkToDo, Pass: mark.Pass}
 		case mark.Status == alarms.MarkToDo && mark.Tries > 0: // without a mark, an outcome for the former state is not stored

@@ -91,7 +91,7 @@ func (c keyChanger) install(ctx context.Context, key []byte, records iter.Seq2[[
 // changeReport is the response to the request for a copy or deletion.
 type changeReport struct {
 	mu       sync.Mutex
-	to       http.ResponseWriter
+	to       http.ResponseWriter // nil: no one waits for progress
 	progress api.KeyProgress
 }
 

@@ -70,7 +70,7 @@ func (d *keyDeletion) run(_, ctx context.Context, mayApply func()) error {
 	if err := d.install(ctx, d.key, d.records, mayApply); err != nil {
 		return err
 	}
-	if err := d.opened.deleteMarks(ctx, d.result.Slot, d.key); err != nil { // a job may have run the key in between
+	if err := d.opened.deleteMarks(ctx, d.result.Slot, d.key, 0); err != nil { // a job may have run the key in between
 		return err
 	}
 	d.node.limiter.forget(d.key)

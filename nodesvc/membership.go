@@ -163,6 +163,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	ctx, cancel := context.WithTimeout(ctx, m.ttl())
 	defer cancel()
 	seen := m.seenVersion()
+	beat.Time = time.Now()
 	response, err := m.control.Beat(ctx, m.registration.ID, beat)
 	if err != nil {
 		m.stats.beatFailures.Add(1)

@@ -166,7 +166,7 @@ func (n *Node) newParts() {
 		slots: n.slots, health: n.health, restrictions: &n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
 	}
 	n.drills = newArchiveDrills(n)
-	n.jobs = &jobRoutes{slots: n.slots, life: n.life, membership: n.membership, sender: n.alarmSender}
+	n.jobs = &jobRoutes{slots: n.slots, life: n.life, membership: n.membership, sender: n.alarmSender, restorer: jobRestorer{n}}
 }
 
 func (n *Node) newMembership() *membership {

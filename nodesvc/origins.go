@@ -20,9 +20,18 @@ type (
 	deletionKey  struct{}
 )
 
-// withRequestID returns a context whose updates have only this id in the archive. They must have no writes of requests.
-func withRequestID(ctx context.Context, id string) context.Context {
-	return context.WithValue(ctx, requestIDKey{}, id)
+// withRequestID returns a context whose updates have only these ids in the archive. They must have no writes of requests.
+func withRequestID(ctx context.Context, ids ...string) context.Context {
+	return context.WithValue(ctx, requestIDKey{}, ids)
+}
+
+// idOfClient returns the id that a client's request has in the archive. One that looks like a job's gets a prefix: undoing that job would
+// otherwise return the key to before this request.
+func idOfClient(sent string) string {
+	if _, isLikeJob := api.JobOfRequest(sent); isLikeJob && len(sent) < replication.RequestLengthMax/2 {
+		return "client:" + sent
+	}
+	return sent
 }
 
 // asDeletion returns a context whose updates delete their key.
@@ -96,9 +105,9 @@ func (s *originShard) change(key string, change func(*keyOrigins)) {
 func (o *origins) of(ctx context.Context, slot api.Slot, key []byte) (origin replication.Origin) {
 	origin.Deletes = ctx.Value(deletionKey{}) != nil
 	c, name, shard := requestContextFrom(ctx), string(key), o.shardOf(slot)
-	if id, isSet := ctx.Value(requestIDKey{}).(string); isSet {
+	if ids, isSet := ctx.Value(requestIDKey{}).([]string); isSet {
 		shard.change(name, func(k *keyOrigins) { k.last, k.lastNamed = nil, nil })
-		origin.Requests = []string{id}
+		origin.Requests = ids
 		return origin
 	}
 	shard.change(name, func(k *keyOrigins) {

@@ -86,7 +86,7 @@ func (n *Node) startPurges(ctx context.Context, opened *openedSlots, layout stor
 	if control, canErase := n.control.(erasureReporter); canErase {
 		e := &eraser{
 			purger: p, control: control, self: api.Replica{Node: n.config.ID, Store: n.registration.StoreID},
-			eraseFiles: n.config.EraseFiles, wanted: n.membership.erasures, logger: n.logger,
+			eraseFiles: n.config.EraseFiles, forget: n.archive.readings.forget, wanted: n.membership.erasures, logger: n.logger,
 		}
 		n.running.Go(func() { e.run(ctx) })
 	}

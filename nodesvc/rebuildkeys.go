@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
@@ -16,7 +17,7 @@ import (
 // fillKey gives a key its state, and then its alarms. It replaces what an earlier attempt has written.
 func (f *slotFill) fillKey(ctx context.Context, key []byte) error {
 	at, changed, err := f.keyPoint(ctx, f.result.Slot, key, f.last)
-	if errors.Is(err, archive.ErrErased) {
+	if errors.Is(err, archive.ErrErased) || err == nil && f.isErased(key, at) {
 		return nil
 	}
 	hasState := false
@@ -33,6 +34,41 @@ func (f *slotFill) fillKey(ctx context.Context, key []byte) error {
 		f.note(changed, hasState)
 	}
 	return err
+}
+
+// isErased reports whether a key was erased after a point, and counts it then. A later archive of level 11 has only its own marks.
+func (f *slotFill) isErased(key []byte, at archive.Point) bool {
+	slot, record := f.result.Slot, f.erased.of(key)
+	is := record != nil && f.reader.Precedes(slot, at, record.Position) ||
+		slices.ContainsFunc(f.later, func(l *archive.Successor) bool { return !l.Newest.ErasedAt(slot, key).IsZero() })
+	if is {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.result.Erased++
+	}
+	return is
+}
+
+// deleteErased deletes the keys of a slot that is archived as a whole, and were erased after a point.
+func (f *slotFill) deleteErased(ctx context.Context, at archive.Point) error {
+	service, isKeyed := f.node.slots.service.(Keyed)
+	if !isKeyed { // it cannot erase either
+		return nil
+	}
+	var erased [][]byte
+	for state, err := range service.Keys(f.result.Slot) {
+		if err != nil {
+			return err
+		} else if f.isErased(state.Key, at) {
+			erased = append(erased, slices.Clone(state.Key))
+		}
+	}
+	for _, key := range erased {
+		if err := f.installState(ctx, key, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // withImage calls install with the image of a part of a key, or with nil if the key does not have that part.
@@ -87,7 +123,11 @@ func (f *slotFill) installAlarms(ctx context.Context, key []byte, image io.Reade
 			_ = view.Close() // it has only read
 		}
 	}
-	for record, err := range f.whileClosed(alarms.Install(key, image, !f.at.IsZero())) {
+	records := alarms.Install(key, image, false)
+	if !f.at.IsZero() {
+		records = f.node.pausedAlarms(key, image)
+	}
+	for record, err := range f.whileClosed(records) {
 		if err == nil {
 			_, err = f.opened.engine.UpdateAlarms(ctx, f.result.Slot, record)
 		}
@@ -130,9 +170,11 @@ func (f *slotFill) fillWhole(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer end()
 	if err = f.restoreSnapshot(held, stream); err == nil {
 		err = f.appendRecords(held, stream)
+	}
+	if end(); err == nil {
+		err = f.deleteErased(ctx, at)
 	}
 	if err == nil {
 		f.note(changed, false)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -73,10 +74,14 @@ func (g rebuildRoutes) serveSurvey(ctx context.Context, w http.ResponseWriter, a
 		if err == nil {
 			err = s.checkService(catalog)
 		}
-		if err != nil || asked.IsBrief {
-			return err
+		var uploads []string
+		if err == nil {
+			uploads, err = s.lastUploads(ctx, catalog)
 		}
-		survey, err = s.survey(ctx)
+		if err == nil && !asked.IsBrief {
+			survey, err = s.survey(ctx)
+		}
+		survey.Uploads = uploads
 		return err
 	})
 	if err == nil {
@@ -111,11 +116,19 @@ func (s *rebuildSource) survey(ctx context.Context) (survey archivefill.Survey, 
 	}
 	catalog := s.reader.Catalog()
 	survey = archivefill.Survey{
-		Settings: catalog.Settings, Cluster: catalog.Cluster.ID, Changed: catalog.Changed(),
+		Settings: catalog.Settings, Cluster: catalog.Cluster.ID, Changed: catalog.Changed(), Until: catalog.Uploaded.Until,
 		Faults: append(s.reader.Faults(), s.gapWarning()...), Losses: s.lostUploads(),
 	}
 	if survey.Snapshot, err = s.archive.Snapshot(ctx, catalog); err != nil {
 		return survey, err
+	}
+	for _, successor := range s.later {
+		snapshot, err := successor.Snapshot(ctx, successor.Newest)
+		if err != nil {
+			survey.Losses = append(survey.Losses, archivefill.Loss{Reason: fmt.Sprintf("later erasures are not known: %v", err)})
+			continue
+		}
+		survey.Later = append(survey.Later, snapshot)
 	}
 	var refusals []error // of the samples; nil for one that fits
 	for i := range catalog.Lines {

@@ -78,6 +78,7 @@ func (f *slotFiller) fillAll(ctx context.Context, slots []api.Slot) error {
 type slotFill struct {
 	*slotFiller
 	last       archive.Point // of the slot
+	erased     erasedKeys
 	isWhole    bool
 	isRepeated bool
 
@@ -118,7 +119,10 @@ func (f *slotFill) position(ctx context.Context) (seq uint64, err error) {
 	return seq, err
 }
 
-func (f *slotFill) fillKeys(ctx context.Context) error {
+func (f *slotFill) fillKeys(ctx context.Context) (err error) {
+	if f.erased, err = f.node.erasedIn(ctx, f.result.Slot); err != nil {
+		return err
+	}
 	if f.isWhole {
 		if err := f.sortOut(nil, f.fillWhole(ctx)); err != nil {
 			return err

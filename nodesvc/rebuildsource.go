@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -25,7 +26,8 @@ type rebuildSource struct {
 	opened  *openedSlots
 	at      time.Time // zero: the last state
 	archive *archive.Archive
-	reader  *archive.Reader // nil before read
+	reader  *archive.Reader      // nil before read
+	later   []*archive.Successor // of other clusters; nil before read
 	fold    archive.Folder
 }
 
@@ -43,7 +45,7 @@ func (n *Node) withRebuildSource(ctx context.Context, asked archivefill.Request,
 	defer release()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	found, err := archive.Locate(ctx, watchedBucket{b, fail}, *n.archive.key, asked.ID)
+	found, err := archive.Locate(ctx, watchedBucket{b, fail}, *n.archive.key.Load(), asked.ID)
 	if err == nil {
 		fold, closeFolder := n.newFolder()
 		defer closeFolder()
@@ -107,8 +109,28 @@ func (s *rebuildSource) read(ctx context.Context) (err error) {
 		}
 		options.Scratch = bucket.Dir(path)
 	}
-	s.reader, err = s.archive.Read(ctx, options)
+	if s.reader, err = s.archive.Read(ctx, options); err == nil {
+		s.later, err = s.successors(ctx, s.reader.Catalog())
+	}
 	return err
+}
+
+// successors returns the archives that continue this one, without the one that an earlier run of this rebuild has begun.
+func (s *rebuildSource) successors(ctx context.Context, catalog *archive.Catalog) ([]*archive.Successor, error) {
+	later, err := s.archive.Successors(ctx, catalog)
+	view := s.node.View()
+	return slices.DeleteFunc(later, func(l *archive.Successor) bool { return view != nil && l.Newest.Cluster.ID == view.Table.Cluster }), err
+}
+
+// lastUploads returns archivefill.Survey.Uploads.
+func (s *rebuildSource) lastUploads(ctx context.Context, catalog *archive.Catalog) ([]string, error) {
+	names, err := s.archive.LastUploads(ctx)
+	later, listErr := s.successors(ctx, catalog)
+	for _, successor := range later {
+		more, moreErr := successor.LastUploads(ctx)
+		names, err = append(names, more...), cmp.Or(err, moreErr)
+	}
+	return names, cmp.Or(err, listErr)
 }
 
 func (s *rebuildSource) discardScratch() {
@@ -184,11 +206,14 @@ func (s *rebuildSource) gapWarning() []string {
 }
 
 // lostUploads returns a loss if any slot may lack its last changes.
-func (s *rebuildSource) lostUploads() []archivefill.Loss {
+func (s *rebuildSource) lostUploads() (losses []archivefill.Loss) {
 	if err := s.reader.Lost(); err != nil {
-		return []archivefill.Loss{{Reason: fmt.Sprintf("any slot may lack its last changes: %v", err)}}
+		losses = append(losses, archivefill.Loss{Reason: fmt.Sprintf("any slot may lack its last changes: %v", err)})
 	}
-	return nil
+	if err := s.reader.Catalog().Lagging(s.at); err != nil {
+		losses = append(losses, archivefill.Loss{Reason: err.Error()})
+	}
+	return losses
 }
 
 // checkRebuilding returns the problem for a client while the cluster is being rebuilt, and otherwise nil.

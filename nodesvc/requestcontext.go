@@ -51,7 +51,7 @@ func (s *responder) newContext(r *http.Request, route Route, former *requestCont
 	}
 	*former = requestContext{responder: s, route: route, local: r.Header.Get(api.HeaderRead) == api.ReadLocal}
 	if ids := r.Header[headerRequestID]; len(ids) > 0 && len(ids[0]) <= replication.RequestLengthMax {
-		former.id = ids[0]
+		former.id = idOfClient(ids[0])
 	}
 	return former
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/keychange"
-	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/keypast"
 )
 
@@ -21,7 +20,9 @@ type keyRestore struct {
 	restoring
 	asked          keychange.Restore
 	source, target []byte
-	slot           api.Slot // of target
+	slot           api.Slot    // of target
+	job            api.JobID   // that restores the key; 0: an operator does
+	past           keypast.Key // of source
 
 	state, scheduled *foldedPart // scheduled is nil if the target keeps its alarms
 	seen             string      // the target's digests, up to which result.Late counts
@@ -37,7 +38,7 @@ func (k *keyRestorer) serveRestore(w http.ResponseWriter, r *http.Request) (err 
 	if attempt.source, attempt.target, problem = attempt.asked.Keys(); problem != nil {
 		return problem
 	}
-	if !k.node.archive.key.IsRestoreID(attempt.target, attempt.asked.ID) {
+	if !attempt.ordered.key.IsRestoreID(attempt.target, attempt.asked.ID) {
 		return api.NewProblem(api.CodeInvalid, "it is not from a plan for this key").InField("id")
 	}
 	attempt.slot = k.node.View().Slot(attempt.target)
@@ -58,25 +59,35 @@ func (r *keyRestore) run(ctx context.Context) (any, error) {
 	if err := r.prepare(ctx); err != nil {
 		return nil, keypast.ProblemOf(err)
 	}
-	if r.scheduled != nil { // an alarm that is being sent belongs to the former state
+	return &r.result, r.apply(ctx, r.lookBack)
+}
+
+// apply installs the images, unless the key was erased, or isDone says that it need not.
+func (r *keyRestore) apply(ctx context.Context, isDone func(context.Context) (bool, error)) error {
+	if r.opened.alarms != nil { // an alarm that is being sent belongs to the former state; a deletion waits here too
 		r.report.begin("waiting for an alarm", 0)
 		release, err := r.opened.alarms.runner.HoldKey(ctx, r.slot, r.target)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		defer release()
 	}
-	switch isDone, err := r.lookBack(ctx); {
-	case err != nil:
-		return nil, err
-	case isDone:
-		return &r.result, r.finish(ctx)
+	past, err := r.withErasure(ctx, r.past, r.source)
+	if err != nil {
+		return err
+	} else if err := past.CheckErased(ctx, r.asked.Point); err != nil {
+		return keypast.ProblemOf(err)
 	}
-	if err := r.checkFits(r.target, r.state.image.size); err != nil {
-		return nil, errors.Join(err, errFinal)
+	if done, err := isDone(ctx); err != nil {
+		return err
+	} else if done {
+		return r.finish(ctx)
+	}
+	if err := r.checkFits(r.target, r.state.bytes); err != nil {
+		return errors.Join(err, errFinal)
 	}
 	r.report.begin("writing", r.state.image.size)
-	return &r.result, r.around(ctx, r.target, r.asked.Deletes, r.change)
+	return r.around(ctx, r.target, r.asked.Deletes, r.change)
 }
 
 func (r *keyRestore) release() {
@@ -87,13 +98,13 @@ func (r *keyRestore) release() {
 // prepare gets the images. If the plan's reading of the archive does not do, it reads again.
 func (r *keyRestore) prepare(ctx context.Context) error {
 	r.report.begin("reading the archive", 0)
-	chain, state, err := r.planned.take(ctx, r.node.archive, r.ordered, r.source)
+	chain, state, err := r.planned.take(ctx, r.ordered, r.source)
 	if err != nil {
 		return err
 	}
 	if r.foldParts(ctx, chain, state) != nil {
 		r.release()
-		if chain, err = newKeySet(r.source).read(ctx, r.node.archive.key, r.ordered); err != nil {
+		if chain, err = newKeySet(r.source).read(ctx, r.ordered); err != nil {
 			return err
 		}
 		if err := r.foldParts(ctx, chain, nil); err != nil {
@@ -103,20 +114,20 @@ func (r *keyRestore) prepare(ctx context.Context) error {
 	if r.state.exists == r.asked.Deletes || r.asked.Deletes && r.asked.As != "" {
 		return api.NewProblem(api.CodeNotRestorable, "the archive does not have what the plan says").WithNext("plan the restore again")
 	}
-	r.result.Bytes = r.state.image.size
+	r.result.Bytes = r.state.bytes
 	return nil
 }
 
 // foldParts folds the state, unless planned has it, and the alarms.
 func (r *keyRestore) foldParts(ctx context.Context, chain *keypast.Chain, planned *foldedPart) (err error) {
-	past := chain.Key(r.node.View().Slot(r.source), r.source)
+	r.past = chain.Key(r.node.View().Slot(r.source), r.source)
 	if r.state = planned; planned == nil || planned.point != r.asked.Point {
-		r.state, err = r.fold(ctx, past, r.asked.Point, archive.State)
+		r.state, err = r.fold(ctx, r.past, r.asked.Point, archive.State)
 	}
 	if err != nil || r.asked.As != "" || r.opened.alarms == nil {
 		return err
 	}
-	if r.scheduled, err = r.fold(ctx, past, r.asked.Point, archive.Alarms); err == nil {
+	if r.scheduled, err = r.fold(ctx, r.past, r.asked.Point, archive.Alarms); err == nil {
 		r.result.Alarms, err = r.scheduled.countAlarms()
 	}
 	return err
@@ -171,7 +182,7 @@ func (r *keyRestore) judgeAttempts(ctx context.Context, past keypast.Key) (isDon
 		if err != nil || isDone || !earlier.IsOvertaken {
 			return isDone, err
 		}
-		r.result.ID = r.node.archive.key.RestoreID(r.target, r.result.ID)
+		r.result.ID = r.ordered.key.RestoreID(r.target, r.result.ID)
 	}
 }
 
@@ -188,7 +199,9 @@ func (r *keyRestore) tookEffect(ctx context.Context, past keypast.Key, earlier k
 
 // change installs the alarms before the state. They are paused, so if the node ends in between, none is sent to the wrong state.
 func (r *keyRestore) change(held, ctx context.Context, mayApply func()) error {
-	ctx = withRequestID(ctx, r.result.ID)
+	if ctx = withRequestID(ctx, r.result.ID); r.job != 0 {
+		ctx = withRequestID(ctx, r.result.ID, r.job.RequestID())
+	}
 	if err := r.noteLate(held); err != nil {
 		return err
 	}
@@ -232,7 +245,7 @@ func (r *keyRestore) installAlarms(ctx context.Context, mayApply func()) error {
 	if r.scheduled == nil {
 		return nil
 	}
-	for record, err := range alarms.Install(r.target, r.scheduled.reader(), true) {
+	for record, err := range r.node.pausedAlarms(r.target, r.scheduled.reader()) {
 		if err == nil {
 			_, err = r.node.alarms.update(ctx, r.target, record)
 		}
@@ -261,7 +274,7 @@ func (r *keyRestore) checkLocked(held context.Context) error {
 // finish has jobs run the key again, or forget it.
 func (r *keyRestore) finish(ctx context.Context) error {
 	if r.asked.Deletes {
-		return r.opened.deleteMarks(ctx, r.slot, r.target)
+		return r.opened.deleteMarks(ctx, r.slot, r.target, r.job)
 	}
 	return r.opened.resetMarks(ctx, r.slot, r.target)
 }

@@ -30,10 +30,10 @@ func newKeySet(keys ...[]byte) *keySet {
 }
 
 // read reads what the archive and its parents have of the keys.
-func (s *keySet) read(ctx context.Context, key *archive.Key, ordered *orderedArchive) (*keypast.Chain, error) {
-	return keypast.Read(ctx, *key, ordered.ID, func(ctx context.Context, id string) (*archive.Reader, error) {
+func (s *keySet) read(ctx context.Context, ordered *orderedArchive) (*keypast.Chain, error) {
+	return keypast.Read(ctx, ordered.key, ordered.ID, func(ctx context.Context, id string) (*archive.Reader, error) {
 		wants := func(_ api.Slot, key []byte) bool { return s.keys[string(key)] }
-		return archive.Open(ordered.bucket, *key, id).Read(ctx, archive.ReadOptions{Wants: wants})
+		return archive.Open(ordered.bucket, ordered.key, id).Read(ctx, archive.ReadOptions{Wants: wants})
 	})
 }
 
@@ -105,7 +105,7 @@ func (p *plannedReads) dropOutdated(ordered *orderedArchive) {
 }
 
 // take returns a reading that has a key. It may be from before the key's plan. state is nil unless the plan has left it.
-func (p *plannedReads) take(ctx context.Context, a *nodeArchive, ordered *orderedArchive, key []byte) (*keypast.Chain, *foldedPart, error) {
+func (p *plannedReads) take(ctx context.Context, ordered *orderedArchive, key []byte) (*keypast.Chain, *foldedPart, error) {
 	p.mu.Lock()
 	set, chain, state := p.sets[string(key)], p.chain, p.state
 	isKept := set != nil && set == p.set && p.catalog == ordered.Catalog
@@ -115,7 +115,7 @@ func (p *plannedReads) take(ctx context.Context, a *nodeArchive, ordered *ordere
 	} else if set == nil {
 		set = newKeySet(key)
 	}
-	chain, err := set.read(ctx, a.key, ordered)
+	chain, err := set.read(ctx, ordered)
 	if err == nil && len(set.keys) > 1 {
 		p.keep(set, ordered, chain, nil)
 	}

@@ -7,20 +7,36 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"iter"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/replay"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/keypast"
 )
 
-// checkFits refuses an image that exceeds the limit of a key.
+// checkFits refuses a state that exceeds the limit of a key.
 func (r *restoring) checkFits(key []byte, size int64) error {
 	if limit := r.node.restrictions.ruleOf(key).Bytes; limit > 0 && size > limit {
 		return api.NewProblem(api.CodeKeyFull, "the state of that moment has %d bytes, and the key's limit is %d", size, limit).
 			WithNext("raise the limit: stead keys limit KEY --bytes SIZE")
 	}
 	return nil
+}
+
+// withErasure returns the past of a key without what the cluster knows to be erased.
+func (r *restoring) withErasure(ctx context.Context, past keypast.Key, key []byte) (keypast.Key, error) {
+	erased, err := r.node.erasedIn(ctx, r.node.View().Slot(key))
+	return past.WithErasure(erased.of(key)), err
+}
+
+// pausedAlarms yields the records that give a key the alarms of an earlier moment, paused: they may have been sent since.
+func (n *Node) pausedAlarms(key []byte, image io.Reader) iter.Seq2[[]byte, error] {
+	if n.Level() < api.RecoveryLevel {
+		return alarms.Install(key, image, true)
+	}
+	return alarms.InstallPaused(key, image)
 }
 
 // noDigests is what present returns for a key that has nothing.
@@ -52,6 +68,7 @@ type foldedPart struct {
 	point  string
 	exists bool
 	digest string // empty unless it exists
+	bytes  int64  // of a state, see KeyState
 	image  imageSpool
 }
 
@@ -66,7 +83,12 @@ func (r *restoring) fold(ctx context.Context, past keypast.Key, point string, pa
 		return folded, nil
 	}
 	r.report.begin("reading the archive", max(stream.ImageBytes, stream.RecordBytes))
-	if folded.exists, err = r.folder(ctx, stream, io.MultiWriter(&folded.image, digest, r.report)); err != nil {
+	if to := io.MultiWriter(&folded.image, digest, r.report); part == archive.Alarms {
+		folded.exists, err = r.pool.Fold(ctx, stream, to)
+	} else {
+		err = r.pool.Load(ctx, stream, func(service replay.Service) error { return folded.take(service.(Scratch), stream, to) })
+	}
+	if err != nil {
 		folded.release()
 		return nil, err
 	}
@@ -74,6 +96,20 @@ func (r *restoring) fold(ctx context.Context, past keypast.Key, point string, pa
 		folded.digest = hex.EncodeToString(digest.Sum(nil))
 	}
 	return folded, nil
+}
+
+// take measures the state that an instance has of a stream, as the key's limit will, and writes its image.
+func (f *foldedPart) take(service Scratch, stream *archive.Stream, to io.Writer) error {
+	view, err := service.ViewKey(stream.Slot, stream.Key)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	_, err = view.WriteTo(to)
+	state, sizeErr := service.Key(stream.Slot, stream.Key)
+	f.exists, f.bytes = true, state.Bytes
+	return errors.Join(err, sizeErr, view.Close())
 }
 
 // release closes the image's file. An image without one stays readable, so a plan can share it. f may be nil.

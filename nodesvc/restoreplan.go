@@ -54,7 +54,7 @@ func (p *restorePlanning) run(ctx context.Context) (any, error) {
 	}
 	flushing.Wait()
 	set := newKeySet(keys...)
-	chain, err := set.read(ctx, p.node.archive.key, p.ordered)
+	chain, err := set.read(ctx, p.ordered)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (p *restorePlanning) look(ctx context.Context, encoded string) (plan api.Re
 		restore.Point, plan, key = source.Restore.Point, *source, target
 		plan.Restore = restore
 	}
-	restore.ID = p.node.archive.key.RestoreID(target, rand.Text())
+	restore.ID = p.ordered.key.RestoreID(target, rand.Text())
 	err := p.node.Read(ctx, key, func() (err error) {
 		restore.Digest, plan.Replaces, err = p.present(ctx, key, p.asked.As == "")
 		return err
@@ -122,11 +122,15 @@ func (p *restorePlanning) choose(ctx context.Context, plan *api.RestorePlan, pas
 		return err
 	}
 	plan.Restore.Point, plan.Last, plan.Undone, plan.Notes = choice.Point, choice.Last, choice.Undone, choice.Notes
+	source, _, _ := plan.Restore.Keys()
+	if past, err = p.withErasure(ctx, past, source); err != nil {
+		return err
+	}
 	state, err := p.fold(ctx, past, choice.Point, archive.State)
 	if err != nil {
 		return err
 	}
-	plan.Restore.Deletes, plan.Bytes = !state.exists, state.image.size
+	plan.Restore.Deletes, plan.Bytes = !state.exists, state.bytes
 	if _, target, _ := plan.Restore.Keys(); p.asked.As != "" && !p.asked.Force && state.exists {
 		err = p.checkCopy(&state.image, target, p.report)
 	}

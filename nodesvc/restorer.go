@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/internal/replay"
 	"github.com/stead-io/stead/nodesvc/internal/keypast"
 )
 
@@ -40,20 +40,31 @@ type restoring struct {
 	service Keyed
 	ordered *orderedArchive
 	report  *changeReport
-	folder  archive.Folder
+	pool    *replay.Pool
+}
+
+// newRestoring returns an error unless the node can restore keys.
+func (n *Node) newRestoring() (work restoring, err error) {
+	ordered, problem := n.archive.require()
+	if problem != nil {
+		return work, problem
+	}
+	if _, canReplay := n.slots.service.(Replayer); !canReplay {
+		return work, keypast.Whole()
+	}
+	work = restoring{keyRestorer: &keyRestorer{keyChanger: keyChanger{n}}, ordered: ordered}
+	if work.opened, work.service, problem = n.slots.keyed(); problem != nil {
+		return work, problem
+	}
+	return work, nil
 }
 
 // begin decodes a request, unless the node cannot restore keys.
 func (k *keyRestorer) begin(w http.ResponseWriter, r *http.Request, request any) (work restoring, err error) {
-	ordered, problem := k.node.archive.require()
-	if problem != nil {
-		return work, problem
+	if work, err = k.node.newRestoring(); err == nil {
+		work.keyRestorer = k
+		_, _, err = k.read(w, r, request)
 	}
-	if _, canReplay := k.node.slots.service.(Replayer); !canReplay {
-		return work, keypast.Whole()
-	}
-	work = restoring{keyRestorer: k, ordered: ordered}
-	work.opened, work.service, err = k.read(w, r, request)
 	return work, err
 }
 
@@ -65,9 +76,8 @@ func (r *restoring) respond(ctx context.Context, w http.ResponseWriter, run func
 			return nil, err
 		}
 		defer release()
-		folder, closeFolder := r.node.newFolder()
-		defer closeFolder()
-		r.report, r.folder = report, folder
+		r.report, r.pool = report, r.node.newPool()
+		defer r.pool.Close()
 		return run(ctx)
 	})
 }
@@ -76,7 +86,7 @@ func (r *restoring) respond(ctx context.Context, w http.ResponseWriter, run func
 func (r *restoring) readNow(ctx context.Context, key []byte) (past keypast.Key, behind string, err error) {
 	slot := r.node.View().Slot(key)
 	f := r.node.archive.flushBriefly(ctx, r.ordered, slot)
-	chain, err := newKeySet(key).read(ctx, r.node.archive.key, r.ordered)
+	chain, err := newKeySet(key).read(ctx, r.ordered)
 	if err != nil {
 		return past, "", err
 	}

@@ -28,6 +28,13 @@ func (c *Client) ArchiveStatus(ctx context.Context) (api.ArchiveStatus, error) {
 	return call[api.ArchiveStatus](ctx, c, get("read the status of the archive", "/v1/archive", nil))
 }
 
+// CheckArchive has a node look whether the bucket still has the archive, and will keep it.
+func (c *Client) CheckArchive(ctx context.Context) (api.ArchiveCheck, error) {
+	req := post("check the archive", "/v1/archive/check", nil)
+	req.once = true
+	return callWithProgress[api.ArchiveCheck](ctx, c, req, nil)
+}
+
 // RecordBackup tells the cluster that a backup of all slots has just been completed.
 func (c *Client) RecordBackup(ctx context.Context) error {
 	_, err := call[api.ChangeResponse](ctx, c, post("record the backup", "/v1/backups", nil))

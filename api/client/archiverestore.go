@@ -31,3 +31,10 @@ func (c *Client) PlanRestore(ctx context.Context, asked api.RestoreRequest, prog
 func (c *Client) RestoreKey(ctx context.Context, planned api.Restore, progress func(api.KeyProgress)) (api.Restored, error) {
 	return callWithProgress[api.Restored](ctx, c, post("restore the key", "/v1/archive/restore", planned), progress)
 }
+
+// PlanRestoreJob says what a job with a Restore would do, however long that takes. It changes nothing. progress counts slots, and may be nil.
+func (c *Client) PlanRestoreJob(ctx context.Context, job api.NewJob, progress func(api.KeyProgress)) (api.JobPlan, error) {
+	req := post("plan the restore", "/v1/archive/job-plan", job)
+	req.once = true
+	return callWithProgress[api.JobPlan](ctx, c, req, progress)
+}

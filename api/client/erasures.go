@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"net/url"
 
 	"github.com/stead-io/stead/api"
 )
@@ -26,4 +27,13 @@ func (c *Client) Erasures(ctx context.Context) (api.ErasureList, error) {
 // ReportErasures reports a node's results, if it has any, and returns the erasures that it has yet to confirm.
 func (c *Client) ReportErasures(ctx context.Context, id api.NodeID, report api.ErasureReport) (api.ErasureTasks, error) {
 	return call[api.ErasureTasks](ctx, c, post("report erasures", nodePath(id)+"/erasures", report))
+}
+
+// ErasedKeys returns the records of the erasures in a slot, or in all slots if that is nil.
+func (c *Client) ErasedKeys(ctx context.Context, slot *api.Slot) (api.ErasedKeys, error) {
+	query := url.Values{}
+	if slot != nil {
+		query.Set("slot", fmt.Sprint(*slot))
+	}
+	return call[api.ErasedKeys](ctx, c, get("list erased keys", "/v1/keys/erased", query))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,9 +24,9 @@ added. An alarm that the service is working on is not interrupted.
 
 With --all, the command ends when each slot is paused, also those that move in the meantime.`
 
-const resumeLong = `Send the alarms of a key again, or with --all, those of all slots. What was due in the meantime is sent now, up to 64
-alarms at a time per node. Keys that were paused on their own stay paused after --all: list them with
-"stead alarms --status paused".`
+const resumeLong = `Send the alarms of a key again, or with --all, those of all slots and those that restores have paused. What was due in
+the meantime is sent now, up to 64 alarms at a time per node. Keys that were paused on their own stay paused after --all, and the
+command says so.`
 
 // pastOf has what an action has done to alarms.
 var pastOf = map[string]string{"replay": "replayed", "delete": "deleted", "pause": "paused", "resume": "resumed"}
@@ -134,7 +135,10 @@ func (f *alarmFlags) pauseCommand(do, short, long string) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := nodes.Do(ctx, key, do, ""); err != nil {
+		if err = nodes.Do(ctx, key, do, ""); err == nil && do == "resume" {
+			err = s.checkResumed(nodes, key)
+		}
+		if err != nil {
 			return err
 		}
 		return s.print(map[string]string{pastOf[do]: api.EncodeKey(key)}, func(t *table) { t.add(pastOf[do], fmt.Sprintf("key %q", key)) })
@@ -154,5 +158,30 @@ func (s *clientCommand) pauseSlots(nodes alarms.Client, do string) error {
 	if err != nil {
 		return advisedError{fmt.Errorf("not all slots are %s: %w", pastOf[do], err), "run the command again"}
 	}
-	return s.print(map[string]int{pastOf[do]: slots}, func(t *table) { t.add(pastOf[do], "all "+plural(slots, "slot")) })
+	err = s.print(map[string]int{pastOf[do]: slots}, func(t *table) { t.add(pastOf[do], "all "+plural(slots, "slot")) })
+	if err != nil || do == "pause" {
+		return err
+	}
+	left, err := nodes.List(s.command.Context(), api.AlarmPaused, 1)
+	if err != nil {
+		return fmt.Errorf("it is not known whether keys stay paused: %w", err)
+	} else if len(left.Alarms) > 0 {
+		s.say("keys that stay paused, because they were paused on their own: %d, such as %s; to list them: stead alarms --status paused",
+			left.Counts.Paused, keyArgument(left.Alarms[0].Key))
+	}
+	return s.explainSilent(left.Silent, "it is not known whether their keys stay paused")
+}
+
+// checkResumed returns an error if the alarms of a key are still paused, with their slot.
+func (s *clientCommand) checkResumed(nodes alarms.Client, key []byte) error {
+	found, err := nodes.OfKey(s.command.Context(), key)
+	switch {
+	case err != nil:
+		return fmt.Errorf("it is not known whether the key's alarms are sent: %w", err)
+	case slices.ContainsFunc(found, func(alarm api.Alarm) bool { return alarm.Status == api.AlarmPaused }):
+		return advisedError{errors.New("the key is resumed, but its alarms stay paused with their slot"), "stead alarms resume --all"}
+	case len(found) == 0:
+		s.say("the key has no alarms")
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -23,7 +24,7 @@ need attention:
   late     due for more than 10 s. Of each key, only the first one is listed
   failing  an attempt has failed, and there will be another one
 
-With --status paused, there are the paused keys, each with its first alarm.
+With --status paused, there are the keys with paused alarms, each with the first one.
 
 The command asks all nodes. If some do not respond, it names them, and the exit code is 1.`
 
@@ -58,6 +59,7 @@ func alarmsCommand() *cobra.Command {
 	flags.StringVar(&f.key, "key", "", "list all alarms of a `key`")
 	flags.IntVar(&f.limit, "limit", 100, "list at most this number of alarms")
 	command.PersistentFlags().BoolVar(&f.hex, "hex", false, "the key is in hex")
+	f.listsKeys(command)
 	completeWords(command, "status", alarmStatuses...)
 	command.AddCommand(
 		&cobra.Command{
@@ -120,6 +122,10 @@ func (f *alarmFlags) show(s *clientCommand) error {
 		return usage("give either --status or --key")
 	case f.limit < 1:
 		return usage("--limit is at least 1, not %d", f.limit)
+	case s.onlyKeys && hasKey:
+		return usage("give either --key or --output keys")
+	case s.onlyKeys && !flags.Changed("limit"):
+		f.limit = math.MaxInt32
 	}
 	return f.withNodes(s, func(nodes alarms.Client) error {
 		if hasKey {
@@ -164,7 +170,7 @@ func (f *alarmFlags) printAlarms(s *clientCommand, list alarms.List) error {
 	if s.json {
 		return writeJSON(s.stdout(), list)
 	}
-	if f.status == "" {
+	if f.status == "" && !s.onlyKeys {
 		if err := alarmSummary(list.Counts).write(s.stdout()); err != nil || len(list.Alarms) == 0 {
 			return err
 		}
@@ -194,7 +200,7 @@ func alarmSummary(counts api.AlarmCounts) *table {
 	add("late", counts.Late, "if the number of these keys does not fall, see whether the service hangs or is too slow")
 	add("failing", counts.Failing, "see the errors: they are sent again later")
 	add("dead", counts.Dead, "repair what has failed, then: stead alarms replay --all")
-	add("paused", counts.Paused, "to send the alarms of these slots and keys: stead alarms resume KEY, or --all")
+	add("paused", counts.Paused, "slots, keys and restored alarms; to send them: stead alarms resume KEY, or --all")
 	return t
 }
 
@@ -208,7 +214,7 @@ func alarmTable(list []api.Alarm) func(*table) {
 			} else if alarm.Attempts > 0 { // a paused key without alarms has none
 				failed = fmt.Sprintf("%d of %d", alarm.Failures, alarm.Attempts)
 			}
-			t.add(alarm.Status, keyArgument(alarm.Key), alarm.Name, formatTime(alarm.At), failed, alarm.Node, alarm.Error)
+			t.add(alarm.Status, t.key(alarm.Key), alarm.Name, formatTime(alarm.At), failed, alarm.Node, alarm.Error)
 		}
 	}
 }

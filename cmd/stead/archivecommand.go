@@ -10,7 +10,7 @@ func archiveCommand() *cobra.Command {
 	command.AddCommand(
 		archiveHistoryCommand(),
 		archiveRestoreCommand(),
-		archiveKeygenCommand(),
+		archiveKeygenCommand(), archiveRotateCommand(),
 		archiveEnableCommand(), archiveStatusCommand(), archiveDisableCommand(), archiveDropCommand(),
 		archiveExportCommand(),
 		archiveDrillCommand(),

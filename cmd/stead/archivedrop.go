@@ -17,7 +17,7 @@ expires until stead archive drop deletes it. It cannot be continued: stead archi
 const archiveDropLong = `Delete a former archive of this cluster from its bucket. stead archive status lists them.
 
 The command refuses the current archive, one that was written to lately, and any while the current one lacks slots. It deletes only
-objects with names that Stead gives. If it is interrupted, run it again.`
+objects with names that Stead gives. If it is interrupted, run it again. The exit code is 3 if the bucket may keep deleted objects.`
 
 func archiveDisableCommand() *cobra.Command {
 	command := &cobra.Command{
@@ -57,11 +57,23 @@ func archiveDropCommand() *cobra.Command {
 		if dropped.Foreign > 0 {
 			s.say("objects that stay, because Stead has not written them: %d", dropped.Foreign)
 		}
-		return s.print(dropped, func(t *table) {
-			t.add("dropped", dropped.ID, plural(dropped.Objects, "object"), formatBytes(uint64(dropped.Bytes)))
-		})
+		return printDropped(s, dropped, asked.Forget)
 	})
 	return command
+}
+
+func printDropped(s *clientCommand, dropped api.ArchiveDropped, isForgotten bool) error {
+	if isForgotten {
+		s.say("Stead has neither deleted nor looked for its objects")
+	}
+	err := s.print(dropped, func(t *table) {
+		t.add("dropped", dropped.ID, plural(dropped.Objects, "object"), formatBytes(uint64(dropped.Bytes)))
+	})
+	if err != nil || dropped.Remains == "" {
+		return err
+	}
+	s.say("but %s; when you know that they are gone: stead archive drop %s --forget", escapeControls(dropped.Remains), dropped.ID)
+	return resultCode(exitNotEverywhere)
 }
 
 func confirmDrop(s *clientCommand, asked api.ArchiveDrop, yes bool) error {

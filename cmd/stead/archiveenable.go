@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -81,11 +82,21 @@ func (f *archiveEnableFlags) run(s *clientCommand, args []string) error {
 
 // request has only the settings that were given, so that the others stay as they are.
 func (f *archiveEnableFlags) request(s *clientCommand, url string) (asked api.ArchiveEnable, err error) {
-	if asked.ArchiveLocation, err = f.location.location(url); err != nil {
+	if asked.ArchiveLocation, err = (&locationFlags{f.location.endpoint, f.location.region, true}).location(url); err != nil {
 		return asked, err
 	}
 	if f.keep <= 0 || f.every <= 0 {
 		return asked, usage("--keep and --every are longer than 0")
+	}
+	status, err := s.ArchiveStatus(s.command.Context())
+	if err != nil {
+		return asked, err
+	}
+	url = strings.TrimRight(url, "/")
+	isCurrent := status.Settings != nil && status.Settings.URL == url
+	f.location.isKnown = isCurrent || slices.ContainsFunc(status.Former, func(former api.FormerArchive) bool { return former.URL == url })
+	if asked.ArchiveLocation, err = f.location.location(asked.URL); err != nil {
+		return asked, err
 	}
 	if s.command.Flags().Changed("every") {
 		asked.Every = api.Duration(f.every)
@@ -93,10 +104,8 @@ func (f *archiveEnableFlags) request(s *clientCommand, url string) (asked api.Ar
 	if !s.command.Flags().Changed("keep") {
 		return asked, nil
 	}
-	asked.Keep = api.Duration(f.keep)
-	status, err := s.ArchiveStatus(s.command.Context())
-	if now := status.Settings; err != nil || now == nil || now.URL != strings.TrimRight(asked.URL, "/") || asked.Keep >= now.Keep {
-		return asked, err
+	if asked.Keep = api.Duration(f.keep); !isCurrent || asked.Keep >= status.Settings.Keep {
+		return asked, nil
 	}
 	asked.Shorten = true
 	question := fmt.Sprintf("Keep %s of history instead of %s? What is older is deleted.", f.keep, daysValue(status.Settings.Keep))
@@ -142,7 +151,11 @@ func awaitArchive(s *clientCommand, id string) error {
 }
 
 func describeArchiveSettings(s api.ArchiveSettings) string {
-	return fmt.Sprintf("keep %s, every %s, key %s", daysValue(s.Keep), s.Every, s.KeyID)
+	text := fmt.Sprintf("keep %s, every %s, key %s", daysValue(s.Keep), s.Every, s.KeyID)
+	if s.OldKeyID != "" {
+		text += "; objects with key " + s.OldKeyID + " are being written again"
+	}
+	return text
 }
 
 // daysValue is a flag for a duration that may begin with days: 30d, 1d12h, 90m.

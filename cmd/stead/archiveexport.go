@@ -114,6 +114,7 @@ func (f *archiveExportFlags) askCluster(s *clientCommand) (url, id string, err e
 		return "", "", advisedError{errors.New("the cluster has no archive"), "name an earlier one with --from URL"}
 	}
 	f.bucket.endpoint, f.bucket.region = cmp.Or(f.bucket.endpoint, status.Settings.Endpoint), cmp.Or(f.bucket.region, status.Settings.Region)
+	f.bucket.isKnown = true
 	return status.Settings.URL, status.Settings.ID, nil
 }
 
@@ -147,6 +148,7 @@ func (f *archiveExportFlags) print(s *clientCommand, result archiveexport.Result
 			t.add("as of " + result.At.Format(time.RFC3339Nano))
 		} else if !result.Changed.IsZero() {
 			t.add("the archive's last change is of " + result.Changed.UTC().Format(time.RFC3339Nano))
+			t.add("at worst: " + describeWorst(result.Until, result.Changed))
 		}
 	})
 	switch {

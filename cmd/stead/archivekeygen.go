@@ -12,12 +12,15 @@ import (
 
 func archiveKeygenCommand() *cobra.Command {
 	var output string
+	var isAdded bool
 	command := &cobra.Command{
 		Use:   "keygen FILE",
 		Short: "Create the key that encrypts the archive",
 		Long: `Create the key that encrypts the archive, in a new file that only you can read. Give the same file to every node
-with --archive-key-file. Keep a copy outside the cluster and the bucket: without the key, the archive cannot be read.`,
-		Example: "  stead archive keygen archive.key",
+with --archive-key-file. Keep a copy outside the cluster and the bucket: without the key, the archive cannot be read.
+
+With --add, the file gets a further key, for stead archive rotate.`,
+		Example: "  stead archive keygen archive.key\n  stead archive keygen archive.key --add",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(command *cobra.Command, args []string) error {
 			path := args[0]
@@ -27,7 +30,14 @@ with --archive-key-file. Keep a copy outside the cluster and the bucket: without
 			case path == "" || path == "-":
 				return usage("the key is written only to a file; name one, such as archive.key")
 			}
-			key, err := archive.CreateKey(path)
+			create, next := archive.CreateKey, "start every node with --archive-key-file "+path
+			if isAdded {
+				create = archive.AddKey
+			}
+			key, err := create(path)
+			if isAdded {
+				next = "give the file to every node, and then run: stead archive rotate " + key.ID()
+			}
 			if errors.Is(err, fs.ErrExist) {
 				return fmt.Errorf("%s exists and stays as it is: an archive may need the key in it", path)
 			} else if err != nil {
@@ -37,10 +47,11 @@ with --archive-key-file. Keep a copy outside the cluster and the bucket: without
 			if output == outputJSON {
 				return writeJSON(command.OutOrStdout(), map[string]string{"file": path, "key_id": key.ID()})
 			}
-			_, err = fmt.Fprintf(command.OutOrStdout(), "created key %s; start every node with --archive-key-file %s\n", key.ID(), path)
+			_, err = fmt.Fprintf(command.OutOrStdout(), "created key %s; %s\n", key.ID(), next)
 			return err
 		},
 	}
+	command.Flags().BoolVar(&isAdded, "add", false, "add a key to the file, which exists")
 	command.Flags().StringVarP(&output, "output", "o", outputTable, "table or json")
 	completeWords(command, "output", outputTable, outputJSON)
 	return command

@@ -25,6 +25,8 @@ the data and the alarms of the lost one.
 The command only reads the archive. The cluster serves no key until all are back. If the command is interrupted, run it
 again. At the end it begins a new archive below the same URL. If the URL has several archives, add the ID of one to it.
 
+The command refuses if another cluster still writes to the archive; with --no-archive it only warns.
+
 If the archive lacks something, the command fills all that it can, lists the rest, and has exit code 1. The cluster then
 serves no key until you run it again with --partial.`
 
@@ -101,7 +103,7 @@ func (f *archiveRebuildFlags) rebuild(s *clientCommand, url string) error {
 }
 
 func (f *archiveRebuildFlags) options(s *clientCommand, url string, line *progressLine) (options backup.ArchiveOptions, err error) {
-	options = backup.ArchiveOptions{Control: s.Client, Partial: f.partial}
+	options = backup.ArchiveOptions{Control: s.Client, Partial: f.partial, IsRehearsal: f.noArchive}
 	if s.named || f.checkChange != 0 {
 		return options, usage("a rebuild makes several changes, and can be repeated as it is: leave out --idempotency-key and --check-change")
 	}
@@ -136,6 +138,8 @@ func describeSurvey(s *clientCommand, survey archivefill.Survey, service string,
 	s.say("This cluster gets the settings, the history and the data of cluster %s, service %s, from archive %s.",
 		survey.Cluster, service, rebuild.Archive)
 	s.say("The archive's last change is from %s. The nodes start again by themselves.", rebuildTime(survey.Changed))
+	s.say("At worst: %s.", describeWorst(survey.Until, survey.Changed))
+	s.say("Make sure that the lost cluster is off: while it is idle, the archive cannot show that.")
 	if rebuild.At.IsZero() {
 		s.say("Alarms that are due are sent when the rebuild ends.")
 	} else {
@@ -188,6 +192,10 @@ func printRebuilt(s *clientCommand, result archiveRebuilt) error {
 		}
 		t.add(verb, what+", from archive "+result.Archive.ID)
 		t.add("last change", rebuildTime(result.LastChange))
+		t.add("at worst", describeWorst(result.Until, result.LastChange))
+		if result.Erased > 0 {
+			t.add("left out", plural(int(result.Erased), "key")+" erased since")
+		}
 		if result.IsServed {
 			t.add("new archive", cmp.Or(result.NewArchive, "none"))
 		}
@@ -204,6 +212,18 @@ func printRebuilt(s *clientCommand, result archiveRebuilt) error {
 		t.add(slot, cmp.Or(loss.Key, "any"), loss.Reason)
 	}
 	return t.write(s.stdout())
+}
+
+// describeWorst says how current the least current slot of an archive is. changed is the time of the last change of any slot.
+func describeWorst(until, changed time.Time) string {
+	if until.IsZero() {
+		return "not known; the archive does not say how far each node had uploaded"
+	}
+	text := "every slot has its changes up to " + rebuildTime(until)
+	if lag := changed.Sub(until).Round(100 * time.Millisecond); lag > 0 {
+		text += fmt.Sprintf(", %s before the last change", lag)
+	}
+	return text
 }
 
 // rebuildTime returns a time in UTC, to the millisecond.

@@ -20,16 +20,19 @@ undo, and asks. The restore takes effect as a whole or not at all, and --undo un
 If the key had no state at that moment, the restore deletes its state. Its alarms become those of that moment, and are paused.
 With --as, another key gets the state, without alarms, and the key itself stays as it is.
 
-With --file, the command plans all keys first, and asks once. If a key fails, the others are restored, and the exit code is 1.`
+With --file, the command plans all keys first, and asks once. If a key fails, the others are restored, and the exit code is 1.
+
+With --all, the cluster restores each key that has changed since --at, or that the request --before has written, such as job:7. Keys
+that were made later stay. It runs as a job, so Ctrl-C leaves it running; --all --undo undoes the last such job.`
 
 // restoresMax is how many keys one command restores at a time.
 const restoresMax = 8
 
 // archiveRestoreFlags are the flags of stead archive restore.
 type archiveRestoreFlags struct {
-	asked                api.RestoreRequest
-	as, file             string
-	yes, isDryRun, isHex bool
+	asked                     api.RestoreRequest
+	as, file, prefix          string
+	all, yes, isDryRun, isHex bool
 }
 
 // keyRestore is what the command has found out about a key.
@@ -43,10 +46,10 @@ type keyRestore struct {
 func archiveRestoreCommand() *cobra.Command {
 	f := &archiveRestoreFlags{}
 	command := &cobra.Command{
-		Use: "restore {KEY | --file FILE} {--at TIME | --before REQUEST | --change ID | --undo}", Args: cobra.MaximumNArgs(1),
-		Short: "Return a key to an earlier moment", Long: archiveRestoreLong, ValidArgsFunction: cobra.NoFileCompletions,
+		Use: "restore {KEY | --file FILE | --all} {--at TIME | --before REQUEST | --change ID | --undo}", Args: cobra.MaximumNArgs(1),
+		Short: "Return a key, or all keys, to an earlier moment", Long: archiveRestoreLong, ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  stead archive restore acme --at '11 minutes ago'\n  stead archive restore acme --before 4bf92f3577b34da6 --as acme-copy --yes\n" +
-			"  stead archive restore acme --undo",
+			"  stead archive restore acme --undo\n  stead archive restore --all --before job:7",
 	}
 	command.RunE = newOperator(command).run(f.run)
 	flags := command.Flags()
@@ -58,15 +61,23 @@ func archiveRestoreCommand() *cobra.Command {
 	flags.BoolVar(&f.asked.Replace, "replace", false, "with --as: overwrite that key's state, if it has any")
 	flags.BoolVar(&f.asked.Force, "force", false, "with --as: restore also files that have the path of the source's directory")
 	flags.StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
+	flags.BoolVar(&f.all, "all", false, "restore all keys that have changed since the moment")
+	flags.StringVar(&f.prefix, "prefix", "", "with --all: only the keys that begin with this `text`")
 	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
 	flags.BoolVar(&f.isDryRun, "dry-run", false, "only show what would happen")
-	flags.BoolVar(&f.isHex, "hex", false, "the keys are in hex")
+	flags.BoolVar(&f.isHex, "hex", false, "the keys, or the prefix, are in hex")
 	return command
 }
 
 func (f *archiveRestoreFlags) run(s *clientCommand, args []string) error {
 	if err := f.parse(s, args); err != nil {
 		return err
+	}
+	if !f.asked.At.IsZero() {
+		warnOfClocks(s)
+	}
+	if f.all {
+		return f.restoreAll(s)
 	}
 	list, err := f.keys(s, args)
 	if err != nil {
@@ -96,18 +107,22 @@ func (f *archiveRestoreFlags) run(s *clientCommand, args []string) error {
 // parse completes the request, except for its keys. A relative time counts from here.
 func (f *archiveRestoreFlags) parse(s *clientCommand, args []string) (err error) {
 	flags, moments := s.command.Flags(), 0
-	for _, name := range []string{"at", "before", "change", "undo", "as", "file"} {
+	for _, name := range []string{"at", "before", "change", "undo", "as", "file", "prefix"} {
 		flag := flags.Lookup(name)
 		if flag.Changed && flag.Value.String() == "" {
 			return usage("--%s is empty", name)
 		}
-		if flag.Changed && name != "as" && name != "file" && (name != "undo" || f.asked.Undo) {
+		if flag.Changed && name != "as" && name != "file" && name != "prefix" && (name != "undo" || f.asked.Undo) {
 			moments++
 		}
 	}
 	switch {
-	case (f.file == "") == (len(args) == 0):
-		return usage("give either a key or --file")
+	case f.all && (f.file != "" || len(args) > 0) || !f.all && (f.file == "") == (len(args) == 0):
+		return usage("give either a key or --file, or --all")
+	case f.prefix != "" && !f.all:
+		return usage("--prefix needs --all")
+	case f.all && (f.as != "" || f.asked.Change != ""):
+		return usage("--as and --change are for one key")
 	case moments != 1:
 		return usage("give exactly one of --at, --before, --change and --undo")
 	case f.file != "" && (f.as != "" || f.asked.Change != "" || s.named || flags.Changed("check-change")):
@@ -126,6 +141,16 @@ func (f *archiveRestoreFlags) parse(s *clientCommand, args []string) (err error)
 	}
 	f.asked.At, err = momentOfFlag(s.command, "at", time.Now())
 	return err
+}
+
+// warnOfClocks names the nodes on which a time means another moment than the operator thinks.
+func warnOfClocks(s *clientCommand) {
+	list, _ := s.Nodes(s.command.Context()) // the plan fails too if no member responds
+	for _, node := range list.Nodes {
+		if ahead := node.ClockAhead; ahead != nil && time.Duration(*ahead).Abs() > time.Second {
+			s.say("warning: the clock of node %s differs from the leader's by %s, and the moment of its keys may be as far off", node.ID, ahead)
+		}
+	}
 }
 
 func (f *archiveRestoreFlags) keys(s *clientCommand, args []string) (keyList, error) {

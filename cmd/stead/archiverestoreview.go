@@ -38,7 +38,7 @@ func (v restoreView) printPlans(to io.Writer) error {
 }
 
 func (v restoreView) writePlans(to io.Writer) {
-	fmt.Fprintf(to, "Restore %s to %s:\n", v.subject(), v.when())
+	fmt.Fprintf(to, "Restore %s to %s:\n", v.subject(), describeMoment(v.moment))
 	if !v.isList {
 		for _, line := range v.describe(v.keys[0].Plan) {
 			fmt.Fprintf(to, "  %s\n", line)
@@ -71,16 +71,16 @@ func (v restoreView) subject() string {
 	return subject
 }
 
-func (v restoreView) when() string {
+func describeMoment(moment api.RestoreMoment) string {
 	switch {
-	case v.moment.Undo:
+	case moment.Undo:
 		return "just before the last restore"
-	case v.moment.Before != "":
-		return "just before request " + printableRequests([]string{v.moment.Before})
-	case v.moment.Change != "":
-		return "just after change " + v.moment.Change
+	case moment.Before != "":
+		return "just before request " + printableRequests([]string{moment.Before})
+	case moment.Change != "":
+		return "just after change " + moment.Change
 	default:
-		return formatMoment(v.moment.At)
+		return formatMoment(moment.At)
 	}
 }
 

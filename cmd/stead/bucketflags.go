@@ -58,7 +58,10 @@ func (f *nodeArchiveFlags) read() (config nodesvc.ArchiveConfig, err error) {
 }
 
 // locationFlags complete the URL of a bucket.
-type locationFlags struct{ endpoint, region string }
+type locationFlags struct {
+	endpoint, region string
+	isKnown          bool // the cluster knows the URL's server, so the environment does not count: it may be set for other work
+}
 
 // addLocationFlags adds --endpoint and --region, for commands that name a bucket.
 func addLocationFlags(flags *pflag.FlagSet) *locationFlags {
@@ -71,7 +74,7 @@ func addLocationFlags(flags *pflag.FlagSet) *locationFlags {
 // location returns the location with a URL, or a usage error.
 func (f *locationFlags) location(url string) (api.ArchiveLocation, error) {
 	location := api.ArchiveLocation{URL: url, Endpoint: f.endpoint, Region: f.region}
-	if strings.HasPrefix(url, "s3:") {
+	if strings.HasPrefix(url, "s3:") && !f.isKnown {
 		location.Endpoint = cmp.Or(f.endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
 		location.Region = cmp.Or(f.region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"))
 	}

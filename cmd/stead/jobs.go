@@ -11,10 +11,10 @@ import (
 	"github.com/stead-io/stead/api/client"
 )
 
-const jobsLong = `List the jobs that "stead keys each" has started, the newest first. The cluster remembers the last 32.
+const jobsLong = `List the jobs that "stead keys each" and "stead archive restore --all" have started, the newest first. The cluster remembers the last 32.
 
   preparing  it gets its list of keys
-  running    it sends requests
+  running    it sends requests, or restores keys
   paused     by an operator, after its first keys, or because too many keys have failed
   done       every key has succeeded
   failed     it has ended, and not every key has succeeded
@@ -34,9 +34,9 @@ func jobsCommand() *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List the jobs", Long: jobsLong, Example: "  stead jobs list -o json", Args: cobra.NoArgs}
 	o.list(list, jobColumns, listJobs)
 	show := o.jobCommand("show", "Show a job, and its failed keys with their responses", nil)
-	o.list(show, nil, withJobID(showJob))
+	o.list(o.listsKeys(show), nil, withJobID(showJob))
 	command.AddCommand(list, show,
-		o.jobCommand("wait", "Wait until a job has ended, or has paused by itself; the exit code is that of keys each", (*clientCommand).awaitJob),
+		o.listsKeys(o.jobCommand("wait", "Wait until a job has ended, or has paused by itself; the exit code is that of keys each", (*clientCommand).awaitJob)),
 		o.jobCommand("pause", "Pause a job, and wait for its requests in progress", stopJob((*client.Client).PauseJob)),
 		o.jobCommand("cancel", "End a job, and wait for its requests in progress", stopJob((*client.Client).CancelJob)),
 		o.continueCommand("resume", "Continue a paused job, or change the limits of a running one", (*client.Client).ResumeJob),
@@ -94,7 +94,9 @@ func (s *clientCommand) printJobs(value any, jobs ...api.Job) error {
 }
 
 func jobRequestLine(job api.Job) string {
-	if job.Request == nil {
+	if job.Restore != nil {
+		return "restore to " + describeMoment(job.Restore.RestoreMoment)
+	} else if job.Request == nil {
 		return ""
 	}
 	return job.Request.Method + " " + job.Request.Path

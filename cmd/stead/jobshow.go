@@ -39,16 +39,21 @@ func showJob(s *clientCommand, id api.JobID) error {
 
 // printJob prints a job. Its table has at most limit failed keys.
 func (s *clientCommand) printJob(job api.Job, limit int) error {
-	if s.json {
+	if s.json || s.onlyKeys {
 		limit = math.MaxInt
 	}
 	report, listErr := s.reportOf(job, limit)
-	if api.CodeOf(listErr) == api.CodeForbidden {
+	if api.CodeOf(listErr) == api.CodeForbidden && !s.onlyKeys {
 		s.say("only operators see the failed keys")
 		listErr = nil
 	}
-	err := s.print(report, func(t *table) { describeJob(t, job) })
-	if err == nil && !s.json && len(report.Failures) > 0 {
+	err := s.print(report, func(t *table) {
+		describeJob(t, job)
+		for _, failure := range report.Failures {
+			t.key(failure.Key)
+		}
+	})
+	if err == nil && !s.json && !s.onlyKeys && len(report.Failures) > 0 {
 		t := table{header: []string{"FAILED KEY", "STATUS", "TIME", "RESPONSE"}}
 		for _, failure := range report.Failures[:min(limit, len(report.Failures))] {
 			t.add(keyArgument(failure.Key), strings.TrimPrefix(strconv.Itoa(failure.Status), "0"), formatTime(failure.Time), printableText(failure.Response))
@@ -100,7 +105,9 @@ func describeJob(t *table, job api.Job) {
 	if job.Rate > 0 {
 		t.add("rate", fmt.Sprintf("%.4g/s", job.Rate))
 	}
-	t.add("max failures", job.MaxFailures)
+	if job.Restore == nil {
+		t.add("max failures", job.MaxFailures)
+	}
 	t.add("created", formatTime(job.Created)+" by "+job.Actor)
 	add("ended", formatTime(job.Ended))
 	if !job.Covered.IsZero() {
@@ -139,7 +146,7 @@ func (s *clientCommand) awaitJob(id api.JobID) error {
 
 // verdictOf returns the error for a job that has stopped, or says what has become of it.
 func (s *clientCommand) verdictOf(job api.Job) error {
-	next := fmt.Sprintf("stead jobs show %[1]d lists the failed keys; stead jobs retry %[1]d sends them the request again", job.ID)
+	next := fmt.Sprintf("stead jobs show %[1]d lists the failed keys; stead jobs retry %[1]d tries them again", job.ID)
 	switch {
 	case job.Status == api.JobDone && job.Succeeded == 0:
 		s.say("job %d has found no keys, or only ones that were deleted meanwhile", job.ID)

@@ -62,7 +62,7 @@ func keysLimitCommand(o *clientFlags) *cobra.Command {
 	flags.BoolVar(&f.isDefault, "default", false, "the limits of every key that has none of its own")
 	flags.BoolVar(&f.isClear, "clear", false, "remove the limits that no other flag sets")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
-	return command
+	return o.listsKeys(command)
 }
 
 func (f *limitFlags) run(s *clientCommand, args []string) error {
@@ -130,7 +130,7 @@ func (f *limitFlags) show(s *clientCommand, key []byte) error {
 			add("--default", api.KeyLimits{Own: list.Default, Effective: list.Default})
 		}
 		for _, limits := range list.Keys {
-			add(keyArgument(limits.Key), limits)
+			add(t.key(limits.Key), limits)
 		}
 	})
 }

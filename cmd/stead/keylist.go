@@ -21,7 +21,7 @@ If a slot cannot be asked, it lists the keys of the others, names the slot, and 
 
 const keysExample = `  stead keys --limit 10
   stead keys --sort requests --limit 10 --watch
-  stead keys --prefix trial- -o json`
+  stead keys --prefix trial- -o keys > trials.txt`
 
 // slotsNamedMax is how many missing slots a message names for each reason.
 const slotsNamedMax = 8
@@ -51,7 +51,8 @@ func addKeyList(command *cobra.Command, o *clientFlags) {
 	})
 	flags := command.Flags()
 	flags.StringVar(&prefix, "prefix", "", "list only the keys that begin with this `text`")
-	flags.BoolVar(&isHex, "hex", false, "the prefix is in hex")
+	flags.BoolVar(&isHex, "hex", false, "the prefix is in hex, and so are the keys with -o keys")
+	o.listsKeys(command)
 	flags.StringVar(&order, "sort", string(api.KeysByBytes), "`order`: bytes, requests or written, each from the highest; or key or slot")
 	flags.IntVar(&limit, "limit", 0, "list only the first `number` keys; 0: all")
 	completeWords(command, "sort", "bytes", "requests", "written", "key", "slot")
@@ -155,7 +156,7 @@ func (p *keysProgress) update(at api.Slot, keys int64) {
 func drawKeys(t *table, keys []api.KeySummary) {
 	t.header = []string{"KEY", "BYTES", "WRITTEN", "REQUESTS", "NODE"}
 	for _, key := range keys {
-		t.add(keyArgument(key.Key), formatBytes(uint64(key.Bytes)), formatTime(key.Written), key.Requests, key.Node)
+		t.add(t.key(key.Key), formatBytes(uint64(key.Bytes)), formatTime(key.Written), key.Requests, key.Node)
 	}
 }
 

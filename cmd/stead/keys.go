@@ -19,7 +19,7 @@ An operator's suspension lasts until "stead keys resume"; the others end at the 
 
 const keysResumeLong = `Let a key run again that is suspended or a suspect, or with --all, all of them, also those that operators have suspended. Its
 alarms that are due are sent at once: if one of them has made the service fail, repair the service or delete the alarm first.
-The next offence of the key is suspended for longer.`
+The next offence of the key is suspended for longer. The exit code is 3 if a node that is up has not confirmed the change.`
 
 var suspendedColumns = []string{"KEY", "STATUS", "UNTIL", "OFFENCES", "NODE", "REASON"}
 
@@ -31,7 +31,7 @@ func keysCommand() *cobra.Command {
 	addKeyList(command, o)
 	command.AddCommand(keysShowCommand(o), keysLogsCommand(o))
 	suspended := &cobra.Command{Use: "suspended", Short: "List suspended keys and suspects", Long: suspendedLong, Args: cobra.NoArgs}
-	o.list(suspended, suspendedColumns, listSuspended)
+	o.list(o.listsKeys(suspended), suspendedColumns, listSuspended)
 	command.AddCommand(keyChangeCommands(o)...)
 	command.AddCommand(keysEachCommand(o))
 	command.AddCommand(keysSQLCommand(o))
@@ -56,9 +56,9 @@ func listSuspended(s *clientCommand, _ []string) error {
 		t.header = suspendedColumns
 		for _, key := range list.Keys {
 			if key.ByOperator {
-				t.add(keyArgument(key.Key), key.Status, "resumed", "-", "-", strings.TrimSuffix("by an operator: "+key.Reason, ": "))
+				t.add(t.key(key.Key), key.Status, "resumed", "-", "-", strings.TrimSuffix("by an operator: "+key.Reason, ": "))
 			} else {
-				t.add(keyArgument(key.Key), key.Status, formatTime(key.Until), key.Offences, key.Node, key.Reason)
+				t.add(t.key(key.Key), key.Status, formatTime(key.Until), key.Offences, key.Node, key.Reason)
 			}
 		}
 	})
@@ -86,7 +86,10 @@ func keysResumeCommand(o *clientFlags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return s.printChanged(changed, "")
+		if err = s.printChanged(changed, ""); err == nil && changed.Note != "" { // it names nodes that have not confirmed it
+			return resultCode(exitNotEverywhere)
+		}
+		return err
 	})
 	command.Flags().BoolVar(&all, "all", false, "resume all suspended keys and suspects")
 	command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")

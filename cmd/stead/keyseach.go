@@ -56,7 +56,7 @@ func keysEachCommand(o *clientFlags) *cobra.Command {
 	flags.Int64Var(&f.first, "first", 0, "pause the job after this `number` of keys")
 	flags.BoolVar(&f.detach, "detach", false, "return once the job has started")
 	f.add(flags, api.JobMaxFailures)
-	return command
+	return o.listsKeys(command)
 }
 
 func (f *eachFlags) run(s *clientCommand, args []string) error {

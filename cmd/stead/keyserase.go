@@ -17,7 +17,7 @@ const keysEraseLong = `
 
 The deleted bytes leave the nodes' files some minutes later. With --erase the command waits until no node that is up has any, and also
 removes files that were set aside. It accepts keys that were deleted before. Its exit code is 0 only if all nodes have confirmed the
-erasure. It is 3 if nodes are down: they erase when they return, see stead keys erasures.
+erasure. It is 3 if nodes are down: they erase when they return, see stead keys erasures. It is 1 if nothing shows that a key has existed.
 
 If the cluster has an archive, --erase also removes the key's history there, so that nothing can restore it. The exit code is 3 if
 the archive cannot do that now, or if former archives or versions of objects may still have the key.`
@@ -47,7 +47,7 @@ func keysErasuresCommand(o *clientFlags) *cobra.Command {
 		Use: "erasures", Short: "List the erasures that nodes have yet to confirm", Long: keysErasuresLong, Args: cobra.NoArgs,
 		Example: "  stead keys erasures\n  stead keys erasures --watch",
 	}
-	o.list(command, erasureColumns, listErasures)
+	o.list(o.listsKeys(command), erasureColumns, listErasures)
 	return command
 }
 
@@ -63,7 +63,7 @@ func listErasures(s *clientCommand, _ []string) error {
 	return s.print(list, func(t *table) {
 		t.header = erasureColumns
 		for _, e := range list.Erasures {
-			t.add(fmt.Sprintf("c%d", e.ID), keyArgument(e.Key), e.Status, formatTime(e.Since), describePending(e))
+			t.add(fmt.Sprintf("c%d", e.ID), t.key(e.Key), e.Status, formatTime(e.Since), describePending(e))
 		}
 	})
 }
@@ -118,10 +118,24 @@ func eraseKeys(s *clientCommand, keys []string) error {
 		}
 		t.add(api.ErasureOutOfReach)
 	})
-	if err = errors.Join(failure, err); err == nil && slices.ContainsFunc(run.erasures, func(e api.Erasure) bool { return e.Status != api.ErasureDone }) {
+	if err = errors.Join(failure, err, unknownAmong(run.erasures)); err == nil && slices.ContainsFunc(run.erasures, func(e api.Erasure) bool { return e.Status != api.ErasureDone }) {
 		return resultCode(exitNotEverywhere)
 	}
 	return err
+}
+
+func isUnknown(e api.Erasure) bool { return e.Unknown && !e.AwaitsArchive }
+
+// unknownAmong returns an error if a key may be misspelled. The one that was meant would still have its data.
+func unknownAmong(erasures []api.Erasure) error {
+	unknown := slices.DeleteFunc(slices.Clone(erasures), func(e api.Erasure) bool { return !isUnknown(e) })
+	if len(unknown) == 0 {
+		return nil
+	}
+	return advisedError{
+		fmt.Errorf("%s cannot be shown to have existed, such as %s", plural(len(unknown), "key"), printableKey(unknown[0].Key)),
+		"check how it is spelled: JSON has keys percent-encoded, and stead keys -o keys prints them as --file reads them",
+	}
 }
 
 func describeErasure(e api.Erasure, hasArchive bool) string {
@@ -130,6 +144,8 @@ func describeErasure(e api.Erasure, hasArchive bool) string {
 		text = printableKey(e.Key) + " had no state or alarms: it was deleted before, or has never existed"
 	}
 	switch {
+	case isUnknown(e):
+		return printableKey(e.Key) + " is unknown: no node, archive, deletion or erasure has a trace of it"
 	case e.Status == api.ErasureDone && hasArchive:
 		return text + "; erased on all nodes and in the archive"
 	case e.Status == api.ErasureDone, e.Status == api.ErasureIncomplete && len(e.Removed) == 0:

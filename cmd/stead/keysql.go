@@ -52,7 +52,7 @@ func keysSQLCommand(o *clientFlags) *cobra.Command {
 		if f.output == outputCSV {
 			out.Reset(terminal.ForData(s.stdout()))
 		}
-		printer, err := newRowPrinter(f.output, out, f.all, newProgressLine(s.stdout()).width() > 0)
+		printer, err := newRowPrinter(f.output, s, out, f.all)
 		if err != nil {
 			return err
 		}
@@ -64,8 +64,8 @@ func keysSQLCommand(o *clientFlags) *cobra.Command {
 	flags.BoolVar(&f.isHex, "hex", false, "the key or prefix is in hex")
 	flags.StringVar(&f.database, "database", "", "`name` of the database, if a key has several; the error without it lists them")
 	flags.DurationVar(&f.timeout, "timeout", api.QueryTimeoutDefault, "how long the statement may take for each key; at most 5m")
-	flags.StringVarP(&f.output, "output", "o", outputTable, "table, json or csv")
-	completeWords(command, "output", outputTable, outputJSON, outputCSV)
+	flags.StringVarP(&f.output, "output", "o", outputTable, "table, json, csv, or keys: those that have a row, as --file reads them")
+	completeWords(command, "output", outputTable, outputJSON, outputCSV, outputKeys)
 	return command
 }
 

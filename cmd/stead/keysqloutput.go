@@ -24,9 +24,11 @@ type rowPrinter interface {
 	printsToTerminal() bool
 }
 
-func newRowPrinter(format string, out *bufio.Writer, withKey, isTerminal bool) (rowPrinter, error) {
-	to := rowOutput{out, withKey, isTerminal}
+func newRowPrinter(format string, s *clientCommand, out *bufio.Writer, withKey bool) (rowPrinter, error) {
+	to := rowOutput{out, withKey, newProgressLine(s.stdout()).width() > 0}
 	switch format {
+	case outputKeys:
+		return &keysPrinter{print: s.printKeys}, nil
 	case outputTable:
 		return &tablePrinter{rowOutput: to}, nil
 	case outputCSV:
@@ -34,7 +36,7 @@ func newRowPrinter(format string, out *bufio.Writer, withKey, isTerminal bool) (
 	case outputJSON:
 		return &jsonPrinter{rowOutput: to}, nil
 	default:
-		return nil, usage("--output is table, json or csv, not %q", format)
+		return nil, usage("--output is table, json, csv or keys, not %q", format)
 	}
 }
 
@@ -132,6 +134,26 @@ func (p *tablePrinter) flush() error {
 }
 
 func (p *tablePrinter) end(api.QueryProgress, error) error { return p.flush() }
+
+// keysPrinter prints the keys that have a row, at the end.
+type keysPrinter struct {
+	rowOutput
+	print func([]string) error
+	keys  []string
+}
+
+func (p *keysPrinter) columns([]string) error { return nil }
+
+func (p *keysPrinter) rows(key string, rows api.QueryRows) error {
+	if bytes.Count(rows, []byte("[")) > 1 { // the list, and a row in it
+		p.keys = append(p.keys, key)
+	}
+	return nil
+}
+
+func (p *keysPrinter) end(api.QueryProgress, error) error {
+	return p.print(slices.Sorted(slices.Values(p.keys)))
+}
 
 // csvPrinter prints each row as it comes.
 type csvPrinter struct{ rowOutput }

@@ -26,8 +26,8 @@ func (o *clientFlags) list(command *cobra.Command, columns []string, show func(*
 	command.RunE = o.run(func(s *clientCommand, args []string) error {
 		s.sort = sort
 		switch {
-		case sort != "" && s.json:
-			return usage("--sort is for tables, not for -o json")
+		case sort != "" && (s.json || s.onlyKeys):
+			return usage("--sort is for tables, not for -o %s", o.output)
 		case watch:
 			return s.watch(func() error {
 				if err := show(s, args); !errors.As(err, new(resultCode)) {

@@ -46,10 +46,10 @@ func newOperator(command *cobra.Command) *clientFlags {
 	flags.StringVar(&o.consistency, "consistency", "default", "how fresh reads are: stale, default or linearizable")
 	flags.StringVar(&o.key, "idempotency-key", "", "`key` of this write; if you repeat it with the same key, it is applied only once")
 	flags.Uint64Var(&o.checkChange, "check-change", 0, "write only if this `change` is still the newest one; 0: always")
-	flags.StringVarP(&o.output, "output", "o", outputTable, "table or json")
+	flags.StringVarP(&o.output, "output", "o", outputTable, "table or json; for a list of keys also keys: one on each line, as --file reads them")
 	o.tls.add(flags)
 	flags.StringVar(&o.tokenFile, "token-file", "", "`file` with your token; alternatively, set "+tokenVariable+" to the token")
-	completeWords(command, "output", outputTable, outputJSON)
+	completeWords(command, "output", outputTable, outputJSON, outputKeys)
 	completeWords(command, "consistency", consistencies...)
 	return o
 }
@@ -78,17 +78,20 @@ func printableASCII(r rune) rune {
 // clientCommand is a running command that uses the control API.
 type clientCommand struct {
 	*client.Client
-	command *cobra.Command
-	json    bool
-	named   bool   // --idempotency-key is set, so the command may be a repetition
-	sort    string // the column by which tables are sorted; see table.sort
-	record  dataRecord
+	command  *cobra.Command
+	json     bool
+	onlyKeys bool   // see outputKeys
+	named    bool   // --idempotency-key is set, so the command may be a repetition
+	sort     string // the column by which tables are sorted; see table.sort
+	record   dataRecord
 }
 
 // run returns a RunE function that opens a client and calls do. If no member can be reached, its error says what to do.
 func (o *clientFlags) run(do func(*clientCommand, []string) error) func(*cobra.Command, []string) error {
 	return func(command *cobra.Command, args []string) error {
-		if o.output != outputTable && o.output != outputJSON {
+		if o.output == outputKeys && command.Annotations[outputKeys] == "" {
+			return usage("--output keys is for commands that list keys")
+		} else if o.output != outputTable && o.output != outputJSON && o.output != outputKeys {
 			return usage("--output is table or json, not %q", o.output)
 		}
 		if !slices.Contains(consistencies, o.consistency) {
@@ -103,7 +106,7 @@ func (o *clientFlags) run(do func(*clientCommand, []string) error) func(*cobra.C
 		}
 		defer c.Close()
 		command.SetContext(o.conditions(command.Context()))
-		s := &clientCommand{Client: c, command: command, json: o.output == outputJSON, named: o.key != ""}
+		s := &clientCommand{Client: c, command: command, json: o.output == outputJSON, onlyKeys: o.output == outputKeys, named: o.key != ""}
 		err = do(s, args)
 		s.endRecord(err)
 		if errors.Is(err, client.ErrUnreachable) {
@@ -174,7 +177,9 @@ func (s *clientCommand) print(value any, draw func(*table)) error {
 		return writeJSON(s.stdout(), value)
 	}
 	var t table
-	draw(&t)
+	if draw(&t); s.onlyKeys {
+		return s.printKeys(t.keys)
+	}
 	if err := t.sort(s.sort); err != nil {
 		return err
 	}

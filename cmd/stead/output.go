@@ -27,6 +27,7 @@ const (
 type table struct {
 	header []string
 	rows   [][]string
+	keys   []string // that the rows list, see table.key
 }
 
 // add appends a row. Values are formatted by fmt.Sprint; empty ones become "-", and control characters spaces.

@@ -51,7 +51,7 @@ func keysPinCommand(o *clientFlags) *cobra.Command {
 		Args:    cobra.ArbitraryArgs, RunE: o.run(f.pin),
 	}
 	command.Flags().BoolVar(&f.isAlone, "alone", false, "the node serves only pinned keys")
-	return f.addTo(command, true, true)
+	return o.listsKeys(f.addTo(command, true, true))
 }
 
 func keysUnpinCommand(o *clientFlags) *cobra.Command {
@@ -71,8 +71,10 @@ func slotsMoveCommand(o *clientFlags) *cobra.Command {
 }
 
 func (f *placingFlags) pin(s *clientCommand, args []string) error {
-	if len(args) == 0 && *f == (placingFlags{}) {
+	if len(args) == 0 && *f == (placingFlags{isHex: f.isHex}) {
 		return listPins(s)
+	} else if s.onlyKeys {
+		return usage("--output keys is for the list of pins")
 	}
 	if len(args) == 0 || f.node == "" {
 		return usage("give a KEY and --node")
@@ -157,7 +159,7 @@ func listPins(s *clientCommand) error {
 	return s.print(list, func(t *table) {
 		t.header = []string{"KEY", "SLOT", "NODE", "ALONE", "SERVED BY"}
 		for _, pin := range list.Pins {
-			t.add(keyArgument(pin.Key), pin.Slot, pin.Node, map[bool]string{true: "yes", false: "no"}[pin.Alone], orDash(string(pin.Primary)))
+			t.add(t.key(pin.Key), pin.Slot, pin.Node, map[bool]string{true: "yes", false: "no"}[pin.Alone], orDash(string(pin.Primary)))
 		}
 	})
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -77,7 +78,28 @@ func (f *restoreFlags) restore(s *clientCommand, path string) error {
 	if len(progress.Kept) > 0 {
 		s.say("%s changed after that run and kept the newer state; to replace it, add --over", plural(len(progress.Kept), "slot"))
 	}
+	if err := eraseAgain(s, path, progress.Kept); err != nil {
+		return fmt.Errorf("the slots are restored, but may have keys that were erased: %w", err)
+	}
+	if f.options.NewCluster {
+		if err := describeSuccessor(s); err != nil {
+			return err
+		}
+	}
 	return s.print(progress, func(t *table) { t.add("restored", path, plural(progress.Done, "slot")) })
+}
+
+// describeSuccessor says what a cluster from a backup lacks.
+func describeSuccessor(s *clientCommand) error {
+	s.say("the cluster does not know of erasures after the backup: repeat those")
+	status, err := s.ArchiveStatus(s.command.Context())
+	if err == nil && status.Settings == nil && len(status.Former) > 0 {
+		s.say("the archive is off; to begin a new one that continues the last: stead archive enable %s", status.Former[len(status.Former)-1].URL)
+	}
+	if api.CodeOf(err) == api.CodeNotFound { // the members are of an earlier version
+		return nil
+	}
+	return err
 }
 
 // confirm says what will happen, and asks.

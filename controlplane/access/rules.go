@@ -64,6 +64,8 @@ var Exceptions = map[string]Rule{
 	"POST /v1/nodes/{id}/key-records": {Roles: operators, Self: transport.RoleNode},
 
 	"GET /v1/archive/history": {Roles: operators},
+	"POST /v1/archive/check":  {Roles: readers},                             // the doctor sends it
+	"GET /v1/keys/erased":     {Roles: operators, Self: transport.RoleNode}, // with the hash key, a guess finds a key
 
 	"POST /v1/nodes/{id}/archive/term":    {Roles: operators, Self: transport.RoleNode},
 	"POST /v1/nodes/{id}/archive/commit":  {Roles: operators, Self: transport.RoleNode},

@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -27,6 +28,37 @@ func askArchive(ctx context.Context, asker Asker, facts *Facts) {
 	}
 }
 
+// bucketAsker is an Asker that can have a node look at the bucket. The console's cannot: it would do so every few seconds.
+type bucketAsker interface {
+	CheckArchive(context.Context) (api.ArchiveCheck, error)
+}
+
+// askBucket takes as long as the bucket needs.
+func (g *gatherer) askBucket(ctx context.Context, facts *Facts) {
+	if facts.Archive == nil || facts.Archive.Summary == nil || facts.Cluster.Leader == "" {
+		return
+	}
+	for _, member := range leaderFirst(facts.Members) {
+		if member.Err != nil {
+			continue
+		}
+		facts.BucketErr = g.with(ctx, member.API, func(_ context.Context, asker Asker) error {
+			asked, knows := asker.(bucketAsker)
+			if !knows {
+				return nil
+			}
+			checked, err := asked.CheckArchive(ctx)
+			if err == nil {
+				facts.Bucket = &checked
+			} else if api.CodeOf(err) == api.CodeNotFound { // the leader runs an earlier version
+				return nil
+			}
+			return err
+		})
+		return
+	}
+}
+
 // checkArchive relays the findings of the leader, which has the nodes' reports. A cluster that lacks both an archive and a backup gets
 // advice and no warning, because every new cluster does.
 func checkArchive(f *Facts, r *report) {
@@ -43,8 +75,17 @@ func checkArchive(f *Facts, r *report) {
 	case status.Settings == nil:
 		r.ok("no archive; the last backup is of %s", status.Backup.Format(time.RFC3339))
 	default:
-		for _, finding := range status.Findings {
-			r.warn(finding.Do, "%s", finding.What)
+		findings := slices.Clone(status.Findings)
+		if f.Bucket != nil {
+			findings = append(findings, f.Bucket.Findings...)
+		}
+		for i, finding := range findings {
+			if !slices.Contains(findings[:i], finding) {
+				r.warn(finding.Do, "%s", finding.What)
+			}
+		}
+		if f.BucketErr != nil {
+			r.warn("see that the nodes reach the bucket", "it is not known whether the bucket still has the archive: %v", f.BucketErr)
 		}
 		r.ok("%s", describeArchive(*status))
 	}

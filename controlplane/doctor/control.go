@@ -80,7 +80,7 @@ func checkQuorum(f *Facts, r *report) {
 	r.ok("%d of %d voters respond; %d more may fail", responding, voters, margin)
 }
 
-// checkClocks: the clocks of the members agree with this machine's.
+// checkClocks: the clocks of the members agree with this machine's, and those of the nodes with the leader's.
 func checkClocks(f *Facts, r *report) {
 	var lowest, highest time.Duration
 	first := true
@@ -96,7 +96,36 @@ func checkClocks(f *Facts, r *report) {
 		}
 		lowest, highest = min(lowest, member.Ahead), max(highest, member.Ahead)
 	}
-	r.ok("the members' clocks differ by %v at most", (highest - lowest).Round(time.Millisecond))
+	r.ok("the members' clocks differ by %v at most%s", (highest - lowest).Round(time.Millisecond), checkNodeClocks(f, r))
+}
+
+// checkNodeClocks returns what to add if all clocks agree.
+func checkNodeClocks(f *Facts, r *report) string {
+	if f.Nodes == nil {
+		return ""
+	}
+	var (
+		skewed   []string
+		furthest time.Duration
+		known    int
+	)
+	for _, node := range f.Nodes.Nodes {
+		if node.ClockAhead == nil {
+			continue
+		}
+		ahead := time.Duration(*node.ClockAhead)
+		if known, furthest = known+1, max(furthest, ahead.Abs()); ahead.Abs() > clockSkewMax {
+			skewed = append(skewed, fmt.Sprintf("%s is %s the leader", node.ID, formatSkew(ahead)))
+		}
+	}
+	if len(skewed) > 0 {
+		r.warn("synchronize the clocks (chrony, systemd-timesyncd): alarms and the archive's moments follow them",
+			"the clocks of nodes are off: %s", joinLimited(skewed))
+	}
+	if known == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; those of %d of %d nodes are known, and within %v of the leader's", known, len(f.Nodes.Nodes), furthest)
 }
 
 func formatSkew(ahead time.Duration) string {

@@ -31,6 +31,9 @@ type Facts struct {
 	// Archive is nil if the cluster cannot have one, or ArchiveErr says why it is not known.
 	Archive    *api.ArchiveStatus
 	ArchiveErr error
+	// Bucket is what a node has found in the archive's bucket, or BucketErr says why none could look. Both are nil if none was asked.
+	Bucket    *api.ArchiveCheck
+	BucketErr error
 	// NodesFull reports for each node whether its disk is nearly full. It lacks nodes that do not export this.
 	NodesFull map[api.NodeID]bool
 	// WrongNodes says for each node whose address another node uses which one that is.

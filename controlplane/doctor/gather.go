@@ -78,6 +78,7 @@ func Gather(ctx context.Context, config Config) *Facts {
 		asking.Go(func() { g.askProxies(ctx, facts) })
 		asking.Go(func() { g.askNodes(ctx, facts) })
 	}
+	asking.Go(func() { g.askBucket(ctx, facts) })
 	if config.Dial != nil {
 		asking.Go(func() { g.dialAll(ctx, facts) })
 	}

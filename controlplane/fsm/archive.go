@@ -69,8 +69,15 @@ type EnableArchive struct {
 	Replaces  string `json:"replaces,omitempty"`
 	Contested bool   `json:"contested,omitempty"` // another cluster writes to that archive
 	Versioned bool   `json:"versioned,omitempty"`
-	// Ancestors are the archives in the bucket from which the new one descends, the oldest first.
+	// Ancestors are the archives in the bucket that share history with the new one, the oldest first.
 	Ancestors []api.ArchiveSettings `json:"ancestors,omitempty"`
+}
+
+func (c EnableArchive) fieldLevel() int {
+	if c.Settings.OldKeyID != "" {
+		return api.RecoveryLevel
+	}
+	return api.ArchiveLevel
 }
 
 func (c EnableArchive) apply(t *txn) *api.Problem {
@@ -83,7 +90,11 @@ func (c EnableArchive) apply(t *txn) *api.Problem {
 		if was := all.Current; was.ArchiveSettings != next || was.Versioned != c.Versioned {
 			edited := t.editArchive()
 			edited.ArchiveSettings, edited.Versioned = next, c.Versioned
-			t.addArchiveChange("change the archive", fmt.Sprintf("%s; before: keep %s, every %s", detail, was.Keep, was.Every))
+			if was.KeyID != next.KeyID && next.OldKeyID != "" {
+				t.addArchiveChange("rotate the archive's key", fmt.Sprintf("%s/%s; key %s; before: key %s", next.URL, next.ID, next.KeyID, was.KeyID))
+			} else {
+				t.addArchiveChange("change the archive", fmt.Sprintf("%s; before: keep %s, every %s", detail, was.Keep, was.Every))
+			}
 		}
 		return nil
 	}
@@ -93,6 +104,10 @@ func (c EnableArchive) apply(t *txn) *api.Problem {
 	t.retireArchive(all.Current, c.Contested)
 	for _, ancestor := range c.Ancestors {
 		t.retireArchive(&Archive{ArchiveSettings: ancestor}, true)
+		if t.state.Level >= api.RecoveryLevel { // a lost cluster may have reached it at another address
+			all.Former = slices.Clone(all.Former)
+			all.Former[slices.IndexFunc(all.Former, func(f api.FormerArchive) bool { return f.ID == ancestor.ID })].ArchiveLocation = ancestor.ArchiveLocation
+		}
 	}
 	all.Current = &Archive{ArchiveSettings: next, Enabled: t.header.Time, Versioned: c.Versioned, Revision: t.state.Index}
 	t.state.hasKeyRecords = true
@@ -145,6 +160,8 @@ func (DisableArchive) apply(t *txn) *api.Problem {
 type ForgetArchive struct {
 	ID     string `json:"id"`
 	Result string `json:"result"` // for the history
+	// Stays only adds the entry to the history, because the bucket may keep what was deleted. It needs api.RecoveryLevel.
+	Stays bool `json:"stays,omitempty"`
 }
 
 func (c ForgetArchive) apply(t *txn) *api.Problem {
@@ -153,7 +170,7 @@ func (c ForgetArchive) apply(t *txn) *api.Problem {
 		return problem
 	}
 	all := &t.state.archives
-	if all.Former = slices.DeleteFunc(slices.Clone(all.Former), func(f api.FormerArchive) bool { return f.ID == c.ID }); len(all.Former) == 0 {
+	if all.Former = slices.DeleteFunc(slices.Clone(all.Former), func(f api.FormerArchive) bool { return f.ID == c.ID && !c.Stays }); len(all.Former) == 0 {
 		all.Former = nil // as in a snapshot
 	}
 	if all.Current != nil && all.Current.Parent == c.ID {

@@ -39,6 +39,7 @@ func (t *txn) confirmErased(list []api.ArchiveErased) {
 		i := slices.IndexFunc(open, func(e erasure) bool { return e.ID == erased.ID })
 		if i >= 0 && open[i].AwaitsArchive && open[i].Position != nil && *open[i].Position == erased.Position {
 			open[i].AwaitsArchive, open[i].InArchive = false, erased.Remains
+			open[i].Unknown = open[i].Unknown && !erased.Found
 		}
 	}
 	t.endErasures()

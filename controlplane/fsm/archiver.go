@@ -52,6 +52,10 @@ func (c CommitArchive) apply(t *txn) *api.Problem {
 	}
 	edited := t.editArchive()
 	edited.Catalog, edited.Summary = c.Catalog, &c.Summary
+	if was.OldKeyID != "" && c.Summary.Rotated == was.KeyID {
+		edited.OldKeyID = ""
+		t.addArchiveChange("end the rotation", fmt.Sprintf("all objects of archive %s have key %s", was.ID, was.KeyID))
+	}
 	if gaps := newGaps(was.Summary, c.Summary); len(gaps) > 0 {
 		first := gaps[0]
 		t.addArchiveChange("gap in the archive", fmt.Sprintf("new gaps: %d; slot %d cannot return to the time from %s to %s: %s",

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+
+	"github.com/stead-io/stead/api"
 )
 
 // continueArchive gives a new generation an archive of its own, because the former one may have catalogs that the state does not know
@@ -17,10 +19,7 @@ func (t *txn) continueArchive(from *State) {
 		parent = was.Current
 	} else {
 		t.retireArchive(was.Current, false)
-		for _, former := range from.archives.Former {
-			former.Inherited = true
-			all.addFormer(former)
-		}
+		t.inheritArchives(from)
 	}
 	t.retireArchive(parent, true)
 	if all.Current = nil; t.before.Cluster != from.Cluster {
@@ -42,19 +41,33 @@ func (t *txn) reviseArchive() {
 	if next.Archive() == nil {
 		return
 	}
-	if was.keys.Revision != next.keys.Revision || was.kind != next.kind || was.Level != next.Level ||
-		!reflect.DeepEqual(was.Settings, next.Settings) {
+	hasChanged := was.keys.Revision != next.keys.Revision || was.kind != next.kind || was.Level != next.Level ||
+		!reflect.DeepEqual(was.Settings, next.Settings)
+	if next.Level >= api.RecoveryLevel {
+		hasChanged = hasChanged || was.jobs.Newest != next.jobs.Newest || !isShared(was.placement.Pins, next.placement.Pins) ||
+			!isShared(was.erasures.Records, next.erasures.Records) || !isShared(was.archives.Former, next.archives.Former)
+	}
+	if hasChanged {
 		t.editArchive().Revision = next.Index
 	}
 }
 
-// ForArchive returns the state without what a rebuild does not use and a node may not read: jobs, erasures, and the keys in the history.
+// isShared reports whether a command has left a list as it was: one that changes it makes a copy.
+func isShared[T any](was, is []T) bool {
+	return len(was) == len(is) && (len(was) == 0 || &was[0] == &is[0])
+}
+
+// ForArchive returns the state without what a rebuild does not use and a node may not read: jobs, and the keys of erasures and changes.
 // Nodes know the hash key and the limits of keys anyway.
 func (s *State) ForArchive() *State {
 	lean := *s
 	lean.versions, lean.history = sharedList[*versionRecord]{}, 0
 	lean.results, lean.deliveries = sharedList[*keyedResult]{}, nil
-	lean.jobs, lean.erasures, lean.keys.Records = jobList{}, erasures{}, nil
+	lean.jobs, lean.erasures, lean.keys.Records = jobList{Newest: s.jobs.Newest}, erasures{}, nil
+	for _, record := range s.erasures.Records {
+		nameless := *record
+		nameless.Key, lean.erasures.Records = "", append(lean.erasures.Records, &nameless)
+	}
 	if lean.archives.Current != nil {
 		lean.archives.Current = new(*s.archives.Current)
 		lean.archives.Current.Summary, lean.archives.Current.Drills = nil, nil

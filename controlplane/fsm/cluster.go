@@ -182,6 +182,8 @@ func (c Level) apply(t *txn) *api.Problem {
 	if c.Level > t.state.Level {
 		t.result.Note = fmt.Sprintf("the cluster stands at level %d now, and was at %d", c.Level, t.state.Level)
 	}
-	t.state.Level = c.Level
+	if t.state.Level = c.Level; t.before.Level < api.RecoveryLevel {
+		t.adoptRecords(t.before)
+	}
 	return nil
 }

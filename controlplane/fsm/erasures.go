@@ -8,8 +8,9 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// Results of erasures in the history.
+// What the history says of erasures.
 const (
+	eraseWords    = "keys delete --erase"
 	erasingResult = "deleted; nodes have yet to confirm the erasure"
 	erasedResult  = "erased on all nodes"
 )
@@ -23,6 +24,7 @@ type erasure struct {
 	// Position includes the deletion. It is nil until that is confirmed.
 	Position *api.LogPosition `json:",omitempty"`
 	Found    bool             `json:",omitempty"` // the deletion has found state or alarms
+	Unknown  bool             `json:",omitempty"` // nothing shows that the key has ever existed
 	Pending  []erasingNode    `json:",omitempty"` // in the order of their ids
 	Cut      []api.NodeID     `json:",omitempty"` // in-sync replicas that can no longer send old records
 	Removed  []api.NodeID     `json:",omitempty"`
@@ -43,6 +45,8 @@ type erasingNode struct {
 type erasures struct {
 	Open  []erasure `json:"open,omitempty"`
 	Ended []erasure `json:"ended,omitempty"`
+	// Records are those of the last api.ErasureRecordsMax erasures, in the order of their ids.
+	Records []*erasureRecord `json:"records,omitempty"`
 }
 
 // BeginErasure records an erasure before its key is deleted. So if the member ends after the deletion, the erasure is still listed.
@@ -60,7 +64,7 @@ func (c BeginErasure) apply(t *txn) *api.Problem {
 			WithNext("start or remove those nodes: stead keys erasures")
 	}
 	change := t.addChange(api.ChangeKindData, "", api.ChangeDone)
-	change.Words, change.Key, change.Detail, change.Finished = "keys delete --erase", c.Key, withoutResult, 0
+	change.Words, change.Key, change.Detail, change.Finished = eraseWords, c.Key, withoutResult, 0
 	t.state.erasures.Open = append(slices.Clip(t.state.erasures.Open), erasure{ID: change.ID, Key: c.Key, Slot: c.Slot, Since: t.header.Time})
 	return nil
 }
@@ -108,7 +112,9 @@ func (c StartErasure) apply(t *txn) *api.Problem {
 				e.ask(node.Registration.ID, t.state.Index)
 			}
 		}
-		t.editChange(e.ID, func(change *Change) { change.Detail, change.Finished = erasingResult, t.header.Time })
+		e.Unknown = t.state.Level >= api.RecoveryLevel && !e.Found && !t.before.hasKnown(*e)
+		t.editChange(e.ID, func(change *Change) { change.Finished = t.header.Time })
+		t.setErasureResult(*e, erasingResult)
 	}
 	t.endErasures()
 	return nil
@@ -177,12 +183,13 @@ func (e *erasure) report(state *State, node api.NodeID, result api.ErasureResult
 	}
 }
 
-// adoptErasures keeps the erasures in progress over a restore, also those that only the restored state has.
+// adoptErasures keeps the records and the erasures in progress over a restore, also those that only the restored state has.
 func (t *txn) adoptErasures(from *State) {
 	all := &t.state.erasures
 	if t.before.Cluster != from.Cluster {
 		*all = erasures{}
 	}
+	t.adoptRecords(from)
 	for _, e := range from.erasures.Open {
 		if _, isKnown := t.state.erasure(e.ID); !isKnown {
 			all.Open = append(slices.Clip(all.Open), e)
@@ -219,7 +226,10 @@ func (t *txn) endErasures() {
 		} else if t.state.Archive() != nil {
 			result += "; erased in the archive"
 		}
-		t.editChange(e.ID, func(change *Change) { change.Detail = result })
+		if e.Unknown {
+			result = "no such key was known; " + result
+		}
+		t.setErasureResult(e, result)
 		e.Key, e.Pending, e.Cut = "", nil, nil
 		all.Ended = append(slices.Clip(all.Ended[max(0, len(all.Ended)+1-api.ErasuresMax):]), e)
 	}

@@ -34,6 +34,7 @@ func (s *State) Erasures() api.ErasureList {
 func (s *State) showErasure(e erasure) api.Erasure {
 	shown := api.Erasure{
 		ID: e.ID, Key: e.Key, Slot: e.Slot, Since: time.UnixMilli(e.Since).UTC(), Found: e.Found, Pending: []api.ErasureNode{}, Removed: e.Removed,
+		Unknown: e.Unknown,
 	}
 	if shown.AwaitsArchive, shown.Remains = e.AwaitsArchive, e.Remains; e.Key != "" {
 		shown.Remains = s.remainsOf(e)

@@ -24,6 +24,8 @@ type Job struct {
 	Expected int64 `json:"expected,omitempty"`
 	// FailedBefore is how many keys had failed when it was resumed. They do not count against MaxFailures.
 	FailedBefore int64 `json:"failed_before,omitempty"`
+	// IsSelected says that the nodes have marked all keys of a job with a Restore. Listed is their number.
+	IsSelected bool `json:"selected,omitempty"`
 }
 
 // jobList has the jobs that the cluster remembers. A command changes only a copy.
@@ -53,7 +55,9 @@ func (t *txn) putJob(job Job) {
 // recordJob adds an entry to the history. Readers see it, so it has neither the job's request nor a key.
 func (t *txn) recordJob(verb string, job Job) {
 	change := t.addChange("job", "", api.ChangeDone)
-	change.Words = fmt.Sprintf("%s job %d", verb, job.ID)
+	if change.Words = fmt.Sprintf("%s job %d", verb, job.ID); job.Restore != nil {
+		change.Words += ", which restores keys"
+	}
 	if job.JobCounts != (api.JobCounts{}) {
 		change.Detail = fmt.Sprintf("%s; keys: %d succeeded, %d failed, %d remaining", job.Status, job.Succeeded, job.Failed, job.Remaining)
 	}
@@ -91,6 +95,11 @@ func (c CreateJob) apply(t *txn) *api.Problem {
 		ID: list.Newest, Status: api.JobRunning, Active: true, Request: &c.Request, Prefix: c.Prefix, Listed: c.Listed, First: c.First,
 		MaxFailures: api.JobMaxFailures, Actor: t.header.Actor, Created: t.state.Time(),
 	}}
+	if c.Restore != nil {
+		if problem := job.restore(&t.state, *c.Restore); problem != nil {
+			return problem
+		}
+	}
 	job.set(c.JobOptions)
 	verb := "start"
 	if c.Listed > 0 {
@@ -122,6 +131,9 @@ type JobProgress struct {
 	api.JobCounts
 	Detail  string `json:"detail,omitempty"`
 	Covered int64  `json:"covered,omitempty"` // in milliseconds; 0: as it was
+	// IsSelected and Listed are those of the job, once it has selected its keys.
+	IsSelected bool  `json:"selected,omitempty"`
+	Listed     int64 `json:"listed,omitempty"`
 	// Stopped says that no request is in progress. A job that still has the status running gets Status and PausedBy.
 	Stopped  bool          `json:"stopped,omitempty"`
 	Status   api.JobStatus `json:"status,omitempty"`
@@ -133,7 +145,9 @@ func (c JobProgress) apply(t *txn) *api.Problem {
 	if problem != nil || job.Token != c.Token || job.Run != c.Run || !job.Active {
 		return nil // the report is out of date
 	}
-	job.JobCounts = c.JobCounts
+	if job.JobCounts = c.JobCounts; c.IsSelected {
+		job.IsSelected, job.Listed = true, c.Listed
+	}
 	if c.Covered != 0 {
 		job.Covered = time.UnixMilli(c.Covered).UTC()
 	}

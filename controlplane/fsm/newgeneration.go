@@ -57,6 +57,9 @@ func (g GenerationStart) apply(t *txn, from *State) {
 	t.ownChanges = true
 	t.continueArchive(from)
 	t.adoptErasures(from)
+	if was.Cluster != from.Cluster || g.Members != nil { // the members that knew the last jobs are gone
+		t.skipJobs(from)
+	}
 	change := t.addChange(g.Kind, "", api.ChangePending)
 	change.Lossy = true
 	change.Detail = fmt.Sprintf("%s; %d slots wait for reports", g.Detail, next.recovering)

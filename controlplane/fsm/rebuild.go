@@ -42,6 +42,7 @@ func (c Rebuild) apply(t *txn) *api.Problem {
 	t.takeLimits(from)
 	t.retireArchive(next.Archive(), false)
 	next.archives.Current = nil
+	t.inherit(from)
 	next.continueHistory(from)
 	t.ownChanges = true
 	t.endErasures()

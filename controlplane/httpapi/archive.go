@@ -61,7 +61,7 @@ func (g *archiveRoutes) exchange(state *fsm.State, id api.NodeID, beat api.Beat)
 		return nil
 	}
 	if report := beat.Archive; report != nil {
-		limitArchiveTexts(&report.KeyID, &report.Archive, &report.Problem, &report.ArchiverProblem)
+		limitArchiveTexts(&report.KeyID, &report.Archive, &report.Problem, &report.ArchiverProblem, &report.NewestKeyID, &report.Lifecycle)
 		if report.Drill != nil {
 			limitArchiveTexts(&report.Drill.Problem)
 		}

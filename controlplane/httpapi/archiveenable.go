@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/internal/archivewatch"
 	"github.com/stead-io/stead/internal/archiveprobe"
 )
 
@@ -25,7 +26,7 @@ const (
 	archiveEndSlack = 10 * time.Second
 )
 
-// archiveSettingRoutes enable and disable the archive, and drop former ones.
+// archiveSettingRoutes enable, check and disable the archive, and drop former ones.
 type archiveSettingRoutes struct {
 	replica  Replica
 	commands *commandWriter
@@ -37,6 +38,7 @@ func (g *archiveSettingRoutes) routes() []route {
 		{"POST", archivePrefix + "enable", onLeader, g.enable},
 		{"POST", archivePrefix + "disable", onLeader, g.disable},
 		{"POST", archivePrefix + "drop", onLeader, g.drop},
+		{"POST", archivePrefix + "check", onLeader, g.check},
 	}
 }
 
@@ -63,7 +65,7 @@ func (g *archiveSettingRoutes) enable(w http.ResponseWriter, r *http.Request) er
 		return err
 	}
 	return respondWithProgress(w, r, func(func(api.KeyProgress)) (any, error) {
-		survey, err := archiveprobe.Probe(ctx, nodes, up, plan.Settings.ArchiveLocation, plan.Settings.KeyID)
+		survey, err := archiveprobe.Probe(ctx, nodes, up, plan.Settings)
 		if err != nil {
 			return nil, err
 		}
@@ -71,7 +73,9 @@ func (g *archiveSettingRoutes) enable(w http.ResponseWriter, r *http.Request) er
 			return nil, problem
 		}
 		result, err := g.commands.proposer.Propose(ctx, originOf(r), plan.EnableArchive)
-		enabled := api.ArchiveEnabled{ArchiveSettings: plan.Settings, Change: result.Change, New: plan.Settings.ID != plan.Replaces, Notes: plan.notes}
+		enabled := api.ArchiveEnabled{
+			ArchiveSettings: plan.Settings, Change: result.Change, New: plan.Settings.ID != plan.Replaces, Notes: plan.notes, Remains: survey.Remains,
+		}
 		if current := g.replica.State().Archive(); result.Replayed && current != nil {
 			enabled.ArchiveSettings = current.ArchiveSettings
 		}
@@ -105,7 +109,7 @@ func planArchive(state *fsm.State, asked api.ArchiveEnable) (*archivePlan, *api.
 	last := api.ArchiveSettings{ID: random.Hex(8), Keep: api.Duration(api.ArchiveKeepDefault), Every: api.Duration(api.ArchiveEveryDefault)}
 	for _, former := range state.FormerArchives() {
 		if former.URL == url {
-			last.ArchiveLocation, last.Parent = former.ArchiveLocation, former.ID
+			last.ArchiveLocation, last.Parent, last.Keep, last.Every = former.ArchiveLocation, former.ID, former.Keep, former.Every
 		}
 	}
 	current := state.Archive()
@@ -119,7 +123,7 @@ func planArchive(state *fsm.State, asked api.ArchiveEnable) (*archivePlan, *api.
 	*next = last
 	next.URL, next.Endpoint, next.Region = url, cmp.Or(asked.Endpoint, last.Endpoint), cmp.Or(asked.Region, last.Region)
 	next.Keep, next.Every, next.Parent = cmp.Or(asked.Keep, last.Keep), cmp.Or(asked.Every, last.Every), cmp.Or(asked.Parent, last.Parent)
-	if problem := next.Validate(); problem != nil {
+	if problem := cmp.Or(next.Validate(), plan.rotate(asked.KeyID)); problem != nil {
 		return nil, problem
 	}
 	if next.ID == plan.Replaces && next.Parent != last.Parent {
@@ -130,6 +134,20 @@ func planArchive(state *fsm.State, asked api.ArchiveEnable) (*archivePlan, *api.
 			WithNext("to confirm that, set shorten")
 	}
 	return plan, nil
+}
+
+// rotate gives the current archive another key, unless it has that one, or the ID is empty.
+func (p *archivePlan) rotate(keyID string) *api.Problem {
+	switch next := &p.Settings; {
+	case keyID == "" || keyID == next.KeyID:
+	case next.ID != p.Replaces:
+		return api.NewProblem(api.CodeInvalid, "only the current archive can get another key").InField("key_id")
+	case next.OldKeyID != "":
+		return api.NewProblem(api.CodeConflict, "the rotation to key %s has not ended", next.KeyID).WithNext("stead archive rotate %s", next.KeyID)
+	default:
+		next.KeyID, next.OldKeyID = keyID, next.KeyID
+	}
+	return nil
 }
 
 // complete adds what the nodes have found. before and after are the states before and after their probe.
@@ -153,15 +171,24 @@ func (p *archivePlan) complete(before, after *fsm.State, survey archiveprobe.Res
 		if found[next.Parent].Catalog == 0 { // it is gone, or has another key
 			next.Parent = ""
 		}
-		for id := next.Parent; found[id].Catalog > 0 && len(p.Ancestors) < len(found); id = found[id].Settings.Parent {
-			ancestor := found[id].Settings
-			ancestor.ID, ancestor.ArchiveLocation = id, next.ArchiveLocation
-			p.Ancestors = slices.Insert(p.Ancestors, 0, ancestor)
+		for _, other := range survey.Archives {
+			if other.Catalog > 0 && next.Parent != "" && rootOf(other.ID, found) == rootOf(next.Parent, found) {
+				other.Settings.ID, other.Settings.ArchiveLocation = other.ID, next.ArchiveLocation
+				p.Ancestors = append(p.Ancestors, other.Settings)
+			}
 		}
 	}
-	next.KeyID, p.Versioned = survey.KeyID, survey.Versioned != nil && *survey.Versioned
+	next.KeyID, p.Versioned = cmp.Or(next.KeyID, survey.KeyID), survey.Versioned != nil && *survey.Versioned
 	p.describe(after, survey)
 	return next.Validate()
+}
+
+// rootOf returns the first archive from which one descends. Archives with the same root have the same tenants.
+func rootOf(id string, found map[string]archiveprobe.Found) string {
+	for range found { // a loop of parents ends too
+		id = cmp.Or(found[id].Settings.Parent, id)
+	}
+	return id
 }
 
 func (p *archivePlan) note(format string, args ...any) {
@@ -172,8 +199,12 @@ func (p *archivePlan) note(format string, args ...any) {
 func (p *archivePlan) describe(state *fsm.State, survey archiveprobe.Response) {
 	if p.Versioned {
 		p.note("the bucket keeps versions of deleted objects: expired and erased data stays until a lifecycle rule removes them")
-	} else if survey.Versioned == nil {
-		p.note("the bucket does not say whether it keeps versions of deleted objects; if it does, expired and erased data stays in them")
+	} else if survey.Remains != "" {
+		p.note("%s; erasures end with exit code 3", survey.Remains)
+	}
+	if survey.Lifecycle != "" {
+		finding := archivewatch.Lifecycle(survey.Lifecycle)
+		p.note("warning: %s (%s)", finding.What, finding.Do)
 	}
 	others := slices.DeleteFunc(slices.Clone(survey.Archives), func(f archiveprobe.Found) bool { return f.ID == p.Settings.ID })
 	for _, other := range others[max(0, len(others)-archiveNotesMax):] {
@@ -209,7 +240,11 @@ func (g *archiveSettingRoutes) drop(w http.ResponseWriter, r *http.Request) erro
 	if stored, problem := state.StoredResult(originOf(r)); problem != nil {
 		return problem
 	} else if stored != nil {
-		return writeJSON(w, http.StatusOK, api.ArchiveDropped{ID: asked.ID, Change: stored.Change})
+		dropped := api.ArchiveDropped{ID: asked.ID, Change: stored.Change}
+		if _, problem := state.FormerArchive(asked.ID); problem == nil {
+			dropped.Remains = "the bucket may keep the deleted objects"
+		}
+		return writeJSON(w, http.StatusOK, dropped)
 	}
 	former, problem := state.FormerArchive(asked.ID)
 	if problem = cmp.Or(problem, state.CheckBase(originOf(r).BaseChange)); problem != nil {
@@ -221,7 +256,9 @@ func (g *archiveSettingRoutes) drop(w http.ResponseWriter, r *http.Request) erro
 			if dropped, err = g.deleteObjects(r, state, former); err != nil {
 				return nil, err
 			}
-			command.Result = fmt.Sprintf("deleted %d objects with %d bytes", dropped.Objects, dropped.Bytes)
+			if command.Result = fmt.Sprintf("deleted %d objects with %d bytes", dropped.Objects, dropped.Bytes); dropped.Remains != "" {
+				command.Result, command.Stays = command.Result+"; "+dropped.Remains, state.Level >= api.RecoveryLevel
+			}
 		}
 		origin := originOf(r)
 		origin.BaseChange = 0 // it was checked before the deletion
@@ -245,7 +282,7 @@ func (g *archiveSettingRoutes) deleteObjects(r *http.Request, state *fsm.State, 
 		return api.ArchiveDropped{}, err
 	}
 	if current := state.Archive(); current != nil { // an idle cluster does not notice that its bucket was emptied
-		survey, err := archiveprobe.Probe(ctx, nodes, up, current.ArchiveLocation, current.KeyID)
+		survey, err := archiveprobe.Probe(ctx, nodes, up, current.ArchiveSettings)
 		if err != nil {
 			return api.ArchiveDropped{}, err
 		}

@@ -29,6 +29,7 @@ func (g *erasureRoutes) routes() []route {
 	return []route{
 		{"POST", keyErasePath, onLeader, g.eraseKey},
 		{"GET", "/v1/keys/erasures", onLeaderOrStale, g.listErasures},
+		{"GET", "/v1/keys/erased", onLeader, g.listErased},
 		{"GET", "/v1/keys/erasures/{id}", onLeader, g.showErasure},
 		{"POST", "/v1/nodes/{id}/erasures", onLeader, g.reportErasures},
 	}
@@ -102,6 +103,23 @@ func (g *erasureRoutes) listErasures(w http.ResponseWriter, r *http.Request) err
 	}
 	if !seesKeys(r) {
 		list = list.WithoutKeys()
+	}
+	return writeJSON(w, http.StatusOK, list)
+}
+
+// listErased answers GET /v1/keys/erased.
+func (g *erasureRoutes) listErased(w http.ResponseWriter, r *http.Request) error {
+	var slot *api.Slot
+	if query := r.URL.Query(); query.Has("slot") {
+		number, err := strconv.ParseUint(query.Get("slot"), 10, 16)
+		if err != nil {
+			return api.NewProblem(api.CodeInvalid, "%q is not the number of a slot", api.Truncate(query.Get("slot"))).InField("slot")
+		}
+		slot = new(api.Slot(number))
+	}
+	list := api.ErasedKeys{Keys: g.replica.State().ErasedKeys(slot)}
+	for i := 0; i < len(list.Keys) && !seesKeys(r); i++ {
+		list.Keys[i].Key = ""
 	}
 	return writeJSON(w, http.StatusOK, list)
 }

@@ -87,7 +87,7 @@ func (g *historyRoutes) listChanges(w http.ResponseWriter, r *http.Request) erro
 
 func (g *historyRoutes) changes(before api.ChangeID, limit int, seesKeys bool) api.ChangeList {
 	state := g.replica.State()
-	changes, more := state.Changes(before, limit)
+	changes, more := state.History(before, limit)
 	list := api.ChangeList{Changes: []api.Change{}, Oldest: state.OldestChange()}
 	for _, change := range changes {
 		list.Changes = append(list.Changes, g.show(change, seesKeys))
@@ -104,8 +104,11 @@ func (g *historyRoutes) showChange(w http.ResponseWriter, r *http.Request) error
 	if problem != nil {
 		return problem
 	}
-	change, problem := g.replica.State().Change(id)
-	if problem != nil {
+	state := g.replica.State()
+	change, problem := state.Change(id)
+	if older, _ := state.History(id+1, 1); len(older) == 1 && older[0].ID == id {
+		change = older[0]
+	} else if problem != nil {
 		return problem
 	}
 	shown := g.show(change, seesKeys(r))

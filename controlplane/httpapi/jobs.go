@@ -29,6 +29,7 @@ func (g *jobRoutes) routes() []route {
 		{"POST", "/v1/jobs", onLeader, g.create},
 		{"GET", "/v1/jobs", onLeaderOrStale, g.list},
 		{"GET", "/v1/jobs/{id}", onLeaderOrStale, g.get},
+		{"POST", archivePrefix + "job-plan", onLeader, g.planRestore},
 		{"POST", "/v1/jobs/{id}/keys", onLeader, g.addKeys},
 		{"GET", "/v1/jobs/{id}/failures", onLeaderOrStale, g.listFailures},
 	}
@@ -66,6 +67,9 @@ func (g *jobRoutes) create(w http.ResponseWriter, r *http.Request) error {
 
 // check refuses a job that would fail for every key.
 func (g *jobRoutes) check(r *http.Request, job api.NewJob) *api.Problem {
+	if job.Restore != nil {
+		return checkPast(job.Restore.At)
+	}
 	state := g.replica.State()
 	for _, key := range []string{"key1", "key2"} { // the request may have one of them by chance
 		if _, problem := jobcall.RequestFor(state.Settings, job.Request, []byte(key)); problem != nil {
@@ -134,7 +138,7 @@ func (g *jobRoutes) jobOf(r *http.Request) (fsm.Job, *api.Problem) {
 
 func shownJob(r *http.Request, job fsm.Job) api.Job {
 	if !seesKeys(r) {
-		job.Request, job.Prefix = nil, ""
+		job.Request, job.Restore, job.Prefix = nil, nil, ""
 	}
 	return job.Job
 }

@@ -17,6 +17,7 @@ type nodeRoutes struct {
 	commands *commandWriter
 	informed *informedNodes
 	archive  *archiveRoutes
+	clocks   nodeClocks
 }
 
 func (g *nodeRoutes) routes() []route {
@@ -125,6 +126,7 @@ func (g *nodeRoutes) show(node *fsm.Node, held map[uint16]int, seesKeys bool) ap
 	}
 	shown.Unhealthy = g.beats.Unhealthy(node, time.Now())
 	shown.Store, shown.DiskFull = g.beats.StoreOf(node), node.DiskFull
+	shown.ClockAhead = g.clocks.ahead(node.Registration.ID, time.Now())
 	shown.Moves = g.beats.MovesOf(node.Registration.ID, time.Now())
 	if files := g.beats.FilesOf(node.Registration.ID); files != nil {
 		shown.Files = &api.FileReport{Kinds: files.Kinds, Audit: files.Audit}
@@ -195,7 +197,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	if problem := g.beats.Beat(id, beat, time.Now()); problem != nil {
 		return problem
 	}
-	if beat.Leaving {
+	if g.clocks.record(id, beat.Time, time.Now()); beat.Leaving {
 		awaitState(r.Context(), g.replica, func(state *fsm.State) bool {
 			node := state.Node(id)
 			return node == nil || node.Status == api.NodeDown

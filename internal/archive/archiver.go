@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,14 +49,15 @@ type ArchiverConfig struct {
 	Logger *slog.Logger
 }
 
-// archiver merges the bundles of all nodes into runs, and runs with each other. It lets history expire, and erases keys.
+// archiver merges the bundles of all nodes into runs, and runs with each other. It lets history expire, erases keys, and rotates the key.
 //
 // One goroutine does the rounds, and only appends runs. Another one does all else, and is the only one that replaces runs.
 type archiver struct {
 	ArchiverConfig
-	term   uint64
-	clock  *steadyClock
-	erased map[api.ArchiveErasure]bool // those that are confirmed, but still in the order
+	term    uint64
+	clock   *steadyClock
+	erased  map[api.ArchiveErasure]bool // those that are confirmed, but still in the order
+	rotated map[string]bool             // the manifests of runs that are known to have only the new key
 
 	mu        sync.Mutex // held while the next catalog is made and committed
 	catalog   *Catalog
@@ -88,14 +90,15 @@ func beginTerm(ctx context.Context, config ArchiverConfig) (*archiver, error) {
 		config.Now = time.Now
 	}
 	now := config.Now().UTC()
-	c := &Catalog{Created: now, Clock: now, Lines: make([]lines, 1<<config.Cluster().Settings.SlotBits), keyHash: config.Archive.keyHash}
+	c := &Catalog{Created: now, Clock: now, Lines: make([]lines, 1<<config.Cluster().Settings.SlotBits), key: config.Archive.key}
 	if term.Catalog.Number > 0 {
 		if c, err = config.Archive.Catalog(ctx, term.Catalog.Name); err != nil {
 			return nil, fmt.Errorf("cannot read the catalog: %w", err)
 		}
 	}
 	return &archiver{
-		ArchiverConfig: config, term: term.Term, catalog: c, clock: newSteadyClock(c.Clock, config.Now), erased: make(map[api.ArchiveErasure]bool),
+		ArchiverConfig: config, term: term.Term, catalog: c, clock: newSteadyClock(c.Clock, config.Now),
+		erased: make(map[api.ArchiveErasure]bool), rotated: make(map[string]bool),
 	}, nil
 }
 
@@ -130,7 +133,7 @@ func (a *archiver) maintain(ctx context.Context) error {
 	for {
 		var failures []error
 		hasWorked := false
-		for _, task := range []func(context.Context) (bool, error){a.erase, a.merge, a.expire, a.sweepIfDue} {
+		for _, task := range []func(context.Context) (bool, error){a.erase, a.merge, a.rotate, a.expire, a.sweepIfDue} {
 			did, err := task(ctx)
 			if failures = append(failures, a.noteDamage(ctx, err)); did && err == nil {
 				hasWorked = true
@@ -164,6 +167,10 @@ func (a *archiver) commit(ctx context.Context, next *Catalog, erased []api.Archi
 		return errDeposed
 	}
 	next.Number, next.Settings, next.Cluster, next.Clock = a.catalog.Number+1, a.Order().ArchiveSettings, a.Cluster(), a.clock.read()
+	if uploaded := a.Order().Uploaded; !uploaded.Time.IsZero() { // it also replaces a time that was in the future
+		uploaded.Until = cmp.Or(uploaded.Until, next.Uploaded.Until)
+		next.Uploaded = uploaded
+	}
 	name := newCatalogName(next.Number, a.term).String()
 	commit := api.ArchiveCommit{
 		Archive: a.Archive.id, Term: a.term, Catalog: api.ArchiveCatalog{Number: next.Number, Name: name},

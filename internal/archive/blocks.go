@@ -120,15 +120,18 @@ func (a *Archive) getBlocks(ctx context.Context, f file, infos []blockInfo) (pla
 	if err != nil {
 		return nil, a.readError(f.Name, err)
 	}
-	s := newSealer(a.key, a.path(f.Name), f.Salt)
-	for _, info := range infos {
-		block, err := s.openBlock(info.offset, sealed[info.offset-from:][:info.size])
-		if err != nil && plain == nil {
-			return nil, err
-		} else if err != nil {
-			break
+	for _, key := range a.key.all() { // only the header says which key a file has
+		s := newSealer(key, a.path(f.Name), f.Salt)
+		for _, info := range infos {
+			var block []byte
+			if block, err = s.openBlock(info.offset, sealed[info.offset-from:][:info.size]); err != nil {
+				break
+			}
+			plain = append(plain, block)
 		}
-		plain = append(plain, block)
+		if plain != nil {
+			return plain, nil
+		}
 	}
-	return plain, nil
+	return nil, err
 }

@@ -102,11 +102,12 @@ type Chunk struct {
 
 // Bundle is what a node uploads at once, for any of its slots. Bundles may arrive in any order, and repeat each other.
 type Bundle struct {
-	Previous  string     `json:"previous,omitempty"` // Upload sets it
-	Begins    []Begin    `json:"begins,omitempty"`
-	Completes []Complete `json:"completes,omitempty"`
-	Segments  []Segment  `json:"-"`
-	Chunks    []Chunk    `json:"-"`
+	Previous  string              `json:"previous,omitempty"` // Upload sets it
+	Begins    []Begin             `json:"begins,omitempty"`
+	Completes []Complete          `json:"completes,omitempty"`
+	Uploaded  api.ArchiveUploaded `json:"uploaded,omitzero"` // from the node's last order
+	Segments  []Segment           `json:"-"`
+	Chunks    []Chunk             `json:"-"`
 }
 
 // IsEmpty reports whether the bundle has nothing.
@@ -132,6 +133,17 @@ func (b *Bundle) Size() int {
 func (b *Bundle) add(other *Bundle) {
 	b.Begins, b.Completes = append(b.Begins, other.Begins...), append(b.Completes, other.Completes...)
 	b.Segments, b.Chunks = append(b.Segments, other.Segments...), append(b.Chunks, other.Chunks...)
+	b.Uploaded = latestOf(b.Uploaded, other.Uploaded)
+}
+
+func latestOf(a, b api.ArchiveUploaded) api.ArchiveUploaded {
+	if b.Time.After(a.Time) {
+		a, b = b, a
+	}
+	if b.Until.After(a.Until) {
+		a.Until = b.Until
+	}
+	return a
 }
 
 func (a *Archive) getBundle(ctx context.Context, name string) (*Bundle, error) {

@@ -56,7 +56,10 @@ type Catalog struct {
 	Erasures map[string]erasure `json:"erasures,omitempty"` // by keyHash
 	Faults   map[string]fault   `json:"faults,omitempty"`   // by the name of the object
 
-	keyHash     func(api.Slot, []byte) string
+	Uploaded api.ArchiveUploaded `json:"uploaded,omitzero"` // the latest that is known
+	Rotated  string              `json:"rotated,omitempty"` // see api.ArchiveSummary
+
+	key         Key               // of the archive
 	erasedSlots map[api.Slot]bool // those with Erasures
 }
 
@@ -85,6 +88,16 @@ func (c *Catalog) Changed() (last time.Time) {
 	return last
 }
 
+// Lagging returns an error if nodes are known not to have uploaded their changes up to a moment, or all of them if that is zero.
+func (c *Catalog) Lagging(moment time.Time) error {
+	u := c.Uploaded
+	if u.Lagging == "" || !moment.IsZero() && !moment.After(u.Until) {
+		return nil
+	}
+	return fmt.Errorf("at %s, these nodes had long failed to upload: %s; their slots may lack all changes after %s",
+		formatTime(u.Time), u.Lagging, formatTime(cmp.Or(u.Until, c.Created)))
+}
+
 // clone returns a catalog whose lists and maps can be changed.
 func (c *Catalog) clone() *Catalog {
 	next := *c
@@ -98,10 +111,10 @@ func (c *Catalog) clone() *Catalog {
 
 // Catalog reads a catalog, or its copy.
 func (a *Archive) Catalog(ctx context.Context, name string) (*Catalog, error) {
-	c := &Catalog{keyHash: a.keyHash}
+	c := &Catalog{key: a.key}
 	err := a.getJSON(ctx, name, c)
 	if _, isUnusable := errors.AsType[*ObjectError](err); isUnusable {
-		if c = (&Catalog{keyHash: a.keyHash}); a.getJSON(ctx, name+copySuffix, c) == nil {
+		if c = (&Catalog{key: a.key}); a.getJSON(ctx, name+copySuffix, c) == nil {
 			c = c.clone()
 			c.Faults[name], err = fault{Since: c.Clock, Text: err.Error() + "; its copy was used", IsOwn: true}, nil
 		}
@@ -122,7 +135,14 @@ func (a *Archive) Newest(ctx context.Context) (*Catalog, error) {
 	if len(names) == 0 {
 		return nil, fmt.Errorf("%w: %s has no catalog", ErrNoCatalog, a.id)
 	}
-	return a.Catalog(ctx, names[len(names)-1].String())
+	c, err := a.Catalog(ctx, names[len(names)-1].String())
+	if err != nil || c.Settings.OldKeyID == "" || c.Rotated == c.Settings.KeyID {
+		return c, err
+	}
+	if _, has := a.key.Using(c.Settings.OldKeyID); !has { // its objects would seem damaged
+		return nil, &ObjectError{a.path(dirData), fmt.Errorf("%w: its rotation from key %s has not ended", ErrWrongKey, c.Settings.OldKeyID)}
+	}
+	return c, nil
 }
 
 // Snapshot reads the state of the control plane that a catalog names, or its copy, as `stead snapshot save` writes it.

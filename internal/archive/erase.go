@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -16,24 +15,33 @@ import (
 	"github.com/stead-io/stead/internal/archive/bucket"
 )
 
+// parentsMax is how many archives an erasure asks about a key.
+const parentsMax = 16
+
 // erasure says that a key's items up to a record are erased. It stays for a retention, because a bundle may arrive late.
 type erasure struct {
 	Line LineID    `json:"line"`
 	Seq  uint64    `json:"seq"`
 	Time time.Time `json:"time"`
 	Slot api.Slot  `json:"slot"`
+	// IsUnknown says that neither the archive nor its parents have had the key.
+	IsUnknown bool `json:"unknown,omitempty"`
 }
 
 // keyHash identifies a key without naming it.
-func (a *Archive) keyHash(slot api.Slot, key []byte) string {
-	return hex.EncodeToString(a.key.derive(keyPrefix(slot, key), "erasure", 16))
+func (k Key) keyHash(slot api.Slot, key []byte) string {
+	return hex.EncodeToString(k.derive(keyPrefix(slot, key), "erasure", 16))
 }
 
 func (c *Catalog) erasureOf(slot api.Slot, key []byte) (e erasure, exists bool) {
 	if !c.erasedSlots[slot] {
 		return e, false
 	}
-	e, exists = c.Erasures[c.keyHash(slot, key)]
+	for _, hasher := range c.key.all() {
+		if found, is := c.Erasures[hasher.keyHash(slot, key)]; is && (!exists || (Point{e.Line, e.Seq}).Before(Point{found.Line, found.Seq})) {
+			e, exists = found, true
+		}
+	}
 	return e, exists
 }
 
@@ -70,7 +78,8 @@ func (a *archiver) erase(ctx context.Context) (did bool, err error) {
 		return false, err
 	}
 	for _, r := range a.current().Runs {
-		if err := a.eraseIn(ctx, r, tasks); err != nil {
+		c := a.current()
+		if _, err := a.rewrite(ctx, r, false, func(one []table) (bool, error) { return c.hasErased(ctx, one, tasks) }); err != nil {
 			return false, err
 		}
 	}
@@ -78,13 +87,10 @@ func (a *archiver) erase(ctx context.Context) (did bool, err error) {
 		return false, err
 	}
 	var erased []api.ArchiveErased
-	versions := ""
-	if keeps, _ := bucket.KeepsVersions(ctx, a.Archive.bucket); keeps { // it may have begun after the archive was enabled
-		versions = api.ArchiveKeepsVersions
-	}
+	inBucket := bucket.Remains(ctx, a.Archive.bucket)
 	for _, task := range tasks {
-		remains := cmp.Or(a.current().remainsOf(task), versions)
-		erased = append(erased, api.ArchiveErased{ID: task.ID, Position: task.Position, Remains: remains})
+		remains := cmp.Or(a.current().remainsOf(task), inBucket)
+		erased = append(erased, api.ArchiveErased{ID: task.ID, Position: task.Position, Remains: remains, Found: !task.mark.IsUnknown})
 	}
 	if err := a.update(ctx, func(*Catalog) {}, erased...); err != nil {
 		return false, err
@@ -121,7 +127,44 @@ func (a *archiver) dueErasures(ctx context.Context) (tasks []erasing, err error)
 		}
 		tasks = append(tasks, task)
 	}
-	return tasks, nil
+	return tasks, a.findUnknown(ctx, reader, tasks)
+}
+
+// findUnknown marks the tasks whose keys neither the archive nor its parents have had. A parent that is gone or unusable has none.
+func (a *archiver) findUnknown(ctx context.Context, r *Reader, tasks []erasing) error {
+	isAsked := make(map[string]bool)
+	for i := range tasks {
+		tasks[i].mark.IsUnknown, isAsked[string(tasks[i].key)] = true, true
+	}
+	for age := 0; age < parentsMax && len(isAsked) > 0; age++ {
+		for i, task := range tasks {
+			knows, err := r.mayHaveHad(ctx, task.Slot, task.key)
+			if err != nil && age == 0 {
+				return err
+			} else if knows {
+				tasks[i].mark.IsUnknown = false
+				delete(isAsked, string(task.key))
+			}
+		}
+		parent := r.catalog.Settings.Parent
+		if parent == "" || len(isAsked) == 0 {
+			break
+		}
+		wants := func(_ api.Slot, key []byte) bool { return isAsked[string(key)] }
+		var err error
+		if r, err = Open(a.Archive.bucket, a.Archive.key, parent).Read(ctx, ReadOptions{Wants: wants}); err != nil {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+func (r *Reader) mayHaveHad(ctx context.Context, slot api.Slot, key []byte) (bool, error) {
+	earlier, wasErased := r.catalog.erasureOf(slot, key)
+	if wasErased && !earlier.IsUnknown || slices.ContainsFunc(r.lines(slot), func(l Line) bool { return l.Whole }) {
+		return true, nil
+	}
+	return r.Knows(ctx, slot, key)
 }
 
 // pointOf returns the point of a position. isDue is false until the archive has come so far, or has a later line.
@@ -158,14 +201,12 @@ func (a *archiver) markErased(ctx context.Context, tasks []erasing) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	next := a.catalog.clone()
-	waiting, err := a.Archive.waiting(ctx, next)
-	if _, isUnusable := errors.AsType[*ObjectError](err); isUnusable {
-		waiting = new(Bundle)
-	} else if err != nil {
+	waiting, err := a.Archive.usableWaiting(ctx, next)
+	if err != nil {
 		return err
 	}
 	for _, task := range tasks {
-		if hash := next.keyHash(task.Slot, task.key); !next.isErased(place{slot: task.Slot, key: task.key, line: task.mark.Line, seq: task.mark.Seq}) {
+		if hash := next.key.keyHash(task.Slot, task.key); !next.isErased(place{slot: task.Slot, key: task.key, line: task.mark.Line, seq: task.mark.Seq}) {
 			next.Erasures[hash] = task.mark
 			next.indexErasures()
 		}
@@ -178,44 +219,8 @@ func (a *archiver) markErased(ctx context.Context, tasks []erasing) error {
 	return a.commit(ctx, next, nil)
 }
 
-// eraseIn writes the files of a run again that have erased items.
-func (a *archiver) eraseIn(ctx context.Context, r run, tasks []erasing) error {
-	c := a.current()
-	if c.hasFault(r.Manifest) {
-		return nil
-	}
-	tables, err := a.Archive.tables(ctx, []run{r})
-	if err != nil {
-		return err
-	}
-	w, hasChanged := &tableWriter{archive: a.Archive, term: a.term}, false
-	for _, f := range tables[0].files {
-		one := []table{{a.Archive, []file{f}}}
-		has, err := c.hasErased(ctx, one, tasks)
-		if err == nil && has {
-			hasChanged, err = true, copyItems(ctx, w, c, one)
-		}
-		if err = errors.Join(err, w.endFile(ctx)); err != nil {
-			return err
-		} else if !has {
-			w.files = append(w.files, f)
-		}
-	}
-	if !hasChanged {
-		return nil
-	}
-	runs, err := w.finish(ctx, r)
-	if err != nil {
-		return err
-	}
-	return a.update(ctx, func(next *Catalog) { next.replaceRuns([]run{r}, runs, a.clock.read()) })
-}
-
 // hasErased reports whether a table with one file has erased items. Those of a key come first in each section.
 func (c *Catalog) hasErased(ctx context.Context, one []table, tasks []erasing) (bool, error) {
-	if c.hasFault(one[0].files[0].Name) {
-		return false, nil
-	}
 	s := scanner{tables: one, cache: new(blockCache)}
 	for _, task := range tasks {
 		prefix := keyPrefix(task.Slot, task.key)

@@ -48,6 +48,15 @@ func (a *Archive) waiting(ctx context.Context, c *Catalog) (*Bundle, error) {
 	return a.getBundle(ctx, c.Waiting)
 }
 
+// usableWaiting is waiting for a caller that replaces the object. Replicas upload again what an unusable one had.
+func (a *Archive) usableWaiting(ctx context.Context, c *Catalog) (*Bundle, error) {
+	waiting, err := a.waiting(ctx, c)
+	if isObjectError(err) {
+		return new(Bundle), nil
+	}
+	return waiting, err
+}
+
 // readBatch reads the first of some bundles, and returns the others.
 func (a *Archive) readBatch(ctx context.Context, objects []bucket.Object) (b batch, rest []bucket.Object, err error) {
 	b.unusable = make(map[string]*ObjectError)

@@ -28,6 +28,7 @@ func (in *intake) take(all *Bundle) {
 		}
 	}
 	slices.SortFunc(in.items, compareItems)
+	in.catalog.Uploaded = latestOf(in.catalog.Uploaded, all.Uploaded)
 }
 
 func (b *Bundle) bySlot() map[api.Slot]*Bundle {

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -11,8 +12,11 @@ import (
 	"github.com/stead-io/stead/api/textfile"
 )
 
-// keyFileSizeMax is how many bytes of a key file are read.
-const keyFileSizeMax = 4 << 10
+// Limits of a key file.
+const (
+	keysMax        = 32
+	keyFileSizeMax = 16 << 10 // bytes that are read
+)
 
 // CreateKey writes a new key to a file that only its owner can read. If the file exists, the error wraps fs.ErrExist.
 func CreateKey(path string) (Key, error) {
@@ -29,7 +33,45 @@ func CreateKey(path string) (Key, error) {
 	return key, nil
 }
 
-// LoadKey reads a file with the text of a key, as any editor may have saved it.
+// AddKey appends a new key to a file that has some. The file keeps its owner and its permissions.
+func AddKey(path string) (Key, error) {
+	present, err := LoadKey(path)
+	if err != nil {
+		return Key{}, err
+	}
+	raw, err := os.ReadFile(path)
+	switch {
+	case err == nil && len(present.all()) >= keysMax:
+		err = fmt.Errorf("it has %d keys; remove the first ones, if no archive needs them", keysMax)
+	case err == nil && !bytes.Contains(raw, []byte(keyMark)):
+		err = errors.New("it is not in UTF-8")
+	}
+	key := NewKey()
+	if err == nil {
+		err = appendLine(path, raw, key.Text())
+	}
+	if err != nil {
+		return Key{}, fmt.Errorf("cannot add a key to %s: %w", path, err)
+	}
+	return key, nil
+}
+
+// appendLine leaves the file with its former content after an error.
+func appendLine(path string, content []byte, line string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	if !bytes.HasSuffix(content, []byte("\n")) {
+		line = "\n" + line
+	}
+	if _, err = file.WriteString(line + "\n"); err != nil {
+		_ = file.Truncate(int64(len(content))) // the error is that of the write
+	}
+	return errors.Join(err, file.Sync(), file.Close())
+}
+
+// LoadKey reads a file with the texts of keys, as any editor may have saved it. It returns the last one.
 func LoadKey(path string) (Key, error) {
 	file, err := os.Open(path)
 	if err != nil {

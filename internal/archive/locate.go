@@ -134,8 +134,29 @@ func (f *Found) addUnmerged(ctx context.Context, a *Archive, all []Found) error 
 
 // isSuperseded reports whether a complete archive descends from this one, which has had no change since.
 func (f Found) isSuperseded(all []Found) bool {
+	if errors.Is(f.Err, ErrWrongKey) { // its key was removed from the file after a rotation
+		return slices.ContainsFunc(all, func(child Found) bool { return child.isComplete() && child.Catalog.Settings.Parent == f.ID })
+	}
 	return f.Catalog != nil && slices.ContainsFunc(all, func(child Found) bool {
 		isLater := child.created().After(f.created()) && child.created().After(f.Catalog.Changed())
 		return isLater && child.Catalog.Settings.Parent == f.ID && (child.isComplete() || child.isSuperseded(all))
 	})
+}
+
+// Successors returns the archives in which the history of this one goes on, the oldest first. c is its catalog.
+func (a *Archive) Successors(ctx context.Context, c *Catalog) (later []*Successor, err error) {
+	all, err := List(ctx, a.bucket, a.key)
+	continues := map[string]bool{a.id: true}
+	for _, f := range all {
+		if f.Catalog != nil && continues[f.Catalog.Settings.Parent] && f.created().Add(switchSlack).After(c.Changed()) {
+			later, continues[f.ID] = append(later, &Successor{Open(a.bucket, a.key, f.ID), f.Catalog}), true
+		}
+	}
+	return later, err
+}
+
+// Successor is an archive with its newest catalog.
+type Successor struct {
+	*Archive
+	Newest *Catalog
 }

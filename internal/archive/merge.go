@@ -64,6 +64,42 @@ func (c *Catalog) dueMerge(now time.Time) []run {
 	return nil
 }
 
+// rewrite writes those files of a run again for which isDue returns true. It gets a table with that one file. The run gets a new manifest
+// if there is such a file, or with isForced. What the catalog knows to be unusable stays.
+func (a *archiver) rewrite(ctx context.Context, r run, isForced bool, isDue func([]table) (bool, error)) (did bool, err error) {
+	c := a.current()
+	if c.hasFault(r.Manifest) {
+		return false, nil
+	}
+	tables, err := a.Archive.tables(ctx, []run{r})
+	if err != nil {
+		return false, err
+	}
+	w, did := &tableWriter{archive: a.Archive, term: a.term}, isForced
+	for _, f := range tables[0].files {
+		one, is := []table{{a.Archive, []file{f}}}, false
+		if !c.hasFault(f.Name) {
+			is, err = isDue(one)
+		}
+		if err == nil && is {
+			did, err = true, copyItems(ctx, w, c, one)
+		}
+		if err = errors.Join(err, w.endFile(ctx)); err != nil {
+			return false, err
+		} else if !is {
+			w.files = append(w.files, f)
+		}
+	}
+	if !did {
+		return false, nil
+	}
+	runs, err := w.finish(ctx, r)
+	if err != nil {
+		return false, err
+	}
+	return true, a.update(ctx, func(next *Catalog) { next.replaceRuns([]run{r}, runs, a.clock.read()) })
+}
+
 // copyItems writes the items of tables that a catalog still needs.
 func copyItems(ctx context.Context, w *tableWriter, c *Catalog, tables []table) error {
 	for it, err := range (scanner{tables: tables, cache: new(blockCache)}).scan(ctx, span{}) {

@@ -25,21 +25,30 @@ func (k Key) RestoreID(key []byte, seed string) string {
 // IsRestoreID reports whether RestoreID has made an id for a key.
 func (k Key) IsRestoreID(key []byte, id string) bool {
 	rest, hasPrefix := strings.CutPrefix(id, restorePrefix)
-	return hasPrefix && len(rest) == 4*restorePartSize && id == k.signRestore(key, rest[:2*restorePartSize])
+	return hasPrefix && len(rest) == 4*restorePartSize &&
+		slices.ContainsFunc(k.all(), func(signer Key) bool { return id == signer.signRestore(key, rest[:2*restorePartSize]) })
 }
 
 func (k Key) signRestore(key []byte, nonce string) string {
 	return restorePrefix + nonce + hex.EncodeToString(k.derive(append([]byte(nonce), key...), "restore", restorePartSize))
 }
 
-// Knows reports whether the archive has an image or a record of a key.
+// Knows reports whether the archive has an image or a record of a key. A deletion does not count: a key that never existed gets one too.
 func (r *Reader) Knows(ctx context.Context, slot api.Slot, key []byte) (bool, error) {
 	for _, l := range r.lines(slot) {
-		for _, err := range r.envelopes(ctx, slot, key, l.ID) {
-			return err == nil, err
+		for e, err := range r.envelopes(ctx, slot, key, l.ID) {
+			if err != nil || !e.deletes && !e.continues && !e.isAbsent {
+				return err == nil, err
+			}
 		}
 	}
 	return false, nil
+}
+
+// Precedes reports whether a point is before a position in the slot's log.
+func (r *Reader) Precedes(slot api.Slot, at Point, position api.LogPosition) bool {
+	l := r.lines(slot).find(at.Line)
+	return l != nil && l.ID.Epoch <= position.Epoch && (max(l.ID.Epoch, l.End.Epoch) < position.Epoch || at.Seq < position.Seq)
 }
 
 // ErasedAt returns when a key was erased, or zero.

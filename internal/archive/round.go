@@ -32,7 +32,8 @@ func (a *archiver) roundIfDue() func(context.Context) error {
 		if len(order.Archiver.Erasures) > 0 || c.isStarting() {
 			interval = 2 * time.Duration(order.Every)
 		}
-		hasNews := order.Archiver.Uploads != uploads || order.Archiver.Revision != c.Revision || order.ArchiveSettings != c.Settings
+		hasNews := order.Archiver.Uploads != uploads || order.Archiver.Revision != c.Revision || order.ArchiveSettings != c.Settings ||
+			!order.Uploaded.Time.IsZero() && order.Uploaded.Lagging != c.Uploaded.Lagging
 		if !last.IsZero() && (!hasNews && !c.isSilentlyStalled() || time.Since(last) < interval) {
 			return nil
 		}

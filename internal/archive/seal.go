@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -103,11 +104,13 @@ func sealerOf(key Key, name string, object []byte) (sealer, error) {
 	case object[idAt-1] != objectFormat:
 		return refuse(ErrNewer)
 	}
-	s := newSealer(key, name, object[headerSize-4-saltSize:][:saltSize])
-	switch own := s.header(key); {
-	case !bytes.HasPrefix(object, own[:idAt+keyIDSize]):
-		return refuse(fmt.Errorf("%w: %x, not %s", ErrWrongKey, object[idAt:][:keyIDSize], key.ID()))
-	case !bytes.HasPrefix(object, own):
+	id := hex.EncodeToString(object[idAt:][:keyIDSize])
+	used, has := key.Using(id)
+	if !has {
+		return refuse(fmt.Errorf("%w: %s, not %s", ErrWrongKey, id, key.ID()))
+	}
+	s := newSealer(used, name, object[headerSize-4-saltSize:][:saltSize])
+	if !bytes.HasPrefix(object, s.header(used)) {
 		return refuse(ErrForeign)
 	}
 	return s, nil

@@ -13,7 +13,7 @@ const stalledRounds = 2
 
 // Summary describes the catalog.
 func (c *Catalog) Summary(now time.Time) api.ArchiveSummary {
-	s := api.ArchiveSummary{Time: now, Since: c.Horizon, Faults: c.faults()}
+	s := api.ArchiveSummary{Time: now, Since: c.Horizon, Faults: c.faults(), Rotated: c.Rotated}
 	for _, r := range slices.Concat(c.Runs, c.Retired) {
 		s.Bytes, s.Objects = s.Bytes+r.Bytes, s.Objects+r.Files+1
 	}

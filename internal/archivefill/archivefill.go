@@ -23,7 +23,7 @@ type Request struct {
 	api.ArchiveLocation
 	ID string    `json:"id,omitempty"` // empty: the archive that continues all others at the location
 	At time.Time `json:"at,omitzero"`  // zero: the last state
-	// IsBrief asks for a survey that only shows whether the node can read the archive and serve its state.
+	// IsBrief asks for a survey that only shows whether the node can read the archive and serve its state, and has Uploads.
 	IsBrief bool       `json:"brief,omitempty"`
 	Slots   []api.Slot `json:"slots,omitempty"` // to fill, in ascending order
 }
@@ -38,6 +38,12 @@ type Survey struct {
 	Empty    int                 `json:"empty,omitempty"`    // how many slots cannot be filled at all
 	// Faults name objects that were found damaged, missing or foreign. Losses says whether any data is lost with them.
 	Faults []string `json:"faults,omitempty"`
+	// Until is the time up to which every slot is known to have its changes. It is zero if the archive does not say.
+	Until time.Time `json:"until,omitzero"`
+	// Later has the snapshots of the archives that continue this one. They know of later erasures.
+	Later [][]byte `json:"later,omitempty"`
+	// Uploads names the last objects of the archive and of those. Other names in a later survey show that their cluster lives.
+	Uploads []string `json:"uploads,omitempty"`
 }
 
 // Loss is something that a rebuilt cluster lacks.
@@ -62,4 +68,6 @@ type Filled struct {
 	Keys    int64     `json:"keys"`
 	Changed time.Time `json:"changed,omitzero"` // the time of the last change that it has
 	Losses  []Loss    `json:"losses,omitempty"`
+	Erased  int64     `json:"erased,omitempty"` // keys that were left out, because they were erased since
+	Source  string    `json:"source,omitempty"` // the command's digest of Survey.Uploads
 }

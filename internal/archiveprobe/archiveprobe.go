@@ -1,4 +1,4 @@
-// Package archiveprobe has nodes try a bucket before it gets an archive, and has one of them delete a former archive.
+// Package archiveprobe has nodes try a bucket before it gets an archive, and has one of them check the archive or delete a former one.
 //
 // It owns the member's side, and the messages. It never opens a bucket: only nodes have the key and the credentials.
 //
@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,6 +26,7 @@ import (
 // Paths below api.NodeKeysPath.
 const (
 	ProbeName = "archive-probe" // takes a Request, and returns a Response
+	CheckName = "archive-check" // takes a Check, and returns Checked
 	DropName  = "archive-drop"  // takes a Drop, and returns Dropped
 )
 
@@ -58,7 +60,11 @@ type Request struct {
 
 // Response is the result of a step.
 type Response struct {
-	KeyID string `json:"key_id"`
+	KeyID  string   `json:"key_id"`            // the newest of the node's file
+	KeyIDs []string `json:"key_ids,omitempty"` // all of them
+	// Remains says why the bucket may keep what is deleted, and Lifecycle names a rule that removes objects.
+	Remains   string `json:"remains,omitempty"`
+	Lifecycle string `json:"lifecycle,omitempty"`
 	// Versioned says whether the bucket keeps what is deleted. It is nil if the bucket does not say.
 	Versioned *bool    `json:"versioned,omitempty"`
 	Archives  []Found  `json:"archives,omitempty"` // the oldest first
@@ -97,16 +103,19 @@ type probe struct {
 	location api.ArchiveLocation
 }
 
-// Probe proves that all nodes have one key, can use a bucket, and see the same one. keyID is the key that they must have, or empty.
+// Probe proves that all nodes have one key, can use a bucket, and see the same one. They must have the keys of the settings, if any.
 // The result is that of StepSurvey. Errors are *api.Problem.
-func Probe(ctx context.Context, client *slotclient.Client, nodes []ring.Node, location api.ArchiveLocation, keyID string) (Response, error) {
-	p := &probe{client: client, nodes: nodes, location: location}
+func Probe(ctx context.Context, client *slotclient.Client, nodes []ring.Node, settings api.ArchiveSettings) (Response, error) {
+	p := &probe{client: client, nodes: nodes, location: settings.ArchiveLocation}
 	for range nodes {
 		p.objects = append(p.objects, random.Hex(16))
 	}
 	keys, err := p.each(ctx, StepKey, 0)
 	if err == nil {
-		err = p.checkKeys(keys, keyID)
+		err = p.checkKeys(keys, settings.KeyID)
+	}
+	if err == nil && settings.OldKeyID != "" {
+		err = p.checkKeys(keys, settings.OldKeyID)
 	}
 	if err != nil {
 		return Response{}, err
@@ -179,8 +188,9 @@ func joinLimited(texts []string, separator string) string {
 
 // checkKeys names the nodes whose key is not the wanted one, or else not that of the most nodes.
 func (p *probe) checkKeys(keys []Response, wanted string) error {
-	whose, next := "the archive has", "start them with the archive's key file; to begin an archive with another key, first: stead archive disable"
-	if wanted == "" {
+	isNamed := wanted != ""
+	whose, next := "the archive needs", "give them a key file with that key; for a new key, see: stead archive rotate --help"
+	if !isNamed {
 		whose, next = "other nodes have", "give all nodes a copy of one key file"
 		counts := make(map[string]int)
 		for _, key := range keys {
@@ -191,7 +201,7 @@ func (p *probe) checkKeys(keys []Response, wanted string) error {
 	}
 	var texts []string
 	for i, key := range keys {
-		if key.KeyID != wanted {
+		if key.KeyID != wanted && !(isNamed && slices.Contains(key.KeyIDs, wanted)) {
 			texts = append(texts, fmt.Sprintf("node %s has the wrong key file, with key %s", p.nodes[i].ID, key.KeyID))
 		}
 	}
@@ -211,9 +221,13 @@ func DropAll(ctx context.Context, client *slotclient.Client, nodes []ring.Node, 
 			var some Dropped
 			failures[i] = client.Call(ctx, node, request, &some)
 			all.Objects, all.Bytes, all.Foreign = all.Objects+some.Objects, all.Bytes+some.Bytes, some.Foreign
-			if failures[i] == nil && some.Left == 0 {
-				return all, nil
+			if all.Remains = some.Remains; failures[i] != nil || some.Left > 0 {
+				continue
+			} else if all.Objects == 0 { // the share may not be mounted, or the endpoint may be another server
+				return all, api.NewProblem(api.CodeConflict, "%s has no object of archive %s", drop.Location.URL, drop.ID).
+					WithNext("if you know that they are deleted, add --forget")
 			}
+			return all, nil
 		}
 		if problem, is := errors.AsType[*api.Problem](failures[i]); is && problem.Code == api.CodeConflict {
 			return all, problem

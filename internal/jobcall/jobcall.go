@@ -21,6 +21,8 @@ type Verb string
 // The verbs.
 const (
 	Add      Verb = "jobs/add"      // mark Keys as to do
+	Plan     Verb = "jobs/plan"     // count what a job with a Restore would do
+	Select   Verb = "jobs/select"   // mark the keys that such a job restores as to do; then count
 	Count    Verb = "jobs/count"    // count the job's keys
 	Run      Verb = "jobs/run"      // send the job's request to at most Limit keys, one after another, until one fails; then count
 	Failures Verb = "jobs/failures" // list at most Limit failed keys that follow After
@@ -40,8 +42,9 @@ type Ref struct {
 // Job is what nodes need to know of a job.
 type Job struct {
 	Ref
-	Request api.JobRequest `json:"request,omitzero"` // only with Run
-	Prefix  []byte         `json:"prefix,omitempty"`
+	Request api.JobRequest  `json:"request,omitzero"` // only with Run
+	Restore *api.JobRestore `json:"restore,omitempty"`
+	Prefix  []byte          `json:"prefix,omitempty"`
 	// OnlyMarked says that the job is for the keys that have its marks. Otherwise it is also for all keys with state.
 	OnlyMarked bool `json:"only_marked,omitempty"`
 	// Pass is how often the job was retried. Keys that have failed in an earlier pass are to do.
@@ -73,9 +76,10 @@ type Result struct {
 	// Begun is how many of the remaining keys may have had the request before. They are run first.
 	Begun int64 `json:"begun,omitempty"`
 	// Refused is the code with which the node has refused a key's request. The key remains.
-	Refused      api.Code         `json:"refused,omitempty"`
-	WithoutState int64            `json:"without_state,omitempty"`
-	Failures     []api.JobFailure `json:"failures,omitempty"`
+	Refused      api.Code          `json:"refused,omitempty"`
+	WithoutState int64             `json:"without_state,omitempty"`
+	Failures     []api.JobFailure  `json:"failures,omitempty"`
+	Planned      api.RestoreCounts `json:"planned,omitzero"`
 }
 
 // Response is the response to all requests. It leaves out the slots with which the node has not begun within BeginTime.

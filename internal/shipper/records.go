@@ -65,6 +65,9 @@ func (u *recordUploader) run() {
 		} else {
 			isFull, err = u.pass()
 		}
+		if u.known != nil && u.hasUploadedAll() {
+			u.caughtUp.Store(new(u.began))
+		}
 		u.publishLag()
 		u.pending = slices.DeleteFunc(u.pending, func(f *flush) bool { return u.finish(f, err) })
 	}
@@ -246,6 +249,16 @@ func (u *recordUploader) finish(f *flush, failure error) bool {
 		return false
 	}
 	f.done <- failure
+	return true
+}
+
+// hasUploadedAll reports whether the bucket has all that the node's primaries had committed when the pass began.
+func (u *recordUploader) hasUploadedAll() bool {
+	for _, s := range u.watched {
+		if s.log.IsPrimary && (!s.hasCursor || s.isBehind(s.sent)) {
+			return false
+		}
+	}
 	return true
 }
 

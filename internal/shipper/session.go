@@ -10,9 +10,10 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archive/bucket"
 )
 
-// requestTimeout limits an upload, and the reading of a catalog.
+// requestTimeout limits an upload, besides the time for its bytes, and the reading of a catalog.
 const requestTimeout = 2 * time.Minute
 
 // task is something that a session does, and that can fail.
@@ -40,6 +41,7 @@ type session struct {
 	ordered  chan struct{}                   // has a token after an order has named another catalog
 	catalog  atomic.Pointer[archive.Catalog] // the newest committed one that was read; nil: none yet
 	oldest   atomic.Pointer[time.Time]       // of the changes that wait for their upload; nil: none does
+	caughtUp atomic.Pointer[time.Time]       // before which all changes are uploaded; nil: that is not known yet
 	demanded chan struct{}                   // has a token after a flush was added
 	images   *imageUploader
 
@@ -147,8 +149,9 @@ func (s *session) fetchCatalog() (err error) {
 }
 
 func (s *session) upload(what task, b *archive.Bundle) error {
-	ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(s.ctx, requestTimeout+bucket.TimeFor(b.Size()))
 	defer cancel()
+	b.Uploaded = s.order.Load().Uploaded
 	err := s.archive.Upload(ctx, b)
 	if err == nil {
 		s.shipper.uploads.Add(1)

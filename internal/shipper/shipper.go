@@ -158,7 +158,7 @@ func (c Config) keysOf(part archive.Part) Keys {
 	return c.State
 }
 
-// Report fills in Uploads, Lag, HeldBytes and Problem.
+// Report fills in Uploads, Lag, CaughtUp, HeldBytes and Problem.
 func (s *Shipper) Report(report *api.ArchiveReport) {
 	report.Uploads, report.HeldBytes = s.uploads.Load(), s.config.Log.HeldBytes()
 	current := s.current()
@@ -167,6 +167,9 @@ func (s *Shipper) Report(report *api.ArchiveReport) {
 	}
 	if oldest := current.oldest.Load(); oldest != nil {
 		report.Lag = api.Duration(max(0, time.Since(*oldest)))
+	}
+	if at := current.caughtUp.Load(); at != nil {
+		report.CaughtUp = new(api.Duration(time.Since(*at)))
 	}
 	if err := current.problem(); err != nil {
 		report.Problem = err.Error()

@@ -23,6 +23,8 @@ type entry struct {
 	// Next takes the place of this alarm when it has succeeded or is dead. The service has scheduled it while this one was being sent.
 	// If it replaced this one at once, a failure before the response would lose what the service has written for this one.
 	Next *entry `json:"next,omitempty"`
+	// IsPaused says that a restore has brought the alarm back, which may have been sent since. It is in no list of those that are due.
+	IsPaused bool `json:"paused,omitempty"`
 }
 
 // change is what a record changes in a slot. It must depend on nothing but the record and what is stored.
@@ -54,8 +56,13 @@ func (c *change) apply(r record, order uint64) (result any, refused error) {
 		return nil, nil
 	}
 	switch r.Do {
-	case opPause, opResume:
-		c.pauseKey(r.Do == opPause)
+	case opPause:
+		c.pauseKey(true)
+	case opResume:
+		c.pauseKey(false)
+		c.resumeRestored()
+	case opResumeRestored:
+		c.resumeRestored()
 	case opDeleteKey:
 		result = c.deleteKey()
 	case opReplace, opAdd:
@@ -109,7 +116,7 @@ func (c *change) put(r record, order uint64) (isNew any, refused error) {
 	}
 	old, err := readEntry(c.stored, c.key, e.Name)
 	switch {
-	case err == nil && r.Continues && e.hasScheduleOf(&old):
+	case err == nil && r.Continues && e.hasScheduleOf(&old) && !old.IsPaused:
 		c.remove(&old)
 		e.continues(&old)
 	case err == nil:
@@ -144,7 +151,7 @@ func (c *change) changeAlarm(r record, order uint64) (refused error) {
 	c.remove(&e)
 	switch r.Do {
 	case opReplay:
-		e.At, e.Status, e.Failures, e.Error = r.At, api.AlarmWaiting, 0, ""
+		e.At, e.Status, e.Failures, e.Error, e.IsPaused = r.At, api.AlarmWaiting, 0, "", false
 	case opFailed:
 		e.At, e.Status, e.Error = r.At, api.AlarmFailing, r.Error
 		if e.Failures++; e.Failures >= e.Attempts && !e.Repeats() {
@@ -167,6 +174,9 @@ func (c *change) changeAlarm(r record, order uint64) (refused error) {
 
 // remove removes an alarm from all places but its own.
 func (c *change) remove(e *entry) {
+	if e.IsPaused {
+		c.totals.pausedKeys--
+	}
 	if e.Status == api.AlarmDead {
 		c.info.dead--
 		c.totals.dead--
@@ -193,6 +203,10 @@ func (c *change) add(e *entry) {
 	if e.Status == api.AlarmDead {
 		c.info.dead++
 		c.totals.dead++
+	} else if e.IsPaused {
+		c.info.waiting++
+		c.totals.waiting++
+		c.totals.pausedKeys++
 	} else {
 		c.batch.Set(waitingKey(c.key, e))
 		c.info.waiting++

@@ -23,6 +23,15 @@ func Install(key []byte, image io.Reader, paused bool) iter.Seq2[[]byte, error] 
 
 // InstallEdited is Install with a function that may change the request of each alarm, for example to address another key.
 func InstallEdited(key []byte, image io.Reader, paused bool, edit func(*api.Alarm) error) iter.Seq2[[]byte, error] {
+	return install(key, image, paused, func(e *entry) (err error) {
+		for ; e != nil && edit != nil && err == nil; e = e.Next {
+			err = edit(&e.Alarm)
+		}
+		return err
+	})
+}
+
+func install(key []byte, image io.Reader, paused bool, edit func(*entry) error) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		from, err := ReadImage(image)
 		if err == nil && (len(key) == 0 || len(key) > api.KeyLengthMax) {
@@ -34,8 +43,8 @@ func InstallEdited(key []byte, image io.Reader, paused bool, edit func(*api.Alar
 		}
 		r, size := record{Do: opReplace, Key: key, Paused: from.Paused || paused && from.Count > 0}, 0
 		for e, err := range from.entries() {
-			for each := e; each != nil && edit != nil && err == nil; each = each.Next {
-				err = edit(&each.Alarm)
+			if err == nil {
+				err = edit(e)
 			}
 			if err != nil {
 				yield(nil, err)

@@ -21,7 +21,7 @@ import (
 //	troubled   0x05 | status | time u64 | order u64 | key | name → nothing
 //	marks      0x06 | job u64 | token u64 | key, without its length → Mark, as JSON
 //
-// The first one has what has to be done, by key and name. The second has the alarms of a key that are not dead in the order in which
+// The first one has what has to be done, by key and name. The second has the alarms of a key that are neither dead nor paused in the order in which
 // they are sent, and the third the time of the first of them, unless the key is paused. So the slot's next time is in one place, and a
 // key with thousands of alarms does not delay others. The fifth is for operators, and the last one for jobs.
 const (
@@ -163,8 +163,8 @@ func readKeyInfo(raw []byte) (i keyInfo, err error) {
 // totals is the header of a slot: how many alarms it has.
 type totals struct {
 	waiting, failing, dead uint64
-	pausedKeys             uint64
-	paused                 bool // the whole slot
+	pausedKeys             uint64 // and alarms that are paused by themselves
+	paused                 bool   // the whole slot
 	hasMarks               bool
 }
 

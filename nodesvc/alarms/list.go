@@ -137,11 +137,16 @@ func (s *Store) listed(slot api.Slot, status api.AlarmStatus, at, value []byte, 
 	return alarm, err
 }
 
-// firstPaused returns the first alarm of a key that is paused, or else ErrAbsent. If the key has none, the alarm has no name.
+// firstPaused returns the first paused alarm of a key, or else ErrAbsent. If the key has none, the alarm has no name.
 func (s *Store) firstPaused(slot api.Slot, key, rawInfo []byte) (api.Alarm, error) {
 	info, err := readKeyInfo(rawInfo)
 	if err != nil {
 		return api.Alarm{}, err
+	}
+	if restored, err := pausedOf(s.slots.Load().Slot(slot), key); err != nil {
+		return api.Alarm{}, err
+	} else if len(restored) > 0 {
+		return restored[0].shown(true, time.Time{}), nil
 	}
 	if !info.paused && (!s.IsSlotPaused(slot) || info.waiting == 0) {
 		return api.Alarm{}, ErrAbsent

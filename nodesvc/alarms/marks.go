@@ -44,6 +44,8 @@ type Mark struct {
 	// MayCreate says that the key was listed while it had no state. Other keys get no request once their state is gone.
 	MayCreate bool `json:"may_create,omitempty"`
 
+	// Restores says that the job restores the key, so a restore leaves the mark as it is.
+	Restores bool `json:"restores,omitempty"`
 	// A failure has these.
 	HTTPStatus int    `json:"status,omitempty"`
 	Response   string `json:"response,omitempty"`

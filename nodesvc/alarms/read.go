@@ -25,7 +25,7 @@ func (s *Store) Get(slot api.Slot, key []byte, name string, now time.Time) (api.
 
 // latest returns what was scheduled last under the alarm's name, unless that waits for an alarm that fails.
 func (e *entry) latest() *entry {
-	if e.Next != nil && e.Failures == 0 {
+	if e.Next != nil && e.Failures == 0 && !e.IsPaused {
 		return e.Next
 	}
 	return e
@@ -36,7 +36,7 @@ func (e *entry) shown(paused bool, now time.Time) api.Alarm {
 	alarm := WithoutHidden(e.Alarm)
 	switch {
 	case e.Status == api.AlarmDead:
-	case paused:
+	case paused || e.IsPaused:
 		alarm.Status = api.AlarmPaused
 	case e.Status == api.AlarmWaiting && now.Sub(e.At) > api.AlarmLateAfter:
 		alarm.Status = api.AlarmLate

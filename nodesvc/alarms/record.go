@@ -23,8 +23,9 @@ const (
 	opDeleteKey operation = "delete-key" // deletes all alarms of a key
 	opMark      operation = "mark"       // changes the marks of a job
 
-	opReplace operation = "replace" // replaces the alarms and the pause of a key, see Install
-	opAdd     operation = "add"     // adds those for which the record before had no room
+	opReplace        operation = "replace"         // replaces the alarms and the pause of a key, see Install
+	opResumeRestored operation = "resume-restored" // resumes the alarms that InstallPaused has paused, but not their key
+	opAdd            operation = "add"             // adds those for which the record before had no room
 )
 
 // record is an instruction to change the alarms of a slot.

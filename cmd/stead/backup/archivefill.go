@@ -156,6 +156,7 @@ func (f *archiveFill) take(node api.NodeID, event archivefill.Event) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.keys += event.Keys; event.Filled != nil {
+		event.Filled.Source = f.sourceDigest()
 		f.filled[event.Filled.Slot] = *event.Filled
 	}
 	if event.Failed != nil {
@@ -182,7 +183,7 @@ func (f *archiveFill) noteFailure(err error) {
 	}
 }
 
-// readProgress takes the slots that an earlier run has filled without a loss. The others may be readable by now.
+// readProgress takes the slots that an earlier run has filled from the same uploads, without a loss. The others may be readable by now.
 func (f *archiveFill) readProgress() {
 	if f.RecordDir != "" {
 		if ok, _ := directory(f.RecordDir).read(f.name, &f.filled); !ok {
@@ -192,7 +193,10 @@ func (f *archiveFill) readProgress() {
 	if f.filled == nil {
 		f.filled = make(map[api.Slot]archivefill.Filled)
 	}
-	maps.DeleteFunc(f.filled, func(_ api.Slot, filled archivefill.Filled) bool { return len(filled.Losses) > 0 })
+	source := f.sourceDigest()
+	maps.DeleteFunc(f.filled, func(_ api.Slot, filled archivefill.Filled) bool {
+		return len(filled.Losses) > 0 || filled.Source != source
+	})
 }
 
 func (f *archiveFill) saveProgress() {
@@ -202,9 +206,10 @@ func (f *archiveFill) saveProgress() {
 }
 
 func (f *archiveFill) result(before int) Rebuilt {
-	rebuilt := Rebuilt{Archive: f.survey.Settings, At: f.source.At, Slots: f.total, Before: before, Losses: []archivefill.Loss{}}
+	rebuilt := Rebuilt{Archive: f.survey.Settings, At: f.source.At, Until: f.survey.Until, Slots: f.total, Before: before, Losses: []archivefill.Loss{}}
 	for _, slot := range slices.Sorted(maps.Keys(f.filled)) {
 		filled := f.filled[slot]
+		rebuilt.Erased += filled.Erased
 		if rebuilt.Keys += filled.Keys; filled.Changed.After(rebuilt.LastChange) {
 			rebuilt.LastChange = filled.Changed
 		}

@@ -38,6 +38,8 @@ type ArchiveOptions struct {
 	Wanted api.ArchiveRebuild
 	// Partial begins although slots do not have the moment.
 	Partial bool
+	// IsRehearsal only warns if the archive's cluster still runs.
+	IsRehearsal bool
 	// Confirm is called before the first change. Its error ends the rebuild.
 	Confirm func(survey archivefill.Survey, service string, rebuild api.ArchiveRebuild) error
 	// Progress, if not nil, gets the number of slots that are filled, of all slots, and of the keys that this run has written.
@@ -48,7 +50,9 @@ type ArchiveOptions struct {
 type Rebuilt struct {
 	Archive    api.ArchiveSettings `json:"archive"`
 	At         time.Time           `json:"at,omitzero"`
-	LastChange time.Time           `json:"last_change,omitzero"` // that the cluster has
+	LastChange time.Time           `json:"last_change,omitzero"`    // that the cluster has
+	Until      time.Time           `json:"complete_until,omitzero"` // every slot has its changes up to then; zero: that is not known
+	Erased     int64               `json:"erased,omitempty"`        // keys that were left out
 	Slots      int                 `json:"slots"`
 	Before     int                 `json:"before"` // slots that earlier runs have filled
 	Keys       int64               `json:"keys"`   // not counted in slots that are archived as a whole
@@ -66,9 +70,10 @@ var ErrIncomplete = errors.New("the rebuild is not complete, and the cluster ser
 // archiveRun is a running rebuild from an archive.
 type archiveRun struct {
 	*restoreRun
-	options ArchiveOptions
-	source  archivefill.Request
-	survey  archivefill.Survey
+	options  ArchiveOptions
+	source   archivefill.Request
+	survey   archivefill.Survey
+	isWarned bool // that the archive's cluster still runs
 }
 
 // FromArchive makes an empty cluster the successor of an archive's, and has the nodes fill their slots. It checks all that it can before
@@ -83,6 +88,9 @@ func FromArchive(ctx context.Context, config Config, options ArchiveOptions) (Re
 	var rebuilt Rebuilt
 	if err = r.begin(ctx); err == nil {
 		rebuilt, err = r.fill(ctx)
+	}
+	if err == nil {
+		err = r.checkQuiet(ctx)
 	}
 	switch {
 	case err == nil:
@@ -120,7 +128,7 @@ func (r *archiveRun) begin(ctx context.Context) error {
 	case fits:
 		r.say("continuing the rebuild from archive %s", wanted.Archive)
 		r.isChanged = true
-		return nil
+		return r.watch(ctx)
 	}
 	return r.succeed(ctx, saved, wanted)
 }
@@ -138,8 +146,31 @@ func otherRebuild(begun api.ArchiveRebuild) error {
 
 // surveyArchive has a node find and describe the archive, and returns its snapshot.
 func (r *archiveRun) surveyArchive(ctx context.Context) (saved snapshot, err error) {
+	if err := r.askAnyNode(ctx, r.source, &r.survey); err != nil {
+		return saved, err
+	}
+	r.source.ID = r.survey.Settings.ID
+	state, err := fsm.DecodeState(bytes.NewReader(r.survey.Snapshot))
+	for i := 0; err == nil && i < len(r.survey.Later); i++ {
+		var later *fsm.State
+		if later, err = fsm.DecodeState(bytes.NewReader(r.survey.Later[i])); err == nil {
+			state = state.WithKnowledgeOf(later)
+		}
+	}
+	var content bytes.Buffer
+	if err == nil {
+		err = state.Encode(&content)
+	}
+	if err != nil {
+		return saved, fmt.Errorf("cannot use the archive's snapshot of the control plane: %w", err)
+	}
+	return snapshot{content.Bytes(), state.Settings}, nil
+}
+
+// askAnyNode waits for a node that is up, and asks it about the archive.
+func (r *archiveRun) askAnyNode(ctx context.Context, asked archivefill.Request, survey *archivefill.Survey) error {
 	var first ring.Node
-	err = r.await(ctx, func(ctx context.Context) (*obstacle, error) {
+	err := r.await(ctx, func(ctx context.Context) (*obstacle, error) {
 		feed, err := r.Cluster.Slots(ctx)
 		for _, node := range feed.Nodes {
 			if node.Status == api.NodeUp {
@@ -149,18 +180,10 @@ func (r *archiveRun) surveyArchive(ctx context.Context) (saved snapshot, err err
 		}
 		return r.missingNodes(nil, feed.Settings), err
 	})
-	if err == nil {
-		err = r.askSurvey(ctx, first, r.source, &r.survey)
-	}
 	if err != nil {
-		return saved, err
+		return err
 	}
-	r.source.ID = r.survey.Settings.ID
-	state, err := fsm.DecodeState(bytes.NewReader(r.survey.Snapshot))
-	if err != nil {
-		return saved, fmt.Errorf("cannot use the archive's snapshot of the control plane: %w", err)
-	}
-	return snapshot{r.survey.Snapshot, state.Settings}, nil
+	return r.askSurvey(ctx, first, asked, survey)
 }
 
 func (r *archiveRun) askSurvey(ctx context.Context, node ring.Node, asked archivefill.Request, survey *archivefill.Survey) error {
@@ -182,6 +205,9 @@ func (r *archiveRun) succeed(ctx context.Context, saved snapshot, wanted api.Arc
 		return err
 	}
 	if _, err := r.checkNodes(ctx, saved.settings); err != nil {
+		return err
+	}
+	if err := r.watch(ctx); err != nil {
 		return err
 	}
 	if err := r.options.Confirm(r.survey, saved.settings.Service, wanted); err != nil {

@@ -100,3 +100,10 @@ func IsHeading(key []byte) bool {
 		return false
 	}
 }
+
+// IsLine reports whether a key can be a line of a file: it is visible text, and both a Reader and ReadList return it as it is.
+func IsLine(key []byte) bool {
+	isVisible := utf8.Valid(key) && !bytes.ContainsFunc(key, func(r rune) bool { return !strconv.IsPrint(r) })
+	listed := Listed{Key: key}
+	return isVisible && len(key) > 0 && len(bytes.Trim(key, " ")) == len(key) && listed.readCell() == nil && bytes.Equal(listed.Key, key)
+}

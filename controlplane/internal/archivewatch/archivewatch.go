@@ -9,6 +9,7 @@ package archivewatch
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -43,6 +44,8 @@ type period struct {
 	uploads  uint64    // changes with each upload; it begins with the time, so that it differs between leaders
 	catalog  uint64    // the number of the last one
 	unmerged time.Time // when the first upload after that catalog was reported; zero: none
+
+	progress uploadProgress
 
 	archiver  api.NodeID
 	failing   time.Time // since when the archiver has had problems; zero: it has none
@@ -90,10 +93,12 @@ func (w *Watch) Exchange(state *fsm.State, term uint64, id api.NodeID, beat api.
 	defer w.mu.Unlock()
 	w.follow(state, term, now)
 	w.record(state, registered, beat, now)
+	order.Uploaded = w.uploaded(state, now)
 	if w.choose(state, now); w.archiver == id {
 		// A node may end between an upload and its beat. Then its status changes, and so does SlotsIndex.
 		order.Archiver = &api.ArchiverOrder{
 			Uploads: w.uploads + state.SlotsIndex(), Revision: state.Archive().Revision, Erasures: state.ArchiveErasures(),
+			Rotates: order.OldKeyID != "" && w.allHaveKey(state, now),
 		}
 	}
 	return order
@@ -141,6 +146,14 @@ func (p *period) able(state *fsm.State, id api.NodeID, now time.Time) *api.Archi
 		return nil
 	}
 	return known.report
+}
+
+// allHaveKey reports whether all nodes that are not down write with the archive's key.
+func (p *period) allHaveKey(state *fsm.State, now time.Time) bool {
+	return !slices.ContainsFunc(state.Nodes(), func(n *fsm.Node) bool {
+		known := p.heard(state, n.Registration.ID, now)
+		return n.Status != api.NodeDown && (known == nil || known.report != nil && known.report.KeyID != state.Archive().KeyID)
+	})
 }
 
 // choose keeps the archiver unless it cannot do its work, or has failed for some time and another node may do better.

@@ -1,6 +1,7 @@
 package archivewatch
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,6 +35,7 @@ type examination struct {
 
 func (e *examination) run() []api.Finding {
 	e.checkKeys()
+	e.checkReports()
 	e.checkUploads()
 	e.checkArchiver()
 	e.checkCatalog()
@@ -72,6 +74,10 @@ func (e *examination) names(matches func(api.ArchiveNode) bool) string {
 			names = append(names, string(n.Node))
 		}
 	}
+	return joinNames(names)
+}
+
+func joinNames(names []string) string {
 	if len(names) > namesMax {
 		names = append(names[:namesMax], fmt.Sprintf("and %d more", len(names)-namesMax))
 	}
@@ -88,11 +94,43 @@ func (e *examination) checkKeys() {
 	}
 }
 
+// checkReports relays what the first nodes say of the bucket and of their key files.
+func (e *examination) checkReports() {
+	var lifecycle, newestKey string
+	for _, n := range e.Nodes {
+		if report := e.period.able(e.state, n.Node, e.Now); report != nil {
+			lifecycle, newestKey = cmp.Or(lifecycle, report.Lifecycle), cmp.Or(newestKey, report.NewestKeyID)
+		}
+	}
+	if lifecycle != "" {
+		e.found = append(e.found, Lifecycle(lifecycle))
+	}
+	if newestKey != "" {
+		e.warn("stead archive rotate "+newestKey, "the archive is written with key %s, and the nodes have a newer one", e.Settings.KeyID)
+	}
+}
+
+// Lifecycle returns the finding for a rule of the bucket.
+func Lifecycle(rule string) api.Finding {
+	return api.Finding{
+		Level: "warn", Check: "archive", What: "a lifecycle rule of the bucket removes objects of the archive: " + rule,
+		Do: "remove the rule: an old object may have the only copy of a key, and Stead deletes what it no longer needs",
+	}
+}
+
+// Lacks returns the finding for an archive that the bucket does not have whole.
+func Lacks(what string) api.Finding {
+	return api.Finding{
+		Level: "warn", Check: "archive", What: "the archive is not whole: " + what,
+		Do: "put the objects back, or begin a sound archive: stead archive disable, then enable",
+	}
+}
+
 func (e *examination) checkUploads() {
 	e.forNodes(func(n api.ArchiveNode) bool { return n.State == api.ArchiveNodeFailing }, func(n api.ArchiveNode) {
 		e.warn("check the bucket and the node's credentials; the nodes keep the changes meanwhile", "node %s cannot upload: %s", n.Node, n.Problem)
 	})
-	limit := api.Duration(lagMax) + 2*e.Settings.Every
+	limit := lagLimit(*e.Settings)
 	if names := e.names(func(n api.ArchiveNode) bool { return n.Lag != nil && *n.Lag > limit }); names != "" {
 		e.warn("check the bucket and the network; stead archive status has the lag of each node",
 			"nodes have changes older than %s that are not uploaded: %s", limit, names)

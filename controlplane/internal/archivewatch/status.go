@@ -110,7 +110,7 @@ func (p *period) showNode(state *fsm.State, id api.NodeID, view View) api.Archiv
 	switch {
 	case report == nil:
 		shown.State = api.ArchiveNodeNoKey
-	case report.KeyID != a.KeyID:
+	case report.KeyID != a.KeyID && report.KeyID != a.OldKeyID: // a rotation reaches a node with its next beat
 		shown.State, shown.KeyID = api.ArchiveNodeWrongKey, report.KeyID
 	case report.Archive == a.ID:
 		shown.State, shown.KeyID, shown.Problem = api.ArchiveNodeOK, report.KeyID, view.detail(report.Problem)

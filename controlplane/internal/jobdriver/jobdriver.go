@@ -70,7 +70,7 @@ func Run(ctx context.Context, replica Replica, proposer Proposer, security trans
 		}
 		nodes.SetView(view)
 		timeout := askTimeout
-		if verb == jobcall.Run {
+		if verb == jobcall.Run || verb == jobcall.Select {
 			timeout = batchTimeout
 		}
 		ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -157,6 +157,7 @@ func (r *rings) Ring(context.Context) (_ *ring.View, err error) {
 func ForNodes(job fsm.Job) jobcall.Job {
 	prefix, _ := api.DecodeKey(job.Prefix) // nil if there is none
 	return jobcall.Job{
-		Ref: jobcall.Ref{ID: job.ID, Token: job.Token}, Prefix: prefix, OnlyMarked: job.Listed > 0 || job.Since > 0, Pass: job.Pass, Since: job.Since,
+		Ref: jobcall.Ref{ID: job.ID, Token: job.Token}, Restore: job.Restore, Prefix: prefix, Pass: job.Pass, Since: job.Since,
+		OnlyMarked: job.Listed > 0 || job.Since > 0 || job.Restore != nil,
 	}
 }

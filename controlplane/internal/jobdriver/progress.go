@@ -125,8 +125,9 @@ func (p progress) waiting(state *fsm.State, now time.Time) string {
 
 // waitingReasons replace the meanings of codes that would mislead here.
 var waitingReasons = map[api.Code]string{
-	api.CodeConflict:    "a request of the job is still in progress",
-	api.CodeOwnerDown:   "the node is down",
-	api.CodeOwnerFailed: "the node or its service does not respond",
-	api.CodeSlotMoving:  "the slot moves, or accepts no writes",
+	api.CodeConflict:      "a request of the job is still in progress",
+	api.CodeNotRestorable: "the archive lacks the slot's last changes, or cannot be read; see stead archive status",
+	api.CodeOwnerDown:     "the node is down",
+	api.CodeOwnerFailed:   "the node or its service does not respond",
+	api.CodeSlotMoving:    "the slot moves, or accepts no writes",
 }

@@ -63,6 +63,9 @@ func newRun(c cluster, state *fsm.State, job fsm.Job) *run {
 
 // drive returns when no request is in progress.
 func (r *run) drive(ctx context.Context) {
+	if r.job.Restore != nil && !r.job.IsSelected {
+		r.selectKeys(ctx)
+	}
 	for round, ran := 1, int64(0); !r.isStopping(ctx); round++ {
 		began, ranBefore, isComplete := time.Now(), ran, false
 		if ran, isComplete = r.round(ctx); !isComplete {
@@ -147,7 +150,9 @@ func (r *run) beginBatch(ctx context.Context, all totals) bool {
 	}
 	limit = r.pace(limit, now)
 	node, request := state.Slot(slot).Primary, jobcall.Request{Job: ForNodes(r.job), Limit: int(limit)}
-	request.Job.Request = *r.job.Request
+	if r.job.Request != nil {
+		request.Job.Request = *r.job.Request
+	}
 	r.batches[node]++
 	r.batchCount, r.batchKeys = r.batchCount+1, r.batchKeys+limit
 	r.send(ctx, jobcall.Run, request, answer{slots: []api.Slot{slot}, node: node, limit: limit})
@@ -204,8 +209,13 @@ func (r *run) take(a answer) {
 	for _, slot := range a.slots {
 		r.slots[slot].isAsked = false
 	}
-	for _, result := range a.results {
-		r.slots.learn(result, a.limit > 0, time.Now())
+	r.learn(a.results, a.limit > 0)
+}
+
+// learn takes results, and stops the run if the nodes cannot do its work.
+func (r *run) learn(results []jobcall.Result, areOfBatch bool) {
+	for _, result := range results {
+		r.slots.learn(result, areOfBatch, time.Now())
 		if problem := result.Problem; problem != nil && (problem.Code == api.CodeUnsupported || problem.Code == api.CodeForbidden) {
 			r.stop(api.JobPaused, api.JobPausedByError, "%s", problem.Detail)
 		}

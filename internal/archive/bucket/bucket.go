@@ -32,4 +32,5 @@ type Object struct {
 	Name     string // whole, as for Get
 	Size     int64
 	Modified time.Time // by the bucket's clock
+	IsCold   bool      // it is in a storage class that cannot be read at once
 }

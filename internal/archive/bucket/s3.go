@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -29,7 +31,8 @@ const (
 // s3 is a Bucket on a server with the API of Amazon S3.
 type s3 struct {
 	place
-	client *minio.Core
+	client    *minio.Core
+	transport *transport
 }
 
 func openS3(at place, options Options, stallMax time.Duration) (Bucket, func(), error) {
@@ -47,14 +50,14 @@ func openS3(at place, options Options, stallMax time.Duration) (Bucket, func(), 
 		return nil, nil, err
 	}
 	connections.MaxIdleConnsPerHost = idleMax
+	via := &transport{next: connections, counter: options.Counter, stallMax: stallMax}
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
-		Creds: credentials, Secure: isSecure, Region: at.region, MaxRetries: attemptsMax,
-		Transport: &transport{next: connections, counter: options.Counter, stallMax: stallMax},
+		Creds: credentials, Secure: isSecure, Region: at.region, MaxRetries: attemptsMax, Transport: via,
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot use the endpoint %s: %w", endpoint, err)
 	}
-	return &s3{at, client}, connections.CloseIdleConnections, nil
+	return &s3{at, client, via}, connections.CloseIdleConnections, nil
 }
 
 // Put sends one request with a plain body. The server checks it against Content-MD5, which the signature covers.
@@ -146,7 +149,7 @@ func (s *s3) list(ctx context.Context, dir string, isRecursive bool) (found []Ob
 		case seen[name] > attemptsMax:
 			return nil, s.explain(listing, dir, errors.New("the server sends the same page again and again"))
 		case seen[name] == 1:
-			found = append(found, Object{Name: name, Size: info.Size, Modified: info.LastModified})
+			found = append(found, Object{Name: name, Size: info.Size, Modified: info.LastModified, IsCold: isCold(info.StorageClass)})
 		}
 	}
 	if err := ctx.Err(); err != nil { // minio-go then ends the listing without an error
@@ -170,6 +173,9 @@ func (s *s3) Delete(ctx context.Context, names ...string) error {
 
 // deleteBatch succeeds only if the server confirms each name. minio-go drops some errors of single objects.
 func (s *s3) deleteBatch(ctx context.Context, names []string) error {
+	if s.isGoogle() { // minio-go would send one request after another, and confirm no object that is missing
+		return s.deleteEach(ctx, names)
+	}
 	objects := make([]minio.ObjectInfo, len(names))
 	for i, name := range names {
 		objects[i].Key = s.path + name
@@ -181,7 +187,9 @@ func (s *s3) deleteBatch(ctx context.Context, names []string) error {
 	gone := make(map[string]bool)
 	for result := range results {
 		name := strings.TrimPrefix(result.ObjectName, s.path)
-		if result.Err != nil && minio.ToErrorResponse(result.Err).Code != minio.NoSuchKey {
+		if minio.ToErrorResponse(result.Err).StatusCode == http.StatusNotImplemented || minio.ToErrorResponse(result.Err).Code == minio.NotImplemented {
+			return s.deleteEach(ctx, names)
+		} else if result.Err != nil && minio.ToErrorResponse(result.Err).Code != minio.NoSuchKey {
 			return s.explain(deleting, cmp.Or(name, names[0]), result.Err)
 		}
 		gone[name] = true
@@ -190,4 +198,20 @@ func (s *s3) deleteBatch(ctx context.Context, names []string) error {
 		return s.explain(deleting, names[at], cmp.Or(ctx.Err(), errors.New("the server has not confirmed it")))
 	}
 	return nil
+}
+
+// deleteEach is for servers that cannot delete several objects with one request.
+func (s *s3) deleteEach(ctx context.Context, names []string) error {
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(idleMax / 2)
+	for _, name := range names {
+		all.Go(func() error {
+			err := s.client.RemoveObject(ctx, s.bucket, s.path+name, minio.RemoveObjectOptions{})
+			if response := minio.ToErrorResponse(err); response.Code == minio.NoSuchKey && response.XMLName.Local != "" {
+				return nil
+			}
+			return s.explain(deleting, name, err)
+		})
+	}
+	return all.Wait()
 }

@@ -188,12 +188,25 @@ func TestOddResponses(t *testing.T) {
 	list := func(b bucket.Bucket) error { _, err := b.List(t.Context(), ""); return err }
 	write := func(b bucket.Bucket) error { return b.Put(t.Context(), "o", []byte("x")) }
 	remove := func(b bucket.Bucket) error { return b.Delete(t.Context(), "o") }
-	versions := func(b bucket.Bucket) error {
-		keeps, err := bucket.KeepsVersions(t.Context(), b)
-		return fmt.Errorf("keeps: %t, %v", keeps, err)
+	versions := func(b bucket.Bucket) error { return fmt.Errorf("remains: <%s>", bucket.Remains(t.Context(), b)) }
+	f(versions, 200, "", "<VersioningConfiguration/>", nil, "remains: <>")
+	f(versions, 200, "", "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>", nil, "<the bucket keeps versions")
+	f(versions, 403, "", "<Error><Code>AccessDenied</Code></Error>", nil, "s3:GetBucketVersioning")
+	f(versions, 501, "", "<Error><Code>NotImplemented</Code></Error>", nil, "remains: <>")
+	afterRead := func(ask func(bucket.Bucket) error) func(bucket.Bucket) error {
+		return func(b bucket.Bucket) error { _ = read(b); return ask(b) }
 	}
-	f(versions, 200, "", "<VersioningConfiguration/>", nil, "keeps: false, <nil>")
-	f(versions, 200, "", "<VersioningConfiguration><Status>Suspended</Status></VersioningConfiguration>", nil, "keeps: true, <nil>")
+	f(afterRead(versions), 200, "X-Goog-Generation: 1", "<VersioningConfiguration/>", nil, "soft delete")
+	rule := func(b bucket.Bucket) error { return fmt.Errorf("<%s>", bucket.Lifecycle(t.Context(), b, "id/")) }
+	f(afterRead(rule), 200, `X-Amz-Expiration: expiry-date="Fri, 1 Jan 2027 00:00:00 GMT", rule-id="old"`, "0123456789", nil, `<rule "old">`)
+	f(afterRead(rule), 200, "X-Amz-Expiration: NotImplemented", "0123456789", nil, "<>")
+	rules := func(text string) string {
+		return "<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status>" + text + "</Rule></LifecycleConfiguration>"
+	}
+	f(rule, 200, "", rules("<Transition><Days>30</Days><StorageClass>GLACIER</StorageClass></Transition>"), nil, `<rule "r">`)
+	f(rule, 200, "", rules("<Filter><Prefix>logs/</Prefix></Filter><Expiration><Days>1</Days></Expiration>"), nil, "<>")
+	f(rule, 200, "", rules("<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>"), nil, "<>")
+	f(afterRead(remove), 403, "", "<Error><Code>RetentionPolicyNotMet</Code></Error>", nil, "a lock or retention policy")
 	const page = "<ListBucketResult><IsTruncated>true</IsTruncated><Contents><Key>o</Key></Contents>"
 	f(read, 200, "", "0123456789", nil, "read <234>")
 	f(read, 206, "Content-Range: bytes 3-5/10", "345", nil, "for 3 bytes at 2")

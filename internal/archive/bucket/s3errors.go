@@ -21,6 +21,7 @@ var (
 	writing  = operation{"write", "s3:PutObject"}
 	reading  = operation{"read", "s3:GetObject and s3:ListBucket"} // without the second, S3 responds with 403 for a missing object
 	listing  = operation{"list", "s3:ListBucket"}
+	asking   = operation{"ask about", "s3:GetBucketVersioning"}
 	deleting = operation{"delete", "s3:DeleteObject"}
 )
 
@@ -71,6 +72,8 @@ func (s *s3) explainResponse(o operation, r minio.ErrorResponse) error {
 		return errors.New("the object is in cold storage (InvalidObjectState); restore it, and remove the bucket's lifecycle rule")
 	}
 	switch r.Code {
+	case "RetentionPolicyNotMet", "ObjectUnderActiveHold", "ObjectLockedByBucketPolicy":
+		return fmt.Errorf("a lock or retention policy of the bucket protects the object (%s); Stead must be able to delete", r.Code)
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "TokenRefreshRequired":
 		return fmt.Errorf("%w: the server refuses the credentials (%s)", fs.ErrPermission, r.Code)
 	}

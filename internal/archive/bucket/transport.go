@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,6 +25,9 @@ const (
 	reserveMax = 128 << 20
 )
 
+// TimeFor returns how long the transfer of some bytes may take at the lowest rate that is allowed.
+func TimeFor(size int) time.Duration { return time.Duration(size) * (time.Second / rateMin) }
+
 var errStalled = errors.New("the server has stalled, or is too slow")
 
 // transport counts and times the requests of minio-go. It reads each response to its end and checks it, because minio-go repeats only
@@ -32,6 +36,10 @@ type transport struct {
 	next     http.RoundTripper
 	counter  *Counter
 	stallMax time.Duration
+
+	// What responses have shown, see noteObject.
+	isGoogle atomic.Bool
+	expiry   atomic.Pointer[string] // may be nil
 }
 
 // wholeBody is the body of a response that has arrived completely.
@@ -62,6 +70,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, data, err := t.exchange(request)
 	if err == nil && response.StatusCode/100 == 2 {
 		err = checkSuccess(request.Method, document, response, data)
+		t.noteObject(request.Method, response.Header)
 	}
 	isMissing := err == nil && response.StatusCode == http.StatusNotFound && bytes.Contains(data, []byte("NoSuchKey"))
 	if err != nil || response.StatusCode/100 != 2 && !isMissing {
@@ -153,7 +162,7 @@ func (w *watch) Write(data []byte) (int, error) {
 // note needs w.mu.
 func (w *watch) note(size int) {
 	w.bytes += int64(size)
-	ahead := time.Duration(w.bytes)*(time.Second/rateMin) - time.Since(w.began)
+	ahead := TimeFor(int(w.bytes)) - time.Since(w.began)
 	w.timer.Reset(w.stallMax + min(ahead, 0))
 }
 

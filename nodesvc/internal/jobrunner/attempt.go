@@ -8,12 +8,17 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
-// sendTimeout is how long a service may take to respond. A handover waits a little longer.
-const sendTimeout = time.Minute
+const (
+	// sendTimeout is how long a service may take to respond. A handover waits a little longer.
+	sendTimeout = time.Minute
+	// restoreTimeout is how long the restore of a key may take. If its slot moves meanwhile, the next node begins again.
+	restoreTimeout = 6 * time.Hour
+)
 
 // Verdict says what a response means for its key.
 type Verdict uint8
@@ -81,12 +86,16 @@ func (a *attempt) checkExists() error {
 
 // send cancels the request when its outcome can no longer be recorded here.
 func (a *attempt) send(held context.Context) Outcome {
-	ctx, cancel := context.WithTimeout(context.WithValue(held, attemptKey{}, a), sendTimeout)
+	work, timeout := a.Send, sendTimeout
+	if a.job.Restore != nil {
+		work, timeout = a.restore, restoreTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.WithValue(held, attemptKey{}, a), timeout)
 	defer cancel()
 	outcome, hasEnded := Outcome{Is: Refused, Code: api.CodeStorageFailed}, true
 	if a.checkExists() == nil {
 		done := make(chan Outcome, 1)
-		go func() { done <- a.Send(ctx, a.job, a.slot, a.key.Key) }()
+		go func() { done <- work(ctx, a.job, a.slot, a.key.Key) }()
 		if outcome, hasEnded = a.await(done); !hasEnded {
 			cancel()
 			outcome = <-done
@@ -96,12 +105,18 @@ func (a *attempt) send(held context.Context) Outcome {
 	case a.isDeleted.Load():
 		return Outcome{Is: deleted}
 	case errors.Is(ctx.Err(), context.DeadlineExceeded): // a handler that gives up without a word seems to have succeeded
-		return Outcome{Is: Failed, Response: fmt.Sprintf("no response within %.0f seconds", sendTimeout.Seconds())}
+		return Outcome{Is: Failed, Response: fmt.Sprintf("no response within %.0f seconds", timeout.Seconds())}
+	case !hasEnded && a.job.Restore != nil && a.hasBegun.Load(): // the next attempt must look for its writes
+		return Outcome{Is: Broken, Code: api.CodeSlotMoving, Response: "the slot has moved during the restore"}
 	case !hasEnded:
 		return Outcome{Is: Refused, Code: api.CodeSlotMoving}
 	default:
 		return outcome
 	}
+}
+
+func (a *attempt) restore(ctx context.Context, job jobcall.Job, slot api.Slot, key []byte) Outcome {
+	return a.Restorer.Restore(ctx, job, slot, key, isBegun(a.key))
 }
 
 func (a *attempt) await(done <-chan Outcome) (outcome Outcome, hasEnded bool) {

@@ -82,7 +82,7 @@ func choose(keys []alarms.KeyMark, limit int) []alarms.KeyMark {
 }
 
 func (b batch) toDo(key alarms.KeyMark, tries int) alarms.Mark {
-	return alarms.Mark{Status: alarms.MarkToDo, Pass: b.job.Pass, Tries: tries, MayCreate: key.MayCreate}
+	return alarms.Mark{Status: alarms.MarkToDo, Pass: b.job.Pass, Tries: tries, MayCreate: key.MayCreate, Restores: key.Restores}
 }
 
 // runKey sends the request of a key, counts the key, and returns its next mark. goesOn says whether the next key may follow.
@@ -96,7 +96,7 @@ func (b batch) runKey(held context.Context, key alarms.KeyMark) (mark alarms.Mar
 		return alarms.Mark{}, true
 	case outcome.Is == Succeeded:
 		b.result.Succeeded++
-		return alarms.Mark{Status: alarms.MarkDone, Pass: b.job.Pass}, true
+		return alarms.Mark{Status: alarms.MarkDone, Pass: b.job.Pass, Restores: key.Restores}, true
 	case outcome.Is == Refused:
 		b.result.Refused = outcome.Code
 	case outcome.Is == Broken && key.Tries+1 < triesMax:
@@ -104,7 +104,8 @@ func (b batch) runKey(held context.Context, key alarms.KeyMark) (mark alarms.Mar
 	default:
 		b.result.Failed++
 		return alarms.Mark{
-			Status: alarms.MarkFailed, Pass: b.job.Pass, MayCreate: key.MayCreate, HTTPStatus: outcome.Status, Time: time.Now().UnixMilli(),
+			Status: alarms.MarkFailed, Pass: b.job.Pass, MayCreate: key.MayCreate, Restores: key.Restores,
+			HTTPStatus: outcome.Status, Time: time.Now().UnixMilli(),
 			Response: strings.ToValidUTF8(outcome.Response[:min(len(outcome.Response), api.JobResponseMax)], "?"),
 		}, false
 	}

@@ -37,6 +37,8 @@ type Config struct {
 	AllowMarks func(context.Context) error
 	// Send passes a job's request for a key to the service. It calls Begin when the service gets it.
 	Send func(ctx context.Context, job jobcall.Job, slot api.Slot, key []byte) Outcome
+	// Restorer takes the place of Send for jobs with a Restore.
+	Restorer Restorer
 	// Stopping is closed when the node stops serving.
 	Stopping <-chan struct{}
 }
@@ -63,6 +65,8 @@ type work func(*Runner, context.Context, *jobcall.Request, *jobcall.Result) erro
 // Verbs has the work of each verb.
 var Verbs = map[jobcall.Verb]work{
 	jobcall.Add:      (*Runner).add,
+	jobcall.Plan:     (*Runner).plan,
+	jobcall.Select:   (*Runner).selectKeys,
 	jobcall.Count:    (*Runner).count,
 	jobcall.Run:      (*Runner).run,
 	jobcall.Failures: (*Runner).listFailures,

@@ -83,13 +83,28 @@ func (c *Chain) source(ctx context.Context, i int) (_ source, exists bool, err e
 
 // Key is a key in a Chain.
 type Key struct {
-	chain *Chain
-	slot  api.Slot
-	key   []byte
+	chain  *Chain
+	slot   api.Slot
+	key    []byte
+	erased *api.ErasedKey // nil: the cluster knows of no erasure
+}
+
+// WithErasure returns the key with the cluster's record of its last erasure, which may be nil.
+func (k Key) WithErasure(erased *api.ErasedKey) Key {
+	k.erased = erased
+	return k
+}
+
+// checkErased refuses a point before the key's erasure.
+func (k Key) checkErased(s source, point archive.Point) error {
+	if k.erased != nil && s.Precedes(k.slot, point, k.erased.Position) {
+		return fmt.Errorf("%w at %s", archive.ErrErased, formatTime(k.erased.Time))
+	}
+	return nil
 }
 
 // Key returns a key, which the chain's readers must want.
-func (c *Chain) Key(slot api.Slot, key []byte) Key { return Key{c, slot, key} }
+func (c *Chain) Key(slot api.Slot, key []byte) Key { return Key{chain: c, slot: slot, key: key} }
 
 // sources yields the archives, the newest first. It ends with one in which the key was erased: the parents may still have its data.
 func (k Key) sources(ctx context.Context) iter.Seq2[source, error] {
@@ -158,20 +173,34 @@ func (k Key) Head(flushed archive.Position, flushErr error) (head, behind string
 
 // Open returns a part of the key at a point that a Choice has named.
 func (k Key) Open(ctx context.Context, name string, part archive.Part) (*archive.Stream, error) {
+	s, point, err := k.locate(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return s.Open(ctx, k.slot, k.key, part, point)
+}
+
+// CheckErased returns an error if Open would refuse a point.
+func (k Key) CheckErased(ctx context.Context, name string) error {
+	_, _, err := k.locate(ctx, name)
+	return err
+}
+
+// locate returns a point with its archive, unless the key cannot return to it.
+func (k Key) locate(ctx context.Context, name string) (source, archive.Point, error) {
 	id, point, isValid := k.chain.parse(name)
 	for s, err := range k.sources(ctx) {
-		if err != nil {
-			return nil, err
+		switch {
+		case err != nil:
+			return s, point, err
+		case !isValid || s.id != id:
+		case s.IsWhole(k.slot, point):
+			return s, point, Whole()
+		default:
+			return s, point, k.checkErased(s, point)
 		}
-		if !isValid || s.id != id {
-			continue
-		}
-		if s.IsWhole(k.slot, point) {
-			return nil, Whole()
-		}
-		return s.Open(ctx, k.slot, k.key, part, point)
 	}
-	return nil, refusal("the archive has no point %q", api.Truncate(name))
+	return source{}, point, refusal("the archive has no point %q", api.Truncate(name))
 }
 
 // name returns the id of a change for users. In a parent, it begins with that archive's ID.

@@ -156,14 +156,23 @@ func (k Key) Attempts(ctx context.Context, head, id string) (a Attempts, err err
 	if line, _ := s.Catalog().Line(k.slot); !isValid || archiveID != s.id || line.ID != from.Line {
 		return a, errors.New("the archive does not have all changes since the plan")
 	}
+	return k.attemptsAfter(ctx, from, func(c change) bool { return slices.Equal(c.Requests, []string{id}) })
+}
+
+// AttemptsOfJob is Attempts for the restores of a job.
+func (k Key) AttemptsOfJob(ctx context.Context, job api.JobID) (Attempts, error) {
+	return k.attemptsAfter(ctx, archive.Point{}, func(c change) bool { return slices.Contains(c.Requests, job.RequestID()) })
+}
+
+func (k Key) attemptsAfter(ctx context.Context, from archive.Point, isAttempt func(change) bool) (a Attempts, err error) {
 	var others api.ChangeCount
-	hasBegun := false
+	s, hasBegun := k.chain.current, false
 	for c, err := range k.changes(ctx, s) {
 		switch {
 		case err != nil:
 			return a, err
 		case !from.Before(c.After):
-		case !slices.Equal(c.Requests, []string{id}):
+		case !isAttempt(c):
 			count(&others, c)
 			a.IsOvertaken = a.IsOvertaken || hasBegun && c.Part == archive.State
 		case c.Part == archive.State:

@@ -56,9 +56,10 @@ type Progress struct {
 type Result struct {
 	Archive string    `json:"archive"` // its ID
 	At      time.Time `json:"at,omitzero"`
-	Changed time.Time `json:"last_change,omitzero"` // that the archive has
-	Keys    int       `json:"keys"`                 // that were exported
-	Equal   int       `json:"equal"`                // of these: their files were there already
+	Changed time.Time `json:"last_change,omitzero"`    // that the archive has
+	Until   time.Time `json:"complete_until,omitzero"` // every slot has its changes up to then; zero: that is not known
+	Keys    int       `json:"keys"`                    // that were exported
+	Equal   int       `json:"equal"`                   // of these: their files were there already
 	Bytes   int64     `json:"bytes"`
 	// Failed is what was not exported, and Lacking why the exported files may lack changes.
 	Failed  []Failure `json:"failed"`
@@ -121,7 +122,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	e.hasFiles = cluster.Kind == api.KindSQLiteFiles || cluster.Kind == api.KindSQLiteFilesMemory
 	e.pool = replay.NewPool(replay.Config{Dir: temp, Open: open, Logger: slog.New(slog.DiscardHandler)})
 	defer e.pool.Close()
-	e.result = Result{Archive: catalog.Settings.ID, At: config.At, Changed: catalog.Changed(), Failed: []Failure{}}
+	e.result = Result{Archive: catalog.Settings.ID, At: config.At, Changed: catalog.Changed(), Until: catalog.Uploaded.Until, Failed: []Failure{}}
 	if e.Key != nil {
 		e.progress.SlotCount = 1
 		e.exportKey(ctx, e.view.Slot(e.Key), e.Key)

@@ -175,6 +175,9 @@ func (s *sources) notes() (lacking, foreign []string) {
 		if lost := from.reader.Lost(); lost != nil {
 			lacking = append(lacking, fmt.Sprintf("any key may lack its last changes: %v", lost))
 		}
+		if lagging := catalog.Lagging(s.At); lagging != nil {
+			lacking = append(lacking, lagging.Error())
+		}
 		if last := catalog.Changed(); s.At.After(last) {
 			lacking = append(lacking, fmt.Sprintf("archive %s has its last change at %s, and cannot show that none followed until %s",
 				from.archive.ID(), last.UTC().Format(time.RFC3339Nano), s.At.Format(time.RFC3339Nano)))

@@ -1,0 +1,47 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/stead-io/stead/api"
+)
+
+// restoreFailuresMax keeps failures from pausing a job that restores keys: one says nothing about the next key.
+const restoreFailuresMax = 1e12
+
+func (c CreateJob) fieldLevel() int {
+	if c.Restore != nil {
+		return api.RecoveryLevel
+	}
+	return api.KeyOperationsLevel
+}
+
+// restore makes a new job one that restores keys.
+func (j *Job) restore(s *State, asked api.JobRestore) *api.Problem {
+	if s.Archive() == nil {
+		return api.NewProblem(api.CodeUnsupported, "the cluster has no archive").WithNext("stead archive enable URL")
+	}
+	work := api.JobRestore{RestoreMoment: asked.RestoreMoment}
+	for _, other := range slices.Backward(s.jobs.Jobs) {
+		if work.Undo && other.Restore != nil && other.Listed > 0 {
+			work.Undo, work.Before = false, other.ID.RequestID()
+		}
+		isUndone := work.Before == other.ID.RequestID()
+		switch {
+		case other.Restore != nil && (other.Active || !other.Status.HasEnded()):
+			return api.NewProblem(api.CodeConflict, "job %d restores keys, and has not ended", other.ID).
+				WithNext("stead jobs wait %[1]d, or stead jobs cancel %[1]d", other.ID)
+		case isUndone && other.Active:
+			return api.NewProblem(api.CodeConflict, "job %d still runs, and would write the restored keys again", other.ID).
+				WithNext("stead jobs cancel %d", other.ID)
+		case isUndone:
+			work.Began, work.Ended = other.Created, other.Ended
+		}
+	}
+	if work.Undo {
+		return api.NewProblem(api.CodeNotRestorable, "none of the jobs that the cluster remembers has restored keys").
+			WithNext("name the job: --before job:NUMBER; stead ring history has its number")
+	}
+	j.Request, j.Restore, j.MaxFailures = nil, &work, restoreFailuresMax
+	return nil
+}

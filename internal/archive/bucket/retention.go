@@ -1,0 +1,92 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/stead-io/stead/api"
+)
+
+// softDeletes is what remains in Google's buckets. Their S3 API does not show whether it was turned off.
+const softDeletes = "Google's buckets keep deleted objects for 7 days unless soft delete is off, and Stead cannot see that setting"
+
+// Remains says why a bucket may keep objects that are deleted. It is empty only if the bucket is known to keep none.
+func Remains(ctx context.Context, b Bucket) string {
+	server, isS3 := b.(*s3)
+	if !isS3 || server.isAt(".r2.cloudflarestorage.com") { // R2 has no versions, and most of its tokens may not ask
+		return ""
+	}
+	versioning, err := server.client.GetBucketVersioning(ctx, server.bucket)
+	switch {
+	case versioning.Enabled():
+		return api.ArchiveKeepsVersions
+	case server.isGoogle():
+		return softDeletes
+	case versioning.Suspended(): // what was written before stays
+		return api.ArchiveKeepsVersions
+	case err == nil || minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented:
+		return ""
+	}
+	return fmt.Sprintf("it is not known whether the bucket keeps versions of deleted objects: %v", server.explain(asking, "", err))
+}
+
+func (s *s3) isAt(domain string) bool {
+	return s.endpoint != nil && strings.HasSuffix("."+s.endpoint.Hostname(), domain)
+}
+
+func (s *s3) isGoogle() bool { return s.isAt(".googleapis.com") || s.transport.isGoogle.Load() }
+
+// Expiry returns when and why a bucket will delete objects, as its last responses have said. It is empty if they have not.
+func Expiry(b Bucket) string {
+	if server, isS3 := b.(*s3); isS3 {
+		return *cmp.Or(server.transport.expiry.Load(), new(string))
+	}
+	return ""
+}
+
+// Lifecycle names a rule that deletes the objects in a directory, or moves them to cold storage. Unless the credentials may read the
+// bucket's rules, it is Expiry.
+func Lifecycle(ctx context.Context, b Bucket, dir string) string {
+	server, isS3 := b.(*s3)
+	if expiry := Expiry(b); !isS3 || expiry != "" {
+		return expiry
+	}
+	rules, err := server.client.GetBucketLifecycle(ctx, server.bucket)
+	if err != nil {
+		return ""
+	}
+	for _, rule := range rules.Rules {
+		filter := rule.RuleFilter
+		prefix, own := cmp.Or(rule.Prefix, filter.Prefix, filter.And.Prefix), server.path+dir
+		applies := strings.HasPrefix(own, prefix) || dir != "" && strings.HasPrefix(prefix, own)
+		removes := !rule.Expiration.IsDaysNull() || !rule.Expiration.IsDateNull() || isCold(rule.Transition.StorageClass)
+		if rule.Status == "Enabled" && applies && removes && filter.Tag.IsEmpty() && len(filter.And.Tags) == 0 {
+			return fmt.Sprintf("rule %.100q", rule.ID)
+		}
+	}
+	return ""
+}
+
+// isCold reports whether the objects of a storage class cannot be read at once.
+func isCold(class string) bool { return class == "GLACIER" || class == "DEEP_ARCHIVE" }
+
+// noteObject keeps what the response for an object says about the bucket. A rule applies to new objects too, so an upload without the
+// header shows that it is gone.
+func (t *transport) noteObject(method string, header http.Header) {
+	if header.Get("X-Goog-Generation") != "" {
+		t.isGoogle.Store(true)
+	}
+	expiry := cmp.Or(header.Get("X-Amz-Expiration"), header.Get("X-Goog-Expiration"))
+	if _, rule, isNamed := strings.Cut(expiry, "rule-id="); isNamed {
+		t.expiry.Store(new(fmt.Sprintf("rule %.100q", strings.Trim(rule, `"`))))
+	} else if expiry != "" && expiry != "NotImplemented" { // directory buckets always say that
+		t.expiry.Store(new(fmt.Sprintf("an object expires on %.100q", expiry)))
+	} else if method == http.MethodPut {
+		t.expiry.Store(nil)
+	}
+}

@@ -1,0 +1,44 @@
+package nodesvc
+
+import (
+	"context"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+)
+
+// erasedReader is a ControlPlane that has the records of erasures.
+type erasedReader interface {
+	ErasedKeys(context.Context, *api.Slot) (api.ErasedKeys, error)
+}
+
+// erasedKeys are the records of the erasures in one slot.
+type erasedKeys struct {
+	records  []api.ErasedKey
+	settings api.Settings
+}
+
+// erasedIn asks the control plane. Whatever gives a key a state from an archive asks first, because former archives keep erased keys.
+func (n *Node) erasedIn(ctx context.Context, slot api.Slot) (erasedKeys, error) {
+	reader, canRead := n.control.(erasedReader)
+	if !canRead || n.Level() < api.RecoveryLevel {
+		return erasedKeys{}, nil
+	}
+	list, err := reader.ErasedKeys(ctx, &slot)
+	if err != nil {
+		return erasedKeys{}, api.NewProblem(api.CodeNoRing, "cannot ask the control plane which keys are erased: %v", err)
+	}
+	return erasedKeys{list.Keys, n.View().Settings}, nil
+}
+
+// of returns the record of a key's last erasure, or nil.
+func (e erasedKeys) of(key []byte) *api.ErasedKey {
+	if len(e.records) == 0 {
+		return nil
+	}
+	hash := api.HashErased(e.settings, key)
+	if i := slices.IndexFunc(e.records, func(record api.ErasedKey) bool { return record.Hash == hash }); i >= 0 {
+		return &e.records[i]
+	}
+	return nil
+}
