@@ -51,14 +51,15 @@ func nextMatch(alarm api.Alarm, after time.Time) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	next := schedule.Next(after.In(zone))
-	for hasFixedTime(alarm.Cron) && !next.IsZero() && isRepeatedTime(next) {
-		next = schedule.Next(next)
+	for p := periodAt(after.In(zone)); ; p = periodAt(p.end) {
+		next := p.nextMatch(schedule, hasFixedTime(alarm.Cron), after)
+		if next.IsZero() {
+			return next, errors.New("it matches no time within ten years")
+		}
+		if p.end.IsZero() || next.Before(p.end) {
+			return next.UTC(), nil
+		}
 	}
-	if next.IsZero() {
-		return next, errors.New("it matches no time within ten years")
-	}
-	return next.UTC(), nil
 }
 
 // hasFixedTime reports whether an expression names times of the day. Others keep their rhythm when clocks are set back.
@@ -70,12 +71,40 @@ func hasFixedTime(expression string) bool {
 	return fields[0][0] != '*' && fields[1][0] != '*'
 }
 
-// isRepeatedTime reports whether clocks have shown this time before, because they were set back.
-func isRepeatedTime(at time.Time) bool {
-	since, _ := at.ZoneBounds()
-	_, offset := at.Zone()
-	_, earlier := since.Add(-time.Second).Zone()
-	return !since.IsZero() && at.Sub(since) < time.Duration(earlier-offset)*time.Second
+// period is a time in which the clocks of a zone are not set.
+type period struct {
+	start, end      time.Time // zero: without a limit
+	offset, earlier int       // seconds east of UTC, in the period and before it
+}
+
+func periodAt(at time.Time) (p period) {
+	p.start, p.end = at.ZoneBounds()
+	if !p.end.IsZero() && !p.end.After(at) { // ZoneBounds ends a leap year one day early
+		p.start, p.end = p.end, p.end.Add(24*time.Hour)
+	}
+	_, p.offset = at.Zone()
+	_, p.earlier = p.start.Add(-time.Second).In(at.Location()).Zone()
+	return p
+}
+
+// nextMatch returns the first match after a moment and from the period's start on, as if the period had no end. The schedule sees only
+// fixed offsets, because it would merge the times of a gap.
+func (p period) nextMatch(schedule cron.Schedule, isFixed bool, after time.Time) time.Time {
+	from := func(first time.Time, offset int) time.Time {
+		if after.Before(first) {
+			return schedule.Next(first.Add(-time.Second).In(time.FixedZone("", offset)))
+		}
+		return schedule.Next(after.In(time.FixedZone("", offset)))
+	}
+	gap := time.Duration(p.offset-p.earlier) * time.Second
+	if gap < 0 && isFixed { // clocks have shown the first times before
+		return from(p.start.Add(-gap), p.offset)
+	}
+	next := from(p.start, p.offset)
+	if skipped := from(p.start, p.earlier); skipped.Before(p.start.Add(gap)) && skipped.Before(next) {
+		return skipped
+	}
+	return next
 }
 
 // firstRound returns when an alarm that repeats is due first. CheckSchedule has accepted it.

@@ -1,8 +1,10 @@
 package alarms
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -36,6 +38,90 @@ func TestCronRounds(t *testing.T) {
 	f("30 2 * * *", "Europe/Berlin", "2027-03-27T12:00:00Z", "2027-03-28 03:30 +02", "2027-03-29 02:30 +02")
 	f("30 2 * * *", "Europe/Berlin", "2027-10-30T12:00:00Z", "2027-10-31 02:30 +02", "2027-11-01 02:30 +01")
 	f("30 * * * *", "Europe/Berlin", "2027-10-31T00:00:00Z", "2027-10-31 02:30 +02", "2027-10-31 02:30 +01", "2027-10-31 03:30 +01")
+	f("0,30 2 * * *", "Europe/Berlin", "2027-03-27T12:00:00Z", "2027-03-28 03:00 +02", "2027-03-28 03:30 +02", "2027-03-29 02:00 +02")
+	f("30 2,3 * * *", "Europe/Berlin", "2027-03-27T12:00:00Z", "2027-03-28 03:30 +02", "2027-03-29 02:30 +02") // both at once
+	f("20,40 2 * * *", "Australia/Lord_Howe", "2027-10-02T00:00:00Z", "2027-10-03 02:40 +11", "2027-10-03 02:50 +11")
+	f("0 9,17 30 12 *", "Pacific/Apia", "2011-01-01T00:00:00Z", "2011-12-31 09:00 +14", "2011-12-31 17:00 +14", "2012-12-30 09:00 +14")
+	f("0 0 29 2 *", "Europe/Berlin", "2096-03-01T00:00:00Z", "2104-02-29 00:00 +01")
+}
+
+// TestCronWhenClocksAreSet compares random expressions with a walk through all minutes around a change of the clocks.
+func TestCronWhenClocksAreSet(t *testing.T) {
+	const seed, expressions, margin = 1, 30, 48 * time.Hour
+	random := rand.New(rand.NewPCG(seed, 0))
+	f := func(zone string, days ...string) {
+		t.Helper()
+		location, err := time.LoadLocation(zone)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, day := range slices.Repeat(days, expressions) {
+			middle, _ := time.ParseInLocation(time.DateOnly, day, location)
+			c := randomCron(random, middle)
+			alarm, rounds := api.Alarm{Cron: c.String(), TimeZone: zone}, c.walk(middle.Add(-margin), middle.Add(margin))
+			for i := 1; i < len(rounds); i++ {
+				last, want := rounds[i-1], rounds[i]
+				between := last.Add(time.Duration(random.Int64N(int64(want.Sub(last)))))
+				for _, after := range []time.Time{last, between, want.Add(-time.Millisecond)} {
+					if got, err := nextMatch(alarm, after); !got.Equal(want) {
+						t.Fatalf("seed %d: %q in %s after %v: got %v (%v), want %v", seed, c, zone, after, got.In(location), err, want)
+					}
+				}
+			}
+		}
+	}
+	f("Europe/Berlin", "2027-03-28", "2027-10-31", "2040-12-31") // and the end of a leap year
+	f("Australia/Lord_Howe", "2027-10-03", "2027-04-04")         // by 30 minutes
+	f("America/Havana", "2027-03-14", "2027-11-07")              // at midnight
+	f("America/Santiago", "2027-09-05", "2027-04-04")
+	f("Pacific/Apia", "2011-12-30") // by a whole day
+}
+
+// listedCron has the minutes, hours and days of the month that an expression matches. An empty list is *.
+type listedCron [3][]int
+
+// randomCron prefers the hours in which clocks are set, and the days around a given one.
+func randomCron(random *rand.Rand, day time.Time) (c listedCron) {
+	choices := listedCron{{0, 10, 15, 29, 30, 40, 45, 59}, {0, 1, 2, 3, 4, 12, 23}, {day.Day() - 1, day.Day(), day.Day()%31 + 1}}
+	for field, values := range choices {
+		for range random.IntN(5) {
+			c[field] = append(c[field], values[random.IntN(len(values))])
+		}
+	}
+	return c
+}
+
+func (c listedCron) String() (expression string) {
+	for _, values := range c {
+		expression += cmp.Or(strings.ReplaceAll(strings.Trim(fmt.Sprint(values), "[]"), " ", ","), "*") + " "
+	}
+	return expression + "* *"
+}
+
+func (c listedCron) matches(shown time.Time) bool {
+	has := func(values []int, value int) bool { return values == nil || slices.Contains(values, value) }
+	return has(c[0], shown.Minute()) && has(c[1], shown.Hour()) && has(c[2], shown.Day())
+}
+
+// walk returns the rounds between two moments, by looking at the clock each minute.
+func (c listedCron) walk(from, to time.Time) (rounds []time.Time) {
+	clock := func(at time.Time) time.Time {
+		return time.Date(at.Year(), at.Month(), at.Day(), at.Hour(), at.Minute(), 0, 0, time.UTC)
+	}
+	isFixed, unseen := c[0] != nil && c[1] != nil, clock(from) // the first time that the clock has not reached
+	for at := from; at.Before(to); at = at.Add(time.Minute) {
+		shown := clock(at)
+		if c.matches(shown) && !(isFixed && shown.Before(unseen)) {
+			rounds = append(rounds, at)
+		}
+		for late := at; !unseen.After(shown); unseen, late = unseen.Add(time.Minute), late.Add(time.Minute) {
+			if unseen.Before(shown) && c.matches(unseen) {
+				rounds = append(rounds, late)
+			}
+		}
+	}
+	slices.SortFunc(rounds, time.Time.Compare)
+	return slices.CompactFunc(rounds, time.Time.Equal)
 }
 
 func TestInvalidSchedules(t *testing.T) {
