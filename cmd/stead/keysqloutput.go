@@ -163,13 +163,7 @@ func (p *csvPrinter) columns(names []string) error { return p.row(p.header(names
 func (p *csvPrinter) rows(key string, rows api.QueryRows) error { return p.eachRow(key, rows, p.row) }
 
 func (p *csvPrinter) row(row []sqlvalue.Value) error {
-	line := p.out.AvailableBuffer()
-	for i, value := range row {
-		if i > 0 {
-			line = append(line, ',')
-		}
-		line = value.AppendCSV(line)
-	}
+	line := sqlvalue.AppendCSVRow(p.out.AvailableBuffer(), row)
 	if p.isTerminal {
 		line = []byte(sqlvalue.Escape(string(line)))
 	}

@@ -46,6 +46,23 @@ func TestForms(t *testing.T) {
 	f(text("a;=1"), `"a;=1"`, `a;=1`, `"a;=1"`)
 }
 
+// TestCSVRows: a reader finds every row, with all its fields.
+func TestCSVRows(t *testing.T) {
+	f := func(want string, row ...Value) {
+		t.Helper()
+		line := AppendCSVRow(nil, row)
+		if fields, err := csv.NewReader(bytes.NewReader(line)).Read(); string(line) != want || len(fields) != len(row) {
+			t.Errorf("got %q, want %q; a reader gets %q, %v", line, want, fields, err)
+		}
+	}
+	null := Value{Kind: Null}
+	f(`""`, null)
+	f(`""`, Value{Text, ""})
+	f(`" "`, Value{Text, " "})
+	f(`,`, null, null)
+	f(`,"",1`, null, Value{Text, ""}, Value{Number, "1"})
+}
+
 func FuzzText(f *testing.F) {
 	for _, seed := range []string{"", "=1", "''+", "\x00=", "\xff\"", "a\nb", "\u2028", "\ufffd"} {
 		f.Add(seed)

@@ -31,6 +31,20 @@ func isPrintable(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) })
 }
 
+// AppendCSVRow appends a row as a record of CSV, without the end of the line. Readers skip empty lines, so a row that is one NULL is "".
+func AppendCSVRow(dst []byte, row []Value) []byte {
+	if len(row) == 1 && row[0].Kind == Null {
+		return append(dst, `""`...)
+	}
+	for i, value := range row {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = value.AppendCSV(dst)
+	}
+	return dst
+}
+
 // AppendCSV appends the value as a field of CSV (RFC 4180). NULL is an empty field, and the empty text is "". A text that a spreadsheet
 // would take for a formula gets an apostrophe in front. So does one that begins with apostrophes and would be a formula without them:
 // a program can then undo the change.

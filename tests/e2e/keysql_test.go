@@ -70,6 +70,7 @@ func TestKeysSQL(t *testing.T) {
 	prints(`{"columns":["key","@t","n","n"],"rows":[`+"\n"+`["%3Da%20b","=1+1\u001b[2J",-1,null]`+"\n"+
 		`],"keys":1,"without_database":0,"failures":[],"complete":true}`+"\n", "--all", "--prefix", "3d61", "--hex", "-o", "json", statement)
 	prints("text\n", "tenant-1", "-o", "csv", "SELECT * FROM note WHERE 0")
+	prints("n\n\"\"\n1\n", "tenant-1", "-o", "csv", "SELECT NULL AS n UNION ALL SELECT 1")
 	fails("(key_unknown)", "nobody", "SELECT 1")
 	fails("only statements that read", "--all", "DELETE FROM note")
 	fails("takes longer than 100ms", "=z", "--timeout", "100ms", "WITH RECURSIVE c(n) AS (VALUES (1) UNION ALL SELECT n FROM c) SELECT max(n) FROM c")
