@@ -39,6 +39,7 @@ var notRun = map[string][]string{
 	"docs/operating/direct.md":          {"TestDirectClients tries these clients"},
 	"docs/operating/dns.md":             {"needs root"},
 	"docs/operating/install.md":         {"TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestImage runs it", "needs root"},
+	"docs/operating/keys/README.md":     {"TestMoveTenant runs these commands"},
 	"docs/operating/keys/copy.md":       {"needs a cluster that has these keys"},
 	"docs/operating/keys/delete.md":     {"needs a cluster with these keys"},
 	"docs/operating/keys/jobs.md":       {"needs a service with this path"},
