@@ -23,6 +23,7 @@ const (
 	reasonStopped   = "the service wrote it when the sidecar could no longer replicate"
 	reasonUnnamed   = "a write to it is undone, and it also differs from the replicas in pages that this write may not have changed"
 	reasonForeign   = "it was in the way: it was there before the sidecar started, and the cluster does not have it"
+	reasonLeftOver  = "it is from before the sidecar's start, and may be only outdated"
 )
 
 // What to do about it.
@@ -31,6 +32,7 @@ const (
 	remedyImport = "stead import brings it into the cluster; --local declares it as a file that may stay behind"
 	remedyCheck  = "take what you need from the copy, then delete the copy"
 	remedyUnseen = "after a crash, these are usually the writes of requests that got an error; " + remedyCheck
+	remedyOlder  = "after an upgrade, these are usually files from before their key moved; " + remedyCheck
 	remedyMissed = "it may have an acknowledged write that the sidecar has missed; " + remedyCheck
 	remedyDamage = "find out what has changed the file, which may be the disk; then delete the copy"
 )
@@ -80,7 +82,13 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 			return nil, err
 		}
 	}
+	// Without a note of what a file had, an earlier state of the database looks the same as one with writes that the replicas lack.
+	isLeftOver := d.isForeign() && content != nil || d.refusal == errUnseen && e.mark.Inode == 0
 	switch {
+	case isLeftOver && d.eventsSoFar().writes == 0:
+		return d.loss(api.FileSetAside, reasonLeftOver, remedyOlder), nil
+	case isLeftOver:
+		return d.loss(api.FileSetAside, reason, remedyWrites), nil
 	case d.isForeign():
 		return d.loss(api.FileSetAside, reasonForeign, remedyImport), nil
 	case d.refusal == errUnseen && d.wasInterrupted(e):

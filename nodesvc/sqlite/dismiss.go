@@ -65,7 +65,7 @@ func (k *keyFiles) divert(ctx context.Context, c *change) (again, hasArrived boo
 func (d *database) leaveForeign(c *change) {
 	events := d.eventsSoFar()
 	if c.hasWrites && events.all != d.covered.all {
-		const reason = "it was there before the sidecar started, and the cluster does not have it"
+		const reason = "it was there before the sidecar started, and another node serves its key"
 		d.replicator.warnInPlace(d.path, reason, remedyImport)
 		d.key.blame(api.NewProblem(api.CodeStateUnusable, "%s is not replicated: %s", d.path, reason))
 	}

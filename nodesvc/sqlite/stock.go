@@ -47,8 +47,8 @@ func (r *Replicator) takeStock() error {
 		r.foreign[string(found.Key)] = append(r.foreign[string(found.Key)], found.File)
 	}
 	if len(unknown) > 0 {
-		r.logger.Warn("the service's directory has databases that the sidecar did not put there; bring them into the cluster with stead import, "+
-			"or each is set aside when its key is used", "count", len(unknown), "pattern", r.config.Pattern.String())
+		r.logger.Warn("the service's directory has databases that this node has no replica of; each is set aside when its key is used here. "+
+			"After an upgrade they are usually outdated; stead import brings in those that the cluster lacks", "count", len(unknown), "pattern", r.config.Pattern.String())
 	}
 	return nil
 }

@@ -71,6 +71,48 @@ func TestRestart(t *testing.T) {
 	c.here.wantKept(api.FileSetAside, "busy.db", 2)
 }
 
+// TestFilesWithoutLedger: a file that an earlier version has left is kept if it differs. It counts as written only if a write was seen.
+func TestFilesWithoutLedger(t *testing.T) {
+	f := func(name string, hasLedger, isWritten bool, rows int, wantReason string) {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, "{key}.db")
+			c.here.succeed("ann", c.here.adding("ann.db"))
+			c.here.Close()
+			if hasLedger {
+				c.here.adding("ann.db")()
+			} else {
+				check(t, os.Remove(c.here.ledger.saved.path))
+			}
+			c.move("ann", true)
+			c.there.succeed("ann", func() { c.there.adding("ann.db")(); c.there.adding("ann.db")() })
+			if c.here.start(); isWritten {
+				c.here.adding("ann.db")()
+			}
+			c.move("ann", false)
+			c.here.wantRows("ann", 3)
+			c.here.wantKept(api.FileSetAside, "ann.db", rows)
+			if reason := c.here.warningsSoFar()[0].Reason; !strings.Contains(reason, wantReason) {
+				t.Errorf("the reason is %q, want %q", reason, wantReason)
+			}
+		})
+	}
+	f("outdated", false, false, 1, reasonLeftOver)
+	f("written after the start", false, true, 2, "the service wrote it")
+	f("written before the start, with a ledger", true, false, 2, errUnseen.Error())
+}
+
+// TestFileOfSlotThatReturns: the node has no replica at its start, so it does not know the file. The cluster has the database all the same.
+func TestFileOfSlotThatReturns(t *testing.T) {
+	c := newCluster(t, "{key}.db", func(n *testNode) { n.adding("ann.db")() })
+	c.move("ann", true)
+	c.there.succeed("ann", func() { c.there.adding("ann.db")(); c.there.adding("ann.db")() })
+	c.move("ann", false)
+	c.here.wantRows("ann", 2)
+	if c.here.wantKept(api.FileSetAside, "ann.db", 1); c.here.warningsSoFar()[0].Reason != reasonLeftOver {
+		t.Errorf("%+v", c.here.warningsSoFar())
+	}
+}
+
 // TestWritesAtTheStop are replicated if the node still serves the key, and kept otherwise.
 func TestWritesAtTheStop(t *testing.T) {
 	c := newCluster(t, "{key}.db")
