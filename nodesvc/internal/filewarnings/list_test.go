@@ -254,3 +254,17 @@ func TestSavedWithoutClose(t *testing.T) {
 		f.expect("unmatched: 1 file")
 	})
 }
+
+// TestExamplesShowEachRemedy: many outdated files do not hide a later one with writes.
+func TestExamplesShowEachRemedy(t *testing.T) {
+	withList(t, func(f *fixture) {
+		for i := range 23 {
+			f.setAside(fmt.Sprint(i, ".db"))
+		}
+		f.Warn(api.FileWarning{Kind: api.FileSetAside, Path: f.path("job.db"), KeptAt: f.create("aside/job.db"), Reason: "written", Remedy: "save it"})
+		f.expect("set_aside: 24 files")
+		if examples := f.Report().Examples; examples[1].Reason != "written" {
+			t.Errorf("the examples are %+v", examples)
+		}
+	})
+}

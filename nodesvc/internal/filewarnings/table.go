@@ -119,15 +119,19 @@ func (t *table) hasMore(e *entry) bool {
 	return t.groups[groupOf(e.FileWarning)].more || t.sizes[e.Kind] >= filesFinalMax
 }
 
-// report counts the lasting files, and has all of them as examples: first the oldest of each group, then the others.
+// report counts the lasting files, and has all of them as examples: first the oldest of each group and remedy, then the others.
 func (t *table) report() api.FileReport {
+	type cause struct {
+		group  groupKey
+		remedy string
+	}
 	var report api.FileReport
 	var others []api.FileWarning
-	counts, shown := make(map[api.FileWarningKind]api.FileCount), make(map[groupKey]bool)
+	counts, shown := make(map[api.FileWarningKind]api.FileCount), make(map[cause]bool)
 	for _, e := range t.lasting() {
 		count := counts[e.Kind]
 		counts[e.Kind] = api.FileCount{Kind: e.Kind, Count: count.Count + 1, More: count.More || t.hasMore(e)}
-		if key := groupOf(e.FileWarning); shown[key] {
+		if key := (cause{groupOf(e.FileWarning), e.Remedy}); shown[key] {
 			others = append(others, e.FileWarning)
 		} else {
 			shown[key], report.Examples = true, append(report.Examples, e.FileWarning)
