@@ -15,7 +15,7 @@ const auditDelayMax = 15 * time.Minute
 
 // fileTexts say for each kind what is wrong with files, and what to do if the node's own remedy is not known.
 var fileTexts = map[api.FileWarningKind]struct{ what, do string }{
-	api.FileSetAside:  {"set aside, with writes that are not replicated", "take what you need from them, then delete them"},
+	api.FileSetAside:  {"set aside, with other content than the replicas have", "take what you need from them, then delete them"},
 	api.FileDamaged:   {"damaged, and replaced by the replicated state", "check the disk and other programs that write there, then delete the kept files"},
 	api.FileHealed:    {"with writes that only an audit has found, and that are replicated now", "find out what has written them, then delete the kept files"},
 	api.FileUnwatched: {"in which the sidecar cannot see every write", "follow the remedy in the node's log"},
@@ -94,6 +94,7 @@ func FileFindings(node api.Node) []Finding {
 }
 
 // fileName says where the bytes of a file are. The service's own file must not look like a copy that may be deleted.
+// Only the reason tells whether a file that is set aside has writes that are not replicated, or may be outdated.
 func fileName(w api.FileWarning) string {
 	switch {
 	case w.KeptAt == "" && w.Kind == api.FileSetAside:
@@ -102,6 +103,8 @@ func fileName(w api.FileWarning) string {
 		return w.Path
 	case w.Kind == api.FileHealed:
 		return w.KeptAt + " (what the replicas had of " + w.Path + ")"
+	case w.Kind == api.FileSetAside:
+		return w.KeptAt + " (a copy of " + w.Path + ": " + w.Reason + ")"
 	default:
 		return w.KeptAt + " (a copy of " + w.Path + ")"
 	}

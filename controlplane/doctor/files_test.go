@@ -28,13 +28,14 @@ func TestCheckFiles(t *testing.T) {
 	f(&api.FileReport{Audit: api.AuditReport{Waiting: 1, OldestSeconds: 3600}}, "[{warn files node n2 has writes to 1 file that no audit has covered, "+
 		"the oldest for 1h0m0s stead slots check audits at once, and says what is in the way}]")
 	f(&api.FileReport{Kinds: []api.FileCount{{Kind: api.FileSetAside, Count: 2}}},
-		"[{warn files node n2 has 2 files set aside, with writes that are not replicated take what you need from them, then delete them}]")
+		"[{warn files node n2 has 2 files set aside, with other content than the replicas have take what you need from them, then delete them}]")
 	f(&api.FileReport{
 		Kinds: []api.FileCount{{Kind: api.FileSetAside, Count: 1}, {Kind: api.FileUnmatched, Count: 1000, More: true}},
 		Examples: []api.FileWarning{
 			{Kind: api.FileUnmatched, Path: "/d/a\x1b.png", Remedy: "use --local"}, {Kind: api.FileUnmatched, Path: "/d/b.png", Remedy: "use --local"},
-			{Kind: api.FileSetAside, Path: "/d/ann.db", KeptAt: "/aside/ann.db.1", Remedy: "import it"},
+			{Kind: api.FileSetAside, Path: "/d/ann.db", KeptAt: "/aside/ann.db.1", Reason: "a job wrote it", Remedy: "import it"},
 		},
-	}, "[{warn files node n2 has 1 file set aside, with writes that are not replicated: /aside/ann.db.1 (a copy of /d/ann.db) import it} "+
+	}, "[{warn files node n2 has 1 file set aside, with other content than the replicas have: "+
+		"/aside/ann.db.1 (a copy of /d/ann.db: a job wrote it) import it} "+
 		`{warn files node n2 has more than 1000 files that no pattern covers, and that no other node has: /d/a\x1b.png, /d/b.png, and others use --local}]`)
 }
