@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
+.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -231,6 +231,9 @@ bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; the c
 
 bench-jobs: ## a migration of 100,000 SQLite tenants while nodes and the leader are killed, nodes drain and join, and tenants sign up
 	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestMigrationUnderFaults$$' ./tests/e2e -job-tenants 100000
+
+bench-restore: ## 10,000 SQLite tenants that a job has damaged, restored by one command while a node and the leader are killed
+	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestRestoreAllUnderFaults$$' ./tests/e2e -restore-tenants 10000
 
 # JSON=1 prints an object a line; PROXY_FLAGS are those of tests/bench/proxies_test.go. The last line sums up.
 bench-proxy: ## the proxy beside HAProxy, nginx and Caddy: CPU per request, about four minutes

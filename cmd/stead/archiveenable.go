@@ -82,7 +82,7 @@ func (f *archiveEnableFlags) run(s *clientCommand, args []string) error {
 
 // request has only the settings that were given, so that the others stay as they are.
 func (f *archiveEnableFlags) request(s *clientCommand, url string) (asked api.ArchiveEnable, err error) {
-	if asked.ArchiveLocation, err = (&locationFlags{f.location.endpoint, f.location.region, true}).location(url); err != nil {
+	if asked.ArchiveLocation, err = (&locationFlags{endpoint: f.location.endpoint, region: f.location.region, isKnown: true}).location(url); err != nil {
 		return asked, err
 	}
 	if f.keep <= 0 || f.every <= 0 {

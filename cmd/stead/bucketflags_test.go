@@ -74,5 +74,6 @@ func TestLocationFromEnvironment(t *testing.T) {
 	}
 	f(locationFlags{}, api.ArchiveLocation{URL: "file:///a"})
 	f(locationFlags{}, api.ArchiveLocation{URL: "s3://bucket", Endpoint: "https://s3.example.com", Region: "here"})
-	f(locationFlags{"http://other", "there"}, api.ArchiveLocation{URL: "s3://bucket", Endpoint: "http://other", Region: "there"})
+	f(locationFlags{endpoint: "http://other", region: "there"}, api.ArchiveLocation{URL: "s3://bucket", Endpoint: "http://other", Region: "there"})
+	f(locationFlags{isKnown: true}, api.ArchiveLocation{URL: "s3://bucket"})
 }

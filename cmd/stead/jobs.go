@@ -11,7 +11,8 @@ import (
 	"github.com/stead-io/stead/api/client"
 )
 
-const jobsLong = `List the jobs that "stead keys each" and "stead archive restore --all" have started, the newest first. The cluster remembers the last 32.
+const jobsLong = `List the jobs that "stead keys each" and "stead archive restore --all" have started, the newest first. The cluster
+remembers the last 32.
 
   preparing  it gets its list of keys
   running    it sends requests, or restores keys

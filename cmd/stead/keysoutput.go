@@ -23,6 +23,7 @@ func (o *clientFlags) listsKeys(command *cobra.Command) *cobra.Command {
 		command.Annotations = make(map[string]string)
 	}
 	command.Annotations[outputKeys] = "yes"
+	o.outputFlag.Usage = "table or json; for a list of keys also keys: one on each line, as --file reads them"
 	return command
 }
 

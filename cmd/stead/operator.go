@@ -31,6 +31,7 @@ type clientFlags struct {
 	actor       string
 	consistency string
 	output      string
+	outputFlag  *pflag.Flag
 	key         string
 	checkChange uint64
 	tls         tlsFlags
@@ -46,7 +47,8 @@ func newOperator(command *cobra.Command) *clientFlags {
 	flags.StringVar(&o.consistency, "consistency", "default", "how fresh reads are: stale, default or linearizable")
 	flags.StringVar(&o.key, "idempotency-key", "", "`key` of this write; if you repeat it with the same key, it is applied only once")
 	flags.Uint64Var(&o.checkChange, "check-change", 0, "write only if this `change` is still the newest one; 0: always")
-	flags.StringVarP(&o.output, "output", "o", outputTable, "table or json; for a list of keys also keys: one on each line, as --file reads them")
+	flags.StringVarP(&o.output, "output", "o", outputTable, "table or json")
+	o.outputFlag = flags.Lookup("output")
 	o.tls.add(flags)
 	flags.StringVar(&o.tokenFile, "token-file", "", "`file` with your token; alternatively, set "+tokenVariable+" to the token")
 	completeWords(command, "output", outputTable, outputJSON, outputKeys)

@@ -34,7 +34,7 @@ func checkKeyAlarms(f *Facts, r *report) {
 			counted(alarms.Failing, "alarm"), exampleOf(alarms, api.AlarmFailing))
 	}
 	if alarms.Paused > 0 {
-		r.warn("to send their alarms: stead alarms resume KEY, or --all", "paused slots, keys and restored alarms: %d", alarms.Paused)
+		r.warn("to send their alarms: stead alarms resume KEY, or --all", "paused slots and keys: %d", alarms.Paused)
 	}
 	r.ok("%d wait, none is late or dead", alarms.Waiting)
 }

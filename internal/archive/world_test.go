@@ -311,6 +311,7 @@ type fakeControl struct {
 	catalog  api.ArchiveCatalog
 	summary  api.ArchiveSummary
 	uploads  uint64
+	rotates  bool
 	erasures []api.ArchiveErasure
 	erased   []api.ArchiveErased
 }
@@ -318,7 +319,8 @@ type fakeControl struct {
 func (c *fakeControl) order() api.ArchiveOrder {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return api.ArchiveOrder{ArchiveSettings: c.settings, Catalog: c.catalog, Archiver: &api.ArchiverOrder{Uploads: c.uploads, Erasures: c.erasures}}
+	archiver := &api.ArchiverOrder{Uploads: c.uploads, Erasures: c.erasures, Rotates: c.rotates}
+	return api.ArchiveOrder{ArchiveSettings: c.settings, Catalog: c.catalog, Archiver: archiver}
 }
 
 func (c *fakeControl) BeginTerm(context.Context, string) (api.ArchiveTerm, error) {

@@ -98,6 +98,7 @@ type tenantCluster struct {
 	t       *testing.T
 	service *tenantService
 	nodes   []*cluster.Process
+	flags   []string // of the sidecars
 }
 
 func startTenants(t *testing.T, options cluster.Options, nodes int) *tenantCluster {
@@ -110,6 +111,7 @@ func startTenants(t *testing.T, options cluster.Options, nodes int) *tenantClust
 	options.Proxies, options.State, options.Replicas = 1, api.StateManaged, 2
 	options.ControlArgs = []string{"--slots", "256", "--plan-delay", "100ms", "--keys", "path:/t/{key}/"}
 	c := &tenantCluster{Cluster: cluster.Start(t, options), t: t, service: &tenantService{template: content, requests: make(map[string]int)}}
+	c.flags = options.NodeArgs
 	var ids []api.NodeID
 	for range nodes {
 		ids = append(ids, c.addNode())
@@ -122,9 +124,9 @@ func (c *tenantCluster) addNode() api.NodeID {
 	id, dir := fmt.Sprint("n", len(c.nodes)+1), c.t.TempDir()
 	server := httptest.NewServer(c.service.handler(dir))
 	c.t.Cleanup(server.Close)
-	c.nodes = append(c.nodes, cluster.Run(c.t, id, cluster.Binary(c.t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(c.t),
+	c.nodes = append(c.nodes, cluster.Run(c.t, id, cluster.Binary(c.t), append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(c.t),
 		"--control", strings.Join(c.APIs, ","), "--data-dir", c.t.TempDir(), "--sqlite", filepath.Join(dir, "{key}.db"), "--health", "",
-		"--upstream", server.Listener.Addr().String()))
+		"--upstream", server.Listener.Addr().String()}, c.flags...)...))
 	return api.NodeID(id)
 }
 

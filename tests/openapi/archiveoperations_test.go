@@ -5,12 +5,15 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archiveprobe"
+	"github.com/stead-io/stead/internal/jobcall"
 )
 
 // probedNode responds like a node that can use any bucket.
 var probedNode = nodeResponses{
 	archiveprobe.ProbeName: archiveprobe.Response{KeyID: archiveKeyID},
-	archiveprobe.DropName:  archiveprobe.Dropped{},
+	archiveprobe.DropName:  archiveprobe.Dropped{ArchiveDropped: api.ArchiveDropped{Objects: 1}},
+	archiveprobe.CheckName: archiveprobe.Checked{Lacks: "the bucket lacks catalog 1"},
+	string(jobcall.Plan):   forEachSlot(jobcall.Result{Planned: api.RestoreCounts{Changed: 1}}),
 }
 
 const archiveKeyID = "0011223344556677"
@@ -19,7 +22,7 @@ const archiveKeyID = "0011223344556677"
 var archiveOperations = []operation{
 	{
 		endpoint: "POST /v1/archive/enable", id: "enableArchive", tag: clusterTag, write: true,
-		summary: "Have each node try a bucket, and then begin an archive there, or change the settings of the current one." + withProgress,
+		summary: "Have each node try a bucket, and then begin an archive there, or change the settings or the key of the current one." + withProgress,
 		body:    api.ArchiveEnable{}, responses: responses{200: {api.TypeJSON: api.ArchiveEnabled{}, api.TypeEvents: api.KeyProgress{}}},
 		codes: []api.Code{api.CodeUnsupported, api.CodeConflict, api.CodeNoNodes}, node: probedNode,
 		requests: []apiRequest{
@@ -59,6 +62,19 @@ var archiveOperations = []operation{
 		endpoint: "GET /v1/archive", id: "getArchive", tag: clusterTag, query: []string{"consistency"},
 		summary:   "Show how the archive is doing, also if there is none. Only operators see the texts of faults and problems.",
 		responses: responses{200: jsonOf(api.ArchiveStatus{})}, node: probedNode, requests: []apiRequest{{status: 200}},
+	},
+	{
+		endpoint: "POST /v1/archive/check", id: "checkArchive", tag: clusterTag,
+		summary:   "Have a node look whether the bucket lists all objects of the archive, and has a rule that removes them." + withProgress,
+		responses: responses{200: {api.TypeJSON: api.ArchiveCheck{}, api.TypeEvents: api.KeyProgress{}}},
+		codes:     []api.Code{api.CodeUnsupported, api.CodeNoNodes}, node: probedNode, requests: []apiRequest{{status: 200}},
+	},
+	{
+		endpoint: "POST /v1/archive/job-plan", id: "planRestoreJob", tag: jobsTag,
+		summary: "Count the keys that a job with a restore would change and leave, and change nothing." + withProgress,
+		body:    api.NewJob{}, responses: responses{200: {api.TypeJSON: api.JobPlan{}, api.TypeEvents: api.KeyProgress{}}},
+		codes: []api.Code{api.CodeUnsupported, api.CodeConflict, api.CodeNotRestorable, api.CodeTooManyJobs}, node: probedNode,
+		requests: []apiRequest{{body: `{"restore": {"before": "job:7"}, "prefix": "eu-"}`, status: 200}, {body: `{"restore": {}}`, status: 400}},
 	},
 	{
 		endpoint: "POST /v1/archive/disable", id: "disableArchive", tag: clusterTag, write: true,

@@ -22,6 +22,12 @@ var eraseOperations = []operation{
 		requests:  []apiRequest{{status: 200}},
 	},
 	{
+		endpoint: "GET /v1/keys/erased", id: "listErasedKeys", tag: keysTag, query: []string{"erased_slot"},
+		summary:   "List the last erasure of each key, of the last 100,000. Nodes ask before they restore; only operators see keys.",
+		responses: responses{200: jsonOf(api.ErasedKeys{})},
+		requests:  []apiRequest{{status: 200}, {path: "/v1/keys/erased?slot=7", status: 200}, {path: "/v1/keys/erased?slot=x", status: 400}},
+	},
+	{
 		endpoint: "GET /v1/keys/erasures/{id}", id: "getErasure", tag: keysTag,
 		summary:   "Show an erasure that is in progress, or is among the last 1,000 that have ended.",
 		responses: responses{200: jsonOf(api.Erasure{})}, codes: []api.Code{api.CodeNotFound},

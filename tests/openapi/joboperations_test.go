@@ -25,7 +25,7 @@ var (
 var jobOperations = []operation{
 	{
 		endpoint: "POST /v1/jobs", id: "createJob", tag: jobsTag, write: true, node: jobNode,
-		summary: "Have the cluster send a request to each key. A job with a list waits until it has its keys and is resumed.",
+		summary: "Have the cluster send a request to each key, or restore each. A job with a list waits until it has its keys and is resumed.",
 		body:    api.NewJob{}, responses: responses{201: jsonOf(api.Job{})}, codes: []api.Code{api.CodeBadKey, api.CodeTooManyJobs, api.CodeUnsupported},
 		requests: []apiRequest{
 			{body: `{"request": {"method": "POST", "path": "/t/{key}/migrate"}, "listed": 2, "rate": 0.5}`, status: 201},

@@ -155,7 +155,7 @@ func TestEveryMessageIsDescribed(t *testing.T) {
 	notMessages := []string{"KeyRule", "CodeInfo", "SnapshotInfo", "SnapshotSchedule", "Alarms", // of nodes, not of the control plane
 		"SlotCheck", "ReplicaDigest", "FilesCheck", "KeyList", "KeyChange", "Exec", "ExecEvent", // the same
 		"RestoreMoment", "ArchiveHistoryQuery", // a part of RestoreRequest, and the parameters of a query
-		"ErasureRound", "LatencyCount", "TrafficRates", "AlarmCounts", "JobCounts", "ArchiveLocation", "SlotUse"} // parts of others
+		"ErasureRound", "LatencyCount", "TrafficRates", "AlarmCounts", "JobCounts", "RestoreCounts", "ArchiveLocation", "SlotUse"} // parts of others
 	for name, fields := range readSource(t, "../../api").fields {
 		if ast.IsExported(name) && len(fields) > 0 && doc.Components.Schemas[schemaName(name)] == nil && !slices.Contains(notMessages, name) {
 			t.Errorf("api.%s is in no operation: add it to operations, or to the list of types that are not messages", name)

@@ -39,3 +39,20 @@ func TestIsHeading(t *testing.T) {
 		}
 	}
 }
+
+// What IsLine accepts, both readers return as it is.
+func FuzzIsLine(f *testing.F) {
+	for _, key := range []string{"acme", "ann@example.org", "a b", " a", "a,", `"a"`, "#a", "a\nb", "\ufeffa", "Müller", "a%20b", "a\r", "\xff"} {
+		f.Add([]byte(key))
+	}
+	f.Fuzz(func(t *testing.T, key []byte) {
+		if !IsLine(key) || len(key) > 1000 {
+			return
+		}
+		line, err := NewReader(strings.NewReader(string(key)+"\n"), false).Next()
+		list, listErr := ReadList(strings.NewReader(string(key)+"\n"), false, 1)
+		if err != nil || listErr != nil || string(line.Key) != string(key) || len(list) != 1 || string(list[0].Key) != string(key) {
+			t.Errorf("%q is read as %q and %+v: %v, %v", key, line.Key, list, err, listErr)
+		}
+	})
+}

@@ -21,11 +21,11 @@
  *
  * @typedef {{ id: number, key?: string, status: 'deleting' | 'running' | 'waiting' | 'done' | 'incomplete', since: string,
  *   pending: { node: string, down?: boolean, problem?: string }[], removed?: string[], awaits_archive?: boolean,
- *   archive_problem?: string, remains?: string[] }} Erasure
+ *   archive_problem?: string, remains?: string[], unknown?: boolean }} Erasure
  *
  * @typedef {{ id: number, status: string, paused_by?: string, detail?: string, active: boolean, succeeded: number, failed: number,
  *   remaining: number, request?: { method: string, path: string }, prefix?: string, listed?: number, rate?: number,
- *   max_failures: number, actor: string, created: string, ended?: string }} Job
+ *   restore?: { at?: string, before?: string }, max_failures: number, actor: string, created: string, ended?: string }} Job
  * @typedef {{ failures: { key: string, status?: number, response: string, time: string }[], next?: string, unavailable?: number[] }} JobFailures
  */
 

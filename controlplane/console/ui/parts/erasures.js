@@ -54,7 +54,8 @@ export async function ended(erasure) {
 }
 
 /** Says who may still have the key's data. @param {Erasure} erasure */
-export function erasureState({ status, pending, removed, awaits_archive, archive_problem, remains }) {
+export function erasureState({ status, pending, removed, awaits_archive, archive_problem, remains, unknown }) {
+  if (unknown && !awaits_archive) return [mark('warn', 'Unknown key.'), ' Nothing shows that it has existed. Check how it is spelled.']
   if (status === 'done') return [mark('good', 'Erased.'), ' No node has a byte of the key\'s state.']
   if (status === 'deleting') return [mark('warn', 'Not deleted yet.'), ' If this lasts, erase the key again.']
   return [

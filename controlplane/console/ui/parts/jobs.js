@@ -16,7 +16,13 @@ const moods = { preparing: 'busy', running: 'busy', paused: 'warn', done: 'good'
 export const jobState = ({ status }) => mark(moods[status] ?? 'off', status)
 
 /** @param {Job} job */
-export const jobRequest = ({ request }) => request && h('code', null, userText(`${request.method} ${request.path}`))
+export function jobRequest({ request, restore }) {
+  if (restore) return userText(`Restore keys to ${restore.before ? `just before request ${restore.before}` : restore.at}`)
+  return request && h('code', null, userText(`${request.method} ${request.path}`))
+}
+
+/** What happens to a key of the job. @param {Job} job */
+const work = ({ restore }) => restore ? 'be restored' : 'get the request'
 
 /** @param {Job} job */
 export function jobProgress({ id, succeeded, failed, remaining }) {
@@ -35,11 +41,11 @@ const actions = [
   { verb: 'pause', name: 'Pause', possible: ({ status }) => status === 'running',
     effect: ({ remaining }) => `Requests in progress finish. ${counted(remaining, 'key')} would wait until the job is resumed.` },
   { verb: 'resume', name: 'Resume', possible: ({ status }) => status === 'paused',
-    effect: ({ remaining, failed }) => `${counted(remaining, 'key')} would get the request.${failed ? ' Keys that have failed would not get it again.' : ''}` },
+    effect: job => `${counted(job.remaining, 'key')} would ${work(job)}.${job.failed ? ' Keys that have failed would not be tried again.' : ''}` },
   { verb: 'retry', name: 'Retry', possible: ({ status, failed }) => failed > 0 && ['paused', 'failed'].includes(status),
-    effect: ({ remaining, failed }) => `${counted(failed, 'failed key')} would get the request again${remaining ? `, and ${count(remaining)} more for the first time` : ''}.` },
+    effect: job => `${counted(job.failed, 'failed key')} would ${work(job)} again${job.remaining ? `, and ${count(job.remaining)} more for the first time` : ''}.` },
   { verb: 'cancel', name: 'Cancel', possible: ({ status }) => ['preparing', 'running', 'paused'].includes(status),
-    effect: ({ remaining }) => `${counted(remaining, 'key')} would never get the request, and the job cannot be resumed. What the others have done stays.` },
+    effect: job => `${counted(job.remaining, 'key')} would never ${work(job)}, and the job cannot be resumed. What the others have done stays.` },
 ]
 
 /**

@@ -1,0 +1,207 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// fate says what becomes of a field when a cluster comes back. A backup has a whole snapshot; an archive has that of ForArchive.
+type fate int
+
+const (
+	taken     fate = iota // the cluster gets the snapshot's value
+	own                   // it belongs to the members that run now, and stays
+	merged                // the cluster has both; the test that is named shows how
+	renewed               // it begins again, or is derived from others
+	container             // its fields have their own fates
+)
+
+// fates has each field of State: its fate when a snapshot is restored into other members, and when a cluster is rebuilt from a backup
+// (restore --new-cluster) or from an archive. If you add a field, decide both here, and in docs/operating/backup.md.
+var fates = map[string]struct{ restore, rebuild fate }{
+	"Cluster": {taken, own}, "Generation": {renewed, renewed}, "Number": {renewed, renewed}, "Index": {renewed, renewed},
+	"Level": {own, own}, "Clock": {renewed, renewed}, "Settings": {taken, taken}, "kind": {taken, taken},
+	"Members": {own, own}, "RequestedMembers": {own, own}, "deliveries": {own, own}, "results": {own, own}, "rebuild": {own, own},
+	"nodes": {renewed, renewed}, "byID": {taken, renewed}, "removed": {taken, renewed}, "slots": {renewed, renewed}, "want": {taken, renewed},
+	"changes": {merged, merged}, "lastID": {merged, merged}, "lastDropped": {renewed, renewed}, "pending": {renewed, renewed}, // TestRebuild
+	"versions": {renewed, renewed}, "history": {renewed, renewed}, "recovering": {renewed, renewed}, "awaited": {renewed, renewed},
+	"slotsIndex": {renewed, renewed}, "tableIndex": {renewed, renewed}, "planIndex": {renewed, renewed},
+	"hasKeyRecords": {taken, taken}, "keys": {renewed, renewed}, // suspects are found again
+
+	"limits": {container, container}, "limits.Default": {taken, taken}, "limits.Keys": {taken, taken},
+	"placement": {container, container}, "placement.Pins": {taken, taken}, "placement.Homes": {taken, renewed},
+	"jobs": {container, container}, "jobs.Jobs": {own, own}, "jobs.Newest": {merged, merged}, // checkInherited
+	"erasures": {container, container}, "erasures.Records": {taken, taken}, "erasures.Open": {merged, own}, "erasures.Ended": {renewed, own},
+	"archives": {container, container}, "archives.Current": {renewed, renewed}, "archives.Former": {merged, merged}, // checkInherited
+	"archives.Backup": {taken, taken},
+}
+
+// fieldsOf returns the fields of a state as text, by their names in fates.
+func fieldsOf(s *State) map[string]string {
+	fields := make(map[string]string)
+	var add func(prefix string, of reflect.Value)
+	add = func(prefix string, of reflect.Value) {
+		for i := range of.NumField() {
+			name := prefix + of.Type().Field(i).Name
+			if fields[name] = fmt.Sprint(of.Field(i)); fates[name].restore == container {
+				add(name+".", of.Field(i))
+			}
+		}
+	}
+	add("", reflect.ValueOf(*s))
+	fields["erasures.Records"] = ""
+	for _, record := range s.erasures.Records {
+		fields["erasures.Records"] += fmt.Sprint(record.ID, record.Hash, record.Position, record.Result)
+	}
+	return fields
+}
+
+// usedCluster has something in each part that an operator sets.
+func usedCluster(t *testing.T) *history {
+	h := managed(t, 2)
+	h.must(Level{Level: LevelSupported})
+	for i, id := range []string{"n1", "n2"} {
+		h.must(Register{onDisk(id, i+1, 'a', 1).Registration.WithKind("kv")})
+	}
+	h.want(h.rows("n1 n2"))
+	h.must(EnableArchive{Settings: testArchive(firstArchive)})
+	h.must(EnableArchive{Settings: testArchive(secondArchive), Replaces: firstArchive})
+	revised := func(change func()) {
+		t.Helper()
+		before := h.state.Archive().Revision
+		if change(); h.state.Archive().Revision == before {
+			t.Error("the archive gets no snapshot after this change")
+		}
+	}
+	revised(func() { h.must(ChangeLimits{api.LimitChange{Default: true, Bytes: new(int64(1 << 20))}}) })
+	revised(func() { h.must(SuspendKey{api.KeySuspension{Key: "unpaid"}}) })
+	revised(func() { h.must(CreateJob{NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/"}}}) })
+	revised(func() { h.erase("gone", true) })
+	revised(func() {
+		pinning := newTxn(h.state, h.state.Index+1, Header{})
+		if problem := pinning.pin(api.Pin{Key: "large", Node: "n1"}); problem != nil {
+			t.Fatal(problem)
+		}
+		pinning.commit()
+		h.state = pinning.newState()
+	})
+	h.must(RecordBackup{})
+	return h
+}
+
+// erase begins an erasure, and confirms its deletion.
+func (h *history) erase(key string, isFound bool) api.ChangeID {
+	id := h.beginErasure(key)
+	h.must(StartErasure{ID: id, Key: key, Position: api.LogPosition{Epoch: 1, Seq: 5}, Found: isFound})
+	return id
+}
+
+func TestFates(t *testing.T) {
+	lost := usedCluster(t).state
+	for name := range fieldsOf(lost) {
+		if _, isDecided := fates[name]; !isDecided {
+			t.Errorf("State.%s has no fate: decide what a restore and a rebuild do with it", name)
+		}
+	}
+	f := func(how string, command Command, fateOf func(name string) fate) {
+		h := newSite(t)
+		before := fieldsOf(h.state)
+		h.must(command)
+		for name, got := range fieldsOf(h.state) {
+			if want, isFixed := map[fate]string{taken: fieldsOf(lost)[name], own: before[name]}[fateOf(name)]; isFixed && got != want {
+				t.Errorf("%s: %s is %.200s, want %.200s", how, name, got, want)
+			}
+		}
+		checkInherited(t, how, h.state)
+	}
+	f("restore", Restore{Snapshot: rebuildFrom(t, lost).Snapshot, Force: true}, func(name string) fate { return fates[name].restore })
+	f("backup", rebuildFrom(t, lost), func(name string) fate { return fates[name].rebuild })
+	f("archive", rebuildFrom(t, lost.ForArchive()), func(name string) fate { return fates[name].rebuild })
+}
+
+func checkInherited(t *testing.T, how string, s *State) {
+	var former []string
+	for _, archive := range s.FormerArchives() {
+		former = append(former, archive.ID)
+	}
+	if !slices.Equal(former, []string{firstArchive, secondArchive}) || s.jobs.Newest < 1+lostJobsMax {
+		t.Errorf("%s: the former archives are %v, and the last job is %d", how, former, s.jobs.Newest)
+	}
+}
+
+func TestAnArchiveHasNoErasedKey(t *testing.T) {
+	var encoded bytes.Buffer
+	if err := usedCluster(t).state.ForArchive().Encode(&encoded); err != nil || strings.Contains(encoded.String(), "gone") {
+		t.Errorf("the snapshot names the key, or: %v", err)
+	}
+}
+
+func TestErasuresStayInTheHistory(t *testing.T) {
+	h := usedCluster(t)
+	second := h.erase("second", true)
+	for range changesMax {
+		h.must(RecordData{api.DataChange{Cause: "archive restore"}})
+	}
+	var older []string
+	for before, more := api.ChangeID(0), true; more; {
+		var page []*Change
+		page, more = h.state.History(before, changesMax+1)
+		for _, change := range page {
+			if before = change.ID; change.ID <= second {
+				older = append(older, change.Words+" "+change.Key+change.API().Cause)
+			}
+		}
+	}
+	if want := []string{eraseWords + " second" + eraseWords, eraseWords + " gone" + eraseWords}; !slices.Equal(older, want) {
+		t.Errorf("the history ends with %q", older)
+	}
+}
+
+func TestUnknownKeys(t *testing.T) {
+	h := usedCluster(t)
+	deletion := h.must(RecordKeyChange{Cause: "keys delete", Keys: "deleted"}).Change
+	h.must(RecordData{api.DataChange{Change: deletion, Result: "deleted, with alarms: 0"}})
+	f := func(key string, isUnknown bool) {
+		t.Helper()
+		if erasure, _ := h.state.Erasure(h.erase(key, false)); erasure.Unknown != isUnknown {
+			t.Errorf("%s: %+v", key, erasure)
+		}
+	}
+	f("gone", false)
+	f("deleted", false)
+	f("typo", true)
+	f("typo", true)
+}
+
+// An earlier archive learns of later erasures, with positions that the rebuilt cluster cannot take for its own.
+func TestKnowledgeOfALaterArchive(t *testing.T) {
+	h := usedCluster(t)
+	earlier := h.state.ForArchive()
+	h.state = h.state.WithNewGeneration(h.state, GenerationStart{Kind: "restore", Time: h.state.Time().Add(time.Hour)})
+	h.must(StartErasure{ID: h.beginErasure("late"), Key: "late", Position: api.LogPosition{Epoch: api.EpochFloor(2) + 7, Seq: 9}, Found: true})
+	site := newSite(t)
+	site.must(rebuildFrom(t, earlier.WithKnowledgeOf(h.state.ForArchive()).WithKnowledgeOf(h.state.ForArchive())))
+	erased := site.state.ErasedKeys(nil)
+	if len(site.state.erasures.Records) != 2 || erased[1].Position.Epoch != api.EpochFloor(site.state.Generation) || len(site.state.FormerArchives()) != 3 {
+		t.Errorf("erased: %+v; former: %+v", erased, site.state.FormerArchives())
+	}
+}
+
+func TestRaisingTheLevelRecordsErasures(t *testing.T) {
+	h := threeNodes(t, 2)
+	h.state.Level = api.ArchiveLevel
+	h.erase("acme", true)
+	if len(h.state.erasures.Records) > 0 {
+		t.Fatal("members of level 11 would have another state")
+	}
+	if h.must(Level{Level: api.RecoveryLevel}); len(h.state.erasures.Records) != 1 {
+		t.Errorf("the records: %v", h.state.erasures.Records)
+	}
+}
