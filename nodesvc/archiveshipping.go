@@ -148,7 +148,7 @@ func (k stateKeys) View(slot api.Slot, key []byte) (View, error) {
 
 func (k stateKeys) Size(slot api.Slot, key []byte) int64 {
 	state, _ := k.service.Key(slot, key) // 0 after an error
-	return state.Bytes
+	return state.Bytes + state.FreeBytes
 }
 
 // alarmKeys implements shipper.Keys for alarms.

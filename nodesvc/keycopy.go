@@ -129,7 +129,8 @@ func (c *keyCopy) pull(ctx context.Context, nodes *slotclient.Client, node ring.
 		return api.NewProblem(api.CodeKeyFull, "the source has %d bytes, and the target's limit is %d", c.bytes, limit).
 			WithNext("raise the limit: stead keys limit KEY --bytes SIZE")
 	}
-	c.report.begin("reading", c.bytes)
+	free, _ := strconv.ParseInt(response.Header.Get(headerFreeBytes), 10, 64)
+	c.report.begin("reading", c.bytes+free)
 	c.image.discard()
 	digest := sha256.New()
 	if _, err := io.CopyBuffer(io.MultiWriter(c.image, digest, c.report), response.Body, make([]byte, imageBufferSize)); api.CodeOf(err) != "" {

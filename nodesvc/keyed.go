@@ -32,6 +32,8 @@ type Keyed interface {
 // KeyState describes the state of a key.
 type KeyState struct {
 	Key     []byte
-	Bytes   int64
+	Bytes   int64     // what listings show and limits count; it leaves out FreeBytes
 	Written time.Time // when the state last changed; zero: that is not known
+	// FreeBytes is space that the key has freed and will use again, such as the free pages of a database. Disks and images have it too.
+	FreeBytes int64
 }

@@ -18,6 +18,7 @@ import (
 // Fields of a response with an image.
 const (
 	headerKeyBytes     = "Stead-Key-Bytes"    // KeyState.Bytes
+	headerFreeBytes    = "Stead-Free-Bytes"   // KeyState.FreeBytes; earlier versions do not send it
 	trailerImageDigest = "Stead-Image-Digest" // SHA-256, in hex
 )
 
@@ -36,33 +37,33 @@ func (k keyImages) routes() []keyRoute {
 
 // open returns a view that was current during the call. It does not keep the slot on this node. The error is fs.ErrNotExist if the key
 // has no state.
-func (k keyImages) open(r *http.Request) (view View, size int64, err error) {
+func (k keyImages) open(r *http.Request) (view View, state KeyState, err error) {
 	key, problem := api.LookupKey(r.URL.Query())
 	if problem != nil {
-		return nil, 0, problem
+		return nil, state, problem
 	}
 	_, service, problem := k.node.slots.keyed()
 	if problem != nil {
-		return nil, 0, problem
+		return nil, state, problem
 	}
 	slot := k.node.View().Slot(key)
 	err = k.node.Read(r.Context(), key, func() error {
-		state, _ := service.Key(slot, key) // ViewKey has the same errors
+		state, _ = service.Key(slot, key) // ViewKey has the same errors
 		opened, err := service.ViewKey(slot, key)
 		if err == nil {
-			view, size = opened, state.Bytes
+			view = opened
 		}
 		return err
 	})
 	if err != nil && view != nil {
 		_ = view.Close()
 	}
-	return view, size, err
+	return view, state, err
 }
 
 // serveImage breaks the connection if it fails after the header, so that no part looks like the whole.
 func (k keyImages) serveImage(w http.ResponseWriter, r *http.Request) error {
-	view, size, err := k.open(r)
+	view, state, err := k.open(r)
 	if errors.Is(err, fs.ErrNotExist) {
 		return api.NewProblem(api.CodeKeyUnknown, "the source has no state").InField("from").WithNext("list the keys: stead keys")
 	}
@@ -71,7 +72,8 @@ func (k keyImages) serveImage(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Trailer", trailerImageDigest)
-	w.Header().Set(headerKeyBytes, strconv.FormatInt(size, 10))
+	w.Header().Set(headerKeyBytes, strconv.FormatInt(state.Bytes, 10))
+	w.Header().Set(headerFreeBytes, strconv.FormatInt(state.FreeBytes, 10))
 	digest, err := writeImage(r.Context(), w, view)
 	if err != nil {
 		k.node.logger.Warn("the image of a key was sent incompletely", "error", err)

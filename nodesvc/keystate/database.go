@@ -191,11 +191,15 @@ func (s *Store) databaseIn(view *slotstore.View, name Name) (*Database, error) {
 	if d.version == 0 {
 		return nil, fs.ErrNotExist
 	}
+	return newDatabase(view, d), nil
+}
+
+func newDatabase(view *slotstore.View, d database) *Database {
 	content := d.content
 	if d.staged.moving {
 		content.pageCount = d.staged.pageCount // new pages are after the old ones
 	}
-	return &Database{view: view, database: d, pages: pageReader{from: view.Reader, content: content}}, nil
+	return &Database{view: view, database: d, pages: pageReader{from: view.Reader, content: content}}
 }
 
 // Version returns the database's version, see Info.

@@ -26,11 +26,12 @@ func reservedPrefix(key []byte) string {
 	return ""
 }
 
-// Keys implements nodesvc.Keyed. A key's bytes are those of its databases, files and value, without compression.
+// Keys implements nodesvc.Keyed. A key's bytes are those of its databases, files and value, without compression. The free
+// pages of SQLite are its free bytes.
 func (s *Store) Keys(slot api.Slot) iter.Seq2[nodesvc.KeyState, error] {
 	return func(yield func(nodesvc.KeyState, error) bool) {
 		err := s.withKeyScan(slot, func(scan *keyScan) error {
-			stamps, err := newStampScan(scan.slot)
+			stamps, err := newStampScan(scan.view.Reader)
 			if err != nil {
 				return err
 			}
@@ -50,7 +51,7 @@ func (s *Store) Keys(slot api.Slot) iter.Seq2[nodesvc.KeyState, error] {
 // Key implements nodesvc.Keyed.
 func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err error) {
 	err = s.withKeyScan(slot, func(scan *keyScan) error {
-		pages, err := scan.pageBytes(key)
+		pages, free, err := scan.pageBytes(key)
 		if err != nil {
 			return err
 		}
@@ -58,8 +59,8 @@ func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err erro
 		if err == nil && pages == 0 && !hasValue {
 			return fs.ErrNotExist
 		}
-		stamp, stampErr := stampIn(scan.slot, key)
-		state = nodesvc.KeyState{Key: key, Bytes: pages + value, Written: s.stamps.written(key, stamp)}
+		stamp, stampErr := stampIn(scan.view.Reader, key)
+		state = nodesvc.KeyState{Key: key, Bytes: pages + value, FreeBytes: free, Written: s.stamps.written(key, stamp)}
 		return errors.Join(err, stampErr)
 	})
 	return state, err
@@ -67,18 +68,21 @@ func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err erro
 
 // keyScan reads which keys a slot has. It needs two cursors, since databases are ordered by the length of their key first, and values are not.
 type keyScan struct {
-	slot              slotstore.Reader
+	view              *slotstore.View
 	databases, values *slotstore.Cursor
 	prefix            []byte // of the key whose databases were read last
+	free              *freeCounts
+	counts            slotCounts
 }
 
 func (s *Store) withKeyScan(slot api.Slot, use func(*keyScan) error) error {
+	counts := s.free.of(slot)
 	view, err := s.OpenView(slot)
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	scan := keyScan{slot: view.Reader}
+	scan := keyScan{view: view, free: &s.free, counts: counts}
 	if scan.databases, err = view.Cursor([]byte{partDatabases}, []byte{partDatabases + 1}); err != nil {
 		return err
 	}
@@ -117,7 +121,7 @@ func (k *keyScan) withPages(hasValues bool, yield func(nodesvc.KeyState) bool) (
 		}
 		k.prefix = append(k.prefix[:0], entry.Key[:3+(int(entry.Key[1])<<8|int(entry.Key[2]))]...)
 		state := nodesvc.KeyState{Key: k.prefix[3:]}
-		if state.Bytes, err = k.sumPages(); err != nil {
+		if state.Bytes, state.FreeBytes, err = k.sumPages(); err != nil {
 			return false, err
 		}
 		if state.Bytes == 0 {
@@ -144,7 +148,7 @@ func (k *keyScan) withoutPages(hasPages bool, yield func(nodesvc.KeyState) bool)
 		}
 		key, pages := entry.Key[1:], int64(0)
 		if hasPages {
-			if pages, err = k.pageBytes(key); err != nil {
+			if pages, _, err = k.pageBytes(key); err != nil {
 				return err
 			}
 		}
@@ -176,29 +180,33 @@ func (k *keyScan) unreservedValue() (slotstore.Entry, bool, error) {
 	}
 }
 
-// pageBytes returns the size of a key's databases and files.
-func (k *keyScan) pageBytes(key []byte) (int64, error) {
+// pageBytes returns the used and the free bytes of a key's databases and files.
+func (k *keyScan) pageBytes(key []byte) (used, free int64, err error) {
 	k.prefix = append(append(k.prefix[:0], partDatabases, byte(len(key)>>8), byte(len(key))), key...)
 	if err := k.databases.Seek(k.prefix); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	return k.sumPages()
 }
 
-// sumPages moves the cursor of databases past those that begin with k.prefix, and returns their size.
-func (k *keyScan) sumPages() (size int64, err error) {
+// sumPages moves the cursor of databases past those that begin with k.prefix, and returns their used and their free bytes.
+func (k *keyScan) sumPages() (used, free int64, err error) {
 	for ; err == nil; err = k.databases.Next() {
 		entry, ok, err := k.databases.Entry()
 		if err != nil || !ok || !bytes.HasPrefix(entry.Key, k.prefix) {
-			return size, err
+			return used, free, err
 		}
 		d, err := readDatabase(entry.Value)
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
-		size += d.info(Name{}).Size
+		size, unused, err := k.sizeOf(d)
+		if err != nil {
+			return 0, 0, err
+		}
+		used, free = used+size-unused, free+unused
 	}
-	return 0, err
+	return 0, 0, err
 }
 
 // valueBytes returns the size of a key's value.

@@ -41,6 +41,7 @@ type Store struct {
 	// committing keeps a Directory from being opened while a commit is applied. Slots share them.
 	committing [64]sync.Mutex
 	stamps     stamps
+	free       freeCounts
 	isScratch  bool // see OpenScratch
 
 	mu              sync.RWMutex
@@ -147,11 +148,13 @@ func (s *Store) Restore(slot api.Slot, r io.Reader) error { return s.RestoreAt(s
 // RestoreAt implements nodesvc.Durable.
 func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) error {
 	defer s.changed(Name{Slot: slot}, nil)
+	defer s.free.forget(slot)
 	return s.Store.RestoreAt(slot, seq, r)
 }
 
 // Drop implements nodesvc.Service.
 func (s *Store) Drop(slot api.Slot) error {
 	defer s.changed(Name{Slot: slot}, nil)
+	defer s.free.forget(slot)
 	return s.Store.Drop(slot)
 }

@@ -15,6 +15,7 @@ const (
 	counterAt       = 24 // raised by each commit in rollback mode
 	pageCountAt     = 28
 	freeListAt      = 32
+	freeCountAt     = 36
 	schemaAt        = 40
 	counterOfSizeAt = 92 // the counter when the size at byte 28 was written
 )
@@ -95,6 +96,19 @@ const HeaderSize = headerSize
 func PageSizeOf(head []byte) (int, error) {
 	h, err := parseHeader(head)
 	return h.pageSize, err
+}
+
+// FreeBytesOf returns the size of the free pages, from the header of a file of size bytes. It is 0 unless the file is a database that can
+// have so many.
+func FreeBytesOf(head []byte, size int64) int64 {
+	h, err := parseHeader(head)
+	if err != nil {
+		return 0
+	}
+	if free := int64(binary.BigEndian.Uint32(head[freeCountAt:])) * int64(h.pageSize); free < size {
+		return free
+	}
+	return 0
 }
 
 // HasLogMode reports whether a first page is that of a database with a write-ahead log.

@@ -173,7 +173,7 @@ func (f *keyFiles) writeDirectory(store *keystate.Store) error {
 	if err != nil {
 		return err
 	}
-	f.bytes += state.Bytes
+	f.bytes += state.Bytes + state.FreeBytes
 	return piped(func(w io.Writer) error { return sidecar.WriteDirectory(w, store, f.slot, f.key) },
 		func(r io.Reader) error { return dirtar.Extract(r, f.base) })
 }
