@@ -32,17 +32,34 @@ func AppendReal(dst []byte, value float64) []byte {
 	}
 }
 
-// AppendBlob appends a blob as JSON.
-func AppendBlob(dst, blob []byte) []byte {
-	return append(hex.AppendEncode(append(dst, `{"blob_hex":"`...), blob), `"}`...)
+// Form is the JSON of a blob or text, for a caller that encodes it in parts. A part must not end within a character.
+type Form struct {
+	Begin, End string
+	AppendPart func(dst, part []byte) []byte
 }
 
-// AppendText appends a text as JSON: a string, or an object if it is not UTF-8.
-func AppendText(dst, text []byte) []byte {
+// BlobForm returns the form of a blob.
+func BlobForm([]byte) Form { return Form{`{"blob_hex":"`, `"}`, hex.AppendEncode} }
+
+// TextForm returns the form of a text: a string, or an object if it is not UTF-8.
+func TextForm(text []byte) Form {
 	if !utf8.Valid(text) {
-		return append(hex.AppendEncode(append(dst, `{"text_hex":"`...), text), `"}`...)
+		return Form{`{"text_hex":"`, `"}`, hex.AppendEncode}
 	}
-	dst = append(dst, '"')
+	return Form{`"`, `"`, appendCharacters}
+}
+
+// AppendBlob appends a blob as JSON.
+func AppendBlob(dst, blob []byte) []byte { return BlobForm(blob).append(dst, blob) }
+
+// AppendText appends a text as JSON.
+func AppendText(dst, text []byte) []byte { return TextForm(text).append(dst, text) }
+
+func (f Form) append(dst, value []byte) []byte {
+	return append(f.AppendPart(append(dst, f.Begin...), value), f.End...)
+}
+
+func appendCharacters(dst, text []byte) []byte {
 	for _, r := range string(text) {
 		switch {
 		case r == '"' || r == '\\':
@@ -53,7 +70,7 @@ func AppendText(dst, text []byte) []byte {
 			dst = appendRune(dst, r)
 		}
 	}
-	return append(dst, '"')
+	return dst
 }
 
 // appendRune appends a character, as an escape sequence of JSON unless it is printable.

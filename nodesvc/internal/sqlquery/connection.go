@@ -138,28 +138,34 @@ func (c *connection) step() (hasRow bool, problem *api.Problem) {
 	return code == sqlite3.SQLITE_ROW, nil
 }
 
-// appendValue appends a value of the current row as JSON.
-func (c *connection) appendValue(dst []byte, column int32) ([]byte, *api.Problem) {
-	read, encode := sqlite3.Xsqlite3_column_blob, sqlvalue.AppendBlob
+// writeValue writes a value of the current row as JSON.
+func (c *connection) writeValue(w *rowWriter, column int32) *api.Problem {
 	switch sqlite3.Xsqlite3_column_type(c.tls, c.statement, column) {
 	case sqlite3.SQLITE_NULL:
-		return append(dst, "null"...), nil
+		w.pending = append(w.pending, "null"...)
 	case sqlite3.SQLITE_INTEGER:
-		return strconv.AppendInt(dst, sqlite3.Xsqlite3_column_int64(c.tls, c.statement, column), 10), nil
+		w.pending = strconv.AppendInt(w.pending, sqlite3.Xsqlite3_column_int64(c.tls, c.statement, column), 10)
 	case sqlite3.SQLITE_FLOAT:
-		return sqlvalue.AppendReal(dst, sqlite3.Xsqlite3_column_double(c.tls, c.statement, column)), nil
-	case sqlite3.SQLITE_TEXT:
-		read, encode = sqlite3.Xsqlite3_column_text, sqlvalue.AppendText // in UTF-8, whatever the database has
+		w.pending = sqlvalue.AppendReal(w.pending, sqlite3.Xsqlite3_column_double(c.tls, c.statement, column))
+	case sqlite3.SQLITE_TEXT: // in UTF-8, whatever the database has
+		return c.writeBytes(w, column, sqlite3.Xsqlite3_column_text(c.tls, c.statement, column), sqlvalue.TextForm)
+	default:
+		return c.writeBytes(w, column, sqlite3.Xsqlite3_column_blob(c.tls, c.statement, column), sqlvalue.BlobForm)
 	}
-	address := read(c.tls, c.statement, column)
+	return nil
+}
+
+// writeBytes writes the text or blob of a column, which SQLite has just returned at an address.
+func (c *connection) writeBytes(w *rowWriter, column int32, address uintptr, formOf func([]byte) sqlvalue.Form) *api.Problem {
 	if address == 0 && sqlite3.Xsqlite3_errcode(c.tls, c.db) == sqlite3.SQLITE_NOMEM { // otherwise the blob is empty
-		return dst, c.problem(sqlite3.SQLITE_NOMEM)
+		return c.problem(sqlite3.SQLITE_NOMEM)
 	}
-	size := int(sqlite3.Xsqlite3_column_bytes(c.tls, c.statement, column)) // after read, which may convert the value
+	size := int(sqlite3.Xsqlite3_column_bytes(c.tls, c.statement, column))
 	if size > api.QueryValueMax {
-		return dst, tooLarge("a value of the result has %d bytes, more than %d MiB", size, api.QueryValueMax>>20)
+		return tooLarge("a value of the result has %d bytes, more than %d MiB", size, api.QueryValueMax>>20)
 	}
-	return encode(dst, libc.GoBytes(address, size)), nil
+	value := libc.GoBytes(address, size)
+	return w.writeInParts(formOf(value), value)
 }
 
 func (c *connection) message() string { return libc.GoString(sqlite3.Xsqlite3_errmsg(c.tls, c.db)) }

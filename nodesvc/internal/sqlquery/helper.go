@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"time"
 
@@ -121,10 +122,7 @@ func (h *helper) exchange(query Query, result *Result) (problem *api.Problem, er
 		case kind == frameColumns:
 			err = json.Unmarshal(payload, &result.Columns)
 		case kind == frameRows && len(result.Rows)+len(payload) <= api.QueryResultMax:
-			if len(result.Rows)+len(payload) > cap(result.Rows) { // append grows large slices slowly, which leaves much garbage
-				result.Rows = slices.Grow(result.Rows, min(len(result.Rows), api.QueryResultMax-len(result.Rows)))
-			}
-			result.Rows = append(result.Rows, payload...)
+			result.Rows = appendRows(result.Rows, payload)
 		case kind == frameEnd && len(payload) == 0:
 			return nil, nil
 		case kind == frameEnd:
@@ -137,8 +135,22 @@ func (h *helper) exchange(query Query, result *Result) (problem *api.Problem, er
 	return nil, err
 }
 
+// appendRows doubles the capacity of a small result, and gives a large one all that it can need. Otherwise the garbage would be larger
+// than the result.
+func appendRows(rows, more []byte) []byte {
+	const smallMax = 4 << 20 // bytes
+	if size := len(rows) + len(more); size > cap(rows) && size > smallMax {
+		runtime.GC() // so that it gets the memory of an earlier result
+		rows = append(make([]byte, 0, api.QueryResultMax), rows...)
+	} else if size > cap(rows) {
+		rows = slices.Grow(rows, len(rows))
+	}
+	return append(rows, more...)
+}
+
 func errEnded() error {
-	return api.NewProblem(api.CodeQueryFailed, "the process that ran the statement has crashed or was killed; the database may be damaged, or the machine short of memory")
+	return api.NewProblem(api.CodeQueryFailed, "the process that ran the statement has crashed or was killed; "+
+		"the database may be damaged, the statement may need more than %d MiB, or the machine may be short of memory", api.QueryMemoryMax>>20)
 }
 
 // sendBytes sends a part of the database, or as much of it as there is.

@@ -4,17 +4,20 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"syscall"
+	"unicode/utf8"
 
 	"modernc.org/libc"
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/sqlvalue"
 )
 
 const (
@@ -23,6 +26,8 @@ const (
 	// niceness gives a helper a tenth of the CPU time of a busy thread of the service. With less, statements would starve.
 	niceness = 10
 	stackMax = 64 << 20 // bytes
+	// memoryMargin is how many bytes a helper may take besides api.QueryMemoryMax, so that SQLite usually meets its own limit first.
+	memoryMargin = 16 << 20
 )
 
 // canHelp says that the binary would be a helper if it was started as one, instead of doing its own work again.
@@ -47,7 +52,7 @@ func RunHelper() {
 // serve runs one statement after another.
 func serve(l link) error {
 	tls := libc.NewTLS()
-	if err := initialize(tls); err != nil {
+	if err := errors.Join(initialize(tls), limitMemory()); err != nil {
 		return err
 	}
 	l.send(frameReady, nil)
@@ -80,6 +85,25 @@ func initialize(tls *libc.TLS) error {
 	sqlite3.Xsqlite3_hard_heap_limit64(tls, api.QueryMemoryMax)
 	replaceFileSystems(tls)
 	return nil
+}
+
+// limitMemory has the kernel refuse what SQLite does not count: its allocator rounds sizes up to as much as twice, keeps freed blocks, and
+// copies a block to enlarge it. SQLite reports such a refusal like its own limit.
+func limitMemory() error {
+	status, err := os.ReadFile("/proc/self/statm")
+	if err != nil {
+		return err
+	}
+	var other, dataPages uint64
+	if _, err := fmt.Sscan(string(status), &other, &other, &other, &other, &other, &dataPages); err != nil {
+		return err
+	}
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_DATA, &limit); err != nil {
+		return err
+	}
+	limit.Cur = min(limit.Cur, dataPages*uint64(os.Getpagesize())+api.QueryMemoryMax+memoryMargin)
+	return syscall.Setrlimit(syscall.RLIMIT_DATA, &limit)
 }
 
 // execute runs a statement on the database, and sends its result.
@@ -133,8 +157,8 @@ func sendRow(c *connection, columns int, w *rowWriter) (problem *api.Problem) {
 		if column > 0 {
 			w.pending = append(w.pending, ',')
 		}
-		if w.pending, problem = c.appendValue(w.pending, int32(column)); problem == nil && len(w.pending) >= frameMax/2 {
-			problem = w.flush()
+		if problem = c.writeValue(w, int32(column)); problem == nil {
+			problem = w.flushIfLarge()
 		}
 	}
 	return problem
@@ -145,6 +169,31 @@ type rowWriter struct {
 	link    link
 	pending []byte
 	sent    int
+}
+
+// writeInParts writes a text or blob. Its JSON can be six times as large, and is never in memory as a whole.
+func (w *rowWriter) writeInParts(form sqlvalue.Form, value []byte) *api.Problem {
+	const partSize = 16 << 10
+	w.pending = append(w.pending, form.Begin...)
+	for len(value) > 0 {
+		end := min(partSize, len(value))
+		for end < min(partSize+utf8.UTFMax, len(value)) && !utf8.RuneStart(value[end]) {
+			end++
+		}
+		w.pending, value = form.AppendPart(w.pending, value[:end]), value[end:]
+		if problem := w.flushIfLarge(); problem != nil {
+			return problem
+		}
+	}
+	w.pending = append(w.pending, form.End...)
+	return nil
+}
+
+func (w *rowWriter) flushIfLarge() *api.Problem {
+	if len(w.pending) < frameMax/2 {
+		return nil
+	}
+	return w.flush()
 }
 
 func (w *rowWriter) flush() *api.Problem {

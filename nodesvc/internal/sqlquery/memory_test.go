@@ -1,0 +1,59 @@
+//go:build linux
+
+package sqlquery
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+)
+
+// peakOf returns the most memory that a process has had resident, in MiB.
+func peakOf(t *testing.T, pid int) (size int) {
+	t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	if _, scanErr := fmt.Sscan(rest, &size); scanErr != nil {
+		t.Fatal(err, scanErr)
+	}
+	return size >> 10
+}
+
+func TestMemoryIsBounded(t *testing.T) {
+	_, content := written(t, "CREATE TABLE t (a)")
+	f := func(sql, want string) {
+		t.Helper()
+		h, err := startHelper(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer h.stop()
+		before := peakOf(t, h.process.PID())
+		problem, err := h.exchange(queryOf(content, sql), &Result{})
+		if err != nil || problem == nil || problem.Code != api.CodeQueryTooLarge || !strings.Contains(problem.Detail, want) {
+			t.Fatalf("%.100s: %v, %v; want %q", sql, problem, err, want)
+		}
+		if grown := peakOf(t, h.process.PID()) - before; grown > (api.QueryMemoryMax+2*memoryMargin)>>20 {
+			t.Errorf("%.100s has taken %d MiB", sql, grown)
+		}
+	}
+	const memory = "256 MiB of memory"
+	f(endless+"SELECT zeroblob(2100) || n FROM c ORDER BY n % 7", memory) // the allocator doubles these
+	f(endless+"SELECT count(DISTINCT zeroblob(500) || n) FROM c", memory)
+	f(endless+"SELECT group_concat(zeroblob(1e6)) FROM (SELECT n FROM c LIMIT 600)", memory)
+	f("SELECT "+strings.Repeat("CAST(zeroblob(16e6) AS TEXT), ", 12)+"1", "more than 64 MiB")
+}
+
+func TestLargeValues(t *testing.T) {
+	_, content := written(t, "CREATE TABLE t (a)")
+	const count = 700_000
+	result, err := newRunner(t).Run(t.Context(), queryOf(content, fmt.Sprintf(
+		"SELECT a, CAST(a AS BLOB), a || x'ff' FROM (SELECT replace(hex(zeroblob(%d)), '00', 'a€😀ß') a)", count)))
+	inHex := strings.Repeat("61e282acf09f9880c39f", count)
+	if want := `[["` + strings.Repeat("a€😀ß", count) + `",{"blob_hex":"` + inHex + `"},{"text_hex":"` + inHex + `ff"}]]`; err != nil || string(result.Rows) != want {
+		t.Errorf("%d bytes, %v; want %d", len(result.Rows), err, len(want))
+	}
+}
