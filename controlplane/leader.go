@@ -148,7 +148,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 		return // the next plan is made from a state that includes this
 	}
 	if len(due.Plan) > 0 {
-		command, moved := planner.Command(state, due.Plan)
+		command, moved := planner.CommandWithLoads(state, due.Plan, l.sumLoads(state, now))
 		l.logger.Info("ring planned", "changes", formatChanges(due.Plan), "moved", moved)
 		l.proposer.proposeTask(ctx, command)
 		return

@@ -50,10 +50,8 @@ func (l *leaderState) sumLoads(state *fsm.State, now time.Time) *balance.Loads {
 	l.trackers.use(func(nodes *liveness.Tracker, _ *liveness.Fleet) {
 		for _, node := range state.Nodes() {
 			id := node.Registration.ID
-			reporter, reports := w.sum.Nodes[id]
-			if store := nodes.StoreOf(id, node.Session); reports && store != nil && store.HasDisk() {
-				reporter.Disk = balance.Disk{IsKnown: true, Used: store.Used, Room: store.Room}
-				w.sum.Nodes[id] = reporter
+			if store := nodes.StoreOf(id, node.Session); store != nil && store.HasDisk() {
+				w.sum.Disks[id] = balance.Disk{IsKnown: true, Used: store.Used, Room: store.Room}
 			}
 		}
 	})

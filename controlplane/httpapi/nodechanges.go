@@ -3,13 +3,20 @@ package httpapi
 import (
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/planner"
 )
 
 func (g *nodeRoutes) drainNode(w http.ResponseWriter, r *http.Request) error {
-	return g.commands.changeRing(w, r, fsm.Drain{Node: api.NodeID(r.PathValue("id")), On: true}, nil)
+	id := api.NodeID(r.PathValue("id"))
+	loads, _ := g.beats.Loads(time.Now()) // only a leader has them, and only a leader's command is applied
+	if problem := planner.CheckDrain(g.replica.State(), id, loads); problem != nil {
+		return problem
+	}
+	return g.commands.changeRing(w, r, fsm.Drain{Node: id, On: true}, nil)
 }
 
 func (g *nodeRoutes) undrainNode(w http.ResponseWriter, r *http.Request) error {

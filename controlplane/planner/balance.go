@@ -68,7 +68,7 @@ func Resting(state *fsm.State, loads *balance.Loads, now time.Time) string {
 func hasFillingDisk(state *fsm.State, loads *balance.Loads) bool {
 	kept := state.KeptNodes()
 	return slices.ContainsFunc(state.Nodes(), func(node *fsm.Node) bool {
-		return sharesLoad(node, kept) && loads.Nodes[node.Registration.ID].Disk.IsFilling()
+		return sharesLoad(node, kept) && loads.Disks[node.Registration.ID].IsFilling()
 	})
 }
 
@@ -141,9 +141,10 @@ func (l *layout) balance(loads *balance.Loads) (reason, note string) {
 	}
 	for _, node := range l.state.Nodes() {
 		if is, reporter := node.Registration, loads.Nodes[node.Registration.ID]; sharesLoad(node, l.kept) {
+			disk := loads.Disks[is.ID]
 			r.Nodes = append(r.Nodes, balance.Node{
-				Index: node.Index, Weight: is.Weight, Zone: is.Zone, Disk: reporter.Disk,
-				TakesNothing: float64(reporter.FreeMemory) < freeMemoryMin*float64(reporter.Memory) || reporter.Disk.IsKnown && reporter.Disk.Room == 0,
+				Index: node.Index, Weight: is.Weight, Zone: is.Zone, Disk: disk,
+				TakesNothing: float64(reporter.FreeMemory) < freeMemoryMin*float64(reporter.Memory) || disk.IsKnown && disk.Room == 0,
 			})
 		}
 	}

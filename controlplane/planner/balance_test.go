@@ -118,7 +118,7 @@ func TestFillingDiskWithoutRequests(t *testing.T) {
 	for i := range loads.Slots {
 		loads.Slots[i].Rate, loads.Slots[i].Load, loads.Rate = 0, 0, 0
 	}
-	loads.Nodes["n1"] = balance.Reporter{IsComplete: true, Disk: balance.Disk{IsKnown: true, Used: 24_000, Room: 1000}}
+	loads.Disks = map[api.NodeID]balance.Disk{"n1": {IsKnown: true, Used: 24_000, Room: 1000}}
 	if round, waited := w.nextRound(loads); !strings.HasPrefix(round.Command.Balance, "the disk of n1 is filling") {
 		t.Errorf("after %v, the reason is %q", waited, round.Command.Balance)
 	}

@@ -69,8 +69,8 @@ func DescribeLoad(state *fsm.State, loads *balance.Loads, now time.Time) api.Clu
 		if sum.Placed, sum.Alone = placed[node.Index], kept[id]; sharesLoad(node, kept) {
 			sum.Share = shared * float64(node.Registration.Weight) / weights
 		}
-		if reporter.Disk.IsKnown {
-			sum.FreeDisk = &reporter.Disk.Room
+		if disk := loads.Disks[id]; disk.IsKnown {
+			sum.FreeDisk = &disk.Room
 		}
 		if reporter.Memory > 0 {
 			sum.FreeMemory = &reporter.FreeMemory

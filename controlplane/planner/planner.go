@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/balance"
 )
 
 // Policy holds the planner's settings.
@@ -173,21 +174,27 @@ const maxInt = int(^uint(0) >> 1)
 
 // Plan returns the wanted replicas of every slot, and the number of slots for which they change.
 func Plan(state *fsm.State, changes []api.ChangeID) (want []ring.NodeIndex, moved int) {
-	want, _, moved = plan(state, changes)
+	want, _, moved = plan(state, changes, nil)
 	return want, moved
 }
 
 // Command is Plan, as the command that applies it.
 func Command(state *fsm.State, changes []api.ChangeID) (command fsm.Want, moved int) {
-	want, homes, moved := plan(state, changes)
+	return CommandWithLoads(state, changes, nil)
+}
+
+// CommandWithLoads is Command for a plan that spares filling disks. loads may be nil.
+func CommandWithLoads(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (command fsm.Want, moved int) {
+	want, homes, moved := plan(state, changes, loads)
 	return fsm.Want{PlanBase: state.PlanBase(), Want: fsm.PackWant(want), Changes: changes, Homes: homes}, moved
 }
 
-func plan(state *fsm.State, changes []api.ChangeID) (want []ring.NodeIndex, homes *fsm.Homes, moved int) {
+func plan(state *fsm.State, changes []api.ChangeID, loads *balance.Loads) (want []ring.NodeIndex, homes *fsm.Homes, moved int) {
 	table, ends := current(state), endsExceptions(state, false, changes)
 	l := newLayout(state, spread(state, evenTable(state), changes, mayMoveWaiting(state, changes)), changes)
 	l.keepExceptions(func(ring.Slot) bool { return !ends })
 	l.applyPins(changes)
+	l.spareDisks(state, loads, nil)
 	want, homes = l.want, l.homes()
 	keepCopies(state, want, nil)
 	for slot := range table.Epochs {

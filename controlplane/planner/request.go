@@ -25,7 +25,7 @@ func Propose(state *fsm.State, ask api.PlanRequest, changes []api.ChangeID) (Pro
 	return propose(state, ask, 0, changes, nil)
 }
 
-// ProposeWithLoads is Propose for a plan that may balance, and shows the load of each node. loads may be nil.
+// ProposeWithLoads is Propose for a plan that may balance, respects the room on disks, and shows the load of each node. loads may be nil.
 func ProposeWithLoads(state *fsm.State, ask api.PlanRequest, changes []api.ChangeID, loads *balance.Loads) (Proposal, *api.Problem) {
 	isEmpty := len(ask.Add)+len(ask.Remove)+len(ask.Drain)+len(ask.Undrain)+len(ask.Weights)+len(ask.Move)+len(ask.Pin)+len(ask.Unpin) == 0
 	if isEmpty && ask.Replicas == 0 && state.Settings.Balance == api.BalanceLoad && (!ask.Apply || cannotBalance(state, loads) == "") {
@@ -56,7 +56,9 @@ func propose(state *fsm.State, ask api.PlanRequest, cancels api.ChangeID, change
 		PlanBase: state.PlanBase(), BaseChange: state.NewestChange(), Edits: done, Rebalance: ask.Rebalance, Planned: changes, Cancels: cancels,
 	}
 	l, note := newLayout(edited, even, changes), ""
-	if command.Places = request.place(l, ask, done, changes); ask.Balance {
+	command.Places = request.place(l, ask, done, changes)
+	request.checkRoom(l, ask, done, loads)
+	if ask.Balance {
 		command.Balance, note = l.balance(loads)
 		if why := cannotBalance(edited, loads); why != "" && ask.Apply {
 			request.block("balance", "", api.NewProblem(api.CodeConflict, "cannot even out the load: %s", why))

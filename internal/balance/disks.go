@@ -14,6 +14,9 @@ const fillBegin, fillAfter = 0.8, 0.7
 // IsFilling reports whether a round would move replicas to emptier disks.
 func (d Disk) IsFilling() bool { return d.fill(0) > fillBegin }
 
+// Holds reports whether a disk would not be filling if its slots took so many bytes in all. That is so if the disk is not known.
+func (d Disk) Holds(bytes float64) bool { return d.fill(bytes-float64(d.Used)) <= fillBegin }
+
 // fill returns how much of its room a disk would use with so many more bytes; 0 if that is not known.
 func (d Disk) fill(more float64) float64 {
 	if !d.IsKnown {

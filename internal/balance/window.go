@@ -24,6 +24,7 @@ const (
 type Loads struct {
 	Slots []SlotLoad
 	Nodes map[api.NodeID]Reporter
+	Disks map[api.NodeID]Disk // also of nodes that have not reported their load yet
 	// Measured is the longest time that the reports of a node cover.
 	Measured time.Duration
 	Rate     float64 // requests per second
@@ -39,7 +40,6 @@ type SlotLoad struct {
 type Reporter struct {
 	IsComplete         bool // its reports fill the window
 	Memory, FreeMemory uint64
-	Disk               Disk
 }
 
 // Disk has the bytes that a node's slots take, and how many more it can store.
@@ -76,7 +76,7 @@ func (w *Window) Record(id api.NodeID, report api.LoadReport, now time.Time) {
 
 // Sum returns the loads of a ring with so many slots. It leaves the disks to the caller.
 func (w *Window) Sum(slots int, now time.Time) *Loads {
-	loads := &Loads{Slots: make([]SlotLoad, slots), Nodes: make(map[api.NodeID]Reporter)}
+	loads := &Loads{Slots: make([]SlotLoad, slots), Nodes: make(map[api.NodeID]Reporter), Disks: make(map[api.NodeID]Disk)}
 	var periods []period
 	for id, known := range w.nodes {
 		if now.Sub(known.at) > silenceMax {
