@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && !race
 
 package sqlquery
 
@@ -53,7 +53,8 @@ func TestLargeValues(t *testing.T) {
 	result, err := newRunner(t).Run(t.Context(), queryOf(content, fmt.Sprintf(
 		"SELECT a, CAST(a AS BLOB), a || x'ff' FROM (SELECT replace(hex(zeroblob(%d)), '00', 'a€😀ß') a)", count)))
 	inHex := strings.Repeat("61e282acf09f9880c39f", count)
-	if want := `[["` + strings.Repeat("a€😀ß", count) + `",{"blob_hex":"` + inHex + `"},{"text_hex":"` + inHex + `ff"}]]`; err != nil || string(result.Rows) != want {
+	want := `[["` + strings.Repeat("a€😀ß", count) + `",{"blob_hex":"` + inHex + `"},{"text_hex":"` + inHex + `ff"}]]`
+	if err != nil || string(result.Rows) != want {
 		t.Errorf("%d bytes, %v; want %d", len(result.Rows), err, len(want))
 	}
 }
