@@ -39,7 +39,7 @@ type JobPlan struct {
 type RestoreCounts struct {
 	Changed   int64 `json:"changed"`   // are restored
 	Deleted   int64 `json:"deleted"`   // of these, have no state now
-	Removed   int64 `json:"removed"`   // of these, lose their state: the restore that is undone had brought them back
+	Removed   int64 `json:"removed"`   // of these, lose their state: they had only alarms, or the restore that is undone had brought them back
 	Unchanged int64 `json:"unchanged"` // stay as they are, like the next two
 	Later     int64 `json:"later"`     // had no state at the moment
 	Erased    int64 `json:"erased"`

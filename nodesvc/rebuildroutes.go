@@ -122,6 +122,9 @@ func (s *rebuildSource) survey(ctx context.Context) (survey archivefill.Survey, 
 	if survey.Snapshot, err = s.archive.Snapshot(ctx, catalog); err != nil {
 		return survey, err
 	}
+	for _, found := range s.unread {
+		survey.Faults = append(survey.Faults, fmt.Sprintf("archive %v cannot be read; if it is a later one, keys that it has erased come back", found))
+	}
 	for _, successor := range s.later {
 		snapshot, err := successor.Snapshot(ctx, successor.Newest)
 		if err != nil {

@@ -28,6 +28,7 @@ type rebuildSource struct {
 	archive *archive.Archive
 	reader  *archive.Reader      // nil before read
 	later   []*archive.Successor // of other clusters; nil before read
+	unread  []archive.Found      // may be later ones too
 	fold    archive.Folder
 }
 
@@ -110,22 +111,22 @@ func (s *rebuildSource) read(ctx context.Context) (err error) {
 		options.Scratch = bucket.Dir(path)
 	}
 	if s.reader, err = s.archive.Read(ctx, options); err == nil {
-		s.later, err = s.successors(ctx, s.reader.Catalog())
+		s.later, s.unread, err = s.successors(ctx, s.reader.Catalog())
 	}
 	return err
 }
 
 // successors returns the archives that continue this one, without the one that an earlier run of this rebuild has begun.
-func (s *rebuildSource) successors(ctx context.Context, catalog *archive.Catalog) ([]*archive.Successor, error) {
-	later, err := s.archive.Successors(ctx, catalog)
+func (s *rebuildSource) successors(ctx context.Context, catalog *archive.Catalog) ([]*archive.Successor, []archive.Found, error) {
+	later, unread, err := s.archive.Successors(ctx, catalog)
 	view := s.node.View()
-	return slices.DeleteFunc(later, func(l *archive.Successor) bool { return view != nil && l.Newest.Cluster.ID == view.Table.Cluster }), err
+	return slices.DeleteFunc(later, func(l *archive.Successor) bool { return view != nil && l.Newest.Cluster.ID == view.Table.Cluster }), unread, err
 }
 
 // lastUploads returns archivefill.Survey.Uploads.
 func (s *rebuildSource) lastUploads(ctx context.Context, catalog *archive.Catalog) ([]string, error) {
 	names, err := s.archive.LastUploads(ctx)
-	later, listErr := s.successors(ctx, catalog)
+	later, _, listErr := s.successors(ctx, catalog)
 	for _, successor := range later {
 		more, moreErr := successor.LastUploads(ctx)
 		names, err = append(names, more...), cmp.Or(err, moreErr)

@@ -74,7 +74,7 @@ func countOf(selected keypast.Selection, refusal error, hasState bool) (c api.Re
 		c.Refused, c.Refusal = 1, keypast.ProblemOf(refusal).Detail
 	case selected.Fate == keypast.Erased:
 		c.Erased = 1
-	case selected.Fate == keypast.Changed && hasState && selected.IsUndo && selected.WasAbsent:
+	case selected.Fate == keypast.Changed && hasState && selected.WasAbsent:
 		c.Changed, c.Removed = 1, 1
 	case selected.Fate == keypast.Changed && !hasState && !selected.WasAbsent:
 		c.Changed, c.Deleted = 1, 1
@@ -135,7 +135,7 @@ func (j jobRestorer) restore(ctx context.Context, job jobcall.Job, slot api.Slot
 	}
 	r.asked.Deletes = !r.state.exists
 	return r.apply(ctx, func(ctx context.Context) (isDone bool, err error) {
-		if isDone, err = r.needsNothing(ctx, selected.IsUndo); isDone || err != nil {
+		if isDone, err = r.needsNothing(ctx, selected.IsUndo || selected.WasAbsent); isDone || err != nil {
 			return isDone, err
 		}
 		j.node.archive.readings.noteTried(job, key)
@@ -143,7 +143,8 @@ func (j jobRestorer) restore(ctx context.Context, job jobcall.Job, slot api.Slot
 	})
 }
 
-// needsNothing reports whether the key of a job has the state of the moment, has had it, or was made later.
+// needsNothing reports whether the key of a job has the state of the moment, has had it, or was made later. mayDelete says that the plan has
+// announced a deletion.
 func (r *keyRestore) needsNothing(ctx context.Context, mayDelete bool) (_ bool, err error) {
 	if err := jobrunner.Begin(ctx); err != nil {
 		return false, err
@@ -152,7 +153,8 @@ func (r *keyRestore) needsNothing(ctx context.Context, mayDelete bool) (_ bool, 
 	if r.seen, hasState, err = r.present(ctx, r.target, true); err != nil {
 		return false, err
 	}
-	if r.seen == r.state.digest+noDigests+r.scheduled.digest || r.asked.Deletes && hasState && !mayDelete {
+	if isLater := r.asked.Deletes && hasState && !mayDelete; isLater || r.seen == r.state.digest+noDigests+r.scheduled.digest {
+		r.asked.Deletes = r.asked.Deletes && !isLater // other jobs must not forget a key that stays
 		return true, r.node.Read(ctx, r.target, func() error { return nil })
 	}
 	earlier, err := r.past.AttemptsOfJob(ctx, r.job)

@@ -81,8 +81,8 @@ func (f *alarmFlags) runWithNodes(do func(*clientCommand, alarms.Client, []strin
 	})
 }
 
-func (f *alarmFlags) withNodes(s *clientCommand, do func(alarms.Client) error) error {
-	config, closeResolver, err := f.nodesConfig(s)
+func (o *clientFlags) withNodes(s *clientCommand, do func(alarms.Client) error) error {
+	config, closeResolver, err := o.nodesConfig(s)
 	if err != nil {
 		return err
 	}

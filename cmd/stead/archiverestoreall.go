@@ -63,7 +63,7 @@ func drawJobPlan(t *table, plan api.JobPlan) {
 	}
 	add("restores", plan.Changed, changed)
 	add("brings back", plan.Deleted, " of these, deleted since")
-	add("DELETES", plan.Removed, " of these, which the restore had brought back")
+	add("DELETES", plan.Removed, " of these, which had no state then")
 	add("leaves", plan.Unchanged, unchanged)
 	add("leaves", plan.Later, " made later")
 	add("leaves", plan.Erased, " erased since")

@@ -78,7 +78,8 @@ func (f *restoreFlags) restore(s *clientCommand, path string) error {
 	if len(progress.Kept) > 0 {
 		s.say("%s changed after that run and kept the newer state; to replace it, add --over", plural(len(progress.Kept), "slot"))
 	}
-	if err := eraseAgain(s, path, progress.Kept); err != nil {
+	waits, err := f.eraseAgain(s, path, progress.Kept)
+	if err != nil {
 		return fmt.Errorf("the slots are restored, but may have keys that were erased: %w", err)
 	}
 	if f.options.NewCluster {
@@ -86,7 +87,11 @@ func (f *restoreFlags) restore(s *clientCommand, path string) error {
 			return err
 		}
 	}
-	return s.print(progress, func(t *table) { t.add("restored", path, plural(progress.Done, "slot")) })
+	if err = s.print(progress, func(t *table) { t.add("restored", path, plural(progress.Done, "slot")) }); err == nil && waits {
+		s.say("some erasures wait for a node or for the archive: see stead keys erasures")
+		return resultCode(exitNotEverywhere)
+	}
+	return err
 }
 
 // describeSuccessor says what a cluster from a backup lacks.
@@ -116,6 +121,10 @@ func (f *restoreFlags) confirm(s *clientCommand, path string) error {
 		warning = newClusterWarning
 	}
 	s.say(warning, formatTime(manifest.Begun), manifest.Cluster, manifest.Service)
+	if again, _ := f.erasedButExisting(s, path); len(again) > 0 { // slots that are lost have no keys to warn of
+		s.say("warning: erased after the backup, but there again: %s, such as %s. The restore erases them once more, with their new history; "+
+			"later backups then cannot bring them into this cluster. Export what you need first.", plural(len(again), "key"), printableKey(again[0].Key))
+	}
 	return confirm(s.command, "Restore it?", f.yes)
 }
 

@@ -1,30 +1,31 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/cmd/stead/alarms"
 	"github.com/stead-io/stead/cmd/stead/backup"
 )
 
-// eraseAgain erases the keys that a backup has brought back. kept are the slots that clients have written since an earlier run.
-func eraseAgain(s *clientCommand, path string, kept []api.Slot) error {
+// eraseAgain erases the keys that a backup has brought back, and reports whether a node or the archive has yet to confirm one. kept are the
+// slots that clients have written since an earlier run.
+func (f *restoreFlags) eraseAgain(s *clientCommand, path string, kept []api.Slot) (waits bool, err error) {
 	s.command.SetContext(client.WithIfMatch(client.WithIdempotencyKey(s.command.Context(), ""), 0))
-	erased, err := erasedAfter(s, path)
-	if err != nil || len(erased) == 0 {
-		return err
-	}
-	back, err := existingOf(s, erased)
+	back, err := f.erasedButExisting(s, path)
 	if err != nil || len(back) == 0 {
-		return err
+		return false, err
 	}
 	var keys []string
 	for _, key := range back {
 		if slices.Contains(kept, key.Slot) {
-			return advisedError{fmt.Errorf("key %s is either from the backup or new", printableKey(key.Key)), "to replace its slot, add --over"}
+			return false, advisedError{fmt.Errorf("key %s is either from the backup or new", printableKey(key.Key)), "to replace its slot, add --over"}
 		}
 		keys = append(keys, key.Key)
 	}
@@ -32,12 +33,12 @@ func eraseAgain(s *clientCommand, path string, kept []api.Slot) error {
 	defer run.line.end()
 	for some := range slices.Chunk(keys, erasuresAtOnce) {
 		if err := errors.Join(run.start(some), run.await()); err != nil {
-			return err
+			return false, err
 		}
 	}
 	run.line.end()
 	s.say("erased again: %s that the backup has from before an erasure, such as %s; see stead ring history", plural(len(keys), "key"), printableKey(keys[0]))
-	return nil
+	return slices.ContainsFunc(run.erasures, func(e api.Erasure) bool { return e.Status == api.ErasureWaiting }), nil
 }
 
 // erasedAfter returns the records of the erasures that a backup lacks, by their hashes.
@@ -62,14 +63,18 @@ func erasedAfter(s *clientCommand, path string) (map[string]api.ErasedKey, error
 	return erased, err
 }
 
-// existingOf returns the records whose keys exist, with their names.
-func existingOf(s *clientCommand, erased map[string]api.ErasedKey) (existing []api.ErasedKey, err error) {
-	if err := nameKeys(s, erased); err != nil {
+// erasedButExisting returns the records of the erasures that a backup lacks and whose keys exist now, with their names.
+func (f *restoreFlags) erasedButExisting(s *clientCommand, path string) (existing []api.ErasedKey, err error) {
+	erased, err := erasedAfter(s, path)
+	if err == nil {
+		err = f.nameKeys(s, erased)
+	}
+	if err != nil {
 		return nil, err
 	}
 	for _, record := range erased {
 		key, err := api.DecodeKey(record.Key)
-		if err != nil || len(key) == 0 { // it has no state
+		if err != nil || len(key) == 0 { // it has neither state nor alarms
 			continue
 		}
 		if _, err := s.Key(s.command.Context(), key); err == nil {
@@ -81,29 +86,36 @@ func existingOf(s *clientCommand, erased map[string]api.ErasedKey) (existing []a
 	return existing, nil
 }
 
-// nameKeys looks among all keys for those of which the records have only the hash.
-func nameKeys(s *clientCommand, erased map[string]api.ErasedKey) error {
-	hasNameless := false
-	for _, record := range erased {
-		hasNameless = hasNameless || record.Key == ""
-	}
-	if !hasNameless {
+// nameKeys looks among all keys with state or alarms for those of which the records have only the hash.
+func (f *restoreFlags) nameKeys(s *clientCommand, erased map[string]api.ErasedKey) error {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(erased)), func(record api.ErasedKey) bool { return record.Key == "" }) {
 		return nil
 	}
 	view, err := s.Ring(s.command.Context())
 	if err != nil {
 		return err
 	}
-	page, err := s.manyKeys(client.KeyQuery{Order: api.KeysBySlot})
-	if err == nil && len(page.Missing) > 0 {
-		err = fmt.Errorf("cannot list all keys: %s", page.Missing[0].Reason)
-	}
-	for _, listed := range page.Keys {
-		key, _ := api.DecodeKey(listed.Key) // manyKeys has read it
+	name := func(encoded string) {
+		key, _ := api.DecodeKey(encoded) // a node has encoded it
 		if record, is := erased[api.HashErased(view.Settings, key)]; is {
-			record.Key = listed.Key
+			record.Key = encoded
 			erased[record.Hash] = record
 		}
 	}
-	return err
+	page, err := s.manyKeys(client.KeyQuery{Order: api.KeysBySlot})
+	if err != nil {
+		return err
+	} else if len(page.Missing) > 0 {
+		return fmt.Errorf("cannot list all keys: %s", page.Missing[0].Reason)
+	}
+	for _, listed := range page.Keys {
+		name(listed.Key)
+	}
+	return f.withNodes(s, func(nodes alarms.Client) error {
+		list, err := nodes.List(s.command.Context(), "", math.MaxInt32)
+		for _, alarm := range list.Alarms {
+			name(alarm.Key)
+		}
+		return cmp.Or(err, s.explainSilent(list.Silent, "their alarms are not known"))
+	})
 }

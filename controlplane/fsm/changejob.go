@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -73,6 +74,8 @@ func (s *State) checkRetry(job Job) *api.Problem {
 	switch {
 	case job.Failed == 0:
 		return api.NewProblem(api.CodeJobStatus, "no key of job %d has failed", job.ID).WithNext("stead jobs show %d", job.ID)
+	case job.Status.HasEnded() && job.Restore != nil:
+		return cmp.Or(s.checkNoRestore(), s.checkRoomForJob())
 	case job.Status.HasEnded():
 		return s.checkRoomForJob()
 	default:

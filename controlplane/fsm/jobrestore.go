@@ -21,6 +21,9 @@ func (j *Job) restore(s *State, asked api.JobRestore) *api.Problem {
 	if s.Archive() == nil {
 		return api.NewProblem(api.CodeUnsupported, "the cluster has no archive").WithNext("stead archive enable URL")
 	}
+	if problem := s.checkNoRestore(); problem != nil {
+		return problem
+	}
 	work := api.JobRestore{RestoreMoment: asked.RestoreMoment}
 	for _, other := range slices.Backward(s.jobs.Jobs) {
 		if work.Undo && other.Restore != nil && other.Listed > 0 {
@@ -28,9 +31,6 @@ func (j *Job) restore(s *State, asked api.JobRestore) *api.Problem {
 		}
 		isUndone := work.Before == other.ID.RequestID()
 		switch {
-		case other.Restore != nil && (other.Active || !other.Status.HasEnded()):
-			return api.NewProblem(api.CodeConflict, "job %d restores keys, and has not ended", other.ID).
-				WithNext("stead jobs wait %[1]d, or stead jobs cancel %[1]d", other.ID)
 		case isUndone && other.Active:
 			return api.NewProblem(api.CodeConflict, "job %d still runs, and would write the restored keys again", other.ID).
 				WithNext("stead jobs cancel %d", other.ID)
@@ -43,5 +43,16 @@ func (j *Job) restore(s *State, asked api.JobRestore) *api.Problem {
 			WithNext("name the job: --before job:NUMBER; stead ring history has its number")
 	}
 	j.Request, j.Restore, j.MaxFailures = nil, &work, restoreFailuresMax
+	return nil
+}
+
+// checkNoRestore refuses a second job that restores: both would write the same keys.
+func (s *State) checkNoRestore() *api.Problem {
+	for _, other := range s.jobs.Jobs {
+		if other.Restore != nil && (other.Active || !other.Status.HasEnded()) {
+			return api.NewProblem(api.CodeConflict, "job %d restores keys, and has not ended", other.ID).
+				WithNext("stead jobs wait %[1]d, or stead jobs cancel %[1]d", other.ID)
+		}
+	}
 	return nil
 }

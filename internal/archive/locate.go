@@ -143,16 +143,21 @@ func (f Found) isSuperseded(all []Found) bool {
 	})
 }
 
-// Successors returns the archives in which the history of this one goes on, the oldest first. c is its catalog.
-func (a *Archive) Successors(ctx context.Context, c *Catalog) (later []*Successor, err error) {
+// Successors returns the archives in which the history of this one goes on, the oldest first, and those that cannot be read and may do so.
+// c is its catalog. It goes by the random hash key, which only a cluster's successors share: a drop breaks the chain of parents.
+func (a *Archive) Successors(ctx context.Context, c *Catalog) (later []*Successor, unread []Found, err error) {
 	all, err := List(ctx, a.bucket, a.key)
-	continues := map[string]bool{a.id: true}
 	for _, f := range all {
-		if f.Catalog != nil && continues[f.Catalog.Settings.Parent] && f.created().Add(switchSlack).After(c.Changed()) {
-			later, continues[f.ID] = append(later, &Successor{Open(a.bucket, a.key, f.ID), f.Catalog}), true
+		switch {
+		case f.ID == a.id || f.ID == c.Settings.Parent:
+		case f.Catalog == nil:
+			unread = append(unread, f)
+		case f.Catalog.Cluster.Settings.HashKey == c.Cluster.Settings.HashKey && f.created().After(c.Created) &&
+			f.created().Add(switchSlack).After(c.Changed()):
+			later = append(later, &Successor{Open(a.bucket, a.key, f.ID), f.Catalog})
 		}
 	}
-	return later, err
+	return later, unread, err
 }
 
 // Successor is an archive with its newest catalog.

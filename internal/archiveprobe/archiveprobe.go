@@ -189,7 +189,7 @@ func joinLimited(texts []string, separator string) string {
 // checkKeys names the nodes whose key is not the wanted one, or else not that of the most nodes.
 func (p *probe) checkKeys(keys []Response, wanted string) error {
 	isNamed := wanted != ""
-	whose, next := "the archive needs", "give them a key file with that key; for a new key, see: stead archive rotate --help"
+	whose, next := "the archive needs", "give them a key file with that key; to begin a new archive without it, first: stead archive disable"
 	if !isNamed {
 		whose, next = "other nodes have", "give all nodes a copy of one key file"
 		counts := make(map[string]int)

@@ -55,9 +55,14 @@ func TestErasedKeysStayErased(t *testing.T) {
 		exits(t, c.Cluster, 1, "keys delete typo --erase --yes", "typo is unknown", "-o keys")
 	}
 	c.refuses("key_unknown", "typo", "--at", moment)
+	nameless := strings.Repeat("long", 70) // its record has only a hash, and it has only an alarm
+	schedule(t, c.Cluster, nameless, "secret", `{"path": "/kv/`+nameless+`", "in": 3600}`)
 	stead(t, c.Cluster, "backup", "--out", backup)
 	a.awaitArchived(t, c.Cluster)
 
+	stead(t, c.Cluster, "archive", "disable")
+	exits(t, c.Cluster, 3, "keys delete --erase --yes "+nameless)
+	between := a.enable(t, c.Cluster)
 	stead(t, c.Cluster, "archive", "disable")
 	exits(t, c.Cluster, 3, "keys delete erased --erase --yes", first.ID) // the next archive has no mark of it
 	a.enable(t, c.Cluster)
@@ -67,8 +72,12 @@ func TestErasedKeysStayErased(t *testing.T) {
 	exits(t, c.Cluster, 0, "archive restore --all --yes --at "+moment, "erased since")
 	c.want("kept", "secret")
 	c.want("erased", "")
-	exits(t, c.Cluster, 0, "restore --over --yes "+backup, "erased again: 1 key")
+	c.write("erased", "anew")
+	exits(t, c.Cluster, 0, "restore --over --yes "+backup, "but there again: 1 key", "erased again: 2 keys")
 	c.want("erased", "")
+	if err := os.RemoveAll(filepath.Join(a.dir, between.ID)); err != nil { // it links the first archive to the last
+		t.Fatal(err)
+	}
 	a.awaitArchived(t, c.Cluster)
 	loseAll(c.Cluster)
 

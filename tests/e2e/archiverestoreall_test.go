@@ -32,8 +32,9 @@ func TestRestoreAll(t *testing.T) {
 		c.write(key, "good")
 	}
 	schedule(t, c.Cluster, "eu-changed", "old", `{"path": "/kv/eu-changed", "in": 3600}`)
+	schedule(t, c.Cluster, "uk-alarm", "only", `{"path": "/kv/uk-alarm", "in": 3600}`)
 	moment := restoreMomentNow()
-	for _, key := range []string{"eu-changed", "eu-erased", "eu-later", "us-changed"} {
+	for _, key := range []string{"eu-changed", "eu-erased", "eu-later", "us-changed", "uk-alarm"} {
 		c.write(key, "bad")
 	}
 	c.keys("delete", "eu-deleted", "--yes")
@@ -58,6 +59,9 @@ func TestRestoreAll(t *testing.T) {
 	c.refuses("future", "--all", "--at", "2999-01-01T00:00:00Z")
 	c.refuses("has restored keys", "--all", "--undo")
 	wantAll("bad", "")
+	exits(t, c.Cluster, 0, "archive restore --all --prefix uk- --yes --at "+moment, "DELETES")
+	c.want("uk-alarm", "")
+	c.keys("delete", "uk-alarm", "--yes")
 
 	c.restore("--all", "--prefix", "eu-", "--at", moment)
 	wantAll("good", "good")

@@ -221,7 +221,7 @@ func testErase(t *testing.T, mode string) {
 	erased.write("1")
 	kept.write("1")
 	erased.mustHave(former, nil, "data/log/log")
-	c.erase(c.keyOutside(slot), 0, "deleted before", "erased on all nodes") // the other keys are in tables now
+	c.erase(c.keyOutside(slot), 1, "is unknown") // the other keys are in tables now
 	erased.write("2")
 	hidden := map[string]string{"kv": "table only", "memory": "s2", "per-key": "s2 only", "sqlite": "s2 only"}[mode]
 	erased.mustHave(former, []string{"bytes", "table", "blob", "wal", hidden}, "data/log/log", "data/log/alarms")
