@@ -38,7 +38,7 @@ func (k *keyRestorer) serveRestore(w http.ResponseWriter, r *http.Request) (err 
 	if attempt.source, attempt.target, problem = attempt.asked.Keys(); problem != nil {
 		return problem
 	}
-	if !attempt.ordered.key.IsRestoreID(attempt.target, attempt.asked.ID) {
+	if !attempt.ordered.key.ForRestores(k.node.View().Settings).IsRestoreID(attempt.target, attempt.asked.ID) {
 		return api.NewProblem(api.CodeInvalid, "it is not from a plan for this key").InField("id")
 	}
 	attempt.slot = k.node.View().Slot(attempt.target)
@@ -182,7 +182,7 @@ func (r *keyRestore) judgeAttempts(ctx context.Context, past keypast.Key) (isDon
 		if err != nil || isDone || !earlier.IsOvertaken {
 			return isDone, err
 		}
-		r.result.ID = r.ordered.key.RestoreID(r.target, r.result.ID)
+		r.result.ID = r.restoreID(r.target, r.result.ID)
 	}
 }
 

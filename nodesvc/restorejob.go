@@ -129,7 +129,7 @@ func (j jobRestorer) restore(ctx context.Context, job jobcall.Job, slot api.Slot
 	}
 	r := &keyRestore{restoring: work, source: key, target: key, slot: slot, job: job.ID}
 	defer r.release()
-	r.asked.Point, r.result.ID = selected.Point, work.ordered.key.RestoreID(key, strconv.FormatUint(job.Token, 10))
+	r.asked.Point, r.result.ID = selected.Point, work.restoreID(key, strconv.FormatUint(job.Token, 10))
 	if err := r.foldParts(ctx, reading.chain, nil); err != nil {
 		return reading.refusal(err)
 	}

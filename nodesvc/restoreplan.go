@@ -80,7 +80,7 @@ func (p *restorePlanning) look(ctx context.Context, encoded string) (plan api.Re
 		restore.Point, plan, key = source.Restore.Point, *source, target
 		plan.Restore = restore
 	}
-	restore.ID = p.ordered.key.RestoreID(target, rand.Text())
+	restore.ID = p.restoreID(target, rand.Text())
 	err := p.node.Read(ctx, key, func() (err error) {
 		restore.Digest, plan.Replaces, err = p.present(ctx, key, p.asked.As == "")
 		return err

@@ -59,6 +59,14 @@ func (n *Node) newRestoring() (work restoring, err error) {
 	return work, nil
 }
 
+// restoreID returns a request id for a restore of a key. Nodes below api.RecoveryLevel know only those that the archive's key has signed.
+func (r *restoring) restoreID(key []byte, seed string) string {
+	if r.node.Level() < api.RecoveryLevel {
+		return r.ordered.key.RestoreID(key, seed)
+	}
+	return r.ordered.key.ForRestores(r.node.View().Settings).RestoreID(key, seed)
+}
+
 // begin decodes a request, unless the node cannot restore keys.
 func (k *keyRestorer) begin(w http.ResponseWriter, r *http.Request, request any) (work restoring, err error) {
 	if work, err = k.node.newRestoring(); err == nil {

@@ -10,7 +10,11 @@ import (
 // EnableArchive has each node try the bucket, and then begins an archive or changes its settings. It does not wait for the uploads: ask
 // ArchiveStatus until the archive is complete.
 func (c *Client) EnableArchive(ctx context.Context, asked api.ArchiveEnable) (api.ArchiveEnabled, error) {
-	return callWithProgress[api.ArchiveEnabled](ctx, c, post("enable the archive", "/v1/archive/enable", asked), nil)
+	action := "enable the archive"
+	if asked.KeyID != "" {
+		action = "rotate the archive's key"
+	}
+	return callWithProgress[api.ArchiveEnabled](ctx, c, post(action, "/v1/archive/enable", asked), nil)
 }
 
 // DisableArchive ends the uploads. The archive stays in the bucket, as a former one.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -79,8 +78,13 @@ func verdictOfPlan(plan api.JobPlan) error {
 	case plan.Refused > 0:
 		return advisedError{fmt.Errorf("%s cannot be restored", plural(int(plan.Refused), "key")), "see what the archive has: stead archive status"}
 	case plan.Changed == 0 && plan.Restore.Before != "":
-		return errors.New("the archive has no change by this request that could be undone; nothing was restored")
-	case cmp.Or(plan.Changed, plan.Unchanged) == 0:
+		return advisedError{
+			errors.New("the archive has no change by this request that could be undone; nothing was restored"),
+			"to undo an earlier job, find its number with stead jobs, and give --before job:NUMBER",
+		}
+	case plan.Changed+plan.Unchanged == 0 && plan.Erased > 0:
+		return errors.New("all keys from that moment were erased since; nothing was restored")
+	case plan.Changed+plan.Unchanged == 0:
 		return errors.New("the archive has no key from that moment, or none with this prefix; nothing was restored")
 	}
 	return nil

@@ -39,7 +39,7 @@ func archiveRotateCommand() *cobra.Command {
 			return err
 		}
 		err = s.print(rotated, func(t *table) {
-			t.add(fmt.Sprintf("all objects of %s/%s have key %s", rotated.URL, rotated.ID, rotated.KeyID))
+			t.add(fmt.Sprintf("all sound objects of %s/%s have key %s", rotated.URL, rotated.ID, rotated.KeyID))
 			for _, remains := range rotated.Remains {
 				t.add("but " + remains)
 			}

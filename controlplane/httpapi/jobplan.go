@@ -66,8 +66,8 @@ func (g *jobRoutes) countRestores(r *http.Request, job fsm.Job, slots int, progr
 		}
 		for _, result := range results {
 			if problem := result.Problem; problem != nil && (problem.Code == api.CodeUnsupported || time.Since(advanced) > planPatience) {
-				return api.NewProblem(api.CodeNotRestorable, "%d slots cannot be planned, such as slot %d: %v", left, result.Slot, problem).
-					WithNext("stead doctor")
+				return api.NewProblem(api.CodeNotRestorable, "%d slots cannot be planned, such as slot %d: %s", left, result.Slot, problem.Detail).
+					WithNext("see stead doctor; if the bucket has lost an upload, the nodes repeat it after 180 intervals of --every")
 			}
 		}
 		return nil

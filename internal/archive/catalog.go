@@ -68,6 +68,8 @@ type fault struct {
 	Since time.Time `json:"since"`
 	Text  string    `json:"text"`
 	IsOwn bool      `json:"own,omitempty"` // Stead has written the object
+	// IsMissing says that the object was not there.
+	IsMissing bool `json:"missing,omitempty"`
 }
 
 // Line returns the newest line of a slot. A nil catalog has none.

@@ -74,6 +74,32 @@ func TestEachObject(t *testing.T) {
 	})
 }
 
+// TestLostBundle: a round does not hide that the bucket has lost a bundle, which has a slot's last record. It takes one that comes back.
+func TestLostBundle(t *testing.T) {
+	inWorld(t, time.Second, day, func(w *world) {
+		stop := w.startArchiver()
+		w.rounds(1)
+		stop()
+		w.write("key1", "r", "+a")
+		w.upload()
+		name := w.archive.path(string(w.archive.LastUpload()))
+		content, _ := w.bucket.Get(w.Context(), name)
+		_ = w.bucket.Delete(w.Context(), name)
+		w.write("key2", "r", "+b")
+		w.upload()
+		w.startArchiver()
+		w.rounds(2)
+		if all, faults := w.complaints(), w.control.lastSummary().Faults; len(faults) != 1 || !strings.Contains(faults[0], name) {
+			t.Errorf("a reader says %q, the archiver %q", all, faults)
+		}
+		_ = w.bucket.Put(w.Context(), name, content)
+		w.rounds(1)
+		if all := w.complaints(); len(all) > 0 {
+			t.Errorf("at the end: %q", all)
+		}
+	})
+}
+
 func TestWrongKey(t *testing.T) {
 	inWorld(t, time.Second, day, func(w *world) {
 		w.startArchiver()

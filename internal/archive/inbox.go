@@ -24,8 +24,23 @@ const (
 type batch struct {
 	Bundle
 	names    []string                // of the bundles
-	previous []string                // the names in their fields Previous
 	unusable map[string]*ObjectError // by name
+}
+
+// inbox has the names of bundles: true if a listing has it, false if only another bundle has named it.
+type inbox map[string]bool
+
+func inboxOf(objects []bucket.Object) inbox {
+	listed := make(inbox, len(objects))
+	for _, object := range objects {
+		listed[object.Name] = true
+	}
+	return listed
+}
+
+func (in inbox) has(name string) bool {
+	_, has := in[name]
+	return has
 }
 
 // unmerged returns the objects of a listing of bundles that a catalog neither includes nor has refused.
@@ -57,10 +72,12 @@ func (a *Archive) usableWaiting(ctx context.Context, c *Catalog) (*Bundle, error
 	return waiting, err
 }
 
-// readBatch reads the first of some bundles, and returns the others.
-func (a *Archive) readBatch(ctx context.Context, objects []bucket.Object) (b batch, rest []bucket.Object, err error) {
+// readBatch reads the first of some bundles, and returns the others. It also reads those that they name as their previous ones, and that
+// neither the listing nor the catalog has: a listing can miss an object that is stored meanwhile, and a bucket can lose one.
+func (a *Archive) readBatch(ctx context.Context, c *Catalog, listed inbox, objects []bucket.Object) (b batch, rest []bucket.Object, err error) {
 	b.unusable = make(map[string]*ObjectError)
-	for size := 0; len(objects) > 0 && size < batchSizeMax; {
+	for size := 0; len(objects) > 0 && (size < batchSizeMax || !listed[objects[0].Name]); {
+		var unlisted []bucket.Object
 		count, stored := 0, int64(0)
 		for count < len(objects) && count < 8*requestsMax && stored < groupSizeMax {
 			count, stored = count+1, stored+objects[count].Size
@@ -81,10 +98,12 @@ func (a *Archive) readBatch(ctx context.Context, objects []bucket.Object) (b bat
 			}
 			bundles[i].limitTimes(object.Modified)
 			b.add(bundles[i])
-			b.previous = append(b.previous, bundles[i].Previous)
+			if previous := bundles[i].Previous; !listed.has(previous) && !c.mayHaveMerged(previous) {
+				listed[previous], unlisted = false, append(unlisted, bucket.Object{Name: previous, Modified: time.Now()})
+			}
 			b.names, size = append(b.names, object.Name), size+bundles[i].Size()
 		}
-		objects = objects[count:]
+		objects = append(unlisted, objects[count:]...)
 	}
 	return b, objects, nil
 }

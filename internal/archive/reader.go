@@ -63,10 +63,7 @@ func (a *Archive) read(ctx context.Context, options ReadOptions) (*Reader, error
 	if err := r.openRuns(ctx, a); err != nil {
 		return nil, err
 	}
-	unmerged := unmergedReader{Reader: r, archive: a, options: options, isListed: make(map[string]bool)}
-	for _, object := range objects {
-		unmerged.isListed[object.Name] = true
-	}
+	unmerged := unmergedReader{Reader: r, archive: a, options: options, isListed: inboxOf(objects)}
 	r.hasLost = c.lostBundle()
 	return r, unmerged.take(ctx, c.unmerged(objects))
 }
@@ -76,7 +73,7 @@ type unmergedReader struct {
 	*Reader
 	archive  *Archive
 	options  ReadOptions
-	isListed map[string]bool // by name; false: another bundle has named it
+	isListed inbox
 }
 
 func (r unmergedReader) take(ctx context.Context, objects []bucket.Object) error {
@@ -86,16 +83,11 @@ func (r unmergedReader) take(ctx context.Context, objects []bucket.Object) error
 	waiting, err := r.archive.waiting(ctx, r.catalog)
 	for err == nil && len(objects) > 0 {
 		var b batch
-		if b, objects, err = r.archive.readBatch(ctx, objects); err != nil {
+		if b, objects, err = r.archive.readBatch(ctx, r.catalog, r.isListed, objects); err != nil {
 			return err
 		}
 		if err := r.noteUnusable(b.unusable); err != nil {
 			return err
-		}
-		for _, name := range b.previous { // a listing can miss an object that is stored meanwhile
-			if _, isKnown := r.isListed[name]; !isKnown && !r.catalog.mayHaveMerged(name) {
-				r.isListed[name], objects = false, append(objects, bucket.Object{Name: name, Modified: time.Now()})
-			}
 		}
 		b.add(waiting)
 		in := intake{catalog: r.catalog, now: time.Now(), wants: r.options.Wants}

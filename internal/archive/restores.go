@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/hex"
 	"slices"
 	"strings"
@@ -15,6 +16,11 @@ const (
 	restorePrefix   = "restore-"
 	restorePartSize = 6
 )
+
+// ForRestores returns a key that signs the ids of restores with a cluster's hash key, which outlasts a rotation. It also knows those of k.
+func (k Key) ForRestores(cluster api.Settings) Key {
+	return Key{secret: sha256.Sum256([]byte("restore ids " + cluster.HashKey)), others: new(k.all())}
+}
 
 // RestoreID returns a request id for a restore that writes to a key. Each seed gives another one. Clients choose the ids of their
 // requests, but cannot make one of these.

@@ -68,8 +68,13 @@ func TestAddKey(t *testing.T) {
 	if err = errors.Join(err, loadErr); err != nil || loaded.ID() != added.ID() || !has || signer.ID() != first.ID() {
 		t.Fatalf("%v has the keys %v: %v", loaded, loaded.IDs(), err)
 	}
-	if !loaded.IsRestoreID([]byte("acme"), first.RestoreID([]byte("acme"), "seed")) {
-		t.Error("a restore from before the rotation is not known")
+	cluster, key := api.Settings{HashKey: "secret"}, []byte("acme")
+	if !loaded.ForRestores(cluster).IsRestoreID(key, first.RestoreID(key, "seed")) {
+		t.Error("a restore from level 11 is not known")
+	}
+	id := first.ForRestores(cluster).RestoreID(key, "seed")
+	if !added.ForRestores(cluster).IsRestoreID(key, id) || added.ForRestores(api.Settings{HashKey: "other"}).IsRestoreID(key, id) {
+		t.Error("without the earlier key, a restore is not known, or is known to another cluster")
 	}
 	if _, err := AddKey(path + "-missing"); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("without a file: %v", err)

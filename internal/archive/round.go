@@ -17,6 +17,8 @@ const (
 	waitingSizeMax = 256 << 20
 	// faultsMax is how many objects that Stead has not written a catalog remembers.
 	faultsMax = 256
+	// snapshotIntervals is for how many intervals between uploads the snapshot may lack what a rebuild needs, such as a suspension.
+	snapshotIntervals = 5
 )
 
 // roundIfDue returns a step that does a round if a node has uploaded something since the last one, and its time has come. It has at once
@@ -31,10 +33,12 @@ func (a *archiver) roundIfDue() func(context.Context) error {
 		interval := order.Round()
 		if len(order.Archiver.Erasures) > 0 || c.isStarting() {
 			interval = 2 * time.Duration(order.Every)
+		} else if order.Archiver.Revision != c.Revision {
+			interval = snapshotIntervals * time.Duration(order.Every)
 		}
 		hasNews := order.Archiver.Uploads != uploads || order.Archiver.Revision != c.Revision || order.ArchiveSettings != c.Settings ||
 			!order.Uploaded.Time.IsZero() && order.Uploaded.Lagging != c.Uploaded.Lagging
-		if !last.IsZero() && (!hasNews && !c.isSilentlyStalled() || time.Since(last) < interval) {
+		if !last.IsZero() && (!hasNews && !c.isSilentlyStalled() && c.lostBundle() == nil || time.Since(last) < interval) {
 			return nil
 		}
 		began := time.Now()
@@ -71,12 +75,11 @@ func (a *archiver) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	isThere := make(map[string]bool, len(objects))
-	for _, object := range objects {
-		isThere[object.Name] = true
-	}
-	next := a.catalog.clone()
-	maps.DeleteFunc(next.Faults, func(name string, _ fault) bool { return strings.HasPrefix(name, dirIn) && !isThere[name] })
+	next, isThere, now := a.catalog.clone(), inboxOf(objects), a.clock.read()
+	maps.DeleteFunc(next.Faults, func(name string, f fault) bool {
+		isBack, isPast := isThere[name] && f.IsMissing, !isThere[name] && !next.awaitsRepetition(name, f, now)
+		return strings.HasPrefix(name, dirIn) && (isBack || isPast)
+	})
 	next.Merged = slices.DeleteFunc(slices.Clone(next.Merged), func(name string) bool { return !isThere[name] })
 	if err := a.audit(ctx, next); err != nil {
 		return err
@@ -85,7 +88,7 @@ func (a *archiver) round(ctx context.Context) error {
 		return err
 	}
 	for objects = next.unmerged(objects); ; next.Merged = nil {
-		if objects, err = a.takeBatch(ctx, next, objects); err == nil {
+		if objects, err = a.takeBatch(ctx, next, isThere, objects); err == nil {
 			err = a.commit(ctx, next, nil)
 		}
 		if err == nil {
@@ -128,11 +131,11 @@ func (a *archiver) takeSnapshot(ctx context.Context, next *Catalog) error {
 }
 
 // takeBatch adds the first of some bundles to a catalog, as a run, and returns the others.
-func (a *archiver) takeBatch(ctx context.Context, next *Catalog, objects []bucket.Object) (rest []bucket.Object, err error) {
+func (a *archiver) takeBatch(ctx context.Context, next *Catalog, listed inbox, objects []bucket.Object) (rest []bucket.Object, err error) {
 	if len(objects) == 0 {
 		return nil, nil
 	}
-	b, rest, err := a.Archive.readBatch(ctx, objects)
+	b, rest, err := a.Archive.readBatch(ctx, next, listed, objects)
 	if err != nil {
 		return nil, err
 	}
@@ -170,7 +173,8 @@ func (a *archiver) putWaiting(ctx context.Context, next *Catalog, waiting *Bundl
 }
 
 func faultOf(unusable *ObjectError, now time.Time) fault {
-	return fault{Since: now, Text: faultText(unusable), IsOwn: errors.Is(unusable, ErrDamaged) || errors.Is(unusable, ErrMissing)}
+	isMissing := errors.Is(unusable, ErrMissing)
+	return fault{Since: now, Text: faultText(unusable), IsOwn: isMissing || errors.Is(unusable, ErrDamaged), IsMissing: isMissing}
 }
 
 // faultText returns the text of an error, at most a few lines.

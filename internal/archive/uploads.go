@@ -18,8 +18,8 @@ const (
 	repeatRounds = 3
 )
 
-// uploads names the bundles of a process: in/TIME-PROCESS. Each bundle names the one that was stored before it. So a reader notices a
-// missing bundle, also if its slots have had no record since.
+// uploads names the bundles of a process: in/TIME-PROCESS. Each bundle names the one that was stored before it. So readers and
+// the archiver notice a missing bundle, also if its slots have had no record since.
 type uploads struct {
 	process string
 
@@ -72,9 +72,14 @@ func (c *Catalog) mayHaveMerged(name string) bool {
 // lostBundle returns an error if the archiver has found a bundle unusable so recently that replicas may not have uploaded it again.
 func (c *Catalog) lostBundle() error {
 	for name, f := range c.Faults {
-		if _, isBundle := uploaderOf(name); isBundle && c.Clock.Sub(f.Since) < repeatRounds*c.Settings.Round() {
+		if c.awaitsRepetition(name, f, c.Clock) {
 			return errors.New(f.Text)
 		}
 	}
 	return nil
+}
+
+func (c *Catalog) awaitsRepetition(name string, f fault, now time.Time) bool {
+	_, isBundle := uploaderOf(name)
+	return isBundle && now.Sub(f.Since) < repeatRounds*c.Settings.Round()
 }

@@ -23,7 +23,7 @@ const chainMax = 16
 
 // Chain is a cluster's archive and its parents, which are read when they are needed. Its methods are safe for concurrent use.
 type Chain struct {
-	key     archive.Key
+	key     archive.Key // knows the ids of restores
 	read    ReadFunc
 	current source
 
@@ -53,7 +53,7 @@ func Read(ctx context.Context, key archive.Key, id string, read ReadFunc) (*Chai
 		return nil, ProblemOf(err)
 	}
 	current := source{Reader: reader, id: id}
-	return &Chain{key: key, read: read, current: current, sources: []source{current}}, nil
+	return &Chain{key: key.ForRestores(reader.Catalog().Cluster.Settings), read: read, current: current, sources: []source{current}}, nil
 }
 
 // source returns the archive that is i steps older than the current one. exists is false after the oldest.
