@@ -41,7 +41,7 @@ func (a *archiver) sweep(ctx context.Context, grace time.Duration) error {
 	next.Retired = slices.DeleteFunc(next.Retired, func(r run) bool { return now.Sub(r.Time) >= grace })
 	var unneeded []string
 	maps.DeleteFunc(next.Faults, func(name string, f fault) bool {
-		isLost := f.IsOwn && strings.HasPrefix(name, dirIn) && (grace == 0 || now.Sub(f.Since) > time.Duration(next.Settings.Keep))
+		isLost := f.IsOwn && !f.IsMissing && strings.HasPrefix(name, dirIn) && (grace == 0 || now.Sub(f.Since) > time.Duration(next.Settings.Keep))
 		if isLost {
 			unneeded = append(unneeded, name)
 		}

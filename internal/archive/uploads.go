@@ -14,8 +14,8 @@ import (
 const (
 	// uploadersMax is of how many processes a catalog remembers the last bundle.
 	uploadersMax = 1024
-	// repeatRounds is after how many rounds replicas have uploaded again what the catalog lacks.
-	repeatRounds = 3
+	// repeatRounds is after how many rounds replicas have uploaded again what the catalog lacks: three, by a clock that may run twice as fast.
+	repeatRounds = 6
 )
 
 // uploads names the bundles of a process: in/TIME-PROCESS. Each bundle names the one that was stored before it. So readers and
