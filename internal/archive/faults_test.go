@@ -93,7 +93,7 @@ func TestLostBundle(t *testing.T) {
 			t.Errorf("a reader says %q, the archiver %q", all, faults)
 		}
 		_ = w.bucket.Put(w.Context(), name, content)
-		w.rounds(1)
+		w.rounds(2)
 		if all := w.complaints(); len(all) > 0 {
 			t.Errorf("at the end: %q", all)
 		}
