@@ -5,6 +5,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/replication/peer"
 )
 
+// smallMessageSize is how many bytes an Ack needs, and the head of an Append.
+const smallMessageSize = 64
+
 // peer returns what a node said of itself on the present connection; connected is false if there is none.
 func (e *Engine) peer(node api.NodeID) (hello peer.Hello, connected bool) {
 	if e.options.Network == nil {
@@ -18,7 +21,7 @@ func (e *Engine) send(to api.NodeID, m message) bool {
 	if e.options.Network == nil {
 		return false
 	}
-	return e.options.Network.Send(to, m.kind(), m.append(nil)) == nil
+	return e.options.Network.Send(to, m.kind(), m.append(make([]byte, 0, smallMessageSize))) == nil
 }
 
 func replicaOf(hello peer.Hello) api.Replica {

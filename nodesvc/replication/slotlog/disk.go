@@ -68,6 +68,7 @@ type disk struct {
 	purger    *scrub.Purger
 	mark      *Mark
 	metas     map[api.Slot]string // as they were last written; only commit uses it
+	buffer    [512]byte           // in which commit encodes them
 }
 
 type diskStore struct {
@@ -225,10 +226,10 @@ func (d *disk) put(batch *pebble.Batch, w *write) error {
 	if w.meta == nil {
 		return nil
 	}
-	if err := batch.Set(commitKey(w.slot), appendCommit(nil, w.meta), nil); err != nil {
+	if err := batch.Set(commitKey(w.slot), appendCommit(d.buffer[:0], w.meta), nil); err != nil {
 		return err
 	}
-	meta := appendMeta(nil, w.meta)
+	meta := appendMeta(d.buffer[:0], w.meta)
 	if d.metas[w.slot] == string(meta) { // most writes save only the commit
 		return nil
 	}
