@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
+.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -218,7 +218,6 @@ bench-greedy: TEST := TestGreedyTenant ## one program tries to take a node's mem
 bench-keys: TEST := TestKeys ## the ten largest of 1,000,000 keys, a query over 10,000 databases, a copy of 10 MB
 bench-archive: TEST := TestArchive ## 100, 10,000 and 100,000 databases into a bucket and back, beside Litestream if it is installed: needs rclone
 bench-balance: TEST := TestBalance ## tenants by Zipf's law, then a shift, on 4 and 10 nodes: balance=count beside balance=load, about 13 minutes
-bench-peers: TEST := TestPeers ## the key-value store beside etcd, and SQLite sidecars beside PostgreSQL and rqlite, about six minutes
 bench-neighbours: TEST := TestNeighbours ## one tenant sends 50 times the requests of the others: their p99 without it, with it, and with a limit, about a minute
 bench-large: TEST := TestLargeDatabases ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
 bench-sidecar: TEST := TestSidecar ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute
@@ -234,6 +233,10 @@ bench-jobs: ## a migration of 100,000 SQLite tenants while nodes and the leader 
 
 bench-restore: ## 10,000 SQLite tenants that a job has damaged, restored by one command while a node and the leader are killed
 	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestRestoreAllUnderFaults$$' ./tests/e2e -restore-tenants 10000
+
+bench-peers: ## the key-value store beside etcd, and SQLite sidecars beside PostgreSQL, about eight minutes; the last line sums up
+	@go test -c -tags bench -o bin/bench.test ./tests/bench && cd tests/bench && set -o pipefail && \
+	../../bin/bench.test -test.run '^TestPeers$$' -test.timeout 2h $(PEERS_FLAGS) | grep --line-buffered -vx PASS
 
 # JSON=1 prints an object a line; PROXY_FLAGS are those of tests/bench/proxies_test.go. The last line sums up.
 bench-proxy: ## the proxy beside HAProxy, nginx and Caddy: CPU per request, about four minutes

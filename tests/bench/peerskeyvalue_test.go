@@ -17,15 +17,16 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // keyValueWorkload has three replicas, and reads that are linearizable. Stead's requests pass a proxy, and wait for all three replicas.
-// Those of etcd go to its leader, and wait for two.
+// Those of etcd go to its leader, and wait for two. kv-direct writes with Stead's routing client, which needs no proxy.
 var keyValueWorkload = workload{
 	name: "key-value", title: "10,000 keys with 256 bytes, three replicas", keys: 10_000,
-	stead: startSteadStore, peers: []func(*testing.T) (system, error){startEtcd},
+	operations: []string{"kv-write", "kv-direct", "kv-read"}, stead: startSteadStore, peer: startEtcd,
 }
 
 var peersValue = bytes.Repeat([]byte("0123456789abcdef"), 16)
@@ -50,10 +51,19 @@ func startSteadStore(t *testing.T, binary string) system {
 	awaitSettled(t, c.Client, len(c.Nodes))
 	c.AwaitConverged()
 	store := peersClient(t, "http://"+c.ProxyAddrs[0]+"/kv/")
+	routing, err := client.NewTransport(client.TransportConfig{Config: client.Config{Members: c.APIs}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(routing.Close)
+	direct := &kv{http: &http.Client{Transport: routing}, url: "http://service/kv/"}
 	return system{
-		processes: slices.Concat(c.Members, c.Proxies, c.Nodes),
-		write:     func(number int) error { return store.put(context.Background(), keyOf(number), peersValue) },
-		read:      func(number int) error { return expectValue(store.get(context.Background(), keyOf(number))) },
+		processes: slices.Concat(c.Members, c.Proxies, c.Nodes), metrics: slices.Concat(c.AdminAddrs, c.NodeAddrs),
+		operations: []func(int) error{
+			func(number int) error { return store.put(context.Background(), keyOf(number), peersValue) },
+			func(number int) error { return direct.put(context.Background(), keyOf(number), peersValue) },
+			func(number int) error { return expectValue(store.get(context.Background(), keyOf(number))) },
+		},
 	}
 }
 
@@ -90,8 +100,9 @@ func startEtcd(t *testing.T) (system, error) {
 		err = conn.Invoke(context.Background(), "/etcdserverpb.KV/"+method, request, &response)
 		return response, err
 	}
-	s.write = func(number int) error { _, err := call("Put", []byte(keyOf(number)), peersValue); return err }
-	s.read = func(number int) error { return expectValue(call("Range", []byte(keyOf(number)))) }
+	write := func(number int) error { _, err := call("Put", []byte(keyOf(number)), peersValue); return err }
+	read := func(number int) error { return expectValue(call("Range", []byte(keyOf(number)))) }
+	s.operations, s.metrics = []func(int) error{write, write, read}, clients
 	return s, nil
 }
 

@@ -51,7 +51,7 @@ func startPostgres(t *testing.T) (system, error) {
 	command := notesCommand(t, address, url)
 	s := notesAt(t, address, []*cluster.Process{primary, standby, cluster.Run(t, "service", command[0], command[1:]...)})
 	s.name = "PostgreSQL"
-	wait.For(t, "the service", func() bool { return s.write(0) == nil })
+	wait.For(t, "the service", func() bool { return s.operations[0](0) == nil })
 	return s, nil
 }
 

@@ -26,10 +26,10 @@ import (
 var peersSynchronous = flag.String("peers-synchronous", "NORMAL", "the service's setting for SQLite")
 
 // sqlWorkload inserts a note for a tenant, or selects the tenant's last one. Stead has a proxy, and two sidecars with a service each.
-// PostgreSQL has one such service and a synchronous standby, and does not confirm reads with it. rqlite has three nodes and no service.
+// PostgreSQL has one such service and a synchronous standby, and does not confirm reads with it.
 var sqlWorkload = workload{
 	name: "sql", title: "200 tenants with rows of 256 bytes, two replicas", keys: 200,
-	stead: startSteadNotes, peers: []func(*testing.T) (system, error){startPostgres, startRqlite},
+	operations: []string{"sql-insert", "sql-select"}, stead: startSteadNotes, peer: startPostgres,
 }
 
 // roleNotes is the service. Its arguments are its address, and the URL of PostgreSQL or a directory and a setting for SQLite.
@@ -115,27 +115,29 @@ func notesCommand(t *testing.T, args ...string) []string {
 // notesAt returns the system whose service has an address.
 func notesAt(t *testing.T, address string, processes []*cluster.Process) system {
 	client := peersClient(t, "http://"+address+"/tenants/")
-	return system{
-		processes: processes,
-		write: func(number int) error {
-			_, err := client.do(context.Background(), http.MethodPost, tenantKey(number), peersValue)
-			return err
-		},
-		read: func(number int) error { return expectValue(client.get(context.Background(), tenantKey(number))) },
+	insert := func(number int) error {
+		_, err := client.do(context.Background(), http.MethodPost, tenantKey(number), peersValue)
+		return err
 	}
+	last := func(number int) error { return expectValue(client.get(context.Background(), tenantKey(number))) }
+	return system{processes: processes, operations: []func(int) error{insert, last}}
 }
 
 func startSteadNotes(t *testing.T, binary string) system {
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
 		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--plan-delay", "1s"}})
-	processes := slices.Concat(c.Members, c.Proxies)
+	processes, metrics := slices.Concat(c.Members, c.Proxies), slices.Clone(c.AdminAddrs)
 	for _, id := range []string{"n1", "n2"} {
 		files, upstream := t.TempDir(), cluster.FreeAddress(t)
+		metrics = append(metrics, cluster.FreeAddress(t))
 		sidecar := []string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", strings.Join(c.APIs, ","),
+			"--admin-listen", metrics[len(metrics)-1],
 			"--data-dir", t.TempDir(), "--sqlite", filepath.Join(files, "{key}.db"), "--health", "", "--upstream", upstream, "--"}
 		processes = append(processes, cluster.Run(t, id, binary, append(sidecar, notesCommand(t, upstream, files, *peersSynchronous)...)...))
 	}
 	awaitSettled(t, c.Client, 2)
 	c.AwaitConverged()
-	return notesAt(t, c.ProxyAddrs[0], processes)
+	s := notesAt(t, c.ProxyAddrs[0], processes)
+	s.metrics = metrics
+	return s
 }
