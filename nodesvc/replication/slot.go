@@ -67,9 +67,10 @@ func (s *slot) isUnderReplicated() bool { return len(s.config.ISR) < s.engine.cl
 // copyRank orders the slots that wait to be copied. Those with the fewest replicas come first, so a repair does not wait for moves.
 func (s *slot) copyRank() int { return int(s.inSync.Load()) }
 
-// advance commits records and sends them to the replicas, or as follower acknowledges them. It reports whether to call changeState. The
-// slot is locked.
-func (s *slot) advance() (changesState bool) {
+// process does the slot's work that is due. As primary the store commits records and sends them to the replicas, as follower
+// it acknowledges them. process reports whether to call changeState.
+func (s *slot) process() (changesState bool) {
+	s.mu.Lock()
 	s.log.refresh()
 	if s.primary != nil {
 		s.primary.updateCommit()
@@ -78,15 +79,9 @@ func (s *slot) advance() (changesState bool) {
 		s.follower.sendAcks()
 	}
 	s.engine.commitSaver.add(s)
-	return s.applier.applied < s.log.applyLimit() || s.follower.work == workDeleting
-}
-
-// process does the slot's work that is due, and reports whether to call changeState.
-func (s *slot) process() (changesState bool) {
-	s.mu.Lock()
-	changesState = s.advance()
 	abandoned := s.abandoned
 	s.abandoned = nil
+	changesState = s.applier.applied < s.log.applyLimit() || s.follower.work == workDeleting
 	s.mu.Unlock()
 	for _, update := range abandoned {
 		s.engine.count.unknown.Add(1)

@@ -10,9 +10,7 @@ type workQueue struct {
 	filled *sync.Cond
 	slots  []*slot
 	states map[*slot]workState
-	busy   int  // slots that are with workers
-	idle   int  // workers that wait in get
-	waking bool // one of them has been woken, and has not run yet
+	busy   int // slots that are with workers
 	closed bool
 }
 
@@ -46,16 +44,7 @@ func (q *workQueue) add(s *slot) {
 func (q *workQueue) push(s *slot) {
 	q.states[s] = workQueued
 	q.slots = append(q.slots, s)
-	q.wakeOne()
-}
-
-// wakeOne wakes a worker if slots wait, unless one is on its way: that one wakes the next. So a batch of slots wakes only as many workers
-// as can run, or as have to wait for something.
-func (q *workQueue) wakeOne() {
-	if len(q.slots) > 0 && q.idle > 0 && !q.waking {
-		q.waking = true
-		q.filled.Signal()
-	}
+	q.filled.Signal()
 }
 
 // get waits for a slot and returns it; nil if the queue is closed. The worker calls done after it has processed the slot.
@@ -63,11 +52,8 @@ func (q *workQueue) get() *slot {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for len(q.slots) == 0 && !q.closed {
-		q.idle++
 		q.filled.Wait()
-		q.idle, q.waking = q.idle-1, false
 	}
-	defer q.wakeOne()
 	return q.pop()
 }
 
