@@ -150,6 +150,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	if len(due.Plan) > 0 {
 		command, moved := planner.CommandWithLoads(state, due.Plan, l.sumLoads(state, now))
 		l.logger.Info("ring planned", "changes", formatChanges(due.Plan), "moved", moved)
+		l.detours.notePlan(state, due.Plan)
 		l.proposer.proposeTask(ctx, command)
 		return
 	}

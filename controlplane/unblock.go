@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -36,13 +37,30 @@ func (l *leader) unblockMoves(ctx context.Context, now time.Time) {
 	}
 	l.logger.Info("moves of slots no longer wait for nodes that are down", "nodes", detour.Around, "slots", detour.Slots)
 	l.proposer.proposeTask(ctx, detour.Command)
-	if l.detours.around == nil {
-		l.detours.around = make(map[api.NodeID]bool)
-	}
 	for _, id := range detour.Around {
-		l.detours.around[id] = true
+		l.detours.passOver(id)
 	}
 	l.detours.searched = time.Time{} // slots of another change may wait, too
+}
+
+func (d *detours) passOver(id api.NodeID) {
+	if d.around == nil {
+		d.around = make(map[api.NodeID]bool)
+	}
+	d.around[id] = true
+}
+
+// notePlan notes the nodes that are down during the plan of a drain: they get none of the drained node's places.
+func (d *detours) notePlan(state *fsm.State, changes []api.ChangeID) {
+	isDrain := func(change *fsm.Change) bool { return change.Kind == "drain" && slices.Contains(changes, change.ID) }
+	if !state.HandsOver() || !slices.ContainsFunc(state.Pending(), isDrain) {
+		return
+	}
+	for _, node := range state.Nodes() {
+		if node.Status == api.NodeDown {
+			d.passOver(node.Registration.ID)
+		}
+	}
 }
 
 // giveBack requests an even ring once a node is back that lost places. Nodes that were out get their share anyway.

@@ -42,15 +42,30 @@ func TestDrainWhileANodeIsDown(t *testing.T) {
 		return err == nil && list.Changes[drained].Status == api.ChangeDone
 	})
 	c.Nodes[2].Start()
-	c.Await("n3 to have its share", func(ctx context.Context) bool {
+	awaitShare(c, "n3", 2*256/4)
+}
+
+// TestDrainThatNeedsNoDetour: the drained node shares no slot with the one that is down. That one gets its share all the same.
+func TestDrainThatNeedsNoDetour(t *testing.T) {
+	t.Parallel()
+	c := startManaged(t, 1, 3, 256)
+	c.Nodes[0].Kill()
+	awaitDown(c, "n1")
+	stead(t, c, "nodes", "drain", "n3")
+	c.Nodes[0].Start()
+	awaitShare(c, "n1", 256/2)
+}
+
+func awaitShare(c *cluster.Cluster, id api.NodeID, slots int) {
+	c.Await(string(id)+" to have its share", func(ctx context.Context) bool {
 		feed, err := c.Client.Slots(ctx)
 		held := 0
 		for _, slot := range feed.Slots {
-			if slot.Holds("n3") {
+			if slot.Holds(id) {
 				held++
 			}
 		}
-		return err == nil && held >= 2*len(feed.Slots)/4
+		return err == nil && held >= slots
 	})
 }
 
