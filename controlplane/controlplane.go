@@ -231,7 +231,7 @@ func (m *Member) fail(err error) {
 }
 
 // Close stops the member. It ends long-polls and event streams, lets other requests finish for as long as ctx allows,
-// and hands over leadership. All goroutines have ended when it returns.
+// and hands over leadership. All goroutines have ended when it returns, unless the member has failed.
 func (m *Member) Close(ctx context.Context) error {
 	m.stop()
 	graceful, cancel := context.WithTimeout(ctx, drainTimeout)
@@ -241,12 +241,30 @@ func (m *Member) Close(ctx context.Context) error {
 		m.logger.Warn("closing connections whose requests did not finish in time", "timeout", drainTimeout.String())
 		err = m.server.HTTP().Close()
 	}
-	m.goroutines.Wait()
+	if !m.awaitGoroutines() {
+		return errors.Join(err, errors.New("parts of the member still wait for what has failed"))
+	}
 	m.closeListeners()
 	m.http.CloseIdleConnections()
 	m.closeResolver()
 	m.fail(nil)
 	return errors.Join(err, m.lock.Unlock())
+}
+
+// awaitGoroutines reports whether they have ended. After a failure it gives up: a call of a damaged log never returns.
+func (m *Member) awaitGoroutines() bool {
+	ended := make(chan struct{})
+	go func() { m.goroutines.Wait(); close(ended) }()
+	var patience <-chan time.Time
+	if m.Err() != nil {
+		patience = time.After(4 * drainTimeout)
+	}
+	select {
+	case <-ended:
+		return true
+	case <-patience:
+		return false
+	}
 }
 
 func (m *Member) closeListeners() {

@@ -80,10 +80,11 @@ func TestPins(t *testing.T) {
 	steadRefuses(t, c, "pinned to n3", "slots", "move", fmt.Sprint(slot), "--node", "n4")
 	other := (slot + 1) % 256
 	stead(t, c, "slots", "move", fmt.Sprint(other), "--node", "n4")
+	c.Await("the slot to be on n4", func(ctx context.Context) bool { // the feed of a follower may not have the move yet
+		moved, err := c.Client.Slot(ctx, other)
+		return err == nil && moved.Primary == "n4"
+	})
 	awaitReplicas(t, c, 2)
-	if moved, err := c.Client.Slot(t.Context(), other); err != nil || moved.Primary != "n4" {
-		t.Errorf("the slot is %+v: %v", moved, err)
-	}
 
 	c.Nodes[2].Stop()
 	awaitPinned(t, c, false)
