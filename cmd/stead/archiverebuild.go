@@ -217,7 +217,7 @@ func printRebuilt(s *clientCommand, result archiveRebuilt) error {
 // describeWorst says how current the least current slot of an archive is. changed is the time of the last change of any slot.
 func describeWorst(until, changed time.Time) string {
 	if until.IsZero() {
-		return "not known; the archive does not say how far each node had uploaded"
+		return "not known; the archive cannot show how far it has each slot"
 	}
 	text := "every slot has its changes up to " + rebuildTime(until)
 	if lag := changed.Sub(until).Round(100 * time.Millisecond); lag > 0 {

@@ -86,9 +86,13 @@ func TestLostBundle(t *testing.T) {
 		content, _ := w.bucket.Get(w.Context(), name)
 		_ = w.bucket.Delete(w.Context(), name)
 		w.write("key2", "r", "+b")
+		w.pending.Uploaded = api.ArchiveUploaded{Time: time.Now(), Until: time.Now()}
 		w.upload()
 		w.startArchiver()
 		w.rounds(2)
+		if until := w.read().Catalog().Uploaded.Until; !until.IsZero() {
+			t.Errorf("a reader says that all slots are complete up to %v", until)
+		}
 		if all, faults := w.complaints(), w.control.lastSummary().Faults; len(faults) != 1 || !strings.Contains(faults[0], name) {
 			t.Errorf("a reader says %q, the archiver %q", all, faults)
 		}

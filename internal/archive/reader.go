@@ -65,7 +65,10 @@ func (a *Archive) read(ctx context.Context, options ReadOptions) (*Reader, error
 	}
 	unmerged := unmergedReader{Reader: r, archive: a, options: options, isListed: inboxOf(objects)}
 	r.hasLost = c.lostBundle()
-	return r, unmerged.take(ctx, c.unmerged(objects))
+	if err = unmerged.take(ctx, c.unmerged(objects)); r.hasLost != nil {
+		r.catalog.Uploaded.Until = time.Time{} // the nodes had uploaded more than the bucket has
+	}
+	return r, err
 }
 
 // unmergedReader adds the bundles that the archiver has not merged to a Reader.

@@ -72,7 +72,7 @@ func TestErasedKeysStayErased(t *testing.T) {
 	exits(t, c.Cluster, 0, "archive restore --all --yes --at "+moment, "erased since")
 	c.want("kept", "secret")
 	c.want("erased", "")
-	c.write("erased", "anew")
+	c.write("erased", "again")
 	exits(t, c.Cluster, 0, "restore --over --yes "+backup, "but there again: 1 key", "erased again: 2 keys")
 	c.want("erased", "")
 	if err := os.RemoveAll(filepath.Join(a.dir, between.ID)); err != nil { // it links the first archive to the last

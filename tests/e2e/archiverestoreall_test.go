@@ -39,10 +39,10 @@ func TestRestoreAll(t *testing.T) {
 	}
 	c.keys("delete", "eu-deleted", "--yes")
 	c.keys("delete", "eu-erased", "--erase", "--yes")
-	c.write("eu-erased", "anew")
+	c.write("eu-erased", "again")
 	wantAll := func(changed, deleted string) {
 		t.Helper()
-		want := map[string]string{"eu-changed": changed, "eu-deleted": deleted, "eu-quiet": "good", "eu-erased": "anew", "eu-later": "bad", "us-changed": "bad"}
+		want := map[string]string{"eu-changed": changed, "eu-deleted": deleted, "eu-quiet": "good", "eu-erased": "again", "eu-later": "bad", "us-changed": "bad"}
 		for key, value := range want {
 			c.want(key, value)
 		}
