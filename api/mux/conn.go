@@ -15,6 +15,8 @@ import (
 const (
 	// streamsMax is how many requests one connection carries at a time, if its node allows as many.
 	streamsMax = 512
+	// loadFull is the load from which further requests go to other connections. A request counts 1, and one with a long body that much.
+	loadFull = 32
 	// windowSize is how many bytes of a response's body are buffered for a client that does not read them.
 	windowSize = 128 << 10
 	// tableSize is the number of entries in the table of streams. It is a power of two, so that a stream's id modulo
@@ -42,6 +44,7 @@ type muxConn struct {
 	socket     net.Conn
 	reader     *muxframes.Reader
 	frames     atomic.Uint64 // received so far
+	load       atomic.Int32  // of the open streams, see loadFull
 	disconnect func()        // makes the node open a new connection in place of this one
 
 	writer  *muxframes.Writer // its lock guards the fields below
@@ -55,8 +58,10 @@ type muxConn struct {
 	checked bool   // closeIfIdle was called before
 }
 
-func newMuxConn(socket net.Conn, reader *muxframes.Reader) *muxConn {
-	return &muxConn{socket: socket, reader: reader, writer: muxframes.NewWriter(socket), disconnect: func() {}}
+// newMuxConn returns a connection, from which early was read already.
+func newMuxConn(conn net.Conn, early []byte) *muxConn {
+	quiet := socket.Quiet(conn)
+	return &muxConn{socket: conn, reader: muxframes.NewReader(quiet, early), writer: muxframes.NewWriter(quiet), disconnect: func() {}}
 }
 
 // exchangeHello adopts the node's limits and sends this side's.
@@ -116,6 +121,7 @@ func (c *muxConn) closeStream(s *stream, reset bool) {
 	c.writer.Lock()
 	c.table[s.id%tableSize] = nil
 	c.open--
+	s.weigh(0)
 	s.flow.Detach()
 	if reset {
 		c.writer.SetBuffer(muxframes.AppendReset(c.writer.Buffer(), s.id, muxframes.CodeCancel))

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -404,7 +405,7 @@ func FuzzConn(f *testing.F) {
 	f.Add(muxframes.AppendHead(nil, 2, 0, []byte("HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n"), nil), 4)
 	f.Fuzz(func(t *testing.T, data []byte, _ int) {
 		here, there := net.Pipe()
-		c := newMuxConn(here, muxframes.NewReader(here, nil))
+		c := newMuxConn(here, nil)
 		drained := make(chan struct{})
 		go func() {
 			defer close(drained)
@@ -451,4 +452,35 @@ func FuzzConn(f *testing.F) {
 			t.Fatalf("%d streams are left open", c.open)
 		}
 	})
+}
+
+// TestChoose checks that short requests share a connection up to loadFull, and that one with a long body has others avoid it.
+func TestChoose(t *testing.T) {
+	transport, to, _ := connect(t, startNode(t, limits, func(p *peer) {
+		for _, ok := p.nextHead(); ok; _, ok = p.nextHead() {
+		}
+	}))
+	first := transport.node(to).conns[0].Load()
+	n := &node{conns: make([]atomic.Pointer[muxConn], 2)}
+	n.conns[0].Store(first)
+	f := func(requests int, r *upstream.Request) {
+		t.Helper()
+		var streams []*stream
+		for range requests {
+			if n.choose() != 0 {
+				t.Fatalf("the first connection is avoided after %d of %d requests", len(streams), requests)
+			}
+			streams = append(streams, first.openStream(r))
+		}
+		if n.choose() != 1 {
+			t.Errorf("the first connection gets more after %d requests", requests)
+		}
+		for _, s := range streams {
+			s.Close()
+		}
+	}
+	upload := put()
+	upload.Body.Reset(strings.NewReader("body"), 4, 4) // it is not buffered
+	f(1, upload)
+	f(loadFull, get())
 }

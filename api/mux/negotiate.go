@@ -34,7 +34,7 @@ func (n *node) dial() (*muxConn, error) {
 		_ = socket.Close()
 		return nil, err
 	}
-	c := newMuxConn(socket, muxframes.NewReader(socket, early))
+	c := newMuxConn(socket, early)
 	hello, err := c.reader.Next()
 	switch {
 	case err == nil && hello.Type != muxframes.TypeHello:

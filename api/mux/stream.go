@@ -20,6 +20,7 @@ type stream struct {
 	id     uint64
 	batch  uint64 // the connection's write that contains the head
 	frames uint64 // received on the connection before the request was sent
+	load   int32  // its part of the connection's
 
 	request  *upstream.Request
 	upload   *upload // nil if the request was sent together with its body
@@ -34,6 +35,15 @@ func (s *stream) begin(id uint64, r *upstream.Request) {
 	s.frames = s.conn.frames.Load()
 	s.flow.Reset(id, windowSize, s.conn.limits.Window)
 	s.flow.ExtendDeadlines(r.Deadline)
+	if s.weigh(1); isStreamed(r) {
+		s.weigh(loadFull)
+	}
+}
+
+// weigh sets how much the stream adds to the load of its connection. The caller must hold the connection's lock.
+func (s *stream) weigh(load int32) {
+	s.conn.load.Add(load - s.load)
+	s.load = load
 }
 
 // appendRequest appends the head, and the body too unless it is streamed: every window has space for it.
@@ -182,6 +192,7 @@ func (s *stream) Next() ([]byte, error) {
 	piece, grant, err := s.flow.Next(timeout)
 	if grant > 0 {
 		s.conn.writer.Lock()
+		s.weigh(loadFull)
 		s.conn.writer.SetBuffer(muxframes.AppendWindow(s.conn.writer.Buffer(), s.id, grant))
 		s.conn.writer.FlushAndUnlock()
 	}

@@ -192,10 +192,7 @@ type node struct {
 
 // openStream opens a stream for a request on one of the connections, or returns nil if none accepts it.
 func (n *node) openStream(r *upstream.Request) *stream {
-	first := 0
-	if len(n.conns) > 1 {
-		first = rand.IntN(len(n.conns))
-	}
+	first := n.choose()
 	for i := range n.conns {
 		c := n.conns[(first+i)%len(n.conns)].Load()
 		if c == nil {
@@ -207,6 +204,17 @@ func (n *node) openStream(r *upstream.Request) *stream {
 		}
 	}
 	return nil
+}
+
+// choose returns the first connection that is not fully loaded: requests that share a connection also share its reads and writes. If all
+// are, it returns any.
+func (n *node) choose() int {
+	for i := range n.conns {
+		if c := n.conns[i].Load(); c == nil || c.load.Load() < loadFull {
+			return i
+		}
+	}
+	return rand.IntN(max(1, len(n.conns)))
 }
 
 // negotiate finds out, in a separate goroutine, whether the node speaks stead-mux, and opens the missing connections. The

@@ -78,6 +78,26 @@ type RoundTripResult struct {
 	Buffer *[]byte
 }
 
+// Quiet returns conn for one goroutine that reads and one that writes. For plain TCP, it does not announce their system calls to Go's
+// scheduler, which would wake a thread to watch them.
+func Quiet(conn net.Conn) net.Conn {
+	if plain := FromConn(conn); plain != nil {
+		return quietConn{conn, plain}
+	}
+	return conn
+}
+
+type quietConn struct {
+	net.Conn
+	plain *Socket
+}
+
+func (c quietConn) Read(p []byte) (int, error)  { return c.plain.Read(p) }
+func (c quietConn) Write(p []byte) (int, error) { return c.plain.Write(p) }
+
+// NetConn returns the connection that c wraps, as that of tls.Conn does.
+func (c quietConn) NetConn() net.Conn { return c.Conn }
+
 // Underlying returns the connection below TLS, or conn itself if it does not use TLS.
 func Underlying(conn net.Conn) net.Conn {
 	if secured, ok := conn.(interface{ NetConn() net.Conn }); ok {

@@ -3,13 +3,15 @@
 package socket
 
 import (
+	"cmp"
 	"io"
 	"net"
 	"syscall"
 	"unsafe"
 )
 
-// Socket is a plain TCP connection, or one over a Unix socket. One goroutine may call Receive or RoundTrip while another calls Send.
+// Socket is a plain TCP connection, or one over a Unix socket. One goroutine may call Read, Receive or RoundTrip while another calls
+// Write or Send.
 type Socket struct {
 	raw syscall.RawConn
 
@@ -22,12 +24,17 @@ type Socket struct {
 	isNew   bool // it was not used before
 	probe   [1]byte
 
-	// Arguments and results of Send.
+	// Arguments and results of Read, besides err.
+	into   []byte
+	filled int
+
+	// Arguments and results of Send and Write.
+	call    uintptr
 	data    []byte
 	written int
 	sendErr error
 
-	receive, roundTrip, send func(fd uintptr) bool // created once, because method values allocate
+	receive, fill, roundTrip, send func(fd uintptr) bool // created once, because method values allocate
 }
 
 // FromConn returns the Socket of a plain TCP connection or of a Unix socket, and nil for other connections.
@@ -44,7 +51,7 @@ func FromConn(conn net.Conn) *Socket {
 		return nil
 	}
 	s := &Socket{raw: raw}
-	s.receive, s.roundTrip, s.send = s.tryReceive, s.tryRoundTrip, s.trySend
+	s.receive, s.fill, s.roundTrip, s.send = s.tryReceive, s.tryRead, s.tryRoundTrip, s.trySend
 	return s
 }
 
@@ -68,6 +75,28 @@ func (s *Socket) tryReceive(fd uintptr) bool {
 	}
 	s.result.Buffer, s.result.Read = buffer, n
 	return true
+}
+
+// Read is that of net.Conn.
+func (s *Socket) Read(p []byte) (int, error) {
+	if len(p) == 0 {
+		return 0, nil
+	}
+	s.into, s.filled, s.err = p, 0, nil
+	err := s.raw.Read(s.fill)
+	s.into = nil
+	return s.filled, cmp.Or(err, s.err)
+}
+
+func (s *Socket) tryRead(fd uintptr) (done bool) {
+	s.filled, done = s.read(fd, s.into)
+	return done
+}
+
+// Write is that of net.Conn. Like that, and unlike Send, it is counted in /proc/PID/io.
+func (s *Socket) Write(p []byte) (int, error) {
+	err := s.sendBy(syscall.SYS_WRITE, p)
+	return s.written, err
 }
 
 // RoundTrip sends a request and waits for the first bytes of the response. If the connection was used before, it first
@@ -126,8 +155,10 @@ func (s *Socket) read(fd uintptr, p []byte) (n int, done bool) {
 }
 
 // Send sends all of p. The errors are those of net.Conn.
-func (s *Socket) Send(p []byte) error {
-	s.data, s.written, s.sendErr = p, 0, nil
+func (s *Socket) Send(p []byte) error { return s.sendBy(syscall.SYS_SENDTO, p) }
+
+func (s *Socket) sendBy(call uintptr, p []byte) error {
+	s.call, s.data, s.written, s.sendErr = call, p, 0, nil
 	err := s.raw.Write(s.send)
 	s.data = nil
 	if err == nil {
@@ -138,7 +169,7 @@ func (s *Socket) Send(p []byte) error {
 
 func (s *Socket) trySend(fd uintptr) bool {
 	for s.written < len(s.data) {
-		n, errno := rawIO(syscall.SYS_SENDTO, fd, s.data[s.written:], syscall.MSG_NOSIGNAL)
+		n, errno := rawIO(s.call, fd, s.data[s.written:], syscall.MSG_NOSIGNAL)
 		switch {
 		case errno == syscall.EAGAIN:
 			return false
@@ -152,7 +183,7 @@ func (s *Socket) trySend(fd uintptr) bool {
 	return true
 }
 
-// rawIO calls recvfrom or sendto on a non-blocking socket. Because the call never blocks, it need not be announced to
+// rawIO calls recvfrom, sendto or write on a non-blocking socket. Because the call never blocks, it need not be announced to
 // Go's scheduler.
 func rawIO(call, fd uintptr, p []byte, flags uintptr) (int, syscall.Errno) {
 	if len(p) == 0 {

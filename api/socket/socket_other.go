@@ -17,3 +17,7 @@ func (*Socket) RoundTrip(request []byte, responses *BufferPool, used bool) (Roun
 }
 
 func (*Socket) Send(p []byte) error { panic("no socket was made") }
+
+func (*Socket) Read(p []byte) (int, error) { panic("no socket was made") }
+
+func (*Socket) Write(p []byte) (int, error) { panic("no socket was made") }

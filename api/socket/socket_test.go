@@ -199,3 +199,32 @@ func TestFromConnOfPipe(t *testing.T) {
 		t.Error("FromConn returned a Socket for a pipe")
 	}
 }
+
+// TestQuiet checks that Quiet reads and writes as the connection does, also more than the kernel buffers, and has the same errors.
+func TestQuiet(t *testing.T) {
+	_, conn, peer := connect(t)
+	quiet, sent := Quiet(conn), bytes.Repeat([]byte("0123456789"), 1<<20)
+	go func() { _, _ = io.CopyN(peer, peer, int64(len(sent))) }()
+	written := make(chan int)
+	go func() { n, _ := quiet.Write(sent); written <- n }()
+	got := make([]byte, len(sent))
+	if _, err := io.ReadFull(quiet, got); <-written != len(sent) || err != nil || !bytes.Equal(got, sent) {
+		t.Fatalf("other bytes have come back: %v", err)
+	}
+	f := func(want error) {
+		t.Helper()
+		if n, err := quiet.Read(got); n != 0 || !errors.Is(err, want) {
+			t.Errorf("got %d, %v, want %v", n, err, want)
+		}
+	}
+	_ = conn.SetDeadline(time.Now().Add(10 * time.Millisecond))
+	f(os.ErrDeadlineExceeded)
+	if n, err := quiet.Write(sent); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("a write after the deadline returned %d, %v", n, err)
+	}
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
+	_ = peer.Close()
+	f(io.EOF)
+	_ = conn.Close()
+	f(net.ErrClosed)
+}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api/muxframes"
+	"github.com/stead-io/stead/api/socket"
 )
 
 // errStream is a violation of the protocol by a proxy.
@@ -57,8 +58,9 @@ func newConn(server *Server, upgrade *http.Request) *conn {
 }
 
 // serve reads frames until the connection ends, then waits for the handlers.
-func (c *conn) serve(socket net.Conn, before []byte) error {
-	c.socket, c.reader, c.out = socket, muxframes.NewReader(socket, before), muxframes.NewWriter(socket)
+func (c *conn) serve(upgraded net.Conn, before []byte) error {
+	c.socket = socket.Quiet(upgraded)
+	c.reader, c.out = muxframes.NewReader(c.socket, before), muxframes.NewWriter(c.socket)
 	close(c.ready)
 	if c.server.isDraining() {
 		c.goAway()

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/stead-io/stead/api/socket"
 )
 
 const (
@@ -58,6 +60,7 @@ func (c *counters) lastReceivedAt() time.Time {
 }
 
 func newPeerConn(conn net.Conn, in *deadlineReader, reader *bufio.Reader, peer greeting) *peerConn {
+	in.conn = socket.Quiet(conn)
 	return &peerConn{
 		peer: peer.Hello, pieces: peer.Pieces, conn: conn, in: in, reader: reader, queue: newQueue(), ended: make(chan struct{}),
 	}
@@ -119,7 +122,7 @@ func (c *peerConn) readLoop(handler Handler) error {
 
 // writeLoop sends what is queued, and a heartbeat if nothing was queued for a while.
 func (c *peerConn) writeLoop(config Config) error {
-	w := bufio.NewWriterSize(&deadlineWriter{c.conn, config.WriteTimeout, c.counters}, writeBuffer)
+	w := bufio.NewWriterSize(&deadlineWriter{socket.Quiet(c.conn), config.WriteTimeout, c.counters}, writeBuffer)
 	idle, paused := time.NewTimer(config.Heartbeat), time.NewTimer(0)
 	defer idle.Stop()
 	defer paused.Stop()
