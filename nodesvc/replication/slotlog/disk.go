@@ -138,7 +138,7 @@ func usageOf(db *pebble.DB) reclaim.Usage {
 
 func pebbleOptions(options DiskOptions, failed *sticky.Error) *pebble.Options {
 	return &pebble.Options{
-		FS:                          options.FS,
+		FS:                          fillingFS{options.FS},
 		FormatMajorVersion:          pebble.FormatValueSeparation,
 		MemTableSize:                memtableSize,
 		MemTableStopWritesThreshold: memtablesMax,

@@ -1,0 +1,73 @@
+package slotlog
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// A sync takes about twice as long if the file has grown, because the file system must store that, too. Pebble avoids this only once it
+// has old write-ahead logs to write over. So a sync writes zeros after the end of the log now and then, which Pebble ignores as it does
+// the rest of an old one.
+const (
+	fillMax     = 256 << 10 // bytes of zeros at a time
+	unsyncedMax = 32 << 10  // bytes since the last sync; with more, to write everything twice would cost more than it saves
+)
+
+var zeros [fillMax]byte
+
+// fillingFS is a file system that does so for write-ahead logs.
+type fillingFS struct{ vfs.FS }
+
+// Unwrap implements vfs.FS.
+func (f fillingFS) Unwrap() vfs.FS { return f.FS }
+
+// Create implements vfs.FS.
+func (f fillingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	file, err := f.FS.Create(name, category)
+	if err != nil || !strings.HasSuffix(name, ".log") {
+		return file, err
+	}
+	return &filledFile{File: file}, nil
+}
+
+// ReuseForWrite implements vfs.FS.
+func (f fillingFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	file, err := f.FS.ReuseForWrite(from, to, category)
+	if err != nil {
+		return nil, err
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &filledFile{File: file, size: info.Size()}, nil
+}
+
+// filledFile is a write-ahead log. Pebble writes it from its start, and does not write and sync it at the same time.
+type filledFile struct {
+	vfs.File
+	written, synced int64 // bytes of the log
+	size            int64 // of the file, unless written is more
+}
+
+// Write implements io.Writer.
+func (f *filledFile) Write(p []byte) (int, error) {
+	n, err := f.File.Write(p)
+	f.written += int64(n)
+	return n, err
+}
+
+// SyncData implements vfs.File. It at most doubles the size of the file.
+func (f *filledFile) SyncData() error {
+	if f.written > f.size && f.written-f.synced <= unsyncedMax {
+		n, err := f.WriteAt(zeros[:min(f.written, fillMax)], f.written)
+		if err != nil {
+			return err
+		}
+		f.size = f.written + int64(n)
+	}
+	f.synced = f.written
+	return f.File.SyncData()
+}
