@@ -33,8 +33,9 @@ type engine interface {
 	Read(ctx context.Context, slot api.Slot, read func() error, local bool) error
 	Hold(ctx context.Context, slot api.Slot, during func(context.Context)) error
 	HoldIdle(ctx context.Context, slot api.Slot, during func(context.Context)) error
-	// BeginHold is Hold as a value, and DelayHandover implements the method of Node.
+	// BeginHold is Hold as a value. BeginRead and DelayHandover implement the methods of Hold and Node.
 	BeginHold(ctx context.Context, slot api.Slot) (held context.Context, end func(), err error)
+	BeginRead(ctx context.Context, slot api.Slot) (confirm func(context.Context) error)
 	DelayHandover(ctx context.Context, slot api.Slot) (*replication.HandoverDelay, error)
 	// Holds reports whether ctx is one that Hold has passed on for the slot, and the hold has not ended.
 	Holds(ctx context.Context, slot api.Slot) bool

@@ -166,6 +166,10 @@ func (f *fakeEngine) Restore(_ context.Context, _ api.Slot, state io.Reader, ove
 	return err
 }
 
+func (f *fakeEngine) BeginRead(_ context.Context, slot api.Slot) func(context.Context) error {
+	return func(ctx context.Context) error { return f.Read(ctx, slot, func() error { return nil }, false) }
+}
+
 func (f *fakeEngine) BeginHold(ctx context.Context, _ api.Slot) (context.Context, func(), error) {
 	return ctx, func() {}, nil
 }

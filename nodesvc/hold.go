@@ -49,6 +49,16 @@ func (h *Hold) LacksCopies() bool {
 	return h.held.holder.slots.status(h.held.slot).LacksCopies
 }
 
+// BeginRead is [Node.Read] in two steps, so that the replicas answer while the caller reads. It must be called after the request has
+// arrived. Do not pass on anything that was read before confirm has returned nil, and call that before Release.
+func (h *Hold) BeginRead() (confirm func(context.Context) error) {
+	opened, problem := h.held.holder.slots.require()
+	if problem != nil {
+		return func(context.Context) error { return problem }
+	}
+	return opened.engine.BeginRead(&h.held, h.held.slot)
+}
+
 // Release lets the slot move. Calls after the first do nothing.
 func (h *Hold) Release() {
 	h.held.stop()

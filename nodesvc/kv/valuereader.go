@@ -20,6 +20,9 @@ const (
 	readStep         = 256 << 10
 )
 
+// shortSize is how many bytes are allocated for a body before they have arrived.
+const shortSize = 16 << 10
+
 // valueReader reads the bodies of requests, and limits how many large ones are in memory.
 type valueReader struct{ large chan struct{} }
 
@@ -31,6 +34,13 @@ func (v *valueReader) read(w http.ResponseWriter, r *http.Request) (value []byte
 	release = func() {}
 	if r.ContentLength > ValueSizeMax {
 		return nil, release, valueTooLarge("the body")
+	}
+	if 0 <= r.ContentLength && r.ContentLength <= shortSize {
+		value = make([]byte, r.ContentLength)
+		if n, err := io.ReadFull(r.Body, value); err != nil {
+			return nil, release, endedEarly(n)
+		}
+		return value, release, nil
 	}
 	var buffer bytes.Buffer
 	complete, problem := readUpTo(&buffer, r.Body, largeSize)
@@ -82,6 +92,10 @@ func readUpTo(buffer *bytes.Buffer, body io.Reader, size int64) (complete bool, 
 	case errors.Is(err, io.EOF):
 		return true, nil
 	default:
-		return false, api.NewProblem(api.CodeInvalid, "the body ended early, after %d bytes; nothing was stored", buffer.Len())
+		return false, endedEarly(buffer.Len())
 	}
+}
+
+func endedEarly(size int) *api.Problem {
+	return api.NewProblem(api.CodeInvalid, "the body ended early, after %d bytes; nothing was stored", size)
 }

@@ -65,7 +65,7 @@ func (s *slot) isBeingProcessed() bool {
 func (q *workQueue) has(s *slot) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.states[s] != 0
+	return q.states[s.number] != workIdle
 }
 
 // Of three committed records two are on disk: the applier takes those two.

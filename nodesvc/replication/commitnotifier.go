@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -13,36 +12,29 @@ const commitInterval = 10 * time.Millisecond
 // commitNotifier sends replicas how far they may apply records, many slots in one message.
 type commitNotifier struct {
 	engine *Engine
-
-	mu    sync.Mutex
-	slots map[*slot]bool // in which records were committed since the last message
+	slots  slotSet // in which records were committed since the last message
 }
 
 func newCommitNotifier(engine *Engine) *commitNotifier {
-	return &commitNotifier{engine: engine, slots: make(map[*slot]bool)}
+	return &commitNotifier{engine: engine, slots: newSlotSet(len(engine.slots))}
 }
 
 func (c *commitNotifier) add(s *slot) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.slots[s] = true
+	c.slots.add(s.number)
 	c.engine.notifySoon()
 }
 
 // send sends each replica one message.
 func (c *commitNotifier) send() {
-	c.mu.Lock()
-	slots := c.slots
-	c.slots = make(map[*slot]bool, len(slots)/2)
-	c.mu.Unlock()
 	messages := make(map[api.Replica]*Commits)
-	for s := range slots {
+	c.slots.take(func(number api.Slot) {
+		s := c.engine.slot(number)
 		s.mu.Lock()
+		defer s.mu.Unlock()
 		if s.primary != nil {
 			s.primary.collectCommits(messages)
 		}
-		s.mu.Unlock()
-	}
+	})
 	for replica, message := range messages {
 		c.engine.send(replica.Node, *message)
 	}

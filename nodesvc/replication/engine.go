@@ -87,7 +87,7 @@ func Open(config Config) (*Engine, error) {
 		options: config, logger: config.Logger, slots: make([]atomic.Pointer[slot], 1<<config.Bits),
 		states: &serviceStates{service: config.Service, alarms: config.Alarms, log: config.Log, volatile: config.Volatile, sizes: make([]atomic.Int64, 1<<config.Bits)},
 		mover:  managedMover{}, disk: diskSpace{log: config.Log, reserve: config.Reserve, isServiceFull: config.IsServiceFull},
-		work: newWorkQueue(0), stateChanges: newWorkQueue(max(stateWorkersMin, 2*runtime.GOMAXPROCS(0))),
+		work: newWorkQueue(1<<config.Bits, 0), stateChanges: newWorkQueue(1<<config.Bits, max(stateWorkersMin, 2*runtime.GOMAXPROCS(0))),
 		reconciles: newReconcileQueue(), stopping: newStoppingPeers(), acked: newAckTimes(),
 		notices: make(chan struct{}, 1),
 		closing: make(chan struct{}), failure: sticky.New(), commitSaver: newCommitSaver(config), paces: newCheckPaces(),

@@ -178,7 +178,8 @@ func (p *primary) onAck(from api.Replica, m Ack) {
 		p.recordAck(r, m.Seq, m.Digest, m.Full)
 		p.engine.acked.add(from.Node, time.Now())
 		p.engine.bulk.onAck(from.Node)
-		p.engine.scheduleWork(p.slot)
+		p.slot.advance()
+		p.slot.scheduleApply()
 		if !p.slot.config.InSync(from) || m.Full {
 			p.engine.scheduleReconcile(p.slot) // it may be able to join now, or have to leave
 		}

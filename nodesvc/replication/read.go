@@ -8,8 +8,13 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// confirmDelay is how long a read waits before it asks the replicas again, after one of them could not be asked.
-const confirmDelay = 10 * time.Millisecond
+const (
+	// confirmDelay is how long a read waits before it asks the replicas again, after one of them could not be asked.
+	confirmDelay = 10 * time.Millisecond
+	// answersFresh is for how long the answers of BeginRead count. Older ones would be correct too, but a long poll on a node that was cut
+	// off meanwhile should fail.
+	answersFresh = 100 * time.Millisecond
+)
 
 // Read calls read, which reads the slot's state, and returns once every replica in sync has confirmed, since the call, that
 // no other store can have become primary and changed it. With local it does not ask them. An error of read is returned as
@@ -31,6 +36,25 @@ func (e *Engine) Read(ctx context.Context, number api.Slot, read func() error, l
 		return op.confirm(ctx, err) // the slot, and its state, may have left during read
 	}
 	return op.awaitConfirmed(ctx, round, err)
+}
+
+// BeginRead is Read in two steps, with the context of a hold. It asks the replicas at once. The caller then reads, and calls confirm
+// before it passes anything on. confirm asks again if that has taken longer than answersFresh.
+func (e *Engine) BeginRead(ctx context.Context, number api.Slot) (confirm func(context.Context) error) {
+	held, _ := ctx.Value(heldKey{}).(*slotOp)
+	var round *confirmRound
+	if held != nil && held.slot.number == number {
+		round = held.askReplicas()
+	}
+	asked := time.Now()
+	return func(ctx context.Context) error {
+		if round == nil || round.isEmpty() || time.Since(asked) > answersFresh {
+			return e.Read(ctx, number, func() error { return nil }, false)
+		}
+		defer e.countLatency(time.Now())
+		e.count.reads.Add(1)
+		return held.awaitConfirmed(ctx, round, nil)
+	}
 }
 
 // Hold calls during, and keeps the slot here until it returns, however long that takes. Unlike reads it is neither counted
@@ -82,7 +106,7 @@ func (o *slotOp) confirm(ctx context.Context, outcome error) error {
 // confirmRound asks every replica that must confirm a read whether it still is in the epoch in which this store is primary.
 type confirmRound struct {
 	epoch   api.Epoch
-	answers map[api.Replica]*confirmation
+	answers []confirmation
 }
 
 // isEmpty reports whether there is no replica to ask.
@@ -95,9 +119,10 @@ func (o *slotOp) askReplicas() *confirmRound {
 	if !o.isValid() {
 		return nil
 	}
-	round := &confirmRound{epoch: o.primary.epoch, answers: make(map[api.Replica]*confirmation)}
-	for _, replica := range o.primary.mustAcknowledge() {
-		round.answers[replica] = o.slot.engine.confirms.ask(replica, o.primary.slotEpoch())
+	asked := o.primary.mustAcknowledge()
+	round := &confirmRound{epoch: o.primary.epoch, answers: make([]confirmation, len(asked))}
+	for i, replica := range asked {
+		round.answers[i] = o.slot.engine.confirms.ask(replica, o.primary.slotEpoch())
 	}
 	return round
 }
@@ -134,19 +159,7 @@ func (o *slotOp) epochChanged(round *confirmRound) bool {
 
 // await reports whether all replicas have confirmed. It returns false as soon as one refuses.
 func (r *confirmRound) await(ctx context.Context, closing <-chan struct{}) bool {
-	for _, answer := range r.answers {
-		select {
-		case <-answer.done:
-			if !answer.ok {
-				return false
-			}
-		case <-ctx.Done():
-			return false
-		case <-closing:
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(r.answers, func(a confirmation) bool { return !a.await(ctx, closing) })
 }
 
 // coversAll reports whether the replicas that were asked still are all that must confirm.
@@ -156,5 +169,7 @@ func (o *slotOp) coversAll(round *confirmRound) bool {
 	if !o.isValid() || o.primary.epoch != round.epoch {
 		return false
 	}
-	return !slices.ContainsFunc(o.primary.mustAcknowledge(), func(replica api.Replica) bool { return round.answers[replica] == nil })
+	return !slices.ContainsFunc(o.primary.mustAcknowledge(), func(replica api.Replica) bool {
+		return !slices.ContainsFunc(round.answers, func(a confirmation) bool { return a.replica == replica })
+	})
 }

@@ -1,6 +1,8 @@
 package replication
 
 import (
+	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -43,21 +45,42 @@ func (p *peerRequests) hasRoom() bool {
 
 // confirmBatch is one request, for many reads.
 type confirmBatch struct {
-	sentAt  time.Time
-	slots   []SlotEpoch
-	answers []*confirmation // to slots, in the same order
-	bySlot  map[SlotEpoch]*confirmation
+	sentAt    time.Time
+	slots     []SlotEpoch
+	positions map[SlotEpoch]int // in slots
+	done      chan struct{}     // closed when the fields below are set
+	answered  bool              // false: the connection was lost
+	refused   []uint16          // positions in slots
 }
 
-// confirmation is the answer for one slot and epoch, shared by the reads that need it.
+func newConfirmBatch() *confirmBatch {
+	return &confirmBatch{positions: make(map[SlotEpoch]int), done: make(chan struct{})}
+}
+
+// confirmation is where a read finds the answer of a replica.
 type confirmation struct {
-	done chan struct{}
-	ok   bool // written before done is closed
+	replica  api.Replica
+	batch    *confirmBatch // nil: the replica could not be asked
+	position int
 }
 
-func (a *confirmation) resolve(ok bool) {
-	a.ok = ok
-	close(a.done)
+// await reports whether the replica has confirmed.
+func (a confirmation) await(ctx context.Context, closing <-chan struct{}) bool {
+	if a.batch == nil {
+		return false
+	}
+	select {
+	case <-a.batch.done: // without ctx.Done, which may have to create a channel
+	default:
+		select {
+		case <-a.batch.done:
+		case <-ctx.Done():
+			return false
+		case <-closing:
+			return false
+		}
+	}
+	return a.batch.answered && !slices.Contains(a.batch.refused, uint16(a.position))
 }
 
 func newReadConfirmer(engine *Engine) *readConfirmer {
@@ -65,11 +88,9 @@ func newReadConfirmer(engine *Engine) *readConfirmer {
 }
 
 // ask asks a replica whether it still is in an epoch of a slot.
-func (c *readConfirmer) ask(replica api.Replica, slot SlotEpoch) *confirmation {
+func (c *readConfirmer) ask(replica api.Replica, slot SlotEpoch) confirmation {
 	if hello, connected := c.engine.peer(replica.Node); !connected || hello.Store != replica.Store {
-		refused := &confirmation{done: make(chan struct{})}
-		refused.resolve(false)
-		return refused
+		return confirmation{replica: replica}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,31 +100,27 @@ func (c *readConfirmer) ask(replica api.Replica, slot SlotEpoch) *confirmation {
 		c.peers[replica.Node] = p
 	}
 	if p.next == nil {
-		p.next = &confirmBatch{bySlot: make(map[SlotEpoch]*confirmation)}
+		p.next = newConfirmBatch()
 	}
-	a := p.next.add(slot)
+	a := confirmation{replica: replica, batch: p.next, position: p.next.add(slot)}
 	if p.hasRoom() {
 		c.sendNext(replica.Node, p)
 	}
 	return a
 }
 
-func (b *confirmBatch) add(slot SlotEpoch) *confirmation {
-	if a := b.bySlot[slot]; a != nil {
-		return a
+// add returns the position of a slot, which it adds if need be.
+func (b *confirmBatch) add(slot SlotEpoch) int {
+	position, isKnown := b.positions[slot]
+	if !isKnown {
+		position, b.slots = len(b.slots), append(b.slots, slot)
+		b.positions[slot] = position
 	}
-	a := &confirmation{done: make(chan struct{})}
-	b.bySlot[slot] = a
-	b.slots, b.answers = append(b.slots, slot), append(b.answers, a)
-	return a
+	return position
 }
 
-// fail resolves all confirmations as refused.
-func (b *confirmBatch) fail() {
-	for _, a := range b.answers {
-		a.resolve(false)
-	}
-}
+// fail ends the request without an answer.
+func (b *confirmBatch) fail() { close(b.done) }
 
 // sendNext sends the next request to a node. c.mu is held.
 func (c *readConfirmer) sendNext(to api.NodeID, p *peerRequests) {
@@ -129,13 +146,8 @@ func (c *readConfirmer) onConfirmed(from api.NodeID, m Confirmed) {
 	batch := p.inFlight[m.ID]
 	delete(p.inFlight, m.ID)
 	p.isNear = p.isNear || time.Since(batch.sentAt) < nearWithin
-	refused := make(map[uint16]bool, len(m.Refused))
-	for _, position := range m.Refused {
-		refused[position] = true
-	}
-	for i, a := range batch.answers {
-		a.resolve(!refused[uint16(i)])
-	}
+	batch.answered, batch.refused = true, m.Refused
+	close(batch.done)
 	if p.next != nil && p.hasRoom() {
 		c.sendNext(from, p)
 	}

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,7 +39,9 @@ func TestReadsShareConfirmations(t *testing.T) {
 			}
 			c.ask(replica, SlotEpoch{1, 1})
 			answer()
-			var last *confirmation
+			var last confirmation
+			ended, end := context.WithCancel(t.Context())
+			end()
 			for range 5 {
 				last = c.ask(replica, SlotEpoch{1, 1})
 			}
@@ -46,15 +49,53 @@ func TestReadsShareConfirmations(t *testing.T) {
 				t.Fatalf("%v away, %d requests are in flight, want %d", roundTrip, len(node.requests), atOnce)
 			}
 			for range atOnce {
-				if answer(); last.ok {
+				if answer(); last.await(ended, nil) {
 					t.Fatalf("%v away, an earlier request has confirmed the last read", roundTrip)
 				}
 			}
-			if answer(); !last.ok || len(node.requests) > 0 {
-				t.Errorf("%v away, the last read is confirmed: %v; %d requests are left", roundTrip, last.ok, len(node.requests))
+			if answer(); !last.await(ended, nil) || len(node.requests) > 0 {
+				t.Errorf("%v away, the last read is confirmed: %v; %d requests are left", roundTrip, last.await(ended, nil), len(node.requests))
 			}
 		})
 	}
 	f(100*time.Microsecond, 1)
 	f(30*time.Millisecond, 2)
+}
+
+// A read that was begun early counts on answers from after its beginning, while they are fresh and the store is primary.
+func TestBeginRead(t *testing.T) {
+	f := func(what string, isConfirmed bool, before, during func(*testCluster, []*testNode)) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			tc := newTestCluster(t, 2)
+			defer tc.stopAll()
+			nodes := startNodes(tc, 2)
+			tc.want(7, "n1", "n2")
+			tc.await(7, "both replicas to be in sync", func(c api.SlotConfig) bool { return len(c.ISR) == 2 })
+			nodes[0].put(t, 7, "a", "1")
+			held, end, err := nodes[0].BeginHold(t.Context(), 7)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer end()
+			before(tc, nodes)
+			synctest.Wait()
+			confirm := nodes[0].BeginRead(held, 7)
+			synctest.Wait()
+			during(tc, nodes)
+			synctest.Wait()
+			ctx, cancel := context.WithTimeout(held, 5*confirmDelay)
+			defer cancel()
+			if err := confirm(ctx); (err == nil) != isConfirmed {
+				t.Errorf("%s: got %v", what, err)
+			}
+		})
+	}
+	nothing := func(*testCluster, []*testNode) {}
+	cut := func(tc *testCluster, nodes []*testNode) { tc.disconnect(nodes[0], nodes[1]) }
+	f("without a fault", true, nothing, nothing)
+	f("cut off before", false, cut, nothing)
+	f("cut off after the answer", true, nothing, cut)
+	f("cut off during a long read", false, nothing, func(tc *testCluster, nodes []*testNode) { time.Sleep(2 * answersFresh); cut(tc, nodes) })
+	f("deposed", false, nothing, func(tc *testCluster, nodes []*testNode) { tc.force(7, nodes[1].self) })
 }

@@ -67,10 +67,9 @@ func (s *slot) isUnderReplicated() bool { return len(s.config.ISR) < s.engine.cl
 // copyRank orders the slots that wait to be copied. Those with the fewest replicas come first, so a repair does not wait for moves.
 func (s *slot) copyRank() int { return int(s.inSync.Load()) }
 
-// process does the slot's work that is due. As primary the store commits records and sends them to the replicas, as follower
-// it acknowledges them. process reports whether to call changeState.
-func (s *slot) process() (changesState bool) {
-	s.mu.Lock()
+// advance acts on what the log and the replicas have reported. As primary the store commits records and sends them to the replicas, as
+// follower it acknowledges them. The slot is locked.
+func (s *slot) advance() {
 	s.log.refresh()
 	if s.primary != nil {
 		s.primary.updateCommit()
@@ -79,9 +78,25 @@ func (s *slot) process() (changesState bool) {
 		s.follower.sendAcks()
 	}
 	s.engine.commitSaver.add(s)
+}
+
+// mayApply reports whether records wait to be applied. The slot is locked.
+func (s *slot) mayApply() bool { return s.applier.applied < s.log.applyLimit() }
+
+// scheduleApply wakes a worker if there are such records. The slot is locked.
+func (s *slot) scheduleApply() {
+	if s.mayApply() {
+		s.engine.scheduleWork(s)
+	}
+}
+
+// process does the slot's work that is due, and reports whether to call changeState.
+func (s *slot) process() (changesState bool) {
+	s.mu.Lock()
+	s.advance()
 	abandoned := s.abandoned
 	s.abandoned = nil
-	changesState = s.applier.applied < s.log.applyLimit() || s.follower.work == workDeleting
+	changesState = s.mayApply() || s.follower.work == workDeleting
 	s.mu.Unlock()
 	for _, update := range abandoned {
 		s.engine.count.unknown.Add(1)
@@ -93,7 +108,7 @@ func (s *slot) process() (changesState bool) {
 // changeState applies what is committed, and deletes the state if that is due. Only one worker at a time calls it.
 func (s *slot) changeState() {
 	s.mu.Lock()
-	mayApply, mayDelete := s.applier.applied < s.log.applyLimit(), s.follower.work == workDeleting
+	mayApply, mayDelete := s.mayApply(), s.follower.work == workDeleting
 	s.mu.Unlock()
 	if mayDelete {
 		if err := s.follower.deleteState(); err != nil {
@@ -121,9 +136,7 @@ func (s *slot) recordsApplied() {
 	} else {
 		s.log.trimMemory(s.applier.applied)
 	}
-	if s.applier.applied < s.log.applyLimit() {
-		s.engine.scheduleWork(s)
-	}
+	s.scheduleApply()
 	s.engine.trimmer.add(s)
 }
 

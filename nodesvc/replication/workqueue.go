@@ -9,8 +9,8 @@ type workQueue struct {
 	mu     sync.Mutex
 	filled *sync.Cond
 	slots  []*slot
-	states map[*slot]workState
-	busy   int // slots that are with workers
+	states []workState // by slot
+	busy   int         // slots that are with workers
 	closed bool
 }
 
@@ -18,13 +18,14 @@ type workQueue struct {
 type workState uint8
 
 const (
-	workQueued    workState = iota + 1
-	workBusy                // with a worker
-	workBusyAgain           // with a worker, and to be queued again after that
+	workIdle workState = iota
+	workQueued
+	workBusy      // with a worker
+	workBusyAgain // with a worker, and to be queued again after that
 )
 
-func newWorkQueue(busyMax int) *workQueue {
-	q := &workQueue{busyMax: busyMax, states: make(map[*slot]workState)}
+func newWorkQueue(slots, busyMax int) *workQueue {
+	q := &workQueue{busyMax: busyMax, states: make([]workState, slots)}
 	q.filled = sync.NewCond(&q.mu)
 	return q
 }
@@ -32,17 +33,17 @@ func newWorkQueue(busyMax int) *workQueue {
 func (q *workQueue) add(s *slot) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	switch state := q.states[s]; {
+	switch state := q.states[s.number]; {
 	case q.closed:
 	case state == workBusy:
-		q.states[s] = workBusyAgain
-	case state == 0:
+		q.states[s.number] = workBusyAgain
+	case state == workIdle:
 		q.push(s)
 	}
 }
 
 func (q *workQueue) push(s *slot) {
-	q.states[s] = workQueued
+	q.states[s.number] = workQueued
 	q.slots = append(q.slots, s)
 	q.filled.Signal()
 }
@@ -73,7 +74,7 @@ func (q *workQueue) pop() *slot {
 	}
 	s := q.slots[0]
 	q.slots = q.slots[1:]
-	q.states[s] = workBusy
+	q.states[s.number] = workBusy
 	q.busy++
 	return s
 }
@@ -82,10 +83,10 @@ func (q *workQueue) done(s *slot) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.busy--
-	if q.states[s] == workBusyAgain && !q.closed {
+	if q.states[s.number] == workBusyAgain && !q.closed {
 		q.push(s)
 	} else {
-		delete(q.states, s)
+		q.states[s.number] = workIdle
 	}
 }
 

@@ -100,6 +100,9 @@ func (v *databaseVisit) Enter(held context.Context) (err error) {
 	v.lasting = v.keeper.databases.Lasting(held)
 	if v.request.IsSafe() {
 		v.MarkSafe()
+		if v.request.Hold != nil && v.request.HTTP.Header.Get(api.HeaderRead) != api.ReadLocal {
+			v.ConfirmBy(v.request.Hold.BeginRead())
+		}
 	}
 	if v.request.Key != nil {
 		v.request.HTTP.Header.Set(gate.HeaderState, strconv.FormatUint(v.State(), 10))

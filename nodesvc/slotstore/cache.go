@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// Limits of the valueCache, which has at most 16 MiB.
+// Limits of the valueCache, which has at most 16 MiB besides the headers of slots.
 const (
 	cacheShards    = 256
 	cachedValueMax = 1 << 10  // bytes
@@ -24,9 +24,10 @@ type valueCache [cacheShards]cacheShard
 type cacheShard struct {
 	mu           sync.Mutex
 	newer, older map[string][]byte
-	size         int    // bytes that were added to newer
-	writing      int    // batches that are being committed: meanwhile, readers add nothing
-	written      uint64 // batches so far
+	headers      [][]byte // by the first byte of the slot's number; each record needs one
+	size         int      // bytes that were added to newer
+	writing      int      // batches that are being committed: meanwhile, readers add nothing
+	written      uint64   // batches so far
 }
 
 // shardOf returns the shard of a key, or nil if it belongs to no slot.
@@ -41,6 +42,9 @@ func (c *valueCache) shardOf(key []byte) *cacheShard {
 func (s *cacheShard) get(key []byte) (value []byte, since uint64, found bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if header := s.header(key); header != nil {
+		return *header, s.written, *header != nil
+	}
 	if value, found = s.newer[string(key)]; !found {
 		if value, found = s.older[string(key)]; found {
 			delete(s.older, string(key))
@@ -62,7 +66,22 @@ func (s *cacheShard) add(key, value []byte, since uint64) {
 	}
 }
 
+// header returns where the value of a key is kept if that is the header of a slot, and nil otherwise.
+func (s *cacheShard) header(key []byte) *[]byte {
+	if len(key) != slotPrefixSize+1 || key[slotPrefixSize] != partHeader {
+		return nil
+	}
+	for len(s.headers) <= int(key[1]) {
+		s.headers = append(s.headers, nil)
+	}
+	return &s.headers[key[1]]
+}
+
 func (s *cacheShard) put(key, value []byte) {
+	if header := s.header(key); header != nil {
+		*header = value
+		return
+	}
 	size := entrySize + len(key) + len(value)
 	if s.newer == nil || s.size+size > generationSize {
 		s.newer, s.older, s.size = make(map[string][]byte), s.newer, 0
@@ -73,6 +92,10 @@ func (s *cacheShard) put(key, value []byte) {
 
 // remove removes a key from both generations. Both may have it, if two readers have added it.
 func (s *cacheShard) remove(key []byte) (found bool) {
+	if header := s.header(key); header != nil {
+		found, *header = *header != nil, nil
+		return found
+	}
 	_, found = s.older[string(key)]
 	delete(s.older, string(key))
 	if value, found := s.newer[string(key)]; found {
@@ -115,7 +138,7 @@ func (s *cacheShard) begin(batch *pebble.Batch) (renewed []Entry, err error) {
 			return renewed, err
 		}
 		if kind == pebble.InternalKeyKindRangeDelete {
-			s.newer, s.older, renewed = nil, nil, nil
+			s.newer, s.older, s.headers, renewed = nil, nil, nil, nil
 			continue
 		}
 		renewed = slices.DeleteFunc(renewed, func(e Entry) bool { return bytes.Equal(e.Key, key) })

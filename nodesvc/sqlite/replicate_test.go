@@ -381,3 +381,18 @@ func TestRestAfterWriteWithoutEvent(t *testing.T) {
 	c.here.wantRows("ann", 2)
 	c.wantReplicated("ann", 2)
 }
+
+// TestConfirmBy: an early confirmation counts only for the first part of its own request's response.
+func TestConfirmBy(t *testing.T) {
+	c := newCluster(t, "{key}.db")
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	read, refusal := c.here.enter("ann"), api.NewProblem(api.CodeNotConfirmed, "")
+	defer read.Leave()
+	read.ConfirmBy(func(context.Context) error { return refusal })
+	c.here.succeed("ann", func() {})
+	for _, want := range []error{refusal, nil} {
+		if err := read.Settle(c.here.Lasting(t.Context())); err != want {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+}

@@ -15,7 +15,8 @@ type Visit struct {
 	entered uint64 // the clock of events then
 	undone  chan struct{}
 
-	foundEmptied bool // see FoundEmptied
+	confirm      func(context.Context) error // see ConfirmBy; nil: the replicas are asked when the service has responded
+	foundEmptied bool                        // see FoundEmptied
 
 	// The Replicator's lock guards these.
 	settled     uint64 // the clock when Settle was last called
@@ -112,10 +113,14 @@ func (v *Visit) MarkSafe() {
 	v.files.changing--
 }
 
+// ConfirmBy has the first call of Settle use what Hold.BeginRead has returned for this request.
+func (v *Visit) ConfirmBy(confirm func(context.Context) error) { v.confirm = confirm }
+
 // round is a replication for which responses wait.
 type round struct {
-	done chan struct{} // closed when err is set
-	err  error
+	done       chan struct{} // closed when the others are set
+	replicated bool          // so the replicas have confirmed that the node serves the key
+	err        error
 }
 
 // Settle returns once everything is replicated that the request may have written or read. After an error its response must not be
@@ -133,7 +138,13 @@ func (v *Visit) Settle(ctx context.Context) (err error) {
 	own := k.next
 	r.mu.Unlock()
 	if own != nil {
-		err = k.await(ctx, own)
+		confirm := v.confirm
+		v.confirm = nil
+		if err = k.await(ctx, own); err == nil && !own.replicated && confirm != nil {
+			err = confirm(ctx)
+		} else if err == nil && !own.replicated {
+			err = r.node.Read(ctx, k.key, func() error { return nil })
+		}
 	}
 	r.reportUnmatched()
 	for _, done := range others {
@@ -169,12 +180,8 @@ func (k *keyFiles) await(ctx context.Context, own *round) error {
 	k.next = nil
 	r.mu.Unlock()
 	defer close(own.done)
-	replicated, err := k.serve(ctx, busyWait)
-	if err == nil && !replicated {
-		err = r.node.Read(ctx, k.key, func() error { return nil })
-	}
-	own.err = err
-	return err
+	own.replicated, own.err = k.serve(ctx, busyWait)
+	return own.err
 }
 
 // endAnswering says that the service has begun to respond. The Replicator is locked.

@@ -103,8 +103,8 @@ func (p *passage) after(one, other <-chan struct{}, do func()) {
 // afterMove calls do when the slot is about to move or, without a key, when the sidecar stops.
 func (p *passage) afterMove(do func()) {
 	moving, notice := p.gate.config.Stopping, p.Ending
-	if p.hold != nil {
-		moving = p.hold.Moving()
+	if p.Hold != nil {
+		moving = p.Hold.Moving()
 	}
 	if p.delay != nil {
 		notice = p.delay.Notice()

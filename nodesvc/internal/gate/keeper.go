@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
+	"github.com/stead-io/stead/nodesvc"
 )
 
 // A Keeper keeps one kind of state of keys.
@@ -38,6 +39,8 @@ type Request struct {
 	// Key is nil if the request has none. Slot has no meaning then.
 	Key  []byte
 	Slot api.Slot
+	// Hold keeps the slot on the node, from before Visit.Enter on. It is nil if the request has no key. The gate releases it.
+	Hold *nodesvc.Hold
 
 	// A keeper that runs a service for each key sets these in Begin. Target is where the service listens. Ending is closed when it is to
 	// stop, which ends sockets, event streams and polls as a move does. CatchUp returns when what the service has written is replicated:

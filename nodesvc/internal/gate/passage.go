@@ -20,7 +20,6 @@ type passage struct {
 
 	visits  []visit
 	outcome Outcome
-	hold    *nodesvc.Hold          // nil: the request has no key, or its slot is not held yet
 	delay   *nodesvc.HandoverDelay // nil: the request cannot become a socket with a grace
 
 	forwarded context.Context // of the request to the service
@@ -91,7 +90,7 @@ func (p *passage) enter() error {
 		if err != nil {
 			return err
 		}
-		p.hold, held = hold, hold.Context()
+		p.Hold, held = hold, hold.Context()
 		p.HTTP.Header.Set(api.HeaderSlot, strconv.Itoa(int(p.Slot)))
 		if !p.IsSafe() && hold.LacksCopies() {
 			return api.NewProblem(api.CodeTooFewInSync, "too few replicas are in sync, and an earlier write to the slot lacks copies")
@@ -222,7 +221,7 @@ func (p *passage) leave() {
 }
 
 func (p *passage) releaseSlot() {
-	if p.hold != nil && !p.unheld.Swap(true) {
-		p.hold.Release()
+	if p.Hold != nil && !p.unheld.Swap(true) {
+		p.Hold.Release()
 	}
 }
