@@ -8,6 +8,7 @@ import (
 
 	_ "golang.org/x/crypto/x509roots/fallback" // for webhooks and traces over TLS where the system has no certificates, as in the image
 
+	"github.com/stead-io/stead/internal/hugepages"
 	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
@@ -19,6 +20,7 @@ func main() {
 	sidecar.RunHelper()
 	if serves(os.Args[1:]) {
 		timerslack.RaiseAndReexec()
+		go hugepages.Keep()
 	}
 	runtime.UnlockOSThread()
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package hugepages
+
+// Keep does nothing on this system.
+func Keep() {}
