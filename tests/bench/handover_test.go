@@ -35,6 +35,8 @@ const (
 // restarted, and what clients notice of it. The load continues for the same time without a change, to compare. There is no
 // limit that could fail.
 //
+// At last a node is killed; that takes until some keys are read.
+//
 // With one replica, requests fail during the restart, because the node's slots have no other copy. TMPDIR=/dev/shm keeps the disk out
 // of the figures.
 func TestHandover(t *testing.T) {
@@ -53,7 +55,7 @@ func TestHandover(t *testing.T) {
 						measureHandover(t, build, replicas, rate, rounds)
 					})
 				}
-				for _, change := range []string{"join", "drain", "restart"} {
+				for _, change := range []string{"join", "drain", "restart", "kill"} {
 					addChange(&table, build, replicas, rate, change, rounds[change])
 				}
 			}
@@ -146,4 +148,15 @@ func measureHandover(t *testing.T, build string, replicas, rate int, rounds map[
 			return err == nil && cluster.Nodes.Up >= 3
 		})
 	})
+	if replicas > 1 {
+		var r ringChange
+		epochs, began := startWork(t, c).epochs, time.Now()
+		r.moving = requests(func() {
+			c.Nodes[2].Kill()
+			all.each(t, loaders, func(i int) error { _, err := stores[0].get(t.Context(), keyOf(i)); return err })
+			r.took = time.Since(began)
+		})
+		r.slots, r.still = changedSince(t, c.Client, epochs), requests(func() { time.Sleep(r.took) })
+		rounds["kill"] = append(rounds["kill"], r)
+	}
 }

@@ -32,16 +32,22 @@ type traffic struct {
 const writers = 4
 
 func startTraffic(t *testing.T, c *cluster.Cluster) *traffic {
+	l, ctx := startWrites(t, c)
+	l.workers.Go(func() { l.register(ctx) })
+	return l
+}
+
+// startWrites is startTraffic without registrations. The context ends with the traffic.
+func startWrites(t *testing.T, c *cluster.Cluster) (*traffic, context.Context) {
 	ctx, stop := context.WithCancel(t.Context())
 	l := &traffic{t: t, c: c, stop: stop, registrations: map[api.NodeID]api.ChangeID{}}
-	l.workers.Go(func() { l.register(ctx) })
 	for writer := range writers {
 		if len(c.ProxyAddrs) > 0 {
 			l.workers.Go(func() { l.write(ctx, writer) })
 		}
 	}
 	t.Cleanup(l.finish)
-	return l
+	return l, ctx
 }
 
 func (l *traffic) register(ctx context.Context) {

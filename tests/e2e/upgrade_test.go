@@ -6,13 +6,16 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
 // Commits whose binaries run together with today's.
 const (
 	previousRelease = "834d1e1" // the last one of FSM level 1; members are upgraded from it
+	lastRelease     = "6ef90dd"
 	fixedReplicas   = "b3fa09f" // the last one in which the number of replicas could not change
 )
 
@@ -55,4 +58,35 @@ func TestRollingUpgrade(t *testing.T) {
 	stead(t, c, "members", "add", "c4", "--wait", "20s")
 	l.check(10, 50)
 	checkHistory(t, c, nil)
+}
+
+// TestUpgradeAndBack: under load, each process of the last release is replaced by today's, and then by that release's again, which finds
+// what a kill has left. The level stays as it is. Nothing acknowledged is lost.
+func TestUpgradeAndBack(t *testing.T) {
+	t.Parallel()
+	released := cluster.BinaryOf(t, lastRelease)
+	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3, State: api.StateManaged, Replicas: 3, Binary: released,
+		ControlArgs: []string{"--slots", "64"}})
+	stead(t, c, "nodes", "wait")
+	l, _ := startWrites(t, c)
+	replace := func(binary string, stop func(*cluster.Process), processes []*cluster.Process, addresses []string) {
+		for i, process := range processes {
+			stop(process)
+			process.Upgrade(binary)
+			process.Start()
+			c.Await(process.Name+" to be ready", func(ctx context.Context) bool {
+				got, err := try(ctx, "GET", "http://"+addresses[i]+"/readyz", nil)
+				return err == nil && got.status == 200
+			})
+			stead(t, c, "nodes", "wait")
+			pause(200 * time.Millisecond)
+		}
+	}
+	replace(cluster.Binary(t), (*cluster.Process).StopOrKill, c.Members, c.APIs)
+	replace(cluster.Binary(t), (*cluster.Process).Stop, c.Nodes, c.NodeAddrs)
+	replace(cluster.Binary(t), (*cluster.Process).Stop, c.Proxies, c.AdminAddrs)
+	replace(released, (*cluster.Process).Kill, c.Proxies, c.AdminAddrs)
+	replace(released, (*cluster.Process).Kill, c.Nodes, c.NodeAddrs)
+	replace(released, (*cluster.Process).Kill, c.Members, c.APIs)
+	l.check(0, 500)
 }
