@@ -1,8 +1,8 @@
 // Package hugepages has Linux back the memory of the process with huge pages, where it does not do so by itself. That saves a busy node
-// about a tenth of its CPU time.
+// CPU time.
 //
-// It merges only memory that is in use, in the background (MADV_COLLAPSE, since Linux 6.1). MADV_HUGEPAGE would let page faults wait until
-// the kernel has compacted memory, and would fill the gaps of sparse mappings.
+// It merges pages in the background (MADV_COLLAPSE), and only where most are resident. MADV_HUGEPAGE would fill sparse mappings, and let
+// page faults wait until the kernel has compacted memory.
 package hugepages
 
 import (
@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -20,48 +19,64 @@ import (
 
 const (
 	settings = "/sys/kernel/mm/transparent_hugepage/"
+	pageSize = 4 << 10
+	hugeSize = 2 << 20 // threads would wait too long while a larger one is copied
+
 	// Between two passes are pause, and pauseFactor times as long as the first has searched.
 	pause       = 3 * time.Second
 	pauseFactor = 100
-)
+	// scarcePause follows if the kernel has no huge page. Each attempt may cost it a part of its cache.
+	scarcePause = 15 * time.Minute
 
-// The pagemap has an entry for each page, see proc_pid_pagemap(5).
-const (
-	entrySize  = 8
-	presentBit = 63
+	// The pagemap has an entry for each page, see proc_pid_pagemap(5).
+	entrySize = 8
+	present   = 1 << 63
 )
-
-var pageSize = int64(os.Getpagesize())
 
 // Keep merges pages until the process ends. It returns at once unless the system leaves huge pages to each program, and Go's own switch
 // for them is on.
 func Keep() {
 	mode, _ := os.ReadFile(settings + "enabled") // without the files there are no huge pages
-	text, _ := os.ReadFile(settings + "hpage_pmd_size")
-	size, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
-	if err != nil || !strings.Contains(string(mode), "[madvise]") || strings.Contains(os.Getenv("GODEBUG"), "disablethp=1") {
+	size, _ := os.ReadFile(settings + "hpage_pmd_size")
+	isWanted := strings.Contains(string(mode), "[madvise]") && !strings.Contains(os.Getenv("GODEBUG"), "disablethp=1")
+	if !isWanted || string(size) != fmt.Sprintln(hugeSize) || collapse(0, 0) != 0 { // Linux can since 6.1
 		return
 	}
+	merged := make(map[int64]bool)
 	for took := time.Duration(0); ; {
 		time.Sleep(pause + pauseFactor*took)
 		began := time.Now()
-		pieces := densePieces(size)
+		pieces := duePieces(merged)
 		took = time.Since(began)
-		for _, at := range pieces { // after an error, the mapping is gone, or the kernel has no huge page
-			_, _, _ = unix.Syscall(unix.SYS_MADVISE, uintptr(at), uintptr(size), unix.MADV_COLLAPSE)
+		for _, at := range pieces {
+			failed := collapse(at, hugeSize)
+			if failed == 0 {
+				merged[at] = true
+			} else if failed == unix.ENOMEM || failed == unix.EBUSY {
+				if slices.Contains(duePieces(merged), at) { // otherwise the mapping is gone
+					time.Sleep(scarcePause)
+				}
+				break
+			}
 		}
 	}
 }
 
-// densePieces returns the addresses of the aligned pieces of anonymous memory of which three quarters are resident.
-func densePieces(size int64) (pieces []int64) {
+func collapse(at, size int64) unix.Errno {
+	_, _, failed := unix.Syscall(unix.SYS_MADVISE, uintptr(at), uintptr(size), unix.MADV_COLLAPSE)
+	return failed
+}
+
+// duePieces returns the addresses of the aligned pieces of anonymous memory of hugeSize of which three quarters are resident. One that was
+// merged before must be resident as a whole: otherwise each pass would take back what Go has released since the last.
+func duePieces(merged map[int64]bool) (pieces []int64) {
 	pagemap, err := os.Open("/proc/self/pagemap") // mincore(2) would tell the same, but systemd's filters refuse it
 	if err != nil {
 		return nil
 	}
 	defer pagemap.Close()
 	mappings, _ := os.ReadFile("/proc/self/maps")
-	entries := make([]byte, size/pageSize*entrySize)
+	entries := make([]byte, hugeSize/pageSize*entrySize)
 	for line := range strings.Lines(string(mappings)) {
 		var from, to int64
 		fields := strings.Fields(line) // addresses, permissions, offset, device, inode
@@ -69,8 +84,8 @@ func densePieces(size int64) (pieces []int64) {
 			continue
 		}
 		_, _ = fmt.Sscanf(fields[0], "%x-%x", &from, &to)
-		for at := (from + size - 1) / size * size; at+size <= to; at += size {
-			if 4*resident(pagemap, at, entries) >= 3*size {
+		for at := (from + hugeSize - 1) / hugeSize * hugeSize; at+hugeSize <= to; at += hugeSize {
+			if bytes := resident(pagemap, at, entries); bytes == hugeSize || bytes >= hugeSize*3/4 && !merged[at] {
 				pieces = append(pieces, at)
 			}
 		}
@@ -79,10 +94,12 @@ func densePieces(size int64) (pieces []int64) {
 }
 
 // resident returns how many bytes are resident of as many pages as entries has room for, from an address on.
-func resident(pagemap io.ReaderAt, at int64, entries []byte) (bytes int64) {
+func resident(pagemap io.ReaderAt, at int64, entries []byte) (bytes int) {
 	n, _ := pagemap.ReadAt(entries, at/pageSize*entrySize)
 	for entry := range slices.Chunk(entries[:n], entrySize) {
-		bytes += int64(binary.NativeEndian.Uint64(entry)>>presentBit) * pageSize
+		if binary.NativeEndian.Uint64(entry)&present != 0 {
+			bytes += pageSize
+		}
 	}
 	return bytes
 }

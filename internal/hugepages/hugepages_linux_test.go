@@ -1,6 +1,7 @@
 package hugepages
 
 import (
+	"os"
 	"slices"
 	"testing"
 	"unsafe"
@@ -8,27 +9,35 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Memory that is mostly unused must stay as it is: a huge page would make all of it resident.
-func TestDensePieces(t *testing.T) {
-	size := 512 * pageSize
-	memory, err := unix.Mmap(-1, 0, int(5*size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
+// A huge page makes all of a piece resident. That may add a third, once.
+func TestDuePieces(t *testing.T) {
+	if os.Getpagesize() != pageSize {
+		t.Skip("pages have another size")
+	}
+	memory, err := unix.Mmap(-1, 0, 2*hugeSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = unix.Munmap(memory) }()
 	_ = unix.Madvise(memory, unix.MADV_NOHUGEPAGE) // fails if the kernel has none
 	start := int64(uintptr(unsafe.Pointer(&memory[0])))
-	first := (start + size - 1) / size * size
-	for i, c := range []struct {
-		pages   int64
-		isDense bool
-	}{{0, false}, {383, false}, {384, true}, {512, true}} {
-		at := first + int64(i)*size
-		for page := range c.pages {
-			memory[at-start+page*pageSize] = 1
+	at := (start + hugeSize - 1) / hugeSize * hugeSize
+	piece := memory[at-start:][:hugeSize]
+	f := func(unused int, wasMerged, want bool) {
+		t.Helper()
+		for i := range hugeSize / pageSize {
+			piece[i*pageSize] = 1
 		}
-		if got := slices.Contains(densePieces(size), at); got != c.isDense {
-			t.Errorf("a piece with %d of 512 pages is dense: %v", c.pages, got)
+		if err := unix.Madvise(piece[:unused*pageSize], unix.MADV_DONTNEED); unused > 0 && err != nil {
+			t.Fatal(err)
+		}
+		if got := slices.Contains(duePieces(map[int64]bool{at: wasMerged}), at); got != want {
+			t.Errorf("a piece with %d unused pages, merged before: %v, is due: %v", unused, wasMerged, got)
 		}
 	}
+	f(512, false, false)
+	f(129, false, false)
+	f(128, false, true)
+	f(1, true, false)
+	f(0, true, true)
 }
