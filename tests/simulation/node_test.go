@@ -42,11 +42,15 @@ type node struct {
 	disk         *vfs.MemFS
 	diskBroken   atomic.Bool // the disk accepts no writes
 	hasOlderDisk atomic.Bool // until a process has registered with it
-	lacksBucket  atomic.Bool
-	boot         uint64
-	store        api.StoreID
-	last         *logObserver
-	skew         atomic.Int64 // error of the wall clock, in nanoseconds
+
+	// What the last crash has left, and the mark that was synced by then.
+	crashedDisk *vfs.MemFS
+	crashedMark uint64
+	lacksBucket atomic.Bool
+	boot        uint64
+	store       api.StoreID
+	last        *logObserver
+	skew        atomic.Int64 // error of the wall clock, in nanoseconds
 
 	mu  sync.Mutex
 	now *process // nil while it is down
@@ -114,6 +118,9 @@ func (n *node) start(random *rand.Rand) error {
 	if err := p.open(); err != nil {
 		p.stop()
 		return err
+	}
+	if mark := p.mark().Value(); n.disk == n.crashedDisk && mark < n.crashedMark {
+		n.checker.violation("%s had synced its log up to mark %d, and has %d after a crash", n.id, n.crashedMark, mark)
 	}
 	n.last = p.log
 	n.network.listen(host(n.id), func(c net.Conn) { p.links.Accept(c, "") })
@@ -218,7 +225,9 @@ func (n *node) crash(random *rand.Rand) {
 	if n.scenario.Forgetful {
 		n.disk = vfs.NewCrashableMem()
 	} else if !n.memory {
+		n.crashedMark = p.mark().Value()
 		n.disk = n.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 25 * random.IntN(4), RNG: rand.New(rand.NewPCG(random.Uint64(), 1))})
+		n.crashedDisk = n.disk
 	}
 	p.close()
 }

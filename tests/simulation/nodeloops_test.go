@@ -97,8 +97,12 @@ func (p *process) register() (api.RegisterResponse, error) {
 func (p *process) beat(session api.SessionID) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, api.TTLDefault)
 	defer cancel()
+	beat := api.Beat{Session: session, Mark: p.mark().Value()}
+	if !p.alive() {
+		return false // its mark may be from after the crash
+	}
 	_, err := callLeader(ctx, p, func(_ context.Context, s *raftMember) (struct{}, error) {
-		return struct{}{}, s.beat(p.id, api.Beat{Session: session, Mark: p.mark().Value()})
+		return struct{}{}, s.beat(p.id, beat)
 	})
 	if err == nil {
 		p.exchangeArchive()
