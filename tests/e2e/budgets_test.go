@@ -36,8 +36,8 @@ func TestBudgets(t *testing.T) {
 		}
 		t.Errorf("%s costs %+v, and its budget is %+v", what, got, budget)
 	}
-	f("a write on three nodes", http.MethodPut, c.Nodes, c.NodeAddrs, cost{165, 10})
-	f("a read on three nodes", http.MethodGet, c.Nodes, c.NodeAddrs, cost{90, 7})
+	f("a write on three nodes", http.MethodPut, c.Nodes, c.NodeAddrs, cost{160, 10})
+	f("a read on three nodes", http.MethodGet, c.Nodes, c.NodeAddrs, cost{80, 7})
 	f("a request in the proxy", http.MethodGet, c.Proxies, c.AdminAddrs, cost{10, 2})
 }
 

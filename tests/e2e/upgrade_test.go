@@ -66,7 +66,7 @@ func TestUpgradeAndBack(t *testing.T) {
 	t.Parallel()
 	released := cluster.BinaryOf(t, lastRelease)
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3, State: api.StateManaged, Replicas: 3, Binary: released,
-		ControlArgs: []string{"--slots", "64"}})
+		ControlArgs: []string{"--slots", "256"}})
 	stead(t, c, "nodes", "wait")
 	l, _ := startWrites(t, c)
 	replace := func(binary string, stop func(*cluster.Process), processes []*cluster.Process, addresses []string) {
