@@ -63,7 +63,7 @@ func (m *Mark) Value() uint64 {
 
 // Continue lets the mark grow, from above the highest one that any copy of the store has reported. Before the first call it stays as
 // it was loaded: an older copy must not reach the mark of the original before the two were compared. advanced is called whenever
-// the mark has grown, and must not block. An error also fails the store.
+// the mark may have grown, and must not block. An error also fails the store.
 func (m *Mark) Continue(reported uint64, advanced func()) (err error) {
 	defer m.disk.recoverPanic(&err)
 	m.mu.Lock()
@@ -75,11 +75,18 @@ func (m *Mark) Continue(reported uint64, advanced func()) (err error) {
 	next := max(reported, m.Value()) + 1
 	if err := m.disk.db.Set(markKey, binary.BigEndian.AppendUint64(nil, next), pebble.Sync); err != nil {
 		m.disk.Set(fmt.Errorf("cannot write log: %w", err))
-		return m.disk.Err()
 	}
 	m.missed = false
-	m.durable.Store(next)
-	return nil
+	return m.written(next)
+}
+
+// written makes a mark the one on disk, unless the store has failed: Pebble reports a failed write only to its logger.
+func (m *Mark) written(mark uint64) error {
+	err := m.disk.Err()
+	if err == nil {
+		m.durable.Store(mark)
+	}
+	return err
 }
 
 // commit commits the batch of some writes, with the next mark if they add records or a copy of a state.
@@ -98,7 +105,6 @@ func (m *Mark) commit(batch *pebble.Batch, writes []*write, sync *pebble.WriteOp
 	if err := batch.Commit(sync); err != nil {
 		return err
 	}
-	m.durable.Store(next)
-	m.advanced()
-	return nil
+	defer m.advanced()
+	return m.written(next)
 }

@@ -1,9 +1,12 @@
 package slotlog
 
 import (
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/stead-io/stead/api/ownership"
 )
@@ -46,4 +49,30 @@ func TestMark(t *testing.T) {
 	if err := store.Close(); err != nil {
 		t.Error(err)
 	}
+}
+
+// A mark that the disk lacks would make the node count as one with an older disk when it returns.
+func TestMarkOfFailedWrite(t *testing.T) {
+	f := func(write func(Store) error) {
+		t.Helper()
+		var isBroken atomic.Bool
+		store, _ := openAndLoad(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if isBroken.Load() && op.Kind == errorfs.OpFileWrite {
+				return syscall.EIO
+			}
+			return nil
+		})))
+		defer func() { _, _ = store.Close(), CloseFailed(store) }()
+		if err := MarkOf(store).Continue(0, func() {}); err != nil {
+			t.Fatal(err)
+		}
+		isBroken.Store(true)
+		if err := write(store); err == nil || MarkOf(store).Value() != MarkFirst {
+			t.Errorf("after %v, the mark is %d", err, MarkOf(store).Value())
+		}
+	}
+	f(func(store Store) error { return MarkOf(store).Continue(9, func() {}) })
+	f(func(store Store) error {
+		return written(func(done func(error)) { store.Append(7, entriesFrom(1, 1, 1), nil, done) })
+	})
 }
