@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -184,6 +185,10 @@ func TestDNSFollowsTheFleet(t *testing.T) {
 	// More than half of the proxies are dead: DNS returns all that did not leave.
 	c.Proxies[0].Kill()
 	c.Proxies[3].Kill()
+	c.Await("the leader to miss all proxies", func(ctx context.Context) bool { // DNS already fails open when it misses one of the two
+		list, err := c.Client.Proxies(ctx)
+		return err == nil && !slices.ContainsFunc(list.Proxies, func(p api.Proxy) bool { return p.Status == api.ProxyUp })
+	})
 	awaitResponses(c, left, "127.0.0.11 127.0.0.13 127.0.0.14")
 	if metrics := string(must(t, "GET", "http://"+c.APIs[(leader+1)%3]+"/metrics", nil).body); !strings.Contains(metrics, "stead_dns_fail_open 1") {
 		t.Error("the metrics do not show that DNS fails open")

@@ -153,7 +153,7 @@ func (c *cluster) findWrites(r *archive.Reader, slot api.Slot, byKey map[string]
 				_, err = r.At(ctx, slot, stored, write.at.Add(-time.Microsecond))
 			}
 			if !errors.Is(err, archive.ErrGap) || c.scenario.Archive == archiveKept {
-				return fmt.Errorf("it lacks write %s of %s, at %v: %v", write.id, key, write.at, err)
+				return fmt.Errorf("it lacks write %s of %s, at %v: %v; the lines are %+v", write.id, key, write.at, err, r.Catalog().Lines[slot])
 			}
 		}
 	}
