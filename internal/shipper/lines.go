@@ -1,7 +1,9 @@
 package shipper
 
 import (
+	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -26,6 +28,8 @@ const (
 	incompleteRounds = 2
 	// queuedKeysMax is how many keys may wait for their images before no further line begins.
 	queuedKeysMax = 20_000
+	// confirmTimeout is how long a pass waits for the replicas to confirm its lines. Records wait meanwhile.
+	confirmTimeout = time.Second
 )
 
 // lineState is what a primary knows of its slot's line, beyond the catalog.
@@ -189,5 +193,24 @@ func (u *recordUploader) begin(s *slotState, newest archive.Line) error {
 	s.abandonLine()
 	s.own, s.lastID, s.renewal, s.rewound = b, id, "", archive.Position{}
 	u.growth.forget(s.number)
+	u.unconfirmed = append(u.unconfirmed, s)
 	return nil
+}
+
+// confirmLines keeps the lines that this pass has begun only if the replicas confirm their primary. A line says what the state was at its
+// time, and a deposed primary would hide the writes that another one had acknowledged by then.
+func (u *recordUploader) confirmLines() {
+	ctx, cancel := context.WithTimeout(u.ctx, confirmTimeout)
+	defer cancel()
+	var asking sync.WaitGroup
+	for _, s := range u.unconfirmed {
+		asking.Go(func() {
+			if u.Log.Confirm(ctx, s.number, s.own.begin.Line.Epoch) != nil {
+				s.renewal = s.own.begin.Reason
+				s.abandonLine()
+			}
+		})
+	}
+	asking.Wait()
+	u.unconfirmed = nil
 }

@@ -30,9 +30,10 @@ type recordUploader struct {
 	pending []*flush
 	growth  growth
 
-	isFailing bool          // the last upload has failed
-	began     time.Time     // the present pass
-	listed    time.Duration // how long it has listed keys
+	isFailing   bool          // the last upload has failed
+	began       time.Time     // the present pass
+	listed      time.Duration // how long it has listed keys
+	unconfirmed []*slotState  // whose lines it has begun
 }
 
 // shipment is what a bundle has of one slot.
@@ -133,6 +134,7 @@ func (u *recordUploader) pass() (isFull bool, err error) {
 		room = probeSize
 	}
 	u.note(listingKeys, u.reviewAll())
+	u.confirmLines()
 	for _, s := range u.watched {
 		if isFull = room <= 0; isFull {
 			break

@@ -151,6 +151,19 @@ func (a *Archiving) Pause(number api.Slot, read func() error) (Moment, error) {
 	return moment, err
 }
 
+// Confirm returns nil if this store still serves a slot in an epoch, so that no other store has changed the slot before the call.
+func (a *Archiving) Confirm(ctx context.Context, number api.Slot, epoch api.Epoch) error {
+	op, err := a.engine.slot(number).beginOp(ctx)
+	if err != nil {
+		return err
+	}
+	defer op.end()
+	if err = op.confirm(ctx, nil); err == nil && a.Status(number).Epoch != epoch {
+		return api.NewProblem(api.CodeSlotMoving, "the slot has begun another epoch")
+	}
+	return err
+}
+
 // PauseKey is Pause, but also waits until no update of a key is in progress.
 func (a *Archiving) PauseKey(ctx context.Context, number api.Slot, key []byte, read func() error) (Moment, error) {
 	s := a.engine.slot(number)

@@ -99,3 +99,32 @@ func TestBeginRead(t *testing.T) {
 	f("cut off during a long read", false, nothing, func(tc *testCluster, nodes []*testNode) { time.Sleep(2 * answersFresh); cut(tc, nodes) })
 	f("deposed", false, nothing, func(tc *testCluster, nodes []*testNode) { tc.force(7, nodes[1].self) })
 }
+
+// The archive may take a moment for the slot's state only if no other store can have been primary then.
+func TestConfirmMoment(t *testing.T) {
+	f := func(what string, isConfirmed bool, fault func(*testCluster, []*testNode)) {
+		t.Helper()
+		synctest.Test(t, func(t *testing.T) {
+			tc := newTestCluster(t, 2)
+			defer tc.stopAll()
+			nodes := startNodes(tc, 2)
+			tc.want(7, "n1", "n2")
+			tc.await(7, "both replicas to be in sync", func(c api.SlotConfig) bool { return len(c.ISR) == 2 })
+			nodes[0].put(t, 7, "a", "1")
+			moment, err := nodes[0].Archiving().Pause(7, func() error { return nil })
+			if err != nil {
+				t.Fatal(err)
+			}
+			fault(tc, nodes)
+			synctest.Wait()
+			ctx, cancel := context.WithTimeout(t.Context(), 5*confirmDelay)
+			defer cancel()
+			if err := nodes[0].Archiving().Confirm(ctx, 7, moment.Epoch); (err == nil) != isConfirmed {
+				t.Errorf("%s: got %v", what, err)
+			}
+		})
+	}
+	f("without a fault", true, func(*testCluster, []*testNode) {})
+	f("cut off", false, func(tc *testCluster, nodes []*testNode) { tc.disconnect(nodes[0], nodes[1]) })
+	f("deposed", false, func(tc *testCluster, nodes []*testNode) { tc.force(7, nodes[1].self) })
+}
