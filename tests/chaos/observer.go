@@ -147,10 +147,17 @@ func (o *observer) awaitSteady(ctx context.Context, missing func() string) error
 		}
 		return time.Since(since) >= steadyFor
 	})
-	if err != nil {
-		return fmt.Errorf("%w (%s)", err, what)
+	if err == nil {
+		return nil
 	}
-	return nil
+	if slices.ContainsFunc(o.all(), hasDiverged) {
+		return fmt.Errorf("%w: the replicas of a slot have diverged: %w (%s)", ErrViolation, err, what)
+	}
+	return fmt.Errorf("%w (%s)", err, what)
+}
+
+func hasDiverged(slot api.SlotConfig) bool {
+	return slices.ContainsFunc(slot.ISR, func(r api.Replica) bool { return r.Store == api.StoreDiverged })
 }
 
 // all returns the configurations of all slots, in order.
