@@ -200,8 +200,10 @@ func (p *process) byClock(d time.Duration) time.Duration {
 func (n *node) files() vfs.FS {
 	n.disk.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1 << 30, TotalBytes: 1 << 31})
 	return errorfs.Wrap(n.disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if n.diskBroken.Load() && (op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpCreate) {
-			if op.Kind == errorfs.OpCreate && (strings.HasSuffix(op.Path, ".sst") || strings.HasSuffix(op.Path, ".blob")) {
+		// If Pebble cannot create a log, it ends the whole process. For a node that is a crash, which is another fault.
+		creates := op.Kind == errorfs.OpCreate && !strings.HasSuffix(op.Path, ".log")
+		if n.diskBroken.Load() && (op.Kind == errorfs.OpFileWrite || creates) {
+			if creates && (strings.HasSuffix(op.Path, ".sst") || strings.HasSuffix(op.Path, ".blob")) {
 				time.Sleep(10 * time.Millisecond) // Pebble repeats a failed flush at once, which would stop the simulated clock
 			}
 			return syscall.ENOSPC
