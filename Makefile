@@ -23,7 +23,7 @@ run: build ## run a whole cluster on loopback: 3 control members, 2 proxies, 3 n
 
 build: ## build bin/stead
 	@echo 'compiling bin/stead; the first time, this takes a few minutes'
-	@go build -tags grpcnotrace -o bin/stead ./cmd/stead
+	@go build -o bin/stead ./cmd/stead
 
 check: ## format, vet, staticcheck, architecture rules, the released API
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); \
@@ -48,6 +48,7 @@ lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
 UNRACED := ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness ./controlplane/membership ./controlplane/planner \
 	./api/shardkey ./api/wire ./tests/history ./tests/simulation
+DETECTOR = $(if $(RACE),-race)
 # Packages whose tests run other programs on this source. Go cannot tell whether a cached result of theirs still holds.
 UNCACHED := ./tests/twin ./tests/compat ./tests/apicheck ./tests
 
@@ -57,13 +58,13 @@ LEFT_OUT = $(if $(COMPLETE),!) echo 'left out:'
 # Four packages at a time, because most tests wait more than they compute. `make model` and SIM_REPLAY run the two that are skipped.
 GO_TEST = go test -json -p 4 -skip '^Test(ModelWithinLargeBounds|ReplayTranscript)$$'
 
-test: ## all tests, also after a failure, with the race detector where goroutines meet; says which it has left out for lack of a program
+test: ## all tests, also after a failure; says which it has left out for lack of a program. RACE=1 adds the race detector, as in CI
 	@$(MAKE) --no-print-directory --keep-going test-go test-packages
 
 test-go:
-	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; $(GO_TEST) -race -count=1 $(UNCACHED) || failed=1; \
+	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; $(GO_TEST) $(DETECTOR) -count=1 $(UNCACHED) || failed=1; \
 		$(GO_TEST) -tags stops -count=1 -parallel 6 -timeout 30m ./nodesvc/internal/stops || failed=1; \
-		$(GO_TEST) -race $$(go list ./controlplane ./nodesvc/kv ./dataplane ./... | grep -vxF "$$(go list $(UNRACED) $(UNCACHED))") && \
+		$(GO_TEST) $(DETECTOR) $$(go list ./controlplane ./nodesvc/kv ./dataplane ./... | grep -vxF "$$(go list $(UNRACED) $(UNCACHED))") && \
 		exit $${failed:-0}; } | $(REPORT)
 
 test-packages: ## the tests of the packages for Node.js and Python
