@@ -138,9 +138,9 @@ func startCluster(t *testing.T) []process {
 	awaitMetric(t, as, member.APIAddr(), "stead_slots_stranded{")
 
 	return []process{
-		{"Control-plane member", "`/metrics` of the control API, port 7400", scrape(t, as, member.APIAddr())},
+		{"Member", "`/metrics` of the control API, port 7400", scrape(t, as, member.APIAddr())},
 		{"Proxy", "`/metrics` of the admin port, 8081", scrape(t, as, proxy.AdminAddr())},
-		{"Node with the key-value store", "`/metrics` of the node's port, 7500", scrape(t, as, store.Addr())},
+		{"Key-value node", "`/metrics` of the node's port, 7500", scrape(t, as, store.Addr())},
 		{"Sidecar", "`/metrics` of the port set with `--admin-listen`", scrape(t, as, running.AdminAddr())},
 	}
 }

@@ -30,27 +30,62 @@ func TestMetricsAreDocumented(t *testing.T) {
 	}
 }
 
+const metricsIntroduction = `# Metrics
+
+Every process exports its metrics as Prometheus text, with those of Go and the system ('go_*', 'process_*'). Names that end in '_total'
+are counters, histograms are marked, and the rest are gauges. Labels are in braces. Collect the metrics of all members: only the leader
+knows the proxies and the beats of nodes.
+
+There are a [dashboard](../grafana/stead.json) and [alert rules](../prometheus/alerts.yml). A test generates this page.
+
+`
+
+// metricsPage lists each metric once, under a heading that names the processes that export it.
 func metricsPage(processes []process) string {
 	var page strings.Builder
-	page.WriteString(`# Metrics
+	page.WriteString(strings.ReplaceAll(metricsIntroduction, "'", "`"))
 
-Every process exports its metrics as Prometheus text. Names end in their unit (` + "`_seconds`, `_bytes`" + `), and those of
-counters in ` + "`_total`" + `. A metric without a unit counts what it is named after. Every process also exports ` + "`go_*`" + ` and
-` + "`process_*`" + `: memory, garbage collection, CPU, open files. Collect the metrics of all members: only the leader knows the
-proxies and the beats of nodes.
-
-[grafana/stead.json](../grafana/stead.json) is a dashboard of these metrics, and
-[prometheus/alerts.yml](../prometheus/alerts.yml) has alert rules. A test generates this page from running processes.
-`)
+	var rows []string
+	exporters := make(map[string][]string) // by row
 	for _, process := range processes {
-		fmt.Fprintf(&page, "\n## %s\n\n%s.\n\n| metric | type | labels | meaning |\n|---|---|---|---|\n", process.name, process.where)
+		fmt.Fprintf(&page, "- %s: %s.\n", process.name, process.where)
 		for _, metric := range process.metrics {
-			if strings.HasPrefix(metric.name, ownPrefix) {
-				fmt.Fprintf(&page, "| `%s` | %s | %s | %s |\n", metric.name, metric.kind, strings.Join(metric.labels, ", "), metric.help)
+			if !strings.HasPrefix(metric.name, ownPrefix) {
+				continue
 			}
+			row := metricRow(metric)
+			if exporters[row] == nil {
+				rows = append(rows, row)
+			}
+			exporters[row] = append(exporters[row], process.name)
 		}
 	}
+
+	var headings []string
+	tables := make(map[string]string) // by heading
+	for _, row := range rows {
+		names := strings.Join(exporters[row], ", ")
+		heading := names[:1] + strings.ToLower(names[1:])
+		if tables[heading] == "" {
+			headings = append(headings, heading)
+		}
+		tables[heading] += row
+	}
+	for _, heading := range headings {
+		fmt.Fprintf(&page, "\n## %s\n\n| metric | meaning |\n|---|---|\n%s", heading, tables[heading])
+	}
 	return page.String()
+}
+
+func metricRow(m metric) string {
+	name := "`" + m.name + "`"
+	if len(m.labels) > 0 {
+		name = "`" + m.name + "{" + strings.Join(m.labels, ", ") + "}`"
+	}
+	if m.kind != "counter" && m.kind != "gauge" {
+		name += " (" + m.kind + ")"
+	}
+	return fmt.Sprintf("| %s | %s |\n", name, m.help)
 }
 
 var goodName = regexp.MustCompile(`^stead_[a-z]+(_[a-z]+)*$`)
