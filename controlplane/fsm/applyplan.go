@@ -55,7 +55,7 @@ func (c ApplyPlan) apply(t *txn) *api.Problem {
 	if problem != nil {
 		return problem
 	}
-	if problem := t.setHomes(c.Homes); problem != nil {
+	if problem := t.state.parts.Placement.setHomes(t, c.Homes); problem != nil {
 		return problem
 	}
 	change := t.addChange(c.kind(), "", api.ChangePending)

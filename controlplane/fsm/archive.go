@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"time"
@@ -8,10 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// formerArchivesMax is how many former archives a cluster may have when an operator begins another one.
-const formerArchivesMax = 100
-
-// archives is what the cluster knows of its archives and backups. A command changes only copies.
+// archives is the part with what the cluster knows of its archives and backups.
 type archives struct {
 	Current *Archive            `json:"current,omitempty"` // nil: the archive is off
 	Former  []api.FormerArchive `json:"former,omitempty"`  // the oldest first
@@ -33,22 +32,119 @@ type Archive struct {
 	Drills   map[api.NodeID]api.ArchiveDrill `json:"drills,omitempty"` // the last one of each node
 }
 
+func (*archives) commands() commandTable {
+	return commandTable{
+		42: spec[EnableArchive](api.ArchiveLevel),
+		43: spec[DisableArchive](api.ArchiveLevel),
+		44: spec[ForgetArchive](api.ArchiveLevel),
+		45: spec[BeginArchiveTerm](api.ArchiveLevel),
+		46: spec[CommitArchive](api.ArchiveLevel),
+		47: spec[RecordDrill](api.ArchiveLevel),
+		48: spec[RecordBackup](api.ArchiveLevel),
+	}
+}
+
+func (all *archives) check(*State) error {
+	if all.Current != nil {
+		if problem := all.Current.Validate(); problem != nil {
+			return fmt.Errorf("the archive: %w", problem)
+		}
+	}
+	return nil
+}
+
+// restore gives the new generation an archive of its own, because the former one may have catalogs that the state does not know
+// of. What the cluster has done to its archive after the snapshot stays. Two clusters that restore one snapshot get different IDs,
+// because their members have.
+func (all *archives) restore(t *txn, from *State, _ GenerationStart) {
+	parent := from.Archive()
+	if t.before.Cluster == from.Cluster && (all.Current != nil || all.Former != nil) {
+		parent = all.Current
+	} else {
+		all.disable(t)
+		all.inherit(t, from)
+	}
+	all.retire(t, parent, true)
+	if all.Current = nil; t.before.Cluster != from.Cluster {
+		all.Backup = from.parts.Archives.Backup
+	}
+	if parent == nil {
+		return
+	}
+	sum := sha256.Sum256(fmt.Append(nil, parent.ID, t.before.Cluster, t.state.Members, t.state.Generation, t.state.Index, t.header.Time))
+	all.Current = &Archive{
+		ArchiveSettings: parent.ArchiveSettings, Enabled: t.header.Time, Versioned: parent.Versioned, Revision: t.state.Index,
+	}
+	all.Current.ID, all.Current.Parent = hex.EncodeToString(sum[:8]), parent.ID
+}
+
+// rebuild leaves the cluster without a current archive. Those of the lost cluster become former ones.
+func (all *archives) rebuild(t *txn, lost *State) {
+	all.disable(t)
+	if t.state.Level >= api.RecoveryLevel {
+		all.inherit(t, lost)
+		all.Backup = lost.parts.Archives.Backup
+	}
+}
+
+func (all *archives) redact() {
+	if all.Current != nil {
+		lean := all.edit()
+		lean.Summary, lean.Drills = nil, nil
+	}
+}
+
+func (all *archives) needsArchiving(before *State) bool {
+	return !isShared(before.parts.Archives.Former, all.Former)
+}
+
+// edit returns a copy of the current archive, which takes its place.
+func (all *archives) edit() *Archive {
+	all.Current = new(*all.Current)
+	return all.Current
+}
+
+// disable makes the current archive, if there is one, a former one.
+func (all *archives) disable(t *txn) {
+	all.retire(t, all.Current, false)
+	all.Current = nil
+}
+
+// inherit adds all archives of another state to the former ones.
+func (all *archives) inherit(t *txn, other *State) {
+	for _, former := range other.parts.Archives.Former {
+		former.Inherited = true
+		all.addFormer(former)
+	}
+	all.retire(t, other.Archive(), true)
+}
+
+// learn inherits the archives of a later state, except the current one.
+func (all *archives) learn(t *txn, later *State) {
+	all.inherit(t, later)
+	if all.Current != nil {
+		all.Former = slices.DeleteFunc(slices.Clone(all.Former), func(f api.FormerArchive) bool { return f.ID == all.Current.ID })
+	}
+}
+
+// retire adds an archive to the former ones, unless it is nil or there already.
+func (all *archives) retire(t *txn, a *Archive, isInherited bool) {
+	if a != nil {
+		all.addFormer(api.FormerArchive{ArchiveSettings: a.ArchiveSettings, Ended: t.state.Time(), Inherited: isInherited})
+	}
+}
+
+func (all *archives) addFormer(former api.FormerArchive) {
+	if !slices.ContainsFunc(all.Former, func(known api.FormerArchive) bool { return known.ID == former.ID }) {
+		all.Former = append(slices.Clip(all.Former), former)
+	}
+}
+
 // Archive returns the current archive, or nil. The result must not be changed.
-func (s *State) Archive() *Archive { return s.archives.Current }
+func (s *State) Archive() *Archive { return s.parts.Archives.Current }
 
 // FormerArchives returns the archives that have earlier history, the oldest first. The result must not be changed.
-func (s *State) FormerArchives() []api.FormerArchive { return s.archives.Former }
-
-// editArchive returns a copy of the current archive, which takes its place.
-func (t *txn) editArchive() *Archive {
-	t.state.archives.Current = new(*t.state.archives.Current)
-	return t.state.archives.Current
-}
-
-func (t *txn) addArchiveChange(words, detail string) {
-	change := t.addChange("archive", "", api.ChangeDone)
-	change.Words, change.Detail = words, detail
-}
+func (s *State) FormerArchives() []api.FormerArchive { return s.parts.Archives.Former }
 
 // CheckArchivable returns a problem unless the cluster can have an archive.
 func (s *State) CheckArchivable() *api.Problem {
@@ -62,128 +158,10 @@ func (s *State) CheckArchivable() *api.Problem {
 	return AllowKeyRecords{}.apply(newTxn(s, s.Index, Header{}))
 }
 
-// EnableArchive begins an archive, or changes the settings of the current one if it has the same ID.
-type EnableArchive struct {
-	Settings api.ArchiveSettings `json:"settings"`
-	// Replaces is the ID of the archive that was current when the nodes tried the bucket, or empty.
-	Replaces  string `json:"replaces,omitempty"`
-	Contested bool   `json:"contested,omitempty"` // another cluster writes to that archive
-	Versioned bool   `json:"versioned,omitempty"`
-	// Ancestors are the archives in the bucket that share history with the new one, the oldest first.
-	Ancestors []api.ArchiveSettings `json:"ancestors,omitempty"`
-}
-
-func (c EnableArchive) fieldLevel() int {
-	if c.Settings.OldKeyID != "" {
-		return api.RecoveryLevel
-	}
-	return api.ArchiveLevel
-}
-
-func (c EnableArchive) apply(t *txn) *api.Problem {
-	if problem := c.check(&t.state); problem != nil {
-		return problem
-	}
-	all, next := &t.state.archives, c.Settings
-	detail := fmt.Sprintf("%s/%s; keep %s, every %s", next.URL, next.ID, next.Keep, next.Every)
-	if next.ID == c.Replaces {
-		if was := all.Current; was.ArchiveSettings != next || was.Versioned != c.Versioned {
-			edited := t.editArchive()
-			edited.ArchiveSettings, edited.Versioned = next, c.Versioned
-			if was.KeyID != next.KeyID && next.OldKeyID != "" {
-				t.addArchiveChange("rotate the archive's key", fmt.Sprintf("%s/%s; key %s; before: key %s", next.URL, next.ID, next.KeyID, was.KeyID))
-			} else {
-				t.addArchiveChange("change the archive", fmt.Sprintf("%s; before: keep %s, every %s", detail, was.Keep, was.Every))
-			}
-		}
-		return nil
-	}
-	if len(all.Former) >= formerArchivesMax {
-		return api.NewProblem(api.CodeConflict, "the cluster has %d former archives", len(all.Former)).WithNext("stead archive drop ID")
-	}
-	t.retireArchive(all.Current, c.Contested)
-	for _, ancestor := range c.Ancestors {
-		t.retireArchive(&Archive{ArchiveSettings: ancestor}, true)
-		if t.state.Level >= api.RecoveryLevel { // a lost cluster may have reached it at another address
-			all.Former = slices.Clone(all.Former)
-			all.Former[slices.IndexFunc(all.Former, func(f api.FormerArchive) bool { return f.ID == ancestor.ID })].ArchiveLocation = ancestor.ArchiveLocation
-		}
-	}
-	all.Current = &Archive{ArchiveSettings: next, Enabled: t.header.Time, Versioned: c.Versioned, Revision: t.state.Index}
-	t.state.hasKeyRecords = true
-	t.addArchiveChange("enable the archive", detail)
-	return nil
-}
-
-func (c EnableArchive) check(s *State) *api.Problem {
-	if problem := s.CheckArchivable(); problem != nil {
-		return problem
-	}
-	if current := s.Archive(); current == nil && c.Replaces != "" || current != nil && current.ID != c.Replaces {
-		return api.NewProblem(api.CodeConflict, "the cluster's archive has changed while the nodes tried the bucket").
-			WithNext("see stead archive status, and repeat the command")
-	}
-	return c.Settings.Validate()
-}
-
-// retireArchive adds an archive to the former ones, unless it is nil or there already.
-func (t *txn) retireArchive(a *Archive, isInherited bool) {
-	if a != nil {
-		t.state.archives.addFormer(api.FormerArchive{ArchiveSettings: a.ArchiveSettings, Ended: t.state.Time(), Inherited: isInherited})
-	}
-}
-
-func (a *archives) addFormer(former api.FormerArchive) {
-	if !slices.ContainsFunc(a.Former, func(known api.FormerArchive) bool { return known.ID == former.ID }) {
-		a.Former = append(slices.Clip(a.Former), former)
-	}
-}
-
-// DisableArchive makes the current archive a former one.
-type DisableArchive struct{}
-
-func (DisableArchive) apply(t *txn) *api.Problem {
-	was := t.state.Archive()
-	if was == nil {
-		t.result.Note = "the cluster has no archive"
-		return nil
-	}
-	t.retireArchive(was, false)
-	t.state.archives.Current = nil
-	t.endErasures()
-	t.addArchiveChange("disable the archive", was.URL+"/"+was.ID)
-	t.result.Note = fmt.Sprintf("%s/%s stays, and nothing in it expires; to delete it: stead archive drop %s", was.URL, was.ID, was.ID)
-	return nil
-}
-
-// ForgetArchive removes a former archive from the list.
-type ForgetArchive struct {
-	ID     string `json:"id"`
-	Result string `json:"result"` // for the history
-	// Stays only adds the entry to the history, because the bucket may keep what was deleted. It needs api.RecoveryLevel.
-	Stays bool `json:"stays,omitempty"`
-}
-
-func (c ForgetArchive) apply(t *txn) *api.Problem {
-	former, problem := t.state.FormerArchive(c.ID)
-	if problem != nil {
-		return problem
-	}
-	all := &t.state.archives
-	if all.Former = slices.DeleteFunc(slices.Clone(all.Former), func(f api.FormerArchive) bool { return f.ID == c.ID && !c.Stays }); len(all.Former) == 0 {
-		all.Former = nil // as in a snapshot
-	}
-	if all.Current != nil && all.Current.Parent == c.ID {
-		t.editArchive().Parent = ""
-	}
-	t.addArchiveChange("drop an archive", fmt.Sprintf("%s/%s; %s", former.URL, c.ID, c.Result))
-	return nil
-}
-
 // FormerArchive returns a former archive.
 func (s *State) FormerArchive(id string) (api.FormerArchive, *api.Problem) {
-	if i := slices.IndexFunc(s.archives.Former, func(f api.FormerArchive) bool { return f.ID == id }); i >= 0 {
-		return s.archives.Former[i], nil
+	if i := slices.IndexFunc(s.parts.Archives.Former, func(f api.FormerArchive) bool { return f.ID == id }); i >= 0 {
+		return s.parts.Archives.Former[i], nil
 	}
 	if current := s.Archive(); current != nil && current.ID == id {
 		return api.FormerArchive{}, api.NewProblem(api.CodeInvalid, "%s is the current archive", id).InField("id").
@@ -193,18 +171,10 @@ func (s *State) FormerArchive(id string) (api.FormerArchive, *api.Problem) {
 		WithNext("stead archive status lists them; Stead does not delete the archives of other clusters")
 }
 
-// RecordBackup says that a backup of all slots has been completed.
-type RecordBackup struct{}
-
-func (RecordBackup) apply(t *txn) *api.Problem {
-	t.state.archives.Backup = t.header.Time
-	return nil
-}
-
 // LastBackup returns when a backup was last completed. It is zero if none is known.
 func (s *State) LastBackup() time.Time {
-	if s.archives.Backup == 0 {
+	if s.parts.Archives.Backup == 0 {
 		return time.Time{}
 	}
-	return time.UnixMilli(s.archives.Backup).UTC()
+	return time.UnixMilli(s.parts.Archives.Backup).UTC()
 }

@@ -59,7 +59,7 @@ func (a *archiving) do(command Command, want api.Code) Result {
 	if encode(a.State).String() != before {
 		a.t.Fatalf("%T has changed the state before it", command)
 	}
-	if decoded, err := DecodeState(encode(next)); err != nil || !reflect.DeepEqual(decoded.archives, next.archives) {
+	if decoded, err := DecodeState(encode(next)); err != nil || !reflect.DeepEqual(decoded.parts.Archives, next.parts.Archives) {
 		a.t.Fatalf("after %T, a snapshot has other archives: %v", command, err)
 	}
 	a.State = next

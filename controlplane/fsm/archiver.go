@@ -16,17 +16,17 @@ type BeginArchiveTerm struct {
 }
 
 func (c BeginArchiveTerm) apply(t *txn) *api.Problem {
-	if problem := t.state.checkArchive(c.Archive); problem != nil {
+	if problem := t.state.parts.Archives.checkCurrent(c.Archive); problem != nil {
 		return problem
 	}
-	edited := t.editArchive()
+	edited := t.state.parts.Archives.edit()
 	edited.Term, edited.Archiver = edited.Term+1, c.Node
 	t.result.Term = api.ArchiveTerm{Term: edited.Term, Catalog: edited.Catalog}
 	return nil
 }
 
-func (s *State) checkArchive(id string) *api.Problem {
-	if current := s.Archive(); current == nil || current.ID != id {
+func (all *archives) checkCurrent(id string) *api.Problem {
+	if all.Current == nil || all.Current.ID != id {
 		return api.NewProblem(api.CodeConflict, "%q is not the cluster's archive", api.Truncate(id))
 	}
 	return nil
@@ -38,7 +38,7 @@ type CommitArchive struct {
 }
 
 func (c CommitArchive) apply(t *txn) *api.Problem {
-	if problem := t.state.checkArchive(c.Archive); problem != nil {
+	if problem := t.state.parts.Archives.checkCurrent(c.Archive); problem != nil {
 		return problem
 	}
 	was := t.state.Archive()
@@ -50,7 +50,7 @@ func (c CommitArchive) apply(t *txn) *api.Problem {
 	case c.Catalog.Number != was.Catalog.Number+1 || c.Catalog.Name == "":
 		return api.NewProblem(api.CodeConflict, "the next catalog has a name and the number %d", was.Catalog.Number+1)
 	}
-	edited := t.editArchive()
+	edited := t.state.parts.Archives.edit()
 	edited.Catalog, edited.Summary = c.Catalog, &c.Summary
 	if was.OldKeyID != "" && c.Summary.Rotated == was.KeyID {
 		edited.OldKeyID = ""
@@ -62,7 +62,7 @@ func (c CommitArchive) apply(t *txn) *api.Problem {
 			max(len(gaps), c.Summary.GapCount-gapCount(was.Summary)), first.Slot,
 			first.From.UTC().Format(time.RFC3339), first.To.UTC().Format(time.RFC3339), first.Reason))
 	}
-	t.confirmErased(c.Erased)
+	t.state.parts.Erasures.confirmArchive(t, c.Erased)
 	return nil
 }
 
@@ -96,14 +96,14 @@ type RecordDrill struct {
 }
 
 func (c RecordDrill) apply(t *txn) *api.Problem {
-	if problem := t.state.checkArchive(c.Archive); problem != nil {
+	if problem := t.state.parts.Archives.checkCurrent(c.Archive); problem != nil {
 		return problem
 	}
 	drills := make(map[api.NodeID]api.ArchiveDrill)
 	maps.Copy(drills, t.state.Archive().Drills)
 	maps.DeleteFunc(drills, func(id api.NodeID, _ api.ArchiveDrill) bool { return t.state.Node(id) == nil })
 	drills[c.Node] = c.Drill
-	t.editArchive().Drills = drills
+	t.state.parts.Archives.edit().Drills = drills
 	if c.Drill.Different > 0 {
 		t.addArchiveChange("a drill has failed", fmt.Sprintf("on node %s, %d of %d keys differ from the archive", c.Node, c.Drill.Different, c.Drill.Keys))
 	}

@@ -2,7 +2,21 @@ package fsm
 
 import "github.com/stead-io/stead/api"
 
-// SetRebuild begins or ends a rebuild from an archive. Nodes learn of it with the restrictions. It outlasts the command Rebuild.
+// archiveRebuild is the part that says from which archive the cluster is being rebuilt; nil if it is not. It never takes the value of a
+// snapshot, so it outlasts the command Rebuild.
+type archiveRebuild struct{ *api.ArchiveRebuild }
+
+func (*archiveRebuild) commands() commandTable {
+	return commandTable{49: spec[SetRebuild](api.ArchiveLevel)}
+}
+
+func (*archiveRebuild) check(*State) error                    { return nil }
+func (*archiveRebuild) restore(*txn, *State, GenerationStart) {}
+func (*archiveRebuild) rebuild(*txn, *State)                  {}
+func (*archiveRebuild) redact()                               {}
+func (*archiveRebuild) needsArchiving(*State) bool            { return false }
+
+// SetRebuild begins or ends a rebuild from an archive. Nodes learn of it with the restrictions.
 type SetRebuild struct {
 	Rebuild *api.ArchiveRebuild `json:"rebuild,omitempty"` // nil: it ends
 }
@@ -14,13 +28,12 @@ func (c SetRebuild) apply(t *txn) *api.Problem {
 			return problem
 		}
 		words, detail = "begin a rebuild", "from archive "+c.Rebuild.Archive+"; no key is served until it ends"
-	} else if t.state.rebuild == nil {
+	} else if t.state.parts.Rebuild.ArchiveRebuild == nil {
 		t.result.Note = "the cluster is not being rebuilt"
 		return nil
 	}
-	t.state.rebuild = c.Rebuild
+	t.state.parts.Rebuild.ArchiveRebuild = c.Rebuild
 	t.editKeys()
-	change := t.addChange("archive", "", api.ChangeDone)
-	change.Words, change.Detail = words, detail
+	t.addArchiveChange(words, detail)
 	return nil
 }

@@ -38,7 +38,7 @@ func (c Cancel) apply(t *txn) *api.Problem {
 	}
 	t.state.pending = without(t.state.pending, []api.ChangeID{change.ID})
 	t.result.Note = fmt.Sprintf("cancelled by %s; %d slots stay where they are", t.header.Actor, kept)
-	if t.removePins(func(pin Pin) bool { return pin.Change == change.ID }) > 0 {
+	if t.state.parts.Placement.removePins(t, func(pin Pin) bool { return pin.Change == change.ID }) > 0 {
 		t.result.Note += "; its keys are not pinned"
 	}
 	c.end(t, t.result.Note)

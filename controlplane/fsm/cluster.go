@@ -183,7 +183,7 @@ func (c Level) apply(t *txn) *api.Problem {
 		t.result.Note = fmt.Sprintf("the cluster stands at level %d now, and was at %d", c.Level, t.state.Level)
 	}
 	if t.state.Level = c.Level; t.before.Level < api.RecoveryLevel {
-		t.adoptRecords(t.before)
+		t.state.parts.Erasures.adoptRecords(t, t.before)
 	}
 	return nil
 }

@@ -10,15 +10,18 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// Command is what a log entry holds. Each type applies itself, and is listed in commands.
+// Command is what a log entry holds. Each type applies itself, and is listed in a commandTable.
 type Command interface {
 	// apply changes the state. If it returns a problem, the command is refused and its changes are discarded.
 	apply(t *txn) *api.Problem
 }
 
-// commands lists all types of commands by number. The number is the first byte of a log entry and is stored in every
-// Raft log: never renumber a type, never reuse a number. testdata/log holds an entry of each type.
-var commands = [...]commandSpec{
+// commandTable lists types of commands by number. The number is the first byte of a log entry and is stored in every
+// Raft log: never renumber a type, never reuse a number. testdata/log holds an entry of each type, and so shows which numbers are taken.
+type commandTable map[byte]commandSpec
+
+// coreCommands are those that belong to no part.
+var coreCommands = commandTable{
 	1:  spec[Bootstrap](1),
 	2:  spec[Member](1),
 	3:  spec[Register](1),
@@ -50,24 +53,29 @@ var commands = [...]commandSpec{
 	29: spec[Marks](api.OlderDisksLevel),
 	30: spec[ReportSuspects](api.SuspectsLevel),
 	31: spec[ResumeKeys](api.SuspectsLevel),
-	32: spec[AllowKeyRecords](api.KeyOperationsLevel),
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
-	34: spec[ChangeLimits](api.KeyOperationsLevel),
-	35: spec[SuspendKey](api.KeyOperationsLevel),
-	36: spec[BeginErasure](api.KeyOperationsLevel),
-	37: spec[StartErasure](api.KeyOperationsLevel),
-	38: spec[ReportErasures](api.KeyOperationsLevel),
-	39: spec[CreateJob](api.KeyOperationsLevel),
-	40: spec[ChangeJob](api.KeyOperationsLevel),
-	41: spec[JobProgress](api.KeyOperationsLevel),
-	42: spec[EnableArchive](api.ArchiveLevel),
-	43: spec[DisableArchive](api.ArchiveLevel),
-	44: spec[ForgetArchive](api.ArchiveLevel),
-	45: spec[BeginArchiveTerm](api.ArchiveLevel),
-	46: spec[CommitArchive](api.ArchiveLevel),
-	47: spec[RecordDrill](api.ArchiveLevel),
-	48: spec[RecordBackup](api.ArchiveLevel),
-	49: spec[SetRebuild](api.ArchiveLevel),
+}
+
+// commands has all types of commands, by number.
+var commands = allCommands()
+
+func allCommands() (list []commandSpec) {
+	tables := []commandTable{coreCommands}
+	for p := range new(parts).all() {
+		tables = append(tables, p.commands())
+	}
+	for _, table := range tables {
+		for number, added := range table {
+			for int(number) >= len(list) {
+				list = append(list, commandSpec{})
+			}
+			if taken := list[number].goType; taken != nil {
+				panic(fmt.Sprintf("commands %v and %v both have the number %d", taken, added.goType, number))
+			}
+			list[number] = added
+		}
+	}
+	return list
 }
 
 // commandSpec describes a type of command.

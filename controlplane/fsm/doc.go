@@ -9,5 +9,8 @@
 // The package owns the rules for registrations, the configurations of slots, changes, the history of ring versions and
 // the snapshot format. It owns neither liveness (it receives status transitions, not heartbeats) nor planning.
 //
+// A feature with data of its own, such as limits or jobs, is a part. A part owns its commands, its piece of the snapshot, and what
+// a restore and a rebuild do with it. The file parts.go lists the parts.
+//
 // State.Check lists the invariants and checks them.
 package fsm

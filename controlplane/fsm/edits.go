@@ -80,12 +80,12 @@ func (e Edits) apply(t *txn) (done Edits, refused []Refusal) {
 		}
 	}
 	for _, key := range e.Unpin {
-		if t.removePins(func(pin Pin) bool { return pin.Key == key }) > 0 {
+		if t.state.parts.Placement.removePins(t, func(pin Pin) bool { return pin.Key == key }) > 0 {
 			done.Unpin = append(done.Unpin, key)
 		}
 	}
 	for _, pin := range e.Pin {
-		if ok("pin", pin.Node, t.pin(pin)) {
+		if ok("pin", pin.Node, t.state.parts.Placement.pin(t, pin)) {
 			done.Pin = append(done.Pin, pin)
 		}
 	}

@@ -31,7 +31,7 @@ func (r *erasureRecord) change() *Change {
 }
 
 // erasedKey describes the erasure of an encoded key.
-func (s *State) erasedKey(e erasure, encoded string) api.ErasedKey {
+func (e *erasure) erasedKey(s *State, encoded string) api.ErasedKey {
 	key, _ := api.DecodeKey(encoded) // BeginErasure has checked it
 	erased := api.ErasedKey{Hash: api.HashErased(s.Settings, key), Slot: e.Slot, Time: time.UnixMilli(e.Since).UTC()}
 	if erased.Position = *cmp.Or(e.Position, &api.LogPosition{Epoch: api.EpochFloor(s.Generation + 1)}); len(encoded) <= recordedKeyMax {
@@ -40,20 +40,20 @@ func (s *State) erasedKey(e erasure, encoded string) api.ErasedKey {
 	return erased
 }
 
-// setErasureResult puts the result of an erasure into the history, and into its record.
-func (t *txn) setErasureResult(e erasure, result string) {
+// setResult puts the result of an erasure into the history, and into its record.
+func (all *erasures) setResult(t *txn, e erasure, result string) {
 	t.editChange(e.ID, func(change *Change) { change.Detail = result })
 	if t.state.Level < api.RecoveryLevel {
 		return
 	}
-	record := &erasureRecord{ErasedKey: t.state.erasedKey(e, e.Key), ID: e.ID, Actor: t.header.Actor, Result: result, Unknown: e.Unknown}
-	records := slices.Clone(t.state.erasures.Records)
+	record := &erasureRecord{ErasedKey: e.erasedKey(&t.state, e.Key), ID: e.ID, Actor: t.header.Actor, Result: result, Unknown: e.Unknown}
+	records := slices.Clone(all.Records)
 	if i, exists := slices.BinarySearchFunc(records, record, compareRecords); exists {
 		record.Actor, records[i] = records[i].Actor, record
 	} else {
 		records = append(records, record)
 	}
-	t.keepRecords(records)
+	all.keepRecords(records)
 }
 
 func compareRecords(a, b *erasureRecord) int {
@@ -61,33 +61,55 @@ func compareRecords(a, b *erasureRecord) int {
 }
 
 // keepRecords takes a list that no state has. Of two records of one erasure, the first stays.
-func (t *txn) keepRecords(records []*erasureRecord) {
+func (all *erasures) keepRecords(records []*erasureRecord) {
 	if len(records) == 0 {
 		return
 	}
 	slices.SortStableFunc(records, compareRecords)
 	records = slices.CompactFunc(records, func(a, b *erasureRecord) bool { return compareRecords(a, b) == 0 })
-	t.state.erasures.Records = records[max(0, len(records)-api.ErasureRecordsMax):]
+	all.Records = records[max(0, len(records)-api.ErasureRecordsMax):]
 }
 
 // adoptRecords adds the records of another state. One below api.RecoveryLevel has only the erasures whose keys are still in its history.
-func (t *txn) adoptRecords(from *State) {
+func (all *erasures) adoptRecords(t *txn, from *State) {
 	if t.state.Level < api.RecoveryLevel {
 		return
 	}
-	records := slices.Concat(t.state.erasures.Records, from.erasures.Records)
-	for _, e := range slices.Concat(from.erasures.Ended, from.erasures.Open) {
+	records := slices.Concat(all.Records, from.parts.Erasures.Records)
+	for _, e := range slices.Concat(from.parts.Erasures.Ended, from.parts.Erasures.Open) {
 		if change, problem := from.Change(e.ID); problem == nil && change.Words == eraseWords && change.Key != "" && e.Position != nil {
-			records = append(records, &erasureRecord{ErasedKey: from.erasedKey(e, change.Key), ID: e.ID, Actor: change.Actor, Result: change.Detail})
+			records = append(records, &erasureRecord{ErasedKey: e.erasedKey(from, change.Key), ID: e.ID, Actor: change.Actor, Result: change.Detail})
 		}
 	}
-	t.keepRecords(records)
+	all.keepRecords(records)
 }
 
-// hasKnown reports whether an earlier erasure or deletion shows that the key of an erasure has existed.
-func (s *State) hasKnown(e erasure) bool {
-	hash := s.erasedKey(e, e.Key).Hash
-	return slices.ContainsFunc(s.erasures.Records, func(r *erasureRecord) bool { return r.Hash == hash && !r.Unknown }) ||
+// learn adds the records that only a later state has, each with a new entry in the history.
+func (all *erasures) learn(t *txn, later *State) {
+	records, erased := slices.Clone(all.Records), make(map[string]time.Time)
+	for _, own := range records {
+		erased[own.Hash] = own.Time
+	}
+	for _, known := range later.parts.Erasures.Records {
+		if !known.Time.After(erased[known.Hash]) {
+			continue
+		}
+		record := *known
+		// The rebuilt cluster will have the next generation too, and must not take its own positions for earlier ones.
+		if last := (api.LogPosition{Epoch: api.EpochFloor(t.state.Generation + 1)}); last.Before(record.Position) {
+			record.Position = last
+		}
+		added := t.addChange(api.ChangeKindData, "", api.ChangeDone)
+		record.ID = added.ID
+		*added, records = *record.change(), append(records, &record)
+	}
+	all.keepRecords(records)
+}
+
+// isKeyKnownTo reports whether an earlier erasure or deletion in a state shows that the key has existed.
+func (e *erasure) isKeyKnownTo(s *State) bool {
+	hash := e.erasedKey(s, e.Key).Hash
+	return slices.ContainsFunc(s.parts.Erasures.Records, func(r *erasureRecord) bool { return r.Hash == hash && !r.Unknown }) ||
 		slices.ContainsFunc(s.changes, func(c *Change) bool {
 			isInterrupted := c.Words == eraseWords && c.ID != e.ID && c.Finished == 0
 			return c.Key == e.Key && (isInterrupted || c.Words == "keys delete" && strings.HasPrefix(c.Detail, "deleted"))
@@ -105,14 +127,14 @@ func (s *State) ErasedKeys(slot *api.Slot) []api.ErasedKey {
 			list[i] = erased
 		}
 	}
-	for _, record := range s.erasures.Records {
+	for _, record := range s.parts.Erasures.Records {
 		if slot == nil || record.Slot == *slot {
 			add(record.ErasedKey)
 		}
 	}
-	for _, e := range s.erasures.Open {
+	for _, e := range s.parts.Erasures.Open {
 		if slot == nil || e.Slot == *slot {
-			add(s.erasedKey(e, e.Key))
+			add(e.erasedKey(s, e.Key))
 		}
 	}
 	return list
@@ -121,7 +143,7 @@ func (s *State) ErasedKeys(slot *api.Slot) []api.ErasedKey {
 // History is Changes, followed by the erasures that are older than all changes.
 func (s *State) History(before api.ChangeID, limit int) (list []*Change, more bool) {
 	list, more = s.Changes(before, limit)
-	for _, record := range slices.Backward(s.erasures.Records) {
+	for _, record := range slices.Backward(s.parts.Erasures.Records) {
 		if more || record.ID >= s.OldestChange() || before != 0 && record.ID >= before {
 			continue
 		}

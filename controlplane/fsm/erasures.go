@@ -41,12 +41,51 @@ type erasingNode struct {
 	Problem string `json:",omitempty"`
 }
 
-// erasures are the erasures in progress, and the last api.ErasuresMax that have ended. A command changes only copies.
+// erasures is the part with the erasures in progress, and the last api.ErasuresMax that have ended.
 type erasures struct {
 	Open  []erasure `json:"open,omitempty"`
 	Ended []erasure `json:"ended,omitempty"`
 	// Records are those of the last api.ErasureRecordsMax erasures, in the order of their ids.
 	Records []*erasureRecord `json:"records,omitempty"`
+}
+
+func (*erasures) commands() commandTable {
+	return commandTable{
+		36: spec[BeginErasure](api.KeyOperationsLevel),
+		37: spec[StartErasure](api.KeyOperationsLevel),
+		38: spec[ReportErasures](api.KeyOperationsLevel),
+	}
+}
+
+func (*erasures) check(*State) error { return nil }
+
+// restore keeps the records and the erasures in progress, also those that only the snapshot has.
+func (all *erasures) restore(t *txn, from *State, _ GenerationStart) {
+	if t.before.Cluster != from.Cluster {
+		*all = erasures{}
+	}
+	all.adoptRecords(t, from)
+	for _, e := range from.parts.Erasures.Open {
+		if _, isKnown := all.find(e.ID); !isKnown {
+			all.Open = append(slices.Clip(all.Open), e)
+		}
+	}
+}
+
+func (all *erasures) rebuild(t *txn, lost *State) { all.adoptRecords(t, lost) }
+
+// redact keeps only the records, without their keys.
+func (all *erasures) redact() {
+	records := all.Records
+	*all = erasures{}
+	for _, record := range records {
+		nameless := *record
+		nameless.Key, all.Records = "", append(all.Records, &nameless)
+	}
+}
+
+func (all *erasures) needsArchiving(before *State) bool {
+	return !isShared(before.parts.Erasures.Records, all.Records)
 }
 
 // BeginErasure records an erasure before its key is deleted. So if the member ends after the deletion, the erasure is still listed.
@@ -59,13 +98,14 @@ func (c BeginErasure) apply(t *txn) *api.Problem {
 	if _, err := api.DecodeKey(c.Key); err != nil || c.Key == "" || int(c.Slot) >= t.state.SlotCount() {
 		return api.NewProblem(api.CodeInvalid, "the erasure has no valid key and slot")
 	}
-	if len(t.state.erasures.Open) >= api.ErasuresMax {
+	all := &t.state.parts.Erasures
+	if len(all.Open) >= api.ErasuresMax {
 		return api.NewProblem(api.CodeConflict, "%d erasures wait for nodes; nothing was deleted", api.ErasuresMax).
 			WithNext("start or remove those nodes: stead keys erasures")
 	}
 	change := t.addChange(api.ChangeKindData, "", api.ChangeDone)
 	change.Words, change.Key, change.Detail, change.Finished = eraseWords, c.Key, withoutResult, 0
-	t.state.erasures.Open = append(slices.Clip(t.state.erasures.Open), erasure{ID: change.ID, Key: c.Key, Slot: c.Slot, Since: t.header.Time})
+	all.Open = append(slices.Clip(all.Open), erasure{ID: change.ID, Key: c.Key, Slot: c.Slot, Since: t.header.Time})
 	return nil
 }
 
@@ -81,8 +121,8 @@ type StartErasure struct {
 }
 
 func (c StartErasure) apply(t *txn) *api.Problem {
-	all := &t.state.erasures
-	own, isKnown := t.state.erasure(c.ID)
+	all := &t.state.parts.Erasures
+	own, isKnown := all.find(c.ID)
 	if !isKnown {
 		return api.NewProblem(api.CodeNotFound, "there is no erasure %d", c.ID)
 	}
@@ -112,11 +152,11 @@ func (c StartErasure) apply(t *txn) *api.Problem {
 				e.ask(node.Registration.ID, t.state.Index)
 			}
 		}
-		e.Unknown = t.state.Level >= api.RecoveryLevel && !e.Found && !t.before.hasKnown(*e)
+		e.Unknown = t.state.Level >= api.RecoveryLevel && !e.Found && !e.isKeyKnownTo(t.before)
 		t.editChange(e.ID, func(change *Change) { change.Finished = t.header.Time })
-		t.setErasureResult(*e, erasingResult)
+		all.setResult(t, *e, erasingResult)
 	}
-	t.endErasures()
+	all.endFinished(t)
 	return nil
 }
 
@@ -144,14 +184,14 @@ func (c ReportErasures) apply(t *txn) *api.Problem {
 	if problem := t.state.CheckErasing(c.Node, c.Store); problem != nil {
 		return problem
 	}
-	open := slices.Clone(t.state.erasures.Open)
-	t.state.erasures.Open = open
+	all := &t.state.parts.Erasures
+	all.Open = slices.Clone(all.Open)
 	for _, result := range c.Results {
-		if i := slices.IndexFunc(open, func(e erasure) bool { return e.ID == result.ID }); i >= 0 {
-			open[i].report(&t.state, c.Node, result)
+		if i := slices.IndexFunc(all.Open, func(e erasure) bool { return e.ID == result.ID }); i >= 0 {
+			all.Open[i].report(&t.state, c.Node, result)
 		}
 	}
-	t.endErasures()
+	all.endFinished(t)
 	return nil
 }
 
@@ -183,24 +223,8 @@ func (e *erasure) report(state *State, node api.NodeID, result api.ErasureResult
 	}
 }
 
-// adoptErasures keeps the records and the erasures in progress over a restore, also those that only the restored state has.
-func (t *txn) adoptErasures(from *State) {
-	all := &t.state.erasures
-	if t.before.Cluster != from.Cluster {
-		*all = erasures{}
-	}
-	t.adoptRecords(from)
-	for _, e := range from.erasures.Open {
-		if _, isKnown := t.state.erasure(e.ID); !isKnown {
-			all.Open = append(slices.Clip(all.Open), e)
-		}
-	}
-	t.endErasures()
-}
-
-// endErasures stops waiting for nodes that were removed and for an archive that is off, and ends the erasures that wait for nothing.
-func (t *txn) endErasures() {
-	all := &t.state.erasures
+// endFinished stops waiting for nodes that were removed and for an archive that is off, and ends the erasures that wait for nothing.
+func (all *erasures) endFinished(t *txn) {
 	var open []erasure
 	for _, e := range all.Open {
 		isGone := func(n erasingNode) bool { return t.state.Node(n.Node) == nil }
@@ -221,7 +245,7 @@ func (t *txn) endErasures() {
 		if len(e.Removed) > 0 {
 			result = fmt.Sprintf("not erased on nodes that were removed: %v", e.Removed)
 		}
-		if e.Remains = t.state.remainsOf(e); len(e.Remains) > 0 {
+		if e.Remains = e.remainsIn(&t.state.parts.Archives); len(e.Remains) > 0 {
 			result += "; archives may still have the key"
 		} else if t.state.Archive() != nil {
 			result += "; erased in the archive"
@@ -229,7 +253,7 @@ func (t *txn) endErasures() {
 		if e.Unknown {
 			result = "no such key was known; " + result
 		}
-		t.setErasureResult(e, result)
+		all.setResult(t, e, result)
 		e.Key, e.Pending, e.Cut = "", nil, nil
 		all.Ended = append(slices.Clip(all.Ended[max(0, len(all.Ended)+1-api.ErasuresMax):]), e)
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-func (s *State) erasure(id api.ChangeID) (erasure, bool) {
-	for _, list := range [][]erasure{s.erasures.Open, s.erasures.Ended} {
+func (all *erasures) find(id api.ChangeID) (erasure, bool) {
+	for _, list := range [][]erasure{all.Open, all.Ended} {
 		if i := slices.IndexFunc(list, func(e erasure) bool { return e.ID == id }); i >= 0 {
 			return list[i], true
 		}
@@ -18,26 +18,26 @@ func (s *State) erasure(id api.ChangeID) (erasure, bool) {
 
 // Erasure returns an erasure that is in progress, or one of the last that have ended.
 func (s *State) Erasure(id api.ChangeID) (_ api.Erasure, isKnown bool) {
-	e, isKnown := s.erasure(id)
-	return s.showErasure(e), isKnown
+	e, isKnown := s.parts.Erasures.find(id)
+	return e.show(s), isKnown
 }
 
 // Erasures returns the erasures that are in progress.
 func (s *State) Erasures() api.ErasureList {
 	list := api.ErasureList{Erasures: []api.Erasure{}}
-	for _, e := range s.erasures.Open {
-		list.Erasures = append(list.Erasures, s.showErasure(e))
+	for _, e := range s.parts.Erasures.Open {
+		list.Erasures = append(list.Erasures, e.show(s))
 	}
 	return list
 }
 
-func (s *State) showErasure(e erasure) api.Erasure {
+func (e *erasure) show(s *State) api.Erasure {
 	shown := api.Erasure{
 		ID: e.ID, Key: e.Key, Slot: e.Slot, Since: time.UnixMilli(e.Since).UTC(), Found: e.Found, Pending: []api.ErasureNode{}, Removed: e.Removed,
 		Unknown: e.Unknown,
 	}
 	if shown.AwaitsArchive, shown.Remains = e.AwaitsArchive, e.Remains; e.Key != "" {
-		shown.Remains = s.remainsOf(e)
+		shown.Remains = e.remainsIn(&s.parts.Archives)
 	}
 	for _, pending := range e.Pending {
 		node := s.Node(pending.Node)
@@ -69,7 +69,7 @@ func (s *State) CheckErasing(id api.NodeID, store api.StoreID) *api.Problem {
 // ErasureTasks returns the erasures that a node has yet to confirm.
 func (s *State) ErasureTasks(node api.NodeID) []api.ErasureTask {
 	var tasks []api.ErasureTask
-	for _, e := range s.erasures.Open {
+	for _, e := range s.parts.Erasures.Open {
 		if i, isPending := e.search(node); isPending {
 			round := api.ErasureRound{ID: e.ID, Round: e.Pending[i].Round}
 			tasks = append(tasks, api.ErasureTask{ErasureRound: round, Key: e.Key, Slot: e.Slot, Position: *e.Position})

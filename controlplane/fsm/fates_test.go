@@ -28,19 +28,21 @@ const (
 var fates = map[string]struct{ restore, rebuild fate }{
 	"Cluster": {taken, own}, "Generation": {renewed, renewed}, "Number": {renewed, renewed}, "Index": {renewed, renewed},
 	"Level": {own, own}, "Clock": {renewed, renewed}, "Settings": {taken, taken}, "kind": {taken, taken},
-	"Members": {own, own}, "RequestedMembers": {own, own}, "deliveries": {own, own}, "results": {own, own}, "rebuild": {own, own},
+	"Members": {own, own}, "RequestedMembers": {own, own}, "deliveries": {own, own}, "results": {own, own},
 	"nodes": {renewed, renewed}, "byID": {taken, renewed}, "removed": {taken, renewed}, "slots": {renewed, renewed}, "want": {taken, renewed},
 	"changes": {merged, merged}, "lastID": {merged, merged}, "lastDropped": {renewed, renewed}, "pending": {renewed, renewed}, // TestRebuild
 	"versions": {renewed, renewed}, "history": {renewed, renewed}, "recovering": {renewed, renewed}, "awaited": {renewed, renewed},
 	"slotsIndex": {renewed, renewed}, "tableIndex": {renewed, renewed}, "planIndex": {renewed, renewed},
-	"hasKeyRecords": {taken, taken}, "keys": {renewed, renewed}, // suspects are found again
+	"keys": {renewed, renewed}, // suspects are found again
 
-	"limits": {container, container}, "limits.Default": {taken, taken}, "limits.Keys": {taken, taken},
-	"placement": {container, container}, "placement.Pins": {taken, taken}, "placement.Homes": {taken, renewed},
-	"jobs": {container, container}, "jobs.Jobs": {own, own}, "jobs.Newest": {merged, merged}, // checkInherited
-	"erasures": {container, container}, "erasures.Records": {taken, taken}, "erasures.Open": {merged, own}, "erasures.Ended": {renewed, own},
-	"archives": {container, container}, "archives.Current": {renewed, renewed}, "archives.Former": {merged, merged}, // checkInherited
-	"archives.Backup": {taken, taken},
+	"parts": {container, container}, "parts.HasKeyRecords": {taken, taken}, "parts.Rebuild": {own, own},
+	"parts.Limits": {container, container}, "parts.Limits.Default": {taken, taken}, "parts.Limits.Keys": {taken, taken},
+	"parts.Placement": {container, container}, "parts.Placement.Pins": {taken, taken}, "parts.Placement.Homes": {taken, renewed},
+	"parts.Jobs": {container, container}, "parts.Jobs.Jobs": {own, own}, "parts.Jobs.Newest": {merged, merged}, // checkInherited
+	"parts.Erasures": {container, container}, "parts.Erasures.Records": {taken, taken},
+	"parts.Erasures.Open": {merged, own}, "parts.Erasures.Ended": {renewed, own},
+	"parts.Archives": {container, container}, "parts.Archives.Current": {renewed, renewed}, "parts.Archives.Former": {merged, merged}, // checkInherited
+	"parts.Archives.Backup": {taken, taken},
 }
 
 // fieldsOf returns the fields of a state as text, by their names in fates.
@@ -56,9 +58,9 @@ func fieldsOf(s *State) map[string]string {
 		}
 	}
 	add("", reflect.ValueOf(*s))
-	fields["erasures.Records"] = ""
-	for _, record := range s.erasures.Records {
-		fields["erasures.Records"] += fmt.Sprint(record.ID, record.Hash, record.Position, record.Result)
+	fields["parts.Erasures.Records"] = ""
+	for _, record := range s.parts.Erasures.Records {
+		fields["parts.Erasures.Records"] += fmt.Sprint(record.ID, record.Hash, record.Position, record.Result)
 	}
 	return fields
 }
@@ -86,7 +88,7 @@ func usedCluster(t *testing.T) *history {
 	revised(func() { h.erase("gone", true) })
 	revised(func() {
 		pinning := newTxn(h.state, h.state.Index+1, Header{})
-		if problem := pinning.pin(api.Pin{Key: "large", Node: "n1"}); problem != nil {
+		if problem := pinning.state.parts.Placement.pin(pinning, api.Pin{Key: "large", Node: "n1"}); problem != nil {
 			t.Fatal(problem)
 		}
 		pinning.commit()
@@ -131,8 +133,8 @@ func checkInherited(t *testing.T, how string, s *State) {
 	for _, archive := range s.FormerArchives() {
 		former = append(former, archive.ID)
 	}
-	if !slices.Equal(former, []string{firstArchive, secondArchive}) || s.jobs.Newest < 1+lostJobsMax {
-		t.Errorf("%s: the former archives are %v, and the last job is %d", how, former, s.jobs.Newest)
+	if !slices.Equal(former, []string{firstArchive, secondArchive}) || s.parts.Jobs.Newest < 1+lostJobsMax {
+		t.Errorf("%s: the former archives are %v, and the last job is %d", how, former, s.parts.Jobs.Newest)
 	}
 }
 
@@ -189,7 +191,7 @@ func TestKnowledgeOfALaterArchive(t *testing.T) {
 	site := newSite(t)
 	site.must(rebuildFrom(t, earlier.WithKnowledgeOf(h.state.ForArchive()).WithKnowledgeOf(h.state.ForArchive())))
 	erased := site.state.ErasedKeys(nil)
-	if len(site.state.erasures.Records) != 2 || erased[1].Position.Epoch != api.EpochFloor(site.state.Generation) || len(site.state.FormerArchives()) != 3 {
+	if len(site.state.parts.Erasures.Records) != 2 || erased[1].Position.Epoch != api.EpochFloor(site.state.Generation) || len(site.state.FormerArchives()) != 3 {
 		t.Errorf("erased: %+v; former: %+v", erased, site.state.FormerArchives())
 	}
 }
@@ -198,10 +200,10 @@ func TestRaisingTheLevelRecordsErasures(t *testing.T) {
 	h := threeNodes(t, 2)
 	h.state.Level = api.ArchiveLevel
 	h.erase("acme", true)
-	if len(h.state.erasures.Records) > 0 {
+	if len(h.state.parts.Erasures.Records) > 0 {
 		t.Fatal("members of level 11 would have another state")
 	}
-	if h.must(Level{Level: api.RecoveryLevel}); len(h.state.erasures.Records) != 1 {
-		t.Errorf("the records: %v", h.state.erasures.Records)
+	if h.must(Level{Level: api.RecoveryLevel}); len(h.state.parts.Erasures.Records) != 1 {
+		t.Errorf("the records: %v", h.state.parts.Erasures.Records)
 	}
 }

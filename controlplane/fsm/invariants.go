@@ -21,15 +21,20 @@ import (
 //  7. Recovery: a slot that recovers awaits a node that has yet to report or is not registered. Epochs are those of the
 //     generation. In managed clusters a slot awaits allNodes while any registered node has yet to report, else a node in
 //     its claim that is not registered. Only slots that recover have a claim.
+//  8. Parts: each checks its own.
 func (s *State) Check() error {
 	if s.Cluster == "" {
 		return nil
 	}
 	for _, check := range []func() error{
 		s.checkNodes, s.checkSlots, s.checkWants, s.checkChanges, s.checkProgress, s.checkVersions, s.checkMembers, s.checkRecovery,
-		s.checkPlacement,
 	} {
 		if err := check(); err != nil {
+			return err
+		}
+	}
+	for p := range s.parts.all() {
+		if err := p.check(s); err != nil {
 			return err
 		}
 	}

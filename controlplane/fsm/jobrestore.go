@@ -21,11 +21,11 @@ func (j *Job) restore(s *State, asked api.JobRestore) *api.Problem {
 	if s.Archive() == nil {
 		return api.NewProblem(api.CodeUnsupported, "the cluster has no archive").WithNext("stead archive enable URL")
 	}
-	if problem := s.checkNoRestore(); problem != nil {
+	if problem := s.parts.Jobs.checkNoRestore(); problem != nil {
 		return problem
 	}
 	work := api.JobRestore{RestoreMoment: asked.RestoreMoment}
-	for _, other := range slices.Backward(s.jobs.Jobs) {
+	for _, other := range slices.Backward(s.parts.Jobs.Jobs) {
 		if work.Undo && other.Restore != nil && other.Listed > 0 {
 			work.Undo, work.Before = false, other.ID.RequestID()
 		}
@@ -47,8 +47,8 @@ func (j *Job) restore(s *State, asked api.JobRestore) *api.Problem {
 }
 
 // checkNoRestore refuses a second job that restores: both would write the same keys.
-func (s *State) checkNoRestore() *api.Problem {
-	for _, other := range s.jobs.Jobs {
+func (l *jobList) checkNoRestore() *api.Problem {
+	for _, other := range l.Jobs {
 		if other.Restore != nil && (other.Active || !other.Status.HasEnded()) {
 			return api.NewProblem(api.CodeConflict, "job %d restores keys, and has not ended", other.ID).
 				WithNext("stead jobs wait %[1]d, or stead jobs cancel %[1]d", other.ID)

@@ -8,6 +8,9 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
+// lostJobsMax is how many jobs a lost cluster may have begun after its snapshot. Its archive has their writes under their numbers.
+const lostJobsMax = 100_000
+
 // Job is what the members know of a job. Which keys it has run, and their responses, only the nodes know: so erasing a key needs no change here.
 type Job struct {
 	api.Job
@@ -28,28 +31,57 @@ type Job struct {
 	IsSelected bool `json:"selected,omitempty"`
 }
 
-// jobList has the jobs that the cluster remembers. A command changes only a copy.
+// jobList is the part with the jobs that the cluster remembers.
 type jobList struct {
 	Newest api.JobID `json:"newest"`
 	Jobs   []Job     `json:"jobs"` // the oldest first
 }
 
+func (*jobList) commands() commandTable {
+	return commandTable{
+		39: spec[CreateJob](api.KeyOperationsLevel),
+		40: spec[ChangeJob](api.KeyOperationsLevel),
+		41: spec[JobProgress](api.KeyOperationsLevel),
+	}
+}
+
+func (*jobList) check(*State) error { return nil }
+
+// restore keeps the cluster's own jobs. If the members that knew the last ones are gone, it skips their numbers.
+func (l *jobList) restore(t *txn, from *State, start GenerationStart) {
+	if t.before.Cluster != from.Cluster || start.Members != nil {
+		l.rebuild(t, from)
+	}
+}
+
+// rebuild makes sure that no new job gets the number of one that the lost cluster has run.
+func (l *jobList) rebuild(t *txn, lost *State) {
+	if t.state.Level >= api.RecoveryLevel {
+		newest := max(l.Newest, lost.parts.Jobs.Newest)
+		l.Newest = (newest + 2*lostJobsMax - 1) / lostJobsMax * lostJobsMax
+	}
+}
+
+func (l *jobList) redact() { l.Jobs = nil }
+
+func (l *jobList) needsArchiving(before *State) bool { return l.Newest != before.parts.Jobs.Newest }
+
 // Jobs returns the jobs that the cluster remembers, the oldest first. The caller must not change them.
-func (s *State) Jobs() []Job { return s.jobs.Jobs }
+func (s *State) Jobs() []Job { return s.parts.Jobs.Jobs }
 
 // Job returns a job.
 func (s *State) Job(id api.JobID) (Job, *api.Problem) {
-	i := slices.IndexFunc(s.jobs.Jobs, func(job Job) bool { return job.ID == id })
+	i := slices.IndexFunc(s.parts.Jobs.Jobs, func(job Job) bool { return job.ID == id })
 	if i < 0 {
 		return Job{}, api.NewProblem(api.CodeJobUnknown, "there is no job %d; the cluster remembers the last %d", id, api.JobsKeptMax).WithNext("list them: stead jobs")
 	}
-	return s.jobs.Jobs[i], nil
+	return s.parts.Jobs.Jobs[i], nil
 }
 
-func (t *txn) putJob(job Job) {
-	jobs := slices.Clone(t.state.jobs.Jobs)
+func (l *jobList) put(job Job) {
+	jobs := slices.Clone(l.Jobs)
 	jobs[slices.IndexFunc(jobs, func(other Job) bool { return other.ID == job.ID })] = job
-	t.state.jobs.Jobs = jobs
+	l.Jobs = jobs
 }
 
 // recordJob adds an entry to the history. Readers see it, so it has neither the job's request nor a key.
@@ -63,9 +95,9 @@ func (t *txn) recordJob(verb string, job Job) {
 	}
 }
 
-func (s *State) checkRoomForJob() *api.Problem {
+func (l *jobList) checkRoom() *api.Problem {
 	unfinished := 0
-	for _, job := range s.jobs.Jobs {
+	for _, job := range l.Jobs {
 		unfinished += countIf(!job.Status.HasEnded())
 	}
 	if unfinished >= api.JobsUnfinishedMax {
@@ -84,12 +116,12 @@ func (c CreateJob) apply(t *txn) *api.Problem {
 	if !t.state.HandsOver() {
 		return api.NewProblem(api.CodeUnsupported, "jobs need a cluster whose slots move with their state, not state %s", t.state.Settings.State)
 	}
-	for _, problem := range []*api.Problem{c.Validate(), t.state.checkRoomForJob(), AllowKeyRecords{}.apply(t)} {
+	list := &t.state.parts.Jobs
+	for _, problem := range []*api.Problem{c.Validate(), list.checkRoom(), AllowKeyRecords{}.apply(t)} {
 		if problem != nil {
 			return problem
 		}
 	}
-	list := &t.state.jobs
 	list.Newest++
 	job := Job{Token: c.Token, Job: api.Job{
 		ID: list.Newest, Status: api.JobRunning, Active: true, Request: &c.Request, Prefix: c.Prefix, Listed: c.Listed, First: c.First,
@@ -165,6 +197,6 @@ func (c JobProgress) apply(t *txn) *api.Problem {
 		job.Active, job.Status, job.Ended = false, c.Status, t.state.Time()
 		t.recordJob("end", job)
 	}
-	t.putJob(job)
+	t.state.parts.Jobs.put(job)
 	return nil
 }

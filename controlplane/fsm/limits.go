@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// keyLimits are the limits and suspensions that operators have set. They end only by a command, which changes a copy. They share their
+// keyLimits is the part with the limits and suspensions that operators have set. They end only by a command. They share their
 // revision with keyRecords.
 type keyLimits struct {
 	Default api.Limits   `json:"default,omitzero"`
@@ -23,6 +23,31 @@ type limitedKey struct {
 	Suspended int64      `json:"suspended,omitempty"` // since when, in milliseconds; 0: it is not
 	Reason    string     `json:"reason,omitempty"`
 }
+
+func (*keyLimits) commands() commandTable {
+	return commandTable{
+		34: spec[ChangeLimits](api.KeyOperationsLevel),
+		35: spec[SuspendKey](api.KeyOperationsLevel),
+	}
+}
+
+func (*keyLimits) check(*State) error { return nil }
+
+func (l *keyLimits) restore(t *txn, from *State, _ GenerationStart) { l.rebuild(t, from) }
+
+// rebuild takes the limits of the snapshot. It changes nothing if neither state has any, as before api.KeyOperationsLevel.
+func (l *keyLimits) rebuild(t *txn, lost *State) {
+	if theirs := lost.parts.Limits; l.Default != theirs.Default || !slices.Equal(l.Keys, theirs.Keys) {
+		*l = theirs
+		t.editKeys()
+	}
+}
+
+// redact keeps all limits: nodes know them anyway.
+func (*keyLimits) redact() {}
+
+// needsArchiving has nothing to add: each change raises the revision of keyRecords, which reviseArchive compares.
+func (*keyLimits) needsArchiving(*State) bool { return false }
 
 func (l *keyLimits) find(key string) (int, bool) {
 	return slices.BinarySearchFunc(l.Keys, key, func(k limitedKey, key string) int { return strings.Compare(k.Key, key) })
@@ -62,30 +87,22 @@ func (l *keyLimits) put(record limitedKey) *api.Problem {
 
 // LimitsOf returns the limits of a key.
 func (s *State) LimitsOf(key []byte) api.KeyLimits {
-	record := s.limits.of(api.EncodeKey(key))
-	return api.KeyLimits{Key: record.Key, Own: record.Limits, Effective: record.Limits.Or(s.limits.Default)}
+	record := s.parts.Limits.of(api.EncodeKey(key))
+	return api.KeyLimits{Key: record.Key, Own: record.Limits, Effective: record.Limits.Or(s.parts.Limits.Default)}
 }
 
 // DefaultLimits returns the limits of the keys that have none of their own.
-func (s *State) DefaultLimits() api.Limits { return s.limits.Default }
+func (s *State) DefaultLimits() api.Limits { return s.parts.Limits.Default }
 
 // Limits returns the default and each key's own limits, without the effective ones.
 func (s *State) Limits() api.LimitList {
-	list := api.LimitList{Default: s.limits.Default, Keys: []api.KeyLimits{}}
-	for _, k := range s.limits.Keys {
+	list := api.LimitList{Default: s.parts.Limits.Default, Keys: []api.KeyLimits{}}
+	for _, k := range s.parts.Limits.Keys {
 		if k.Limits != (api.Limits{}) {
 			list.Keys = append(list.Keys, api.KeyLimits{Key: k.Key, Own: k.Limits})
 		}
 	}
 	return list
-}
-
-// takeLimits replaces the limits by those of a snapshot. It changes nothing if neither has any, as before api.KeyOperationsLevel.
-func (t *txn) takeLimits(from *State) {
-	if own := &t.state.limits; own.Default != from.limits.Default || !slices.Equal(own.Keys, from.limits.Keys) {
-		*own = from.limits
-		t.editKeys()
-	}
 }
 
 // ChangeLimits changes the limits of a key, or the default.
@@ -104,7 +121,7 @@ func (c ChangeLimits) apply(t *txn) *api.Problem {
 	if problem := c.Validate(); problem != nil {
 		return problem
 	}
-	limits, record := &t.state.limits, t.state.limits.of(c.Key)
+	limits, record := &t.state.parts.Limits, t.state.parts.Limits.of(c.Key)
 	before, after, words := record.Limits, c.Apply(record.Limits), "limit a key"
 	if c.Default {
 		before, after, words = limits.Default, c.Apply(limits.Default).Or(api.Limits{}), "limit all keys"
@@ -132,13 +149,13 @@ func (c SuspendKey) apply(t *txn) *api.Problem {
 	if problem := c.Validate(); problem != nil {
 		return problem
 	}
-	before := t.state.limits.of(c.Key)
+	before := t.state.parts.Limits.of(c.Key)
 	record := before
 	record.Suspended, record.Reason = cmp.Or(record.Suspended, max(t.state.Clock, 1)), cmp.Or(c.Reason, record.Reason)
 	if record == before {
 		return nil
 	}
-	if problem := t.state.limits.put(record); problem != nil {
+	if problem := t.state.parts.Limits.put(record); problem != nil {
 		return problem
 	}
 	t.editKeys()

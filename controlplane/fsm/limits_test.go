@@ -82,12 +82,12 @@ func TestLimitsInSnapshots(t *testing.T) {
 	}
 	restored := twoNodes(t)
 	restored.restoreState(decoded)
-	if got, want := fmt.Sprint(restored.state.limits), fmt.Sprint(h.state.limits); got != want || restored.state.RestrictionsRevision() == 0 {
+	if got, want := fmt.Sprint(restored.state.parts.Limits), fmt.Sprint(h.state.parts.Limits); got != want || restored.state.RestrictionsRevision() == 0 {
 		t.Errorf("after a restore: got %s, want %s", got, want)
 	}
 	rebuilt := &txn{state: *twoNodes(t).state}
-	rebuilt.takeLimits(decoded)
-	if got, want := fmt.Sprint(rebuilt.state.limits), fmt.Sprint(h.state.limits); got != want || rebuilt.state.RestrictionsRevision() == 0 {
+	rebuilt.state.parts.Limits.rebuild(rebuilt, decoded)
+	if got, want := fmt.Sprint(rebuilt.state.parts.Limits), fmt.Sprint(h.state.parts.Limits); got != want || rebuilt.state.RestrictionsRevision() == 0 {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

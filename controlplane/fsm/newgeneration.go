@@ -47,19 +47,13 @@ func (g GenerationStart) apply(t *txn, from *State) {
 	next.Generation = max(was.Generation, from.Generation) + 1
 	next.Number = max(was.Number, from.Number) + 1
 	next.versions, next.history = sharedList[*versionRecord]{}, 0
-	next.want, next.removed, next.placement = from.want, from.removed, from.placement
+	next.want, next.removed = from.want, from.removed
 	next.slotsIndex, next.planIndex = next.Index, next.Index
-	next.hasKeyRecords = was.hasKeyRecords || from.hasKeyRecords
-	t.takeLimits(from)
 	next.adoptNodes(from)
 	next.adoptSlots(from, was)
 	next.adoptHistory(from, was)
 	t.ownChanges = true
-	t.continueArchive(from)
-	t.adoptErasures(from)
-	if was.Cluster != from.Cluster || g.Members != nil { // the members that knew the last jobs are gone
-		t.skipJobs(from)
-	}
+	t.adoptParts(func(p part) { p.restore(t, from, g) })
 	change := t.addChange(g.Kind, "", api.ChangePending)
 	change.Lossy = true
 	change.Detail = fmt.Sprintf("%s; %d slots wait for reports", g.Detail, next.recovering)

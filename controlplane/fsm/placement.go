@@ -12,10 +12,36 @@ import (
 // ChangeKindBalance is the kind of a change that places slots by their load.
 const ChangeKindBalance = "balance"
 
-// placement has the exceptions to the even distribution of slots. A command changes a copy.
+// placement is the part with the exceptions to the even distribution of slots.
 type placement struct {
 	Homes Homes `json:"homes,omitempty"`
 	Pins  []Pin `json:"pins,omitempty"` // sorted by key
+}
+
+// commands returns none: homes and pins change together with the wanted replicas, in Want, ApplyPlan and Cancel.
+func (*placement) commands() commandTable { return nil }
+
+func (p *placement) check(s *State) error {
+	for i, pin := range p.Pins {
+		if int(pin.Slot) >= s.SlotCount() || i > 0 && p.Pins[i-1].Key >= pin.Key {
+			return api.NewProblem(api.CodeInvalid, "the pin of slot %d is out of order, or the slot does not exist", pin.Slot)
+		}
+	}
+	if problem := p.checkHomes(s); problem != nil {
+		return problem
+	}
+	return nil
+}
+
+func (p *placement) restore(_ *txn, from *State, _ GenerationStart) { *p = from.parts.Placement }
+
+// rebuild takes the pins, because new nodes may have the old names. Homes have the indexes of nodes that are gone.
+func (p *placement) rebuild(_ *txn, lost *State) { *p = placement{Pins: lost.parts.Placement.Pins} }
+
+func (*placement) redact() {}
+
+func (p *placement) needsArchiving(before *State) bool {
+	return !isShared(before.parts.Placement.Pins, p.Pins)
 }
 
 // Homes has a row for each slot that was balanced, moved or pinned: the replicas that it would have if only the number of slots
@@ -31,7 +57,7 @@ func (h Homes) Add(slot ring.Slot, row []ring.NodeIndex) Homes {
 // Homes yields the slots that are exceptions, with their homes.
 func (s *State) Homes() iter.Seq2[ring.Slot, []ring.NodeIndex] {
 	return func(yield func(ring.Slot, []ring.NodeIndex) bool) {
-		numbers, _ := unpackWant(s.placement.Homes, len(s.placement.Homes)/2) // checkHomes has accepted them
+		numbers, _ := unpackWant(s.parts.Placement.Homes, len(s.parts.Placement.Homes)/2) // checkHomes has accepted them
 		for entry := range slices.Chunk(numbers, 1+s.Settings.Replicas) {
 			if !yield(ring.Slot(entry[0]), entry[1:]) {
 				return
@@ -41,40 +67,27 @@ func (s *State) Homes() iter.Seq2[ring.Slot, []ring.NodeIndex] {
 }
 
 // HasHomes reports whether any slot is an exception.
-func (s *State) HasHomes() bool { return len(s.placement.Homes) > 0 }
+func (s *State) HasHomes() bool { return len(s.parts.Placement.Homes) > 0 }
 
 // setHomes replaces the homes, unless it gets nil.
-func (t *txn) setHomes(homes *Homes) *api.Problem {
+func (p *placement) setHomes(t *txn, homes *Homes) *api.Problem {
 	if homes == nil {
 		return nil
 	}
-	if t.state.placement.Homes, t.state.planIndex = *homes, t.state.Index; len(*homes) == 0 {
-		t.state.placement.Homes = nil // as in a snapshot
+	if p.Homes, t.state.planIndex = *homes, t.state.Index; len(*homes) == 0 {
+		p.Homes = nil // as in a snapshot
 	}
-	return t.state.checkHomes()
+	return p.checkHomes(&t.state)
 }
 
-func (s *State) checkHomes() *api.Problem {
-	if len(s.placement.Homes)%(2+2*s.Settings.Replicas) != 0 || s.HasHomes() && !s.HandsOver() {
+func (p *placement) checkHomes(s *State) *api.Problem {
+	if len(p.Homes)%(2+2*s.Settings.Replicas) != 0 || s.HasHomes() && !s.HandsOver() {
 		return api.NewProblem(api.CodeInvalid, "the homes of slots do not fit the settings").InField("homes")
 	}
 	for slot := range s.Homes() {
 		if int(slot) >= s.SlotCount() {
 			return api.NewProblem(api.CodeInvalid, "slot %d has a home, and does not exist", slot).InField("homes")
 		}
-	}
-	return nil
-}
-
-// checkPlacement is a part of Check.
-func (s *State) checkPlacement() error {
-	for i, pin := range s.placement.Pins {
-		if int(pin.Slot) >= s.SlotCount() || i > 0 && s.placement.Pins[i-1].Key >= pin.Key {
-			return api.NewProblem(api.CodeInvalid, "the pin of slot %d is out of order, or the slot does not exist", pin.Slot)
-		}
-	}
-	if problem := s.checkHomes(); problem != nil {
-		return problem
 	}
 	return nil
 }
@@ -87,11 +100,11 @@ type Pin struct {
 }
 
 // Pins returns the pins, sorted by key. The caller does not change them.
-func (s *State) Pins() []Pin { return s.placement.Pins }
+func (s *State) Pins() []Pin { return s.parts.Placement.Pins }
 
 // IsPinned reports whether a key is.
 func (s *State) IsPinned(key []byte) bool {
-	_, found := s.placement.find(api.EncodeKey(key))
+	_, found := s.parts.Placement.find(api.EncodeKey(key))
 	return found
 }
 
@@ -100,20 +113,20 @@ func (p *placement) find(key string) (int, bool) {
 }
 
 // removePins removes the pins that match, and returns their number.
-func (t *txn) removePins(matches func(Pin) bool) int {
-	before := t.state.placement.Pins
+func (p *placement) removePins(t *txn, matches func(Pin) bool) int {
+	before := p.Pins
 	if !slices.ContainsFunc(before, matches) {
 		return 0
 	}
 	pins := slices.DeleteFunc(slices.Clone(before), matches)
-	if t.state.placement.Pins, t.state.planIndex = pins, t.state.Index; len(pins) == 0 {
-		t.state.placement.Pins = nil // as in a snapshot
+	if p.Pins, t.state.planIndex = pins, t.state.Index; len(pins) == 0 {
+		p.Pins = nil // as in a snapshot
 	}
 	return len(before) - len(pins)
 }
 
 // pin adds or replaces a pin, on behalf of the next change. Its key is in the form of api.EncodeKey.
-func (t *txn) pin(asked api.Pin) *api.Problem {
+func (p *placement) pin(t *txn, asked api.Pin) *api.Problem {
 	if problem := t.state.CheckTarget(asked.Node); problem != nil {
 		return problem
 	}
@@ -123,13 +136,13 @@ func (t *txn) pin(asked api.Pin) *api.Problem {
 		return api.NewProblem(api.CodeBadKey, "cannot find the slot of key %s", api.Truncate(asked.Key))
 	}
 	added := Pin{Pin: asked, Slot: ring.Bits(t.state.Settings.SlotBits).SlotOf(hasher.Hash(key)), Change: t.state.lastID + 1}
-	for _, other := range t.state.placement.Pins {
+	for _, other := range p.Pins {
 		if other.Slot == added.Slot && other.Node != added.Node && other.Key != added.Key {
 			return api.NewProblem(api.CodeConflict, "key %s is in the same slot, %d, and is pinned to %s", other.Key, other.Slot, other.Node).
 				WithNext("a slot cannot be split: unpin that key, or pin both to one node")
 		}
 	}
-	next := t.state.placement
+	next := *p
 	if at, found := next.find(asked.Key); found {
 		next.Pins = slices.Replace(slices.Clone(next.Pins), at, at+1, added)
 	} else {
@@ -143,12 +156,12 @@ func (t *txn) pin(asked api.Pin) *api.Problem {
 	if asked.Alone && !slices.ContainsFunc(t.state.Nodes(), isShared) {
 		return api.NewProblem(api.CodeNoNodes, "no node would be left for the other keys").WithNext("add a node")
 	}
-	t.state.placement, t.state.planIndex = next, t.state.Index
+	*p, t.state.planIndex = next, t.state.Index
 	return nil
 }
 
 // KeptNodes returns the nodes that are kept for pinned keys.
-func (s *State) KeptNodes() map[api.NodeID]bool { return s.placement.kept() }
+func (s *State) KeptNodes() map[api.NodeID]bool { return s.parts.Placement.kept() }
 
 func (p *placement) kept() map[api.NodeID]bool {
 	kept := make(map[api.NodeID]bool)

@@ -31,21 +31,18 @@ func (c Rebuild) apply(t *txn) *api.Problem {
 	next.Clock = max(next.Clock, from.Clock)
 	t.header.Time = next.Clock
 	next.Settings = from.Settings
+	if next.Level >= api.RecoveryLevel {
+		next.kind = from.kind
+	}
 	next.Generation = max(next.Generation, from.Generation) + 1
 	next.Number = max(next.Number, from.Number) + 1
 	next.versions, next.history = sharedList[*versionRecord]{}, 0
 	next.nodes, next.byID, next.removed, next.awaited, next.recovering = nil, nil, nil, 0, 0
 	next.slotsIndex, next.planIndex = next.Index, next.Index
 	next.clearSlots()
-	next.placement = placement{Pins: from.placement.Pins} // new nodes may have the old names
-	next.hasKeyRecords = next.hasKeyRecords || from.hasKeyRecords
-	t.takeLimits(from)
-	t.retireArchive(next.Archive(), false)
-	next.archives.Current = nil
-	t.inherit(from)
 	next.continueHistory(from)
 	t.ownChanges = true
-	t.endErasures()
+	t.adoptParts(func(p part) { p.rebuild(t, from) })
 	change := t.addChange("rebuild", "", api.ChangeDone)
 	change.Lossy = true
 	change.Detail = fmt.Sprintf("from a snapshot of cluster %s, %s", from.Cluster, from.Time().Format(time.RFC3339))

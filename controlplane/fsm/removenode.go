@@ -104,7 +104,7 @@ func (t *txn) removeNode(known *Node) {
 	i, _ := t.state.searchID(known.Registration.ID)
 	t.state.byID = slices.Delete(slices.Clone(t.state.byID), i, i+1)
 	t.setNode(known.Index, nil)
-	t.endErasures()
+	t.state.parts.Erasures.endFinished(t)
 }
 
 // removeFromISRs removes a node from all in-sync sets, and no longer waits for its report. It returns how many slots no

@@ -79,10 +79,10 @@ func (s *State) RestrictionsRevision() uint64 { return s.keys.Revision }
 
 // Restrictions returns the keys that are suspended or suspects at a time.
 func (s *State) Restrictions(now time.Time) api.Restrictions {
-	list := api.Restrictions{Keys: []api.Restriction{}, Revision: s.keys.Revision, Time: now.UTC(), Rebuild: s.rebuild}
+	list := api.Restrictions{Keys: []api.Restriction{}, Revision: s.keys.Revision, Time: now.UTC(), Rebuild: s.parts.Rebuild.ArchiveRebuild}
 	for _, status := range []api.KeyStatus{api.KeySuspended, api.KeySuspect} {
 		for _, r := range s.keys.Records {
-			if r.is(status, max(now.UnixMilli(), s.Clock)) && s.limits.of(r.Key).Suspended == 0 {
+			if r.is(status, max(now.UnixMilli(), s.Clock)) && s.parts.Limits.of(r.Key).Suspended == 0 {
 				list.Keys = append(list.Keys, api.Restriction{
 					Key: r.Key, Status: r.Status, Since: time.UnixMilli(r.Since).UTC(), Until: time.UnixMilli(r.Until).UTC(),
 					Offences: r.Offences, Node: r.Node, Reason: r.Reason,
@@ -90,7 +90,7 @@ func (s *State) Restrictions(now time.Time) api.Restrictions {
 			}
 		}
 		if status == api.KeySuspended {
-			list.Keys = s.limits.appendSuspended(list.Keys)
+			list.Keys = s.parts.Limits.appendSuspended(list.Keys)
 		}
 	}
 	return list
@@ -105,7 +105,7 @@ func (c ResumeKeys) apply(t *txn) *api.Problem {
 	if problem := c.Validate(); problem != nil {
 		return problem
 	}
-	now, resumed := t.state.Clock, t.state.limits.resume(c.KeyResume)
+	now, resumed := t.state.Clock, t.state.parts.Limits.resume(c.KeyResume)
 	keys := t.editKeys()
 	for i, record := range keys.Records {
 		if now < record.Until && (c.All || record.Key == c.Key) {

@@ -29,7 +29,7 @@ func (t *txn) setReplicas(replicas int) *api.Problem {
 		arrived := countIf(slot.isAsWanted(wanted)) - countIf(slot.isAsWanted(row))
 		t.countMoves(slot.WantedBy, tally{done: arrived, overtaken: arrived}) // the plan takes over all slots
 	}
-	t.state.want, t.ownNames, t.state.placement.Homes = resized, true, nil
+	t.state.want, t.ownNames, t.state.parts.Placement.Homes = resized, true, nil
 	for chunk := range t.ownWantChunks {
 		t.ownWantChunks[chunk] = true
 	}

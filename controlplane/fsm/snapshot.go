@@ -29,39 +29,33 @@ const (
 var ErrSnapshot = errors.New("not a complete stead-snapshot/1")
 
 type snapshotDocument struct {
-	Cluster          api.ClusterID       `json:"cluster"`
-	Generation       uint64              `json:"generation"`
-	Number           uint64              `json:"number"`
-	Index            uint64              `json:"index"`
-	Level            int                 `json:"level"`
-	Clock            int64               `json:"clock"`
-	Settings         api.Settings        `json:"settings"`
-	Members          []Member            `json:"members"`
-	RequestedMembers []RequestedMember   `json:"enlisted,omitempty"`
-	NodeSpan         int                 `json:"node_span"` // number of node indexes, free ones included
-	Nodes            []*Node             `json:"nodes"`
-	Slots            []Slot              `json:"slots"`
-	Chunks           []string            `json:"chunks"` // of all want tables; equal chunks are stored once
-	Want             wantDocument        `json:"want"`
-	LastChange       api.ChangeID        `json:"last_change"`
-	Pending          []api.ChangeID      `json:"pending"`
-	Changes          []changeDocument    `json:"changes"`
-	Versions         []versionDocument   `json:"versions"`
-	Results          []*keyedResult      `json:"results,omitempty"`
-	Forgotten        uint64              `json:"forgotten,omitempty"`
-	Deliveries       []Delivery          `json:"deliveries,omitempty"`
-	Removed          []Removed           `json:"removed,omitempty"`
-	Kind             api.Kind            `json:"kind,omitempty"`
-	SlotsIndex       uint64              `json:"slots_index,omitempty"`
-	PlanIndex        uint64              `json:"plan_index,omitempty"`
-	Keys             keyRecords          `json:"keys,omitzero"`
-	Limits           keyLimits           `json:"limits,omitzero"`
-	HasKeyRecords    bool                `json:"has_key_records,omitempty"`
-	Erasures         erasures            `json:"erasures,omitzero"`
-	Rebuild          *api.ArchiveRebuild `json:"rebuild,omitempty"`
-	Jobs             jobList             `json:"jobs,omitzero"`
-	Archives         archives            `json:"archives,omitzero"`
-	Placement        placement           `json:"placement,omitzero"`
+	Cluster          api.ClusterID     `json:"cluster"`
+	Generation       uint64            `json:"generation"`
+	Number           uint64            `json:"number"`
+	Index            uint64            `json:"index"`
+	Level            int               `json:"level"`
+	Clock            int64             `json:"clock"`
+	Settings         api.Settings      `json:"settings"`
+	Members          []Member          `json:"members"`
+	RequestedMembers []RequestedMember `json:"enlisted,omitempty"`
+	NodeSpan         int               `json:"node_span"` // number of node indexes, free ones included
+	Nodes            []*Node           `json:"nodes"`
+	Slots            []Slot            `json:"slots"`
+	Chunks           []string          `json:"chunks"` // of all want tables; equal chunks are stored once
+	Want             wantDocument      `json:"want"`
+	LastChange       api.ChangeID      `json:"last_change"`
+	Pending          []api.ChangeID    `json:"pending"`
+	Changes          []changeDocument  `json:"changes"`
+	Versions         []versionDocument `json:"versions"`
+	Results          []*keyedResult    `json:"results,omitempty"`
+	Forgotten        uint64            `json:"forgotten,omitempty"`
+	Deliveries       []Delivery        `json:"deliveries,omitempty"`
+	Removed          []Removed         `json:"removed,omitempty"`
+	Kind             api.Kind          `json:"kind,omitempty"`
+	SlotsIndex       uint64            `json:"slots_index,omitempty"`
+	PlanIndex        uint64            `json:"plan_index,omitempty"`
+	Keys             keyRecords        `json:"keys,omitzero"`
+	parts
 }
 
 // wantDocument is a want table. Chunks are indexes into the Chunks of the snapshot.
@@ -108,8 +102,7 @@ func (s *State) document() *snapshotDocument {
 		Level: s.Level, Clock: s.Clock, Settings: s.Settings, Members: s.Members, RequestedMembers: s.RequestedMembers,
 		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
 		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
-		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys, Rebuild: s.rebuild,
-		HasKeyRecords: s.hasKeyRecords, Jobs: s.jobs, Limits: s.limits, Erasures: s.erasures, Archives: s.archives, Placement: s.placement,
+		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys, parts: s.parts,
 	}
 	for i := range s.slots.count() {
 		doc.Slots = append(doc.Slots, s.slots.at(ring.Slot(i)))

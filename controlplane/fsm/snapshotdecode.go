@@ -18,9 +18,7 @@ func (doc *snapshotDocument) state() (*State, error) {
 		Level: doc.Level, Clock: doc.Clock, Settings: doc.Settings, Members: doc.Members, RequestedMembers: doc.RequestedMembers,
 		lastID: doc.LastChange, pending: doc.Pending,
 		lastDropped: doc.Forgotten, deliveries: doc.Deliveries, removed: doc.Removed,
-		slotsIndex: doc.SlotsIndex, planIndex: doc.PlanIndex, kind: doc.Kind, keys: doc.Keys,
-		hasKeyRecords: doc.HasKeyRecords, jobs: doc.Jobs, limits: doc.Limits, erasures: doc.Erasures, archives: doc.Archives,
-		rebuild: doc.Rebuild, placement: doc.Placement,
+		slotsIndex: doc.SlotsIndex, planIndex: doc.PlanIndex, kind: doc.Kind, keys: doc.Keys, parts: doc.parts,
 	}
 	for _, result := range doc.Results {
 		if result == nil {
@@ -33,11 +31,6 @@ func (doc *snapshotDocument) state() (*State, error) {
 	}
 	if problem := doc.Settings.Validate(); problem != nil {
 		return nil, problem
-	}
-	if archive := doc.Archives.Current; archive != nil {
-		if problem := archive.Validate(); problem != nil {
-			return nil, fmt.Errorf("the archive: %w", problem)
-		}
 	}
 	if err := doc.restoreNodes(state); err != nil {
 		return nil, err

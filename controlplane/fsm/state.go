@@ -36,14 +36,7 @@ type State struct {
 	removed     []Removed // the oldest first
 	kind        api.Kind  // that an operator has set; see Kinds
 	keys        keyRecords
-	limits      keyLimits
-	placement   placement
-	rebuild     *api.ArchiveRebuild // see SetRebuild
-
-	hasKeyRecords bool // see AllowKeyRecords
-	jobs          jobList
-	erasures      erasures
-	archives      archives
+	parts       parts
 
 	versions sharedList[*versionRecord]
 	results  sharedList[*keyedResult] // the oldest first

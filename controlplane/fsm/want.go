@@ -31,7 +31,7 @@ func (c Want) apply(t *txn) *api.Problem {
 	if problem != nil {
 		return problem
 	}
-	if problem := t.setHomes(c.Homes); problem != nil {
+	if problem := t.state.parts.Placement.setHomes(t, c.Homes); problem != nil {
 		return problem
 	}
 	if t.state.HandsOver() {

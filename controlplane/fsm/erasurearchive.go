@@ -20,7 +20,7 @@ const remainingArchivesMax = 3
 // ArchiveErasures returns the oldest erasures that wait for the archive.
 func (s *State) ArchiveErasures() (list []api.ArchiveErasure) {
 	size := 0
-	for _, e := range s.erasures.Open {
+	for _, e := range s.parts.Erasures.Open {
 		if e.AwaitsArchive && e.Position != nil && len(list) < orderedErasuresMax && size < orderedKeyBytesMax {
 			list, size = append(list, api.ArchiveErasure{ID: e.ID, Key: e.Key, Slot: e.Slot, Position: *e.Position}), size+len(e.Key)
 		}
@@ -28,13 +28,13 @@ func (s *State) ArchiveErasures() (list []api.ArchiveErasure) {
 	return list
 }
 
-// confirmErased takes the archiver's confirmations. One for an earlier position does not count: the key was deleted again since.
-func (t *txn) confirmErased(list []api.ArchiveErased) {
+// confirmArchive takes the archiver's confirmations. One for an earlier position does not count: the key was deleted again since.
+func (all *erasures) confirmArchive(t *txn, list []api.ArchiveErased) {
 	if len(list) == 0 {
 		return
 	}
-	open := slices.Clone(t.state.erasures.Open)
-	t.state.erasures.Open = open
+	open := slices.Clone(all.Open)
+	all.Open = open
 	for _, erased := range list {
 		i := slices.IndexFunc(open, func(e erasure) bool { return e.ID == erased.ID })
 		if i >= 0 && open[i].AwaitsArchive && open[i].Position != nil && *open[i].Position == erased.Position {
@@ -42,18 +42,18 @@ func (t *txn) confirmErased(list []api.ArchiveErased) {
 			open[i].Unknown = open[i].Unknown && !erased.Found
 		}
 	}
-	t.endErasures()
+	all.endFinished(t)
 }
 
-// remainsOf says which archives may still have the key of an erasure.
-func (s *State) remainsOf(e erasure) (remains []string) {
+// remainsIn says which archives may still have the key.
+func (e *erasure) remainsIn(a *archives) (remains []string) {
 	if e.InArchive != "" {
 		remains = append(remains, e.InArchive)
 	}
-	if current := s.Archive(); current != nil && current.Versioned && e.InArchive != api.ArchiveKeepsVersions {
+	if a.Current != nil && a.Current.Versioned && e.InArchive != api.ArchiveKeepsVersions {
 		remains = append(remains, api.ArchiveKeepsVersions)
 	}
-	if former := s.archives.Former; len(former) > 0 {
+	if former := a.Former; len(former) > 0 {
 		var names []string
 		for _, f := range former[:min(len(former), remainingArchivesMax)] {
 			names = append(names, f.ID)

@@ -48,7 +48,7 @@ func (c ChangeJob) apply(t *txn) *api.Problem {
 		}
 		job.resume(c.JobOptions)
 	case c.Do == RetryJob && (was == api.JobFailed || was == api.JobPaused):
-		if problem := t.state.checkRetry(job); problem != nil {
+		if problem := t.state.parts.Jobs.checkRetry(job); problem != nil {
 			return problem
 		}
 		job.retry(c.JobOptions)
@@ -56,7 +56,7 @@ func (c ChangeJob) apply(t *txn) *api.Problem {
 		return api.NewProblem(api.CodeJobStatus, "job %d has the status %s", job.ID, was).WithNext("stead jobs show %d", job.ID)
 	}
 	t.recordJob(verb, job)
-	t.putJob(job)
+	t.state.parts.Jobs.put(job)
 	return nil
 }
 
@@ -70,14 +70,14 @@ func (j *Job) resume(options api.JobOptions) {
 	j.start(options)
 }
 
-func (s *State) checkRetry(job Job) *api.Problem {
+func (l *jobList) checkRetry(job Job) *api.Problem {
 	switch {
 	case job.Failed == 0:
 		return api.NewProblem(api.CodeJobStatus, "no key of job %d has failed", job.ID).WithNext("stead jobs show %d", job.ID)
 	case job.Status.HasEnded() && job.Restore != nil:
-		return cmp.Or(s.checkNoRestore(), s.checkRoomForJob())
+		return cmp.Or(l.checkNoRestore(), l.checkRoom())
 	case job.Status.HasEnded():
-		return s.checkRoomForJob()
+		return l.checkRoom()
 	default:
 		return nil
 	}
