@@ -49,14 +49,14 @@ func Apply(before *State, index uint64, entry []byte) (*State, Result, error) {
 	t.planAfterRecovery()
 	t.commit()
 	t.result.Index = index
-	t.state.storeResult(t.header, t.result)
+	t.state.results.store(t.header, t.result)
 	return t.newState(), t.result, nil
 }
 
 // Preview returns the state and the result that a command would lead to. The state itself does not change.
 func (s *State) Preview(command Command) (*State, Result) {
 	before := *s
-	before.versions = before.versions.fork()
+	before.versions.records = before.versions.records.fork()
 	t := newTxn(&before, s.Index+1, Header{})
 	if problem := t.run(command); problem != nil {
 		return s, Result{Problem: problem, Version: s.Version()}
@@ -81,13 +81,13 @@ func (t *txn) run(command Command) *api.Problem {
 
 // CheckBase refuses a command if base is not the newest change. A base of 0 is always accepted.
 func (s *State) CheckBase(base api.ChangeID) *api.Problem {
-	if base == 0 || base == s.lastID {
+	if base == 0 || base == s.changes.lastID {
 		return nil
 	}
-	newest, problem := s.Change(s.lastID)
+	newest, problem := s.Change(s.changes.lastID)
 	if problem != nil {
 		return api.NewProblem(api.CodePrecondition, "there is no change yet, so %d cannot be the newest", base).InField("If-Match")
 	}
-	return api.NewProblem(api.CodePrecondition, "the newest change is %d (%s by %s), not %d", s.lastID, newest.cause(), newest.Actor, base).
-		InField("If-Match").WithNext("look at what changed: stead ring diff c%d c%d", base, s.lastID)
+	return api.NewProblem(api.CodePrecondition, "the newest change is %d (%s by %s), not %d", s.changes.lastID, newest.cause(), newest.Actor, base).
+		InField("If-Match").WithNext("look at what changed: stead ring diff c%d c%d", base, s.changes.lastID)
 }

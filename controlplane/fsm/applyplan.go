@@ -91,11 +91,11 @@ func (c ApplyPlan) kind() string {
 
 // checkUnchanged refuses a plan that was made from another state.
 func (c ApplyPlan) checkUnchanged(before *State) *api.Problem {
-	if c.PlanBase != before.PlanBase() || c.BaseChange != before.lastID {
+	if c.PlanBase != before.PlanBase() || c.BaseChange != before.changes.lastID {
 		return outdatedPlan()
 	}
 	for i, id := range c.Planned {
-		if !slices.Contains(before.pending, id) || slices.Contains(c.Planned[:i], id) {
+		if !slices.Contains(before.changes.pending, id) || slices.Contains(c.Planned[:i], id) {
 			return api.NewProblem(api.CodeConflict, "change %d does not wait for a plan", id)
 		}
 	}

@@ -11,22 +11,22 @@ import (
 func TestApplyPlanIsOneChangeAndOneVersion(t *testing.T) {
 	h := twoNodes(t)
 	h.must(Register{node("n3", 3)})
-	joined := h.state.lastID
+	joined := h.state.changes.lastID
 	weight := 3
 	before := h.state
 	h.must(h.evenPlan(Edits{
 		Add:   []api.Registration{node("n4", 4), node("n5", 5)},
 		Patch: []Patch{{Node: "n3", Patch: api.NodePatch{Weight: &weight}}}, Remove: []api.NodeID{"n1"}, Drain: []api.NodeID{"n2"}, Force: true,
 	}))
-	if h.state.Number != before.Number+1 || h.state.lastID != joined+1 {
-		t.Fatalf("made versions %d to %d, changes %d to %d", before.Number, h.state.Number, joined, h.state.lastID)
+	if h.state.Number != before.Number+1 || h.state.changes.lastID != joined+1 {
+		t.Fatalf("made versions %d to %d, changes %d to %d", before.Number, h.state.Number, joined, h.state.changes.lastID)
 	}
-	change, _ := h.state.Change(h.state.lastID)
+	change, _ := h.state.Change(h.state.changes.lastID)
 	if got := change.API(); got.Kind != "plan" || got.Cause != "add n4, add n5, remove n1, drain n2, weight n3=3" || got.Status != api.ChangeDone ||
 		!got.Lossy || got.LeavesState != 256 || got.Progress.Total != 256 || got.First != h.state.Version() || got.Last != h.state.Version() {
 		t.Errorf("history says %+v", got)
 	}
-	if earlier, _ := h.state.Change(joined); earlier.Status != api.ChangeDone || len(h.state.pending) != 0 {
+	if earlier, _ := h.state.Change(joined); earlier.Status != api.ChangeDone || len(h.state.changes.pending) != 0 {
 		t.Errorf("the pending join is %+v", earlier)
 	}
 	versions, _ := h.state.Versions(0, 1)

@@ -102,7 +102,7 @@ func TestArchiveCommitsNeedTheTermAndTheNextNumber(t *testing.T) {
 	if a.Archive().Revision == revision {
 		t.Error("a suspension has left the revision as it was")
 	}
-	if lean := a.ForArchive(); lean.Check() != nil || lean.changes[len(lean.changes)-1].Key != "" {
+	if lean := a.ForArchive(); lean.Check() != nil || lean.changes.list[len(lean.changes.list)-1].Key != "" {
 		t.Errorf("the archiver's snapshot is not valid, or its history has a key: %v", lean.Check())
 	}
 }

@@ -13,11 +13,11 @@ import (
 // Nodes know the hash key and the limits of keys anyway.
 func (s *State) ForArchive() *State {
 	lean := *s
-	lean.versions, lean.history = sharedList[*versionRecord]{}, 0
-	lean.results, lean.deliveries, lean.keys.Records = sharedList[*keyedResult]{}, nil, nil
-	lean.changes = slices.Clone(s.changes)
-	for i, change := range lean.changes {
-		lean.changes[i] = change.withoutKeys()
+	lean.versions = versionLog{}
+	lean.results, lean.deliveries, lean.keys.Records = resultList{}, nil, nil
+	lean.changes.list = slices.Clone(s.changes.list)
+	for i, change := range lean.changes.list {
+		lean.changes.list[i] = change.withoutKeys()
 	}
 	for p := range lean.parts.all() {
 		p.redact()

@@ -23,7 +23,7 @@ func largeCluster(b *testing.B, nodes int) *history {
 			rows = append(rows, ring.NodeIndex((3*slot+i)%nodes))
 		}
 	}
-	h.run(Want{PlanBase: h.state.PlanBase(), Want: PackWant(rows), Changes: h.state.pending})
+	h.run(Want{PlanBase: h.state.PlanBase(), Want: PackWant(rows), Changes: h.state.changes.pending})
 	return h
 }
 

@@ -36,7 +36,7 @@ func (c Cancel) apply(t *txn) *api.Problem {
 		node.Draining, node.DiskFull = false, false
 		t.setNode(node.Index, &node)
 	}
-	t.state.pending = without(t.state.pending, []api.ChangeID{change.ID})
+	t.state.changes.pending = without(t.state.changes.pending, []api.ChangeID{change.ID})
 	t.result.Note = fmt.Sprintf("cancelled by %s; %d slots stay where they are", t.header.Actor, kept)
 	if t.state.parts.Placement.removePins(t, func(pin Pin) bool { return pin.Change == change.ID }) > 0 {
 		t.result.Note += "; its keys are not pinned"
@@ -48,7 +48,7 @@ func (c Cancel) apply(t *txn) *api.Problem {
 
 // end marks the change, and those that were planned together with it, as cancelled.
 func (c Cancel) end(t *txn, detail string) {
-	for _, change := range t.state.changes {
+	for _, change := range t.state.changes.list {
 		if change.ID != c.Change && (change.With != c.Change || change.Status != api.ChangeRunning) {
 			continue
 		}

@@ -30,7 +30,7 @@ func (s Slot) Undecided() api.StoreID {
 func (s *State) Unreported(number ring.Slot) (nodes []api.NodeID) {
 	slot := s.slots.at(number)
 	for _, replica := range slot.ISR {
-		id := s.nodes[replica.Node].Registration.ID
+		id := s.nodes.byIndex[replica.Node].Registration.ID
 		if !slices.ContainsFunc(slot.Reports, func(r LogReport) bool { return r.Node == id }) {
 			nodes = append(nodes, id)
 		}
@@ -49,9 +49,9 @@ func (s *State) trackHistory(was, next Slot) Slot {
 	case next.Kind == SlotKind(ownership.Force) || next.Kind == KindAssign || next.Kind == KindVacate || next.Kind == KindReport:
 		next.GivenUp = next.Epoch
 	case len(next.ISR) < s.Settings.Replicas:
-		for _, index := range s.pastHolders(was) {
+		for _, index := range s.nodes.pastHolders(was) {
 			if _, holds := next.holds(index); !holds {
-				next.Former = append(next.Former, s.nodes[index].Registration.ID)
+				next.Former = append(next.Former, s.nodes.byIndex[index].Registration.ID)
 			}
 		}
 	}
@@ -59,12 +59,12 @@ func (s *State) trackHistory(was, next Slot) Slot {
 }
 
 // pastHolders returns the nodes that are in sync, then those that were since the slot last had all of its replicas.
-func (s *State) pastHolders(slot Slot) (nodes []ring.NodeIndex) {
+func (n *nodeTable) pastHolders(slot Slot) (nodes []ring.NodeIndex) {
 	for _, replica := range slot.ISR {
 		nodes = append(nodes, replica.Node)
 	}
 	for _, id := range slot.Former {
-		if node := s.Node(id); node != nil && len(nodes) < isrMax {
+		if node := n.get(id); node != nil && len(nodes) < isrMax {
 			nodes = append(nodes, node.Index)
 		}
 	}
@@ -74,8 +74,8 @@ func (s *State) pastHolders(slot Slot) (nodes []ring.NodeIndex) {
 // mayHaveState returns the nodes that have a slot, had it, or are getting it. A node that is down with its store in memory has
 // nothing.
 func (s *State) mayHaveState(number ring.Slot) []ring.NodeIndex {
-	return slices.DeleteFunc(append(s.pastHolders(s.slots.at(number)), s.Wanted(number)...), func(index ring.NodeIndex) bool {
-		return s.nodes[index].Status == api.NodeDown && s.nodes[index].Registration.Volatile
+	return slices.DeleteFunc(append(s.nodes.pastHolders(s.slots.at(number)), s.Wanted(number)...), func(index ring.NodeIndex) bool {
+		return s.nodes.byIndex[index].Status == api.NodeDown && s.nodes.byIndex[index].Registration.Volatile
 	})
 }
 
@@ -128,7 +128,7 @@ func (t *txn) proposeLog(by *Node, asked api.SlotProposal) (refusal ownership.Re
 	if kind == ownership.Diverge {
 		how, nodes = api.StoreDiverged, nodes[:2]
 	}
-	t.recordDispute(t.state.nodes[slot.Primary], by)
+	t.recordDispute(t.state.nodes.byIndex[slot.Primary], by)
 	t.compare(asked.Slot, how, nodes)
 	return ownership.Accepted, true
 }
@@ -137,7 +137,7 @@ func (t *txn) proposeLog(by *Node, asked api.SlotProposal) (refusal ownership.Re
 func (t *txn) recordDispute(primary, by *Node) {
 	const sharedFor = 60_000 // milliseconds
 	id := primary.Registration.ID
-	last, problem := t.state.Change(t.state.lastID)
+	last, problem := t.state.Change(t.state.changes.lastID)
 	if problem == nil && last.Kind == api.ChangeOlderDisk && last.Node == id && t.header.Time-last.Time < sharedFor {
 		return
 	}

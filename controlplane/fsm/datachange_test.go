@@ -11,7 +11,7 @@ func TestDataChangeWithoutKeys(t *testing.T) {
 	f := func(cause, result, want string) {
 		t.Helper()
 		change := &Change{Kind: api.ChangeKindData, Words: cause, Detail: result, Finished: 1}
-		archived := (&State{changes: []*Change{change}}).ForArchive().changes[0]
+		archived := (&State{changes: changeLog{list: []*Change{change}}}).ForArchive().changes.list[0]
 		for _, shown := range []api.Change{change.API(), archived.ForOperators()} {
 			if got := shown.Cause + ": " + shown.Detail; got != want {
 				t.Errorf("%q, want %q", got, want)

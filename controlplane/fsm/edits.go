@@ -108,7 +108,7 @@ func (Edits) add(t *txn, r api.Registration) *api.Problem {
 }
 
 func (Edits) setDraining(t *txn, id api.NodeID, on bool) *api.Problem {
-	known, problem := t.state.requireNode(id)
+	known, problem := t.state.nodes.require(id)
 	if problem != nil {
 		return problem
 	}
@@ -123,7 +123,7 @@ func (Edits) setDraining(t *txn, id api.NodeID, on bool) *api.Problem {
 
 // remove marks a node as draining and leaving. The command removes it after its slots have moved to other nodes.
 func (e Edits) remove(t *txn, id api.NodeID) *api.Problem {
-	known, problem := t.state.requireNode(id)
+	known, problem := t.state.nodes.require(id)
 	if problem != nil {
 		return problem
 	}

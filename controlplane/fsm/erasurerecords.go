@@ -110,7 +110,7 @@ func (all *erasures) learn(t *txn, later *State) {
 func (e *erasure) isKeyKnownTo(s *State) bool {
 	hash := e.erasedKey(s, e.Key).Hash
 	return slices.ContainsFunc(s.parts.Erasures.Records, func(r *erasureRecord) bool { return r.Hash == hash && !r.Unknown }) ||
-		slices.ContainsFunc(s.changes, func(c *Change) bool {
+		slices.ContainsFunc(s.changes.list, func(c *Change) bool {
 			isInterrupted := c.Words == eraseWords && c.ID != e.ID && c.Finished == 0
 			return c.Key == e.Key && (isInterrupted || c.Words == "keys delete" && strings.HasPrefix(c.Detail, "deleted"))
 		})

@@ -64,7 +64,7 @@ func (s *State) Deliveries() []Delivery { return s.deliveries }
 // as it is now; State.EventID names the event.
 func (s *State) Events(after api.EventID) []*Change {
 	var updated []*Change
-	for _, change := range s.changes {
+	for _, change := range s.changes.list {
 		if change.Updated > 0 && after.Precedes(s.EventID(change)) {
 			updated = append(updated, change)
 		}
@@ -87,8 +87,8 @@ func (s *State) EndOfEvents() api.EventID {
 
 // EventsGone reports whether an event after the given one may no longer be kept.
 func (s *State) EventsGone(after api.EventID) bool {
-	return after.Generation != s.Generation || after.Index < s.lastDropped
+	return after.Generation != s.Generation || after.Index < s.changes.lastDropped
 }
 
 // LastDroppedIndex returns the log index of the last update of any change that is no longer kept.
-func (s *State) LastDroppedIndex() uint64 { return s.lastDropped }
+func (s *State) LastDroppedIndex() uint64 { return s.changes.lastDropped }

@@ -72,8 +72,8 @@ func TestEventsOfForgottenChangesAreGone(t *testing.T) {
 		t.Fatal("an event ID of another generation was accepted")
 	}
 	restored, err := DecodeState(bytes.NewReader(encode(t, h.state)))
-	if err != nil || restored.lastDropped != h.state.lastDropped {
-		t.Fatalf("a snapshot kept %d of %d, %v", restored.lastDropped, h.state.lastDropped, err)
+	if err != nil || restored.changes.lastDropped != h.state.changes.lastDropped {
+		t.Fatalf("a snapshot kept %d of %d, %v", restored.changes.lastDropped, h.state.changes.lastDropped, err)
 	}
 }
 

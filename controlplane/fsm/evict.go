@@ -12,7 +12,7 @@ type Evict struct {
 }
 
 func (c Evict) apply(t *txn) *api.Problem {
-	known, problem := t.state.requireNode(c.Node)
+	known, problem := t.state.nodes.require(c.Node)
 	if problem != nil {
 		return problem
 	}
@@ -21,7 +21,7 @@ func (c Evict) apply(t *txn) *api.Problem {
 			return problem
 		}
 	}
-	moved, _ := t.failOver(func(r Replica) bool { return r.Node != known.Index && t.state.up(r) }, noneStopped)
+	moved, _ := t.failOver(func(r Replica) bool { return r.Node != known.Index && t.state.nodes.up(r) }, noneStopped)
 	stuck := len(t.state.StuckSlots(known))
 	change := t.addChange("evict", c.Node, api.ChangePending)
 	change.Detail = fmt.Sprintf("%d slots went to replicas in sync, %d could not be taken", moved[known.Index], stuck)
@@ -38,7 +38,7 @@ func (s *State) StuckSlots(node *Node) []api.MoveBlocked {
 		blocked := api.MoveBlocked{Slot: number, Reason: "it has the only copy"}
 		if len(slot.ISR) > 1 {
 			other := slot.ISR[1]
-			blocked.To, blocked.Reason = s.nodes[other.Node].Registration.ID, "the other replicas in sync are down"
+			blocked.To, blocked.Reason = s.nodes.byIndex[other.Node].Registration.ID, "the other replicas in sync are down"
 		}
 		list = append(list, blocked)
 	}
@@ -65,7 +65,7 @@ func (c MarkOut) fieldLevel() int {
 }
 
 func (c MarkOut) apply(t *txn) *api.Problem {
-	known, problem := t.state.requireNode(c.Node)
+	known, problem := t.state.nodes.require(c.Node)
 	switch {
 	case problem != nil:
 		return problem

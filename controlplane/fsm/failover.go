@@ -37,11 +37,6 @@ func (t *txn) failOverSlot(number ring.Slot, up, stopped func(Replica) bool) own
 // noneStopped is for a failover in which every replica that is down leaves the in-sync set.
 func noneStopped(Replica) bool { return false }
 
-// stopped reports whether the replica's node is down because it stopped as intended, and will have its state when it returns.
-func (s *State) stopped(r Replica) bool {
-	return s.registered(r) && s.nodes[r.Node].Left && !s.nodes[r.Node].Registration.Volatile
-}
-
 // removeEnded removes nodes whose processes have ended from the in-sync sets of the slots that other nodes serve. Otherwise each
 // primary would propose that, and requests wait for it.
 func (t *txn) removeEnded(nodes []ring.NodeIndex) {
@@ -51,7 +46,7 @@ func (t *txn) removeEnded(nodes []ring.NodeIndex) {
 	ended := func(r Replica) bool { return slices.Contains(nodes, r.Node) }
 	for number, slot := range t.state.slots.all() {
 		config := slot.config()
-		if !config.Assigned() || !t.state.up(config.Primary) {
+		if !config.Assigned() || !t.state.nodes.up(config.Primary) {
 			continue
 		}
 		if next, outcome := ownership.WithoutEnded(config, ended); outcome == ownership.Moved {
@@ -67,7 +62,7 @@ func (s *State) FailsOver(node *Node, lost func(api.NodeID) bool) bool {
 		return false
 	}
 	canServe := func(r Replica) bool {
-		return r.Node != node.Index && s.up(r) && !lost(s.NodeAt(r.Node).Registration.ID)
+		return r.Node != node.Index && s.nodes.up(r) && !lost(s.NodeAt(r.Node).Registration.ID)
 	}
 	for _, slot := range s.slots.all() {
 		if slot.Primary == node.Index && !slices.ContainsFunc(slot.ISR, canServe) {

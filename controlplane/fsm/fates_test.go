@@ -29,9 +29,11 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"Cluster": {taken, own}, "Generation": {renewed, renewed}, "Number": {renewed, renewed}, "Index": {renewed, renewed},
 	"Level": {own, own}, "Clock": {renewed, renewed}, "Settings": {taken, taken}, "kind": {taken, taken},
 	"Members": {own, own}, "RequestedMembers": {own, own}, "deliveries": {own, own}, "results": {own, own},
-	"nodes": {renewed, renewed}, "byID": {taken, renewed}, "removed": {taken, renewed}, "slots": {renewed, renewed}, "want": {taken, renewed},
-	"changes": {merged, merged}, "lastID": {merged, merged}, "lastDropped": {renewed, renewed}, "pending": {renewed, renewed}, // TestRebuild
-	"versions": {renewed, renewed}, "history": {renewed, renewed}, "recovering": {renewed, renewed}, "awaited": {renewed, renewed},
+	"nodes": {container, container}, "nodes.byIndex": {renewed, renewed}, "nodes.byID": {taken, renewed}, "nodes.awaited": {renewed, renewed},
+	"removed": {taken, renewed}, "slots": {renewed, renewed}, "want": {taken, renewed},
+	"changes": {container, container}, "changes.list": {merged, merged}, "changes.lastID": {merged, merged}, // TestRebuild
+	"changes.lastDropped": {renewed, renewed}, "changes.pending": {renewed, renewed},
+	"versions": {renewed, renewed}, "recovering": {renewed, renewed},
 	"slotsIndex": {renewed, renewed}, "tableIndex": {renewed, renewed}, "planIndex": {renewed, renewed},
 	"keys": {renewed, renewed}, // suspects are found again
 

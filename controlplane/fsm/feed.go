@@ -33,7 +33,7 @@ func (s *State) SlotConfig(number ring.Slot) api.SlotConfig {
 	if primary := s.NodeAt(slot.Primary); primary != nil && !slot.Recovering() {
 		config.Primary = primary.Registration.ID
 		for _, replica := range slot.ISR {
-			config.ISR = append(config.ISR, api.Replica{Node: s.nodes[replica.Node].Registration.ID, Store: replica.Store})
+			config.ISR = append(config.ISR, api.Replica{Node: s.nodes.byIndex[replica.Node].Registration.ID, Store: replica.Store})
 		}
 	}
 	return config
@@ -41,9 +41,9 @@ func (s *State) SlotConfig(number ring.Slot) api.SlotConfig {
 
 // SlotNodes returns the nodes as the slots feed contains them, ordered by ID.
 func (s *State) SlotNodes() []api.SlotNode {
-	list := make([]api.SlotNode, len(s.byID))
-	for i, index := range s.byID {
-		list[i] = s.nodes[index].slotNode()
+	list := make([]api.SlotNode, len(s.nodes.byID))
+	for i, index := range s.nodes.byID {
+		list[i] = s.nodes.byIndex[index].slotNode()
 	}
 	return list
 }

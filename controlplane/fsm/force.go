@@ -19,14 +19,14 @@ func (c Force) apply(t *txn) *api.Problem {
 	if int(c.Slot) >= t.state.slots.count() {
 		return api.NewProblem(api.CodeRingGeometry, "there is no slot %d: the ring has %d slots", c.Slot, t.state.slots.count()).InField("slot")
 	}
-	node, problem := t.state.requireNode(c.Node)
+	node, problem := t.state.nodes.require(c.Node)
 	if problem != nil {
 		return problem
 	}
 	if node.Status == api.NodeDown || node.notSeenSinceRestore() {
 		return api.NewProblem(api.CodeConflict, "node %s is down and cannot take the slot", c.Node).InField("node").WithNext("start it")
 	}
-	if problem := t.state.checkUnserved(c.Slot); problem != nil {
+	if problem := c.checkUnserved(&t.state); problem != nil {
 		return problem
 	}
 	slot := t.state.slots.at(c.Slot)
@@ -36,7 +36,7 @@ func (c Force) apply(t *txn) *api.Problem {
 	if refusal != ownership.Accepted {
 		return api.NewProblem(api.CodeConflict, "slot %d cannot be forced to node %s: %s", c.Slot, c.Node, refusal)
 	}
-	detail := t.state.describeLoss(slot)
+	detail := t.state.nodes.describeLoss(slot)
 	forced := slot.with(next, SlotKind(ownership.Force), "")
 	forced.Awaits, forced.Claim = "", nil
 	t.setSlot(c.Slot, forced)
@@ -48,22 +48,22 @@ func (c Force) apply(t *txn) *api.Problem {
 
 // checkUnserved refuses to take a slot from a primary that is up: updates that it acknowledged would be lost, although
 // the slot can be moved without loss.
-func (s *State) checkUnserved(slot ring.Slot) *api.Problem {
-	primary := s.slots.at(slot).config().Primary
-	if !s.up(primary) || s.nodes[primary.Node].notSeenSinceRestore() {
+func (c Force) checkUnserved(s *State) *api.Problem {
+	primary := s.slots.at(c.Slot).config().Primary
+	if !s.nodes.up(primary) || s.nodes.byIndex[primary.Node].notSeenSinceRestore() {
 		return nil
 	}
-	id := s.nodes[primary.Node].Registration.ID
-	return api.NewProblem(api.CodeSlotServed, "slot %d is served by node %s, which is up", slot, id).InField("slot").
+	id := s.nodes.byIndex[primary.Node].Registration.ID
+	return api.NewProblem(api.CodeSlotServed, "slot %d is served by node %s, which is up", c.Slot, id).InField("slot").
 		WithNext("move it with its state: stead nodes drain %s, or stead ring plan; if %s hangs, stead nodes evict %s, or stop it", id, id, id)
 }
 
 // describeLoss describes, for the history, what forcing a slot gives up.
-func (s *State) describeLoss(slot Slot) string {
-	primary := s.NodeAt(slot.Primary)
+func (n *nodeTable) describeLoss(slot Slot) string {
+	primary := n.at(slot.Primary)
 	switch {
 	case slot.Awaits == allNodes:
-		return fmt.Sprintf("unfenced: the slot waited for the reports of %d nodes", s.awaited)
+		return fmt.Sprintf("unfenced: the slot waited for the reports of %d nodes", n.awaited)
 	case slot.Recovering():
 		return fmt.Sprintf("unfenced: the slot waited for the report of node %s", slot.Awaits)
 	case primary == nil:

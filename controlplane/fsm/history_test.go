@@ -126,7 +126,7 @@ func (h *history) spread(ids ...api.NodeID) Result {
 			want[slot] = h.state.Node(ids[slot%len(ids)]).Index
 		}
 	}
-	return h.must(Want{PlanBase: h.state.Number, Want: PackWant(want), Changes: h.state.pending})
+	return h.must(Want{PlanBase: h.state.Number, Want: PackWant(want), Changes: h.state.changes.pending})
 }
 
 func (h *history) status(id string, status api.NodeStatus) {
@@ -176,5 +176,5 @@ func (h *history) evenPlan(edits Edits) ApplyPlan {
 	if len(refused) > 0 {
 		h.t.Fatalf("%+v: %v", refused[0], refused[0].Problem)
 	}
-	return ApplyPlan{PlanBase: h.state.Number, BaseChange: h.state.lastID, Edits: done, Planned: h.state.pending, Want: PackWant(evenRows(after))}
+	return ApplyPlan{PlanBase: h.state.Number, BaseChange: h.state.changes.lastID, Edits: done, Planned: h.state.changes.pending, Want: PackWant(evenRows(after))}
 }

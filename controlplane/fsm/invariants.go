@@ -27,7 +27,7 @@ func (s *State) Check() error {
 		return nil
 	}
 	for _, check := range []func() error{
-		s.checkNodes, s.checkSlots, s.checkWants, s.checkChanges, s.checkProgress, s.checkVersions, s.checkMembers, s.checkRecovery,
+		s.nodes.check, s.checkSlots, s.checkWants, s.changes.check, s.checkProgress, s.checkVersions, s.checkMembers, s.checkRecovery,
 	} {
 		if err := check(); err != nil {
 			return err
@@ -37,26 +37,6 @@ func (s *State) Check() error {
 		if err := p.check(s); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-func (s *State) checkNodes() error {
-	count := 0
-	for i, node := range s.nodes {
-		if node == nil {
-			continue
-		}
-		count++
-		if int(node.Index) != i {
-			return fmt.Errorf("node %s has index %d and is stored at %d", node.Registration.ID, node.Index, i)
-		}
-		if s.Node(node.Registration.ID) != node {
-			return fmt.Errorf("node %s is not found by its ID", node.Registration.ID)
-		}
-	}
-	if count != len(s.byID) {
-		return fmt.Errorf("there are %d nodes by index, %d by ID", count, len(s.byID))
 	}
 	return nil
 }
@@ -81,7 +61,7 @@ func (s *State) checkSlots() error {
 				return fmt.Errorf("slot %d has node %d in sync, which is there twice or not registered", number, replica.Node)
 			}
 		}
-		if s.HandsOver() && !slot.Recovering() && !s.up(slot.ISR[0]) && slices.ContainsFunc(slot.ISR, s.up) {
+		if s.HandsOver() && !slot.Recovering() && !s.nodes.up(slot.ISR[0]) && slices.ContainsFunc(slot.ISR, s.nodes.up) {
 			return fmt.Errorf("slot %d has a primary that is down, although one of %v is up", number, slot.ISR)
 		}
 	}
@@ -99,7 +79,7 @@ func (s *State) checkWants() error {
 			}
 			known := int(index) < len(s.want.names) && s.want.names[index] != ""
 			if known && s.HandsOver() {
-				known = s.NodeAt(index) != nil && s.nodes[index].Registration.ID == s.want.names[index]
+				known = s.NodeAt(index) != nil && s.nodes.byIndex[index].Registration.ID == s.want.names[index]
 			}
 			if gap || slices.Contains(row[:j], index) || !known {
 				return fmt.Errorf("slot %d wants %v", i, row)
@@ -109,23 +89,9 @@ func (s *State) checkWants() error {
 	return nil
 }
 
-func (s *State) checkChanges() error {
-	for i, change := range s.changes {
-		if want := s.lastID - api.ChangeID(len(s.changes)-1-i); change.ID != want {
-			return fmt.Errorf("change %d is stored in the place of %d", change.ID, want)
-		}
-	}
-	for _, change := range s.Pending() {
-		if change.Status != api.ChangePending {
-			return fmt.Errorf("change %d is in the list of pending changes and is %s", change.ID, change.Status)
-		}
-	}
-	return nil
-}
-
 func (s *State) checkVersions() error {
-	for i, record := range s.versions.items {
-		if want := s.Number - uint64(len(s.versions.items)-1-i); record.Number != want {
+	for i, record := range s.versions.records.items {
+		if want := s.Number - uint64(len(s.versions.records.items)-1-i); record.Number != want {
 			return fmt.Errorf("version %d is stored in the place of %d", record.Number, want)
 		}
 	}
@@ -141,7 +107,7 @@ func (s *State) checkRecovery() error {
 		return fmt.Errorf("generation %d is not possible", s.Generation)
 	}
 	recovering, awaited := 0, 0
-	for _, node := range s.nodes {
+	for _, node := range s.nodes.byIndex {
 		awaited += countIf(node.awaited())
 	}
 	floor := api.EpochFloor(s.Generation)
@@ -154,8 +120,8 @@ func (s *State) checkRecovery() error {
 			return err
 		}
 	}
-	if recovering != s.recovering || awaited != s.awaited {
-		return fmt.Errorf("%d slots recover and %d nodes are awaited, counted as %d and %d", recovering, awaited, s.recovering, s.awaited)
+	if recovering != s.recovering || awaited != s.nodes.awaited {
+		return fmt.Errorf("%d slots recover and %d nodes are awaited, counted as %d and %d", recovering, awaited, s.recovering, s.nodes.awaited)
 	}
 	return nil
 }
@@ -168,7 +134,7 @@ func (s *State) checkAwaits(number ring.Slot, slot Slot) error {
 		return nil
 	}
 	all := slot.Awaits == allNodes
-	if all && (!s.HandsOver() || s.awaited == 0) {
+	if all && (!s.HandsOver() || s.nodes.awaited == 0) {
 		return fmt.Errorf("slot %d awaits all nodes, but none has to report", number)
 	}
 	node, primary := s.Node(slot.Awaits), s.NodeAt(slot.Primary)

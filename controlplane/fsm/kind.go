@@ -16,20 +16,7 @@ func (s *State) Kinds() []api.Kind {
 	if s.kind != "" {
 		return []api.Kind{s.kind}
 	}
-	return s.registeredKinds()
-}
-
-func (s *State) registeredKinds() (kinds []api.Kind) {
-	for _, node := range s.nodes {
-		if node == nil {
-			continue
-		}
-		if kind := node.Registration.Kind(); kind != "" && !slices.Contains(kinds, kind) {
-			kinds = append(kinds, kind)
-		}
-	}
-	slices.Sort(kinds)
-	return kinds
+	return s.nodes.kinds()
 }
 
 // CheckKind refuses a node of another kind of service than the cluster's. Kinds that mix are accepted unless an operator has set one.
@@ -37,7 +24,7 @@ func (s *State) registeredKinds() (kinds []api.Kind) {
 // that register at the same time.
 func (s *State) CheckKind(r api.Registration) *api.Problem {
 	kind := r.Kind()
-	if kind == "" || r.Cluster != "" && r.Cluster != s.Cluster || s.keepsKind(r) {
+	if kind == "" || r.Cluster != "" && r.Cluster != s.Cluster || s.nodes.keepsKind(r) {
 		return nil
 	}
 	allowed := s.Kinds()
@@ -61,8 +48,8 @@ func (s *State) CheckKind(r api.Registration) *api.Problem {
 
 // keepsKind reports whether a registered node returns with the kind that it had, or names its kind for the first time after an upgrade.
 // Such a node may have the only copy of some state, so the kinds of other nodes must not keep it out.
-func (s *State) keepsKind(r api.Registration) bool {
-	known := s.Node(r.ID)
+func (n *nodeTable) keepsKind(r api.Registration) bool {
+	known := n.get(r.ID)
 	if known == nil {
 		return false
 	}
@@ -104,7 +91,7 @@ func (c SetKind) apply(t *txn) *api.Problem {
 	t.state.kind = c.Kind
 	change := t.addChange("settings", "", api.ChangeDone)
 	change.Detail, change.Lossy = "kind "+string(c.Kind), c.unserved(&t.state) != ""
-	if slices.ContainsFunc(t.state.registeredKinds(), func(kind api.Kind) bool { return kind != c.Kind }) {
+	if slices.ContainsFunc(t.state.nodes.kinds(), func(kind api.Kind) bool { return kind != c.Kind }) {
 		t.result.Note = "restart the nodes one after another, as kind " + c.Kind.Describe()
 	}
 	return nil
@@ -118,7 +105,7 @@ func (c SetKind) check(s *State) *api.Problem {
 		return api.NewProblem(api.CodeSettingFixed, "nodes of kind %s cannot run in a cluster with state %s", c.Kind.Describe(), s.Settings.State).
 			InField("kind").WithNext("found another cluster for them")
 	}
-	for _, kind := range s.registeredKinds() {
+	for _, kind := range s.nodes.kinds() {
 		if s.Settings.State == api.StateManaged && !c.Kind.Reads(kind) {
 			return api.NewProblem(api.CodeSettingFixed, "nodes of kind %s cannot read the state of those of kind %s", c.Kind.Describe(), kind.Describe()).
 				InField("kind").WithNext("found another cluster for them; or, if that state may be lost, first remove the nodes of kind %s", kind)
@@ -133,7 +120,7 @@ func (c SetKind) check(s *State) *api.Problem {
 
 // unserved returns a kind of registered nodes whose state the new kind does not serve, or "".
 func (c SetKind) unserved(s *State) api.Kind {
-	for _, kind := range s.registeredKinds() {
+	for _, kind := range s.nodes.kinds() {
 		if !c.Kind.Serves(kind) {
 			return kind
 		}

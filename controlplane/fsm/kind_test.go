@@ -139,7 +139,7 @@ func TestRebuildNeedsNodesThatServeTheState(t *testing.T) {
 		t.Helper()
 		h := managed(t, 2)
 		h.must(ofKind(kind, "n2", 1))
-		if problem := h.state.checkRebuild(lost.state); (problem == nil) != fits {
+		if problem := (Rebuild{}).check(h.state, lost.state); (problem == nil) != fits {
 			t.Errorf("%s: got %v", kind, problem)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // IsLost reports whether all nodes that had a slot's state have registered with other stores. No node that returns can serve it.
 func (s *State) IsLost(number ring.Slot) bool {
 	isr := s.slots.at(number).ISR
-	return len(isr) > 0 && s.slots.at(number).Undecided() == "" && !slices.ContainsFunc(isr, s.registered)
+	return len(isr) > 0 && s.slots.at(number).Undecided() == "" && !slices.ContainsFunc(isr, s.nodes.registered)
 }
 
 // RecreateLost forces each lost slot to one of its nodes that is up, where it begins empty. A restore does that before it fills

@@ -14,7 +14,7 @@ type Maintenance struct {
 }
 
 func (c Maintenance) apply(t *txn) *api.Problem {
-	known, problem := t.state.requireNode(c.Node)
+	known, problem := t.state.nodes.require(c.Node)
 	if problem != nil {
 		return problem
 	}

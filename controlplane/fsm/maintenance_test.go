@@ -26,7 +26,7 @@ func TestMaintenanceOfNodes(t *testing.T) {
 	if h.state.Node("n1").Maintained(h.state.Time()) {
 		t.Error("the maintenance did not end")
 	}
-	change, _ := h.state.Change(h.state.lastID)
+	change, _ := h.state.Change(h.state.changes.lastID)
 	if change.cause() != "maintenance n1" || change.Detail != "ended" {
 		t.Errorf("history says %+v", change)
 	}

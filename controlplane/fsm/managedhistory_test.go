@@ -67,7 +67,7 @@ func (h *history) rows(rows ...string) []ring.NodeIndex {
 // want applies a plan, which settles all pending changes.
 func (h *history) want(rows []ring.NodeIndex) Result {
 	h.t.Helper()
-	return h.must(Want{PlanBase: h.state.PlanBase(), Want: PackWant(rows), Changes: h.state.pending})
+	return h.must(Want{PlanBase: h.state.PlanBase(), Want: PackWant(rows), Changes: h.state.changes.pending})
 }
 
 // propose lets a node propose the next configuration of a slot, and returns why it is refused, "" if it is accepted. isr

@@ -57,7 +57,7 @@ func (t *txn) returnOlder(node *Node) {
 			continue
 		}
 		now := slot.config()
-		switch next, outcome := ownership.WithoutOlder(now, node.replica(), t.state.up, t.state.preferredPrimary(number)); {
+		switch next, outcome := ownership.WithoutOlder(now, node.replica(), t.state.nodes.up, t.state.preferredPrimary(number)); {
 		case outcome == ownership.Lost:
 			nodes := t.state.mayHaveState(number)
 			if t.state.Level >= api.RecoveryLevel { // if fewer replicas are wanted by now, the registration's own epoch has cleared Former

@@ -67,7 +67,7 @@ func (c RequestMember) apply(t *txn) *api.Problem {
 		t.state.RequestedMembers = others
 		return nil
 	}
-	if problem := t.state.checkRequest(c, others); problem != nil {
+	if problem := c.check(&t.state, others); problem != nil {
 		return problem
 	}
 	if len(others) == len(t.state.RequestedMembers) {
@@ -76,9 +76,9 @@ func (c RequestMember) apply(t *txn) *api.Problem {
 	return nil
 }
 
-// checkRequest refuses a request that conflicts with a member or another request. Repeating a request is allowed.
+// check refuses a request that conflicts with a member or another request. Repeating a request is allowed.
 // Whether the member to replace takes part is not checked here, because the state does not hold Raft's configuration.
-func (s *State) checkRequest(c RequestMember, others []RequestedMember) *api.Problem {
+func (c RequestMember) check(s *State, others []RequestedMember) *api.Problem {
 	for _, known := range s.Members {
 		if known.Name == c.Name && known.ID != c.Replaces {
 			return api.NewProblem(api.CodeMemberNameKnown, "the name %s belongs to member %s", c.Name, known.ID).InField("name").

@@ -21,7 +21,7 @@ type GenerationStart struct {
 }
 
 // Fresh reports whether nothing happened in the cluster since its bootstrap.
-func (s *State) Fresh() bool { return s.lastID <= 1 && len(s.byID) == 0 }
+func (s *State) Fresh() bool { return s.changes.lastID <= 1 && len(s.nodes.byID) == 0 }
 
 // WithNewGeneration returns this state with the nodes, slots and settings of another one, in a new generation. What
 // belongs to the control plane itself, such as members, level and stored results, is kept.
@@ -46,12 +46,12 @@ func (g GenerationStart) apply(t *txn, from *State) {
 	next.Cluster, next.Settings, next.kind = from.Cluster, from.Settings, from.kind
 	next.Generation = max(was.Generation, from.Generation) + 1
 	next.Number = max(was.Number, from.Number) + 1
-	next.versions, next.history = sharedList[*versionRecord]{}, 0
+	next.versions = versionLog{}
 	next.want, next.removed = from.want, from.removed
 	next.slotsIndex, next.planIndex = next.Index, next.Index
-	next.adoptNodes(from)
-	next.adoptSlots(from, was)
-	next.adoptHistory(from, was)
+	next.nodes.adopt(from)
+	t.adoptSlots(from)
+	next.changes.adopt(t, from)
 	t.ownChanges = true
 	t.adoptParts(func(p part) { p.restore(t, from, g) })
 	change := t.addChange(g.Kind, "", api.ChangePending)
@@ -60,11 +60,11 @@ func (g GenerationStart) apply(t *txn, from *State) {
 	change.First, change.Last = next.Version(), next.Version()
 }
 
-// adoptNodes copies the nodes of another state. None of them has a session, and those that send heartbeats have to
+// adopt copies the nodes of another state. None of them has a session, and those that send heartbeats have to
 // report.
-func (s *State) adoptNodes(from *State) {
-	s.nodes, s.byID, s.awaited = make([]*Node, len(from.nodes)), from.byID, 0
-	for i, known := range from.nodes {
+func (n *nodeTable) adopt(from *State) {
+	*n = nodeTable{byIndex: make([]*Node, len(from.nodes.byIndex)), byID: from.nodes.byID}
+	for i, known := range from.nodes.byIndex {
 		if known == nil {
 			continue
 		}
@@ -73,22 +73,22 @@ func (s *State) adoptNodes(from *State) {
 		if !node.Static() {
 			node.Session = ""
 		}
-		if node.ResetsOnDown() && node.Status == api.NodeDown && !s.HandsOver() {
+		if node.ResetsOnDown() && node.Status == api.NodeDown && !from.HandsOver() {
 			node.Awaited = false
 		}
-		s.nodes[i] = &node
-		s.awaited += countIf(node.Awaited)
+		n.byIndex[i] = &node
+		n.awaited += countIf(node.Awaited)
 	}
 }
 
 // adoptSlots copies the slots of another state, and sets which of them wait for reports. In a managed cluster the
 // replaced state counts too: a slot also waits for the replicas that it names, registered or not.
-func (s *State) adoptSlots(from, replaced *State) {
-	count := from.slots.count()
+func (t *txn) adoptSlots(from *State) {
+	s, replaced, count := &t.state, t.before, from.slots.count()
 	s.slots, s.recovering = newSlotTable(count), 0
 	floor := api.EpochFloor(s.Generation)
 	for number, slot := range from.slots.all() {
-		claim, known := from.claimOf(slot), slot.knownEpoch()
+		claim, known := from.nodes.claimOf(slot), slot.knownEpoch()
 		if s.HandsOver() && replaced.Cluster == from.Cluster && int(number) < replaced.slots.count() {
 			claim, known = replaced.newerClaim(number, claim, known)
 		}
@@ -97,9 +97,9 @@ func (s *State) adoptSlots(from, replaced *State) {
 		slot.WantedBy, slot.Former, slot.Reports = 0, nil, nil
 		if s.HandsOver() {
 			slot.Updated = s.Index
-			slot = s.awaitReports(slot, claim)
+			slot = s.nodes.awaitReports(slot, claim)
 		} else {
-			slot.Awaits = s.awaitedOwner(slot)
+			slot.Awaits = s.nodes.awaitedOwner(slot)
 		}
 		s.slots.set(number, slot)
 		s.recovering += countIf(slot.Recovering())
@@ -108,10 +108,10 @@ func (s *State) adoptSlots(from, replaced *State) {
 
 // awaitedOwner returns the node that has to report before the slot is served, with state none. It is "" if the owner
 // resets, because its state may be lost anyway, or is static, because it cannot report.
-func (s *State) awaitedOwner(slot Slot) api.NodeID {
-	owner := s.NodeAt(slot.Primary)
+func (n *nodeTable) awaitedOwner(slot Slot) api.NodeID {
+	owner := n.at(slot.Primary)
 	if owner == nil {
-		if owner = s.Node(slot.Awaits); owner == nil {
+		if owner = n.get(slot.Awaits); owner == nil {
 			return slot.Awaits
 		}
 	}
@@ -121,22 +121,22 @@ func (s *State) awaitedOwner(slot Slot) api.NodeID {
 	return owner.Registration.ID
 }
 
-// adoptHistory keeps the longer of the two histories, and ends the changes in it that are not done.
-func (s *State) adoptHistory(from, replaced *State) {
-	own := s.lastID >= from.lastID
+// adopt keeps the longer of the two histories, and ends the changes in it that are not done.
+func (l *changeLog) adopt(t *txn, from *State) {
+	own := l.lastID >= from.changes.lastID
 	if !own {
-		s.changes, s.lastID = from.changes, from.lastID
+		l.list, l.lastID = from.changes.list, from.changes.lastID
 	}
-	s.changes, s.pending = slices.Clone(s.changes), nil
-	sameShape := from.slots.count() == replaced.slots.count() && from.want.replicas == replaced.want.replicas
-	for i, change := range s.changes {
+	l.list, l.pending = slices.Clone(l.list), nil
+	sameShape := from.slots.count() == t.before.slots.count() && from.want.replicas == t.before.want.replicas
+	for i, change := range l.list {
 		edited := *change
 		if own && !sameShape {
 			edited.want = wantTable{} // it has another number of slots or replicas
 		}
 		if change.Status == api.ChangePending || change.Status == api.ChangeHeld || change.Status == api.ChangeRunning {
-			edited.Status, edited.Finished, edited.Updated = api.ChangeSuperseded, s.Clock, s.updateIndex()
+			edited.Status, edited.Finished, edited.Updated = api.ChangeSuperseded, t.state.Clock, t.updateIndex()
 		}
-		s.changes[i] = &edited
+		l.list[i] = &edited
 	}
 }

@@ -15,7 +15,7 @@ type Drain struct {
 }
 
 func (c Drain) apply(t *txn) *api.Problem {
-	known, problem := t.state.requireNode(c.Node)
+	known, problem := t.state.nodes.require(c.Node)
 	if problem != nil {
 		return problem
 	}
@@ -41,7 +41,7 @@ func (c Drain) apply(t *txn) *api.Problem {
 // setDraining sets whether a node is draining. It refuses to drain a node that holds slots if no other node can take
 // them.
 func (t *txn) setDraining(known *Node, on bool) *api.Problem {
-	if on && t.state.holdsAny(known) && !t.state.otherNodeAvailable(known) {
+	if on && t.state.holdsAny(known) && !t.state.nodes.otherAvailable(known) {
 		return api.NewProblem(api.CodeLastNode, "no other node could take the slots of %s", known.Registration.ID).
 			WithNext("register another node first")
 	}
@@ -77,7 +77,7 @@ func (c Patch) apply(t *txn) *api.Problem {
 
 // setPatch changes the weight and the zone of a node, and returns its registration before and after.
 func (t *txn) setPatch(c Patch) (was, is api.Registration, problem *api.Problem) {
-	known, problem := t.state.requireNode(c.Node)
+	known, problem := t.state.nodes.require(c.Node)
 	if problem != nil {
 		return was, is, problem
 	}
@@ -103,34 +103,15 @@ func (t *txn) setPatch(c Patch) (was, is api.Registration, problem *api.Problem)
 type Rebalance struct{}
 
 func (Rebalance) apply(t *txn) *api.Problem {
-	if !t.state.otherNodeAvailable(nil) {
+	if !t.state.nodes.otherAvailable(nil) {
 		return api.NewProblem(api.CodeNoNodes, "no node can take slots").WithNext("start a node, or undrain one")
 	}
 	t.addChange("rebalance", "", api.ChangePending)
 	return nil
 }
 
-// requireNode returns a registered node, or the problem that there is none with this ID.
-func (s *State) requireNode(id api.NodeID) (*Node, *api.Problem) {
-	if node := s.Node(id); node != nil {
-		return node, nil
-	}
-	return nil, api.NewProblem(api.CodeNodeUnknown, "no node %s is registered", api.Truncate(string(id))).
-		WithNext("stead nodes lists them")
-}
-
 // Schedulable reports whether the node may be given slots.
 func (n *Node) Schedulable() bool { return !n.Draining && n.Status != api.NodeDown }
-
-// otherNodeAvailable reports whether a node other than the given one may be given slots.
-func (s *State) otherNodeAvailable(than *Node) bool {
-	for _, node := range s.nodes {
-		if node != nil && node != than && node.Schedulable() {
-			return true
-		}
-	}
-	return false
-}
 
 // holdsAny reports whether the node is the primary of a slot or, in a managed cluster, in sync in one.
 func (s *State) holdsAny(node *Node) bool {

@@ -135,7 +135,7 @@ func (p *placement) pin(t *txn, asked api.Pin) *api.Problem {
 	if err != nil || hashErr != nil {
 		return api.NewProblem(api.CodeBadKey, "cannot find the slot of key %s", api.Truncate(asked.Key))
 	}
-	added := Pin{Pin: asked, Slot: ring.Bits(t.state.Settings.SlotBits).SlotOf(hasher.Hash(key)), Change: t.state.lastID + 1}
+	added := Pin{Pin: asked, Slot: ring.Bits(t.state.Settings.SlotBits).SlotOf(hasher.Hash(key)), Change: t.state.changes.lastID + 1}
 	for _, other := range p.Pins {
 		if other.Slot == added.Slot && other.Node != added.Node && other.Key != added.Key {
 			return api.NewProblem(api.CodeConflict, "key %s is in the same slot, %d, and is pinned to %s", other.Key, other.Slot, other.Node).
@@ -175,7 +175,7 @@ func (p *placement) kept() map[api.NodeID]bool {
 
 // CheckTarget refuses a node to which an operator cannot move or pin a slot.
 func (s *State) CheckTarget(id api.NodeID) *api.Problem {
-	node, problem := s.requireNode(id)
+	node, problem := s.nodes.require(id)
 	switch {
 	case !s.HandsOver():
 		return api.NewProblem(api.CodeUnsupported, "in mode %s, a slot would move without its state", s.Settings.State)

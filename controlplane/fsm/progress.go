@@ -50,7 +50,7 @@ func (t *txn) setWant(number ring.Slot, row []ring.NodeIndex, by api.ChangeID) {
 func (t *txn) copyWantChunk(number ring.Slot) {
 	want := &t.state.want
 	if !t.ownNames {
-		want.names, t.ownNames = t.state.nodeNames(), true
+		want.names, t.ownNames = t.state.nodes.names(), true
 	}
 	if chunk := int(number) * want.replicas / len(want.chunks[0]); !t.ownWantChunks[chunk] {
 		want.chunks[chunk] = slices.Clone(want.chunks[chunk])
@@ -96,7 +96,7 @@ func (t *txn) finishChange(id api.ChangeID, slots, overtaken int) {
 			change.Detail = joinDetail(change.Detail, fmt.Sprintf("later changes move %d of its slots", overtaken))
 		}
 	})
-	for _, other := range t.state.changes {
+	for _, other := range t.state.changes.list {
 		if other.With == id && other.Status == api.ChangeRunning {
 			t.editChange(other.ID, end)
 		}
@@ -122,7 +122,7 @@ func (t *txn) startChanges(ids []api.ChangeID) {
 		})
 	}
 	t.countMoves(ids[len(ids)-1], tally{}) // so that updateProgress ends a change without slots to wait for
-	t.state.pending = without(t.state.pending, ids)
+	t.state.changes.pending = without(t.state.changes.pending, ids)
 }
 
 // checkProgress compares the progress of running changes with the slots.
@@ -133,7 +133,7 @@ func (s *State) checkProgress() error {
 			left[slot.WantedBy] += countIf(!slot.isAsWanted(s.want.row(number)))
 		}
 	}
-	for _, change := range s.changes {
+	for _, change := range s.changes.list {
 		if change.Status != api.ChangeRunning || change.With != 0 {
 			continue
 		}

@@ -45,7 +45,7 @@ func (c ProposeSlots) apply(t *txn) *api.Problem {
 
 // check refuses all proposals if the node is not registered, has a newer session, or knows another generation.
 func (c ProposeSlots) check(s *State) (*Node, *api.Problem) {
-	node, problem := s.requireNode(c.Node)
+	node, problem := s.nodes.require(c.Node)
 	switch {
 	case problem != nil:
 		return nil, problem
@@ -71,7 +71,7 @@ func (c ProposeSlots) propose(t *txn, by *Node, asked api.SlotProposal) ownershi
 		return refusal
 	}
 	slot := t.state.slots.at(asked.Slot)
-	proposal, refusal := t.state.resolveProposal(by, asked)
+	proposal, refusal := t.state.nodes.resolveProposal(by, asked)
 	switch {
 	case refusal != ownership.Accepted:
 		return refusal
@@ -83,21 +83,21 @@ func (c ProposeSlots) propose(t *txn, by *Node, asked api.SlotProposal) ownershi
 	next, refusal := ownership.Decide(slot.config(), proposal, t.state.clusterState(asked.Slot))
 	if refusal == ownership.Accepted {
 		t.setSlot(asked.Slot, slot.with(next, SlotKind(proposal.Kind), c.Node))
-		t.failOverSlot(asked.Slot, t.state.up, noneStopped) // the proposer may be down, and the replica that it added is up
+		t.failOverSlot(asked.Slot, t.state.nodes.up, noneStopped) // the proposer may be down, and the replica that it added is up
 	}
 	return refusal
 }
 
 // resolveProposal translates node IDs into indexes. It refuses kinds of proposals that only operators and the control
 // plane may make.
-func (s *State) resolveProposal(by *Node, asked api.SlotProposal) (proposal ownership.Proposal[Replica], refusal ownership.Refusal) {
+func (n *nodeTable) resolveProposal(by *Node, asked api.SlotProposal) (proposal ownership.Proposal[Replica], refusal ownership.Refusal) {
 	kind, known := ownership.ParseKind(asked.Kind)
 	if !known || kind == ownership.Force || kind == ownership.Promote || len(asked.ISR) > isrMax {
 		return proposal, ownership.Malformed
 	}
 	proposal = ownership.Proposal[Replica]{Kind: kind, By: by.replica(), Base: asked.Base, Primary: noReplica, Silent: asked.Silent}
 	for _, member := range asked.ISR {
-		node := s.Node(member.Node)
+		node := n.get(member.Node)
 		if node == nil {
 			return proposal, ownership.NotRegistered
 		}

@@ -81,16 +81,16 @@ func randomCommand(random *rand.Rand, state *State) Command {
 	case 8:
 		return Settings{NoKey: []api.NoKey{api.NoKeyAny, api.NoKeyReject}[random.IntN(2)], Keys: []string{"query:a", "header:b"}[:1+random.IntN(2)], Force: true}
 	case 9:
-		return Hold{Changes: state.pending}
+		return Hold{Changes: state.changes.pending}
 	default:
 		want := make([]ring.NodeIndex, state.SlotCount())
 		for slot := range want {
 			want[slot] = ring.NoNode
-			if len(state.byID) > 0 {
-				want[slot] = ring.NodeIndex(state.byID[random.IntN(len(state.byID))])
+			if len(state.nodes.byID) > 0 {
+				want[slot] = ring.NodeIndex(state.nodes.byID[random.IntN(len(state.nodes.byID))])
 			}
 		}
-		return Want{PlanBase: state.Number - uint64(random.IntN(2)), Want: PackWant(want), Changes: state.pending}
+		return Want{PlanBase: state.Number - uint64(random.IntN(2)), Want: PackWant(want), Changes: state.changes.pending}
 	}
 }
 
@@ -114,7 +114,7 @@ func randomPlan(random *rand.Rand, state *State) Command {
 		}
 	}
 	after, done, _ := state.WithEdits(edits)
-	command := ApplyPlan{PlanBase: state.Number, BaseChange: state.lastID, Edits: done, Planned: state.pending}
+	command := ApplyPlan{PlanBase: state.Number, BaseChange: state.changes.lastID, Edits: done, Planned: state.changes.pending}
 	if random.IntN(8) == 0 {
 		command.Edits = edits // also those that are refused
 	}

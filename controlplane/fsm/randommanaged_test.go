@@ -71,7 +71,7 @@ func checkSlotChanges(t *testing.T, before, after *State, command Command) {
 			continue
 		}
 		isAdded := slices.ContainsFunc(proposed.Proposals, func(p api.SlotProposal) bool {
-			return int(p.Slot) == i && p.Kind == "expand" && is.Epoch == was.Epoch+2 && !before.up(was.ISR[0]) &&
+			return int(p.Slot) == i && p.Kind == "expand" && is.Epoch == was.Epoch+2 && !before.nodes.up(was.ISR[0]) &&
 				slices.Contains(p.ISR, api.Replica{Node: after.NodeAt(is.Primary).Registration.ID, Store: is.ISR[0].Store})
 		})
 		if !slices.Contains(was.ISR, is.ISR[0]) && !isAdded {
@@ -119,9 +119,9 @@ func randomManaged(random *rand.Rand, state *State) Command {
 	case 9:
 		return MarkOut{Node: id, Session: session}
 	case 10:
-		return Cancel{Change: state.lastID - api.ChangeID(random.IntN(5))}
+		return Cancel{Change: state.changes.lastID - api.ChangeID(random.IntN(5))}
 	case 11:
-		return Hold{Changes: state.pending}
+		return Hold{Changes: state.changes.pending}
 	case 12:
 		on := []api.OnLastCopy{api.OnLastCopyWait, api.OnLastCopyRecreate}[random.IntN(2)]
 		return Settings{OnLastCopy: &on}
@@ -130,9 +130,9 @@ func randomManaged(random *rand.Rand, state *State) Command {
 	case 14:
 		edits := Edits{Force: random.IntN(2) == 0, Remove: []api.NodeID{id}}
 		after, done, _ := state.WithEdits(edits)
-		return ApplyPlan{PlanBase: state.PlanBase(), BaseChange: state.lastID, Edits: done, Planned: state.pending, Want: PackWant(randomRows(random, after))}
+		return ApplyPlan{PlanBase: state.PlanBase(), BaseChange: state.changes.lastID, Edits: done, Planned: state.changes.pending, Want: PackWant(randomRows(random, after))}
 	case 15, 16:
-		return Want{PlanBase: state.PlanBase(), Want: PackWant(randomRows(random, state)), Changes: state.pending}
+		return Want{PlanBase: state.PlanBase(), Want: PackWant(randomRows(random, state)), Changes: state.changes.pending}
 	default:
 		command := ProposeSlots{Node: id, Session: session, Generation: state.Generation}
 		for range 1 + random.IntN(64) {
@@ -149,8 +149,8 @@ func randomProposal(random *rand.Rand, state *State, by *Node) api.SlotProposal 
 	proposal := api.SlotProposal{Slot: slot, Base: now.Epoch, Primary: now.Primary, ISR: slices.Clone(now.ISR), Silent: random.IntN(2) == 0}
 	proposal.Kind = []string{"expand", "shrink", "transfer", "abort", "yield"}[random.IntN(5)]
 	switch {
-	case proposal.Kind == "expand" && len(state.byID) > 0:
-		other := state.Nodes()[random.IntN(len(state.byID))].Registration
+	case proposal.Kind == "expand" && len(state.nodes.byID) > 0:
+		other := state.Nodes()[random.IntN(len(state.nodes.byID))].Registration
 		proposal.ISR = append(proposal.ISR, api.Replica{Node: other.ID, Store: other.StoreID})
 	case proposal.Kind == "shrink" && len(proposal.ISR) > 1:
 		proposal.ISR = proposal.ISR[:1]

@@ -24,7 +24,7 @@ func (c Rebuild) apply(t *txn) *api.Problem {
 	if err != nil {
 		return api.NewProblem(api.CodeSnapshotDamaged, "%v", err)
 	}
-	if problem := t.before.checkRebuild(from); problem != nil {
+	if problem := c.check(t.before, from); problem != nil {
 		return problem
 	}
 	next := &t.state
@@ -36,11 +36,11 @@ func (c Rebuild) apply(t *txn) *api.Problem {
 	}
 	next.Generation = max(next.Generation, from.Generation) + 1
 	next.Number = max(next.Number, from.Number) + 1
-	next.versions, next.history = sharedList[*versionRecord]{}, 0
-	next.nodes, next.byID, next.removed, next.awaited, next.recovering = nil, nil, nil, 0, 0
+	next.versions = versionLog{}
+	next.nodes, next.removed, next.recovering = nodeTable{}, nil, 0
 	next.slotsIndex, next.planIndex = next.Index, next.Index
-	next.clearSlots()
-	next.continueHistory(from)
+	t.clearSlots()
+	next.changes.prepend(from.changes, next.Clock)
 	t.ownChanges = true
 	t.adoptParts(func(p part) { p.rebuild(t, from) })
 	change := t.addChange("rebuild", "", api.ChangeDone)
@@ -49,8 +49,8 @@ func (c Rebuild) apply(t *txn) *api.Problem {
 	return nil
 }
 
-// checkRebuild refuses a snapshot that the cluster's nodes would not notice, or with which they could not register again.
-func (s *State) checkRebuild(from *State) *api.Problem {
+// check refuses a snapshot that the cluster's nodes would not notice, or with which they could not register again.
+func (Rebuild) check(s, from *State) *api.Problem {
 	if problem := s.CheckRestore(from, true); problem != nil {
 		return problem
 	}
@@ -74,7 +74,8 @@ func (s *State) checkRebuild(from *State) *api.Problem {
 }
 
 // clearSlots makes all slots such that no node has had them in this generation.
-func (s *State) clearSlots() {
+func (t *txn) clearSlots() {
+	s := &t.state
 	count := 1 << s.Settings.SlotBits
 	s.slots, s.want = newSlotTable(count), newWantTable(count, s.Settings.Replicas)
 	slot := Slot{Epoch: api.EpochFloor(s.Generation) + 1, Primary: ring.NoNode, Kind: KindNone}
@@ -88,22 +89,22 @@ func (s *State) clearSlots() {
 	}
 }
 
-// continueHistory puts the changes of a lost cluster before this one's. None of them has a plan or an event afterwards, because
+// prepend puts the changes of a lost cluster before this one's. None of them has a plan or an event afterwards, because
 // their nodes are gone.
-func (s *State) continueHistory(lost *State) {
-	s.changes, s.pending = slices.Concat(lost.changes, s.changes), nil
-	for i, change := range s.changes {
+func (l *changeLog) prepend(lost changeLog, clock int64) {
+	l.list, l.pending = slices.Concat(lost.list, l.list), nil
+	for i, change := range l.list {
 		edited := *change
 		edited.want, edited.Updated = wantTable{}, 0
-		if i >= len(lost.changes) {
-			edited.ID, edited.With = lost.lastID+api.ChangeID(i-len(lost.changes)+1), 0
+		if i >= len(lost.list) {
+			edited.ID, edited.With = lost.lastID+api.ChangeID(i-len(lost.list)+1), 0
 			if change.With != 0 {
 				edited.Detail = "" // it names the other change by its earlier ID
 			}
 		}
 		if change.Status == api.ChangePending || change.Status == api.ChangeHeld || change.Status == api.ChangeRunning {
-			edited.Status, edited.Finished = api.ChangeSuperseded, s.Clock
+			edited.Status, edited.Finished = api.ChangeSuperseded, clock
 		}
-		s.changes[i], s.lastID = &edited, edited.ID
+		l.list[i], l.lastID = &edited, edited.ID
 	}
 }

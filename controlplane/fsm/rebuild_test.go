@@ -38,7 +38,7 @@ func TestRebuild(t *testing.T) {
 		t.Errorf("cluster %s, generation %d, %d nodes, %+v", s.Cluster, s.Generation, len(s.Nodes()), s.Settings)
 	}
 	var causes []string
-	for _, change := range h.state.changes {
+	for _, change := range h.state.changes.list {
 		causes = append(causes, change.cause())
 	}
 	if got := fmt.Sprint(causes); got != "[bootstrap register n1 register n2 register n3 import bootstrap register m1 register m2 rebuild]" {

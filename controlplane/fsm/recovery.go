@@ -66,7 +66,7 @@ func (s *State) ReportOf(node api.NodeID, session api.SessionID, table *ring.Tab
 
 // apply accepts a report only during the recovery. Later, the slots have moved on from what it says.
 func (c Report) apply(t *txn) *api.Problem {
-	node, problem := t.state.requireNode(c.Node)
+	node, problem := t.state.nodes.require(c.Node)
 	switch {
 	case problem != nil:
 		return problem
@@ -98,7 +98,7 @@ func (c Report) apply(t *txn) *api.Problem {
 func (c Report) applySlots(t *txn) (moved int, lossy bool, problem *api.Problem) {
 	rows, err := c.unpackRows(&t.state)
 	if err == nil && t.state.HandsOver() {
-		rows, err = nil, t.state.checkReported(c.Configs)
+		rows, err = nil, c.checkConfigs(&t.state)
 	}
 	if err != nil {
 		return 0, false, api.NewProblem(api.CodeInvalid, "%v", err).InField("rows")
@@ -211,7 +211,7 @@ func (t *txn) planAfterRecovery() {
 }
 
 // InRecovery reports whether reports are still accepted: a slot recovers, or a node has not reported.
-func (s *State) InRecovery() bool { return s.recovering > 0 || s.awaited > 0 }
+func (s *State) InRecovery() bool { return s.recovering > 0 || s.nodes.awaited > 0 }
 
 // Recovering returns the number of slots that no node serves until stores have reported.
 func (s *State) Recovering() int { return s.recovering }
@@ -253,7 +253,7 @@ func (s *State) Awaiting() []api.NodeID {
 
 // MayReport reports whether a node that is not down has yet to report. Planning should wait for it.
 func (s *State) MayReport() bool {
-	return s.awaited > 0 && slices.ContainsFunc(s.nodes, func(node *Node) bool {
+	return s.nodes.awaited > 0 && slices.ContainsFunc(s.nodes.byIndex, func(node *Node) bool {
 		return node.awaited() && node.Status != api.NodeDown
 	})
 }

@@ -18,13 +18,13 @@ import (
 const allNodes api.NodeID = "*"
 
 // claimOf returns a slot's in-sync set by node ID, the primary first. For a slot that recovers, it returns the claim.
-func (s *State) claimOf(slot Slot) []api.Replica {
+func (n *nodeTable) claimOf(slot Slot) []api.Replica {
 	if slot.Recovering() {
 		return slot.Claim
 	}
 	var claim []api.Replica
 	for _, replica := range slot.ISR {
-		claim = append(claim, api.Replica{Node: s.nodes[replica.Node].Registration.ID, Store: replica.Store})
+		claim = append(claim, api.Replica{Node: n.byIndex[replica.Node].Registration.ID, Store: replica.Store})
 	}
 	return claim
 }
@@ -45,21 +45,21 @@ func (s Slot) knownEpoch() ring.Epoch {
 // claim.
 func (s *State) newerClaim(number ring.Slot, claim []api.Replica, known ring.Epoch) ([]api.Replica, ring.Epoch) {
 	slot := s.slots.at(number)
-	if own := s.claimOf(slot); len(own) > 0 && slot.knownEpoch() > known {
+	if own := s.nodes.claimOf(slot); len(own) > 0 && slot.knownEpoch() > known {
 		return own, slot.knownEpoch()
 	}
 	return claim, known
 }
 
 // awaitReports returns the slot with a new claim and the node that it waits for. The nodes of the state must be complete.
-func (s *State) awaitReports(slot Slot, claim []api.Replica) Slot {
+func (n *nodeTable) awaitReports(slot Slot, claim []api.Replica) Slot {
 	slot.Primary, slot.ISR, slot.Claim, slot.Awaits = ring.NoNode, nil, claim, ""
-	if s.awaited > 0 {
+	if n.awaited > 0 {
 		slot.Awaits = allNodes
 		return slot
 	}
 	for _, replica := range claim {
-		if s.Node(replica.Node) == nil {
+		if n.get(replica.Node) == nil {
 			slot.Awaits = replica.Node
 			return slot
 		}
@@ -81,11 +81,11 @@ func (s *State) ReportOfConfigs(node api.NodeID, session api.SessionID, version 
 	return report
 }
 
-func (s *State) checkReported(configs []api.SlotConfig) error {
-	if len(configs) > s.slots.count() {
-		return fmt.Errorf("%d configurations are more than there are slots", len(configs))
+func (c Report) checkConfigs(s *State) error {
+	if len(c.Configs) > s.slots.count() {
+		return fmt.Errorf("%d configurations are more than there are slots", len(c.Configs))
 	}
-	for _, config := range configs {
+	for _, config := range c.Configs {
 		switch {
 		case int(config.Slot) >= s.slots.count():
 			return fmt.Errorf("there is no slot %d", config.Slot)
@@ -119,7 +119,7 @@ func (c Report) applyConfig(t *txn, reported api.SlotConfig) (changed, served bo
 			claim = append(claim, replica)
 		}
 	}
-	previous := t.state.claimOf(slot)
+	previous := t.state.nodes.claimOf(slot)
 	slot.Known = reported.Epoch
 	if slices.Equal(claim, previous) {
 		t.setSlot(reported.Slot, slot)
@@ -128,7 +128,7 @@ func (c Report) applyConfig(t *txn, reported api.SlotConfig) (changed, served bo
 	served = !slot.Recovering() && slot.Primary != ring.NoNode
 	slot.Epoch++
 	slot.Kind, slot.Proposer = KindReport, c.Node
-	t.setSlot(reported.Slot, t.state.awaitReports(slot, claim))
+	t.setSlot(reported.Slot, t.state.nodes.awaitReports(slot, claim))
 	t.endSlotRecovery(reported.Slot)
 	return true, served
 }
@@ -140,7 +140,7 @@ func (t *txn) endSlotRecovery(number ring.Slot) {
 	if !was.Recovering() && len(was.Claim) == 0 {
 		return
 	}
-	slot := t.state.awaitReports(was, was.Claim)
+	slot := t.state.nodes.awaitReports(was, was.Claim)
 	switch {
 	case slot.Recovering() && slot.Awaits == was.Awaits:
 		return
@@ -153,7 +153,7 @@ func (t *txn) endSlotRecovery(number ring.Slot) {
 		config.ISR = append(config.ISR, Replica{Node: t.state.Node(replica.Node).Index, Store: replica.Store})
 	}
 	config.Primary = config.ISR[0]
-	if next, outcome := ownership.Failover(config, t.state.up, t.state.preferredPrimary(number)); outcome == ownership.Moved {
+	if next, outcome := ownership.Failover(config, t.state.nodes.up, t.state.preferredPrimary(number)); outcome == ownership.Moved {
 		config = next
 	}
 	slot.Claim = nil
@@ -165,8 +165,8 @@ func (t *txn) endSlotRecovery(number ring.Slot) {
 func (t *txn) dropClaimant(number ring.Slot, id api.NodeID) (lost bool) {
 	slot := t.state.slots.at(number)
 	slot.Claim = slices.DeleteFunc(slices.Clone(slot.Claim), func(r api.Replica) bool { return r.Node == id })
-	if len(slot.Claim) > 0 || t.state.awaited > 0 {
-		t.setSlot(number, t.state.awaitReports(slot, slot.Claim))
+	if len(slot.Claim) > 0 || t.state.nodes.awaited > 0 {
+		t.setSlot(number, t.state.nodes.awaitReports(slot, slot.Claim))
 		t.endSlotRecovery(number)
 		return len(slot.Claim) == 0
 	}
@@ -188,7 +188,7 @@ func (t *txn) endRecoveriesFor(id api.NodeID) {
 
 // endRecoveries ends the recovery of every slot that can, once all registered nodes have reported.
 func (t *txn) endRecoveries() {
-	if t.state.recovering == 0 || t.state.awaited > 0 {
+	if t.state.recovering == 0 || t.state.nodes.awaited > 0 {
 		return
 	}
 	for i := range t.state.slots.count() {

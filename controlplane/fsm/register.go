@@ -40,7 +40,7 @@ func (c Register) apply(t *txn) *api.Problem {
 		}
 		c.renew(t, known)
 	} else {
-		if problem := t.state.checkRemoved(c.Registration); problem != nil {
+		if problem := t.state.removed.checkRegistration(c.Registration); problem != nil {
 			return problem
 		}
 		node, problem := t.addNode(c.Registration)
@@ -77,7 +77,7 @@ func (s *State) checkRegistration(r api.Registration) *api.Problem {
 	if r.SlotBits != 0 && r.SlotBits != s.Settings.SlotBits {
 		return api.NewProblem(api.CodeRingGeometry, "this ring has 2^%d slots, not 2^%d", s.Settings.SlotBits, r.SlotBits).InField("slot_bits")
 	}
-	for _, other := range s.nodes {
+	for _, other := range s.nodes.byIndex {
 		if other == nil || other.Registration.ID == r.ID || other.Status == api.NodeDown || other.notSeenSinceRestore() {
 			continue
 		}
@@ -156,9 +156,9 @@ func checkOtherStore(known *Node, r api.Registration) *api.Problem {
 
 // addNode adds a node that is not registered yet.
 func (t *txn) addNode(r api.Registration) (*Node, *api.Problem) {
-	index := ring.NodeIndex(len(t.state.nodes))
-	if len(t.state.byID) < len(t.state.nodes) {
-		index = ring.NodeIndex(slices.Index(t.state.nodes, nil))
+	index := ring.NodeIndex(len(t.state.nodes.byIndex))
+	if len(t.state.nodes.byID) < len(t.state.nodes.byIndex) {
+		index = ring.NodeIndex(slices.Index(t.state.nodes.byIndex, nil))
 	}
 	if index >= ring.NoNode {
 		return nil, api.NewProblem(api.CodeOverloaded, "the ring already has the maximum of %d nodes", ring.NoNode)
@@ -168,10 +168,10 @@ func (t *txn) addNode(r api.Registration) (*Node, *api.Problem) {
 		Status: api.NodeUp, Since: t.header.Time, Registered: t.header.Time,
 	}
 	node.keepMark(nil)
-	i, _ := t.state.searchID(r.ID)
+	i, _ := t.state.nodes.search(r.ID)
 	t.setNode(index, node)
-	t.state.byID = slices.Insert(slices.Clone(t.state.byID), i, uint16(index))
-	t.state.removed = t.state.removedExcept(r)
+	t.state.nodes.byID = slices.Insert(slices.Clone(t.state.nodes.byID), i, uint16(index))
+	t.state.removed = t.state.removed.without(r)
 	return node, nil
 }
 

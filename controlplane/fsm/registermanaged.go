@@ -32,7 +32,7 @@ func (c Register) renewManaged(t *txn, was, is *Node, isOlder bool) {
 	if isOlder {
 		t.returnOlder(is)
 	}
-	t.failOver(t.state.up, noneStopped)
+	t.failOver(t.state.nodes.up, noneStopped)
 }
 
 // restartCount counts the slots whose only copy was lost with the previous process or store, and those among them that
@@ -46,11 +46,11 @@ func (c Register) restartSlots(t *txn, node *Node) (count restartCount) {
 			continue
 		}
 		if how := slot.Undecided(); how != "" {
-			t.compare(number, how, t.state.pastHolders(slot)) // the node's report may no longer be true
+			t.compare(number, how, t.state.nodes.pastHolders(slot)) // the node's report may no longer be true
 			continue
 		}
-		next, outcome := ownership.Reregistered(slot.config(), member, node.replica(), t.state.up, t.state.preferredPrimary(number))
-		if outcome == ownership.Moved && !slices.ContainsFunc(next.ISR, t.state.registered) {
+		next, outcome := ownership.Reregistered(slot.config(), member, node.replica(), t.state.nodes.up, t.state.preferredPrimary(number))
+		if outcome == ownership.Moved && !slices.ContainsFunc(next.ISR, t.state.nodes.registered) {
 			outcome = ownership.Lost // the other replicas were lost before, so this was the last copy
 		}
 		switch outcome {

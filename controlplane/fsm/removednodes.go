@@ -17,25 +17,24 @@ type Removed struct {
 	Nonce string      `json:"nonce,omitempty"`
 }
 
-// recordRemoved adds a node of a managed cluster to the removed ones.
-func (s *State) recordRemoved(node *Node) {
-	is := node.Registration
-	if !s.HandsOver() || is.StoreID == "" {
-		return
-	}
-	list := append(s.removedExcept(is), Removed{Node: is.ID, Store: is.StoreID, Nonce: is.Nonce})
-	s.removed = list[max(0, len(list)-removedMax):]
+// removedNodes are the last nodes that were removed, the oldest first.
+type removedNodes []Removed
+
+// with returns a new list that ends with the given node and store.
+func (l removedNodes) with(r api.Registration) removedNodes {
+	list := append(l.without(r), Removed{Node: r.ID, Store: r.StoreID, Nonce: r.Nonce})
+	return list[max(0, len(list)-removedMax):]
 }
 
-// removedExcept returns a new list of the removed nodes, without the given node and store.
-func (s *State) removedExcept(r api.Registration) []Removed {
-	return slices.DeleteFunc(slices.Clone(s.removed), func(old Removed) bool { return old.Node == r.ID && old.Store == r.StoreID })
+// without returns a new list of the removed nodes, without the given node and store.
+func (l removedNodes) without(r api.Registration) removedNodes {
+	return slices.DeleteFunc(slices.Clone(l), func(old Removed) bool { return old.Node == r.ID && old.Store == r.StoreID })
 }
 
-// checkRemoved refuses a node that was removed. The same process is always refused, the same store unless the
+// checkRegistration refuses a node that was removed. The same process is always refused, the same store unless the
 // registration asks to replace the removed node.
-func (s *State) checkRemoved(r api.Registration) *api.Problem {
-	for _, old := range s.removed {
+func (l removedNodes) checkRegistration(r api.Registration) *api.Problem {
+	for _, old := range l {
 		sameProcess := old.Nonce != "" && old.Nonce == r.Nonce
 		if old.Node == r.ID && old.Store == r.StoreID && (sameProcess || !r.Replace) {
 			return api.NewProblem(api.CodeNodeRemoved, "node %s was removed with this store", r.ID).InField("id").

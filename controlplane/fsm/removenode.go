@@ -20,7 +20,7 @@ func (c Remove) apply(t *txn) *api.Problem {
 	if c.Force && t.state.Node(c.Node) == nil && c.abandon(t) {
 		return nil
 	}
-	known, problem := t.state.requireNode(c.Node)
+	known, problem := t.state.nodes.require(c.Node)
 	if problem != nil {
 		return problem
 	}
@@ -100,9 +100,11 @@ func (c Remove) abandon(t *txn) bool {
 
 // removeNode removes a node from the list of nodes.
 func (t *txn) removeNode(known *Node) {
-	t.state.recordRemoved(known)
-	i, _ := t.state.searchID(known.Registration.ID)
-	t.state.byID = slices.Delete(slices.Clone(t.state.byID), i, i+1)
+	if t.state.HandsOver() && known.Registration.StoreID != "" {
+		t.state.removed = t.state.removed.with(known.Registration)
+	}
+	i, _ := t.state.nodes.search(known.Registration.ID)
+	t.state.nodes.byID = slices.Delete(slices.Clone(t.state.nodes.byID), i, i+1)
 	t.setNode(known.Index, nil)
 	t.state.parts.Erasures.endFinished(t)
 }
@@ -126,7 +128,7 @@ func (t *txn) removeFromISRs(node *Node) (lost int) {
 		case len(slot.ISR) == 1 && node.Status == api.NodeDown && t.compareFormer(number):
 			lost++
 		case len(slot.ISR) > 1 && slot.Undecided() != "":
-			others := slices.DeleteFunc(t.state.pastHolders(slot), func(index ring.NodeIndex) bool { return index == node.Index })
+			others := slices.DeleteFunc(t.state.nodes.pastHolders(slot), func(index ring.NodeIndex) bool { return index == node.Index })
 			t.compare(number, api.StoreCompared, others)
 			lost++
 		case len(slot.ISR) == 1:
@@ -149,7 +151,7 @@ func (s *State) configWithout(slot ring.Slot, member Replica) (ownership.Config[
 	if member != now.Primary {
 		return ownership.Config[Replica]{Epoch: now.Epoch + 1, Primary: now.Primary, ISR: others}, ownership.Shrink
 	}
-	next, outcome := ownership.Failover(now, func(r Replica) bool { return r != member && s.up(r) }, s.preferredPrimary(slot))
+	next, outcome := ownership.Failover(now, func(r Replica) bool { return r != member && s.nodes.up(r) }, s.preferredPrimary(slot))
 	if outcome != ownership.Moved {
 		next = ownership.Config[Replica]{Epoch: now.Epoch + 1, Primary: s.preferredPrimary(slot)(others), ISR: others}
 	}
@@ -176,7 +178,7 @@ func (s *State) checkRemove(known *Node, force bool) *api.Problem {
 		return api.NewProblem(api.CodeLastCopy, "node %s has the only copy of %d slots", id, only).
 			WithNext("drain it first, or remove it with --force (force=lossy), which loses that state")
 	}
-	if s.holdsAny(known) && !s.otherNodeAvailable(known) {
+	if s.holdsAny(known) && !s.nodes.otherAvailable(known) {
 		return api.NewProblem(api.CodeLastNode, "no other node could take the slots of %s", id).
 			WithNext("register another node first, or force it")
 	}
@@ -192,7 +194,7 @@ func (s *State) onlyCopies(known *Node) (slots int) {
 			continue
 		}
 		slots += countIf(!slices.ContainsFunc(slot.ISR, func(r Replica) bool {
-			return r.Node != known.Index && (s.up(r) || s.registered(r) && !s.nodes[r.Node].Registration.Volatile)
+			return r.Node != known.Index && (s.nodes.up(r) || s.nodes.registered(r) && !s.nodes.byIndex[r.Node].Registration.Volatile)
 		}))
 	}
 	return slots

@@ -52,7 +52,7 @@ func TestRemovedNodesStayRemoved(t *testing.T) {
 	h.must(Remove{Node: "n3"})
 	h.must(onDisk("n3", 3, 'b', 1))
 	h.must(ApplyPlan{
-		PlanBase: h.state.PlanBase(), BaseChange: h.state.lastID, Edits: Edits{Remove: []api.NodeID{"n3"}}, Want: PackWant(h.rows("n1 n2", "n2 n4")),
+		PlanBase: h.state.PlanBase(), BaseChange: h.state.changes.lastID, Edits: Edits{Remove: []api.NodeID{"n3"}}, Want: PackWant(h.rows("n1 n2", "n2 n4")),
 	})
 	h.refuse(api.CodeNodeRemoved, onDisk("n3", 3, 'b', 2))
 }
@@ -71,15 +71,15 @@ func TestOldestRemovedNodesAreForgotten(t *testing.T) {
 func TestPlanThatRemovesANode(t *testing.T) {
 	h := threeNodes(t, 2)
 	rows := h.rows("n2 n3")
-	h.must(ApplyPlan{PlanBase: h.state.PlanBase(), BaseChange: h.state.lastID, Edits: Edits{Remove: []api.NodeID{"n1"}}, Want: PackWant(rows)})
+	h.must(ApplyPlan{PlanBase: h.state.PlanBase(), BaseChange: h.state.changes.lastID, Edits: Edits{Remove: []api.NodeID{"n1"}}, Want: PackWant(rows)})
 	h.expect(0, "2 [n2] want [n2 n3]")
 	h.expect(2, "2 [n3] want [n2 n3]")
 	if change := h.newest(); change.Kind != "plan" || change.Status != api.ChangeRunning || change.Lossy || h.state.Node("n1") != nil {
 		t.Errorf("history says %+v", change)
 	}
 	single := threeNodes(t, 1)
-	single.refuse(api.CodeLastCopy, ApplyPlan{PlanBase: single.state.PlanBase(), BaseChange: single.state.lastID, Edits: Edits{Remove: []api.NodeID{"n1"}}, Want: PackWant(single.rows("n2"))})
-	single.must(ApplyPlan{PlanBase: single.state.PlanBase(), BaseChange: single.state.lastID, Edits: Edits{Remove: []api.NodeID{"n1"}, Force: true}, Want: PackWant(single.rows("n2"))})
+	single.refuse(api.CodeLastCopy, ApplyPlan{PlanBase: single.state.PlanBase(), BaseChange: single.state.changes.lastID, Edits: Edits{Remove: []api.NodeID{"n1"}}, Want: PackWant(single.rows("n2"))})
+	single.must(ApplyPlan{PlanBase: single.state.PlanBase(), BaseChange: single.state.changes.lastID, Edits: Edits{Remove: []api.NodeID{"n1"}, Force: true}, Want: PackWant(single.rows("n2"))})
 	single.expect(0, "3 [n2] want [n2]")
 	if change := single.newest(); !change.Lossy || change.LeavesState != 86 {
 		t.Errorf("history says %+v", change)

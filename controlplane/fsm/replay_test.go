@@ -136,7 +136,7 @@ func (h *history) recordNodes() {
 		h.status(id, api.NodeUp)
 		h.must(Maintenance{Node: api.NodeID(id)})
 		h.status(id, api.NodeDown)
-		h.must(Hold{Changes: h.state.pending, Reason: "held"})
+		h.must(Hold{Changes: h.state.changes.pending, Reason: "held"})
 		again := node(id, 7+i)
 		h.must(Register{again})
 		h.must(Register{again})
@@ -216,7 +216,7 @@ func (h *history) recordMoves() {
 	h.must(Drain{Node: "n2"})
 	h.must(Rebalance{})
 	h.want(h.rows("n1 n2", "n2 n3", "n3 n1"))
-	h.must(ApplyPlan{PlanBase: h.state.PlanBase(), BaseChange: h.state.lastID, Edits: Edits{Remove: []api.NodeID{"n2"}}, Want: PackWant(h.rows("n1 n3"))})
+	h.must(ApplyPlan{PlanBase: h.state.PlanBase(), BaseChange: h.state.changes.lastID, Edits: Edits{Remove: []api.NodeID{"n2"}}, Want: PackWant(h.rows("n1 n3"))})
 	again := onDisk("n2", 2, 'a', 2)
 	again.Registration.Replace = true
 	h.must(again)

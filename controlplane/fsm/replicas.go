@@ -79,22 +79,11 @@ func (n *Node) replica() Replica { return Replica{Node: n.Index, Store: n.Regist
 // soleISR returns the in-sync set of a slot that only this node has.
 func (n *Node) soleISR() []Replica { return []Replica{n.replica()} }
 
-// registered reports whether the replica's node is registered with that store.
-func (s *State) registered(r Replica) bool {
-	node := s.NodeAt(r.Node)
-	return node != nil && node.replica() == r
-}
-
-// up reports whether the replica's node is registered with that store and not down.
-func (s *State) up(r Replica) bool {
-	return s.registered(r) && s.nodes[r.Node].Status != api.NodeDown
-}
-
 // clusterState returns what decisions about a slot depend on besides its configuration.
 func (s *State) clusterState(slot ring.Slot) ownership.ClusterState[Replica] {
 	wanted := wantedIn(s.want.row(slot))
 	return ownership.ClusterState[Replica]{
-		Replicas: s.Settings.Replicas, Registered: s.registered, Up: s.up,
+		Replicas: s.Settings.Replicas, Registered: s.nodes.registered, Up: s.nodes.up,
 		Wanted: func(r Replica) bool { return slices.Contains(wanted, r.Node) },
 		Missing: func(isr []Replica) (missing int) {
 			for _, index := range wanted {

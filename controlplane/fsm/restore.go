@@ -24,8 +24,8 @@ type Restore struct {
 // belongs to the control plane itself.
 func NewRestore(from *State, force bool) (Restore, error) {
 	lean := *from
-	lean.versions, lean.history = sharedList[*versionRecord]{}, 0
-	lean.results, lean.deliveries = sharedList[*keyedResult]{}, nil
+	lean.versions = versionLog{}
+	lean.results, lean.deliveries = resultList{}, nil
 	var packed bytes.Buffer
 	writer := gzip.NewWriter(&packed)
 	if err := lean.Encode(writer); err != nil {

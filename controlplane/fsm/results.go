@@ -26,6 +26,9 @@ type keyedResult struct {
 	Note    string       `json:"note,omitempty"`
 }
 
+// resultList has the stored results, the oldest first.
+type resultList struct{ sharedList[*keyedResult] }
+
 // StoredResult returns the result of an earlier command with the same idempotency key, or nil. The problem is that the
 // earlier request was another one.
 func (s *State) StoredResult(origin Origin) (*Result, *api.Problem) {
@@ -47,23 +50,23 @@ func (s *State) StoredResult(origin Origin) (*Result, *api.Problem) {
 	}, nil
 }
 
-// dropResults drops the results beyond the limits.
-func (s *State) dropResults() {
-	items := s.results.items
-	oldest := s.Clock - resultsMaxAge.Milliseconds()
+// trim drops the results beyond the limits.
+func (l *resultList) trim(clock int64) {
+	items := l.items
+	oldest := clock - resultsMaxAge.Milliseconds()
 	expired := 0
 	for expired < len(items) && (items[expired].Time < oldest || len(items)-expired > resultsMax) {
 		expired++
 	}
-	s.results = s.results.trimFront(expired)
+	l.sharedList = l.trimFront(expired)
 }
 
-// storeResult stores the result if the command has an idempotency key.
-func (s *State) storeResult(header Header, result Result) {
+// store stores the result if the command has an idempotency key.
+func (l *resultList) store(header Header, result Result) {
 	if header.Key == "" {
 		return
 	}
-	s.results = s.results.append(&keyedResult{
+	l.sharedList = l.append(&keyedResult{
 		Key: header.Key, Request: header.Request, Time: header.Time,
 		Change: result.Change, Version: result.Version, Node: result.Node,
 		Created: result.Created, Note: result.Note,

@@ -22,7 +22,7 @@ func (t *txn) setReplicas(replicas int) *api.Problem {
 		return problem
 	}
 	resized := newWantTable(t.state.slots.count(), replicas)
-	resized.names = t.state.nodeNames()
+	resized.names = t.state.nodes.names()
 	for number, slot := range t.state.slots.all() {
 		row, wanted := t.state.want.row(number), resized.row(number)
 		copy(wanted, row)

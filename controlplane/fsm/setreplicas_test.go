@@ -19,7 +19,7 @@ func (h *history) resize(replicas int, cancels api.ChangeID, rows ...string) Res
 		h.t.Fatal(refused[0].Problem)
 	}
 	planned := &history{t: h.t, state: after}
-	return h.must(ApplyPlan{PlanBase: h.state.PlanBase(), BaseChange: h.state.lastID, Edits: done, Cancels: cancels, Want: PackWant(planned.rows(rows...))})
+	return h.must(ApplyPlan{PlanBase: h.state.PlanBase(), BaseChange: h.state.changes.lastID, Edits: done, Cancels: cancels, Want: PackWant(planned.rows(rows...))})
 }
 
 func (h *history) expectChange(id api.ChangeID, want string) {
@@ -157,8 +157,8 @@ func randomResize(random *rand.Rand, state *State) Command {
 	}
 	after, done, _ := state.WithEdits(Edits{Replicas: 1 + random.IntN(3)})
 	return ApplyPlan{
-		PlanBase: state.PlanBase(), BaseChange: state.lastID, Edits: done, Planned: state.pending, Want: PackWant(randomRows(random, after)),
-		Cancels: []api.ChangeID{0, state.lastID}[random.IntN(2)],
+		PlanBase: state.PlanBase(), BaseChange: state.changes.lastID, Edits: done, Planned: state.changes.pending, Want: PackWant(randomRows(random, after)),
+		Cancels: []api.ChangeID{0, state.changes.lastID}[random.IntN(2)],
 	}
 }
 

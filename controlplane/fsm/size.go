@@ -10,5 +10,5 @@ type Size struct {
 
 // Size returns how much history the state holds.
 func (s *State) Size() Size {
-	return Size{Changes: len(s.changes), Versions: len(s.versions.items), HistoryBytes: s.history, Results: len(s.results.items)}
+	return Size{Changes: len(s.changes.list), Versions: len(s.versions.records.items), HistoryBytes: s.versions.bytes, Results: len(s.results.items)}
 }

@@ -30,7 +30,7 @@ func (s *State) SlotHealth(number ring.Slot, replicas int) api.SlotHealth {
 // long as nodes copy slots because it was raised: until then, no slot has lost a copy.
 func (s *State) CopiesNeeded() int {
 	needed := s.Settings.Replicas
-	for _, change := range s.changes {
+	for _, change := range s.changes.list {
 		if change.Status == api.ChangeRunning && change.ReplicasBefore > 0 {
 			needed = min(needed, change.ReplicasBefore)
 		}
@@ -46,7 +46,7 @@ func (s *State) CopiesUp(number ring.Slot) (count int) {
 	}
 	served := false
 	for _, replica := range slot.ISR {
-		up := s.serves(replica)
+		up := s.nodes.serves(replica)
 		count += countIf(up)
 		served = served || up && replica.Node == slot.Primary
 	}
@@ -54,12 +54,6 @@ func (s *State) CopiesUp(number ring.Slot) (count int) {
 		return 0
 	}
 	return count
-}
-
-// serves is api.SlotNode.IsUp for a replica of the state.
-func (s *State) serves(r Replica) bool {
-	node := s.NodeAt(r.Node)
-	return node != nil && node.Status != api.NodeDown && (r.Store == "" || node.Registration.StoreID == r.Store)
 }
 
 // Wanted returns the nodes that should hold a slot, primary first.

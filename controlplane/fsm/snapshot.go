@@ -100,8 +100,8 @@ func (s *State) document() *snapshotDocument {
 	doc := &snapshotDocument{
 		Cluster: s.Cluster, Generation: s.Generation, Number: s.Number, Index: s.Index,
 		Level: s.Level, Clock: s.Clock, Settings: s.Settings, Members: s.Members, RequestedMembers: s.RequestedMembers,
-		NodeSpan: len(s.nodes), Nodes: s.Nodes(), LastChange: s.lastID, Pending: s.pending,
-		Results: s.results.items, Forgotten: s.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
+		NodeSpan: len(s.nodes.byIndex), Nodes: s.Nodes(), LastChange: s.changes.lastID, Pending: s.changes.pending,
+		Results: s.results.items, Forgotten: s.changes.lastDropped, Deliveries: s.deliveries, Removed: s.removed,
 		SlotsIndex: s.slotsIndex, PlanIndex: s.planIndex, Kind: s.kind, Keys: s.keys, parts: s.parts,
 	}
 	for i := range s.slots.count() {
@@ -109,11 +109,11 @@ func (s *State) document() *snapshotDocument {
 	}
 	pool := chunkPool{replicas: s.Settings.Replicas, places: make(map[*ring.NodeIndex]int)}
 	doc.Want = pool.add(s.want)
-	for _, change := range s.changes {
+	for _, change := range s.changes.list {
 		doc.Changes = append(doc.Changes, changeDocument{Change: *change, Want: pool.add(change.want)})
 	}
 	doc.Chunks = pool.chunks
-	for _, record := range s.versions.items {
+	for _, record := range s.versions.records.items {
 		doc.Versions = append(doc.Versions, record.document(s.Settings.Replicas))
 	}
 	return doc

@@ -16,15 +16,15 @@ func (doc *snapshotDocument) state() (*State, error) {
 	state := &State{
 		Cluster: doc.Cluster, Generation: doc.Generation, Number: doc.Number, Index: doc.Index,
 		Level: doc.Level, Clock: doc.Clock, Settings: doc.Settings, Members: doc.Members, RequestedMembers: doc.RequestedMembers,
-		lastID: doc.LastChange, pending: doc.Pending,
-		lastDropped: doc.Forgotten, deliveries: doc.Deliveries, removed: doc.Removed,
+		changes:    changeLog{lastID: doc.LastChange, pending: doc.Pending, lastDropped: doc.Forgotten},
+		deliveries: doc.Deliveries, removed: doc.Removed,
 		slotsIndex: doc.SlotsIndex, planIndex: doc.PlanIndex, kind: doc.Kind, keys: doc.Keys, parts: doc.parts,
 	}
 	for _, result := range doc.Results {
 		if result == nil {
 			return nil, errors.New("a stored result is null")
 		}
-		state.results = state.results.append(result)
+		state.results.sharedList = state.results.append(result)
 	}
 	if doc.Cluster == "" {
 		return state, nil
@@ -48,14 +48,14 @@ func (doc *snapshotDocument) restoreNodes(state *State) error {
 	if doc.NodeSpan < 0 || doc.NodeSpan > int(ring.NoNode) {
 		return fmt.Errorf("%d node indexes are not possible", doc.NodeSpan)
 	}
-	state.nodes = make([]*Node, doc.NodeSpan)
+	state.nodes.byIndex = make([]*Node, doc.NodeSpan)
 	for _, node := range doc.Nodes {
-		if node == nil || int(node.Index) >= len(state.nodes) || state.nodes[node.Index] != nil {
+		if node == nil || int(node.Index) >= len(state.nodes.byIndex) || state.nodes.byIndex[node.Index] != nil {
 			return errors.New("a node has no valid index, or the same as another node")
 		}
-		state.nodes[node.Index] = node
-		state.byID = append(state.byID, uint16(node.Index)) // nodes are ordered by ID, which Check verifies
-		state.awaited += countIf(node.Awaited)
+		state.nodes.byIndex[node.Index] = node
+		state.nodes.byID = append(state.nodes.byID, uint16(node.Index)) // nodes are ordered by ID, which Check verifies
+		state.nodes.awaited += countIf(node.Awaited)
 	}
 	return nil
 }
@@ -91,15 +91,15 @@ func (doc *snapshotDocument) restoreHistory(state *State) error {
 				return err
 			}
 		}
-		state.changes = append(state.changes, &change)
+		state.changes.list = append(state.changes.list, &change)
 	}
 	for _, recorded := range doc.Versions {
 		record, err := recorded.record(cmp.Or(recorded.Replicas, doc.Settings.Replicas), len(doc.Slots), doc.NodeSpan)
 		if err != nil {
 			return err
 		}
-		state.versions = state.versions.append(record)
-		state.history += record.size()
+		state.versions.records = state.versions.records.append(record)
+		state.versions.bytes += record.size()
 	}
 	return nil
 }

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -11,6 +9,8 @@ import (
 
 // State is everything that the members agree on, at one log index. It never changes after Apply has returned it: readers
 // may keep a pointer as long as they like, and a snapshot is such a pointer.
+//
+// A new feature adds neither a field nor a method here. It is a part, see parts.go.
 type State struct {
 	Cluster          api.ClusterID // "" before Bootstrap
 	Generation       uint64
@@ -22,28 +22,20 @@ type State struct {
 	Members          []Member
 	RequestedMembers []RequestedMember // the oldest request first
 
-	nodes []*Node  // by ring.NodeIndex; nil if the index is free
-	byID  []uint16 // indexes of the registered nodes, ordered by ID
+	nodes nodeTable
 	slots slotTable
 	want  wantTable
 
-	changes []*Change // in ascending order, without gaps
-	lastID  api.ChangeID
-	pending []api.ChangeID // changes that wait for a plan
-	// lastDropped is the log index of the last update of any change that is no longer kept.
-	lastDropped uint64
-	deliveries  []Delivery
-	removed     []Removed // the oldest first
-	kind        api.Kind  // that an operator has set; see Kinds
-	keys        keyRecords
-	parts       parts
-
-	versions sharedList[*versionRecord]
-	results  sharedList[*keyedResult] // the oldest first
-	history  int                      // bytes that versions needs
+	changes    changeLog
+	versions   versionLog
+	results    resultList
+	deliveries []Delivery
+	removed    removedNodes
+	kind       api.Kind // that an operator has set; see Kinds
+	keys       keyRecords
+	parts      parts
 
 	recovering int // slots that are not served until stores have reported
-	awaited    int // nodes that have not reported since the generation began
 
 	slotsIndex uint64 // see SlotsIndex
 	// tableIndex is the log index of the last change to any slot or wanted replicas with state none, where slots do not
@@ -91,39 +83,21 @@ func (s *State) Version() api.Version {
 func (s *State) Time() time.Time { return time.UnixMilli(s.Clock).UTC() }
 
 // NewestChange returns the ID of the newest change, 0 if there is none.
-func (s *State) NewestChange() api.ChangeID { return s.lastID }
+func (s *State) NewestChange() api.ChangeID { return s.changes.lastID }
 
 // Node returns a registered node, or nil.
-func (s *State) Node(id api.NodeID) *Node {
-	i, found := s.searchID(id)
-	if !found {
-		return nil
-	}
-	return s.nodes[s.byID[i]]
-}
+func (s *State) Node(id api.NodeID) *Node { return s.nodes.get(id) }
 
 // NodeAt returns the node with an index. It returns nil for free indexes and ring.NoNode.
-func (s *State) NodeAt(index ring.NodeIndex) *Node {
-	if int(index) >= len(s.nodes) {
-		return nil
-	}
-	return s.nodes[index]
-}
+func (s *State) NodeAt(index ring.NodeIndex) *Node { return s.nodes.at(index) }
 
 // Nodes returns the registered nodes, ordered by ID.
 func (s *State) Nodes() []*Node {
-	list := make([]*Node, len(s.byID))
-	for i, index := range s.byID {
-		list[i] = s.nodes[index]
+	list := make([]*Node, len(s.nodes.byID))
+	for i, index := range s.nodes.byID {
+		list[i] = s.nodes.byIndex[index]
 	}
 	return list
-}
-
-// searchID returns the position of a node in byID, or where it would be inserted.
-func (s *State) searchID(id api.NodeID) (int, bool) {
-	return slices.BinarySearchFunc(s.byID, id, func(index uint16, id api.NodeID) int {
-		return strings.Compare(string(s.nodes[index].Registration.ID), string(id))
-	})
 }
 
 // Slot returns a slot's configuration.
@@ -148,8 +122,8 @@ func (s *State) Table() *ring.Table {
 	table := ring.NewTable(s.Cluster, ring.Bits(s.Settings.SlotBits), s.Settings.Replicas)
 	table.Version = s.Version()
 	table.Previous = s.Number - min(1, s.Number)
-	table.Nodes = make([]ring.Node, len(s.nodes))
-	for i, node := range s.nodes {
+	table.Nodes = make([]ring.Node, len(s.nodes.byIndex))
+	for i, node := range s.nodes.byIndex {
 		table.Nodes[i] = node.ringNode()
 	}
 	for number, slot := range s.slots.each() {

@@ -149,9 +149,9 @@ func (s *State) hasVacancyFor(node *Node) bool {
 func (c Status) failOver(t *txn, down []*Change) {
 	stopped := noneStopped
 	if c.anyLeft() && t.state.Settings.State == api.StateManaged && t.state.Level >= StopsLevel {
-		stopped = t.state.stopped // the nodes that take over may be stopping, too
+		stopped = t.state.nodes.stopped // the nodes that take over may be stopping, too
 	}
-	moved, stranded := t.failOver(t.state.up, stopped)
+	moved, stranded := t.failOver(t.state.nodes.up, stopped)
 	t.removeEnded(c.ended(&t.state))
 	for _, change := range down {
 		index := t.state.Node(change.Node).Index

@@ -22,7 +22,7 @@ func TestExpiryOfNodesThatReset(t *testing.T) {
 	if len(pending) != 1 || pending[0].Node != "cache" {
 		t.Fatalf("only the node that resets needs a plan, got %+v", pending)
 	}
-	h.must(Hold{Changes: h.state.pending, Reason: "too many"})
+	h.must(Hold{Changes: h.state.changes.pending, Reason: "too many"})
 	if !h.state.Node("cache").Held || len(h.state.HeldChanges()) != 1 {
 		t.Fatal("the node is not held")
 	}

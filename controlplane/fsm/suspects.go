@@ -39,7 +39,7 @@ const (
 )
 
 func (c ReportSuspects) apply(t *txn) *api.Problem {
-	if _, problem := t.state.requireNode(c.Node); problem != nil {
+	if _, problem := t.state.nodes.require(c.Node); problem != nil {
 		return problem
 	}
 	if problem := c.Validate(); problem != nil {

@@ -38,32 +38,32 @@ func newTxn(before *State, index uint64, header Header) *txn {
 	t.state.Index = index
 	t.state.Clock = max(before.Clock, header.Time)
 	t.header.Time = t.state.Clock
-	t.state.dropResults()
+	t.state.results.trim(t.state.Clock)
 	return t
 }
 
 // setNode puts a node at an index; nil frees the index.
 func (t *txn) setNode(index ring.NodeIndex, node *Node) {
 	if !t.ownNodes {
-		t.state.nodes = slices.Clone(t.state.nodes)
+		t.state.nodes.byIndex = slices.Clone(t.state.nodes.byIndex)
 		t.ownNodes = true
 	}
-	for int(index) >= len(t.state.nodes) {
-		t.state.nodes = append(t.state.nodes, nil)
+	for int(index) >= len(t.state.nodes.byIndex) {
+		t.state.nodes.byIndex = append(t.state.nodes.byIndex, nil)
 	}
 	if t.oldNodes == nil {
 		t.oldNodes = make(map[ring.NodeIndex]ring.Node)
 	}
-	old := t.state.nodes[index]
+	old := t.state.nodes.byIndex[index]
 	if _, recorded := t.oldNodes[index]; !recorded {
 		t.oldNodes[index] = old.ringNode()
 	}
-	t.state.awaited += countIf(node.awaited()) - countIf(old.awaited())
+	t.state.nodes.awaited += countIf(node.awaited()) - countIf(old.awaited())
 	if node.slotNode() != old.slotNode() {
 		t.state.slotsIndex = t.state.Index
 	}
 	t.state.planIndex = t.state.Index
-	t.state.nodes[index] = node
+	t.state.nodes.byIndex[index] = node
 }
 
 // setSlot sets the configuration of a slot, and counts the progress of the change that moves it.
@@ -106,18 +106,18 @@ func (t *txn) storeSlot(slot ring.Slot, config Slot) {
 // addChange records a change that this command made.
 func (t *txn) addChange(kind string, node api.NodeID, status api.ChangeStatus) *Change {
 	t.copyChanges()
-	t.state.lastID++
+	t.state.changes.lastID++
 	change := &Change{
-		ID: t.state.lastID, Kind: kind, Node: node, Actor: t.header.Actor,
-		Time: t.header.Time, Status: status, Updated: t.state.updateIndex(),
+		ID: t.state.changes.lastID, Kind: kind, Node: node, Actor: t.header.Actor,
+		Time: t.header.Time, Status: status, Updated: t.updateIndex(),
 	}
 	if status == api.ChangePending {
-		t.state.pending = append(slices.Clone(t.state.pending), change.ID)
+		t.state.changes.pending = append(slices.Clone(t.state.changes.pending), change.ID)
 	} else {
 		change.Finished = t.header.Time
 	}
-	t.state.changes = append(t.state.changes, change)
-	t.state.trimChanges()
+	t.state.changes.list = append(t.state.changes.list, change)
+	t.state.changes.trim(t.state.Level)
 	t.newChanges = append(t.newChanges, change)
 	t.cause = change.cause()
 	t.result.Change = change.ID
@@ -126,15 +126,23 @@ func (t *txn) addChange(kind string, node api.NodeID, status api.ChangeStatus) *
 
 func (t *txn) copyChanges() {
 	if !t.ownChanges {
-		t.state.changes = slices.Clone(t.state.changes)
+		t.state.changes.list = slices.Clone(t.state.changes.list)
 		t.ownChanges = true
 	}
+}
+
+// updateIndex returns the log index with which updates of changes are dated. Members of level 1 do not date them.
+func (t *txn) updateIndex() uint64 {
+	if t.state.Level < EventsLevel {
+		return 0
+	}
+	return t.state.Index
 }
 
 // editChange modifies a recorded change. That is an event.
 func (t *txn) editChange(id api.ChangeID, edit func(*Change)) {
 	t.editQuietly(id, func(change *Change) {
-		change.Updated = t.state.updateIndex()
+		change.Updated = t.updateIndex()
 		edit(change)
 	})
 }
@@ -152,9 +160,9 @@ func (t *txn) editQuietly(id api.ChangeID, edit func(*Change)) {
 	}
 	t.copyChanges()
 	i := id - t.state.OldestChange()
-	edited := *t.state.changes[i]
+	edited := *t.state.changes.list[i]
 	edit(&edited)
-	t.state.changes[i] = &edited
+	t.state.changes.list[i] = &edited
 }
 
 // supersedeExpiries marks a node's held and pending expiries as superseded: the node came back, or an operator decided what
@@ -181,7 +189,7 @@ func (t *txn) supersedeExpiries(node *Node) {
 			ended = append(ended, change.ID)
 		}
 	}
-	t.state.pending = without(t.state.pending, ended)
+	t.state.changes.pending = without(t.state.changes.pending, ended)
 }
 
 // commit completes the state after the last change.
@@ -198,7 +206,7 @@ func (t *txn) assignVersion() {
 	reverse := t.reverseDelta()
 	if len(reverse.Nodes)+len(reverse.Slots) > 0 || t.oldSettings != nil {
 		t.state.Number++
-		t.state.recordVersion(&versionRecord{
+		t.state.versions.add(&versionRecord{
 			Number: t.state.Number, Time: t.header.Time, Cause: t.cause, Before: reverse, Settings: t.oldSettings,
 			Change: t.result.Change,
 		})

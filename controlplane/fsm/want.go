@@ -46,7 +46,7 @@ func (c Want) apply(t *txn) *api.Problem {
 
 // replaceWants sets the wanted replicas of all slots, with state none.
 func (t *txn) replaceWants(rows []ring.NodeIndex) {
-	t.state.want = t.state.want.replace(rows, t.state.nodeNames())
+	t.state.want = t.state.want.replace(rows, t.state.nodes.names())
 	t.state.tableIndex = t.state.Index
 }
 
@@ -72,16 +72,6 @@ func (t *txn) unpackRows(packed []byte) ([]ring.NodeIndex, *api.Problem) {
 		}
 	}
 	return rows, nil
-}
-
-func (s *State) nodeNames() []api.NodeID {
-	names := make([]api.NodeID, len(s.nodes))
-	for i, node := range s.nodes {
-		if node != nil {
-			names[i] = node.Registration.ID
-		}
-	}
-	return names
 }
 
 // flipCount counts what flip did.
@@ -135,7 +125,7 @@ func (t *txn) finishPlanned(ids []api.ChangeID, flipped flipCount) {
 			t.cause, t.result.Change = change.cause(), change.ID
 		})
 	}
-	t.state.pending = without(t.state.pending, ids)
+	t.state.changes.pending = without(t.state.changes.pending, ids)
 }
 
 // Hold marks changes that the eviction governor holds until an operator decides.
@@ -156,7 +146,7 @@ func (c Hold) apply(t *txn) *api.Problem {
 			}
 		})
 	}
-	t.state.pending = without(t.state.pending, c.Changes)
+	t.state.changes.pending = without(t.state.changes.pending, c.Changes)
 	return nil
 }
 
