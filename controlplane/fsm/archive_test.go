@@ -59,7 +59,7 @@ func (a *archiving) do(command Command, want api.Code) Result {
 	if encode(a.State).String() != before {
 		a.t.Fatalf("%T has changed the state before it", command)
 	}
-	if decoded, err := DecodeState(encode(next)); err != nil || !reflect.DeepEqual(decoded.archives, next.archives) {
+	if decoded, err := DecodeState(encode(next)); err != nil || !reflect.DeepEqual(decoded.parts.Archives, next.parts.Archives) {
 		a.t.Fatalf("after %T, a snapshot has other archives: %v", command, err)
 	}
 	a.State = next
@@ -102,7 +102,7 @@ func TestArchiveCommitsNeedTheTermAndTheNextNumber(t *testing.T) {
 	if a.Archive().Revision == revision {
 		t.Error("a suspension has left the revision as it was")
 	}
-	if lean := a.ForArchive(); lean.Check() != nil || lean.changes[len(lean.changes)-1].Key != "" {
+	if lean := a.ForArchive(); lean.Check() != nil || lean.changes.list[len(lean.changes.list)-1].Key != "" {
 		t.Errorf("the archiver's snapshot is not valid, or its history has a key: %v", lean.Check())
 	}
 }

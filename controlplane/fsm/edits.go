@@ -80,12 +80,12 @@ func (e Edits) apply(t *txn) (done Edits, refused []Refusal) {
 		}
 	}
 	for _, key := range e.Unpin {
-		if t.removePins(func(pin Pin) bool { return pin.Key == key }) > 0 {
+		if t.state.parts.Placement.removePins(t, func(pin Pin) bool { return pin.Key == key }) > 0 {
 			done.Unpin = append(done.Unpin, key)
 		}
 	}
 	for _, pin := range e.Pin {
-		if ok("pin", pin.Node, t.pin(pin)) {
+		if ok("pin", pin.Node, t.state.parts.Placement.pin(t, pin)) {
 			done.Pin = append(done.Pin, pin)
 		}
 	}
@@ -108,7 +108,7 @@ func (Edits) add(t *txn, r api.Registration) *api.Problem {
 }
 
 func (Edits) setDraining(t *txn, id api.NodeID, on bool) *api.Problem {
-	known, problem := t.state.requireNode(id)
+	known, problem := t.state.nodes.require(id)
 	if problem != nil {
 		return problem
 	}
@@ -123,7 +123,7 @@ func (Edits) setDraining(t *txn, id api.NodeID, on bool) *api.Problem {
 
 // remove marks a node as draining and leaving. The command removes it after its slots have moved to other nodes.
 func (e Edits) remove(t *txn, id api.NodeID) *api.Problem {
-	known, problem := t.state.requireNode(id)
+	known, problem := t.state.nodes.require(id)
 	if problem != nil {
 		return problem
 	}

@@ -22,14 +22,14 @@ func (t *txn) setReplicas(replicas int) *api.Problem {
 		return problem
 	}
 	resized := newWantTable(t.state.slots.count(), replicas)
-	resized.names = t.state.nodeNames()
+	resized.names = t.state.nodes.names()
 	for number, slot := range t.state.slots.all() {
 		row, wanted := t.state.want.row(number), resized.row(number)
 		copy(wanted, row)
 		arrived := countIf(slot.isAsWanted(wanted)) - countIf(slot.isAsWanted(row))
 		t.countMoves(slot.WantedBy, tally{done: arrived, overtaken: arrived}) // the plan takes over all slots
 	}
-	t.state.want, t.ownNames, t.state.placement.Homes = resized, true, nil
+	t.state.want, t.ownNames, t.state.parts.Placement.Homes = resized, true, nil
 	for chunk := range t.ownWantChunks {
 		t.ownWantChunks[chunk] = true
 	}
