@@ -119,7 +119,7 @@ func (g *keyListRoutes) askPrimary(r *http.Request, key []byte, try func(get fun
 			return client.Call(ctx, node, slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(api.NodeKeysPath+name, key) + query}, result)
 		})
 		if err != nil {
-			cause = withoutAgain(err)
+			cause = slotclient.Reason(err)
 		}
 		return err
 	})

@@ -6,12 +6,14 @@ package jobcall
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
@@ -90,33 +92,30 @@ type Response struct {
 // Ask sends a request to the primaries of its slots at once, each with its own slots. Slots without a result have to be asked for again.
 func Ask(ctx context.Context, nodes *slotclient.Client, verb Verb, request Request) []Result {
 	var (
-		asking  sync.WaitGroup
 		mu      sync.Mutex
 		results []Result
 	)
-	table := nodes.View().Table
-	byNode := make(map[ring.NodeIndex][]api.Slot)
-	for _, slot := range request.Slots {
-		byNode[table.Primary(slot)] = append(byNode[table.Primary(slot)], slot)
+	missing := nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: request.Slots, AllAtOnce: true}, func(b *slotclient.Batch) error {
+		var response Response
+		asked := slotclient.Request{Method: http.MethodPost, Target: api.NodeKeysPath + string(verb), Body: request.only(b.Slots)}
+		if err := nodes.Call(ctx, b.Node, asked, &response); err != nil {
+			return err
+		}
+		b.Done(b.Slots...) // those that the node has left out have not failed
+		mu.Lock()
+		defer mu.Unlock()
+		results = append(results, response.Results...)
+		return nil
+	})
+	for _, m := range missing {
+		problem, isProblem := errors.AsType[*api.Problem](m.Err)
+		if !isProblem {
+			problem = api.NewProblem(api.CodeOwnerFailed, "%v", m.Err)
+		}
+		for _, slot := range m.Slots {
+			results = append(results, Result{Slot: slot, Problem: problem})
+		}
 	}
-	for index, slots := range byNode {
-		asking.Go(func() {
-			var response Response
-			err := error(api.NewProblem(api.CodeSlotUnassigned, "no node holds the slot"))
-			if node, isHeld := table.Node(index); isHeld && node.Status == ring.StatusDown {
-				err = api.NewProblem(api.CodeOwnerDown, "node %s is down", node.ID)
-			} else if isHeld {
-				err = nodes.Call(ctx, node, slotclient.Request{Method: http.MethodPost, Target: api.NodeKeysPath + string(verb), Body: request.only(slots)}, &response)
-			}
-			if err != nil {
-				response.Results = allFailed(slots, err)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			results = append(results, response.Results...)
-		})
-	}
-	asking.Wait()
 	return results
 }
 
@@ -132,14 +131,31 @@ func (r Request) only(slots []api.Slot) Request {
 	return r
 }
 
-func allFailed(slots []api.Slot, err error) []Result {
-	problem, isProblem := errors.AsType[*api.Problem](err)
-	if !isProblem {
-		problem = api.NewProblem(api.CodeOwnerFailed, "%v", err)
+// everySlotDelay is the time before slots are asked again, if none of them has had a result.
+const everySlotDelay = 250 * time.Millisecond
+
+// ForEverySlot calls ask until each of a ring's slots has had a result without a problem. take gets the results of each call, also those
+// with a problem, and how many slots are left. Its error ends the asking.
+func ForEverySlot(ctx context.Context, slots int, ask func([]api.Slot) []Result, take func(results []Result, left int) error) error {
+	left := make(map[api.Slot]bool, slots)
+	for slot := range slots {
+		left[api.Slot(slot)] = true
 	}
-	results := make([]Result, len(slots))
-	for i, slot := range slots {
-		results[i] = Result{Slot: slot, Problem: problem}
+	for len(left) > 0 {
+		before, results := len(left), ask(slices.Sorted(maps.Keys(left)))
+		for _, result := range results {
+			if result.Problem == nil {
+				delete(left, result.Slot)
+			}
+		}
+		if err := take(results, len(left)); err != nil {
+			return err
+		}
+		if len(left) == before {
+			if err := pace.Sleep(ctx, everySlotDelay); err != nil {
+				return err
+			}
+		}
 	}
-	return results
+	return nil
 }

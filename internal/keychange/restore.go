@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"net/http"
 	"slices"
-	"sync"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -19,6 +21,9 @@ const (
 	PlanName    = "archive-plan"    // a Plan, to the node of its keys
 	RestoreName = "archive-restore" // a Restore, to the target's node
 )
+
+// planPatience is how long the keys of a plan wait for slots that move or fail over.
+const planPatience = 30 * time.Second
 
 // History asks for a page of a key's history.
 type History struct {
@@ -77,59 +82,67 @@ type planning struct {
 	asked    Plan
 	progress func(api.KeyProgress)
 	plans    []api.RestorePlan
+	places   map[api.Slot][]int // in plans, by the slot that decides
+	isFinal  []bool             // for each plan: another attempt would not change it
 }
 
-// run asks the primaries of some keys, one for each plan. It tries as long as the client does for one slot.
+// errPlanOpen is the error of a slot whose node has sent a plan with a retryable problem.
+var errPlanOpen = fmt.Errorf("%w: a plan is not final", slotclient.ErrAgain)
+
+// run asks the primaries of some keys, one for each plan.
 func (p *planning) run(ctx context.Context, deciding []string) {
-	isOpen := make([]bool, len(deciding))
-	for i := range deciding {
-		isOpen[i] = true
+	p.places, p.isFinal = make(map[api.Slot][]int), make([]bool, len(deciding))
+	for i, encoded := range deciding {
+		key, _ := api.DecodeKey(encoded)
+		slot := p.nodes.View().Slot(key)
+		p.places[slot] = append(p.places[slot], i)
 	}
-	_ = p.nodes.Repeat(ctx, func(view *ring.View) error { // the plans have the problems
-		byNode := make(map[ring.Node][]int)
-		for i, encoded := range deciding {
-			if key, _ := api.DecodeKey(encoded); isOpen[i] {
-				node, _ := view.Table.Node(view.Table.Primary(view.Slot(key)))
-				byNode[node] = append(byNode[node], i)
+	rounds := slotclient.Rounds{Slots: slices.Sorted(maps.Keys(p.places)), Patience: planPatience, AllAtOnce: true}
+	for _, m := range p.nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error { return p.ask(ctx, b) }) {
+		for _, i := range p.open(m.Slots...) {
+			if !errors.Is(m.Err, errPlanOpen) {
+				p.plans[i] = api.RestorePlan{Key: p.asked.Keys[i], Problem: ProblemOf(m.Err)}
 			}
 		}
-		var asking sync.WaitGroup
-		for node, places := range byNode {
-			asking.Go(func() { p.ask(ctx, node, places, isOpen) })
-		}
-		if asking.Wait(); slices.Contains(isOpen, true) {
-			return slotclient.ErrAgain
-		}
-		return nil
-	})
+	}
 }
 
-// ask fills in some plans, and says for each whether another attempt may succeed.
-func (p *planning) ask(ctx context.Context, node ring.Node, places []int, isOpen []bool) {
-	asked := p.asked
+// open returns the places of the plans of some slots that are not final.
+func (p *planning) open(slots ...api.Slot) (places []int) {
+	for _, slot := range slots {
+		places = append(places, p.places[slot]...)
+	}
+	slices.Sort(places)
+	return slices.DeleteFunc(places, func(i int) bool { return p.isFinal[i] })
+}
+
+// ask fills in the open plans of a batch.
+func (p *planning) ask(ctx context.Context, b *slotclient.Batch) error {
+	asked, places := p.asked, p.open(b.Slots...)
 	asked.Keys = nil
 	for _, i := range places {
 		asked.Keys = append(asked.Keys, p.asked.Keys[i])
 	}
 	var planned api.RestorePlans
-	err := errors.Join(slotclient.ErrAgain, api.NewProblem(api.CodeSlotUnassigned, "no node serves the key's slot"))
-	if node.ID != "" {
-		err = ask(ctx, p.nodes, node, PlanName, asked, &planned, p.progress)
+	if err := ask(ctx, p.nodes, b.Node, PlanName, asked, &planned, p.progress); err != nil {
+		return err
 	}
-	if err == nil && len(planned.Plans) != len(places) {
-		err = api.NewProblem(api.CodeOwnerFailed, "node %s has sent %d plans for %d keys", node.ID, len(planned.Plans), len(places))
+	if len(planned.Plans) != len(places) {
+		return api.NewProblem(api.CodeOwnerFailed, "node %s has sent %d plans for %d keys", b.Node.ID, len(planned.Plans), len(places))
 	}
 	for n, i := range places {
-		if err != nil {
-			p.plans[i], isOpen[i] = api.RestorePlan{Key: asked.Keys[n], Problem: ProblemOf(err)}, errors.Is(err, slotclient.ErrAgain)
-			continue
-		}
 		plan := planned.Plans[n]
-		if isOpen[i] = plan.Problem != nil && plan.Problem.Retryable(); isOpen[i] {
+		if p.isFinal[i] = plan.Problem == nil || !plan.Problem.Retryable(); !p.isFinal[i] {
 			plan.Problem = ProblemOf(plan.Problem)
 		}
 		p.plans[i] = plan
 	}
+	for _, slot := range b.Slots {
+		if len(p.open(slot)) == 0 {
+			b.Done(slot)
+		}
+	}
+	return errPlanOpen
 }
 
 // RestoreKey applies a plan. isRepeated says that an earlier call may have done so. progress may be nil. Errors are *api.Problem.

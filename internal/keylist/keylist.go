@@ -5,6 +5,8 @@ package keylist
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -96,6 +98,27 @@ func (p Position) compare(other Position) int {
 		return cmp.Compare(p.Rank, other.Rank)
 	}
 	return bytes.Compare(p.Key, other.Key)
+}
+
+// Cursor says where the next page of keys begins.
+type Cursor struct {
+	Order api.KeyOrder `json:"order"`
+	Position
+	// HasWaited says that an earlier page has waited for a slot without success. Later pages do not wait again.
+	HasWaited bool `json:"waited,omitempty"`
+}
+
+// String returns the cursor as api.KeyPage.Next has it.
+func (c Cursor) String() string {
+	raw, _ := json.Marshal(c) // its types cannot fail
+	return base64.RawURLEncoding.EncodeToString(raw)
+}
+
+// ParseCursor is the reverse of Cursor.String.
+func ParseCursor(text string) (c Cursor, ok bool) {
+	raw, err := base64.RawURLEncoding.DecodeString(text)
+	ok = err == nil && json.Unmarshal(raw, &c) == nil
+	return c, ok && len(c.Key) > 0 && len(c.Key) <= api.KeyLengthMax
 }
 
 // First keeps the first entries of an order. It holds at most twice as many as its limit.

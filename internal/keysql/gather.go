@@ -6,29 +6,23 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
 const (
 	// queriesMax is how many queries a member serves at once.
 	queriesMax = 64
-	// nodesAtOnce is how many nodes work on a query at the same time.
-	nodesAtOnce = 16
 	// largeBytesMax is how much memory the large results of all queries may take in a member. Results from largeMin on are large.
 	largeBytesMax, largeMin = 2 * api.QueryResultMax, 64 << 10
-	// The slots that are left are given up after idleRoundsMax rounds without a result, or after patience without one.
-	idleRoundsMax, patience = 30, time.Minute
+	// The slots that are left are given up after patience without a result, or after busyPatience if their node serves other queries.
+	patience, busyPatience = 15 * time.Second, time.Minute
 )
 
 // Gatherer runs the queries of a member.
@@ -47,128 +41,75 @@ func (g *Gatherer) Serve(ctx context.Context, w http.ResponseWriter, nodes *slot
 		return api.NewProblem(api.CodeOverloaded, "this member serves %d other queries", queriesMax)
 	}
 	defer g.queries.Release(1)
-	r := &run{Gatherer: g, nodes: nodes, query: query, left: make(map[api.Slot]*slotState)}
-	if view := nodes.View(); query.All {
-		for slot := range view.Table.Bits.Slots() {
-			r.left[api.Slot(slot)] = &slotState{}
-		}
-	} else {
+	slots := nodes.AllSlots()
+	if !query.All {
 		key, _ := api.DecodeKey(query.Key)
-		r.left[view.Slot(key)] = &slotState{}
+		slots = []api.Slot{nodes.View().Slot(key)}
 	}
-	r.out = newOutput(w, query.All, len(r.left))
+	r := &run{Gatherer: g, nodes: nodes, query: query, out: newOutput(w, query.All, len(slots)), cursors: make(map[api.Slot]*Cursor)}
+	for _, slot := range slots {
+		r.cursors[slot] = &Cursor{Slot: slot}
+	}
 
 	ctx, r.stop = context.WithCancelCause(ctx)
 	var reporter sync.WaitGroup
 	if query.All {
 		reporter.Go(func() { r.stop(r.out.reportProgress(ctx)) })
 	}
-	err := r.rounds(ctx)
+	missing := nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: slots, Patience: patience}, func(b *slotclient.Batch) error {
+		return r.failure(b, r.receive(ctx, b))
+	})
+	stopped := context.Cause(ctx)
 	r.stop(nil)
 	reporter.Wait()
-	return r.out.end(r.missing(), err)
+	events := make([]api.QueryEvent, len(missing))
+	for i, m := range missing {
+		events[i].Slots = m.Slots
+		events[i].Error, _ = errors.AsType[*api.Problem](m.Err) // nil only if the query was stopped
+	}
+	return r.out.end(events, stopped)
 }
 
 // run is a query in progress.
 type run struct {
 	*Gatherer
-	nodes *slotclient.Client
-	query api.KeyQuery
-	out   *output
-	stop  context.CancelCauseFunc
-	left  map[api.Slot]*slotState // changes only between rounds
+	nodes   *slotclient.Client
+	query   api.KeyQuery
+	out     *output
+	stop    context.CancelCauseFunc
+	cursors map[api.Slot]*Cursor // in a round, only the goroutine that asks a slot's node uses its cursor
 }
 
-// slotState is how far a slot is. In a round, only the goroutine that asks the slot's node uses it.
-type slotState struct {
-	after  string       // see Cursor
-	isDone bool         // all its keys have come
-	why    *api.Problem // the last attempt has failed; if that is not retryable, there is no other
-}
-
-// rounds asks each node for the slots that it serves, again and again while some are left.
-func (r *run) rounds(ctx context.Context) error {
-	for idleRounds, lastResult := 0, time.Now(); ; idleRounds++ {
-		view, before := r.nodes.View(), r.out.results()
-		var asking errgroup.Group
-		asking.SetLimit(nodesAtOnce)
-		for index, slots := range r.byNode(view) {
-			asking.Go(func() error {
-				r.askNode(ctx, view, index, slots)
-				return nil
-			})
-		}
-		_ = asking.Wait()
-		maps.DeleteFunc(r.left, func(_ api.Slot, s *slotState) bool { return s.isDone })
-		if r.out.results() != before {
-			idleRounds, lastResult = 0, time.Now()
-		}
-		if ctx.Err() != nil || len(r.byNode(view)) == 0 || idleRounds >= idleRoundsMax || time.Since(lastResult) > patience {
-			return context.Cause(ctx)
-		}
-		if err := r.nodes.Renew(ctx, view); err != nil {
-			return err
-		}
+// receive passes on what a node sends for a batch. The error says why it has stopped, and matters only for slots that the node has not ended.
+func (r *run) receive(ctx context.Context, b *slotclient.Batch) error {
+	request, open := Request{KeyQuery: r.query}, make(map[api.Slot]*Cursor, len(b.Slots))
+	for _, slot := range b.Slots {
+		request.Slots, open[slot] = append(request.Slots, *r.cursors[slot]), r.cursors[slot]
 	}
-}
-
-// byNode returns the slots that are worth an attempt, by their primary.
-func (r *run) byNode(view *ring.View) map[ring.NodeIndex][]Cursor {
-	groups := make(map[ring.NodeIndex][]Cursor)
-	for _, slot := range slices.Sorted(maps.Keys(r.left)) {
-		if s := r.left[slot]; s.why == nil || s.why.Retryable() {
-			primary := view.Table.Primary(slot)
-			groups[primary] = append(groups[primary], Cursor{slot, s.after})
-		}
-	}
-	return groups
-}
-
-// askNode makes one attempt for some slots. Afterwards each is done, or has a reason why not.
-func (r *run) askNode(ctx context.Context, view *ring.View, index ring.NodeIndex, slots []Cursor) {
-	open := make(map[api.Slot]*slotState, len(slots))
-	for _, from := range slots {
-		open[from.Slot] = r.left[from.Slot]
-	}
-	var why *api.Problem
-	switch node, isHeld := view.Table.Node(index); {
-	case !isHeld:
-		why = api.NewProblem(api.CodeSlotUnassigned, "no node serves the slot")
-	case node.Status == ring.StatusDown:
-		why = api.NewProblem(api.CodeOwnerDown, "node %s is down", node.ID)
-	default:
-		why = ofNode(node.ID, r.receive(ctx, node, slots, open))
-	}
-	for _, s := range open {
-		s.why = why
-	}
-}
-
-// receive passes on what a node sends, and removes the slots that it ends from open. The error says why it has stopped.
-func (r *run) receive(ctx context.Context, node ring.Node, slots []Cursor, open map[api.Slot]*slotState) error {
-	response, err := r.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodPost, Target: Path, Body: Request{r.query, slots}})
+	response, err := r.nodes.Open(ctx, b.Node, slotclient.Request{Method: http.MethodPost, Target: Path, Body: request})
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
 	for body := bufio.NewReader(response.Body); ; {
 		frame, err := readFrame(body)
-		s := open[frame.Slot]
+		cursor := open[frame.Slot]
 		switch {
 		case err != nil:
 			return fmt.Errorf("the response is incomplete: %w", err)
-		case s == nil:
+		case cursor == nil:
 			return fmt.Errorf("the response is about another slot: %w", errFrame)
 		case frame.Key != "":
 			if err := r.passOn(ctx, frame, body); err != nil {
 				return err
 			}
-			s.after = frame.Key
+			cursor.After = frame.Key
+			b.Advance()
 		case frame.Error != nil:
-			s.why = ofNode(node.ID, frame.Error)
+			b.Fail(r.failure(b, frame.Error), frame.Slot)
 			delete(open, frame.Slot)
 		default:
-			s.isDone = true
+			b.Done(frame.Slot)
 			delete(open, frame.Slot)
 			r.out.slotDone()
 		}
@@ -194,6 +135,18 @@ func (r *run) passOn(ctx context.Context, frame Frame, body io.Reader) error {
 	return err
 }
 
+// failure returns an error of a batch's node as a problem, which wraps slotclient.ErrAgain if it is retryable.
+func (r *run) failure(b *slotclient.Batch, err error) error {
+	problem := ofNode(b.Node.ID, err)
+	if problem.Code == api.CodeOverloaded && r.out.idleTime() < busyPatience-patience {
+		b.Advance()
+	}
+	if problem.Retryable() {
+		return fmt.Errorf("%w: %w", slotclient.ErrAgain, problem)
+	}
+	return problem
+}
+
 // ofNode returns an error of a node as a problem that names the node. Errors of the connection are retryable.
 func ofNode(id api.NodeID, err error) *api.Problem {
 	problem, isProblem := errors.AsType[*api.Problem](err)
@@ -207,17 +160,4 @@ func ofNode(id api.NodeID, err error) *api.Problem {
 	default:
 		return api.NewProblem(problem.Code, "node %s: %s", id, problem.Detail)
 	}
-}
-
-// missing returns the slots that are left, with one event for each reason.
-func (r *run) missing() (events []api.QueryEvent) {
-	at := make(map[api.Problem]int)
-	for _, slot := range slices.Sorted(maps.Keys(r.left)) {
-		why := r.left[slot].why
-		if _, isKnown := at[*why]; !isKnown {
-			at[*why], events = len(events), append(events, api.QueryEvent{Error: why})
-		}
-		events[at[*why]].Slots = append(events[at[*why]].Slots, slot)
-	}
-	return events
 }

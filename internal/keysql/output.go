@@ -43,15 +43,17 @@ type output struct {
 	sample   []keyResult // that wait until then
 	sampled  int         // bytes of their rows
 	timeouts int
+	advanced time.Time // when the query began, or the last key or slot came
 }
 
 func newOutput(w http.ResponseWriter, isAll bool, slots int) *output {
-	return &output{w: w, isAll: isAll, progress: api.QueryProgress{Slots: slots}}
+	return &output{w: w, isAll: isAll, progress: api.QueryProgress{Slots: slots}, advanced: time.Now()}
 }
 
 func (o *output) add(result keyResult) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.advanced = time.Now()
 	switch {
 	case result.Error != nil:
 		return o.addFailure(result.Key, result.Error)
@@ -146,13 +148,14 @@ func (o *output) slotDone() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.progress.SlotsDone++
+	o.advanced = time.Now()
 }
 
-// results returns a number that grows with each key and slot.
-func (o *output) results() int {
+// idleTime returns the time since the last key or slot has come.
+func (o *output) idleTime() time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.progress.Keys + len(o.sample) + o.progress.FailedKeys + o.progress.WithoutDatabase + o.progress.SlotsDone
+	return time.Since(o.advanced)
 }
 
 // reportProgress writes the progress, and sends what is buffered, until ctx ends or the client has gone.
@@ -174,9 +177,9 @@ func (o *output) reportProgress(ctx context.Context) (err error) {
 // end writes the rest. stopped says why the query has not reached its end. If the response has not begun and has no result, end returns
 // the reason instead.
 func (o *output) end(missing []api.QueryEvent, stopped error) error {
-	isEmpty := o.results() == 0
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	isEmpty := o.progress.Keys+len(o.sample)+o.progress.FailedKeys+o.progress.WithoutDatabase+o.progress.SlotsDone == 0
 	problem, isProblem := errors.AsType[*api.Problem](stopped)
 	switch {
 	case stopped != nil && !isProblem:

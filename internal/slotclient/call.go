@@ -2,13 +2,14 @@ package slotclient
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"net"
+	"maps"
 	"net/http"
+	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -28,51 +29,65 @@ func (c *Client) actorOf(ctx context.Context) string {
 	return c.config.Actor
 }
 
-// Request is a request for a path below api.NodeKeysPath.
+// Request is a request for a node.
 type Request struct {
-	Method string
-	Target string // the path with its query
-	Body   any    // sent as JSON, unless it is nil
+	Method  string
+	Target  string // the path with its query
+	Header  http.Header
+	Body    any       // sent as JSON, unless it is nil
+	Content io.Reader // sent in place of Body, unless it is nil
+	Size    int64     // of Content, in bytes; 0: not known
+	IsWrite bool      // Config.BeforeWrite is called first
+	Status  int       // that means success; 0: any 2xx
+	// Unsupported says why a node may not know the request. If it is empty, as for the paths below api.NodeKeysPath, such a node's
+	// error is a problem with api.CodeUnsupported.
+	Unsupported string
 }
 
-// KeyTarget returns a path with the query that names a key.
-func KeyTarget(path string, key []byte) string { return fmt.Sprintf("%s?key_hex=%x", path, key) }
-
-// Open sends a request to a node, and returns the response if its status is 2xx. The caller closes the body.
-func (c *Client) Open(ctx context.Context, node ring.Node, r Request) (*http.Response, error) {
-	var body []byte
-	if r.Body != nil {
-		var err error
-		if body, err = json.Marshal(r.Body); err != nil {
-			return nil, err
-		}
+// KeyTarget returns a path, which may have a query, with the parameter that names a key.
+func KeyTarget(path string, key []byte) string {
+	if strings.Contains(path, "?") {
+		return fmt.Sprintf("%s&key_hex=%x", path, key)
 	}
-	request, err := http.NewRequestWithContext(ctx, r.Method, c.URL(node, r.Target), bytes.NewReader(body))
+	return fmt.Sprintf("%s?key_hex=%x", path, key)
+}
+
+// Open sends a request to a node, and returns the response if its status means success. The caller closes the body.
+func (c *Client) Open(ctx context.Context, node ring.Node, r Request) (*http.Response, error) {
+	request, err := r.build(ctx, c.URL(node, r.Target))
 	if err != nil {
 		return nil, err
 	}
-	response, err := c.Ask(request, node.ID)
-	if err != nil || response.StatusCode/100 == 2 {
+	send := c.Ask
+	if r.IsWrite {
+		send = c.Send
+	}
+	response, err := send(request, node.ID)
+	if err != nil || response.StatusCode == r.Status || r.Status == 0 && response.StatusCode/100 == 2 {
 		return response, err
 	}
 	defer response.Body.Close()
-	return nil, KeyProblemOf(response, node.ID)
-}
-
-// KeyProblemOf is ProblemOf for a path below api.NodeKeysPath. Nodes that have these paths never respond with api.CodeNotFound.
-func KeyProblemOf(response *http.Response, node api.NodeID) error {
-	const why = "it runs an earlier version, or its service does not offer this"
-	err := ProblemOf(response, node, why)
-	if code := api.CodeOf(err); code == "" || code == api.CodeNotFound {
-		return api.NewProblem(api.CodeUnsupported, "node %s does not know the request: %s", node, why)
+	if r.Unsupported == "" {
+		return nil, keyProblemOf(response, node.ID)
 	}
-	return err
+	return nil, ProblemOf(response, node.ID, r.Unsupported)
 }
 
-// IsUnsent reports whether the error of a request says that there was no connection, so that the node has not got it.
-func IsUnsent(err error) bool {
-	failure, isNetwork := errors.AsType[*net.OpError](err)
-	return isNetwork && failure.Op == "dial"
+func (r Request) build(ctx context.Context, url string) (*http.Request, error) {
+	if r.Content == nil && r.Body != nil {
+		body, err := json.Marshal(r.Body)
+		if err != nil {
+			return nil, err
+		}
+		r.Content = bytes.NewReader(body)
+	}
+	request, err := http.NewRequestWithContext(ctx, r.Method, url, r.Content)
+	if err != nil {
+		return nil, err
+	}
+	request.ContentLength = cmp.Or(r.Size, request.ContentLength)
+	maps.Copy(request.Header, r.Header)
+	return request, nil
 }
 
 // Call is Open for a response in JSON. It ignores the response if result is nil.

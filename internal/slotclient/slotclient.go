@@ -1,28 +1,24 @@
 // Package slotclient sends an operator's requests to the nodes that serve slots. While a slot moves, or its node restarts, it tries
-// again.
+// again: Retry for one slot, and AskPrimaries for many. Open and Call send one request to one node.
 package slotclient
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
 	attemptsMax  = 60 // per slot: it may be moving, or its node restarting
 	attemptDelay = 500 * time.Millisecond
 )
-
-// ErrAgain means that a later attempt may succeed.
-var ErrAgain = errors.New("temporary failure")
 
 // Cluster returns the current ring. *client.Client implements it.
 type Cluster interface {
@@ -67,20 +63,14 @@ func (c *Client) Close() {
 // Retry calls try until it succeeds, fails with another error than ErrAgain, or was called often enough. It gets the slot's current
 // primary for each attempt.
 func (c *Client) Retry(ctx context.Context, slot api.Slot, try func(node ring.Node) error) error {
-	return c.Repeat(ctx, func(view *ring.View) error {
-		if node, held := view.Table.Node(view.Table.Primary(slot)); held {
-			return try(node)
-		}
-		return fmt.Errorf("%w: no node serves it", ErrAgain)
-	})
-}
-
-// Repeat is Retry for work on several slots: try gets the current ring.
-func (c *Client) Repeat(ctx context.Context, try func(*ring.View) error) error {
 	var last error
 	for range attemptsMax {
 		view := c.View()
-		last = try(view)
+		if node, held := view.Table.Node(view.Table.Primary(slot)); held {
+			last = try(node)
+		} else {
+			last = fmt.Errorf("%w: no node serves it", ErrAgain)
+		}
 		if !errors.Is(last, ErrAgain) {
 			return last
 		}
@@ -93,7 +83,7 @@ func (c *Client) Repeat(ctx context.Context, try func(*ring.View) error) error {
 
 // Renew waits before another attempt, and gets the current ring. old is the one that the last attempt used.
 func (c *Client) Renew(ctx context.Context, old *ring.View) error {
-	if err := sleep(ctx, attemptDelay); err != nil {
+	if err := pace.Sleep(ctx, attemptDelay); err != nil {
 		return err
 	}
 	return c.refresh(ctx, old)
@@ -173,38 +163,4 @@ func (c *Client) transport(node api.NodeID) *http.Transport {
 		c.transports[node] = c.config.Node(node)
 	}
 	return c.transports[node]
-}
-
-// ProblemOf returns the error in a node's response. It wraps ErrAgain if the request can be sent again: it may have been applied, so
-// it is one that can be applied twice. If the response is no *api.Problem, the node does not know the request, and the error says so
-// with what is unsupported.
-func ProblemOf(response *http.Response, node api.NodeID, unsupported string) error {
-	problem := &api.Problem{}
-	if err := json.NewDecoder(http.MaxBytesReader(nil, response.Body, 64<<10)).Decode(problem); err != nil || problem.Code == "" {
-		return fmt.Errorf("node %s responded with %s: %s", node, response.Status, unsupported)
-	}
-	again := problem.Retryable() && problem.Code != api.CodeConflict
-	if again || problem.Code == api.CodeOutcomeUnknown {
-		return fmt.Errorf("%w: node %s: %w", ErrAgain, node, problem)
-	}
-	return fmt.Errorf("node %s: %w", node, problem)
-}
-
-// CopyError describes the error of copying a response to a file. It wraps ErrAgain unless the file is at fault, as on a full disk.
-func CopyError(what string, err error) error {
-	if _, isLocal := errors.AsType[*fs.PathError](err); isLocal {
-		return err
-	}
-	return fmt.Errorf("%w: %s is incomplete: %w", ErrAgain, what, err)
-}
-
-func sleep(ctx context.Context, duration time.Duration) error {
-	timer := time.NewTimer(duration)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

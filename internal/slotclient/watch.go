@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // watchInterval is how often a request in progress has the status of its node looked up.
@@ -22,7 +23,7 @@ func (c *Client) watch(ctx context.Context, node api.NodeID) (_ context.Context,
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
-		for sleep(ctx, c.watchInterval) == nil {
+		for pace.Sleep(ctx, c.watchInterval) == nil {
 			if c.isDown(ctx, node) {
 				cancel(errNodeDown)
 			}

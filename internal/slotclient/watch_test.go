@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -27,7 +28,7 @@ func TestNodeHangs(t *testing.T) {
 			if withinBody {
 				_ = http.NewResponseController(w).Flush()
 			}
-			_ = sleep(r.Context(), pause)
+			_ = pace.Sleep(r.Context(), pause)
 		}))
 		defer server.Close()
 		view := &ring.View{Table: &ring.Table{Nodes: []ring.Node{{ID: "n1", Status: status}}}}

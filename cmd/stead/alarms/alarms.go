@@ -3,16 +3,11 @@
 package alarms
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -27,7 +22,7 @@ const (
 	pageSize = 100
 	// callTimeout limits a request to a node. To pause all of its slots may take long.
 	callTimeout = time.Minute
-	// parallel is how many requests are sent at a time.
+	// parallel is how many alarms are changed at a time.
 	parallel = 32
 )
 
@@ -37,13 +32,15 @@ const unsupported = "it has no alarms; they need nodes of this version"
 // Client sends requests about alarms to nodes.
 type Client struct{ Nodes *slotclient.Client }
 
-// Silent has the nodes that did not respond, or refused, and why.
+// Silent has the nodes that did not respond, or refused, and why. Slots that no node serves have the entry noNode.
 type Silent map[api.NodeID]string
 
-func silentOf(failures map[api.NodeID]error) Silent {
-	silent := make(Silent, len(failures))
-	for id, err := range failures {
-		silent[id] = strings.TrimPrefix(err.Error(), slotclient.ErrAgain.Error()+": ")
+const noNode api.NodeID = "(no node)"
+
+func silentOf(missing []slotclient.Missing) Silent {
+	silent := make(Silent, len(missing))
+	for _, m := range missing {
+		silent[cmp.Or(m.Node, noNode)] = slotclient.Reason(m.Err)
 	}
 	return silent
 }
@@ -52,67 +49,11 @@ func silentOf(failures map[api.NodeID]error) Silent {
 func (c Client) call(ctx context.Context, node ring.Node, query url.Values, action *nodesvc.AlarmAction, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	method, body := http.MethodGet, []byte(nil)
+	request := slotclient.Request{Method: http.MethodGet, Target: path + "?" + query.Encode(), Unsupported: unsupported}
 	if action != nil {
-		method = http.MethodPost
-		body, _ = json.Marshal(action) // no field can fail
+		request.Method, request.Body, request.IsWrite = http.MethodPost, action, true
 	}
-	request, err := http.NewRequestWithContext(ctx, method, c.Nodes.URL(node, path+"?"+query.Encode()), bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	response, err := c.Nodes.Send(request, node.ID)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode/100 != 2 {
-		return slotclient.ProblemOf(response, node.ID, unsupported)
-	}
-	if result == nil {
-		return nil
-	}
-	if err := json.NewDecoder(response.Body).Decode(result); err != nil {
-		return fmt.Errorf("%w: the response of node %s is incomplete: %w", slotclient.ErrAgain, node.ID, err)
-	}
-	_, _ = io.CopyN(io.Discard, response.Body, 4<<10) // its end, so that the connection can be used again
-	return nil
-}
-
-// forServing calls ask for each node that serves slots, some at the same time. It returns the errors, and how many nodes there are.
-func (c Client) forServing(ask func(ring.Node) error) (failures map[api.NodeID]error, nodes int) {
-	table := c.Nodes.View().Table
-	serving := make(map[ring.NodeIndex]ring.Node)
-	for slot := range table.Bits.Slots() {
-		index := table.Primary(api.Slot(slot))
-		if node, held := table.Node(index); held {
-			serving[index] = node
-		}
-	}
-	var mu sync.Mutex
-	failures = make(map[api.NodeID]error)
-	each(serving, func(_ ring.NodeIndex, node ring.Node) {
-		if err := ask(node); err != nil {
-			mu.Lock()
-			defer mu.Unlock()
-			failures[node.ID] = err
-		}
-	})
-	return failures, len(serving)
-}
-
-// each calls do for each entry, up to parallel at a time, and returns when all calls have.
-func each[K comparable, V any](entries map[K]V, do func(K, V)) {
-	var running sync.WaitGroup
-	places := make(chan struct{}, parallel)
-	for key, value := range entries {
-		places <- struct{}{}
-		running.Go(func() {
-			defer func() { <-places }()
-			do(key, value)
-		})
-	}
-	running.Wait()
+	return c.Nodes.Call(ctx, node, request, result)
 }
 
 // OfKey returns all alarms of a key, by name.

@@ -1,14 +1,18 @@
 package alarms
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc"
 )
@@ -26,8 +30,11 @@ type target struct{ key, name string }
 // Dead returns what Change needs to change all dead alarms. Silent has the nodes whose alarms are missing.
 func (c Client) Dead(ctx context.Context) (dead []api.Alarm, silent Silent) {
 	var mu sync.Mutex
-	failures, _ := c.forServing(func(node ring.Node) error {
-		found, _, err := c.pagesOf(ctx, node, api.AlarmDead, math.MaxInt)
+	missing := c.Nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: c.Nodes.AllSlots()}, func(b *slotclient.Batch) error {
+		found, _, err := c.pagesOf(ctx, b.Node, api.AlarmDead, math.MaxInt)
+		if err == nil {
+			b.Done(b.Slots...)
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		for _, alarm := range found {
@@ -35,7 +42,7 @@ func (c Client) Dead(ctx context.Context) (dead []api.Alarm, silent Silent) {
 		}
 		return err
 	})
-	return dead, silentOf(failures)
+	return dead, silentOf(missing)
 }
 
 // Change replays or deletes alarms. progress is called after each.
@@ -46,7 +53,8 @@ func (c Client) Change(ctx context.Context, do string, list []api.Alarm, progres
 	}
 	var mu sync.Mutex
 	changed, done := Changed{Failed: make(map[string]int)}, 0
-	each(targets, func(t target, _ struct{}) {
+	// After an interruption, the remaining alarms count as failed.
+	pace.ForEach(context.WithoutCancel(ctx), parallel, slices.Collect(maps.Keys(targets)), func(t target) {
 		key, err := api.DecodeKey(t.key)
 		if err == nil {
 			err = context.Cause(ctx)
@@ -68,42 +76,30 @@ func (c Client) Change(ctx context.Context, do string, list []api.Alarm, progres
 	return changed
 }
 
-// pauseRounds is how often PauseAll asks the nodes.
-const pauseRounds = 60
+// pausePatience is how long PauseAll waits for slots that move or fail over.
+const pausePatience = 30 * time.Second
 
 // PauseAll pauses or resumes the alarms of all slots. Slots may move in the meantime, so it asks the nodes again until each slot was
 // paused, or resumed, by the node that serves it. progress is called after each round.
 func (c Client) PauseAll(ctx context.Context, do string, progress func(done, slots int)) (slots int, err error) {
-	slots = c.Nodes.View().Table.Bits.Slots()
-	reached := make(map[api.Slot]bool, slots)
-	missing := errUnserved
-	for range pauseRounds {
-		var mu sync.Mutex
-		view := c.Nodes.View()
-		failures, _ := c.forServing(func(node ring.Node) error {
-			var paused nodesvc.PausedSlots
-			err := c.call(ctx, node, nil, &nodesvc.AlarmAction{Do: do}, &paused)
-			mu.Lock()
-			defer mu.Unlock()
-			for _, slot := range paused.Slots {
-				reached[slot] = true
-			}
-			return err
-		})
-		if progress(len(reached), slots); len(reached) == slots {
-			return slots, nil
-		}
-		missing = errUnserved
-		for _, err := range failures {
-			if missing = err; !errors.Is(err, slotclient.ErrAgain) {
-				return len(reached), err
-			}
-		}
-		if err := c.Nodes.Renew(ctx, view); err != nil {
-			return len(reached), err
+	all := c.Nodes.AllSlots()
+	rounds := slotclient.Rounds{Slots: all, Patience: pausePatience, Progress: func(done int) {
+		slots = done
+		progress(done, len(all))
+	}}
+	missing := c.Nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error {
+		var paused nodesvc.PausedSlots
+		err := c.call(ctx, b.Node, nil, &nodesvc.AlarmAction{Do: do}, &paused)
+		b.Done(paused.Slots...)
+		return err
+	})
+	if len(missing) == 0 {
+		return slots, nil
+	}
+	for _, m := range missing {
+		if !errors.Is(m.Err, slotclient.ErrAgain) {
+			return slots, m.Err
 		}
 	}
-	return len(reached), fmt.Errorf("%d of %d slots are missing: %w", slots-len(reached), slots, missing)
+	return slots, cmp.Or(context.Cause(ctx), fmt.Errorf("%d of %d slots are missing: %w", len(all)-slots, len(all), missing[0].Err))
 }
-
-var errUnserved = errors.New("no node serves them now")

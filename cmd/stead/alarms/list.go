@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 // Attention selects the alarms that need attention: those that are dead, late or failing.
@@ -28,18 +29,21 @@ type List struct {
 func (c Client) List(ctx context.Context, status api.AlarmStatus, limit int) (List, error) {
 	var mu sync.Mutex
 	list := List{Alarms: []api.Alarm{}}
-	failures, nodes := c.forServing(func(node ring.Node) error {
-		found, counts, err := c.ofNode(ctx, node, status, limit+1)
+	hasResponse := false
+	missing := c.Nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: c.Nodes.AllSlots()}, func(b *slotclient.Batch) error {
+		found, counts, err := c.ofNode(ctx, b.Node, status, limit+1)
 		mu.Lock()
 		defer mu.Unlock()
 		list.Counts.Add(counts)
 		list.Alarms = append(list.Alarms, found...)
+		if err == nil {
+			hasResponse = true
+			b.Done(b.Slots...)
+		}
 		return err
 	})
-	if list.Silent = silentOf(failures); len(failures) == nodes {
-		for _, err := range failures {
-			return list, err
-		}
+	if list.Silent = silentOf(missing); !hasResponse {
+		return list, missing[0].Err
 	}
 	slices.SortFunc(list.Alarms, func(a, b api.Alarm) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), a.At.Compare(b.At), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Name, b.Name))

@@ -10,19 +10,22 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/archivefill"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
 // fillRoundsMax is how many rounds in a row may fill no slot, once they have lasted for nodesWait. Slots may be moving, a node restarting,
 // or the bucket away.
 const fillRoundsMax = 4
+
+// errUnconfirmed says that a node has worked on its slots. They count once a later round finds all of them filled.
+var errUnconfirmed = errors.New("the slots are not confirmed yet")
 
 // archiveFill has the nodes fill their slots, in rounds. The copier's mutex guards its fields.
 type archiveFill struct {
@@ -64,7 +67,7 @@ func (r *archiveRun) fill(ctx context.Context) (Rebuilt, error) {
 			r.say("trying again: %v", err)
 		}
 		if err != nil {
-			_ = sleep(ctx, 2*lookInterval) // the next round notices the end of ctx
+			_ = pace.Sleep(ctx, 2*lookInterval) // the next round notices the end of ctx
 		}
 	}
 }
@@ -77,28 +80,24 @@ func (f *archiveFill) round(ctx context.Context) (isComplete bool, err error) {
 	if err := f.recreateLost(ctx); err != nil {
 		return false, err
 	}
-	table, byNode := f.nodes.View().Table, make(map[ring.NodeIndex][]api.Slot)
-	for i := range f.total {
-		byNode[table.Primary(api.Slot(i))] = append(byNode[table.Primary(api.Slot(i))], api.Slot(i))
+	f.failure = nil
+	missing := f.nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: f.nodes.AllSlots(), AllAtOnce: true}, func(b *slotclient.Batch) error {
+		left, err := f.unfilled(ctx, b.Node, b.Slots)
+		switch {
+		case err != nil:
+			return err
+		case len(left) > 0:
+			return cmp.Or(f.askFill(ctx, b.Node, left), errUnconfirmed)
+		}
+		b.Done(b.Slots...)
+		return nil
+	})
+	for _, m := range missing {
+		if !errors.Is(m.Err, errUnconfirmed) {
+			f.noteFailure(m.Err)
+		}
 	}
-	var asking sync.WaitGroup
-	f.failure, isComplete = nil, true
-	for index, slots := range byNode {
-		asking.Go(func() {
-			left, err := slots, errors.New("no node serves them")
-			if node, isServed := table.Node(index); isServed {
-				if left, err = f.unfilled(ctx, node, slots); err == nil && len(left) > 0 {
-					err = f.askFill(ctx, node, left)
-				}
-			}
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			f.noteFailure(err)
-			isComplete = isComplete && err == nil && len(left) == 0
-		})
-	}
-	asking.Wait()
-	return isComplete, f.failure
+	return len(missing) == 0, f.failure
 }
 
 // unfilled returns those of a node's slots that were not filled, or have lost records since.
@@ -170,11 +169,9 @@ func (f *archiveFill) take(node api.NodeID, event archivefill.Event) {
 	}
 }
 
-// noteFailure needs the mutex.
+// noteFailure needs the mutex while nodes are asked.
 func (f *archiveFill) noteFailure(err error) {
-	if err != nil {
-		f.failure = err
-	}
+	f.failure = err
 	switch api.CodeOf(err) {
 	case api.CodeInvalid, api.CodeUnsupported, api.CodeServiceMismatch, api.CodeForbidden, api.CodeUnauthenticated:
 		f.final = err

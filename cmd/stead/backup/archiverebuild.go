@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/archivefill"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
@@ -193,7 +194,7 @@ func (r *archiveRun) askSurvey(ctx context.Context, node ring.Node, asked archiv
 		if !errors.Is(err, slotclient.ErrAgain) || attempt == surveyAttempts {
 			return err
 		}
-		if err := sleep(ctx, lookInterval); err != nil {
+		if err := pace.Sleep(ctx, lookInterval); err != nil {
 			return err
 		}
 	}

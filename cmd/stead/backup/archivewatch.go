@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/archivefill"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // A rebuild watches the archive for so many of its intervals between uploads, and at least for watchMin.
@@ -20,7 +21,7 @@ const (
 func (r *archiveRun) watch(ctx context.Context) error {
 	wait := max(watchedIntervals*time.Duration(r.survey.Settings.Every), watchMin)
 	r.say("watching the archive for %s", wait)
-	if err := sleep(ctx, wait); err != nil {
+	if err := pace.Sleep(ctx, wait); err != nil {
 		return err
 	}
 	return r.checkQuiet(ctx)

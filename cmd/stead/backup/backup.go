@@ -15,6 +15,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
@@ -90,29 +91,13 @@ func (c *copier) close() { c.nodes.Close() }
 func (c *copier) forEachSlot(ctx context.Context, slots []api.Slot, do func(context.Context, api.Slot) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	queue := make(chan api.Slot, len(slots))
-	for _, slot := range slots {
-		queue <- slot
-	}
-	close(queue)
-	var workers sync.WaitGroup
-	for range c.Parallel {
-		workers.Go(func() {
-			for slot := range queue {
-				if ctx.Err() != nil {
-					return
-				}
-				if err := do(ctx, slot); err != nil {
-					cancel(fmt.Errorf("slot %d: %w", slot, err))
-				}
-			}
-		})
-	}
-	workers.Wait()
+	pace.ForEach(ctx, c.Parallel, slots, func(slot api.Slot) {
+		if err := do(ctx, slot); err != nil {
+			cancel(fmt.Errorf("slot %d: %w", slot, err))
+		}
+	})
 	return context.Cause(ctx)
 }
 
-// stateURL returns the URL of a slot's state.
-func (c *copier) stateURL(node ring.Node, slot api.Slot) string {
-	return c.nodes.URL(node, fmt.Sprintf("/.stead/slots/%d/state", slot))
-}
+// statePath returns the path of a slot's state on a node.
+func statePath(slot api.Slot) string { return fmt.Sprintf("/.stead/slots/%d/state", slot) }

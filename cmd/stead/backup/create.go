@@ -141,17 +141,9 @@ func (t *backupRun) download(ctx context.Context, node ring.Node, slot api.Slot)
 
 // openState asks a node for a slot's current state. The result has the epoch and the last record.
 func (c *copier) openState(ctx context.Context, node ring.Node, slot api.Slot) (Slot, io.ReadCloser, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.stateURL(node, slot), nil)
+	response, err := c.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodGet, Target: statePath(slot), Unsupported: unsupported})
 	if err != nil {
 		return Slot{}, nil, err
-	}
-	response, err := c.nodes.Send(request, node.ID)
-	if err != nil {
-		return Slot{}, nil, err
-	}
-	if response.StatusCode != http.StatusOK {
-		defer response.Body.Close()
-		return Slot{}, nil, slotclient.ProblemOf(response, node.ID, unsupported)
 	}
 	epoch, errEpoch := strconv.ParseUint(response.Header.Get(api.HeaderEpoch), 10, 64)
 	seq, errSeq := strconv.ParseUint(response.Header.Get(api.HeaderSeq), 10, 64)

@@ -41,7 +41,7 @@ func (r *restoreRun) rebuild(ctx context.Context) error {
 func (r *restoreRun) takeSettings(ctx context.Context, feed api.SlotFeed, saved snapshot, origin string) error {
 	r.isChanged = true
 	changed, err := r.Cluster.Rebuild(ctx, bytes.NewReader(saved.content), int64(len(saved.content)))
-	if status := statusOf(err); status >= 400 && status < 500 {
+	if status := slotclient.StatusOf(err); status >= 400 && status < 500 {
 		r.isChanged = false
 	}
 	if err != nil {
@@ -82,18 +82,11 @@ func (r *restoreRun) checkNewCluster(ctx context.Context, feed api.SlotFeed, nex
 
 // holdings returns the slots that a node holds.
 func (r *restoreRun) holdings(ctx context.Context, node ring.Node) (slots []replication.Holding, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.nodes.URL(node, "/.stead/slots"), nil)
-	if err != nil {
-		return nil, err
-	}
-	response, err := r.nodes.Send(request, node.ID)
+	response, err := r.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodGet, Target: "/.stead/slots", Unsupported: unsupported})
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return nil, slotclient.ProblemOf(response, node.ID, unsupported)
-	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, slotListSizeMax)).Decode(&slots); err != nil {
 		return nil, fmt.Errorf("cannot read the response of node %s: %w", node.ID, err)
 	}

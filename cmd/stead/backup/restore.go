@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -125,7 +124,7 @@ func (r *restoreRun) check(ctx context.Context, slot api.Slot) error {
 
 // checkAt asks a node whether it would accept a state for a slot. Nodes of earlier versions cannot say.
 func (r *restoreRun) checkAt(ctx context.Context, node ring.Node, state Slot, slot api.Slot) error {
-	err := r.sendState(ctx, r.nodes.Ask, http.MethodPost, r.nodes.URL(node, fmt.Sprintf("/.stead/slots/%d/check", slot)), node, state)
+	err := r.sendState(ctx, node, state, slotclient.Request{Method: http.MethodPost, Target: fmt.Sprintf("/.stead/slots/%d/check", slot)})
 	switch api.CodeOf(err) {
 	case api.CodeNotFound:
 		return nil
@@ -183,40 +182,17 @@ func (r *restoreRun) restore(ctx context.Context, slot api.Slot) error {
 }
 
 func (r *restoreRun) upload(ctx context.Context, node ring.Node, state Slot, over bool) error {
-	return r.sendState(ctx, r.nodes.Send, http.MethodPut, fmt.Sprintf("%s?over=%t", r.stateURL(node, state.Slot), over), node, state)
+	target := fmt.Sprintf("%s?over=%t", statePath(state.Slot), over)
+	return r.sendState(ctx, node, state, slotclient.Request{Method: http.MethodPut, Target: target, IsWrite: true})
 }
 
-// sender is a method of slotclient.Client that sends a request.
-type sender func(*http.Request, api.NodeID) (*http.Response, error)
-
-// sendState sends one state to a node.
-func (r *restoreRun) sendState(ctx context.Context, send sender, method, url string, node ring.Node, state Slot) error {
+// sendState sends a request with a state as its content.
+func (r *restoreRun) sendState(ctx context.Context, node ring.Node, state Slot, request slotclient.Request) error {
 	file, err := os.Open(r.dir.state(state.Slot))
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	request, err := http.NewRequestWithContext(ctx, method, url, file)
-	if err != nil {
-		return err
-	}
-	request.ContentLength = state.Bytes
-	response, err := send(request, node.ID)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusNoContent {
-		return slotclient.ProblemOf(response, node.ID, unsupported)
-	}
-	return nil
-}
-
-// statusOf returns the HTTP status of a problem, or 0.
-func statusOf(err error) int {
-	var problem *api.Problem
-	if errors.As(err, &problem) {
-		return problem.Status
-	}
-	return 0
+	request.Content, request.Size, request.Status, request.Unsupported = file, state.Bytes, http.StatusNoContent, unsupported
+	return r.nodes.Call(ctx, node, request, nil)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -40,7 +41,7 @@ func awaitRing(ctx context.Context, config Config, options Options) (*ring.View,
 		if !said {
 			config.say("waiting for the control plane: %v", err)
 		}
-		if err := sleep(ctx, lookInterval); err != nil {
+		if err := pace.Sleep(ctx, lookInterval); err != nil {
 			return nil, err
 		}
 	}
@@ -63,18 +64,9 @@ func (r *restoreRun) await(ctx context.Context, look func(context.Context) (*obs
 			said = found.Reason
 			r.say("waiting: %s", said)
 		}
-		if err := sleep(ctx, lookInterval); err != nil {
+		if err := pace.Sleep(ctx, lookInterval); err != nil {
 			return err
 		}
-	}
-}
-
-func sleep(ctx context.Context, duration time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(duration):
-		return nil
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
@@ -100,7 +101,7 @@ func (r *restoreRun) whileDisksHaveRoom(ctx context.Context, write func(context.
 	if err := write(ctx); err != nil {
 		return err
 	}
-	return sleep(ctx, reportAgeMax)
+	return pace.Sleep(ctx, reportAgeMax)
 }
 
 // awaitFullDisk returns an error when one of the nodes reports a full disk, or ctx ends.
@@ -112,7 +113,7 @@ func (r *restoreRun) awaitFullDisk(ctx context.Context, watched map[api.NodeID]b
 				return fullDisk(node)
 			}
 		}
-		if err := sleep(ctx, lookInterval); err != nil {
+		if err := pace.Sleep(ctx, lookInterval); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/databases/integrity"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -129,28 +130,15 @@ type item struct {
 
 // copyAll copies the items, Parallel at a time, until ctx ends.
 func (r *run) copyAll(ctx context.Context, items []item, do func(context.Context, item) (outcome, error)) (Result, error) {
-	queue := make(chan item, len(items))
 	for _, i := range items {
 		r.progress.Total++
 		r.progress.TotalBytes += i.size
-		queue <- i
 	}
-	close(queue)
-	var workers sync.WaitGroup
-	for range max(1, r.Parallel) {
-		workers.Go(func() {
-			for i := range queue {
-				if ctx.Err() != nil {
-					return
-				}
-				did, err := do(ctx, i)
-				if ctx.Err() == nil {
-					r.record(i, did, err)
-				}
-			}
-		})
-	}
-	workers.Wait()
+	pace.ForEach(ctx, r.Parallel, items, func(i item) {
+		if did, err := do(ctx, i); ctx.Err() == nil {
+			r.record(i, did, err)
+		}
+	})
 	slices.SortFunc(r.result.Failed, func(a, b Failure) int { return strings.Compare(a.Path, b.Path) })
 	slices.Sort(r.result.Replaced)
 	return r.result, context.Cause(ctx)
@@ -206,35 +194,28 @@ func (c *countingReader) Read(part []byte) (int, error) {
 // unsupported is why a node may refuse the requests of this package.
 const unsupported = "it does not replicate SQLite databases; start the nodes with stead sidecar --sqlite"
 
-// url returns the URL of a path on a node, for a database.
-func (r *run) url(node ring.Node, path string, i item) string {
-	query := fmt.Sprintf("?key_hex=%x&file=%s", i.key, api.EncodeKey([]byte(i.file)))
-	return r.Nodes.URL(node, path+query)
+// request returns a request about a database.
+func (i item) request(method, path string) slotclient.Request {
+	target := fmt.Sprintf("%s&file=%s", slotclient.KeyTarget(path, i.key), api.EncodeKey([]byte(i.file)))
+	return slotclient.Request{Method: method, Target: target, Unsupported: unsupported}
 }
 
 // storedDigest returns the digest of a database in the cluster. ok is false if there is none.
 func (r *run) storedDigest(ctx context.Context, i item) (digest sqlite.Digest, ok bool, err error) {
 	err = r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error {
-		request, err := http.NewRequestWithContext(ctx, http.MethodHead, r.url(node, sidecar.DatabasePath, i), nil)
-		if err != nil {
-			return err
-		}
-		response, err := r.Nodes.Send(request, node.ID)
-		if err != nil {
+		response, err := r.Nodes.Open(ctx, node, i.request(http.MethodHead, sidecar.DatabasePath))
+		switch status := slotclient.StatusOf(err); {
+		case status == http.StatusNotFound:
+			return nil
+		case status != 0: // the response to HEAD cannot say why
+			return fmt.Errorf("%w: node %s responded with %d %s", slotclient.ErrAgain, node.ID, status, http.StatusText(status))
+		case err != nil:
 			return err
 		}
 		defer response.Body.Close()
-		switch response.StatusCode {
-		case http.StatusOK:
-			digest, err = sqlite.ParseDigest(response.Header.Get(sidecar.HeaderDigest))
-			ok = err == nil
-			return err
-		case http.StatusNotFound:
-			ok = false
-			return nil
-		default: // the response to HEAD cannot say why
-			return fmt.Errorf("%w: node %s responded with %s", slotclient.ErrAgain, node.ID, response.Status)
-		}
+		digest, err = sqlite.ParseDigest(response.Header.Get(sidecar.HeaderDigest))
+		ok = err == nil
+		return err
 	})
 	return digest, ok, err
 }

@@ -109,9 +109,9 @@ func (r *run) importDirectory(ctx context.Context, i item) (outcome, error) {
 }
 
 func (r *run) sendDirectory(ctx context.Context, node ring.Node, i item, digest string, isDryRun bool, change *api.KeyChange) (err error) {
-	request := keyclient.Request{
-		Method: http.MethodPut, Header: http.Header{sidecar.HeaderDigest: {digest}}, IsRead: isDryRun,
-		Target: fmt.Sprintf("%s&replace=%t&dry_run=%t", keyclient.Target(sidecar.KeyFilesPath, i.key), r.Replace, isDryRun),
+	request := slotclient.Request{
+		Method: http.MethodPut, Header: http.Header{sidecar.HeaderDigest: {digest}}, IsWrite: !isDryRun,
+		Target: fmt.Sprintf("%s&replace=%t&dry_run=%t", slotclient.KeyTarget(sidecar.KeyFilesPath, i.key), r.Replace, isDryRun),
 	}
 	if isDryRun {
 		return keyclient.Client{Nodes: r.Nodes}.Call(ctx, node, request, change)
@@ -123,7 +123,7 @@ func (r *run) sendDirectory(ctx context.Context, node ring.Node, i item, digest 
 		writer.CloseWithError(err)
 		written <- err
 	}()
-	request.Body = reader
+	request.Content = reader
 	err = keyclient.Client{Nodes: r.Nodes}.Call(ctx, node, request, change)
 	_ = reader.Close()
 	if readErr := <-written; readErr != nil && !errors.Is(readErr, io.ErrClosedPipe) {
@@ -218,7 +218,8 @@ func (r *run) downloadDirectory(ctx context.Context, node ring.Node, i item, dir
 	if err := errors.Join(dirtar.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return "", err
 	}
-	response, err := keyclient.Client{Nodes: r.Nodes}.Send(ctx, node, keyclient.Request{Method: http.MethodGet, Target: keyclient.Target(sidecar.KeyFilesPath, i.key)})
+	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeyFilesPath, i.key)}
+	response, err := keyclient.Client{Nodes: r.Nodes}.Open(ctx, node, request)
 	if err != nil {
 		return "", err
 	}

@@ -3,7 +3,6 @@ package databases
 import (
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -37,56 +37,29 @@ func Export(ctx context.Context, config Config) (Result, error) {
 func (r *run) listAll(ctx context.Context, list func(context.Context, api.Slot) ([]item, error)) (items []item, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	slots := make(chan api.Slot)
 	var mu sync.Mutex
-	var workers sync.WaitGroup
-	for range max(1, r.Parallel) {
-		workers.Go(func() {
-			for slot := range slots {
-				found, err := list(ctx, slot)
-				if err != nil {
-					cancel(fmt.Errorf("slot %d: %w", slot, err))
-				}
-				mu.Lock()
-				items = append(items, found...)
-				mu.Unlock()
-			}
-		})
-	}
-	for slot := range r.Nodes.View().Table.Bits.Slots() {
-		if ctx.Err() == nil {
-			slots <- api.Slot(slot)
+	pace.ForEach(ctx, r.Parallel, r.Nodes.AllSlots(), func(slot api.Slot) {
+		found, err := list(ctx, slot)
+		if err != nil {
+			cancel(fmt.Errorf("slot %d: %w", slot, err))
 		}
-	}
-	close(slots)
-	workers.Wait()
+		mu.Lock()
+		defer mu.Unlock()
+		items = append(items, found...)
+	})
 	return items, context.Cause(ctx)
 }
 
 // list returns the databases of a slot.
 func (r *run) list(ctx context.Context, slot api.Slot) (items []item, err error) {
 	var list sidecar.DatabaseList
+	request := slotclient.Request{Method: http.MethodGet, Target: fmt.Sprintf("%s?slot=%d", sidecar.DatabasesPath, slot), Unsupported: unsupported}
 	err = r.Nodes.Retry(ctx, slot, func(node ring.Node) error {
-		url := r.Nodes.URL(node, fmt.Sprintf("%s?slot=%d", sidecar.DatabasesPath, slot))
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-		if err != nil {
-			return err
-		}
-		response, err := r.Nodes.Send(request, node.ID)
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		if response.StatusCode == http.StatusNotFound {
+		err := r.Nodes.Call(ctx, node, request, &list)
+		if slotclient.StatusOf(err) == http.StatusNotFound {
 			return fmt.Errorf("node %s: %s", node.ID, unsupported)
 		}
-		if response.StatusCode != http.StatusOK {
-			return slotclient.ProblemOf(response, node.ID, unsupported)
-		}
-		if err := json.NewDecoder(response.Body).Decode(&list); err != nil {
-			return fmt.Errorf("%w: the response of node %s is incomplete: %w", slotclient.ErrAgain, node.ID, err)
-		}
-		return nil
+		return err
 	})
 	for _, d := range list.Databases {
 		key, err := hex.DecodeString(d.KeyHex)
@@ -161,18 +134,11 @@ func (r *run) isEqual(ctx context.Context, i item, path string) (bool, error) {
 
 // download copies a database from a node to a file.
 func (r *run) download(ctx context.Context, node ring.Node, i item, path string) (err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url(node, sidecar.DatabasePath, i), nil)
-	if err != nil {
-		return err
-	}
-	response, err := r.Nodes.Send(request, node.ID)
+	response, err := r.Nodes.Open(ctx, node, i.request(http.MethodGet, sidecar.DatabasePath))
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return slotclient.ProblemOf(response, node.ID, unsupported)
-	}
 	body := &countingReader{Reader: response.Body, run: r}
 	defer func() {
 		if err != nil {

@@ -105,19 +105,12 @@ func (r *run) send(ctx context.Context, i item, local *localCopy) error {
 
 // checkName asks a node whether a key can have a database. Nodes of earlier versions cannot say.
 func (r *run) checkName(ctx context.Context, node ring.Node, i item) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url(node, sidecar.DatabaseCheckPath, i), nil)
-	if err != nil {
+	request := i.request(http.MethodGet, sidecar.DatabaseCheckPath)
+	request.Status = http.StatusNoContent
+	if err := r.Nodes.Call(ctx, node, request, nil); slotclient.StatusOf(err) != http.StatusNotFound {
 		return err
 	}
-	response, err := r.Nodes.Send(request, node.ID)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if response.StatusCode == http.StatusNoContent || response.StatusCode == http.StatusNotFound {
-		return nil
-	}
-	return slotclient.ProblemOf(response, node.ID, unsupported)
+	return nil
 }
 
 // warn records what could not be checked of an imported database, unless detail is empty.
@@ -137,27 +130,19 @@ func (r *run) upload(ctx context.Context, node ring.Node, i item, local *localCo
 			r.advance(-body.read)
 		}
 	}()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPut, r.url(node, sidecar.DatabasePath, i), io.NopCloser(body))
-	if err != nil {
-		return err
-	}
-	request.ContentLength = local.Size()
-	request.Header.Set(sidecar.HeaderDigest, local.digest.String())
+	request := i.request(http.MethodPut, sidecar.DatabasePath)
+	request.Content, request.Size, request.IsWrite = body, local.Size(), true
+	request.Header = http.Header{sidecar.HeaderDigest: {local.digest.String()}}
 	if !r.Replace {
 		request.Header.Set("If-None-Match", "*")
 	}
-	response, err := r.Nodes.Send(request, node.ID)
-	if err != nil {
+	response, err := r.Nodes.Open(ctx, node, request)
+	if api.CodeOf(err) == api.CodePrecondition {
+		return errExists
+	} else if err != nil {
 		return err
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		err := slotclient.ProblemOf(response, node.ID, unsupported)
-		if api.CodeOf(err) == api.CodePrecondition {
-			err = errExists
-		}
-		return err
-	}
 	if stored := response.Header.Get(sidecar.HeaderDigest); stored != local.digest.String() {
 		return fmt.Errorf("the cluster has something else than was sent: its digest is %q, not %s", stored, local.digest)
 	}

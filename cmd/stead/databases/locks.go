@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // Locks of SQLite: bytes of the database, and of the index of its log.
@@ -68,10 +70,8 @@ func retryLock(ctx context.Context, lock func() error) error {
 		if !errors.Is(err, syscall.EAGAIN) && !errors.Is(err, syscall.EACCES) || time.Now().After(deadline) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(time.Millisecond):
+		if err := pace.Sleep(ctx, time.Millisecond); err != nil {
+			return err
 		}
 	}
 }

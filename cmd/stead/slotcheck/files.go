@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // fileParts is in how many requests a node reads its files.
@@ -20,7 +21,7 @@ func (c *Check) Files(ctx context.Context, nodes []api.Node) error {
 		done += parts
 		c.config.Progress("reading files", done, len(nodes)*fileParts)
 	}
-	forEach(ctx, nodes, func(node api.Node) {
+	pace.ForEach(ctx, parallel, nodes, func(node api.Node) {
 		result, part := NodeResult{Node: node.ID}, 0
 		for ; part < fileParts && result == (NodeResult{Node: node.ID}); part++ {
 			result = c.readPart(ctx, node, part)

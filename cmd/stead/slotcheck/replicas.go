@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/slotclient"
 )
+
+// errOpen says that a slot was compared, and that another comparison may have another result.
+var errOpen = fmt.Errorf("%w: the result is not final", slotclient.ErrAgain)
 
 // openSlot is a slot without a final result. One goroutine at a time uses it.
 type openSlot struct {
@@ -18,8 +22,6 @@ type openSlot struct {
 	repair   *api.SlotCheck // the comparison at which a repair has begun; nil: none has
 	keep     api.NodeID     // for the next comparison
 	differed []string       // files, at all comparisons
-	isFinal  bool
-	refusal  error // of the request to keep a replica
 }
 
 // Replicas has the replicas of slots compared. If keep names a node, its replicas are the sound ones.
@@ -27,61 +29,66 @@ func (c *Check) Replicas(ctx context.Context, slots []api.Slot, keep api.NodeID)
 	if err := c.nodes.BeginWrites(); err != nil {
 		return err
 	}
-	open := make([]*openSlot, len(slots))
-	for i, slot := range slots {
-		open[i] = &openSlot{last: api.SlotCheck{Slot: slot}, keep: keep}
+	open := make(map[api.Slot]*openSlot, len(slots))
+	for _, slot := range slots {
+		open[slot] = &openSlot{last: api.SlotCheck{Slot: slot}, keep: keep}
 	}
-	done, lastResult := 0, time.Now()
-	for len(open) > 0 {
-		view := c.nodes.View()
-		forEach(ctx, open, func(s *openSlot) {
-			if c.compare(ctx, view, s); s.isFinal {
+	ctx, refuse := context.WithCancelCause(ctx)
+	defer refuse(nil)
+	done, places := 0, make(chan struct{}, parallel) // for all nodes together
+	rounds := slotclient.Rounds{Slots: slices.Sorted(maps.Keys(open)), Patience: c.config.Wait}
+	missing := c.nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error {
+		pace.ForEach(ctx, parallel, b.Slots, func(slot api.Slot) {
+			places <- struct{}{}
+			isFinal, err := c.compare(ctx, b.Node, open[slot])
+			<-places
+			if api.CodeOf(err) == api.CodeInvalid { // the node refuses to keep that replica
+				refuse(err)
+			}
+			if isFinal {
+				b.Done(slot)
 				c.mu.Lock()
 				defer c.mu.Unlock()
-				c.add(s)
-				done, lastResult = done+1, time.Now()
-				c.config.Progress("comparing replicas", done, len(slots))
+				c.add(open[slot])
+				done++
+				c.config.Progress("comparing replicas", done, len(open))
 			}
 		})
-		if i := slices.IndexFunc(open, func(s *openSlot) bool { return s.refusal != nil }); i >= 0 {
-			return open[i].refusal
-		}
-		open = slices.DeleteFunc(open, func(s *openSlot) bool { return s.isFinal })
-		if len(open) == 0 || time.Since(lastResult) >= c.config.Wait {
-			break
-		}
-		if err := c.nodes.Renew(ctx, view); err != nil {
-			return err
+		return errOpen
+	})
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	for _, m := range missing {
+		for _, slot := range m.Slots {
+			if !errors.Is(m.Err, errOpen) {
+				open[slot].last = incomplete(slot, m.Err)
+			}
+			c.add(open[slot])
 		}
 	}
-	for _, s := range open {
-		c.add(s)
-	}
-	return ctx.Err()
+	return nil
 }
 
-// compare has a slot's primary compare the replicas once.
-func (c *Check) compare(ctx context.Context, view *ring.View, s *openSlot) {
+// compare has a slot's primary compare the replicas once. The slot's result has the error, too.
+func (c *Check) compare(ctx context.Context, node ring.Node, s *openSlot) (isFinal bool, err error) {
 	slot, result := s.last.Slot, api.SlotCheck{}
 	path := fmt.Sprintf("/.stead/slots/%d/compare", slot)
 	if s.keep != "" {
 		path += "?keep=" + string(s.keep)
 	}
-	err := fmt.Errorf("%w: no node serves it", slotclient.ErrAgain)
-	if node, held := view.Table.Node(view.Table.Primary(slot)); held && node.Status != ring.StatusDown {
-		err = c.post(ctx, node, path, &result)
-	}
-	if api.CodeOf(err) == api.CodeInvalid {
-		s.refusal = err
-	}
-	if err != nil {
-		result = api.SlotCheck{Slot: slot, Outcome: api.CheckIncomplete, Detail: err.Error()}
+	if err = c.post(ctx, node, path, &result); err != nil {
+		result = incomplete(slot, err)
 	}
 	if result.Outcome == api.CheckRepairing && s.repair == nil {
 		s.repair, s.keep = &result, "" // the operator's choice is about the states that were compared now
 	}
 	s.last, s.differed = result, append(s.differed, result.Differed...)
-	s.isFinal = result.Outcome == api.CheckSame || result.Outcome == api.CheckDiffers || err != nil && !errors.Is(err, slotclient.ErrAgain)
+	return result.Outcome == api.CheckSame || result.Outcome == api.CheckDiffers || err != nil && !errors.Is(err, slotclient.ErrAgain), err
+}
+
+func incomplete(slot api.Slot, err error) api.SlotCheck {
+	return api.SlotCheck{Slot: slot, Outcome: api.CheckIncomplete, Detail: err.Error()}
 }
 
 func (c *Check) add(s *openSlot) {

@@ -93,40 +93,16 @@ func (c *Check) Report() Report {
 
 // post sends a request to a node, and decodes the response into result.
 func (c *Check) post(ctx context.Context, node ring.Node, path string, result any) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.nodes.URL(node, path), nil)
-	if err != nil {
-		return err
-	}
-	response, err := c.nodes.Send(request, node.ID)
-	if err != nil {
+	response, err := c.nodes.Open(ctx, node, slotclient.Request{Method: http.MethodPost, Target: path, IsWrite: true, Unsupported: "it cannot be checked"})
+	if slotclient.StatusOf(err) == http.StatusNotFound {
+		return fmt.Errorf("node %s runs a version that cannot be checked", node.ID)
+	} else if err != nil {
 		return err
 	}
 	defer response.Body.Close()
-	if response.StatusCode == http.StatusNotFound {
-		return fmt.Errorf("node %s runs a version that cannot be checked", node.ID)
-	}
-	if response.StatusCode != http.StatusOK {
-		return slotclient.ProblemOf(response, node.ID, "it cannot be checked")
-	}
 	body, err := io.ReadAll(io.LimitReader(response.Body, responseMax))
 	if err = errors.Join(err, json.Unmarshal(body, result)); err != nil {
 		return fmt.Errorf("%w: cannot read the response of node %s: %w", slotclient.ErrAgain, node.ID, err)
 	}
 	return nil
-}
-
-// forEach calls do for each item, some at the same time, until ctx ends.
-func forEach[T any](ctx context.Context, items []T, do func(T)) {
-	var running sync.WaitGroup
-	places := make(chan struct{}, parallel)
-	for _, item := range items {
-		if places <- struct{}{}; ctx.Err() != nil {
-			break
-		}
-		running.Go(func() {
-			defer func() { <-places }()
-			do(item)
-		})
-	}
-	running.Wait()
 }

@@ -2,14 +2,14 @@
 package keyclient
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
+	"slices"
+	"sync"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -22,63 +22,31 @@ const unsupported = "it does not run a program for each key; start the nodes wit
 // Client sends these requests.
 type Client struct{ Nodes *slotclient.Client }
 
-// Request describes one.
-type Request struct {
-	Method, Target string // the path with its query
-	Header         http.Header
-	Body           io.Reader
-	IsRead         bool // it changes nothing, whatever its method
+// Open is slotclient.Client.Open for these requests.
+func (c Client) Open(ctx context.Context, node ring.Node, r slotclient.Request) (*http.Response, error) {
+	r.Unsupported = unsupported
+	response, err := c.Nodes.Open(ctx, node, r)
+	return response, explain(node, err)
 }
 
-// Send returns the response of a node if its status is 200.
-func (c Client) Send(ctx context.Context, node ring.Node, r Request) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, r.Method, c.Nodes.URL(node, r.Target), r.Body)
-	if err != nil {
-		return nil, err
-	}
-	send := c.Nodes.Send
-	if r.IsRead {
-		send = c.Nodes.Ask
-	}
-	if r.Header != nil {
-		request.Header = r.Header.Clone()
-	}
-	response, err := send(request, node.ID)
-	if err != nil || response.StatusCode == http.StatusOK {
-		return response, err
-	}
-	defer response.Body.Close()
-	if err = slotclient.ProblemOf(response, node.ID, unsupported); api.CodeOf(err) == api.CodeNotFound {
-		err = fmt.Errorf("node %s: %s", node.ID, unsupported)
-	}
-	return nil, err
+// Call is Open for a response in JSON.
+func (c Client) Call(ctx context.Context, node ring.Node, r slotclient.Request, result any) error {
+	r.Unsupported = unsupported
+	return explain(node, c.Nodes.Call(ctx, node, r, result))
 }
 
-// Call is Send for a response in JSON.
-func (c Client) Call(ctx context.Context, node ring.Node, r Request, result any) error {
-	response, err := c.Send(ctx, node, r)
-	if err != nil {
-		return err
+// explain says what to do about a node that does not have a path.
+func explain(node ring.Node, err error) error {
+	if api.CodeOf(err) == api.CodeNotFound {
+		return fmt.Errorf("node %s: %s", node.ID, unsupported)
 	}
-	defer response.Body.Close()
-	if err := json.NewDecoder(response.Body).Decode(result); err != nil {
-		return fmt.Errorf("%w: the response of node %s is incomplete: %w", slotclient.ErrAgain, node.ID, err)
-	}
-	return nil
-}
-
-// Target returns a path, which may have a query, with the parameter for a key.
-func Target(path string, key []byte) string {
-	if strings.Contains(path, "?") {
-		return fmt.Sprintf("%s&key_hex=%x", path, key)
-	}
-	return fmt.Sprintf("%s?key_hex=%x", path, key)
+	return err
 }
 
 // Change sends a request without a body to the node that serves a key.
 func (c Client) Change(ctx context.Context, method, path string, key []byte) (change api.KeyChange, err error) {
 	err = c.Nodes.Retry(ctx, c.Nodes.View().Slot(key), func(node ring.Node) error {
-		return c.Call(ctx, node, Request{Method: method, Target: Target(path, key)}, &change)
+		return c.Call(ctx, node, slotclient.Request{Method: method, Target: slotclient.KeyTarget(path, key), IsWrite: true}, &change)
 	})
 	return change, err
 }
@@ -86,7 +54,7 @@ func (c Client) Change(ctx context.Context, method, path string, key []byte) (ch
 // List returns the keys that a node lists for a query.
 func (c Client) List(ctx context.Context, node ring.Node, query string) (keys []string, err error) {
 	var list api.KeyList
-	if err := c.Call(ctx, node, Request{Method: http.MethodGet, Target: sidecar.KeysPath + query}, &list); err != nil {
+	if err := c.Call(ctx, node, slotclient.Request{Method: http.MethodGet, Target: sidecar.KeysPath + query}, &list); err != nil {
 		return nil, err
 	}
 	for _, encoded := range list.Keys {
@@ -99,19 +67,24 @@ func (c Client) List(ctx context.Context, node ring.Node, query string) (keys []
 	return keys, nil
 }
 
-// Awake returns the keys whose programs run or have crashed, on all nodes that serve slots.
+// Awake returns the keys whose programs run or have crashed, in order. It fails unless the primaries of all slots respond.
 func (c Client) Awake(ctx context.Context) (keys []string, err error) {
-	table, asked := c.Nodes.View().Table, make(map[api.NodeID]bool)
-	for slot := range table.Bits.Slots() {
-		if node, isServed := table.Node(table.Primary(api.Slot(slot))); isServed && !asked[node.ID] {
-			asked[node.ID] = true
-			found, err := c.List(ctx, node, "")
-			if err != nil {
-				return nil, err
-			}
-			keys = append(keys, found...)
+	var mu sync.Mutex
+	missing := c.Nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: c.Nodes.AllSlots()}, func(b *slotclient.Batch) error {
+		found, err := c.List(ctx, b.Node, "")
+		if err != nil {
+			return err
 		}
+		b.Done(b.Slots...)
+		mu.Lock()
+		defer mu.Unlock()
+		keys = append(keys, found...)
+		return nil
+	})
+	if len(missing) > 0 {
+		return nil, missing[0].Err
 	}
+	slices.Sort(keys)
 	return keys, nil
 }
 
@@ -119,12 +92,9 @@ var errUnknown = errors.New("it is not known whether the command has run, and wh
 
 // Exec runs a command in a key's directory, and returns its exit status. It never runs the command twice.
 func (c Client) Exec(ctx context.Context, key []byte, command api.Exec, stdout, stderr io.Writer) (status int, err error) {
-	body, err := json.Marshal(command)
-	if err != nil {
-		return 0, err
-	}
+	request := slotclient.Request{Method: http.MethodPost, Target: slotclient.KeyTarget(sidecar.KeyExecPath, key), Body: command, IsWrite: true}
 	err = c.Nodes.Retry(ctx, c.Nodes.View().Slot(key), func(node ring.Node) error {
-		response, err := c.Send(ctx, node, Request{Method: http.MethodPost, Target: Target(sidecar.KeyExecPath, key), Body: bytes.NewReader(body)})
+		response, err := c.Open(ctx, node, request)
 		if errors.Is(err, slotclient.ErrAgain) && api.CodeOf(err) == "" {
 			return fmt.Errorf("%w: %v", errUnknown, err)
 		} else if err != nil {
