@@ -71,3 +71,18 @@ func TestControls(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
+
+// TestChanges: a command that has failed is not done, and a forced change of settings has not lost state.
+func TestChanges(t *testing.T) {
+	got := runScript(t, `import { loss } from './ui/parts/changes.js'
+		import { changeState } from './ui/parts/state.js'
+		const f = (kind, finished, detail) => console.log(JSON.stringify(changeState({ kind, status: 'done', finished, detail })).match(/done|failed|begun/)[0])
+		for (const detail of ['failed', 'failed: key_unknown', 'changed 1 key; failed: timeout', 'succeeded', 'copied to failed']) f('data', 'now', detail)
+		f('data', undefined, '')
+		f('drain', 'now', 'failed')
+		console.log(loss({ kind: 'settings' }) + ' | ' + loss({ kind: 'remove' }))`)
+	want := "failed failed failed done done begun done requests may not find earlier state | state was lost"
+	if got = strings.ReplaceAll(got, "\n", " "); got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}

@@ -4,7 +4,7 @@ import { get } from '../lib/api.js'
 import { clock, count, counted, percent, readable, version } from '../lib/format.js'
 import { h } from '../lib/view.js'
 import { cancel, rollBack } from '../parts/actions.js'
-import { moved, took } from '../parts/changes.js'
+import { loss, moved, took } from '../parts/changes.js'
 import { propose } from '../parts/dialog.js'
 import { facts } from '../parts/facts.js'
 import { nodeLink, slotLink } from '../parts/links.js'
@@ -55,7 +55,7 @@ export function change(app, name) {
     return [
       h('h1', { tabindex: -1 }, cause, h('small', null, `change ${id}`)),
       h('p', { class: 'lead' }, changeState(change)),
-      change.lossy && h('p', { class: 'note bad' }, 'Some state was lost.'),
+      change.lossy && h('p', { class: 'note bad' }, `Warning: ${loss(change)}.`),
       app.operator && h('p', { class: 'buttons' },
         open && h('button', { key: 'cancel', onclick: () => propose(app, cancel(change)) }, 'Cancel …'),
         h('button', { key: 'back', onclick: () => propose(app, rollBack(change)) }, 'Roll back to here …')),

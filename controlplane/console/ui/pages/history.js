@@ -3,7 +3,7 @@
 import { get } from '../lib/api.js'
 import { day, isoDate } from '../lib/format.js'
 import { h } from '../lib/view.js'
-import { moved, remark, took, when } from '../parts/changes.js'
+import { loss, moved, remark, took, when } from '../parts/changes.js'
 import { choice, field } from '../parts/fields.js'
 import { changeLink } from '../parts/links.js'
 import { changeState } from '../parts/state.js'
@@ -112,5 +112,5 @@ export function history(app, name, query) {
 
 /** @param {Change} change */
 function what(change) {
-  return [changeLink(change.id, change.cause), change.lossy && h('small', { class: 'bad' }, 'state was lost'), change.detail && h('small', null, remark(change))]
+  return [changeLink(change.id, change.cause), change.lossy && h('small', { class: 'bad' }, loss(change)), change.detail && h('small', null, remark(change))]
 }

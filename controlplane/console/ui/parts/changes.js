@@ -19,6 +19,9 @@ export const took = ({ time, finished }) => finished ? duration((Date.parse(fini
 /** @param {Change} change */
 export const remark = ({ detail = '' }) => readable(detail.replace(', zone ""', ''))
 
+/** What a lossy change has cost. A forced change of settings deletes nothing. @param {Change} change */
+export const loss = ({ kind }) => kind === 'settings' ? 'requests may not find earlier state' : 'state was lost'
+
 /** When a change was made, without the day. @param {Change} change */
 export const when = ({ time }) => h('time', { datetime: time, title: time }, timeOfDay(new Date(time)))
 

@@ -62,5 +62,12 @@ export const memberRole = ({ voter, stage, note }) => [stage ?? (voter ? 'voter'
 /** @type {Record<import('../lib/types.js').Change['status'], import('./mark.js').Mood>} */
 const changeMoods = { pending: 'busy', running: 'busy', done: 'good', superseded: 'off', held: 'bad', cancelled: 'off' }
 
-/** @param {import('../lib/types.js').Change} change */
-export const changeState = change => mark(changeMoods[change.status], change.status)
+/**
+ * A command that changes data has the status done from its start. Its result comes later, in the detail.
+ * @param {import('../lib/types.js').Change} change
+ */
+export function changeState({ kind, status, finished, detail = '' }) {
+  if (kind === 'data' && !finished) return mark('off', 'begun')
+  if (kind === 'data' && /(^|; )failed(:|$)/.test(detail)) return mark('bad', 'failed')
+  return mark(changeMoods[status], status)
+}
