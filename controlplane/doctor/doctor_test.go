@@ -268,6 +268,9 @@ func TestExamine(t *testing.T) {
 		f.Nodes.Nodes[1].Status, f.Nodes.Nodes[1].Slots = api.NodeDown, 0
 	}, "warn nodes: n2 is down; slots that are not served may wait for it")
 	f(func(f *Facts) { f.Changes[0].Time = noon.Add(-time.Hour) }, "warn history: state was lost in the last 24 hours: change 4 (expire n9)")
+	f(func(f *Facts) {
+		f.Changes[0] = api.Change{ID: 4, Kind: "settings", Cause: "settings", Lossy: true, Time: noon.Add(-time.Hour)}
+	}, "warn history: settings were changed by force in the last 24 hours: change 4 (settings)")
 }
 
 // TestExamineUnauthenticated: if a member rejects the caller, the advice is not to start it.

@@ -267,7 +267,7 @@ func checkProxies(f *Facts, r *report) {
 			r.warn("start it again, or remove it from your DNS", "proxy %s has sent no beats for %v or more", proxy.ID, proxy.LastBeat)
 			continue
 		case proxy.Nack != "":
-			r.fail("start it with the cluster's --key rules, or upgrade it", "proxy %s rejects the ring: %s", proxy.ID, proxy.Nack)
+			r.fail("start it with the cluster's key rules in --keys, or upgrade it", "proxy %s rejects the ring: %s", proxy.ID, proxy.Nack)
 		case proxy.Lag > lagMax:
 			r.warn("check its connection to the members", "proxy %s is %d versions behind", proxy.ID, proxy.Lag)
 		case proxy.Version.Generation != f.Proxies.Version.Generation:
@@ -326,17 +326,26 @@ func checkWarnings(f *Facts, r *report) {
 	r.ok("%s", fine)
 }
 
-// checkHistory: no state was lost recently.
+// checkHistory: no state was lost recently. A forced change of settings deletes nothing, and the nodes may have had no state then.
 func checkHistory(f *Facts, r *report) {
-	var lossy []string
+	var lossy, forced []string
 	for _, change := range f.Changes {
-		if change.Lossy && f.Cluster.Time.Sub(change.Time) < historySpan {
-			lossy = append(lossy, fmt.Sprintf("change %d (%s)", change.ID, change.Cause))
+		switch name := fmt.Sprintf("change %d (%s)", change.ID, change.Cause); {
+		case !change.Lossy || f.Cluster.Time.Sub(change.Time) >= historySpan:
+		case change.Kind == "settings":
+			forced = append(forced, name)
+		default:
+			lossy = append(lossy, name)
 		}
 	}
 	slices.Sort(lossy)
+	slices.Sort(forced)
 	if len(lossy) > 0 {
 		r.warn("stead ring history shows who requested it", "state was lost in the last 24 hours: %s", joinLimited(lossy))
+	}
+	if len(forced) > 0 {
+		r.warn("nothing, if no key had state then; otherwise check that requests still find it",
+			"settings were changed by force in the last 24 hours: %s", joinLimited(forced))
 	}
 	r.ok("no state was lost in the last 24 hours")
 }
