@@ -9,8 +9,8 @@ import (
 const (
 	// rateWindow is how long requests are counted before the oldest half is dropped.
 	rateWindow = 10 * time.Minute
-	// rateMin is how long requests are counted before a month is estimated.
-	rateMin = 5 * time.Second
+	// rateMin is how long requests are counted before a month is estimated. The first uploads and the first drill are not typical.
+	rateMin = 5 * time.Minute
 	month   = 30 * 24 * time.Hour
 )
 
