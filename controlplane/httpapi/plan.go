@@ -153,10 +153,16 @@ func (g *planRoutes) computePlan(r *http.Request, state *fsm.State, intent inten
 	return plan, proposal.Command, nil
 }
 
-// copiedBytes estimates how much state nodes copy for a plan, from how much each primary has in all of its slots.
+// copiedBytes estimates how much state nodes copy for a plan: from the sizes of the slots, or else from how much each primary has in
+// all of its slots.
 func (g *planRoutes) copiedBytes(state *fsm.State, diff api.RingDiff, now time.Time) uint64 {
 	if !state.HandsOver() {
 		return 0
+	}
+	if loads, problem := g.beats.Loads(now); problem == nil {
+		if total, isKnown := planner.CopiedBytes(diff, loads); isKnown {
+			return total
+		}
 	}
 	perSlot, held := make(map[ring.NodeIndex]float64), state.SlotsInSync()
 	for _, node := range state.Nodes() {

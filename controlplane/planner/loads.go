@@ -45,6 +45,24 @@ func addLoads(plan *api.RingPlan, was, is *ring.Table, loads *balance.Loads) {
 	}
 }
 
+// CopiedBytes adds up the sizes of the replicas that nodes copy. It reports false unless the primaries have reported the sizes of their
+// slots. loads may be nil.
+func CopiedBytes(diff api.RingDiff, loads *balance.Loads) (total uint64, isKnown bool) {
+	if loads == nil || !slices.ContainsFunc(loads.Slots, func(slot balance.SlotLoad) bool { return slot.Bytes > 0 }) {
+		return 0, false
+	}
+	for _, slot := range diff.Slots {
+		if len(slot.Before.Replicas) == 0 {
+			continue
+		}
+		if _, hasReported := loads.Nodes[slot.Before.Replicas[0]]; !hasReported || int(slot.Slot) >= len(loads.Slots) {
+			return 0, false
+		}
+		total += uint64(CountNew(slot)) * loads.Slots[slot.Slot].Bytes
+	}
+	return total, true
+}
+
 // DescribeLoad returns the load of each node once all moves have ended, and the busiest slots.
 func DescribeLoad(state *fsm.State, loads *balance.Loads, now time.Time) api.ClusterLoad {
 	table, kept := current(state), state.KeptNodes()
