@@ -13,11 +13,11 @@ import (
 	"github.com/stead-io/stead/cmd/stead/alarms"
 )
 
-const replayLong = `Send an alarm again at once, with all of its attempts. Without a NAME, these are all dead alarms of the key, and with
---all, all dead ones of the cluster. If the command is interrupted, run it again.`
+const replayLong = `Send an alarm again at once, with all of its attempts. Without a NAME, the command takes all dead alarms of the key,
+and with --all, all dead ones of the cluster. If the command is interrupted, run it again.`
 
-const deleteLong = `Delete an alarm: the service will not get its request. Without a NAME, these are all dead alarms of the key, and with
---all, all dead ones of the cluster.`
+const deleteLong = `Delete an alarm: the service will not get its request. Without a NAME, the command takes all dead alarms of the key,
+and with --all, all dead ones of the cluster.`
 
 const pauseLong = `Send no alarms of a key to the service, or with --all, of no key, until you resume them. They stay, and others can be
 added. An alarm that the service is working on is not interrupted.

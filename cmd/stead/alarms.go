@@ -45,7 +45,7 @@ var alarmStatuses = []string{"dead", "late", "failing", "paused", "all"}
 func alarmsCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "alarms",
-		Short: "Show requests that the service gets later, and those that fail; replay, delete or pause them",
+		Short: "List requests that the service gets later; replay, delete or pause them",
 		Long:  alarmsLong,
 		Example: `  stead alarms
   stead alarms --status dead --sort name

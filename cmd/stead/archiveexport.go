@@ -27,10 +27,15 @@ type archiveExportFlags struct {
 	all, isHex, replace bool
 }
 
+var archiveExportFlagGroups = []flagGroup{
+	{"Usual flags", "out archive-key-file all at replace"},
+	{"Flags for the bucket", "from endpoint region archive-credentials-file archive-metadata-credentials"},
+}
+
 func archiveExportCommand() *cobra.Command {
 	f := new(archiveExportFlags)
 	command := &cobra.Command{
-		Use: "export KEY|--all --out DIR", Short: "Write keys from the archive as plain files, also without a cluster",
+		Use: "export {KEY | --all} --out DIRECTORY", Short: "Write keys from the archive as plain files, also without a cluster",
 		Long: archiveExportLong, Example: archiveExportExample, Args: cobra.MaximumNArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	command.RunE = newOperator(command).run(f.run)
@@ -41,7 +46,9 @@ func archiveExportCommand() *cobra.Command {
 	flags.StringVar(&f.at, "at", "", "`time` such as 2026-12-26T14:03:00Z or '11 minutes ago'; by default the last upload")
 	flags.StringVar(&f.from, "from", "", "`URL` of the archive; by default the cluster says where it is")
 	flags.BoolVar(&f.replace, "replace", false, "replace files that exist and differ")
+	addAlias(flags, "replace", "over")
 	f.bucket = addBucketFlags(flags)
+	groupFlags(command, archiveExportFlagGroups...)
 	return command
 }
 

@@ -22,9 +22,9 @@ const archiveHistoryMax = 1_000_000
 
 // archiveHistoryFlags are the flags of stead archive history.
 type archiveHistoryFlags struct {
-	since, until, after string
-	limit               int
-	isHex               bool
+	since, until, before string
+	limit                int
+	isHex                bool
 }
 
 func archiveHistoryCommand() *cobra.Command {
@@ -38,7 +38,8 @@ func archiveHistoryCommand() *cobra.Command {
 	flags := command.Flags()
 	flags.StringVar(&f.since, "since", "", "list only changes from this `time` on")
 	flags.StringVar(&f.until, "until", "", "list only changes up to this `time`")
-	flags.StringVar(&f.after, "after", "", "continue a list: begin after this `change`, with the next older one")
+	flags.StringVar(&f.before, "before", "", "list only changes that are older than this `change`")
+	keepOldName(flags, "before", "after")
 	flags.IntVar(&f.limit, "limit", api.ArchiveHistoryDefault, "how many changes to list at most")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
 	return command
@@ -80,7 +81,7 @@ func (f *archiveHistoryFlags) query(command *cobra.Command) (query api.ArchiveHi
 		return query, usage("--limit is from 1 to %d", archiveHistoryMax)
 	}
 	now := time.Now()
-	query = api.ArchiveHistoryQuery{After: f.after, Limit: min(f.limit, api.ArchiveHistoryMax)}
+	query = api.ArchiveHistoryQuery{After: f.before, Limit: min(f.limit, api.ArchiveHistoryMax)}
 	if query.Since, err = momentOfFlag(command, "since", now); err != nil {
 		return query, err
 	}
@@ -112,7 +113,7 @@ func sayHistoryLimits(s *clientCommand, history api.ArchiveHistory) {
 		return
 	}
 	if history.Next != "" {
-		s.say("there are older changes: add --after %s, or raise --limit", history.Next)
+		s.say("there are older changes: add --before %s, or raise --limit", history.Next)
 	}
 	for _, gap := range history.Gaps {
 		s.say("gap: no restore to a moment from %s to %s (%s)", formatMoment(gap.From), formatMoment(gap.To), cmp.Or(gap.Reason, "no reason is known"))

@@ -43,6 +43,14 @@ type keyRestore struct {
 	Problem  *api.Problem     `json:"problem,omitempty"`
 }
 
+var momentFlagGroup = flagGroup{"Flags for the moment", "at before change undo"}
+
+var archiveRestoreFlagGroups = []flagGroup{
+	momentFlagGroup,
+	{"Flags for the keys", "file all prefix hex"},
+	{"Flags for restoring to another key", "as replace force"},
+}
+
 func archiveRestoreCommand() *cobra.Command {
 	f := &archiveRestoreFlags{}
 	command := &cobra.Command{
@@ -59,6 +67,7 @@ func archiveRestoreCommand() *cobra.Command {
 	flags.BoolVar(&f.asked.Undo, "undo", false, "return to just before the key's last restore")
 	flags.StringVar(&f.as, "as", "", "give the state to this other `key`")
 	flags.BoolVar(&f.asked.Replace, "replace", false, "with --as: overwrite that key's state, if it has any")
+	addAlias(flags, "replace", "over")
 	flags.BoolVar(&f.asked.Force, "force", false, "with --as: restore also files that have the path of the source's directory")
 	flags.StringVar(&f.file, "file", "", "`file` with a key on each line; -: the standard input")
 	flags.BoolVar(&f.all, "all", false, "restore all keys that have changed since the moment")
@@ -66,6 +75,7 @@ func archiveRestoreCommand() *cobra.Command {
 	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
 	flags.BoolVar(&f.isDryRun, "dry-run", false, "only show what would happen")
 	flags.BoolVar(&f.isHex, "hex", false, "the keys, or the prefix, are in hex")
+	groupFlags(command, archiveRestoreFlagGroups...)
 	return command
 }
 

@@ -21,7 +21,7 @@ const archiveHoldMin = 1 << 10
 func addArchiveSecretFlags(flags *pflag.FlagSet, config *nodesvc.ArchiveConfig) {
 	flags.StringVar(&config.KeyFile, "archive-key-file", "", "`file` with the key that encrypts the archive, from stead archive keygen")
 	flags.StringVar(&config.CredentialsFile, "archive-credentials-file", "",
-		"`file` with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the bucket, which can be replaced at any time; by default these variables")
+		"`file` with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for the bucket, which can be replaced at any time; by default they come from the environment")
 	flags.BoolVar(&config.UsesMetadata, "archive-metadata-credentials", false,
 		"ask the cloud's metadata service for the bucket's credentials: the role of the machine, task or pod")
 }

@@ -86,7 +86,7 @@ Exit codes of --dry-run: 0 no key or replica changes, 1 some change, 2 error.`,
 	command.Flags().BoolVar(&force, "force", false, "change keys, no-key and kind even if requests no longer find their state")
 	command.Flags().BoolVar(&dryRun, "dry-run", false, "change nothing; say which keys or replicas would change")
 	command.Flags().StringVar(&trial.file, "file", "", "`file` with a request per line, for --dry-run; - for stdin")
-	command.Flags().StringVar(&trial.cookie, "sticky-cookie", api.KeyCookie, "`name` that the proxies have with the same flag, for --dry-run")
+	command.Flags().StringVar(&trial.cookie, "sticky-cookie", api.KeyCookie, "`name` of the proxies' sticky cookie, for --dry-run")
 	return command
 }
 

@@ -29,6 +29,17 @@ type controlFlags struct {
 	hookKey   string
 }
 
+var controlFlagGroups = []flagGroup{
+	{"Usual flags", "name data-dir listen raft-listen join expect tls-dir"},
+	{"Settings of a new cluster", "keys no-key state replicas slots service min-in-sync on-last-copy"},
+	securityFlagGroup,
+	{"Flags for the network", "advertise raft-advertise node-cidr member-round-trip"},
+	{"Flags for nodes and members that join or fail", "plan-delay replace-after replace-last-after evict-share evict-window member-dead-after"},
+	{"Flags for DNS", "dns-listen dns-zone dns-mode dns-ttl insecure-dns"},
+	{"Flags for snapshots and webhooks", "snapshot-dir snapshot-every snapshot-keep webhook webhook-key-file"},
+	{"Flags for the Raft log", "raft-snapshot-interval raft-snapshot-threshold raft-trailing-logs"},
+}
+
 func controlCommand() *cobra.Command {
 	f := controlFlags{config: controlplane.NewConfig()}
 	f.slots.bits = f.config.Settings.SlotBits
@@ -55,6 +66,7 @@ The settings are for a new cluster; an existing one keeps its own. They are: --s
 	}
 	f.add(command)
 	command.AddCommand(recoverCommand())
+	groupFlags(command, controlFlagGroups...)
 	return command
 }
 
@@ -78,7 +90,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.Float64Var(&config.EvictShare, "evict-share", config.EvictShare, "maximum share of nodes whose slots are moved because they are down, within --evict-window")
 	flags.DurationVar(&config.EvictWindow, "evict-window", config.EvictWindow, "time for --evict-share")
 	flags.DurationVar(&config.ReplaceAfter, "replace-after", config.ReplaceAfter, "time after which the slots of a node that is down are copied to others; not with --state none")
-	flags.DurationVar(&config.ReplaceLastAfter, "replace-last-after", config.ReplaceLastAfter, "the same for a node that misses slots of which only one copy is left; 0: --replace-after")
+	flags.DurationVar(&config.ReplaceLastAfter, "replace-last-after", config.ReplaceLastAfter, "time after which the slots of a node that is down are copied to others, if some have only one copy left; 0: as --replace-after")
 	flags.DurationVar(&config.PlanDelay, "plan-delay", config.PlanDelay, "time after a node was added or removed before slots move, so that several such changes are planned together")
 	f.addDNS(command)
 	flags.StringVar(&config.SnapshotDir, "snapshot-dir", config.SnapshotDir, "`directory` to which this member saves snapshots of the control plane; by default it saves none")

@@ -68,21 +68,22 @@ In the pattern, {key} stands for the sharding key, {slot} for its slot, and * fo
 
 With --directories, it copies the whole directory of each key, as of one moment, from nodes with --per-key or --files.
 
-With --key, it copies only these keys; one that has nothing to copy is an error. Without a pattern, they go to the current
-directory, as KEY.db, KEY/*.db or KEY/. For one key, --sqlite can be a plain path.`
+If you name keys, it copies only those; one that has nothing to copy is an error. Without a pattern, the files go to --out,
+or to the current directory, as KEY.db, KEY/*.db or KEY/. For one key, --sqlite can be a plain path.`
 
 func exportCommand() *cobra.Command {
 	keys := &keySelection{}
 	command := databasesCommand(&databases.Config{}, keys, &cobra.Command{
-		Use:   "export [--key KEY]... [{--sqlite | --directories} PATTERN]",
+		Use:   "export [KEY...] [--out DIRECTORY | {--sqlite | --directories} PATTERN]",
 		Short: "Copy SQLite databases, or the directories of keys, out of the cluster",
 		Long:  exportLong,
-		Example: `  stead export --sqlite 'out/{key}.db'
+		Example: `  stead export --out dbs
+  stead export --sqlite 'out/{key}.db'
   stead export --directories 'out/{key}/'
-  stead export --key acme
-  stead export --key acme --key globex --sqlite 'out/{key}.db'`,
+  stead export acme
+  stead export acme globex --sqlite 'out/{key}.db'`,
 	}, "exported", "`pattern` for the files, such as 'out/{key}.db' or 'out/{key}/*.db'", databases.Export, databases.ExportDirectories)
-	keys.addFlags(command.Flags())
+	keys.addTo(command)
 	return command
 }
 
@@ -128,6 +129,7 @@ func databasesCommand(
 	flags.StringVar(&text, "sqlite", "", patternUsage)
 	flags.StringVar(&directories, "directories", "", "`pattern` of the directories of keys, such as 'tenants/{key}/'")
 	flags.BoolVar(&config.Replace, "replace", false, "replace databases that exist with other content, or with --directories keys that exist")
+	addAlias(flags, "replace", "over")
 	flags.IntVar(&config.Parallel, "parallel", databases.ParallelDefault, "number of databases that are copied at once")
 	return command
 }

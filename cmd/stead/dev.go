@@ -49,9 +49,19 @@ type devFlags struct {
 	allowKeys bool
 	state     stateFlags
 	ports     string
+	output    string
 	json      bool
 	perKey    perKeyFlags
 	slots     slotsFlag
+}
+
+var devFlagGroups = []flagGroup{
+	{"Usual flags", "keys data-dir archive health verbose"},
+	perKeyFlagGroup,
+	isolationFlagGroup,
+	sqliteFlagGroup,
+	{"Flags for state in memory, and for hooks", "memory-state warm-replicas hooks"},
+	{"Flags for the cluster", "nodes proxies members replicas slots state no-key ports"},
 }
 
 func devCommand() *cobra.Command {
@@ -84,13 +94,21 @@ func devCommand() *cobra.Command {
 	set.StringVar(&flags.config.DataDir, "data-dir", "", "`directory` for data and logs, kept for the next start; by default a temporary one, removed at the end")
 	set.StringVar(&flags.config.LogLevel, "log-level", "info", "log level of every process: debug, info, warn or error")
 	set.BoolVar(&flags.config.Verbose, "verbose", false, "print the logs of all processes on stderr, too")
-	set.BoolVar(&flags.json, "json", false, "print one line of JSON on stdout when the cluster is ready, and nothing else there")
+	set.StringVarP(&flags.output, "output", "o", outputTable, "table, or json: one line on stdout when the cluster is ready, and nothing else there")
+	omitVariable(set, "output")
+	set.BoolVar(&flags.json, "json", false, "the earlier name of --output json")
+	set.Lookup("json").Hidden = true
+	completeWords(command, "output", outputTable, outputJSON)
 	completeWords(command, "ports", portsDefault, portsFree)
 	completeWords(command, "log-level", "debug", "info", "warn", "error")
+	groupFlags(command, devFlagGroups...)
 	return command
 }
 
 func runDev(command *cobra.Command, flags devFlags) error {
+	if flags.output != outputTable && flags.output != outputJSON {
+		return usage("--output is table or json, not %q", flags.output)
+	}
 	stderr := command.ErrOrStderr()
 	config, err := devConfig(flags, stderr)
 	if err != nil {
@@ -102,7 +120,7 @@ func runDev(command *cobra.Command, flags devFlags) error {
 		return err
 	}
 	fmt.Fprintf(stderr, "data and logs are in %s\n\n", cluster.DataDir())
-	err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings().Keys, flags.json, os.Args[0])
+	err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings().Keys, flags.json || flags.output == outputJSON, os.Args[0])
 	if err == nil {
 		<-command.Context().Done()
 		fmt.Fprintln(stderr, "\nstopping")

@@ -21,8 +21,8 @@ func doctorCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "doctor",
 		Short: "Find problems of a cluster, and say what to do about them",
-		Long: `Find problems of a cluster, and say what to do about them. The checks cover members, quorum, clocks, log, levels,
-builds, disks, ports, ring, nodes, proxies, traffic, files, archive, alarms, warnings and history. They send requests to
+		Long: `Find problems of a cluster, and say what to do about them. The checks cover members, quorum, clocks, log,
+versions, disks, ports, ring, nodes, proxies, traffic, files, archive, alarms, warnings and history. They send requests to
 all processes from this machine, and change nothing; a node writes and deletes one object in the archive's bucket.
 They also work if a part of the control plane is down.
 

@@ -4,11 +4,42 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
 // environmentPrefix is the prefix of all variables that set flags.
 const environmentPrefix = "STEAD_"
+
+const environmentLong = `Each flag --foo-bar can also be set as STEAD_FOO_BAR in the environment; the flag takes precedence.
+These flags have another variable, or none:
+
+  archive history --before   STEAD_AFTER
+  dev --output               none
+  export --out               none
+  keys each --no-wait        STEAD_DETACH
+  members add --timeout      STEAD_WAIT
+  members replace --timeout  STEAD_WAIT
+  proxy --keys               STEAD_KEY
+  restore --replace          STEAD_OVER
+  slots check --timeout      STEAD_WAIT
+  snapshot save --replace    STEAD_FORCE
+
+Data goes to stdout, messages to stderr. The exit codes are these, unless a command's help names others:
+
+  0   success
+  1   failure
+  2   wrong usage
+  78  do not restart this member, node or sidecar: it was removed from the cluster, or its directory is damaged`
+
+// environmentCommand returns a topic of the help. It is a command, so that the manual has a page for it.
+func environmentCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "environment", Short: "Explain variables, output and exit codes", Long: environmentLong, Args: cobra.NoArgs,
+		DisableFlagsInUseLine: true,
+		RunE:                  func(command *cobra.Command, _ []string) error { return command.Help() },
+	}
+}
 
 // notFromEnvironment are flags that only the command line can set.
 var notFromEnvironment = map[string]bool{"help": true, "version": true}
@@ -21,12 +52,13 @@ func variableOf(flag string) string {
 // bindEnvironment sets flags from their variables, except those that the command line has set. Empty variables are ignored.
 func bindEnvironment(flags *pflag.FlagSet, lookup func(string) string) (err error) {
 	flags.VisitAll(func(flag *pflag.Flag) {
-		value := lookup(variableOf(flag.Name))
-		if err != nil || flag.Changed || value == "" || notFromEnvironment[flag.Name] {
+		variable := variableOf(releasedName(flag))
+		value := lookup(variable)
+		if err != nil || flag.Changed || value == "" || notFromEnvironment[flag.Name] || flag.Annotations[noVariableNote] != nil {
 			return
 		}
 		if failed := flags.Set(flag.Name, value); failed != nil {
-			err = fmt.Errorf("cannot use %s: %w", variableOf(flag.Name), failed)
+			err = fmt.Errorf("cannot use %s: %w", variable, failed)
 		}
 		setSource(flag, sourceEnvironment)
 	})

@@ -32,7 +32,7 @@ that holds the slot. The request is parsed as in a proxy. Rules and ring are the
 	o := newOperator(command)
 	command.Flags().StringArrayVarP(&f.headers, "header", "H", nil, "header `line` of the request")
 	command.Flags().StringVarP(&f.data, "data", "d", "", "`body` of the request")
-	command.Flags().StringVar(&f.cookie, "sticky-cookie", api.KeyCookie, "`name` that the proxies have with the same flag")
+	command.Flags().StringVar(&f.cookie, "sticky-cookie", api.KeyCookie, "`name` of the proxies' sticky cookie")
 	command.RunE = o.run(func(s *clientCommand, args []string) error {
 		method, target := "GET", args[len(args)-1]
 		if len(args) == 2 {

@@ -5,20 +5,32 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/pflag"
+	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/databases"
 )
 
-// keySelection has the flags that limit an export to some keys.
+// keySelection has the arguments and flags that say which keys an export copies, and to which directory.
 type keySelection struct {
 	keys  []string
+	out   string
 	isHex bool
 }
 
-func (k *keySelection) addFlags(flags *pflag.FlagSet) {
-	flags.StringArrayVar(&k.keys, "key", nil, "export only this `key`; can be repeated")
+func (k *keySelection) addTo(command *cobra.Command) {
+	command.Args, command.ValidArgsFunction = cobra.ArbitraryArgs, cobra.NoFileCompletions
+	flags := command.Flags()
+	command.PreRun = func(_ *cobra.Command, args []string) {
+		if len(args) > 0 && sourceOf(flags.Lookup("key")) == sourceEnvironment {
+			k.keys = nil
+		}
+		k.keys = append(k.keys, args...)
+	}
+	flags.StringArrayVar(&k.keys, "key", nil, "the earlier way to name a `key`")
+	flags.Lookup("key").Hidden = true
+	flags.StringVar(&k.out, "out", "", "`directory` for the files, instead of a pattern")
+	omitVariable(flags, "out")
 	flags.BoolVar(&k.isHex, "hex", false, "the keys are in hex")
 }
 
@@ -35,7 +47,10 @@ func (k *keySelection) parse(pattern, directories string) (selection databases.S
 		}
 		selection.Keys = append(selection.Keys, key)
 	}
-	selection.ChoosePattern = len(k.keys) > 0 && pattern+directories == ""
+	if k.out != "" && pattern+directories != "" {
+		return selection, usage("give either --out or a pattern")
+	}
+	selection.Dir, selection.ChoosePattern = k.out, (len(k.keys) > 0 || k.out != "") && pattern+directories == ""
 	if len(k.keys) == 1 && pattern != "" && !strings.ContainsAny(pattern, "{*") {
 		selection.Path, err = filepath.Abs(pattern)
 	}

@@ -30,7 +30,7 @@ func planRings(w http.ResponseWriter, r *http.Request) {
 	case ask.Expect != "" && ask.Expect != plan.Digest:
 		api.NewProblem(api.CodePlanStale, "it would now move 9 slots").InField("expect").WriteTo(w)
 		return
-	case len(ask.Add) == 0 && len(ask.Remove) == 0:
+	case len(ask.Add) == 0 && len(ask.Remove) == 0 && len(ask.Pin) == 0:
 		plan = api.RingPlan{Slots: 4096, Nodes: []api.PlanNode{}, Diff: api.RingDiff{From: fakeVersion}, Note: "nothing to change"}
 	case slices.Contains(ask.Remove, "n1") && !ask.Force:
 		plan.Blocked = []api.PlanProblem{{

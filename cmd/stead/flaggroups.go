@@ -8,36 +8,106 @@ import (
 	"github.com/spf13/pflag"
 )
 
+// helpWidth is the column at which the descriptions of flags wrap.
+const helpWidth = 120
+
 // flagGroup is a section of a command's help.
 type flagGroup struct {
 	title string
 	names string // of its flags, in their order, separated by spaces
 }
 
-// groupFlags has the help of a command list its flags in groups. Flags that no group names come last.
+// Groups that several commands have.
+var (
+	conditionFlagGroup  = flagGroup{"Flags for a conditional write", "check-change idempotency-key"}
+	connectionFlagGroup = flagGroup{"Flags for the connection", "control tls-dir tls-ca tls-cert tls-key token-file actor consistency"}
+	securityFlagGroup   = flagGroup{"Flags for security", "tls-ca tls-cert tls-key token-file insecure"}
+	placeFlagGroup      = flagGroup{"Flags for the node's place in the cluster", "advertise zone weight service ttl on-down replace"}
+	archiveFlagGroup    = flagGroup{"Flags for the archive", "archive-key-file archive-credentials-file archive-metadata-credentials archive-hold"}
+	directFlagGroup     = flagGroup{"Flags for direct transfers", "public-listen public-address public-tls-cert public-tls-key"}
+	perKeyFlagGroup     = flagGroup{"Flags for a program for each key", "per-key env template create-on-request idle awake-max memory-max " +
+		"start-timeout wait-for-saves exclude append-only allow-exec"}
+	isolationFlagGroup = flagGroup{"Flags that isolate the programs of keys", "confine sandbox shared allow-port more-ports"}
+	sqliteFlagGroup    = flagGroup{"Flags for SQLite databases", "sqlite files local caches"}
+)
+
+// groupFlags has the help of a command list its flags in groups, the usual ones first.
 func groupFlags(command *cobra.Command, groups ...flagGroup) {
-	command.SetUsageFunc(func(command *cobra.Command) error {
-		command.Printf("Usage:\n  %s\n\nExamples:\n%s\n", command.UseLine(), command.Example)
-		var listed, others []string
-		for _, group := range groups {
-			listed = append(listed, strings.Fields(group.names)...)
-			printFlags(command, group.title, strings.Fields(group.names))
+	command.SetUsageFunc(func(asked *cobra.Command) error {
+		if asked != command { // subcommands inherit the function
+			return printUsage(asked)
 		}
-		command.Flags().VisitAll(func(flag *pflag.Flag) {
-			if !slices.Contains(listed, flag.Name) {
-				others = append(others, flag.Name)
-			}
-		})
-		printFlags(command, "Other flags", others)
-		return nil
+		return printUsage(command, groups...)
 	})
 }
 
-func printFlags(command *cobra.Command, title string, names []string) {
-	set := pflag.NewFlagSet(title, pflag.ContinueOnError)
+// printUsage prints the help below a command's description. After the groups come the flags that no group names, and then those of
+// all commands that use the control API.
+func printUsage(command *cobra.Command, groups ...flagGroup) error {
+	command.Print("Usage:\n")
+	if command.Runnable() {
+		command.Printf("  %s\n", command.UseLine())
+	}
+	if command.HasAvailableSubCommands() {
+		command.Printf("  %s [command]\n", command.CommandPath())
+	}
+	if len(command.Aliases) > 0 {
+		command.Printf("\nAliases:\n  %s\n", command.NameAndAliases())
+	}
+	if command.HasExample() {
+		command.Printf("\nExamples:\n%s\n", command.Example)
+	}
+	if command.HasAvailableSubCommands() {
+		printCommands(command, "Commands", command.Commands())
+	}
+	for _, group := range completeGroups(command, groups) {
+		printFlags(command, group)
+	}
+	if command.HasAvailableSubCommands() {
+		command.Printf("\nUse \"%s [command] --help\" for more information about a command.\n", command.CommandPath())
+	}
+	return nil
+}
+
+// completeGroups adds groups for all flags of a command that its own groups leave out.
+func completeGroups(command *cobra.Command, own []flagGroup) []flagGroup {
+	command.InheritedFlags() // adds them to command.Flags
+	others := flagGroup{title: "Flags"}
+	if len(own) > 0 {
+		others.title = "Other flags"
+	}
+	var shared []flagGroup
+	if command.Flags().Lookup("actor") != nil {
+		shared = []flagGroup{conditionFlagGroup, connectionFlagGroup}
+	}
+	listed := []string{"help"}
+	for _, group := range slices.Concat(own, shared) {
+		listed = append(listed, strings.Fields(group.names)...)
+	}
+	command.Flags().VisitAll(func(flag *pflag.Flag) {
+		if !slices.Contains(listed, flag.Name) {
+			others.names += " " + flag.Name
+		}
+	})
+	return slices.Concat(own, []flagGroup{others}, shared)
+}
+
+func printFlags(command *cobra.Command, group flagGroup) {
+	set := pflag.NewFlagSet(group.title, pflag.ContinueOnError)
 	set.SortFlags = false
-	for _, name := range names {
+	for name := range strings.FieldsSeq(group.names) {
 		set.AddFlag(command.Flags().Lookup(name))
 	}
-	command.Printf("\n%s:\n%s", title, set.FlagUsages())
+	if set.HasAvailableFlags() {
+		command.Printf("\n%s:\n%s", group.title, set.FlagUsagesWrapped(helpWidth))
+	}
+}
+
+func printCommands(parent *cobra.Command, title string, commands []*cobra.Command) {
+	parent.Printf("\n%s:\n", title)
+	for _, command := range commands {
+		if command.IsAvailableCommand() {
+			parent.Printf("  %-10s %s\n", command.Name(), command.Short)
+		}
+	}
 }

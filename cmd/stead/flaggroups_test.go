@@ -1,9 +1,12 @@
 package main
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
@@ -18,5 +21,86 @@ func TestSidecarHelpHasEachFlagOnce(t *testing.T) {
 	})
 	if !strings.Contains(help, "Usual flags:\n      --id ") {
 		t.Errorf("the usual flags do not come first:\n%s", help)
+	}
+}
+
+// visibleCommands returns all commands that the help shows, except the root.
+func visibleCommands() (all []*cobra.Command) {
+	root, _ := rootCommand()
+	for queue := root.Commands(); len(queue) > 0; queue = queue[1:] {
+		if command := queue[0]; !command.Hidden {
+			command.InheritedFlags() // adds them to command.Flags
+			all, queue = append(all, command), slices.Concat(queue, command.Commands())
+		}
+	}
+	return all
+}
+
+// TestRootHelp: the help fits a screen, and names every command.
+func TestRootHelp(t *testing.T) {
+	var out strings.Builder
+	run([]string{"--help"}, &out, &out)
+	lines := slices.Collect(strings.Lines(out.String()))
+	if len(lines) > 40 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > 100+len("\n") }) {
+		t.Errorf("the help has more than 40 lines or 100 columns:\n%s", &out)
+	}
+	for _, command := range visibleCommands() {
+		named := regexp.MustCompile(`(?m)(^  |^More commands:.* |"stead help )` + command.Name() + `\b`)
+		if !command.Parent().HasParent() && !named.MatchString(out.String()) {
+			t.Errorf("the help lacks %s", command.Name())
+		}
+	}
+}
+
+// TestFlagGroups: the help of each command has each flag once, in short lists, and each line stands alone.
+func TestFlagGroups(t *testing.T) {
+	const groupMax = 12
+	flagLine := regexp.MustCompile(`(?m)^  (-\w, |    )--([\w-]+) `)
+	refersBack := regexp.MustCompile(`\b(such (a|keys)|these|that (cookie|certificate)|the same (for|flag)|level \d+)\b`)
+	for _, command := range visibleCommands() {
+		listed := map[string]int{}
+		for section := range strings.SplitSeq(command.UsageString(), "\n\n") {
+			found := flagLine.FindAllStringSubmatch(section, -1)
+			if len(found) > groupMax {
+				t.Errorf("%s: more than %d flags need groupFlags:\n%s", command.CommandPath(), groupMax, section)
+			}
+			for _, match := range found {
+				listed[match[2]]++
+			}
+		}
+		texts := command.Short
+		command.Flags().VisitAll(func(flag *pflag.Flag) {
+			if texts += "\n" + flag.Usage; listed[flag.Name] > 1 || flag.Hidden != (listed[flag.Name] == 0) {
+				t.Errorf("%s lists --%s %d times", command.CommandPath(), flag.Name, listed[flag.Name])
+			}
+		})
+		if words := refersBack.FindString(texts); words != "" {
+			t.Errorf("%s: a line of the help has %q", command.CommandPath(), words)
+		}
+	}
+}
+
+// TestConditionFlags: all commands that use the control API accept the conditions of a write, and only writes show them.
+func TestConditionFlags(t *testing.T) {
+	var got, want []string
+	for _, command := range visibleCommands() {
+		if command.Flag("actor") == nil {
+			continue
+		}
+		if err := command.ParseFlags([]string{"--check-change", "1", "--idempotency-key", "k"}); err != nil {
+			t.Errorf("%s: %v", command.CommandPath(), err)
+		}
+		if strings.Contains(command.UsageString(), "--idempotency-key key") {
+			got = append(got, command.CommandPath())
+		}
+	}
+	for parent, names := range conditionalWrites {
+		for _, name := range names {
+			want = append(want, "stead "+parent+" "+name)
+		}
+	}
+	slices.Sort(got)
+	if slices.Sort(want); !slices.Equal(got, want) {
+		t.Errorf("the flags are shown by %q, want %q", got, want)
 	}
 }

@@ -35,14 +35,14 @@ example by Ctrl-C, they are undone.`
 func keyChangeCommands(o *clientFlags) []*cobra.Command {
 	var all, force bool
 	create := &cobra.Command{Use: "create KEY...", Short: "Create keys that get a program each", Long: keysCreateLong, Args: cobra.MinimumNArgs(1)}
-	create.Flags().BoolVar(&force, "force", false, "also if a file of the template has the path of the template, or of another key's directory")
+	create.Flags().BoolVar(&force, "force", false, "create keys even if a file of the template has the path of the template, or of another key's directory")
 	create.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
 		if force {
 			return s.changeKeys(keys, http.MethodPut, sidecar.KeyPath+"?force=true", args)
 		}
 		return s.changeKeys(keys, http.MethodPut, sidecar.KeyPath, args)
 	})
-	restart := &cobra.Command{Use: "restart {KEY... | --all}", Short: "Restart the programs of such keys", Long: keysRestartLong}
+	restart := &cobra.Command{Use: "restart {KEY... | --all}", Short: "Restart the programs of keys, with sidecars that have --per-key", Long: keysRestartLong}
 	restart.Flags().BoolVar(&all, "all", false, "restart all programs that run")
 	restart.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) (err error) {
 		if s.record.isOptional = true; all != (len(args) == 0) {
@@ -56,7 +56,7 @@ func keyChangeCommands(o *clientFlags) []*cobra.Command {
 		return s.changeKeys(keys, http.MethodPost, sidecar.KeyRestartPath, args)
 	})
 	exec := &cobra.Command{
-		Use: "exec KEY -- COMMAND...", Short: "Run a command in the directory of such a key", Long: keysExecLong, RunE: o.withKeys(execInKey),
+		Use: "exec KEY -- COMMAND...", Short: "Run a command in a key's directory, with sidecars that have --per-key", Long: keysExecLong, RunE: o.withKeys(execInKey),
 		Example: "  stead keys exec acme -- pocketbase superuser upsert ann@example.com \"$PASSWORD\" --dir {data}",
 	}
 	return []*cobra.Command{create, restart, exec}

@@ -18,7 +18,7 @@ enforce them, so they hold for all proxies and direct clients. The command retur
   --concurrency  further requests get 429 concurrency_limited. A request counts until its response begins
   --bytes        once the key is this large, its requests get 507 key_full, except reads and DELETE
   --memory       with --per-key: a program with more is killed, and starts again as after a crash
-  --processes    likewise
+  --processes    with --per-key: the same happens to a program with more processes
 
 A flag that is left out stays as it is. The value "none" means no limit, whatever the default; with "default", the default
 holds for the key again. Without flags, the command shows the limits of the key; without a key, it lists all.`
@@ -47,6 +47,10 @@ type limitFlags struct {
 	isDefault, isClear, isHex                   bool
 }
 
+var limitFlagGroups = []flagGroup{
+	{"Flags for the limits", "rate concurrency bytes memory processes"},
+}
+
 func keysLimitCommand(o *clientFlags) *cobra.Command {
 	var f limitFlags
 	command := &cobra.Command{
@@ -59,9 +63,10 @@ func keysLimitCommand(o *clientFlags) *cobra.Command {
 	flags.StringVar(&f.bytes, "bytes", "", "`size` of the key's state, such as 1GiB")
 	flags.StringVar(&f.memory, "memory", "", "`size` of the memory of the key's program, such as 256MiB")
 	flags.StringVar(&f.processes, "processes", "", "`number` of processes of the key's program")
-	flags.BoolVar(&f.isDefault, "default", false, "the limits of every key that has none of its own")
+	flags.BoolVar(&f.isDefault, "default", false, "set or show the limits of every key that has none of its own")
 	flags.BoolVar(&f.isClear, "clear", false, "remove the limits that no other flag sets")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
+	groupFlags(command, limitFlagGroups...)
 	return o.listsKeys(command)
 }
 

@@ -38,7 +38,13 @@ type eachFlags struct {
 	headers            []string
 	data, file, prefix string
 	first              int64
-	isHex, detach      bool
+	isHex, noWait      bool
+}
+
+var eachFlagGroups = []flagGroup{
+	{"Flags for the request", "data header"},
+	{"Flags for the keys", "file prefix hex"},
+	{"Flags for the job", "first rate max-failures no-wait"},
 }
 
 func keysEachCommand(o *clientFlags) *cobra.Command {
@@ -54,8 +60,10 @@ func keysEachCommand(o *clientFlags) *cobra.Command {
 	flags.StringVar(&f.prefix, "prefix", "", "only the keys that begin with this `text`")
 	flags.BoolVar(&f.isHex, "hex", false, "the keys in the file, or the prefix, are in hex")
 	flags.Int64Var(&f.first, "first", 0, "pause the job after this `number` of keys")
-	flags.BoolVar(&f.detach, "detach", false, "return once the job has started")
+	flags.BoolVar(&f.noWait, "no-wait", false, "do not wait for the job's end")
+	keepOldName(flags, "no-wait", "detach")
 	f.add(flags, api.JobMaxFailures)
+	groupFlags(command, eachFlagGroups...)
 	return o.listsKeys(command)
 }
 
@@ -84,7 +92,7 @@ func (f *eachFlags) run(s *clientCommand, args []string) error {
 			return err
 		}
 	}
-	if f.detach {
+	if f.noWait {
 		s.say("job %d has started; to wait for it: stead jobs wait %d", job.ID, job.ID)
 		return s.printJobs(job, job)
 	}

@@ -32,10 +32,10 @@ func (f *membershipFlags) add(command *cobra.Command, listen *string) {
 	flags.StringVar(&f.id, "id", string(config.ID), "id of the node, which never changes")
 	flags.StringVar(listen, "listen", *listen, "`address` for requests")
 	flags.StringVar(&config.Advertise, "advertise", config.Advertise, "`address` under which proxies and other nodes reach the node, if it is not --listen")
-	flags.StringVar(&config.PublicAddress, "public-address", config.PublicAddress, "`address` for clients, if it differs")
+	flags.StringVar(&config.PublicAddress, "public-address", config.PublicAddress, "`address` under which clients reach the node, if it is not --public-listen")
 	flags.StringVar(&config.PublicListen, "public-listen", config.PublicListen, "`address` at which clients transfer large bodies directly, if the cluster's setting direct allows it")
 	flags.StringVar(&f.publicCert, "public-tls-cert", "", "PEM `file` with the certificate for --public-listen and its chain")
-	flags.StringVar(&f.publicKey, "public-tls-key", "", "PEM `file` with the key of that certificate; both files are reloaded when they change")
+	flags.StringVar(&f.publicKey, "public-tls-key", "", "PEM `file` with the key of --public-tls-cert; both files are reloaded when they change")
 	flags.StringVar(&config.DataDir, "data-dir", config.DataDir, "`directory` for the node's state")
 	addControlFlag(flags, &config.Control)
 	flags.StringVar(&config.Zone, "zone", config.Zone, "failure domain; replicas are placed in different ones. Only the first registration sets it")
@@ -122,6 +122,15 @@ type nodeFlags struct {
 	store  string
 }
 
+var nodeFlagGroups = []flagGroup{
+	{"Usual flags", "id data-dir control listen store tls-dir"},
+	placeFlagGroup,
+	securityFlagGroup,
+	archiveFlagGroup,
+	{"Flags for replication", "copy-slots copy-in copy-out log-bytes check-every"},
+	directFlagGroup,
+}
+
 func nodeCommand() *cobra.Command {
 	f := nodeFlags{config: kv.NewConfig()}
 	f.membershipFlags.config = f.config.Node
@@ -144,6 +153,7 @@ func nodeCommand() *cobra.Command {
 	addRecordsFlag(command.Flags(), &f.membershipFlags.config)
 	command.Flags().StringVar(&f.store, "store", string(f.config.Store), "where to store values: disk (in --data-dir) or memory")
 	completeWords(command, "store", string(kv.StoreDisk), string(kv.StoreMemory))
+	groupFlags(command, nodeFlagGroups...)
 	return command
 }
 

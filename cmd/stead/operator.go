@@ -47,6 +47,7 @@ func newOperator(command *cobra.Command) *clientFlags {
 	flags.StringVar(&o.consistency, "consistency", "default", "how fresh reads are: stale, default or linearizable")
 	flags.StringVar(&o.key, "idempotency-key", "", "`key` of this write; if you repeat it with the same key, it is applied only once")
 	flags.Uint64Var(&o.checkChange, "check-change", 0, "write only if this `change` is still the newest one; 0: always")
+	flags.Lookup("idempotency-key").Hidden, flags.Lookup("check-change").Hidden = true, true // see showConditions
 	flags.StringVarP(&o.output, "output", "o", outputTable, "table or json")
 	o.outputFlag = flags.Lookup("output")
 	o.tls.add(flags)

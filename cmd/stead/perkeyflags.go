@@ -22,7 +22,7 @@ func (f *perKeyFlags) add(flags *pflag.FlagSet) {
 	f.settings, f.own = sidecar.NewPerKey(), pflag.NewFlagSet("", pflag.ContinueOnError)
 	s, own := &f.settings, f.own
 	flags.BoolVar(&f.isOn, "per-key", false, "run the command once for each key, with a directory of its own that is replicated; it can have {port} or {socket}, {data} and {key}")
-	own.StringArrayVar(&s.Env, "env", nil, "with --per-key, a `variable` of the program: NAME=VALUE with the same placeholders, or the NAME of one to pass on; can be repeated")
+	own.StringArrayVar(&s.Env, "env", nil, "with --per-key, a `variable` of the program: NAME=VALUE with the placeholders of its command, or the NAME of one to pass on; can be repeated")
 	own.StringArrayVar(&s.Exclude, "exclude", nil, "with --per-key, a `pattern` of files that are not replicated, such as 'cache/'; can be repeated")
 	own.StringArrayVar(&s.AppendOnly, "append-only", nil, "with --per-key, a `pattern` of files that only grow, such as '*.log': only their ends are read; can be repeated")
 	own.StringVar(&s.Template, "template", "", "with --per-key, a `directory` with which each new key begins, with any secrets in it")

@@ -141,6 +141,9 @@ func (f *placingFlags) apply(s *clientCommand, request api.PlanRequest) error {
 	if err != nil {
 		return err
 	}
+	if !s.json {
+		plan.Modulo = nil // hash mod N cannot place a slot, so there is nothing to compare
+	}
 	if err := s.printPlan(plan); err != nil || len(plan.Blocked) == 0 {
 		return err
 	}

@@ -29,6 +29,19 @@ var reloaded = []string{"log-level", "stop-timeout", "deadline", "stream-timeout
 	"head-timeout", "conns-per-ip", "rate-min", "client-tls-cert", "client-tls-key",
 	"health-path", "access-log", "access-log-file", "access-log-sample", "access-log-keys"}
 
+var proxyFlagGroups = []flagGroup{
+	{"Usual flags", "id data-dir control listen admin-listen tls-dir config"},
+	{"Flags for TLS to clients", "client-tls-cert client-tls-key insecure-clients"},
+	securityFlagGroup,
+	{"Flags for time limits", "deadline stream-timeout long-running-paths long-running-timeout head-timeout idle-timeout tunnel-idle-timeout"},
+	{"Flags for other limits", "body-max head-max connections conns-per-ip rate-min"},
+	{"Flags for forwarding", "keys on-move refuse-alarms mux request-id x-forwarded forwarded via"},
+	{"Flags for balancers and DNS in front", "trusted-proxies proxy-protocol health-path advertise drain-delay"},
+	{"Flags for floating addresses", "vip vip-interface vip-command"},
+	{"Flags for the sticky cookie", "sticky-cookie sticky-domain sticky-max-age sticky-samesite sticky-secure"},
+	{"Flags for the access log and traces", "access-log access-log-file access-log-sample access-log-keys traces trace-sample"},
+}
+
 func proxyCommand() *cobra.Command {
 	f := proxyFlags{config: dataplane.NewConfig()}
 	command := &cobra.Command{
@@ -48,6 +61,7 @@ is refused.`,
 		RunE: func(command *cobra.Command, _ []string) error { return f.run(command) },
 	}
 	f.add(command)
+	groupFlags(command, proxyFlagGroups...)
 	return command
 }
 
@@ -62,7 +76,8 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	flags.StringVar(&config.AdminListen, "admin-listen", config.AdminListen, "`address` of the admin port: health, metrics, ring and configuration")
 	flags.StringVar(&config.DataDir, "data-dir", config.DataDir, "`directory` for the last ring, with which the proxy can start without the control plane")
 	addControlFlag(flags, &config.Control)
-	flags.StringSliceVar(&config.KeyRules, "key", nil, "key `rules` that the cluster must have; with others the proxy exits")
+	flags.StringSliceVar(&config.KeyRules, "keys", nil, "key `rules` that the cluster must have; with others the proxy exits")
+	keepOldName(flags, "keys", "key")
 	flags.BoolVar(&f.insecureClients, "insecure-clients", false, "listen for clients, but not on the admin port, on other addresses than loopback without TLS")
 	flags.DurationVar(&config.Deadline, "deadline", config.Deadline, "time limit for a node to begin its response")
 	flags.DurationVar(&config.HeadTimeout, "head-timeout", config.HeadTimeout, "time limit for a client to send the head of a request, from its first byte")

@@ -14,11 +14,13 @@ import (
 )
 
 const restoreLong = `Restore the state of all slots from a backup. The command only reads the backup. It checks all files, and has the nodes
-check each state, before it changes anything. Slots that have any state are not replaced without --over. If the command
+check each state, before it changes anything. Slots that have any state are not replaced without --replace. If the command
 is interrupted, run it again to continue.
 
 If all machines are lost, start new members and empty nodes, of any names and number, and add --new-cluster. The new
-cluster then gets the settings and the history of the lost one, and its data. Start the proxies afterwards.`
+cluster then gets the settings and the history of the lost one, and its data. Start the proxies afterwards.
+
+To return single keys to an earlier moment, use stead archive restore.`
 
 const stateWarning = `The backup of %s, cluster %s, replaces the current state of service %s, slot by slot, on all replicas.
 Writes by clients during the restore may be overwritten.`
@@ -38,13 +40,14 @@ func restoreCommand() *cobra.Command {
 		Use:     "restore DIRECTORY",
 		Short:   "Restore the state of all slots from a backup",
 		Long:    restoreLong,
-		Example: "  stead restore /backups/monday --over\n  stead restore /backups/monday --new-cluster",
+		Example: "  stead restore /backups/monday --replace\n  stead restore /backups/monday --new-cluster",
 		Args:    cobra.ExactArgs(1),
 	}
 	f := &restoreFlags{clientFlags: newOperator(command)}
 	command.RunE = f.run(func(s *clientCommand, args []string) error { return f.restore(s, args[0]) })
 	flags := command.Flags()
-	flags.BoolVar(&f.options.Over, "over", false, "replace the existing state of slots")
+	flags.BoolVar(&f.options.Over, "replace", false, "replace the existing state of slots")
+	keepOldName(flags, "replace", "over")
 	flags.BoolVar(&f.options.NewCluster, "new-cluster", false, "make this cluster, whose nodes are empty, the successor of the backup's")
 	flags.StringVar(&f.options.Snapshot, "snapshot", "", "`file` of stead snapshot save, for --new-cluster with a backup that has no snapshot of the control plane")
 	flags.BoolVar(&f.options.IgnoreSpace, "ignore-space", false, "begin although a node seems to have no room for its share of the backup")
@@ -76,7 +79,7 @@ func (f *restoreFlags) restore(s *clientCommand, path string) error {
 		s.say("%s of these had been restored before", plural(progress.Before, "slot"))
 	}
 	if len(progress.Kept) > 0 {
-		s.say("%s changed after that run and kept the newer state; to replace it, add --over", plural(len(progress.Kept), "slot"))
+		s.say("%s changed after that run and kept the newer state; to replace it, add --replace", plural(len(progress.Kept), "slot"))
 	}
 	waits, err := f.eraseAgain(s, path, progress.Kept)
 	if err != nil {
@@ -114,6 +117,9 @@ func (f *restoreFlags) confirm(s *clientCommand, path string) error {
 	}
 	manifest, err := backup.Read(path)
 	if err != nil {
+		if _, missing := os.Stat(path); errors.Is(missing, os.ErrNotExist) {
+			return advisedError{err, "name the directory of a backup; " + restoreKeyAdvice}
+		}
 		return err
 	}
 	warning := stateWarning
@@ -135,7 +141,7 @@ func restoreAdvice(ctx context.Context, err error) error {
 	case errors.As(err, &refusal):
 		return advisedError{err, refusal.Next}
 	case api.CodeOf(err) == api.CodeConflict:
-		return advisedError{err, "to replace the existing state, add --over"}
+		return advisedError{err, "to replace the existing state, add --replace"}
 	}
 	return resumeHint(ctx, err)
 }

@@ -25,7 +25,7 @@ func (f *restoreFlags) eraseAgain(s *clientCommand, path string, kept []api.Slot
 	var keys []string
 	for _, key := range back {
 		if slices.Contains(kept, key.Slot) {
-			return false, advisedError{fmt.Errorf("key %s is either from the backup or new", printableKey(key.Key)), "to replace its slot, add --over"}
+			return false, advisedError{fmt.Errorf("key %s is either from the backup or new", printableKey(key.Key)), "to replace its slot, add --replace"}
 		}
 		keys = append(keys, key.Key)
 	}

@@ -22,6 +22,11 @@ type planFlags struct {
 	expect                           string
 }
 
+var planFlagGroups = []flagGroup{
+	{"Flags for the changes", "add remove drain undrain weight replicas rebalance balance"},
+	{"Flags for applying the plan", "apply expect force"},
+}
+
 func planCommand(o *clientFlags) *cobra.Command {
 	var flags planFlags
 	command := &cobra.Command{
@@ -53,6 +58,7 @@ Exit codes: 0 nothing to change, 1 changes (with --apply they were made), 2 fail
 	command.Flags().BoolVar(&flags.force, "force", false, "remove nodes even if the only copy of some state is lost")
 	command.Flags().BoolVar(&flags.apply, "apply", false, "make the changes")
 	command.Flags().StringVar(&flags.expect, "expect", "", "apply the plan only if it has this `digest`")
+	groupFlags(command, planFlagGroups...)
 	return command
 }
 

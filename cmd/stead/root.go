@@ -12,21 +12,30 @@ import (
 	"github.com/stead-io/stead/internal/terminal"
 )
 
-// Groups of the help text.
-const (
-	groupRun  = "run"
-	groupLook = "look"
-)
+const rootLong = "Stead shards stateful HTTP services: each request goes to the node that has the state of its key."
 
-const rootLong = `Stead shards stateful HTTP services. Each request has a key, and goes to the node that holds the
-state of that key.
+// rootHelpEnd names the commands that no group lists.
+const rootHelpEnd = `
+More commands: snapshot, simulate, version, completion.
+Read on with "stead help COMMAND". For variables and exit codes: "stead help environment".
+`
 
-Start with "stead dev". It runs a control plane, proxies and nodes on this machine.
+// commandGroup is a section of the root's help.
+type commandGroup struct {
+	title    string
+	commands []*cobra.Command // the most used first
+}
 
-Each flag --foo-bar can also be set as STEAD_FOO_BAR in the environment; the flag takes precedence.
-Data goes to stdout, messages to stderr. Exit codes: 0 success, 1 failure, 2 wrong usage
-(ring plan: 0 nothing to change, 1 changes, 2 failure). Members, nodes and sidecars have one more, 78: do not restart
-this process, because it was removed from the cluster or its directory is damaged.`
+// commandGroups returns the commands by what people want to do. Their help must fit a screen: see TestRootHelp.
+func commandGroups() []commandGroup {
+	return []commandGroup{
+		{"Start here", []*cobra.Command{devCommand(), consoleCommand(), doctorCommand(), topCommand()}},
+		{"Work with keys", []*cobra.Command{keysCommand(), jobsCommand(), alarmsCommand(), explainCommand()}},
+		{"Save and move data", []*cobra.Command{archiveCommand(), backupCommand(), restoreCommand(), importCommand(), exportCommand()}},
+		{"Manage the cluster", []*cobra.Command{nodesCommand(), clusterCommand(), ringCommand(), slotsCommand(), membersCommand(), proxiesCommand()}},
+		{"Run on your machines", []*cobra.Command{controlCommand(), proxyCommand(), sidecarCommand(), nodeCommand(), pkiCommand()}},
+	}
+}
 
 // run executes a command line and returns the exit code. SIGINT and SIGTERM cancel the command's context; a second signal
 // ends the process. All output is escaped, because any text may come from a tenant or a visitor.
@@ -70,25 +79,23 @@ func rootCommand() (root *cobra.Command, started *bool) {
 			return nil
 		},
 	}
-	root.AddGroup(
-		&cobra.Group{ID: groupRun, Title: "Run:"},
-		&cobra.Group{ID: groupLook, Title: "Inspect and change:"},
-	)
-	for _, command := range []*cobra.Command{
-		devCommand(), controlCommand(), proxyCommand(), nodeCommand(), sidecarCommand(),
-	} {
-		command.GroupID = groupRun
-		root.AddCommand(command)
+	groups := commandGroups()
+	for _, group := range groups {
+		root.AddCommand(group.commands...)
 	}
-	for _, command := range []*cobra.Command{
-		nodesCommand(), slotsCommand(), ringCommand(), clusterCommand(), membersCommand(), proxiesCommand(), topCommand(), explainCommand(), alarmsCommand(),
-		keysCommand(), jobsCommand(), archiveCommand(),
-		doctorCommand(), consoleCommand(), snapshotCommand(), backupCommand(), restoreCommand(), importCommand(), exportCommand(), simulateCommand(),
-	} {
-		command.GroupID = groupLook
-		root.AddCommand(command)
-	}
-	root.AddCommand(pkiCommand(), versionCommand(), kubernetesCommand())
+	root.AddCommand(snapshotCommand(), simulateCommand(), versionCommand(), environmentCommand(), kubernetesCommand())
+	root.SetUsageFunc(func(command *cobra.Command) error {
+		if command != root {
+			return printUsage(command)
+		}
+		root.Print("Usage: stead COMMAND [flags]\n")
+		for _, group := range groups {
+			printCommands(root, group.title, group.commands)
+		}
+		root.Print(rootHelpEnd)
+		return nil
+	})
+	showConditions(root)
 	addSuggestions(root)
 	return root, started
 }

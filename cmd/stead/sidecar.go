@@ -20,15 +20,15 @@ const allowKeysUsage = "let the service create, copy and delete any key, and sen
 
 var sidecarFlagGroups = []flagGroup{
 	{"Usual flags", "id data-dir control listen upstream health tls-dir"},
-	{"Flags for a program for each key", "per-key env template create-on-request idle awake-max memory-max start-timeout exclude append-only " +
-		"allow-exec confine shared allow-port"},
-	{"Flags for SQLite databases", "sqlite files local caches"},
+	perKeyFlagGroup,
+	isolationFlagGroup,
+	sqliteFlagGroup,
 	{"Flags for state in memory, and for hooks", "memory-state warm-replicas hooks move-pause-max"},
 	{"Flags for the server", "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen allow-keys"},
-	{"Flags for the node's place in the cluster", "advertise zone weight service ttl on-down replace"},
-	{"Flags for security", "tls-ca tls-cert tls-key token-file insecure"},
-	{"Flags for the archive", "archive-key-file archive-credentials-file archive-metadata-credentials archive-hold"},
-	{"Flags for direct transfers", "public-listen public-address public-tls-cert public-tls-key"},
+	placeFlagGroup,
+	securityFlagGroup,
+	archiveFlagGroup,
+	directFlagGroup,
 }
 
 func sidecarCommand() *cobra.Command {

@@ -56,7 +56,7 @@ func simulateCommand() *cobra.Command {
 	flags.IntVar(&f.config.Add, "add", f.config.Add, "number of nodes to add")
 	flags.IntVar(&f.config.Remove, "remove", f.config.Remove, "number of nodes to remove; the seed selects them")
 	flags.IntVar(&f.config.Keys, "keys", f.config.Keys, "number of keys to generate")
-	flags.StringVar(&f.file, "file", "", "`file` with keys to use instead, one per line; -: stdin")
+	flags.StringVar(&f.file, "file", "", "`file` with keys to use instead of generated ones, one per line; -: stdin")
 	flags.IntSliceVar(&f.config.Weights, "weights", nil, "`weights` of the first nodes, separated by commas; the others have weight 1")
 	flags.Var(&f.slots, "slots", "number of slots in Stead's ring, a power of two from 256 to 65536")
 	flags.Uint64Var(&f.config.Seed, "seed", f.config.Seed, "seed for the hash key and the nodes to remove")

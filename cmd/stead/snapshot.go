@@ -36,24 +36,25 @@ service, use stead backup. Keep snapshots secret, because they contain the clust
 }
 
 func snapshotSaveCommand(o *clientFlags) *cobra.Command {
-	var force bool
+	var replace bool
 	command := &cobra.Command{
 		Use:     "save FILE|-",
 		Short:   "Save the state to a file, or to stdout",
 		Example: "  stead snapshot save stead.snapshot\n  stead snapshot save - | gzip > stead.snapshot.gz",
 		Args:    cobra.ExactArgs(1),
 		RunE: o.run(func(s *clientCommand, args []string) error {
-			return saveSnapshot(s, args[0], force)
+			return saveSnapshot(s, args[0], replace)
 		}),
 	}
-	command.Flags().BoolVar(&force, "force", false, "replace the file if it exists")
+	command.Flags().BoolVar(&replace, "replace", false, "replace the file if it exists")
+	keepOldName(command.Flags(), "replace", "force")
 	return command
 }
 
 // saveSnapshot writes the file only after it has received and verified the whole snapshot.
-func saveSnapshot(s *clientCommand, path string, force bool) error {
-	if _, err := os.Lstat(path); path != "-" && err == nil && !force {
-		return advisedError{fmt.Errorf("cannot save to %s: %w", path, fs.ErrExist), "to replace it, add --force"}
+func saveSnapshot(s *clientCommand, path string, replace bool) error {
+	if _, err := os.Lstat(path); path != "-" && err == nil && !replace {
+		return advisedError{fmt.Errorf("cannot save to %s: %w", path, fs.ErrExist), "to replace it, add --replace"}
 	}
 	body, err := s.Snapshot(s.command.Context())
 	if err != nil {

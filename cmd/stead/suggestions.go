@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,12 +13,21 @@ import (
 // suggestionDistance is how many letters may differ between a word and the one that was probably meant.
 const suggestionDistance = 2
 
+// restoreKeyAdvice is for those who look for the restore of a key in other commands.
+const restoreKeyAdvice = "to return a key to an earlier moment: stead archive restore KEY --at TIME"
+
 // addSuggestions makes all commands below root say which command or flag was probably meant by an unknown one.
 func addSuggestions(root *cobra.Command) {
 	root.SetFlagErrorFunc(func(command *cobra.Command, err error) error {
 		var unknown *pflag.NotExistError
 		if !errors.As(err, &unknown) {
 			return err
+		}
+		if args := command.Flags().Args(); len(args) > 0 && command.HasSubCommands() {
+			return subcommandOnly(command, args) // the flag may be one of the subcommand that was meant
+		}
+		if command.CommandPath() == "stead restore" && slices.Contains(strings.Fields(momentFlagGroup.names), unknown.GetSpecifiedName()) {
+			return advisedError{err, restoreKeyAdvice}
 		}
 		// Flags are compared in the way that cobra compares commands.
 		flags := &cobra.Command{}
@@ -38,7 +48,11 @@ func subcommandOnly(command *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	return fmt.Errorf("unknown command %q for %q%s", args[0], command.CommandPath(), suggestions(command, args[0]))
+	err := fmt.Errorf("unknown command %q for %q", args[0], command.CommandPath())
+	if command.Name() == "keys" && args[0] == "restore" {
+		return advisedError{err, restoreKeyAdvice}
+	}
+	return fmt.Errorf("%w%s", err, suggestions(command, args[0]))
 }
 
 // suggestions returns the commands that are similar to a word, in the words that cobra uses for those of the root.

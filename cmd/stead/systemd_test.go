@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -114,6 +115,24 @@ func checkVariables(t *testing.T, command *cobra.Command, of unit) {
 		} else if err := found.Value.Set(values[0]); err != nil {
 			t.Errorf("%s: %s: %v", example, name, err)
 		}
+	}
+}
+
+// TestEnvironmentFiles: the files show the settings without which a first cluster is of no use.
+func TestEnvironmentFiles(t *testing.T) {
+	f := func(file string, command *cobra.Command, flag, comment string) {
+		t.Helper()
+		raw, err := os.ReadFile(filepath.Join(unitDir, file))
+		if line := "\n" + comment + variableOf(flag) + "="; err != nil || !strings.Contains(string(raw), line) || command.Flag(flag) == nil {
+			t.Errorf("%s lacks %q, or the command lacks the flag: %v", file, line, err)
+		}
+	}
+	f("control.env", controlCommand(), "keys", "")
+	f("program.env", sidecarCommand(), "shared", "#")
+	f("program.env", sidecarCommand(), "allow-exec", "#")
+	got, want := settings(t, filepath.Join(unitDir, "control.env"))["STEAD_KEYS"], controlCommand().Flag("keys").DefValue
+	if fmt.Sprint(got) != want {
+		t.Errorf("control.env has the key rules %v, but the default is %s", got, want)
 	}
 }
 

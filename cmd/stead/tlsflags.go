@@ -22,9 +22,9 @@ type tlsFlags struct {
 
 func (f *tlsFlags) add(flags *pflag.FlagSet) {
 	flags.StringVar(&f.files.Cert, "tls-cert", "", "PEM `file` with the certificate of this process; the files are reloaded when they change")
-	flags.StringVar(&f.files.Key, "tls-key", "", "PEM `file` with the key of the certificate")
+	flags.StringVar(&f.files.Key, "tls-key", "", "PEM `file` with the key of --tls-cert")
 	flags.StringVar(&f.files.CA, "tls-ca", "", "PEM `file` with the certificate of the cluster's CA")
-	flags.StringVar(&f.dir, "tls-dir", "", "`directory` with these three files, named as by stead pki; flags for single files take precedence")
+	flags.StringVar(&f.dir, "tls-dir", "", "`directory` with a certificate, its key and the CA, from stead pki issue; --tls-cert, --tls-key and --tls-ca take precedence")
 }
 
 // scheme returns the scheme of the control API's URLs.

@@ -83,7 +83,7 @@ func TestRestoreOverANewerState(t *testing.T) {
 	early := put(t, c, "early", 100)
 	file := filepath.Join(t.TempDir(), "stead.snapshot")
 	stead(t, c, "snapshot", "save", file)
-	if output := steadFails(t, "snapshot", "save", file, "--control", c.APIs[0]); !strings.Contains(output, "--force") {
+	if output := steadFails(t, "snapshot", "save", file, "--control", c.APIs[0]); !strings.Contains(output, "--replace") {
 		t.Errorf("over a file: %s", output)
 	}
 	before, err := c.Client.Ring(t.Context())

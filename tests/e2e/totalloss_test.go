@@ -26,7 +26,7 @@ func TestTotalLoss(t *testing.T) {
 		failsWith(t, c, "--new-cluster", "restore", backup, "--yes")
 		stead(t, c, "restore", backup, "--new-cluster", "--yes", "--actor", "bob")
 		expectNotes(t, c)
-		failsWith(t, c, "--over", "restore", backup, "--new-cluster", "--yes")
+		failsWith(t, c, "--replace", "restore", backup, "--new-cluster", "--yes")
 		history := stead(t, c, "ring", "history")
 		for _, want := range []string{`import --sqlite .* ann .* imported 1 database`, `rebuild +bob`, `restore .* --new-cluster +bob .* restored \d+ slots`} {
 			if !regexp.MustCompile(want).MatchString(history) {
@@ -45,7 +45,7 @@ func TestTotalLoss(t *testing.T) {
 		if found := stead(t, c, "slots"); strings.Contains(found, "wait for s") || !strings.Contains(found, "stead restore") {
 			t.Errorf("stead slots says:\n%s", found)
 		}
-		failsWith(t, c, "--over", "restore", backup, "--yes")
+		failsWith(t, c, "--replace", "restore", backup, "--yes")
 		stead(t, c, "restore", backup, "--over", "--yes")
 		c.AddProxy()
 		expectNotes(t, c)

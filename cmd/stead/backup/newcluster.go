@@ -19,7 +19,7 @@ const slotListSizeMax = 32 << 20
 
 // startAgain is the advice for a cluster that cannot become the successor of a lost one.
 const startAgain = "check --control; if this is the right cluster, stop it, start the members with empty directories, " +
-	"run this command with --over, and start empty nodes when it waits for them"
+	"run this command with --replace, and start empty nodes when it waits for them"
 
 // rebuild makes the cluster the successor of the backup's, if all of its nodes are empty.
 func (r *restoreRun) rebuild(ctx context.Context) error {

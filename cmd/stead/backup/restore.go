@@ -91,7 +91,7 @@ func (r *restoreRun) prepare(ctx context.Context) (left []api.Slot, err error) {
 	}
 	if len(r.lost) > 0 && !r.Over && !r.NewCluster {
 		reason := fmt.Sprintf("%d slots had their state only in data directories that were replaced", len(r.lost))
-		return nil, &Refusal{reason, "to force them to their new stores, and replace all state, add --over"}
+		return nil, &Refusal{reason, "to force them to their new stores, and replace all state, add --replace"}
 	}
 	if err := r.checkSpace(ctx, r.nodes.View().Settings.Replicas); err != nil {
 		return nil, err

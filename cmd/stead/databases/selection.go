@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"github.com/stead-io/stead/api"
@@ -18,8 +19,9 @@ type Selection struct {
 	Keys [][]byte // none: all keys
 	// Path takes the place of the pattern, if there is one key with one database.
 	Path string
-	// ChoosePattern has the export use the current directory in place of a pattern: KEY.db, KEY/*.db or KEY/.
+	// ChoosePattern has the export use Dir in place of a pattern: KEY.db, KEY/*.db or KEY/.
 	ChoosePattern bool
+	Dir           string // empty: the current directory
 }
 
 // selected returns what the selected keys have. A key that has nothing is a failure; lacks says what it has not.
@@ -45,12 +47,12 @@ func (r *run) selected(ctx context.Context, list func(context.Context, api.Slot)
 // choosePattern sets the pattern, unless the export has one.
 func (r *run) choosePattern(pattern string) (err error) {
 	if r.ChoosePattern {
-		r.Pattern, err = sqlite.ParsePattern(pattern)
+		r.Pattern, err = sqlite.ParsePattern(filepath.Join(r.Dir, pattern))
 	}
 	return err
 }
 
-// databasesPattern returns the pattern for databases that are exported to the current directory.
+// databasesPattern returns the pattern for databases that are exported without one.
 func databasesPattern(items []item) string {
 	if slices.ContainsFunc(items, func(i item) bool { return i.file != "" }) {
 		return "{key}/*.db"

@@ -1,6 +1,6 @@
 package dev
 
-// Summary is what `stead dev --json` prints. Scripts read it, so fields must not change.
+// Summary is what `stead dev -o json` prints. Scripts read it, so fields must not change.
 type Summary struct {
 	Control []Member `json:"control"`
 	Proxies []Proxy  `json:"proxies"`
