@@ -165,7 +165,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: Proxy {{ $labels.id }} refuses the cluster's ring.
-          description: Its --key rules differ from the cluster's, or its version is too old for them.
+          description: Its --keys rules differ from the cluster's, or its version is too old for them.
       - alert: SteadDNSFailsOpen
         expr: max by (cluster) (stead_dns_fail_open) == 1
         for: 10s

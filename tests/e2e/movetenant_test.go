@@ -37,13 +37,13 @@ func testMoveTenant(t *testing.T, mode string) {
 
 	stead(t, us.Cluster, "keys", "suspend", "acme", "--reason", "moved")
 	for _, pattern := range patterns {
-		stead(t, us.Cluster, "export", "--key", "acme", pattern)
-		if output, err := steadTry(t, eu.Cluster, "export", "--key", "acme", pattern); err == nil {
+		stead(t, us.Cluster, "export", "acme", pattern)
+		if output, err := steadTry(t, eu.Cluster, "export", "acme", pattern); err == nil {
 			t.Errorf("the comparison succeeds before the import: %s", output)
 		}
 		stead(t, eu.Cluster, "import", pattern)
-		stead(t, eu.Cluster, "export", "--key", "acme", pattern)
-		stead(t, us.Cluster, "export", "--key", "acme", pattern)
+		stead(t, eu.Cluster, "export", "acme", pattern)
+		stead(t, us.Cluster, "export", "acme", pattern)
 	}
 	if limits := stead(t, eu.Cluster, "keys", "limit"); strings.Contains(limits, "acme") {
 		t.Errorf("the limits have moved: %s", limits)
@@ -58,7 +58,7 @@ func testMoveTenant(t *testing.T, mode string) {
 	after.check()
 	after.write("2")
 	for _, pattern := range patterns {
-		if output, err := steadTry(t, eu.Cluster, "export", "--key", "acme", pattern); err == nil {
+		if output, err := steadTry(t, eu.Cluster, "export", "acme", pattern); err == nil {
 			t.Errorf("the comparison misses a write: %s", output)
 		}
 	}

@@ -208,5 +208,5 @@ func (w *rowWriter) flush() *api.Problem {
 }
 
 func tooLarge(format string, args ...any) *api.Problem {
-	return api.NewProblem(api.CodeQueryTooLarge, format, args...).WithNext("select less, or work on a copy: stead export --key KEY")
+	return api.NewProblem(api.CodeQueryTooLarge, format, args...).WithNext("select less, or work on a copy: stead export KEY")
 }
