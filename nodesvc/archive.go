@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/internal/shipper"
+	"github.com/stead-io/stead/nodesvc/archiving/shipper"
 )
 
 // ArchiveHoldDefault is the default of ArchiveConfig.Hold.

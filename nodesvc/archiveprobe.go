@@ -16,8 +16,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archive/archiveprobe"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/internal/archiveprobe"
 )
 
 const (

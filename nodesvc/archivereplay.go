@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/internal/archive"
-	"github.com/stead-io/stead/internal/replay"
+	"github.com/stead-io/stead/nodesvc/archiving/replay"
 )
 
 // scratchName is the directory of the scratch instances, below logName.

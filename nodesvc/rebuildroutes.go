@@ -14,7 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
-	"github.com/stead-io/stead/internal/archivefill"
+	"github.com/stead-io/stead/internal/archive/archivefill"
 )
 
 // rebuildSamples is how many states a survey tries before it says that the node runs another service.

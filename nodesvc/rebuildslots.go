@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
-	"github.com/stead-io/stead/internal/archivefill"
+	"github.com/stead-io/stead/internal/archive/archivefill"
 )
 
 // Limits of a node that fills its slots.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archive/archivefill"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/internal/archivefill"
 )
 
 // rebuildScratchName is the directory with the uploads that a rebuild has sorted. One request uses it at a time.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
-	"github.com/stead-io/stead/internal/replay"
 	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/archiving/replay"
 	"github.com/stead-io/stead/nodesvc/internal/keypast"
 )
 

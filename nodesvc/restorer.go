@@ -7,7 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
-	"github.com/stead-io/stead/internal/replay"
+	"github.com/stead-io/stead/nodesvc/archiving/replay"
 	"github.com/stead-io/stead/nodesvc/internal/keypast"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/internal/jobcall"
-	"github.com/stead-io/stead/internal/replay"
+	"github.com/stead-io/stead/nodesvc/archiving/replay"
 	"github.com/stead-io/stead/nodesvc/internal/keypast"
 )
 

@@ -35,6 +35,9 @@ var importRules = []importRule{
 	{from: "api", to: "controlplane", reason: "the contract depends on none of the programs that use it"},
 	{from: "api", to: "dataplane", reason: "the contract depends on none of the programs that use it"},
 	{from: "api", to: "nodesvc", reason: "the contract depends on none of the programs that use it"},
+	{from: "internal", to: "controlplane", reason: "internal has what several programs share; code that needs one of them belongs below that one"},
+	{from: "internal", to: "dataplane", reason: "internal has what several programs share; code that needs one of them belongs below that one"},
+	{from: "internal", to: "nodesvc", reason: "internal has what several programs share; code that needs one of them belongs below that one"},
 
 	{from: "controlplane/httpapi", to: "controlplane/peers", reason: "the API uses a Control; how members find each other is not part of HTTP"},
 	{from: "controlplane/httpapi", to: "controlplane/consensus", reason: "the API uses a Control, so that it does not depend on Raft"},

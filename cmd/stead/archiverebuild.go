@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/backup"
 	"github.com/stead-io/stead/cmd/stead/internal/moment"
 	"github.com/stead-io/stead/internal/archive"
-	"github.com/stead-io/stead/internal/archivefill"
+	"github.com/stead-io/stead/internal/archive/archivefill"
 )
 
 const archiveRebuildLong = `Rebuild a lost cluster from its archive. Start new members, and any number of empty nodes with

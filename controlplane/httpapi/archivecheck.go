@@ -5,7 +5,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/internal/archivewatch"
-	"github.com/stead-io/stead/internal/archiveprobe"
+	"github.com/stead-io/stead/internal/archive/archiveprobe"
 )
 
 // check answers POST /v1/archive/check. Nothing else looks at the bucket while the cluster is idle.

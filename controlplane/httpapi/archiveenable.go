@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/archivewatch"
-	"github.com/stead-io/stead/internal/archiveprobe"
+	"github.com/stead-io/stead/internal/archive/archiveprobe"
 )
 
 const (

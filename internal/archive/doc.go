@@ -4,6 +4,9 @@
 // catalog (catalog.go), and a Reader finds the image and the records that make up a key at a moment. It does not know what images and
 // records mean, nor when a node uploads them.
 //
+// Package bucket reaches the storage. Packages archiveprobe and archivefill have the messages with which members and the command ask nodes
+// to try a bucket, or to rebuild a cluster from it. The node's side is nodesvc/archiving.
+//
 // Below the archive's ID, a bucket has:
 //
 //	in/TIME-PROCESS               bundles that the archiver has yet to merge

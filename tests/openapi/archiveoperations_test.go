@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/archiveprobe"
+	"github.com/stead-io/stead/internal/archive/archiveprobe"
 	"github.com/stead-io/stead/internal/jobcall"
 )
 

@@ -19,8 +19,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/internal/shipper"
 	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/archiving/shipper"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 

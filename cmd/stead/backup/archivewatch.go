@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/stead-io/stead/internal/archivefill"
+	"github.com/stead-io/stead/internal/archive/archivefill"
 )
 
 // A rebuild watches the archive for so many of its intervals between uploads, and at least for watchMin.

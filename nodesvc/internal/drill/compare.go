@@ -16,7 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
-	"github.com/stead-io/stead/internal/replay"
+	"github.com/stead-io/stead/nodesvc/archiving/replay"
 )
 
 const (

@@ -25,7 +25,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/databases"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/internal/replay"
+	"github.com/stead-io/stead/nodesvc/archiving/replay"
 )
 
 // workers is how many keys are exported at once.

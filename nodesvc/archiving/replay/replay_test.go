@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/internal/replay"
+	"github.com/stead-io/stead/nodesvc/archiving/replay"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/tests/wait"
 )
