@@ -21,7 +21,9 @@ import (
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/health"
 	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
+	"github.com/stead-io/stead/nodesvc/internal/limits"
 )
 
 // HandleAlarms sets the handler that gets the requests of alarms, see [Node.Schedule], and of jobs. The node calls it only while it serves the slot of
@@ -49,8 +51,8 @@ func BeginAlarm(r *http.Request) error {
 // alarmSender makes requests of the alarms that are due, and passes them to the service.
 type alarmSender struct {
 	slots        *nodeSlots
-	health       *health
-	restrictions *restrictions
+	health       *health.Service
+	restrictions *limits.Restrictions
 	responder    *responder
 	stats        *counters
 	logger       *slog.Logger
@@ -62,8 +64,8 @@ type alarmSender struct {
 // newRunner returns a runner that sends the alarms of the slots.
 func (s *alarmSender) newRunner(opened *openedSlots) *alarms.Runner {
 	return alarms.NewRunner(alarms.RunnerConfig{
-		Store: opened.alarms.store, Engine: opened.engine, IsQueued: s.isQueued.Load, Logger: s.logger,
-		IsSuspended: func(key []byte) bool { return s.restrictions.checkSuspended(key) != nil },
+		Store: opened.alarms.Store, Engine: opened.engine, IsQueued: s.isQueued.Load, Logger: s.logger,
+		IsSuspended: func(key []byte) bool { return s.restrictions.CheckSuspended(key) != nil },
 		Send: func(ctx context.Context, slot api.Slot, key []byte, alarm api.Alarm, attempt int) error {
 			return s.send(ctx, opened.engine, slot, key, alarm, attempt)
 		},
@@ -87,7 +89,7 @@ func (s *alarmSender) send(ctx context.Context, slots engine, slot api.Slot, key
 // deliver passes a request with the node's own headers to the service, and returns its response.
 func (s *alarmSender) deliver(ctx context.Context, slot api.Slot, key []byte, alarm api.Alarm, own http.Header) (w *alarmResponse, c *requestContext, err error) {
 	handler, view := s.handler.Load(), s.slots.view()
-	if handler == nil || view == nil || s.health.failureReason(time.Now()) != "" {
+	if handler == nil || view == nil || s.health.FailureReason(time.Now()) != "" {
 		return nil, nil, alarms.ErrNotSent
 	}
 	r, err := alarmRequest(ctx, alarm, jobcall.HostOf(view.Settings, key))

@@ -2,19 +2,22 @@ package nodesvc
 
 import (
 	"cmp"
-	"sync"
-	"sync/atomic"
+	"context"
+	"math"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
-	"github.com/stead-io/stead/internal/archive"
-	"github.com/stead-io/stead/internal/archive/bucket"
-	"github.com/stead-io/stead/nodesvc/archiving/shipper"
+	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/archiving"
+	"github.com/stead-io/stead/nodesvc/archiving/replay"
+	"github.com/stead-io/stead/nodesvc/replication"
 )
 
 // ArchiveHoldDefault is the default of ArchiveConfig.Hold.
 const ArchiveHoldDefault = 4 << 30
+
+// lastUploadWait is how long a node that stops tries to upload its last changes. Its log and the other replicas still have them.
+const lastUploadWait = 5 * time.Second
 
 // ArchiveConfig lets a node take part in the archive. The cluster says where that is: see `stead archive enable`.
 type ArchiveConfig struct {
@@ -29,165 +32,72 @@ type ArchiveConfig struct {
 	Hold uint64
 }
 
-// nodeArchive knows the cluster's archive, and opens buckets with the node's key and credentials.
-type nodeArchive struct {
-	config  ArchiveConfig
-	key     atomic.Pointer[archive.Key] // the last one of the file; nil: the node has none
-	started time.Time
-	counter bucket.Counter
-
-	current atomic.Pointer[orderedArchive] // nil: the cluster has no archive, or has not said so yet
-
-	shipper  atomic.Pointer[shipper.Shipper] // nil until the slots are open
-	origins  origins
-	planned  plannedReads
-	readings jobReadings
-
-	mu        sync.Mutex
-	observers []func(*orderedArchive)
-	reporters []func(*api.ArchiveReport)
-	release   func() // of the current bucket; may be nil
+func (c ArchiveConfig) holdBytes() int64 {
+	return int64(min(cmp.Or(c.Hold, ArchiveHoldDefault), math.MaxInt64))
 }
 
-// orderedArchive is the latest order of the control plane, with its archive.
-type orderedArchive struct {
-	api.ArchiveOrder
-	archive *archive.Archive // nil: problem says why the node cannot use it
-	bucket  bucket.Bucket
-	key     archive.Key
-	problem *api.Problem
-}
-
-func newNodeArchive(config ArchiveConfig) (*nodeArchive, error) {
-	a := &nodeArchive{config: config, started: time.Now()}
-	if config.KeyFile == "" {
-		return a, nil
+func (n *Node) newArchiveAgent(buckets *archiving.Buckets) *archiving.Agent {
+	config := archiving.Config{
+		ID: n.config.ID, Kind: n.config.kind(), Node: n, Open: n.slots.archived, Keys: n.keys, Restrictions: n.restrictions,
+		Buckets: buckets, HoldBytes: n.config.Archive.holdBytes(), Dir: n.dir.path, ScratchDir: n.dir.scratchDir(),
+		Draining: n.life.draining, Logger: n.logger,
 	}
-	key, err := archive.LoadKey(config.KeyFile)
-	a.key.Store(&key)
-	return a, err
+	config.Service, _ = n.config.Service.(Keyed)
+	if service, isReplayer := n.config.Service.(Replayer); isReplayer {
+		config.OpenScratch = func(dir string) (replay.Service, error) { return service.OpenScratch(dir) }
+	}
+	config.Committer, _ = n.control.(archiving.Committer)
+	config.Erasures, _ = n.control.(archiving.Erasures)
+	return archiving.New(config)
 }
 
-// observe adds a function that gets each order, or nil if there is no archive. It is first called before the node serves a slot, and must
-// not wait.
-func (a *nodeArchive) observe(observer func(*orderedArchive)) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.observers = append(a.observers, observer)
+// archived returns the open slots as the archive needs them.
+func (s *nodeSlots) archived() (*archiving.Slots, *api.Problem) {
+	opened, problem := s.require()
+	if problem != nil {
+		return nil, problem
+	}
+	slots := &archiving.Slots{Engine: opened.engine, Alarms: opened.alarms}
+	if engine, canArchive := opened.engine.(interface{ Archiving() *replication.Archiving }); canArchive {
+		slots.Log = engine.Archiving()
+	}
+	return slots, nil
 }
 
-// reportBy adds a function that fills in a part of each report. It must not wait.
-func (a *nodeArchive) reportBy(reporter func(*api.ArchiveReport)) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.reporters = append(a.reporters, reporter)
-}
-
-// take takes the order of a registration or beat, which may be nil.
-func (a *nodeArchive) take(order *api.ArchiveOrder) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	var next *orderedArchive
-	if last := a.current.Load(); order != nil && last.serves(order.ArchiveSettings) {
-		next = new(*last)
-		next.ArchiveOrder = *order
-	} else if a.releaseBucket(); order != nil {
-		next = a.open(*order)
-	}
-	a.current.Store(next)
-	for _, observe := range a.observers {
-		observe(next)
-	}
-}
-
-// serves reports whether the archive need not be opened again for some settings. o may be nil.
-func (o *orderedArchive) serves(next api.ArchiveSettings) bool {
-	return o != nil && o.problem == nil && o.ID == next.ID && o.ArchiveLocation == next.ArchiveLocation && o.KeyID == next.KeyID
-}
-
-func (a *nodeArchive) open(order api.ArchiveOrder) *orderedArchive {
-	ordered := &orderedArchive{ArchiveOrder: order}
-	if ordered.bucket, a.release, ordered.problem = a.openBucket(order.ArchiveLocation); ordered.problem != nil {
-		return ordered
-	}
-	newest := a.key.Load()
-	for _, id := range []string{cmp.Or(order.OldKeyID, order.KeyID), order.KeyID} {
-		var has bool
-		if ordered.key, has = newest.Using(id); !has {
-			ordered.problem = api.NewProblem(api.CodeUnsupported, "the node has the wrong key file: %s has key %s, and the archive needs %s",
-				a.config.KeyFile, newest.ID(), id).WithNext("give the node the archive's key file")
-			return ordered
-		}
-	}
-	ordered.archive = archive.Open(ordered.bucket, ordered.key, order.ID)
-	return ordered
-}
-
-// openBucket opens any bucket, and reads the key file again: it may have got a new key. If there is no problem, the node has a key, and
-// the caller calls release.
-func (a *nodeArchive) openBucket(location api.ArchiveLocation) (b bucket.Bucket, release func(), problem *api.Problem) {
-	if a.key.Load() == nil {
-		return nil, nil, api.NewProblem(api.CodeUnsupported, "the node has no key for the archive").WithNext("start it with --archive-key-file")
-	}
-	if durable.CheckRegular(a.config.KeyFile) == nil { // a pipe can be read only once
-		if key, err := archive.LoadKey(a.config.KeyFile); err == nil {
-			a.key.Store(&key)
-		}
-	}
-	options := bucket.Options{CredentialsFile: a.config.CredentialsFile, UsesMetadata: a.config.UsesMetadata, Counter: &a.counter}
-	b, release, err := bucket.Open(location, options)
-	if err != nil {
-		return nil, nil, api.NewProblem(api.CodeInvalid, "%v", err)
-	}
-	return b, release, nil
-}
-
-// require returns the cluster's archive, or why the node cannot use it.
-func (a *nodeArchive) require() (*orderedArchive, *api.Problem) {
-	ordered := a.current.Load()
-	if ordered == nil {
-		return nil, api.NewProblem(api.CodeUnsupported, "the cluster has no archive").WithNext("stead archive enable URL")
-	}
-	return ordered, ordered.problem
-}
-
-// report returns what a beat says, or nil if the node has no key.
-func (a *nodeArchive) report() *api.ArchiveReport {
-	newest := a.key.Load()
-	if newest == nil {
+// archiveConfig returns what the engine needs for an archive, or nil if the cluster can have none.
+func (o slotsOpener) archiveConfig(state api.State) *replication.ArchiveConfig {
+	if state != api.StateManaged {
 		return nil
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	report := &api.ArchiveReport{KeyID: newest.ID(), Requests: a.counter.Requests()}
-	report.Requests.Since = a.started
-	if ordered := a.current.Load(); ordered != nil {
-		report.Archive = ordered.ID
-		for _, fill := range a.reporters {
-			fill(report)
-		}
-		if ordered.problem != nil {
-			report.Problem = ordered.problem.Detail
-		}
-		if _, has := newest.Using(ordered.KeyID); report.KeyID != ordered.KeyID && (has || ordered.problem == nil) {
-			report.KeyID, report.NewestKeyID = ordered.KeyID, report.KeyID
-		}
-		report.Lifecycle = bucket.Expiry(ordered.bucket)
+	_, isByKey := o.config.Service.(Replayer)
+	return &replication.ArchiveConfig{
+		HoldBytes: o.config.Archive.holdBytes(), KeyOfAlarms: alarms.KeyOfRecord,
+		Origin: func(ctx context.Context, slot api.Slot, key []byte) (replication.Origin, error) {
+			if isByKey && (len(key) == 0 || len(key) > api.KeyLengthMax) {
+				return replication.Origin{}, api.NewProblem(api.CodeBadKey, "an archived key has 1 to %d bytes, not %d", api.KeyLengthMax, len(key))
+			}
+			return o.origins.of(ctx, slot, key), nil
+		},
 	}
-	return report
 }
 
-// releaseBucket needs a.mu.
-func (a *nodeArchive) releaseBucket() {
-	if a.release != nil {
-		a.release()
+// startShipper has the node upload its changes while the cluster has an archive. It is called before the node registers.
+func (n *Node) startShipper(ctx context.Context, opened *openedSlots, layout storeLayout) {
+	if opened.state != api.StateManaged {
+		return
 	}
-	a.release = nil
+	stop := n.archive.StartShipper(1 << layout.SlotBits)
+	n.running.Go(func() {
+		<-ctx.Done()
+		stop()
+	})
 }
 
-func (a *nodeArchive) close() {
-	a.readings.forget()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.releaseBucket()
+// uploadLastChanges is the last step of Leave.
+func (n *Node) uploadLastChanges(ctx context.Context) {
+	ctx, cancel := withTimeShare(ctx, 2, lastUploadWait)
+	defer cancel()
+	if err := n.archive.FlushAll(ctx); err != nil {
+		n.logger.Warn("the node stops before the archive has its last changes", "error", err)
+	}
 }

@@ -102,7 +102,7 @@ func TestWriteCanary(t *testing.T) {
 func TestNoCanaryInMemory(t *testing.T) {
 	node := openNode(t, testConfig(newFakeControl(testView(t, 7, 5, "n0"))))
 	defer closeNode(t, node)
-	if node.canary.write != nil || node.canary.failureReason(time.Now()) != "" {
+	if node.canaryWrite() != nil || node.canary.FailureReason(time.Now()) != "" {
 		t.Error("a memory store writes to a disk")
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/checker"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -86,10 +87,10 @@ func (s *slotRoutes) checkHandler(check func(context.Context, *nodeChecks, *http
 		}()
 		result, err := check(ctx, opened.checks, r)
 		if w = (&stallWriter{ResponseWriter: w, limits: limits}); err != nil {
-			problemOf(err).WriteTo(w)
+			endpoint.ProblemOf(err).WriteTo(w)
 			return
 		}
-		writeJSON(w, result)
+		endpoint.WriteJSON(w, result)
 	}
 }
 
@@ -114,7 +115,7 @@ func (s *slotRoutes) checkFiles(ctx context.Context, checks *nodeChecks, r *http
 func (s *slotRoutes) checkSlot(ctx context.Context, checks *nodeChecks, r *http.Request) (any, error) {
 	view := s.slots.view()
 	if view == nil {
-		return nil, noRing()
+		return nil, endpoint.NoRing()
 	}
 	slot, err := strconv.ParseUint(r.PathValue("slot"), 10, 32)
 	if err != nil || slot >= uint64(view.Table.Bits.Slots()) {

@@ -69,7 +69,7 @@ func findDamage(slots *nodeSlots, life *lifecycle) error {
 	if opened := slots.opened.Load(); opened != nil {
 		parts = append(parts, opened.log, opened.engine)
 		if opened.alarms != nil {
-			parts = append(parts, opened.alarms.store)
+			parts = append(parts, opened.alarms.Store)
 		}
 	}
 	for _, part := range parts {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
@@ -260,3 +261,36 @@ func (d *dataDir) close() {
 }
 
 func newStoreID() api.StoreID { return api.StoreID(random.Hex(16)) }
+
+// canaryName is the file that the canary writes. Its size never changes, and overwriting it in place needs no new
+// space, so the write succeeds on a disk that is merely full.
+const canaryName = "canary"
+
+// writeCanary writes to the canary file and syncs it.
+func (d *dataDir) writeCanary() error {
+	file, err := os.OpenFile(d.file(canaryName), os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteAt(fmt.Appendf(nil, "%020d\n", time.Now().UnixNano()), 0)
+	return errors.Join(err, file.Sync(), file.Close())
+}
+
+// scratchName is the directory of the scratch instances, below logName.
+const scratchName = "scratch"
+
+// scratchDir returns the directory for files that no later process needs, which may not exist yet. It is empty if the store is in memory.
+func (d *dataDir) scratchDir() string {
+	if d.path == "" {
+		return ""
+	}
+	return filepath.Join(d.file(logName), scratchName)
+}
+
+// emptyScratch deletes what the scratch instances of an earlier process have left.
+func (d *dataDir) emptyScratch() error {
+	if d.layout != layoutSlots {
+		return nil // the name belongs to the service
+	}
+	return os.RemoveAll(d.scratchDir())
+}

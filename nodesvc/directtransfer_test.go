@@ -11,12 +11,10 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/linktoken"
-	"github.com/stead-io/stead/nodesvc/directlink"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -50,7 +48,7 @@ func startDirectNodeWith(t *testing.T, stallTimeout time.Duration) *directNode {
 		Transport:     &http.Transport{DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	n.public.stallTimeout = stallTimeout
+	n.public.StallTimeout = stallTimeout
 	n.guarded = n.Guard(http.HandlerFunc(n.serve))
 	n.ServePublic(n.guarded)
 	select {
@@ -260,78 +258,6 @@ func TestDirectTransferAfterMove(t *testing.T) {
 	if got.StatusCode != 307 || target != directBase+"/65536?x=1" || token.Header.Get("Authorization") != "Bearer secret" {
 		t.Errorf("a page with credentials: %d to %s with %+v", got.StatusCode, target, token)
 	}
-}
-
-// TestExpiredLink: a client that returns to a link later, such as a browser that resumes a download, is sent to the proxy.
-func TestExpiredLink(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		links := directlink.NewMaker()
-		target, err := links.Seal(directlink.Request{Method: "GET", Target: "/film?x=1", Base: directBase})
-		if err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(directlink.Lifetime + time.Second)
-		recorder := httptest.NewRecorder()
-		handler := publicHandler{server: &publicServer{links: links}, gate: new(drainGate)}
-		handler.ServeHTTP(recorder, httptest.NewRequest("GET", target, nil))
-		if location := recorder.Header().Get("Location"); recorder.Code != 307 || location != directBase+"/film?x=1" {
-			t.Errorf("%d to %q", recorder.Code, location)
-		}
-	})
-}
-
-// TestDirectTransferWhileLeaving: a node that leaves sends only those clients back to the proxy whose request has had no effect.
-func TestDirectTransferWhileLeaving(t *testing.T) {
-	f := func(epoch string, want int) {
-		t.Helper()
-		links, gate := directlink.NewMaker(), new(drainGate)
-		target, err := links.Seal(directlink.Request{Method: "POST", Target: "/a", Base: directBase, Length: 1})
-		if err != nil {
-			t.Fatal(err)
-		}
-		next := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			gate.close()
-			if epoch != "" {
-				w.Header().Set(api.HeaderEpoch, epoch)
-			}
-			w.WriteHeader(http.StatusServiceUnavailable)
-		})
-		recorder := httptest.NewRecorder()
-		handler := publicHandler{server: &publicServer{links: links, stallTimeout: time.Minute}, gate: gate, next: next}
-		handler.ServeHTTP(recorder, httptest.NewRequest("POST", target, strings.NewReader("x")))
-		if recorder.Code != want {
-			t.Errorf("with the epoch %q: %d, want %d", epoch, recorder.Code, want)
-		}
-	}
-	f("", 307)  // by the guard
-	f("3", 503) // by the service
-}
-
-// TestDirectLocation: after a direct transfer, clients find other resources through the proxy.
-func TestDirectLocation(t *testing.T) {
-	f := func(location, want string) {
-		t.Helper()
-		links := directlink.NewMaker()
-		target, err := links.Seal(directlink.Request{Method: "POST", Target: "/albums/7/photos?x=1", Base: directBase, Length: 1})
-		if err != nil {
-			t.Fatal(err)
-		}
-		next := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Location", location)
-			w.WriteHeader(http.StatusSeeOther)
-		})
-		recorder := httptest.NewRecorder()
-		handler := publicHandler{server: &publicServer{links: links, stallTimeout: time.Minute}, gate: new(drainGate), next: next}
-		handler.ServeHTTP(recorder, httptest.NewRequest("POST", target, strings.NewReader("x")))
-		if got := recorder.Header().Get("Location"); got != want {
-			t.Errorf("Location %q became %q, want %q", location, got, want)
-		}
-	}
-	f("/albums/7/photos/1", directBase+"/albums/7/photos/1")
-	f("photos/a%2fb?c", directBase+"/albums/7/photos/a%2fb?c")
-	f("?page=2", directBase+"/albums/7/photos?page=2")
-	f("https://other.example/a", "https://other.example/a")
-	f("mailto:a@b.example", "mailto:a@b.example")
 }
 
 // TestStalledDirectTransfer: a client that hangs does not keep the service's request without an end.

@@ -8,7 +8,10 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/keytable"
+	"github.com/stead-io/stead/nodesvc/internal/limits"
+	"github.com/stead-io/stead/nodesvc/internal/public"
 )
 
 // epochWriter sets the epoch header of the final response, whatever the handler does to the headers.
@@ -18,13 +21,13 @@ import (
 type epochWriter struct {
 	http.ResponseWriter
 	request *requestContext
-	context context.Context // of the request
-	final   bool            // the final header has been written, or the connection was hijacked
-	direct  *directTransfer // nil: the response goes through the proxy
-	moved   bool            // the client gets the response directly: nothing more is written
+	context context.Context  // of the request
+	final   bool             // the final header has been written, or the connection was hijacked
+	direct  *public.Transfer // nil: the response goes through the proxy
+	moved   bool             // the client gets the response directly: nothing more is written
 
-	admission admission
-	stream    keyStream
+	admission limits.Admission
+	stream    limits.Stream
 }
 
 // The types of an epochWriter whose connection can do more than write.
@@ -57,20 +60,8 @@ func (w *epochWriter) forHandler() http.ResponseWriter {
 
 // supports reports whether a ResponseWriter, or one that it wraps, is a T.
 func supports[T any](w http.ResponseWriter) bool {
-	_, found := unwrapTo[T](w)
+	_, found := endpoint.UnwrapTo[T](w)
 	return found
-}
-
-// unwrapTo returns the first T among a ResponseWriter and those that it wraps. http.ResponseController finds the same one.
-func unwrapTo[T any](w http.ResponseWriter) (T, bool) {
-	for {
-		found, ok := w.(T)
-		wrapper, isWrapper := w.(interface{ Unwrap() http.ResponseWriter })
-		if ok || !isWrapper {
-			return found, ok
-		}
-		w = wrapper.Unwrap()
-	}
 }
 
 // WriteHeader sets the epoch of the final header. Informational ones are passed on unchanged.
@@ -123,7 +114,7 @@ func (w *epochWriter) ReadFrom(source io.Reader) (int64, error) {
 // FlushError is called by http.ResponseController.
 func (w *epochWriter) FlushError() error {
 	w.finish()
-	w.beginStream(nil)
+	w.stream.Begin(w.request.route.Key, w.ResponseWriter, nil)
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
 
@@ -142,8 +133,8 @@ func (w *epochWriter) hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err == nil {
 		w.final = true
 		w.request.hasResponded.Store(true)
-		w.admission.end(keytable.Served, false)
-		w.beginStream(conn)
+		w.admission.End(keytable.Served, false)
+		w.stream.Begin(w.request.route.Key, w.ResponseWriter, conn)
 	}
 	return conn, buffered, err
 }
@@ -157,8 +148,8 @@ func (w *epochWriter) finish() {
 
 // close is called when the handler has returned, or has panicked.
 func (w *epochWriter) close() {
-	w.admission.end(keytable.Served, false)
-	w.endStream()
+	w.admission.End(keytable.Served, false)
+	w.stream.End()
 }
 
 // setEpoch is called before the final header is written. It ends the admission, so a client that has its response can send the next request.
@@ -169,21 +160,21 @@ func (w *epochWriter) setEpoch(status int) {
 	if status == http.StatusMisdirectedRequest {
 		misdirected := w.request.misdirected.Load()
 		if misdirected == nil {
-			w.admission.end(keytable.Served, true)
+			w.admission.End(keytable.Served, true)
 			delete(header, api.HeaderEpoch)
 			return
 		}
-		w.admission.end(keytable.Repeated, false)
+		w.admission.End(keytable.Repeated, false)
 		epoch = misdirected.Epoch
 	}
 	w.request.epoch[0] = formatEpoch(epoch)
 	header[api.HeaderEpoch] = w.request.epoch[:]
 	if w.direct != nil {
-		if w.direct.isDownload(status, header) {
-			w.admission.end(keytable.Direct, true)
-			w.moved = w.direct.redirect(w.ResponseWriter)
+		if w.direct.IsDownload(status, header) {
+			w.admission.End(keytable.Direct, true)
+			w.moved = w.direct.Redirect(w.ResponseWriter)
 		}
 		delete(header, api.HeaderDirect)
 	}
-	w.admission.end(keytable.Served, !w.request.refused.Load())
+	w.admission.End(keytable.Served, !w.request.refused.Load())
 }

@@ -7,7 +7,11 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
+	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
 	"github.com/stead-io/stead/nodesvc/internal/keytable"
+	"github.com/stead-io/stead/nodesvc/internal/limits"
+	"github.com/stead-io/stead/nodesvc/internal/public"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -65,14 +69,15 @@ func (n *Node) Guard(next http.Handler) http.Handler {
 
 // guard passes a request to the service only while the node serves the request's slot.
 type guard struct {
-	slots     *nodeSlots
-	life      *lifecycle
-	clock     *requestClock
-	limiter   *keyLimiter
-	public    *publicServer // may be nil
-	parkWait  time.Duration
-	responder *responder
-	stats     *counters
+	slots        *nodeSlots
+	life         *lifecycle
+	clock        *requestClock
+	restrictions *limits.Restrictions
+	limiter      *limits.Limiter
+	public       *public.Server // may be nil
+	parkWait     time.Duration
+	responder    *responder
+	stats        *counters
 }
 
 // around is Node.Guard without the paths below InternalPrefix.
@@ -97,7 +102,7 @@ func (g *guard) around(next http.Handler) http.Handler {
 		route, problem := g.routeOf(r, former)
 		switch {
 		case !admitted && (problem != nil || route.Key == nil || !g.handedAway(route.Slot)):
-			g.responder.refuse(w, r, draining())
+			g.responder.refuse(w, r, endpoint.Draining())
 		case problem != nil:
 			g.responder.refuse(w, r, problem)
 		case !admitted:
@@ -116,7 +121,7 @@ func (g *guard) around(next http.Handler) http.Handler {
 func (g *guard) routeOf(r *http.Request, former *requestContext) (Route, *api.Problem) {
 	view := g.slots.view()
 	if view == nil {
-		return Route{}, noRing()
+		return Route{}, endpoint.NoRing()
 	}
 	if g.slots.isOpening() {
 		return Route{}, g.slots.notOpenYet()
@@ -136,13 +141,13 @@ func (g *guard) handedAway(slot api.Slot) bool {
 // admit serves, parks, redirects or refuses a request with a key.
 func (g *guard) admit(w http.ResponseWriter, r *http.Request, next http.Handler, route Route, former *requestContext) {
 	// Only what neither reaches the service nor stores anything is free: the alarms of a key can be read and deleted whatever its limits.
-	_, isForAlarms := next.(clientAlarms)
-	isLimited := !isForAlarms || mayStore(r)
+	_, isForAlarms := next.(keyalarms.ClientHandler)
+	isLimited := !isForAlarms || limits.MayStore(r)
 	if !g.screen(w, r, &route, isLimited) {
 		return
 	}
-	direct := g.public.transferOf(r, g.slots.view())
-	if direct != nil && direct.isUpload() && direct.redirectUpload(w, route.Epoch) {
+	direct := g.public.TransferOf(r, g.slots.view())
+	if direct != nil && direct.IsUpload() && direct.RedirectUpload(w, route.Epoch) {
 		return
 	}
 	c := g.responder.newContext(r, route, former)
@@ -154,7 +159,7 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request, next http.Handler,
 	if r.Header["Upgrade"] != nil {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		r, c.writer.stream.cancel = r.WithContext(ctx), cancel
+		r, c.writer.stream.Cancel = r.WithContext(ctx), cancel
 	}
 	g.stats.served.Add(1)
 	c.serve(next, c.writer.forHandler(), r)
@@ -175,9 +180,9 @@ func (g *guard) screen(w http.ResponseWriter, r *http.Request, route *Route, isL
 	case g.clock.expired(w.Header(), r): // a proxy that still waits sends the request again
 		problem = api.NewProblem(api.CodeExpired, "the request arrived after its deadline")
 	case isLimited:
-		problem = g.limiter.check(r, *route)
+		problem = g.limiter.Check(r, route.Slot, route.Key)
 	default:
-		problem = g.limiter.restrictions.checkRebuilding()
+		problem = g.restrictions.CheckRebuilding()
 	}
 	if route.Epoch = status.Epoch; problem != nil {
 		g.refuseIn(route.Epoch, w, r, problem)
@@ -187,19 +192,19 @@ func (g *guard) screen(w http.ResponseWriter, r *http.Request, route *Route, isL
 
 // limit reports whether a request is within its key's limits, and waits for its turn. Otherwise it responds.
 func (g *guard) limit(w http.ResponseWriter, r *http.Request, c *requestContext) bool {
-	admitted, problem := g.limiter.admit(r, c.route, g.public.hasAccepted(r))
-	if admitted.mustWait {
-		problem = admitted.awaitTurn(r.Context(), g.clock.patience(r, turnWaitMax))
+	admitted, problem := g.limiter.Admit(r, c.route.Slot, c.route.Key, c.route.Hash, g.public.HasAccepted(r))
+	if admitted.MustWait {
+		problem = admitted.AwaitTurn(r.Context(), g.clock.patience(r, limits.TurnWaitMax))
 	}
 	if problem != nil {
 		g.refuseIn(c.route.Epoch, w, r, problem)
 		return false
 	}
-	if admitted.mustWait && !g.screen(w, r, &c.route, true) { // it has held no slot meanwhile
-		admitted.end(keytable.Repeated, false)
+	if admitted.MustWait && !g.screen(w, r, &c.route, true) { // it has held no slot meanwhile
+		admitted.End(keytable.Repeated, false)
 		return false
 	}
-	c.writer.admission, c.writer.stream.restrictions = admitted, g.limiter.restrictions
+	c.writer.admission, c.writer.stream.Restrictions = admitted, g.restrictions
 	return true
 }
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -310,7 +311,7 @@ func TestRefusedBodies(t *testing.T) {
 	defer server.Close()
 	send := func(conn net.Conn, reader *bufio.Reader, length int) *http.Response {
 		t.Helper()
-		_, _ = fmt.Fprintf(conn, "PUT /x HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n%s", length, strings.Repeat("x", min(length, keptBodyMax)))
+		_, _ = fmt.Fprintf(conn, "PUT /x HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n%s", length, strings.Repeat("x", min(length, endpoint.ShortBodyMax)))
 		response, err := http.ReadResponse(reader, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -329,7 +330,7 @@ func TestRefusedBodies(t *testing.T) {
 			t.Fatalf("got %s, connection closed: %v", got.Status, got.Close)
 		}
 	}
-	if got := send(conn, reader, 10*keptBodyMax); got.StatusCode != 400 || !got.Close {
+	if got := send(conn, reader, 10*endpoint.ShortBodyMax); got.StatusCode != 400 || !got.Close {
 		t.Errorf("a long body got %s, connection closed: %v", got.Status, got.Close)
 	}
 }

@@ -1,7 +1,6 @@
 package nodesvc
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -41,7 +40,6 @@ const stallTimeout = time.Minute
 func (n *Node) Internal() http.Handler {
 	peers := &peerAcceptor{slots: n.slots, responder: n.responder, logger: n.logger}
 	slots := &slotRoutes{slots: n.slots, life: n.life, responder: n.responder, logger: n.logger}
-	admin := &alarmAdmin{id: n.config.ID, slots: n.slots, alarms: n.alarms, responder: n.responder, logger: n.logger}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+peer.Path, peers.accept)
 	mux.HandleFunc("GET /.stead/slots", forOperators(slots.serveSlots))
@@ -51,12 +49,12 @@ func (n *Node) Internal() http.Handler {
 	mux.HandleFunc("POST /.stead/slots/{slot}/check", forActors(slots.slotHandler(checkState)))
 	mux.HandleFunc("POST /.stead/slots/{slot}/compare", forActors(slots.checkHandler(slots.checkSlot)))
 	mux.HandleFunc("POST /.stead/check", forActors(slots.checkHandler(slots.checkFiles)))
-	mux.HandleFunc("GET "+api.AlarmsPath, forActors(admin.list))
-	mux.HandleFunc("POST "+api.AlarmsPath, forActors(admin.change))
+	mux.HandleFunc("GET "+api.AlarmsPath, forActors(n.alarms.ServeList))
+	mux.HandleFunc("POST "+api.AlarmsPath, forActors(n.alarms.ServeAction))
 	for _, route := range n.keyRoutes() {
-		mux.Handle(route.method+" "+api.NodeKeysPath+route.name, route.handler(n.logger))
+		mux.Handle(route.Method+" "+api.NodeKeysPath+route.Name, keyHandler(route, n.logger))
 	}
-	clients := n.guard.around(alarmRoutes{n.alarms}.forClients())
+	clients := n.guard.around(n.alarms.ForClients(withGuardedKey))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		api.NewProblem(api.CodeNotFound, "%s %s is not served here", api.Truncate(r.Method), api.Truncate(r.URL.Path)).WriteTo(w)
 	})
@@ -121,15 +119,6 @@ func hasRole(r *http.Request, role transport.Role) bool {
 	return known && caller.Role == role
 }
 
-// problemOf returns the problem that err wraps, or else a new one with its text.
-func problemOf(err error) *api.Problem {
-	var problem *api.Problem
-	if errors.As(err, &problem) {
-		return problem
-	}
-	return api.NewProblem(api.CodeInternal, "%v", err)
-}
-
 // stallWriter has a deadline for each write instead of one for the whole response: a slot may be large, but a client
 // may not stall.
 type stallWriter struct {
@@ -165,9 +154,4 @@ func (s *stallReader) Read(part []byte) (int, error) {
 		err = fmt.Errorf("the body is incomplete: %v", err) // not %w: it must not count as any kind of EOF
 	}
 	return n, err
-}
-
-func writeJSON(w http.ResponseWriter, value any) {
-	w.Header().Set("Content-Type", api.TypeJSON)
-	_ = json.NewEncoder(w).Encode(value)
 }

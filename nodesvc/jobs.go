@@ -10,7 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/jobcall"
-	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
 )
 
@@ -29,9 +29,9 @@ type jobRoutes struct {
 	runner  *jobrunner.Runner
 }
 
-func (j *jobRoutes) routes() (routes []keyRoute) {
+func (j *jobRoutes) routes() (routes []endpoint.KeyRoute) {
 	for verb := range jobrunner.Verbs {
-		routes = append(routes, keyRoute{method: http.MethodPost, name: string(verb), serve: func(w http.ResponseWriter, r *http.Request) error {
+		routes = append(routes, endpoint.KeyRoute{Method: http.MethodPost, Name: string(verb), Serve: func(w http.ResponseWriter, r *http.Request) error {
 			return j.serve(w, r, verb)
 		}})
 	}
@@ -40,7 +40,7 @@ func (j *jobRoutes) routes() (routes []keyRoute) {
 
 func (j *jobRoutes) serve(w http.ResponseWriter, r *http.Request, verb jobcall.Verb) error {
 	if !j.life.gate.add() {
-		return draining()
+		return endpoint.Draining()
 	}
 	defer j.life.gate.done()
 	if _, problem := j.slots.alarms(); problem != nil {
@@ -58,14 +58,14 @@ func (j *jobRoutes) serve(w http.ResponseWriter, r *http.Request, verb jobcall.V
 		}
 	}
 	j.opening.Do(j.open)
-	writeJSON(w, j.runner.Serve(r.Context(), verb, &request))
+	endpoint.WriteJSON(w, j.runner.Serve(r.Context(), verb, &request))
 	return nil
 }
 
 func (j *jobRoutes) open() {
 	opened := j.slots.opened.Load()
 	config := jobrunner.Config{
-		Store: opened.alarms.store, Engine: opened.engine, AllowMarks: j.membership.allowKeyRecords, Stopping: j.life.draining, Restorer: j.restorer,
+		Store: opened.alarms.Store, Engine: opened.engine, AllowMarks: j.membership.allowKeyRecords, Stopping: j.life.draining, Restorer: j.restorer,
 		Send: func(ctx context.Context, job jobcall.Job, slot api.Slot, key []byte) jobrunner.Outcome {
 			return j.sender.sendForJob(ctx, opened.engine, job, slot, key)
 		},
@@ -78,44 +78,6 @@ func (j *jobRoutes) open() {
 		}
 	}
 	j.runner = jobrunner.New(config)
-}
-
-// deleteMarks deletes the marks that jobs have for a key, with their responses. That of one job stays, unless it is 0.
-func (o *openedSlots) deleteMarks(ctx context.Context, slot api.Slot, key []byte, except api.JobID) error {
-	if o.alarms == nil {
-		return nil
-	}
-	jobs, err := o.alarms.store.Jobs(slot)
-	for i := 0; err == nil && i < len(jobs); i++ {
-		var hasMark bool
-		if hasMark, err = o.alarms.store.HasMark(slot, jobs[i], key); hasMark && jobs[i].ID != except {
-			_, err = o.engine.UpdateAlarms(ctx, slot, alarms.SetMarks(jobs[i], []alarms.KeyMark{{Key: key}}))
-		}
-	}
-	return err
-}
-
-// resetMarks has jobs send their request again to a key whose state was replaced. A failure stays, for a retry.
-func (o *openedSlots) resetMarks(ctx context.Context, slot api.Slot, key []byte) error {
-	if o.alarms == nil {
-		return nil
-	}
-	jobs, err := o.alarms.store.Jobs(slot)
-	for i := 0; err == nil && i < len(jobs); i++ {
-		var mark alarms.Mark
-		next := alarms.KeyMark{Key: key}
-		switch mark, err = o.alarms.store.MarkOf(slot, jobs[i], key); {
-		case mark.Restores:
-			continue
-		case mark.Status == alarms.MarkDone:
-			next.Mark = alarms.Mark{Status: alarms.MarkToDo, Pass: mark.Pass}
-		case mark.Status == alarms.MarkToDo && mark.Tries > 0: // without a mark, an outcome for the former state is not stored
-		default:
-			continue
-		}
-		_, err = o.engine.UpdateAlarms(ctx, slot, alarms.SetMarks(jobs[i], []alarms.KeyMark{next}))
-	}
-	return err
 }
 
 func keysOnly(states iter.Seq2[KeyState, error]) iter.Seq2[[]byte, error] {

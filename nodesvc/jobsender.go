@@ -22,7 +22,7 @@ func IsAlarmOrJob(r *http.Request) bool {
 func (s *alarmSender) sendForJob(ctx context.Context, slots engine, job jobcall.Job, slot api.Slot, key []byte) jobrunner.Outcome {
 	alarm, problem := jobcall.RequestFor(s.slots.view().Settings, job.Request, key)
 	if problem == nil {
-		problem = s.restrictions.checkSuspended(key)
+		problem = s.restrictions.CheckSuspended(key)
 	}
 	if problem != nil {
 		return jobrunner.Outcome{Is: jobrunner.Failed, Response: "not sent: " + problem.Error()}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
 // keyRecordsAllower is a ControlPlane that can shut out nodes of earlier versions.
@@ -27,7 +28,7 @@ func (m *membership) allowKeyRecords(ctx context.Context) error {
 		m.hasKeyRecords.Store(true)
 		return nil
 	case api.CodeOf(err) == api.CodeUnsupported:
-		return problemOf(err)
+		return endpoint.ProblemOf(err)
 	default:
 		return api.NewProblem(api.CodeNoLeader, "the first use of this needs the control plane: %v", err)
 	}

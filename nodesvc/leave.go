@@ -33,9 +33,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	n.leaveOnce.Do(func() {
 		d := &departure{config: n.config, control: n.control, membership: n.membership, slots: n.slots, dir: n.dir, life: n.life, logger: n.logger}
 		n.leaveErr = d.leave(ctx)
-		if err := n.archive.flushAll(ctx); err != nil {
-			n.logger.Warn("the node stops before the archive has its last changes", "error", err)
-		}
+		n.uploadLastChanges(ctx)
 	})
 	return n.leaveErr
 }
@@ -149,7 +147,7 @@ func (d *departure) drainRequests(ctx context.Context) error {
 	ctx, cancel := withTimeShare(ctx, 1.25, 0)
 	defer cancel()
 	if opened := d.slots.replicated(); opened != nil {
-		opened.alarms.runner.Stop(ctx)
+		opened.alarms.Runner.Stop(ctx)
 	}
 	select {
 	case <-d.life.gate.close():

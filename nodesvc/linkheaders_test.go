@@ -3,14 +3,11 @@ package nodesvc
 import (
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/directlink"
 )
 
 // TestLinkHeaders: the service gets the header that has passed gateway and proxy. The client only chooses the part that it downloads.
@@ -51,27 +48,4 @@ func TestLinkLength(t *testing.T) {
 	}
 	chunked(directFrom, "65536 <nil>")
 	chunked(directFrom+1, "65536 http: request body too large")
-}
-
-// TestLinkResponse: Stead's fields reach no client, in any spelling, and a page can read a response without a body.
-func TestLinkResponse(t *testing.T) {
-	links := directlink.NewMaker()
-	target, err := links.Seal(directlink.Request{Method: "GET", Target: "/a", Base: directBase})
-	if err != nil {
-		t.Fatal(err)
-	}
-	next := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		for _, name := range []string{api.HeaderEpoch, "Stead_Key", http.TrailerPrefix + "Stead-Key", http.TrailerPrefix + "X-Sum"} {
-			w.Header().Set(name, "1")
-		}
-	})
-	request, recorder := httptest.NewRequest("GET", target, nil), httptest.NewRecorder()
-	request.Header.Set("Origin", directBase)
-	handler := publicHandler{server: &publicServer{links: links, stallTimeout: time.Minute}, gate: new(drainGate), next: next}
-	handler.ServeHTTP(recorder, request)
-	got := recorder.Result()
-	if got.Header.Get(api.HeaderEpoch)+got.Header.Get("Stead_Key") != "" || got.Header.Get("Access-Control-Allow-Origin") != directBase ||
-		!reflect.DeepEqual(got.Trailer, http.Header{"X-Sum": {"1"}}) {
-		t.Errorf("the header is %v, the trailers are %v", got.Header, got.Trailer)
-	}
 }

@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
+	"github.com/stead-io/stead/nodesvc/internal/limits"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 )
 
@@ -36,8 +39,8 @@ type membership struct {
 	unhealthy    func(time.Time) string // why the node must not count as alive; "" if it may
 	accepted     func()                 // is called after each registration, before the session begins
 	lost         *lostPeers
-	limits       *earlyLimits
-	archive      *nodeArchive
+	limits       *limits.Source
+	archive      *archiving.Agent
 	enforces     api.Enforcement
 	stats        *counters
 	meter        *loadmeter.Meter
@@ -52,7 +55,7 @@ type membership struct {
 	erasures      chan struct{} // holds a token after a beat has learned of erasures
 	hasKeyRecords atomic.Bool   // see allowKeyRecords
 	moves         movesReport
-	alarms        alarmsReport
+	alarms        keyalarms.Report
 	files         filesReport
 	programs      func() api.ProgramReport // may be nil
 	marks         markReport
@@ -70,7 +73,7 @@ type membership struct {
 // run returns when the node leaves or fails. The error is the control plane's final refusal to register the node.
 func (m *membership) run(ctx context.Context) (err error) {
 	defer m.moves.running.Wait()
-	defer m.alarms.running.Wait()
+	defer m.alarms.Wait()
 	defer close(m.stopped)
 	state := memberWaiting
 	for state != memberStopped {
@@ -144,19 +147,19 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	}
 	if opened := m.slots.opened.Load(); opened != nil {
 		beat.Moves = m.moves.of(opened.engine, time.Now())
-		beat.Alarms = m.alarms.next(time.Now())
+		beat.Alarms = m.alarms.Next(time.Now())
 	}
 	if m.programs != nil {
 		beat.Load.Programs = new(m.programs())
 	}
 	beat.Files = m.files.next(time.Now())
-	beat.Archive = m.archive.report()
+	beat.Archive = m.archive.Report()
 	if view := m.slots.view(); view != nil {
 		beat.Slots = m.meter.Next(view.Table.Bits.Slots(), time.Now())
 	}
 	beat.Mark = m.marks.next(m.mark())
 	beat.Store = m.withLostRing(m.store.next(time.Now()))
-	beat.Restrictions, beat.Enforces = m.limits.restrictions.revision(), m.enforces
+	beat.Restrictions, beat.Enforces = m.limits.Restrictions.Revision(), m.enforces
 	if reason := m.unhealthy(time.Now()); reason != "" {
 		beat.Unhealthy = api.Truncate(reason)
 	}
@@ -171,11 +174,11 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	}
 	m.level.Store(int64(response.Level))
 	m.hasKeyRecords.Store(response.KeyRecords)
-	m.archive.take(response.Archive)
+	m.archive.Take(response.Archive)
 	if response.Erasures && len(m.erasures) < cap(m.erasures) { // only beats send
 		m.erasures <- struct{}{}
 	}
-	if m.limits.replace(response.Restrictions, m.slots.view()) {
+	if m.limits.Replace(response.Restrictions, m.slots.view()) {
 		m.wake() // the control plane waits until a heartbeat names the new revision
 	}
 	m.stats.beats.Add(1)

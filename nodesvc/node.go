@@ -13,6 +13,13 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/nodesvc/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
+	"github.com/stead-io/stead/nodesvc/internal/health"
+	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/limits"
+	"github.com/stead-io/stead/nodesvc/internal/public"
 )
 
 // Node makes this process a node of the cluster. Its methods are safe for concurrent use.
@@ -24,17 +31,17 @@ type Node struct {
 	control      ControlPlane
 	closeControl func() // closes the client that Open created, if any
 
-	closeResolver func()        // stops looking up the names of other nodes
-	public        *publicServer // nil: clients reach the node only through proxies
+	closeResolver func()         // stops looking up the names of other nodes
+	public        *public.Server // nil: clients reach the node only through proxies
 
 	life         *lifecycle
-	health       *health
-	canary       *canary
+	health       *health.Service
+	canary       *health.Canary
 	stats        counters
 	clock        requestClock
-	restrictions restrictions
-	limiter      *keyLimiter
-	limits       *earlyLimits
+	restrictions *limits.Restrictions
+	limiter      *limits.Limiter
+	limits       *limits.Source
 
 	slots       *nodeSlots
 	rings       *ringFollower
@@ -42,12 +49,12 @@ type Node struct {
 	responder   *responder
 	guard       *guard
 	holder      *slotHolder
-	alarms      *keyAlarms
+	alarms      *keyalarms.Alarms
 	alarmSender *alarmSender
 	jobs        *jobRoutes
-	keyPeers    *keyPeers
-	archive     *nodeArchive
-	drills      *archiveDrills
+	keys        *keyops.Operations
+	archive     *archiving.Agent
+	origins     origins
 
 	leaveOnce sync.Once
 	leaveErr  error
@@ -71,8 +78,8 @@ func Open(config Config) (*Node, error) {
 		config.openEngine = openEngine
 	}
 	n := &Node{config: config, logger: config.logger()}
-	var err error
-	if n.archive, err = newNodeArchive(config.Archive); err != nil {
+	buckets, err := archiving.NewBuckets(config.Archive.KeyFile, config.Archive.CredentialsFile, config.Archive.UsesMetadata)
+	if err != nil {
 		return nil, fmt.Errorf("cannot open node: %w", err)
 	}
 	if n.control, n.closeControl, err = config.connect(n.logger); err != nil {
@@ -84,7 +91,7 @@ func Open(config Config) (*Node, error) {
 		return nil, err
 	}
 	n.dir = dir
-	if n.public, err = listenPublic(config, n.logger); err != nil {
+	if n.public, err = config.listenPublic(n.logger); err != nil {
 		n.closeControl()
 		dir.close()
 		return nil, fmt.Errorf("cannot serve clients: %w", err)
@@ -92,12 +99,12 @@ func Open(config Config) (*Node, error) {
 	n.config.Security, n.closeResolver = config.Security.WithResolver()
 	n.registration = config.registration()
 	if n.public != nil {
-		n.registration.PublicAddress = n.public.address
+		n.registration.PublicAddress = n.public.Address
 	}
 	n.registration.StoreID = dir.identity.StoreID
 	n.registration.Boot = dir.identity.Boot
 	n.registration.Nonce = random.Hex(16)
-	n.newParts()
+	n.newParts(buckets)
 	n.start()
 	return n, nil
 }
@@ -143,12 +150,11 @@ func (c Config) openDir() (*dataDir, error) {
 }
 
 // newParts creates the parts of a node that has its data directory, and connects them.
-func (n *Node) newParts() {
+func (n *Node) newParts(buckets *archiving.Buckets) {
 	n.life, n.clock = newLifecycle(), newRequestClock()
-	n.health, n.canary = newHealth(n.config.Healthy, n.config.TTL), newCanary(n.canaryWrite(), n.config.TTL)
+	n.health, n.canary = health.NewService(n.config.Healthy, n.config.TTL), health.NewCanary(n.canaryWrite(), n.config.TTL)
 	n.slots = newNodeSlots(newRingHolder(n.config.ID), n.config.Service, newParking(n.config))
-	n.restrictions.current.Store(newRestrictionList(0, nil))
-	n.limiter, n.limits = newKeyLimiter(&n.restrictions, n.config.Service), n.newEarlyLimits()
+	n.newLimits()
 	n.rings = &ringFollower{
 		config: n.config, ring: n.slots.ring, dir: n.dir, arrived: make(chan struct{}), life: n.life, logger: n.logger,
 	}
@@ -157,16 +163,17 @@ func (n *Node) newParts() {
 	n.responder = &responder{id: n.config.ID, slots: n.slots, dir: n.dir, stats: &n.stats, logger: n.logger}
 	n.guard = &guard{
 		slots: n.slots, life: n.life, clock: &n.clock, public: n.public, parkWait: n.config.ParkWait,
-		responder: n.responder, stats: &n.stats, limiter: n.limiter,
+		responder: n.responder, stats: &n.stats, restrictions: n.restrictions, limiter: n.limiter,
 	}
-	n.keyPeers = newKeyPeers(n.config, n.slots)
 	n.holder = &slotHolder{slots: n.slots, life: n.life}
-	n.alarms = &keyAlarms{slots: n.slots, limiter: n.limiter, level: &n.membership.level, allowKeyRecords: n.membership.allowKeyRecords}
+	n.alarms = n.newAlarms()
 	n.alarmSender = &alarmSender{
-		slots: n.slots, health: n.health, restrictions: &n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
+		slots: n.slots, health: n.health, restrictions: n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
 	}
-	n.drills = newArchiveDrills(n)
-	n.jobs = &jobRoutes{slots: n.slots, life: n.life, membership: n.membership, sender: n.alarmSender, restorer: jobRestorer{n}}
+	n.keys = n.newKeyOperations()
+	n.archive = n.newArchiveAgent(buckets)
+	n.membership.alarms.Alarms, n.membership.archive = n.alarms, n.archive
+	n.jobs = &jobRoutes{slots: n.slots, life: n.life, membership: n.membership, sender: n.alarmSender, restorer: n.archive.JobRestorer()}
 }
 
 func (n *Node) newMembership() *membership {
@@ -179,15 +186,13 @@ func (n *Node) newMembership() *membership {
 		accepted:     n.recordKind,
 		lost:         newLostPeers(),
 		limits:       n.limits,
-		archive:      n.archive,
 		enforces:     n.enforcement(),
-		meter:        n.limiter.meter,
-		alarms:       alarmsReport{read: n.slots.reportAlarms},
+		meter:        n.limiter.Meter,
 		files:        filesReport{read: n.config.Files},
 		programs:     n.config.Programs,
 		stats:        &n.stats,
 		logger:       n.logger,
-		conditions:   []<-chan struct{}{n.rings.arrived, n.health.firstSuccess},
+		conditions:   []<-chan struct{}{n.rings.arrived, n.health.FirstSuccess()},
 		failed:       n.life.failure.Failed(),
 		erasures:     make(chan struct{}, 1),
 		wakeUps:      make(chan struct{}, 1),
@@ -213,20 +218,19 @@ func (n *Node) start() {
 		saved := n.rings.savedRing() // read before the watch below replaces it
 		n.slots.ring.setFormer(saved)
 		if saved != nil {
-			n.limits.load()
+			n.limits.Load()
 			n.membership.older.saved = saved.Table.Version
 		}
 		n.running.Go(func() { n.rings.startFromSavedRing(ctx, saved) })
 		n.running.Go(func() { n.rings.saveRings(ctx) })
 	}
-	n.rings.beforeFirst = func(view *ring.View) { n.limits.fetch(ctx, view) }
+	n.rings.beforeFirst = func(view *ring.View) { n.limits.Fetch(ctx, view) }
 	n.running.Go(func() { _ = n.control.Watch(ctx, nil, n.rings.update) })
-	n.running.Go(func() { n.health.run(ctx, api.NodeBeatInterval) })
-	n.running.Go(func() { n.canary.run(ctx) })
+	n.running.Go(func() { n.health.Run(ctx, api.NodeBeatInterval) })
+	n.running.Go(func() { n.canary.Run(ctx) })
 	if n.config.Service != nil {
-		n.startArchiver(ctx)
 		n.running.Go(func() { n.runSlots(ctx) })
-		n.running.Go(func() { n.drills.run(ctx) })
+		n.running.Go(func() { n.archive.Run(ctx) })
 	}
 	n.running.Go(func() {
 		if err := n.membership.run(memberCtx); err != nil {
@@ -240,6 +244,9 @@ func (n *Node) ID() api.NodeID { return n.config.ID }
 
 // View returns the newest ring that the node knows, or nil if it has received none yet.
 func (n *Node) View() *ring.View { return n.slots.view() }
+
+// Level returns the cluster's level, as far as the node knows it. It is 0 until the node has registered.
+func (n *Node) Level() int { return int(n.membership.level.Load()) }
 
 // Owns reports whether the node serves the slot, as far as it knows. Only Update and Read make certain.
 func (n *Node) Owns(slot api.Slot) bool { return n.slots.serves(slot) }
@@ -269,10 +276,10 @@ func (n *Node) Slots() []SlotInfo {
 // Ready returns nil if the node can serve requests now, and otherwise the reason why not. Use it for readiness checks.
 func (n *Node) Ready() *api.Problem {
 	if n.life.gate.isClosed() {
-		return draining()
+		return endpoint.Draining()
 	}
 	if n.View() == nil {
-		return noRing()
+		return endpoint.NoRing()
 	}
 	if n.slots.isOpening() {
 		return n.slots.notOpenYet()
@@ -286,10 +293,10 @@ func (n *Node) Ready() *api.Problem {
 // unhealthyReason returns why the node must not count as alive now: its service or its disk does not work. "" means
 // that it may.
 func (n *Node) unhealthyReason(now time.Time) string {
-	if reason := n.health.failureReason(now); reason != "" {
+	if reason := n.health.FailureReason(now); reason != "" {
 		return reason
 	}
-	return n.canary.failureReason(now)
+	return n.canary.FailureReason(now)
 }
 
 // canaryWrite returns the function that checks the node's disk, or nil if the node has none.
@@ -321,15 +328,15 @@ func (n *Node) Close(ctx context.Context) error {
 
 func (n *Node) close(ctx context.Context) error {
 	left := n.Leave(ctx)
-	n.public.close(ctx)
+	n.public.Close(ctx)
 	n.stop()
 	stopped := make(chan error, 1)
 	go func() {
 		n.running.Wait()
 		opened := n.slots.opened.Load()
 		closed := errors.Join(n.closeSlots(opened), n.releaseIfRebuilt(opened))
-		n.keyPeers.client.Close()
-		n.archive.close()
+		n.keys.Close()
+		n.archive.Close()
 		n.closeControl()
 		n.closeResolver()
 		n.dir.close()

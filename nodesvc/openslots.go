@@ -19,7 +19,8 @@ func (n *Node) runSlots(ctx context.Context) {
 		return
 	}
 	opener := slotsOpener{
-		config: n.config, registration: n.registration, dir: n.dir, membership: n.membership, sender: n.alarmSender, logger: n.logger,
+		config: n.config, registration: n.registration, dir: n.dir, membership: n.membership, sender: n.alarmSender, origins: &n.origins,
+		logger: n.logger,
 	}
 	opened, err := opener.open(layout)
 	if err != nil {
@@ -35,7 +36,7 @@ func (n *Node) runSlots(ctx context.Context) {
 	n.slots.opened.Store(opened)
 	if opened.checks != nil {
 		watch := &storeWatch{
-			config: n.config, dir: n.dir, slots: n.slots, checks: opened.checks, report: &n.membership.store, meter: n.limiter.meter,
+			config: n.config, dir: n.dir, slots: n.slots, checks: opened.checks, report: &n.membership.store, meter: n.limiter.Meter,
 			life: n.life, logger: n.logger,
 		}
 		n.running.Go(func() { watch.run(ctx) })
@@ -44,7 +45,7 @@ func (n *Node) runSlots(ctx context.Context) {
 	close(n.slots.ready)
 	n.logger.Info("slots opened", "state", opened.state, "held", len(opened.engine.Slots()))
 	if opened.alarms != nil {
-		n.running.Go(func() { opened.alarms.runner.Run(ctx) })
+		n.running.Go(func() { opened.alarms.Runner.Run(ctx) })
 	}
 	n.startPurges(ctx, opened, layout)
 	feeder := &configFeeder{engine: opened.engine, dir: n.dir, life: n.life, logger: n.logger}
@@ -96,6 +97,7 @@ type slotsOpener struct {
 	dir          *dataDir
 	membership   *membership
 	sender       *alarmSender
+	origins      *origins
 	logger       *slog.Logger
 }
 
@@ -115,7 +117,7 @@ func (o slotsOpener) open(layout storeLayout) (*openedSlots, error) {
 func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err error) {
 	config := o.engineConfig(layout)
 	config.WithoutLog = opened.state == api.StateHooks
-	config.Archive = o.membership.archive.engineConfig(opened.state, o.config.Service)
+	config.Archive = o.archiveConfig(opened.state)
 	if opened.log, err = o.openLog(); err != nil {
 		return err
 	}
@@ -125,9 +127,9 @@ func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err err
 		if opened.alarms, err = o.openAlarms(layout); err != nil {
 			return err
 		}
-		opened.peers = o.openPeers(layout, opened.state, handler, opened.alarms.store)
+		opened.peers = o.openPeers(layout, opened.state, handler, opened.alarms.Store)
 		config.Network, config.Control = opened.peers, o.membership
-		config.Alarms = opened.alarms.store
+		config.Alarms = opened.alarms.Store
 		config.ComparesLogs = func() bool {
 			return opened.state == api.StateManaged && o.membership.level.Load() >= api.OlderDisksLevel
 		}
@@ -136,7 +138,7 @@ func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err err
 		return err
 	}
 	if opened.alarms != nil {
-		opened.alarms.runner = o.sender.newRunner(opened)
+		opened.alarms.Engine, opened.alarms.Runner = opened.engine, o.sender.newRunner(opened)
 	}
 	handler.Handler, opened.checks = opened.engine, o.openChecks(opened, layout)
 	return nil

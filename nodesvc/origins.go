@@ -9,21 +9,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/wire"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
 // headerRequestID names a request in the archive.
 const headerRequestID = "X-Request-Id"
-
-type (
-	requestIDKey struct{}
-	deletionKey  struct{}
-)
-
-// withRequestID returns a context whose updates have only these ids in the archive. They must have no writes of requests.
-func withRequestID(ctx context.Context, ids ...string) context.Context {
-	return context.WithValue(ctx, requestIDKey{}, ids)
-}
 
 // idOfClient returns the id that a client's request has in the archive. One that looks like a job's gets a prefix: undoing that job would
 // otherwise return the key to before this request.
@@ -32,11 +23,6 @@ func idOfClient(sent string) string {
 		return "client:" + sent
 	}
 	return sent
-}
-
-// asDeletion returns a context whose updates delete their key.
-func asDeletion(ctx context.Context) context.Context {
-	return context.WithValue(ctx, deletionKey{}, true)
 }
 
 // origins finds the requests whose writes an update may have. The first change that names a request is never later than its first write,
@@ -70,11 +56,11 @@ type writer struct {
 // sidecar. The archive then names the request in the key's changes until end is called.
 func (n *Node) ShareWrites(r *http.Request) (end func()) {
 	c := requestContextFrom(r.Context())
-	if c == nil || c.id == "" || c.route.Key == nil || n.archive.current.Load() == nil {
+	if c == nil || c.id == "" || c.route.Key == nil || !n.archive.IsEnabled() {
 		return func() {}
 	}
 	w := &writer{id: strings.Clone(c.id), isSafe: wire.IsSafeMethod(r.Method), isSocket: r.Header["Upgrade"] != nil}
-	key, shard := string(c.route.Key), n.archive.origins.shardOf(c.route.Slot)
+	key, shard := string(c.route.Key), n.origins.shardOf(c.route.Slot)
 	shard.change(key, func(k *keyOrigins) { k.writers = append(k.writers, w) })
 	c.shared.Store(w)
 	return func() {
@@ -102,12 +88,11 @@ func (s *originShard) change(key string, change func(*keyOrigins)) {
 }
 
 // of describes an update of a key.
-func (o *origins) of(ctx context.Context, slot api.Slot, key []byte) (origin replication.Origin) {
-	origin.Deletes = ctx.Value(deletionKey{}) != nil
+func (o *origins) of(ctx context.Context, slot api.Slot, key []byte) replication.Origin {
+	origin, hasIDs := keyops.OriginOf(ctx)
 	c, name, shard := requestContextFrom(ctx), string(key), o.shardOf(slot)
-	if ids, isSet := ctx.Value(requestIDKey{}).([]string); isSet {
+	if hasIDs {
 		shard.change(name, func(k *keyOrigins) { k.last, k.lastNamed = nil, nil })
-		origin.Requests = ids
 		return origin
 	}
 	shard.change(name, func(k *keyOrigins) {

@@ -5,11 +5,15 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 )
 
 func TestOrigins(t *testing.T) {
-	n, key := &Node{archive: new(nodeArchive)}, []byte("acme")
-	n.archive.current.Store(new(orderedArchive))
+	n, key := &Node{archive: archiving.New(archiving.Config{Buckets: new(archiving.Buckets)})}, []byte("acme")
+	n.archive.Take(new(api.ArchiveOrder))
 	begin := func(method, id string) (ctx context.Context, end func()) {
 		c := &requestContext{id: id, route: Route{Key: key}}
 		c.appended.Store(true)
@@ -19,7 +23,7 @@ func TestOrigins(t *testing.T) {
 	}
 	f := func(ctx context.Context, requests string, continues bool) {
 		t.Helper()
-		if got := n.archive.origins.of(ctx, 0, key); strings.Join(got.Requests, " ") != requests || got.Continues != continues {
+		if got := n.origins.of(ctx, 0, key); strings.Join(got.Requests, " ") != requests || got.Continues != continues {
 			t.Errorf("got %+v, want %q, continues %v", got, requests, continues)
 		}
 	}
@@ -39,8 +43,8 @@ func TestOrigins(t *testing.T) {
 	endA()
 	endPoll()
 	f(a, "", false)
-	f(withRequestID(a, "restore"), "restore", false)
-	if !n.archive.origins.of(asDeletion(t.Context()), 0, key).Deletes || len(n.archive.origins.shardOf(0).keys) != 0 {
+	f(keyops.WithRequestID(a, "restore"), "restore", false)
+	if !n.origins.of(keyops.AsDeletion(t.Context()), 0, key).Deletes || len(n.origins.shardOf(0).keys) != 0 {
 		t.Error("a deletion is not marked, or the key stays in the table")
 	}
 }

@@ -89,10 +89,10 @@ func (m *membership) registerOnce(ctx context.Context, registration api.Registra
 	registered, err := m.control.Register(ctx, registration)
 	if err == nil {
 		m.stats.registrations.Add(1)
-		m.archive.take(registered.Archive)
+		m.archive.Take(registered.Archive)
 		m.current.Store(&registered)
 		m.level.Store(int64(registered.Level))
-		m.limits.replace(registered.Restrictions, m.slots.view())
+		m.limits.Replace(registered.Restrictions, m.slots.view())
 	}
 	return registered, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/wire"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
 const (
@@ -17,8 +18,6 @@ const (
 	clockRestart = 24 * 60 * 60 * 1000
 	// clockInterval is after how many requests, on average, a proxy that knows the clock gets it again.
 	clockInterval = 64
-	// keptBodyMax is the length, in bytes, up to which proxies keep the body of every request.
-	keptBodyMax = 64 << 10
 )
 
 // requestClock tells how old requests are, by this process's monotonic clock alone: responses carry its time, and proxies
@@ -66,5 +65,5 @@ func (c *requestClock) patience(request *http.Request, limit time.Duration) time
 // isRepeatableWrite reports whether a request may change something, and is sent again by its proxy if it is refused. The
 // proxies of earlier versions, which do not name the node, know no deadlines and would repeat it without one.
 func isRepeatableWrite(r *http.Request) bool {
-	return !wire.IsSafeMethod(r.Method) && r.Header.Get(api.HeaderNode) != "" && r.ContentLength >= 0 && r.ContentLength <= keptBodyMax
+	return !wire.IsSafeMethod(r.Method) && r.Header.Get(api.HeaderNode) != "" && r.ContentLength >= 0 && r.ContentLength <= endpoint.ShortBodyMax
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
 // TestExpiredRequest checks that a request is refused after its deadline by the node's clock, and is otherwise served,
@@ -79,8 +80,8 @@ func TestUnknownClock(t *testing.T) {
 	f("PUT", 10, "n1", "", true)
 	f("PUT", 10, "n1", earlier, true)
 	f("DELETE", 0, "n1", "", true)
-	f("PUT", keptBodyMax, "n1", "", true)
-	f("PUT", keptBodyMax+1, "n1", "", false)
+	f("PUT", endpoint.ShortBodyMax, "n1", "", true)
+	f("PUT", endpoint.ShortBodyMax+1, "n1", "", false)
 	f("PUT", -1, "n1", "", false)
 	f("GET", 0, "n1", "", false)
 	f("PUT", 10, "", "", false) // of an earlier version's proxy

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -114,7 +115,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	default:
 		err = api.NewProblem(api.CodeSlotMoving, "the slot is being handed over")
 	}
-	problemOf(err).WriteTo(w)
+	endpoint.ProblemOf(err).WriteTo(w)
 }
 
 // SendAgain responds to a guarded request that has had no effect, and that this node can no longer serve although it still has the slot.

@@ -30,15 +30,19 @@ type Server struct {
 // fields, such as ReadTimeout, before serving.
 func NewServer(handler http.Handler, logger *slog.Logger) *Server {
 	streams := mux.NewServer(handler, logger)
-	server := &http.Server{
-		Handler:           streams,
+	server := newHTTPServer(logger)
+	server.Handler = streams
+	server.RegisterOnShutdown(streams.GoAway) // called once the listener is closed
+	return &Server{server, streams}
+}
+
+func newHTTPServer(logger *slog.Logger) *http.Server {
+	return &http.Server{
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerSizeMax,
 		ErrorLog:          slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 	}
-	server.RegisterOnShutdown(streams.GoAway) // called once the listener is closed
-	return &Server{server, streams}
 }
 
 // Shutdown closes the listener, asks proxies and clients to use other connections, and waits until all requests in

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
 // stateType is the media type of a slot's state, as Service.Snapshot writes it.
@@ -47,7 +48,7 @@ func (s *slotRoutes) slotHandler(handle func(slotRequest) error) http.HandlerFun
 		if err == nil {
 			return
 		}
-		if problem := problemOf(err); problem.Code == api.CodeNotOwner {
+		if problem := endpoint.ProblemOf(err); problem.Code == api.CodeNotOwner {
 			s.responder.redirect(w, r, s.slots.status(api.Slot(slot)), api.Slot(slot))
 		} else {
 			s.logger.Warn("operator's request failed", "path", r.URL.Path, "actor", api.Truncate(r.Header.Get(api.HeaderActor)), "error", err)
@@ -62,7 +63,7 @@ func (s *slotRoutes) serveSlots(w http.ResponseWriter, _ *http.Request) {
 		problem.WriteTo(w)
 		return
 	}
-	writeJSON(w, opened.engine.Slots())
+	endpoint.WriteJSON(w, opened.engine.Slots())
 }
 
 // SlotDigest is the response to GET /.stead/slots/{slot}/digest.
@@ -75,7 +76,7 @@ type SlotDigest struct {
 func serveDigest(r slotRequest) error {
 	seq, digest, err := r.engine.Digest(r.slot)
 	if err == nil {
-		writeJSON(r.w, SlotDigest{Slot: r.slot, Seq: seq, Digest: hex.EncodeToString(digest[:])})
+		endpoint.WriteJSON(r.w, SlotDigest{Slot: r.slot, Seq: seq, Digest: hex.EncodeToString(digest[:])})
 	}
 	return err
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
+	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/peer"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
@@ -104,7 +106,7 @@ func (s *nodeSlots) slotOf(ctx context.Context, key []byte) (slot api.Slot, fore
 	}
 	view := s.view()
 	if view == nil {
-		return 0, false, noRing()
+		return 0, false, endpoint.NoRing()
 	}
 	slot = view.Slot(key)
 	return slot, c != nil && c.route.Key != nil && slot != c.route.Slot, nil
@@ -126,7 +128,7 @@ type openedSlots struct {
 	log    slotlog.Store
 	peers  *peer.Manager // nil with state none: there are no other replicas
 	checks *nodeChecks
-	alarms *nodeAlarms // nil with state none: slots do not keep their state
+	alarms *keyalarms.Slots // nil with state none: slots do not keep their state
 }
 
 // close closes the parts that have been opened, in the reverse order.
@@ -139,7 +141,7 @@ func (o *openedSlots) close() error {
 		failures = append(failures, o.peers.Close())
 	}
 	if o.alarms != nil {
-		failures = append(failures, o.alarms.store.Close())
+		failures = append(failures, o.alarms.Store.Close())
 	}
 	if o.log != nil {
 		failures = append(failures, o.log.Close())

@@ -58,15 +58,15 @@ func (n *Node) Stats() Stats {
 		Registrations: n.stats.registrations.Load(),
 		Beats:         n.stats.beats.Load(),
 		BeatFailures:  n.stats.beatFailures.Load(),
-		Limits:        n.limiter.stats(),
-		Canary:        n.canary.duration(time.Now()),
+		Limits:        n.limiter.Stats(),
+		Canary:        n.canary.Duration(time.Now()),
 	}
 	if opened := n.slots.opened.Load(); opened != nil {
 		replicated := opened.engine.Stats()
 		stats.Replication, stats.Slots = &replicated, replicated.Primaries
 		stats.Alarms = &alarms.Stats{}
 		if opened.alarms != nil {
-			*stats.Alarms = opened.alarms.runner.Stats(n.Owns)
+			*stats.Alarms = opened.alarms.Runner.Stats(n.Owns)
 		}
 		if checks := opened.checks; checks != nil {
 			stats.Comparisons, stats.Differing, stats.CheckBehind = checks.Outcomes(), len(checks.engine.Differing()), checks.Behind(time.Now())
@@ -78,7 +78,7 @@ func (n *Node) Stats() Stats {
 		stats.Slots = len(n.Slots())
 	}
 	if n.public != nil {
-		stats.Direct = n.public.redirects.Load()
+		stats.Direct = n.public.Redirects.Load()
 	}
 	if view := n.View(); view != nil {
 		stats.RingVersion = view.Table.Version.Number

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
@@ -94,6 +95,21 @@ func nothingAppended(err error) bool {
 // Requests with the header Stead-Read: local do not wait for the confirmation, and may see an outdated state.
 func (n *Node) Read(ctx context.Context, key []byte, read func() error) error {
 	return n.slots.read(ctx, key, read)
+}
+
+// ReadSlot is [Node.Read] for a function that looks at a whole slot, such as one that lists its keys.
+func (n *Node) ReadSlot(ctx context.Context, slot api.Slot, read func() error) error {
+	opened, problem := n.slots.require()
+	view := n.slots.view()
+	switch {
+	case problem != nil:
+		return problem
+	case view == nil:
+		return endpoint.NoRing()
+	case int(slot) >= view.Table.Bits.Slots():
+		return api.NewProblem(api.CodeInvalid, "slots are numbered from 0 to %d", view.Table.Bits.Slots()-1).InField("slot")
+	}
+	return opened.engine.Read(ctx, slot, read, false)
 }
 
 // Epoch returns the slot's epoch, and whether this node serves the slot. The epoch is a fencing token for external

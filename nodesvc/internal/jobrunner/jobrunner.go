@@ -20,6 +20,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
 // slotsAtOnce is on how many slots of a request a node works at a time. Most of that time, it waits for replicas.
@@ -94,7 +95,7 @@ func (r *Runner) Serve(ctx context.Context, verb jobcall.Verb, request *jobcall.
 			defer func() { <-places }()
 			result := jobcall.Result{Slot: slot}
 			if err := Verbs[verb](r, ctx, request, &result); err != nil {
-				result = jobcall.Result{Slot: slot, Problem: problemOf(err)}
+				result = jobcall.Result{Slot: slot, Problem: endpoint.ProblemOf(err)}
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -103,13 +104,6 @@ func (r *Runner) Serve(ctx context.Context, verb jobcall.Verb, request *jobcall.
 	}
 	working.Wait()
 	return response
-}
-
-func problemOf(err error) *api.Problem {
-	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {
-		return problem
-	}
-	return api.NewProblem(api.CodeInternal, "%v", err)
 }
 
 // lock keeps other requests from a job's marks in a slot. A former leader's request may still be in progress.

@@ -1,0 +1,104 @@
+package keyops
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net/http"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/nodesvc/alarms"
+)
+
+// Delete has the node that serves a key delete it, see nodesvc.Node.DeleteKey.
+func (o *Operations) Delete(ctx context.Context, key []byte) error {
+	nodes, err := o.nodes()
+	if err != nil {
+		return err
+	}
+	deleted, err := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: api.EncodeKey(key), IsByAlarm: alarms.IsSending(ctx, key)}, nil)
+	if err == nil && !deleted.Found {
+		return keychange.Unknown()
+	}
+	return err
+}
+
+// serveDelete deletes a key whose slot this node serves.
+func (o *Operations) serveDelete(w http.ResponseWriter, r *http.Request) error {
+	var asked keychange.Delete
+	opened, service, err := o.ReadRequest(w, r, &asked)
+	if err != nil {
+		return err
+	}
+	key, problem := api.KeyDelete{Key: asked.Key}.Decode()
+	if problem != nil {
+		return problem
+	}
+	Respond(w, func(report *Report) (any, error) {
+		deletion := &keyDeletion{Operations: o, opened: opened, service: service, key: key}
+		deletion.result.Slot = o.Node.View().Slot(key)
+		if opened.Alarms != nil && !asked.IsByAlarm { // the alarm's handler could write to the key, or schedule another alarm
+			report.Begin("waiting for an alarm", 0)
+			release, err := opened.Alarms.Runner.HoldKey(r.Context(), deletion.result.Slot, key)
+			if err != nil {
+				return nil, err
+			}
+			defer release()
+		}
+		report.Begin("deleting", 0)
+		return &deletion.result, o.Around(r.Context(), key, true, deletion.run)
+	})
+	return nil
+}
+
+// keyDeletion is one attempt to delete a key.
+type keyDeletion struct {
+	*Operations
+	opened  *Slots
+	service Service
+	key     []byte
+	result  keychange.Deleted
+}
+
+// run deletes the alarms before the state: if the node ends in between, no alarm brings the state back.
+func (d *keyDeletion) run(_, ctx context.Context, mayApply func()) error {
+	ctx = AsDeletion(ctx)
+	if d.opened.Alarms != nil && d.opened.Alarms.Store.InUse() {
+		count, err := d.UpdateAlarms(ctx, d.key, alarms.DeleteKey(d.key))
+		if err != nil {
+			return err
+		}
+		if d.result.Alarms, _ = count.(int); d.result.Alarms > 0 {
+			d.result.Found = true
+			mayApply()
+		}
+	}
+	if err := d.Install(ctx, d.key, d.records, mayApply); err != nil {
+		return err
+	}
+	if err := d.opened.DeleteMarks(ctx, d.result.Slot, d.key, 0); err != nil { // a job may have run the key in between
+		return err
+	}
+	d.Limiter.Forget(d.key)
+	d.Deleted(d.key)
+	return d.Node.Read(ctx, d.key, func() error {
+		for _, held := range d.opened.Engine.Slots() {
+			if held.Slot == d.result.Slot {
+				d.result.Epoch, d.result.Seq = held.Epoch, held.Committed
+			}
+		}
+		return nil
+	})
+}
+
+// records runs with the key locked. It also deletes a key without state, of which the service may have remains, such as part of a copy.
+func (d *keyDeletion) records(yield func([]byte, error) bool) {
+	_, err := d.service.Key(d.result.Slot, d.key)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		yield(nil, err)
+		return
+	}
+	d.result.Found = d.result.Found || err == nil
+	d.service.Install(d.result.Slot, d.key, nil)(yield)
+}

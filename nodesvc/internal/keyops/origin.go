@@ -1,0 +1,29 @@
+package keyops
+
+import (
+	"context"
+
+	"github.com/stead-io/stead/nodesvc/replication"
+)
+
+type (
+	requestIDKey struct{}
+	deletionKey  struct{}
+)
+
+// WithRequestID returns a context whose updates have only these ids in the archive. They must have no writes of requests.
+func WithRequestID(ctx context.Context, ids ...string) context.Context {
+	return context.WithValue(ctx, requestIDKey{}, ids)
+}
+
+// AsDeletion returns a context whose updates delete their key.
+func AsDeletion(ctx context.Context) context.Context {
+	return context.WithValue(ctx, deletionKey{}, true)
+}
+
+// OriginOf returns what WithRequestID and AsDeletion have said about the updates of a context.
+func OriginOf(ctx context.Context) (origin replication.Origin, hasIDs bool) {
+	origin.Deletes = ctx.Value(deletionKey{}) != nil
+	origin.Requests, hasIDs = ctx.Value(requestIDKey{}).([]string)
+	return origin, hasIDs
+}

@@ -1,0 +1,75 @@
+package nodesvc
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keyops/purge"
+	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+)
+
+// PurgeDelayDefault is the default of Config.PurgeDelay.
+const PurgeDelayDefault = 5 * time.Minute
+
+// CopyKey copies the state of a key to another one, whichever nodes serve them. The copy takes effect as a whole or not at all, and has no
+// alarms. The service must be [Keyed], and the cluster at api.KeyOperationsLevel.
+//
+// Errors are *api.Problem: key_unknown if from has no state, and precondition_failed if to has some and replace is false. After
+// outcome_unknown the copy may have been made; after any other error it was not. Do not call CopyKey while Update has locked to.
+func (n *Node) CopyKey(ctx context.Context, from, to []byte, replace bool) error {
+	return n.keys.Copy(ctx, from, to, replace)
+}
+
+// DeleteKey deletes the state and the alarms of a key, whichever node serves it. It waits for an alarm of the key that is being sent,
+// unless ctx is that of the alarm's request. Conditions and errors are those of [Node.CopyKey]; key_unknown means that the key had nothing.
+func (n *Node) DeleteKey(ctx context.Context, key []byte) error { return n.keys.Delete(ctx, key) }
+
+// CreateKey has the node that serves a key call its Config.CreateKey. Errors are *api.Problem: precondition_failed if the key exists, and
+// outcome_unknown if it may have been created.
+func (n *Node) CreateKey(ctx context.Context, key []byte) error { return n.keys.Create(ctx, key) }
+
+func (n *Node) newKeyOperations() *keyops.Operations {
+	return keyops.New(keyops.Config{
+		Node: n, Open: n.slots.keyed, UpdateAlarms: n.slots.updateAlarms, AllowKeyRecords: n.membership.allowKeyRecords,
+		Deleted:         func(key []byte) { n.archive.ForgetPlan(key) },
+		AroundKeyChange: n.config.AroundKeyChange, CheckCopy: n.config.CheckCopy, CreateKey: n.config.CreateKey,
+		Restrictions: n.restrictions, Limiter: n.limiter, Security: n.config.Security, Dir: n.dir.path, Logger: n.logger,
+	})
+}
+
+// keyed returns the open slots and their service, or why the node cannot work on keys.
+func (s *nodeSlots) keyed() (*keyops.Slots, keyops.Service, *api.Problem) {
+	opened, problem := s.require()
+	if problem != nil || s.view() == nil {
+		return nil, nil, s.notOpenYet()
+	}
+	service, isKeyed := s.service.(Keyed)
+	if !isKeyed {
+		return nil, nil, api.NewProblem(api.CodeUnsupported, "the service does not know its keys").
+			WithNext("a service in Go implements nodesvc.Keyed; one with hooks keeps its state itself")
+	}
+	return &keyops.Slots{Engine: opened.engine, Alarms: opened.alarms}, service, nil
+}
+
+// startPurges has the node erase keys and purge deletions, if its service knows its keys.
+func (n *Node) startPurges(ctx context.Context, opened *openedSlots, layout storeLayout) {
+	service, isKeyed := n.config.Service.(Keyed)
+	engine, canCut := opened.engine.(purge.Engine)
+	log, canPurge := opened.log.(slotlog.Purger)
+	if !isKeyed || !canCut || !canPurge {
+		return
+	}
+	config := purge.Config{
+		Engine: engine, Log: log, Service: service, Archive: n.archive, Slots: 1 << layout.SlotBits,
+		Delay: cmp.Or(n.config.PurgeDelay, PurgeDelayDefault), PurgeFiles: n.config.PurgeFiles, EraseFiles: n.config.EraseFiles,
+		Self: api.Replica{Node: n.config.ID, Store: n.registration.StoreID}, Wanted: n.membership.erasures, Logger: n.logger,
+	}
+	config.Control, _ = n.control.(purge.Control)
+	if opened.alarms != nil {
+		config.Alarms = opened.alarms.Store
+	}
+	n.running.Go(func() { purge.Run(ctx, config) })
+}

@@ -1,0 +1,99 @@
+package nodesvc
+
+import (
+	"context"
+	"errors"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/limits"
+)
+
+// LimitStats counts the requests that a node has refused because of their keys, and those that wait for their turn:
+//
+//	type LimitStats struct {
+//		Rate, Concurrency, Bytes, Suspended uint64 // refused by each limit
+//		Busy                                uint64 // refused after waiting too long for their turn
+//		Saturated                           bool   // keys take turns
+//		Waiting                             int
+//		Waited                              uint64
+//	}
+type LimitStats = limits.Stats
+
+// newLimits creates the parts that know and enforce the limits of keys.
+func (n *Node) newLimits() {
+	var sizeOf func(api.Slot, []byte) (int64, error)
+	if service, isKeyed := n.config.Service.(Keyed); isKeyed {
+		sizeOf = func(slot api.Slot, key []byte) (int64, error) {
+			state, err := service.Key(slot, key)
+			return state.Bytes, err
+		}
+	}
+	n.restrictions = limits.NewRestrictions()
+	n.limiter = limits.NewLimiter(n.restrictions, sizeOf)
+	n.limits = &limits.Source{ID: n.config.ID, Restrictions: n.restrictions, Logger: n.logger}
+	n.limits.Control, _ = n.control.(limits.Control)
+	if n.config.savesRings() {
+		n.limits.Path = n.dir.file(limitsName)
+	}
+}
+
+// enforcement returns what a heartbeat says about the limits.
+func (n *Node) enforcement() api.Enforcement {
+	switch _, isKeyed := n.config.Service.(Keyed); {
+	case !isKeyed:
+		return api.EnforcesRequests
+	case n.config.kind().RunsPrograms():
+		return api.EnforcesPrograms
+	}
+	return api.EnforcesAll
+}
+
+// LimitsOf returns the limits that hold for a key.
+func (n *Node) LimitsOf(key []byte) api.Limits { return n.restrictions.RuleOf(key).Limits }
+
+// CheckFull returns the problem key_full if a key's state has reached its limit, and otherwise nil. The guard refuses the writes of such
+// a key. A service that also stores something for reads, such as sessions, calls CheckFull before it does.
+func (n *Node) CheckFull(slot api.Slot, key []byte) *api.Problem {
+	return n.limiter.CheckSize(slot, key, nil)
+}
+
+// IsSuspect reports whether a key was in progress when a service failed a short time ago, and may be to blame.
+func (n *Node) IsSuspect(key []byte) bool {
+	restriction, _ := n.restrictions.Of(key)
+	return restriction.Status == api.KeySuspect
+}
+
+// CheckSuspended returns the problem key_suspended if a key is suspended, and otherwise nil. The guard refuses the requests of such a
+// key, and its alarms wait.
+func (n *Node) CheckSuspended(key []byte) *api.Problem { return n.restrictions.CheckSuspended(key) }
+
+// RestrictionsChanged returns a channel that is closed when CheckSuspended may have another result for some key.
+func (n *Node) RestrictionsChanged() <-chan struct{} { return n.restrictions.Changed() }
+
+// suspectReporter is a ControlPlane that accepts suspects.
+type suspectReporter interface {
+	ReportSuspects(context.Context, api.NodeID, api.SuspectReport) (api.ChangeResponse, error)
+}
+
+// ReportSuspects tells the control plane which keys were in progress when the service failed. It returns when the other nodes know
+// them: call it before Leave.
+func (n *Node) ReportSuspects(ctx context.Context, report api.SuspectReport) error {
+	reporter, accepts := n.control.(suspectReporter)
+	if !accepts {
+		return errors.New("the control plane accepts no suspects")
+	}
+	if n.membership.level.Load() < api.SuspectsLevel {
+		return api.NewProblem(api.CodeUnsupported, "suspending keys needs cluster level %d", api.SuspectsLevel)
+	}
+	_, err := reporter.ReportSuspects(ctx, n.config.ID, report)
+	return err
+}
+
+// checkOwnWrite refuses what a service writes by itself while the cluster is being rebuilt: the archive's state would replace it. A
+// sidecar writes its service's changes before that, and sets them aside.
+func (n *Node) checkOwnWrite() *api.Problem {
+	if n.config.AroundKeyChange != nil {
+		return nil
+	}
+	return n.restrictions.CheckRebuilding()
+}
