@@ -92,6 +92,8 @@ type Config struct {
 	Stdout, Stderr io.Writer
 	// Logger receives messages about the node, the service's health and the command. Nil: nothing is logged.
 	Logger *slog.Logger
+
+	removalClock func() time.Time // replaces the clock of package keyfiles in tests
 }
 
 // NewConfig returns a Config with every default filled in.

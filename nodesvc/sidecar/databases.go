@@ -46,7 +46,7 @@ func (s *Sidecar) openFiles(beside sqlite.Config) (err error) {
 	pattern, _ := keyfiles.ParsePattern(s.config.Files) // Validate has checked it
 	s.files, err = keyfiles.Open(keyfiles.Config{
 		Pattern: pattern, Store: s.state, Auditor: s.auditor, DataDir: beside.DataDir, Aside: beside.Aside,
-		Warn: beside.Warn, Resolve: beside.Resolve, Logger: s.logger,
+		Warn: beside.Warn, Resolve: beside.Resolve, Logger: s.logger, RemovalClock: s.config.removalClock,
 	})
 	if err == nil {
 		s.warnings.Drop(func(w api.FileWarning) bool { return w.Kind == api.FileUnmatched && s.files.Has(filepath.Dir(w.Path)) })

@@ -5,6 +5,7 @@ package sidecar
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -27,12 +29,38 @@ const emptyResponse = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close
 // withFiles is a sidecar with --sqlite and --files. It has the requests of perKey.
 type withFiles struct {
 	perKey
-	root string
+	root  string
+	clock *pausingClock // by which stray removals age
+}
+
+// pausingClock leaves out the time during which it is paused. So a test can remove the root as slowly as it likes.
+type pausingClock struct {
+	mu       sync.Mutex
+	pausedAt time.Time // zero: it runs
+	behind   time.Duration
+}
+
+func (c *pausingClock) now() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return cmp.Or(c.pausedAt, time.Now()).Add(-c.behind)
+}
+
+// pause stops the clock until the first call of resume.
+func (c *pausingClock) pause() (resume func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pausedAt = time.Now()
+	return sync.OnceFunc(func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.behind, c.pausedAt = c.behind+time.Since(c.pausedAt), time.Time{}
+	})
 }
 
 // openWithFiles starts with some files below the root. Without any, the root is on a mount of its own.
 func openWithFiles(t *testing.T, names ...string) withFiles {
-	f := withFiles{perKey{t: t}, filepath.Join(t.TempDir(), "uploads")}
+	f := withFiles{perKey{t: t}, filepath.Join(t.TempDir(), "uploads"), new(pausingClock)}
 	if other, err := os.MkdirTemp("/dev/shm", "stead"); err == nil && len(names) == 0 { // nothing can be renamed from --data-dir to there
 		t.Cleanup(func() { _ = os.RemoveAll(other) })
 		f.root = filepath.Join(other, "uploads")
@@ -40,7 +68,7 @@ func openWithFiles(t *testing.T, names ...string) withFiles {
 	for _, name := range names {
 		f.write(name, "old")
 	}
-	f.gated = openGated(t, keepers{sqlite: true}, func(c *Config) { c.Files = f.root + "/{key}/" })
+	f.gated = openGated(t, keepers{sqlite: true}, func(c *Config) { c.Files, c.removalClock = f.root+"/{key}/", f.clock.now })
 	return f
 }
 
@@ -184,7 +212,7 @@ func TestFilesOutliveTheirRoot(t *testing.T) {
 	t.Parallel()
 	f := openWithFiles(t)
 	f.do("acme", func() { f.write("acme/photo", "1") })
-	resume := f.sidecar.files.StopRemovalClock()
+	resume := f.clock.pause()
 	err := os.RemoveAll(f.root)
 	if resume(); err != nil {
 		t.Fatal(err)
@@ -203,7 +231,7 @@ func TestFilesOutliveTheirRootUnderLoad(t *testing.T) {
 		_ = os.RemoveAll(filepath.Join(f.root, "acme")) // as rm -r of the root begins
 		_, _ = io.WriteString(conn, emptyResponse)
 	})
-	resume := f.sidecar.files.StopRemovalClock()
+	resume := f.clock.pause()
 	defer resume() // if the test fails
 	if got := readUntil(request(t, f.sidecar.Addr(), "GET /", "bob", ""), "\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 200") {
 		t.Errorf("the request of another key got %q", got)

@@ -43,6 +43,8 @@ type Config struct {
 	Warn    func(api.FileWarning)
 	Resolve func(path string)
 	Logger  *slog.Logger
+	// RemovalClock returns the time by which stray removals age, see removals.go. Nil: time.Now.
+	RemovalClock func() time.Time
 }
 
 // Keeper replicates the directories of a service's keys.
@@ -78,11 +80,13 @@ type Keeper struct {
 	unfinished gate.Unfinished
 	// The times of the present series of stray removals, see removals.go.
 	firstRemoved, lastRemoved time.Time
-	stoppedAt                 time.Time // see StopRemovalClock
 }
 
 // Open returns a Keeper that watches the directories. The node is opened after that, and then Start is called.
 func Open(config Config) (_ *Keeper, err error) {
+	if config.RemovalClock == nil {
+		config.RemovalClock = time.Now
+	}
 	k := &Keeper{
 		config: config, awakeMax: awakeMax, rounds: make(chan struct{}, roundsMax),
 		keys: make(map[string]*key), placed: make(map[string]uint64), found: make(map[string]bool), answering: make(map[*visit]bool),

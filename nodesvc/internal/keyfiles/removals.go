@@ -17,7 +17,7 @@ const (
 
 // noteStray records a stray removal. The Keeper is locked.
 func (k *key) noteStray() {
-	now := k.removalClock()
+	now := k.config.RemovalClock()
 	if now.Sub(k.lastRemoved) > responseQuiet {
 		k.firstRemoved = now
 	}
@@ -29,7 +29,7 @@ func (k *key) awaitQuiet(limit time.Duration) bool {
 	for {
 		k.tree.Verify()
 		k.mu.Lock()
-		now := k.removalClock()
+		now := k.config.RemovalClock()
 		hasStray, rest, age := k.hasStray, responseQuiet-now.Sub(k.lastRemoved), now.Sub(k.firstRemoved)
 		k.mu.Unlock()
 		if !hasStray || rest <= 0 {
@@ -39,24 +39,4 @@ func (k *key) awaitQuiet(limit time.Duration) bool {
 		}
 		time.Sleep(rest)
 	}
-}
-
-// removalClock returns the time by which stray removals age. The Keeper is locked.
-func (k *Keeper) removalClock() time.Time {
-	if k.stoppedAt.IsZero() {
-		return time.Now()
-	}
-	return k.stoppedAt
-}
-
-// StopRemovalClock keeps stray removals from aging until resume is called. With it, a test can remove the root as slowly as it likes.
-func (k *Keeper) StopRemovalClock() (resume func()) {
-	set := func(at time.Time) {
-		k.tree.Verify()
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		k.stoppedAt = at
-	}
-	set(time.Now())
-	return func() { set(time.Time{}) }
 }

@@ -46,7 +46,7 @@ func (k *key) queue() bool {
 	now, c := time.Now(), k.change
 	isDue := k.isAwake && len(k.visits) == 0 && now.Sub(k.lastUsed) > idleAfter
 	if c.exists() {
-		mayLoseRoot := k.hasStray && k.removalClock().Sub(k.lastRemoved) < removalQuiet && now.Sub(c.since) < removalWaitMax
+		mayLoseRoot := k.hasStray && k.config.RemovalClock().Sub(k.lastRemoved) < removalQuiet && now.Sub(c.since) < removalWaitMax
 		isDue = now.After(k.nextRound) && !mayLoseRoot && !k.isAwaited()
 	}
 	if k.isQueued || !isDue {

@@ -111,12 +111,6 @@ func FreeBytesOf(head []byte, size int64) int64 {
 	return 0
 }
 
-// HasLogMode reports whether a first page is that of a database with a write-ahead log.
-func HasLogMode(page []byte) bool {
-	h, err := parseHeader(page)
-	return err == nil && h.wal
-}
-
 // SetLogMode marks a database as one with a write-ahead log, or as one without, in its first page.
 func SetLogMode(page []byte, log bool) {
 	if log {
