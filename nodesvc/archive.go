@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/archiving"
 	"github.com/stead-io/stead/nodesvc/archiving/replay"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -42,9 +43,12 @@ func (n *Node) newArchiveAgent(buckets *archiving.Buckets) *archiving.Agent {
 		Buckets: buckets, HoldBytes: n.config.Archive.holdBytes(), Dir: n.dir.path, ScratchDir: n.dir.scratchDir(),
 		Draining: n.life.draining, Logger: n.logger,
 	}
-	config.Service, _ = n.config.Service.(Keyed)
+	if service, isKeyed := n.config.Service.(Keyed); isKeyed {
+		config.Service = keyedService{service}
+	}
 	if service, isReplayer := n.config.Service.(Replayer); isReplayer {
 		config.OpenScratch = func(dir string) (replay.Service, error) { return service.OpenScratch(dir) }
+		config.KeysOfScratch = func(scratch replay.Service) keyops.Service { return keyedService{scratch.(Scratch)} }
 	}
 	config.Committer, _ = n.control.(archiving.Committer)
 	config.Erasures, _ = n.control.(archiving.Erasures)

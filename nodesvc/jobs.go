@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/internal/jobcall"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 )
 
 // jobRequestMax is the largest body of a request of package jobcall, in bytes.
@@ -80,7 +81,7 @@ func (j *jobRoutes) open() {
 	j.runner = jobrunner.New(config)
 }
 
-func keysOnly(states iter.Seq2[KeyState, error]) iter.Seq2[[]byte, error] {
+func keysOnly(states iter.Seq2[keyops.KeyState, error]) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for state, err := range states {
 			if !yield(state.Key, err) {

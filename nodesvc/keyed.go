@@ -4,9 +4,9 @@ import (
 	"context"
 	"io"
 	"iter"
+	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
 )
 
 // Keyed is a [Service] that knows the state of each key. With it, operators can list, copy, delete and erase keys, limit their size, and
@@ -29,16 +29,14 @@ type Keyed interface {
 	Purge(ctx context.Context, slot api.Slot) error
 }
 
-// KeyState describes the state of a key:
-//
-//	type KeyState struct {
-//		Key     []byte
-//		Bytes   int64     // what listings show and limits count; it leaves out FreeBytes
-//		Written time.Time // when the state last changed; zero: that is not known
-//		// FreeBytes is space that the key has freed and will use again, such as the free pages of a database. Disks and images have it too.
-//		FreeBytes int64
-//	}
-type KeyState = keyops.KeyState
+// KeyState describes the state of a key.
+type KeyState struct {
+	Key     []byte
+	Bytes   int64     // what listings show and limits count; it leaves out FreeBytes
+	Written time.Time // when the state last changed; zero: that is not known
+	// FreeBytes is space that the key has freed and will use again, such as the free pages of a database. Disks and images have it too.
+	FreeBytes int64
+}
 
 // Replayer is a [Keyed] service whose keys can be restored from the archive one by one. It promises that a record changes only the key
 // for which Update has made it, and depends on no other key.

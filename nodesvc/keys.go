@@ -3,6 +3,7 @@ package nodesvc
 import (
 	"cmp"
 	"context"
+	"iter"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -51,7 +52,35 @@ func (s *nodeSlots) keyed() (*keyops.Slots, keyops.Service, *api.Problem) {
 		return nil, nil, api.NewProblem(api.CodeUnsupported, "the service does not know its keys").
 			WithNext("a service in Go implements nodesvc.Keyed; one with hooks keeps its state itself")
 	}
-	return &keyops.Slots{Engine: opened.engine, Alarms: opened.alarms}, service, nil
+	return &keyops.Slots{Engine: opened.engine, Alarms: opened.alarms}, keyedService{service}, nil
+}
+
+// keyedService is a Keyed for the packages below this one, which cannot name KeyState.
+type keyedService struct{ Keyed }
+
+func (s keyedService) Keys(slot api.Slot) iter.Seq2[keyops.KeyState, error] {
+	return func(yield func(keyops.KeyState, error) bool) {
+		for state, err := range s.Keyed.Keys(slot) {
+			if !yield(keyops.KeyState(state), err) {
+				return
+			}
+		}
+	}
+}
+
+func (s keyedService) Key(slot api.Slot, key []byte) (keyops.KeyState, error) {
+	state, err := s.Keyed.Key(slot, key)
+	return keyops.KeyState(state), err
+}
+
+// ViewKeyNow implements archiving.Service.
+func (s keyedService) ViewKeyNow(slot api.Slot, key []byte) (View, error) {
+	if service, mayWait := s.Keyed.(interface {
+		ViewKeyNow(api.Slot, []byte) (View, error)
+	}); mayWait {
+		return service.ViewKeyNow(slot, key)
+	}
+	return s.ViewKey(slot, key)
 }
 
 // startPurges has the node erase keys and purge deletions, if its service knows its keys.

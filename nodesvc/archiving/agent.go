@@ -31,6 +31,13 @@ type Node interface {
 	UpdateParts(ctx context.Context, key []byte, records iter.Seq2[[]byte, error]) error
 }
 
+// Service is a service that knows its keys.
+type Service interface {
+	keyops.Service
+	// ViewKeyNow is ViewKey for a caller that has locked the key. A sidecar does not wait for the key's requests, which wait for that lock.
+	ViewKeyNow(slot api.Slot, key []byte) (replication.View, error)
+}
+
 // Slots are a node's open slots.
 type Slots struct {
 	Engine Engine
@@ -44,10 +51,11 @@ type Config struct {
 	Kind api.Kind
 	Node Node
 	// Open returns the slots, or why they are not open.
-	Open func() (*Slots, *api.Problem)
-	// Service is nil unless it is a nodesvc.Keyed, and OpenScratch unless it is a nodesvc.Replayer.
-	Service     keyops.Service
-	OpenScratch func(dir string) (replay.Service, error)
+	Open    func() (*Slots, *api.Problem)
+	Service Service // nil unless it is a nodesvc.Keyed
+	// OpenScratch opens a scratch instance of the service, and KeysOfScratch shows its keys. Both are nil unless it is a nodesvc.Replayer.
+	OpenScratch   func(dir string) (replay.Service, error)
+	KeysOfScratch func(replay.Service) keyops.Service
 	// Keys installs the images of restores.
 	Keys         *keyops.Operations
 	Restrictions *limits.Restrictions

@@ -77,7 +77,7 @@ func (r *restoring) fold(ctx context.Context, past keypast.Key, point string, pa
 	if to := io.MultiWriter(&folded.image, digest, r.report); part == archive.Alarms {
 		folded.exists, err = r.pool.Fold(ctx, stream, to)
 	} else {
-		err = r.pool.Load(ctx, stream, func(service replay.Service) error { return folded.take(service.(keyops.Service), stream, to) })
+		err = r.pool.Load(ctx, stream, func(scratch replay.Service) error { return folded.take(r.agent.KeysOfScratch(scratch), stream, to) })
 	}
 	if err != nil {
 		folded.release()

@@ -10,7 +10,6 @@ import (
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/archiving/shipper"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -116,7 +115,7 @@ func (a *Agent) renew(slot api.Slot, reason string) {
 }
 
 // stateKeys implements shipper.Keys for the service's state.
-type stateKeys struct{ service keyops.Service }
+type stateKeys struct{ service Service }
 
 func (k stateKeys) Keys(slot api.Slot) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
@@ -128,14 +127,8 @@ func (k stateKeys) Keys(slot api.Slot) iter.Seq2[[]byte, error] {
 	}
 }
 
-// View does not let a sidecar wait for the key's requests, which wait for the key's lock.
 func (k stateKeys) View(slot api.Slot, key []byte) (replication.View, error) {
-	if service, mayWait := k.service.(interface {
-		ViewKeyNow(api.Slot, []byte) (replication.View, error)
-	}); mayWait {
-		return service.ViewKeyNow(slot, key)
-	}
-	return k.service.ViewKey(slot, key)
+	return k.service.ViewKeyNow(slot, key)
 }
 
 func (k stateKeys) Size(slot api.Slot, key []byte) int64 {

@@ -22,7 +22,7 @@ import (
 // CopiesMax is how many keys are copied to a node at a time. Others wait.
 const CopiesMax = 4
 
-// Copy has the node that serves to copy a key, see nodesvc.Node.CopyKey.
+// Copy has the target's node copy a key, see nodesvc.Node.CopyKey.
 func (o *Operations) Copy(ctx context.Context, from, to []byte, replace bool) error {
 	nodes, err := o.nodes()
 	if err != nil {

@@ -51,12 +51,11 @@ type Service interface {
 	Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]byte, error]
 }
 
-// KeyState describes the state of a key.
+// KeyState is a nodesvc.KeyState.
 type KeyState struct {
-	Key     []byte
-	Bytes   int64     // what listings show and limits count; it leaves out FreeBytes
-	Written time.Time // when the state last changed; zero: that is not known
-	// FreeBytes is space that the key has freed and will use again, such as the free pages of a database. Disks and images have it too.
+	Key       []byte
+	Bytes     int64
+	Written   time.Time
 	FreeBytes int64
 }
 
