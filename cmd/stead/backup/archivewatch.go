@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/stead-io/stead/internal/archivefill"
+	"github.com/stead-io/stead/internal/archive/archivefill"
 	"github.com/stead-io/stead/internal/pace"
 )
 
