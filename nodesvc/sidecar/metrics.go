@@ -51,7 +51,7 @@ func (s *Sidecar) databaseMetrics(registry *prometheus.Registry) {
 	}
 	counter(registry, "stead_sidecar_sqlite_records_total", "Records with changed pages of SQLite databases that were replicated.",
 		read(func(stats sqlite.Stats) uint64 { return stats.Records }))
-	counter(registry, "stead_sidecar_sqlite_record_bytes_total", "Bytes in these records.",
+	counter(registry, "stead_sidecar_sqlite_record_bytes_total", "Bytes in replicated records of SQLite databases.",
 		read(func(stats sqlite.Stats) uint64 { return stats.Bytes }))
 	counter(registry, "stead_sidecar_sqlite_undone_total", "Times that writes of the service were undone because they could not be replicated.",
 		read(func(stats sqlite.Stats) uint64 { return stats.Undone }))
@@ -76,7 +76,7 @@ func (s *Sidecar) fileMetrics(registry *prometheus.Registry) {
 		}))
 		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "stead_sidecar_unreplicated_files", ConstLabels: labels,
-			Help: "Files with such a warning that still exist; at most 2,000 of each kind are counted.",
+			Help: "Files that are not replicated, or were set aside, and still exist; at most 2,000 of each kind are counted.",
 		}, func() float64 {
 			if s.warnings == nil {
 				return 0
@@ -98,7 +98,7 @@ func (s *Sidecar) auditMetrics(registry *prometheus.Registry) {
 		func() float64 { return float64(report().Differences) })
 	gauge(registry, "stead_sidecar_audit_waiting", "Databases and directories of keys with writes that no audit has covered.",
 		func() float64 { return float64(report().Waiting) })
-	gauge(registry, "stead_sidecar_audit_oldest_seconds", "Age of the oldest of these writes.",
+	gauge(registry, "stead_sidecar_audit_oldest_seconds", "Age of the oldest write that no audit has covered.",
 		func() float64 { return float64(report().OldestSeconds) })
 }
 
@@ -114,7 +114,7 @@ func (s *Sidecar) memoryMetrics(registry *prometheus.Registry) {
 	}
 	counter(registry, "stead_sidecar_memory_changes_total", "States and records of the service's memory that were replicated.",
 		read(func(stats memorystate.Stats) uint64 { return stats.Changes }))
-	counter(registry, "stead_sidecar_memory_change_bytes_total", "Bytes in these states and records.",
+	counter(registry, "stead_sidecar_memory_change_bytes_total", "Bytes in replicated states and records of the service's memory.",
 		read(func(stats memorystate.Stats) uint64 { return stats.Bytes }))
 	counter(registry, "stead_sidecar_memory_undone_total", "Times that changes of the service's memory were undone because they could not be replicated.",
 		read(func(stats memorystate.Stats) uint64 { return stats.Undone }))

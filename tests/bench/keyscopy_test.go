@@ -68,6 +68,6 @@ func measureCopy(t *testing.T) {
 	table.add("", "median, s", "slowest, s", "times as fast as export and import")
 	seconds := func(value float64) string { return fmt.Sprintf("%.2f", value) }
 	table.add("stead keys copy", seconds(median(ours)), seconds(slices.Max(ours)), fmt.Sprintf("%.1f", medianRatio(theirs, ours)))
-	table.add("stead export --key, stead import", seconds(median(theirs)), seconds(slices.Max(theirs)), "1.0")
+	table.add("stead export KEY, stead import", seconds(median(theirs)), seconds(slices.Max(theirs)), "1.0")
 	table.print(fmt.Sprintf("a copy of an SQLite database of %.1f MB, two nodes, two replicas, %d rounds", float64(file.Size())/1e6, *copyRounds))
 }
