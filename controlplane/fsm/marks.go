@@ -59,11 +59,7 @@ func (t *txn) returnOlder(node *Node) {
 		now := slot.config()
 		switch next, outcome := ownership.WithoutOlder(now, node.replica(), t.state.nodes.up, t.state.preferredPrimary(number)); {
 		case outcome == ownership.Lost:
-			nodes := t.state.mayHaveState(number)
-			if t.state.Level >= api.RecoveryLevel { // if fewer replicas are wanted by now, the registration's own epoch has cleared Former
-				nodes = append(nodes, t.before.mayHaveState(number)...)
-			}
-			t.compare(number, api.StoreCompared, nodes)
+			t.compare(number, api.StoreCompared, t.state.mayHaveState(number))
 			sole++
 		case outcome == ownership.Moved && now.InSync(node.replica()):
 			t.setSlot(number, slot.with(next, SlotKind(ownership.Promote), ""))

@@ -107,14 +107,21 @@ func TestSoleOlderDiskWaitsForFormerReplica(t *testing.T) {
 	h.expect(0, "6 [n2] want [n1 n2]")
 }
 
-// TestFormerReplicaOutlivesFewerReplicas: the number of replicas falls while the only one in sync is down.
+// TestFormerReplicaOutlivesFewerReplicas: the number of replicas falls during a power cut, after or before the nodes count as down.
 func TestFormerReplicaOutlivesFewerReplicas(t *testing.T) {
-	h := marked(t)
-	h.end("n2")
-	h.end("n1")
-	h.resize(1, 0, "n1", "n3")
-	h.restart("n1", 49)
-	h.expectUndecided(0, api.StoreCompared, "n1", "n2")
+	for _, isNoticed := range []bool{true, false} {
+		h := marked(t)
+		if !isNoticed {
+			h.resize(1, 0, "n1", "n3")
+		}
+		h.end("n2")
+		h.end("n1")
+		if isNoticed {
+			h.resize(1, 0, "n1", "n3")
+		}
+		h.restart("n1", 49)
+		h.expectUndecided(0, api.StoreCompared, "n1", "n2")
+	}
 }
 
 func TestRemovalEndsTheWaitForALog(t *testing.T) {
