@@ -155,7 +155,7 @@ func (p *process) open() error {
 		p.engine, err = replication.Open(replication.Config{
 			Self: p.self, Bits: slotBits, Service: p.entries, Alarms: p.keptAlarms(), Log: p.log, Network: p.links, Control: p, Volatile: p.memory,
 			AckTimeout: p.byClock(ackTimeout), DrainTimeout: p.byClock(replication.DrainTimeoutDefault), LogBytes: logBytes, Reserve: reserve,
-			ComparesLogs: func() bool { return true }, Archive: p.archiveConfig(),
+			ComparesLogs: func() bool { return true }, Archive: p.archiveConfig(), Logger: p.checker.transcript.logger(p.id),
 		})
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"os"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/tests/history"
 )
@@ -26,6 +28,7 @@ import (
 //	state      the digest of the control plane's state, after the index of the last entry
 //	operation  a client's operation with its response, as JSON
 //	alarm      an alarm was scheduled, or sent
+//	warning    what a node's engine has logged
 //	violation  a failed check
 //	fault      what was done to the cluster
 type transcript struct {
@@ -47,6 +50,17 @@ func (t *transcript) add(what, rest string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lines = append(t.lines, what+" "+rest)
+}
+
+// logger returns a logger that adds the warnings of a node.
+func (t *transcript) logger(node api.NodeID) *slog.Logger {
+	return slog.New(slog.NewTextHandler(t, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", node)
+}
+
+// Write adds a warning.
+func (t *transcript) Write(line []byte) (int, error) {
+	t.add("warning", string(bytes.TrimSpace(line)))
+	return len(line), nil
 }
 
 func (t *transcript) entry(index uint64, entry []byte, state *fsm.State) {
