@@ -45,27 +45,29 @@ lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.programs.json
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.browser.json
 
+# The packages whose tests take longest begin first.
+SLOWEST := ./tests/twin ./nodesvc/internal/stops ./tests/compat ./controlplane ./nodesvc/sidecar ./nodesvc/internal/sqlquery ./internal/archive
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
-UNRACED := ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness ./controlplane/membership ./controlplane/planner \
-	./api/shardkey ./api/wire ./tests/history ./tests/simulation
-DETECTOR = $(if $(RACE),-race)
-# Packages whose tests run other programs on this source. Go cannot tell whether a cached result of theirs still holds.
-UNCACHED := ./tests/twin ./tests/compat ./tests/apicheck ./tests
+UNRACED := ./nodesvc/internal/stops ./tests/simulation ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness \
+	./controlplane/membership ./controlplane/planner ./api/shardkey ./api/wire ./tests/history
 
 # Tests that lack a program or a privilege are left out, and named at the end. With COMPLETE=1, as in CI, that is a failure.
 REPORT = go run ./tests/internal/report $(if $(COMPLETE),-complete)
 LEFT_OUT = $(if $(COMPLETE),!) echo 'left out:'
-# Four packages at a time, because most tests wait more than they compute. `make model` and SIM_REPLAY run the two that are skipped.
-GO_TEST = go test -json -p 4 -skip '^Test(ModelWithinLargeBounds|ReplayTranscript)$$'
+# Four packages at a time, because most tests wait more than they compute. No cache, because Go cannot tell whether the result of a test
+# that runs other programs still holds. `make check` vets. `make model` and SIM_REPLAY run the two tests that are skipped.
+GO_TEST = go test -json -tags stops -p 4 -count=1 -vet=off -timeout 30m -skip '^Test(ModelWithinLargeBounds|ReplayTranscript)$$'
 
 test: ## all tests, also after a failure; says which it has left out for lack of a program. RACE=1 adds the race detector, as in CI
 	@$(MAKE) --no-print-directory --keep-going test-go test-packages
 
 test-go:
-	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; $(GO_TEST) $(DETECTOR) -count=1 $(UNCACHED) || failed=1; \
-		$(GO_TEST) -tags stops -count=1 -parallel 6 -timeout 30m ./nodesvc/internal/stops || failed=1; \
-		$(GO_TEST) $(DETECTOR) $$(go list ./controlplane ./nodesvc/kv ./dataplane ./... | grep -vxF "$$(go list $(UNRACED) $(UNCACHED))") && \
-		exit $${failed:-0}; } | $(REPORT)
+ifdef RACE
+	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; \
+		$(GO_TEST) -race $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(UNRACED))") && exit $${failed:-0}; } | $(REPORT)
+else
+	@set -o pipefail; $(GO_TEST) $(SLOWEST) ./... | $(REPORT)
+endif
 
 test-packages: ## the tests of the packages for Node.js and Python
 	@$(MAKE) --no-print-directory --keep-going test-js test-python
