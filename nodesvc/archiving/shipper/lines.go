@@ -184,33 +184,38 @@ func (u *recordUploader) begin(s *slotState, newest archive.Line) error {
 		}
 	}
 	b.begin.Line, b.begin.At = id, moment.At
-	if !s.hasCursor || s.renewal == reasonForked || s.sent.Seq > moment.At.Seq { // otherwise the last line gets the records up to here
-		s.hasCursor, s.sent = true, moment.At
+	u.unconfirmed = append(u.unconfirmed, b)
+	return nil
+}
+
+// confirmLines adopts the lines that this pass has begun, if the replicas confirm their primary. A line says what the state was at its
+// time, and a deposed primary would hide the writes that another one had acknowledged by then. The next pass begins the others again.
+func (u *recordUploader) confirmLines() {
+	ctx, cancel := context.WithTimeout(u.ctx, confirmTimeout)
+	defer cancel()
+	var asking sync.WaitGroup
+	failures := make([]error, len(u.unconfirmed))
+	for i, b := range u.unconfirmed {
+		asking.Go(func() { failures[i] = u.Log.Confirm(ctx, b.begin.Slot, b.begin.Line.Epoch) })
+	}
+	asking.Wait()
+	for i, b := range u.unconfirmed {
+		if failures[i] == nil {
+			u.adopt(&u.slots[b.begin.Slot], b)
+		}
+	}
+	u.unconfirmed = nil
+}
+
+// adopt makes a line the slot's own.
+func (u *recordUploader) adopt(s *slotState, b *base) {
+	if !s.hasCursor || s.renewal == reasonForked || s.sent.Seq > b.begin.At.Seq { // otherwise the last line gets the records up to here
+		s.hasCursor, s.sent = true, b.begin.At
 	}
 	if s.renewal != reasonFirst {
 		u.Logger.Info("the slot is uploaded again", "slot", s.number, "reason", s.renewal)
 	}
 	s.abandonLine()
-	s.own, s.lastID, s.renewal, s.rewound = b, id, "", archive.Position{}
+	s.own, s.lastID, s.renewal, s.rewound = b, b.begin.Line, "", archive.Position{}
 	u.growth.forget(s.number)
-	u.unconfirmed = append(u.unconfirmed, s)
-	return nil
-}
-
-// confirmLines keeps the lines that this pass has begun only if the replicas confirm their primary. A line says what the state was at its
-// time, and a deposed primary would hide the writes that another one had acknowledged by then.
-func (u *recordUploader) confirmLines() {
-	ctx, cancel := context.WithTimeout(u.ctx, confirmTimeout)
-	defer cancel()
-	var asking sync.WaitGroup
-	for _, s := range u.unconfirmed {
-		asking.Go(func() {
-			if u.Log.Confirm(ctx, s.number, s.own.begin.Line.Epoch) != nil {
-				s.renewal = s.own.begin.Reason
-				s.abandonLine()
-			}
-		})
-	}
-	asking.Wait()
-	u.unconfirmed = nil
 }

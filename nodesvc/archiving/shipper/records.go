@@ -33,7 +33,7 @@ type recordUploader struct {
 	isFailing   bool          // the last upload has failed
 	began       time.Time     // the present pass
 	listed      time.Duration // how long it has listed keys
-	unconfirmed []*slotState  // whose lines it has begun
+	unconfirmed []*base       // the lines that it has begun
 }
 
 // shipment is what a bundle has of one slot.
