@@ -97,7 +97,7 @@ func (p *planning) run(ctx context.Context, deciding []string) {
 		slot := p.nodes.View().Slot(key)
 		p.places[slot] = append(p.places[slot], i)
 	}
-	rounds := slotclient.Rounds{Slots: slices.Sorted(maps.Keys(p.places)), Patience: planPatience, AllAtOnce: true}
+	rounds := slotclient.Rounds{Slots: slices.Sorted(maps.Keys(p.places)), Patience: planPatience, AllAtOnce: true, EvenIfDown: true}
 	for _, m := range p.nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error { return p.ask(ctx, b) }) {
 		for _, i := range p.open(m.Slots...) {
 			if !errors.Is(m.Err, errPlanOpen) {

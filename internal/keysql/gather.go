@@ -21,7 +21,7 @@ const (
 	queriesMax = 64
 	// largeBytesMax is how much memory the large results of all queries may take in a member. Results from largeMin on are large.
 	largeBytesMax, largeMin = 2 * api.QueryResultMax, 64 << 10
-	// The slots that are left are given up after patience without a result, or after busyPatience if their node serves other queries.
+	// The slots that are left are given up after patience without a result, or after busyPatience if their node is busy, or they are moving.
 	patience, busyPatience = 15 * time.Second, time.Minute
 )
 
@@ -138,7 +138,7 @@ func (r *run) passOn(ctx context.Context, frame Frame, body io.Reader) error {
 // failure returns an error of a batch's node as a problem, which wraps slotclient.ErrAgain if it is retryable.
 func (r *run) failure(b *slotclient.Batch, err error) error {
 	problem := ofNode(b.Node.ID, err)
-	if problem.Code == api.CodeOverloaded && r.out.idleTime() < busyPatience-patience {
+	if isBusy := problem.Code == api.CodeOverloaded || problem.Code == api.CodeSlotMoving; isBusy && r.out.idleTime() < busyPatience-patience {
 		b.Advance()
 	}
 	if problem.Retryable() {

@@ -27,6 +27,8 @@ type Rounds struct {
 	Patience time.Duration
 	// AllAtOnce lifts the limit of nodesAtOnce, for requests that take long and have small responses.
 	AllAtOnce bool
+	// EvenIfDown also asks primaries that are down. One that has only lost the control plane still responds.
+	EvenIfDown bool
 	// Progress, if not nil, gets the number of answered slots after each round.
 	Progress func(answered int)
 }
@@ -62,7 +64,7 @@ func (c *Client) AskPrimaries(ctx context.Context, rounds Rounds, ask func(*Batc
 	var t tally
 	for slots := rounds.Slots; ; {
 		view := c.View()
-		batches := byPrimary(view.Table, slots)
+		batches := byPrimary(view.Table, slots, rounds.EvenIfDown)
 		pace.ForEach(ctx, limit, batches, func(b *Batch) {
 			if b.err == nil {
 				b.err = cmp.Or(ask(b), errLeftOut)
@@ -94,14 +96,14 @@ type Batch struct {
 }
 
 // byPrimary groups slots. A batch that cannot be sent has an error.
-func byPrimary(table *ring.Table, slots []api.Slot) (batches []*Batch) {
+func byPrimary(table *ring.Table, slots []api.Slot, evenIfDown bool) (batches []*Batch) {
 	byIndex := make(map[ring.NodeIndex]*Batch)
 	for _, slot := range slots {
 		index := table.Primary(slot)
 		b := byIndex[index]
 		if b == nil {
 			node, _ := table.Node(index)
-			b = &Batch{Node: node, err: checkUp(node), open: make(map[api.Slot]error)}
+			b = &Batch{Node: node, err: checkUp(node, evenIfDown), open: make(map[api.Slot]error)}
 			byIndex[index], batches = b, append(batches, b)
 		}
 		b.Slots, b.open[slot] = append(b.Slots, slot), nil
@@ -147,11 +149,11 @@ type notAsked struct {
 func (e notAsked) Error() string   { return e.problem.Detail }
 func (e notAsked) Unwrap() []error { return []error{ErrAgain, e.problem} }
 
-func checkUp(primary ring.Node) error {
+func checkUp(primary ring.Node, evenIfDown bool) error {
 	switch {
 	case primary.ID == "":
 		return notAsked{"no node serves the slot", api.NewProblem(api.CodeSlotUnassigned, "no node serves the slot")}
-	case primary.Status == ring.StatusDown:
+	case primary.Status == ring.StatusDown && !evenIfDown:
 		return notAsked{"the node is down", api.NewProblem(api.CodeOwnerDown, "node %s is down", primary.ID)}
 	}
 	return nil

@@ -131,3 +131,14 @@ func TestNodesAtOnce(t *testing.T) {
 	f(false, 100-2*nodesAtOnce)
 	f(true, 0)
 }
+
+func TestPrimaryThatIsDown(t *testing.T) {
+	for _, evenIfDown := range []bool{false, true} {
+		view, _ := (&changingRing{"A"}).Ring(t.Context())
+		rounds := Rounds{Slots: []api.Slot{0}, EvenIfDown: evenIfDown}
+		missing := New(Config{}, view).AskPrimaries(t.Context(), rounds, func(b *Batch) error { return respond(t.Context(), b) })
+		if isAnswered := len(missing) == 0; isAnswered != evenIfDown {
+			t.Errorf("even if down %t: missing %v", evenIfDown, missing)
+		}
+	}
+}

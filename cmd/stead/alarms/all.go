@@ -30,7 +30,7 @@ type target struct{ key, name string }
 // Dead returns what Change needs to change all dead alarms. Silent has the nodes whose alarms are missing.
 func (c Client) Dead(ctx context.Context) (dead []api.Alarm, silent Silent) {
 	var mu sync.Mutex
-	missing := c.Nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: c.Nodes.AllSlots()}, func(b *slotclient.Batch) error {
+	missing := c.Nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: c.Nodes.AllSlots(), EvenIfDown: true}, func(b *slotclient.Batch) error {
 		found, _, err := c.pagesOf(ctx, b.Node, api.AlarmDead, math.MaxInt)
 		if err == nil {
 			b.Done(b.Slots...)
@@ -83,7 +83,7 @@ const pausePatience = 30 * time.Second
 // paused, or resumed, by the node that serves it. progress is called after each round.
 func (c Client) PauseAll(ctx context.Context, do string, progress func(done, slots int)) (slots int, err error) {
 	all := c.Nodes.AllSlots()
-	rounds := slotclient.Rounds{Slots: all, Patience: pausePatience, Progress: func(done int) {
+	rounds := slotclient.Rounds{Slots: all, Patience: pausePatience, EvenIfDown: true, Progress: func(done int) {
 		slots = done
 		progress(done, len(all))
 	}}

@@ -25,12 +25,12 @@ type List struct {
 }
 
 // List returns up to limit alarms of a status, those that need attention, or all if status is empty. The worst come first. It fails only if
-// no node has responded.
+// nodes were asked, and none has responded.
 func (c Client) List(ctx context.Context, status api.AlarmStatus, limit int) (List, error) {
 	var mu sync.Mutex
 	list := List{Alarms: []api.Alarm{}}
 	hasResponse := false
-	missing := c.Nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: c.Nodes.AllSlots()}, func(b *slotclient.Batch) error {
+	missing := c.Nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: c.Nodes.AllSlots(), EvenIfDown: true}, func(b *slotclient.Batch) error {
 		found, counts, err := c.ofNode(ctx, b.Node, status, limit+1)
 		mu.Lock()
 		defer mu.Unlock()
@@ -42,8 +42,9 @@ func (c Client) List(ctx context.Context, status api.AlarmStatus, limit int) (Li
 		}
 		return err
 	})
-	if list.Silent = silentOf(missing); !hasResponse {
-		return list, missing[0].Err
+	list.Silent = silentOf(missing)
+	if i := slices.IndexFunc(missing, func(m slotclient.Missing) bool { return m.Node != "" }); i >= 0 && !hasResponse {
+		return list, missing[i].Err
 	}
 	slices.SortFunc(list.Alarms, func(a, b api.Alarm) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), a.At.Compare(b.At), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Name, b.Name))

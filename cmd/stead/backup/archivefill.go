@@ -81,7 +81,8 @@ func (f *archiveFill) round(ctx context.Context) (isComplete bool, err error) {
 		return false, err
 	}
 	f.failure = nil
-	missing := f.nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: f.nodes.AllSlots(), AllAtOnce: true}, func(b *slotclient.Batch) error {
+	rounds := slotclient.Rounds{Slots: f.nodes.AllSlots(), AllAtOnce: true, EvenIfDown: true}
+	missing := f.nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error {
 		left, err := f.unfilled(ctx, b.Node, b.Slots)
 		switch {
 		case err != nil:

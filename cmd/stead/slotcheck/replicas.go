@@ -33,12 +33,12 @@ func (c *Check) Replicas(ctx context.Context, slots []api.Slot, keep api.NodeID)
 	for _, slot := range slots {
 		open[slot] = &openSlot{last: api.SlotCheck{Slot: slot}, keep: keep}
 	}
-	ctx, refuse := context.WithCancelCause(ctx)
+	asking, refuse := context.WithCancelCause(ctx) // a refusal interrupts no request, for each may be replacing a replica
 	defer refuse(nil)
 	done, places := 0, make(chan struct{}, parallel) // for all nodes together
 	rounds := slotclient.Rounds{Slots: slices.Sorted(maps.Keys(open)), Patience: c.config.Wait}
-	missing := c.nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error {
-		pace.ForEach(ctx, parallel, b.Slots, func(slot api.Slot) {
+	missing := c.nodes.AskPrimaries(asking, rounds, func(b *slotclient.Batch) error {
+		pace.ForEach(asking, parallel, b.Slots, func(slot api.Slot) {
 			places <- struct{}{}
 			isFinal, err := c.compare(ctx, b.Node, open[slot])
 			<-places
@@ -56,8 +56,8 @@ func (c *Check) Replicas(ctx context.Context, slots []api.Slot, keep api.NodeID)
 		})
 		return errOpen
 	})
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
+	if asking.Err() != nil {
+		return context.Cause(asking)
 	}
 	for _, m := range missing {
 		for _, slot := range m.Slots {

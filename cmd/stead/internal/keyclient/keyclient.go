@@ -70,7 +70,7 @@ func (c Client) List(ctx context.Context, node ring.Node, query string) (keys []
 // Awake returns the keys whose programs run or have crashed, in order. It fails unless the primaries of all slots respond.
 func (c Client) Awake(ctx context.Context) (keys []string, err error) {
 	var mu sync.Mutex
-	missing := c.Nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: c.Nodes.AllSlots()}, func(b *slotclient.Batch) error {
+	missing := c.Nodes.AskPrimaries(ctx, slotclient.Rounds{Slots: c.Nodes.AllSlots(), EvenIfDown: true}, func(b *slotclient.Batch) error {
 		found, err := c.List(ctx, b.Node, "")
 		if err != nil {
 			return err
