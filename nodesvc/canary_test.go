@@ -2,6 +2,7 @@ package nodesvc
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"log/slog"
 	"os"
@@ -102,7 +103,9 @@ func TestWriteCanary(t *testing.T) {
 func TestNoCanaryInMemory(t *testing.T) {
 	node := openNode(t, testConfig(newFakeControl(testView(t, 7, 5, "n0"))))
 	defer closeNode(t, node)
-	if node.canaryWrite() != nil || node.canary.FailureReason(time.Now()) != "" {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if node.canary.Run(ctx); node.canary.Duration(time.Now()) != 0 || node.canary.FailureReason(time.Now()) != "" {
 		t.Error("a memory store writes to a disk")
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 // parts lists the features that have data of their own in the state. The type of each field implements part, in the files of its name.
 // A snapshot ends with these fields, in this order: add a part at the end, with omitzero, and never change a name in JSON.
+// A part that must survive a rebuild from an earlier archive also needs a line in WithKnowledgeOf.
 // Other packages reach a new part through a function in its file that returns the part of a State.
 type parts struct {
 	Limits        keyLimits      `json:"limits,omitzero"`
@@ -35,7 +36,7 @@ type part interface {
 
 	// redact removes what the snapshot in an archive must not have, because nodes can read it, or does not need.
 	redact()
-	// needsArchiving reports whether a command has changed what rebuild would take from that snapshot. It runs after every command.
+	// needsArchiving reports whether a command has changed what rebuild would take from that snapshot. While there is one, it runs after every command.
 	needsArchiving(before *State) bool
 }
 

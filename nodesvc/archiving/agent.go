@@ -122,6 +122,9 @@ func (a *Agent) Run(ctx context.Context) {
 // IsEnabled reports whether the cluster has an archive, as far as the node knows.
 func (a *Agent) IsEnabled() bool { return a.current.Load() != nil }
 
+// replaysKeys reports whether the archive has the service's keys one by one, and not its slots as a whole.
+func (a *Agent) replaysKeys() bool { return a.OpenScratch != nil }
+
 // observe adds a function that gets each order, or nil if there is no archive. It is first called before the node serves a slot, and must
 // not wait.
 func (a *Agent) observe(observer func(*orderedArchive)) {

@@ -24,7 +24,7 @@ func (d *drilledNode) Serves(slot api.Slot) bool { return d.agent.Node.Owns(slot
 // Keys implements drill.Node.
 func (d *drilledNode) Keys(slot api.Slot) iter.Seq2[drill.Key, error] {
 	return func(yield func(drill.Key, error) bool) {
-		if d.agent.OpenScratch != nil {
+		if d.agent.replaysKeys() {
 			for state, err := range d.agent.Service.Keys(slot) {
 				if !yield(drill.Key{Slot: slot, Name: string(state.Key), Written: state.Written}, err) {
 					return

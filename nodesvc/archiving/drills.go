@@ -176,7 +176,7 @@ func (d *drills) drill(ctx context.Context, asked *askedDrill) {
 	defer pool.Close()
 	node := &drilledNode{agent: a}
 	config := drill.Config{
-		Node: node, Slots: slices.Sorted(maps.Keys(a.served())), All: asked.All, IsWhole: a.OpenScratch == nil,
+		Node: node, Slots: slices.Sorted(maps.Keys(a.served())), All: asked.All, IsWhole: !a.replaysKeys(),
 		Archive: ordered.archive, Fold: pool.Fold, TempDir: a.ScratchDir,
 	}
 	running, uploads := drill.New(config), a.Report().Uploads

@@ -102,7 +102,7 @@ func (s *rebuildSource) checkService(catalog *archive.Catalog) error {
 	case had != "" && !own.Serves(had):
 		return api.NewProblem(api.CodeServiceMismatch, "it is of kind %s, and the archive is of kind %s", own.Describe(), had.Describe()).
 			WithNext(sameService)
-	case s.agent.OpenScratch == nil && !summary.Whole && !summary.Since.IsZero():
+	case !s.agent.replaysKeys() && !summary.Whole && !summary.Since.IsZero():
 		return api.NewProblem(api.CodeServiceMismatch, "the archive has single keys, which its service cannot replay").WithNext(sameService)
 	}
 	return nil

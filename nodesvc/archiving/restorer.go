@@ -48,7 +48,7 @@ func (k *keyRestorer) newRestoring() (work restoring, err error) {
 	if problem != nil {
 		return work, problem
 	}
-	if k.agent.OpenScratch == nil {
+	if !k.agent.replaysKeys() {
 		return work, keypast.Whole()
 	}
 	work = restoring{keyRestorer: k, ordered: ordered}

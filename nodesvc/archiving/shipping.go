@@ -24,7 +24,7 @@ func (a *Agent) StartShipper(slots int) (stop func()) {
 		return func() {}
 	}
 	config := shipper.Config{Log: opened.Log, Slots: slots, Alarms: alarmKeys{opened.Alarms.Store}, Logger: a.Logger}
-	if a.OpenScratch != nil {
+	if a.replaysKeys() {
 		config.State = stateKeys{a.Service}
 	}
 	s := shipper.New(config)

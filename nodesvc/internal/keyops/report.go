@@ -16,7 +16,7 @@ import (
 // ReportInterval is the time between two reports of progress.
 const ReportInterval = 500 * time.Millisecond
 
-// Report is the response to the request for a change. The zero value sends nothing.
+// Report is the response to the request for a change. With the zero value, a change reports no progress.
 type Report struct {
 	mu       sync.Mutex
 	to       http.ResponseWriter // nil: no one waits for progress
