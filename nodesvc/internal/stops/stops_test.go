@@ -5,10 +5,12 @@ package stops
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +19,12 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
+
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "6") // a trial often waits for its writer
+	debug.SetGCPercent(800)            // each try copies megabytes, and keeps little
+	os.Exit(m.Run())
+}
 
 // scenarios are words: the database's journal mode before, "with" if another process has it open, and what the writer does.
 var scenarios = map[string]string{
