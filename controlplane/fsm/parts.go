@@ -7,7 +7,7 @@ import (
 
 // parts lists the features that have data of their own in the state. The type of each field implements part, in the files of its name.
 // A snapshot ends with these fields, in this order: add a part at the end, with omitzero, and never change a name in JSON.
-// A part that must survive a rebuild from an earlier archive also needs a line in WithKnowledgeOf.
+// A rebuild may use an earlier archive. A part that must never go back in time, as erasures, also needs a line in WithKnowledgeOf.
 // Other packages reach a new part through a function in its file that returns the part of a State.
 type parts struct {
 	Limits        keyLimits      `json:"limits,omitzero"`

@@ -1,5 +1,5 @@
 // Package keyops lists, shows, copies, creates and deletes the keys of a node's slots. Operations.Routes has the requests, and each has a
-// file. What copies and deletions share with restores from the archive is in change.go, report.go and spool.go. Package purge removes the
+// file. What copies and deletions share with restores from the archive is in change.go, report.go (progress) and spool.go. Package purge removes the
 // bytes of deleted keys from the disks.
 //
 // The invariant: a change of a key takes effect as a whole or not at all. If it may have taken effect, its error is outcome_unknown.
