@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -92,11 +93,13 @@ type goPackage struct {
 // name is the import path without the module.
 func (p goPackage) name() string { return strings.TrimPrefix(p.ImportPath, module) }
 
+var goList = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("go", "list", "-C", "..", "-tags", "bench,chaos,e2e", "-json=ImportPath,Imports,Deps", "./...").Output()
+})
+
 func listPackages(t *testing.T) []goPackage {
 	t.Helper()
-	command := exec.Command("go", "list", "-tags", "bench,chaos,e2e", "-json=ImportPath,Imports,Deps", "./...")
-	command.Dir = ".."
-	output, err := command.Output()
+	output, err := goList()
 	if err != nil {
 		t.Fatalf("cannot list packages: %v", err)
 	}

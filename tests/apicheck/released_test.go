@@ -41,16 +41,21 @@ func TestReleasedAPI(t *testing.T) {
 	if err != nil || len(releases) == 0 {
 		t.Fatalf("no release is recorded: %v", err)
 	}
+	var paths []string
+	recorded := make(map[string][]byte)
 	for _, file := range releases {
-		recorded, err := os.ReadFile(file)
+		if recorded[file], err = os.ReadFile(file); err != nil {
+			t.Fatal(err)
+		}
+		imported, err := ImportPaths(recorded[file])
 		if err != nil {
 			t.Fatal(err)
 		}
-		paths, err := ImportPaths(recorded)
-		if err != nil {
-			t.Fatal(err)
-		}
-		broken, err := Check(module, recorded, load(t, "../..", paths))
+		paths = append(paths, imported...)
+	}
+	today := load(t, "../..", paths)
+	for _, file := range releases {
+		broken, err := Check(module, recorded[file], today)
 		if err != nil {
 			t.Fatal(err)
 		}
