@@ -169,7 +169,7 @@ func (a *proxyRunner) reloadFlags(before flagValues) (changed, waiting []string,
 		switch {
 		case !before.differs(flag):
 		case flag.Annotations[reloadNote] == nil:
-			waiting = append(waiting, flag.Name)
+			waiting = append(waiting, releasedName(flag))
 			before.restore(flag)
 		default:
 			changed = append(changed, flag.Name)

@@ -80,7 +80,7 @@ func readSettings(flags *pflag.FlagSet, path string) error {
 			continue
 		}
 		name, value, _ := strings.Cut(line, "=")
-		name = strings.TrimSpace(name)
+		name = string(flags.GetNormalizeFunc()(flags, strings.TrimSpace(name))) // a flag may have two names
 		if before := seen[name]; before > 0 {
 			err = fmt.Errorf("%s is already set in line %d", name, before)
 		} else {
