@@ -50,13 +50,16 @@ SLOWEST := ./tests/twin ./nodesvc/internal/stops ./tests/compat ./controlplane .
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
 UNRACED := ./nodesvc/internal/stops ./tests/simulation ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness \
 	./controlplane/membership ./controlplane/planner ./api/shardkey ./api/wire ./tests/history
+# Tests that compute in one goroutine, and take minutes with the race detector.
+UNRACED_TESTS := MemoryIsBounded|ThirtyDays|RandomChanges|CronWhenClocksAreSet
 
 # Tests that lack a program or a privilege are left out, and named at the end. With COMPLETE=1, as in CI, that is a failure.
 REPORT = go run ./tests/internal/report $(if $(COMPLETE),-complete)
 LEFT_OUT = $(if $(COMPLETE),!) echo 'left out:'
 # Four packages at a time, because most tests wait more than they compute. No cache, because Go cannot tell whether the result of a test
 # that runs other programs still holds. `make check` vets. `make model` and SIM_REPLAY run the two tests that are skipped.
-GO_TEST = go test -json -tags stops -p 4 -count=1 -vet=off -timeout 30m -skip '^Test(ModelWithinLargeBounds|ReplayTranscript)$$'
+SKIPPED := ModelWithinLargeBounds|ReplayTranscript
+GO_TEST = go test -json -tags stops -p 4 -count=1 -vet=off -timeout 30m -skip '^Test($(SKIPPED))$$'
 
 test: ## all tests, also after a failure; says which it has left out for lack of a program. RACE=1 adds the race detector, as in CI
 	@$(MAKE) --no-print-directory --keep-going test-go test-packages
@@ -64,7 +67,9 @@ test: ## all tests, also after a failure; says which it has left out for lack of
 test-go:
 ifdef RACE
 	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; \
-		$(GO_TEST) -race $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(UNRACED))") && exit $${failed:-0}; } | $(REPORT)
+		$(GO_TEST) -run '^Test($(UNRACED_TESTS))$$' $$(git grep -lE '^func Test($(UNRACED_TESTS))\(' | sed 's,^,./,; s,/[^/]*$$,,') || failed=1; \
+		$(GO_TEST) -race -skip '^Test($(SKIPPED)|$(UNRACED_TESTS))$$' $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(UNRACED))") && \
+		exit $${failed:-0}; } | $(REPORT)
 else
 	@set -o pipefail; $(GO_TEST) $(SLOWEST) ./... | $(REPORT)
 endif
