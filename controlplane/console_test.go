@@ -3,6 +3,7 @@ package controlplane
 import (
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stead-io/stead/api/transport"
@@ -45,6 +46,8 @@ func TestConsoleIsServed(t *testing.T) {
 func TestOtherSitesGetNoKeys(t *testing.T) {
 	t.Parallel()
 	member := newLone(t, nil)
+	var sent sync.WaitGroup // a request that passes may wait half a minute for a node
+	defer sent.Wait()
 	f := func(refused bool, headers ...string) {
 		t.Helper()
 		for _, path := range []string{"/v1/keys", "/v1/keys/show?key=a", "/v1/%6beys", "/v1/jobs", "/v1/archive", "/v1/archive/history?key=a"} {
@@ -57,14 +60,17 @@ func TestOtherSitesGetNoKeys(t *testing.T) {
 				request.Header.Set(name, value)
 			}
 			request.Host = request.Header.Get("Host")
-			response, err := http.DefaultClient.Do(request)
-			if err != nil {
-				t.Fatal(err)
-			}
-			_ = response.Body.Close()
-			if (response.StatusCode == http.StatusForbidden) != refused || response.Header.Get("Access-Control-Allow-Origin") != "" {
-				t.Errorf("%s with %q: %d %v", path, headers, response.StatusCode, response.Header)
-			}
+			sent.Go(func() {
+				response, err := http.DefaultClient.Do(request)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				_ = response.Body.Close()
+				if (response.StatusCode == http.StatusForbidden) != refused || response.Header.Get("Access-Control-Allow-Origin") != "" {
+					t.Errorf("%s with %q: %d %v", path, headers, response.StatusCode, response.Header)
+				}
+			})
 		}
 	}
 	const browser, actor = "Accept-Language: en", "Stead-Actor: console"

@@ -16,7 +16,7 @@ func (g *archiveSettingRoutes) check(w http.ResponseWriter, r *http.Request) err
 	state := g.replica.State()
 	current := state.Archive()
 	if current == nil {
-		return errNoArchive()
+		return api.NewProblem(api.CodeUnsupported, "the cluster has no archive").WithNext("stead archive enable URL")
 	}
 	ctx, nodes, err := g.nodes.forRequest(r)
 	if err != nil {
@@ -34,8 +34,4 @@ func (g *archiveSettingRoutes) check(w http.ResponseWriter, r *http.Request) err
 		}
 		return result, err
 	})
-}
-
-func errNoArchive() error {
-	return api.NewProblem(api.CodeUnsupported, "the cluster has no archive").WithNext("stead archive enable URL")
 }

@@ -45,9 +45,6 @@ func (g *restoreRoutes) keyHistory(w http.ResponseWriter, r *http.Request) error
 	if problem != nil {
 		return problem
 	}
-	if g.replica.State().Archive() == nil {
-		return errNoArchive()
-	}
 	ctx, nodes, err := g.nodes.forRequest(r)
 	if err != nil {
 		return err
