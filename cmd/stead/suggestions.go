@@ -16,6 +16,9 @@ const suggestionDistance = 2
 // restoreKeyAdvice is for those who look for the restore of a key in other commands.
 const restoreKeyAdvice = "to return a key to an earlier moment: stead archive restore KEY --at TIME"
 
+// keysAdvice names the commands that people look for below stead keys.
+var keysAdvice = map[string]string{"restore": restoreKeyAdvice, "erase": "stead keys delete KEY --erase", "export": "stead export KEY"}
+
 // addSuggestions makes all commands below root say which command or flag was probably meant by an unknown one.
 func addSuggestions(root *cobra.Command) {
 	root.SetFlagErrorFunc(func(command *cobra.Command, err error) error {
@@ -49,8 +52,8 @@ func subcommandOnly(command *cobra.Command, args []string) error {
 		return nil
 	}
 	err := fmt.Errorf("unknown command %q for %q", args[0], command.CommandPath())
-	if command.Name() == "keys" && args[0] == "restore" {
-		return advisedError{err, restoreKeyAdvice}
+	if advice := keysAdvice[args[0]]; command.Name() == "keys" && advice != "" {
+		return advisedError{err, advice}
 	}
 	return fmt.Errorf("%w%s", err, suggestions(command, args[0]))
 }
