@@ -44,11 +44,13 @@ func (s *State) trackHistory(was, next Slot) Slot {
 		return next
 	}
 	next.Reports, next.Former = nil, nil
+	// Even if one replica is enough by now, the former ones count after a failure: the last one may be down too, and return with an older disk.
+	isAloneByFailure := s.Level >= api.RecoveryLevel && len(next.ISR) == 1 && next.Proposer == ""
 	switch {
 	case next.Undecided() != "" || next.Recovering() || was.Epoch == 0:
 	case next.Kind == SlotKind(ownership.Force) || next.Kind == KindAssign || next.Kind == KindVacate || next.Kind == KindReport:
 		next.GivenUp = next.Epoch
-	case len(next.ISR) < s.Settings.Replicas || s.isAloneByFailure(next):
+	case len(next.ISR) < s.Settings.Replicas || isAloneByFailure:
 		for _, index := range s.nodes.pastHolders(was) {
 			if _, holds := next.holds(index); !holds {
 				next.Former = append(next.Former, s.nodes.byIndex[index].Registration.ID)
@@ -56,12 +58,6 @@ func (s *State) trackHistory(was, next Slot) Slot {
 		}
 	}
 	return next
-}
-
-// isAloneByFailure reports whether an epoch leaves one replica in sync, and no node has proposed it. Even if one replica is enough by now,
-// the former ones then count: the last one may be down too, and return with an older disk.
-func (s *State) isAloneByFailure(next Slot) bool {
-	return s.Level >= api.RecoveryLevel && len(next.ISR) == 1 && next.Proposer == ""
 }
 
 // pastHolders returns the nodes that are in sync, then those that were since the slot last had all of its replicas.
