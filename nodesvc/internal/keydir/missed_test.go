@@ -46,6 +46,8 @@ func lockRange(t *testing.T, file *os.File, kind int16, start, length int64) {
 func TestCommitEndsBeforeSleep(t *testing.T) {
 	const writerLock, inUseLock, sharedLock = 120, 128, 1<<30 + 2
 	p := newSharedPair(t)
+	p.here.watches.Stop() // only cuts read the log: the host must not see the header that the test takes back
+	p.here.running.Wait()
 	db := connect(t, p.at("app.db"), "PRAGMA journal_mode=WAL; CREATE TABLE filler AS SELECT randomblob(5 << 20);"+insertRow)
 	file, _ := mapFile(t, p.at("app.db"), 1)
 	index, header := mapFile(t, p.at("app.db-shm"), 96)
