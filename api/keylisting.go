@@ -65,7 +65,7 @@ type MissingSlots struct {
 // KeyDetail is the response to GET /v1/keys/show.
 type KeyDetail struct {
 	KeySummary
-	// HasState is false for a key that has only alarms, limits or a suspension.
+	// HasState is false for a key that has only alarms, hosts, limits or a suspension.
 	HasState bool `json:"has_state"`
 	// Files are the parts of its state behind a sidecar: the first 1,000, by name.
 	Files     []KeyFile    `json:"files"`
@@ -76,6 +76,8 @@ type KeyDetail struct {
 	MoreAlarms bool    `json:"more_alarms,omitempty"`
 	// Limits are those that hold for the key: its own, and the default for the others.
 	Limits Limits `json:"limits"`
+	// Domains are the hosts that belong to the key.
+	Domains []Domain `json:"domains,omitempty"`
 	// Restriction is there if the key is a suspect or suspended.
 	Restriction *Restriction `json:"restriction,omitempty"`
 	// Process is there if each key gets a program.

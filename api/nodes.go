@@ -361,6 +361,8 @@ type BeatResponse struct {
 	Level   int        `json:"level,omitempty"` // of the cluster; earlier versions leave it out
 	// KeyRecords says that nodes may write the records that need KeyOperationsLevel.
 	KeyRecords bool `json:"key_records,omitempty"`
+	// Domains says that hosts are listed, so that the deletion of a key needs the control plane.
+	Domains bool `json:"domains,omitempty"`
 	// Erasures says that the node has erasures to confirm, see ErasureReport.
 	Erasures bool `json:"erasures,omitempty"`
 	// Restrictions are the keys that are suspended or suspects, if the beat has named another revision of them.

@@ -78,6 +78,7 @@ const (
 	CodeUpgrade            Code = "upgrade_unsupported"
 	CodeConnect            Code = "connect_unsupported"
 	CodeLoop               Code = "loop_detected"
+	CodeWrongHost          Code = "wrong_host"
 	CodeNoRing             Code = "no_ring"
 	CodeSlotUnassigned     Code = "slot_unassigned"
 	CodeSlotMoving         Code = "slot_moving"
@@ -107,6 +108,9 @@ const (
 	CodeKeyBusy            Code = "key_busy"
 	CodeKeyFull            Code = "key_full"
 	CodeTooManyLimits      Code = "too_many_limits"
+	CodeTooManyHosts       Code = "too_many_hosts"
+	CodeHostTaken          Code = "host_taken"
+	CodeProxiesBehind      Code = "proxies_behind"
 	CodeKeyUnknown         Code = "key_unknown"
 )
 
@@ -190,6 +194,9 @@ var Codes = map[Code]CodeInfo{
 	CodeConcurrencyLimited: {429, true, "the key has as many requests in progress as it may have; the request was not sent"},
 	CodeKeyBusy:            {429, true, "the service is saturated, and the request has waited too long behind others of its key; it was not sent"},
 	CodeKeyFull:            {507, true, "the key's state is as large as it may be; reads and DELETE are served, other requests are not sent"},
+	CodeTooManyHosts:       {409, false, "the table of hosts is full"},
+	CodeHostTaken:          {409, false, "the host belongs to another key"},
+	CodeProxiesBehind:      {503, true, "not all proxies have confirmed the change of a host, or none is up"},
 	CodeTooManyLimits:      {409, false, "as many keys as possible are suspended or have limits of their own"},
 
 	CodeTooManyAlarms: {409, false, "the key has as many alarms as it can have"},
@@ -211,6 +218,7 @@ var Codes = map[Code]CodeInfo{
 	CodeUpgrade:            {501, false, "upgrade requests with a body are not forwarded"},
 	CodeConnect:            {501, false, "CONNECT is not supported"},
 	CodeLoop:               {508, false, "the request has returned to a proxy that forwarded it before: an address in the ring leads there"},
+	CodeWrongHost:          {421, false, "the TLS connection is for another host"},
 	CodeNoRing:             {503, true, "the proxy or node has not received a ring yet"},
 	CodeSlotUnassigned:     {503, true, "no node holds the slot of this key yet"},
 	CodeSlotMoving:         {503, true, "the slot is moving to another node; nothing of the request was applied"},

@@ -20,6 +20,8 @@ type ProxyBeat struct {
 	Troubles []NodeErrors `json:"troubles,omitempty"`
 	// Traffic is in one beat every TrafficInterval.
 	Traffic *TrafficReport `json:"traffic,omitempty"`
+	// Domains is missing from proxies of earlier versions, which ignore listed hosts.
+	Domains *ProxyDomains `json:"domains,omitempty"`
 }
 
 // StandbyAddress is a floating address that a proxy is configured with and does not have.
@@ -53,7 +55,8 @@ func LimitNodeErrors(sent []NodeErrors) []NodeErrors {
 
 // ProxyBeatResponse is the response to a proxy's beat.
 type ProxyBeatResponse struct {
-	Version Version `json:"version"` // of the ring
+	Version Version `json:"version"`          // of the ring
+	Domains Version `json:"domains,omitzero"` // revision of the table of hosts
 }
 
 // Proxy describes a proxy. Only the leader has this information; a new leader gets it with the next beats.
@@ -71,6 +74,8 @@ type Proxy struct {
 	FloatingAddresses []string `json:"floating_addresses,omitempty"`
 	// FloatingStandby are its other floating addresses; all of them if the proxy is down.
 	FloatingStandby []StandbyAddress `json:"floating_standby,omitempty"`
+	// Domains is from its last beat.
+	Domains *ProxyDomains `json:"domains,omitempty"`
 	// Troubles is from its last beat; empty if the proxy is down.
 	Troubles []NodeErrors `json:"troubles,omitempty"`
 }

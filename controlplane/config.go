@@ -88,6 +88,10 @@ type Config struct {
 	ReplaceLastAfter time.Duration
 	// DNS says whether and how this member answers DNS queries for the proxies.
 	DNS dns.Settings
+	// SealKey encrypts the private keys of listed hosts: 32 random bytes, the same on all members and proxies. Nil: hosts have no certificates.
+	SealKey []byte
+	// ACME says how the leader gets those certificates.
+	ACME ACME
 	// SnapshotDir is a directory, used by this member alone, for snapshots of the control plane; empty: none are saved.
 	SnapshotDir string
 	// SnapshotEvery is how often a snapshot is saved if anything changed. SnapshotKeep is how many files stay, the newest.
@@ -123,6 +127,7 @@ func NewConfig() Config {
 		EvictShare: EvictShareDefault, EvictWindow: EvictWindowDefault, ReplaceAfter: ReplaceAfterDefault,
 		SnapshotEvery: SnapshotEveryDefault, SnapshotKeep: SnapshotKeepDefault,
 		DNS:              dns.NewSettings(),
+		ACME:             ACME{URL: ACMEURLDefault},
 		MemberRoundTrip:  MemberRoundTripDefault,
 		SnapshotInterval: SnapshotIntervalDefault, SnapshotThreshold: SnapshotThresholdDefault,
 		TrailingLogs: TrailingLogsDefault,
@@ -134,7 +139,7 @@ func NewConfig() Config {
 func (c Config) Validate() error {
 	for _, check := range []func() error{
 		c.validateIdentity, c.validateMembers, c.validatePlanning, c.validateSnapshots, c.validateWebhooks,
-		c.DNS.Validate, c.validateFounding,
+		c.DNS.Validate, c.validateACME, c.validateFounding,
 	} {
 		if err := check(); err != nil {
 			return err

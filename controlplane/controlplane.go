@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/controlplane/dns"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/httpapi"
+	"github.com/stead-io/stead/controlplane/internal/issuer"
 	"github.com/stead-io/stead/controlplane/peers"
 	"github.com/stead-io/stead/controlplane/webhooks"
 )
@@ -39,6 +40,7 @@ type Member struct {
 	server   *httpapi.Server
 	dns      *dns.Server // nil if this member does not answer DNS queries
 	http     *http.Client
+	issuer   issuer.Config
 
 	closeResolver func() // stops looking up the names of members and nodes
 
@@ -94,6 +96,9 @@ func (m *Member) open() error {
 	if err != nil {
 		return err
 	}
+	if m.issuer, err = m.config.issuerConfig(); err != nil {
+		return err
+	}
 	if err := m.listen(); err != nil {
 		return err
 	}
@@ -135,7 +140,10 @@ func (m *Member) connectParts(hasState bool) error {
 	}
 	m.raft = &raftRunner{
 		config: config, identity: m.identity, local: local, listener: m.raftListener, fail: m.fail, failToApply: m.failToApply, logger: logger,
-		leadership: &leadership{config: config, local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks, logger: logger},
+		leadership: &leadership{
+			config: config, local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks, logger: logger,
+			issue: func(ctx context.Context) { issuer.Run(ctx, m.issuer, m.control, logger) },
+		},
 	}
 	return nil
 }

@@ -11,7 +11,10 @@ func (m *Member) openDNS() (err error) {
 	if m.config.DNS.Listen == "" {
 		return nil
 	}
-	m.dns, err = dns.Listen(dns.Config{Settings: m.config.DNS, Source: m, Logger: m.logger})
+	m.dns, err = dns.Listen(dns.Config{
+		Settings: m.config.DNS, Source: m, Logger: m.logger,
+		Challenges: func() []string { return m.issuer.Challenges(m.State()) },
+	})
 	return err
 }
 

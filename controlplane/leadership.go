@@ -22,6 +22,7 @@ type leadership struct {
 	members  *memberSet
 	roster   *rosterHolder
 	webhooks *webhooks.Webhooks
+	issue    func(context.Context) // gets certificates for listed hosts
 	logger   *slog.Logger
 }
 
@@ -50,7 +51,7 @@ func (s *leadership) monitorLeadership(ctx context.Context, replica *consensus.R
 // leaderLoop leads for one term, which ends with ctx:
 //
 //  1. It applies everything that earlier leaders committed, and founds the cluster if there is none.
-//  2. It starts what runs beside it: changes of membership, jobs, and webhooks.
+//  2. It starts what runs beside it: changes of membership, jobs, certificates, and webhooks.
 //  3. From then on this member accepts beats and writes as the leader (IsLeader).
 //  4. It repeats runLeaderTasks: mark nodes up or down, and plan where slots go.
 func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica) {
@@ -70,6 +71,7 @@ func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica)
 	var reconciling sync.WaitGroup
 	reconciling.Go(func() { newMemberReconciler(replica, s.members).run(ctx) })
 	reconciling.Go(func() { jobdriver.Run(ctx, s.local, s.proposer, s.config.Security, s.logger) })
+	reconciling.Go(func() { s.issue(ctx) })
 	defer reconciling.Wait()
 	defer s.startWebhooks(ctx)() // before the first command is accepted: webhooks start at the current end of the log
 	l.probes = newProbes(s.config.Security, func() api.ClusterID { return s.local.State().Cluster }, l.probed)

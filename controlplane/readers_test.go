@@ -46,6 +46,7 @@ func TestReadersSeeNoKeys(t *testing.T) {
 	post("/v1/ring/plan", `{"pin": [{"key": "KEY", "node": "n1"}], "apply": true}`)
 	for _, command := range []fsm.Command{
 		fsm.RecordKeyChange{Cause: "keys delete", Keys: key}, fsm.SuspendKey{KeySuspension: api.KeySuspension{Key: key, Reason: key + " has not paid"}},
+		fsm.AddDomain{Host: key + ".test", Key: key},
 	} {
 		if _, err := l.Propose(t.Context(), fsm.By("test"), command); err != nil {
 			t.Fatal(err)

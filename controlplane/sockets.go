@@ -30,7 +30,7 @@ func memberTransport(security transport.Security) *http.Transport {
 func (m *Member) apiConfig() httpapi.Config {
 	config := httpapi.Config{
 		Control: m.control, HTTP: m.http, Collectors: []prometheus.Collector{m.control.webhooks}, Logger: m.logger, Tokens: m.config.Tokens,
-		Replace: m.config.replaceTimes(), Security: m.config.Security,
+		Replace: m.config.replaceTimes(), Security: m.config.Security, Issuer: m.issuer,
 	}
 	if m.dns != nil {
 		config.Collectors = append(config.Collectors, m.dns.Collectors()...)

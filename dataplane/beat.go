@@ -80,15 +80,19 @@ func (p *Proxy) beatOnce(ctx context.Context) error {
 		Admin:    p.adminAdvertised(),
 		Nack:     p.routes.Nack(),
 		Leaving:  p.leaving.Load(),
+		Domains:  p.hosts.Report(),
 		Troubles: p.nodeErrors.recent(time.Now(), p.breakers.openNodes()),
 	}
-	if ring := p.routes.Ring(); ring != nil {
+	if ring := p.routes.Ring(); ring != nil && p.hosts.Table() != nil {
 		beat.Version = ring.Version()
 	}
 	p.floating.report(&beat)
 	began := time.Now()
 	beat.Traffic = p.traffic.Next(began)
-	_, err := p.control.ProxyBeat(ctx, p.initialConfig.ID, beat)
+	response, err := p.control.ProxyBeat(ctx, p.initialConfig.ID, beat)
+	if err == nil {
+		p.hosts.Hear(response.Domains)
+	}
 	p.beatTimeout.adapt(time.Since(began))
 	if code := api.CodeOf(err); err == nil || code == api.CodeInvalid || code == api.CodeTooLarge { // a refused report must not stop later beats
 		p.traffic.Received()

@@ -64,6 +64,11 @@ type Config struct {
 	ID api.ProxyID
 	// Listen is host:port for clients; port 0 chooses a free one.
 	Listen string
+	// HTTPSListen is host:port for clients with TLS. Listen then has none: it responds to a CA's challenges, and redirects the hosts that
+	// have a certificate. Empty: there is only Listen.
+	HTTPSListen string
+	// SealKey opens the certificates of listed hosts: 32 bytes, the same as the members have. Nil: the proxy serves none of them.
+	SealKey []byte
 	// Advertise is the host:port at which clients reach Listen. Empty: the address listened on.
 	Advertise string
 	// AdminListen is host:port for health checks, metrics, and the ring that the proxy routes by.
@@ -87,7 +92,7 @@ type Config struct {
 	Security transport.Security
 	// Token authenticates the proxy to the control plane, in clusters with access tokens. Nil: it sends none.
 	Token func() string
-	// SecurityClients is for Listen only.
+	// SecurityClients is for HTTPSListen if there is one, and otherwise for Listen.
 	SecurityClients transport.Security
 
 	// Deadline is how long a node may take to begin its response, from when a short request was received or a long body was
@@ -265,6 +270,9 @@ func (c Config) validateAddresses() error {
 	}
 	if _, _, err := net.SplitHostPort(c.AdminListen); err != nil {
 		return fmt.Errorf("cannot listen on %q: it is not host:port", c.AdminListen)
+	}
+	if !c.SecurityClients.Encrypted() && (c.HTTPSListen == "") != (len(c.SealKey) == 0) {
+		return errors.New("--https-listen and --seal-key need each other, or --client-tls-cert")
 	}
 	if len(c.Control) == 0 {
 		return errors.New("no members of the control plane are configured")

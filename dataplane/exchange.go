@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/dataplane/inbound"
+	"github.com/stead-io/stead/dataplane/internal/hosttable"
 )
 
 // exchange is one request and its response: the request is admitted, routed to a node and sent there, and the response is
@@ -23,6 +24,8 @@ type exchange struct {
 	started time.Time
 
 	ring         *routing.Ring    // by which the request was routed; nil before that
+	hosts        *hosttable.Table // nil if the proxy has none yet
+	host         hosttable.Match
 	keyRequest   shardkey.Request // what the key is read from; the key is in routeHeaders
 	keyInBody    bool             // the request can only be routed once its body has been read
 	sticky       stickyKey        // for a client that sent no key
@@ -59,6 +62,7 @@ func (p *Proxy) newExchange(conn *inbound.Conn) *exchange {
 	x.initForwarding()
 	x.response.begin(conn, p, x.forwarding.id)
 	if x.hasHead() {
+		x.findHost()
 		x.recognizeReturn()
 		x.trace.begin(p.tracer, &x.head.Head)
 	} else {
@@ -76,6 +80,7 @@ func (x *exchange) end() {
 	x.proxy, x.conn, x.head, x.ring = nil, nil, nil, nil
 	x.keyRequest.Target, x.keyRequest.Headers, x.keyRequest.Body = nil, nil, nil
 	x.keyInBody, x.sticky.key = false, nil
+	x.hosts, x.host = nil, hosttable.Match{}
 	x.routeHeaders, x.node = upstream.RouteHeaders{}, ring.Node{}
 	x.body.Reset(nil, 0, 0)
 	x.request = upstream.Request{Head: reuseBuffer(x.request.Head)}
@@ -118,6 +123,9 @@ func (p *Proxy) handle(conn *inbound.Conn) *upgradedConn {
 		x.respondToProbe()
 		return nil
 	}
+	if x.respondForHost() {
+		return nil
+	}
 	if x.returned != nil && x.returned.isPreflight {
 		x.allowReturn()
 		x.record()
@@ -141,6 +149,9 @@ func (p *Proxy) Admit(conn *inbound.Conn) bool {
 	defer x.end()
 	if p.isProbe(x.head) {
 		return true
+	}
+	if x.respondForHost() {
+		return false
 	}
 	problem := x.admit()
 	if problem != nil {
@@ -184,6 +195,7 @@ func (x *exchange) admit() *api.Problem {
 		return x.tooLarge()
 	}
 	x.keyRequest.Target, x.keyRequest.Headers, x.keyRequest.Length = x.head.Target, x.head, x.head.Length
+	x.keyRequest.HostKey = x.host.Key()
 	problem := x.route()
 	if problem == shardkey.ErrNeedsBody {
 		x.keyInBody = true

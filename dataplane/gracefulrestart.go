@@ -3,8 +3,6 @@ package dataplane
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
 	"os"
 	"sync"
 
@@ -21,53 +19,44 @@ type Predecessor struct {
 	ID api.ProxyID
 	// Clients and Admin are its listening sockets. Open closes the files.
 	Clients, Admin *os.File
+	// HTTPS is its socket for Config.HTTPSListen, or nil.
+	HTTPS *os.File
 }
 
 func (p *Predecessor) close() {
 	_ = p.Clients.Close()
 	_ = p.Admin.Close()
-}
-
-// listen opens the two ports, or uses those of the predecessor.
-func (p *Proxy) listen() (public, admin net.Listener, err error) {
-	wrappers := p.initialConfig.Trail.connWrappers(p)
-	if predecessor := p.initialConfig.Predecessor; predecessor != nil {
-		defer predecessor.close()
-		public, err = p.initialConfig.SecurityClients.ListenFile(predecessor.Clients, transport.ClientPolicy{}, wrappers...)
-		if err == nil {
-			admin, err = p.initialConfig.Security.ListenFile(predecessor.Admin, transport.ClientPolicy{Internal: true})
-		}
-	} else {
-		public, err = p.initialConfig.SecurityClients.Listen(p.initialConfig.Listen, wrappers...)
-		if errors.Is(err, transport.ErrExposed) {
-			err = fmt.Errorf("%w; for the clients' port alone it is --insecure-clients", err)
-		}
-		if err == nil {
-			admin, err = p.initialConfig.Security.ListenFor(p.initialConfig.AdminListen, transport.ClientPolicy{Internal: true})
-		}
-	}
-	if err != nil && public != nil {
-		err = errors.Join(err, public.Close())
-	}
-	return public, admin, err
+	_ = p.HTTPS.Close()
 }
 
 // ListenerFiles returns copies of the listening sockets for a process that replaces this one, and stops writing the
 // ring to disk. FinishRestart or AbortRestart must follow.
 func (p *Proxy) ListenerFiles() (clients, admin *os.File, err error) {
-	if clients, err = transport.ListenerFile(p.public); err != nil {
+	if clients, err = transport.ListenerFile(p.ports.clients); err != nil {
 		return nil, nil, err
 	}
-	if admin, err = transport.ListenerFile(p.adminListener); err != nil {
+	if admin, err = transport.ListenerFile(p.ports.admin); err != nil {
 		_ = clients.Close()
 		return nil, nil, err
 	}
 	p.routes.ReleaseDisk()
+	p.hosts.ReleaseDisk()
 	return clients, admin, nil
 }
 
+// HTTPSListenerFile returns a copy of the socket for Config.HTTPSListen, or nil if there is none.
+func (p *Proxy) HTTPSListenerFile() (*os.File, error) {
+	if p.ports.https == nil {
+		return nil, nil
+	}
+	return transport.ListenerFile(p.ports.https)
+}
+
 // AbortRestart continues as before ListenerFiles, because the other process could not start.
-func (p *Proxy) AbortRestart() { p.routes.ReclaimDisk() }
+func (p *Proxy) AbortRestart() {
+	p.routes.ReclaimDisk()
+	p.hosts.ReclaimDisk()
+}
 
 // FinishRestart is called when the other process serves the copied sockets. This proxy stops its beats, which the other
 // one now sends with the same id. Close then accepts no more connections, and waits for those that it has.

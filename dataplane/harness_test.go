@@ -515,3 +515,8 @@ func unlessLate(t *testing.T, timer time.Duration, attempt func() error) {
 		return err
 	})
 }
+
+// DomainUpdate responds as the members of an earlier version do.
+func (*fakeControl) DomainUpdate(context.Context, api.ProxyID, api.Version) (api.DomainUpdate, error) {
+	return api.DomainUpdate{}, api.NewProblem(api.CodeNotFound, "there is no such path")
+}

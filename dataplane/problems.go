@@ -18,6 +18,10 @@ func noRing() *api.Problem {
 	return api.NewProblem(api.CodeNoRing, "this proxy has no ring yet")
 }
 
+func noHosts() *api.Problem {
+	return api.NewProblem(api.CodeNoRing, "this proxy has no table of hosts yet")
+}
+
 func (x *exchange) ownerDown() *api.Problem {
 	return api.NewProblem(api.CodeOwnerDown, "node %s is %s in ring %s and could not be reached", x.node.ID, x.node.Status, x.ring.Version())
 }

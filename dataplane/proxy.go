@@ -30,14 +30,17 @@ import (
 	"github.com/stead-io/stead/dataplane/admin"
 	"github.com/stead-io/stead/dataplane/h2c"
 	"github.com/stead-io/stead/dataplane/inbound"
+	"github.com/stead-io/stead/dataplane/internal/hosttable"
 	"github.com/stead-io/stead/dataplane/tracing"
 	"github.com/stead-io/stead/dataplane/traffic"
+	"github.com/stead-io/stead/internal/domains"
 )
 
 // control is the part of the control plane's API that a proxy uses.
 type control interface {
 	routing.Control
 	ProxyBeat(context.Context, api.ProxyID, api.ProxyBeat) (api.ProxyBeatResponse, error)
+	DomainUpdate(context.Context, api.ProxyID, api.Version) (api.DomainUpdate, error)
 	Close()
 }
 
@@ -50,6 +53,8 @@ type Proxy struct {
 	logger         *slog.Logger
 	control        control
 	routes         *routing.Follower
+	hosts          *hosttable.Follower
+	seal           *domains.Seal // nil without Config.SealKey
 	h1             *h1.Transport
 	bodyBudget     *upstream.Budget // for long bodies that are buffered for retries
 	mux            *mux.Transport   // nil with MuxOff
@@ -69,7 +74,7 @@ type Proxy struct {
 	pipes          *socket.PipePool // for long response bodies
 	nextNode       atomic.Uint64    // distributes requests without a key among the nodes
 
-	public, adminListener net.Listener
+	ports                 ports
 	address, adminAddress string
 	admin                 *admin.Server
 	tasks                 sync.WaitGroup // see startTasks
@@ -145,9 +150,11 @@ func open(config Config, members control) (*Proxy, error) {
 }
 
 // start starts the parts of the proxy. It begins with those that can fail.
-func (p *Proxy) start() error {
-	public, private, err := p.listen()
-	if err != nil {
+func (p *Proxy) start() (err error) {
+	if p.seal, err = domains.NewSeal(p.initialConfig.SealKey); err != nil {
+		return err
+	}
+	if p.ports, err = p.listen(); err != nil {
 		return err
 	}
 	p.routes, err = routing.Follow(context.Background(), routing.Config{
@@ -155,17 +162,17 @@ func (p *Proxy) start() error {
 		FirstWait: p.initialConfig.FirstWait, Fatal: p.fail, Logger: p.logger,
 	})
 	if err != nil {
-		return errors.Join(err, public.Close(), private.Close())
+		return errors.Join(err, p.ports.close())
 	}
-	if p.initialConfig.Predecessor != nil && p.routes.Ring() == nil {
+	p.hosts = p.openHosts()
+	if p.initialConfig.Predecessor != nil && p.Ready() != nil {
 		p.routes.Close()
-		return errors.Join(errNoRing, public.Close(), private.Close())
+		return errors.Join(errNoRing, p.ports.close())
 	}
 	if p.floating, err = openFloating(&p.initialConfig); err != nil {
 		p.routes.Close()
-		return errors.Join(err, public.Close(), private.Close())
+		return errors.Join(err, p.ports.close())
 	}
-	p.public, p.adminListener = public, private
 	p.h1 = h1.New(h1.Config{
 		Dial: p.dialNode, IdleMax: p.initialConfig.UpstreamIdleMax, IdleTimeout: p.initialConfig.UpstreamIdle,
 	})
@@ -175,13 +182,13 @@ func (p *Proxy) start() error {
 	p.h2c = h2c.New(h2c.Config{Dial: p.dialNode, Scheme: p.initialConfig.Security.Scheme(), Timeouts: p.nodeTimeouts, Stats: &p.h1.Stats})
 	p.metrics = newMetrics(p)
 	p.traffic = traffic.NewReporter(p.metrics.nodes.traffic, time.Now())
-	p.address, p.adminAddress = public.Addr().String(), private.Addr().String()
+	p.address, p.adminAddress = p.ports.clients.Addr().String(), p.ports.admin.Addr().String()
 	p.configStatus.setLoaded(p.initialConfig.Origin)
 	p.checkOpenFiles(p.initialConfig.Connections)
-	p.server = inbound.Serve(public, p.inbound(&p.initialConfig))
-	p.metrics.registerClients(p.server, p.initialConfig.SecurityClients.Encrypted())
+	p.server = inbound.ServeAll(p.ports.forClients(), p.inbound(&p.initialConfig))
+	p.metrics.registerClients(p.server, p.initialConfig.SecurityClients.Encrypted() || p.ports.https != nil)
 	p.floating.start(p)
-	p.admin = admin.Serve(private, p.adminConfig())
+	p.admin = admin.Serve(p.ports.admin, p.adminConfig())
 	p.startTasks()
 	p.logger.Info("proxy is serving", "id", p.initialConfig.ID, "address", p.address, "admin", p.adminAddress)
 	return nil
@@ -193,7 +200,9 @@ func (p *Proxy) Ready() *api.Problem {
 	case p.leaving.Load():
 		return api.NewProblem(api.CodeDraining, "this proxy is leaving")
 	case p.routes.Ring() == nil:
-		return api.NewProblem(api.CodeNoRing, "this proxy has no ring yet")
+		return noRing()
+	case p.hosts.Table() == nil:
+		return noHosts()
 	default:
 		return nil
 	}
@@ -211,6 +220,7 @@ func (p *Proxy) startTasks() {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stopTasks = cancel
 	p.tasks.Go(func() { p.beatLoop(ctx) })
+	p.tasks.Go(func() { p.hosts.Run(ctx) })
 	p.tasks.Go(func() { p.tunnels.watchRing(ctx, p.routes.RingHolder) })
 	p.tasks.Go(func() { p.prepareNames(ctx) })
 	p.tasks.Go(func() { newDownNodes(p).watch(ctx) })

@@ -17,6 +17,9 @@ func (x *exchange) route() *api.Problem {
 	if x.ring == nil {
 		return noRing()
 	}
+	if x.hosts == nil {
+		return noHosts()
+	}
 	if x.proxy.currentConfig().RefuseAlarms && isReserved(x.keyRequest.Target) {
 		return api.NewProblem(api.CodeForbidden, "this proxy accepts no requests for alarms")
 	}

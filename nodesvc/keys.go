@@ -35,10 +35,34 @@ func (n *Node) CreateKey(ctx context.Context, key []byte) error { return n.keys.
 func (n *Node) newKeyOperations() *keyops.Operations {
 	return keyops.New(keyops.Config{
 		Node: n, Open: n.slots.keyed, UpdateAlarms: n.slots.updateAlarms, AllowKeyRecords: n.membership.allowKeyRecords,
+		RemoveHosts:     n.membership.removeHosts,
 		Deleted:         func(key []byte) { n.archive.ForgetPlan(key) },
 		AroundKeyChange: n.config.AroundKeyChange, CheckCopy: n.config.CheckCopy, CreateKey: n.config.CreateKey,
 		Restrictions: n.restrictions, Limiter: n.limiter, Security: n.config.Security, Dir: n.dir.path, Logger: n.logger,
 	})
+}
+
+// hostRemover is a ControlPlane that lists hosts.
+type hostRemover interface {
+	RemoveDomainsOf(ctx context.Context, id api.NodeID, key []byte) error
+}
+
+// removeHosts removes the hosts of a deleted key. It needs the control plane only if the last beat's response says that there are any.
+func (m *membership) removeHosts(ctx context.Context, key []byte) error {
+	remover, canRemove := m.control.(hostRemover)
+	if !canRemove || m.level.Load() < api.DomainsLevel {
+		return nil
+	}
+	isNeeded := m.hasDomains.Load()
+	if !isNeeded { // the first host may have been added since
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, api.NodeBeatInterval)
+		defer cancel()
+	}
+	if err := remover.RemoveDomainsOf(ctx, m.registration.ID, key); err != nil && isNeeded {
+		return api.NewProblem(api.CodeOutcomeUnknown, "the key is deleted, but its hosts may be left: %v", err).WithNext("repeat the deletion")
+	}
+	return nil
 }
 
 // keyed returns the open slots and their service, or why the node cannot work on keys.

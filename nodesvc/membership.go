@@ -53,6 +53,7 @@ type membership struct {
 	level   atomic.Int64                         // of the cluster, as far as it is known
 
 	erasures      chan struct{} // holds a token after a beat has learned of erasures
+	hasDomains    atomic.Bool   // see api.BeatResponse.Domains
 	hasKeyRecords atomic.Bool   // see allowKeyRecords
 	moves         movesReport
 	alarms        keyalarms.Report
@@ -173,6 +174,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 		return err
 	}
 	m.level.Store(int64(response.Level))
+	m.hasDomains.Store(response.Domains)
 	m.hasKeyRecords.Store(response.KeyRecords)
 	m.archive.Take(response.Archive)
 	if response.Erasures && len(m.erasures) < cap(m.erasures) { // only beats send

@@ -16,16 +16,24 @@ import (
 // Explain applies the rules and the table of a ring to a request. cookie is the one in which the proxies store the keys of clients
 // without one.
 func Explain(view *ring.View, request *wire.Request, body []byte, cookie string) (found api.Explanation, err error) {
+	return WithHostKey(view, request, body, cookie, "")
+}
+
+// WithHostKey is Explain for a request whose host is listed for a key, which is percent-encoded. "": it is not.
+func WithHostKey(view *ring.View, request *wire.Request, body []byte, cookie, hostKey string) (found api.Explanation, err error) {
 	rules, problem := view.Settings.KeyRules()
 	if problem != nil {
 		return found, fmt.Errorf("cannot read the cluster's key rules: %w", problem)
 	}
 	headers := headFields(request.Fields)
+	listed, _ := api.DecodeKey(hostKey)
 	key, rule, err := shardkey.Extract(rules[:len(view.Settings.Keys)], &shardkey.Request{
-		Target: request.Target, Headers: headers, Length: request.Length, Body: body,
+		Target: request.Target, Headers: headers, Length: request.Length, Body: body, HostKey: listed,
 	})
 	by := fmt.Sprintf("rule %d of %d", rule+1, len(rules))
 	switch {
+	case rule == shardkey.RuleOfHost:
+		found.Rule, by = "listed host", "the table of hosts"
 	case err == nil && rule < len(view.Settings.Keys):
 		found.Rule = view.Settings.Keys[rule]
 	case err == nil:

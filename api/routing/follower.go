@@ -51,6 +51,8 @@ type Follower struct {
 	disk   *diskCache // nil without a DataDir
 	cancel context.CancelFunc
 
+	hasRestored bool
+
 	watching, saving sync.WaitGroup
 
 	diskMu   sync.Mutex // held during a write
@@ -81,6 +83,9 @@ func Follow(ctx context.Context, config Config) (*Follower, error) {
 	return f, nil
 }
 
+// HasRestored reports whether Follow has found a ring on disk.
+func (f *Follower) HasRestored() bool { return f.hasRestored }
+
 // Close stops following. The current ring stays, also on disk.
 func (f *Follower) Close() {
 	f.cancel()
@@ -103,6 +108,7 @@ func (f *Follower) restore() error {
 	if err := f.update(view, time.Now()); err != nil {
 		return fmt.Errorf("cannot start with the ring in %s: %w", f.disk.path(), err)
 	}
+	f.hasRestored = true
 	f.config.Logger.Info("routing by the ring on disk", "version", view.Table.Version.String())
 	return nil
 }

@@ -28,9 +28,14 @@ type Request struct {
 	Length int64
 	// Body is the whole body, if it has been read; see ErrNeedsBody.
 	Body []byte
+	// HostKey is the key for which the request's host is listed, or nil.
+	HostKey []byte
 
 	decoded [api.KeyLengthMax]byte // the key, if it had to be decoded
 }
+
+// RuleOfHost stands for Request.HostKey in place of the index of a rule.
+const RuleOfHost = -2
 
 // ErrNoKey means that no rule applies to the request. Its code is no_key.
 var ErrNoKey error = api.NewProblem(api.CodeNoKey, "no key rule of the cluster applies to the request").
@@ -49,7 +54,23 @@ var needsBody = api.NewProblem(api.CodeNoKey, "the key is in the body, which is 
 //
 // For requests below api.AlarmsPath, rules on the path and the body do not apply. If no other one does, it is AlarmsRule that applies, and
 // rule is len(rules); or the error is ErrNoAlarmsKey.
+//
+// A request with a HostKey has that key, and rule is RuleOfHost. It is a problem if the rules find another: the service might use that one.
 func Extract(rules []api.KeyRule, request *Request) (key []byte, rule int, err error) {
+	key, rule, err = extractByRules(rules, request)
+	switch {
+	case request.HostKey == nil:
+		return key, rule, err
+	case err == ErrNoKey, err == ErrNoAlarmsKey, err == nil && bytes.Equal(key, request.HostKey):
+		return request.HostKey, RuleOfHost, nil
+	case err == nil:
+		return nil, rule, bad("the request names another key than the one that its host belongs to")
+	default:
+		return nil, rule, err
+	}
+}
+
+func extractByRules(rules []api.KeyRule, request *Request) (key []byte, rule int, err error) {
 	if isForAlarms(request.Target) {
 		return request.alarmsKey(rules)
 	}

@@ -21,6 +21,18 @@ const (
 // cluster's CA. Its files can be replaced at any time; new connections then use the new certificate.
 type Certificate struct {
 	loaded atomic.Pointer[durable.Reloading[tls.Certificate]]
+	byName *namedCertificates // if it is set, loaded is not
+}
+
+type namedCertificates struct {
+	find     func(name string) (*tls.Certificate, error)
+	fallback *Certificate
+}
+
+// CertificatesByName returns a Certificate that is only for listeners. Each client gets what find returns for the name that it asks
+// for, or else the fallback. If both are nil, its handshake fails.
+func CertificatesByName(find func(name string) (*tls.Certificate, error), fallback *Certificate) *Certificate {
+	return &Certificate{byName: &namedCertificates{find, fallback}}
 }
 
 // LoadCertificate loads a certificate, with its chain, and its key from PEM files. It logs when the files are replaced, and when
@@ -57,10 +69,19 @@ func (c *Certificate) Expires() time.Time { return c.loaded.Load().Get().Leaf.No
 // listen returns a listener with TLS 1.2 or later, and with HTTP/2 and HTTP/1.1.
 func (c *Certificate) listen(on net.Listener) net.Listener {
 	return tls.NewListener(on, &tls.Config{
-		MinVersion: tls.VersionTLS12,
-		NextProtos: []string{ProtocolH2, ProtocolHTTP1},
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			return c.loaded.Load().Get(), nil
-		},
+		MinVersion:     tls.VersionTLS12,
+		NextProtos:     []string{ProtocolH2, ProtocolHTTP1},
+		GetCertificate: c.get,
 	})
+}
+
+func (c *Certificate) get(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if c.byName == nil {
+		return c.loaded.Load().Get(), nil
+	}
+	found, err := c.byName.find(hello.ServerName)
+	if found == nil && c.byName.fallback != nil {
+		return c.byName.fallback.get(hello)
+	}
+	return found, err
 }

@@ -12,6 +12,7 @@ import (
 var conditionalWrites = map[string][]string{
 	"archive": {"disable", "drop", "enable", "restore", "rotate"},
 	"cluster": {"set"},
+	"domains": {"add", "remove"},
 	"jobs":    {"cancel", "pause", "resume", "retry"},
 	"keys":    {"copy", "delete", "each", "limit", "pin", "resume", "suspend", "unpin"},
 	"members": {"add", "remove", "replace"},

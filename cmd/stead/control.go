@@ -27,6 +27,7 @@ type controlFlags struct {
 	dnsOpen   bool
 	slots     slotsFlag
 	hookKey   string
+	acme      acmeFlags
 }
 
 var controlFlagGroups = []flagGroup{
@@ -35,6 +36,7 @@ var controlFlagGroups = []flagGroup{
 	securityFlagGroup,
 	{"Flags for the network", "advertise raft-advertise node-cidr member-round-trip"},
 	{"Flags for nodes and members that join or fail", "plan-delay replace-after replace-last-after evict-share evict-window member-dead-after"},
+	{"Flags for certificates of hosts", "seal-key acme-email acme-url acme-ca acme-dns"},
 	{"Flags for DNS", "dns-listen dns-zone dns-mode dns-ttl insecure-dns"},
 	{"Flags for snapshots and webhooks", "snapshot-dir snapshot-every snapshot-keep webhook webhook-key-file"},
 	{"Flags for the Raft log", "raft-snapshot-interval raft-snapshot-threshold raft-trailing-logs"},
@@ -93,6 +95,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.DurationVar(&config.ReplaceLastAfter, "replace-last-after", config.ReplaceLastAfter, "time after which the slots of a node that is down are copied to others, if some have only one copy left; 0: as --replace-after")
 	flags.DurationVar(&config.PlanDelay, "plan-delay", config.PlanDelay, "time after a node was added or removed before slots move, so that several such changes are planned together")
 	f.addDNS(command)
+	f.acme.add(flags, &config.ACME)
 	flags.StringVar(&config.SnapshotDir, "snapshot-dir", config.SnapshotDir, "`directory` to which this member saves snapshots of the control plane; by default it saves none")
 	flags.DurationVar(&config.SnapshotEvery, "snapshot-every", config.SnapshotEvery, "time between two snapshots in --snapshot-dir, if anything has changed")
 	flags.IntVar(&config.SnapshotKeep, "snapshot-keep", config.SnapshotKeep, "number of snapshots to keep in --snapshot-dir")
@@ -157,6 +160,9 @@ func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Con
 			return config, usageError{fmt.Errorf("invalid --node-cidr: %w", err)}
 		}
 		config.NodeCIDRs = append(config.NodeCIDRs, network)
+	}
+	if err := f.acme.complete(&config); err != nil {
+		return config, err
 	}
 	if f.hookKey != "" {
 		if config.WebhookKey, err = webhookKey(f.hookKey); err != nil {

@@ -57,7 +57,11 @@ func explainRequest(s *clientCommand, method, target string, f explainFlags) err
 	if err != nil {
 		return err
 	}
-	found, err := explain.Explain(view, request, []byte(f.data), f.cookie)
+	hostKey, err := keyOfHost(s, string(request.Host))
+	if err != nil {
+		return err
+	}
+	found, err := explain.WithHostKey(view, request, []byte(f.data), f.cookie, hostKey)
 	if err != nil {
 		return err
 	}

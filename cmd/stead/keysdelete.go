@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/cmd/stead/keyfile"
 )
 
-const keysDeleteLong = `Delete the state, the alarms and the limits of keys, on all replicas. Only a backup or the archive brings the state back. If a
+const keysDeleteLong = `Delete the state, alarms, limits and hosts of keys, on all replicas. Only a backup or the archive brings the state back. If a
 key has a program of its own, that is stopped. If an alarm of a key is being sent, the command waits for its response.
 
 A key that has neither state nor alarms is reported, and the exit code is 1. After any other failure the command stops.`

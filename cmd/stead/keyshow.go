@@ -13,8 +13,8 @@ import (
 	"github.com/stead-io/stead/internal/terminal"
 )
 
-const keysShowLong = `Show a key: its size and last write, its replicas, its limits, its program, its files and alarms, and its requests in the last
-10 minutes. It does not wake the key. If the key has no state, alarms or limits, the exit code is 1.`
+const keysShowLong = `Show a key: its size and last write, its replicas, its limits, its program, its hosts, files and alarms, and its requests in the last
+10 minutes. It does not wake the key. If the key has no state, hosts, alarms or limits, the exit code is 1.`
 
 const keysLogsLong = `Print the last lines that the program of a key has written, in a cluster whose nodes run "stead sidecar --per-key".
 
@@ -54,7 +54,7 @@ func keysShowCommand(o *clientFlags) *cobra.Command {
 		if err := s.print(detail, func(t *table) { drawKey(t, detail) }); err != nil || s.json {
 			return err
 		}
-		for _, t := range []table{keyFilesTable(detail), keyAlarmsTable(detail, key), keyMinutesTable(detail)} {
+		for _, t := range []table{domainsTable(detail.Domains...), keyFilesTable(detail), keyAlarmsTable(detail, key), keyMinutesTable(detail)} {
 			if len(t.rows) > 0 && err == nil {
 				fmt.Fprintln(s.stdout())
 				err = t.write(s.stdout())

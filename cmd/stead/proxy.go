@@ -21,6 +21,7 @@ type proxyFlags struct {
 	insecureClients bool
 	trail           forwardingFlags
 	clientTLS       clientTLSFlags
+	seal            sealFlag
 }
 
 // reloaded lists the flags that can change while the proxy runs.
@@ -31,7 +32,7 @@ var reloaded = []string{"log-level", "stop-timeout", "deadline", "stream-timeout
 
 var proxyFlagGroups = []flagGroup{
 	{"Usual flags", "id data-dir control listen admin-listen tls-dir config"},
-	{"Flags for TLS to clients", "client-tls-cert client-tls-key insecure-clients"},
+	{"Flags for TLS to clients", "https-listen seal-key client-tls-cert client-tls-key insecure-clients"},
 	securityFlagGroup,
 	{"Flags for time limits", "deadline stream-timeout long-running-paths long-running-timeout head-timeout idle-timeout tunnel-idle-timeout"},
 	{"Flags for other limits", "body-max head-max connections conns-per-ip rate-min"},
@@ -98,6 +99,8 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	flags.StringSliceVar(&f.vips, "vip", nil, "floating `addresses` with the prefix length of their subnet, such as 10.0.0.100/24; one of the proxies with the same --vip has each")
 	flags.StringVar(&config.FloatingInterface, "vip-interface", "", "network `interface` for --vip, such as eth0")
 	flags.StringVar(&config.FloatingCommand, "vip-command", "", "`program` that tells a cloud where a floating address is; it is run as PROGRAM gained|lost ADDRESS INTERFACE")
+	flags.StringVar(&config.HTTPSListen, "https-listen", "", "`address` for clients with TLS; --listen then has plain HTTP, and redirects the hosts that have a certificate")
+	f.seal.add(flags)
 	f.clientTLS.add(command)
 	f.trail.add(command, config)
 	addStickyFlags(command, &config.StickyCookie)
@@ -124,7 +127,7 @@ func (f *proxyFlags) check() error {
 	if err := new(slog.Level).UnmarshalText([]byte(f.logLevel)); err != nil {
 		return usage(levelUsage, f.logLevel)
 	}
-	return f.clientTLS.check(f.insecureClients)
+	return f.clientTLS.check(f.insecureClients && f.config.HTTPSListen == "")
 }
 
 func (f *proxyFlags) complete(command *cobra.Command) (config dataplane.Config, err error) {
@@ -145,6 +148,9 @@ func (f *proxyFlags) complete(command *cobra.Command) (config dataplane.Config, 
 		return config, err
 	}
 	if err = f.clientTLS.load(config.Logger); err != nil {
+		return config, err
+	}
+	if config.SealKey, err = f.seal.read(); err != nil {
 		return config, err
 	}
 	config.SecurityClients = transport.Security{Insecure: f.insecure || f.insecureClients, Certificate: f.clientTLS.loaded}

@@ -67,8 +67,11 @@ func (a *proxyRunner) open() (err error) {
 		return fmt.Errorf("proxy %q at %s and %s cannot replace %q at %s and %s while that one runs: stop it, and start this one",
 			a.id, a.config.Listen, a.config.AdminListen, a.inherited.ID, a.inherited.Listen, a.inherited.AdminListen)
 	}
+	if was := a.inherited.HTTPSListen; was != "" && was != a.config.HTTPSListen {
+		return fmt.Errorf("--https-listen must stay %s while the other proxy runs: stop it, and start this one", was)
+	}
 	a.replaces = true
-	a.config.Predecessor = &dataplane.Predecessor{ID: api.ProxyID(a.inherited.ID), Clients: a.inherited.Clients, Admin: a.inherited.Admin}
+	a.config.Predecessor = &dataplane.Predecessor{ID: api.ProxyID(a.inherited.ID), Clients: a.inherited.Clients, Admin: a.inherited.Admin, HTTPS: a.inherited.HTTPS}
 	return nil
 }
 
@@ -189,6 +192,10 @@ func (a *proxyRunner) validate() error {
 	if err := a.trail.complete(&config); err != nil {
 		return err
 	}
+	var err error
+	if config.SealKey, err = a.seal.read(); err != nil {
+		return err
+	}
 	return config.Validate()
 }
 
@@ -214,6 +221,11 @@ func (a *proxyRunner) gracefulRestart(ctx context.Context, proxy *dataplane.Prox
 }
 
 func (a *proxyRunner) startSuccessor(ctx context.Context, proxy *dataplane.Proxy, program string) (pid int, err error) {
+	https, err := proxy.HTTPSListenerFile()
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = https.Close() }()
 	clients, admin, err := proxy.ListenerFiles()
 	if err != nil {
 		return 0, err
@@ -221,7 +233,7 @@ func (a *proxyRunner) startSuccessor(ctx context.Context, proxy *dataplane.Proxy
 	defer func() { _, _ = clients.Close(), admin.Close() }()
 	pid, err = restart.Start(ctx, program, restart.Handoff{
 		PID: os.Getpid(), ID: string(proxy.ID()), Listen: a.config.Listen, AdminListen: a.config.AdminListen,
-		Clients: clients, Admin: admin,
+		HTTPSListen: a.config.HTTPSListen, Clients: clients, Admin: admin, HTTPS: https,
 	})
 	if err != nil {
 		proxy.AbortRestart()

@@ -100,5 +100,7 @@ type Source interface {
 type Config struct {
 	Settings
 	Source Source
-	Logger *slog.Logger
+	// Challenges returns the TXT records of _acme-challenge in the zone. Nil: there are none.
+	Challenges func() []string
+	Logger     *slog.Logger
 }

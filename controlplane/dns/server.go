@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// serversInterval is how often the list of nameservers is read. For the roster there is a notification.
-	serversInterval = time.Second
+	// RefreshInterval is how often nameservers and challenges are read. For the roster there is a notification.
+	RefreshInterval = time.Second
 	// portAttempts is how many ports are tried to find one that is free for UDP and TCP.
 	portAttempts = 20
 	// errorDelay is the delay after an error of a socket, so that a permanent error does not cause a busy loop.
@@ -39,6 +39,9 @@ type Server struct {
 func Listen(config Config) (*Server, error) {
 	if err := config.Validate(); err != nil {
 		return nil, fmt.Errorf("cannot serve DNS: %w", err)
+	}
+	if config.Challenges == nil {
+		config.Challenges = func() []string { return nil }
 	}
 	s := &Server{config: config, logger: config.Logger, conns: make(map[net.Conn]bool)}
 	s.metrics = newMetrics(s)
@@ -97,20 +100,20 @@ func (s *Server) Close() {
 	s.conns = nil
 }
 
-// watchRoster builds a new zone when the roster or the nameservers change.
+// watchRoster builds a new zone when the roster, the nameservers or the challenges change.
 func (s *Server) watchRoster(ctx context.Context) {
-	tick := time.NewTicker(serversInterval)
+	tick := time.NewTicker(RefreshInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
 		changed := s.config.Source.RosterChanged()
-		servers := s.config.Source.Nameservers()
-		s.publish(newZone(s.config.Settings, s.config.Source.Roster(), servers))
-		s.awaitRosterChange(ctx, changed, tick.C, servers)
+		servers, challenges := s.config.Source.Nameservers(), s.config.Challenges()
+		s.publish(newZone(s.config.Settings, s.config.Source.Roster(), servers, challenges...))
+		s.awaitRosterChange(ctx, changed, tick.C, servers, challenges)
 	}
 }
 
-// awaitRosterChange waits until the roster or the nameservers have changed, or ctx has ended.
-func (s *Server) awaitRosterChange(ctx context.Context, changed <-chan struct{}, tick <-chan time.Time, servers []Nameserver) {
+// awaitRosterChange waits until one of the three has changed, or ctx has ended.
+func (s *Server) awaitRosterChange(ctx context.Context, changed <-chan struct{}, tick <-chan time.Time, servers []Nameserver, challenges []string) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -118,7 +121,7 @@ func (s *Server) awaitRosterChange(ctx context.Context, changed <-chan struct{},
 		case <-changed:
 			return
 		case <-tick:
-			if !slices.Equal(servers, s.config.Source.Nameservers()) {
+			if !slices.Equal(servers, s.config.Source.Nameservers()) || !slices.Equal(challenges, s.config.Challenges()) {
 				return
 			}
 		}

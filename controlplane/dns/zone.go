@@ -13,8 +13,9 @@ import (
 
 // Names in the zone that do not belong to a proxy.
 const (
-	serviceLabels = "_http._tcp."
-	serversLabel  = "ns"
+	serviceLabels  = "_http._tcp."
+	serversLabel   = "ns"
+	challengeLabel = "_acme-challenge."
 )
 
 // The SOA's times for secondary servers, as RFC 1912 recommends. There are no secondary servers.
@@ -41,7 +42,7 @@ type zone struct {
 type recordSet map[uint16][]mdns.RR
 
 // newZone builds the records of a roster, which is nil if none is known yet.
-func newZone(settings Settings, roster *api.Roster, servers []Nameserver) *zone {
+func newZone(settings Settings, roster *api.Roster, servers []Nameserver, challenges ...string) *zone {
 	z := &zone{apex: canonical(settings.Zone), ttl: uint32(settings.TTL / time.Second), names: make(map[string]recordSet)}
 	if roster == nil {
 		return z
@@ -56,6 +57,9 @@ func newZone(settings Settings, roster *api.Roster, servers []Nameserver) *zone 
 	var chosen []api.RosterEntry
 	chosen, z.failOpen = selectProxies(roster.Proxies, settings.Mode)
 	z.publish(chosen, labels)
+	for _, text := range challenges {
+		z.add(&mdns.TXT{Hdr: mdns.RR_Header{Name: challengeLabel + z.apex, Rrtype: mdns.TypeTXT}, Txt: []string{text}})
+	}
 	return z
 }
 

@@ -61,6 +61,7 @@ var checks = []check{
 	{"moves", checkMoves},
 	{"nodes", checkNodes},
 	{"proxies", checkProxies},
+	{"domains", checkDomains},
 	{"traffic", checkTraffic},
 	{"files", checkFiles},
 	{"keys", checkKeys},

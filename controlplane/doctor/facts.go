@@ -19,6 +19,7 @@ type Facts struct {
 	Proxies *api.ProxyList
 	Traffic *api.Traffic // of the last minute
 	Load    *api.ClusterLoad
+	Domains *api.DomainStatus
 	// KeyAlarms are requests that the service gets later. Cluster.Alarms has the warnings.
 	KeyAlarms *api.AlarmSummary
 	Builds    []Build // of proxies; those of members are in Members

@@ -245,6 +245,7 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 				facts.KeyAlarms = &alarms
 			}
 			askLoad(ctx, asker, facts)
+			askDomains(ctx, asker, facts)
 			askFileNames(ctx, asker, facts.Nodes)
 			return nil
 		})

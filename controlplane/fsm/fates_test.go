@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
@@ -45,6 +46,8 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"parts.Erasures.Open": {merged, own}, "parts.Erasures.Ended": {renewed, own},
 	"parts.Archives": {container, container}, "parts.Archives.Current": {renewed, renewed}, "parts.Archives.Former": {merged, merged}, // checkInherited
 	"parts.Archives.Backup": {taken, taken},
+	"parts.Domains":         {container, container}, "parts.Domains.Hosts": {taken, taken}, "parts.Domains.Chains": {taken, taken},
+	"parts.Domains.Revision": {renewed, renewed}, "parts.Domains.LastRemoval": {renewed, renewed},
 }
 
 // fieldsOf returns the fields of a state as text, by their names in fates.
@@ -64,6 +67,8 @@ func fieldsOf(s *State) map[string]string {
 	for _, record := range s.parts.Erasures.Records {
 		fields["parts.Erasures.Records"] += fmt.Sprint(record.ID, record.Hash, record.Position, record.Result)
 	}
+	hosts, _ := json.Marshal(s.parts.Domains.Hosts)
+	fields["parts.Domains.Hosts"] = string(hosts)
 	return fields
 }
 
@@ -87,6 +92,7 @@ func usedCluster(t *testing.T) *history {
 	revised(func() { h.must(ChangeLimits{api.LimitChange{Default: true, Bytes: new(int64(1 << 20))}}) })
 	revised(func() { h.must(SuspendKey{api.KeySuspension{Key: "unpaid"}}) })
 	revised(func() { h.must(CreateJob{NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/"}}}) })
+	revised(func() { h.must(AddDomain{Host: "shop.acme.com", Key: "acme", Certificate: testCertificate}) })
 	revised(func() { h.erase("gone", true) })
 	revised(func() {
 		pinning := newTxn(h.state, h.state.Index+1, Header{})

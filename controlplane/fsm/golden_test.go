@@ -93,6 +93,9 @@ func goldenCommands() map[byte]Command {
 		47: RecordDrill{Archive: "00000000000000a1", Node: "n1", Drill: api.ArchiveDrill{Keys: 100, Different: 1}},
 		48: RecordBackup{},
 		49: SetRebuild{&api.ArchiveRebuild{Archive: "00000000000000a1", AtText: "now"}},
+		50: AddDomain{Host: "shop.acme.com", Key: "acme", Force: true, SkipDNSCheck: true},
+		51: RemoveDomains{Host: "shop.acme.com", Key: "acme"},
+		52: RecordOrder{Host: "shop.acme.com", Revised: 7, Order: DomainOrder{Attempts: 1, Doubtful: true, DNS: "d", Failure: "f", Challenge: "c"}, Certificate: testCertificate},
 	}
 }
 

@@ -17,6 +17,7 @@ type parts struct {
 	Jobs          jobList        `json:"jobs,omitzero"`
 	Archives      archives       `json:"archives,omitzero"`
 	Placement     placement      `json:"placement,omitzero"`
+	Domains       Domains        `json:"domains,omitzero"`
 }
 
 // part is a pointer to a field of parts. A snapshot has the part as JSON, so an empty list must be nil.

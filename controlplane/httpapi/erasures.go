@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -23,6 +24,7 @@ type erasureRoutes struct {
 	commands *commandWriter
 	nodes    *keyNodes
 	archive  *archiveRoutes
+	hosts    *domainRoutes
 }
 
 func (g *erasureRoutes) routes() []route {
@@ -72,7 +74,7 @@ func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
 				return nil, err
 			}
 		}
-		if err := clearLimits(r, g.commands, key); err != nil {
+		if err := cmp.Or(clearLimits(r, g.commands, key), g.hosts.removeAllOf(r, key)); err != nil {
 			return nil, err
 		}
 		erasure, _ := g.replica.State().Erasure(begun.Change)

@@ -91,6 +91,7 @@ type localMember struct {
 	beats    Beats
 	auth     *authenticator
 	registry *prometheus.Registry
+	hosts    *domainRoutes
 	// These functions return what the API would respond with.
 	cluster func() api.Cluster
 	nodes   func(page nodePage, seesKeys bool) api.NodeList
@@ -154,6 +155,14 @@ func (m localMember) Restrictions(context.Context) (api.Restrictions, error) {
 // Erasures has no keys: the findings do not name them.
 func (m localMember) Erasures(context.Context) (api.ErasureList, error) {
 	return m.replica.State().Erasures().WithoutKeys(), nil
+}
+
+func (m localMember) DomainStatus(context.Context) (api.DomainStatus, error) {
+	if !m.replica.IsLeader() {
+		return api.DomainStatus{}, errNotAsked
+	}
+	status, _ := m.hosts.survey().Status()
+	return status, nil
 }
 
 // ArchiveStatus has the texts that may name keys only if the cluster has no roles.

@@ -214,7 +214,7 @@ func (g *historyRoutes) show(change *fsm.Change, seesKeys bool) api.Change {
 	shown := g.progress.showProgress(change.ForOperators())
 	switch {
 	case change.Key == "":
-	case change.Kind == api.ChangeKindData:
+	case change.Kind == api.ChangeKindData, change.Kind == api.ChangeKindDomain:
 		shown.Cause = change.Words + " " + change.Key
 	default:
 		shown.Cause = change.Kind + " key " + change.Key

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
@@ -24,6 +25,7 @@ const (
 // keyChangeRoutes copy and delete keys.
 type keyChangeRoutes struct {
 	nodes   *keyNodes
+	hosts   *domainRoutes
 	history keyHistory
 }
 
@@ -96,11 +98,11 @@ func (g *keyChangeRoutes) deleteKey(w http.ResponseWriter, r *http.Request) erro
 			return response, err
 		}
 		deleted, err := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: asked.Key}, progress)
-		if err == nil && !deleted.Found && !entry.isRepeated {
+		if err == nil && !deleted.Found && !entry.isRepeated && len(g.hosts.table().HostsOf(api.EncodeKey(key))) == 0 {
 			err = keychange.Unknown()
 		}
 		if err == nil {
-			err = clearLimits(r, g.history.commands, key)
+			err = cmp.Or(clearLimits(r, g.history.commands, key), g.hosts.removeAllOf(r, key))
 		}
 		entry.end(fmt.Sprintf(deletedResult, deleted.Alarms), err)
 		response.Alarms = deleted.Alarms

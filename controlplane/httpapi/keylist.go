@@ -23,6 +23,7 @@ const (
 
 // keyListRoutes list and describe keys.
 type keyListRoutes struct {
+	hosts   *domainRoutes
 	replica Replica
 	nodes   *keyNodes
 }

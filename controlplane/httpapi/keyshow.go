@@ -50,7 +50,8 @@ func (g *keyListRoutes) show(w http.ResponseWriter, r *http.Request) error {
 	}
 	limits := state.LimitsOf(key)
 	detail.Limits = limits.Effective
-	if !detail.HasState && len(detail.Alarms) == 0 && detail.Restriction == nil && limits.Own == (api.Limits{}) {
+	detail.Domains = g.hosts.survey().Describe(fsm.DomainsOf(state).HostsOf(api.EncodeKey(key))...)
+	if !detail.HasState && len(detail.Domains) == 0 && len(detail.Alarms) == 0 && detail.Restriction == nil && limits.Own == (api.Limits{}) {
 		return api.NewProblem(api.CodeKeyUnknown, "the key has no state, alarms or limits").WithNext("list the keys: stead keys")
 	}
 	return writeJSON(w, http.StatusOK, detail)

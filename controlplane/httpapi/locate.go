@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api/explain"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/domains"
 )
 
 // locateRoutes say where a key or a request goes.
@@ -56,7 +57,12 @@ func (g *locateRoutes) explainRequest(w http.ResponseWriter, r *http.Request) er
 	if err != nil {
 		return err
 	}
-	found, err := explain.Explain(view, request, []byte(asked.Body), cmp.Or(asked.StickyCookie, api.KeyCookie))
+	host, _ := domains.ParseHost(string(request.Host)) // other names are not listed
+	hostKey := fsm.DomainsOf(state).KeyOf(host)
+	if hostKey != "" && !seesKeys(r) {
+		return api.NewProblem(api.CodeForbidden, "the host is listed for a key, which only operators see")
+	}
+	found, err := explain.WithHostKey(view, request, []byte(asked.Body), cmp.Or(asked.StickyCookie, api.KeyCookie), hostKey)
 	if err != nil {
 		return err
 	}

@@ -206,6 +206,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	state := g.replica.State()
 	response := api.BeatResponse{Version: state.Version(), Level: state.Level, Restrictions: g.informed.exchange(state, id, beat)}
 	response.KeyRecords = state.HasKeyRecords()
+	response.Domains = len(fsm.DomainsOf(state).Hosts) > 0
 	response.Archive = g.archive.exchange(state, id, beat)
 	response.Erasures = len(state.ErasureTasks(id)) > 0
 	if node := state.Node(id); node != nil {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
 )
 
 // proxyRoutes take the beats and claims of proxies, and show the proxies and their traffic.
@@ -43,12 +44,16 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	}
 	beat.Nack = api.Truncate(beat.Nack)
 	beat.Troubles = api.LimitNodeErrors(beat.Troubles)
+	if beat.Domains != nil {
+		beat.Domains.Seal = api.Truncate(beat.Domains.Seal)
+	}
 	limitFloating(&beat)
 	limitTraffic(beat.Traffic, g.replica.State())
 	if problem := g.beats.ProxyBeat(id, beat, time.Now()); problem != nil {
 		return problem
 	}
-	return writeJSON(w, http.StatusOK, api.ProxyBeatResponse{Version: g.replica.State().Version()})
+	state := g.replica.State()
+	return writeJSON(w, http.StatusOK, api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision})
 }
 
 // listProxies answers GET /v1/proxies.

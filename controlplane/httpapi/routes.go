@@ -45,20 +45,22 @@ func (s *Server) attachGroups(config Config) {
 	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}
 	proxies := &proxyRoutes{replica: control, beats: control, addresses: control}
 	cluster := &clusterRoutes{replica: control, members: control, health: control, commands: commands, plans: plans, replace: config.Replace}
+	hosts := &domainRoutes{replica: control, beats: control, roster: control, commands: commands, issuer: config.Issuer}
+	s.metrics.registry.MustRegister(domainCollector{hosts})
 	s.overviews = newOverviewFeed(control, &overviewBuilder{
 		replica: control, beats: control, roster: control, members: control, progress: progress, cluster: cluster.cluster,
 		examination: &examination{
 			members: control,
 			local: localMember{
 				replica: control, beats: control, auth: s.auth, registry: s.metrics.registry,
-				cluster: cluster.cluster, nodes: nodes.nodes, proxies: proxies.proxies, changes: history.changes, archive: s.archive.status,
+				cluster: cluster.cluster, nodes: nodes.nodes, proxies: proxies.proxies, changes: history.changes, archive: s.archive.status, hosts: hosts,
 			},
 			remote: remoteMember{http: config.HTTP, auth: s.auth, cluster: cluster.cluster},
 		},
 	}, s.subscribers, logger)
 
 	for _, group := range []routeGroup{
-		nodes, history, plans, proxies, cluster, s.overviews, s.auth,
+		nodes, history, plans, proxies, hosts, cluster, s.overviews, s.auth,
 		&feedRoutes{replica: control, ring: s.ring, slots: s.slots, subscribers: s.subscribers, logger: logger},
 		&locateRoutes{replica: control},
 		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
@@ -68,11 +70,11 @@ func (s *Server) attachGroups(config Config) {
 		&keyRecordRoutes{commands: commands},
 		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
-		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes, archive: s.archive},
+		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes, archive: s.archive, hosts: hosts},
 		s.archive, &archiveSettingRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&drillRoutes{nodes: s.keyNodes},
-		&keyListRoutes{replica: control, nodes: s.keyNodes},
-		&keyChangeRoutes{nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
+		&keyListRoutes{replica: control, nodes: s.keyNodes, hosts: hosts},
+		&keyChangeRoutes{nodes: s.keyNodes, hosts: hosts, history: keyHistory{commands: commands, logger: logger}},
 		&restoreRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
 		&loadRoutes{replica: control, beats: control},

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/access"
 	"github.com/stead-io/stead/controlplane/console"
+	"github.com/stead-io/stead/controlplane/internal/issuer"
 	"github.com/stead-io/stead/controlplane/planner"
 )
 
@@ -46,7 +47,9 @@ type Config struct {
 	CertificateExpires func() time.Time
 	// Replace says how long a node must be down before others get its slots.
 	Replace planner.ReplaceTimes
-	Logger  *slog.Logger
+	// Issuer says how hosts get certificates.
+	Issuer issuer.Config
+	Logger *slog.Logger
 }
 
 // Server serves the control API. It authorizes each request and gets it to the right member; the groups in routes.go handle it.

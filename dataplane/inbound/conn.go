@@ -57,6 +57,8 @@ type Conn struct {
 	server *Server
 	plain  *socket.Socket // nil unless Conn is plain TCP
 
+	serverName string // see ServerName
+
 	head       *wire.Request // nil between requests; see Head
 	buffer     *[]byte       // nil if there is no unread data and no request
 	start, end int           // of the unread data in buffer

@@ -62,7 +62,7 @@ const idleGrace = 250 * time.Millisecond
 // this server to end, and a client may send a request just as its connection is closed.
 const idleGraceShared = 5 * time.Second
 
-// Server serves the connections of one listener.
+// Server serves the connections of its listeners.
 type Server struct {
 	// TurnedAway counts connections that exceeded Config.Connections.
 	TurnedAway atomic.Uint64
@@ -71,10 +71,10 @@ type Server struct {
 
 	initialConfig  Config
 	reloadedConfig atomic.Pointer[Config] // nil before the first Reload; see currentConfig
-	listener       *accept.Listener
+	listeners      []*accept.Listener
 	workers        *fasthttp.Server
 	buffers        *socket.BufferPool // for heads and chunked bodies
-	accepting      sync.WaitGroup     // the goroutine that accepts connections
+	accepting      sync.WaitGroup     // the goroutines that accept connections
 	clients        sync.WaitGroup     // connections
 	draining       atomic.Bool
 	grace          time.Duration // for idle connections; set before draining
@@ -89,14 +89,23 @@ type Server struct {
 
 // Serve serves a listener until Drain.
 func Serve(listener net.Listener, config Config) *Server {
+	return ServeAll([]net.Listener{listener}, config)
+}
+
+// ServeAll serves several listeners, which share the limits.
+func ServeAll(listeners []net.Listener, config Config) *Server {
 	s := &Server{
-		initialConfig: config, listener: accept.NewListener(listener, config.Logger), buffers: newBufferPool(),
+		initialConfig: config, buffers: newBufferPool(),
 		conns: make(map[*Conn]struct{}), addresses: make(map[netip.Addr]int),
 		http2: http2State{streams: make(map[*Conn]struct{})},
 	}
 	s.disconnects.start(s)
 	s.workers = s.newWorkers()
-	s.accepting.Go(func() { _ = s.workers.Serve(clientListener{s.listener, s}) }) // it returns nil when the listener is closed
+	for _, listener := range listeners {
+		retrying := accept.NewListener(listener, config.Logger)
+		s.listeners = append(s.listeners, retrying)
+		s.accepting.Go(func() { _ = s.workers.Serve(clientListener{retrying, s}) }) // it returns nil when the listener is closed
+	}
 	return s
 }
 
@@ -126,7 +135,9 @@ func (s *Server) Reload(config Config) { s.reloadedConfig.Store(&config) }
 // Drain accepts the connections that the kernel has established, and closes the listener. It closes each connection
 // after its next response and waits until none is left. When the context ends, it closes the remaining ones.
 func (s *Server) Drain(ctx context.Context) error {
-	drainAcceptQueue(ctx, s.listener.Listener)
+	for _, listener := range s.listeners {
+		drainAcceptQueue(ctx, listener.Listener)
+	}
 	return s.drain(ctx, idleGrace)
 }
 
@@ -135,7 +146,10 @@ func (s *Server) Drain(ctx context.Context) error {
 func (s *Server) DrainShared(ctx context.Context) error { return s.drain(ctx, idleGraceShared) }
 
 func (s *Server) drain(ctx context.Context, grace time.Duration) error {
-	err := s.listener.Close()
+	var err error
+	for _, listener := range s.listeners {
+		err = errors.Join(err, listener.Close())
+	}
 	s.accepting.Wait()
 	s.grace = grace
 	s.draining.Store(true)

@@ -17,6 +17,9 @@ func (c *Conn) IsTLS() bool {
 	return ok || c.isStream
 }
 
+// ServerName returns the name that the client has asked for in its TLS handshake, or "".
+func (c *Conn) ServerName() string { return c.serverName }
+
 func (c *Conn) tlsConn() (*tls.Conn, bool) {
 	conn, ok := c.Conn.(*tls.Conn)
 	return conn, ok
@@ -37,5 +40,6 @@ func (s *Server) handshake(c *Conn, conn *tls.Conn) bool {
 		return false
 	}
 	_ = conn.SetDeadline(time.Time{})
+	c.serverName = conn.ConnectionState().ServerName
 	return true
 }

@@ -227,6 +227,13 @@ groups:
         annotations:
           summary: The certificate of {{ $labels.instance }} expires within a week.
           description: Replace its files; the running process reads them again.
+      - alert: SteadDomainNotRenewed
+        expr: max by (cluster, host) (last_over_time(stead_domain_unrenewed_expires_timestamp_seconds[2m]))
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: The certificate of {{ $labels.host }} is not renewed.
+          description: stead domains says why, and when it expires.
       - alert: SteadNodeBeatsFail
         expr: rate(stead_node_beat_failures_total[2m]) > 1
         for: 1m

@@ -460,6 +460,16 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadCertificateExpires", cluster="a", instance="n1", severity="ticket"}', value: 1}]
 
+  - name: SteadDomainNotRenewed
+    interval: 1m
+    input_series: # the leader changes
+      - {series: 'stead_domain_unrenewed_expires_timestamp_seconds{cluster="a",instance="c1",host="shop.acme.com"}', values: '90000x30 stale'}
+      - {series: 'stead_domain_unrenewed_expires_timestamp_seconds{cluster="a",instance="c2",host="shop.acme.com"}', values: '_x32 90000x60'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadDomainNotRenewed", alertstate="firing"})
+        eval_time: 70m
+        exp_samples: [{labels: '{alertname="SteadDomainNotRenewed", cluster="a", host="shop.acme.com", severity="ticket"}', value: 1}]
+
   - name: SteadAlarmsLate
     interval: 1m
     input_series:

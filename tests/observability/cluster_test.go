@@ -96,6 +96,7 @@ func startCluster(t *testing.T) []process {
 	control.PlanDelay, control.Logger = time.Millisecond, logger
 	control.DNS.Listen, control.Security = "127.0.0.1:0", ca.Security(transport.RoleMember, control.Name)
 	control.Webhooks, control.WebhookKey = []string{receiver.URL}, []byte(strings.Repeat("k", 32))
+	control.SealKey = make([]byte, 32)
 	member := startMembers(t, ca, control)
 	await(t, as, member.APIAddr(), "/readyz")
 	lookUp(t, member.DNSAddr(), control.DNS.Zone)
@@ -123,6 +124,7 @@ func startCluster(t *testing.T) []process {
 	proxyConfig := dataplane.NewConfig()
 	proxyConfig.Listen, proxyConfig.AdminListen, proxyConfig.Control, proxyConfig.Logger = "127.0.0.1:0", "127.0.0.1:0", []string{member.APIAddr()}, logger
 	proxyConfig.ID, proxyConfig.Security = "p1", ca.Security(transport.RoleProxy, "p1")
+	proxyConfig.SealKey = control.SealKey
 	files := ca.Files(transport.RoleProxy, "p1")
 	if proxyConfig.SecurityClients.Certificate, err = transport.LoadCertificate(files.Cert, files.Key, logger); err != nil {
 		t.Fatal(err)
@@ -132,6 +134,7 @@ func startCluster(t *testing.T) []process {
 	await(t, as, proxy.AdminAddr(), "/readyz")
 	await(t, as, member.APIAddr(), "/v1/nodes")
 	get(t, as, store.Addr(), "/kv/some-key")
+	addExpiringHost(t, ca, member.APIAddr())
 	reportFloatingAddress(t, ca, member.APIAddr())
 	loseNode(t, ca, member.APIAddr())
 	awaitMetric(t, as, member.APIAddr(), `stead_problem{id="p2"`)
@@ -181,6 +184,20 @@ func admitSidecars(t *testing.T, ca authority.Authority, member string) {
 	if _, err := control.SetCluster(t.Context(), api.SettingsPatch{Kind: &kind, Force: true}); err != nil {
 		t.Fatal(err)
 	}
+}
+
+func addExpiringHost(t *testing.T, ca authority.Authority, member string) {
+	t.Helper()
+	control, err := client.New(client.Config{Members: []string{member}, Security: ca.Security(transport.RoleOperator, "ann")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer control.Close()
+	certificate, key := authority.SelfSigned(t, time.Hour, "a.test")
+	wait.NoError(t, func() error {
+		_, err := control.AddDomain(t.Context(), api.DomainAdd{Host: "a.test", Certificate: string(certificate), PrivateKey: string(key)})
+		return err
+	})
 }
 
 // loseNode registers a node that gets slots, and then stops with them.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane"
+	"github.com/stead-io/stead/dataplane"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -52,6 +53,19 @@ func startWith(t *testing.T, state api.State, replicas int) member {
 		}
 	})
 	m.await("/readyz", func(status int, _ []byte) bool { return status == http.StatusOK })
+	return m
+}
+
+// startProxied starts a member and a proxy.
+func startProxied(t *testing.T) member {
+	m, config := start(t), dataplane.NewConfig()
+	config.Listen, config.AdminListen, config.Control = "127.0.0.1:0", "127.0.0.1:0", []string{m.base}
+	proxy, err := dataplane.Open(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = proxy.Close(context.Background()) })
+	m.await("/v1/roster", func(_ int, body []byte) bool { return strings.Contains(string(body), proxy.Addr()) })
 	return m
 }
 
@@ -171,7 +185,7 @@ func readResponse(response *http.Response) ([]byte, error) {
 func TestMembersKeepToTheDocument(t *testing.T) {
 	doc, plain := generate(t), start(t)
 	managed, session := startManaged(t)
-	node := startFakeNode(t)
+	node, proxied := startFakeNode(t), startProxied(t)
 	for _, o := range operations {
 		method, path, _ := strings.Cut(o.endpoint, " ")
 		described := doc.Paths[path][strings.ToLower(method)]
@@ -179,6 +193,8 @@ func TestMembersKeepToTheDocument(t *testing.T) {
 		m := plain
 		if o.managed {
 			m = managed
+		} else if o.proxy {
+			m = proxied
 		} else if o.node != nil {
 			m = node.respondWith(o.node)
 		}

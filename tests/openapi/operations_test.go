@@ -17,6 +17,7 @@ type operation struct {
 	body      any           // a value of the request's Go type, or nil
 	data      string        // media type of a body that is not JSON
 	managed   bool          // the requests need a cluster with replicas: 9-9 in a body is n1's session; in a path, CHANGE is the newest change, STRANDED a slot that no node serves, VERSION the ring's version and CURSOR that of the slots
+	proxy     bool          // the requests need a cluster with a running proxy
 	open      bool          // unknown fields in the body are ignored
 	node      nodeResponses // the requests need a node that serves all slots, and responds so
 	responses responses
@@ -68,7 +69,7 @@ var tags = []tag{
 }
 
 // operations has a row for every endpoint. The tests try them in this order, on one member.
-var operations = slices.Concat(keyListOperations, drillOperations, restoreOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, copyOperations, eraseOperations, limitOperations, rebuildOperations, archiveOperations, loadOperations)
+var operations = slices.Concat(keyListOperations, drillOperations, restoreOperations, jobOperations, sqlOperations, nodeOperations, ringOperations, clusterOperations, copyOperations, eraseOperations, limitOperations, domainOperations, rebuildOperations, archiveOperations, loadOperations)
 
 // parameters are the query parameters, by name.
 var parameters = map[string]parameter{
@@ -100,6 +101,8 @@ var parameters = map[string]parameter{
 	"prefix_hex": {Description: "The prefix in hex, in place of prefix.", Schema: &schema{Type: "string", Pattern: `^([0-9a-fA-F]{2})*$`}},
 	"key_order":  {Name: "sort", Description: "bytes (the default), requests and written begin with the highest. To get each key exactly once while keys change, page by slot.", Schema: &schema{Type: "string", Enum: []string{"bytes", "requests", "written", "key", "slot"}}},
 	"keys":       {Name: "limit", Description: "Maximum number of keys; 100 by default.", Schema: integerRange(1, api.KeyPageMax)},
+	"host":       {Description: "Only this host, and the wildcard above it.", Schema: &schema{Type: "string"}},
+	"revision":   {Name: "after", Description: "The revision that the proxy has.", Schema: &schema{Type: "string", Pattern: `^[0-9]+-[0-9]+$`}},
 	"next_keys":  {Name: "after", Description: "The field next of the previous page.", Schema: &schema{Type: "string"}},
 	"lines":      {Name: "limit", Description: "Maximum number of lines; all by default.", Schema: integerRange(1, api.KeyLogLinesMax)},
 	"next_lines": {Name: "after", Description: "Only later lines than those of an earlier response: its field next.", Schema: &schema{Type: "string"}},

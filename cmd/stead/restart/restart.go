@@ -26,6 +26,7 @@ const (
 	fdClients = 3 + iota
 	fdAdmin
 	fdResult // a pipe to the old process
+	fdHTTPS  // only with Handoff.HTTPSListen
 )
 
 // ready is the result of a process that is ready. Any other result is an error message.
@@ -40,8 +41,9 @@ type Handoff struct {
 	ID          string `json:"id"`
 	Listen      string `json:"listen"` // as configured, not as resolved
 	AdminListen string `json:"admin_listen"`
+	HTTPSListen string `json:"https_listen,omitempty"`
 
-	Clients, Admin *os.File `json:"-"`
+	Clients, Admin, HTTPS *os.File `json:"-"`
 }
 
 // Executable returns the path from which this process was started. The binary there may be a newer one now.
@@ -68,7 +70,7 @@ func Start(ctx context.Context, program string, handoff Handoff) (pid int, err e
 	command.Args[0] = os.Args[0]
 	command.Env = append(os.Environ(), mark+"="+string(content))
 	command.Stdout, command.Stderr = os.Stdout, os.Stderr
-	command.ExtraFiles = []*os.File{handoff.Clients, handoff.Admin, theirs} // fdClients, fdAdmin, fdResult
+	command.ExtraFiles = []*os.File{handoff.Clients, handoff.Admin, theirs, handoff.HTTPS} // from fdClients on
 	err = command.Start()
 	_ = theirs.Close()
 	if err != nil {
@@ -126,6 +128,10 @@ func FromParent() (*Child, error) {
 		return nil, fmt.Errorf("cannot read the handoff of the previous process: %w", err)
 	}
 	c.Clients, c.Admin = os.NewFile(fdClients, "clients"), os.NewFile(fdAdmin, "admin")
+	if c.HTTPSListen != "" {
+		syscall.CloseOnExec(fdHTTPS)
+		c.HTTPS = os.NewFile(fdHTTPS, "https")
+	}
 	return c, nil
 }
 

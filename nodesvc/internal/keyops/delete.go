@@ -18,6 +18,9 @@ func (o *Operations) Delete(ctx context.Context, key []byte) error {
 		return err
 	}
 	deleted, err := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: api.EncodeKey(key), IsByAlarm: alarms.IsSending(ctx, key)}, nil)
+	if err == nil {
+		err = o.RemoveHosts(ctx, key)
+	}
 	if err == nil && !deleted.Found {
 		return keychange.Unknown()
 	}

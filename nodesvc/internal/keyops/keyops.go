@@ -74,6 +74,8 @@ type Config struct {
 	UpdateAlarms func(ctx context.Context, key, record []byte) (result any, err error)
 	// AllowKeyRecords returns nil if all nodes can read the records of a change.
 	AllowKeyRecords func(context.Context) error
+	// RemoveHosts removes the listed hosts of a key that the service has deleted. For operators, the leader does that.
+	RemoveHosts func(ctx context.Context, key []byte) error
 	// Deleted is called after a deletion, so that other parts of the node forget the key.
 	Deleted func(key []byte)
 

@@ -11,6 +11,7 @@
  *   time_zone?: string }} KeyAlarm
  * @typedef {KeySummary & { has_state: boolean, files: { name: string, kind: string, bytes: number }[], more_files?: number,
  *   replicas: { node: string, status: string, primary: boolean, in_sync: boolean }[], alarms: KeyAlarm[], more_alarms?: boolean,
+ *   domains?: { host: string, state: string, expires?: string, problem?: string }[],
  *   process?: { awake: boolean, pid?: number, started?: string, memory_bytes?: number, crashes: number },
  *   minutes: { start: string, requests: number, refused: number }[] }} KeyDetail
  * @typedef {{ lines: { time: string, text: string }[], node: string }} KeyLog

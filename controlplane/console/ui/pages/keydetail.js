@@ -11,7 +11,7 @@ import { erasures } from '../parts/erasures.js'
 import { copy, deletion, detailOf, erasure } from '../parts/keychanges.js'
 import { keyHistory } from '../parts/keyhistory.js'
 import { limit, limitList, limitsOf, suspend } from '../parts/keylimits.js'
-import { alarmSection, fileSection, keyFigures, logLines, processSection, replicaSection, section } from '../parts/keysections.js'
+import { alarmSection, fileSection, hostSection, keyFigures, logLines, processSection, replicaSection, section } from '../parts/keysections.js'
 import { onlyOperators, problemNote } from '../parts/problem.js'
 import { resume } from '../parts/suspended.js'
 import { keyName, keyTitle, nameLengthMax, userText, wholeKey } from '../parts/usertext.js'
@@ -73,7 +73,7 @@ export function keyDetail(app, _, query) {
       buttons(found),
       found && keyFigures(found, now),
       h('div', { key: 'columns', class: 'columns' }, limits && section('Limits', limitList(limits)), found && replicaSection(found)),
-      found && [fileSection(found), alarmSection(found, now), processSection(found, now)],
+      found && [hostSection(found), fileSection(found), alarmSection(found, now), processSection(found, now)],
       history.view(),
       found?.process && section('Output', problemNote(app, log.problem), log.value && logLines(key, log.value)),
     ]

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/domains"
+)
+
+const domainsLong = `List the hosts that belong to keys or have certificates. The states of a certificate are:
+
+  none      the cluster orders none: the members have no --acme-email
+  pending   the leader orders it
+  waiting   the host's DNS does not lead to the proxies yet
+  failed    the order has failed, and is repeated
+  valid     the proxies serve it
+  expiring  its renewal has failed, or is overdue
+  expired   clients refuse it`
+
+const domainsAddLong = `Send all requests for a host to a key. The command ends when the proxies do so; a certificate follows if the members have
+--acme-email. Without KEY, the key rules decide, and the host only gets a certificate.
+
+Add a host again to replace its certificate with your own, or to repeat a failed order now.`
+
+var domainColumns = []string{"HOST", "KEY", "STATE", "SOURCE", "EXPIRES", "PROBLEM"}
+
+func domainsCommand() *cobra.Command {
+	command := &cobra.Command{Use: "domains", Short: "List, add and remove customers' hosts, with certificates", Long: domainsLong, Args: cobra.NoArgs}
+	o := newOperator(command)
+	o.list(command, domainColumns, func(s *clientCommand, _ []string) error {
+		list, err := s.Domains(s.command.Context(), "")
+		if err != nil {
+			return err
+		}
+		return s.print(list, func(t *table) { *t = domainsTable(list.Domains...) })
+	})
+	command.AddCommand(domainsAddCommand(o), domainsRemoveCommand(o))
+	return command
+}
+
+func domainsTable(hosts ...api.Domain) table {
+	t := table{header: domainColumns}
+	for _, host := range hosts {
+		if !host.Retry.IsZero() {
+			host.Problem += "; next order: " + formatTime(host.Retry)
+		}
+		t.add(host.Host, printableKey(cmp.Or(host.Key, "-")), host.State, cmp.Or(host.Source, "-"), cmp.Or(formatTime(host.Expires), "-"), host.Problem)
+	}
+	return t
+}
+
+// domainsAddFlags are the flags of stead domains add.
+type domainsAddFlags struct {
+	api.DomainAdd
+	cert, certKey string
+	isHex         bool
+}
+
+func domainsAddCommand(o *clientFlags) *cobra.Command {
+	f := &domainsAddFlags{}
+	command := &cobra.Command{
+		Use: "add HOST [KEY]", Short: "Route a host to a key, and give it a certificate", Long: domainsAddLong, Args: cobra.RangeArgs(1, 2), RunE: o.run(f.run),
+		Example: "  stead domains add shop.acme.com acme\n  stead domains add '*.example.com' --cert fullchain.pem --cert-key privkey.pem",
+	}
+	flags := command.Flags()
+	flags.StringVar(&f.cert, "cert", "", "PEM `file` with your own certificate, followed by its chain; you renew it")
+	flags.StringVar(&f.certKey, "cert-key", "", "PEM `file` with its private key, unless --cert has that too")
+	flags.BoolVar(&f.SkipDNSCheck, "skip-dns-check", false, "order certificates even if the members' resolver does not lead to the proxies")
+	flags.BoolVar(&f.Force, "force", false, "add the host although no-key=any or sticky has served it so far")
+	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
+	return command
+}
+
+func (f *domainsAddFlags) run(s *clientCommand, args []string) error {
+	keys, err := encodeKeyArguments(args[1:], f.isHex)
+	if err = cmp.Or(err, f.readCertificate()); err != nil {
+		return err
+	}
+	f.Host, f.Key = args[0], cmp.Or(keys...)
+	added, err := s.AddDomain(s.command.Context(), f.DomainAdd)
+	if err != nil {
+		return err
+	}
+	if added.Note != "" {
+		s.say("%s", added.Note)
+	}
+	if key, err := api.DecodeKey(added.Key); err != nil {
+		s.say("%s belongs to no key: the key rules decide for each request", added.Host)
+	} else if detail, err := s.Key(s.command.Context(), key); err == nil && !detail.HasState {
+		s.say("key %s has no state yet", printableKey(added.Key))
+	}
+	return s.print(added, func(t *table) { *t = domainsTable(added.Domain) })
+}
+
+func (f *domainsAddFlags) readCertificate() (err error) {
+	switch {
+	case f.cert == "" && f.certKey != "":
+		return usage("--cert-key needs --cert")
+	case f.cert == "":
+		return nil
+	}
+	if f.Certificate, err = readKeyMaterial(f.cert); err == nil {
+		f.PrivateKey, err = readKeyMaterial(cmp.Or(f.certKey, f.cert))
+	}
+	if err != nil {
+		return fmt.Errorf("cannot read the certificate: %w", err)
+	}
+	return nil
+}
+
+func domainsRemoveCommand(o *clientFlags) *cobra.Command {
+	return &cobra.Command{
+		Use: "remove HOST", Short: "Remove a host, with its certificate", Example: "  stead domains remove shop.acme.com", Args: cobra.ExactArgs(1),
+		RunE: o.run(func(s *clientCommand, args []string) error {
+			removed, err := s.RemoveDomain(s.command.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			if removed.Note != "" {
+				s.say("%s", removed.Note)
+			}
+			return s.print(removed, func(t *table) { t.add("removed", removed.Host) })
+		}),
+	}
+}
+
+// keyOfHost returns the encoded key for which a request's host is listed, or "".
+func keyOfHost(s *clientCommand, host string) (string, error) {
+	if _, problem := domains.ParseHost(host); problem != nil {
+		return "", nil
+	}
+	list, err := s.Domains(s.command.Context(), host)
+	switch api.CodeOf(err) {
+	case api.CodeForbidden:
+		if status, err := s.DomainStatus(s.command.Context()); err != nil || len(status.States) > 0 {
+			s.say("a listed host would decide before the rules; only operators see those")
+		}
+		return "", nil
+	case api.CodeNotFound: // the members run an earlier version
+		return "", nil
+	}
+	if err != nil || len(list.Domains) == 0 {
+		return "", err
+	}
+	return list.Domains[len(list.Domains)-1].Key, nil // a wildcard comes first
+}

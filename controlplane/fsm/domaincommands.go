@@ -1,0 +1,145 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/domains"
+)
+
+// AddDomain lists a host, see api.DomainAdd.
+type AddDomain struct {
+	Host         string               `json:"host"` // from domains.ParseHost
+	Key          string               `json:"key,omitempty"`
+	Certificate  *domains.Certificate `json:"certificate,omitempty"`
+	Force        bool                 `json:"force,omitempty"`
+	SkipDNSCheck bool                 `json:"skip_dns_check,omitempty"`
+}
+
+func (c AddDomain) apply(t *txn) *api.Problem {
+	if _, err := api.DecodeKey(c.Key); err != nil && c.Key != "" {
+		return api.NewProblem(api.CodeBadKey, "%v", err).InField("key")
+	}
+	table := &t.state.parts.Domains
+	listed := Domain{DomainRecord: api.DomainRecord{Host: c.Host}}
+	var problem *api.Problem
+	if earlier := table.Find(c.Host); earlier == nil {
+		listed.Key, problem = c.chooseKey(t.state.Settings, table)
+	} else if listed = *earlier; c.Key != "" && c.Key != listed.Key {
+		problem = hostTaken(earlier)
+	}
+	if problem != nil {
+		return problem
+	}
+	listed.Added, listed.SkipDNSCheck, listed.Order = t.state.Time(), c.SkipDNSCheck, DomainOrder{Challenge: listed.Order.Challenge}
+	table.put(t, listed, c.Certificate)
+	switch {
+	case len(table.Hosts) > api.DomainsMax:
+		return api.NewProblem(api.CodeTooManyHosts, "%d hosts are listed, which is the maximum", api.DomainsMax).
+			WithNext("remove some; a wildcard and a key rule serve all hosts of one domain")
+	case c.Certificate != nil && table.ownBytes() > api.OwnCertificatesBytesMax:
+		return api.NewProblem(api.CodeTooManyHosts, "your own certificates may have %d bytes together", api.OwnCertificatesBytesMax).
+			WithNext("use ECDSA keys, a wildcard, or ACME")
+	}
+	change := t.addChange(api.ChangeKindDomain, "", api.ChangeDone)
+	change.Words, change.Key = "domains add", strings.TrimSpace(c.Host+" "+listed.Key)
+	return nil
+}
+
+// chooseKey returns the key of a new host. The host must not take requests away from another key.
+func (c AddDomain) chooseKey(settings api.Settings, table *Domains) (string, *api.Problem) {
+	rules, problem := api.ParseKeyRules(settings.Keys)
+	if problem != nil {
+		return "", problem
+	}
+	key, byRules := cmp.Or(c.Key, table.KeyOf(c.Host)), domains.KeyByRules(rules, c.Host)
+	if !domains.IsWildcard(c.Host) {
+		key = cmp.Or(key, byRules)
+	}
+	readsMore := slices.ContainsFunc(rules, func(rule api.KeyRule) bool { return rule.Source != api.KeyFromHost })
+	switch {
+	case key == "" && byRules == "" && !readsMore && settings.NoKey == api.NoKeyReject && !domains.IsWildcard(c.Host):
+		return "", api.NewProblem(api.CodeInvalid, "no key rule finds a key in requests for %s", c.Host).WithNext("stead domains add %s KEY", c.Host)
+	case key == "":
+		return "", nil
+	case byRules != "" && domains.IsWildcard(c.Host):
+		return "", api.NewProblem(api.CodeHostTaken, "a key rule gives each host of %s its own key", c.Host).WithNext("add it without a key")
+	case byRules != "" && byRules != key:
+		return "", api.NewProblem(api.CodeHostTaken, "%s belongs to key %s by a key rule", c.Host, byRules)
+	case byRules == "" && settings.NoKey != api.NoKeyReject && !c.Force:
+		return "", api.NewProblem(api.CodeHostTaken, "with no-key=%s, the cluster serves %s already, and its clients would get other state", settings.NoKey, c.Host).
+			WithNext("add --force")
+	}
+	above := domains.WildcardAbove(c.Host)
+	for _, other := range table.Hosts {
+		if overlaps := other.Host == above || c.Host == above && domains.WildcardAbove(other.Host) == above; overlaps && other.Key != "" && other.Key != key {
+			return "", hostTaken(other)
+		}
+	}
+	return key, nil
+}
+
+func hostTaken(listed *Domain) *api.Problem {
+	how := "belongs to key " + api.Truncate(listed.Key)
+	if listed.Key == "" {
+		how = "is listed without a key"
+	}
+	return api.NewProblem(api.CodeHostTaken, "%s %s", listed.Host, how).WithNext("to change that, first run: stead domains remove '%s'", listed.Host)
+}
+
+// ownBytes returns the size of the certificates that operators have brought, and of all chains.
+func (d *Domains) ownBytes() (size int) {
+	for _, listed := range d.Hosts {
+		if c := listed.Certificate; c != nil && c.CA == "" {
+			size += len(c.Leaf) + len(c.SealedKey)
+		}
+	}
+	for _, chain := range d.Chains {
+		for _, certificate := range chain {
+			size += len(certificate)
+		}
+	}
+	return size
+}
+
+// RemoveDomains removes a host, or all hosts of a key.
+type RemoveDomains struct {
+	Host string `json:"host,omitempty"`
+	Key  string `json:"key,omitempty"` // encoded
+}
+
+func (c RemoveDomains) apply(t *txn) *api.Problem {
+	removed := t.state.parts.Domains.remove(t, func(listed *Domain) bool { return listed.Host == c.Host || c.Key != "" && listed.Key == c.Key })
+	if removed == 0 {
+		return api.NewProblem(api.CodeNotFound, "%s is not listed", cmp.Or(c.Host, "the key")).WithNext("stead domains")
+	}
+	change := t.addChange(api.ChangeKindDomain, "", api.ChangeDone)
+	if change.Words, change.Key = "domains remove", c.Host; c.Key != "" {
+		change.Words, change.Key, change.Detail = "domains remove: all of key", c.Key, fmt.Sprint("hosts: ", removed)
+	}
+	return nil
+}
+
+// RecordOrder records the progress of an order, or its certificate.
+type RecordOrder struct {
+	Host string `json:"host"`
+	// Revised is that of the host when the order began. If it has been removed or has got another certificate, the command is refused.
+	Revised     uint64               `json:"revised"`
+	Order       DomainOrder          `json:"order,omitzero"`
+	Certificate *domains.Certificate `json:"certificate,omitempty"`
+}
+
+func (c RecordOrder) apply(t *txn) *api.Problem {
+	table := &t.state.parts.Domains
+	earlier := table.Find(c.Host)
+	if earlier == nil || earlier.Revised != c.Revised {
+		return api.NewProblem(api.CodeConflict, "the host has changed during the order")
+	}
+	listed := *earlier
+	listed.Order = c.Order
+	table.put(t, listed, c.Certificate)
+	return nil
+}

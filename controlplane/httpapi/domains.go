@@ -1,0 +1,218 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/controlplane/internal/issuer"
+	"github.com/stead-io/stead/internal/domains"
+)
+
+// proxiesTimeout is how long a change waits for the proxies. It is shorter than a client's attempt, and the client repeats the request.
+const proxiesTimeout = 2 * time.Second
+
+// domainRoutes list and change the hosts, and hand them to the proxies.
+type domainRoutes struct {
+	replica  Replica
+	beats    Beats
+	roster   RosterHolder
+	commands *commandWriter
+	issuer   issuer.Config
+}
+
+func (g *domainRoutes) routes() []route {
+	return []route{
+		{"GET", "/v1/domains", onLeaderOrStale, g.list},
+		{"GET", "/v1/domains/status", onLeader, g.showStatus},
+		{"POST", "/v1/domains/add", onLeader, g.add},
+		{"POST", "/v1/domains/remove", onLeader, g.remove},
+		{"POST", "/v1/nodes/{id}/domains/remove", onLeader, g.removeForNode},
+		{"GET", "/v1/proxies/{id}/domains", anyMember, g.update},
+	}
+}
+
+func (g *domainRoutes) table() *fsm.Domains { return fsm.DomainsOf(g.replica.State()) }
+
+func (g *domainRoutes) survey() *issuer.Survey {
+	return g.issuer.Survey(g.replica.State(), g.beats.Proxies(time.Now()), time.Now())
+}
+
+// list answers GET /v1/domains.
+func (g *domainRoutes) list(w http.ResponseWriter, r *http.Request) error {
+	hosts := g.table().Hosts
+	if query := r.URL.Query(); query.Has("host") {
+		name, problem := domains.ParseHost(query.Get("host"))
+		if problem != nil {
+			return problem
+		}
+		above := domains.WildcardAbove(name)
+		hosts = slices.DeleteFunc(slices.Clone(hosts), func(listed *fsm.Domain) bool { return listed.Host != name && listed.Host != above })
+	}
+	return writeJSON(w, http.StatusOK, api.DomainList{Domains: g.survey().Describe(hosts...)})
+}
+
+// showStatus answers GET /v1/domains/status.
+func (g *domainRoutes) showStatus(w http.ResponseWriter, _ *http.Request) error {
+	status, _ := g.survey().Status()
+	return writeJSON(w, http.StatusOK, status)
+}
+
+// update answers GET /v1/proxies/{id}/domains.
+func (g *domainRoutes) update(w http.ResponseWriter, r *http.Request) error {
+	has, err := api.ParseVersion(cmp.Or(r.URL.Query().Get("after"), "0-0"))
+	if err != nil {
+		return api.NewProblem(api.CodeInvalid, "%v", err).InField("after")
+	}
+	state := g.replica.State()
+	update := fsm.DomainsOf(state).After(has)
+	update.Cluster = state.Cluster
+	return writeJSON(w, http.StatusOK, update)
+}
+
+// add answers POST /v1/domains/add.
+func (g *domainRoutes) add(w http.ResponseWriter, r *http.Request) (err error) {
+	var asked api.DomainAdd
+	if problem := decodeStrict(r, &asked); problem != nil {
+		return problem
+	}
+	host, problem := domains.ParseHost(asked.Host)
+	if problem = cmp.Or(problem, g.survey().CheckProxies()); problem != nil {
+		return problem
+	}
+	command := fsm.AddDomain{Host: host, Key: asked.Key, Force: asked.Force, SkipDNSCheck: asked.SkipDNSCheck}
+	if asked.Certificate != "" || asked.PrivateKey != "" {
+		if command.Certificate, err = g.seal(host, asked); err != nil {
+			return err
+		}
+	}
+	return g.change(w, r, host, command)
+}
+
+// seal checks an operator's certificate, and encrypts its key.
+func (g *domainRoutes) seal(host string, asked api.DomainAdd) (*domains.Certificate, error) {
+	if why := g.survey().Unserved(); why != "" {
+		return nil, api.NewProblem(api.CodeUnsupported, "%s", why)
+	}
+	sealed, err := g.issuer.Seal.Seal(host, []byte(asked.Certificate), []byte(asked.PrivateKey))
+	if now := time.Now(); err == nil && (now.Before(sealed.NotBefore.Add(-time.Minute)) || now.After(sealed.NotAfter)) {
+		err = fmt.Errorf("it is valid only from %s to %s", sealed.NotBefore.Format(time.RFC3339), sealed.NotAfter.Format(time.RFC3339))
+	}
+	if err != nil {
+		return nil, api.NewProblem(api.CodeInvalid, "%v", err).InField("certificate")
+	}
+	return sealed, nil
+}
+
+// remove answers POST /v1/domains/remove.
+func (g *domainRoutes) remove(w http.ResponseWriter, r *http.Request) error {
+	var asked api.DomainRemove
+	if problem := decodeStrict(r, &asked); problem != nil {
+		return problem
+	}
+	host, problem := domains.ParseHost(asked.Host)
+	if problem != nil {
+		return problem
+	}
+	return g.change(w, r, host, fsm.RemoveDomains{Host: host})
+}
+
+// removeForNode answers POST /v1/nodes/{id}/domains/remove.
+func (g *domainRoutes) removeForNode(w http.ResponseWriter, r *http.Request) error {
+	var asked api.KeyDelete
+	if problem := decodeLenient(r, &asked); problem != nil {
+		return problem
+	}
+	key, problem := asked.Decode()
+	if problem != nil {
+		return problem
+	}
+	if err := g.removeAllOf(r, key); err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: g.replica.State().Version()})
+}
+
+// removeAllOf removes the hosts of a key that was deleted.
+func (g *domainRoutes) removeAllOf(r *http.Request, key []byte) error {
+	if len(g.table().HostsOf(api.EncodeKey(key))) == 0 {
+		return nil
+	}
+	_, err := g.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), fsm.RemoveDomains{Key: api.EncodeKey(key)})
+	if err == nil || api.CodeOf(err) == api.CodeNotFound {
+		_, err = g.awaitProxies(r.Context())
+	}
+	if err != nil {
+		return api.NewProblem(api.CodeAmbiguous, "the key is deleted, but its hosts may be left: %v", err).WithNext("stead domains")
+	}
+	return nil
+}
+
+// change proposes a command, and responds when the proxies know the result.
+func (g *domainRoutes) change(w http.ResponseWriter, r *http.Request, host string, command fsm.Command) error {
+	result, err := g.commands.propose(w, r, command)
+	if err != nil {
+		return err
+	}
+	down, err := g.awaitProxies(r.Context())
+	if err != nil {
+		return err
+	}
+	response := api.DomainChanged{Domain: api.Domain{Host: host, State: api.DomainNone}, Change: result.Change}
+	if listed := g.table().Find(host); listed != nil {
+		response.Domain = g.survey().Describe(listed)[0]
+	}
+	if len(down) > 0 {
+		response.Note = "these proxies are down or cut off, and learn of it when they return: " + api.Truncate(strings.Join(down, ", "))
+	}
+	return writeJSON(w, http.StatusOK, response)
+}
+
+// awaitProxies waits until the proxies have the current table. It returns those that are down.
+func (g *domainRoutes) awaitProxies(ctx context.Context) (down []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, proxiesTimeout)
+	defer cancel()
+	for revision := g.table().Revision; ; {
+		late, down := g.lacking(revision)
+		if len(late) == 0 && g.replica.IsLeader() {
+			return down, nil
+		}
+		select {
+		case <-time.After(api.ProxyBeatInterval / 5):
+		case <-ctx.Done():
+			return nil, api.NewProblem(api.CodeProxiesBehind, "the change is recorded, but these proxies have not confirmed it: %s",
+				api.Truncate(strings.Join(late, ", "))).WithNext("read their logs")
+		}
+	}
+}
+
+// lacking returns the proxies without a revision. The roster has those that have not sent a beat to this leader yet.
+func (g *domainRoutes) lacking(revision api.Version) (late, down []string) {
+	roster, heard := g.roster.Roster(), make(map[api.ProxyID]bool)
+	if roster == nil {
+		return []string{"all"}, nil
+	}
+	for _, proxy := range g.beats.Proxies(time.Now()) {
+		heard[proxy.ID] = true
+		switch has := proxy.Domains; {
+		case has == nil && proxy.Status != api.ProxyDown: // an earlier version, which routes no host
+		case has != nil && has.Revision.Generation == revision.Generation && has.Revision.Number >= revision.Number:
+		case time.Duration(proxy.LastBeat) > issuer.ProxySilenceMax:
+			down = append(down, string(proxy.ID))
+		default:
+			late = append(late, string(proxy.ID))
+		}
+	}
+	for _, proxy := range roster.Proxies {
+		if !heard[proxy.ID] && proxy.Status != api.ProxyDown {
+			late = append(late, string(proxy.ID))
+		}
+	}
+	return late, down
+}

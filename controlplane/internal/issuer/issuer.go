@@ -1,0 +1,174 @@
+// Package issuer gets and renews the certificates of listed hosts by ACME (RFC 8555), and says what state they are in. It runs on the
+// leader. This file decides whose turn it is; visit.go decides whether to order, check.go looks at a host's DNS, and order.go talks to the CA.
+//
+// The invariant: each order, with the earliest time for the next, is in the replicated state before the CA hears of it. So neither
+// elections nor crashes make the cluster order more often.
+package issuer
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"hash/fnv"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/domains"
+)
+
+const (
+	// visitsMax is how many hosts are worked on at a time.
+	visitsMax = 8
+	// roundInterval is the time between two searches for hosts that are due, while none is.
+	roundInterval = time.Second
+	// adviceInterval is how often the CA is asked whether a certificate must be renewed early (RFC 9773).
+	adviceInterval = 6 * time.Hour
+)
+
+// Config says how a member gets certificates.
+type Config struct {
+	Seal  *domains.Seal  // nil: the member has no seal key
+	URL   string         // of the CA's directory; empty: nothing is ordered
+	Email string         // of the account
+	Roots *x509.CertPool // for the CA's HTTPS; nil: the system's
+	// Zone is the members' DNS zone, if wildcards are ordered. ZoneDelay is the time until all resolvers have a change in it.
+	Zone      string
+	ZoneDelay time.Duration
+}
+
+// Cluster is what the issuer needs of the leader.
+type Cluster interface {
+	State() *fsm.State
+	Proxies(now time.Time) []api.Proxy
+	Propose(ctx context.Context, origin fsm.Origin, command fsm.Command) (fsm.Result, error)
+}
+
+type issuer struct {
+	Config
+	cluster Cluster
+	ca      *authority
+	logger  *slog.Logger
+
+	// Tests replace these.
+	now      func() time.Time
+	resolver *net.Resolver
+	httpPort uint16
+
+	visits sync.WaitGroup
+	ended  chan struct{} // a visit has ended
+
+	mu          sync.Mutex
+	visiting    map[string]bool
+	rests       map[string]rest
+	pausedUntil time.Time // the CA is away, or limits the rate
+}
+
+// rest is a time without visits to a host. It ends early if an operator adds the host again.
+type rest struct{ added, until time.Time }
+
+// Run orders and renews certificates until the context ends.
+func Run(ctx context.Context, config Config, cluster Cluster, logger *slog.Logger) {
+	if config.URL == "" {
+		return
+	}
+	i := newIssuer(config, cluster, logger)
+	defer i.ca.close()
+	defer i.visits.Wait()
+	for ctx.Err() == nil {
+		var hasRoom <-chan struct{}
+		if i.startVisits(ctx) > 0 {
+			hasRoom = i.ended
+		}
+		select {
+		case <-time.After(roundInterval):
+		case <-hasRoom:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func newIssuer(config Config, cluster Cluster, logger *slog.Logger) *issuer {
+	return &issuer{
+		Config: config, cluster: cluster, ca: newAuthority(config), logger: logger, now: time.Now, resolver: net.DefaultResolver, httpPort: 80,
+		ended: make(chan struct{}, 1), visiting: make(map[string]bool), rests: make(map[string]rest),
+	}
+}
+
+// startVisits begins with the most urgent hosts that are due, and returns how many must wait.
+func (i *issuer) startVisits(ctx context.Context) (waiting int) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	survey := i.Survey(i.cluster.State(), i.cluster.Proxies(i.now()), i.now())
+	if survey.Unserved() != "" || survey.now.Before(i.pausedUntil) {
+		return 0
+	}
+	if len(i.rests) > len(survey.table.Hosts) {
+		maps.DeleteFunc(i.rests, func(host string, _ rest) bool { return survey.table.Find(host) == nil })
+	}
+	due := slices.DeleteFunc(slices.Clone(survey.table.Hosts), func(host *fsm.Domain) bool { return !i.isDue(survey, host) })
+	slices.SortFunc(due, func(a, b *fsm.Domain) int {
+		return cmp.Or(cmp.Compare(survey.rank(a), survey.rank(b)), b.Added.Compare(a.Added))
+	})
+	for ; len(due) > 0 && len(i.visiting) < visitsMax; due = due[1:] {
+		v := &visit{issuer: i, host: due[0], order: due[0].Order}
+		i.visiting[v.host.Host] = true
+		i.visits.Go(func() { i.endVisit(v.host, v.run(ctx)) })
+	}
+	return len(due)
+}
+
+func (i *issuer) isDue(survey *Survey, host *fsm.Domain) bool {
+	last, isKnown := i.rests[host.Host]
+	if !isKnown && !i.needsOrder(host, survey.now) { // a new leader does not ask for advice about all certificates at once
+		last = rest{host.Added, earlier(survey.now.Add(shareOf(adviceInterval, host)), renewalOf(host))}
+		i.rests[host.Host] = last
+	}
+	isResting := last.added.Equal(host.Added) && survey.now.Before(last.until)
+	// Any proxy may get the challenge, but one that lags must not delay a renewal.
+	return !isResting && !i.visiting[host.Host] && survey.orders(host) && (host.Certificate != nil || !survey.isArriving(host))
+}
+
+func (i *issuer) endVisit(host *fsm.Domain, next time.Time) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	delete(i.visiting, host.Host)
+	i.rests[host.Host] = rest{host.Added, next}
+	select {
+	case i.ended <- struct{}{}:
+	default:
+	}
+}
+
+// pause begins no visits for some time.
+func (i *issuer) pause(duration time.Duration) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.pausedUntil = i.now().Add(duration)
+}
+
+// needsOrder reports whether a host needs another certificate. One from another CA may be from a staging server.
+func (c Config) needsOrder(host *fsm.Domain, now time.Time) bool {
+	has := host.Certificate
+	return has == nil || has.CA != c.URL || has.Seal != c.Seal.ID() || host.Order.Attempts > 0 || !now.Before(renewalOf(host))
+}
+
+// renewalOf returns when a host's certificate is renewed: with a third of its life left, as Let's Encrypt recommends.
+func renewalOf(host *fsm.Domain) time.Time {
+	life := host.Certificate.NotAfter.Sub(host.Certificate.NotBefore)
+	return host.Certificate.NotAfter.Add(-life/3 + shareOf(life/100, host))
+}
+
+// shareOf spreads the hosts evenly over a duration.
+func shareOf(duration time.Duration, host *fsm.Domain) time.Duration {
+	hash := fnv.New32a()
+	hash.Write([]byte(host.Host))
+	return time.Duration(float64(duration) * float64(hash.Sum32()) / (1 << 32))
+}
+
+func earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }

@@ -1,0 +1,212 @@
+package issuer
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/domains"
+)
+
+// A certificate is overdue with a quarter of its life left, or with this much if that is less.
+const overdueMax = 21 * 24 * time.Hour
+
+// ProxySilenceMax is how long a proxy counts after its last beat: it may only be busy.
+const ProxySilenceMax = 3 * time.Second
+
+// Survey is the state of all hosts at one moment.
+type Survey struct {
+	config  Config
+	table   *fsm.Domains
+	rules   []api.KeyRule
+	proxies []api.Proxy // that are up
+	now     time.Time
+}
+
+// Survey looks at the hosts. Only the leader knows the proxies.
+func (c Config) Survey(state *fsm.State, proxies []api.Proxy, now time.Time) *Survey {
+	rules, _ := api.ParseKeyRules(state.Settings.Keys) // the state has only valid ones
+	up := slices.DeleteFunc(slices.Clone(proxies), func(p api.Proxy) bool {
+		return p.Status == api.ProxyDown && (p.Domains == nil || time.Duration(p.LastBeat) > ProxySilenceMax)
+	})
+	return &Survey{config: c, table: fsm.DomainsOf(state), rules: rules, proxies: up, now: now}
+}
+
+// CheckProxies returns why the proxies would not route a new host.
+func (s *Survey) CheckProxies() *api.Problem {
+	if len(s.proxies) == 0 {
+		return api.NewProblem(api.CodeProxiesBehind, "no proxy is up").WithNext("stead proxies")
+	}
+	if n := slices.IndexFunc(s.proxies, func(p api.Proxy) bool { return p.Domains == nil }); n >= 0 {
+		return api.NewProblem(api.CodeUnsupported, "proxy %s runs a version that ignores listed hosts", s.proxies[n].ID).WithNext("upgrade all proxies")
+	}
+	return nil
+}
+
+// Unserved returns why no proxy would serve a certificate that this member seals, or "".
+func (s *Survey) Unserved() string {
+	switch {
+	case s.config.Seal == nil:
+		return "the leader has no --seal-key: give all members and proxies the same"
+	case !s.opens(s.config.Seal.ID()):
+		return "no proxy runs with --https-listen and the leader's --seal-key"
+	default:
+		return ""
+	}
+}
+
+// opens reports whether a proxy has a seal key.
+func (s *Survey) opens(seal string) bool {
+	return slices.ContainsFunc(s.proxies, func(p api.Proxy) bool { return p.Domains != nil && p.Domains.Seal == seal })
+}
+
+// orders reports whether the issuer is responsible for a host's certificate.
+func (s *Survey) orders(host *fsm.Domain) bool {
+	switch {
+	case s.config.URL == "", domains.IsWildcard(host.Host) && s.config.Zone == "":
+		return false
+	case host.Certificate != nil:
+		return host.Certificate.CA != ""
+	default:
+		return s.certified(host) == host
+	}
+}
+
+// rank is lower for more urgent hosts: renewals come first, and hosts that have failed last.
+func (s *Survey) rank(host *fsm.Domain) int {
+	switch {
+	case s.isValid(host) && s.config.needsOrder(host, s.now) && host.Order.DNS == "":
+		return 0
+	case host.Order == fsm.DomainOrder{} && host.Certificate == nil:
+		return 1
+	default:
+		return 2
+	}
+}
+
+func (s *Survey) isValid(host *fsm.Domain) bool {
+	return host != nil && host.Certificate != nil && s.now.Before(host.Certificate.NotAfter)
+}
+
+// certified returns the wildcard whose certificate serves a host, or else the host.
+func (s *Survey) certified(host *fsm.Domain) *fsm.Domain {
+	if !s.isValid(host) {
+		if above := s.table.Find(domains.WildcardAbove(host.Host)); s.isValid(above) {
+			return above
+		}
+	}
+	return host
+}
+
+// Describe returns hosts as operators see them.
+func (s *Survey) Describe(hosts ...*fsm.Domain) []api.Domain {
+	list := make([]api.Domain, len(hosts))
+	for n, host := range hosts {
+		certified := s.certified(host)
+		shown := api.Domain{Host: host.Host, Key: host.Key}
+		if shown.State, shown.Problem = s.judge(certified); certified.Order.Failure != "" && certified.Order.Retry.After(s.now) {
+			shown.Retry = certified.Order.Retry
+		}
+		if has := certified.Certificate; certified != host {
+			shown.Expires, shown.Source = has.NotAfter, certified.Host
+		} else if has != nil && has.CA == "" {
+			shown.Expires, shown.Source = has.NotAfter, "own"
+		} else if has != nil {
+			shown.Expires, shown.Source = has.NotAfter, "acme"
+		}
+		if other := domains.KeyByRules(s.rules, host.Host); other != "" && host.Key != "" && other != host.Key {
+			shown.State, shown.Problem = api.DomainFailed, "a key rule gives this host another key, so its requests are refused: remove it"
+		}
+		list[n] = shown
+	}
+	return list
+}
+
+// judge returns the state of a host's own certificate, and what is wrong.
+func (s *Survey) judge(host *fsm.Domain) (api.DomainState, string) {
+	tried := strings.Trim(host.Order.DNS+"; "+host.Order.Failure, "; ")
+	has := host.Certificate
+	if has == nil {
+		return s.judgeOrder(host, tried)
+	}
+	advice := cmp.Or(tried, s.Unserved(), "its renewal is overdue")
+	if !s.orders(host) {
+		advice = "the cluster does not renew it: add the host again with --cert"
+	}
+	switch left := has.NotAfter.Sub(s.now); {
+	case left <= 0:
+		return api.DomainExpired, advice
+	case tried != "" && s.config.needsOrder(host, s.now), left < min(has.NotAfter.Sub(has.NotBefore)/4, overdueMax):
+		return api.DomainExpiring, advice
+	case len(s.proxies) > 0 && !s.opens(has.Seal):
+		return api.DomainFailed, "no proxy runs with --https-listen and the --seal-key that the certificate was sealed with"
+	case s.isArriving(host):
+		return api.DomainPending, ""
+	default:
+		return api.DomainValid, ""
+	}
+}
+
+// isArriving reports whether a proxy lacks the host's last change.
+func (s *Survey) isArriving(host *fsm.Domain) bool {
+	needed := api.Version{Generation: s.table.Revision.Generation, Number: host.Revised}
+	return slices.ContainsFunc(s.proxies, func(p api.Proxy) bool { return p.Domains != nil && p.Domains.Revision.Compare(needed) < 0 })
+}
+
+// judgeOrder is judge for a host without a certificate.
+func (s *Survey) judgeOrder(host *fsm.Domain, tried string) (api.DomainState, string) {
+	switch {
+	case s.config.URL == "":
+		return api.DomainNone, ""
+	case !s.orders(host):
+		return api.DomainNone, "a wildcard needs --cert, or --acme-dns on the members"
+	case s.Unserved() != "":
+		return api.DomainFailed, s.Unserved()
+	case host.Order.DNS != "":
+		return api.DomainWaiting, tried
+	case tried != "":
+		return api.DomainFailed, tried
+	default:
+		return api.DomainPending, ""
+	}
+}
+
+// namedMax is how many certificates a status names.
+const namedMax = 20
+
+// Status sums up the hosts. It also returns the certificates that are not renewed: first those that are still valid, the next to expire first.
+func (s *Survey) Status() (status api.DomainStatus, unrenewed []api.Domain) {
+	status = api.DomainStatus{States: make(map[api.DomainState]int), Findings: []api.Finding{}}
+	warn := func(do, format string, args ...any) {
+		status.Findings = append(status.Findings, api.Finding{Level: "warn", Check: "domains", What: fmt.Sprintf(format, args...), Do: do})
+	}
+	for _, host := range s.Describe(s.table.Hosts...) {
+		if status.States[host.State]++; (host.State == api.DomainExpiring || host.State == api.DomainExpired) && !domains.IsWildcard(host.Source) {
+			unrenewed = append(unrenewed, host)
+		}
+	}
+	slices.SortStableFunc(unrenewed, func(a, b api.Domain) int { return cmp.Or(cmp.Compare(b.State, a.State), a.Expires.Compare(b.Expires)) })
+	if more := len(unrenewed) - namedMax; more > 0 {
+		unrenewed = unrenewed[:namedMax]
+		warn("see: stead domains", "certificates that are not renewed, beside the following: %d", more)
+	}
+	for _, host := range unrenewed {
+		warn(host.Problem, "the certificate of %s is %s, with its end at %s", host.Host, host.State, host.Expires.UTC().Format(time.RFC3339))
+	}
+	if failed := status.States[api.DomainFailed]; failed > 0 {
+		warn("see: stead domains", "hosts that have failed: %d", failed)
+	}
+	for _, proxy := range s.proxies {
+		switch has := proxy.Domains; {
+		case has == nil && len(s.table.Hosts) > 0:
+			warn("upgrade it", "proxy %s runs a version that ignores the listed hosts", proxy.ID)
+		case has != nil && has.Seal != "" && has.Seal != s.config.Seal.ID():
+			warn("give all members and proxies the same --seal-key", "proxy %s has another seal key than the leader", proxy.ID)
+		}
+	}
+	return status, unrenewed
+}

@@ -1,0 +1,127 @@
+package issuer
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/domains"
+)
+
+// backoffs are the times after each failed order of a host. Let's Encrypt allows a host 5 failed validations in an hour, and pauses
+// it if they go on at more than one a day.
+var backoffs = []time.Duration{10 * time.Second, 2 * time.Minute, 10 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour, 24 * time.Hour}
+
+const (
+	// checkIntervalMin and checkIntervalMax bound the time between two checks of DNS that is not ready.
+	checkIntervalMin = 2 * time.Second
+	checkIntervalMax = 15 * time.Minute
+	// textMax limits the texts about a host in bytes.
+	textMax = 500
+)
+
+// visit is one turn of a host.
+type visit struct {
+	*issuer
+	host  *fsm.Domain     // as it was at the beginning
+	order fsm.DomainOrder // as it is to be recorded
+}
+
+// run orders a certificate if it is time. It returns when the next visit is due.
+func (v *visit) run(ctx context.Context) time.Time {
+	now := v.now()
+	if !v.needsOrder(v.host, now) {
+		if renewal := v.ca.advise(ctx, v.host); now.Before(renewal) {
+			return earlier(renewal, now.Add(adviceInterval))
+		}
+	}
+	if now.Before(v.order.Retry) && !v.order.Doubtful {
+		return v.order.Retry
+	}
+	found := v.check(ctx, v.host)
+	v.order.DNS = shorten(found.problem)
+	// The leader may be the only one who cannot reach the host, for example behind NAT. Its doubts never cost a valid certificate.
+	isWorthTrying := !found.isCertain || v.host.Certificate != nil && now.Before(v.host.Certificate.NotAfter)
+	if found.problem == "" || isWorthTrying && !now.Before(v.order.Retry) {
+		v.attempt(ctx)
+		return v.now().Add(checkIntervalMin)
+	}
+	if v.order != v.host.Order {
+		_ = v.record(ctx, nil) // or else the next visit does
+	}
+	return now.Add(min(max(now.Sub(v.host.Added)/10, checkIntervalMin), checkIntervalMax))
+}
+
+// attempt orders a certificate, and records the outcome.
+func (v *visit) attempt(ctx context.Context) {
+	backoff := backoffs[min(v.order.Attempts, len(backoffs)-1)]
+	if has := v.host.Certificate; has != nil && v.now().Before(has.NotAfter) {
+		backoff = min(backoff, max(has.NotAfter.Sub(v.now())/4, 15*time.Minute))
+	}
+	v.order.Attempts++
+	v.order.Retry, v.order.Doubtful = v.now().Add(min(backoff, time.Hour)).UTC(), false // holds if this leader ends
+	if v.record(ctx, nil) != nil {
+		return
+	}
+	certificate, failed := v.ca.order(ctx, v.host, v.publish)
+	switch {
+	case failed == nil:
+		v.order = v.afterSuccess(certificate)
+		v.logger.Info("a certificate is issued", "host", v.host.Host, "expires", certificate.NotAfter)
+	case ctx.Err() != nil:
+		return
+	default:
+		v.backOff(failed, backoff)
+	}
+	if err := v.record(ctx, certificate); err != nil {
+		v.logger.Warn("cannot record the outcome of an order", "host", v.host.Host, "error", err)
+	}
+}
+
+// afterSuccess ends an order. If a clock is wrong, the new certificate is due at once, and the backoff must go on.
+func (v *visit) afterSuccess(certificate *domains.Certificate) fsm.DomainOrder {
+	renewed := *v.host
+	if renewed.Certificate = &certificate.SealedCertificate; v.now().Before(renewalOf(&renewed)) {
+		return fsm.DomainOrder{}
+	}
+	return fsm.DomainOrder{Retry: v.now().Add(backoffs[len(backoffs)-1]).UTC(), Failure: "the new certificate is old already: check the leader's clock"}
+}
+
+func (v *visit) backOff(failed *failure, backoff time.Duration) {
+	if failed.pause > 0 { // it is not the host's fault
+		v.pause(failed.pause)
+		backoff = max(min(backoff, time.Hour), failed.retryAfter)
+	}
+	v.order.Retry, v.order.Doubtful = v.now().Add(backoff).UTC(), v.order.DNS != "" && failed.pause == 0
+	v.order.Failure, v.order.Challenge = shorten(failed.text), ""
+	v.logger.Warn("cannot get a certificate", "host", v.host.Host, "error", v.order.Failure, "retry", v.order.Retry)
+}
+
+// publish has all members serve the TXT record of a challenge.
+func (v *visit) publish(ctx context.Context, text string) error {
+	v.order.Challenge = text
+	if err := v.record(ctx, nil); err != nil {
+		return err
+	}
+	select {
+	case <-time.After(v.ZoneDelay):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (v *visit) record(ctx context.Context, certificate *domains.Certificate) error {
+	if ctx.Err() != nil { // a check may have failed only for that reason
+		return ctx.Err()
+	}
+	_, err := v.cluster.Propose(ctx, fsm.By("system"), fsm.RecordOrder{Host: v.host.Host, Revised: v.host.Revised, Order: v.order, Certificate: certificate})
+	return err
+}
+
+// shorten makes one line of a text from a CA or a resolver.
+func shorten(text string) string {
+	text = strings.Join(strings.Fields(text), " ")
+	return strings.ToValidUTF8(text[:min(len(text), textMax)], "")
+}

@@ -1,0 +1,102 @@
+package dataplane
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/wire"
+	"github.com/stead-io/stead/dataplane/forwarded"
+	"github.com/stead-io/stead/dataplane/internal/hosttable"
+	"github.com/stead-io/stead/internal/domains"
+)
+
+// openHosts gets the first table of hosts.
+func (p *Proxy) openHosts() *hosttable.Follower {
+	ctx, cancel := context.WithTimeout(context.Background(), p.initialConfig.FirstWait)
+	defer cancel()
+	return hosttable.Open(ctx, hosttable.Config{
+		Routes: p.routes, DataDir: p.initialConfig.DataDir, Seal: p.seal, Logger: p.logger,
+		Fetch: func(ctx context.Context, has api.Version) (api.DomainUpdate, error) {
+			return p.control.DomainUpdate(ctx, p.initialConfig.ID, has)
+		},
+	})
+}
+
+// certificateOf returns the certificate of a listed host, or nil.
+func (p *Proxy) certificateOf(name string) (*tls.Certificate, error) {
+	if table := p.hosts.Table(); table != nil {
+		if host := table.Find([]byte(name)).Certified(time.Now()); host != nil {
+			return host.Open()
+		}
+	}
+	return nil, nil
+}
+
+// findHost looks up the request's host, once: all attempts of a request have the same key.
+func (x *exchange) findHost() {
+	if x.hosts = x.proxy.hosts.Table(); x.hosts != nil {
+		x.host = x.hosts.Find(x.head.Host)
+	}
+}
+
+// respondForHost reports whether the proxy itself has responded to a request for a listed host.
+func (x *exchange) respondForHost() bool {
+	if x.host == (hosttable.Match{}) || x.proxy.seal == nil {
+		return false
+	}
+	if !x.respondToChallenge() && !x.redirectToHTTPS() && !x.refuseOtherName() {
+		return false
+	}
+	x.record()
+	return true
+}
+
+// respondToChallenge proves to a CA that the cluster serves a host. For an operator's own certificate, the service may do that.
+func (x *exchange) respondToChallenge() bool {
+	token, isChallenge := bytes.CutPrefix(x.head.Target, []byte(domains.ChallengePath))
+	host := x.host.Exact
+	if !isChallenge || host == nil || host.Certificate != nil && host.Certificate.CA == "" {
+		return false
+	}
+	if response := x.proxy.seal.ChallengeResponse(string(token)); response != "" {
+		x.response.writeOwn(http.StatusOK, "application/octet-stream", 0, []byte(response))
+	} else {
+		x.respondWithProblem(api.NewProblem(api.CodeNotFound, "this is not the token of a challenge"))
+	}
+	return true
+}
+
+func (x *exchange) redirectToHTTPS() bool {
+	if x.proxy.ports.https == nil || x.conn.IsTLS() || x.host.Certified(x.started) == nil ||
+		forwarded.ClientUsesTLS(&x.head.Head, x.forwarding.peer) || !bytes.HasPrefix(x.head.Target, []byte{'/'}) {
+		return false
+	}
+	authority := string(hosttable.Name(x.head.Host))
+	if _, port, err := net.SplitHostPort(string(x.head.Host)); err == nil && port != "80" { // port 80 may be forwarded, and then 443 is too
+		_, port, _ = net.SplitHostPort(x.proxy.HTTPSAddr())
+		authority += ":" + port
+	}
+	x.response.added = fmt.Sprintf("Location: https://%s%s\r\n", authority, x.head.Target)
+	x.response.writeOwn(http.StatusPermanentRedirect, "text/plain", 0, nil)
+	return true
+}
+
+// refuseOtherName refuses a request on a connection with another host's certificate. A browser then opens a new one (RFC 9110, section 7.4).
+func (x *exchange) refuseOtherName() bool {
+	name := x.conn.ServerName()
+	if name == "" || wire.EqualFold(hosttable.Name(x.head.Host), name) {
+		return false
+	}
+	own, used := x.host.Certified(x.started), x.hosts.Find([]byte(name)).Certified(x.started)
+	if own == nil || own == used {
+		return false
+	}
+	x.respondWithProblem(api.NewProblem(api.CodeWrongHost, "this connection was opened for another host than the request names"))
+	return true
+}

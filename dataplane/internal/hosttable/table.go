@@ -1,0 +1,127 @@
+// Package hosttable is a proxy's copy of the listed hosts: it follows the control plane, saves the table, and looks up hosts. What a
+// request gets for its host is up to package dataplane.
+package hosttable
+
+import (
+	"bytes"
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/domains"
+)
+
+// Table is one revision of the listed hosts. It never changes.
+type Table struct {
+	cluster  api.ClusterID
+	revision api.Version
+	hosts    map[string]*Host
+}
+
+// Host is a listed host.
+type Host struct {
+	*api.DomainRecord
+	ShardKey []byte // nil: the key rules decide
+	// Open returns the certificate, which is decrypted at its first use. It is nil if there is none for this proxy's seal key.
+	Open  func() (*tls.Certificate, error)
+	chain [][]byte
+}
+
+// Match is what a table has for a name. Both fields may be nil.
+type Match struct{ Exact, Wildcard *Host }
+
+// Find looks up a name as a client sends it: in any case, perhaps with a final dot and a port. It allocates nothing.
+func (t *Table) Find(sent []byte) (match Match) {
+	if len(t.hosts) == 0 {
+		return match
+	}
+	var buffer [domains.HostMax]byte
+	if sent = Name(sent); len(sent) > len(buffer) {
+		return match
+	}
+	name := buffer[:len(sent)]
+	for i, c := range sent {
+		if 'A' <= c && c <= 'Z' {
+			c |= 0x20
+		}
+		name[i] = c
+	}
+	match.Exact = t.hosts[string(name)]
+	if dot := bytes.IndexByte(name, '.'); dot > 0 {
+		name[dot-1] = '*'
+		match.Wildcard = t.hosts[string(name[dot-1:])]
+	}
+	return match
+}
+
+// Name returns a Host header without its port and its final dot.
+func Name(host []byte) []byte {
+	host, _, _ = bytes.Cut(host, []byte{':'})
+	return bytes.TrimSuffix(host, []byte{'.'})
+}
+
+// Key returns the key of the name, or nil if the key rules decide.
+func (m Match) Key() []byte {
+	switch {
+	case m.Exact != nil:
+		return m.Exact.ShardKey
+	case m.Wildcard != nil:
+		return m.Wildcard.ShardKey
+	default:
+		return nil
+	}
+}
+
+// Certified returns the host whose certificate serves the name, or nil. An expired one serves only if there is no other.
+func (m Match) Certified(now time.Time) (expired *Host) {
+	for _, host := range [...]*Host{m.Exact, m.Wildcard} {
+		switch {
+		case host == nil || host.Open == nil:
+		case now.Before(host.Certificate.NotAfter):
+			return host
+		case expired == nil:
+			expired = host
+		}
+	}
+	return expired
+}
+
+// with returns the table after an update.
+func (t *Table) with(update api.DomainUpdate, seal *domains.Seal) (*Table, error) {
+	next := &Table{cluster: update.Cluster, revision: update.Revision, hosts: make(map[string]*Host, len(t.hosts))}
+	if !update.IsWhole {
+		maps.Copy(next.hosts, t.hosts)
+	}
+	for _, name := range update.Unchanged {
+		if next.hosts[name] = t.hosts[name]; next.hosts[name] == nil {
+			return nil, fmt.Errorf("revision %s has a host that this proxy has missed", update.Revision)
+		}
+	}
+	for _, record := range update.Changed {
+		host := &Host{DomainRecord: record}
+		host.ShardKey, _ = api.DecodeKey(record.Key) // the members have checked it, unless it is empty
+		if sealed := record.Certificate; sealed != nil {
+			if host.chain = update.Chains[sealed.Chain]; seal != nil && sealed.Seal == seal.ID() {
+				host.Open = sync.OnceValues(func() (*tls.Certificate, error) {
+					return seal.Open(domains.Certificate{SealedCertificate: *sealed, Intermediates: host.chain})
+				})
+			}
+		}
+		next.hosts[record.Host] = host
+	}
+	return next, nil
+}
+
+// whole returns the update that makes this table from any other.
+func (t *Table) whole() api.DomainUpdate {
+	update := api.DomainUpdate{Cluster: t.cluster, Revision: t.revision, IsWhole: true, Chains: map[string][][]byte{}}
+	for _, host := range t.hosts {
+		if update.Changed = append(update.Changed, host.DomainRecord); host.chain != nil {
+			update.Chains[host.Certificate.Chain] = host.chain
+		}
+	}
+	return update
+}

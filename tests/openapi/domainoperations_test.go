@@ -1,0 +1,44 @@
+package openapi
+
+import "github.com/stead-io/stead/api"
+
+var domainOperations = []operation{
+	{
+		endpoint: "POST /v1/domains/add", id: "addDomain", tag: keysTag, write: true, proxy: true,
+		summary: "List a host, or replace its certificate. The response comes when the proxies route it.",
+		body:    api.DomainAdd{}, responses: responses{200: jsonOf(api.DomainChanged{})},
+		codes: []api.Code{api.CodeBadKey, api.CodeHostTaken, api.CodeTooManyHosts, api.CodeProxiesBehind, api.CodeUnsupported},
+		requests: []apiRequest{
+			{body: `{"host":"shop.acme.com","key":"acme"}`, status: 200}, {body: `{"host":"shop.acme.com","key":"other"}`, status: 409},
+			{body: `{"host":"a b"}`, status: 400},
+		},
+	},
+	{
+		endpoint: "GET /v1/domains", id: "listDomains", tag: keysTag, query: []string{"host", "consistency"}, proxy: true,
+		summary: "List the hosts, with the state of their certificates.", responses: responses{200: jsonOf(api.DomainList{})},
+		requests: []apiRequest{{status: 200}, {path: "/v1/domains?host=shop.acme.com", status: 200}, {path: "/v1/domains?host=", status: 400}},
+	},
+	{
+		endpoint: "GET /v1/domains/status", id: "showDomainStatus", tag: keysTag, proxy: true,
+		summary: "Count the hosts, and name the certificates that are not renewed.", responses: responses{200: jsonOf(api.DomainStatus{})},
+		requests: []apiRequest{{status: 200}},
+	},
+	{
+		endpoint: "GET /v1/proxies/{id}/domains", id: "getDomainUpdate", tag: proxiesTag, query: []string{"revision"}, proxy: true,
+		summary: "The changes of the table of hosts that a proxy lacks.", responses: responses{200: jsonOf(api.DomainUpdate{})},
+		requests: []apiRequest{{path: "/v1/proxies/p1/domains", status: 200}, {path: "/v1/proxies/p1/domains?after=x", status: 400}},
+	},
+	{
+		endpoint: "POST /v1/domains/remove", id: "removeDomain", tag: keysTag, write: true, proxy: true,
+		summary: "Remove a host with its certificate. The response comes when the proxies know that.",
+		body:    api.DomainRemove{}, responses: responses{200: jsonOf(api.DomainChanged{})},
+		codes:    []api.Code{api.CodeNotFound, api.CodeProxiesBehind, api.CodeUnsupported},
+		requests: []apiRequest{{body: `{"host":"shop.acme.com"}`, status: 200}, {body: `{"host":"shop.acme.com"}`, status: 404}},
+	},
+	{
+		endpoint: "POST /v1/nodes/{id}/domains/remove", id: "removeDomainsOfKey", tag: nodesTag, write: true, proxy: true,
+		summary: "Remove the hosts of a key that a node's service has deleted.",
+		body:    api.KeyDelete{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeBadKey},
+		requests: []apiRequest{{path: "/v1/nodes/n1/domains/remove", body: `{"key":"acme"}`, status: 200}},
+	},
+}
