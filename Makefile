@@ -229,6 +229,7 @@ bench-balance: TEST := TestBalance ## tenants by Zipf's law, then a shift, on 4 
 bench-neighbours: TEST := TestNeighbours ## one tenant sends 50 times the requests of the others: their p99 without it, with it, and with a limit, about a minute
 bench-large: TEST := TestLargeDatabases ## databases of 1 GB behind sidecars: small and large writes, memory, fail-over, return
 bench-sidecar: TEST := TestSidecar ## proxy and sidecar together, beside HAProxy twice in a row: CPU per request, about a minute
+bench-domains: TEST := TestDomains ## a proxy with 10,000 hosts: its start, its memory, and CPU per request beside an earlier build
 bench-client: TEST := TestClient ## a Go program that sends requests to the nodes itself, beside net/http and a proxy, about half a minute
 bench-direct: TEST := TestDirect ## 1 GB down and up, directly between client and node and through the proxy
 

@@ -37,6 +37,7 @@ var notRun = map[string][]string{
 	"docs/operating/balance.md":         {"needs a cluster of state managed", "needs more nodes"},
 	"docs/operating/changes.md":         {"exit codes of its own", "exit codes of its own"},
 	"docs/operating/damage.md":          {"needs a cluster of state managed", "needs replicas that differ"},
+	"docs/operating/domains.md":         {"TestDomains runs such commands"},
 	"docs/operating/direct.md":          {"TestDirectClients tries these clients"},
 	"docs/operating/dns.md":             {"needs root"},
 	"docs/operating/install.md":         {"TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestImage runs it", "needs root"},
