@@ -144,7 +144,7 @@ sim-mutants: ## the simulation with nodes that drop records before the archive h
 	done
 
 # The run is detached: interrupting make leaves it running, and CHAOS_FOLDER=... of a run that was broken off goes
-# on with it. docs/internals/testing.md names the other variables.
+# on with it. tests/chaos/doc.go names the other variables.
 chaos: export CHAOS_TIME := $(CHAOS_TIME)
 chaos: export CHAOS_FOLDER := $(CHAOS_FOLDER)
 chaos: export CHAOS_ARCHIVE ?= $(ARCHIVE)
@@ -164,7 +164,7 @@ chaos-mutants: ## chaos with nodes whose protocol is broken, MUTANT_TIME (4m) ea
 		echo "$$mutant: $$(grep -hoE 'found, as expected:.*|no violation was found.*' $(CHAOS_FOLDER)-$$mutant/log)"; \
 	done
 
-# docs/internals/testing.md names the other variables.
+# tests/twin/doc.go names the other variables.
 twin: export TWIN_STEPS := $(value TWIN_STEPS)
 twin: export TWIN_SKIP := $(value TWIN_SKIP)
 twin: ## the same requests to a service with SQLite and plain files, alone and behind sidecars under faults: TWIN_TIME (5m)

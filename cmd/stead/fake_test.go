@@ -51,6 +51,7 @@ func fakeControl() http.Handler {
 	says("PATCH /v1/nodes/n1", api.ChangeResponse{Change: 13, Version: fakeVersion, LeavesState: 1})
 	addFakeSlots(mux)
 	mux.HandleFunc("GET /v1/ring", serveRing)
+	mux.HandleFunc("GET /v1/domains", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"domains": []}`)) })
 	mux.HandleFunc("POST /v1/nodes/{id}/drain", drainOnly("n2"))
 	mux.HandleFunc("POST /v1/nodes/{id}/undrain", drainOnly("n2"))
 	mux.HandleFunc("DELETE /v1/nodes/n1", removeByForce)

@@ -1,5 +1,5 @@
 // Package chaos runs a cluster of real processes under load, injects faults and moves slots, and checks every operation
-// at the end. Run it with `make chaos`; docs/internals/testing.md has the variables.
+// at the end. Run it with `make chaos`.
 //
 // It owns the processes, their network and disks, the faults, the load and the counts. Package history decides whether
 // the responses are correct.
@@ -8,6 +8,23 @@
 // and their order; a run in which too little happened fails.
 //
 // Files with the build tag chaos need Linux and root. The others, which decide about faults and results, do not.
+//
+// # Variables
+//
+//   - CHAOS_TIME (60s): least duration of load and faults; every fault occurs at least once.
+//   - CHAOS_SEED (by the clock, printed): fixes the faults.
+//   - CHAOS_SERVICE (kv): python: a service with SQLite databases, behind sidecars; it needs python3. per-key: a program for each key.
+//   - ARCHIVE, CHAOS_ARCHIVE: 1: turns the archive on, with a bucket that fails; it needs rclone.
+//   - BALANCE, CHAOS_BALANCE (count): load: sets balance=load, and also pins keys and moves single slots.
+//   - CHAOS_REPLICAS (2): replicas of each slot.
+//   - CHAOS_FOLDER (bin/chaos/<time>): directory for data, logs, journal and counts. An interrupted run continues in its directory.
+//   - CHAOS_NODE_BINARY (as for the others): another binary for the nodes.
+//   - CHAOS_EXPECT: violation: the run succeeds only if a check fails; for nodes that are broken on purpose.
+//   - CHAOS_STATE, CHAOS_MOVES (managed, on): CHAOS_STATE=none CHAOS_EXPECT=violation make chaos shows that the checks can fail: slots move
+//     without their state.
+//   - CHAOS_SLOTS, CHAOS_RATE (256, 200): slots, requests per second; 120 with python.
+//
+// The run continues in the background if make is interrupted. An archive's bucket stays in the run's directory, below s3.
 //
 // # Faults
 //
@@ -65,5 +82,6 @@
 //
 // An hour needs 100,000 acknowledged writes, 5,000 alarms, 40 of each fault and 2,000 moved slots, and a shorter run its share, with
 // at least one of each. Writes must be acknowledged in 95 % of the seconds without a network cut or a power cut. A run that lacks
-// faults at the end of its planned time goes on until it has them.
+// faults at the end of its planned time goes on until it has them. With sidecars on two cores, a round of all faults takes three to four
+// minutes, so CHAOS_TIME=30m lasts over an hour.
 package chaos

@@ -33,4 +33,12 @@
 //   - The service uses nolock or locking_mode=EXCLUSIVE. The cluster may refuse with state_unusable; for a connection that stays,
 //     also later requests, until the test closes it.
 //   - The service uses symbolic or hard links. The cluster may warn.
+//
+// # Variables of make twin
+//
+//   - TWIN_TIME (5m): how long new sequences begin; 0: one for each pattern.
+//   - TWIN_SEED (by the clock, printed): of the first sequence. It fixes the steps, but not which keys share a node.
+//   - TWIN_STEPS: steps as a failure prints them, to run instead.
+//   - TWIN_SKIP: regular expression for steps to leave out.
+//   - TWIN_BINARY (built from the source): another binary for the cluster.
 package twin
