@@ -63,8 +63,10 @@ type DomainAdd struct {
 	PrivateKey  string `json:"private_key,omitempty"` // of Certificate, in PEM
 	// Force adds the host although its requests have so far gone to any node, or to each client's own key.
 	Force bool `json:"force,omitempty"`
-	// SkipDNSCheck orders certificates even if the leader does not reach the cluster under this name.
+	// SkipDNSCheck orders certificates even if the leader does not reach the cluster under this name. It stays set.
 	SkipDNSCheck bool `json:"skip_dns_check,omitempty"`
+	// Renew orders a certificate now, also in place of the operator's own. The present one serves until then.
+	Renew bool `json:"renew,omitempty"`
 }
 
 // DomainRemove is the body of POST /v1/domains/remove.
@@ -81,8 +83,9 @@ type DomainChanged struct {
 
 // ProxyDomains is what a proxy says about its table of hosts.
 type ProxyDomains struct {
-	Revision Version `json:"revision"`       // of the table that it routes by
-	Seal     string  `json:"seal,omitempty"` // identifies its seal key; empty: it serves no certificates of hosts
+	Revision Version `json:"revision"`        // of the table that it routes by
+	Seal     string  `json:"seal,omitempty"`  // identifies its seal key; empty: it serves no certificates of hosts
+	HTTPS    bool    `json:"https,omitempty"` // it has a port for TLS beside the plain one
 }
 
 // DomainUpdate is the response to GET /v1/proxies/{id}/domains: what has changed in the table of hosts after a revision.
@@ -103,6 +106,8 @@ type DomainRecord struct {
 	Host        string             `json:"host"`
 	Key         string             `json:"key,omitempty"` // percent-encoded
 	Certificate *SealedCertificate `json:"certificate,omitempty"`
+	// IsOrdered says that the leader orders its certificates, so that proxies respond to challenges. Otherwise the service may do that.
+	IsOrdered bool `json:"is_ordered,omitempty"`
 }
 
 // SealedCertificate is a certificate whose private key is encrypted.

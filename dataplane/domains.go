@@ -21,7 +21,7 @@ func (p *Proxy) openHosts() *hosttable.Follower {
 	ctx, cancel := context.WithTimeout(context.Background(), p.initialConfig.FirstWait)
 	defer cancel()
 	return hosttable.Open(ctx, hosttable.Config{
-		Routes: p.routes, DataDir: p.initialConfig.DataDir, Seal: p.seal, Logger: p.logger,
+		Routes: p.routes, DataDir: p.initialConfig.DataDir, Seal: p.seal, HTTPS: p.ports.https != nil, Logger: p.logger,
 		Fetch: func(ctx context.Context, has api.Version) (api.DomainUpdate, error) {
 			return p.control.DomainUpdate(ctx, p.initialConfig.ID, has)
 		},
@@ -47,7 +47,7 @@ func (x *exchange) findHost() {
 
 // respondForHost reports whether the proxy itself has responded to a request for a listed host.
 func (x *exchange) respondForHost() bool {
-	if x.host == (hosttable.Match{}) || x.proxy.seal == nil {
+	if x.host == (hosttable.Match{}) {
 		return false
 	}
 	if !x.respondToChallenge() && !x.redirectToHTTPS() && !x.refuseOtherName() {
@@ -57,11 +57,11 @@ func (x *exchange) respondForHost() bool {
 	return true
 }
 
-// respondToChallenge proves to a CA that the cluster serves a host. For an operator's own certificate, the service may do that.
+// respondToChallenge proves to a CA that the cluster serves a host.
 func (x *exchange) respondToChallenge() bool {
 	token, isChallenge := bytes.CutPrefix(x.head.Target, []byte(domains.ChallengePath))
 	host := x.host.Exact
-	if !isChallenge || host == nil || host.Certificate != nil && host.Certificate.CA == "" {
+	if !isChallenge || host == nil || !host.IsOrdered || x.proxy.seal == nil {
 		return false
 	}
 	if response := x.proxy.seal.ChallengeResponse(string(token)); response != "" {
@@ -72,9 +72,10 @@ func (x *exchange) respondToChallenge() bool {
 	return true
 }
 
+// redirectToHTTPS believes any peer that says that its client uses TLS. Behind a customer's CDN, the redirects would never end.
 func (x *exchange) redirectToHTTPS() bool {
-	if x.proxy.ports.https == nil || x.conn.IsTLS() || x.host.Certified(x.started) == nil ||
-		forwarded.ClientUsesTLS(&x.head.Head, x.forwarding.peer) || !bytes.HasPrefix(x.head.Target, []byte{'/'}) {
+	if x.proxy.ports.https == nil || x.conn.IsTLS() || !x.host.HasCertificate() ||
+		forwarded.ClientUsesTLS(&x.head.Head, forwarded.Peer{Trusted: true}) || !bytes.HasPrefix(x.head.Target, []byte{'/'}) {
 		return false
 	}
 	authority := string(hosttable.Name(x.head.Host))

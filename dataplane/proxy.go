@@ -191,6 +191,9 @@ func (p *Proxy) start() (err error) {
 	p.admin = admin.Serve(p.ports.admin, p.adminConfig())
 	p.startTasks()
 	p.logger.Info("proxy is serving", "id", p.initialConfig.ID, "address", p.address, "admin", p.adminAddress)
+	if p.ports.https != nil {
+		p.logger.Info("proxy is serving HTTPS", "address", p.HTTPSAddr())
+	}
 	return nil
 }
 

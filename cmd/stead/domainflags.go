@@ -78,8 +78,8 @@ func readKeyMaterial(path string) (string, error) {
 	}
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(file), pemFileMax+1))
-	if err == nil && (len(text) == 0 || len(text) > pemFileMax) {
-		err = fmt.Errorf("%s must have 1 to %d bytes", path, pemFileMax)
+	if err != nil || len(text) == 0 || len(text) > pemFileMax {
+		return "", fmt.Errorf("%s is not a text file of 1 to %d bytes", path, pemFileMax)
 	}
-	return string(text), err
+	return string(text), nil
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +16,7 @@ const domainsLong = `List the hosts that belong to keys or have certificates. Th
   none      the cluster orders none: the members have no --acme-email
   pending   the leader orders it
   waiting   the host's DNS does not lead to the proxies yet
-  failed    the order has failed, and is repeated
+  failed    an order has failed and is repeated, or a proxy cannot use it
   valid     the proxies serve it
   expiring  its renewal has failed, or is overdue
   expired   clients refuse it`
@@ -68,6 +69,7 @@ func domainsAddCommand(o *clientFlags) *cobra.Command {
 	flags := command.Flags()
 	flags.StringVar(&f.cert, "cert", "", "PEM `file` with your own certificate, followed by its chain; you renew it")
 	flags.StringVar(&f.certKey, "cert-key", "", "PEM `file` with its private key, unless --cert has that too")
+	flags.BoolVar(&f.Renew, "renew", false, "order a certificate now, also in place of your own, which serves until then")
 	flags.BoolVar(&f.SkipDNSCheck, "skip-dns-check", false, "order certificates even if the members' resolver does not lead to the proxies")
 	flags.BoolVar(&f.Force, "force", false, "add the host although no-key=any or sticky has served it so far")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
@@ -86,6 +88,9 @@ func (f *domainsAddFlags) run(s *clientCommand, args []string) error {
 	}
 	if added.Note != "" {
 		s.say("%s", added.Note)
+	}
+	if strings.Count(f.Certificate, "BEGIN CERTIFICATE") == 1 {
+		s.say("%s has no chain: only clients that trust its issuer itself accept it", f.cert)
 	}
 	if key, err := api.DecodeKey(added.Key); err != nil {
 		s.say("%s belongs to no key: the key rules decide for each request", added.Host)
@@ -106,7 +111,7 @@ func (f *domainsAddFlags) readCertificate() (err error) {
 		f.PrivateKey, err = readKeyMaterial(cmp.Or(f.certKey, f.cert))
 	}
 	if err != nil {
-		return fmt.Errorf("cannot read the certificate: %w", err)
+		return advisedError{fmt.Errorf("cannot read the certificate: %w", err), "use PEM files; to convert others: openssl x509 -inform der, or openssl pkcs12 -nodes"}
 	}
 	return nil
 }

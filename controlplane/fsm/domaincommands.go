@@ -17,6 +17,7 @@ type AddDomain struct {
 	Certificate  *domains.Certificate `json:"certificate,omitempty"`
 	Force        bool                 `json:"force,omitempty"`
 	SkipDNSCheck bool                 `json:"skip_dns_check,omitempty"`
+	Renew        bool                 `json:"renew,omitempty"`
 }
 
 func (c AddDomain) apply(t *txn) *api.Problem {
@@ -34,7 +35,12 @@ func (c AddDomain) apply(t *txn) *api.Problem {
 	if problem != nil {
 		return problem
 	}
-	listed.Added, listed.SkipDNSCheck, listed.Order = t.state.Time(), c.SkipDNSCheck, DomainOrder{Challenge: listed.Order.Challenge}
+	listed.Added, listed.SkipDNSCheck, table.Edited = t.state.Time(), listed.SkipDNSCheck || c.SkipDNSCheck, t.state.Clock
+	if c.Certificate != nil {
+		listed.IsOrdered, listed.Order = false, DomainOrder{}
+	} else if c.Renew || !listed.Order.Limited {
+		listed.Order = DomainOrder{Asked: c.Renew || listed.Order.Asked || listed.Order.Attempts > 0, Challenge: listed.Order.Challenge}
+	}
 	table.put(t, listed, c.Certificate)
 	switch {
 	case len(table.Hosts) > api.DomainsMax:
@@ -116,6 +122,7 @@ func (c RemoveDomains) apply(t *txn) *api.Problem {
 	if removed == 0 {
 		return api.NewProblem(api.CodeNotFound, "%s is not listed", cmp.Or(c.Host, "the key")).WithNext("stead domains")
 	}
+	t.state.parts.Domains.Edited = t.state.Clock
 	change := t.addChange(api.ChangeKindDomain, "", api.ChangeDone)
 	if change.Words, change.Key = "domains remove", c.Host; c.Key != "" {
 		change.Words, change.Key, change.Detail = "domains remove: all of key", c.Key, fmt.Sprint("hosts: ", removed)
@@ -139,7 +146,7 @@ func (c RecordOrder) apply(t *txn) *api.Problem {
 		return api.NewProblem(api.CodeConflict, "the host has changed during the order")
 	}
 	listed := *earlier
-	listed.Order = c.Order
+	listed.IsOrdered, listed.Order = true, c.Order
 	table.put(t, listed, c.Certificate)
 	return nil
 }

@@ -14,6 +14,8 @@ import (
 type Domains struct {
 	// Revision rises with each change that proxies need. Its generation is the time at which the table began, or was last restored.
 	Revision api.Version `json:"revision"`
+	// Edited is when a host was last added or removed, in milliseconds.
+	Edited int64 `json:"edited,omitempty"`
 	// LastRemoval is the number of the last revision that has removed a host.
 	LastRemoval uint64              `json:"last_removal,omitempty"`
 	Hosts       []*Domain           `json:"hosts,omitempty"`  // sorted
@@ -32,7 +34,9 @@ type Domain struct {
 // DomainOrder is what leaders have tried for the next certificate of a host. With it, an election does not end a backoff.
 type DomainOrder struct {
 	Attempts int       `json:"attempts,omitempty"`
-	Retry    time.Time `json:"retry,omitzero"` // the earliest time for the next attempt
+	Retry    time.Time `json:"retry,omitzero"`    // the earliest time for the next attempt
+	Asked    bool      `json:"asked,omitempty"`   // by an operator, see api.DomainAdd.Renew
+	Limited  bool      `json:"limited,omitempty"` // Retry is the CA's, and holds for operators too
 	// Doubtful says that the CA has refused the host while its DNS was not ready. Retry does not count once it is.
 	Doubtful  bool   `json:"doubtful,omitempty"`
 	DNS       string `json:"dns,omitempty"`       // what is wrong with the host's DNS
@@ -63,7 +67,13 @@ func (d *Domains) check(*State) error {
 	return nil
 }
 
-func (d *Domains) restore(t *txn, from *State, _ GenerationStart) { d.rebuild(t, from) }
+// restore keeps the newer table. The keys' data does not go back in time, so a host must not return to its former key.
+func (d *Domains) restore(t *txn, from *State, _ GenerationStart) {
+	if t.before.Cluster == from.Cluster && d.Edited >= from.parts.Domains.Edited {
+		from = t.before
+	}
+	d.rebuild(t, from)
+}
 
 // rebuild takes the hosts of the snapshot, except those of keys that were erased afterwards.
 func (d *Domains) rebuild(t *txn, lost *State) {
@@ -140,6 +150,7 @@ func (d *Domains) After(has api.Version) api.DomainUpdate {
 // put adds or replaces a host. If certificate is not nil, the host gets it.
 func (d *Domains) put(t *txn, listed Domain, certificate *domains.Certificate) {
 	i, found := d.search(listed.Host)
+	isRevised := !found || certificate != nil || d.Hosts[i].IsOrdered != listed.IsOrdered
 	if d.Hosts = slices.Clone(d.Hosts); found {
 		d.Hosts[i] = &listed
 	} else {
@@ -149,7 +160,7 @@ func (d *Domains) put(t *txn, listed Domain, certificate *domains.Certificate) {
 		listed.Certificate = new(certificate.SealedCertificate)
 		d.collectChains(certificate)
 	}
-	if !found || certificate != nil {
+	if isRevised {
 		listed.Revised = d.revise(t)
 	}
 }

@@ -71,3 +71,13 @@ func TestARestoreBringsBackNoHostOfAnErasedKey(t *testing.T) {
 		t.Errorf("proxies get %+v", update)
 	}
 }
+
+func TestARestoreReturnsNoHostToItsFormerKey(t *testing.T) {
+	h := usedCluster(t)
+	earlier := h.state
+	h.must(RemoveDomains{Host: "shop.acme.com"})
+	h.must(AddDomain{Host: "shop.acme.com", Key: "next"})
+	if key := DomainsOf(h.state.WithNewGeneration(earlier, GenerationStart{Kind: "restore"})).KeyOf("shop.acme.com"); key != "next" {
+		t.Errorf("it belongs to %q", key)
+	}
+}

@@ -86,7 +86,10 @@ func (g *domainRoutes) add(w http.ResponseWriter, r *http.Request) (err error) {
 	if problem = cmp.Or(problem, g.survey().CheckProxies()); problem != nil {
 		return problem
 	}
-	command := fsm.AddDomain{Host: host, Key: asked.Key, Force: asked.Force, SkipDNSCheck: asked.SkipDNSCheck}
+	command := fsm.AddDomain{Host: host, Key: asked.Key, Force: asked.Force, SkipDNSCheck: asked.SkipDNSCheck, Renew: asked.Renew}
+	if asked.Renew && (g.issuer.URL == "" || asked.Certificate != "") {
+		return api.NewProblem(api.CodeInvalid, "it needs --acme-email on the members, and no certificate").InField("renew")
+	}
 	if asked.Certificate != "" || asked.PrivateKey != "" {
 		if command.Certificate, err = g.seal(host, asked); err != nil {
 			return err
@@ -97,7 +100,7 @@ func (g *domainRoutes) add(w http.ResponseWriter, r *http.Request) (err error) {
 
 // seal checks an operator's certificate, and encrypts its key.
 func (g *domainRoutes) seal(host string, asked api.DomainAdd) (*domains.Certificate, error) {
-	if why := g.survey().Unserved(); why != "" {
+	if why := cmp.Or(g.survey().Unserved(), g.survey().Unopened(g.issuer.Seal.ID())); why != "" {
 		return nil, api.NewProblem(api.CodeUnsupported, "%s", why)
 	}
 	sealed, err := g.issuer.Seal.Seal(host, []byte(asked.Certificate), []byte(asked.PrivateKey))
@@ -166,6 +169,9 @@ func (g *domainRoutes) change(w http.ResponseWriter, r *http.Request, host strin
 	}
 	response := api.DomainChanged{Domain: api.Domain{Host: host, State: api.DomainNone}, Change: result.Change}
 	if listed := g.table().Find(host); listed != nil {
+		if problem := g.survey().CheckProxies(); problem != nil { // none has confirmed
+			return problem
+		}
 		response.Domain = g.survey().Describe(listed)[0]
 	}
 	if len(down) > 0 {

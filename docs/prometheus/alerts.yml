@@ -234,6 +234,13 @@ groups:
         annotations:
           summary: The certificate of {{ $labels.host }} is not renewed.
           description: stead domains says why, and when it expires.
+      - alert: SteadDomainsFail
+        expr: max by (cluster) (last_over_time(stead_domains{state="failed"}[2m])) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: Hosts get no certificate, or a proxy cannot serve theirs.
+          description: stead domains says which, and why.
       - alert: SteadNodeBeatsFail
         expr: rate(stead_node_beat_failures_total[2m]) > 1
         for: 1m

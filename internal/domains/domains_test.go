@@ -2,6 +2,9 @@ package domains
 
 import (
 	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -89,4 +92,16 @@ func TestSealIsStable(t *testing.T) {
 	if got := seal.ID() + " " + seal.ChallengeResponse("a-_9") + seal.ChallengeResponse("a<b>c"); got != "c0b295573cfcac81 a-_9.9hkvazEDgmD0OjGodKNRYTLrsvsapH9PdESZgXVhmQw" {
 		t.Errorf("got %s", got)
 	}
+}
+
+func TestCertificatesThatClientsRefuse(t *testing.T) {
+	f := func(leaf x509.Certificate, issuers []*x509.Certificate, want string) {
+		t.Helper()
+		if err := checkServes(&leaf, issuers, "a.test"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+	f(x509.Certificate{PublicKey: &ecdsa.PublicKey{Curve: elliptic.P224()}}, nil, "too short")
+	f(x509.Certificate{IssuingCertificateURL: []string{"http://ca.test/e1"}}, nil, "fullchain.pem")
+	f(x509.Certificate{}, []*x509.Certificate{{}}, "fullchain.pem")
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/hkdf"
+	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -99,12 +100,12 @@ func (s *Seal) Seal(host string, certificate, key []byte) (*Certificate, error) 
 	if bytes.Contains(key, []byte("ENCRYPTED")) {
 		return nil, errors.New("its key has a password; remove that with: openssl pkey -in KEY")
 	}
+	if !bytes.Contains(key, []byte("PRIVATE KEY-")) {
+		return nil, errors.New("its private key is missing: name the file with --cert-key")
+	}
 	pair, err := tls.X509KeyPair(certificate, key)
 	if err != nil {
-		return nil, fmt.Errorf("%w; the host's certificate must come first, then its chain, all in PEM", err)
-	}
-	if err := checkServes(pair, host); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; the key must be that of the host's certificate, which must come first", err)
 	}
 	private, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)
 	if err != nil {
@@ -114,8 +115,12 @@ func (s *Seal) Seal(host string, certificate, key []byte) (*Certificate, error) 
 	if size := len(leaf.Raw) + len(chain) + len(private); size > api.CertificateBytesMax {
 		return nil, fmt.Errorf("it has %d bytes with its chain and key; the maximum is %d", size, api.CertificateBytesMax)
 	}
-	if _, err := x509.ParseCertificates(chain); err != nil || bytes.Count(certificate, []byte("BEGIN CERTIFICATE-")) != len(pair.Certificate) {
+	issuers, err := x509.ParseCertificates(chain)
+	if err != nil || bytes.Count(certificate, []byte("BEGIN CERTIFICATE-")) != len(pair.Certificate) {
 		return nil, errors.New("a certificate in its chain is damaged, or lacks the line break before it")
+	}
+	if err := checkServes(leaf, issuers, host); err != nil {
+		return nil, err
 	}
 	digest := sha256.Sum256(chain)
 	return &Certificate{Intermediates: pair.Certificate[1:], SealedCertificate: api.SealedCertificate{
@@ -125,10 +130,22 @@ func (s *Seal) Seal(host string, certificate, key []byte) (*Certificate, error) 
 }
 
 // checkServes returns an error if clients would refuse a certificate for a host, whichever CAs they trust.
-func checkServes(pair tls.Certificate, host string) error {
+func checkServes(leaf *x509.Certificate, issuers []*x509.Certificate, host string) error {
+	byRSA, isRSA := leaf.PublicKey.(*rsa.PublicKey)
+	byCurve, isCurve := leaf.PublicKey.(*ecdsa.PublicKey)
+	if isRSA && byRSA.N.BitLen() < 2048 || isCurve && byCurve.Params().BitSize < 256 {
+		return errors.New("its key is too short: RSA needs 2048 bits, and ECDSA 256")
+	}
+	hasSigned := func(c *x509.Certificate) bool {
+		return c.CheckSignature(leaf.SignatureAlgorithm, leaf.RawTBSCertificate, leaf.Signature) == nil
+	}
+	mayBeByRoot := len(issuers) == 0 && len(leaf.IssuingCertificateURL) == 0 // public CAs sign with an intermediate, and name it there
+	if !mayBeByRoot && !hasSigned(leaf) && !slices.ContainsFunc(issuers, hasSigned) {
+		return fmt.Errorf("the certificate of its issuer %q must follow it, as in fullchain.pem", api.Truncate(leaf.Issuer.CommonName))
+	}
 	self := x509.NewCertPool()
-	self.AddCert(pair.Leaf)
-	_, err := pair.Leaf.Verify(x509.VerifyOptions{DNSName: host, Roots: self, CurrentTime: pair.Leaf.NotBefore})
+	self.AddCert(leaf)
+	_, err := leaf.Verify(x509.VerifyOptions{DNSName: host, Roots: self, CurrentTime: leaf.NotBefore})
 	return err
 }
 

@@ -72,6 +72,7 @@ func TestACME(t *testing.T) {
 		v.expect("GET", "https://bücher.test/kv/acme", "200 hello")
 		v.expect("GET", "https://acme.example.test/kv/acme", "200 hello")
 		v.expect("GET", "http://bücher.test/", "308 https://xn--bcher-kva.test/")
+		v.expect("GET", "http://bücher.test/.well-known/acme-challenge/%3Cb%3E", "not the token")
 		v.expect("GET", "https://stranger.test/", "unrecognized name")
 	}
 	if orders > 4 || ca.Orders.Load() != orders {

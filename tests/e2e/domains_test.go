@@ -106,7 +106,7 @@ func TestDomains(t *testing.T) {
 	v.expect("GET", "http://acme.example.com/kv/acme", "200 hello")
 	v.expect("GET", "http://shop.acme.com/kv/acme?tenant=acme", "200 hello")
 	v.expect("GET", "http://shop.acme.com/kv/evil?tenant=evil", "names another key")
-	v.expect("GET", "http://shop.acme.com/.well-known/acme-challenge/%3Cb%3E", " 404 ")
+	v.expect("GET", "http://shop.acme.com/.well-known/acme-challenge/token", " 404 ") // from the service
 	v.expect("GET", "https://shop.acme.com/", "unrecognized name")
 	steadPrints(t, c, false, "belongs to key acme", "domains", "add", "shop.acme.com", "evil")
 	steadPrints(t, c, true, "the table of hosts names the key", "explain", "http://shop.acme.com/")

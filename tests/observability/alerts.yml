@@ -470,6 +470,16 @@ tests:
         eval_time: 70m
         exp_samples: [{labels: '{alertname="SteadDomainNotRenewed", cluster="a", host="shop.acme.com", severity="ticket"}', value: 1}]
 
+  - name: SteadDomainsFail
+    interval: 1m
+    input_series:
+      - {series: 'stead_domains{cluster="a",instance="c1",state="failed"}', values: '2x99'}
+      - {series: 'stead_domains{cluster="b",instance="c1",state="waiting"}', values: '2x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadDomainsFail", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadDomainsFail", cluster="a", severity="ticket"}', value: 1}]
+
   - name: SteadAlarmsLate
     interval: 1m
     input_series:

@@ -88,6 +88,8 @@ func (i *issuer) ask(ctx context.Context, host string, address netip.Addr) verdi
 	switch body, _ := io.ReadAll(io.LimitReader(response.Body, int64(len(expected))+1)); {
 	case string(body) == expected:
 		return verdict{}
+	case strings.HasPrefix(string(body), token):
+		return verdict{leadsTo("responds for another account: a proxy with another --seal-key, or another provider"), true}
 	case response.StatusCode/100 == 3: // a CDN in front of the proxies may do that, and the CA follows
 		return verdict{problem: leadsTo("redirects, and so is not a proxy of this cluster")}
 	default:

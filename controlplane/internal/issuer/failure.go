@@ -69,7 +69,7 @@ func (t *politeTransport) explain(err error) *failure {
 	case t.status == http.StatusTooManyRequests || refusal.Type == acme.ProblemTypeRateLimited:
 		return &failure{"the CA limits the rate: " + detail, limitPause, t.retryAfter}
 	case t.status >= http.StatusInternalServerError:
-		return &failure{"the CA is out of order: " + detail, awayPause, t.retryAfter}
+		return &failure{"the CA is out of order: it responds with " + strconv.Itoa(t.status), min(max(awayPause, t.retryAfter), time.Hour), t.retryAfter}
 	case isUnsent:
 		return &failure{text: "cannot reach the CA: " + unsent.Error(), pause: awayPause}
 	case isRefused:

@@ -27,7 +27,7 @@ const (
 	visitsMax = 8
 	// roundInterval is the time between two searches for hosts that are due, while none is.
 	roundInterval = time.Second
-	// adviceInterval is how often the CA is asked whether a certificate must be renewed early (RFC 9773).
+	// adviceInterval is how often the CA is asked whether a certificate must be renewed early, unless it names a time (RFC 9773).
 	adviceInterval = 6 * time.Hour
 )
 
@@ -130,8 +130,9 @@ func (i *issuer) isDue(survey *Survey, host *fsm.Domain) bool {
 		i.rests[host.Host] = last
 	}
 	isResting := last.added.Equal(host.Added) && survey.now.Before(last.until)
+	isRenewal := host.Certificate != nil && host.Certificate.CA != ""
 	// Any proxy may get the challenge, but one that lags must not delay a renewal.
-	return !isResting && !i.visiting[host.Host] && survey.orders(host) && (host.Certificate != nil || !survey.isArriving(host))
+	return !isResting && !i.visiting[host.Host] && survey.orders(host) && (isRenewal || !survey.isArriving(host))
 }
 
 func (i *issuer) endVisit(host *fsm.Domain, next time.Time) {
@@ -149,13 +150,15 @@ func (i *issuer) endVisit(host *fsm.Domain, next time.Time) {
 func (i *issuer) pause(duration time.Duration) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.pausedUntil = i.now().Add(duration)
+	if until := i.now().Add(duration); until.After(i.pausedUntil) {
+		i.pausedUntil = until
+	}
 }
 
-// needsOrder reports whether a host needs another certificate. One from another CA may be from a staging server.
+// needsOrder reports whether a host needs another certificate.
 func (c Config) needsOrder(host *fsm.Domain, now time.Time) bool {
 	has := host.Certificate
-	return has == nil || has.CA != c.URL || has.Seal != c.Seal.ID() || host.Order.Attempts > 0 || !now.Before(renewalOf(host))
+	return has == nil || host.Order.Asked || has.Seal != c.Seal.ID() || host.Order.Attempts > 0 || !now.Before(renewalOf(host))
 }
 
 // renewalOf returns when a host's certificate is renewed: with a third of its life left, as Let's Encrypt recommends.

@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/tests/acme"
+	testauthority "github.com/stead-io/stead/tests/authority"
 )
 
 // issued returns a scene in which shop has its first certificate.
@@ -104,6 +105,7 @@ func TestRateLimit(t *testing.T) {
 	s.pass(1, limitPause)
 	s.expect("other.test", api.DomainValid, "", 2)
 	s.elect()
+	s.add(shop, "127.0.0.1")
 	s.pass(29, time.Hour)
 	s.expect(shop, api.DomainFailed, "the CA limits the rate: not now", 2)
 	s.pass(1, time.Hour)
@@ -150,10 +152,14 @@ func TestLeaderEndsDuringARenewal(t *testing.T) {
 	}
 }
 
-func TestAnotherCAReplacesTheCertificates(t *testing.T) {
+// TestAnotherCA: it may be a staging server, so only an operator replaces valid certificates.
+func TestAnotherCA(t *testing.T) {
 	s := issued(t)
 	s.config.URL += "?production"
 	s.elect()
+	s.pass(3, time.Minute)
+	s.expect(shop, api.DomainValid, "from another CA", 1)
+	_, _ = s.Propose(t.Context(), fsm.By("ann"), fsm.AddDomain{Host: shop, Renew: true})
 	s.pass(3, time.Minute)
 	s.expect(shop, api.DomainValid, "", 2)
 }
@@ -163,4 +169,26 @@ func TestAWrongClockDoesNotOrderWithoutEnd(t *testing.T) {
 	s.issuer.now = func() time.Time { return s.Now().Add(365 * day) }
 	s.pass(20, time.Hour)
 	s.expect(shop, api.DomainValid, "", 2)
+}
+
+func TestOwnCertificateIsReplacedOnlyOnRequest(t *testing.T) {
+	s := newScene(t)
+	s.add(shop, "127.0.0.1")
+	certificate, key := testauthority.SelfSigned(t, day, shop)
+	own, _ := s.config.Seal.Seal(shop, certificate, key)
+	_, _ = s.Propose(t.Context(), fsm.By("ann"), fsm.AddDomain{Host: shop, Certificate: own})
+	s.pass(2, time.Hour)
+	s.expect(shop, api.DomainExpiring, "does not renew it", 0)
+	_, _ = s.Propose(t.Context(), fsm.By("ann"), fsm.AddDomain{Host: shop, Renew: true})
+	s.pass(2, time.Hour)
+	s.expect(shop, api.DomainValid, "", 1)
+}
+
+func TestOneProxyWithoutTheSealKey(t *testing.T) {
+	s := issued(t)
+	proxies := append(s.Proxies(s.Now()), api.Proxy{ID: "p2", Status: api.ProxyUp, Domains: &api.ProxyDomains{HTTPS: true}})
+	got := s.config.Survey(s.State(), proxies, s.Now()).Describe(fsm.DomainsOf(s.State()).Hosts...)[0]
+	if got.State != api.DomainFailed || !strings.Contains(got.Problem, "proxy p2") {
+		t.Errorf("got %+v", got)
+	}
 }

@@ -55,25 +55,29 @@ func (a *authority) newClient() (*acme.Client, *politeTransport) {
 	}, polite
 }
 
-// advise returns when to renew a certificate: earlier than usual if the CA says so, as it does before it revokes one.
-func (a *authority) advise(ctx context.Context, host *fsm.Domain) time.Time {
+// advise returns when to renew a certificate: earlier than usual if the CA says so, as it does before it revokes one. It also returns when
+// to ask again.
+func (a *authority) advise(ctx context.Context, host *fsm.Domain) (renewal time.Time, interval time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	client, _ := a.newClient()
 	leaf, err := x509.ParseCertificate(host.Certificate.Leaf)
-	if err != nil {
-		return renewalOf(host)
+	if err != nil || host.Certificate.CA != a.URL {
+		return renewalOf(host), adviceInterval
 	}
 	advice, err := client.GetRenewalInfo(ctx, leaf)
 	if err != nil {
-		return renewalOf(host)
+		return renewalOf(host), time.Hour
+	}
+	if interval = adviceInterval; advice.RetryAfter != nil {
+		interval = min(max(time.Until(*advice.RetryAfter), time.Hour), 24*time.Hour)
 	}
 	window := advice.SuggestedWindow
 	advised := window.Start.Add(shareOf(window.End.Sub(window.Start), host))
 	if soonest := leaf.NotBefore.Add(adviceInterval); advised.Before(soonest) { // wrong advice must not lead to one order after another
 		advised = soonest
 	}
-	return earlier(advised, renewalOf(host))
+	return earlier(advised, renewalOf(host)), interval
 }
 
 // order gets a certificate with a new key.
@@ -94,7 +98,11 @@ func (a *authority) register(ctx context.Context, client *acme.Client, again boo
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.account.Location == "" || again {
-		a.account, err = client.NewAccount(ctx, acme.Account{PrivateKey: a.Seal.Account(), Contact: []string{"mailto:" + a.Email}, TermsOfServiceAgreed: true})
+		contact := "mailto:" + a.Email
+		a.account, err = client.NewAccount(ctx, acme.Account{PrivateKey: a.Seal.Account(), Contact: []string{contact}, TermsOfServiceAgreed: true})
+		if err == nil && len(a.account.Contact) > 0 && a.account.Contact[0] != contact { // certificates do not depend on this
+			_, _ = client.UpdateAccount(ctx, acme.Account{PrivateKey: a.Seal.Account(), Location: a.account.Location, Contact: []string{contact}})
+		}
 	}
 	return a.account, err
 }
@@ -117,6 +125,14 @@ func (p *purchase) run(ctx context.Context, publish publisher) (*domains.Certifi
 			return nil, err
 		}
 	}
+	for delay := time.Duration(0); order.Status == acme.StatusPending; delay = p.authority.pollInterval { // it may lag behind its authorization
+		if err = sleep(ctx, delay); err == nil {
+			order, err = p.client.GetOrder(ctx, p.account, order)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
 	return p.finalize(ctx, order)
 }
 
@@ -130,7 +146,7 @@ func (p *purchase) place(ctx context.Context) (placed acme.Order, err error) {
 		}
 		placed, err = p.client.NewOrder(ctx, p.account, order)
 		refusal, isRefused := errors.AsType[acme.Problem](err)
-		if !isRefused || refusal.Type == acme.ProblemTypeRateLimited || order.Replaces == "" && refusal.Type != acme.ProblemTypeAccountDoesNotExist {
+		if !isRefused || refusal.Status >= http.StatusTooManyRequests || order.Replaces == "" && refusal.Type != acme.ProblemTypeAccountDoesNotExist {
 			break
 		}
 		order.Replaces = ""

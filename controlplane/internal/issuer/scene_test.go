@@ -97,8 +97,10 @@ func (s *scene) point(host string, addresses ...string) {
 func (s *scene) pass(steps int, each time.Duration) {
 	for range steps {
 		s.Advance(each)
-		s.issuer.startVisits(s.t.Context())
-		s.issuer.visits.Wait()
+		for range 2 { // the first visit to a host only announces it to the proxies
+			s.issuer.startVisits(s.t.Context())
+			s.issuer.visits.Wait()
+		}
 	}
 }
 

@@ -52,6 +52,8 @@ func (s *Survey) Unserved() string {
 	switch {
 	case s.config.Seal == nil:
 		return "the leader has no --seal-key: give all members and proxies the same"
+	case len(s.proxies) == 0:
+		return "no proxy is up"
 	case !s.opens(s.config.Seal.ID()):
 		return "no proxy runs with --https-listen and the leader's --seal-key"
 	default:
@@ -64,11 +66,26 @@ func (s *Survey) opens(seal string) bool {
 	return slices.ContainsFunc(s.proxies, func(p api.Proxy) bool { return p.Domains != nil && p.Domains.Seal == seal })
 }
 
+// Unopened returns why a proxy cannot serve the certificates of a seal key, or "".
+func (s *Survey) Unopened(seal string) string {
+	for _, proxy := range s.proxies {
+		if has := proxy.Domains; has != nil && has.Seal != seal && (has.HTTPS || has.Seal != "") {
+			return fmt.Sprintf("proxy %s lacks the right --seal-key", proxy.ID)
+		}
+	}
+	if len(s.proxies) > 0 && !s.opens(seal) {
+		return "no proxy runs with --https-listen and --seal-key"
+	}
+	return ""
+}
+
 // orders reports whether the issuer is responsible for a host's certificate.
 func (s *Survey) orders(host *fsm.Domain) bool {
 	switch {
 	case s.config.URL == "", domains.IsWildcard(host.Host) && s.config.Zone == "":
 		return false
+	case host.Order.Asked:
+		return true
 	case host.Certificate != nil:
 		return host.Certificate.CA != ""
 	default:
@@ -83,8 +100,10 @@ func (s *Survey) rank(host *fsm.Domain) int {
 		return 0
 	case host.Order == fsm.DomainOrder{} && host.Certificate == nil:
 		return 1
-	default:
+	case host.Order == fsm.DomainOrder{}: // the CA may advise a renewal
 		return 2
+	default:
+		return 3
 	}
 }
 
@@ -135,17 +154,19 @@ func (s *Survey) judge(host *fsm.Domain) (api.DomainState, string) {
 	}
 	advice := cmp.Or(tried, s.Unserved(), "its renewal is overdue")
 	if !s.orders(host) {
-		advice = "the cluster does not renew it: add the host again with --cert"
+		advice = "the cluster does not renew it: add the host again with --cert or --renew"
 	}
 	switch left := has.NotAfter.Sub(s.now); {
 	case left <= 0:
 		return api.DomainExpired, advice
 	case tried != "" && s.config.needsOrder(host, s.now), left < min(has.NotAfter.Sub(has.NotBefore)/4, overdueMax):
 		return api.DomainExpiring, advice
-	case len(s.proxies) > 0 && !s.opens(has.Seal):
-		return api.DomainFailed, "no proxy runs with --https-listen and the --seal-key that the certificate was sealed with"
-	case s.isArriving(host):
+	case s.Unopened(has.Seal) != "":
+		return api.DomainFailed, s.Unopened(has.Seal)
+	case s.isArriving(host), host.Order.Asked && s.orders(host):
 		return api.DomainPending, ""
+	case s.orders(host) && has.CA != s.config.URL:
+		return api.DomainValid, "it is from another CA than --acme-url; to replace it now, add the host with --renew"
 	default:
 		return api.DomainValid, ""
 	}

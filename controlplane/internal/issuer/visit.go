@@ -2,6 +2,7 @@ package issuer
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,9 +32,13 @@ type visit struct {
 // run orders a certificate if it is time. It returns when the next visit is due.
 func (v *visit) run(ctx context.Context) time.Time {
 	now := v.now()
+	if !v.host.IsOrdered { // from then on, the proxies respond to its challenges
+		_ = v.record(ctx, nil)
+		return now
+	}
 	if !v.needsOrder(v.host, now) {
-		if renewal := v.ca.advise(ctx, v.host); now.Before(renewal) {
-			return earlier(renewal, now.Add(adviceInterval))
+		if renewal, interval := v.ca.advise(ctx, v.host); now.Before(renewal) {
+			return earlier(renewal, now.Add(interval))
 		}
 	}
 	if now.Before(v.order.Retry) && !v.order.Doubtful {
@@ -91,10 +96,11 @@ func (v *visit) afterSuccess(certificate *domains.Certificate) fsm.DomainOrder {
 func (v *visit) backOff(failed *failure, backoff time.Duration) {
 	if failed.pause > 0 { // it is not the host's fault
 		v.pause(failed.pause)
+		v.order.Attempts = max(v.host.Order.Attempts, min(v.order.Attempts, slices.Index(backoffs, time.Hour)))
 		backoff = max(min(backoff, time.Hour), failed.retryAfter)
 	}
 	v.order.Retry, v.order.Doubtful = v.now().Add(backoff).UTC(), v.order.DNS != "" && failed.pause == 0
-	v.order.Failure, v.order.Challenge = shorten(failed.text), ""
+	v.order.Failure, v.order.Challenge, v.order.Limited = shorten(failed.text), "", failed.retryAfter > 0
 	v.logger.Warn("cannot get a certificate", "host", v.host.Host, "error", v.order.Failure, "retry", v.order.Retry)
 }
 
@@ -104,8 +110,12 @@ func (v *visit) publish(ctx context.Context, text string) error {
 	if err := v.record(ctx, nil); err != nil {
 		return err
 	}
+	return sleep(ctx, v.ZoneDelay)
+}
+
+func sleep(ctx context.Context, duration time.Duration) error {
 	select {
-	case <-time.After(v.ZoneDelay):
+	case <-time.After(duration):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,7 @@ type Config struct {
 	Routes  *routing.Follower // only the table of its ring's cluster is accepted
 	DataDir string            // empty: the table is not saved
 	Seal    *domains.Seal     // nil: the proxy serves no certificates
+	HTTPS   bool              // see api.ProxyDomains
 	Logger  *slog.Logger
 }
 
@@ -56,7 +58,7 @@ func (f *Follower) restore() {
 	table := &Table{cluster: f.cluster()}
 	update, err := load(f.config.DataDir)
 	if err == nil && update.Cluster == table.cluster {
-		table, err = table.with(update, f.config.Seal)
+		table, err = f.apply(table, update)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.config.Logger.Error("cannot read the table of hosts on disk; the proxy needs the control plane before it serves", "error", err)
@@ -133,12 +135,22 @@ func (f *Follower) fetch(ctx context.Context, leaders api.Version) error {
 	case update.Cluster != cluster:
 		return routing.ErrOtherCluster
 	case update.Revision.Compare(table.revision) > 0 || isRestored:
-		if table, err = table.with(update, f.config.Seal); err != nil {
+		if table, err = f.apply(table, update); err != nil {
 			return err
 		}
 	}
 	f.table.Store(table)
 	return nil
+}
+
+func (f *Follower) apply(table *Table, update api.DomainUpdate) (*Table, error) {
+	isClosed := func(r *api.DomainRecord) bool {
+		return r.Certificate != nil && r.Certificate.Seal != f.config.Seal.ID()
+	}
+	if (f.config.HTTPS || f.config.Seal != nil) && slices.ContainsFunc(update.Changed, isClosed) {
+		f.config.Logger.Error("cannot serve certificates of hosts: they need another --seal-key")
+	}
+	return table.with(update, f.config.Seal)
 }
 
 // save writes the table to disk if it has changed, and then lets beats name it.
@@ -151,7 +163,7 @@ func (f *Follower) save() (err error) {
 			f.saved = table
 		}
 	}
-	f.reported.Store(&api.ProxyDomains{Revision: cmp.Or(table, new(Table)).revision, Seal: f.config.Seal.ID()})
+	f.reported.Store(&api.ProxyDomains{Revision: cmp.Or(table, new(Table)).revision, Seal: f.config.Seal.ID(), HTTPS: f.config.HTTPS})
 	return err
 }
 

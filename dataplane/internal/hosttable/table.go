@@ -75,6 +75,11 @@ func (m Match) Key() []byte {
 	}
 }
 
+// HasCertificate reports whether the name is meant for HTTPS, even if this proxy cannot open its certificate.
+func (m Match) HasCertificate() bool {
+	return m.Exact != nil && m.Exact.Certificate != nil || m.Wildcard != nil && m.Wildcard.Certificate != nil
+}
+
 // Certified returns the host whose certificate serves the name, or nil. An expired one serves only if there is no other.
 func (m Match) Certified(now time.Time) (expired *Host) {
 	for _, host := range [...]*Host{m.Exact, m.Wildcard} {
