@@ -20,6 +20,7 @@ func TestDistantBeats(t *testing.T) {
 			fake.beatTime = beatTime
 			log := &recordedLog{level: slog.LevelWarn}
 			proxy := &Proxy{control: fake, logger: slog.New(log), routes: &routing.Follower{RingHolder: new(routing.RingHolder)}}
+			proxy.hosts = proxy.openHosts()
 			stopped := make(chan struct{})
 			ctx, cancel := context.WithCancel(t.Context())
 			go func() { defer close(stopped); proxy.beatLoop(ctx) }()
