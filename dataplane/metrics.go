@@ -131,6 +131,9 @@ func (m *metrics) registerMux(p *Proxy) {
 }
 
 func (m *metrics) registerConfig(p *Proxy) {
+	m.gauge("stead_proxy_alarms_refused", "1 if the proxy refuses the requests of clients for alarms.", func() float64 {
+		return boolValue(p.currentConfig().RefuseAlarms)
+	})
 	m.gauge("stead_proxy_config_loaded_timestamp_seconds", "When the current configuration was loaded.", func() float64 {
 		return float64(p.configStatus.show().Loaded.Unix())
 	})

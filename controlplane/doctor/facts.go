@@ -39,6 +39,8 @@ type Facts struct {
 	NodesFull map[api.NodeID]bool
 	// WrongNodes says for each node whose address another node uses which one that is.
 	WrongNodes map[api.NodeID]string
+	// OpenToAlarms are the proxies that accept alarms from clients on other machines.
+	OpenToAlarms []string
 }
 
 // Member is a control-plane member.

@@ -270,7 +270,7 @@ func leaderFirst(members []Member) []Member {
 	return ordered
 }
 
-// askProxies gets the build of each proxy that is up.
+// askProxies gets the build of each proxy that is up, and whether it accepts alarms.
 func (g *gatherer) askProxies(ctx context.Context, facts *Facts) {
 	if facts.Proxies == nil {
 		return
@@ -281,9 +281,12 @@ func (g *gatherer) askProxies(ctx context.Context, facts *Facts) {
 		}
 		who := transport.Identity{Role: transport.RoleProxy, Name: string(proxy.ID)}
 		series, _ := g.metrics(ctx, facts.Cluster.Cluster, who, api.HostPort(proxy.Admin)) // none: the build is not known
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if refused, known := series["stead_proxy_alarms_refused"]; known && refused == 0 && !onLoopback(proxy.Address) {
+			facts.OpenToAlarms = append(facts.OpenToAlarms, string(proxy.ID))
+		}
 		if found := series.build(); found != "" {
-			g.mu.Lock()
-			defer g.mu.Unlock()
 			facts.Builds = append(facts.Builds, Build{"proxy " + string(proxy.ID), found})
 		}
 	})
