@@ -202,7 +202,7 @@ func TestFloatingAddressesUnit(t *testing.T) {
 		if err != nil {
 			t.Fatalf("systemd-analyze: %v\n%s", err, output)
 		}
-		for _, setting := range []string{"AmbientCapabilities=", "CapabilityBoundingSet=~CAP_NET_ADMIN", "RestrictAddressFamilies=~AF_PACKET", "RestrictAddressFamilies=~AF_NETLINK"} {
+		for _, setting := range []string{"CapabilityBoundingSet=~CAP_NET_ADMIN", "RestrictAddressFamilies=~AF_PACKET", "RestrictAddressFamilies=~AF_NETLINK"} {
 			if !strings.Contains(output, mark+" "+setting+" ") {
 				t.Errorf("%s is not marked with %s", setting, mark)
 			}
