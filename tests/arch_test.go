@@ -71,7 +71,7 @@ var importRules = []importRule{
 var purePackages = []string{
 	"api", "api/ring", "api/ownership", "dataplane/forwarded", "api/shardkey", "api/explain", "api/wire",
 	"controlplane/fsm", "controlplane/planner", "controlplane/liveness", "controlplane/membership", "controlplane/traffic", "cmd/stead/simulate",
-	"internal/balance",
+	"internal/balance", "cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan",
 }
 
 // impureImports may not be imported by pure packages.

@@ -33,6 +33,9 @@ func (o *clientFlags) complete(arguments int, list func(context.Context, *client
 			return nil, none
 		}
 		command.SetErr(io.Discard) // warnings would be in the middle of the line that is typed
+		if o.findCluster(command) != nil {
+			return nil, none
+		}
 		c, err := o.connect(command, o.control...)
 		if err != nil {
 			return nil, none

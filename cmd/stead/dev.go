@@ -119,6 +119,7 @@ func runDev(command *cobra.Command, flags devFlags) error {
 	if err != nil {
 		return err
 	}
+	defer announceDev()()
 	fmt.Fprintf(stderr, "data and logs are in %s\n\n", cluster.DataDir())
 	err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings().Keys, flags.json || flags.output == outputJSON, os.Args[0])
 	if err == nil {

@@ -25,6 +25,8 @@ These flags have another variable, or none:
   slots check --timeout      STEAD_WAIT
   snapshot save --replace    STEAD_FORCE
 
+Without --control, commands use the cluster of the stead.toml that STEAD_CLUSTER names, or that is in the current directory.
+
 Data goes to stdout, messages to stderr. The exit codes are these, unless a command's help names others:
 
   0   success

@@ -36,6 +36,7 @@ type clientFlags struct {
 	checkChange uint64
 	tls         tlsFlags
 	tokenFile   string
+	isFromFile  bool // control is from a stead.toml
 }
 
 // newOperator adds the flags to a command and its subcommands.
@@ -103,6 +104,9 @@ func (o *clientFlags) run(do func(*clientCommand, []string) error) func(*cobra.C
 		if command.Flags().Changed("idempotency-key") && o.key == "" {
 			return usage("--idempotency-key is empty")
 		}
+		if err := o.findCluster(command); err != nil {
+			return err
+		}
 		c, err := o.connect(command, o.control...)
 		if err != nil {
 			return usageError{err}
@@ -168,10 +172,11 @@ func (o *clientFlags) unreachable(err error) error {
 	if errors.Is(err, client.ErrUntrusted) {
 		return advisedError{err, "use a certificate of the cluster's CA with --tls-cert, --tls-key and --tls-ca, or a token with --tls-ca"}
 	}
-	return advisedError{
-		fmt.Errorf("no control plane at %s: %w", strings.Join(o.control, ", "), err),
-		"start one with `stead dev`, or set its address with --control or STEAD_CONTROL",
+	next := "start one with `stead dev`, or set its address with --control or STEAD_CONTROL"
+	if o.isFromFile {
+		next = "run `stead setup apply`, and see that this computer has a route to these addresses"
 	}
+	return advisedError{fmt.Errorf("no control plane at %s: %w", strings.Join(o.control, ", "), err), next}
 }
 
 // print prints a value as JSON, or as a table that draw fills.

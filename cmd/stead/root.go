@@ -16,7 +16,7 @@ const rootLong = "Stead shards stateful HTTP services: each request goes to the 
 
 // rootHelpEnd names the commands that no group lists.
 const rootHelpEnd = `
-More commands: explain, snapshot, simulate, version, completion.
+More commands: explain, pki, snapshot, simulate, version, completion.
 Read on with "stead help COMMAND". For variables and exit codes: "stead help environment".
 `
 
@@ -29,11 +29,11 @@ type commandGroup struct {
 // commandGroups returns the commands by what people want to do. Their help must fit a screen: see TestRootHelp.
 func commandGroups() []commandGroup {
 	return []commandGroup{
-		{"Start here", []*cobra.Command{devCommand(), consoleCommand(), doctorCommand(), topCommand()}},
+		{"Start here", []*cobra.Command{devCommand(), setupCommand(), consoleCommand(), doctorCommand(), topCommand()}},
 		{"Work with keys", []*cobra.Command{keysCommand(), domainsCommand(), jobsCommand(), alarmsCommand()}},
 		{"Save and move data", []*cobra.Command{archiveCommand(), backupCommand(), restoreCommand(), importCommand(), exportCommand()}},
 		{"Manage the cluster", []*cobra.Command{nodesCommand(), clusterCommand(), ringCommand(), slotsCommand(), membersCommand(), proxiesCommand()}},
-		{"Run on your machines", []*cobra.Command{controlCommand(), proxyCommand(), sidecarCommand(), nodeCommand(), pkiCommand()}},
+		{"Run on your machines", []*cobra.Command{controlCommand(), proxyCommand(), sidecarCommand(), nodeCommand()}},
 	}
 }
 
@@ -83,7 +83,7 @@ func rootCommand() (root *cobra.Command, started *bool) {
 	for _, group := range groups {
 		root.AddCommand(group.commands...)
 	}
-	root.AddCommand(explainCommand(), snapshotCommand(), simulateCommand(), versionCommand(), environmentCommand(), kubernetesCommand())
+	root.AddCommand(explainCommand(), pkiCommand(), snapshotCommand(), simulateCommand(), versionCommand(), environmentCommand(), kubernetesCommand())
 	root.SetUsageFunc(func(command *cobra.Command) error {
 		if command != root {
 			return printUsage(command)

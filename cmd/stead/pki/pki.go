@@ -10,6 +10,7 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"math/big"
@@ -101,17 +102,9 @@ func Issue(dir, out string, request Request, now time.Time) (Issued, error) {
 	if err := checkOut(out, authority); err != nil {
 		return Issued{}, err
 	}
-	template, err := leaf(request, authority, now)
+	certificate, key, err := sign(request, authority, authorityKey, now)
 	if err != nil {
 		return Issued{}, err
-	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return Issued{}, fmt.Errorf("cannot make a key: %w", err)
-	}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, authority, key.Public(), authorityKey)
-	if err != nil {
-		return Issued{}, fmt.Errorf("cannot make the certificate: %w", err)
 	}
 	base := request.FileName()
 	if err := write(out, base+".pem", certificate, base+KeySuffix, key); err != nil {
@@ -120,6 +113,42 @@ func Issue(dir, out string, request Request, now time.Time) (Issued, error) {
 	return Issued{
 		Cert: filepath.Join(out, base+".pem"), Key: filepath.Join(out, base+KeySuffix), CA: filepath.Join(out, CAName),
 	}, copyAuthority(out, authority)
+}
+
+// IssuePEM is like Issue, but returns the certificate and its key instead of writing them.
+func IssuePEM(dir string, request Request, now time.Time) (certificate, key []byte, err error) {
+	if err := request.validate(); err != nil {
+		return nil, nil, err
+	}
+	authority, authorityKey, err := load(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	certificate, private, err := sign(request, authority, authorityKey, now)
+	if err != nil {
+		return nil, nil, err
+	}
+	if key, err = x509.MarshalPKCS8PrivateKey(private); err != nil {
+		return nil, nil, fmt.Errorf("cannot encode the key: %w", err)
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: blockCertificate, Bytes: certificate}), pem.EncodeToMemory(&pem.Block{Type: blockKey, Bytes: key}), nil
+}
+
+// sign makes a key and its certificate.
+func sign(request Request, authority *x509.Certificate, authorityKey *ecdsa.PrivateKey, now time.Time) ([]byte, *ecdsa.PrivateKey, error) {
+	template, err := leaf(request, authority, now)
+	if err != nil {
+		return nil, nil, err
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot make a key: %w", err)
+	}
+	certificate, err := x509.CreateCertificate(rand.Reader, template, authority, key.Public(), authorityKey)
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot make the certificate: %w", err)
+	}
+	return certificate, key, nil
 }
 
 // validate returns an error if no process could use such a certificate.

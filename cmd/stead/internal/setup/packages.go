@@ -1,0 +1,51 @@
+package setup
+
+import (
+	"bytes"
+	"debug/elf"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/stead-io/stead/api/build"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+const packageSizeMax = 1 << 30
+
+var architectures = map[elf.Machine]string{elf.EM_X86_64: "amd64", elf.EM_AARCH64: "arm64"}
+
+// readPackage returns what machines of an architecture install.
+func (d *Directory) readPackage(architecture string) (p plan.Package, err error) {
+	path := d.Path(strings.ReplaceAll(d.Package, "{arch}", architecture))
+	if p.Name = filepath.Base(path); d.Package == "" {
+		p.Name = strings.TrimSpace(fmt.Sprintf("this computer's stead %s %.8s", build.Version, build.This().Revision))
+		if path, err = os.Executable(); err != nil {
+			return p, err
+		}
+	}
+	if p.Content, err = ReadFile(path, packageSizeMax); err != nil {
+		return p, fmt.Errorf("cannot read the package: %w", err)
+	}
+	p.Digest, p.IsDeb = plan.Digest(p.Content), bytes.HasPrefix(p.Content, []byte("!<arch>\ndebian-binary"))
+	if !fits(p, architecture) {
+		return p, fmt.Errorf(`%s is no .deb or binary for Linux on %s: name one in %s, such as package = "stead_%s-1_{arch}.deb"`,
+			p.Name, architecture, spec.FileName, build.Version)
+	}
+	return p, nil
+}
+
+// fits judges a .deb by its name. The machine looks inside before it installs one.
+func fits(p plan.Package, architecture string) bool {
+	if binary, err := elf.NewFile(bytes.NewReader(p.Content)); err == nil {
+		return architectures[binary.Machine] == architecture
+	}
+	for _, other := range architectures {
+		if other != architecture && strings.HasSuffix(p.Name, "_"+other+".deb") {
+			return false
+		}
+	}
+	return p.IsDeb
+}

@@ -1,0 +1,148 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+// skewMax is how far clocks may differ. It is well below the time by which certificates are dated back.
+const skewMax = time.Minute
+
+// CheckOwner returns an error if a machine has anything of Stead that is not of this machine in this cluster.
+func (l *Layout) CheckOwner(m spec.Machine, f *Facts) error {
+	differs := func(path, content string) bool {
+		return f.digests[path] != "" && !f.hasFile(File{Path: path, Content: content})
+	}
+	switch is := f.get("identity"); {
+	case differs(caPath, l.CA):
+		return fmt.Errorf("%s belongs to another cluster, or these are not its secrets: %s differs", m.Name, caPath)
+	case differs(sealKeyPath, l.SealKey):
+		return fmt.Errorf("%s has another seal.key, which the certificates of domains need: copy it back from %s", m.Name, sealKeyPath)
+	case is == "" && f.get("data")+f.get("active") != "":
+		return fmt.Errorf("%s has data in /var/lib/stead or units of Stead that stead setup has not made", m.Name)
+	case is != "" && is != identity(m):
+		return fmt.Errorf("%s was set up as %s: to change a name or an address, remove the machine, apply, and add it again", identity(m), is)
+	}
+	return nil
+}
+
+// checkMachine returns all reasons why a machine cannot run its processes.
+func (p *planner) checkMachine(m spec.Machine) error {
+	f, node := p.Facts[m.Name], p.Sections[spec.Node]
+	var problems []error
+	check := func(isWrong bool, format string, args ...any) {
+		if isWrong {
+			problems = append(problems, fmt.Errorf(m.Name+" "+format, args...))
+		}
+	}
+	check(!f.has("has", "systemd"), "does not run systemd")
+	check(p.Packages[m.Name].IsDeb && !f.has("has", "apt-get"), "cannot install a .deb: name a binary as the package")
+	check(f.skew > skewMax, "has a clock that is %v from this computer's", f.skew.Round(time.Second))
+	check(f.get("missing") != "", "lacks %s: install it for all users, outside /home, /root and /tmp, in PATH or with an absolute path", f.get("missing"))
+	check(f.get("unreachable") != "", "cannot reach %s: check the addresses in %s, and the firewalls", f.get("unreachable"), spec.FileName)
+	check(m.HasPrivateAddress() && f.get("address") != "" && !f.has("address", m.Address), "does not have the address %s, but %s", m.Address, f.get("address"))
+	if node.IsOn("sandbox") {
+		check(!f.kernelIs(5, 14) || !f.has("has", "namespaces"), "lacks Linux 5.14 or user namespaces: to do without, set sandbox = false")
+		check(!f.has("has", "bwrap") && !f.has("has", "apt-get"), "lacks bubblewrap: install it, or set sandbox = false")
+	}
+	check(!f.canConfine() && (node.IsOn("confine") || node.Has("allow-port") || node.IsOn("more-ports")),
+		"lacks Linux 6.12 with Landlock, which confine, allow-port and more-ports need")
+	for _, port := range p.portsOf(m) {
+		check(f.has("port", port), "has another program on port %s", port)
+	}
+	if node.IsOn("per-key") && !node.Has("confine") && !f.canConfine() {
+		p.note("%s lacks Linux 6.12 with Landlock, so its programs are not confined: they can connect to each other", m.Name)
+	}
+	return errors.Join(problems...)
+}
+
+func (p *planner) portsOf(m spec.Machine) []string {
+	ports := []string{strconv.Itoa(portNode), strconv.Itoa(portProxyAdmin)}
+	if len(p.Command) > 0 {
+		ports = append(ports, strconv.Itoa(portNodeAdmin), strconv.Itoa(portService))
+	}
+	if spec.Includes(p.Members, m.Name) {
+		ports = append(ports, strconv.Itoa(PortControl), strconv.Itoa(portRaft))
+	}
+	for _, listener := range p.listeners() {
+		_, port, _ := net.SplitHostPort(listener.Values[0])
+		ports = append(ports, port)
+	}
+	return ports
+}
+
+// checkSettings refuses changes that are impossible or would leave state behind.
+func (p *planner) checkSettings() error {
+	c, control := p.Cluster, with(p.Sections[spec.Control], "state", string(p.State()))
+	for _, name := range fixedSettings {
+		if is := settingsOf(c)[name]; control.Has(name) && control.Get(name) != is {
+			return spec.Mistake(control.Find(name).Line, "%s is %s since the cluster was founded, and cannot become %s", name, is, control.Get(name))
+		}
+	}
+	next := c.Settings
+	if control.Has("keys") {
+		next.Keys = control.Find("keys").Values
+	}
+	if control.Has("no-key") {
+		next.NoKey = api.NoKey(control.Get("no-key"))
+	}
+	if c.Settings.MovesKeys(next) != "" && len(c.NodeList.Nodes) > 0 {
+		return spec.Mistake(control.Find("keys").Line, "with these keys and no-key, requests may no longer find their state; if you mean it, "+
+			"first run: stead cluster set --force %s", strings.TrimSpace(Call("keys="+strings.Join(next.Keys, ","), "no-key="+string(next.NoKey))))
+	}
+	for _, kind := range c.Kinds {
+		if !p.Kind().Serves(kind) {
+			return fmt.Errorf("the nodes are of kind %s, whose state %s does not serve: see docs/operating/nodes.md", kind, p.Kind())
+		}
+	}
+	return p.checkArchive()
+}
+
+func (p *planner) checkArchive() error {
+	is, wanted := p.Cluster.Archive.Settings, p.Archive
+	switch {
+	case is == nil:
+		return nil
+	case wanted.URL != is.URL:
+		return fmt.Errorf("the cluster archives to %s, but %s does not say so; to end that archive, first run: stead archive disable", is.URL, spec.FileName)
+	case !slices.Contains(p.ArchiveKeyIDs, is.KeyID) || is.OldKeyID != "" && !slices.Contains(p.ArchiveKeyIDs, is.OldKeyID):
+		return fmt.Errorf("archive.key lacks a key that the archive needs: copy it back from %s on a machine", archiveKeyPath)
+	case wanted.Keep != 0 && wanted.Keep < is.Keep:
+		keep := p.Sections[spec.Archive].Find("keep")
+		return spec.Mistake(keep.Line, "a shorter keep deletes history; if you mean it, first run: stead archive enable %s --keep %s", is.URL, keep.Values[0])
+	}
+	return nil
+}
+
+// checkProcesses refuses a cluster with processes of which the plan cannot take care.
+func (p *planner) checkProcesses() error {
+	var names []string
+	for _, node := range p.Cluster.NodeList.Nodes {
+		names = append(names, string(node.ID))
+	}
+	for _, member := range p.Cluster.MemberList.Members {
+		names = append(names, member.Name)
+	}
+	for _, name := range names {
+		switch f := p.Facts[name]; {
+		case !spec.Includes(p.Machines, name) && !spec.Includes(p.Leaving, name):
+			return fmt.Errorf("the cluster has a node or member %s, which was never applied from this directory: add its machine to %s, "+
+				"or remove it with stead nodes and stead members", name, spec.FileName)
+		case p.Cluster.isUp(name) && !f.hasNode(name) || p.Cluster.isAlive(name) && !f.HasMember():
+			return fmt.Errorf("%s still runs in the cluster, but ssh does not lead to it: repair its login, or switch it off; "+
+				"a machine that replaces it needs another name", name)
+		case p.hasLostNode(name) && p.Cluster.Slots[api.SlotStranded] > 0:
+			return fmt.Errorf("%s is down, and may have the last replica of %d slots: bring it back, or see docs/operating/nodes.md",
+				name, p.Cluster.Slots[api.SlotStranded])
+		}
+	}
+	return nil
+}

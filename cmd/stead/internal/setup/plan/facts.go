@@ -1,0 +1,127 @@
+package plan
+
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/base64"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+// Facts are what a machine has said about itself: the lines "NAME VALUE" of the function facts in machine.sh.
+type Facts struct {
+	lines   map[string][]string
+	digests map[string]string // of files, by path
+	skew    time.Duration     // how far its clock is at least from this computer's
+}
+
+// FactsScript returns the script whose output ParseFacts reads.
+func (l *Layout) FactsScript() string {
+	script := Call("facts")
+	node := l.Sections[spec.Node]
+	if len(l.Command) > 0 && !strings.Contains(l.Command[0], "{") {
+		script += Call("needs_program", l.Command[0])
+	}
+	for _, needed := range slices.Concat(node.Find("shared").Values, node.Find("template").Values) {
+		script += Call("needs_path", needed)
+	}
+	for _, other := range l.Machines {
+		for _, port := range []int{PortControl, portRaft, portNode} {
+			script += Call("needs_route", other.Address, strconv.Itoa(port))
+		}
+	}
+	return script + "wait\n"
+}
+
+// ParseFacts reads the output of a script that ran between two times.
+func ParseFacts(output string, sent, received time.Time) *Facts {
+	f := &Facts{lines: map[string][]string{}, digests: map[string]string{}}
+	for line := range strings.Lines(output) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		f.lines[name] = append(f.lines[name], value)
+		if digest, file, _ := strings.Cut(value, "  "); name == "file" {
+			f.digests[file] = digest
+		}
+	}
+	seconds, _ := strconv.ParseInt(f.get("time"), 10, 64)
+	f.skew = max(0, time.Unix(seconds, 0).Sub(received), sent.Sub(time.Unix(seconds+1, 0)))
+	return f
+}
+
+func (f *Facts) get(name string) string      { return strings.Join(f.lines[name], ", ") }
+func (f *Facts) has(name, value string) bool { return slices.Contains(f.lines[name], value) }
+
+// Architecture returns the machine's architecture, as Go and Debian call it.
+func (f *Facts) Architecture() string {
+	return strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(f.get("architecture"))
+}
+
+// HasMember reports whether a member was ever started on the machine.
+func (f *Facts) HasMember() bool { return f != nil && f.has("data", "control") }
+
+func (f *Facts) hasNode(name string) bool {
+	return f != nil && (f.has("data", "node-"+name) || f.has("data", "program-"+name))
+}
+
+func (f *Facts) hasFile(file File) bool { return f.digests[file.Path] == Digest([]byte(file.Content)) }
+
+// kernelIs reports whether Linux has at least a version.
+func (f *Facts) kernelIs(major, minor int) bool {
+	version := make([]int, 2)
+	_, _ = fmt.Sscanf(f.get("kernel"), "%d.%d", &version[0], &version[1]) // an unknown version counts as too old
+	return slices.Compare(version, []int{major, minor}) >= 0
+}
+
+func (f *Facts) canConfine() bool { return f.kernelIs(6, 12) && f.has("has", "landlock") }
+
+// isValidAt reports whether the machine has a file, and if that is a certificate, whether it lasts until a time.
+func (f *Facts) isValidAt(file File, at time.Time) bool {
+	if strings.HasSuffix(file.Path, "-key.pem") {
+		return f.digests[file.Path] != ""
+	}
+	raw, _ := base64.StdEncoding.DecodeString(f.get(path.Base(file.Path)))
+	certificate, err := x509.ParseCertificate(raw)
+	return err == nil && certificate.NotAfter.After(at)
+}
+
+// Digest returns what sha256sum prints.
+func Digest(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
+
+// Cluster is what the control plane has said.
+type Cluster struct {
+	api.Cluster
+	NodeList   api.NodeList
+	MemberList api.MemberList
+	Archive    api.ArchiveStatus
+}
+
+func (c *Cluster) node(name string) *api.Node {
+	for i, node := range c.NodeList.Nodes {
+		if string(node.ID) == name {
+			return &c.NodeList.Nodes[i]
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) member(name string) *api.Member {
+	for i, member := range c.MemberList.Members {
+		if member.Name == name {
+			return &c.MemberList.Members[i]
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) isUp(name string) bool {
+	return c.node(name) != nil && c.node(name).Status != api.NodeDown
+}
+func (c *Cluster) isAlive(name string) bool { return c.member(name) != nil && c.member(name).Alive }
+func (c *Cluster) votes(name string) bool   { return c.member(name) != nil && c.member(name).Voter }

@@ -1,0 +1,186 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+// Ports of a machine.
+const (
+	PortControl    = 7400
+	portRaft       = 7401
+	portNode       = 7500
+	portNodeAdmin  = 7501
+	portService    = 7502 // on loopback, of a service that runs once
+	portProxyAdmin = 8081
+)
+
+// Paths on a machine.
+const (
+	TLSDir         = "/etc/stead/tls"
+	privateDir     = "/etc/stead/private" // the node and its programs cannot see it
+	copiesDir      = "/etc/stead/copies"  // of files that the settings of nodes name
+	caPath         = TLSDir + "/ca.pem"
+	sealKeyPath    = privateDir + "/seal.key"
+	archiveKeyPath = "/etc/stead/archive.key"
+	identityPath   = "/etc/stead/setup/machine"
+	foundingPath   = "/etc/stead/founding.env"
+	variablesPath  = "/etc/stead/service.env"
+	proxyConfPath  = "/etc/stead/proxy.conf"
+)
+
+const (
+	controlUnit = "stead-control"
+	proxyUnit   = "stead-proxy"
+	notice      = "# From stead.toml: stead setup apply overwrites this file.\n"
+)
+
+// Settings of the cluster, which members read only when they found it.
+var (
+	fixedSettings    = []string{"service", "state", "slots"}
+	changingSettings = []string{"keys", "no-key", "replicas", "min-in-sync", "on-last-copy"}
+)
+
+// Effect says what a process needs after its file has changed.
+type Effect string
+
+// Effects. machine.sh has the same words.
+const (
+	atOnce  Effect = ""        // the process reads the file again by itself, or no longer needs it
+	replace Effect = "replace" // SIGUSR2
+	restart Effect = "restart"
+)
+
+// File is a file on a machine. Only root and the group stead can read those below /etc/stead.
+type File struct {
+	Path    string
+	Content string
+	Effect  Effect
+}
+
+// Layout decides the files of the machines.
+type Layout struct {
+	*spec.Spec
+	CA, SealKey, ArchiveKey string
+	Variables               string            // an EnvironmentFile for the service
+	Copies                  map[string]string // the contents of files that settings name, by these settings' values
+	Certificates            map[string][]File // new ones with their keys, by machine
+}
+
+// Files returns all files of a machine in a cluster with these members, and the units that it runs.
+func (l *Layout) Files(m spec.Machine, members []spec.Machine) (files []File, units []string) {
+	files = slices.Concat(l.identityFiles(m), l.nodeFiles(m, members, true), l.proxyFiles(m, members))
+	if spec.Includes(members, m.Name) {
+		return slices.Concat(files, l.Certificates[m.Name], l.memberFiles(m, members)), []string{controlUnit, l.nodeUnit(m), proxyUnit}
+	}
+	return append(files, withoutMember(l.Certificates[m.Name])...), []string{l.nodeUnit(m), proxyUnit}
+}
+
+// identityFiles say that a machine belongs to this cluster.
+func (l *Layout) identityFiles(m spec.Machine) []File {
+	return []File{{caPath, l.CA, atOnce}, {sealKeyPath, l.SealKey, atOnce}, {identityPath, identity(m) + "\n", atOnce}}
+}
+
+func identity(m spec.Machine) string { return m.Name + " at " + m.Address }
+
+func (l *Layout) memberFiles(m spec.Machine, join []spec.Machine) []File {
+	settings, files := l.section(spec.Control, privateDir, restart)
+	founding, settings := split(settings, slices.Concat(fixedSettings, changingSettings)...)
+	first, _ := environment(with(founding, "state", string(l.State()), "replicas", strconv.Itoa(l.Replicas(0)),
+		"join", Addresses(join), "expect", strconv.Itoa(len(join))))
+	variables, args := environment(with(settings, "name", m.Name, "listen", listen(m, PortControl), "advertise", m.At(PortControl),
+		"raft-listen", listen(m, portRaft), "raft-advertise", m.At(portRaft), "tls-dir", TLSDir, "seal-key", sealKeyPath))
+	unit := "EnvironmentFile=" + foundingPath + "\n" + execStart(controlUnit) + execWords(args) + "\n" + writable(settings.Get("snapshot-dir"))
+	if settings.Has("dns-listen") {
+		unit += "AmbientCapabilities=CAP_NET_BIND_SERVICE\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\n"
+	}
+	return append(files, File{foundingPath, notice + first, atOnce}, File{"/etc/stead/control.env", notice + variables, restart}, dropIn(controlUnit, unit))
+}
+
+// proxyFiles has as much as possible in the configuration file: the proxy's successor reads that again, but inherits the variables.
+func (l *Layout) proxyFiles(m spec.Machine, members []spec.Machine) []File {
+	settings, files := l.section(spec.Proxy, privateDir, replace)
+	_, settings = split(settings, "listen", "https-listen")
+	listeners := l.listeners()
+	_, port, _ := net.SplitHostPort(listeners.Get("listen"))
+	listeners = slices.DeleteFunc(listeners, func(s spec.Setting) bool { return s.Values[0] == "" })
+	hasHTTPS, hasCertificate := listeners.Has("https-listen"), settings.Has("client-tls-cert")
+	if hasHTTPS || hasCertificate {
+		settings = with(settings, "seal-key", sealKeyPath)
+	}
+	variables, _ := environment(with(listeners, "id", m.Name, "admin-listen", listen(m, portProxyAdmin), "config", proxyConfPath, "tls-dir", TLSDir))
+	settings = with(settings, "control", Addresses(members), "advertise", net.JoinHostPort(m.Address, port), "refuse-alarms", "true",
+		"insecure-clients", strconv.FormatBool(hasHTTPS || !hasCertificate))
+	if l.Sections[spec.Control].Has("dns-listen") {
+		settings = with(settings, "drain-delay", "10s")
+	}
+	var unit string
+	if settings.Has("vip") {
+		_, unit, _ = strings.Cut(unitText(proxyUnit+".service.d/floating-addresses.conf"), "[Service]\n")
+	}
+	return append(files, File{proxyConfPath, notice + proxyConfiguration(settings), replace},
+		File{"/etc/stead/proxy.env", notice + variables, restart}, dropIn(proxyUnit, unit))
+}
+
+// listeners returns the proxies' addresses for clients.
+func (l *Layout) listeners() spec.Section {
+	listeners, _ := split(l.Sections[spec.Proxy], "listen", "https-listen")
+	return with(listeners, "listen", ":80", "https-listen", ":443")
+}
+
+// section returns a section as the machines need it, and the copies of the files that it names.
+func (l *Layout) section(name, directory string, effect Effect) (settings spec.Section, files []File) {
+	for _, setting := range l.Sections[name] {
+		if setting.IsCopied {
+			file := File{directory + "/" + name + "-" + setting.Name, l.Copies[setting.Values[0]], effect}
+			setting.Values, files = []string{file.Path}, append(files, file)
+		}
+		settings = append(settings, setting)
+	}
+	slices.SortFunc(settings, func(a, b spec.Setting) int { return cmp.Compare(a.Name, b.Name) }) // moving a line restarts nothing
+	return settings, files
+}
+
+// with adds defaults, as pairs of name and value.
+func with(settings spec.Section, pairs ...string) spec.Section {
+	for pair := range slices.Chunk(pairs, 2) {
+		settings = settings.WithDefault(pair[0], pair[1])
+	}
+	return settings
+}
+
+func split(settings spec.Section, names ...string) (named, others spec.Section) {
+	for _, setting := range settings {
+		if slices.Contains(names, setting.Name) {
+			named = append(named, setting)
+		} else {
+			others = append(others, setting)
+		}
+	}
+	return named, others
+}
+
+// listen keeps a port in the private network, if there is one. A public address may belong to a NAT, and a machine's own name often
+// resolves to loopback, so processes cannot bind these.
+func listen(m spec.Machine, port int) string {
+	if m.HasPrivateAddress() {
+		return m.At(port)
+	}
+	return fmt.Sprint(":", port)
+}
+
+// Addresses returns the value of --control for members on these machines.
+func Addresses(members []spec.Machine) string {
+	var addresses []string
+	for _, m := range members {
+		addresses = append(addresses, m.At(PortControl))
+	}
+	slices.Sort(addresses)
+	return strings.Join(addresses, ",")
+}

@@ -1,0 +1,176 @@
+# What stead setup does on a machine, as root. A script runs in a private directory, with its data in the file "input". It runs to its
+# end even if the connection breaks, and every function can be repeated.
+set -eu
+state=/etc/stead/setup
+again=75
+
+fail() { printf '%s\n' "$*" >&2 && exit 1; }
+has() { command -v "$1" >/dev/null; }
+units() { systemctl list-units --plain --no-legend "$@" 'stead-*.service' | sed 's/\.service .*//'; }
+data() { ls /var/lib/stead | grep -xE 'control|proxy|(node|program|service|sidecar)-.*'; }
+binary() { stat --format '%n %s %Y' "$(command -v stead)"; }
+
+# facts prints lines "NAME VALUE", and changes nothing. So do the functions needs_*.
+facts() (
+	set +e
+	echo "time $(date +%s)"
+	echo "architecture $(uname -m)"
+	echo "kernel $(uname -r)"
+	echo "identity $(cat $state/machine)"
+	echo "version $(stead version)"
+	[ "$(binary)" = "$(cat $state/binary)" ] && echo "installed $(cat $state/package)"
+	for program in apt-get bwrap; do has $program && echo "has $program"; done
+	[ -d /run/systemd/system ] && echo 'has systemd'
+	[ "$(cat /proc/sys/user/max_user_namespaces)" -gt 0 ] && echo 'has namespaces'
+	{ cat /sys/kernel/security/lsm || zcat /proc/config.gz | grep ^CONFIG_SECURITY_LANDLOCK=y; } | grep -qi landlock && echo 'has landlock'
+	for address in $(hostname -I); do echo "address $address"; done
+	units --state=active | sed 's/^/active /'
+	data | sed 's/^/data /'
+	ls $state/pending | sed 's/^/pending /'
+	find /etc/stead/ /etc/systemd/system/stead-* -type f -exec sha256sum {} + | sed 's/^/file /'
+	for file in /etc/stead/tls/*.pem; do
+		case $file in *-key.pem) ;; *) echo "${file##*/} $(grep -v ^- "$file" | tr -d '\n')" ;; esac
+	done
+	own=$(id -u stead) # 0A is a port that listens
+	grep -h ' 0A ' /proc/net/tcp /proc/net/tcp6 | while read -r _ socket _ _ _ _ _ user _; do
+		[ "$user" = "$own" ] || echo "port $((0x${socket##*:}))"
+	done
+)
+
+# The units hide these directories.
+needs_path() {
+	case $(readlink -e -- "$1") in '' | /home/* | /root/* | /tmp/* | /var/tmp/*) printf 'missing %s\n' "${2:-$1}" ;; esac
+}
+
+needs_program() {
+	found=$(cd / && command -v -- "$1") && [ -f "$found" ] && [ -x "$found" ] || found=
+	needs_path "$found" "$1"
+}
+
+connect() { timeout 5 bash -c ': <"/dev/tcp/$0/$1"' "$@"; }
+
+# A refused connection shows a route to a port on which nothing listens yet. The caller waits.
+needs_route() {
+	{ said=$(connect "$@" 2>&1) || case $said in *refused*) ;; *) echo "unreachable $1:$2" ;; esac } &
+}
+
+mark() {
+	mkdir -p $state/pending
+	for name; do touch "$state/pending/$name"; done
+	sync $state/pending
+}
+
+unmark() { for name; do rm -f "$state/pending/$name"; done; }
+
+# put PATH BASE64 replaces a file in one step.
+put() {
+	mkdir -p "${1%/*}"
+	(umask 077 && printf %s "$2" | base64 -d >"$1.new")
+	case $1 in
+	/etc/stead/*) chgrp stead "$1.new" && chmod 640 "$1.new" ;;
+	*) chmod 644 "$1.new" ;;
+	esac || exit
+	sync "$1.new"
+	mv "$1.new" "$1"
+}
+
+check_input() { [ "$(sha256sum <input)" = "$1  -" ] || fail 'the package was damaged on its way'; }
+
+apt_install() {
+	export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+	set -- install --yes --quiet --no-remove --no-install-recommends -o DPkg::Lock::Timeout=120 -o Dpkg::Options::=--force-confold "$@"
+	apt-get "$@" || { apt-get update --quiet && apt-get "$@"; }
+}
+
+install_deb() {
+	mv input stead.deb
+	is=$(dpkg-deb --show --showformat='${Package} for ${Architecture}' stead.deb)
+	[ "$is" = "stead for $(dpkg --print-architecture)" ] || fail "the package is $is, not stead for $(dpkg --print-architecture)"
+	apt_install --reinstall --allow-downgrades ./stead.deb
+	if grep -qs /usr/local/bin/stead $state/binary; then # what install_binary has left would hide the package
+		rm -f /usr/local/bin/stead /usr/local/lib/systemd/system/stead-*.service
+	fi
+	[ "$(command -v stead)" = /usr/bin/stead ] || fail "$(command -v stead) hides the package's binary: remove it"
+}
+
+install_binary() {
+	install -D -m 755 input /usr/local/bin/stead.new
+	/usr/local/bin/stead.new setup --help | grep -q stead.toml || fail 'the binary does not run here, or is no stead with the command setup'
+	sync /usr/local/bin/stead.new
+	mv /usr/local/bin/stead.new /usr/local/bin/stead
+	getent group stead || groupadd --system stead
+	getent passwd stead || useradd --system --gid stead --home-dir /var/lib/stead --no-create-home --shell /usr/sbin/nologin stead
+}
+
+installed() {
+	echo "$1" >$state/package
+	binary >$state/binary
+}
+
+restart() {
+	systemctl --quiet reenable "$1" # which also reloads the units
+	systemctl stop "$1"
+	systemctl reset-failed "$1" || true # for the count in runs
+	systemctl start --no-block "$1"
+}
+
+show() { systemctl show --value --property "$2" "$1"; }
+
+# replace has the proxy start its successor. If that fails within the proxy's 20 s, the old process continues.
+replace() {
+	systemctl --quiet reenable "$1"
+	systemctl reset-failed "$1"
+	old=$(show "$1" MainPID)
+	[ "$old" != 0 ] || failed "$1" 'has ended'
+	kill -USR2 "$old"
+	for _ in $(seq 110); do
+		[ "$(show "$1" MainPID)" = "$old" ] || return 0
+		sleep 0.2
+	done
+	failed "$1" 'was not replaced, and continues as before'
+}
+
+failed() { fail "$(echo "$1 $2; its log ends with:" && journalctl --no-pager --quiet --output=cat --lines=8 "_SYSTEMD_UNIT=$1.service")"; }
+
+# runs fails if a unit keeps ending.
+runs() {
+	[ "$(show "$1" NRestarts)" -lt 3 ] && ! systemctl --quiet is-failed "$1" || failed "$1" 'does not start'
+	systemctl --quiet is-active "$1" || { echo "$1 is starting" >&2 && exit $again; }
+}
+
+retry() { "$@" || exit $again; }
+listens() { retry connect "$@"; }
+probe() { retry stead setup probe "$@"; }
+
+# cluster prints the parts of type Cluster.
+cluster() {
+	for command in 'cluster show' nodes members 'archive status'; do
+		stead $command --output json --consistency linearizable
+	done
+}
+
+stop() { for unit; do systemctl --quiet disable --now "$unit"; done; }
+
+# remove nodes|members NAME. The response may be lost when the leader removes itself, so the list decides.
+remove() {
+	stead "$1" remove "$2" && return
+	listed=$(stead "$1" --consistency linearizable)
+	! echo "$listed" | grep -q "^$2 "
+}
+
+# retire leaves a machine that can join a cluster again. Its identity goes last, so that an interrupted call is repeated.
+retire() {
+	stop $(units --all)
+	aside=/var/lib/stead/removed-$(date -u +%Y%m%dT%H%M%SZ)
+	for name in $(data); do
+		mkdir -p "$aside"
+		mv "/var/lib/stead/$name" "$aside"
+	done
+	read -r name _ <$state/machine
+	cd /etc/stead
+	for role in member node proxy; do rm -f "tls/$role-$name.pem" "tls/$role-$name-key.pem"; done
+	rm -f tls/ca.pem private/seal.key private/control-* private/proxy-* copies/node-* archive.key proxy.conf \
+		control.env founding.env node.env program.env proxy.env service.env /etc/systemd/system/stead-*.service.d/10-setup.conf
+	systemctl daemon-reload
+	rm $state/machine
+}

@@ -1,0 +1,141 @@
+package plan
+
+import (
+	"cmp"
+	"encoding/base64"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+// prepare gives a machine the binary and its certificates, once. It starts nothing.
+func (p *planner) prepare(m spec.Machine) {
+	if p.prepared[m.Name] {
+		return
+	}
+	p.prepared[m.Name] = true
+	f, wanted := p.Facts[m.Name], p.Packages[m.Name]
+	if p.Sections[spec.Node].IsOn("sandbox") && !f.has("has", "bwrap") {
+		p.add(m, "install bubblewrap", Call("apt_install", "bubblewrap"))
+	}
+	if f.get("installed") != wanted.Digest {
+		title, script := "install "+wanted.Name, Call("install_deb")
+		if !wanted.IsDeb {
+			script = Call("install_binary") + Put(unitFiles())
+		}
+		if version := f.get("version"); version != "" {
+			title += " in place of " + version
+		}
+		marks := []string{mark(controlUnit, restart), mark(proxyUnit, replace), mark(p.nodeUnit(m), restart)}
+		f.lines["pending"] = append(f.lines["pending"], marks...)
+		script = Call("check_input", wanted.Digest) + Call(append([]string{"mark"}, marks...)...) + script + Call("installed", wanted.Digest)
+		p.add(m, title, script).Input = wanted.Content
+	}
+	p.certify(m)
+}
+
+// renewCertificates renews those of machines that are set up. Processes read them again by themselves.
+func (p *planner) renewCertificates() {
+	for _, m := range p.all() {
+		if f := p.Facts[m.Name]; f != nil && f.get("identity") != "" {
+			p.certify(m)
+		}
+	}
+}
+
+func (p *planner) certify(m spec.Machine) {
+	f, fresh := p.Facts[m.Name], p.Certificates[m.Name]
+	if !spec.Includes(p.Members, m.Name) && !f.HasMember() {
+		fresh = withoutMember(fresh)
+	}
+	files := p.identityFiles(m)
+	if p.Renews || f.has("pending", "certificates") || slices.ContainsFunc(fresh, func(file File) bool { return !f.isValidAt(file, p.Now.Add(RenewBefore)) }) {
+		files = append(files, fresh...)
+	}
+	if files = f.write(files); len(files) > 0 {
+		p.add(m, "write new certificates", Call("mark", "certificates")+Put(files)+Call("unmark", "certificates"))
+	}
+}
+
+// withoutMember leaves out the member's certificate, with which a machine could take over the cluster.
+func withoutMember(certificates []File) []File {
+	return slices.DeleteFunc(slices.Clone(certificates), func(file File) bool { return strings.HasPrefix(path.Base(file.Path), "member-") })
+}
+
+// write returns the files that the machine lacks, and counts them as written.
+func (f *Facts) write(files []File) []File {
+	files = slices.DeleteFunc(slices.Clone(files), f.hasFile)
+	for _, file := range files {
+		f.digests[file.Path] = Digest([]byte(file.Content))
+	}
+	return files
+}
+
+// Put returns a script that writes files.
+func Put(files []File) (script string) {
+	for _, file := range files {
+		script += Call("put", file.Path, base64.StdEncoding.EncodeToString([]byte(file.Content)))
+	}
+	return script
+}
+
+// mark returns the name of a file that says what a unit needs. It exists from before the unit's files change until the unit works with
+// them, so the next plan finds what an interrupted one has left.
+func mark(unit string, effect Effect) string { return unit + "." + string(effect) }
+
+// process is a member, node or proxy as it should be.
+type process struct {
+	role, unit string
+	files      []File
+	before     []string // scripts that wait until it may stop
+	ready      []string // scripts that wait until it works
+}
+
+// update writes the files of a process that differ, and starts, restarts or replaces it if it needs that. It reports whether it does.
+func (p *planner) update(m spec.Machine, wanted process) bool {
+	p.prepare(m)
+	f, unit := p.Facts[m.Name], wanted.unit
+	files := f.write(wanted.files)
+	var names []string
+	for _, file := range files {
+		names = append(names, path.Base(file.Path))
+	}
+	needs := func(effect Effect) bool {
+		return f.has("pending", mark(unit, effect)) || slices.ContainsFunc(files, func(file File) bool { return file.Effect == effect })
+	}
+	effect, reason := restart, cmp.Or(strings.Join(names, ", "), "its new binary or files")
+	var title string
+	switch {
+	case !f.has("active", unit):
+		title, wanted.before = "start the "+wanted.role, nil
+	case needs(restart):
+		title = "restart the " + wanted.role + " for " + reason
+	case needs(replace):
+		title, effect = "replace the "+wanted.role+" without a pause for "+reason, replace
+	case len(files) > 0:
+		p.add(m, "write "+reason, Put(files))
+		return false
+	default:
+		return false
+	}
+	change := Call("mark", mark(unit, effect)) + Put(files) + Call(string(effect), unit)
+	marks := []string{mark(unit, restart), mark(unit, replace)}
+	p.add(m, title, slices.Concat(wanted.before, []string{change}, wanted.ready, []string{Call("unmark", marks[0], marks[1])})...)
+	f.lines["active"] = append(f.lines["active"], unit)
+	f.lines["pending"] = slices.DeleteFunc(f.lines["pending"], func(name string) bool { return slices.Contains(marks, name) })
+	return true
+}
+
+// updateProxies begins with the proxies that do not run: if a setting has stopped one, it must not stop another.
+func (p *planner) updateProxies() {
+	for _, m := range failedFirst(p.Machines, func(name string) bool { return p.Facts[name].has("active", proxyUnit) }) {
+		ready := Call("runs", proxyUnit) + p.ask("probe", "proxy", m.At(portProxyAdmin))
+		p.update(m, process{role: "proxy", unit: proxyUnit, files: p.proxyFiles(m, p.Members), ready: []string{ready}})
+	}
+}
+
+func failedFirst(machines []spec.Machine, works func(name string) bool) []spec.Machine {
+	return append(filter(machines, func(name string) bool { return !works(name) }), filter(machines, works)...)
+}

@@ -1,0 +1,83 @@
+package plan
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+func (p *planner) nodeServes(name string) bool {
+	return p.Cluster.isUp(name) && p.Facts[name].has("active", p.nodeUnit(spec.Machine{Name: name}))
+}
+
+// hasLostNode reports whether a node is down and will not return: its machine is leaving, or was installed again.
+func (p *planner) hasLostNode(name string) bool {
+	return p.Cluster.node(name) != nil && !p.Cluster.isUp(name) && (spec.Includes(p.Leaving, name) || !p.Facts[name].hasNode(name))
+}
+
+// removeLost frees the names and addresses of processes that will not return. A dead member would also count against the majority.
+func (p *planner) removeLost() {
+	for _, m := range p.all() {
+		if p.hasLostNode(m.Name) {
+			p.Removes = true
+			p.order(m.Name+": remove the lost node", p.ask("remove", "nodes", m.Name))
+		}
+		if p.Cluster.member(m.Name) != nil && !p.Cluster.isAlive(m.Name) && (spec.Includes(p.Leaving, m.Name) || !p.Facts[m.Name].HasMember()) {
+			p.removeMember(m, "remove the lost member")
+		}
+	}
+}
+
+func (p *planner) node(m spec.Machine) process {
+	unit := p.nodeUnit(m)
+	return process{
+		role: "node", unit: unit, files: p.nodeFiles(m, p.Members, p.Facts[m.Name].canConfine()),
+		ready: []string{Call("runs", unit) + p.ask("probe", "node", m.Name)},
+	}
+}
+
+// startNodes starts the nodes that are new or have failed.
+func (p *planner) startNodes() {
+	if len(p.Cluster.Kinds) > 0 && !slices.Contains(p.Cluster.Kinds, p.Kind()) {
+		p.set("kind=" + string(p.Kind()))
+	}
+	for _, m := range p.Machines {
+		if node := p.Cluster.node(m.Name); node != nil && node.Draining {
+			p.note("node %s is drained; to give it slots again: stead nodes undrain %[1]s", m.Name)
+		}
+		if wanted := p.node(m); !p.nodeServes(m.Name) && !p.update(m, wanted) {
+			p.add(m, "wait until the node is up", wanted.ready...)
+		}
+	}
+}
+
+func (p *planner) restartNode(m spec.Machine) {
+	wanted := p.node(m)
+	wanted.before = []string{p.awaitReplicas()}
+	if p.update(m, wanted) && p.replicas == 1 {
+		p.note("slots have one replica, so their requests wait or fail while their node restarts")
+	}
+}
+
+func (p *planner) awaitReplicas() string { return p.ask("probe", "replicas", strconv.Itoa(p.replicas)) }
+
+// remove takes a machine out of the cluster. removeLost has removed its processes that are down.
+func (p *planner) remove(m spec.Machine) {
+	if p.Cluster.isUp(m.Name) {
+		p.Removes = true
+		p.add(m, "move all slots away", p.ask("retry", "timeout", "10", "stead", "nodes", "drain", m.Name), p.awaitReplicas())
+		p.add(m, "stop the proxy, and remove the node", Call("stop", proxyUnit, p.nodeUnit(m))+p.ask("remove", "nodes", m.Name))
+	}
+	if p.Cluster.isAlive(m.Name) {
+		p.removeMember(m, "remove the member")
+	}
+	if p.Facts[m.Name] == nil {
+		p.note("%s is gone; if it returns, erase it: it has data and valid certificates", m.Name)
+	} else if p.Facts[m.Name].get("identity") != "" {
+		p.add(m, "remove settings and certificates; the data stays in /var/lib/stead/removed-*", Call("retire"))
+	}
+	if !slices.ContainsFunc(p.Machines, func(other spec.Machine) bool { return other.Address == m.Address }) {
+		p.note("the proxy of %s ends: your DNS or balancer must no longer have it", identity(m))
+	}
+}

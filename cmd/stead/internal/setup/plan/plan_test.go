@@ -1,0 +1,137 @@
+package plan
+
+import (
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+func machine(number int) spec.Machine {
+	return spec.Machine{Name: fmt.Sprint("m", number), Address: fmt.Sprint("10.0.0.", number)}
+}
+
+func emptyFacts(more string) *Facts {
+	return ParseFacts("time 0\nhas systemd\n"+more, time.Unix(0, 0), time.Unix(0, 0))
+}
+
+// applied returns the input for up to three machines that are equal to their file.
+func applied(count int) *Input {
+	in := &Input{
+		Layout: &Layout{Spec: &spec.Spec{Sections: map[string]spec.Section{}}, CA: "ca"}, WasFounded: true,
+		Facts: map[string]*Facts{}, Packages: map[string]Package{}, Cluster: &Cluster{},
+	}
+	for i := range count {
+		in.Machines = append(in.Machines, machine(i+1))
+	}
+	c := in.Cluster
+	c.Kinds, c.Settings = []api.Kind{api.KindKV}, api.Settings{State: api.StateManaged, SlotBits: 8, Replicas: in.Replicas(0), Keys: []string{"query:a"}, NoKey: api.NoKeyReject}
+	for _, m := range in.Machines {
+		files, units := in.Files(m, in.Machines)
+		f := emptyFacts("data control\ndata node-" + m.Name + "\nidentity " + identity(m))
+		f.write(files)
+		f.lines["active"], in.Facts[m.Name] = units, f
+		c.NodeList.Nodes = append(c.NodeList.Nodes, api.Node{Registration: api.Registration{ID: api.NodeID(m.Name)}, Status: api.NodeUp})
+		c.MemberList.Members = append(c.MemberList.Members, api.Member{Name: m.Name, Voter: true, Alive: true})
+	}
+	return in
+}
+
+func (in *Input) set(section, name string, values ...string) {
+	in.Sections[section] = append(in.Sections[section], spec.Setting{Name: name, Values: values, Line: 7})
+}
+
+func (in *Input) add(number int) {
+	in.Machines, in.Facts[machine(number).Name] = append(in.Machines, machine(number)), emptyFacts("")
+}
+
+func (in *Input) dropFirst() { in.Leaving, in.Machines = in.Machines[:1], in.Machines[1:] }
+
+func (in *Input) kill(name string) {
+	in.Cluster.node(name).Status, in.Cluster.member(name).Alive, in.Facts[name] = api.NodeDown, false, nil
+}
+
+func TestOrderOfSteps(t *testing.T) {
+	f := func(machines int, change func(*Input), wanted ...string) {
+		t.Helper()
+		in := applied(machines)
+		change(in)
+		p, err := Make(*in)
+		rest, found := p.String(), false
+		for _, want := range wanted {
+			if _, rest, found = strings.Cut(rest, want); err != nil || !found {
+				t.Errorf("%q is not in its place: %v\n%s", want, err, p)
+				return
+			}
+		}
+	}
+	f(3, func(*Input) {}, "nothing to change")
+	f(3, func(in *Input) { in.Machines[0], in.Machines[2] = in.Machines[2], in.Machines[0] }, "nothing to change")
+	f(3, func(in *Input) { in.Cluster.Settings.Replicas = 3 }, "nothing to change")
+	f(3, func(in *Input) { in.add(4) }, "1  m4: write new", "2  m4: start the node", "3  m4: start the proxy", "4  wait")
+	f(1, func(in *Input) { in.add(2); in.add(3) }, "m3: give the member a vote", "m3: start the node", "replicas=2", "m1: replace the proxy", "m1: restart the node")
+	f(1, func(in *Input) { in.add(2); in.dropFirst() }, "m2: give the member a vote", "m2: start the node", "m1: move all", "m1: remove the member")
+	f(2, (*Input).dropFirst, "m2: restart the node", "replicas=1", "m1: move all")
+	f(3, func(in *Input) { in.add(4); in.dropFirst(); in.kill("m1") }, "m1: remove the lost member", "m4: give the member", "m1 is gone")
+	f(3, func(in *Input) { in.kill("m2"); in.Facts["m2"] = emptyFacts("") }, "m2: remove the lost node", "m2: start the member", "m2: start the node")
+	f(3, func(in *Input) { in.Packages = map[string]Package{"m1": {Digest: "new"}, "m2": {Digest: "new"}} },
+		"m1: install", "m1: restart the member", "m2: install", "m2: restart the member", "m2: replace the proxy", "m1: restart the node")
+	f(3, func(in *Input) { in.set(spec.Node, "ttl", "5s"); in.Cluster.node("m3").Status = api.NodeDown }, "1  m3: restart the node", "2  m1: restart")
+	f(3, func(in *Input) { in.Facts["m2"].lines["pending"] = []string{"stead-control.restart"} }, "1  m2: restart the member", "2  wait")
+	f(3, func(in *Input) { in.set(spec.Control, "keys", "query:a", "query:b") }, "4  set keys=query:a,query:b", "5  wait")
+	f(3, func(in *Input) { in.Cluster = nil }, "1  wait until the members have a leader")
+}
+
+func TestRefusals(t *testing.T) {
+	f := func(change func(*Input), want string) {
+		t.Helper()
+		in := applied(3)
+		change(in)
+		if p, err := Make(*in); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q\n%s", err, want, p)
+		}
+	}
+	f(func(in *Input) { in.set(spec.Control, "slots", "512") }, "stead.toml:7: slots is 256")
+	f(func(in *Input) { in.set(spec.Control, "keys", "query:b") }, "stead cluster set --force 'keys=query:b'")
+	f(func(in *Input) { in.Command = []string{"app"}; in.set(spec.Node, "per-key", "true") }, "of kind kv")
+	f(func(in *Input) { in.set(spec.Node, "confine", "true") }, "m3 lacks Linux 6.12")
+	f(func(in *Input) { in.Machines = in.Machines[1:] }, "m1, which was never applied")
+	f(func(in *Input) { in.dropFirst(); in.Facts["m1"] = nil }, "m1 still runs")
+	f(func(in *Input) { in.Facts["m1"] = emptyFacts("") }, "m1 still runs")
+	f(func(in *Input) {
+		in.dropFirst()
+		in.kill("m1")
+		in.Cluster.Slots = map[api.SlotHealth]int{api.SlotStranded: 3}
+	}, "last replica of 3 slots")
+	f(func(in *Input) { in.Facts["m1"] = ParseFacts("time 100", time.Unix(0, 0), time.Unix(10, 0)) }, "clock that is 1m30s")
+	f(func(in *Input) { in.Cluster, in.Machines = nil, nil; in.add(4) }, "--new-cluster")
+	archive := &api.ArchiveSettings{ArchiveLocation: api.ArchiveLocation{URL: "s3://a"}, KeyID: "1"}
+	f(func(in *Input) { in.Cluster.Archive.Settings = archive }, "stead archive disable")
+	f(func(in *Input) { in.Cluster.Archive.Settings, in.Archive.URL = archive, archive.URL }, "archive.key lacks")
+}
+
+func TestCheckOwner(t *testing.T) {
+	f := func(facts, want string) {
+		t.Helper()
+		if err := applied(1).CheckOwner(machine(1), emptyFacts(facts)); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %q", facts, err, want)
+		}
+	}
+	f("", "<nil>")
+	f("data control", "has not made")
+	f("file 00  "+caPath, "another cluster")
+	f("file 00  "+sealKeyPath, "another seal.key")
+	f("identity m2 at 10.0.0.1", "was set up as m2")
+}
+
+func TestShellsReadWordsAsText(t *testing.T) {
+	const text = "it's \"$HOME\" `echo no` \\ \n; *"
+	got, err := exec.Command("sh", "-c", Library+Variable("V", text)+Call("printf", "%s|", text, "")+`printf %s "$V"`).Output()
+	if err != nil || string(got) != text+"||"+text {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

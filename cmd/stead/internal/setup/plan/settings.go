@@ -1,0 +1,90 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+// settingsOf returns a cluster's settings as flags have them.
+func settingsOf(c *Cluster) map[string]string {
+	s := c.Settings
+	return map[string]string{
+		"service": s.Service, "state": string(s.State), "slots": strconv.Itoa(1 << s.SlotBits),
+		"keys": strings.Join(s.Keys, ","), "no-key": string(s.NoKey),
+		"min-in-sync": strconv.Itoa(max(1, s.MinInSync)), "on-last-copy": string(cmp.Or(s.OnLastCopy, api.OnLastCopyWait)),
+	}
+}
+
+// changeSettings changes the cluster's settings that the file names. It follows a rise of the replicas and precedes a fall, as
+// min-in-sync requires.
+func (p *planner) changeSettings() {
+	control, is := p.Sections[spec.Control], settingsOf(p.Cluster)
+	for _, name := range changingSettings {
+		isNew := p.Cluster.Settings.State == "" // and so founded with these settings
+		if !isNew && name != "replicas" && control.Get(name) != "" && control.Get(name) != is[name] {
+			p.set(name + "=" + control.Get(name))
+		}
+	}
+}
+
+func (p *planner) setReplicas(replicas int) {
+	if replicas != p.replicas {
+		p.Removes = p.Removes || replicas < p.replicas
+		p.replicas = replicas
+		p.set("replicas="+strconv.Itoa(replicas), p.awaitReplicas())
+	}
+}
+
+func (p *planner) set(setting string, then ...string) {
+	p.order("set "+setting, append([]string{p.ask("stead", "cluster", "set", setting)}, then...)...)
+}
+
+// archiveDiffers reports whether the file asks for an archive, or for settings of it, that the cluster lacks.
+func (p *planner) archiveDiffers() bool {
+	if p.Cluster == nil || p.Cluster.Archive.Settings == nil {
+		return p.Archive.URL != ""
+	}
+	is, wanted := p.Cluster.Archive.Settings, p.Archive
+	return cmp.Or(wanted.Endpoint, is.Endpoint) != is.Endpoint || cmp.Or(wanted.Region, is.Region) != is.Region ||
+		cmp.Or(wanted.Keep, is.Keep) != is.Keep || cmp.Or(wanted.Every, is.Every) != is.Every
+}
+
+// checkBucket tries a new bucket or new credentials from a machine, before any process gets them.
+func (p *planner) checkBucket() {
+	m, node := p.Members[0], p.Sections[spec.Node]
+	_, copies := p.section(spec.Node, copiesDir, atOnce)
+	areNew := slices.ContainsFunc(copies, func(file File) bool { return !p.Facts[m.Name].hasFile(file) })
+	if !strings.HasPrefix(p.Archive.URL, "s3:") || !p.archiveDiffers() && !areNew {
+		return
+	}
+	p.prepare(m)
+	file, content := node.Get("archive-credentials-file"), ""
+	if node.Find("archive-credentials-file").IsCopied {
+		file, content = "input", p.Copies[file]
+	}
+	p.add(m, "try the bucket", Call("stead", "setup", "probe", "bucket", p.Archive.URL, "--endpoint="+p.Archive.Endpoint, "--region="+p.Archive.Region,
+		"--archive-credentials-file="+file, "--archive-metadata-credentials="+strconv.FormatBool(node.IsOn("archive-metadata-credentials")),
+	)).Input = []byte(content)
+}
+
+func (p *planner) enableArchive() {
+	if !p.archiveDiffers() {
+		return
+	}
+	p.order("archive to "+p.Archive.URL, p.awaitReplicas(), p.ask(append([]string{"stead", "archive", "enable"}, p.ArchiveArguments()...)...))
+}
+
+// ArchiveArguments returns the arguments of stead archive enable.
+func (l *Layout) ArchiveArguments() []string {
+	url, flags := split(l.Sections[spec.Archive], "url")
+	words := []string{url.Get("url")}
+	for _, flag := range flags {
+		words = append(words, "--"+flag.Name+"="+flag.Values[0])
+	}
+	return words
+}

@@ -1,0 +1,122 @@
+package spec
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/api"
+)
+
+// Command is what a section configures.
+type Command struct {
+	Name     string // such as "stead proxy"
+	Flags    *pflag.FlagSet
+	Validate func() error // of the flags that are set, without I/O
+}
+
+// reserved are the flags that the setup sets itself, or that would open or break the cluster. "" stands for all sections.
+var reserved = map[string]string{
+	"":      "id name data-dir control advertise admin-listen insecure tls-dir tls-cert tls-key tls-ca seal-key stop-timeout log-format",
+	Control: "listen raft-listen raft-advertise join expect",
+	Node:    "listen replace archive-key-file",
+	Proxy:   "config insecure-clients",
+}
+
+// Check checks the settings against the flags of their commands, and completes them. commandOf returns new flags at each call.
+func (s *Spec) Check(commandOf func(section string) Command) error {
+	for _, name := range sectionNames {
+		command := commandOf(name)
+		var invalid error
+		line := 0 // since which the section has had that mistake
+		for i := range s.Sections[name] {
+			setting := &s.Sections[name][i]
+			if slices.Contains(strings.Fields(reserved[""]+" "+reserved[name]), setting.Name) {
+				return Mistake(setting.Line, "%s cannot be set: stead setup decides it", setting.Name)
+			}
+			if command.Flags.Lookup(setting.Name) == nil {
+				return Mistake(setting.Line, "%s has no flag --%s%s", command.Name, api.Truncate(setting.Name), elsewhere(setting.Name, commandOf))
+			}
+			if err := setting.set(command.Flags, name); err != nil {
+				return Mistake(setting.Line, "%s: %w", setting.Name, err)
+			}
+			if err := command.Validate(); fmt.Sprint(err) != fmt.Sprint(invalid) {
+				invalid, line = err, setting.Line
+			}
+		}
+		if invalid != nil {
+			return Mistake(line, "%w", invalid)
+		}
+	}
+	return s.checkTogether()
+}
+
+// elsewhere says which section has a flag.
+func elsewhere(flag string, commandOf func(string) Command) string {
+	for _, name := range sectionNames {
+		if commandOf(name).Flags.Lookup(flag) != nil {
+			return "; it belongs below [" + name + "]"
+		}
+	}
+	return ""
+}
+
+// set sets the flag, and takes over how the flag spells the setting.
+func (s *Setting) set(flags *pflag.FlagSet, section string) error {
+	flag := flags.Lookup(s.Name)
+	list, isList := flag.Value.(pflag.SliceValue)
+	if s.IsList && !isList {
+		return errors.New("it has one value, not a list")
+	}
+	for _, value := range s.Values {
+		if err := flags.Set(s.Name, value); err != nil {
+			return fmt.Errorf("%q is no valid %s: %w", api.Truncate(value), flag.Value.Type(), errors.Unwrap(err))
+		}
+	}
+	s.Name, s.Type, s.IsList = flag.Name, flag.Value.Type(), isList
+	if isList && flag.Changed {
+		s.Values = list.GetSlice()
+	} else if s.Type == "bool" || s.Type == "int" {
+		s.Values = []string{flag.Value.String()}
+	}
+	what, _ := pflag.UnquoteUsage(flag)
+	for _, value := range s.Values {
+		switch isRelative := value != "" && !path.IsAbs(value); {
+		case s.Type == "stringSlice" && strings.ContainsAny(value, `,"`):
+			return errors.New("its values cannot have commas or double quotes")
+		case section == Proxy && (strings.Contains(value, "\n") || strings.Contains(value, `"`) && strings.Contains(value, "'")):
+			return errors.New("a proxy's setting has one line, and at most one kind of quotes")
+		case isRelative && (what == "directory" || s.Name == "shared" || s.Name == "access-log-file"):
+			return fmt.Errorf("%q must be an absolute path on the machines", api.Truncate(value))
+		case isRelative && what == "file":
+			s.IsCopied = true
+		}
+	}
+	return checkText(s.Values...)
+}
+
+// checkTogether checks what concerns several sections.
+func (s *Spec) checkTogether() error {
+	control, node, archive := s.Sections[Control], s.Sections[Node], s.Sections[Archive]
+	switch kind, replicas := s.Kind(), s.Replicas(0); {
+	case kind.Validate() != nil:
+		return Mistake(node[0].Line, "a node cannot run with %s: docs/services/README.md lists the modes", kind)
+	case !kind.RunsWith(s.State()):
+		return Mistake(control.Find("state").Line, "state %s does not fit %s", s.State(), kind.Describe())
+	case replicas > len(s.Machines):
+		return Mistake(control.Find("replicas").Line, "%d replicas need as many machines", replicas)
+	case control.Number("min-in-sync") > replicas:
+		return Mistake(control.Find("min-in-sync").Line, "min-in-sync is above the number of replicas, %d", replicas)
+	case len(archive) > 0 && s.State() != api.StateManaged:
+		return Mistake(archive[0].Line, "an archive needs replicated state: per-key, sqlite or memory-state")
+	case len(archive) == 0 && node.Has("archive-credentials-file"):
+		return Mistake(node.Find("archive-credentials-file").Line, "archive-credentials-file needs an archive")
+	case strings.HasPrefix(archive.Get("url"), "s3:") && !node.Has("archive-credentials-file") && !node.IsOn("archive-metadata-credentials"):
+		return Mistake(archive.Find("url").Line, `a bucket needs archive-credentials-file = "FILE" or archive-metadata-credentials = true below [node]`)
+	}
+	return checkText(s.Command...)
+}

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/setup"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+	"github.com/stead-io/stead/internal/archive/bucket"
+)
+
+const setupLong = `Set up a cluster on your machines, and change it later. The file stead.toml describes the cluster, and the directory
+stead-secrets beside it has its keys. In their directory, or if STEAD_CLUSTER names it, all commands find the cluster.`
+
+const setupApplyLong = `Make the machines equal to stead.toml, with your own ssh: install, add and remove machines, change settings, upgrade, and
+renew certificates in their last 120 days. The login must be root, or have sudo without a password.
+
+The command checks the machines, shows its plan, restarts one process at a time, and ends with stead doctor. It asks
+only before it removes a machine or replicas. After an interruption or a failure, run it again.`
+
+const setupFilesLong = `Write the settings and certificates of each machine to a new directory, for tools such as Ansible. It contacts no
+machine, so it assumes that their kernels can confine programs. The files have secrets.`
+
+func setupCommand() *cobra.Command {
+	command := &cobra.Command{
+		Use: "setup", Short: "Set up a cluster on your machines over ssh, and change it", Long: setupLong,
+		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
+	}
+	command.AddCommand(setupInitCommand(), setupApplyCommand(), setupFilesCommand(), setupProbeCommand())
+	return command
+}
+
+func setupApplyCommand() *cobra.Command {
+	var options setup.Options
+	var yes bool
+	command := &cobra.Command{
+		Use: "apply", Short: "Make the machines equal to stead.toml", Long: setupApplyLong, Args: cobra.NoArgs,
+		Example: "  stead setup apply --dry-run\n  stead setup apply",
+		RunE: func(command *cobra.Command, _ []string) error {
+			options.Stdout, options.Stderr = command.OutOrStdout(), command.ErrOrStderr()
+			options.Confirm = func() error { return confirm(command, "This plan removes something from the cluster. Follow it?", yes) }
+			return applySetup(command, options)
+		},
+	}
+	flags := command.Flags()
+	flags.BoolVar(&options.DryRun, "dry-run", false, "check and show the plan, but change nothing")
+	flags.BoolVar(&yes, "yes", false, "do not ask before machines or replicas are removed")
+	flags.BoolVar(&options.RenewCertificates, "renew-certificates", false, "renew all certificates within the cluster now")
+	flags.BoolVar(&options.NewCluster, "new-cluster", false, "all machines were lost: found an empty cluster, for stead archive rebuild or stead restore")
+	flags.DurationVar(&options.Timeout, "timeout", 10*time.Minute, "how long to wait for one thing, such as slots that move; at least 1s")
+	return command
+}
+
+func applySetup(command *cobra.Command, options setup.Options) error {
+	if options.Timeout < time.Second {
+		return usage("--timeout %v is shorter than 1s", options.Timeout)
+	}
+	directory, err := openSetup()
+	if err != nil {
+		return err
+	}
+	if err := checkCredentials(directory); err != nil {
+		return err
+	}
+	options.Archive = archiveOf(directory.Sections[spec.Archive])
+	if err := directory.Apply(command.Context(), options); err != nil || options.DryRun {
+		return err
+	}
+	if !slices.ContainsFunc(strings.Split(directory.Control(), ","), acceptsConnections) {
+		command.PrintErrf("other commands need a route from this computer to %s, such as a VPN; there is none now\n", directory.Control())
+	}
+	return nil
+}
+
+func acceptsConnections(address string) bool {
+	connection, err := net.DialTimeout("tcp", address, probeTimeout)
+	return err == nil && connection.Close() == nil
+}
+
+func setupFilesCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "files DIRECTORY", Short: "Write the files of each machine, to install them with other tools", Long: setupFilesLong,
+		Example: "  stead setup files machines", Args: cobra.ExactArgs(1),
+		RunE: func(command *cobra.Command, args []string) error {
+			directory, err := openSetup()
+			if err != nil {
+				return err
+			}
+			if err := checkCredentials(directory); err != nil {
+				command.PrintErrf("warning: nodes do not start before they have the bucket's credentials: %v\n", err)
+			}
+			return directory.WriteFiles(args[0], command.OutOrStdout())
+		},
+	}
+}
+
+// openSetup reads and checks stead.toml.
+func openSetup() (*setup.Directory, error) {
+	directory, err := setup.Open(cmp.Or(os.Getenv(clusterVariable), "."))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, advisedError{err, fmt.Sprintf("go to the directory of %s, or make one: stead setup init", spec.FileName)}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return directory, checkSpec(directory.Spec)
+}
+
+// checkCredentials checks the form of the bucket's credentials, if they are on this computer.
+func checkCredentials(directory *setup.Directory) error {
+	file := directory.Sections[spec.Node].Find("archive-credentials-file")
+	if !file.IsCopied {
+		return nil
+	}
+	return bucket.Options{CredentialsFile: directory.Path(file.Values[0])}.CheckCredentials()
+}
+
+// archiveOf reads a section that checkSpec has accepted. What it does not set is zero.
+func archiveOf(section spec.Section) api.ArchiveEnable {
+	var keep daysValue
+	_ = keep.Set(section.Get("keep"))
+	every, _ := time.ParseDuration(section.Get("every"))
+	location := api.ArchiveLocation{URL: strings.TrimRight(section.Get("url"), "/"), Endpoint: section.Get("endpoint"), Region: section.Get("region")}
+	return api.ArchiveEnable{ArchiveLocation: location, Keep: api.Duration(keep), Every: api.Duration(every)}
+}

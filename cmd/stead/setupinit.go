@@ -1,0 +1,186 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/cmd/stead/internal/setup"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+const setupInitLong = `Write stead.toml and the directory stead-secrets, which git ignores, to the current directory. It contacts no machine;
+stead setup apply does. The command and its flags are those of stead dev, but paths are on the machines. Without a command,
+the nodes are key-value nodes. With --per-key, programs get --sandbox, and --confine where the kernel allows.
+
+A machine is [USER@]HOST[:PORT], or an alias of your ssh. If the other machines reach it at another address, add =ADDRESS.`
+
+// The flags that init takes over from other commands, by the section to which it writes them.
+const (
+	initClusterFlags = "no-key state replicas slots service"
+	initACMEFlags    = "acme-email acme-url acme-ca acme-dns dns-listen dns-zone"
+	initBucketFlags  = "archive-credentials-file archive-metadata-credentials"
+	initServiceFlags = "health memory-state warm-replicas hooks move-grace allow-keys"
+)
+
+var initSections = map[string][]string{
+	spec.Control: {"keys", initClusterFlags, initACMEFlags},
+	spec.Node:    {perKeyFlagGroup.names, isolationFlagGroup.names, sqliteFlagGroup.names, initServiceFlags, initBucketFlags},
+}
+
+// initCopies are the names among the secrets of the files that flags name.
+var initCopies = map[string]string{"acme-ca": "acme-ca.pem", "archive-credentials-file": "archive.credentials"}
+
+type setupInitFlags struct {
+	spec     spec.Spec
+	secrets  map[string]string // contents, by name
+	machines []string
+	archive  string
+	location *locationFlags
+	notes    []string
+}
+
+func setupInitCommand() *cobra.Command {
+	f := &setupInitFlags{spec: spec.Spec{Sections: map[string]spec.Section{}}, secrets: map[string]string{}}
+	command := &cobra.Command{
+		Use: "init --machines LOGIN,... [flags] [-- COMMAND...]", Short: "Write stead.toml and the cluster's secrets", Long: setupInitLong,
+		Example: `  stead setup init --machines ann@web1=10.0.0.1
+  stead setup init --machines root@10.0.0.1,root@10.0.0.2,root@10.0.0.3 --keys 'host:{key}.example.com' \
+    --acme-email ops@example.com --archive s3://bucket/prod --per-key -- pocketbase serve --http 127.0.0.1:{port} --dir {data}`,
+		Args: cobra.ArbitraryArgs, RunE: f.run,
+	}
+	flags := command.Flags()
+	flags.StringSliceVar(&f.machines, "machines", nil, fmt.Sprintf("ssh `logins` of 1 to %d machines, separated by commas", spec.MachinesMax))
+	flags.StringVar(&f.spec.Package, "package", "", "`file` to install: a .deb or a binary for Linux; {arch} is amd64 or arm64. By default this binary")
+	flags.StringVar(&f.archive, "archive", "", "`URL` to which every change is archived: s3://BUCKET/PATH, or file:///PATH of a shared directory")
+	f.location = addLocationFlags(flags)
+	control, dev, node := controlCommand(), devCommand(), nodeCommand()
+	for name := range strings.FieldsSeq(strings.Join(slices.Concat(initSections[spec.Control], initSections[spec.Node]), " ")) {
+		flags.AddFlag(cmp.Or(control.Flag(name), dev.Flag(name), node.Flag(name)))
+	}
+	groupFlags(command, flagGroup{"Usual flags", "machines keys package"}, flagGroup{"Flags for the certificates of domains", initACMEFlags},
+		flagGroup{"Flags for the archive", "archive endpoint region " + initBucketFlags}, perKeyFlagGroup, isolationFlagGroup, sqliteFlagGroup,
+		flagGroup{"Flags for the cluster", initClusterFlags})
+	return command
+}
+
+func (f *setupInitFlags) run(command *cobra.Command, args []string) error {
+	if len(args) > 0 && (command.ArgsLenAtDash() != 0 || args[0] == "") {
+		return usage("the command to run must follow --, not %q", args[0])
+	}
+	f.spec.Command = args
+	if err := cmp.Or(f.readMachines(command.Context()), f.readSections(command.Flags()), f.readVariables(), f.readArchive(), checkSpec(&f.spec)); err != nil {
+		return usageError{err}
+	}
+	if err := setup.Init(".", &f.spec, f.secrets); err != nil {
+		return err
+	}
+	command.PrintErrf("keep a copy of %s elsewhere: without it, you cannot manage the cluster or read its archive\n", setup.SecretsDir)
+	if strings.Contains(f.spec.Sections[spec.Control].Get("keys"), ".localhost") {
+		f.notes = append(f.notes, "clients cannot reach the machines as .localhost: put your domain into the setting keys")
+	}
+	for _, note := range f.notes {
+		command.PrintErrln(note)
+	}
+	_, err := fmt.Fprintf(command.OutOrStdout(), "wrote %s and %s; next: stead setup apply\n", spec.FileName, setup.SecretsDir)
+	return err
+}
+
+func (f *setupInitFlags) readMachines(ctx context.Context) error {
+	if len(f.machines) == 0 {
+		return usage("name at least one machine: --machines root@10.0.0.1")
+	}
+	for i, word := range f.machines {
+		m := spec.Machine{Name: fmt.Sprint("m", i+1)}
+		m.SSH, m.Address, _ = strings.Cut(strings.TrimSpace(word), "=")
+		err := new(spec.Spec).Add(m) // before ssh sees it
+		if _, host, _ := m.Login(); err == nil && m.Address == "" && net.ParseIP(host) == nil {
+			m.Address = setup.HostOf(ctx, m)
+		}
+		if err = cmp.Or(err, f.spec.Add(m)); err != nil {
+			return fmt.Errorf("--machines: %w", err)
+		}
+	}
+	return nil
+}
+
+func (f *setupInitFlags) readSections(flags *pflag.FlagSet) error {
+	for section, names := range initSections {
+		for name := range strings.FieldsSeq(strings.Join(names, " ")) {
+			if !flags.Changed(name) {
+				continue
+			}
+			values := valuesOf(flags.Lookup(name))
+			if copied := initCopies[name]; copied != "" {
+				content, err := setup.ReadFile(values[0], setup.FileSizeMax)
+				if err != nil {
+					return fmt.Errorf("--%s: %w", name, err)
+				}
+				f.secrets[copied], values[0] = string(content), setup.SecretsDir+"/"+copied
+			}
+			f.spec.Sections[section] = append(f.spec.Sections[section], spec.Setting{Name: name, Values: values})
+		}
+	}
+	if f.spec.Sections[spec.Node].IsOn("per-key") {
+		f.setDefault(spec.Node, "sandbox", "true")
+	}
+	return nil
+}
+
+// readVariables keeps the values of --env NAME among the secrets.
+func (f *setupInitFlags) readVariables() error {
+	for _, name := range f.spec.Sections[spec.Node].Find("env").Values {
+		if value, isSet := os.LookupEnv(name); isSet {
+			f.secrets[setup.VariablesName] += plan.Variable(name, value)
+		} else if !strings.Contains(name, "=") {
+			return usage("--env %s: there is no such variable to pass on; give NAME=VALUE", name)
+		}
+	}
+	return nil
+}
+
+func (f *setupInitFlags) readArchive() error {
+	if f.archive == "" {
+		if f.location.endpoint != "" || f.location.region != "" {
+			return usage("--endpoint and --region need --archive")
+		}
+		return nil
+	}
+	location, err := f.location.location(f.archive)
+	if err != nil {
+		return fmt.Errorf("--archive: %w", err)
+	}
+	f.setDefault(spec.Archive, "url", location.URL)
+	f.setDefault(spec.Archive, "endpoint", location.Endpoint)
+	f.setDefault(spec.Archive, "region", location.Region)
+	if node := f.spec.Sections[spec.Node]; strings.HasPrefix(f.archive, "s3:") && !node.Has("archive-credentials-file") && !node.IsOn("archive-metadata-credentials") {
+		f.readCredentials()
+	}
+	return nil
+}
+
+// readCredentials takes the bucket's credentials from the environment, unless they expire. Otherwise it leaves a file to fill in.
+func (f *setupInitFlags) readCredentials() {
+	name := initCopies["archive-credentials-file"]
+	id, secret, note := os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), "the machines will get the AWS credentials of your environment, from "
+	if id == "" || secret == "" || os.Getenv("AWS_SESSION_TOKEN") != "" {
+		id, secret, note = "", "", "write the bucket's credentials into "
+	}
+	f.secrets[name] = fmt.Sprintf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", id, secret)
+	f.setDefault(spec.Node, "archive-credentials-file", setup.SecretsDir+"/"+name)
+	f.notes = append(f.notes, note+setup.SecretsDir+"/"+name)
+}
+
+func (f *setupInitFlags) setDefault(section, name, value string) {
+	if value != "" {
+		f.spec.Sections[section] = f.spec.Sections[section].WithDefault(name, value)
+	}
+}

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/archive/bucket"
+)
+
+const (
+	probeTimeout       = 5 * time.Second
+	bucketProbeTimeout = 30 * time.Second
+	probeResponseMax   = 1 << 10 // bytes
+)
+
+// setupProbeCommand is what stead setup apply runs on machines to see whether it can continue. Later versions run it during an
+// upgrade, so its arguments must stay.
+func setupProbeCommand() *cobra.Command {
+	command := &cobra.Command{Use: "probe {member ADDRESS | proxy ADDRESS | node ID | replicas NUMBER | bucket URL}", Hidden: true, Args: cobra.ExactArgs(2)}
+	o, archive := newOperator(command), addBucketFlags(command.Flags())
+	command.RunE = o.run(func(s *clientCommand, args []string) error {
+		ctx, cancel := context.WithTimeout(client.WithConsistency(command.Context(), "linearizable"), probeTimeout)
+		defer cancel()
+		switch what, which := args[0], args[1]; what {
+		case "member", "proxy":
+			return o.probeReady(ctx, transport.Role(what), which)
+		case "node":
+			return s.probeNode(ctx, api.NodeID(which))
+		case "replicas":
+			return s.probeReplicas(ctx, which)
+		case "bucket":
+			return archive.probe(command.Context(), which)
+		}
+		return usage("cannot probe %q", args[0])
+	})
+	return command
+}
+
+func (o *clientFlags) probeReady(ctx context.Context, role transport.Role, address string) error {
+	loaded, err := o.tls.load(slog.New(slog.DiscardHandler))
+	if err != nil {
+		return err
+	}
+	status, body, err := getOnce(ctx, transport.Security{TLS: loaded}, role, address+"/readyz")
+	if err == nil && status != http.StatusOK {
+		return fmt.Errorf("the %s at %s is not ready: %s", role, address, body)
+	}
+	return err
+}
+
+// getOnce sends a request to a URL without its scheme, and returns the beginning of the response.
+func getOnce(ctx context.Context, security transport.Security, role transport.Role, url string) (status int, body []byte, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, security.Scheme()+"://"+url, nil)
+	if err != nil {
+		return 0, nil, err
+	}
+	request.Close = true
+	response, err := security.Transport(transport.Identity{Role: role}).RoundTrip(request)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer response.Body.Close()
+	body, err = io.ReadAll(io.LimitReader(response.Body, probeResponseMax))
+	return response.StatusCode, body, err
+}
+
+// probeNode waits for new beats, because a node that was just stopped may still count as up.
+func (s *clientCommand) probeNode(ctx context.Context, id api.NodeID) error {
+	for beats := newBeatLog(time.Now()); !beats.alive[id]; time.Sleep(beatGap) {
+		sent := time.Now()
+		node, err := s.Node(ctx, id)
+		switch {
+		case err != nil:
+			return err
+		case node.Unhealthy != "":
+			return fmt.Errorf("%s cannot serve: %s", id, node.Unhealthy)
+		case node.Status != api.NodeUp || node.Stopping:
+			return fmt.Errorf("%s is not up", id)
+		}
+		beats.record(node, sent, time.Now())
+	}
+	return nil
+}
+
+// probeReplicas is like stead nodes wait, but also waits for replicas that were just added.
+func (s *clientCommand) probeReplicas(ctx context.Context, replicas string) error {
+	cluster, err := s.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	if wanted, _ := strconv.Atoi(replicas); max(1, cluster.Copies) < wanted {
+		return fmt.Errorf("%s being copied", plural(cluster.Slots[api.SlotMoving], "slot"))
+	}
+	return s.awaitSafe("", probeTimeout)
+}
+
+// probe lists the bucket.
+func (f *bucketFlags) probe(ctx context.Context, url string) error {
+	b, release, err := bucket.Open(api.ArchiveLocation{URL: url, Endpoint: f.endpoint, Region: f.region}, bucketOptions(f.secrets))
+	if err != nil {
+		return err
+	}
+	defer release()
+	ctx, cancel := context.WithTimeout(ctx, bucketProbeTimeout)
+	defer cancel()
+	_, err = b.Dirs(ctx)
+	return err
+}

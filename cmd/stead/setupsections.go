@@ -1,0 +1,97 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+	"github.com/stead-io/stead/controlplane"
+	"github.com/stead-io/stead/dataplane"
+	"github.com/stead-io/stead/internal/domains"
+	"github.com/stead-io/stead/nodesvc/sqlite"
+)
+
+// checkSpec checks each section of stead.toml with the flags of its command, as far as that is possible away from the machines.
+func checkSpec(s *spec.Spec) error {
+	sections := map[string]func() spec.Command{spec.Control: controlSection, spec.Node: sidecarSection, spec.Proxy: proxySection, spec.Archive: archiveSection}
+	if len(s.Command) == 0 {
+		sections[spec.Node] = nodeSection
+	}
+	return s.Check(func(name string) spec.Command { return sections[name]() })
+}
+
+func controlSection() spec.Command {
+	f, command := controlFlags{config: controlplane.NewConfig()}, &cobra.Command{}
+	f.add(command)
+	return spec.Command{Name: "stead control", Flags: command.Flags(), Validate: func() error {
+		config := f.config
+		config.Name, config.DataDir, config.Settings.NoKey, config.DNS.Security.Insecure = "m1", "/", api.NoKey(f.noKey), true
+		config.SealKey, config.Webhooks = make([]byte, domains.SealKeyBytes), nil // their keys are files
+		f.state.apply(command, &config.Settings)
+		return cmp.Or(checkLogLevel(command.Flags()), config.Validate())
+	}}
+}
+
+func proxySection() spec.Command {
+	f, command := proxyFlags{config: dataplane.NewConfig()}, &cobra.Command{}
+	f.add(command)
+	return spec.Command{Name: "stead proxy", Flags: command.Flags(), Validate: func() (err error) {
+		config := f.settings()
+		config.Advertise, config.Security.Insecure, config.SecurityClients.Insecure = "m1:80", true, true
+		config.ID, config.AdminListen = "m1", ":8081"
+		config.HTTPSListen, config.SealKey = cmp.Or(config.HTTPSListen, ":443"), make([]byte, domains.SealKeyBytes)
+		config.FloatingAddresses, err = parseFloating(f.vips)
+		err = cmp.Or(err, f.check(), f.trail.complete(&config))
+		return cmp.Or(err, config.Validate())
+	}}
+}
+
+func nodeSection() spec.Command {
+	flags := nodeCommand().Flags()
+	return spec.Command{Name: "without a command, stead node", Flags: flags, Validate: func() error { return checkLogLevel(flags) }}
+}
+
+func sidecarSection() spec.Command {
+	var perKey perKeyFlags
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	perKey.add(flags)
+	flags.AddFlagSet(sidecarCommand().Flags())
+	return spec.Command{Name: "stead sidecar", Flags: flags, Validate: func() error {
+		here := perKey // without what only the machines have
+		here.settings.Env = slices.DeleteFunc(slices.Clone(here.settings.Env), func(variable string) bool { return !strings.Contains(variable, "=") })
+		here.settings.Template, here.settings.Shared = "", nil
+		here.settings.Confine = here.settings.Confine || !flags.Changed("confine")
+		_, err := here.read()
+		if pattern, _ := flags.GetString("sqlite"); pattern != "" && err == nil {
+			_, err = sqlite.ParsePattern(strings.NewReplacer("{data}", "/data", "{id}", "m1").Replace(pattern))
+		}
+		return cmp.Or(err, checkLogLevel(flags))
+	}}
+}
+
+func archiveSection() spec.Command {
+	flags, enable := pflag.NewFlagSet("", pflag.ContinueOnError), archiveEnableCommand()
+	url, location := flags.String("url", "", ""), addLocationFlags(flags)
+	location.isKnown = true
+	flags.AddFlag(enable.Flag("keep"))
+	flags.AddFlag(enable.Flag("every"))
+	return spec.Command{Name: "stead archive enable", Flags: flags, Validate: func() error {
+		if *url == "" {
+			return errors.New(`the archive needs url = "s3://BUCKET/PATH"`)
+		}
+		_, err := location.location(*url)
+		return err
+	}}
+}
+
+func checkLogLevel(flags *pflag.FlagSet) error {
+	_, err := newLogger(io.Discard, flags.Lookup("log-level").Value.String(), logText)
+	return err
+}
