@@ -40,7 +40,8 @@ var notRun = map[string][]string{
 	"docs/operating/domains.md":         {"TestDomains runs such commands"},
 	"docs/operating/direct.md":          {"TestDirectClients tries these clients"},
 	"docs/operating/dns.md":             {"needs root"},
-	"docs/operating/install.md":         {"TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestImage runs it", "needs root"},
+	"docs/operating/install.md":         {"TestSetup runs it"},
+	"docs/reference/by-hand.md":         {"TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestInstall runs it", "TestImage runs it"},
 	"docs/operating/keys/README.md":     {"TestMoveTenant runs these commands"},
 	"docs/operating/keys/copy.md":       {"needs a cluster that has these keys"},
 	"docs/operating/keys/delete.md":     {"needs a cluster with these keys"},
@@ -55,7 +56,6 @@ var notRun = map[string][]string{
 	"docs/operating/nodes.md":           {"needs several machines with systemd", "needs a cluster of state managed"},
 	"docs/operating/security.md":        {"needs a cluster with TLS", "needs tokens"},
 	"docs/operating/troubleshooting.md": {"needs a suspended key", "needs a cluster of state managed", "needs a cluster of state managed"},
-	"docs/operating/upgrades.md":        {"TestUpgrade runs it"},
 	"docs/reference/events.md":          {"does not end", "needs a webhook"},
 	"docs/services/files.md":            {"TestDjangoUploads runs such a service"},
 	"docs/services/hooks.md":            {"starts a cluster of another kind; TestHooksMove runs one"},
@@ -80,7 +80,7 @@ func TestReadme(t *testing.T) {
 		"PATH="+filepath.Dir(cluster.Binary(t))+string(os.PathListSeparator)+os.Getenv("PATH"),
 		"STEAD_CONTROL="+strings.Join(c.APIs, ","))
 	dir := t.TempDir()                                                                 // for the files that they write
-	if err := pki.Init(filepath.Join(dir, "pki"), "test", 1, time.Now()); err != nil { // as in docs/operating/install.md, which is not run
+	if err := pki.Init(filepath.Join(dir, "pki"), "test", 1, time.Now()); err != nil { // as in docs/reference/by-hand.md, which is not run
 		t.Fatal(err)
 	}
 	ran, marked := 0, map[string][]string{}

@@ -24,7 +24,7 @@ type image struct {
 	entrypoint []string
 }
 
-// TestImage runs the containers of docs/operating/install.md with crun: an unprivileged user, a read-only root with nothing but the binary,
+// TestImage runs the containers of docs/reference/by-hand.md with crun: an unprivileged user, a read-only root with nothing but the binary,
 // and volumes for data and certificates.
 func TestImage(t *testing.T) {
 	if _, err := exec.LookPath("crun"); err != nil {
@@ -52,10 +52,13 @@ func TestImage(t *testing.T) {
 	stead("pki", "issue", "operator", "ann", "--out", "ann")
 	i.own(t, filepath.Join(dir, "tls"))
 
-	script := strings.ReplaceAll(section(t, "operating/install.md", "Container image")[0], "\\\n", " ")
+	script := strings.ReplaceAll(section(t, "reference/by-hand.md", "Container image")[0], "\\\n", " ")
 	for line := range strings.Lines(script) {
 		if options, isRun := strings.CutPrefix(line, "podman run "); isRun {
-			i.run(t, dir, strings.Fields(options))
+			for _, process := range []string{"control", "node --id n1", "proxy"} { // the page shows the first
+				own := strings.NewReplacer("control --data-dir", process+" --data-dir", "control", strings.Fields(process)[0])
+				i.run(t, dir, strings.Fields(own.Replace(options)))
+			}
 		}
 	}
 	const value = "hello"

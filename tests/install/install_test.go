@@ -18,7 +18,7 @@ import (
 // packagesVariable has the directory with the packages for the test in its own namespaces, where nothing can be downloaded.
 const packagesVariable = "STEAD_TEST_PACKAGES"
 
-// TestInstall follows docs/operating/install.md on three machines, and then removes the package from one of them.
+// TestInstall follows docs/reference/by-hand.md on three machines, and then removes the package from one of them.
 func TestInstall(t *testing.T) {
 	debian := debianRoot(t)
 	if !hosts.Isolated() {
@@ -52,16 +52,16 @@ func (l *laptop) fetch(t *testing.T, name string) {
 // install follows the documentation. It returns the number of lines that a person types or edits.
 func (l *laptop) install(t *testing.T) (typed int) {
 	t.Helper()
-	blocks := section(t, "operating/install.md", "Packages")
-	if len(blocks) != 5 {
+	blocks := section(t, "reference/by-hand.md", "Packages")
+	if len(blocks) != 4 {
 		t.Fatalf("the section has %d blocks of code", len(blocks))
 	}
-	certificates, install, settings, start, check := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4]
+	certificates, install, start, check := blocks[0], blocks[1], blocks[2], blocks[3]
 	l.run(t, certificates)
 	for i, m := range l.machines {
 		own := strings.NewReplacer("machine1", fmt.Sprintf("machine%d", i+1), "@n1", fmt.Sprintf("@n%d", i+1))
 		m.run(t, own.Replace(install))
-		typed += lines(install) + m.edit(t, settings, i+1)
+		typed += lines(install) + m.edit(t, i+1)
 		m.run(t, own.Replace(start))
 		typed += lines(start)
 	}
@@ -89,41 +89,19 @@ func (l *laptop) awaitCluster(t *testing.T) {
 
 func lines(script string) int { return len(strings.Split(strings.TrimSpace(script), "\n")) }
 
-// edit changes settings of the first machine to those of another one, and writes them to the files that the comments name. It returns
-// how many lines have changed.
-func (m machine) edit(t *testing.T, settings string, number int) (changed int) {
+// edit changes the package's settings, which are for the first machine, to those of another one. It returns how many lines have changed.
+func (m machine) edit(t *testing.T, number int) (changed int) {
 	t.Helper()
-	own := strings.NewReplacer("=c1", fmt.Sprintf("=c%d", number), "=p1", fmt.Sprintf("=p%d", number), "="+address(1)+":", "="+address(number)+":")
-	var path, content string
-	for line := range strings.Lines(settings + "\n# end\n") {
-		line = strings.TrimSpace(line)
-		if name, isFile := strings.CutPrefix(line, "# "); isFile {
-			if path != "" {
-				writeFile(t, path, content)
+	own := strings.NewReplacer("=c1", fmt.Sprint("=c", number), "=p1", fmt.Sprint("=p", number), "LISTEN="+address(1), "LISTEN="+address(number))
+	for _, name := range []string{"control.env", "node.env", "proxy.env"} {
+		path := filepath.Join(m.root, "etc/stead", name)
+		content := readFile(t, path)
+		for line := range strings.Lines(content) {
+			if own.Replace(line) != line {
+				changed++
 			}
-			if name != "end" {
-				path = filepath.Join(m.root, "etc/stead", name)
-				content = readFile(t, path)
-			}
-			continue
 		}
-		variable, _, isSetting := strings.Cut(line, "=")
-		if !isSetting {
-			continue
-		}
-		if !strings.Contains(line, ",") {
-			line = own.Replace(line)
-		}
-		before, rest, found := strings.Cut(content, "\n"+variable+"=")
-		_, after, _ := strings.Cut(rest, "\n")
-		if !found {
-			t.Fatalf("%s has no line %s=", path, variable)
-		}
-		edited := before + "\n" + line + "\n" + after
-		if edited != content {
-			changed++
-		}
-		content = edited
+		writeFile(t, path, own.Replace(content))
 	}
 	return changed
 }

@@ -27,6 +27,7 @@ type machine struct {
 // laptop is the computer of the person who installs Stead: a directory, and a PATH with stead, ssh and scp.
 type laptop struct {
 	dir         string
+	debian      string // the root of a new machine
 	environment []string
 	machines    []machine
 }
@@ -34,26 +35,65 @@ type laptop struct {
 // startMachines boots the machines and connects them with the test's namespaces, in which the laptop is.
 func startMachines(t *testing.T, debian string) *laptop {
 	t.Helper()
+	if _, err := os.Stat("/usr/bin/ssh"); err != nil {
+		t.Skipf("ssh is not installed: %v", err)
+	}
 	dir := t.TempDir()
 	mount(t, "tmpfs", dir, "tmpfs", "")
-	network(t, 0, "link add cluster type bridge", "address add 10.0.0.254/24 dev cluster", "link set cluster up", "link set lo up")
-	l := &laptop{dir: filepath.Join(dir, "laptop")}
-	for number := 1; number <= machinesCount; number++ {
-		own := filepath.Join(dir, address(number))
-		m := machine{root: filepath.Join(own, "root")}
-		makeDirs(t, m.root, filepath.Join(own, "changes"), filepath.Join(own, "work"))
-		mount(t, "overlay", m.root, "overlay", fmt.Sprintf("lowerdir=%s,upperdir=%[2]s/changes,workdir=%[2]s/work", debian, own))
-		m.Machine = hosts.Boot(t, absolute(t, "testdata/boot.sh"), m.root, fmt.Sprintf("machine%d", number))
-		writeFile(t, filepath.Join(own, "init"), fmt.Sprint(int(m.Machine)))
-		network(t, 0, fmt.Sprintf("link add port%d type veth peer name eth0 netns %d", number, int(m.Machine)),
-			fmt.Sprintf("link set port%d master cluster up", number))
-		network(t, m.Machine, fmt.Sprintf("address add %s/24 dev eth0", address(number)), "link set eth0 up")
-		l.machines = append(l.machines, m)
-	}
+	network(t, 0, "link add cluster address 02:00:00:00:00:fe type bridge", "address add 10.0.0.254/24 dev cluster", "link set cluster up", "link set lo up")
+	l := &laptop{dir: filepath.Join(dir, "laptop"), debian: debian}
 	makeDirs(t, l.dir)
-	l.environment = append(os.Environ(), "MACHINES="+dir,
-		"PATH="+strings.Join([]string{absolute(t, "testdata/bin"), filepath.Dir(released(t)), os.Getenv("PATH")}, ":"))
+	l.environment = []string{"HOME=" + l.dir,
+		"PATH=" + strings.Join([]string{absolute(t, "testdata/bin"), filepath.Dir(released(t)), os.Getenv("PATH")}, ":")}
+	l.run(t, "ssh-keygen -q -t ed25519 -N '' -f key")
+	writeFile(t, filepath.Join(l.dir, "known_hosts"), "* "+readFile(t, filepath.Join(debian, "etc/ssh/ssh_host_ed25519_key.pub")))
+	writeFile(t, filepath.Join(l.dir, "ssh_config"), fmt.Sprintf(sshConfiguration, l.dir))
+	for number := 1; number <= machinesCount; number++ {
+		l.machines = append(l.machines, l.boot(t, number))
+	}
 	return l
+}
+
+// sshConfiguration is for the laptop's directory. The machines share a host key.
+const sshConfiguration = `IdentityFile %[1]s/key
+UserKnownHostsFile %[1]s/known_hosts
+UpdateHostKeys no
+BatchMode yes
+KexAlgorithms curve25519-sha256
+Host web1
+  HostName 10.0.0.1
+  User ann
+`
+
+// boot starts a new machine, on which the laptop can log in as any user, also at port 2222.
+func (l *laptop) boot(t *testing.T, number int) machine {
+	t.Helper()
+	own, err := os.MkdirTemp(filepath.Dir(l.dir), "machine")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := machine{root: filepath.Join(own, "root")}
+	makeDirs(t, m.root, filepath.Join(own, "changes"), filepath.Join(own, "work"))
+	mount(t, "overlay", m.root, "overlay", fmt.Sprintf("lowerdir=%s,upperdir=%[2]s/changes,workdir=%[2]s/work", l.debian, own))
+	writeFile(t, filepath.Join(m.root, "etc/ssh/laptop"), readFile(t, filepath.Join(l.dir, "key.pub")))
+	writeFile(t, filepath.Join(m.root, "etc/ssh/sshd_config.d/test.conf"), "AuthorizedKeysFile /etc/ssh/laptop\nPort 22\nPort 2222\n")
+	writeFile(t, filepath.Join(m.root, "etc/hosts"), fmt.Sprintf("127.0.0.1 localhost machine%d\n", number))
+	writeFile(t, filepath.Join(m.root, "etc/resolv.conf"), "")
+	m.Machine = hosts.Boot(t, absolute(t, "testdata/boot.sh"), m.root, fmt.Sprintf("machine%d", number))
+	network(t, 0, fmt.Sprintf("link add port%d type veth peer name eth0 netns %[1]d", int(m.Machine)),
+		fmt.Sprintf("link set port%d master cluster up", int(m.Machine)))
+	network(t, m.Machine, fmt.Sprintf("link set eth0 address 02:00:00:00:00:%02x", number),
+		fmt.Sprintf("address add %s/24 dev eth0", address(number)), "link set eth0 up")
+	return m
+}
+
+// destroy ends a machine as a power failure would.
+func (m machine) destroy(t *testing.T) {
+	t.Helper()
+	network(t, 0, fmt.Sprintf("link delete port%d", int(m.Machine)))
+	if err := syscall.Kill(int(m.Machine), syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func address(number int) string { return fmt.Sprintf("10.0.0.%d", number) }

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// todaysPackage is the name of the package in docs/operating/install.md.
+// todaysPackage is the name of the package in docs/reference/by-hand.md.
 const todaysPackage = "stead_0.1.0-1_amd64.deb"
 
 // pack builds a package as .ci/release/build does, except for the manual and the completions.

@@ -23,13 +23,14 @@ func cacheDir(t *testing.T) string {
 	return dir
 }
 
-// debianRoot returns a directory with nothing but Debian, systemd and what the package depends on. It is downloaded once.
+// debianRoot returns a directory with nothing but Debian, systemd, sshd, sudo, what the package needs, and BusyBox as a service. It is
+// downloaded once.
 func debianRoot(t *testing.T) string {
 	t.Helper()
 	if os.Getuid() != 0 {
 		t.Skip("root is required")
 	}
-	root := filepath.Join(cacheDir(t), "debian-bookworm-procps")
+	root := filepath.Join(cacheDir(t), "debian-bookworm-sshd")
 	if _, err := os.Stat(root); err == nil {
 		return root
 	}
@@ -41,7 +42,7 @@ func debianRoot(t *testing.T) string {
 		t.Fatal(err)
 	}
 	defer func() { _ = os.RemoveAll(incomplete) }() // it is empty or gone after a success
-	install := exec.Command("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,procps", "bookworm", incomplete)
+	install := exec.Command("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,procps,openssh-server,sudo,bubblewrap,busybox", "bookworm", incomplete)
 	if output, err := install.CombinedOutput(); err != nil {
 		t.Skipf("cannot download Debian: %v\n%s", err, output[max(0, len(output)-1000):])
 	}

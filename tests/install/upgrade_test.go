@@ -46,7 +46,7 @@ func TestUpgrade(t *testing.T) {
 	load := startLoad(t)
 	l.fetch(t, upgradePackage)
 	begun := time.Now()
-	t.Log(l.run(t, section(t, "operating/upgrades.md", "With packages")[0]))
+	t.Log(l.run(t, readFile(t, "testdata/upgrade.sh")))
 	t.Logf("upgraded within %.0f s", time.Since(begun).Seconds())
 	load.end(t)
 	for i, m := range l.machines {
@@ -56,14 +56,14 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// upgradePackage is the name of the package in docs/operating/upgrades.md.
+// upgradePackage is the name of the package in testdata/upgrade.sh.
 const upgradePackage = "stead_0.1.1-1_amd64.deb"
 
 // installEarlier installs the earlier package, with the settings that its documentation had.
 func (l *laptop) installEarlier(t *testing.T) {
 	t.Helper()
 	l.fetch(t, earlierPackage)
-	l.run(t, strings.ReplaceAll(section(t, "operating/install.md", "Packages")[0], todaysPackage, earlierPackage))
+	l.run(t, strings.ReplaceAll(section(t, "reference/by-hand.md", "Packages")[0], todaysPackage, earlierPackage))
 	const control = "10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400"
 	for i, m := range l.machines {
 		number := i + 1
@@ -84,7 +84,7 @@ func (l *laptop) installEarlier(t *testing.T) {
 		}
 		m.run(t, fmt.Sprintf("systemctl enable --now --no-block stead-control stead-node@n%d stead-proxy", number))
 	}
-	t.Log(l.run(t, strings.ReplaceAll(section(t, "operating/install.md", "Packages")[4], "stead doctor", "stead nodes")))
+	t.Log(l.run(t, strings.ReplaceAll(section(t, "reference/by-hand.md", "Packages")[3], "stead doctor", "stead nodes")))
 }
 
 // load writes and reads through all proxies until it ends.
@@ -147,6 +147,10 @@ func request(method, url, body string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return send(request)
+}
+
+func send(request *http.Request) (string, error) {
 	response, err := client.Do(request)
 	if err != nil {
 		return "", err
@@ -154,7 +158,7 @@ func request(method, url, body string) (string, error) {
 	defer func() { _ = response.Body.Close() }()
 	content, err := io.ReadAll(response.Body)
 	if err == nil && response.StatusCode >= http.StatusMultipleChoices {
-		err = fmt.Errorf("%s %s: %s %s", method, url, response.Status, content)
+		err = fmt.Errorf("%s %s: %s %s", request.Method, request.URL, response.Status, content)
 	}
 	return string(content), err
 }

@@ -1,0 +1,102 @@
+//go:build e2e && linux
+
+package install
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/s3"
+)
+
+const (
+	laptopAddress = "10.0.0.254"
+	notesCommand  = "busybox httpd -f -p 127.0.0.1:{port} -h /opt/notes"
+)
+
+// TestSetup follows docs/operating/install.md, from three empty machines to a response by HTTPS.
+func TestSetup(t *testing.T) {
+	debian := debianRoot(t)
+	if !hosts.Isolated() {
+		packages := t.TempDir()
+		pack(t, released(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
+		const pebble = "github.com/letsencrypt/pebble/v2/cmd/pebble"
+		output(t, exec.Command("go", "build", "-o", packages, pebble, pebble+"-challtestsrv"))
+		t.Setenv(packagesVariable, packages)
+	}
+	if !hosts.IsolateTest(t) {
+		return
+	}
+	l := startMachines(t, debian)
+	l.fetch(t, todaysPackage)
+	for _, m := range l.machines {
+		m.installNotes(t)
+		m.run(t, "echo 10.0.0.2 shop.acme.com >>/etc/hosts")
+	}
+	script := strings.NewReplacer("--archive s3://bucket/prod", startBucket(t)+" "+l.startCA(t)+" --package "+todaysPackage,
+		"pocketbase serve --http 127.0.0.1:{port} --dir {data}", notesCommand).Replace(section(t, "operating/install.md", "A new cluster")[0])
+	begun := time.Now()
+	said := l.run(t, script)
+	l.await(t, `[ "$(curl -sSf --cacert root.pem --resolve shop.acme.com:443:10.0.0.3 'https://shop.acme.com/?hello')" = saved ]`)
+	t.Logf("%s\nHTTPS after %.0f s and %d commands", said, time.Since(begun).Seconds(), strings.Count("\n"+script, "\nstead "))
+
+	l.await(t, "stead doctor")
+	l.run(t, `stead archive status | grep -E '^state +on'
+		[ "$(curl -s -o /dev/null -w '%{http_code}' -H 'Host: acme.example.com' http://10.0.0.1/.stead/alarms)" = 403 ]`)
+	l.isApplied(t)
+	l.machines[0].run(t, `test -s /etc/stead/private/seal.key && test ! -e /var/lib/stead-setup &&
+		test ! -e /proc/$(systemctl show --value -p MainPID stead-program@m1)/root/etc/stead/private/seal.key`)
+	t.Run("beside stead dev", l.keepsClustersApart)
+}
+
+func (l *laptop) keepsClustersApart(t *testing.T) {
+	for ports, want := range map[string]string{"default": "stead dev at 127.0.0.1:7400", "free": "stead dev in process"} {
+		t.Run(ports, func(t *testing.T) {
+			l.start(t, "stead dev --members 1 --nodes 1 --replicas 1 --proxies 1 --slots 256 --ports "+ports)
+			l.await(t, "stead keys 2>&1 | grep 'using the cluster of .*, not "+want+"'")
+			l.refuses(t, "stead keys create "+ports, want, "stead.toml at 10.0.0.1:7400")
+			l.run(t, "STEAD_CLUSTER=. stead keys create "+ports)
+		})
+	}
+}
+
+func (m machine) installNotes(t *testing.T) {
+	t.Helper()
+	writeFile(t, filepath.Join(m.root, "root/notes.cgi"), readFile(t, "testdata/notes.cgi"))
+	m.run(t, "install -D notes.cgi /opt/notes/cgi-bin/index.cgi")
+}
+
+// startBucket starts an S3 server that the machines reach, and returns the flags for it.
+func startBucket(t *testing.T) (flags string) {
+	t.Helper()
+	bucket := s3.Start(t)
+	listener, err := net.Listen("tcp", laptopAddress+":0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Handler: bucket.Proxy}
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { _ = server.Close() })
+	return fmt.Sprintf("--archive %s --endpoint http://%s --archive-credentials-file %s", bucket.URL("prod"), listener.Addr(), bucket.CredentialsFile)
+}
+
+// startCA starts Pebble, for which all hosts are at the second machine. It writes root.pem, and returns the flags for the CA.
+func (l *laptop) startCA(t *testing.T) (flags string) {
+	t.Helper()
+	l.run(t, "stead pki init --dir ca && stead pki issue proxy ca --dir ca --host "+laptopAddress)
+	writeFile(t, filepath.Join(l.dir, "pebble.json"), `{"pebble": {"listenAddress": "10.0.0.254:14000", "managementListenAddress": "10.0.0.254:15000",
+		"certificate": "ca/proxy-ca.pem", "privateKey": "ca/proxy-ca-key.pem", "httpPort": 80, "tlsPort": 443, "keyAlgorithm": "ecdsa"}}`)
+	pebble := filepath.Join(os.Getenv(packagesVariable), "pebble")
+	l.start(t, pebble+"-challtestsrv -defaultIPv4 10.0.0.2 -defaultIPv6 '' -http01 '' -https01 '' -tlsalpn01 '' -doh ''")
+	l.start(t, "env PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 "+pebble+" -config pebble.json -dnsserver 127.0.0.1:8053")
+	l.await(t, "curl -sSf --cacert ca/ca.pem -o root.pem https://10.0.0.254:15000/roots/0")
+	return "--acme-url https://10.0.0.254:14000/dir --acme-ca ca/ca.pem"
+}
