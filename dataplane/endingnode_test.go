@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -39,7 +40,8 @@ func askEndingNode(t *testing.T, request string) (response *http.Response, body 
 	t.Helper()
 	var requests atomic.Int32
 	arrived := make(chan time.Time, 1)
-	ending := startConnNode(t, func(_ *rawNode, conn net.Conn) {
+	// No other test may get the port after it has closed.
+	ending := startConnNodeAt(t, cluster.FreeAddress(t), func(_ *rawNode, conn net.Conn) {
 		_, _ = conn.Read(make([]byte, 1000))
 		if requests.Add(1) == 1 {
 			arrived <- time.Now()

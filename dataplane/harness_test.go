@@ -285,7 +285,12 @@ func startNode(t testing.TB, script script) *rawNode {
 // startConnNode starts a node that calls a function for each connection, and closes the connection afterwards.
 func startConnNode(t testing.TB, serve func(n *rawNode, conn net.Conn)) *rawNode {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	return startConnNodeAt(t, "127.0.0.1:0", serve)
+}
+
+func startConnNodeAt(t testing.TB, address string, serve func(n *rawNode, conn net.Conn)) *rawNode {
+	t.Helper()
+	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
