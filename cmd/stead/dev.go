@@ -114,12 +114,12 @@ func runDev(command *cobra.Command, flags devFlags) error {
 	if err != nil {
 		return err
 	}
+	defer announceDev()()
 	fmt.Fprintln(stderr, "starting the cluster")
 	cluster, err := dev.Open(command.Context(), config)
 	if err != nil {
 		return err
 	}
-	defer announceDev()()
 	fmt.Fprintf(stderr, "data and logs are in %s\n\n", cluster.DataDir())
 	err = printCluster(command.OutOrStdout(), cluster.Summary(), cluster.Settings().Keys, flags.json || flags.output == outputJSON, os.Args[0])
 	if err == nil {

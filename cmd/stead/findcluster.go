@@ -54,7 +54,7 @@ func (o *clientFlags) findCluster(command *cobra.Command) error {
 		default:
 			return advisedError{
 				fmt.Errorf("this could change two clusters: %s, and %s", local, found),
-				fmt.Sprintf("for the first, set STEAD_CONTROL=%s; for the second, %s=.", address, clusterVariable),
+				fmt.Sprintf("for the first, set STEAD_CONTROL=%s; for the second, begin the command with %s=.", address, clusterVariable),
 			}
 		}
 	}

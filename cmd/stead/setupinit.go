@@ -87,6 +87,11 @@ func (f *setupInitFlags) run(command *cobra.Command, args []string) error {
 	if strings.Contains(f.spec.Sections[spec.Control].Get("keys"), ".localhost") {
 		f.notes = append(f.notes, "clients cannot reach the machines as .localhost: put your domain into the setting keys")
 	}
+	for _, word := range args {
+		if info, err := os.Stat(word); err == nil && !info.IsDir() && !strings.HasPrefix(word, "/") {
+			f.notes = append(f.notes, word+" is not copied: put it on the machines, write its absolute path, and with per-key list it in shared")
+		}
+	}
 	for _, note := range f.notes {
 		command.PrintErrln(note)
 	}
@@ -128,9 +133,6 @@ func (f *setupInitFlags) readSections(flags *pflag.FlagSet) error {
 			}
 			f.spec.Sections[section] = append(f.spec.Sections[section], spec.Setting{Name: name, Values: values})
 		}
-	}
-	if f.spec.Sections[spec.Node].IsOn("per-key") {
-		f.setDefault(spec.Node, "sandbox", "true")
 	}
 	return nil
 }

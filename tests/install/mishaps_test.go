@@ -38,7 +38,7 @@ func (l *laptop) survivesMishaps(t *testing.T) {
 
 	l.edit(t, "\nm3 = ", "\n# ")
 	l.apply(t, "shrinking to one", "--yes")
-	undo := l.edit(t, "[control]\n", "[control]\ntoken-file = '/nowhere'\n")
+	undo := l.edit(t, "[control]\n", "[control]\ntoken-file = '/etc/stead/nowhere'\n")
 	l.refuses(t, "stead setup apply", "stead-control does not start")
 	undo()
 	l.apply(t, "repairing the only member")
@@ -66,7 +66,7 @@ func (l *laptop) stopsAtBadSettings(t *testing.T) {
 	const processes = "systemctl show -p MainPID stead-control stead-proxy stead-program@m3"
 	before := l.machines[2].run(t, processes)
 	for _, section := range []string{"[control]\n", "[node]\n", "[proxy]\n"} {
-		undo := l.edit(t, section, section+"token-file = '/nowhere'\n")
+		undo := l.edit(t, section, section+"token-file = '/etc/stead/nowhere'\n")
 		for range 2 {
 			l.refuses(t, "stead setup apply", "stopped at step 1 (m2: ", "/nowhere")
 		}

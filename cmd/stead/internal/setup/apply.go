@@ -1,7 +1,9 @@
 package setup
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -78,7 +80,8 @@ func (d *Directory) Apply(ctx context.Context, options Options) error {
 
 func (a *applier) readInput() (err error) {
 	a.input = plan.Input{
-		Archive: a.Archive, WasFounded: a.record.Founded, Rebuilds: a.NewCluster, Renews: a.RenewCertificates, Now: time.Now(),
+		Archive: a.Archive, WasFounded: a.record.Founded, ClusterID: a.record.Cluster,
+		Rebuilds: a.NewCluster || a.record.Rebuilds, Renews: a.RenewCertificates, Now: time.Now(),
 		Facts: map[string]*plan.Facts{}, Packages: map[string]plan.Package{},
 		Leaving: slices.DeleteFunc(slices.Clone(a.record.Machines), func(m spec.Machine) bool { return spec.Includes(a.Machines, m.Name) }),
 	}
@@ -109,6 +112,7 @@ func (a *applier) converge(ctx context.Context) (p plan.Plan, err error) {
 		}
 	}
 	a.record.Machines, a.record.Founded = a.all(), a.record.Founded || a.input.Cluster != nil
+	a.record.Rebuilds = a.input.Rebuilds
 	for _, m := range p.Members { // until the end, commands try both the old and the new members
 		if !slices.ContainsFunc(a.record.Members, func(old spec.Machine) bool { return old.Address == m.Address }) {
 			a.record.Members = append(a.record.Members, m)
@@ -130,6 +134,9 @@ func (a *applier) follow(ctx context.Context, step plan.Step) error {
 	for _, script := range step.Scripts {
 		if _, err := a.run(ctx, step.Machine, script, step.Input); err != nil {
 			return err
+		}
+		if said := a.sessions[step.Machine].said; step.Warns && said != "" {
+			a.say("%s", said)
 		}
 	}
 	if !step.Founds {
@@ -165,7 +172,10 @@ func (a *applier) finish(ctx context.Context, done plan.Plan) error {
 	if done.IsPartial {
 		return errors.New("the members do not keep responding: see journalctl -u stead-control on their machines")
 	}
-	a.record.Machines, a.record.Members = a.Machines, done.Members
+	a.record.Machines, a.record.Members, a.record.Rebuilds = a.Machines, done.Members, false
+	if err := a.recordCluster(ctx, done.Members); err != nil {
+		return err
+	}
 	if err := a.saveRecord(); err != nil {
 		return err
 	}
@@ -182,6 +192,18 @@ func (a *applier) finish(ctx context.Context, done plan.Plan) error {
 			return errors.New("all steps are done, but the doctor finds a failure")
 		}
 	}
+}
+
+// recordCluster remembers the cluster's id, unless a restore is yet to change it.
+func (a *applier) recordCluster(ctx context.Context, members []spec.Machine) error {
+	if a.record.Cluster = ""; a.input.Rebuilds {
+		return nil
+	}
+	var cluster api.Cluster
+	output, err := a.run(ctx, members[0].Name, plan.Ask(members, "retry", "stead", "cluster", "show", "--output=json"), nil)
+	err = cmp.Or(err, json.Unmarshal([]byte(output), &cluster))
+	a.record.Cluster = cluster.Cluster
+	return err
 }
 
 func (a *applier) say(format string, args ...any) { fmt.Fprintf(a.Stderr, format+"\n", args...) }

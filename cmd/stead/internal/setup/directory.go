@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
@@ -40,7 +41,9 @@ type Directory struct {
 // record is what apply remembers, because the file no longer has it after an edit.
 type record struct {
 	Founded  bool           `json:"founded"`
-	Machines []spec.Machine `json:"machines"` // that may have something of the cluster
+	Cluster  api.ClusterID  `json:"cluster,omitempty"`
+	Rebuilds bool           `json:"rebuilds,omitempty"` // an apply with --new-cluster has not ended
+	Machines []spec.Machine `json:"machines"`           // that may have something of the cluster
 	Members  []spec.Machine `json:"members"`
 }
 

@@ -61,6 +61,8 @@ func writeBelow(root string, file plan.File) error {
 	path, mode := filepath.Join(root, file.Path), os.FileMode(0o644)
 	if strings.HasPrefix(file.Path, "/etc/stead/") {
 		mode = 0o640
+	} else if filepath.Base(file.Path) == "10-setup.conf" {
+		mode = 0o600
 	}
 	err := os.MkdirAll(filepath.Dir(path), 0o755)
 	if err == nil {

@@ -42,6 +42,7 @@ type session struct {
 	output    io.ReadCloser
 	responses *bufio.Scanner // of output
 	stderr    bytes.Buffer   // valid after close
+	said      string         // by the last script, to stderr
 }
 
 // scriptError is the failure of a script.
@@ -120,8 +121,8 @@ func (s *session) run(ctx context.Context, script string, input []byte) (string,
 		if cmp.Or(errCode, errOut, errErr) != nil {
 			break
 		}
-		if code != 0 {
-			return string(stdout), scriptError{code, strings.TrimSpace(string(stderr))}
+		if s.said = strings.TrimSpace(string(stderr)); code != 0 {
+			return string(stdout), scriptError{code, s.said}
 		}
 		return string(stdout), nil
 	}

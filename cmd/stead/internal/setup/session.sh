@@ -5,7 +5,7 @@ for name in $(env | grep -oE '^(STEAD|AWS)_\w+'); do unset "$name"; done
 umask 077
 exec 9>>/run/stead-setup.lock
 if ! flock --wait "$lock_wait" 9; then
-	echo "another stead setup apply has this machine, with process $(cat /run/stead-setup.lock) there; or stead.toml has the machine twice" >&2
+	echo "another stead setup apply has this machine, with process $(cat /run/stead-setup.lock) there (kill it if that apply has lost its network); or stead.toml has the machine twice" >&2
 	exit 1
 fi
 echo $$ >/run/stead-setup.lock

@@ -55,6 +55,11 @@ func (p *planner) checkMachine(m spec.Machine) error {
 	}
 	check(!f.canConfine() && (node.IsOn("confine") || node.Has("allow-port") || node.IsOn("more-ports")),
 		"lacks Linux 6.12 with Landlock, which confine, allow-port and more-ports need")
+	had := f.digests[variablesPath]
+	check(p.Variables == "" && had != "" && had != Digest(nil), "has variables in %s: copy it to stead-secrets, or write only a comment there", variablesPath)
+	if !m.HasPrivateAddress() {
+		p.note("without private IP addresses, the inner ports are open on all interfaces, guarded by TLS")
+	}
 	for _, port := range p.portsOf(m) {
 		check(f.has("port", port), "has another program on port %s", port)
 	}
@@ -79,6 +84,14 @@ func (p *planner) portsOf(m spec.Machine) []string {
 	return ports
 }
 
+// checkIdentity notices a single member that has started without its disk, and has founded an empty cluster.
+func (p *planner) checkIdentity() error {
+	if is := p.Cluster.Cluster.Cluster; p.ClusterID != "" && is != p.ClusterID && !p.Rebuilds {
+		return fmt.Errorf("the members run cluster %s, not %s: is /var/lib/stead mounted? If that cluster is lost, add --new-cluster", is, p.ClusterID)
+	}
+	return nil
+}
+
 // checkSettings refuses changes that are impossible or would leave state behind.
 func (p *planner) checkSettings() error {
 	c, control := p.Cluster, with(p.Sections[spec.Control], "state", string(p.State()))
@@ -98,8 +111,8 @@ func (p *planner) checkSettings() error {
 		return spec.Mistake(control.Find("keys").Line, "with these keys and no-key, requests may no longer find their state; if you mean it, "+
 			"first run: stead cluster set --force %s", strings.TrimSpace(Call("keys="+strings.Join(next.Keys, ","), "no-key="+string(next.NoKey))))
 	}
-	for _, kind := range c.Kinds {
-		if !p.Kind().Serves(kind) {
+	for _, node := range c.NodeList.Nodes { // the cluster's own kind may be from a change that has failed
+		if kind := node.Kind(); kind != "" && !p.Kind().Serves(kind) {
 			return fmt.Errorf("the nodes are of kind %s, whose state %s does not serve: see docs/operating/nodes.md", kind, p.Kind())
 		}
 	}

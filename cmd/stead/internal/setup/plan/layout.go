@@ -24,7 +24,7 @@ const (
 // Paths on a machine.
 const (
 	TLSDir         = "/etc/stead/tls"
-	privateDir     = "/etc/stead/private" // the node and its programs cannot see it
+	privateDir     = "/etc/stead/private" // hidden from the node; only a sandbox keeps programs from reaching it through /proc
 	copiesDir      = "/etc/stead/copies"  // of files that the settings of nodes name
 	caPath         = TLSDir + "/ca.pem"
 	sealKeyPath    = privateDir + "/seal.key"
@@ -92,6 +92,9 @@ func identity(m spec.Machine) string { return m.Name + " at " + m.Address }
 func (l *Layout) memberFiles(m spec.Machine, join []spec.Machine) []File {
 	settings, files := l.section(spec.Control, privateDir, restart)
 	founding, settings := split(settings, slices.Concat(fixedSettings, changingSettings)...)
+	if settings.Has("dns-listen") { // DNS has no TLS
+		settings = with(settings, "insecure-dns", "true")
+	}
 	first, _ := environment(with(founding, "state", string(l.State()), "replicas", strconv.Itoa(l.Replicas(0)),
 		"join", Addresses(join), "expect", strconv.Itoa(len(join))))
 	variables, args := environment(with(settings, "name", m.Name, "listen", listen(m, PortControl), "advertise", m.At(PortControl),

@@ -68,6 +68,7 @@ put() {
 	(umask 077 && printf %s "$2" | base64 -d >"$1.new")
 	case $1 in
 	/etc/stead/*) chgrp stead "$1.new" && chmod 640 "$1.new" ;;
+	*/10-setup.conf) ;; # its arguments may have secrets
 	*) chmod 644 "$1.new" ;;
 	esac || exit
 	sync "$1.new"
@@ -75,6 +76,7 @@ put() {
 }
 
 check_input() { [ "$(sha256sum <input)" = "$1  -" ] || fail 'the package was damaged on its way'; }
+check_binary() { "$1" setup --help | grep -q stead.toml || fail 'the binary does not run here, or is no stead with the command setup'; }
 
 apt_install() {
 	export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
@@ -86,6 +88,7 @@ install_deb() {
 	mv input stead.deb
 	is=$(dpkg-deb --show --showformat='${Package} for ${Architecture}' stead.deb)
 	[ "$is" = "stead for $(dpkg --print-architecture)" ] || fail "the package is $is, not stead for $(dpkg --print-architecture)"
+	dpkg-deb --extract stead.deb unpacked && check_binary unpacked/usr/bin/stead
 	apt_install --reinstall --allow-downgrades ./stead.deb
 	if grep -qs /usr/local/bin/stead $state/binary; then # what install_binary has left would hide the package
 		rm -f /usr/local/bin/stead /usr/local/lib/systemd/system/stead-*.service
@@ -95,7 +98,7 @@ install_deb() {
 
 install_binary() {
 	install -D -m 755 input /usr/local/bin/stead.new
-	/usr/local/bin/stead.new setup --help | grep -q stead.toml || fail 'the binary does not run here, or is no stead with the command setup'
+	check_binary /usr/local/bin/stead.new
 	sync /usr/local/bin/stead.new
 	mv /usr/local/bin/stead.new /usr/local/bin/stead
 	getent group stead || groupadd --system stead

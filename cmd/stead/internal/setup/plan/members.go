@@ -23,7 +23,7 @@ func (p *planner) reviveMembers(started []spec.Machine) {
 	p.note("the cluster does not respond, so the rest of the plan follows when it does; if most members are lost, see docs/operating/backup.md")
 	p.renewCertificates()
 	join := started
-	if p.WasFounded { // a member with an emptied directory must not found a second cluster
+	if p.WasFounded && !p.Rebuilds { // a member with an emptied directory must not found a second cluster
 		join = filter(p.all(), func(name string) bool { return spec.Includes(started, name) || spec.Includes(p.Members, name) })
 	}
 	for _, m := range started {

@@ -1,9 +1,11 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
@@ -46,9 +48,24 @@ func (p *planner) startNodes() {
 		if node := p.Cluster.node(m.Name); node != nil && node.Draining {
 			p.note("node %s is drained; to give it slots again: stead nodes undrain %[1]s", m.Name)
 		}
+		p.notePlacement(m)
 		if wanted := p.node(m); !p.nodeServes(m.Name) && !p.update(m, wanted) {
 			p.add(m, "wait until the node is up", wanted.ready...)
 		}
+	}
+}
+
+// notePlacement says that zone and weight count only when a node first registers. Changing them moves slots, which an operator plans.
+func (p *planner) notePlacement(m spec.Machine) {
+	node, settings := p.Cluster.node(m.Name), p.Sections[spec.Node]
+	if node == nil {
+		return
+	}
+	if zone := cmp.Or(m.Zone, settings.Get("zone"), node.Zone); zone != node.Zone {
+		p.note("node %s keeps its zone until you run: stead ring plan --add %[1]s:zone=%s --apply", m.Name, zone)
+	}
+	if settings.Has("weight") && settings.Number("weight") != node.Weight {
+		p.note("node %s keeps its weight until you run: stead nodes weight %[1]s %s", m.Name, settings.Get("weight"))
 	}
 }
 
@@ -66,10 +83,10 @@ func (p *planner) awaitReplicas() string { return p.ask("probe", "replicas", str
 func (p *planner) remove(m spec.Machine) {
 	if p.Cluster.isUp(m.Name) {
 		p.Removes = true
-		p.add(m, "move all slots away", p.ask("retry", "timeout", "10", "stead", "nodes", "drain", m.Name), p.awaitReplicas())
+		p.add(m, "move all slots away", p.ask("retry", "timeout", "10", "stead", "nodes", "drain", m.Name), p.awaitReplicas()).Warns = true
 		p.add(m, "stop the proxy, and remove the node", Call("stop", proxyUnit, p.nodeUnit(m))+p.ask("remove", "nodes", m.Name))
 	}
-	if p.Cluster.isAlive(m.Name) {
+	if p.Cluster.isAlive(m.Name) && p.Cluster.member(m.Name).Stage != api.StageUnlisted {
 		p.removeMember(m, "remove the member")
 	}
 	if p.Facts[m.Name] == nil {

@@ -44,8 +44,9 @@ type Input struct {
 	Facts         map[string]*Facts  // by machine; nil for one that is leaving and gone. Make changes them
 	Cluster       *Cluster           // nil if no member responds
 	WasFounded    bool
-	Rebuilds      bool // found a cluster in place of a lost one
-	Renews        bool // renew all certificates
+	ClusterID     api.ClusterID // at the last apply; empty: any
+	Rebuilds      bool          // found a cluster in place of a lost one
+	Renews        bool          // renew all certificates
 	Now           time.Time
 }
 
@@ -55,6 +56,7 @@ type Step struct {
 	Machine string   // that runs the scripts
 	Scripts []string // in order; each is repeated while it ends with ExitAgain
 	Input   []byte   // for the scripts
+	Warns   bool     // what the scripts write to stderr is shown
 	Founds  bool     // the cluster exists afterwards
 }
 
@@ -99,7 +101,7 @@ func Make(in Input) (Plan, error) {
 		problems = append(problems, p.checkMachine(m))
 	}
 	if p.Cluster != nil {
-		problems = append(problems, p.checkSettings(), p.checkProcesses())
+		problems = append(problems, p.checkIdentity(), p.checkSettings(), p.checkProcesses())
 	}
 	if err := errors.Join(problems...); err != nil {
 		return Plan{}, err
@@ -132,14 +134,19 @@ func (p *planner) converge() {
 	serving := filter(p.Machines, p.nodeServes)
 	p.startNodes()
 	p.setReplicas(max(p.replicas, p.Replicas(p.replicas)))
+	lacksNodes := p.replicas > len(p.Machines)+len(filter(p.Leaving, p.Cluster.isUp))
+	if lacksNodes { // restarts wait for all replicas
+		p.changeSettings()
+	}
 	if !p.Rebuilds { // a rebuilt cluster has another id, which proxies would refuse
 		p.updateProxies()
 	}
 	for _, m := range serving {
 		p.restartNode(m)
 	}
-	p.changeSettings()
-	p.setReplicas(p.Replicas(p.replicas))
+	if !lacksNodes {
+		p.changeSettings()
+	}
 	for _, m := range p.Leaving {
 		p.remove(m)
 	}
@@ -150,6 +157,9 @@ func (p *planner) converge() {
 		p.note("proxies and archive stay off: run stead archive rebuild or stead restore, and then stead setup apply")
 	} else {
 		p.enableArchive()
+	}
+	if len(p.Steps) > 0 && p.Sections[spec.Node].IsOn("per-key") {
+		p.note("the command is not tried here: it first runs at a key's next request")
 	}
 	if len(p.Steps) > 0 {
 		p.order("wait until all slots have their replicas", p.awaitReplicas())

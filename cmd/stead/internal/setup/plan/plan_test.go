@@ -35,7 +35,7 @@ func applied(count int) *Input {
 		f := emptyFacts("data control\ndata node-" + m.Name + "\nidentity " + identity(m))
 		f.write(files)
 		f.lines["active"], in.Facts[m.Name] = units, f
-		c.NodeList.Nodes = append(c.NodeList.Nodes, api.Node{Registration: api.Registration{ID: api.NodeID(m.Name)}, Status: api.NodeUp})
+		c.NodeList.Nodes = append(c.NodeList.Nodes, api.Node{Registration: api.Registration{ID: api.NodeID(m.Name)}.WithKind(api.KindKV), Status: api.NodeUp})
 		c.MemberList.Members = append(c.MemberList.Members, api.Member{Name: m.Name, Voter: true, Alive: true})
 	}
 	return in
@@ -83,6 +83,14 @@ func TestOrderOfSteps(t *testing.T) {
 	f(3, func(in *Input) { in.set(spec.Node, "ttl", "5s"); in.Cluster.node("m3").Status = api.NodeDown }, "1  m3: restart the node", "2  m1: restart")
 	f(3, func(in *Input) { in.Facts["m2"].lines["pending"] = []string{"stead-control.restart"} }, "1  m2: restart the member", "2  wait")
 	f(3, func(in *Input) { in.set(spec.Control, "keys", "query:a", "query:b") }, "4  set keys=query:a,query:b", "5  wait")
+	f(3, func(in *Input) {
+		in.Cluster.Settings.Replicas = 3
+		in.set(spec.Control, "replicas", "2")
+		in.dropFirst()
+		in.kill("m1")
+	}, "replicas=2", "m2: restart the node")
+	f(3, func(in *Input) { in.Cluster.Kinds = []api.Kind{api.KindPlain} }, "set kind=kv")
+	f(3, func(in *Input) { in.Machines[0].Zone, in.Cluster.Settings.NoKey = "b", api.NoKeyAny }, "m1 keeps its zone", "no-key stays any")
 	f(3, func(in *Input) { in.Cluster = nil }, "1  wait until the members have a leader")
 }
 
@@ -99,6 +107,8 @@ func TestRefusals(t *testing.T) {
 	f(func(in *Input) { in.set(spec.Control, "keys", "query:b") }, "stead cluster set --force 'keys=query:b'")
 	f(func(in *Input) { in.Command = []string{"app"}; in.set(spec.Node, "per-key", "true") }, "of kind kv")
 	f(func(in *Input) { in.set(spec.Node, "confine", "true") }, "m3 lacks Linux 6.12")
+	f(func(in *Input) { in.ClusterID = "earlier" }, "is /var/lib/stead mounted")
+	f(func(in *Input) { in.Facts["m1"].digests[variablesPath] = "00" }, "m1 has variables")
 	f(func(in *Input) { in.Machines = in.Machines[1:] }, "m1, which was never applied")
 	f(func(in *Input) { in.dropFirst(); in.Facts["m1"] = nil }, "m1 still runs")
 	f(func(in *Input) { in.Facts["m1"] = emptyFacts("") }, "m1 still runs")

@@ -20,7 +20,9 @@ func settingsOf(c *Cluster) map[string]string {
 	}
 }
 
-// changeSettings changes the cluster's settings that the file names. It follows a rise of the replicas and precedes a fall, as
+var usualSettings = map[string]string{"no-key": string(api.NoKeyReject), "min-in-sync": "1", "on-last-copy": string(api.OnLastCopyWait)}
+
+// changeSettings changes the cluster's settings that the file names. It follows a rise of the replicas and ends with a fall, as
 // min-in-sync requires.
 func (p *planner) changeSettings() {
 	control, is := p.Sections[spec.Control], settingsOf(p.Cluster)
@@ -28,8 +30,11 @@ func (p *planner) changeSettings() {
 		isNew := p.Cluster.Settings.State == "" // and so founded with these settings
 		if !isNew && name != "replicas" && control.Get(name) != "" && control.Get(name) != is[name] {
 			p.set(name + "=" + control.Get(name))
+		} else if !isNew && !control.Has(name) && cmp.Or(usualSettings[name], is[name]) != is[name] {
+			p.note("%s stays %s, which is not the default: %s does not name it", name, is[name], spec.FileName)
 		}
 	}
+	p.setReplicas(p.Replicas(p.replicas))
 }
 
 func (p *planner) setReplicas(replicas int) {
@@ -73,7 +78,7 @@ func (p *planner) checkBucket() {
 }
 
 func (p *planner) enableArchive() {
-	if !p.archiveDiffers() {
+	if !p.archiveDiffers() && (p.Archive.URL == "" || p.Cluster.Archive.IsComplete()) { // the command waits until it is
 		return
 	}
 	p.order("archive to "+p.Archive.URL, p.awaitReplicas(), p.ask(append([]string{"stead", "archive", "enable"}, p.ArchiveArguments()...)...))

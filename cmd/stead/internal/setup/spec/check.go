@@ -29,6 +29,9 @@ var reserved = map[string]string{
 
 // Check checks the settings against the flags of their commands, and completes them. commandOf returns new flags at each call.
 func (s *Spec) Check(commandOf func(section string) Command) error {
+	if node := s.Sections[Node]; node.IsOn("per-key") {
+		s.Sections[Node] = node.WithDefault("sandbox", "true")
+	}
 	for _, name := range sectionNames {
 		command := commandOf(name)
 		var invalid error
@@ -102,6 +105,12 @@ func (s *Setting) set(flags *pflag.FlagSet, section string) error {
 // checkTogether checks what concerns several sections.
 func (s *Spec) checkTogether() error {
 	control, node, archive := s.Sections[Control], s.Sections[Node], s.Sections[Archive]
+	for _, setting := range slices.Concat(control, s.Sections[Proxy]) {
+		isSecret := slices.Contains([]string{"client-tls-key", "token-file", "webhook-key-file"}, setting.Name)
+		if isSecret && node.IsOn("per-key") && path.IsAbs(setting.Values[0]) && !strings.HasPrefix(path.Clean(setting.Values[0]), "/etc/stead/") {
+			return Mistake(setting.Line, "tenants' programs could read %s: name a file on this computer, or one in /etc/stead/private", setting.Name)
+		}
+	}
 	switch kind, replicas := s.Kind(), s.Replicas(0); {
 	case kind.Validate() != nil:
 		return Mistake(node[0].Line, "a node cannot run with %s: docs/services/README.md lists the modes", kind)

@@ -45,7 +45,7 @@ func (m Machine) At(port int) string { return net.JoinHostPort(m.Address, strcon
 // HasPrivateAddress reports whether the address is an IP address of a private network.
 func (m Machine) HasPrivateAddress() bool {
 	ip, err := netip.ParseAddr(m.Address)
-	return err == nil && ip.IsPrivate()
+	return err == nil && (ip.IsPrivate() || netip.MustParsePrefix("100.64.0.0/10").Contains(ip)) // VPNs use the second range
 }
 
 // Validate returns an error unless the machine's words are safe in commands and files.
