@@ -228,11 +228,14 @@ func (r *trial) checkCommits(n *run) {
 		stored = slices.Concat(stored, r.stored("main.db2"))
 	}
 	for i, mark := range n.marks {
-		if count := bytes.Count(stored, []byte(mark)); mark != "" && count != whole && (count != 0 || i < n.Done) {
+		if mark == "" {
+			continue
+		}
+		if count := bytes.Count(stored, []byte(mark)); count != whole && (count != 0 || i < n.Done) {
 			r.check(n, fmt.Errorf("the store has %d rows of %q", count, n.statements[i]))
 		}
 	}
-	if bytes.Contains(bytes.ToLower(stored), []byte("undone")) {
+	if bytes.Contains(stored, []byte("undone")) || bytes.Contains(stored, []byte("UNDONE")) {
 		r.check(n, errors.New("the store has a row that was never committed"))
 	}
 }

@@ -26,7 +26,7 @@ type progress struct {
 }
 
 func startWriters(t *testing.T, python string) *writers {
-	command := exec.Command(python, "testdata/writer.py")
+	command := exec.Command(python, "-S", "testdata/writer.py") // without site packages, there is less to fork
 	command.Stderr = os.Stderr
 	input, err := command.StdinPipe()
 	output, outputErr := command.StdoutPipe()

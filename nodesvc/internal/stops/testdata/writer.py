@@ -2,12 +2,11 @@
 import _sqlite3
 import ctypes
 import json
+import marshal
 import os
 import signal
 import sqlite3
 import sys
-from multiprocessing import Pipe
-from multiprocessing.connection import Connection
 from typing import Any, Callable
 
 POINTER = ctypes.c_void_p
@@ -21,6 +20,24 @@ CALLS: dict[bytes, tuple[Any, ...]] = {
 }
 F_SETLK, F_RDLCK = 6, 0
 GET_SYSTEM_CALL, SET_SYSTEM_CALL = 152, 144  # where sqlite3_vfs has them
+
+
+class Connection:
+    """Two pipes for short messages, sent in turns. Importing multiprocessing for that would make every fork much slower."""
+
+    def __init__(self, reading: int, writing: int) -> None:
+        self.reading, self.writing = reading, writing
+
+    def send(self, message: Any) -> None:
+        os.write(self.writing, marshal.dumps(message))
+
+    def recv(self) -> Any:
+        return marshal.loads(os.read(self.reading, 4096))
+
+    def close(self) -> None:
+        os.close(self.reading)
+        os.close(self.writing)
+
 
 hooks: list[Any] = []
 after_call: Callable[[], None] = lambda: None
@@ -84,7 +101,8 @@ def run(parent: Connection, path: str, statements: list[str], stop: int) -> None
 
 def do(command: str, name: str, path: str = "", statements: list[str] | None = None, stop: int = 0) -> Any:
     if command == "start":
-        ours, theirs = Pipe()
+        up, down = os.pipe(), os.pipe()
+        ours, theirs = Connection(up[0], down[1]), Connection(down[0], up[1])
         if not (pid := os.fork()):
             try:
                 ours.close()
