@@ -40,8 +40,12 @@ class App(BaseHTTPRequestHandler):
             return self.respond(200 if os.path.isdir(directory) else 404, archive.getvalue())
         shutil.rmtree(directory, ignore_errors=True)
         if self.command == "PUT":
+            os.makedirs(directory)
             with tarfile.open(fileobj=io.BytesIO(body)) as tar:
-                tar.extractall(directory, filter="data")
+                for member in tar:
+                    if content := tar.extractfile(member):
+                        with open(os.path.join(directory, os.path.basename(member.name)), "wb") as file:
+                            file.write(content.read())
             os.sync()  # the other node deletes its copy as soon as it has this response
         self.respond(200, b"")
 
