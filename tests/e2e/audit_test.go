@@ -49,7 +49,7 @@ func inEachMode(t *testing.T, test func(*auditedCluster)) {
 	}
 }
 
-// post returns the response, and repeats a request that the cluster has refused.
+// post returns the response, and repeats a request that has failed. The service may have run that request, too.
 func (c *auditedCluster) post(key, path, body string) (text string) {
 	c.t.Helper()
 	wait.NoError(c.t, func() error {
@@ -65,8 +65,8 @@ func (c *auditedCluster) post(key, path, body string) (text string) {
 // miss gives a key a large database with a write that its replicas lack, and returns what the service reads then.
 func (c *auditedCluster) miss(key string) string {
 	c.t.Helper()
-	c.post(key, "/sql", `pragma auto_vacuum=full; pragma journal_mode=wal; create table words(word); insert into words values ('written-before');
-		create table rows(pad); with recursive n(i) as (select 1 union all select i + 1 from n where i < 1500) insert into rows select randomblob(4000) from n;
+	c.post(key, "/sql", `pragma auto_vacuum=full; pragma journal_mode=wal; create table if not exists words as select 'written-before' as word;
+		create table if not exists rows as with recursive n(i) as (select 1 union all select i + 1 from n where i < 1500) select randomblob(4000) as pad from n;
 		pragma wal_checkpoint(truncate)`)
 	for i := range 12 {
 		c.post(key, "/sql", fmt.Sprintf("update rows set pad = 'acknowledged' where rowid = %d", 10*i+1))

@@ -22,7 +22,9 @@ class Handler(BaseHTTPRequestHandler):
             files[path] = os.open(path, os.O_RDWR)
         if self.path == "/hide":
             old, new = body.split()
-            os.pwrite(files[path], new, os.pread(files[path], 1 << 26, 0).index(old))
+            content = os.pread(files[path], 1 << 26, 0)
+            if new not in content:  # the request may be a repetition
+                os.pwrite(files[path], new, content.index(old))
             body = b"pragma shrink_memory"
         rows = [connections[path].execute(statement).fetchall() for statement in body.decode().split(";")][-1]
         self.send_response(200)
