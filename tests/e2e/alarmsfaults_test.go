@@ -87,6 +87,7 @@ func (a *alarmReceiver) schedule(ctx context.Context, proxy string, n int, at ti
 // TestAlarmsUnderFaults schedules alarms over four nodes, which are killed, drained and joined while the alarms are due. Each alarm is
 // received, none before its time.
 func TestAlarmsUnderFaults(t *testing.T) {
+	t.Parallel()
 	total := *alarmsCount
 	service := &alarmReceiver{due: make([]time.Time, total), received: make([][]time.Time, total)}
 	server := httptest.NewServer(service)

@@ -62,6 +62,7 @@ func putValue(t *testing.T, c *cluster.Cluster, key, value string) {
 }
 
 func TestArchiveNamesNodesThatCannotUpload(t *testing.T) {
+	t.Parallel()
 	a, server := newTestArchive(t), s3.Start(t)
 	c := cluster.Start(t, cluster.Options{Members: 1, State: api.StateManaged, Replicas: 1, ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
 	credentials := filepath.Join(t.TempDir(), "credentials")
@@ -111,6 +112,7 @@ func TestArchiveNamesNodesThatCannotUpload(t *testing.T) {
 }
 
 func TestArchiveFaultsErasureAndDrop(t *testing.T) {
+	t.Parallel()
 	a := newTestArchive(t)
 	c := startArchiveCluster(t, a, 2)
 	wait.NoError(t, func() error { return checkCommand(t, c, "doctor", 1, "ok    archive     no archive, and no backup") })

@@ -30,6 +30,7 @@ const lookupTime = 10 * time.Second
 // TestConformanceNames: a name that cannot be looked up delays no request to other nodes. Requests to its node take the way through a proxy,
 // which still knows the address. Later, names that were known stay known.
 func TestConformanceNames(t *testing.T) {
+	t.Parallel()
 	cluster.Binary(t) // the isolated run uses it, too
 	if !hosts.IsolateTest(t) {
 		return

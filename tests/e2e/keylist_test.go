@@ -80,6 +80,7 @@ func checkReadersSeeNoKeys(t *testing.T, c *cluster.Cluster) {
 
 // Each key is listed once while slots move. If a node is gone with its slots, the list says so.
 func TestKeysAreListedOnce(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, TLS: true, State: api.StateManaged, ControlArgs: []string{"--slots", "256"}})
 	var want []string
 	for i := range 200 {
@@ -132,6 +133,7 @@ func TestKeysAreListedOnce(t *testing.T) {
 
 // A key's database is shown and exported, and the time of its last write survives a fail-over.
 func TestKeyWithDatabaseIsShown(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{
 		Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--keys", "path:/notes/{key}", "--slots", "256", "--plan-delay", "100ms"},
 	})
@@ -170,6 +172,7 @@ func TestKeyWithDatabaseIsShown(t *testing.T) {
 
 // The output of a key's program outlasts the program, and ends with the key.
 func TestKeyWithProgramIsShown(t *testing.T) {
+	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
 	cluster.Run(t, "n1", cluster.Binary(t), "sidecar", "--id", "n1", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
 		"--per-key", "--idle", "10m", "--", "sh", "-c",

@@ -103,6 +103,7 @@ func (v *visitor) visit(url string) error {
 
 // TestSessionsSurvive: an Express app has its sessions in memory. A node joins and another is killed while visitors use them: no session is lost.
 func TestSessionsSurvive(t *testing.T) {
+	t.Parallel()
 	app := filepath.Join(installPackages(t, "sessions-express"), "app.js")
 	c := cluster.Start(t, cluster.Options{
 		Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2,
