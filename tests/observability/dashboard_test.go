@@ -128,7 +128,9 @@ func TestAlertsFire(t *testing.T) {
 		t.Skip("promtool of Prometheus is not installed")
 	}
 	for _, args := range [][]string{{"check", "rules", alertsFile}, {"test", "rules", playedAlertsFile}} {
-		if output, err := exec.CommandContext(t.Context(), promtool, args...).CombinedOutput(); err != nil {
+		command := exec.CommandContext(t.Context(), promtool, args...)
+		command.Env = append(command.Environ(), "GOGC=800") // saves a third of its time
+		if output, err := command.CombinedOutput(); err != nil {
 			t.Errorf("promtool %v: %v\n%s", args, err, output)
 		}
 	}
