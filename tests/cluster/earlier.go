@@ -18,17 +18,13 @@ func BinaryOf(t testing.TB, commit string) string {
 	t.Helper()
 	buildingEarlier.Lock()
 	defer buildingEarlier.Unlock()
-	binary, err := filepath.Abs(filepath.Join(root(), "bin", "stead-"+commit))
-	if err != nil {
-		t.Fatal(err)
-	}
+	binary := filepath.Join(Root(t), "bin", "stead-"+commit)
 	if _, err := os.Stat(binary); err == nil {
 		return binary
 	}
 	incomplete := fmt.Sprintf("%s.%d", binary, os.Getpid()) // tests of other packages use the binary, too
-	build := exec.Command("go", "build", "-o", incomplete, "./cmd/stead")
+	build := exec.Command("go", "build", "-buildvcs=false", withoutDWARF, "-o", incomplete, "./cmd/stead")
 	build.Dir = SourceOf(t, commit)
-	build.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false")
 	if output, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("cannot build %s: %v\n%s", commit, err, output)
 	}
@@ -45,7 +41,7 @@ func SourceOf(t testing.TB, commit string, paths ...string) string {
 	archive := exec.Command("sh", "-c", `git cat-file -e "$1^{commit}" && commit=$1 dir=$2 && shift 2 && git archive "$commit" "$@" | tar -x -C "$dir"`,
 		"sh", commit, dir)
 	archive.Args = append(archive.Args, paths...)
-	archive.Dir = root()
+	archive.Dir = Root(t)
 	if output, err := archive.CombinedOutput(); err != nil {
 		t.Skipf("commit %s is not in this clone: %v %s", commit, err, output)
 	}

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,6 +49,9 @@ var build struct {
 // binaryVariable names the build for a test program that this one starts.
 const binaryVariable = "STEAD_TEST_BINARY"
 
+// withoutDWARF halves the time of linking. Stack traces and profiles still have names and lines.
+const withoutDWARF = "-ldflags=-w"
+
 // Binary builds stead, once for each test program, and returns its path.
 func Binary(t testing.TB) string {
 	t.Helper()
@@ -63,8 +65,8 @@ func Binary(t testing.TB) string {
 			return
 		}
 		build.path = filepath.Join(dir, "stead")
-		command := exec.Command("go", "build", "-o", build.path, "./cmd/stead")
-		command.Dir = root()
+		command := exec.Command("go", "build", withoutDWARF, "-o", build.path, "./cmd/stead")
+		command.Dir = Root(t)
 		if output, err := command.CombinedOutput(); err != nil {
 			build.err = fmt.Errorf("%w: %s", err, output)
 			return
@@ -84,9 +86,17 @@ func RemoveBinary() {
 	}
 }
 
-func root() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "..", "..")
+// Root returns the repository's directory. It searches from the working directory, because a program built with -trimpath does not know
+// where its source is.
+func Root(t testing.TB) string {
+	t.Helper()
+	for dir, _ := os.Getwd(); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+	}
+	t.Fatal("the working directory is not in the repository")
+	return ""
 }
 
 // Run starts a process that ends with the test.

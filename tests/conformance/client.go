@@ -11,13 +11,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/tests/cluster"
 )
 
 // Config says where a cluster is.
@@ -239,7 +239,7 @@ type Program struct {
 var Programs = []Program{
 	{"proxy", false, func(t testing.TB) []string { return []string{build(t), "--through-proxies"} }},
 	{"go", true, func(t testing.TB) []string { return []string{build(t)} }},
-	{"node", true, func(testing.TB) []string { return []string{"node", filepath.Join(dir(), "node.js")} }},
+	{"node", true, func(t testing.TB) []string { return []string{"node", filepath.Join(dir(t), "node.js")} }},
 	{"requests", true, python("requests")},
 	{"httpx", true, python("httpx")},
 	{"httpx-async", true, python("httpx-async")},
@@ -247,8 +247,8 @@ var Programs = []Program{
 
 // python returns the command for one of the libraries for Python. PYTHON is the interpreter that has it.
 func python(library string) func(testing.TB) []string {
-	return func(testing.TB) []string {
-		return []string{cmp.Or(os.Getenv("PYTHON"), "python3"), filepath.Join(dir(), "python.py"), library}
+	return func(t testing.TB) []string {
+		return []string{cmp.Or(os.Getenv("PYTHON"), "python3"), filepath.Join(dir(t), "python.py"), library}
 	}
 }
 
@@ -260,10 +260,7 @@ var built struct {
 }
 
 // dir is the directory of the client programs.
-func dir() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "clients")
-}
+func dir(t testing.TB) string { return filepath.Join(cluster.Root(t), "tests/conformance/clients") }
 
 func build(t testing.TB) string {
 	t.Helper()
@@ -274,7 +271,7 @@ func build(t testing.TB) string {
 		}
 		built.path = filepath.Join(folder, "client")
 		command := exec.Command("go", "build", "-o", built.path, ".")
-		command.Dir = dir()
+		command.Dir = dir(t)
 		if output, err := command.CombinedOutput(); err != nil {
 			built.err = fmt.Errorf("%w: %s", err, output)
 		}
