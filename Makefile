@@ -46,7 +46,8 @@ lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.browser.json
 
 # The packages whose tests take longest begin first.
-SLOWEST := ./tests/twin ./nodesvc/internal/stops ./tests/compat ./controlplane ./nodesvc/sidecar ./nodesvc/internal/sqlquery ./internal/archive
+SLOWEST := ./tests/twin ./nodesvc/internal/stops ./tests/simulation ./nodesvc/sqlite/dbfile ./tests/compat ./controlplane ./nodesvc/sidecar \
+	./nodesvc/internal/sqlquery ./internal/archive ./nodesvc/sqlite ./tests/observability
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
 UNRACED := ./nodesvc/internal/stops ./tests/simulation ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness \
 	./controlplane/membership ./controlplane/planner ./api/shardkey ./api/wire ./tests/history
@@ -60,15 +61,20 @@ LEFT_OUT = $(if $(COMPLETE),!) echo 'left out:'
 # that runs other programs still holds. `make check` vets. `make model` and SIM_REPLAY run the two tests that are skipped.
 SKIPPED := ModelWithinLargeBounds|ReplayTranscript
 GO_TEST = go test -json -tags stops -p 4 -count=1 -vet=off -timeout 30m -skip '^Test($(SKIPPED))$$'
+# The race detector would sleep for a second at the end of each process, and check every pointer in SQLite, which is translated from C.
+GO_RACE = GORACE="atexit_sleep_ms=0 $$GORACE" $(GO_TEST) -race -gcflags=modernc.org/...=-d=checkptr=0
 
+# The tests of Node.js and Python mostly wait, so they run beside those of Go. Their output comes last.
 test: ## all tests, also after a failure; says which it has left out for lack of a program. RACE=1 adds the race detector, as in CI
-	@$(MAKE) --no-print-directory --keep-going test-go test-packages
+	@mkdir -p bin; $(MAKE) --no-print-directory test-packages >bin/test-packages.log 2>&1 & \
+	$(MAKE) --no-print-directory test-go || failed=1; \
+	wait $$! || failed=1; cat bin/test-packages.log; exit $${failed:-0}
 
 test-go:
 ifdef RACE
 	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; \
 		$(GO_TEST) -run '^Test($(UNRACED_TESTS))$$' $$(git grep -lE '^func Test($(UNRACED_TESTS))\(' | sed 's,^,./,; s,/[^/]*$$,,') || failed=1; \
-		$(GO_TEST) -race -skip '^Test($(SKIPPED)|$(UNRACED_TESTS))$$' $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(UNRACED))") && \
+		$(GO_RACE) -skip '^Test($(SKIPPED)|$(UNRACED_TESTS))$$' $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(UNRACED))") && \
 		exit $${failed:-0}; } | $(REPORT)
 else
 	@set -o pipefail; $(GO_TEST) $(SLOWEST) ./... | $(REPORT)
@@ -96,9 +102,9 @@ packages: ## build the packages for Node.js and Python, in bin/packages; needs n
 api/js/node_modules: api/js/package-lock.json
 	@npm ci --prefix api/js --silent --no-audit --no-fund && touch $@
 
-# Three at a time of those that call t.Parallel, for they mostly wait. One package at a time: tests/install builds images, which can stall
+# Four at a time of those that call t.Parallel, for they mostly wait. One package at a time: tests/install builds images, which can stall
 # the others for longer than a proxy repeats a request.
-GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 3
+GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 4
 
 e2e: test-processes test-release ## the tests that run real binaries
 
