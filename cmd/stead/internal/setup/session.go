@@ -132,7 +132,7 @@ func (s *session) run(ctx context.Context, script string, input []byte) (string,
 		return "", context.Cause(ctx)
 	case s.ssh.ProcessState.ExitCode() == exitSSHFails:
 		return "", fmt.Errorf("%w: %s", errUnreachable, said)
-	case strings.Contains(said, "sudo"):
+	case s.ssh.ProcessState.ExitCode() != plan.ExitAgain && strings.Contains(said, "sudo"):
 		return "", fmt.Errorf("the user must be root, or have sudo without a password: %s", said)
 	default:
 		return "", errors.New(cmp.Or(said, "the shell has ended"))

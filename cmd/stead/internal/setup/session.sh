@@ -6,7 +6,7 @@ umask 077
 exec 9>>/run/stead-setup.lock
 if ! flock --wait "$lock_wait" 9; then
 	echo "another stead setup apply has this machine, with process $(cat /run/stead-setup.lock) there (kill it if that apply has lost its network); or stead.toml has the machine twice" >&2
-	exit 1
+	exit 75
 fi
 echo $$ >/run/stead-setup.lock
 home=/var/lib/stead-setup

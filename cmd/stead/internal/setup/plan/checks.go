@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/build"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
@@ -45,12 +46,14 @@ func (p *planner) checkMachine(m spec.Machine) error {
 	}
 	check(!f.has("has", "systemd"), "does not run systemd")
 	check(p.Packages[m.Name].IsDeb && !f.has("has", "apt-get"), "cannot install a .deb: name a binary as the package")
+	check(p.Package == "" && compareVersions(strings.TrimPrefix(f.get("version"), "stead "), build.Version) > 0,
+		"has a later stead than this computer: upgrade yours, or name a package to go back")
 	check(f.skew > skewMax, "has a clock that is %v from this computer's", f.skew.Round(time.Second))
 	check(f.get("missing") != "", "lacks %s: install it for all users, outside /home, /root and /tmp, in PATH or with an absolute path", f.get("missing"))
 	check(f.get("unreachable") != "", "cannot reach %s: check the addresses in %s, and the firewalls", f.get("unreachable"), spec.FileName)
 	check(m.HasPrivateAddress() && f.get("address") != "" && !f.has("address", m.Address), "does not have the address %s, but %s", m.Address, f.get("address"))
 	if node.IsOn("sandbox") {
-		check(!f.kernelIs(5, 14) || !f.has("has", "namespaces"), "lacks Linux 5.14 or user namespaces: to do without, set sandbox = false")
+		check(!f.kernelIs("5.14") || !f.has("has", "namespaces"), "lacks Linux 5.14 or user namespaces: to do without, set sandbox = false")
 		check(!f.has("has", "bwrap") && !f.has("has", "apt-get"), "lacks bubblewrap: install it, or set sandbox = false")
 	}
 	check(!f.canConfine() && (node.IsOn("confine") || node.Has("allow-port") || node.IsOn("more-ports")),

@@ -73,13 +73,19 @@ func (f *Facts) hasNode(name string) bool {
 func (f *Facts) hasFile(file File) bool { return f.digests[file.Path] == Digest([]byte(file.Content)) }
 
 // kernelIs reports whether Linux has at least a version.
-func (f *Facts) kernelIs(major, minor int) bool {
-	version := make([]int, 2)
-	_, _ = fmt.Sscanf(f.get("kernel"), "%d.%d", &version[0], &version[1]) // an unknown version counts as too old
-	return slices.Compare(version, []int{major, minor}) >= 0
+func (f *Facts) kernelIs(version string) bool { return compareVersions(f.get("kernel"), version) >= 0 }
+
+// compareVersions compares the numbers with which two texts begin, such as 6.12.1. Missing ones count as 0.
+func compareVersions(a, b string) int {
+	numbers := func(text string) []int {
+		n := make([]int, 3)
+		_, _ = fmt.Sscanf(text, "%d.%d.%d", &n[0], &n[1], &n[2])
+		return n
+	}
+	return slices.Compare(numbers(a), numbers(b))
 }
 
-func (f *Facts) canConfine() bool { return f.kernelIs(6, 12) && f.has("has", "landlock") }
+func (f *Facts) canConfine() bool { return f.kernelIs("6.12") && f.has("has", "landlock") }
 
 // isValidAt reports whether the machine has a file, and if that is a certificate, whether it lasts until a time.
 func (f *Facts) isValidAt(file File, at time.Time) bool {

@@ -154,11 +154,10 @@ cluster() {
 
 stop() { for unit; do systemctl --quiet disable --now "$unit"; done; }
 
-# remove nodes|members NAME. The response may be lost when the leader removes itself, so the list decides.
-remove() {
-	stead "$1" remove "$2" && return
-	listed=$(stead "$1" --consistency linearizable)
-	! echo "$listed" | grep -q "^$2 "
+# The response may be lost when the leader removes itself, so the list decides.
+remove_member() {
+	stead members remove "$1" && return
+	listed=$(stead members --consistency linearizable) && ! echo "$listed" | grep -q "^$1 "
 }
 
 # retire leaves a machine that can join a cluster again. Its identity goes last, so that an interrupted call is repeated.

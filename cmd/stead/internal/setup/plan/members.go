@@ -68,7 +68,7 @@ func (p *planner) updateMember(m spec.Machine, join []spec.Machine) {
 }
 
 func (p *planner) removeMember(m spec.Machine, title string) {
-	script := p.ask("remove", "members", m.Name)
+	script := p.ask("retry", "remove_member", m.Name)
 	p.Removes, p.voters = true, filter(p.voters, func(name string) bool { return name != m.Name })
 	p.order(m.Name+": "+title, script)
 }

@@ -23,7 +23,7 @@ func (p *planner) removeLost() {
 	for _, m := range p.all() {
 		if p.hasLostNode(m.Name) {
 			p.Removes = true
-			p.order(m.Name+": remove the lost node", p.ask("remove", "nodes", m.Name))
+			p.order(m.Name+": remove the lost node", p.ask("stead", "nodes", "remove", m.Name))
 		}
 		if p.Cluster.member(m.Name) != nil && !p.Cluster.isAlive(m.Name) && (spec.Includes(p.Leaving, m.Name) || !p.Facts[m.Name].HasMember()) {
 			p.removeMember(m, "remove the lost member")
@@ -72,8 +72,8 @@ func (p *planner) notePlacement(m spec.Machine) {
 func (p *planner) restartNode(m spec.Machine) {
 	wanted := p.node(m)
 	wanted.before = []string{p.awaitReplicas()}
-	if p.update(m, wanted) && p.replicas == 1 {
-		p.note("slots have one replica, so their requests wait or fail while their node restarts")
+	if p.update(m, wanted) && p.replicas <= max(1, p.Cluster.Settings.MinInSync, p.Sections[spec.Control].Number("min-in-sync")) {
+		p.note("slots have no spare replica, so their requests wait or fail while their node restarts")
 	}
 }
 
@@ -84,7 +84,7 @@ func (p *planner) remove(m spec.Machine) {
 	if p.Cluster.isUp(m.Name) {
 		p.Removes = true
 		p.add(m, "move all slots away", p.ask("retry", "timeout", "10", "stead", "nodes", "drain", m.Name), p.awaitReplicas()).Warns = true
-		p.add(m, "stop the proxy, and remove the node", Call("stop", proxyUnit, p.nodeUnit(m))+p.ask("remove", "nodes", m.Name))
+		p.add(m, "stop the proxy, and remove the node", Call("stop", proxyUnit, p.nodeUnit(m))+p.ask("stead", "nodes", "remove", m.Name))
 	}
 	if p.Cluster.isAlive(m.Name) && p.Cluster.member(m.Name).Stage != api.StageUnlisted {
 		p.removeMember(m, "remove the member")

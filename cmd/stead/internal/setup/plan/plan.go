@@ -161,7 +161,7 @@ func (p *planner) converge() {
 	if len(p.Steps) > 0 && p.Sections[spec.Node].IsOn("per-key") {
 		p.note("the command is not tried here: it first runs at a key's next request")
 	}
-	if len(p.Steps) > 0 {
+	if len(p.Steps) > 0 || p.Cluster.Slots[api.SlotDegraded] > 0 {
 		p.order("wait until all slots have their replicas", p.awaitReplicas())
 	}
 }

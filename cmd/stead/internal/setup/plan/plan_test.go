@@ -75,6 +75,7 @@ func TestOrderOfSteps(t *testing.T) {
 	f(3, func(in *Input) { in.add(4) }, "1  m4: write new", "2  m4: start the node", "3  m4: start the proxy", "4  wait")
 	f(1, func(in *Input) { in.add(2); in.add(3) }, "m3: give the member a vote", "m3: start the node", "replicas=2", "m1: replace the proxy", "m1: restart the node")
 	f(1, func(in *Input) { in.add(2); in.dropFirst() }, "m2: give the member a vote", "m2: start the node", "m1: move all", "m1: remove the member")
+	f(3, func(in *Input) { in.Cluster.Settings.Replicas = 3; in.dropFirst(); in.kill("m1") }, "replicas=2", "m2: restart the node")
 	f(2, (*Input).dropFirst, "m2: restart the node", "replicas=1", "m1: move all")
 	f(3, func(in *Input) { in.add(4); in.dropFirst(); in.kill("m1") }, "m1: remove the lost member", "m4: give the member", "m1 is gone")
 	f(3, func(in *Input) { in.kill("m2"); in.Facts["m2"] = emptyFacts("") }, "m2: remove the lost node", "m2: start the member", "m2: start the node")
@@ -119,6 +120,7 @@ func TestRefusals(t *testing.T) {
 	}, "last replica of 3 slots")
 	f(func(in *Input) { in.Facts["m1"] = ParseFacts("time 100", time.Unix(0, 0), time.Unix(10, 0)) }, "clock that is 1m30s")
 	f(func(in *Input) { in.Cluster, in.Machines = nil, nil; in.add(4) }, "--new-cluster")
+	f(func(in *Input) { in.Facts["m2"].lines["version"] = []string{"stead 99.0.0 go1"} }, "m2 has a later stead")
 	archive := &api.ArchiveSettings{ArchiveLocation: api.ArchiveLocation{URL: "s3://a"}, KeyID: "1"}
 	f(func(in *Input) { in.Cluster.Archive.Settings = archive }, "stead archive disable")
 	f(func(in *Input) { in.Cluster.Archive.Settings, in.Archive.URL = archive, archive.URL }, "archive.key lacks")
