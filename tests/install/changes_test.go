@@ -32,7 +32,6 @@ func TestSetupChanges(t *testing.T) {
 		m.installNotes(t)
 	}
 	l.machines[0].run(t, `useradd -m -p '*' ann && echo 'ann ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/ann`)
-	network(t, l.machines[2].Machine, "address add 10.0.0.103/24 dev eth0")
 	l.environment = append(l.environment, "SECRET="+oddText)
 	l.run(t, `stead setup init --machines web1 --slots 256 --keys header:Tenant --per-key --create-on-request --env "FIRST=$SECRET" --env SECRET -- \
 		sh -c 'WORDS="$0|$1|$2" exec `+notesCommand+`' "$SECRET" '' ';'`)
@@ -42,12 +41,12 @@ func TestSetupChanges(t *testing.T) {
 	}
 
 	first := startWriters(t, 1)
-	l.edit(t, "[machines]\n", "[machines]\nm2 = 'root@10.0.0.2'\nm3 = { ssh = 'root@10.0.0.103:2222', address = '10.0.0.3' }\n")
+	l.edit(t, "[machines]\n", "[machines]\nm2 = 'root@10.0.0.2'\nm3 = { ssh = 'root@192.0.2.3:2222', address = '10.0.0.3' }\n")
 	l.apply(t, "growing to three")
 	staying := startWriters(t, 2, 3)
 	first.stop()
 
-	l.edit(t, `m1 = { ssh = "web1", address = "10.0.0.1" }`, `m4 = "root@10.0.0.4"`)
+	l.edit(t, `m1 = { ssh = "web1", address = "10.0.0.1" }`, `m4 = "root@192.0.2.4"`)
 	l.refuses(t, "stead setup apply", "add --yes")
 	l.apply(t, "replacing the first machine", "--yes")
 	l.machines[0].run(t, `ls -d /var/lib/stead/removed-*/program-m1 && test -z "$(find /etc/stead -name '*key*')" && ! pgrep -u stead`)

@@ -109,9 +109,8 @@ func (l *laptop) applyOnce(t *testing.T, flags []string, killed map[string]bool)
 	return true
 }
 
+// isApplied waits, because slots that still move can count as degraded, or as missing in the archive.
 func (l *laptop) isApplied(t *testing.T) {
 	t.Helper()
-	if said := l.run(t, "stead setup apply --dry-run"); !strings.Contains(said, "nothing to change") {
-		t.Fatalf("a second apply would change something:\n%s", said)
-	}
+	l.await(t, `plan=$(stead setup apply --dry-run) && echo "$plan" && echo "$plan" | grep -q 'nothing to change'`)
 }

@@ -40,7 +40,8 @@ func startMachines(t *testing.T, debian string) *laptop {
 	}
 	dir := t.TempDir()
 	mount(t, "tmpfs", dir, "tmpfs", "")
-	network(t, 0, "link add cluster address 02:00:00:00:00:fe type bridge", "address add 10.0.0.254/24 dev cluster", "link set cluster up", "link set lo up")
+	network(t, 0, "link add cluster address 02:00:00:00:00:fe type bridge", "address add 10.0.0.254/24 dev cluster",
+		"address add 192.0.2.254/24 dev cluster", "link set cluster up", "link set lo up")
 	l := &laptop{dir: filepath.Join(dir, "laptop"), debian: debian}
 	makeDirs(t, l.dir)
 	l.environment = []string{"HOME=" + l.dir,
@@ -65,7 +66,7 @@ Host web1
   User ann
 `
 
-// boot starts a new machine, on which the laptop can log in as any user, also at port 2222.
+// boot starts a new machine, on which the laptop can log in as any user, also at port 2222. Its second address stands for a public one.
 func (l *laptop) boot(t *testing.T, number int) machine {
 	t.Helper()
 	own, err := os.MkdirTemp(filepath.Dir(l.dir), "machine")
@@ -78,12 +79,13 @@ func (l *laptop) boot(t *testing.T, number int) machine {
 	writeFile(t, filepath.Join(m.root, "etc/ssh/laptop"), readFile(t, filepath.Join(l.dir, "key.pub")))
 	writeFile(t, filepath.Join(m.root, "etc/ssh/sshd_config.d/test.conf"), "AuthorizedKeysFile /etc/ssh/laptop\nPort 22\nPort 2222\n")
 	writeFile(t, filepath.Join(m.root, "etc/hosts"), fmt.Sprintf("127.0.0.1 localhost machine%d\n", number))
+	writeFile(t, filepath.Join(m.root, "etc/hostname"), fmt.Sprintf("machine%d\n", number))
 	writeFile(t, filepath.Join(m.root, "etc/resolv.conf"), "")
 	m.Machine = hosts.Boot(t, absolute(t, "testdata/boot.sh"), m.root, fmt.Sprintf("machine%d", number))
 	network(t, 0, fmt.Sprintf("link add port%d type veth peer name eth0 netns %[1]d", int(m.Machine)),
 		fmt.Sprintf("link set port%d master cluster up", int(m.Machine)))
 	network(t, m.Machine, fmt.Sprintf("link set eth0 address 02:00:00:00:00:%02x", number),
-		fmt.Sprintf("address add %s/24 dev eth0", address(number)), "link set eth0 up")
+		fmt.Sprintf("address add %s/24 dev eth0", address(number)), fmt.Sprintf("address add 192.0.2.%d/24 dev eth0", number), "link set eth0 up")
 	return m
 }
 

@@ -26,6 +26,8 @@ func (l *laptop) survivesMishaps(t *testing.T) {
 	l.awaitDead(t, "m4")
 	l.apply(t, "a reinstalled machine", "--yes")
 
+	l.run(t, "stead cluster set replicas=3")
+	l.await(t, "stead setup probe replicas 3")
 	l.machines[3].destroy(t)
 	l.awaitDead(t, "m4")
 	l.edit(t, "\nm4 = ", "\n# ")
@@ -90,6 +92,11 @@ func (l *laptop) setsUpOtherModes(t *testing.T) {
 	l.await(t, "curl -sSf -H 'Tenant: a' 'http://10.0.0.3/?hello' | grep saved")
 	t.Log(l.run(t, "cd once && stead setup apply"))
 
+	l.machines[3] = l.boot(t, 4)
+	l.machines[3].installNotes(t)
+	l.run(t, `mkdir plain && cd plain && stead setup init --machines root@192.0.2.4,root@10.0.0.1 --no-key any -- `+notesCommand+`
+		stead setup apply && sed -i /^m2/d stead.toml && stead setup apply --yes && curl -sSf 'http://10.0.0.4/?hello' | grep saved`)
+
 	bucket := startBucket(t)
 	l.run(t, "mkdir kv && cd kv && stead setup init --machines root@10.0.0.1 --slots 256 "+bucket+" && sed -i.good s/secret/wrong/ stead-secrets/archive.credentials")
 	l.refuses(t, "cd kv && stead setup apply", "(m1: try the bucket)")
@@ -99,7 +106,7 @@ func (l *laptop) setsUpOtherModes(t *testing.T) {
 	l.machines[0] = l.boot(t, 1)
 	l.refuses(t, "cd kv && stead setup apply", "--new-cluster")
 	t.Log(l.run(t, `cd kv && stead setup apply --new-cluster
-		stead archive rebuild --yes --archive-key-file stead-secrets/archive.key `+strings.TrimPrefix(bucket, "--archive ")+`
+		stead archive rebuild --yes `+strings.TrimPrefix(bucket, "--archive ")+`
 		stead setup apply
 		curl -sSf http://10.0.0.1/kv/greeting | grep hello`))
 }

@@ -44,14 +44,16 @@ func TestSetup(t *testing.T) {
 	script := strings.NewReplacer("--archive s3://bucket/prod", startBucket(t)+" "+l.startCA(t)+" --package "+todaysPackage,
 		"pocketbase serve --http 127.0.0.1:{port} --dir {data}", notesCommand).Replace(section(t, "operating/install.md", "A new cluster")[0])
 	begun := time.Now()
-	said := l.run(t, script)
+	first, rest, _ := strings.Cut(script, "stead setup apply\n")
+	l.run(t, first)
+	l.apply(t, "three machines")
+	said := l.run(t, rest)
 	l.await(t, `[ "$(curl -sSf --cacert root.pem --resolve shop.acme.com:443:10.0.0.3 'https://shop.acme.com/?hello')" = saved ]`)
 	t.Logf("%s\nHTTPS after %.0f s and %d commands", said, time.Since(begun).Seconds(), strings.Count("\n"+script, "\nstead "))
 
 	l.await(t, "stead doctor")
 	l.run(t, `stead archive status | grep -E '^state +on'
 		[ "$(curl -s -o /dev/null -w '%{http_code}' -H 'Host: acme.example.com' http://10.0.0.1/.stead/alarms)" = 403 ]`)
-	l.isApplied(t)
 	l.machines[0].run(t, `test -s /etc/stead/private/seal.key && test ! -e /var/lib/stead-setup &&
 		test ! -e /proc/$(systemctl show --value -p MainPID stead-program@m1)/root/etc/stead/private/seal.key`)
 	t.Run("beside stead dev", l.keepsClustersApart)
