@@ -22,6 +22,7 @@ type Commit struct {
 	lasts map[FileID][]byte // the last record of each file that changes
 	size  int               // of these
 	parts map[FileID]bool   // the files of which stage has got records
+	value []byte            // a part; nil: the key's value stays
 }
 
 // NewCommit returns an empty Commit. stage gets the records that have to be applied before the last one, in their order. They change
@@ -58,6 +59,9 @@ func (c *Commit) Unset(id FileID) {
 	delete(c.lasts, id)
 }
 
+// SetValue has the commit also set the key's value. Nodes below api.ProgramsLevel stop at such a record.
+func (c *Commit) SetValue(value []byte) { c.value = appendPart(nil, value) }
+
 // Finish returns the record of the commit. The index must change, and must have had the given version; otherwise the error is ErrStale.
 func (c *Commit) Finish(version uint64) ([]byte, error) {
 	if index, err := readRecord(c.lasts[Index]); err != nil || index.base != version {
@@ -65,6 +69,9 @@ func (c *Commit) Finish(version uint64) ([]byte, error) {
 	}
 	raw := appendRecordHead(make([]byte, 0, c.size+4+len(c.key)), filesCommitted, c.key)
 	head := len(raw)
+	if c.value != nil {
+		raw = append(append(binary.BigEndian.AppendUint32(raw, uint32(1+len(c.value))), byte(valueSet)), c.value...)
+	}
 	for _, id := range slices.Backward(slices.Sorted(maps.Keys(c.lasts))) {
 		last := c.lasts[id]
 		raw = binary.BigEndian.AppendUint32(raw, uint32(1+len(last)-head))
@@ -75,14 +82,14 @@ func (c *Commit) Finish(version uint64) ([]byte, error) {
 
 // applyCommit applies the last records of some files. The slot stays at the record before until the index, which comes last, has
 // changed. After a crash in between, the commit is applied again, and leaves out the files that have their change.
-func (s *Store) applyCommit(slot api.Slot, seq ownership.Seq, files []record) error {
+func (s *Store) applyCommit(slot api.Slot, seq ownership.Seq, commit record) error {
 	defer s.lockCommits(slot)()
 	before, err := s.Applied(slot)
 	if err != nil {
 		return err
 	}
 	var due []applier
-	for i, r := range files {
+	for i, r := range commit.files {
 		a := s.newApplier(slot, before, r)
 		d, err := s.database(s.Slot(slot), a.name)
 		switch {
@@ -90,8 +97,13 @@ func (s *Store) applyCommit(slot api.Slot, seq ownership.Seq, files []record) er
 			return err
 		case !d.isStale(r):
 			due = append(due, a)
-		case r.base == d.version || i == len(files)-1:
+		case r.base == d.version || i == len(commit.files)-1:
 			return s.skip(slot, seq)
+		}
+	}
+	if commit.value != nil {
+		if err := s.applyValue(slot, before, record{kind: valueSet, key: commit.key, value: commit.value}); err != nil {
+			return err
 		}
 	}
 	due[len(due)-1].seq = seq

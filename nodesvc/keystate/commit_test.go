@@ -172,3 +172,23 @@ func TestCommitAfterCrash(t *testing.T) {
 		}
 	}
 }
+
+// A commit sets its value only if it changes its files.
+func TestCommitWithValue(t *testing.T) {
+	s, random := openTest(t), rand.New(rand.NewPCG(1, 12))
+	var records [][]byte
+	for _, value := range []string{"first", "stale"} {
+		commit := s.NewCommit(testSlot, testName.Key, nil)
+		commit.SetValue([]byte(value))
+		_, setErr := commit.Set(Index, newFile(random, 4096, 1))
+		record, err := commit.Finish(0)
+		if records = append(records, record); errors.Join(setErr, err) != nil {
+			t.Fatal(setErr, err)
+		}
+	}
+	applyRecords(t, s, records[0])
+	_, err := s.Apply(testSlot, records[1])
+	if value, _ := s.Value(testSlot, testName.Key); !errors.Is(err, ErrStale) || string(value) != "first" {
+		t.Errorf("the value is %q after %v", value, err)
+	}
+}

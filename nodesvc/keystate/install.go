@@ -23,8 +23,13 @@ func (s *Store) NamesCheckedBy(check func(Name) error) {
 // Install implements nodesvc.Keyed. It checks each record before it yields it, since a malformed one would stop all replicas. If the
 // image is broken off, it yields a record that deletes what it has staged, and then the error.
 func (s *Store) Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]byte, error] {
+	return s.InstallEdited(slot, key, image, nil)
+}
+
+// InstallEdited is Install with a function that replaces the image's value, if it has one.
+func (s *Store) InstallEdited(slot api.Slot, key []byte, image io.Reader, edit func(value []byte) ([]byte, error)) iter.Seq2[[]byte, error] {
 	return s.Stamped(slot, key, func(yield func([]byte, error) bool) {
-		i := installer{store: s, slot: slot, key: key, yield: yield}
+		i := installer{store: s, slot: slot, key: key, yield: yield, edit: edit}
 		err := i.install(image)
 		if err != nil && !errors.Is(err, errStopped) && (i.parts == 0 || yield(DiscardRecord(key), nil)) {
 			yield(nil, err)
@@ -56,6 +61,7 @@ type installer struct {
 	slot  api.Slot
 	key   []byte
 	yield func([]byte, error) bool
+	edit  func([]byte) ([]byte, error) // may be nil
 
 	manifest
 	parts      uint32 // that were yielded
@@ -85,8 +91,15 @@ func (i *installer) readManifest(in *imageReader) (err error) {
 		return err
 	}
 	if i.value != nil {
-		if _, err := unpackValue(i.value); err != nil {
+		value, err := unpackValue(i.value)
+		if err != nil {
 			return errImage
+		}
+		if i.edit != nil {
+			if value, err = i.edit(value); err != nil {
+				return err
+			}
+			i.value = appendPart(nil, value)
 		}
 	}
 	return i.checkNames()

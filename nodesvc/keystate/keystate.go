@@ -126,7 +126,7 @@ func (s *Store) ApplyAt(slot api.Slot, seq ownership.Seq, raw []byte) (any, erro
 	case valueSet, valueAppended, valueDeleted:
 		return nil, s.applyValue(slot, seq, r)
 	case filesCommitted:
-		return nil, s.noteDeletion(slot, r, s.applyCommit(slot, seq, r.files))
+		return nil, s.noteDeletion(slot, r, s.applyCommit(slot, seq, r))
 	case imageStaged:
 		return nil, s.applyStaged(slot, seq, r)
 	case keyReplaced:

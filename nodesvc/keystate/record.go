@@ -19,7 +19,7 @@ import (
 //	changeComplete   … length u16 | file | base u64 | number of parts u32
 //	databaseDeleted  … length u16 | file | base u64
 //	valueAppended    … a part, see value.go
-//	filesCommitted   … for each file, and last for the index: length u32 | kind u8 | what follows the key in a record of that kind
+//	filesCommitted   … for the value if it is set, each file, and last the index: length u32 | kind u8 | what follows the key in a record of that kind
 //	imageStaged      … part u32, from 0 | files u32 | a block, see image.go. Without files and a block, it deletes what is staged
 //	keyReplaced      … number of parts u32 | a manifest, see image.go
 //
@@ -140,6 +140,10 @@ func (r *record) readFiles(in *decoder) (ok bool) {
 		}
 		one := decoder{rest: in.bytes(int(length))}
 		file := record{kind: recordKind(one.byte()), key: r.key}
+		if file.kind == valueSet && r.value == nil && len(r.files) == 0 && isPart(one.rest) {
+			r.value = one.rest
+			continue
+		}
 		file.readDatabase(&one)
 		isLast := file.kind == databaseChanged || file.kind == changeComplete || file.kind == databaseDeleted
 		if !isLast || one.short || len(one.rest) > 0 || !file.isValid() {

@@ -151,6 +151,22 @@ func valueIn(slot slotstore.Reader, key []byte) (value []byte, err error) {
 	return value, err
 }
 
+// EachValue calls do for the keys of a slot that have values, until it returns an error. do must not keep the key.
+func (s *Store) EachValue(slot api.Slot, do func(key, value []byte) error) error {
+	for entry, err := range s.Slot(slot).Range([]byte{partValues}, []byte{partValues + 1}) {
+		if err == nil && reservedPrefix(entry.Key[1:]) == "" {
+			var value []byte
+			if value, err = unpackValue(entry.Value); err == nil {
+				err = do(entry.Key[1:], value)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // ValueChange is the change of a value by a record. It is valid until the observer returns.
 type ValueChange struct {
 	Slot     api.Slot

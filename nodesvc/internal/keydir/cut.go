@@ -57,6 +57,8 @@ type Cut struct {
 	// the response to another one. See writer.go.
 	WritingSince time.Time
 	Origin       Origin
+	// Value becomes that of the key with the same record, unless it is nil.
+	Value []byte
 }
 
 // Each yields records as nodesvc.Node.UpdateParts takes them.
@@ -248,7 +250,7 @@ func (c *cut) replicate() (isChanged bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if isChanged = len(draft.entries) > 0 || c.index.version == 0 && !c.host.isShared() || c.Origin != (Origin{}); isChanged {
+	if isChanged = len(draft.entries) > 0 || c.index.version == 0 && !c.host.isShared() || c.Origin != (Origin{}) || c.Value != nil; isChanged {
 		if err := c.send(draft); err != nil {
 			return false, err
 		}
@@ -337,6 +339,9 @@ func (c *cut) send(draft *draft) error {
 	}
 	if _, err := c.commit.Set(keystate.Index, draft); err != nil {
 		return err
+	}
+	if c.Value != nil {
+		c.commit.SetValue(c.Value)
 	}
 	record, err := c.commit.Finish(c.index.version)
 	if err == nil {
