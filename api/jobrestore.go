@@ -27,6 +27,8 @@ type JobRestore struct {
 	// Began and Ended are those of the job that Before names, if the cluster remembers it. The cluster sets them.
 	Began time.Time `json:"began,omitzero"`
 	Ended time.Time `json:"ended,omitzero"`
+	// Rollback takes the place of a moment: the job withdraws a release, and restores its keys. With Undo, it undoes that.
+	Rollback *Rollback `json:"rollback,omitempty"`
 }
 
 // JobPlan is the response to POST /v1/archive/job-plan, whose body is a NewJob with a Restore.
@@ -46,6 +48,9 @@ type RestoreCounts struct {
 	Refused   int64 `json:"refused"` // will fail: the archive cannot show what they were at the moment
 	// Refusal is the reason for one of them.
 	Refusal string `json:"refusal,omitempty"`
+	// With a Rollback, Pinned keys stay as they are, and Undone counts the later changes of the keys that are restored.
+	Pinned int64 `json:"pinned,omitempty"`
+	Undone int64 `json:"undone,omitempty"`
 }
 
 // Add adds the counts of other keys.
@@ -53,4 +58,5 @@ func (c *RestoreCounts) Add(other RestoreCounts) {
 	c.Changed, c.Deleted, c.Removed = c.Changed+other.Changed, c.Deleted+other.Deleted, c.Removed+other.Removed
 	c.Unchanged, c.Later, c.Erased = c.Unchanged+other.Unchanged, c.Later+other.Later, c.Erased+other.Erased
 	c.Refused, c.Refusal = c.Refused+other.Refused, cmp.Or(c.Refusal, other.Refusal)
+	c.Pinned, c.Undone = c.Pinned+other.Pinned, c.Undone+other.Undone
 }

@@ -136,6 +136,12 @@ func (n NewJob) validateWork() *Problem {
 	if n.Request.Method != "" || n.Request.Path != "" || n.Listed != 0 || n.Restore.Change != "" {
 		return NewProblem(CodeInvalid, "a job that restores has no request, list or change").InField("restore")
 	}
+	if n.Restore.Rollback != nil {
+		if n.Prefix != "" || n.Restore.Before != "" || !n.Restore.At.IsZero() {
+			return NewProblem(CodeInvalid, "a rollback has no prefix or moment").InField("restore")
+		}
+		return nil
+	}
 	return RestoreRequest{RestoreMoment: n.Restore.RestoreMoment, Keys: []string{"k"}}.Validate()
 }
 

@@ -109,6 +109,8 @@ type KeyProcess struct {
 	MemoryBytes uint64    `json:"memory_bytes,omitempty"` // resident, without what files back
 	Processes   int       `json:"processes,omitempty"`    // the first one, and all that it has started
 	Crashes     int       `json:"crashes"`                // on this node, as far as it remembers
+	// Settings are there if the key has any, such as a program.
+	Settings *KeySettings `json:"settings,omitempty"`
 }
 
 // KeyMinute counts the requests of a key in one minute.

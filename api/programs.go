@@ -1,6 +1,6 @@
 package api
 
-// ProgramsLevel is the cluster level from which on the programs of keys can have sandboxes, and limits of memory and processes.
+// ProgramsLevel is the cluster level from which on the programs of keys can have sandboxes, releases, and limits of memory and processes.
 const ProgramsLevel = 12
 
 // ProgramReport is what a sidecar that runs a program for each key says about these programs.
@@ -19,7 +19,7 @@ type KeyList struct {
 // KeyChange is the response to a request that creates, imports, deletes or restarts a key.
 type KeyChange struct {
 	Key    string `json:"key"`    // as EncodeKey returns it
-	Result string `json:"result"` // created, replaced, equal, deleted or restarted
+	Result string `json:"result"` // created, replaced, equal, deleted, restarted or set
 }
 
 // Limits of an [Exec], in bytes.

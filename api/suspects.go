@@ -96,6 +96,8 @@ type Restrictions struct {
 	Limits *LimitList `json:"limits,omitempty"`
 	// Rebuild is there while the cluster is being rebuilt from an archive. All keys count as suspended then.
 	Rebuild *ArchiveRebuild `json:"rebuild,omitempty"`
+	// Programs are only in the lists that nodes get, and only if their revision is above 0.
+	Programs *ProgramList `json:"programs,omitempty"`
 }
 
 // Of returns the keys with a status.

@@ -76,6 +76,9 @@ var Exceptions = map[string]Rule{
 	"POST /v1/nodes/{id}/domains/remove": {Roles: operators, Self: transport.RoleNode},
 
 	"GET /v1/jobs/{id}/failures": {Roles: operators}, // it has keys and responses
+
+	"GET /v1/programs":             {Roles: operators}, // a command may have a password
+	"POST /v1/nodes/{id}/releases": {Roles: operators, Self: transport.RoleNode},
 }
 
 // BetweenMembers are the requests that members send to each other. Members have no tokens, so without certificates these requests

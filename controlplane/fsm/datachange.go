@@ -39,7 +39,7 @@ func (c RecordData) apply(t *txn) *api.Problem {
 
 // dataCommand matches the name of a command that changes data, before its arguments.
 var dataCommand = regexp.MustCompile(`^(import|restore|slots check|archive (restore|rebuild)|alarms (delete|replay|pause|resume)|` +
-	`keys (create|copy|delete|restart|exec|import))\b`)
+	`keys (create|copy|delete|restart|exec|import|set))\b`)
 
 // withoutKeys returns a copy of the change that names no key. Members write keys only into Key. What a command has reported may have them
 // anywhere, so only the command's name and whether it has failed remain.

@@ -48,6 +48,9 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"parts.Archives.Backup": {taken, taken},
 	"parts.Domains":         {container, container}, "parts.Domains.Hosts": {taken, taken}, "parts.Domains.Chains": {taken, taken},
 	"parts.Domains.Edited": {taken, taken}, "parts.Domains.Revision": {renewed, renewed}, "parts.Domains.LastRemoval": {renewed, renewed},
+
+	"parts.Programs": {container, container}, "parts.Programs.ProgramList": {container, container},
+	"parts.Programs.ProgramList.Programs": {taken, taken}, "parts.Programs.ProgramList.Revision": {renewed, renewed},
 }
 
 // fieldsOf returns the fields of a state as text, by their names in fates.
@@ -77,7 +80,9 @@ func usedCluster(t *testing.T) *history {
 	h := managed(t, 2)
 	h.must(Level{Level: LevelSupported})
 	for i, id := range []string{"n1", "n2"} {
-		h.must(Register{onDisk(id, i+1, 'a', 1).Registration.WithKind("kv")})
+		r := onDisk(id, i+1, 'a', 1).Registration.WithKind("kv")
+		r.Meta[api.MetaDeploy] = "true"
+		h.must(Register{r})
 	}
 	h.want(h.rows("n1 n2"))
 	h.must(EnableArchive{Settings: testArchive(firstArchive)})
@@ -93,6 +98,7 @@ func usedCluster(t *testing.T) *history {
 	revised(func() { h.must(SuspendKey{api.KeySuspension{Key: "unpaid"}}) })
 	revised(func() { h.must(CreateJob{NewJob: api.NewJob{Request: api.JobRequest{Method: "POST", Path: "/"}}}) })
 	revised(func() { h.must(AddDomain{Host: "shop.acme.com", Key: "acme", Certificate: testCertificate}) })
+	revised(func() { h.must(StageRelease{api.NewRelease{Program: "notes", Share: 100, Command: []string{"notes"}}}) })
 	revised(func() { h.erase("gone", true) })
 	revised(func() {
 		pinning := newTxn(h.state, h.state.Index+1, Header{})

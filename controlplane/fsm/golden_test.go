@@ -96,6 +96,12 @@ func goldenCommands() map[byte]Command {
 		50: AddDomain{Host: "shop.acme.com", Key: "acme", Force: true, SkipDNSCheck: true},
 		51: RemoveDomains{Host: "shop.acme.com", Key: "acme"},
 		52: RecordOrder{Host: "shop.acme.com", Revised: 7, Order: DomainOrder{Attempts: 1, Doubtful: true, DNS: "d", Failure: "f", Challenge: "c"}, Certificate: testCertificate},
+		53: StageRelease{api.NewRelease{
+			Program: "notes", Share: 5, Command: []string{"{release}/app"}, Health: new("/up"), Pieces: []string{"ab"},
+			VariableChange: api.VariableChange{Env: []string{"A=b"}, Unset: []string{"C"}},
+		}},
+		54: ChangeRelease{api.ReleaseChange{Program: "notes", Release: 2, Change: 7, Do: api.PromoteRelease, Share: 100}},
+		55: ReportRelease{api.ReleaseReport{Failure: &api.ReleaseFailure{Program: "notes", Release: 2, Attempt: 1, Tag: 9}}},
 	}
 }
 

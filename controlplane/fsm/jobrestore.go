@@ -10,14 +10,17 @@ import (
 const restoreFailuresMax = 1e12
 
 func (c CreateJob) fieldLevel() int {
-	if c.Restore != nil {
+	if c.Restore != nil && c.Restore.Rollback != nil {
+		return api.ProgramsLevel
+	} else if c.Restore != nil {
 		return api.RecoveryLevel
 	}
 	return api.KeyOperationsLevel
 }
 
 // restore makes a new job one that restores keys.
-func (j *Job) restore(s *State, asked api.JobRestore) *api.Problem {
+func (j *Job) restore(t *txn, asked api.JobRestore) (problem *api.Problem) {
+	s := &t.state
 	if s.Archive() == nil {
 		return api.NewProblem(api.CodeUnsupported, "the cluster has no archive").WithNext("stead archive enable URL")
 	}
@@ -25,6 +28,11 @@ func (j *Job) restore(s *State, asked api.JobRestore) *api.Problem {
 		return problem
 	}
 	work := api.JobRestore{RestoreMoment: asked.RestoreMoment}
+	if asked.Rollback != nil {
+		if work, problem = s.parts.Programs.beginRollback(t, j.ID, asked); problem != nil {
+			return problem
+		}
+	}
 	for _, other := range slices.Backward(s.parts.Jobs.Jobs) {
 		if work.Undo && other.Restore != nil && other.Listed > 0 {
 			work.Undo, work.Before = false, other.ID.RequestID()

@@ -128,7 +128,7 @@ func (c CreateJob) apply(t *txn) *api.Problem {
 		MaxFailures: api.JobMaxFailures, Actor: t.header.Actor, Created: t.state.Time(),
 	}}
 	if c.Restore != nil {
-		if problem := job.restore(&t.state, *c.Restore); problem != nil {
+		if problem := job.restore(t, *c.Restore); problem != nil {
 			return problem
 		}
 	}

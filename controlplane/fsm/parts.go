@@ -18,6 +18,7 @@ type parts struct {
 	Archives      archives       `json:"archives,omitzero"`
 	Placement     placement      `json:"placement,omitzero"`
 	Domains       Domains        `json:"domains,omitzero"`
+	Programs      programs       `json:"programs,omitzero"`
 }
 
 // part is a pointer to a field of parts. A snapshot has the part as JSON, so an empty list must be nil.

@@ -61,7 +61,7 @@ func (Rebuild) check(s, from *State) *api.Problem {
 		return api.NewProblem(api.CodeSnapshotDamaged, "it is of the last generation")
 	}
 	rebuilt := *s
-	rebuilt.Settings = from.Settings
+	rebuilt.Settings, rebuilt.parts.Programs = from.Settings, from.parts.Programs
 	for _, node := range s.Nodes() {
 		again := node.Registration
 		again.SlotBits = 0

@@ -15,8 +15,11 @@ func newSite(t *testing.T) *history {
 	settings := testSettings()
 	settings.State, settings.SlotBits, settings.HashKey = api.StateManaged, 9, strings.Repeat("77", 16)
 	h.must(Bootstrap{Cluster: api.ClusterID(strings.Repeat("88", 16)), Settings: settings, Level: LevelSupported})
-	h.must(onDisk("m1", 1, 'b', 1))
-	h.must(onDisk("m2", 2, 'b', 1))
+	for i, id := range []string{"m1", "m2"} {
+		r := onDisk(id, i+1, 'b', 1)
+		r.Registration.Meta = map[string]string{api.MetaDeploy: "true"}
+		h.must(r)
+	}
 	h.want(h.rows("m1", "m2"))
 	return h
 }

@@ -65,7 +65,7 @@ func (s *State) checkRegistration(r api.Registration) *api.Problem {
 			return problem
 		}
 	}
-	if problem := cmp.Or(s.checkStateKind(r), s.parts.HasKeyRecords.checkRegistration(r)); problem != nil {
+	if problem := cmp.Or(s.checkStateKind(r), s.parts.HasKeyRecords.checkRegistration(r), s.parts.Programs.checkRegistration(r)); problem != nil {
 		return problem
 	}
 	if r.Cluster != "" && r.Cluster != s.Cluster {

@@ -35,6 +35,9 @@ func (g *jobRoutes) planRestore(w http.ResponseWriter, r *http.Request) error {
 		return result.Problem
 	}
 	job := next.Jobs()[len(next.Jobs())-1]
+	if job.Restore.Rollback != nil {
+		job.Restore.Rollback.Revision = 0 // nodes will not get that of a preview
+	}
 	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
 		return g.countRestores(r, job, state.SlotCount(), progress)
 	})

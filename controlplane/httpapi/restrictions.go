@@ -93,11 +93,14 @@ func restrictionsFor(state *fsm.State, has uint64) *api.Restrictions {
 	return nodeRestrictions(state)
 }
 
-// nodeRestrictions returns the restrictions with the limits.
+// nodeRestrictions returns the restrictions with the limits and the programs.
 func nodeRestrictions(state *fsm.State) *api.Restrictions {
 	list, limits := state.Restrictions(time.Now()), state.Limits()
 	if len(limits.Keys) > 0 || limits.Default != (api.Limits{}) {
 		list.Limits = &limits
+	}
+	if programs := fsm.ProgramsOf(state); programs.Revision > 0 {
+		list.Programs = &programs
 	}
 	return &list
 }

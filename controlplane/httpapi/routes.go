@@ -68,6 +68,7 @@ func (s *Server) attachGroups(config Config) {
 		&limitRoutes{replica: control, commands: commands, informed: informed},
 		&rebuildRoutes{limitRoutes{replica: control, commands: commands, informed: informed}},
 		&keyRecordRoutes{commands: commands},
+		&programRoutes{replica: control, commands: commands},
 		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
 		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes, archive: s.archive, hosts: hosts},

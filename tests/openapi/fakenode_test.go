@@ -26,7 +26,7 @@ func startFakeNode(t *testing.T) *fakeNode {
 	server := httptest.NewServer(n)
 	t.Cleanup(server.Close)
 	n.member.send("POST", apiRequest{path: "/v1/nodes", body: fmt.Sprintf(
-		`{"id":"n1","address":%q,"state":"managed","store_id":"%032x","ttl":"10m","meta":{"stead.kind":"per-key"}}`, server.Listener.Addr(), 1)})
+		`{"id":"n1","address":%q,"state":"managed","store_id":"%032x","ttl":"10m","meta":{"stead.kind":"per-key","stead.deploy":"true"}}`, server.Listener.Addr(), 1)})
 	n.member.await("/v1/cluster", func(_ int, body []byte) bool {
 		var cluster api.Cluster
 		return json.Unmarshal(body, &cluster) == nil && cluster.Unassigned == 0

@@ -212,6 +212,7 @@ func TestMembersKeepToTheDocument(t *testing.T) {
 				request.path = strings.NewReplacer("CHANGE", m.newestChange(), "STRANDED", m.stranded(), "VERSION", version, "CURSOR", cursor).Replace(request.path)
 			} else if o.node != nil {
 				request.path = strings.ReplaceAll(request.path, "CHANGE", m.newestChange())
+				request.body = strings.ReplaceAll(request.body, `"change":0`, `"change":`+m.newestChange())
 			}
 			if strings.Contains(request.body, "ARCHIVE") {
 				request.body = strings.ReplaceAll(request.body, "ARCHIVE", m.prepareArchiver())

@@ -153,9 +153,9 @@ func agree(t *testing.T, text, pattern string, err error) {
 func TestEveryMessageIsDescribed(t *testing.T) {
 	doc := generate(t)
 	notMessages := []string{"KeyRule", "CodeInfo", "SnapshotInfo", "SnapshotSchedule", "Alarms", // of nodes, not of the control plane
-		"SlotCheck", "ReplicaDigest", "FilesCheck", "KeyList", "KeyChange", "Exec", "ExecEvent", // the same
+		"SlotCheck", "ReplicaDigest", "FilesCheck", "KeyList", "KeyChange", "Exec", "ExecEvent", "KeySettingsChange", // the same
 		"RestoreMoment", "ArchiveHistoryQuery", // a part of RestoreRequest, and the parameters of a query
-		"ErasureRound", "LatencyCount", "TrafficRates", "AlarmCounts", "JobCounts", "RestoreCounts", "ArchiveLocation", "SlotUse"} // parts of others
+		"ErasureRound", "LatencyCount", "TrafficRates", "AlarmCounts", "JobCounts", "RestoreCounts", "ArchiveLocation", "SlotUse", "VariableChange"} // parts of others
 	for name, fields := range readSource(t, "../../api").fields {
 		if ast.IsExported(name) && len(fields) > 0 && doc.Components.Schemas[schemaName(name)] == nil && !slices.Contains(notMessages, name) {
 			t.Errorf("api.%s is in no operation: add it to operations, or to the list of types that are not messages", name)

@@ -12,7 +12,8 @@
  * @typedef {KeySummary & { has_state: boolean, files: { name: string, kind: string, bytes: number }[], more_files?: number,
  *   replicas: { node: string, status: string, primary: boolean, in_sync: boolean }[], alarms: KeyAlarm[], more_alarms?: boolean,
  *   domains?: { host: string, state: string, expires?: string, problem?: string }[],
- *   process?: { awake: boolean, pid?: number, started?: string, memory_bytes?: number, crashes: number },
+ *   process?: { awake: boolean, pid?: number, started?: string, memory_bytes?: number, crashes: number,
+ *     settings?: { program?: string, release?: number, next?: number, pinned?: number, env?: string[], always_awake?: boolean } },
  *   minutes: { start: string, requests: number, refused: number }[] }} KeyDetail
  * @typedef {{ lines: { time: string, text: string }[], node: string }} KeyLog
  *
@@ -26,7 +27,8 @@
  *
  * @typedef {{ id: number, status: string, paused_by?: string, detail?: string, active: boolean, succeeded: number, failed: number,
  *   remaining: number, request?: { method: string, path: string }, prefix?: string, listed?: number, rate?: number,
- *   restore?: { at?: string, before?: string }, max_failures: number, actor: string, created: string, ended?: string }} Job
+ *   restore?: { at?: string, before?: string, rollback?: { program: string, release: number } },
+ *   max_failures: number, actor: string, created: string, ended?: string }} Job
  * @typedef {{ failures: { key: string, status?: number, response: string, time: string }[], next?: string, unavailable?: number[] }} JobFailures
  */
 

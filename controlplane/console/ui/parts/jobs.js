@@ -17,6 +17,7 @@ export const jobState = ({ status }) => mark(moods[status] ?? 'off', status)
 
 /** @param {Job} job */
 export function jobRequest({ request, restore }) {
+  if (restore?.rollback && !restore.before) return userText(`Roll back release ${restore.rollback.release} of ${restore.rollback.program}`)
   if (restore) return userText(`Restore keys to ${restore.before ? `just before request ${restore.before}` : restore.at}`)
   return request && h('code', null, userText(`${request.method} ${request.path}`))
 }

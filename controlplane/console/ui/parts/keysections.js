@@ -100,6 +100,12 @@ const repetition = ({ every, cron, time_zone = 'UTC' }) => every ? `every ${coun
  */
 export const processSection = ({ process }, now) => process && section('Process', facts([
   ['State', process.awake ? mark('good', 'awake') : mark('off', 'asleep')],
+  ['Program', process.settings?.program],
+  ['Release', process.settings?.release],
+  ['Next release', process.settings?.next],
+  ['Pinned to release', process.settings?.pinned],
+  ['Variables', process.settings?.env?.join(', ')],
+  ['Always awake', process.settings?.always_awake && 'yes'],
   ['Process id', process.pid],
   ['Started', process.started && clock(new Date(process.started), now)],
   ['Memory', process.memory_bytes && size(process.memory_bytes)],

@@ -1,0 +1,199 @@
+package api
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Limits of releases.
+const (
+	ReleaseSizeMax     = 512 << 20 // bytes of its files, as a tar archive
+	ReleasePieceSize   = 8 << 20   // bytes of each piece of that archive, except the last
+	ReleaseCommandMax  = 16 << 10  // bytes
+	ReleaseFailuresMax = 3         // a rollout stops when the release has not started for so many keys
+	ProgramListMax     = 1 << 20   // bytes of all releases of a cluster as JSON, without their files
+)
+
+// MetaDeploy is the entry of Registration.Meta by which a node says that it takes releases and settings of keys.
+const MetaDeploy = "stead.deploy"
+
+// ReleaseStatus says which keys get a release.
+type ReleaseStatus string
+
+// Statuses of releases.
+const (
+	ReleaseStaged    ReleaseStatus = "staged"    // the nodes are getting its files; no key can run it
+	ReleaseActive    ReleaseStatus = "active"    // its share of the keys get it, unless they get a newer one
+	ReleaseStopped   ReleaseStatus = "stopped"   // no further keys get it: it has failed to start, or it was a canary and has a successor
+	ReleaseWithdrawn ReleaseStatus = "withdrawn" // rolled back with data: a key keeps it until a job has restored the key
+	ReleaseReverted  ReleaseStatus = "reverted"  // rolled back without data: its keys return to their former releases
+)
+
+// IsRolledBack reports whether the status is withdrawn or reverted.
+func (s ReleaseStatus) IsRolledBack() bool { return s == ReleaseWithdrawn || s == ReleaseReverted }
+
+// Release is a version of a program: a command and its files.
+type Release struct {
+	Number  int           `json:"number"` // from 1, in each program
+	Status  ReleaseStatus `json:"status"`
+	Share   int           `json:"share"` // of the keys, in percent
+	Command []string      `json:"command"`
+	Env     []string      `json:"env,omitempty"`    // names of variables; only nodes get NAME=VALUE
+	Health  string        `json:"health,omitempty"` // the path that says when the program is ready
+	Pieces  []string      `json:"pieces,omitempty"` // the SHA-256 of each piece of its files, in hex
+	Change  ChangeID      `json:"change"`           // that has staged it
+	Created time.Time     `json:"created"`
+	// Attempt is how often it was promoted. A key tries to start it once in each attempt.
+	Attempt int `json:"attempt,omitempty"`
+	// Failures has ReleaseFailure.Tag of the keys for which it has not started in this attempt.
+	Failures []int `json:"failures,omitempty"`
+	// Was is its status before its rollback, and Jobs are those that have restored its keys.
+	Was  ReleaseStatus `json:"was,omitempty"`
+	Jobs []JobID       `json:"jobs,omitempty"`
+}
+
+// CanRun reports whether the release exists, and is not staged.
+func (r Release) CanRun() bool { return r.Number > 0 && r.Status != ReleaseStaged }
+
+// IsForAll reports whether the release is active, and no canary.
+func (r Release) IsForAll() bool { return r.Status == ReleaseActive && r.Share == 100 }
+
+// Program is what some keys run in place of the sidecars' own command.
+type Program struct {
+	Name     string    `json:"name"`
+	Newest   int       `json:"newest"`             // the last release that was activated; it may have been removed
+	Releases []Release `json:"releases,omitempty"` // the oldest first
+}
+
+// Release returns a release, which is zero if there is none with the number.
+func (p Program) Release(number int) Release {
+	return p.Last(func(r Release) bool { return r.Number == number })
+}
+
+// Last returns the newest release that matches, which is zero if there is none.
+func (p Program) Last(matches func(Release) bool) Release {
+	for _, r := range slices.Backward(p.Releases) {
+		if matches(r) {
+			return r
+		}
+	}
+	return Release{}
+}
+
+// Before returns the release that keys get in place of another one, which is zero if there is none.
+func (p Program) Before(number int) Release {
+	return p.Last(func(r Release) bool { return r.Number < number && r.IsForAll() })
+}
+
+// ProgramList is the response to GET /v1/programs.
+type ProgramList struct {
+	// Revision grows with each change. It is 0 until the cluster has a release, or a key has settings.
+	Revision uint64    `json:"revision"`
+	Programs []Program `json:"programs,omitempty"` // by name
+}
+
+// Program returns a program. If it has no release, there is also a problem.
+func (l ProgramList) Program(name string) (Program, *Problem) {
+	found := Program{Name: name}
+	if i := slices.IndexFunc(l.Programs, func(p Program) bool { return p.Name == name }); i >= 0 {
+		found = l.Programs[i]
+	}
+	if len(found.Releases) == 0 {
+		return found, NewProblem(CodeInvalid, "there is no program %q", Truncate(name)).WithNext("list them: stead programs")
+	}
+	return found, nil
+}
+
+// NewRelease is the body of POST /v1/programs/releases. What it leaves out is as in the newest release that was not rolled back.
+type NewRelease struct {
+	Program string   `json:"program"`
+	Share   int      `json:"share"` // of the keys, from 1 to 100 percent
+	Command []string `json:"command,omitempty"`
+	Health  *string  `json:"health,omitempty"`
+	Pieces  []string `json:"pieces,omitempty"`
+	VariableChange
+}
+
+var (
+	programName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
+	pieceDigest = regexp.MustCompile(`^[0-9a-f]{64}$`)
+	healthPath  = regexp.MustCompile(`^(/[!-~]{0,255})?$`)
+)
+
+// Validate returns a problem that names the first invalid field.
+func (n NewRelease) Validate() *Problem {
+	switch line := strings.Join(n.Command, " "); {
+	case !programName.MatchString(n.Program):
+		return NewProblem(CodeInvalid, "a name has 1 to 63 of a-z, 0-9, - and _, and begins with a letter or digit").InField("program")
+	case len(line) > ReleaseCommandMax || !isArgument(line) || len(n.Command) > 0 && n.Command[0] == "":
+		return NewProblem(CodeInvalid, "a command has a name, and at most %d bytes of UTF-8", ReleaseCommandMax).InField("command")
+	case n.Health != nil && !healthPath.MatchString(*n.Health):
+		return NewProblem(CodeInvalid, "a path begins with /, and has at most 256 bytes of ASCII without spaces").InField("health")
+	case len(n.Pieces) > ReleaseSizeMax/ReleasePieceSize || slices.ContainsFunc(n.Pieces, func(p string) bool { return !pieceDigest.MatchString(p) }):
+		return NewProblem(CodeInvalid, "there are at most %d, each a SHA-256 in hex", ReleaseSizeMax/ReleasePieceSize).InField("pieces")
+	}
+	return cmp.Or(validateShare(n.Share), n.VariableChange.Validate())
+}
+
+func validateShare(share int) *Problem {
+	if share < 1 || share > 100 {
+		return NewProblem(CodeInvalid, "it must be from 1 to 100 percent").InField("share")
+	}
+	return nil
+}
+
+// ReleaseAction is what an operator does with a release. The values are in the Raft log: never change them.
+type ReleaseAction string
+
+// The actions. A rollback with data is a job, see JobRestore.
+const (
+	ActivateRelease  ReleaseAction = "activate"  // a staged one, whose files the nodes have
+	PromoteRelease   ReleaseAction = "promote"   // sets its share, and continues a rollout that has stopped
+	RevertRelease    ReleaseAction = "revert"    // rolls it back without data
+	ReinstateRelease ReleaseAction = "reinstate" // undoes that
+	RemoveRelease    ReleaseAction = "remove"
+)
+
+// ReleaseChange is the body of POST /v1/programs/rollout.
+type ReleaseChange struct {
+	Program string        `json:"program"`
+	Release int           `json:"release"`
+	Change  ChangeID      `json:"change"` // of the release: a staged one can be replaced by another with its number
+	Do      ReleaseAction `json:"do"`
+	Share   int           `json:"share,omitempty"` // for promote
+}
+
+// Validate returns a problem that names the invalid field.
+func (c ReleaseChange) Validate() *Problem {
+	switch c.Do {
+	case PromoteRelease:
+		return validateShare(c.Share)
+	case ActivateRelease, RevertRelease, ReinstateRelease, RemoveRelease:
+		return nil
+	}
+	return NewProblem(CodeInvalid, "it must be activate, promote, revert, reinstate or remove").InField("do")
+}
+
+// ReleaseReport is the body of POST /v1/nodes/{id}/releases. Without a failure, it says that a key is about to get settings.
+type ReleaseReport struct {
+	Failure *ReleaseFailure `json:"failure,omitempty"`
+}
+
+// ReleaseFailure says that a release has not started for a key.
+type ReleaseFailure struct {
+	Program string `json:"program"`
+	Release int    `json:"release"`
+	Attempt int    `json:"attempt"`
+	Tag     int    `json:"tag"` // 16 bits of the key's hash, so that a key counts once and is not named
+}
+
+// Rollback names the release whose keys a job returns to just before their upgrades.
+type Rollback struct {
+	Program string `json:"program"`
+	Release int    `json:"release"`
+	// Revision is that of the ProgramList in which the release is withdrawn. The cluster sets it.
+	Revision uint64 `json:"revision,omitempty"`
+}

@@ -1,0 +1,161 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+)
+
+// programs is the part with the releases. Which key runs which, only the nodes know. They get the part with the restrictions.
+type programs struct{ api.ProgramList }
+
+// ProgramsOf returns the programs with the values of their variables. The caller must not change them.
+func ProgramsOf(s *State) api.ProgramList { return s.parts.Programs.ProgramList }
+
+func (*programs) commands() commandTable {
+	return commandTable{
+		53: spec[StageRelease](api.ProgramsLevel),
+		54: spec[ChangeRelease](api.ProgramsLevel),
+		55: spec[ReportRelease](api.ProgramsLevel),
+	}
+}
+
+func (p *programs) check(*State) error {
+	for _, program := range p.Programs {
+		last := 0
+		for _, release := range program.Releases {
+			if release.Number <= last || len(release.Command) == 0 {
+				return fmt.Errorf("release %d of program %q is out of order, or has no command", release.Number, program.Name)
+			}
+			last = release.Number
+		}
+	}
+	return nil
+}
+
+// restore keeps the cluster's own releases, because the data that they have written stays.
+func (p *programs) restore(t *txn, from *State, _ GenerationStart) {
+	if t.before.Cluster == from.Cluster && p.Revision > from.parts.Programs.Revision {
+		from = t.before
+	}
+	p.rebuild(t, from)
+}
+
+func (p *programs) rebuild(t *txn, lost *State) {
+	if revision := max(p.Revision, lost.parts.Programs.Revision); revision > 0 {
+		p.Revision, p.Programs = revision+1, lost.parts.Programs.Programs
+		t.editKeys()
+	}
+}
+
+// redact keeps the variables: nodes know them anyway.
+func (*programs) redact() {}
+
+// needsArchiving has nothing to add: each change raises the revision of keyRecords.
+func (*programs) needsArchiving(*State) bool { return false }
+
+// begin is the first use of releases or settings. A node without api.MetaDeploy would ignore them, or stop at their records. So begin is
+// refused while one is registered, and none can register afterwards.
+func (p *programs) begin(t *txn) *api.Problem {
+	if p.Revision > 0 {
+		return nil
+	}
+	const next = "start all nodes with this version of stead sidecar --per-key --allow-deploy"
+	nodes := t.state.Nodes()
+	if len(nodes) == 0 {
+		return api.NewProblem(api.CodeUnsupported, "the cluster has no node").WithNext(next)
+	}
+	for _, node := range nodes {
+		if node.Registration.Meta[api.MetaDeploy] == "" {
+			return api.NewProblem(api.CodeUnsupported, "node %s takes no releases or settings of keys", node.Registration.ID).WithNext(next)
+		}
+	}
+	p.Revision++
+	t.editKeys()
+	return AllowKeyRecords{}.apply(t)
+}
+
+func (p *programs) checkRegistration(r api.Registration) *api.Problem {
+	if p.Revision == 0 || r.Meta[api.MetaDeploy] != "" {
+		return nil
+	}
+	return api.NewProblem(api.CodeServiceMismatch, "the cluster has releases or settings of keys, which need a node with --allow-deploy").
+		WithNext("start the node with this version of stead sidecar --per-key --allow-deploy")
+}
+
+// put adds or replaces a release. One without a status is removed; its program stays, so that no number is used twice.
+func (p *programs) put(t *txn, name string, release api.Release) {
+	program, _ := p.Program(name)
+	releases := slices.DeleteFunc(slices.Clone(program.Releases), func(r api.Release) bool { return r.Number == release.Number })
+	if release.Status != "" {
+		releases = append(releases, release)
+	}
+	if release.CanRun() {
+		program.Newest = max(program.Newest, release.Number)
+	}
+	program.Releases = slices.SortedFunc(slices.Values(releases), func(a, b api.Release) int { return a.Number - b.Number })
+	p.Programs = append(slices.DeleteFunc(slices.Clone(p.Programs), func(other api.Program) bool { return other.Name == name }), program)
+	slices.SortFunc(p.Programs, func(a, b api.Program) int { return strings.Compare(a.Name, b.Name) })
+	p.Revision++
+	t.editKeys()
+}
+
+// recordRelease adds an entry to the history. Readers see it, so it has neither the command nor variables.
+func recordRelease(t *txn, verb, program string, number int) *Change {
+	change := t.addChange("release", "", api.ChangeDone)
+	change.Words = fmt.Sprintf("%s release %d of %s", verb, number, program)
+	return change
+}
+
+// StageRelease adds a release that no key gets yet, in place of the program's staged one.
+type StageRelease struct {
+	api.NewRelease
+}
+
+func (c StageRelease) apply(t *txn) *api.Problem {
+	p := &t.state.parts.Programs
+	if problem := cmp.Or(c.Validate(), p.begin(t), checkNoRollback(t, c.Program)); problem != nil {
+		return problem
+	}
+	program, _ := p.Program(c.Program)
+	release, problem := c.complete(program)
+	if problem != nil {
+		return problem
+	}
+	release.Change, release.Created = recordRelease(t, "stage", c.Program, release.Number).ID, t.state.Time()
+	p.put(t, c.Program, release)
+	if encoded, _ := json.Marshal(p); len(encoded) > api.ProgramListMax {
+		return api.NewProblem(api.CodeTooLarge, "the descriptions of all releases can have %d bytes together", api.ProgramListMax).
+			WithNext("remove old ones: stead programs prune PROGRAM")
+	}
+	return nil
+}
+
+// complete returns the release, with what it keeps of an earlier one.
+func (c StageRelease) complete(program api.Program) (r api.Release, problem *api.Problem) {
+	base := program.Last(func(r api.Release) bool { return r.CanRun() && !r.Status.IsRolledBack() })
+	r = api.Release{
+		Number: program.Newest + 1, Status: api.ReleaseStaged, Share: c.Share, Command: base.Command, Health: *cmp.Or(c.Health, &base.Health), Pieces: base.Pieces,
+	}
+	if len(c.Command) > 0 {
+		r.Command = c.Command
+	}
+	if len(c.Pieces) > 0 {
+		r.Pieces = c.Pieces
+	}
+	switch r.Env, problem = c.Apply(base.Env); {
+	case len(r.Command) == 0:
+		problem = api.NewProblem(api.CodeInvalid, "%s is a new program, and needs a command", c.Program).WithNext("give it after --")
+	case c.Share < 100 && program.Before(r.Number).Number == 0:
+		problem = api.NewProblem(api.CodeInvalid, "the first release is for all keys").WithNext("leave out --canary")
+	case len(r.Pieces) == 0 && strings.Contains(strings.Join(slices.Concat(r.Command, r.Env), " "), "{release}"):
+		problem = api.NewProblem(api.CodeInvalid, "{release} stands for files, and the release has none").WithNext("add --dir")
+	case len(c.Pieces) == 0 && len(r.Pieces) > 0 && (!base.IsForAll() || base.Number != program.Newest):
+		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which files to keep", program.Newest).WithNext("add --dir")
+	}
+	return r, problem
+}
