@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/nodesvc/archiving"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/transfer"
 )
@@ -152,6 +153,9 @@ type Config struct {
 
 	// CreateKey gives a key its first state, for a service whose keys must be created: see [Node.CreateKey]. It may be nil.
 	CreateKey func(ctx context.Context, key []byte) error
+
+	// Rollbacks is for a sidecar that takes releases. Other services leave it nil.
+	Rollbacks archiving.Rollbacks
 
 	// EraseFiles is for such a service too. The node calls it for each erasure, whether or not it has the slot, when its store includes the
 	// deletion. It returns nil when the files outside of the store have nothing of the key from before. May be nil.

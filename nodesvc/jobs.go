@@ -72,7 +72,9 @@ func (j *jobRoutes) open() {
 		},
 	}
 	if _, service, problem := j.slots.keyed(); problem == nil {
-		config.Keys = func(slot api.Slot) iter.Seq2[[]byte, error] { return keysOnly(service.Keys(slot)) }
+		config.Keys = func(slot api.Slot) iter.Seq2[[]byte, error] {
+			return keysOnly(service.Keys(slot), j.membership.limits.Restrictions.IsReserved)
+		}
 		config.FindKey = func(slot api.Slot, key []byte) error {
 			_, err := service.Key(slot, key)
 			return err
@@ -81,10 +83,10 @@ func (j *jobRoutes) open() {
 	j.runner = jobrunner.New(config)
 }
 
-func keysOnly(states iter.Seq2[keyops.KeyState, error]) iter.Seq2[[]byte, error] {
+func keysOnly(states iter.Seq2[keyops.KeyState, error], isReserved func([]byte) bool) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for state, err := range states {
-			if !yield(state.Key, err) {
+			if (err != nil || !isReserved(state.Key)) && !yield(state.Key, err) {
 				return
 			}
 		}

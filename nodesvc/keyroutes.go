@@ -24,6 +24,11 @@ func (n *Node) KeyHandler(serve KeyFunc) http.Handler {
 	return keyHandler(endpoint.KeyRoute{Serve: serve}, n.logger)
 }
 
+// PeerHandler is [Node.KeyHandler] for a request that other nodes may send too.
+func (n *Node) PeerHandler(serve KeyFunc) http.Handler {
+	return keyHandler(endpoint.KeyRoute{Serve: serve, ForNodes: true}, n.logger)
+}
+
 func keyHandler(route endpoint.KeyRoute, logger *slog.Logger) http.Handler {
 	roles := []transport.Role{transport.RoleOperator, transport.RoleMember}
 	if route.ForNodes {

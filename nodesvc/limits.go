@@ -70,6 +70,25 @@ func (n *Node) CheckSuspended(key []byte) *api.Problem { return n.restrictions.C
 // RestrictionsChanged returns a channel that is closed when CheckSuspended may have another result for some key.
 func (n *Node) RestrictionsChanged() <-chan struct{} { return n.restrictions.Changed() }
 
+// Programs returns the cluster's releases, which the caller must not change. RestrictionsChanged also announces a new list.
+func (n *Node) Programs() api.ProgramList { return n.restrictions.Programs() }
+
+// ReportRelease sends the control plane a sidecar's report. Errors are *api.Problem.
+func (n *Node) ReportRelease(ctx context.Context, report api.ReleaseReport) error {
+	reporter, accepts := n.control.(interface {
+		ReportRelease(context.Context, api.NodeID, api.ReleaseReport) error
+	})
+	if !accepts || n.Level() < api.ProgramsLevel {
+		return api.NewProblem(api.CodeUnsupported, "settings of keys need cluster level %d", api.ProgramsLevel).
+			WithNext("when all members and nodes run this version: stead cluster set level=%d", api.ProgramsLevel)
+	}
+	err := reporter.ReportRelease(ctx, n.config.ID, report)
+	if err != nil && api.CodeOf(err) == "" {
+		return api.NewProblem(api.CodeNoLeader, "%v", err)
+	}
+	return err
+}
+
 // suspectReporter is a ControlPlane that accepts suspects.
 type suspectReporter interface {
 	ReportSuspects(context.Context, api.NodeID, api.SuspectReport) (api.ChangeResponse, error)

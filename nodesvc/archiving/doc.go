@@ -26,7 +26,8 @@
 //  5. It installs the key's alarms, paused, and then its image, as a copy does (nodesvc/internal/keyops/change.go). These are ordinary
 //     records, so they reach the replicas and the archive, and a later restore can undo them.
 //
-// A job restores many keys with steps 2, 4 and 5, from one reading of the archive (restorejob.go, restorereadings.go).
+// A job restores many keys with steps 2, 4 and 5, from one reading of the archive (restorejob.go, restorereadings.go). In the rollback of a
+// release, each key has a moment of its own (rollback.go).
 //
 // # The rest
 //

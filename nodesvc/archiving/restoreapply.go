@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/keychange"
+	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/archiving/internal/keypast"
 	"github.com/stead-io/stead/nodesvc/internal/keyops"
 	"github.com/stead-io/stead/nodesvc/replication"
@@ -25,6 +26,7 @@ type keyRestore struct {
 	slot           api.Slot    // of target
 	job            api.JobID   // that restores the key; 0: an operator does
 	past           keypast.Key // of source
+	sendsAlarms    bool        // the restored ones are not paused
 
 	state, scheduled *foldedPart // scheduled is nil if the target keeps its alarms
 	seen             string      // the target's digests, up to which result.Late counts
@@ -199,7 +201,8 @@ func (r *keyRestore) tookEffect(ctx context.Context, past keypast.Key, earlier k
 	return err == nil && before.digest != after.digest, err
 }
 
-// change installs the alarms before the state. They are paused, so if the node ends in between, none is sent to the wrong state.
+// change installs the alarms before the state. They are paused, so if the node ends in between, none is sent to the wrong state. A
+// rollback pauses none, but its job installs them again.
 func (r *keyRestore) change(held, ctx context.Context, mayApply func()) error {
 	if ctx = keyops.WithRequestID(ctx, r.result.ID); r.job != 0 {
 		ctx = keyops.WithRequestID(ctx, r.result.ID, r.job.RequestID())
@@ -247,7 +250,11 @@ func (r *keyRestore) installAlarms(ctx context.Context, mayApply func()) error {
 	if r.scheduled == nil {
 		return nil
 	}
-	for record, err := range pausedAlarms(r.agent.Node.Level(), r.target, r.scheduled.reader()) {
+	records := pausedAlarms(r.agent.Node.Level(), r.target, r.scheduled.reader())
+	if r.sendsAlarms {
+		records = alarms.Install(r.target, r.scheduled.reader(), false)
+	}
+	for record, err := range records {
 		if err == nil {
 			_, err = r.agent.Keys.UpdateAlarms(ctx, r.target, record)
 		}

@@ -26,7 +26,13 @@ func (a *Agent) JobRestorer() jobrunner.Restorer { return jobRestorer{newKeyRest
 
 // begin returns what the work on a slot needs. The caller releases the reading.
 func (j jobRestorer) begin(ctx context.Context, job jobcall.Job, slot api.Slot, isTooOld func(*jobReading) bool) (restoring, *jobReading, error) {
+	if j.agent.Node.Level() == 0 { // "the cluster has no archive" would pause the job
+		return restoring{}, nil, api.NewProblem(api.CodeNoRing, "the node has not registered yet")
+	}
 	work, err := j.newRestoring()
+	if err == nil {
+		err = j.awaitRollback(ctx, job)
+	}
 	if err != nil {
 		return work, nil, err
 	}
@@ -44,6 +50,9 @@ func (j jobRestorer) Select(ctx context.Context, job jobcall.Job, slot api.Slot)
 		return nil, counts, err
 	}
 	defer reading.release()
+	if undoesUpgrades(job) {
+		return j.selectUpgraded(ctx, *job.Restore.Rollback, slot, reading)
+	}
 	erased, err := j.agent.erasedIn(ctx, slot)
 	if err != nil {
 		return nil, counts, err
@@ -51,7 +60,7 @@ func (j jobRestorer) Select(ctx context.Context, job jobcall.Job, slot api.Slot)
 	for key, err := range reading.chain.Keys(ctx, slot, *job.Restore) {
 		if err != nil {
 			return nil, counts, reading.failure(err)
-		} else if !bytes.HasPrefix(key, job.Prefix) {
+		} else if !bytes.HasPrefix(key, job.Prefix) || j.agent.Restrictions.IsReserved(key) {
 			continue
 		}
 		selected, refusal := reading.chain.Key(slot, key).WithErasure(erased.of(key)).Select(ctx, *job.Restore)
@@ -121,7 +130,11 @@ func (j jobRestorer) restore(ctx context.Context, job jobcall.Job, slot api.Slot
 		return err
 	}
 	defer reading.release()
-	selected, err := reading.chain.Key(slot, key).Select(ctx, *job.Restore)
+	moment, err := j.momentOf(job, slot, key)
+	if err != nil || moment == (api.JobRestore{}) {
+		return err
+	}
+	selected, err := reading.chain.Key(slot, key).Select(ctx, moment)
 	switch {
 	case err != nil:
 		return reading.refusal(err)
@@ -129,11 +142,16 @@ func (j jobRestorer) restore(ctx context.Context, job jobcall.Job, slot api.Slot
 		return keypast.ProblemOf(archive.ErrErased)
 	case selected.Fate != keypast.Changed && !isCurrent:
 		return errOutdated
+	case selected.Fate != keypast.Changed && undoesUpgrades(job):
+		return errNoUpgrade
 	case selected.Fate != keypast.Changed:
 		return nil
 	}
 	r := &keyRestore{restoring: work, source: key, target: key, slot: slot, job: job.ID}
 	defer r.release()
+	if job.Restore.Rollback != nil {
+		r.service, r.sendsAlarms = rolledBack{r.service, j, job, moment}, true
+	}
 	r.asked.Point, r.result.ID = selected.Point, work.restoreID(key, strconv.FormatUint(job.Token, 10))
 	if err := r.foldParts(ctx, reading.chain, nil); err != nil {
 		return reading.refusal(err)

@@ -15,11 +15,12 @@ import (
 
 // Paths for operators of a cluster that runs a program for each key. Clients cannot use them, see nodesvc.OperatorHandler.
 const (
-	KeysPath       = nodesvc.InternalPrefix + "keys"
-	KeyPath        = nodesvc.InternalPrefix + "key"
-	KeyFilesPath   = KeyPath + "/files"
-	KeyRestartPath = KeyPath + "/restart"
-	KeyExecPath    = KeyPath + "/exec"
+	KeysPath        = nodesvc.InternalPrefix + "keys"
+	KeyPath         = nodesvc.InternalPrefix + "key"
+	KeyFilesPath    = KeyPath + "/files"
+	KeyRestartPath  = KeyPath + "/restart"
+	KeyExecPath     = KeyPath + "/exec"
+	KeySettingsPath = KeyPath + "/settings"
 )
 
 // keyRoutes adds the paths for keys to those of the node. Another node than the key's redirects to that one. With --files,
@@ -32,6 +33,7 @@ const (
 //	PUT    /.stead/key/files?key=K   creates it from an archive; with replace=true, also if it exists; with dry_run=true, only checks
 //	POST   /.stead/key/restart?key=K stops its program
 //	POST   /.stead/key/exec?key=K    runs a command in its directory
+//	PUT    /.stead/key/settings?key=K creates it with settings; PATCH changes them
 func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET "+KeysPath, nodesvc.OperatorHandler(s.listKeys))
@@ -42,6 +44,9 @@ func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 		mux.Handle("DELETE "+KeyPath, s.forKey(s.deleteKey))
 		mux.Handle("POST "+KeyRestartPath, s.forKey(s.restartKey))
 		mux.Handle("POST "+KeyExecPath, s.forKey(s.execInKey))
+		mux.Handle("PUT "+KeySettingsPath, s.forKey(s.setKey))
+		mux.Handle("PATCH "+KeySettingsPath, s.forKey(s.setKey))
+		s.releases.AddRoutes(mux)
 	}
 	mux.Handle("/", node)
 	return mux
@@ -115,6 +120,24 @@ func (s *Sidecar) listKeys(w http.ResponseWriter, r *http.Request) {
 
 func (s *Sidecar) createKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
 	return "created", s.programs.Create(r.Context(), key, r.URL.Query().Get("force") == "true")
+}
+
+// settingsRequestMax limits the JSON of an api.KeySettingsChange, in which each byte of a variable may take six.
+const settingsRequestMax = 16 * api.VariablesSizeMax
+
+func (s *Sidecar) setKey(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	var change api.KeySettingsChange
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, settingsRequestMax))
+	if err != nil {
+		return "", api.NewProblem(api.CodeTooLarge, "cannot read the request: %v", err)
+	}
+	if problem := api.DecodeStrict(body, &change); problem != nil {
+		return "", problem
+	}
+	if r.Method == http.MethodPut {
+		return "created", s.programs.CreateWith(r.Context(), key, change)
+	}
+	return "set", s.programs.Set(r.Context(), key, change)
 }
 
 func (s *Sidecar) deleteKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/releases"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
@@ -21,6 +22,7 @@ type keyShower struct {
 	state    *keystate.Store
 	pattern  *sqlite.Pattern // nil: the service has no databases
 	programs *perkey.Keeper  // nil: one service has all keys
+	releases *releases.Host  // of programs
 }
 
 // showRoutes adds the paths at which members ask what only a sidecar knows of a key.
@@ -28,7 +30,7 @@ func (s *Sidecar) showRoutes(node http.Handler) http.Handler {
 	if s.state == nil {
 		return node
 	}
-	shower := keyShower{node: s.node, state: s.state, programs: s.programs}
+	shower := keyShower{node: s.node, state: s.state, programs: s.programs, releases: s.releases}
 	if s.pattern != nil {
 		shower.pattern = &s.pattern.pattern
 	}
@@ -63,8 +65,9 @@ func (s keyShower) showFiles(w http.ResponseWriter, r *http.Request) error {
 		files, err := s.filesOf(slot, key)
 		count := min(len(files), api.KeyFilesMax)
 		detail := api.KeyDetail{Files: files[:count], MoreFiles: len(files) - count}
-		if s.programs != nil {
+		if s.programs != nil && err == nil {
 			process := s.programs.Process(slot, key)
+			process.Settings, err = s.releases.Describe(slot, key)
 			detail.Process = &process
 		}
 		return detail, err
@@ -74,7 +77,7 @@ func (s keyShower) showFiles(w http.ResponseWriter, r *http.Request) error {
 // filesOf returns a key's state in memory, its databases, and then the paths in its directory.
 func (s keyShower) filesOf(slot api.Slot, key []byte) (files []api.KeyFile, err error) {
 	switch value, err := s.state.Value(slot, key); {
-	case err == nil && !keystate.IsModeKey(key):
+	case err == nil && !keystate.IsModeKey(key) && s.programs == nil:
 		files = append(files, api.KeyFile{Kind: "memory", Bytes: int64(len(value))})
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return nil, err

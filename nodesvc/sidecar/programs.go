@@ -1,12 +1,15 @@
 package sidecar
 
 import (
+	"maps"
 	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/releases"
 	"github.com/stead-io/stead/nodesvc/internal/sqlquery"
 )
 
@@ -20,6 +23,21 @@ func NewPerKey() PerKey { return perkey.NewSettings() }
 // first in main.
 func RunHelper() { sqlquery.RunHelper() }
 
+// releasesDir is the subdirectory of the data directory that has the files of releases.
+const releasesDir = "releases"
+
+// openReleases has the node say whether it takes releases.
+func (s *Sidecar) openReleases(config *nodesvc.Config) error {
+	dir, err := filepath.Abs(filepath.Join(config.DataDir, releasesDir))
+	s.releases = releases.New(releases.Config{IsAllowed: s.config.PerKey.AllowDeploy, Dir: dir, Store: s.state, Security: config.Security, Logger: s.logger})
+	if s.releases.IsAllowed {
+		meta := map[string]string{api.MetaDeploy: "true"}
+		maps.Copy(meta, config.Meta)
+		config.Meta, config.Rollbacks = meta, releases.Rollbacks{Host: s.releases}
+	}
+	return err
+}
+
 // openPrograms prepares to run a program for each key. The node is open.
 func (s *Sidecar) openPrograms(localPort string) error {
 	dataDir, err := filepath.Abs(s.config.Node.DataDir)
@@ -29,7 +47,7 @@ func (s *Sidecar) openPrograms(localPort string) error {
 	s.programs, err = perkey.Open(perkey.Config{
 		Settings: *s.config.PerKey, Command: s.config.Command, HealthPath: s.config.HealthPath,
 		StopTimeout: s.config.StopTimeout, MoveGrace: s.config.MoveGrace, Leaving: s.stopping,
-		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: s.node, Store: s.state, LocalPort: localPort,
+		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: s.node, Store: s.state, Releases: s.releases, LocalPort: localPort,
 		Auditor: s.auditor, Warn: s.warnings.Warn, Forget: s.forwarder.transport.Forget, Logger: s.logger,
 	})
 	s.reported.Store(s.programs)

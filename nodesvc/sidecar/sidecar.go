@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/keyfiles"
 	"github.com/stead-io/stead/nodesvc/internal/keyquery"
 	"github.com/stead-io/stead/nodesvc/internal/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/releases"
 	"github.com/stead-io/stead/nodesvc/internal/restarts"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/memorystate"
@@ -48,6 +49,7 @@ type Sidecar struct {
 	memory    *memorystate.States           // nil: the service keeps nothing in memory that is replicated
 	programs  *perkey.Keeper                // nil: one service has all keys
 	reported  atomic.Pointer[perkey.Keeper] // the same, for heartbeats, which begin before it is open
+	releases  *releases.Host                // of programs
 	queries   *keyquery.Server              // nil: no key has databases
 	gate      *gate.Gate                    // nil: slots have no state
 	local     *localPort                    // nil: slots have no state

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
 )
 
 const (
@@ -50,6 +51,9 @@ func (o *Operations) CheckImage(image *Spool, key []byte, report *Report) error 
 // Around calls change within Config.AroundKeyChange. The context lasting holds the slot, and held also ends when the slot is about to
 // move. change calls mayApply before it appends a record that takes effect: any error from then on becomes outcome_unknown.
 func (o *Operations) Around(ctx context.Context, key []byte, isDeletion bool, change func(held, lasting context.Context, mayApply func()) error) error {
+	if o.Restrictions.IsReserved(key) && o.Restrictions.Rebuild() == nil {
+		return releasecall.ErrReserved
+	}
 	mayHaveApplied := false
 	run := func(held context.Context) error {
 		lasting, cancel := context.WithCancel(context.WithoutCancel(held))

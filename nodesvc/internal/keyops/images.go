@@ -41,6 +41,9 @@ func (k keyImages) view(r *http.Request) (view replication.View, state KeyState,
 	if problem != nil {
 		return nil, state, problem
 	}
+	if k.Restrictions.IsReserved(key) {
+		return nil, state, fs.ErrNotExist
+	}
 	slot := k.Node.View().Slot(key)
 	err = k.Node.Read(r.Context(), key, func() error {
 		state, _ = service.Key(slot, key) // ViewKey has the same errors

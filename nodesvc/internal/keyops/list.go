@@ -155,7 +155,7 @@ func (s *keyListing) read(ctx context.Context, slot api.Slot, into *keylist.Firs
 			return total, ctx.Err()
 		default:
 		}
-		if !bytes.HasPrefix(state.Key, s.query.Prefix) {
+		if !bytes.HasPrefix(state.Key, s.query.Prefix) || s.Restrictions.IsReserved(state.Key) {
 			continue
 		}
 		total.Keys++

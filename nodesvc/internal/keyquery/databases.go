@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -41,7 +42,9 @@ func (d Databases) keys(slot api.Slot) (keys []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		keys = append(keys, string(name.Key))
+		if !releasecall.IsPieceKey(name.Key) {
+			keys = append(keys, string(name.Key))
+		}
 	}
 	withDirectory, err := d.Store.DirectoryKeys(slot)
 	for _, key := range withDirectory {

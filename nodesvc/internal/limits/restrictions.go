@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/keytable"
 )
 
@@ -21,6 +22,7 @@ type restrictionList struct {
 	byKey    map[string]api.Restriction // with Until by this node's clock
 	rules    map[string]*keytable.Rule  // of the keys with limits of their own
 	defaults keytable.Rule
+	programs api.ProgramList
 	rebuild  *api.ArchiveRebuild // nil: the cluster is not being rebuilt
 	replaced chan struct{}       // closed when there is a newer list
 }
@@ -51,6 +53,14 @@ func (r *Restrictions) Changed() <-chan struct{} { return r.current.Load().repla
 // Rebuild returns the rebuild for which all keys are suspended, or nil.
 func (r *Restrictions) Rebuild() *api.ArchiveRebuild { return r.current.Load().rebuild }
 
+// Programs returns the releases. The caller must not change them.
+func (r *Restrictions) Programs() api.ProgramList { return r.current.Load().programs }
+
+// IsReserved reports whether a key holds files of a release. Lists, jobs and copies leave such keys out.
+func (r *Restrictions) IsReserved(key []byte) bool {
+	return releasecall.IsPieceKey(key) && r.Programs().Revision > 0
+}
+
 // Revision returns what a heartbeat says about the list.
 func (r *Restrictions) Revision() *uint64 { return &r.current.Load().revision }
 
@@ -61,6 +71,9 @@ func (r *Restrictions) Replace(sent *api.Restrictions, logger *slog.Logger) bool
 	}
 	now, next := time.Now(), newRestrictionList(sent.Revision, sent.Limits)
 	next.rebuild = sent.Rebuild
+	if sent.Programs != nil {
+		next.programs = *sent.Programs
+	}
 	for _, restriction := range sent.Keys {
 		key, err := api.DecodeKey(restriction.Key)
 		if err != nil {

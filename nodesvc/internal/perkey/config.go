@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/releases"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -40,6 +41,8 @@ type Settings struct {
 	CreateOnRequest bool
 	// AllowExec lets operators run commands in the directories of keys.
 	AllowExec bool
+	// AllowDeploy lets operators give keys releases and settings, and so run any code.
+	AllowDeploy bool
 
 	// Idle is how long a program runs without requests.
 	Idle time.Duration
@@ -120,6 +123,8 @@ type Config struct {
 	Aside   string // directory for files whose bytes the replicas do not have
 	Node    *nodesvc.Node
 	Store   *keystate.Store // the node's Service
+	// Releases has the settings of keys. The Keeper starts and closes it.
+	Releases *releases.Host
 	// LocalPort is where the sidecar serves Keeper.Local, as host:port.
 	LocalPort string
 	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.

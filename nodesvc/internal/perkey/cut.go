@@ -2,6 +2,7 @@ package perkey
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"iter"
 	"net/http"
@@ -95,10 +96,24 @@ func (l *life) mayPass(err error) bool {
 	return isProblem && problem.Retryable() && l.config.Node.Owns(l.slot)
 }
 
+// cut replicates the directory. With the first writes of a release, it replicates that the key has that release.
 func (l *life) cut(how keydir.Cut) (o outcome) {
+	if !l.run.IsUpgrading() {
+		return l.cutWith(l.held, how)
+	}
+	l.run.Upgrade(func(held context.Context, value []byte) bool {
+		how.Value = value
+		o = l.cutWith(held, how)
+		return o.err == nil
+	})
+	return o
+}
+
+func (l *life) cutWith(held context.Context, how keydir.Cut) (o outcome) {
+	update := func(records iter.Seq2[[]byte, error]) error { return l.update(held, records) }
 	var sender keydir.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
-	how.Replicate = func(records [][]byte) error { return sender.Send(records, l.update) }
+	how.Replicate = func(records [][]byte) error { return sender.Send(records, update) }
 	if o.isReplicated, o.err = l.dir.Cut(how); o.isReplicated {
 		l.cuts.Add(1)
 	}
@@ -108,8 +123,8 @@ func (l *life) cut(how keydir.Cut) (o outcome) {
 	return o
 }
 
-func (l *life) update(records iter.Seq2[[]byte, error]) error {
-	return l.config.Node.UpdateParts(l.held, l.key, l.config.Store.Stamped(l.slot, l.key, records))
+func (l *life) update(held context.Context, records iter.Seq2[[]byte, error]) error {
+	return l.config.Node.UpdateParts(held, l.key, l.config.Store.Stamped(l.slot, l.key, records))
 }
 
 // undo removes what the program has written since the last cut. The program has ended, and no cut runs. isUnused says that no client has
@@ -128,6 +143,8 @@ func (l *life) undo(isUnused bool) {
 	}
 	if err := l.dirs.Clean(l.slot, l.key, leftovers); err != nil {
 		l.config.Logger.Error("cannot undo the writes to a directory; its key's next request tries again", "key", string(l.key), "error", err)
+	} else if l.run.IsUpgrading() {
+		l.discardUpgrade()
 	}
 }
 

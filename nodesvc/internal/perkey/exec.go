@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/process"
 )
 
-// Command is what an operator runs in a key's directory. Its words can have {data} and {key}.
+// Command is what an operator runs in a key's directory. Its words can have {data}, {key}, {release} and {secret}.
 type Command struct {
 	Argv           []string
 	Stdin          io.Reader
@@ -23,7 +23,7 @@ func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status 
 	if !k.config.AllowExec {
 		return 0, api.NewProblem(api.CodeForbidden, "node %s runs no commands", k.config.Node.ID()).WithNext("start the sidecars with --allow-exec")
 	}
-	if err := k.checkKey(key, command.Argv); err != nil {
+	if err := (recipe{command: command.Argv, env: k.config.Env}).checkKey(key); err != nil {
 		return 0, err
 	}
 	err = k.exclusive(ctx, key, func(l *life) (err error) {
@@ -37,7 +37,11 @@ func (l *life) exec(command Command) (status int, err error) {
 	if err := l.place(false); err != nil {
 		return 0, err
 	}
-	err = l.launch(command.Argv, 0, func(child *exec.Cmd) {
+	if err := l.chooseRelease(command.Argv); err != nil {
+		return 0, err
+	}
+	defer l.run.End()
+	err = l.launch(0, func(child *exec.Cmd) {
 		child.Dir, child.Stdin, child.Stdout, child.Stderr = l.pathsOf(&program{}).data, command.Stdin, command.Stdout, command.Stderr
 	})
 	if err != nil {

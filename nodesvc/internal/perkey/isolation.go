@@ -13,13 +13,17 @@ import (
 )
 
 // paths are those that a program sees.
-type paths struct{ data, socket, temporary string }
+type paths struct{ data, socket, temporary, release string }
 
 func (l *life) pathsOf(p *program) paths {
 	if l.config.Sandbox {
-		return paths{process.SandboxData, filepath.Join(process.SandboxRun, socketName), process.SandboxTemporary}
+		seen := paths{process.SandboxData, filepath.Join(process.SandboxRun, socketName), process.SandboxTemporary, ""}
+		if l.run.Files != "" {
+			seen.release = process.SandboxRelease
+		}
+		return seen
 	}
-	return paths{l.dir.Path(), filepath.Join(p.run, socketName), filepath.Join(p.run, temporaryName)}
+	return paths{l.dir.Path(), filepath.Join(p.run, socketName), filepath.Join(p.run, temporaryName), l.run.Files}
 }
 
 // isolation returns what a program may reach that has a directory and a port, which may be 0.
@@ -39,10 +43,11 @@ func (c Config) isolation(data string, port int) process.Isolation {
 // isolate makes the directory of a program's run if it needs one, and returns what the program may reach.
 func (l *life) isolate(p *program) (i process.Isolation, err error) {
 	i = l.config.isolation(l.dir.Path(), p.port)
+	i.Release = l.run.Files
 	switch {
 	case !l.config.Sandbox:
 		i.Run, err = p.run, os.MkdirAll(l.pathsOf(p).temporary, 0o700)
-	case l.config.mentions(socketPart):
+	case l.recipe.mentions(socketPart):
 		i.Run, err = p.run, os.MkdirAll(p.run, 0o700)
 	}
 	return i, err

@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/audit"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/process"
+	"github.com/stead-io/stead/nodesvc/internal/releases"
 )
 
 // runDir is the subdirectory of the sidecar's data directory that has one for each program that runs, with its socket and temporary files.
@@ -92,6 +93,11 @@ func Open(config Config) (*Keeper, error) {
 	k.open, k.close = context.WithCancel(k.patient)
 	k.running.Go(k.measure)
 	k.running.Go(k.sweep)
+	if config.Releases.Start(config.Node); config.AllowDeploy {
+		k.running.Go(newWaker(k).run)
+	} else if config.recipe().mentions(releases.SecretPart) {
+		config.Logger.Warn("{secret} is replaced only with --allow-deploy; all keys get it as it is written")
+	}
 	return k, nil
 }
 
@@ -103,7 +109,7 @@ func checkCommand(config Config) error {
 			return fmt.Errorf("cannot start the program of keys: %w", err)
 		}
 	}
-	if longest := filepath.Join(config.DataDir, runDir, "1000000000", socketName); config.mentions(socketPart) && len(longest) > socketPathMax {
+	if longest := filepath.Join(config.DataDir, runDir, "1000000000", socketName); config.recipe().mentions(socketPart) && len(longest) > socketPathMax {
 		return fmt.Errorf("the path of a socket can have %d bytes, and %s has more: use %s, or a shorter --data-dir", socketPathMax, longest, portPart)
 	}
 	return nil
@@ -120,6 +126,7 @@ func (k *Keeper) Close() {
 	k.running.Wait()
 	k.abandon()
 	k.dirs.Close()
+	k.config.Releases.Close()
 }
 
 // CheckStops returns an error if a program had to be killed since a time, because it did not end after SIGTERM.

@@ -3,11 +3,17 @@ package perkey
 import (
 	"context"
 
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 )
 
-// CheckKey returns a problem if a key cannot have a program.
-func (k *Keeper) CheckKey(key []byte) error { return k.checkKey(key, k.config.Command) }
+// CheckKey returns a problem if a key cannot have a program, unless it holds files of a release, which a rebuild writes.
+func (k *Keeper) CheckKey(key []byte) error {
+	if releasecall.IsPieceKey(key) {
+		return nil
+	}
+	return k.config.recipe().checkKey(key)
+}
 
 // AroundKeyChange stops a key's program, replicates what it has saved, and calls replace, which replaces or deletes all of the key in the
 // store. Requests wait meanwhile, and the next one starts the program on what the store has then. The context of replace holds the slot.

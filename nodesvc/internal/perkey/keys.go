@@ -12,7 +12,7 @@ import (
 
 // checkNew returns what an import would do to a key.
 func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (keydir.Imported, error) {
-	if err := cmp.Or(k.checkKey(key, k.config.Command), k.checkLevel()); err != nil {
+	if err := cmp.Or(k.config.recipe().checkKey(key), k.checkLevel()); err != nil {
 		return "", err
 	}
 	stored, err := k.confirmed(ctx, key)
@@ -24,12 +24,12 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 }
 
 // replaceFiles makes a directory the key's, on all replicas.
-func (l *life) replaceFiles(from string, origin keydir.Origin) (err error) {
+func (l *life) replaceFiles(from string, how keydir.Cut) (err error) {
 	if l.dir, err = l.dirs.Place(l.slot, l.key); err != nil {
 		return problemOf(err)
 	}
 	if err = l.dir.Fill(from); err == nil {
-		err = l.lastCut(origin).err
+		err = l.lastCut(how).err
 	}
 	if err != nil {
 		l.fail(err, true)
@@ -63,7 +63,7 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		if result, err = k.checkNew(l.held, key, what); err != nil || result == keydir.Equal {
 			return err
 		}
-		return l.replaceFiles(from, origin)
+		return l.replaceFiles(from, keydir.Cut{Origin: origin})
 	})
 	return result, err
 }
@@ -97,8 +97,10 @@ func (k *Keeper) Delete(ctx context.Context, key []byte) error {
 		if stored.Close(); err == nil {
 			err = k.config.Node.UnscheduleAll(l.held, key)
 		}
-		if err == nil {
-			err = l.update(keydir.Each([][]byte{record}))
+		if _, noValue := k.config.Store.Value(l.slot, key); err == nil && noValue == nil { // its settings go with the same record
+			err = k.config.Node.UpdateParts(l.held, key, k.config.Store.Install(l.slot, key, nil))
+		} else if err == nil {
+			err = l.update(l.held, keydir.Each([][]byte{record}))
 		}
 		if err != nil {
 			return err
@@ -115,6 +117,7 @@ func (k *Keeper) Restart(ctx context.Context, key []byte) error {
 		if err == nil {
 			stored.Close()
 			l.forget()
+			err = k.config.Releases.Forgive(l.held, l.slot, key)
 		}
 		return err
 	})

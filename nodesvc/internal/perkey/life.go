@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/process"
+	"github.com/stead-io/stead/nodesvc/internal/releases"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -32,7 +33,9 @@ type life struct {
 	// The life's goroutine sets these before ready is closed.
 	held    context.Context // keeps the slot; ends only when the sidecar has no time left
 	dir     *keydir.Directory
-	program *program // nil: none was started
+	program *program      // nil: none was started
+	run     *releases.Run // nil: its job starts no process
+	recipe  recipe
 
 	cutting sync.Mutex
 	cutter
@@ -44,6 +47,7 @@ type life struct {
 	memory       uint64           // bytes of the program
 	measuredAt   time.Time
 	hasSuccessor bool          // another key waits for its end, to take its place
+	staysAwake   bool          // it is never idle
 	isOnlyForJob bool          // all its requests were those of jobs
 	visits       int           // that have begun, also those that wait for the start
 	unused       chan struct{} // has one after the last visit has left
@@ -76,7 +80,7 @@ func (k *Keeper) begin(key []byte, slot api.Slot, run func(*life) error) (*life,
 
 // idleTime returns for how long the program has had nothing to do. That is negative while it starts or works. The Keeper is locked.
 func (l *life) idleTime() time.Duration {
-	if l.visits > 0 || !chans.IsClosed(l.ready) {
+	if l.visits > 0 || l.staysAwake || !chans.IsClosed(l.ready) {
 		return -1
 	}
 	return min(time.Since(l.lastUsed), time.Since(l.busyUntil))

@@ -25,7 +25,7 @@ func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool) (*life, error) 
 	if problem := k.config.Node.CheckSuspended(key); problem != nil { // since the guard has looked
 		return nil, problem
 	}
-	if b := k.backoffs[string(key)]; time.Now().Before(b.until) {
+	if b := k.backoffs[string(key)]; time.Now().Before(b.until) && b.revision == k.config.Node.Programs().Revision {
 		return nil, b.problem()
 	}
 	leaving, err := k.makeRoom()
@@ -77,9 +77,10 @@ func idleFirst(lives []*life) []*life {
 
 // backoff is why a key's program is not started for a while.
 type backoff struct {
-	crashes int // in a row
-	until   time.Time
-	cause   error
+	crashes  int // in a row
+	until    time.Time
+	cause    error
+	revision uint64 // of the releases; another one may have the remedy
 }
 
 func (b backoff) problem() *api.Problem {
@@ -110,7 +111,7 @@ func (l *life) crashed(cause error, ranFor time.Duration) error {
 	if b.crashes == 1 {
 		wait = 0
 	}
-	b.until, b.cause = time.Now().Add(wait), cause
+	b.until, b.cause, b.revision = time.Now().Add(wait), cause, l.config.Node.Programs().Revision
 	l.backoffs[string(l.key)] = b
 	l.mu.Unlock()
 	l.config.Logger.Warn("a key's program has failed", "key", string(l.key), "reason", cause, "output", l.lastOutput(), "next_start_in", wait,

@@ -1,6 +1,7 @@
 package perkey
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,7 +17,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/process"
+	"github.com/stead-io/stead/nodesvc/internal/releases"
 )
 
 // Placeholders in a command and its variables.
@@ -38,10 +40,6 @@ const (
 var inherited = []string{
 	"PATH", "LANG", "LANGUAGE", "LC_ALL", "LC_CTYPE", "TZ", "USER", "LOGNAME", "SSL_CERT_DIR", "SSL_CERT_FILE",
 	"LD_LIBRARY_PATH", "NODE_PATH", "PYTHONPATH", "VIRTUAL_ENV",
-}
-
-func (c Config) mentions(placeholder string) bool {
-	return slices.ContainsFunc(slices.Concat(c.Command, c.Env), func(word string) bool { return strings.Contains(word, placeholder) })
 }
 
 // program is a process that runs in a key's directory.
@@ -81,24 +79,25 @@ func (k *Keeper) newRun() string {
 	return filepath.Join(k.config.DataDir, runDir, strconv.FormatUint(k.runs.Add(1), 10))
 }
 
-// launch starts a command in the key's directory. prepare completes the command. If launch succeeds, the caller calls endProgram.
-func (l *life) launch(command []string, port int, prepare func(*exec.Cmd)) error {
+// launch starts the command of the recipe in the key's directory. prepare completes the command. If launch succeeds, the caller calls endProgram.
+func (l *life) launch(port int, prepare func(*exec.Cmd)) error {
 	p := &program{run: l.newRun(), port: port, token: rand.Text()}
 	socket, seen := filepath.Join(p.run, socketName), l.pathsOf(p)
 	if p.target = (upstream.Target{Node: api.NodeID(p.token), Address: "unix:" + socket}); port != 0 {
 		p.target.Address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	}
-	parts := strings.NewReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(l.key))
+	parts := strings.NewReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(l.key),
+		releases.FilesPart, cmp.Or(seen.release, releases.FilesPart), releases.SecretPart, cmp.Or(l.recipe.secret, releases.SecretPart))
 	var argv []string
-	for _, word := range command {
+	for _, word := range l.recipe.command {
 		argv = append(argv, parts.Replace(word))
 	}
-	child := exec.Command(argv[0], argv[1:]...)
+	child := exec.Command(releases.Executable(argv[0], seen.release), argv[1:]...)
 	child.Path, _ = filepath.Abs(child.Path) // after an error, the start fails
-	child.Env = l.environment(p, seen, parts)
+	child.Dir, child.Env = seen.release, l.environment(p, seen, parts)
 	prepare(child)
 	isolation, err := l.isolate(p)
-	if err == nil {
+	if err = cmp.Or(err, l.recipe.checkKey(l.key)); err == nil {
 		l.register(p)
 		p.Process, err = l.family.Start(child, isolation)
 	}
@@ -123,7 +122,7 @@ func (l *life) environment(p *program, seen paths, parts *strings.Replacer) (var
 	if p.port != 0 {
 		variables = append(variables, "PORT="+strconv.Itoa(p.port))
 	}
-	for _, variable := range l.config.Env {
+	for _, variable := range l.recipe.env {
 		variables = append(variables, parts.Replace(variable))
 	}
 	return variables
@@ -187,12 +186,14 @@ func (k *Keeper) Local(next http.Handler) http.Handler {
 }
 
 // checkKey returns an error if a key cannot stand in a command. A shell, or the program's parser of flags, would read more into it.
-func (k *Keeper) checkKey(key []byte, command []string) error {
+func (r recipe) checkKey(key []byte) error {
+	if releasecall.IsPieceKey(key) {
+		return releasecall.ErrReserved
+	}
 	isPlain := func(c rune) bool {
 		return c == '-' || c == '_' || c == '.' || c == '@' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 	}
-	hasPart := Config{Command: command, Settings: k.config.Settings}.mentions(keyPart)
-	if hasPart && (key[0] == '-' || key[0] == '.' || strings.ContainsFunc(string(key), func(c rune) bool { return !isPlain(c) })) {
+	if r.mentions(keyPart) && (key[0] == '-' || key[0] == '.' || strings.ContainsFunc(string(key), func(c rune) bool { return !isPlain(c) })) {
 		return api.NewProblem(api.CodeBadKey, "the command has %s, so a key has only letters, digits and -_.@, and does not begin with - or .", keyPart)
 	}
 	return nil

@@ -25,26 +25,27 @@ const (
 // serve is the job of running the key's program.
 func (l *life) serve(mayCreate bool) error {
 	began := time.Now()
-	if err := l.checkKey(l.key, l.config.Command); err != nil {
+	if err := l.config.recipe().checkKey(l.key); err != nil {
 		return err
 	}
 	if err := l.place(mayCreate); err != nil {
 		return err
 	}
+	if err := l.chooseRelease(nil); err != nil && l.stopping.Err() != nil {
+		return nil // its requests wait for the next life
+	} else if err != nil {
+		return err
+	}
+	defer l.run.End()
 	err := l.start()
 	if err == nil {
-		l.cutting.Lock()
-		l.cutWhileRunning(false, true)
-		l.cutting.Unlock()
-		if failed := l.failure.Load(); failed != nil {
-			err = failed.error
-		}
+		err = l.firstCut()
 	}
 	if err != nil {
 		return l.abortStart(err)
 	}
 	l.mu.Lock()
-	l.lastUsed = time.Now()
+	l.lastUsed, l.staysAwake = time.Now(), l.run.AlwaysAwake && (l.staysAwake || l.roomToStay() > 0)
 	l.mu.Unlock()
 	close(l.ready)
 	l.config.Logger.Debug("a key is awake", "key", string(l.key), "pid", l.program.PID(), "after", time.Since(began))
@@ -64,6 +65,19 @@ func (l *life) serve(mayCreate bool) error {
 	}
 	if l.finish(false) == nil {
 		l.forgive(time.Since(began))
+	}
+	return nil
+}
+
+// firstCut replicates what the program has written until it was ready. No request reaches a release before the key's settings name it.
+func (l *life) firstCut() error {
+	l.cutting.Lock()
+	defer l.cutting.Unlock()
+	if l.cutWhileRunning(false, true); l.run.IsUpgrading() {
+		l.fail(fmt.Errorf("%w: %v", errUncommitted, l.last.err), false)
+	}
+	if failed := l.failure.Load(); failed != nil {
+		return failed.error
 	}
 	return nil
 }
@@ -88,7 +102,7 @@ func (l *life) place(mayCreate bool) (err error) {
 	case version == 0 && !mayCreate:
 		return errUnknown()
 	case version == 0:
-		if err := l.createFromTemplate(false); err != nil {
+		if err := l.createFromTemplate(false, nil); err != nil {
 			return err
 		}
 	}
@@ -118,6 +132,9 @@ func (l *life) abortStart(cause error) error {
 	switch {
 	case isInterrupted || errors.Is(cause, keydir.ErrOutdated):
 		return nil // they wait for the next life
+	case l.run.CanFallBack:
+		l.fallBack(cause, isRefusal || errors.Is(cause, errCrashed))
+		return nil
 	case isRefusal || errors.Is(cause, errCrashed):
 		return l.crashed(cause, 0)
 	}
@@ -232,7 +249,7 @@ func (l *life) finish(isUnused bool) error {
 	defer l.cutting.Unlock()
 	l.begun.Add(1)
 	if l.failure.Load() == nil {
-		if l.last = l.lastCut(keydir.Origin{}); l.last.err != nil {
+		if l.last = l.lastCut(keydir.Cut{}); l.last.err != nil {
 			l.fail(l.last.err, isUnused)
 		} else {
 			l.auditBeforeSleep()
@@ -248,9 +265,9 @@ func (l *life) finish(isUnused bool) error {
 	return nil
 }
 
-func (l *life) lastCut(origin keydir.Origin) outcome {
+func (l *life) lastCut(how keydir.Cut) outcome {
 	for deadline := time.Now().Add(lastCutWait); ; {
-		o := l.cut(keydir.Cut{Origin: origin})
+		o := l.cut(how)
 		if !l.mayPass(o.err) || time.Now().After(deadline) || !pause(l.hurried, lastCutWait/50) {
 			return o
 		}

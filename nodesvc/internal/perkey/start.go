@@ -65,9 +65,9 @@ func (l *life) startOnce() error {
 		return err
 	}
 	defer output.writer.Close()
-	port, err := l.pickPort()
+	port, err := l.pickPort(l.recipe)
 	if err == nil {
-		err = l.launch(l.config.Command, port, func(child *exec.Cmd) { child.Stdout, child.Stderr = output.writer, output.writer })
+		err = l.launch(port, func(child *exec.Cmd) { child.Stdout, child.Stderr = output.writer, output.writer })
 	}
 	if err != nil {
 		output.close()
@@ -78,9 +78,9 @@ func (l *life) startOnce() error {
 	return l.awaitReady()
 }
 
-// pickPort returns a port that is free, or 0 if programs listen on sockets.
-func (k *Keeper) pickPort() (int, error) {
-	if k.config.mentions(socketPart) && !k.config.mentions(portPart) {
+// pickPort returns a port that is free, or 0 if the program listens on a socket.
+func (k *Keeper) pickPort(r recipe) (int, error) {
+	if r.mentions(socketPart) && !r.mentions(portPart) {
 		return 0, nil
 	}
 	k.mu.Lock()
@@ -149,10 +149,10 @@ func (l *life) probe(ctx context.Context) error {
 		}
 		return errStranger
 	}
-	if l.config.HealthPath == "" {
+	if l.recipe.healthPath == "" {
 		return nil
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+l.config.HealthPath, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+l.recipe.healthPath, nil)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (l *life) probe(ctx context.Context) error {
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, 64<<10)
 	if _ = response.Body.Close(); response.StatusCode/100 != 2 {
-		return fmt.Errorf("GET %s returned %s", l.config.HealthPath, response.Status)
+		return fmt.Errorf("GET %s returned %s", l.recipe.healthPath, response.Status)
 	}
 	return nil
 }

@@ -18,6 +18,11 @@ import (
 // Create creates a key from the template. If it exists, the error is api.CodePrecondition, and its program keeps running. Without force,
 // it refuses a template whose files name its directory, or another key's.
 func (k *Keeper) Create(ctx context.Context, key []byte, force bool) error {
+	return k.create(ctx, key, force, nil)
+}
+
+// create gives the key a value too, unless that is nil.
+func (k *Keeper) create(ctx context.Context, key []byte, force bool, value []byte) error {
 	if _, err := k.checkNew(ctx, key, keydir.Import{}); err != nil {
 		return err
 	}
@@ -25,7 +30,7 @@ func (k *Keeper) Create(ctx context.Context, key []byte, force bool) error {
 		if _, err := k.checkNew(l.held, key, keydir.Import{}); err != nil {
 			return err
 		}
-		return l.createFromTemplate(force)
+		return l.createFromTemplate(force, value)
 	})
 }
 
@@ -39,7 +44,7 @@ func checkTemplate(dir string) error {
 	return nil
 }
 
-func (l *life) createFromTemplate(force bool) error {
+func (l *life) createFromTemplate(force bool, value []byte) error {
 	from := l.newRun()
 	defer dirtar.RemoveAll(from)
 	err := os.Mkdir(from, 0o700)
@@ -55,7 +60,7 @@ func (l *life) createFromTemplate(force bool) error {
 		l.config.Logger.Error("cannot copy the template", "error", err)
 		return api.NewProblem(api.CodeStateUnusable, "cannot copy the template of keys; the node's log says why")
 	}
-	return l.replaceFiles(from, keydir.Origin{})
+	return l.replaceFiles(from, keydir.Cut{Value: value})
 }
 
 func (k *Keeper) readArchive(dir string, read func(archive io.Reader) error) error {

@@ -55,7 +55,11 @@ func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 }
 
 func (k *Keeper) errStarting() error {
-	return nodesvc.Starting{Within: k.config.StartTimeout + 2*k.config.StopTimeout}
+	within := k.config.StartTimeout + 2*k.config.StopTimeout
+	if k.config.Node.Programs().Revision > 0 {
+		within += k.config.StartTimeout // for the former release, after one that hangs
+	}
+	return nodesvc.Starting{Within: within}
 }
 
 // await waits until a life that the request has joined is ready, or until a life has ended. Without one, it waits for a moment.
@@ -288,6 +292,9 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.life.mu.Lock()
 		v.life.busyUntil = time.Now().Add(abandonedTime)
 		v.life.mu.Unlock()
+	}
+	if outcome != gate.NotSent {
+		v.life.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
 	}
 	v.endAnswering()
 	v.life.leave(v.status == http.StatusSwitchingProtocols)

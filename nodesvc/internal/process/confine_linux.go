@@ -83,6 +83,9 @@ func allowPickedPorts(rules int) error {
 func (i Isolation) fileRules() []landlock.Rule {
 	writable := slices.DeleteFunc([]string{i.Data, i.Run}, func(dir string) bool { return dir == "" })
 	list := []landlock.Rule{landlock.RWDirs(writable...).WithRefer().WithResolveUnix(), landlock.RWFiles(devices...).IgnoreIfMissing()}
+	if i.Release != "" {
+		list = append(list, landlock.RODirs(i.Release))
+	}
 	hidden := realPaths(i.Hidden...)
 	for _, path := range realPaths(slices.Concat(systemPaths, i.Shared, []string{"/proc"})...) {
 		list = appendReadable(list, path, hidden)

@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// Where a program in a sandbox finds Isolation.Data, Isolation.Run and its temporary files.
+// Where a program in a sandbox finds Isolation.Data, Isolation.Release, Isolation.Run and its temporary files.
 const (
 	SandboxData      = "/data"
+	SandboxRelease   = "/release"
 	SandboxRun       = "/run/stead"
 	SandboxTemporary = "/tmp"
 )
@@ -24,10 +25,11 @@ type Isolation struct {
 	// Confine limits its ports by Landlock, and without a sandbox its files and signals.
 	Confine bool
 
-	Data   string   // the key's directory
-	Run    string   // another one that it may write; may be empty
-	Shared []string // files and directories that it may read
-	Hidden []string // files and directories that are left out of these and of the system's
+	Data    string   // the key's directory
+	Run     string   // another one that it may write; may be empty
+	Release string   // one that it may read although it is hidden; may be empty
+	Shared  []string // files and directories that it may read
+	Hidden  []string // files and directories that are left out of these and of the system's
 
 	Listen    int   // a TCP port; 0: none
 	Connect   []int // TCP ports, of any host

@@ -49,6 +49,9 @@ func (i Isolation) view() *view {
 	if i.Run != "" {
 		v.add("--bind", i.Run, SandboxRun)
 	}
+	if i.Release != "" {
+		v.add("--ro-bind", i.Release, SandboxRelease)
+	}
 	v.add("--bind", i.Data, SandboxData)
 	for _, dir := range v.readOnly {
 		v.add("--remount-ro", dir)

@@ -1,0 +1,100 @@
+package perkey
+
+import (
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+// wakeInterval is the time between two looks for keys that are always awake, and have no program.
+const wakeInterval = time.Second
+
+// waker starts the programs of keys that are always awake.
+type waker struct {
+	*Keeper
+	slots    map[api.Slot]wakeList // that the node serves
+	changed  sync.Map              // has the slots in which settings have changed
+	isWarned bool                  // that there is no room
+}
+
+// wakeList has those keys of a slot.
+type wakeList struct {
+	epoch api.Epoch
+	keys  [][]byte
+}
+
+func newWaker(k *Keeper) *waker {
+	w := &waker{Keeper: k}
+	k.config.Store.OnValue(func(c keystate.ValueChange) {
+		if !keystate.IsModeKey(c.Key) {
+			w.changed.Store(c.Slot, true)
+		}
+	})
+	k.config.Store.OnApply(func(name keystate.Name, _ []uint32) {
+		if name.Key == nil {
+			w.changed.Store(name.Slot, true)
+		}
+	})
+	return w
+}
+
+func (w *waker) run() {
+	for pause(w.open, wakeInterval) && !chans.IsClosed(w.config.Leaving) {
+		if w.config.Node.Programs().Revision > 0 {
+			w.list()
+			w.wakeAll()
+		}
+	}
+}
+
+// list reads the slots that have arrived or changed.
+func (w *waker) list() {
+	before := w.slots
+	w.slots = make(map[api.Slot]wakeList, len(before))
+	for _, info := range w.config.Node.Slots() {
+		if _, hasChanged := w.changed.LoadAndDelete(info.Slot); !hasChanged && before[info.Slot].epoch == info.Epoch {
+			w.slots[info.Slot] = before[info.Slot]
+			continue
+		}
+		keys, err := w.config.Releases.AlwaysAwake(info.Slot)
+		if w.slots[info.Slot] = (wakeList{info.Epoch, keys}); err != nil {
+			w.config.Logger.Error("cannot find all keys that are always awake", "slot", info.Slot, "error", err)
+		}
+	}
+}
+
+func (w *waker) wakeAll() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	room, left := w.roomToStay(), 0
+	for slot, list := range w.slots {
+		for _, key := range list.keys {
+			if w.lives[string(key)] != nil || w.awaited[string(key)] > 0 {
+				continue
+			} else if room <= 0 {
+				left++
+			} else if l, err := w.wake(key, slot, false); err == nil { // it refuses a key that is suspended or backs off
+				l.staysAwake = true
+				room--
+			}
+		}
+	}
+	if left > 0 && !w.isWarned {
+		w.config.Logger.Warn("keys that should be always awake sleep: they get only four fifths of --awake-max", "count", left)
+	}
+	w.isWarned = left > 0
+}
+
+// roomToStay returns how many more programs may run without requests. The Keeper is locked.
+func (k *Keeper) roomToStay() int {
+	room := k.config.AwakeMax * 4 / 5
+	for _, l := range k.lives {
+		if l.staysAwake {
+			room--
+		}
+	}
+	return room
+}

@@ -1,0 +1,71 @@
+package releases
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+)
+
+// failedMax is how many failed starts a key remembers: one for each of its choices, except the last.
+const failedMax = 2
+
+// release returns the release that the key has run last, or 0.
+func (s settings) release() int {
+	if len(s.Steps) == 0 {
+		return 0
+	}
+	return s.Steps[len(s.Steps)-1].Release
+}
+
+// upgradeTo returns the first step in which a release or a newer one has got the key's data, and the release before it. Both are zero if the
+// key has run no older one before.
+func (s settings) upgradeTo(release int) (_ step, former int) {
+	if i := slices.IndexFunc(s.Steps, func(s step) bool { return s.Release >= release }); i > 0 {
+		return s.Steps[i], s.Steps[i-1].Release
+	}
+	return step{}, 0
+}
+
+// choices returns the releases that a key may start: the one to try, and then those to fall back on. hash is that of the key.
+func (s settings) choices(list api.ProgramList, hash uint64) (choices []api.Release) {
+	program, _ := list.Program(s.Program)
+	numbers := []int{s.Pin, s.release()}
+	if s.Pin == 0 {
+		least := s.release()
+		for program.Release(least).Status == api.ReleaseReverted {
+			_, least = s.upgradeTo(least)
+		}
+		offered := program.Last(func(r api.Release) bool { return r.Status == api.ReleaseActive && int(hash%100) < r.Share }).Number
+		numbers = []int{max(least, offered), cmp.Or(least, program.Before(offered).Number), s.release()}
+	}
+	numbers = slices.DeleteFunc(slices.Compact(numbers), func(number int) bool { return !program.Release(number).CanRun() })
+	for i, number := range numbers {
+		release := program.Release(number)
+		hasFailed := slices.ContainsFunc(s.Failed, func(f api.FailedStart) bool { return f.Release == number && f.Attempt == release.Attempt })
+		if !hasFailed || i == len(numbers)-1 {
+			choices = append(choices, release)
+		}
+	}
+	return choices
+}
+
+// next returns the release that the key's next start tries, or 0 if that is no other one.
+func (s settings) next(list api.ProgramList, hash uint64) int {
+	if choices := s.choices(list, hash); len(choices) > 0 && choices[0].Number != s.release() {
+		return choices[0].Number
+	}
+	return 0
+}
+
+// after returns the settings after a step.
+func (s settings) after(next step) settings {
+	s.Steps = append(slices.Clone(s.Steps[max(0, len(s.Steps)+1-stepsMax):]), next)
+	s.Failed = slices.DeleteFunc(slices.Clone(s.Failed), func(f api.FailedStart) bool { return f.Release <= next.Release })
+	return s
+}
+
+func (s *settings) addFailure(failure api.FailedStart) {
+	s.Failed = slices.DeleteFunc(s.Failed, func(f api.FailedStart) bool { return f.Release == failure.Release })
+	s.Failed = append(s.Failed[max(0, len(s.Failed)+1-failedMax):], failure)
+}

@@ -1,0 +1,101 @@
+package releases
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+)
+
+// listOf returns a program with a release for each word: a status, "canary" for 50 %, or "-" for one that was removed.
+func listOf(words ...string) api.ProgramList {
+	program := api.Program{Name: "p"}
+	for i, word := range words {
+		release := api.Release{Number: i + 1, Status: api.ReleaseStatus(word), Share: 100}
+		if word == "canary" {
+			release.Status, release.Share = api.ReleaseActive, 50
+		}
+		if word != "-" {
+			program.Releases = append(program.Releases, release)
+		}
+	}
+	return api.ProgramList{Programs: []api.Program{program}}
+}
+
+func ran(numbers ...int) settings {
+	s := settings{Program: "p"}
+	for _, number := range numbers {
+		s = s.after(step{Release: number, Request: "r"})
+	}
+	return s
+}
+
+func TestChoices(t *testing.T) {
+	f := func(s settings, hash uint64, statuses string, want ...int) {
+		t.Helper()
+		var got []int
+		for _, release := range s.choices(listOf(strings.Fields(statuses)...), hash) {
+			got = append(got, release.Number)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+	f(ran(), 0, "active active staged", 2, 1)
+	f(ran(1), 49, "active canary", 2, 1)
+	f(ran(1), 50, "active canary", 1)
+	f(ran(1, 2), 50, "active canary", 2)
+	f(ran(1), 0, "active stopped", 1)
+	f(ran(1, 2), 0, "active withdrawn", 2)
+	f(ran(1, 3), 0, "active stopped reverted", 1, 3)
+	f(ran(1, 2, 3), 0, "active stopped reverted", 2, 3)
+	f(ran(1, 2, 3), 0, "active reverted reverted", 1, 3)
+	f(ran(1, 2), 0, "active reverted active", 3, 1, 2)
+	f(ran(1), 0, "- active", 2)
+	f(ran(1, 2), 0, "active staged")
+	f(ran(1, 2), 0, "active")
+}
+
+// Without a rollback of code, no key gets an older release. Whatever fails, its attempts come to an end.
+func TestNoOlderRelease(t *testing.T) {
+	random := rand.New(rand.NewPCG(6, 0))
+	statuses := []string{"active", "canary", "stopped", "withdrawn", "staged", "-", "reverted"}
+	for range 2000 {
+		s := ran()
+		for range 20 {
+			words := make([]string, 1+random.IntN(6))
+			for i := range words {
+				words[i] = statuses[random.IntN(len(statuses))]
+			}
+			for tries, hash := 0, random.Uint64(); ; tries++ {
+				choices := s.choices(listOf(words...), hash)
+				if len(choices) == 0 {
+					break
+				}
+				next, has := choices[0].Number, s.release()
+				if tries > failedMax || next < has && (has > len(words) || words[has-1] != "reverted") {
+					t.Fatalf("with %v, attempt %d of %+v is release %d", words, tries, s, next)
+				}
+				if len(choices) == 1 || random.IntN(2) == 0 {
+					s = s.after(step{Release: next})
+					break
+				}
+				s.addFailure(api.FailedStart{Release: next})
+			}
+		}
+	}
+}
+
+// Stores and archives have such values.
+func TestStoredSettings(t *testing.T) {
+	const stored = `{"owner":"ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb","secret":"s","env":["A=b"],"always_awake":true,` +
+		`"program":"p","pin":1,"steps":[{"release":1,"request":"r","time":"2026-01-02T03:04:05Z"}]}`
+	if s, err := decode([]byte("a"), []byte(stored)); err != nil || string(s.encode([]byte("a"))) != stored {
+		t.Errorf("%+v, %v", s, err)
+	}
+	if s, err := decode([]byte("copy"), []byte(stored)); err != nil || s.Secret != "" || s.AlwaysAwake || s.Steps[0].Request != "" || s.release() != 1 {
+		t.Errorf("a copy has %+v, %v", s, err)
+	}
+}

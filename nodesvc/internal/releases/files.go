@@ -1,0 +1,146 @@
+package releases
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+)
+
+// Names in the directory of a release.
+const (
+	filesName = "files"
+	sumName   = "sum" // the digest of the files when they were unpacked
+)
+
+// files keeps the files of releases on the disk. Nothing is synced: each process compares them with their sum before it uses them, which
+// also finds what a disk or a program has changed.
+type files struct {
+	dir     string
+	read    func(ctx context.Context, digest string) ([]byte, error)
+	open    context.Context
+	running *sync.WaitGroup
+
+	mu     sync.Mutex
+	placed map[string]*placing // by directoryOf
+}
+
+// placing is an attempt to put files in place.
+type placing struct {
+	done chan struct{}
+	err  error
+}
+
+// directoryOf is the same for releases with the same files.
+func directoryOf(release api.Release) string {
+	return releasecall.Digest([]byte(strings.Join(release.Pieces, "")))[:32]
+}
+
+// get returns the directory of a release when it is complete, or "" if the release has no files. The work goes on if ctx ends.
+func (f *files) get(ctx context.Context, release api.Release) (string, error) {
+	if len(release.Pieces) == 0 {
+		return "", nil
+	}
+	name := directoryOf(release)
+	f.mu.Lock()
+	p := f.placed[name]
+	if p == nil || chans.IsClosed(p.done) && p.err != nil {
+		p = &placing{done: make(chan struct{})}
+		f.placed[name] = p
+		f.running.Go(func() {
+			defer close(p.done)
+			p.err = f.place(filepath.Join(f.dir, name), release.Pieces)
+		})
+	}
+	f.mu.Unlock()
+	select {
+	case <-p.done:
+		return filepath.Join(f.dir, name, filesName), p.err
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+}
+
+func (f *files) place(base string, digests []string) error {
+	dir, sumPath := filepath.Join(base, filesName), filepath.Join(base, sumName)
+	stored, _ := os.ReadFile(sumPath) // without it, the files are unpacked again
+	sum, err := sumOf(dir)
+	if err == nil && bytes.Equal(sum, stored) {
+		return nil
+	}
+	if err = errors.Join(dirtar.RemoveAll(base), os.MkdirAll(dir, 0o700)); err == nil {
+		err = f.unpack(dir, digests)
+	}
+	if err == nil {
+		sum, err = sumOf(dir)
+	}
+	if err != nil {
+		return errors.Join(err, dirtar.RemoveAll(base))
+	}
+	return os.WriteFile(sumPath, sum, 0o600)
+}
+
+// unpack leaves the files read-only, because all keys share them.
+func (f *files) unpack(dir string, digests []string) error {
+	reader, writer := io.Pipe()
+	defer reader.Close()
+	f.running.Go(func() {
+		var err error
+		for i := 0; i < len(digests) && err == nil; i++ {
+			var piece []byte
+			if piece, err = f.read(f.open, digests[i]); err == nil {
+				_, err = writer.Write(piece)
+			}
+		}
+		writer.CloseWithError(err)
+	})
+	if err := dirtar.Extract(reader, dir); err != nil {
+		return err
+	}
+	return filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err != nil || info.Mode()&fs.ModeSymlink != 0 {
+			return err
+		}
+		return os.Chmod(path, info.Mode().Perm()&^0o222)
+	})
+}
+
+func sumOf(dir string) ([]byte, error) {
+	sum := sha256.New()
+	err := dirtar.Write(sum, dir)
+	return sum.Sum(nil), err
+}
+
+// sweep removes the files that no release has.
+func (f *files) sweep(current func() api.ProgramList) (err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	list, isNeeded := current(), make(map[string]bool)
+	if list.Revision == 0 { // the node may not have registered yet
+		return nil
+	}
+	for _, program := range list.Programs {
+		for _, release := range program.Releases {
+			isNeeded[directoryOf(release)] = true
+		}
+	}
+	entries, _ := os.ReadDir(f.dir) // there may be none
+	for _, entry := range entries {
+		if p := f.placed[entry.Name()]; !isNeeded[entry.Name()] && (p == nil || chans.IsClosed(p.done)) {
+			delete(f.placed, entry.Name())
+			err = errors.Join(err, dirtar.RemoveAll(filepath.Join(f.dir, entry.Name())))
+		}
+	}
+	return err
+}

@@ -1,0 +1,159 @@
+// Package releases decides which command a key runs, with which files and variables. It owns the settings of keys (settings.go, change.go),
+// the choice of a release (choose.go, run.go), and the files of releases in the store (pieces.go) and on the disk (files.go). Package perkey
+// runs the programs, the control plane has the list of releases, and package archiving restores keys (rollback.go).
+//
+// The invariants:
+//
+//   - A key's settings name a release from the same record on that has the release's first writes.
+//   - A key gets an older release than they name only after a rollback without data, or by a forced pin.
+//   - No value of a variable and no secret is in a response, an error or the log.
+package releases
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+const (
+	// listWait is how long a node waits for a newer list of programs, when another process knows of one.
+	listWait = 10 * time.Second
+	// retryInterval is the time between two attempts at work in the background.
+	retryInterval = 2 * time.Second
+)
+
+var errNotAllowed = api.NewProblem(api.CodeForbidden, "the node takes no releases or settings of keys").WithNext("start the sidecars with --allow-deploy")
+
+// Config configures a Host.
+type Config struct {
+	IsAllowed bool   // otherwise the Host refuses keys with settings
+	Dir       string // for the files of releases; absolute
+	Store     *keystate.Store
+	Security  transport.Security // of requests to other nodes
+	Logger    *slog.Logger
+}
+
+// Host has the releases of a node. Its methods are safe for concurrent use.
+type Host struct {
+	Config
+	node   *nodesvc.Node
+	pieces pieces
+	files  files
+
+	open    context.Context // ends with Close
+	close   context.CancelFunc
+	running sync.WaitGroup
+
+	mu        sync.Mutex
+	revision  uint64               // of the list with which runs were last compared
+	runs      map[*Run]bool        // of releases
+	postponed map[string]time.Time // until when keys try no other release
+	traffic   releasecall.ByRelease[traffic]
+}
+
+// New returns a Host, of which no method may be called before Start.
+func New(config Config) *Host {
+	return &Host{Config: config, runs: make(map[*Run]bool), postponed: make(map[string]time.Time)}
+}
+
+// Start has the Host follow the list of programs until Close.
+func (h *Host) Start(node *nodesvc.Node) {
+	h.node, h.pieces = node, newPieces(node, h.Config)
+	h.open, h.close = context.WithCancel(context.Background())
+	h.files = files{dir: h.Dir, read: h.pieces.fetch, open: h.open, running: &h.running, placed: make(map[string]*placing)}
+	if h.IsAllowed {
+		h.running.Go(h.follow)
+		h.running.Go(h.keepFiles)
+	}
+}
+
+// Close ends the work in the background.
+func (h *Host) Close() {
+	h.close()
+	h.running.Wait()
+	h.pieces.nodes.Close()
+}
+
+func (h *Host) follow() {
+	for h.open.Err() == nil {
+		changed := h.node.RestrictionsChanged()
+		h.stopOutdated()
+		select {
+		case <-changed:
+		case <-h.open.Done():
+		}
+	}
+}
+
+// stopOutdated stops the programs of keys that would now start another release.
+func (h *Host) stopOutdated() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	list := h.node.Programs()
+	if list.Revision == h.revision {
+		return
+	}
+	h.revision = list.Revision
+	clear(h.postponed)
+	for r := range h.runs {
+		if choices := r.settings.choices(list, r.hash); r.Stop != nil && len(choices) > 0 && choices[0].Number != r.Release.Number {
+			r.Stop()
+		}
+	}
+}
+
+// keepFiles gets the files of the releases that keys get now, and removes those of releases that are gone. Others come when a key needs them.
+func (h *Host) keepFiles() {
+	for h.open.Err() == nil {
+		changed, list := h.node.RestrictionsChanged(), h.node.Programs()
+		var retry <-chan time.Time
+		for _, program := range list.Programs {
+			for _, release := range []api.Release{program.Last(api.Release.IsForAll), program.Release(program.Newest)} {
+				if _, err := h.files.get(h.open, release); err != nil { // a key that needs them reports it
+					retry = time.After(5 * retryInterval)
+				}
+			}
+		}
+		if err := h.files.sweep(h.node.Programs); err != nil {
+			h.Logger.Warn("cannot remove the files of former releases", "error", err)
+		}
+		select {
+		case <-changed:
+		case <-retry:
+		case <-h.open.Done():
+		}
+	}
+}
+
+// awaitList reports whether the node has a list of programs that is good enough, or gets one within limit.
+func (h *Host) awaitList(ctx context.Context, limit time.Duration, isEnough func(api.ProgramList) bool) bool {
+	for timeout := time.After(limit); ; {
+		changed := h.node.RestrictionsChanged()
+		if isEnough(h.node.Programs()) {
+			return true
+		}
+		select {
+		case <-changed:
+		case <-timeout:
+			return false
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// awaitRevision returns nil when no further request reaches a program that a revision of the list has replaced.
+func (h *Host) awaitRevision(ctx context.Context, revision uint64) error {
+	if !h.awaitList(ctx, listWait, func(list api.ProgramList) bool { return list.Revision >= revision }) {
+		return api.NewProblem(api.CodeNoLeader, "the node has not got the latest releases from the control plane")
+	}
+	h.stopOutdated()
+	return nil
+}

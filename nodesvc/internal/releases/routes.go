@@ -1,0 +1,85 @@
+package releases
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
+)
+
+const (
+	// requestMax limits a body in JSON, in bytes.
+	requestMax = 1 << 20
+	// prepareWait is how long a request waits for files, before the response says to ask again.
+	prepareWait = 20 * time.Second
+)
+
+// AddRoutes adds the paths of package releasecall.
+func (h *Host) AddRoutes(mux *http.ServeMux) {
+	mux.Handle("GET "+releasecall.PiecePath, h.node.PeerHandler(h.atRevision(h.pieces.serveGet)))
+	mux.Handle("PUT "+releasecall.PiecePath, h.node.KeyHandler(h.atRevision(h.pieces.serveChange)))
+	mux.Handle("DELETE "+releasecall.PiecePath, h.node.KeyHandler(h.atRevision(h.pieces.serveChange)))
+	mux.Handle("POST "+releasecall.PreparePath, h.node.KeyHandler(h.atRevision(h.servePrepare)))
+	mux.Handle("POST "+releasecall.CensusPath, h.node.KeyHandler(h.atRevision(h.serveCensus)))
+}
+
+// atRevision calls serve when the node has the list of programs that a request names. It has a ring then.
+func (h *Host) atRevision(serve nodesvc.KeyFunc) nodesvc.KeyFunc {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		revision, err := strconv.ParseUint(r.URL.Query().Get("revision"), 10, 64)
+		if !h.IsAllowed {
+			return errNotAllowed
+		} else if err != nil {
+			return api.NewProblem(api.CodeInvalid, "it must be a number").InField("revision")
+		} else if err := h.awaitRevision(r.Context(), max(revision, 1)); err != nil {
+			return err
+		}
+		return serve(w, r)
+	}
+}
+
+func readJSON(w http.ResponseWriter, r *http.Request, request any) error {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestMax)).Decode(request); err != nil {
+		return api.NewProblem(api.CodeInvalid, "the body is not a request in JSON: %v", err)
+	}
+	return nil
+}
+
+func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
+	var asked releasecall.Prepare
+	if err := readJSON(w, r, &asked); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), prepareWait)
+	defer cancel()
+	program, _ := h.node.Programs().Program(asked.Program)
+	release := program.Release(asked.Release)
+	dir, err := h.files.get(ctx, release)
+	if err == nil && release.Number > 0 {
+		if name := Executable(strings.ReplaceAll(release.Command[0], FilesPart, dir), dir); !strings.Contains(name, "{") {
+			_, err = exec.LookPath(name)
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err)
+	}
+	endpoint.WriteJSON(w, releasecall.Prepared{IsDone: err == nil})
+	return nil
+}
+
+// Executable returns the path of a command's first word. A relative path is in the directory of the release, if there is one.
+func Executable(name, dir string) string {
+	if dir != "" && strings.Contains(name, "/") && !filepath.IsAbs(name) {
+		return filepath.Join(dir, name)
+	}
+	return name
+}

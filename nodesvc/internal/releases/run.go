@@ -1,0 +1,201 @@
+package releases
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
+)
+
+// Placeholders in a command and its variables.
+const (
+	FilesPart  = "{release}"
+	SecretPart = "{secret}"
+)
+
+const (
+	// postponeTime is for how long a key tries no other release, after an attempt has failed for a reason that is not the release's.
+	postponeTime = time.Minute
+	// unknownWait is how long a key waits for a list that has its release. Its last node may have got that list a beat earlier.
+	unknownWait = 3 * time.Second
+	// reportTimeout is for how long a node tries to report a failed start.
+	reportTimeout = 10 * time.Minute
+	// failureTextMax is how many bytes of the reason and of the output of a failed start are kept.
+	failureTextMax = 2 << 10
+)
+
+// Use says what is about to use a key's directory.
+type Use struct {
+	Slot api.Slot
+	Key  []byte
+	Held context.Context // keeps the slot
+	// Stop is called when the key should run another release. It must not wait. It is nil for an operator's command, which gets the
+	// release of the key's data.
+	Stop func()
+}
+
+// Run is one use of a key's directory, with one release and the same settings.
+type Run struct {
+	Use
+	Release     api.Release // zero: the key has the sidecar's own command
+	Files       string      // the directory of the release; empty: it has none
+	Env         []string    // of the release, and then of the key
+	AlwaysAwake bool
+	CanFallBack bool // the key has another release if this one does not start
+
+	host     *Host
+	hash     uint64
+	traffic  *traffic // nil without a release
+	settings settings // as they are stored; changed with the Host locked
+}
+
+type traffic struct{ requests, errors atomic.Int64 }
+
+// Begin chooses a key's release, and returns when its files are there. The caller has placed the directory before, so the data is never
+// newer than the settings. After a success, it calls End.
+func (h *Host) Begin(ctx context.Context, use Use) (*Run, error) {
+	s, err := h.load(use.Slot, use.Key)
+	r := &Run{Use: use, Env: s.Env, AlwaysAwake: s.AlwaysAwake, host: h, settings: s}
+	switch {
+	case s.exist() && !h.IsAllowed:
+		return nil, api.NewProblem(api.CodeStateUnusable, "the key has settings, and its node has no --allow-deploy")
+	case s.Program == "":
+		return r, err
+	case !h.awaitList(ctx, unknownWait, func(api.ProgramList) bool { return r.choose() }):
+		return nil, api.NewProblem(api.CodeStateUnusable, "the node knows no release of %s for the key, which has run release %d", s.Program, s.release()).
+			WithNext("deploy the program again, or choose a release: stead keys set KEY --release N --force")
+	}
+	r.Env = slices.Concat(r.Release.Env, s.Env, []string{"STEAD_RELEASE=" + strconv.Itoa(r.Release.Number)})
+	if r.Files, err = h.files.get(ctx, r.Release); err == nil {
+		return r, nil
+	}
+	if r.End(); r.CanFallBack && ctx.Err() == nil {
+		r.Postpone(err)
+		return h.Begin(ctx, use)
+	}
+	return nil, api.NewProblem(api.CodeServiceUnhealthy, "cannot get the files of release %d of %s: %v", r.Release.Number, s.Program, err)
+}
+
+// choose reads the list with the Host locked, so stopOutdated sees each run that an earlier list has led to.
+func (r *Run) choose() (ok bool) {
+	h := r.host
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r.hash = h.node.View().Hash(r.Key)
+	choices := r.settings.choices(h.node.Programs(), r.hash)
+	if len(choices) == 0 {
+		return false
+	}
+	if r.Stop == nil && r.settings.release() > 0 || time.Now().Before(h.postponed[string(r.Key)]) {
+		choices = choices[len(choices)-1:]
+	}
+	r.Release, r.CanFallBack, r.traffic = choices[0], len(choices) > 1, h.traffic.Of(r.settings.Program, choices[0].Number)
+	h.runs[r] = true
+	return true
+}
+
+// End says that nothing uses the directory any more.
+func (r *Run) End() {
+	r.host.mu.Lock()
+	defer r.host.mu.Unlock()
+	delete(r.host.runs, r)
+}
+
+// Secret returns the key's secret, which is replicated by then.
+func (r *Run) Secret() (string, error) {
+	if r.settings.Secret != "" {
+		return r.settings.Secret, nil
+	}
+	if err := r.host.allowSettings(r.Held); err != nil {
+		return "", err
+	}
+	next := r.settings
+	err := r.host.edit(r.Held, r.Slot, r.Key, func(s *settings) error {
+		s.Secret = cmp.Or(s.Secret, releasecall.Digest([]byte(rand.Text()+rand.Text())))
+		next.Secret = s.Secret
+		return nil
+	})
+	if err != nil {
+		return "", err
+	}
+	r.store(next)
+	return next.Secret, nil
+}
+
+func (r *Run) store(next settings) {
+	r.host.mu.Lock()
+	defer r.host.mu.Unlock()
+	r.settings = next
+}
+
+// IsUpgrading reports whether the stored settings do not name the release yet. r may be nil.
+func (r *Run) IsUpgrading() bool { return r != nil && r.Release.Number != r.settings.release() }
+
+// Upgrade calls commit, which replicates the directory and the key's new value in one record, and reports whether it has succeeded.
+func (r *Run) Upgrade(commit func(held context.Context, value []byte) bool) {
+	request := fmt.Sprintf("release:%s:%d:%.12s", r.settings.Program, r.Release.Number, rand.Text())
+	next := r.settings.after(step{Release: r.Release.Number, Request: request, Time: time.Now().UTC()})
+	if commit(keyops.WithRequestID(r.Held, request), next.encode(r.Key)) {
+		r.store(next)
+	}
+}
+
+// Fail has the key fall back, because the release has not started. Its writes are undone.
+func (r *Run) Fail(cause error, output string) {
+	h, number := r.host, r.Release.Number
+	h.Logger.Warn("a release has not started; its key goes on with the former one", "key", string(r.Key), "program", r.settings.Program,
+		"release", number, "reason", cause, "output", output)
+	if r.settings.Pin == 0 && number > r.settings.release() {
+		failure := &api.ReleaseFailure{Program: r.settings.Program, Release: number, Attempt: r.Release.Attempt, Tag: int(uint16(r.hash))}
+		h.running.Go(func() { h.report(failure) })
+	}
+	end := func(text string) string { return strings.ToValidUTF8(text[max(0, len(text)-failureTextMax):], "?") }
+	err := h.edit(r.Held, r.Slot, r.Key, func(s *settings) error {
+		s.addFailure(api.FailedStart{Release: number, Attempt: r.Release.Attempt, Time: time.Now().UTC(), Reason: end(cause.Error()), Output: end(output)})
+		return nil
+	})
+	if err != nil {
+		r.Postpone(err)
+	}
+}
+
+func (h *Host) report(failure *api.ReleaseFailure) {
+	ctx, cancel := context.WithTimeout(h.open, reportTimeout)
+	defer cancel()
+	for h.node.ReportRelease(ctx, api.ReleaseReport{Failure: failure}) != nil {
+		if pace.Sleep(ctx, retryInterval) != nil {
+			return
+		}
+	}
+}
+
+// Postpone has the key fall back for a while, for a cause that says nothing about the release.
+func (r *Run) Postpone(cause error) {
+	h, now := r.host, time.Now()
+	h.Logger.Warn("a key's upgrade waits for a later start", "key", string(r.Key), "program", r.settings.Program, "release", r.Release.Number, "reason", cause)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.postponed, func(_ string, until time.Time) bool { return now.After(until) })
+	h.postponed[string(r.Key)] = now.Add(postponeTime)
+}
+
+// Count counts a request that the program has got.
+func (r *Run) Count(isError bool) {
+	if r.traffic == nil {
+		return
+	}
+	if r.traffic.requests.Add(1); isError {
+		r.traffic.errors.Add(1)
+	}
+}
