@@ -86,6 +86,9 @@ func (f *archiveRestoreFlags) run(s *clientCommand, args []string) error {
 	if !f.asked.At.IsZero() {
 		warnOfClocks(s)
 	}
+	if list, _ := s.Programs(s.command.Context()); list.Revision > 0 { // the plan fails too if no member responds
+		s.say("a key also gets its settings of that moment, including old passwords in its variables")
+	}
 	if f.all {
 		return f.restoreAll(s)
 	}

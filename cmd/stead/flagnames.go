@@ -39,3 +39,9 @@ func releasedName(flag *pflag.Flag) string {
 
 // omitVariable is for a flag that a released command has gained. Scripts may have set its variable for another command.
 func omitVariable(flags *pflag.FlagSet, name string) { note(flags.Lookup(name), noVariableNote, "yes") }
+
+// omitVariables is omitVariable for all flags so far. The variables of a sidecar or a program, such as STEAD_ENV and STEAD_RELEASE, must not
+// change what keys run.
+func omitVariables(flags *pflag.FlagSet) {
+	flags.VisitAll(func(flag *pflag.Flag) { omitVariable(flags, flag.Name) })
+}

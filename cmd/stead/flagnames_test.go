@@ -68,7 +68,7 @@ func TestFlagNames(t *testing.T) {
 			if flag.Annotations[noVariableNote] != nil {
 				variable = "none"
 			}
-			line := strings.TrimPrefix(command.CommandPath(), "stead ") + " --" + flag.Name + " +" + variable
+			line := strings.TrimPrefix(command.CommandPath(), "stead ") + "( --[a-z-]+)* --" + flag.Name + "( --[a-z-]+)* +" + variable
 			if variable != variableOf(flag.Name) && !regexp.MustCompile("\n  "+line+"\n").MatchString(environmentLong) {
 				t.Errorf("stead help environment lacks the line %q", line)
 			}

@@ -96,6 +96,9 @@ func (s *clientCommand) printJobs(value any, jobs ...api.Job) error {
 
 func jobRequestLine(job api.Job) string {
 	if job.Restore != nil {
+		if rollback := job.Restore.Rollback; rollback != nil && job.Restore.Before == "" {
+			return fmt.Sprintf("roll back release %d of %s", rollback.Release, rollback.Program)
+		}
 		return "restore to " + describeMoment(job.Restore.RestoreMoment)
 	} else if job.Request == nil {
 		return ""

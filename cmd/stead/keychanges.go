@@ -27,20 +27,28 @@ program to them. Requests wait meanwhile, and do not fail.`
 const keysExecLong = `Run a command in the directory of a key, on the node that serves it, and replicate what it writes. The key's program is stopped
 meanwhile, and its requests wait. The sidecars need --per-key and --allow-exec.
 
-The command can have {data} and {key}, and has the program's variables and confinement. It gets this command's input, up to
+The command can have {data}, {key} and {release}, and has the program's variables and confinement. It gets this command's input, up to
 16 MiB, unless that is a terminal. Its exit code is this command's, once its writes are replicated. If it is killed, for
 example by Ctrl-C, they are undone.`
 
 // keyChangeCommands returns the commands for keys that have programs of their own.
 func keyChangeCommands(o *clientFlags) []*cobra.Command {
-	var all, force bool
+	var all bool
+	var f keySettingFlags
 	create := &cobra.Command{Use: "create KEY...", Short: "Create keys that get a program each", Long: keysCreateLong, Args: cobra.MinimumNArgs(1)}
-	create.Flags().BoolVar(&force, "force", false, "create keys even if a file of the template has the path of the template, or of another key's directory")
+	f.add(create.Flags(), false)
+	create.Flags().BoolVar(&f.asked.Force, "force", false, "create keys even if a file of the template has the path of the template, or of another key's directory")
 	create.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
-		if force {
-			return s.changeKeys(keys, http.MethodPut, sidecar.KeyPath+"?force=true", args)
+		request := slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath}
+		switch hasSettings, err := f.read(create.Flags()); {
+		case err != nil:
+			return err
+		case hasSettings:
+			return f.send(s, keys, http.MethodPut, args)
+		case f.asked.Force:
+			request.Target += "?force=true"
 		}
-		return s.changeKeys(keys, http.MethodPut, sidecar.KeyPath, args)
+		return s.changeKeys(keys, request, args)
 	})
 	restart := &cobra.Command{Use: "restart {KEY... | --all}", Short: "Restart the programs of keys, with sidecars that have --per-key", Long: keysRestartLong}
 	restart.Flags().BoolVar(&all, "all", false, "restart all programs that run")
@@ -53,13 +61,13 @@ func keyChangeCommands(o *clientFlags) []*cobra.Command {
 				return err
 			}
 		}
-		return s.changeKeys(keys, http.MethodPost, sidecar.KeyRestartPath, args)
+		return s.changeKeys(keys, slotclient.Request{Method: http.MethodPost, Target: sidecar.KeyRestartPath}, args)
 	})
 	exec := &cobra.Command{
 		Use: "exec KEY -- COMMAND...", Short: "Run a command in a key's directory, with sidecars that have --per-key", Long: keysExecLong, RunE: o.withKeys(execInKey),
 		Example: "  stead keys exec acme -- pocketbase superuser upsert ann@example.com \"$PASSWORD\" --dir {data}",
 	}
-	return []*cobra.Command{create, restart, exec}
+	return []*cobra.Command{create, keysSetCommand(o), restart, exec}
 }
 
 // withKeys returns the function of a command that sends requests about keys to their nodes.
@@ -88,7 +96,7 @@ func checkKeys(keys ...string) error {
 }
 
 // changeKeys makes a change of each key, and prints what has become of those for which it succeeds.
-func (s *clientCommand) changeKeys(client keyclient.Client, method, path string, keys []string) error {
+func (s *clientCommand) changeKeys(client keyclient.Client, request slotclient.Request, keys []string) error {
 	if err := checkKeys(keys...); err != nil {
 		return err
 	}
@@ -98,7 +106,7 @@ func (s *clientCommand) changeKeys(client keyclient.Client, method, path string,
 		if len(keys) > 1 && !s.json {
 			line.draw(i, len(keys), fmt.Sprintf("%d of %s", i, plural(len(keys), "key")))
 		}
-		if change, err := client.Change(ctx, method, path, []byte(keys[i])); err != nil {
+		if change, err := client.Change(ctx, request, []byte(keys[i])); err != nil {
 			failures = append(failures, fmt.Errorf("key %q: %w", keys[i], err))
 		} else {
 			changes = append(changes, change)

@@ -88,6 +88,9 @@ func drawKey(t *table, detail api.KeyDetail) {
 	}
 	if detail.Process != nil {
 		t.add("process", describeKeyProcess(*detail.Process))
+		if settings := detail.Process.Settings; settings != nil {
+			drawKeySettings(t, *settings)
+		}
 	}
 	if len(detail.Alarms) == 0 {
 		t.add("alarms", "none")

@@ -28,6 +28,7 @@ func (f *perKeyFlags) add(flags *pflag.FlagSet) {
 	own.StringVar(&s.Template, "template", "", "with --per-key, a `directory` with which each new key begins, with any secrets in it")
 	own.BoolVar(&s.CreateOnRequest, "create-on-request", false, "with --per-key, a request for an unknown key creates it, instead of getting 404")
 	own.BoolVar(&s.AllowExec, "allow-exec", false, "with --per-key, let operators run commands in the directories of keys: stead keys exec")
+	own.BoolVar(&s.AllowDeploy, "allow-deploy", false, "with --per-key, let operators give keys any code and variables: stead deploy, stead keys set")
 	own.DurationVar(&s.Idle, "idle", s.Idle, "with --per-key, time without requests after which a program is stopped")
 	own.IntVar(&s.AwakeMax, "awake-max", s.AwakeMax, "with --per-key, number of programs that run at once; the one that was idle longest makes room")
 	own.StringVar(&f.memoryMax, "memory-max", "", "with --per-key, `size` of the memory of all programs above which idle ones are stopped, such as 8GiB; by default there is no limit")

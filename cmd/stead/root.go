@@ -16,7 +16,7 @@ const rootLong = "Stead shards stateful HTTP services: each request goes to the 
 
 // rootHelpEnd names the commands that no group lists.
 const rootHelpEnd = `
-More commands: explain, pki, snapshot, simulate, version, completion.
+More commands: programs, proxies, explain, pki, snapshot, simulate, version, completion.
 Read on with "stead help COMMAND". For variables and exit codes: "stead help environment".
 `
 
@@ -30,9 +30,9 @@ type commandGroup struct {
 func commandGroups() []commandGroup {
 	return []commandGroup{
 		{"Start here", []*cobra.Command{devCommand(), setupCommand(), consoleCommand(), doctorCommand(), topCommand()}},
-		{"Work with keys", []*cobra.Command{keysCommand(), domainsCommand(), jobsCommand(), alarmsCommand()}},
+		{"Work with keys", []*cobra.Command{keysCommand(), deployCommand(), domainsCommand(), jobsCommand(), alarmsCommand()}},
 		{"Save and move data", []*cobra.Command{archiveCommand(), backupCommand(), restoreCommand(), importCommand(), exportCommand()}},
-		{"Manage the cluster", []*cobra.Command{nodesCommand(), clusterCommand(), ringCommand(), slotsCommand(), membersCommand(), proxiesCommand()}},
+		{"Manage the cluster", []*cobra.Command{nodesCommand(), clusterCommand(), ringCommand(), slotsCommand(), membersCommand()}},
 		{"Run on your machines", []*cobra.Command{controlCommand(), proxyCommand(), sidecarCommand(), nodeCommand()}},
 	}
 }
@@ -83,7 +83,8 @@ func rootCommand() (root *cobra.Command, started *bool) {
 	for _, group := range groups {
 		root.AddCommand(group.commands...)
 	}
-	root.AddCommand(explainCommand(), pkiCommand(), snapshotCommand(), simulateCommand(), versionCommand(), environmentCommand(), kubernetesCommand())
+	root.AddCommand(programsCommand(), proxiesCommand(), explainCommand(), pkiCommand())
+	root.AddCommand(snapshotCommand(), simulateCommand(), versionCommand(), environmentCommand(), kubernetesCommand())
 	root.SetUsageFunc(func(command *cobra.Command) error {
 		if command != root {
 			return printUsage(command)

@@ -50,6 +50,8 @@ type keyFiles struct {
 	bytes int64
 	// hasFiles says that the key may have a directory. Its names are the tenant's, so no database may go there.
 	hasFiles bool
+	// hasSettings says that the key's value has its variables and its secret.
+	hasSettings bool
 }
 
 // writeKey names the files of a key only when it has all of them.
@@ -67,7 +69,7 @@ func (e *export) writeKey(ctx context.Context, r *archive.Reader, slot api.Slot,
 		return done, err
 	}
 	defer dirtar.RemoveAll(work)
-	f := &keyFiles{slot: slot, key: key, base: filepath.Join(work, "key"), hasFiles: e.hasFiles}
+	f := &keyFiles{slot: slot, key: key, base: filepath.Join(work, "key"), hasFiles: e.hasFiles, hasSettings: r.Catalog().Cluster.Kind.RunsPrograms()}
 	if !state.IsEmpty() {
 		err = e.pool.Load(ctx, state, f.writeState)
 	}
@@ -158,7 +160,10 @@ func (f *keyFiles) writeState(service replay.Service) error {
 	} else if err != nil {
 		return err
 	}
-	return f.createWith(f.base+suffixState, value)
+	if err = f.createWith(f.base+suffixState, value); err == nil && f.hasSettings {
+		err = os.Chmod(f.base+suffixState, 0o600)
+	}
+	return err
 }
 
 func (f *keyFiles) writeDirectory(store *keystate.Store) error {

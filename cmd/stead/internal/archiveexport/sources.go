@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/internal/releasecall"
 )
 
 // parentsMax is how many parents an export follows.
@@ -81,7 +82,9 @@ func (s *sources) keys(ctx context.Context, slot api.Slot) (keys [][]byte, err e
 			if err != nil {
 				return err
 			}
-			keys = append(keys, key)
+			if !releasecall.IsPieceKey(key) || !r.Catalog().Cluster.Kind.RunsPrograms() {
+				keys = append(keys, key)
+			}
 		}
 		return nil
 	})

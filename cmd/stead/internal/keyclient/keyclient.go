@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
-const unsupported = "it does not run a program for each key; start the nodes with stead sidecar --per-key, or with --files for import and export"
+const unsupported = "it does not run a program for each key, or is of an earlier version; start the nodes with stead sidecar --per-key, or with --files for import and export"
 
 // Client sends these requests.
 type Client struct{ Nodes *slotclient.Client }
@@ -43,10 +43,11 @@ func explain(node ring.Node, err error) error {
 	return err
 }
 
-// Change sends a request without a body to the node that serves a key.
-func (c Client) Change(ctx context.Context, method, path string, key []byte) (change api.KeyChange, err error) {
+// Change sends a request to the node that serves a key.
+func (c Client) Change(ctx context.Context, request slotclient.Request, key []byte) (change api.KeyChange, err error) {
+	request.Target, request.IsWrite = slotclient.KeyTarget(request.Target, key), true
 	err = c.Nodes.Retry(ctx, c.Nodes.View().Slot(key), func(node ring.Node) error {
-		return c.Call(ctx, node, slotclient.Request{Method: method, Target: slotclient.KeyTarget(path, key), IsWrite: true}, &change)
+		return c.Call(ctx, node, request, &change)
 	})
 	return change, err
 }

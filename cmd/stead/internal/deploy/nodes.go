@@ -1,0 +1,148 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/slotclient"
+)
+
+const (
+	piecesAtOnce = 4
+	nodesAtOnce  = 32
+	// nodePatience is for how long a node may fail to respond although it is not down, and censusPatience how long a slot may.
+	nodePatience   = time.Minute
+	censusPatience = 10 * time.Second
+)
+
+// Nodes sends the requests of package releasecall.
+type Nodes struct {
+	Client   *slotclient.Client
+	Revision uint64 // of the api.ProgramList that a node must have
+	// Progress is called one at a time.
+	Progress func(done, all int, text string)
+}
+
+// each does some steps, several at a time, until one fails. format has two %d.
+func (n Nodes) each(ctx context.Context, count, limit int, format string, do func(ctx context.Context, index int) error) error {
+	var mu sync.Mutex
+	done := -1
+	advance := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if done++; count > 0 && format != "" {
+			n.Progress(done, count, fmt.Sprintf(format, done, count))
+		}
+	}
+	advance()
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(limit)
+	for index := range count {
+		group.Go(func() error {
+			err := do(ctx, index)
+			if err == nil {
+				advance()
+			}
+			return err
+		})
+	}
+	return group.Wait()
+}
+
+// Upload returns when the files of a staged release are replicated.
+func (n Nodes) Upload(ctx context.Context, b *Bundle) error {
+	return n.each(ctx, len(b.Pieces), piecesAtOnce, "%d of %d pieces uploaded", func(ctx context.Context, i int) error {
+		return n.Client.Retry(ctx, n.slotOf(b.Pieces[i]), func(node ring.Node) error {
+			piece, target := b.piece(i), releasecall.PieceTarget(b.Pieces[i], n.Revision)
+			return n.Client.Call(ctx, node, slotclient.Request{Method: http.MethodPut, Target: target, Content: piece, Size: piece.Size()}, nil)
+		})
+	})
+}
+
+// Delete deletes pieces that no release has.
+func (n Nodes) Delete(ctx context.Context, pieces []string) error {
+	return n.each(ctx, len(pieces), piecesAtOnce, "%d of %d pieces deleted", func(ctx context.Context, i int) error {
+		return n.Client.CallSlot(ctx, n.slotOf(pieces[i]), slotclient.Request{Method: http.MethodDelete, Target: releasecall.PieceTarget(pieces[i], n.Revision)}, nil)
+	})
+}
+
+func (n Nodes) slotOf(digest string) api.Slot {
+	return n.Client.View().Slot(releasecall.PieceKey(digest))
+}
+
+func (n Nodes) post(path string, body any) slotclient.Request {
+	return slotclient.Request{Method: http.MethodPost, Target: fmt.Sprintf("%s?revision=%d", path, n.Revision), Body: body}
+}
+
+// Prepare returns when each node has done what is asked, or is down. It names those that are down.
+func (n Nodes) Prepare(ctx context.Context, asked releasecall.Prepare) (down []string, err error) {
+	nodes := slices.DeleteFunc(slices.Clone(n.Client.View().Table.Nodes), func(node ring.Node) bool { return node.ID == "" })
+	down, format := make([]string, len(nodes)), ""
+	if asked.Release > 0 {
+		format = "%d of %d nodes prepared"
+	}
+	err = n.each(ctx, len(nodes), nodesAtOnce, format, func(ctx context.Context, i int) error {
+		isUp, err := n.prepare(ctx, nodes[i].ID, asked)
+		if !isUp {
+			down[i] = string(nodes[i].ID)
+		}
+		return err
+	})
+	if down = slices.DeleteFunc(down, func(id string) bool { return id == "" }); err == nil && len(down) == len(nodes) {
+		err = errors.New("no node is up")
+	}
+	return down, err
+}
+
+func (n Nodes) prepare(ctx context.Context, id api.NodeID, asked releasecall.Prepare) (isUp bool, err error) {
+	for responded := time.Now(); ; {
+		view := n.Client.View()
+		node, exists := view.Table.Node(view.Table.IndexOf(id))
+		if !exists || node.Status == ring.StatusDown {
+			return false, nil
+		}
+		var prepared releasecall.Prepared
+		switch err := n.Client.Call(ctx, node, n.post(releasecall.PreparePath, asked), &prepared); {
+		case err == nil && !prepared.IsDone:
+			responded = time.Now()
+		case errors.Is(err, slotclient.ErrAgain) && ctx.Err() == nil && time.Since(responded) < nodePatience:
+			_ = n.Client.Renew(ctx, view) // without the control plane, the old ring may still be right
+		default:
+			return true, err
+		}
+	}
+}
+
+// Census counts the keys of all slots. With an error, it returns what it has counted.
+func (n Nodes) Census(ctx context.Context) (total releasecall.Census, err error) {
+	var mu sync.Mutex
+	hasTraffic := make(map[api.NodeID]bool)
+	missing := n.Client.AskPrimaries(ctx, slotclient.Rounds{Slots: n.Client.AllSlots(), Patience: censusPatience}, func(b *slotclient.Batch) error {
+		var counted releasecall.Census
+		if err := n.Client.Call(ctx, b.Node, n.post(releasecall.CensusPath, b.Slots), &counted); err != nil {
+			return err
+		}
+		b.Done(counted.Slots...)
+		mu.Lock()
+		defer mu.Unlock()
+		if total.Add(counted); !hasTraffic[b.Node.ID] {
+			hasTraffic[b.Node.ID] = true
+			total.Traffic.Merge(counted.Traffic, (*releasecall.Traffic).Add)
+		}
+		return nil
+	})
+	if len(missing) > 0 {
+		err = fmt.Errorf("cannot count the keys of %d slots: %s", len(n.Client.AllSlots())-len(total.Slots), slotclient.Reason(missing[0].Err))
+	}
+	return total, err
+}

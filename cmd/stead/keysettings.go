@@ -1,0 +1,131 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/nodesvc/sidecar"
+)
+
+const keysSetLong = `Change the settings of keys, in a cluster whose sidecars have --per-key and --allow-deploy. A key's program is stopped between two
+requests, and has the settings from its next start on. "stead keys show" prints them, without the values of variables.`
+
+// keySettingFlags are the flags of stead keys set and stead keys create.
+type keySettingFlags struct {
+	asked       api.KeySettingsChange
+	program     string
+	release     int
+	alwaysAwake bool
+}
+
+func (f *keySettingFlags) add(flags *pflag.FlagSet, canUnset bool) {
+	flags.StringVar(&f.program, "program", "", "`name` of the program from stead deploy that the keys run; '': the sidecars' own command")
+	flags.IntVar(&f.release, "release", 0, "pin the keys to the release with this `number`; 0: they follow deploys")
+	flags.BoolVar(&f.alwaysAwake, "always-awake", false, "run the programs also without requests; --always-awake=false ends that")
+	addVariableFlags(flags, &f.asked.VariableChange, canUnset)
+	omitVariables(flags)
+}
+
+// read completes the request, and reports whether it has a setting.
+func (f *keySettingFlags) read(flags *pflag.FlagSet) (isAny bool, err error) {
+	if flags.Changed("program") {
+		f.asked.Program = &f.program
+	}
+	if flags.Changed("release") {
+		f.asked.Release = &f.release
+	}
+	if flags.Changed("always-awake") {
+		f.asked.AlwaysAwake = &f.alwaysAwake
+	}
+	return slices.ContainsFunc([]string{"program", "release", "always-awake", "env", "unset"}, flags.Changed), readVariables(&f.asked.VariableChange)
+}
+
+func keysSetCommand(o *clientFlags) *cobra.Command {
+	var f keySettingFlags
+	command := &cobra.Command{
+		Use: "set KEY...", Short: "Give keys variables, a program or a release, or keep them awake", Long: keysSetLong, Args: cobra.MinimumNArgs(1),
+		Example: "  stead keys set acme --env PLAN=pro\n  stead keys set acme --release 7",
+	}
+	command.Flags().BoolVar(&f.asked.Force, "force", false, "allow another program, or an older release, than has written the data")
+	f.add(command.Flags(), true)
+	command.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
+		if isAny, err := f.read(command.Flags()); err != nil || !isAny {
+			return cmp.Or(err, usage("give a setting, such as --env NAME=VALUE"))
+		}
+		return f.send(s, keys, http.MethodPatch, args)
+	})
+	return command
+}
+
+func (f *keySettingFlags) send(s *clientCommand, keys keyclient.Client, method string, args []string) error {
+	if len(f.asked.Env) > 0 && slices.ContainsFunc(args[1:], func(key string) bool { return strings.Contains(key, "=") }) { // the history has the keys
+		return usage("each variable needs its own --env; a key with = must come first")
+	}
+	return s.changeKeys(keys, slotclient.Request{Method: method, Target: sidecar.KeySettingsPath, Body: f.asked}, args)
+}
+
+// variablesValue is the flag --env. It prints only names, so the history gets no value.
+type variablesValue []string
+
+func (v *variablesValue) String() string { return strings.Join(api.VariableNames(*v), ",") }
+func (*variablesValue) Type() string     { return "variable" }
+
+func (v *variablesValue) Set(text string) error {
+	*v = append(*v, text)
+	return nil
+}
+
+func addVariableFlags(flags *pflag.FlagSet, change *api.VariableChange, canUnset bool) {
+	flags.Var((*variablesValue)(&change.Env), "env", "a `variable` of the program: NAME=VALUE, or the NAME of one in your environment; can be repeated")
+	if canUnset {
+		flags.StringArrayVar(&change.Unset, "unset", nil, "remove the variable with this `name`; can be repeated")
+	}
+}
+
+// readVariables takes missing values from the environment, and checks the variables.
+func readVariables(change *api.VariableChange) error {
+	for i, variable := range change.Env {
+		if strings.Contains(variable, "=") {
+			continue
+		}
+		value, isSet := os.LookupEnv(variable)
+		if change.Env[i] += "=" + value; !isSet {
+			return usage("--env number %d is neither NAME=VALUE nor the name of a variable in your environment", i+1)
+		}
+	}
+	if problem := change.Validate(); problem != nil {
+		return usageError{problem}
+	}
+	return nil
+}
+
+func drawKeySettings(t *table, s api.KeySettings) {
+	if s.Program != "" {
+		parts := []string{s.Program}
+		for i, number := range []int{s.Release, s.Pinned, s.Next} {
+			if number > 0 {
+				parts = append(parts, fmt.Sprintf([]string{"release %d", "pinned to %d", "starts %d next"}[i], number))
+			}
+		}
+		t.add("program", strings.Join(parts, ", "))
+	}
+	for _, failed := range s.Failed {
+		t.add("failed start", fmt.Sprintf("of release %d at %s: %s", failed.Release, formatTime(failed.Time), failed.Reason))
+	}
+	if len(s.Env) > 0 {
+		t.add("variables", strings.Join(s.Env, ", "))
+	}
+	if s.AlwaysAwake {
+		t.add("awake", "always")
+	}
+}

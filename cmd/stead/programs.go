@@ -1,0 +1,148 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
+)
+
+const programsLong = `List the releases that "stead deploy" has made, and why keys could not start them. It wakes no key.
+
+  KEYS      have run the release last; PINNED of these stay on theirs
+  DUE       try it at their next start
+  FAILED    could not start it, and have gone on with another one
+  ERRORS    responses with a status of 500 or more, and requests without a response, since the nodes have started`
+
+const programsPromoteLong = `Give the newest release of a program to all keys that are not pinned, or to another share of them. A rollout that has stopped
+goes on, and the keys that could not start the release try again.`
+
+const programsPruneLong = `Remove the releases of a program that no key runs, is pinned to, or would return to, and delete their files. The current release
+stays, with all later ones and the one before it. If a restore returns a key to a removed release, the key gets the current one.`
+
+var programColumns = []string{"PROGRAM", "RELEASE", "STATUS", "KEYS", "PINNED", "DUE", "FAILED", "REQUESTS", "ERRORS", "CREATED", "COMMAND"}
+
+func programsCommand() *cobra.Command {
+	command := &cobra.Command{Use: "programs", Short: "List releases and their keys; promote one, or roll it back", Long: programsLong, Args: cobra.NoArgs}
+	o := newOperator(command)
+	command.RunE = o.withRollout(listPrograms)
+	command.AddCommand(programsPromoteCommand(o), programsRollbackCommand(o), programsPruneCommand(o))
+	return command
+}
+
+// listedRelease is a row of stead programs.
+type listedRelease struct {
+	Program string      `json:"program"`
+	Release api.Release `json:"release"`
+	releasecall.Count
+	releasecall.Traffic
+	LacksFiles bool `json:"lacks_files,omitempty"`
+}
+
+func listPrograms(r *rollout, _ []string) (incomplete error) {
+	programs, rows := r.list.Programs, []listedRelease{}
+	var census releasecall.Census
+	if len(programs) > 0 {
+		census, incomplete = r.nodes.Census(r.command.Context())
+	} else if !r.json {
+		r.say("no program is deployed; see stead deploy --help")
+		return nil
+	}
+	t := table{header: programColumns}
+	for _, program := range programs {
+		for _, release := range slices.Backward(program.Releases) {
+			row := listedRelease{Program: program.Name, Release: release, Count: *census.Counts.Of(program.Name, release.Number), Traffic: *census.Traffic.Of(program.Name, release.Number)}
+			row.LacksFiles = incomplete == nil && release.CanRun() && slices.ContainsFunc(release.Pieces, func(p string) bool { return !slices.Contains(census.Pieces, p) })
+			rows = append(rows, row)
+			t.add(program.Name, release.Number, describeRelease(program, release), row.Keys, row.Pinned, row.Due, row.Failed, row.Requests,
+				percent(int(row.Errors), int(row.Requests)), formatTime(release.Created), strings.Join(release.Command, " "))
+		}
+	}
+	err := r.print(map[string]any{"releases": rows}, func(drawn *table) { *drawn = t })
+	for i := 0; i < len(rows) && !r.json; i++ {
+		rows[i].writeProblems(r.stdout())
+	}
+	return errors.Join(err, incomplete)
+}
+
+func (l listedRelease) writeProblems(to io.Writer) {
+	if l.LacksFiles {
+		fmt.Fprintf(to, "\nThe cluster lacks files of release %d of %s, so a new node cannot run it. Deploy them again.\n", l.Release.Number, l.Program)
+	}
+	for _, failure := range l.Failures {
+		fmt.Fprintf(to, "\nRelease %d of %s has not started for %s: %s\n", failure.Release, l.Program, printableKey(failure.Key), escapeControls(failure.Reason))
+		for line := range strings.Lines(failure.Output) {
+			fmt.Fprintln(to, "   ", escapeControls(strings.TrimSuffix(line, "\n")))
+		}
+	}
+}
+
+func programsPromoteCommand(o *clientFlags) *cobra.Command {
+	var share int
+	command := &cobra.Command{
+		Use: "promote PROGRAM", Short: "Give a canary to all keys, or continue a rollout that has stopped", Long: programsPromoteLong, Args: cobra.ExactArgs(1),
+		Example: "  stead programs promote notes --canary 25%\n  stead programs promote notes",
+	}
+	addCanaryFlag(command.Flags(), &share)
+	omitVariables(command.Flags())
+	command.RunE = o.withRollout(func(r *rollout, _ []string) error {
+		release, err := r.release(0)
+		if release.Share = share; err != nil {
+			return err
+		}
+		return r.apply(api.PromoteRelease, release)
+	})
+	return command
+}
+
+func programsPruneCommand(o *clientFlags) *cobra.Command {
+	command := &cobra.Command{Use: "prune PROGRAM", Short: "Remove the releases that no key needs", Long: programsPruneLong, Args: cobra.ExactArgs(1)}
+	all := command.Flags().Bool("all", false, "remove the whole program, which no key may have")
+	omitVariables(command.Flags())
+	yes := command.Flags().Bool("yes", false, "do not ask for confirmation")
+	command.RunE = o.withRollout(func(r *rollout, _ []string) error { return r.prune(*all, *yes) })
+	return command
+}
+
+// unneeded returns the releases that prune removes, and all pieces that the cluster has.
+func (r *rollout) unneeded(all bool) (releases []api.Release, pieces []string, err error) {
+	if r.unknown != nil {
+		return nil, nil, r.unknown
+	}
+	census, err := r.nodes.Census(r.command.Context())
+	if err == nil && all && len(census.Counts[r.name]) > 0 {
+		err = fmt.Errorf("keys still have the program %s; nothing was removed", r.name)
+	}
+	current := r.program.Last(api.Release.IsForAll).Number
+	return slices.DeleteFunc(slices.Clone(r.program.Releases), func(release api.Release) bool {
+		number, count := release.Number, census.Counts.Of(r.name, release.Number)
+		return !all && (number >= current || number == r.program.Before(current).Number || count.Needing+count.Due > 0)
+	}), census.Pieces, err
+}
+
+func (r *rollout) prune(all, yes bool) error {
+	releases, pieces, err := r.unneeded(all)
+	if err == nil && len(releases) > 0 && !yes {
+		if err = confirm(r.command, fmt.Sprintf("Remove %s of %s?", plural(len(releases), "release"), r.name), false); err == nil {
+			releases, pieces, err = r.unneeded(all) // the operator may have taken long
+		}
+	}
+	removed := []int{}
+	for i := 0; i < len(releases) && err == nil; i++ {
+		removed, err = append(removed, releases[i].Number), r.change(api.RemoveRelease, releases[i])
+	}
+	if err = cmp.Or(err, r.read()); err == nil {
+		err = r.nodes.Delete(r.command.Context(), slices.DeleteFunc(pieces, func(piece string) bool { return releasecall.IsNeeded(r.list, piece) }))
+	}
+	if r.line.end(); err != nil {
+		return err
+	}
+	return r.print(map[string]any{"removed": removed}, func(t *table) { t.add("removed " + plural(len(removed), "release")) })
+}
