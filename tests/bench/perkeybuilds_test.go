@@ -56,9 +56,7 @@ func TestPerKey(t *testing.T) {
 	}
 	small := perKeyTable{sides: append(sides, startAlone(sides[0].run))}
 	small.addHead("p50 in ms")
-	small.compare("start and first response", perKeyTurns, 1, func(s *perKeySide) { s.sleep() }, func(s *perKeySide) error { s.wake(); return nil })
-	small.compare("read of a small file", perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodGet, s.url) })
-	small.compare("write of a small file", perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodPost, s.url) })
+	small.compareSmall()
 	row := []any{"reaper and bwrap, KiB of PSS"}
 	for _, side := range sides {
 		row = append(row, side.run.helperMemory())
@@ -66,6 +64,12 @@ func TestPerKey(t *testing.T) {
 	small.add(append(row, "")...)
 	small.print("A program behind a proxy and sidecars with two replicas; one client. Ratios are to the first column")
 	compareLargeFiles(sides[:3])
+}
+
+func (p *perKeyTable) compareSmall() {
+	p.compare("start and first response", perKeyTurns, 1, func(s *perKeySide) { s.sleep() }, func(s *perKeySide) error { s.wake(); return nil })
+	p.compare("read of a small file", perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodGet, s.url) })
+	p.compare("write of a small file", perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodPost, s.url) })
 }
 
 func compareLargeFiles(sides []*perKeySide) {

@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -61,6 +62,7 @@ type Cluster struct {
 func Start(t testing.TB, options Options) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, dir: t.TempDir(), binary: options.Binary, options: options, issued: make(map[transport.Identity]transport.Files)}
+	t.Cleanup(func() { _ = dirtar.RemoveAll(c.dir) }) // the files of releases are read-only
 	if c.binary == "" {
 		c.binary = Binary(t)
 	}

@@ -45,6 +45,7 @@ func TestSandboxAfterRelease(t *testing.T) {
 	refuses("level 12", "keys", "limit", "--default", "--memory", "1GiB")
 	restart(second, cluster.BinaryOf(t, lastRelease))
 	s.stead("cluster", "set", "level=12")
+	refuses("takes no releases", "deploy", "notes", "--control", s.control.address, "--", "true")
 	refuses("node s2 cannot limit", "keys", "limit", "--default", "--memory", "1GiB")
 	s.stead("cluster", "set", "kind=per-key+sandbox")
 

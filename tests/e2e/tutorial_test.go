@@ -26,19 +26,24 @@ const (
 )
 
 // TestTutorialDev runs the first section of the tutorial: stead dev in one terminal, and requests and a restore in another.
-func TestTutorialDev(t *testing.T) {
+func TestTutorialDev(t *testing.T) { followTutorialWithDev(t, 5) }
+
+// TestTutorialDeploy runs its last section in the same way: a bad release and its rollback.
+func TestTutorialDeploy(t *testing.T) { followTutorialWithDev(t, 4) }
+
+func followTutorialWithDev(t *testing.T, count int) {
 	t.Parallel()
 	steps := tutorialSteps(t)
 	arguments, found := strings.CutPrefix(steps[0].script, "bin/stead dev ")
-	if !found || len(steps) != 5 {
+	if !found || len(steps) != count {
 		t.Fatalf("the section has other steps: %+v", steps)
 	}
 	arguments = strings.NewReplacer("'", "", "examples/", "../../examples/").Replace(arguments)
 	dev(t, func(stdout *bufio.Reader, _ string) {
 		summary := readSummary(t, stdout)
-		archive := "STEAD_CONTROL=" + strings.TrimPrefix(summary.Control[0].API, "http://") + " bin/stead archive"
+		command := "STEAD_CONTROL=" + strings.TrimPrefix(summary.Control[0].API, "http://") + " bin/stead"
 		followTutorial(t, steps[1:], "http://127.0.0.11:8080", summary.Proxies[0].URL, "http://127.0.0.12:8080", summary.Proxies[1].URL,
-			"bin/stead archive", archive, "REQUEST_ID", `"$(`+archive+` history ann | awk 'NR == 2 { print $NF }')" --yes`)
+			"bin/stead", command, "REQUEST_ID", `"$(`+command+` archive history ann | awk 'NR == 2 { print $NF }')" --yes`)
 	}, append([]string{"--json"}, strings.Fields(arguments)...)...)
 }
 
