@@ -89,7 +89,7 @@ type KeySettings struct {
 	Failed      []FailedStart `json:"failed,omitempty"`
 }
 
-// FailedStart says why a release has not started for a key, which has gone on with another one.
+// FailedStart says why a release has not started for a key.
 type FailedStart struct {
 	Release int       `json:"release"`
 	Attempt int       `json:"attempt,omitempty"` // of the release

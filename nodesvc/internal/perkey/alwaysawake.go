@@ -88,6 +88,14 @@ func (w *waker) wakeAll() {
 	w.isWarned = left > 0
 }
 
+// checkTicks says when to compare the directory with the store. It is nil for a key that gets requests or sleeps: each request compares them.
+func (l *life) checkTicks() <-chan time.Time {
+	if !l.run.AlwaysAwake {
+		return nil
+	}
+	return time.Tick(wakeInterval)
+}
+
 // roomToStay returns how many more programs may run without requests. The Keeper is locked.
 func (k *Keeper) roomToStay() int {
 	room := k.config.AwakeMax * 4 / 5

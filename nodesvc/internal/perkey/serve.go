@@ -136,6 +136,7 @@ func (l *life) abortStart(cause error) error {
 		l.fallBack(cause, isRefusal || errors.Is(cause, errCrashed))
 		return nil
 	case isRefusal || errors.Is(cause, errCrashed):
+		l.run.GiveUp(cause, l.lastOutput())
 		return l.crashed(cause, 0)
 	}
 	return problemOf(cause)
@@ -146,7 +147,7 @@ func (l *life) watch() {
 	idle, due := time.NewTimer(l.config.Idle), time.NewTimer(pollInterval)
 	defer idle.Stop()
 	defer due.Stop()
-	restricted := l.stopIfSuspended()
+	restricted, check := l.stopIfSuspended(), l.checkTicks()
 	for changed, warned := (<-chan struct{})(nil), false; ; {
 		select {
 		case <-restricted:
@@ -155,6 +156,8 @@ func (l *life) watch() {
 			return
 		case <-l.program.Ended():
 			l.stop()
+		case <-check:
+			l.failIfOutdated()
 		case <-idle.C:
 			idle.Reset(l.stopIfIdle())
 		case <-changed:
@@ -187,6 +190,13 @@ func (l *life) cutInBackground() (mayChange bool, err error) {
 		err = l.last.err
 	}
 	return l.dir.MayChange(), err
+}
+
+// failIfOutdated ends a program whose state was replaced in the store, as by a restore.
+func (l *life) failIfOutdated() {
+	if err := l.dir.Check(); err != nil {
+		l.fail(err, false)
+	}
 }
 
 // stopIfSuspended returns a channel that is closed when it is time to ask again.

@@ -183,9 +183,7 @@ func (l *life) newVisit(r *gate.Request) *visit {
 // Enter implements gate.Visit.
 func (v *visit) Enter(held context.Context) error {
 	l := v.life
-	if err := l.dir.Check(); err != nil {
-		l.fail(err, false)
-	}
+	l.failIfOutdated()
 	if l.program.HasEnded() || l.failure.Load() != nil {
 		l.stop()
 		return l.errStarting() // the next life serves it

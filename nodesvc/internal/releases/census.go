@@ -56,15 +56,15 @@ func (h *Host) count(slot api.Slot) (releasecall.Census, error) {
 	}
 	err := h.each(slot, func(key []byte, s settings) {
 		if s.Program != "" {
-			s.count(&c.Counts, key, s.next(list, view.Hash(key)))
+			s.count(&c.Counts, list, key, view.Hash(key))
 		}
 	})
 	return c, err
 }
 
-func (s settings) count(counts *releasecall.ByRelease[releasecall.Count], key []byte, next int) {
+func (s settings) count(counts *releasecall.ByRelease[releasecall.Count], list api.ProgramList, key []byte, hash uint64) {
 	counts.Of(s.Program, s.release()).Add(releasecall.Count{Keys: 1, Pinned: min(s.Pin, 1)})
-	if next > 0 {
+	if next := s.next(list, hash); next > 0 {
 		counts.Of(s.Program, next).Due++
 	}
 	_, former := s.upgradeTo(s.release())
@@ -78,7 +78,7 @@ func (s settings) count(counts *releasecall.ByRelease[releasecall.Count], key []
 		if is {
 			counts.Of(s.Program, release).Needing++
 		}
-		if s.upgradeFor(api.Rollback{Program: s.Program, Release: release}).Request != "" {
+		if s.upgradeFor(list, api.Rollback{Program: s.Program, Release: release}).Request != "" {
 			counts.Of(s.Program, release).Upgraded++
 		}
 	}

@@ -27,15 +27,21 @@ func (s settings) upgradeTo(release int) (_ step, former int) {
 	return step{}, 0
 }
 
+// least returns the key's release after rollbacks without data, which reach its settings only with its next start.
+func (s settings) least(program api.Program) int {
+	least := s.release()
+	for s.Pin == 0 && program.Release(least).Status == api.ReleaseReverted {
+		_, least = s.upgradeTo(least)
+	}
+	return least
+}
+
 // choices returns the releases that a key may start: the one to try, and then those to fall back on. hash is that of the key.
 func (s settings) choices(list api.ProgramList, hash uint64) (choices []api.Release) {
 	program, _ := list.Program(s.Program)
 	numbers := []int{s.Pin, s.release()}
 	if s.Pin == 0 {
-		least := s.release()
-		for program.Release(least).Status == api.ReleaseReverted {
-			_, least = s.upgradeTo(least)
-		}
+		least := s.least(program)
 		offered := program.Last(func(r api.Release) bool { return r.Status == api.ReleaseActive && int(hash%100) < r.Share }).Number
 		numbers = []int{max(least, offered), cmp.Or(least, program.Before(offered).Number), s.release()}
 	}
@@ -43,7 +49,7 @@ func (s settings) choices(list api.ProgramList, hash uint64) (choices []api.Rele
 	for i, number := range numbers {
 		release := program.Release(number)
 		hasFailed := slices.ContainsFunc(s.Failed, func(f api.FailedStart) bool { return f.Release == number && f.Attempt == release.Attempt })
-		if !hasFailed || i == len(numbers)-1 {
+		if !hasFailed || s.AllFailed || i == len(numbers)-1 {
 			choices = append(choices, release)
 		}
 	}
@@ -61,11 +67,15 @@ func (s settings) next(list api.ProgramList, hash uint64) int {
 // after returns the settings after a step.
 func (s settings) after(next step) settings {
 	s.Steps = append(slices.Clone(s.Steps[max(0, len(s.Steps)+1-stepsMax):]), next)
+	s.AllFailed = false
 	s.Failed = slices.DeleteFunc(slices.Clone(s.Failed), func(f api.FailedStart) bool { return f.Release <= next.Release })
 	return s
 }
 
-func (s *settings) addFailure(failure api.FailedStart) {
-	s.Failed = slices.DeleteFunc(s.Failed, func(f api.FailedStart) bool { return f.Release == failure.Release })
-	s.Failed = append(s.Failed[max(0, len(s.Failed)+1-failedMax):], failure)
+// addFailure notes that one of the key's choices has not started.
+func (s *settings) addFailure(failure api.FailedStart, isLast bool) {
+	s.Failed = slices.DeleteFunc(s.Failed, func(f api.FailedStart) bool { return s.AllFailed || f.Release == failure.Release })
+	if s.AllFailed = isLast; !isLast || failure.Release != s.release() {
+		s.Failed = append(s.Failed[max(0, len(s.Failed)+1-failedMax):], failure)
+	}
 }

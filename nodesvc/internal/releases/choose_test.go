@@ -1,10 +1,13 @@
 package releases
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stead-io/stead/api"
 )
@@ -56,6 +59,44 @@ func TestChoices(t *testing.T) {
 	f(ran(1), 0, "- active", 2)
 	f(ran(1, 2), 0, "active staged")
 	f(ran(1, 2), 0, "active")
+
+	for _, s := range []settings{ran(), ran(1)} { // a former release that fails too must not keep the key
+		for range 2 {
+			s.addFailure(api.FailedStart{Release: 2}, false)
+			f(s, 0, "active active", 1)
+			s.addFailure(api.FailedStart{Release: 1}, true)
+			f(s, 0, "active active", 2, 1)
+		}
+	}
+}
+
+// A rollback with data also finds a key that has slept through the rollback of later code.
+func TestUpgradeToUndo(t *testing.T) {
+	f := func(s settings, statuses string, want int) {
+		t.Helper()
+		if got := s.upgradeFor(listOf(strings.Fields(statuses)...), api.Rollback{Program: "p", Release: 2}).Release; got != want {
+			t.Errorf("it undoes the upgrade to %d, want %d", got, want)
+		}
+	}
+	f(ran(1, 2, 3, 2), "active withdrawn reverted", 2)
+	f(ran(1, 2, 3), "active withdrawn reverted", 2)
+	f(ran(1, 2, 3), "active withdrawn stopped", 0)
+	f(ran(1, 3), "active withdrawn reverted", 0)
+	f(ran(2, 3), "active withdrawn reverted", 0)
+}
+
+// A key that never sleeps gets a postponed upgrade too.
+func TestPostponedUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		running, stop := context.WithCancel(t.Context())
+		r, due := Run{Use: Use{Stop: stop}, settings: ran(1)}, time.Now().Add(postponeTime)
+		choices := r.settings.choices(listOf("active", "active"), 0)
+		before := r.narrow(choices, due)[0].Number
+		<-running.Done()
+		if after := r.narrow(choices, due)[0].Number; before != 1 || after != 2 {
+			t.Errorf("the key runs release %d, and then %d", before, after)
+		}
+	})
 }
 
 // Without a rollback of code, no key gets an older release. Whatever fails, its attempts come to an end.
@@ -82,7 +123,7 @@ func TestNoOlderRelease(t *testing.T) {
 					s = s.after(step{Release: next})
 					break
 				}
-				s.addFailure(api.FailedStart{Release: next})
+				s.addFailure(api.FailedStart{Release: next}, false)
 			}
 		}
 	}

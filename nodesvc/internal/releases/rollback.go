@@ -16,14 +16,15 @@ import (
 type Rollbacks struct{ *Host }
 
 // hasRun reports whether a release has written the key's data, and the key has not gone on to a newer one.
-func (s settings) hasRun(rollback api.Rollback) bool {
-	return s.Program == rollback.Program && s.release() <= rollback.Release &&
+func (s settings) hasRun(list api.ProgramList, rollback api.Rollback) bool {
+	program, _ := list.Program(rollback.Program)
+	return s.Program == rollback.Program && s.least(program) <= rollback.Release &&
 		slices.ContainsFunc(s.Steps, func(s step) bool { return s.Release == rollback.Release })
 }
 
 // upgradeFor returns the step that a rollback with data undoes. It has no request if the key stays as it is.
-func (s settings) upgradeFor(rollback api.Rollback) (upgrade step) {
-	if s.hasRun(rollback) && s.Pin == 0 {
+func (s settings) upgradeFor(list api.ProgramList, rollback api.Rollback) (upgrade step) {
+	if s.hasRun(list, rollback) && s.Pin == 0 {
 		upgrade, _ = s.upgradeTo(rollback.Release)
 	}
 	return upgrade
@@ -46,13 +47,14 @@ func (h Rollbacks) Await(ctx context.Context, rollback api.Rollback) error {
 
 // Upgrades implements archiving.Rollbacks.
 func (h Rollbacks) Upgrades(slot api.Slot, rollback api.Rollback) (upgrades []archiving.Upgrade, left api.RestoreCounts, err error) {
+	list := h.node.Programs()
 	err = h.each(slot, func(key []byte, s settings) {
-		switch upgrade := s.upgradeFor(rollback); {
+		switch upgrade := s.upgradeFor(list, rollback); {
 		case upgrade.Request != "":
 			upgrades = append(upgrades, archiving.Upgrade{Key: bytes.Clone(key), Request: upgrade.Request, Time: upgrade.Time})
-		case s.hasRun(rollback) && s.Pin > 0:
+		case s.hasRun(list, rollback) && s.Pin > 0:
 			left.Pinned++
-		case s.hasRun(rollback):
+		case s.hasRun(list, rollback):
 			left.Later++
 		case s.Program == rollback.Program:
 			left.Unchanged++
@@ -63,11 +65,12 @@ func (h Rollbacks) Upgrades(slot api.Slot, rollback api.Rollback) (upgrades []ar
 
 // Request implements archiving.Rollbacks.
 func (h Rollbacks) Request(slot api.Slot, key []byte, rollback api.Rollback) (string, error) {
-	if program, _ := h.node.Programs().Program(rollback.Program); !program.Release(rollback.Release).Status.IsRolledBack() {
+	list := h.node.Programs()
+	if program, _ := list.Program(rollback.Program); !program.Release(rollback.Release).Status.IsRolledBack() {
 		return "", api.NewProblem(api.CodePrecondition, "the rollback was undone")
 	}
 	s, err := h.load(slot, key)
-	return s.upgradeFor(rollback).Request, err
+	return s.upgradeFor(list, rollback).Request, err
 }
 
 // Install implements archiving.Rollbacks.

@@ -40,8 +40,8 @@ type Use struct {
 	Slot api.Slot
 	Key  []byte
 	Held context.Context // keeps the slot
-	// Stop is called when the key should run another release. It must not wait. It is nil for an operator's command, which gets the
-	// release of the key's data.
+	// Stop is called when the key should run another release. It must not wait, and may be called after End. It is nil for an
+	// operator's command, which gets the release of the key's data.
 	Stop func()
 }
 
@@ -74,10 +74,10 @@ func (h *Host) Begin(ctx context.Context, use Use) (*Run, error) {
 		return r, err
 	case !h.awaitList(ctx, unknownWait, func(api.ProgramList) bool { return r.choose() }):
 		return nil, api.NewProblem(api.CodeStateUnusable, "the node knows no release of %s for the key, which has run release %d", s.Program, s.release()).
-			WithNext("deploy the program again, or choose a release: stead keys set KEY --release N --force")
+			WithNext("deploy the newest files with --dir until there is that number, or choose a release: stead keys set KEY --release N --force")
 	}
 	r.Env = slices.Concat(r.Release.Env, s.Env, []string{"STEAD_RELEASE=" + strconv.Itoa(r.Release.Number)})
-	if r.Files, err = h.files.get(ctx, r.Release); err == nil {
+	if r.Files, err = r.awaitFiles(ctx); err == nil {
 		return r, nil
 	}
 	if r.End(); r.CanFallBack && ctx.Err() == nil {
@@ -97,12 +97,32 @@ func (r *Run) choose() (ok bool) {
 	if len(choices) == 0 {
 		return false
 	}
-	if r.Stop == nil && r.settings.release() > 0 || time.Now().Before(h.postponed[string(r.Key)]) {
-		choices = choices[len(choices)-1:]
-	}
+	choices = r.narrow(choices, h.postponed[string(r.Key)])
 	r.Release, r.CanFallBack, r.traffic = choices[0], len(choices) > 1, h.traffic.Of(r.settings.Program, choices[0].Number)
 	h.runs[r] = true
 	return true
+}
+
+// narrow returns the choices that are for this run. It stops the program when a postponed upgrade is due, since the key may never sleep.
+func (r *Run) narrow(choices []api.Release, due time.Time) []api.Release {
+	wait := time.Until(due)
+	if wait > 0 && r.Stop != nil && len(choices) > 1 {
+		time.AfterFunc(wait, r.Stop)
+	}
+	if wait > 0 || r.Stop == nil && r.settings.release() > 0 {
+		return choices[len(choices)-1:]
+	}
+	return choices
+}
+
+// awaitFiles gives up early if another release can serve the requests that wait.
+func (r *Run) awaitFiles(ctx context.Context) (string, error) {
+	if r.CanFallBack {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, prepareWait)
+		defer cancel()
+	}
+	return r.host.files.get(ctx, r.Release)
 }
 
 // End says that nothing uses the directory any more.
@@ -160,14 +180,25 @@ func (r *Run) Fail(cause error, output string) {
 		failure := &api.ReleaseFailure{Program: r.settings.Program, Release: number, Attempt: r.Release.Attempt, Tag: int(uint16(r.hash))}
 		h.running.Go(func() { h.report(failure) })
 	}
-	end := func(text string) string { return strings.ToValidUTF8(text[max(0, len(text)-failureTextMax):], "?") }
-	err := h.edit(r.Held, r.Slot, r.Key, func(s *settings) error {
-		s.addFailure(api.FailedStart{Release: number, Attempt: r.Release.Attempt, Time: time.Now().UTC(), Reason: end(cause.Error()), Output: end(output)})
-		return nil
-	})
-	if err != nil {
+	if err := r.noteFailure(cause, output); err != nil {
 		r.Postpone(err)
 	}
+}
+
+// GiveUp is Fail for a run that cannot fall back. The key backs off, and then tries all its choices again.
+func (r *Run) GiveUp(cause error, output string) {
+	if r.IsUpgrading() || len(r.settings.Failed) > 0 && !r.settings.AllFailed {
+		_ = r.noteFailure(cause, output) // the next start that fails notes it again
+	}
+}
+
+func (r *Run) noteFailure(cause error, output string) error {
+	end := func(text string) string { return strings.ToValidUTF8(text[max(0, len(text)-failureTextMax):], "?") }
+	failure := api.FailedStart{Release: r.Release.Number, Attempt: r.Release.Attempt, Time: time.Now().UTC(), Reason: end(cause.Error()), Output: end(output)}
+	return r.host.edit(r.Held, r.Slot, r.Key, func(s *settings) error {
+		s.addFailure(failure, !r.CanFallBack)
+		return nil
+	})
 }
 
 func (h *Host) report(failure *api.ReleaseFailure) {

@@ -25,6 +25,8 @@ type settings struct {
 	Pin         int               `json:"pin,omitempty"`
 	Steps       []step            `json:"steps,omitempty"` // the oldest first
 	Failed      []api.FailedStart `json:"failed,omitempty"`
+	// AllFailed says that the last choice has not started either. The next start then begins with the first one again.
+	AllFailed bool `json:"all_failed,omitempty"`
 }
 
 // step says that a key has begun to run a release.
