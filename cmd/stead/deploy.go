@@ -99,7 +99,12 @@ func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 	if release = r.program.Last(func(r api.Release) bool { return r.Change == staged.Change }); release.Number == 0 {
 		return release, errors.New("another deploy has replaced it")
 	}
-	if err = r.nodes.Upload(ctx, bundle); err == nil {
+	if f.dir != "" {
+		err = r.nodes.Upload(ctx, bundle)
+	} else {
+		err = r.nodes.CheckStored(ctx, release.Pieces)
+	}
+	if err == nil {
 		_, err = r.nodes.Prepare(ctx, releasecall.Prepare{Program: r.name, Release: release.Number})
 	}
 	return release, err

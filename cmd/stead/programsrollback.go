@@ -45,6 +45,9 @@ func (f *rollbackFlags) run(r *rollout, _ []string) error {
 		return fmt.Errorf("release %d of %s is not rolled back", release.Number, r.name)
 	case !f.undo && r.program.Before(release.Number).Number == 0:
 		return fmt.Errorf("%s has no release before %d that all keys could get", r.name, release.Number)
+	case !f.undo && f.release == 0 && r.program.Release(release.Number+1).Status == api.ReleaseStaged:
+		return advisedError{fmt.Errorf("the last deploy of %s has not finished, so no key has its release; nothing was rolled back", r.name),
+			fmt.Sprintf("to roll back the deploy before it, add --release %d", release.Number)}
 	case f.undo && len(release.Jobs) > 0:
 		for i := 0; i < len(release.Jobs) && err == nil && (i == 0 || !f.isDryRun); i++ {
 			err = f.restore(r, release)

@@ -147,6 +147,7 @@ func (c StageRelease) complete(program api.Program) (r api.Release, problem *api
 	if len(c.Pieces) > 0 {
 		r.Pieces = c.Pieces
 	}
+	isBaseCurrent := base.IsForAll() && base.Number == program.Newest
 	switch r.Env, problem = c.Apply(base.Env); {
 	case len(r.Command) == 0:
 		problem = api.NewProblem(api.CodeInvalid, "%s is a new program, and needs a command", c.Program).WithNext("give it after --")
@@ -154,8 +155,10 @@ func (c StageRelease) complete(program api.Program) (r api.Release, problem *api
 		problem = api.NewProblem(api.CodeInvalid, "the first release is for all keys").WithNext("leave out --canary")
 	case len(r.Pieces) == 0 && strings.Contains(strings.Join(slices.Concat(r.Command, r.Env), " "), "{release}"):
 		problem = api.NewProblem(api.CodeInvalid, "{release} stands for files, and the release has none").WithNext("add --dir")
-	case len(c.Pieces) == 0 && len(r.Pieces) > 0 && (!base.IsForAll() || base.Number != program.Newest):
+	case len(c.Pieces) == 0 && len(r.Pieces) > 0 && !isBaseCurrent:
 		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which files to keep", program.Newest).WithNext("add --dir")
+	case len(c.Pieces) == 0 && len(c.Command) == 0 && !isBaseCurrent:
+		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which command to keep", program.Newest).WithNext("give it after --")
 	}
 	return r, problem
 }

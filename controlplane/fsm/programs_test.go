@@ -47,6 +47,7 @@ func TestRollout(t *testing.T) {
 		h.must(stage(5))
 		h.must(change(api.ActivateRelease, number))
 	}
+	h.refuse(api.CodeInvalid, StageRelease{api.NewRelease{Program: "p", Share: 100}}) // it would give all keys the canary's command
 	fail(1, 1, 2, 3)
 	fail(3, 1, 2, 2)
 	expect("active", "stopped", "active")

@@ -192,6 +192,41 @@ func TestBadReleases(t *testing.T) {
 	})
 }
 
+// TestFailedDeploys: operators see why a key has nothing to run, and the key recovers. A deploy that has failed leaves nothing to roll back.
+func TestFailedDeploys(t *testing.T) {
+	t.Parallel()
+	c, dir := startReleases(t, cluster.Options{}, 1), t.TempDir()
+	c.run("deploy notes -- ls /missing")
+	c.run("keys create ann --program notes")
+	must(t, http.MethodPost, c.url("ann/"), nil)
+	c.run("programs", "Release 1 of notes has not started for ann", "ls: ")
+	c.run("deploy notes -- /usr/bin/python3 -S " + dir + "/versioned.py {port}")
+	must(t, http.MethodPost, c.url("ann/"), nil)
+	if err := os.CopyFS(dir, os.DirFS("testdata/versioned")); err != nil {
+		t.Fatal(err)
+	}
+	wait.For(t, "the key to try release 2 again", func() bool { return must(t, http.MethodPost, c.url("ann/"), nil).status == http.StatusOK })
+	c.refuses("deploy notes -- ./typo", "no key has got")
+	c.refuses("programs rollback notes --yes", "nothing was rolled back", "--release 2")
+	c.run("programs rollback notes --release 2 --yes")
+}
+
+// TestRestoreWithReleases: a key that is always awake does not go on with replaced data, and a deploy does not rely on files that are gone.
+func TestRestoreWithReleases(t *testing.T) {
+	t.Parallel()
+	c, saved := startReleases(t, cluster.Options{}, 1), t.TempDir()
+	c.run("keys create worker --always-awake")
+	c.run("backup --out " + saved)
+	c.run(firstRelease)
+	c.want("worker/add/a", "0||a|")
+	pid := c.awaitProcess("worker", isAwake).Process.PID
+	c.run("restore --replace --yes " + saved)
+	c.awaitProcess("worker", func(d api.KeyDetail) bool { return isAwake(d) && d.Process.PID != pid })
+	c.want("worker/", "0|||")
+	c.refuses("deploy notes --env PLAN=pro", "lacks the files")
+	c.run("deploy notes --dir testdata/versioned")
+}
+
 // TestAlwaysAwake: a key runs without requests, also after a deploy and a failover, but not while it is suspended.
 func TestAlwaysAwake(t *testing.T) {
 	t.Parallel()

@@ -69,6 +69,17 @@ func (n Nodes) Upload(ctx context.Context, b *Bundle) error {
 	})
 }
 
+// CheckStored returns nil if the cluster has some pieces. After a restore it may not, although the nodes still have the files.
+func (n Nodes) CheckStored(ctx context.Context, pieces []string) error {
+	return n.each(ctx, len(pieces), piecesAtOnce, "", func(ctx context.Context, i int) error {
+		census, err := n.count(ctx, []api.Slot{n.slotOf(pieces[i])})
+		if err == nil && !slices.Contains(census.Pieces, pieces[i]) {
+			return errors.New("the cluster lacks the files of the last release; add --dir")
+		}
+		return err
+	})
+}
+
 // Delete deletes pieces that no release has.
 func (n Nodes) Delete(ctx context.Context, pieces []string) error {
 	return n.each(ctx, len(pieces), piecesAtOnce, "%d of %d pieces deleted", func(ctx context.Context, i int) error {
@@ -124,10 +135,14 @@ func (n Nodes) prepare(ctx context.Context, id api.NodeID, asked releasecall.Pre
 }
 
 // Census counts the keys of all slots. With an error, it returns what it has counted.
-func (n Nodes) Census(ctx context.Context) (total releasecall.Census, err error) {
+func (n Nodes) Census(ctx context.Context) (releasecall.Census, error) {
+	return n.count(ctx, n.Client.AllSlots())
+}
+
+func (n Nodes) count(ctx context.Context, slots []api.Slot) (total releasecall.Census, err error) {
 	var mu sync.Mutex
 	hasTraffic := make(map[api.NodeID]bool)
-	missing := n.Client.AskPrimaries(ctx, slotclient.Rounds{Slots: n.Client.AllSlots(), Patience: censusPatience}, func(b *slotclient.Batch) error {
+	missing := n.Client.AskPrimaries(ctx, slotclient.Rounds{Slots: slots, Patience: censusPatience}, func(b *slotclient.Batch) error {
 		var counted releasecall.Census
 		if err := n.Client.Call(ctx, b.Node, n.post(releasecall.CensusPath, b.Slots), &counted); err != nil {
 			return err
@@ -142,7 +157,7 @@ func (n Nodes) Census(ctx context.Context) (total releasecall.Census, err error)
 		return nil
 	})
 	if len(missing) > 0 {
-		err = fmt.Errorf("cannot count the keys of %d slots: %s", len(n.Client.AllSlots())-len(total.Slots), slotclient.Reason(missing[0].Err))
+		err = fmt.Errorf("cannot count the keys of %d slots: %s", len(slots)-len(total.Slots), slotclient.Reason(missing[0].Err))
 	}
 	return total, err
 }
