@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -88,7 +89,9 @@ func (s *settings) apply(change api.KeySettingsChange, list api.ProgramList) err
 		} else if *pin != 0 && *pin < s.release() && !change.Force {
 			return s.needsForce()
 		}
-		s.Pin = *pin
+		if s.Pin = *pin; change.Force && len(s.Steps) > 0 {
+			s.Steps[len(s.Steps)-1].Created = time.Time{}
+		}
 	}
 	variables, problem := change.Apply(s.Env)
 	if problem != nil {

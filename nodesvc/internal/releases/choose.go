@@ -45,7 +45,9 @@ func (s settings) choices(list api.ProgramList, hash uint64) (choices []api.Rele
 		offered := program.Last(func(r api.Release) bool { return r.Status == api.ReleaseActive && int(hash%100) < r.Share }).Number
 		numbers = []int{max(least, offered), cmp.Or(least, program.Before(offered).Number), s.release()}
 	}
-	numbers = slices.DeleteFunc(slices.Compact(numbers), func(number int) bool { return !program.Release(number).CanRun() })
+	numbers = slices.DeleteFunc(slices.Compact(numbers), func(number int) bool {
+		return !program.Release(number).CanRun() || s.isAheadOf(program.Release(number))
+	})
 	for i, number := range numbers {
 		release := program.Release(number)
 		hasFailed := slices.ContainsFunc(s.Failed, func(f api.FailedStart) bool { return f.Release == number && f.Attempt == release.Attempt })
@@ -54,6 +56,11 @@ func (s settings) choices(list api.ProgramList, hash uint64) (choices []api.Rele
 		}
 	}
 	return choices
+}
+
+// isAheadOf reports whether a release only seems to be as new as the key's data: that has come with another cluster's backup.
+func (s settings) isAheadOf(release api.Release) bool {
+	return len(s.Steps) > 0 && release.Number >= s.release() && release.Created.Before(s.Steps[len(s.Steps)-1].Created)
 }
 
 // next returns the release that the key's next start tries, or 0 if that is no other one.

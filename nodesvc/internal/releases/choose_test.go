@@ -140,3 +140,16 @@ func TestStoredSettings(t *testing.T) {
 		t.Errorf("a copy has %+v, %v", s, err)
 	}
 }
+
+func TestDataFromAnotherCluster(t *testing.T) {
+	list, s := listOf("active", "active"), ran().after(step{Release: 1, Created: time.Unix(2, 0)})
+	if got := s.choices(list, 0); len(got) > 0 {
+		t.Errorf("older code gets the data: %v", got)
+	}
+	if list.Programs[0].Releases[1].Created = time.Unix(3, 0); len(s.choices(list, 0)) != 1 || s.next(list, 0) != 2 {
+		t.Errorf("after a later deploy: %v", s.choices(list, 0))
+	}
+	if err := s.apply(api.KeySettingsChange{Release: new(1), Force: true}, list); err != nil || len(s.choices(list, 0)) != 1 {
+		t.Errorf("with --force: %v, %v", s.choices(list, 0), err)
+	}
+}

@@ -165,7 +165,7 @@ func (r *Run) IsUpgrading() bool { return r != nil && r.Release.Number != r.sett
 // Upgrade calls commit, which replicates the directory and the key's new value in one record, and reports whether it has succeeded.
 func (r *Run) Upgrade(commit func(held context.Context, value []byte) bool) {
 	request := fmt.Sprintf("release:%s:%d:%.12s", r.settings.Program, r.Release.Number, rand.Text())
-	next := r.settings.after(step{Release: r.Release.Number, Request: request, Time: time.Now().UTC()})
+	next := r.settings.after(step{Release: r.Release.Number, Request: request, Time: time.Now().UTC(), Created: r.Release.Created})
 	if commit(keyops.WithRequestID(r.Held, request), next.encode(r.Key)) {
 		r.store(next)
 	}

@@ -34,6 +34,8 @@ type step struct {
 	Release int       `json:"release"`
 	Request string    `json:"request,omitempty"` // the id of that change in the archive; empty: the key has the step from its source
 	Time    time.Time `json:"time"`
+	// Created is that of the release. In another cluster, the number may stand for older code. Zero: an operator has allowed any.
+	Created time.Time `json:"created,omitzero"`
 }
 
 // decode reads the value of a key, which may be nil. A copy lacks what belongs to its source: the secret, the history in the archive, and
