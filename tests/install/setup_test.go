@@ -41,7 +41,7 @@ func TestSetup(t *testing.T) {
 		m.installNotes(t)
 		m.run(t, "echo 10.0.0.2 shop.acme.com >>/etc/hosts")
 	}
-	script := strings.NewReplacer("--archive s3://bucket/prod", startBucket(t)+" "+l.startCA(t)+" --package "+todaysPackage,
+	script := strings.NewReplacer("--archive s3://bucket/prod", startBucket(t)+" "+l.startCA(t)+" --allow-deploy --package "+todaysPackage,
 		"pocketbase serve --http 127.0.0.1:{port} --dir {data}", notesCommand).Replace(section(t, "operating/install.md", "A new cluster")[0])
 	begun := time.Now()
 	first, rest, _ := strings.Cut(script, "stead setup apply\n")
@@ -56,7 +56,16 @@ func TestSetup(t *testing.T) {
 		[ "$(curl -s -o /dev/null -w '%{http_code}' -H 'Host: acme.example.com' http://10.0.0.1/.stead/alarms)" = 403 ]`)
 	l.machines[0].run(t, `test -s /etc/stead/private/seal.key && test ! -e /var/lib/stead-setup &&
 		test ! -e /proc/$(systemctl show --value -p MainPID stead-program@m1)/root/etc/stead/private/seal.key`)
+	t.Run("deploy", l.deploys)
 	t.Run("beside stead dev", l.keepsClustersApart)
+}
+
+// deploys runs a release's own file within the unit and its sandbox.
+func (l *laptop) deploys(t *testing.T) {
+	writeFile(t, filepath.Join(l.dir, "notes.cgi"), readFile(t, "testdata/notes.cgi"))
+	l.run(t, `install -D notes.cgi dist/cgi-bin/index.cgi && stead deploy notes --dir dist -- busybox httpd -f -p 127.0.0.1:{port} -h {release}
+		stead keys create bob --program notes --env FIRST=pro
+		[ "$(curl -sS -H 'Host: bob.example.com' 'http://10.0.0.1/?words')" = '[pro][][]' ]`)
 }
 
 func (l *laptop) keepsClustersApart(t *testing.T) {
