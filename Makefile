@@ -49,8 +49,9 @@ lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs
 SLOWEST := ./tests/twin ./nodesvc/internal/stops ./tests/simulation ./nodesvc/sqlite/dbfile ./tests/compat ./controlplane ./nodesvc/sidecar \
 	./nodesvc/internal/sqlquery ./internal/archive ./nodesvc/sqlite ./tests/observability
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
+# The issuer's tests run Let's Encrypt's Pebble, which has a race of its own.
 UNRACED := ./nodesvc/internal/stops ./tests/simulation ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness \
-	./controlplane/membership ./controlplane/planner ./api/shardkey ./api/wire ./tests/history
+	./controlplane/membership ./controlplane/planner ./api/shardkey ./api/wire ./tests/history ./controlplane/internal/issuer
 # Tests that compute in one goroutine, and take minutes with the race detector.
 UNRACED_TESTS := MemoryIsBounded|ThirtyDays|RandomChanges|CronWhenClocksAreSet
 
