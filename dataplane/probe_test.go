@@ -35,9 +35,10 @@ func TestHealthPath(t *testing.T) {
 			t.Errorf("%s was not forwarded", request)
 		}
 	}
-	if _, metrics := get(t, proxy, "/metrics"); !strings.Contains(metrics, `stead_proxy_requests_total{code="2xx",problem=""} 4`) {
-		t.Error("probes were counted")
-	}
+	wait.For(t, "a count without the probes", func() bool { // a request is counted after its response
+		_, metrics := get(t, proxy, "/metrics")
+		return strings.Contains(metrics, `stead_proxy_requests_total{code="2xx",problem=""} 4`)
+	})
 
 	next := proxy.initialConfig
 	next.HealthPath = "no path"

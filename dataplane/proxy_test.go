@@ -60,7 +60,7 @@ func TestAdmin(t *testing.T) {
 	f("/v1/ring", 503, "no_ring")
 	f("/v1/route?key=a", 503, "no_ring")
 	fake.publish(view)
-	<-proxy.routes.Ready()
+	wait.For(t, "a ring and its hosts", func() bool { return proxy.Ready() == nil })
 	f("/readyz", 200, "ok")
 	f("/v1/ring", 200, `"number":4`, `"id":"n1"`)
 	f("/v1/route?key=%00", 200, `"key_hex":"00"`)
