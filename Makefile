@@ -62,8 +62,6 @@ LEFT_OUT = $(if $(COMPLETE),!) echo 'left out:'
 # that runs other programs still holds. `make check` vets. `make model` and SIM_REPLAY run the two tests that are skipped.
 SKIPPED := ModelWithinLargeBounds|ReplayTranscript
 GO_TEST = go test -json -tags stops -p 4 -count=1 -vet=off -timeout 30m -skip '^Test($(SKIPPED))$$'
-# The race detector would sleep for a second at the end of each process, and check every pointer in SQLite, which is translated from C.
-GO_RACE = GORACE="atexit_sleep_ms=0 $$GORACE" $(GO_TEST) -race -gcflags=modernc.org/...=-d=checkptr=0
 
 # The tests of Node.js and Python mostly wait, so they run beside those of Go. Their output comes last.
 test: ## all tests, also after a failure; says which it has left out for lack of a program. RACE=1 adds the race detector, as in CI
@@ -75,7 +73,7 @@ test-go:
 ifdef RACE
 	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; \
 		$(GO_TEST) -run '^Test($(UNRACED_TESTS))$$' $$(git grep -lE '^func Test($(UNRACED_TESTS))\(' | sed 's,^,./,; s,/[^/]*$$,,') || failed=1; \
-		$(GO_RACE) -skip '^Test($(SKIPPED)|$(UNRACED_TESTS))$$' $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(UNRACED))") && \
+		$(GO_TEST) -race -skip '^Test($(SKIPPED)|$(UNRACED_TESTS))$$' $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(UNRACED))") && \
 		exit $${failed:-0}; } | $(REPORT)
 else
 	@set -o pipefail; $(GO_TEST) $(SLOWEST) ./... | $(REPORT)

@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
-// Check returns an error for a change that no key could get. It comes before Initial and Set, so that no program is stopped in vain.
+// Check returns an error for a change that no key could get. It comes before Initial and Set, so that no program is stopped needlessly.
 func (h *Host) Check(ctx context.Context, change api.KeySettingsChange) error {
 	if problem := change.Validate(); problem != nil {
 		return problem
