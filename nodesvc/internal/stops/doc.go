@@ -5,6 +5,6 @@
 // except after one system call. There it looks, audits, or rests the file; or the writer is killed. Whenever the capture answers, the store
 // must have all commits that had returned, and no part of another. In the end it must have the pages that SQLite reads.
 //
-// The writer is testdata/writer.py. It needs no tracing: SQLite lets a program replace its system calls. It runs with the SQLite of
-// python3, and with that of the Python in the variable NEWEST_SQLITE_PYTHON.
+// The writer is testdata/writer.c. It needs no tracing: SQLite lets a program replace its system calls. It runs with the system's SQLite,
+// and with the one in the directory NEWEST_SQLITE, which has include and lib.
 package stops

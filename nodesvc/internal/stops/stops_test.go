@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
@@ -49,42 +48,51 @@ var scenarios = map[string]string{
 
 // Each row has a page of its own. A commit writes its mark into two rows, and a transaction that is rolled back writes "undone".
 const (
-	setup = `pragma auto_vacuum=incremental; create table t(id integer primary key, mark, pad); create table more(pad);
-		with recursive n(i) as (select 1 union all select i + 1 from n where i < %d) insert into t select i, 'unused', zeroblob(3000) from n`
+	setup = `pragma auto_vacuum=incremental; create table t(id integer primary key, mark, pad); create table more(pad); ` +
+		`with recursive n(i) as (select 1 union all select i + 1 from n where i < %d) insert into t select i, 'unused', zeroblob(3000) from n`
 	spill = "update t set mark = 'undone' where id between 20 and 23"
 )
 
 // trial runs a scenario again and again on one database.
 type trial struct {
-	*writers
 	capture
+	t *testing.T
+	writer, other *writer
+	preparer *writer // is never killed
 	words   []string
 	path    string
-	scratch string
 	marks   int
 }
 
 // TestStops tries every stop of every scenario, with each capture and what it can do there.
 func TestStops(t *testing.T) {
+	t.Run("system", func(t *testing.T) { testStops(t, buildWriter(t)) })
+	t.Run("newest", func(t *testing.T) {
+		dir := os.Getenv("NEWEST_SQLITE")
+		if dir == "" {
+			t.Skip("NEWEST_SQLITE names no directory with the newest SQLite")
+		}
+		_, err := os.Stat(dir + "/lib/libsqlite3.so") // or the compiler would take the system's
+		check(t, err)
+		testStops(t, buildWriter(t, "-I"+dir+"/include", "-L"+dir+"/lib", "-Wl,-rpath,"+dir+"/lib"))
+	})
+}
+
+func testStops(t *testing.T, program string) {
 	f := func(name string, open func(*testing.T) capture, actions ...func(*trial, *run)) {
-		for version, python := range map[string]string{"system": "python3", "newest": os.Getenv("NEWEST_SQLITE_PYTHON")} {
-			for scenario, words := range scenarios {
-				t.Run(name+"/"+version+"/"+scenario, func(t *testing.T) {
-					if _, err := exec.LookPath(python); err != nil {
-						t.Skip("python3 is not installed, or NEWEST_SQLITE_PYTHON names no Python with the newest SQLite")
+		for scenario, words := range scenarios {
+			t.Run(name+"/"+scenario, func(t *testing.T) {
+				t.Parallel()
+				r := newTrial(t, program, open(t), strings.Fields(words))
+				stops := 0
+				for _, action := range actions {
+					for stops = 0; r.try(stops+1, action); stops++ {
 					}
-					t.Parallel()
-					r := newTrial(t, python, open(t), strings.Fields(words))
-					stops := 0
-					for _, action := range actions {
-						for stops = 0; r.try(stops+1, action); stops++ {
-						}
-					}
-					if t.Logf("SQLite %s, %d stops", r.version, stops); stops < 10 {
-						t.Error("SQLite was not stopped")
-					}
-				})
-			}
+				}
+				if t.Logf("SQLite %s, %d stops", r.writer.version, stops); stops < 10 {
+					t.Error("SQLite was not stopped")
+				}
+			})
 		}
 	}
 	f("sqlite", newOneFile, (*trial).lookThere, (*trial).auditThere, (*trial).restThere, (*trial).killThere)
@@ -92,13 +100,19 @@ func TestStops(t *testing.T) {
 	f("files", newShared, (*trial).restThere)
 }
 
-func newTrial(t *testing.T, python string, c capture, words []string) *trial {
-	r := &trial{writers: startWriters(t, python), capture: c, words: words, path: filepath.Join(c.directory(), "main.db"), scratch: filepath.Join(t.TempDir(), "pages")}
+func newTrial(t *testing.T, program string, c capture, words []string) *trial {
+	r := &trial{t: t, capture: c, words: words, path: filepath.Join(c.directory(), "main.db")}
+	r.writer, r.other, r.preparer = startWriter(t, program), startWriter(t, program), startWriter(t, program)
 	r.once(r.path, fmt.Sprintf(setup, dbfile.SmallMax/pageSize+10))
 	if slices.Contains(words, "attach") {
 		r.once(r.path+"2", fmt.Sprintf(setup, 20))
 	}
 	return r
+}
+
+// once runs statements on a connection of their own.
+func (r *trial) once(path string, statements ...string) {
+	r.preparer.run(path, 0, "pragma synchronous=off", strings.Join(statements, ";"), "close")
 }
 
 // run is one run of a scenario.
@@ -146,30 +160,30 @@ func (r *trial) try(stop int, action func(*trial, *run)) bool {
 	n := r.newRun(stop)
 	r.once(r.path, "pragma journal_mode=truncate", "pragma journal_mode=delete", "delete from more", "pragma incremental_vacuum;", "pragma journal_mode="+r.words[0])
 	if r.words[1] == "with" {
-		r.start("other", r.path, 0, "select count(*) from more")
+		r.other.run(r.path, 0, "select count(*) from more")
 	}
 	r.check(n, r.look())
-	if n.progress = r.start("writer", r.path, stop, n.statements...); n.IsStopped {
+	if n.progress = r.writer.run(r.path, stop, n.statements...); n.isStopped {
 		action(r, n)
 	}
 	r.check(n, r.look(), r.audit())
 	// SQLite shortens the file after its commit, so a kill can leave further pages. The audit has compared the sizes.
-	if stored, read := r.stored("main.db"), r.pages("writer", r.scratch); !bytes.HasPrefix(stored[100:], read[100:]) {
+	if stored, read := r.stored("main.db"), r.writer.pages(); !bytes.HasPrefix(stored[100:], read[100:]) {
 		r.check(n, errors.New("the store differs from what SQLite reads"))
 	}
-	r.kill("writer")
-	r.kill("other")
+	r.writer.kill()
+	r.other.kill()
 	r.check(n, r.look())
 	if c, isPerKey := r.capture.(*directory); !isPerKey || !c.isShared { // a commit without checksums must not be left to SQLite's recovery
 		r.check(n, r.rest(), r.look())
 	}
-	return n.IsStopped
+	return n.isStopped
 }
 
 func (r *trial) check(n *run, errs ...error) {
 	r.t.Helper()
 	if err := errors.Join(errs...); err != nil {
-		r.t.Fatalf("SQLite %s, system call %d, in %q: %v", r.version, n.stop, n.statements[min(n.Done, len(n.statements)-1)], err)
+		r.t.Fatalf("SQLite %s, system call %d, in %q: %v", r.writer.version, n.stop, n.statements[min(n.done, len(n.statements)-1)], err)
 	}
 }
 
@@ -182,9 +196,9 @@ func (r *trial) while(n *run, do func() error, then func()) {
 	case err := <-done:
 		r.check(n, err)
 		then()
-		r.resume("writer")
+		r.writer.resume()
 	case <-time.After(patience):
-		r.resume("writer")
+		r.writer.resume()
 		r.check(n, <-done)
 	}
 }
@@ -200,19 +214,19 @@ func (r *trial) auditThere(n *run) {
 	if err := r.audit(); !errors.Is(err, audit.ErrLater) {
 		r.check(n, err)
 	}
-	r.resume("writer")
+	r.writer.resume()
 }
 
 // killThere also kills the other process after a look, and has a new one commit after a rest.
 func (r *trial) killThere(n *run) {
-	r.kill("writer")
+	r.writer.kill()
 	r.check(n, r.look())
 	if !slices.Contains(r.words, "journal_mode=memory") && !slices.Contains(r.words, "journal_mode=off") { // SQLite is not atomic then
 		r.checkCommits(n)
 	}
-	r.kill("other")
+	r.other.kill()
 	r.check(n, r.rest(), r.look())
-	r.start("writer", r.path, 0, "update t set mark = hex(randomblob(3)) where id = 30 or id between 20 and 23")
+	r.writer.run(r.path, 0, "update t set mark = hex(randomblob(3)) where id = 30 or id between 20 and 23")
 	r.check(n, r.look())
 }
 
@@ -231,7 +245,7 @@ func (r *trial) checkCommits(n *run) {
 		if mark == "" {
 			continue
 		}
-		if count := bytes.Count(stored, []byte(mark)); count != whole && (count != 0 || i < n.Done) {
+		if count := bytes.Count(stored, []byte(mark)); count != whole && (count != 0 || i < n.done) {
 			r.check(n, fmt.Errorf("the store has %d rows of %q", count, n.statements[i]))
 		}
 	}

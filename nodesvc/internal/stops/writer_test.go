@@ -3,81 +3,112 @@
 package stops
 
 import (
-	"encoding/json"
+	"bufio"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 )
 
-// writers is testdata/writer.py. Its child processes have names.
-type writers struct {
+// buildWriter compiles testdata/writer.c, and returns the program's path. flags can name another SQLite than the system's.
+func buildWriter(t *testing.T, flags ...string) string {
+	if exec.Command("cc", append(flags, "-E", "testdata/writer.c")...).Run() != nil {
+		t.Skip("a C compiler or sqlite3.h is not installed")
+	}
+	program := filepath.Join(t.TempDir(), "writer")
+	build := exec.Command("cc", append(flags, "-Wall", "-Wextra", "-Werror", "-o", program, "testdata/writer.c", "-lsqlite3")...)
+	build.Stderr = os.Stderr
+	check(t, build.Run())
+	return program
+}
+
+// writer is a process with SQLite. A new one replaces it when it is killed.
+type writer struct {
 	t       *testing.T
-	input   *json.Encoder
-	output  *json.Decoder
+	input   io.Writer
+	output  *bufio.Reader
+	pid     int
 	version string
+	hasRun  bool
 }
 
-// progress is how far a process is.
+// progress is how far a writer is.
 type progress struct {
-	IsStopped      bool
-	Done           int // statements
-	Version, Error string
+	isStopped bool
+	done      int // statements
 }
 
-func startWriters(t *testing.T, python string) *writers {
-	command := exec.Command(python, "-S", "testdata/writer.py") // without site packages, there is less to fork
-	command.Stderr = os.Stderr
+func startWriter(t *testing.T, program string) *writer {
+	command := exec.Command(program)
+	command.Stderr, command.Env = os.Stderr, []string{"LD_BIND_NOW=1"} // or each new process looks SQLite's functions up again
 	input, err := command.StdinPipe()
 	output, outputErr := command.StdoutPipe()
 	check(t, err, outputErr, command.Start())
 	t.Cleanup(func() { check(t, input.Close(), command.Wait()) })
-	w := &writers{t: t, input: json.NewEncoder(input), output: json.NewDecoder(output)}
-	w.version = w.read().Version
+	w := &writer{t: t, input: input, output: bufio.NewReader(output)}
+	w.read(&w.pid, &w.version)
 	return w
 }
 
-func (w *writers) read() (p progress) {
-	w.t.Helper()
-	if check(w.t, w.output.Decode(&p)); p.Error != "" {
-		w.t.Fatal(p.Error)
+func (w *writer) send(fields ...string) {
+	_, err := fmt.Fprintln(w.input, strings.Join(fields, "\t"))
+	check(w.t, err)
+}
+
+func (w *writer) read(fields ...any) {
+	line, readErr := w.output.ReadString('\n')
+	if _, err := fmt.Sscanln(line, fields...); err != nil {
+		w.t.Fatalf("the writer says %q: %v", line, errors.Join(readErr, err))
 	}
+}
+
+func (w *writer) await() (p progress) {
+	var state string
+	w.read(&state, &p.done)
+	p.isStopped = state == "stopped"
 	return p
 }
 
-func (w *writers) do(command map[string]any) progress {
-	w.t.Helper()
-	check(w.t, w.input.Encode(command))
-	return w.read()
+// run returns when the writer has run the statements, or has made stop system calls.
+func (w *writer) run(path string, stop int, statements ...string) progress {
+	w.hasRun = true
+	w.send(append([]string{"run", fmt.Sprint(stop), path}, statements...)...)
+	return w.await()
 }
 
-// once runs statements on a connection of their own.
-func (w *writers) once(path string, statements ...string) {
-	w.do(map[string]any{"command": "once", "name": "", "path": path, "statements": statements})
+// resume has a writer that was stopped run the rest.
+func (w *writer) resume() {
+	w.send()
+	w.await()
 }
 
-// start returns when a new process has run the statements, or has made stop system calls.
-func (w *writers) start(name, path string, stop int, statements ...string) progress {
-	w.t.Helper()
-	return w.do(map[string]any{"command": "start", "name": name, "path": path, "statements": statements, "stop": stop})
-}
-
-// resume has a process that was stopped run the rest.
-func (w *writers) resume(name string) { w.do(map[string]any{"command": "send", "name": name}) }
-
-// pages returns the database as a process reads it that has run all its statements.
-func (w *writers) pages(name, scratch string) []byte {
-	w.do(map[string]any{"command": "send", "name": name, "path": scratch})
-	pages, err := os.ReadFile(scratch)
-	check(w.t, err, os.Remove(scratch))
+// pages returns the database as a writer reads it that has run all its statements.
+func (w *writer) pages() []byte {
+	var size int
+	w.send("pages")
+	w.read(&size)
+	pages := make([]byte, size)
+	_, err := io.ReadFull(w.output, pages)
+	check(w.t, err)
 	return pages
 }
 
-func (w *writers) kill(name string) { w.do(map[string]any{"command": "kill", "name": name}) }
+func (w *writer) kill() {
+	if w.hasRun {
+		check(w.t, syscall.Kill(w.pid, syscall.SIGKILL))
+		w.read(&w.pid, &w.version)
+		w.hasRun = false
+	}
+}
 
 func check(t *testing.T, errs ...error) {
-	t.Helper()
 	if err := errors.Join(errs...); err != nil {
+		t.Helper()
 		t.Fatal(err)
 	}
 }
