@@ -33,11 +33,12 @@ func (s *Store) Size(slot api.Slot) uint64 {
 // sizeOfFirst returns the size of a slot's first entries; all reports whether there are no more.
 func (s *Store) sizeOfFirst(slot api.Slot) (size uint64, all bool, err error) {
 	from, to := slotRange(slot)
-	entries, err := s.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
+	entries, err := s.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to, UseL6Filters: true})
 	if err != nil {
 		return 0, false, err
 	}
-	count, more := 0, entries.First()
+	// The Bloom filter tells whether the slot has a header. To find it empty, First would read a block that may have a large value.
+	count, more := 0, entries.SeekPrefixGE(headerKey(slot)) && entries.First()
 	for ; more && count < sizeEntries && size < sizeBytes; more = entries.Next() {
 		value := entries.LazyValue()
 		size += uint64(len(entries.Key()) + value.Len())

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/stead-io/stead/api"
 )
 
@@ -51,5 +53,27 @@ func BenchmarkSize(b *testing.B) {
 	b.ResetTimer()
 	for i := range b.N {
 		s.Size(api.Slot(i % 100))
+	}
+}
+
+// A large value that was written as a table shares its block with the entries before it, and does not fit into the cache.
+func TestEmptySlotsReadNoLargeValue(t *testing.T) {
+	s := mustOpen(t, vfs.NewMem())
+	defer mustClose(t, s)
+	mustPut(t, s, 0, "small", nil)
+	mustPut(t, s, 50, "large", make([]byte, largeValues.MinimumSize)) // then a compaction leaves values where they are
+	if err := s.db.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	mustPut(t, s, 50, "large", make([]byte, valueSizeMax))
+	if err := s.db.Compact(t.Context(), []byte{0}, []byte{255}, false); err != nil {
+		t.Fatal(err)
+	}
+	before := s.db.Metrics().BlockCache.Misses
+	for slot := range api.Slot(50) {
+		s.Size(slot)
+	}
+	if read := s.db.Metrics().BlockCache.Misses - before; read > 10 {
+		t.Errorf("%d blocks were read for one slot and 49 empty ones", read)
 	}
 }
