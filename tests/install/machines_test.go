@@ -81,6 +81,7 @@ func (l *laptop) boot(t *testing.T, number int) machine {
 	writeFile(t, filepath.Join(m.root, "etc/hosts"), fmt.Sprintf("127.0.0.1 localhost machine%d\n", number))
 	writeFile(t, filepath.Join(m.root, "etc/hostname"), fmt.Sprintf("machine%d\n", number))
 	writeFile(t, filepath.Join(m.root, "etc/resolv.conf"), "")
+	mount(t, "tmpfs", filepath.Join(m.root, "var/lib/apt/lists"), "tmpfs", "") // apt would take seconds to index what it cannot download
 	m.Machine = hosts.Boot(t, absolute(t, "testdata/boot.sh"), m.root, fmt.Sprintf("machine%d", number))
 	network(t, 0, fmt.Sprintf("link add port%d type veth peer name eth0 netns %[1]d", int(m.Machine)),
 		fmt.Sprintf("link set port%d master cluster up", int(m.Machine)))

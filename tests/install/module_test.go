@@ -5,8 +5,6 @@ package install
 import (
 	"archive/zip"
 	"bytes"
-	"crypto/sha256"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,16 +18,19 @@ import (
 // module is the module as programs of other people use it.
 const module = "github.com/stead-io/stead"
 
+// version is the same for every content, so that Go compiles only the packages that have changed since the last run.
+const version = "v0.0.0-test"
+
 // TestModule installs the command from a module proxy, and builds the smallest example as a module of its own. While Go
 // looks for this module, the dependencies come from its cache, so that no other proxy is asked for the module's name.
 func TestModule(t *testing.T) {
 	fillCache(t)
 	dir := t.TempDir()
-	proxy, version := serveModule(t)
+	proxy := serveModule(t)
 	proxies := "file://" + proxy + ",file://" + filepath.Join(goEnv(t, "GOMODCACHE"), "cache/download")
 	// With the flags of a release, dependencies are compiled only once.
 	environment := append(os.Environ(), "GOBIN="+dir, "GOSUMDB=off", "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS=-trimpath -tags=grpcnotrace -modcacherw",
-		"GOPROXY="+proxies)
+		"GOPROXY="+proxies, "GODEBUG=goindex=0") // the index would remember the files of the version
 	run := func(in string, args ...string) string {
 		t.Helper()
 		command := exec.Command(args[0], args[1:]...)
@@ -72,17 +73,10 @@ func goEnv(t *testing.T, name string) string {
 	return strings.TrimSpace(output(t, exec.Command("go", "env", name)))
 }
 
-// serveModule writes this source to a directory that is a module proxy. Each content has its own version, because Go remembers the files
-// of a version. The copy in Go's cache is deleted after the test.
-func serveModule(t *testing.T) (proxy, version string) {
+// serveModule writes this source to a directory that is a module proxy. The copy in Go's cache is deleted before and after the test.
+func serveModule(t *testing.T) (proxy string) {
 	t.Helper()
 	lockCache(t)
-	files := sources(t)
-	digest := sha256.New()
-	for _, file := range files {
-		fmt.Fprintf(digest, "%s %d\n%s", file.name, len(file.content), file.content)
-	}
-	version = fmt.Sprintf("v0.0.0-h%x", digest.Sum(nil)[:6])
 	cache := goEnv(t, "GOMODCACHE")
 	forget := func() {
 		cached, _ := filepath.Glob(filepath.Join(cache, "cache/download", module, "@v", version+".*")) // the pattern is correct
@@ -92,6 +86,7 @@ func serveModule(t *testing.T) (proxy, version string) {
 			}
 		}
 	}
+	forget()
 	t.Cleanup(forget)
 
 	proxy = t.TempDir()
@@ -100,8 +95,8 @@ func serveModule(t *testing.T) (proxy, version string) {
 	writeFile(t, filepath.Join(versions, "list"), version+"\n")
 	writeFile(t, filepath.Join(versions, version+".info"), `{"Version": "`+version+`"}`)
 	writeFile(t, filepath.Join(versions, version+".mod"), readFile(t, "../../go.mod"))
-	writeFile(t, filepath.Join(versions, version+".zip"), zipped(t, files, module+"@"+version+"/"))
-	return proxy, version
+	writeFile(t, filepath.Join(versions, version+".zip"), zipped(t, sources(t), module+"@"+version+"/"))
+	return proxy
 }
 
 // lockCache waits until no other run of this test uses the same version in Go's cache.
