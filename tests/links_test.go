@@ -24,7 +24,7 @@ var (
 	codeSpan  = regexp.MustCompile("`[^`]*`")
 	link      = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading   = regexp.MustCompile(`(?m)^#+ +(.+)$`)
-	pagePath  = regexp.MustCompile(`\bdocs/[\w/-]+\.md(?:#[\w-]+)?`)
+	pagePath  = regexp.MustCompile(`docs/[\w/-]+\.md(?:#[\w-]+)?`)
 )
 
 // TestLinksResolve checks that each link from a page to the repository leads to a file, and its anchor to a heading.

@@ -54,7 +54,7 @@ func (s *search) run() outcome {
 	}
 	initial := s.model.initial()
 	s.see(s.hash(initial), 0)
-	front := []state{*initial}
+	front := []*state{initial}
 	s.found.states = 1
 	for len(front) > 0 && s.found.broken == "" && (s.limit == 0 || s.found.states < s.limit) {
 		front = s.level(front)
@@ -87,9 +87,9 @@ func (s *search) see(hash, from uint64) bool {
 }
 
 // level takes every possible step from the states in front, and returns the new states.
-func (s *search) level(front []state) []state {
+func (s *search) level(front []*state) []*state {
 	workers := runtime.GOMAXPROCS(0)
-	parts := make([][]state, workers)
+	parts := make([][]*state, workers)
 	var group sync.WaitGroup
 	for i := range workers {
 		part := front[i*len(front)/workers : (i+1)*len(front)/workers]
@@ -103,11 +103,11 @@ func (s *search) level(front []state) []state {
 	return next
 }
 
-func (s *search) expand(front []state) (next []state) {
+func (s *search) expand(front []*state) (next []*state) {
 	var taken [actionCount]int
 	var accepted [proposalEnd]int
-	for i := range front {
-		before, hash := &front[i], s.hash(&front[i])
+	for _, before := range front {
+		hash := s.hash(before)
 		s.model.each(before, func(after *state, step step, broken string) {
 			if taken[step.action]++; step.action == decided {
 				accepted[step.what]++
@@ -117,7 +117,8 @@ func (s *search) expand(front []state) (next []state) {
 				return
 			}
 			if s.see(s.hash(after), hash) {
-				next = append(next, *after)
+				copied := *after
+				next = append(next, &copied)
 			}
 		})
 	}

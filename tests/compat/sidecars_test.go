@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -51,15 +50,11 @@ func TestSidecars(t *testing.T) {
 }
 
 func unpackSidecars(t *testing.T, name string) *sidecars {
-	python, err := exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output() // a wrapper would slow each key's start
-	if err != nil {
-		t.Skip("python3 is not installed")
-	}
 	service, err := filepath.Abs("testdata/service.py")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", string(python), service}}
+	s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", cluster.Python(t), service}}
 	text, err := os.ReadFile(name + ".json")
 	if err == nil {
 		err = json.Unmarshal(text, &s.want)

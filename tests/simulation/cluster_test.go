@@ -130,7 +130,7 @@ func (c *cluster) sample() {
 			c.checker.violation("%s failed: %v", n.id, err)
 		}
 		for slot := range api.Slot(1) << slotBits {
-			if where := p.engine.SlotStatus(slot); where.State == replication.Serving && p.alive() {
+			if where := p.engine.SlotStatus(slot); where.State == replication.Serving && p.alive() && c.checker.isNew(slot, sampled{p, where.Epoch}) {
 				c.checker.checkHasAcked(slot, where.Epoch, p)
 				c.checker.checkServing(slot, where.Epoch, server{p.self, p.boot})
 			}

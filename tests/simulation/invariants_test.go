@@ -22,6 +22,7 @@ type checker struct {
 	current    map[api.Slot]api.SlotConfig
 	index      uint64
 	serving    map[slotEpoch]server
+	sampled    [1 << slotBits]sampled // the last of each slot since its configuration has changed
 	newest     map[api.Slot]newestServer
 	acked      map[api.Slot][]ackedRecord
 	counts     counts
@@ -122,7 +123,7 @@ func (c *checker) checkEntry(index uint64, entry []byte, state *fsm.State, resul
 
 func (c *checker) checkConfig(next api.SlotConfig) {
 	was := c.current[next.Slot]
-	c.current[next.Slot] = next
+	c.current[next.Slot], c.sampled[next.Slot] = next, sampled{}
 	if next.Recovering {
 		return
 	}
@@ -174,6 +175,21 @@ func (c *checker) countKind(kind string) {
 
 func sameSet(a, b []api.Replica) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(m api.Replica) bool { return !slices.Contains(b, m) })
+}
+
+// sampled is a process that was seen to serve a slot in an epoch.
+type sampled struct {
+	by    *process
+	epoch api.Epoch
+}
+
+// isNew reports whether the checks of a sample can have another result than those of the slot's last one.
+func (c *checker) isNew(slot api.Slot, now sampled) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	was := c.sampled[slot]
+	c.sampled[slot] = now
+	return now != was
 }
 
 // checkServing checks a process that serves a slot in an epoch.

@@ -30,7 +30,7 @@ func newService(t *testing.T, pattern string) (s service, command []string) {
 	dir := t.TempDir()
 	s = service{address: cluster.FreeAddress(t), pattern: filepath.Join(dir, "data", pattern)}
 	_, port, _ := net.SplitHostPort(s.address) // the address is valid
-	return s, []string{"python3", "-B", "testdata/service.py", port, s.pattern, filepath.Join(dir, "outside")}
+	return s, []string{cluster.Python(t), "-BS", "testdata/service.py", port, s.pattern, filepath.Join(dir, "outside")}
 }
 
 // node is a sidecar with its service.
@@ -91,7 +91,7 @@ func (w *twins) startNode(id api.NodeID) *node {
 	mode := append([]string{"--health", "", "--health-interval", "100ms", "--health-failures", "200", "--sqlite", s.pattern,
 		"--upstream", s.address, "--"}, command...)
 	if w.isPerKey() {
-		mode = perKeyArguments(w.t.TempDir())
+		mode = perKeyArguments(cluster.Python(w.t), w.t.TempDir())
 	} else if w.hasFiles() {
 		mode = append([]string{"--files", filesOf(s.pattern)}, mode...)
 	}

@@ -36,8 +36,8 @@ func (w *twins) suits(h habit) bool {
 }
 
 // perKeyArguments returns what follows the flags that all sidecars have.
-func perKeyArguments(outside string) []string {
-	return []string{"--per-key", "--create-on-request", "--", "python3", "-B", "testdata/service.py", "{port}", "{data}/db/*.db", outside}
+func perKeyArguments(python, outside string) []string {
+	return []string{"--per-key", "--create-on-request", "--", python, "-BS", "testdata/service.py", "{port}", "{data}/db/*.db", outside}
 }
 
 // runWithFiles runs a step, always as a request for its key, and its fault. Nothing excuses a difference.

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -34,6 +34,7 @@ var patterns = []string{"{key}.db", "{key}/*.db", perKeyPattern, filesPattern}
 const sequencesPerCluster = 6
 
 func TestMain(m *testing.M) {
+	timerslack.RaiseAndReexec() // or each server starts twice
 	code := m.Run()
 	cluster.RemoveBinary()
 	os.Exit(code)
@@ -41,9 +42,7 @@ func TestMain(m *testing.M) {
 
 // TestTwins runs sequences for all patterns at the same time, and stops at the first difference.
 func TestTwins(t *testing.T) {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
+	cluster.Python(t)
 	began, counts, stead := time.Now(), &counts{}, *binary
 	if stead == "" {
 		stead = cluster.Binary(t)

@@ -34,7 +34,7 @@ func TestCutSendsOnlyChanges(t *testing.T) {
 	}
 	p.write("large", noise(9<<20))
 	p.write("old.log", noise(1<<20))
-	db := connect(t, p.at("app.db"), "PRAGMA journal_mode=WAL; CREATE TABLE filler AS SELECT randomblob(5 << 20);"+insertRow)
+	db := connectLarge(t, p.at("app.db"))
 	p.wantReplicated()
 	f := func(what string, sentMax int, change func() error) {
 		t.Helper()

@@ -48,7 +48,7 @@ func TestCommitEndsBeforeSleep(t *testing.T) {
 	p := newSharedPair(t)
 	p.here.watches.Stop() // only cuts read the log: the host must not see the header that the test takes back
 	p.here.running.Wait()
-	db := connect(t, p.at("app.db"), "PRAGMA journal_mode=WAL; CREATE TABLE filler AS SELECT randomblob(5 << 20);"+insertRow)
+	db := connectLarge(t, p.at("app.db"))
 	file, _ := mapFile(t, p.at("app.db"), 1)
 	index, header := mapFile(t, p.at("app.db-shm"), 96)
 	lockRange(t, file, unix.F_RDLCK, sharedLock, 510) // the connection's own locks end with each close in this process

@@ -213,3 +213,12 @@ func check(t *testing.T, errs ...error) {
 		t.Fatal(err)
 	}
 }
+
+// connectLarge creates a database in WAL mode with one row and 5 MiB of noise. With the race detector, randomblob takes seconds for that.
+func connectLarge(t *testing.T, path string) *sql.DB {
+	t.Helper()
+	db := connect(t, path, "PRAGMA journal_mode=WAL")
+	_, err := db.Exec("CREATE TABLE filler AS SELECT ?;"+insertRow, []byte(noise(5<<20)))
+	check(t, err)
+	return db
+}

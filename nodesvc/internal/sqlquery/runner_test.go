@@ -147,7 +147,7 @@ func TestRefusals(t *testing.T) {
 		endless+"SELECT n, zeroblob(1e6) || n FROM c ORDER BY n % 7")
 	f(api.CodeQueryTooLarge, "more than 16 MiB", "SELECT zeroblob(17e6)")
 	f(api.CodeQueryTooLarge, "more than 64 MiB", endless+"SELECT zeroblob(1e6) FROM c")
-	f(api.CodeQueryTooLarge, "more than 1000000 rows", endless+"SELECT n FROM c")
+	f(api.CodeQueryTooLarge, "more than 1000000 rows", endless+"SELECT n FROM c CROSS JOIN notes")
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("statements have made files: %v", left)
 	}

@@ -56,12 +56,12 @@ const (
 // trial runs a scenario again and again on one database.
 type trial struct {
 	capture
-	t *testing.T
+	t             *testing.T
 	writer, other *writer
-	preparer *writer // is never killed
-	words   []string
-	path    string
-	marks   int
+	preparer      *writer // is never killed
+	words         []string
+	path          string
+	marks         int
 }
 
 // TestStops tries every stop of every scenario, with each capture and what it can do there.

@@ -1,0 +1,20 @@
+package cluster
+
+import (
+	"os/exec"
+	"sync"
+	"testing"
+)
+
+var findPython = sync.OnceValues(exec.Command("python3", "-c", "import sys; print(sys.executable, end='')").Output)
+
+// Python returns the path of the interpreter behind python3, or skips the test. It is for tests that start Python very often: a version
+// manager's wrapper takes ten times as long to start.
+func Python(t testing.TB) string {
+	t.Helper()
+	path, err := findPython()
+	if err != nil {
+		t.Skip("python3 is not installed")
+	}
+	return string(path)
+}
