@@ -17,5 +17,6 @@
 //
 //   - Objects never change. Each is encrypted, and bound to its name.
 //   - A record is part of a line only if its digest continues that line. So a reader knows of every gap and fork.
-//   - An object is deleted only after the control plane has committed a catalog that does not need it.
+//   - An object is deleted only after the control plane has committed a catalog that does not need it. So sweep.go must know each kind
+//     of object in data.
 package archive
