@@ -37,7 +37,7 @@ func (s *Store) sizeOfFirst(slot api.Slot) (size uint64, all bool, err error) {
 	if err != nil {
 		return 0, false, err
 	}
-	// The Bloom filter tells whether the slot has a header. To find it empty, First would read a block that may have a large value.
+	// A slot without a header counts as empty, which the Bloom filter tells. First would read a block that may have a large value.
 	count, more := 0, entries.SeekPrefixGE(headerKey(slot)) && entries.First()
 	for ; more && count < sizeEntries && size < sizeBytes; more = entries.Next() {
 		value := entries.LazyValue()

@@ -71,7 +71,9 @@ func TestEmptySlotsReadNoLargeValue(t *testing.T) {
 	}
 	before := s.db.Metrics().BlockCache.Misses
 	for slot := range api.Slot(50) {
-		s.Size(slot)
+		if size := s.Size(slot); (size > 0) != (slot == 0) {
+			t.Errorf("slot %d has %d bytes", slot, size)
+		}
 	}
 	if read := s.db.Metrics().BlockCache.Misses - before; read > 10 {
 		t.Errorf("%d blocks were read for one slot and 49 empty ones", read)

@@ -49,7 +49,7 @@ func TestSandboxAfterRelease(t *testing.T) {
 	refuses("node s2 cannot limit", "keys", "limit", "--default", "--memory", "1GiB")
 	s.stead("cluster", "set", "kind=per-key+sandbox")
 
-	python, service := s.service[1], s.service[2]
+	python, service := s.service[1], s.service[3]
 	sandbox := []string{"--sandbox", "--shared", service, "--shared", filepath.Dir(filepath.Dir(python))}
 	restart(first, cluster.Binary(t), sandbox...)
 	s.compare("beside the release")

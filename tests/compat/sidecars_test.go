@@ -54,7 +54,7 @@ func unpackSidecars(t *testing.T, name string) *sidecars {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", cluster.Python(t), service}}
+	s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", cluster.Python(t), "-S", service}}
 	text, err := os.ReadFile(name + ".json")
 	if err == nil {
 		err = json.Unmarshal(text, &s.want)

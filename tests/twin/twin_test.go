@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -34,7 +33,6 @@ var patterns = []string{"{key}.db", "{key}/*.db", perKeyPattern, filesPattern}
 const sequencesPerCluster = 6
 
 func TestMain(m *testing.M) {
-	timerslack.RaiseAndReexec() // or each server starts twice
 	code := m.Run()
 	cluster.RemoveBinary()
 	os.Exit(code)

@@ -17,7 +17,7 @@ import (
 
 // buildWriter compiles testdata/writer.c, and returns the program's path. flags can name another SQLite than the system's.
 func buildWriter(t *testing.T, flags ...string) string {
-	if exec.Command("cc", append(flags, "-E", "testdata/writer.c")...).Run() != nil {
+	if exec.Command("cc", append(flags, "-E", "-include", "sqlite3.h", "-")...).Run() != nil {
 		t.Skip("a C compiler or sqlite3.h is not installed")
 	}
 	program := filepath.Join(t.TempDir(), "writer")

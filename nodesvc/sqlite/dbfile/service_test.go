@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/cluster"
 )
 
 var transcript = flag.Bool("transcript", false, "log what the services do")
@@ -27,11 +29,7 @@ type service struct {
 
 func startService(t testing.TB) *service {
 	t.Helper()
-	python, err := exec.LookPath("python3")
-	if err != nil {
-		t.Skip("python3 is not installed")
-	}
-	command := exec.Command(python, "testdata/service.py")
+	command := exec.Command(cluster.Python(t), "-S", "testdata/service.py")
 	input, err := command.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
