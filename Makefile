@@ -106,9 +106,9 @@ GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 4
 # These compile a release and unpack Debian, which can stall other tests for longer than a proxy repeats a request.
 ALONE := '^Test(Module|Install)$$'
 
-e2e: ## the tests that run real binaries: test-processes, and beside it test-release and test-programs
+e2e: ## the tests that run real binaries: test-processes, and beside it test-programs and then test-release
 	@set -o pipefail; $(GO_E2E) -run $(ALONE) ./tests/install | $(REPORT)
-	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-processes test-release test-programs RELEASE_FLAGS='-skip $$(ALONE)'
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-processes test-programs test-release RELEASE_FLAGS='-skip $$(ALONE)'
 
 test-processes: ## clusters of real processes: kill -9, restarts, real input, the examples of the docs; a part of e2e
 	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
