@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release test-programs programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
+.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -101,23 +101,18 @@ packages: ## build the packages for Node.js and Python, in bin/packages; needs n
 api/js/node_modules: api/js/package-lock.json
 	@npm ci --prefix api/js --silent --no-audit --no-fund && touch $@
 
-# Four at a time of those that call t.Parallel, for they mostly wait.
+# Four at a time of those that call t.Parallel, for they mostly wait. One package at a time: tests/install builds images, which can stall
+# the others for longer than a proxy repeats a request.
 GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 4
-# These compile a release and unpack Debian, which can stall other tests for longer than a proxy repeats a request.
-ALONE := '^Test(Module|Install)$$'
 
-e2e: ## the tests that run real binaries: test-processes, and beside it test-programs and then test-release
-	@set -o pipefail; $(GO_E2E) -run $(ALONE) ./tests/install | $(REPORT)
-	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-processes test-programs test-release RELEASE_FLAGS='-skip $$(ALONE)'
+e2e: test-processes test-release ## the tests that run real binaries
 
 test-processes: ## clusters of real processes: kill -9, restarts, real input, the examples of the docs; a part of e2e
-	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
-
-test-programs: ## Fossil and DokuWiki behind sidecars: a part of e2e
-	@set -o pipefail; $(GO_E2E) -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4 | $(REPORT)
+	@set -o pipefail; { $(GO_E2E) ./tests/e2e && \
+		$(GO_E2E) -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4; } | $(REPORT)
 
 test-release: ## units, kubernetes and test-install: a part of e2e, root on Linux
-	@set -o pipefail; $(GO_E2E) $(RELEASE_FLAGS) ./tests/units ./tests/kubernetes ./tests/install | $(REPORT)
+	@set -o pipefail; $(GO_E2E) ./tests/units ./tests/kubernetes ./tests/install | $(REPORT)
 
 programs: tests/programs/testdata/node/node_modules ## programs that others wrote, behind sidecars and under faults: about ten minutes
 	@go test -tags e2e -count=1 -v -timeout 3h ./tests/programs $(PROGRAMS_FLAGS)

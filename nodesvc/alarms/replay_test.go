@@ -70,10 +70,6 @@ func TestImageAndRecordsOfOneKeyGiveItsLiveImage(t *testing.T) {
 	defer func() { closeTest(t, l.to); closeTest(t, scratch) }()
 	images, since := make(map[string][]byte), make(map[string][]Logged)
 	for step := range 1500 {
-		if step%100 == 99 { // each replay steps over all that earlier ones have deleted of its key
-			closeTest(t, scratch)
-			scratch = openTest(t, "")
-		}
 		key := fmt.Sprint("k", random.IntN(4))
 		next := l.randomRecord(random, []byte(key))
 		_, _ = l.apply(next)

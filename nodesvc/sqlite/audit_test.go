@@ -139,7 +139,7 @@ func TestFileIsAuditedBeforeItGoes(t *testing.T) {
 
 // TestRotInLargeFile: the store wins, also if the service writes before the audit has got that far.
 func TestRotInLargeFile(t *testing.T) {
-	c := newAnn(t, 33) // up to 32 MiB, the capture may miss a log and read all pages
+	c := newAnn(t, 100)
 	c.here.succeed("ann", func() {
 		db := connect(t, c.here.path("ann.db"))
 		defer db.Close()

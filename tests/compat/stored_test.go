@@ -15,13 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 func TestMain(m *testing.M) {
-	timerslack.RaiseAndReexec() // or each server starts twice
 	code := m.Run()
 	cluster.RemoveBinary()
 	os.Exit(code)

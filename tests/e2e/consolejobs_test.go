@@ -15,7 +15,7 @@ import (
 // TestConsoleOfJobs follows jobs and an erasure through `stead console`, as an operator and then as a reader.
 func TestConsoleOfJobs(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 2, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--slots", "256"}, TLS: true})
+	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 2, State: api.StateManaged, Replicas: 2, TLS: true})
 	address := func(role transport.Role) string {
 		files := c.Files(role, "bob")
 		return consoleOf(t, c, "--tls-cert", files.Cert, "--tls-key", files.Key, "--tls-ca", files.CA)

@@ -25,7 +25,7 @@ const markupKey = `<img src=x onerror="alert(1)">`
 // TestConsoleOfKeys uses the pages of keys as an operator does.
 func TestConsoleOfKeys(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--slots", "256"}})
+	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2})
 	member := recordKeyRequests(t, c.APIs[0])
 	page := browser.Open(t, member.URL+"/ui/#/keys")
 	page.Await("No key has state.")

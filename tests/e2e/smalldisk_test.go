@@ -33,8 +33,7 @@ func TestSmallDiskGetsWhatFits(t *testing.T) {
 			t.Fatalf("%d %s", got.status, got.body)
 		}
 	}
-	// The node pauses a hundred times as long as it has last taken to add them up, which is over a minute on a busy machine.
-	awaitRecovery(t, "the leader to know the sizes", func(ctx context.Context) bool {
+	c.Await("the leader to know the sizes", func(ctx context.Context) bool {
 		load, err := c.Client.Load(ctx)
 		return err == nil && load.Nodes[0].Bytes > count*size*9/10
 	})
