@@ -102,6 +102,15 @@ func (n *nemesis) crashAndRestore(victims []*node, older *node, snapshot *vfs.Me
 	_ = until(30*time.Second, func() bool { return !older.hasOlderDisk.Load() && n.fullyReplicated() })
 }
 
+// delayBeat holds a node's next heartbeat up, until a beat interval after it returns.
+func (n *nemesis) delayBeat(at *node) {
+	for _, member := range n.controlPlane.members {
+		n.network.setBlocked(host(at.id), member.host, true)
+	}
+	time.Sleep(2 * api.NodeBeatInterval)
+	time.AfterFunc(api.NodeBeatInterval, n.network.healAll)
+}
+
 // runWithOlderDisk runs load, during which all nodes crash. The first to return has an older disk.
 func runWithOlderDisk(t *testing.T, scenario scenario) *cluster {
 	c := newCluster(t, scenario)
@@ -112,6 +121,7 @@ func runWithOlderDisk(t *testing.T, scenario scenario) *cluster {
 	time.Sleep(time.Second)
 	snapshot := c.nodes[0].snapshotDisk()
 	time.Sleep(2 * time.Second)
+	n.delayBeat(c.nodes[0]) // a node that the control plane misses first loses its slots, whatever its disk has
 	n.crashAndRestore(c.nodes, c.nodes[0], snapshot)
 	time.Sleep(time.Second)
 	load.stop()
