@@ -54,6 +54,8 @@ UNRACED := ./nodesvc/internal/stops ./tests/simulation ./api/ownership ./api/rin
 	./controlplane/membership ./controlplane/planner ./api/shardkey ./api/wire ./tests/history ./controlplane/internal/issuer
 # Tests that compute in one goroutine, and take minutes with the race detector.
 UNRACED_TESTS := MemoryIsBounded|ThirtyDays|RandomChanges|CronWhenClocksAreSet
+# Up to this size, the race detector clears its notes on an allocation in place. Otherwise it maps them again, and each page faults.
+export GORACE ?= clear_shadow_mmap_threshold=67108864
 
 # Tests that lack a program or a privilege are left out, and named at the end. With COMPLETE=1, as in CI, that is a failure.
 REPORT = go run ./tests/internal/report $(if $(COMPLETE),-complete)
