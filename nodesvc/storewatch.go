@@ -19,7 +19,7 @@ const (
 	storeInterval = time.Second     // how often the node looks at its disks
 	storeRepeat   = 2 * time.Second // how often heartbeats say what it has found, unless that has changed in a way that matters
 
-	// The node adds up the sizes of its slots after sizePause, plus sizePauseFactor times as long as that has last taken. If they have changed
+	// The node adds up the sizes of its slots after sizePause, plus sizePauseFactor times as long as that takes. If they have changed
 	// meanwhile, changedPauseFactor counts instead.
 	sizePause          = 5 * time.Second
 	sizePauseFactor    = 1000
@@ -112,7 +112,8 @@ func (w *storeWatch) position() (sum uint64) {
 // sizeSchedule says when to add up the sizes of the slots.
 type sizeSchedule struct {
 	due, dueIfChanged time.Time
-	position          uint64 // when they were last added up
+	position          uint64        // when they were last added up
+	took              time.Duration // then
 }
 
 func (s *sizeSchedule) isDue(now time.Time, position func() uint64) bool {
@@ -123,7 +124,9 @@ func (s *sizeSchedule) isDue(now time.Time, position func() uint64) bool {
 	return now.After(s.due) || position() != s.position
 }
 
+// measured plans the next sum by the shorter of the last two: one that has waited for the CPU or a lock would leave the sizes stale for minutes.
 func (s *sizeSchedule) measured(at time.Time, took time.Duration, position uint64) {
+	took, s.took = min(took, s.took), took
 	s.due, s.dueIfChanged = at.Add(sizePause+min(sizePauseFactor*took, time.Hour)), at.Add(sizePause+changedPauseFactor*took)
 	s.position = position
 }
