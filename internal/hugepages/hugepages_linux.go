@@ -25,6 +25,8 @@ const (
 	// Between two passes are pause, and pauseFactor times as long as the first has searched.
 	pause       = 3 * time.Second
 	pauseFactor = 100
+	// workMin is the CPU time that a process uses before the first pass. Until then, a pass costs more than it could have saved.
+	workMin = time.Second
 	// scarcePause follows if the kernel has no huge page. Each attempt may cost it a part of its cache.
 	scarcePause = 15 * time.Minute
 
@@ -45,6 +47,9 @@ func Keep() {
 	merged := make(map[int64]bool)
 	for took := time.Duration(0); ; {
 		time.Sleep(pause + pauseFactor*took)
+		if cpuTime() < workMin {
+			continue
+		}
 		began := time.Now()
 		pieces := duePieces(merged)
 		took = time.Since(began)
@@ -60,6 +65,12 @@ func Keep() {
 			}
 		}
 	}
+}
+
+func cpuTime() time.Duration {
+	var used unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_PROCESS_CPUTIME_ID, &used) // Linux always has this clock
+	return time.Duration(used.Nano())
 }
 
 func collapse(at, size int64) unix.Errno {
