@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
+.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -46,8 +46,11 @@ lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.browser.json
 
 # The packages whose tests take longest begin first.
-SLOWEST := ./tests/twin ./nodesvc/internal/stops ./tests/simulation ./nodesvc/sqlite/dbfile ./tests/compat ./controlplane ./nodesvc/sidecar \
-	./nodesvc/internal/sqlquery ./internal/archive ./nodesvc/sqlite ./tests/observability
+SLOWEST := ./nodesvc/internal/stops ./tests/simulation ./nodesvc/sqlite/dbfile ./controlplane ./nodesvc/sidecar \
+	./nodesvc/internal/sqlquery ./internal/archive ./nodesvc/sqlite ./tests/observability ./dataplane
+# These run clusters of real processes, and compile an earlier release. They are a part of e2e.
+STATE_TESTS := ./tests/compat ./tests/twin
+ALL_EXCEPT = $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(1))")
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
 # The issuer's tests run Let's Encrypt's Pebble, which has a race of its own.
 UNRACED := ./nodesvc/internal/stops ./tests/simulation ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness \
@@ -66,7 +69,7 @@ SKIPPED := ModelWithinLargeBounds|ReplayTranscript
 GO_TEST = go test -json -tags stops -p 4 -count=1 -vet=off -timeout 30m -skip '^Test($(SKIPPED))$$'
 
 # The tests of Node.js and Python mostly wait, so they run beside those of Go. Their output comes last.
-test: ## all tests, also after a failure; says which it has left out for lack of a program. RACE=1 adds the race detector, as in CI
+test: ## all tests except those of e2e; says which it has left out for lack of a program. RACE=1 adds the race detector, as in CI
 	@mkdir -p bin; $(MAKE) --no-print-directory test-packages >bin/test-packages.log 2>&1 & \
 	$(MAKE) --no-print-directory test-go || failed=1; \
 	wait $$! || failed=1; cat bin/test-packages.log; exit $${failed:-0}
@@ -75,10 +78,10 @@ test-go:
 ifdef RACE
 	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; \
 		$(GO_TEST) -run '^Test($(UNRACED_TESTS))$$' $$(git grep -lE '^func Test($(UNRACED_TESTS))\(' | sed 's,^,./,; s,/[^/]*$$,,') || failed=1; \
-		$(GO_TEST) -race -skip '^Test($(SKIPPED)|$(UNRACED_TESTS))$$' $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(UNRACED))") && \
+		$(GO_TEST) -race -skip '^Test($(SKIPPED)|$(UNRACED_TESTS))$$' $(call ALL_EXCEPT,$(STATE_TESTS) $(UNRACED)) && \
 		exit $${failed:-0}; } | $(REPORT)
 else
-	@set -o pipefail; $(GO_TEST) $(SLOWEST) ./... | $(REPORT)
+	@set -o pipefail; $(GO_TEST) $(call ALL_EXCEPT,$(STATE_TESTS)) | $(REPORT)
 endif
 
 test-packages: ## the tests of the packages for Node.js and Python
@@ -103,18 +106,26 @@ packages: ## build the packages for Node.js and Python, in bin/packages; needs n
 api/js/node_modules: api/js/package-lock.json
 	@npm ci --prefix api/js --silent --no-audit --no-fund && touch $@
 
-# Four at a time of those that call t.Parallel, for they mostly wait. One package at a time: tests/install builds images, which can stall
-# the others for longer than a proxy repeats a request.
+# Four at a time of those that call t.Parallel, for they mostly wait.
 GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 4
+# The first time, this test compiles a release and unpacks Debian, which can stall others for longer than a proxy repeats a request.
+ALONE := '^TestInstall$$'
 
-e2e: test-processes test-release ## the tests that run real binaries
+e2e: ## the tests that run real binaries: the next four targets, two at a time
+	@set -o pipefail; $(GO_E2E) -run $(ALONE) ./tests/install | $(REPORT)
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-processes test-release test-state test-programs RELEASE_FLAGS='-skip $$(ALONE)'
 
-test-processes: ## clusters of real processes: kill -9, restarts, real input, the examples of the docs; a part of e2e
-	@set -o pipefail; { $(GO_E2E) ./tests/e2e && \
-		$(GO_E2E) -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4; } | $(REPORT)
+test-processes: ## clusters of real processes: kill -9, restarts, real input, the examples of the docs
+	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
 
-test-release: ## units, kubernetes and test-install: a part of e2e, root on Linux
-	@set -o pipefail; $(GO_E2E) ./tests/units ./tests/kubernetes ./tests/install | $(REPORT)
+test-release: ## units, kubernetes and test-install: root on Linux
+	@set -o pipefail; $(GO_E2E) $(RELEASE_FLAGS) ./tests/units ./tests/kubernetes ./tests/install | $(REPORT)
+
+test-state: ## today's binary on the files of each release, and a service beside its twin
+	@set -o pipefail; $(GO_TEST) $(if $(RACE),-race) $(STATE_TESTS) | $(REPORT)
+
+test-programs: ## Fossil and DokuWiki behind sidecars
+	@set -o pipefail; $(GO_E2E) -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4 | $(REPORT)
 
 programs: tests/programs/testdata/node/node_modules ## programs that others wrote, behind sidecars and under faults: about ten minutes
 	@go test -tags e2e -count=1 -v -timeout 3h ./tests/programs $(PROGRAMS_FLAGS)
