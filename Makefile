@@ -111,9 +111,11 @@ GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 4
 # The first time, this test compiles a release and unpacks Debian, which can stall others for longer than a proxy repeats a request.
 ALONE := '^TestInstall$$'
 
+e2e: export STEAD_TEST_BINARY := $(CURDIR)/bin/e2e/stead
 e2e: ## the tests that run real binaries: the next four targets, two at a time
+	@go build -ldflags=-w -o "$$STEAD_TEST_BINARY" ./cmd/stead
 	@set -o pipefail; $(GO_E2E) -run $(ALONE) ./tests/install | $(REPORT)
-	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-processes test-release test-state test-programs RELEASE_FLAGS='-skip $$(ALONE)'
+	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-processes test-programs test-release test-state RELEASE_FLAGS='-skip $$(ALONE)'
 
 test-processes: ## clusters of real processes: kill -9, restarts, real input, the examples of the docs
 	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"github.com/stead-io/stead/tests/hosts"
 )
 
 // binaryVariable names the build for the test in its own namespaces. Package cluster uses it, too.
@@ -22,7 +24,7 @@ var (
 func released(t *testing.T) string {
 	t.Helper()
 	buildOnce.Do(func() {
-		if os.Getenv(binaryVariable) != "" {
+		if hosts.Isolated() {
 			return
 		}
 		var err error
