@@ -2,15 +2,18 @@ package cluster
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"testing"
-
-	"github.com/stead-io/stead/cmd/stead/freeport"
 )
 
-// portAttempts is how many ports are tried to find a free one.
-const portAttempts = 100
+const (
+	// Browsers refuse some lower ports. Higher ones go to `stead dev`, keys' programs and outgoing connections, which know of no reservation.
+	portMin, portEnd = 10_100, 15_000
+	// portAttempts is how many ports are tried to find a free one.
+	portAttempts = 100
+)
 
 // FreeAddress is a loopback address on which no process listens.
 func FreeAddress(t testing.TB) string {
@@ -23,7 +26,7 @@ func FreeAddress(t testing.TB) string {
 func FreeAddressOn(t testing.TB, host string) string {
 	t.Helper()
 	for range portAttempts {
-		port := freeport.Propose()
+		port := portMin + rand.IntN(portEnd-portMin)
 		address := net.JoinHostPort(host, strconv.Itoa(port))
 		if reserve(t, port) && bindable(address) {
 			return address

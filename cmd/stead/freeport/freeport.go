@@ -9,8 +9,10 @@ import (
 )
 
 const (
-	// lowest is higher than the ports of most known services.
-	lowest = 10_000
+	// lowest is higher than the ports of most known services, and those of tests/cluster.
+	lowest = 15_000
+	// programsLowest is the first port that a sidecar gives to a key's program, which could take it while a server restarts.
+	programsLowest = 20_000
 	// outgoingLowest is the default for the first port of outgoing connections. On Linux it is 32768, in RFC 6335 49152.
 	outgoingLowest = 32_768
 	// span is the minimum number of ports to choose from.
@@ -26,7 +28,7 @@ func Propose() int {
 	if content, err := os.ReadFile(rangeFile); err == nil {
 		limit = parse(string(content))
 	}
-	return lowest + rand.IntN(limit-lowest)
+	return lowest + rand.IntN(min(limit, programsLowest)-lowest)
 }
 
 // parse returns the first port of outgoing connections, or the default if too few ports are below it.

@@ -19,7 +19,7 @@ func TestParse(t *testing.T) {
 
 func TestPropose(t *testing.T) {
 	for range 1_000 {
-		if port := Propose(); port < lowest || port > 65_535 {
+		if port := Propose(); port < lowest || port >= programsLowest {
 			t.Fatalf("proposed %d", port)
 		}
 	}
