@@ -13,7 +13,7 @@ TWIN_TIME ?= 5m
 TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint test test-go test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
+.PHONY: help run build check record-api lint lint-python lint-js test test-go test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -37,9 +37,14 @@ record-api: ## record the exported API of COMMIT (HEAD) as released: `make check
 	@go test -count=1 ./tests/apicheck -run '^TestReleasedAPI$$' -record $(CURDIR)/bin/released; \
 	status=$$?; git worktree remove --force bin/released; exit $$status
 
-lint: api/js/node_modules ## the Python and JavaScript sources; .ci/run installs flake8, mypy, eslint and tsc
+lint: ## the Python and JavaScript sources; .ci/run installs flake8, mypy, eslint and tsc
+	@$(MAKE) --no-print-directory --jobs 2 lint-python lint-js
+
+lint-python:
 	@flake8 --config .ci/lint/flake8 $$(git ls-files '*.py')
 	@mypy --config-file .ci/lint/mypy.ini --no-error-summary
+
+lint-js: api/js/node_modules
 	@.ci/lint/node_modules/.bin/eslint --config .ci/lint/eslint.config.js $$(git ls-files '*.js' '*.mjs')
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.programs.json
@@ -109,7 +114,7 @@ api/js/node_modules: api/js/package-lock.json
 # Four at a time of those that call t.Parallel, for they mostly wait.
 GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 4
 # The first time, this test compiles a release and unpacks Debian, which can stall others for longer than a proxy repeats a request.
-ALONE := '^TestInstall$$'
+ALONE := '^TestBinaryNeedsOnlyDebian$$'
 
 e2e: export STEAD_TEST_BINARY := $(CURDIR)/bin/e2e/stead
 e2e: ## the tests that run real binaries: the next four targets, two at a time
@@ -121,7 +126,7 @@ test-processes: ## clusters of real processes: kill -9, restarts, real input, th
 	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
 
 test-release: ## units, kubernetes and test-install: root on Linux
-	@set -o pipefail; $(GO_E2E) $(RELEASE_FLAGS) ./tests/units ./tests/kubernetes ./tests/install | $(REPORT)
+	@set -o pipefail; $(GO_E2E) $(RELEASE_FLAGS) ./tests/install ./tests/kubernetes ./tests/units | $(REPORT)
 
 test-state: ## today's binary on the files of each release, and a service beside its twin
 	@set -o pipefail; $(GO_TEST) $(if $(RACE),-race) $(STATE_TESTS) | $(REPORT)

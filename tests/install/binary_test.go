@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 
@@ -40,6 +41,19 @@ func released(t *testing.T) string {
 		}
 	})
 	return os.Getenv(binaryVariable)
+}
+
+// TestBinaryNeedsOnlyDebian runs the binary where there is no Go, no /proc and no package.
+func TestBinaryNeedsOnlyDebian(t *testing.T) {
+	debian, binary := debianRoot(t), released(t)
+	if !hosts.IsolateTest(t) {
+		return
+	}
+	root := t.TempDir()
+	mount(t, "overlay", root, "overlay", "lowerdir="+filepath.Dir(binary)+":"+debian)
+	if version := output(t, exec.Command("chroot", root, "/stead", "version")); !strings.HasPrefix(version, "stead 0.") {
+		t.Errorf("the version is %q", version)
+	}
 }
 
 func TestMain(m *testing.M) {
