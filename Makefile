@@ -117,10 +117,10 @@ GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 4
 ALONE := '^TestBinaryNeedsOnlyDebian$$'
 
 e2e: export STEAD_TEST_BINARY := $(CURDIR)/bin/e2e/stead
-e2e: ## the tests that run real binaries: the next four targets, two at a time
+e2e: ## the tests that run real binaries: the next four targets, side by side
 	@go build -ldflags=-w -o "$$STEAD_TEST_BINARY" ./cmd/stead
 	@set -o pipefail; $(GO_E2E) -run $(ALONE) ./tests/install | $(REPORT)
-	@$(MAKE) --no-print-directory --keep-going --jobs 2 test-processes test-programs test-release test-state RELEASE_FLAGS='-skip $$(ALONE)'
+	@$(MAKE) --no-print-directory --keep-going --jobs 3 test-processes test-programs test-release test-state RELEASE_FLAGS='-skip $$(ALONE)'
 
 test-processes: ## clusters of real processes: kill -9, restarts, real input, the examples of the docs
 	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
@@ -128,7 +128,8 @@ test-processes: ## clusters of real processes: kill -9, restarts, real input, th
 test-release: ## units, kubernetes and test-install: root on Linux
 	@set -o pipefail; $(GO_E2E) $(RELEASE_FLAGS) ./tests/install ./tests/kubernetes ./tests/units | $(REPORT)
 
-test-state: ## today's binary on the files of each release, and a service beside its twin
+# It waits for test-release if both are asked for: three long parts at once would overload two cores.
+test-state: | $(filter test-release,$(MAKECMDGOALS)) ## today's binary on the files of each release, and a service beside its twin
 	@set -o pipefail; $(GO_TEST) $(if $(RACE),-race) $(STATE_TESTS) | $(REPORT)
 
 test-programs: ## Fossil and DokuWiki behind sidecars
