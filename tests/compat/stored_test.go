@@ -184,7 +184,6 @@ func writeAfresh(t *testing.T, proxy string, recorded []keyedWrite, overwritten 
 func restoreIntoNewCluster(t *testing.T, dir string, want expected) {
 	control := startControl(t, t.TempDir(), "--slots", "256", "--plan-delay", "100ms").address
 	cluster.Run(t, "new", cluster.Binary(t), "node", "--id", "new", "--data-dir", t.TempDir(), "--control", control, "--listen", cluster.FreeAddress(t))
-	wait.For(t, "the node to register", func() bool { return get(t, control, "/v1/nodes/new")["boot"] != nil })
 	stead(t, "restore", filepath.Join(dir, "backup"), "--new-cluster", "--snapshot", filepath.Join(dir, "snapshot"), "--yes", "--control", control)
 	sameEntries(t, startProxy(t, t.TempDir(), control).address, want)
 }
