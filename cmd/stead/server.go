@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/cmd/stead/internal/heapfloor"
 	"github.com/stead-io/stead/cmd/stead/systemd"
 )
 
@@ -139,10 +140,6 @@ type service interface {
 // config is the configuration of a service.
 type config interface{ Validate() error }
 
-// heapFloor is the size of an allocation, in bytes, that makes the garbage collector run less often: with the small heap of a
-// server it would run many times per second. The allocation is never written to, so it uses no physical memory.
-const heapFloor = 32 << 20
-
 // serve opens a service, waits until it fails or the command's context ends, and closes it within --stop-timeout.
 func serve[C config, S service](command *cobra.Command, f *serverFlags, configuration C, open func(C) (S, error)) error {
 	return serveWhile(command, f, configuration, open, func(ctx context.Context, running S) {
@@ -161,8 +158,7 @@ func serveWhile[C config, S service](command *cobra.Command, f *serverFlags, con
 	}
 	defer ignoreBrokenPipe()()
 	defer systemd.KeepAlive()()
-	floor := make([]byte, heapFloor)
-	defer runtime.KeepAlive(floor)
+	defer runtime.KeepAlive(heapfloor.New())
 	health, err := openHealthPort(f.health, f.replaces, f.log)
 	if err != nil {
 		return err
