@@ -149,7 +149,7 @@ func TestRegistrationIsRefused(t *testing.T) {
 	}
 	// For some time the control plane takes a predecessor that has died for alive. Afterwards it really is alive.
 	timeout := 2*api.TTLDefault + takeoverGrace
-	for _, code := range predecessorRefusals {
+	for _, code := range passingRefusals {
 		if after := refused(code, unchanged); after < timeout || after > timeout+2*registerDelayMax {
 			t.Errorf("%s: the node failed after %v, want %v", code, after, timeout)
 		}

@@ -4,7 +4,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/replication"
@@ -20,6 +23,18 @@ func (e writtenEngine) Slots() []replication.Holding {
 	return []replication.Holding{{Slot: 1, Last: e.last}}
 }
 
+// rebuiltView returns a node's ring with another hash key.
+func rebuiltView(t *testing.T, node *Node) *ring.View {
+	t.Helper()
+	settings := node.View().Settings
+	settings.HashKey = strings.Repeat("77", 16)
+	rebuilt, err := ring.NewView(settings, node.View().Table)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rebuilt
+}
+
 // TestRebuiltCluster: only a node without writes leaves its directory to a cluster that has got another hash key.
 func TestRebuiltCluster(t *testing.T) {
 	f := func(last ownership.Seq, want error) {
@@ -31,12 +46,7 @@ func TestRebuiltCluster(t *testing.T) {
 				return writtenEngine{newFakeEngine(replication.Serving), last}, nil
 			}
 		})
-		settings := node.View().Settings
-		settings.HashKey = strings.Repeat("77", 16)
-		rebuilt, err := ring.NewView(settings, node.View().Table)
-		if err != nil {
-			t.Fatal(err)
-		}
+		rebuilt := rebuiltView(t, node)
 		node.rings.update(rebuilt)
 		if err := node.Close(t.Context()); !errors.Is(node.Err(), ErrRebuilt) || !errors.Is(err, want) {
 			t.Errorf("with %d records: %v, and Close returns %v", last, node.Err(), err)
@@ -53,4 +63,18 @@ func TestRebuiltCluster(t *testing.T) {
 	}
 	f(0, nil)
 	f(1, ErrForeignDirectory)
+}
+
+// TestRebuiltBeforeRegistration: a new node may be refused for its number of slots before it gets the ring that says why.
+func TestRebuiltBeforeRegistration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, control := engineConfig(t, newFakeEngine(replication.Serving))
+		control.onRegister = func(api.Registration) error { return api.NewProblem(api.CodeRingGeometry, "no") }
+		node := openNode(t, config)
+		defer closeNode(t, node)
+		time.Sleep(time.Second)
+		if node.rings.update(rebuiltView(t, node)); !errors.Is(node.Err(), ErrRebuilt) {
+			t.Errorf("the node has failed with %v", node.Err())
+		}
+	})
 }

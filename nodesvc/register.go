@@ -23,12 +23,11 @@ const (
 // finalRefusals are problems that every further attempt with the same registration would get again.
 var finalRefusals = []api.Code{
 	api.CodeInvalid, api.CodeNodeIDInUse, api.CodeNodeRemoved, api.CodeAddressRefused, api.CodeStaleBoot,
-	api.CodeServiceMismatch, api.CodeRingGeometry, api.CodeUnsupported, api.CodeWrongCluster,
-	api.CodeForbidden,
+	api.CodeServiceMismatch, api.CodeUnsupported, api.CodeWrongCluster, api.CodeForbidden,
 }
 
-// predecessorRefusals are problems that end once the control plane marks a predecessor as down, unless that is alive.
-var predecessorRefusals = []api.Code{api.CodeNodeAlive, api.CodeAddressInUse}
+// passingRefusals are problems that may end soon: when the control plane marks a predecessor as down, or the next ring arrives.
+var passingRefusals = []api.Code{api.CodeNodeAlive, api.CodeAddressInUse, api.CodeRingGeometry}
 
 // register registers the node and sends the report that the control plane may ask for.
 func (m *membership) register(ctx context.Context) (memberState, error) {
@@ -112,7 +111,7 @@ func (m *membership) isFinal(err error, tried time.Duration) bool {
 	if (code == api.CodeWrongCluster || code == api.CodeRingGeometry) && m.current.Load() != nil {
 		return false
 	}
-	if slices.Contains(predecessorRefusals, code) || code == api.CodeNodeIDInUse && m.registration.Replace {
+	if slices.Contains(passingRefusals, code) || code == api.CodeNodeIDInUse && m.registration.Replace {
 		return tried > 2*m.ttl()+takeoverGrace
 	}
 	return slices.Contains(finalRefusals, code)
