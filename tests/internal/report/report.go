@@ -18,6 +18,8 @@ const (
 	lineMax = 1 << 20
 	// examplesMax is how many tests are named for each reason to leave them out.
 	examplesMax = 3
+	// messagesMax is how many messages of a failed test are repeated.
+	messagesMax = 5
 )
 
 var (
@@ -44,6 +46,7 @@ type report struct {
 	counts   map[string]int      // of tests, by action
 	leftOut  map[string][]string // tests, by reason
 	failures []string            // packages
+	messages []string            // of failed tests: the logs of their processes bury them
 }
 
 func run(events io.Reader, out io.Writer, complete bool) error {
@@ -104,8 +107,13 @@ func (r *report) endPackage(name, action string) {
 	delete(r.running, name)
 	for _, test := range slices.Sorted(maps.Keys(o.actions)) {
 		r.counts[o.actions[test]]++
-		if o.actions[test] == "skip" {
-			reason := o.lastLogOf(test)
+		switch o.actions[test] {
+		case "fail":
+			for _, message := range o.lastMessages(test, messagesMax) {
+				r.messages = append(r.messages, fmt.Sprintf("%s.%s: %.300s\n", path.Base(name), test, message))
+			}
+		case "skip":
+			reason := o.lastMessages(test, 1)[0]
 			r.leftOut[reason] = append(r.leftOut[reason], path.Base(name)+"."+test)
 		}
 	}
@@ -120,16 +128,21 @@ func (r *report) endPackage(name, action string) {
 	}
 }
 
-func (o *outcome) lastLogOf(test string) string {
-	for _, e := range slices.Backward(o.output) {
-		if match := logLine.FindStringSubmatch(e.Output); e.Test == test && match != nil {
-			return match[1]
+// lastMessages returns the first lines of the last messages of a test, at least one. It leaves out logs, whose headings begin with dashes.
+func (o *outcome) lastMessages(test string, count int) (messages []string) {
+	for _, e := range o.output {
+		if match := logLine.FindStringSubmatch(e.Output); e.Test == test && match != nil && !strings.HasPrefix(match[1], "--- ") {
+			messages = append(messages, match[1])
 		}
 	}
-	return "no reason is given"
+	if len(messages) == 0 {
+		return []string{"no reason is given"}
+	}
+	return messages[max(0, len(messages)-count):]
 }
 
 func (r *report) printSummary() {
+	fmt.Fprint(r.out, strings.Join(r.messages, ""))
 	for _, reason := range slices.Sorted(maps.Keys(r.leftOut)) {
 		tests := r.leftOut[reason]
 		names := strings.Join(tests[:min(len(tests), examplesMax)], ", ")

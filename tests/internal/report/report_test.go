@@ -49,7 +49,8 @@ func TestReport(t *testing.T) {
 	f(partial, true, "no test may be left out", "left out: tool is not installed")
 	f(partial[:len(partial)/2], false, failed)
 	f(nil, false, "no test has run")
-	f(eventsOf(t, good+`func TestBad(t *testing.T) { t.Error("wrong sum") }`), false, failed, "wrong sum", "--- FAIL: TestBad", "1 passed, 1 failed")
+	f(eventsOf(t, good+`func TestBad(t *testing.T) { t.Error("wrong sum"); t.Log("--- log of n1 ---") }`), false, failed,
+		"log of n1", "--- FAIL: TestBad", "p.TestBad: wrong sum\nGo tests: 1 passed, 1 failed")
 	f(eventsOf(t, good+`func TestBad(t *testing.T) { go func() { panic("boom") }(); select {} }`), false, failed, "panic: boom", "FAIL\texample.com/p")
 	f(eventsOf(t, `func TestGood(t *testing.T) { t.Parallel(); time.Sleep(100 * time.Millisecond) }
 		func TestBad(t *testing.T) { t.Parallel(); time.AfterFunc(time.Second, func() { panic("late") }); select {} }`), false, failed, "panic: late")
