@@ -4,6 +4,8 @@ package e2e
 
 import (
 	"bufio"
+	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,8 +22,9 @@ import (
 func TestArchiveOfDev(t *testing.T) {
 	t.Parallel()
 	dir, id := filepath.Join(t.TempDir(), "a 100% odd name"), ""
+	own := url.URL{Scheme: "file", Path: filepath.Join(dir, "archive")}
 	args := []string{"--json", "--data-dir", dir, "--members=1", "--proxies=1", "--nodes=2", "--slots=256"}
-	for _, flag := range []string{"--archive", "--archive", "--archive=false"} {
+	for start, flag := range []string{"--archive", "--archive", "--archive=false"} {
 		dev(t, func(stdout *bufio.Reader, _ string) {
 			summary := readSummary(t, stdout)
 			control, err := client.New(client.Config{Members: []string{strings.TrimPrefix(summary.Control[0].API, "http://")}})
@@ -38,13 +41,16 @@ func TestArchiveOfDev(t *testing.T) {
 				t.Errorf("%s: archive %s has replaced %s", flag, status.Settings.ID, id)
 			}
 			id = status.Settings.ID
-			bundles := func() int {
-				entries, _ := os.ReadDir(filepath.Join(dir, "archive", id, "in"))
-				return len(entries)
-			}
-			before := bundles()
-			must(t, "PUT", summary.Proxies[0].URL+"/kv/acme", []byte(flag))
-			wait.For(t, "an upload", func() bool { return bundles() > before })
+			value, out := fmt.Sprint("start ", start), t.TempDir()
+			must(t, "PUT", summary.Proxies[0].URL+"/kv/acme", []byte(value))
+			wait.NoError(t, func() error {
+				output, err := exec.CommandContext(t.Context(), cluster.Binary(t), "archive", "export", "acme", "--replace", "--out", out,
+					"--from", own.String(), "--archive-key-file", filepath.Join(dir, "archive.key")).CombinedOutput()
+				if got, _ := os.ReadFile(filepath.Join(out, "acme", "acme")); err != nil || string(got) != value {
+					return fmt.Errorf("the archive has %q, want %q: %v, %s", got, value, err, output)
+				}
+				return nil
+			})
 		}, append(args, flag)...)
 	}
 	if err := os.Remove(filepath.Join(dir, "archive.key")); err != nil {
