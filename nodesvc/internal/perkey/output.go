@@ -2,10 +2,12 @@ package perkey
 
 import (
 	"bufio"
+	"errors"
 	"log/slog"
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -18,14 +20,16 @@ const (
 	outputWindow   = 10 * time.Second
 	// linesKept is how many of the last lines the warning about a crash repeats.
 	linesKept = 5
-	// outputDelay is how long output is read after a program has ended.
+	// outputDelay is how long more output is awaited after a program has ended. Then up to restMax bytes are read that are in the pipe.
 	outputDelay = 100 * time.Millisecond
+	restMax     = 1 << 20
 )
 
 // output logs what a program writes to stdout and stderr.
 type output struct {
 	reader, writer *os.File
 	done           chan struct{}
+	rest           int // bytes that were read after outputDelay
 
 	mu   sync.Mutex
 	last []string
@@ -52,7 +56,7 @@ func (o *output) copy(logger *slog.Logger, keep func(line string)) {
 		count, since = 0, time.Now()
 	}
 	defer endWindow()
-	for lines := bufio.NewReaderSize(o.reader, lineMax); ; {
+	for lines := bufio.NewReaderSize(o, lineMax); ; {
 		line, _, err := lines.ReadLine()
 		if err != nil {
 			return
@@ -68,6 +72,22 @@ func (o *output) copy(logger *slog.Logger, keep func(line string)) {
 		o.last = append(o.last[max(0, len(o.last)+1-linesKept):], string(line))
 		o.mu.Unlock()
 	}
+}
+
+// Read reads the pipe. Go refuses that after the deadline even if there is data, which would lose a program's last words on a busy node.
+func (o *output) Read(p []byte) (int, error) {
+	n, err := o.reader.Read(p)
+	if !errors.Is(err, os.ErrDeadlineExceeded) || o.rest >= restMax {
+		return n, err
+	}
+	if raw, err := o.reader.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { n, _ = syscall.Read(int(fd), p) }) // does not block
+	}
+	if n <= 0 {
+		return 0, err
+	}
+	o.rest += n
+	return n, nil
 }
 
 // close returns when the output has been logged.
