@@ -83,9 +83,9 @@ func (c *Cluster) Environment() []string {
 	return variables
 }
 
-// adminClient returns a client for the admin ports of proxies.
-func (c *Cluster) adminClient() *http.Client {
-	via := c.Security(transport.RoleReader, "prometheus").Transport(transport.Identity{Role: transport.RoleProxy})
+// clientFor returns a client that may read from the servers of a role.
+func (c *Cluster) clientFor(role transport.Role) *http.Client {
+	via := c.Security(transport.RoleReader, "prometheus").Transport(transport.Identity{Role: role})
 	via.DisableKeepAlives = true
 	return &http.Client{Transport: via}
 }

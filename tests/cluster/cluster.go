@@ -96,7 +96,24 @@ func Start(t testing.TB, options Options) *Cluster {
 	for i := range c.Proxies {
 		c.AwaitProxy(i)
 	}
+	c.AwaitMembers()
 	return c
+}
+
+// AwaitMembers waits until each member has contact with a leader. An election needs only a majority.
+func (c *Cluster) AwaitMembers() {
+	c.t.Helper()
+	for _, address := range c.APIs {
+		c.awaitReady(transport.RoleMember, address)
+	}
+}
+
+func (c *Cluster) awaitReady(role transport.Role, address string) {
+	c.t.Helper()
+	client := c.clientFor(role)
+	c.Await(fmt.Sprintf("%s %s to be ready", role, address), func(ctx context.Context) bool {
+		return statusOf(ctx, client, c.Scheme()+"://"+address+"/readyz") == http.StatusOK
+	})
 }
 
 // Dir returns the data directory of a process of the cluster, by its name: c1, p1, n1.
@@ -232,10 +249,7 @@ func (c *Cluster) AwaitAssigned() {
 // AwaitProxy waits until a proxy is ready and routes by the newest ring.
 func (c *Cluster) AwaitProxy(i int) {
 	c.t.Helper()
-	client := c.adminClient()
-	c.Await(fmt.Sprintf("proxy %d", i+1), func(ctx context.Context) bool {
-		return statusOf(ctx, client, c.Scheme()+"://"+c.AdminAddrs[i]+"/readyz") == http.StatusOK
-	})
+	c.awaitReady(transport.RoleProxy, c.AdminAddrs[i])
 	c.AwaitConverged()
 }
 

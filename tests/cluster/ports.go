@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strconv"
+	"syscall"
 	"testing"
 )
 
@@ -48,6 +49,8 @@ func reserve(t testing.TB, port int) bool {
 }
 
 func bindable(address string) bool {
+	syscall.ForkLock.RLock() // a child that another test starts now would hold the port until its exec
+	defer syscall.ForkLock.RUnlock()
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return false
