@@ -24,7 +24,7 @@ func TestOneNodeBackAfterAllStopped(t *testing.T) {
 		store(t, c, key, key)
 	}
 	awaitReplicas(t, c, 2)
-	before, err := c.Client.Slots(t.Context())
+	before, err := c.Client.Slots(latest(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,11 +70,10 @@ func TestConsole(t *testing.T) {
 
 	for _, key := range []string{"acme", "<b>&amp;</b>"} {
 		page.Type("Where is a key?", key)
-		location, err := c.Client.Locate(t.Context(), []byte(key))
-		if err != nil {
-			t.Fatal(err)
-		}
-		page.Await(key + " is on " + string(location.Replicas[0].ID))
+		c.Await("the page to show the node of "+key, func(ctx context.Context) bool { // slots still move
+			location, err := c.Client.Locate(ctx, []byte(key))
+			return err == nil && strings.Contains(page.Text(), key+" is on "+string(location.Replicas[0].ID))
+		})
 	}
 	page.Click("Or find the node of a request")
 	page.Type("Path or URL", "/kv/acme")

@@ -101,6 +101,7 @@ func TestControlPlaneDown(t *testing.T) {
 		}
 	}
 	awaitRingOnDisk(t, c, "p1")
+	awaitRingOnDisk(t, c, "n1")
 	for _, member := range c.Members {
 		member.Kill()
 	}
@@ -142,14 +143,14 @@ func TestControlPlaneDown(t *testing.T) {
 	c.AwaitConverged()
 }
 
-// awaitRingOnDisk waits until a proxy has saved the current ring, which it does at most once a second.
+// awaitRingOnDisk waits until a proxy or node has saved the current ring, which it does at most once a second.
 func awaitRingOnDisk(t *testing.T, c *cluster.Cluster, name string) {
 	t.Helper()
-	current, err := c.Client.Ring(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.Await("the ring on the disk of "+name, func(context.Context) bool {
+	c.Await("the ring on the disk of "+name, func(ctx context.Context) bool {
+		current, err := c.Client.Ring(latest(ctx))
+		if err != nil {
+			return false
+		}
 		saved, err := os.ReadFile(filepath.Join(c.Dir(name), "ring"))
 		if err != nil {
 			return false

@@ -85,6 +85,10 @@ func TestDNSAnswers(t *testing.T) {
 	beatFor(t, c, "p13", "[fd00::13]:8080")
 	beatFor(t, c, "edge", "edge.example.com:443")
 	awaitResponses(c, c.DNSAddrs, "127.0.0.11 127.0.0.12")
+	c.Await("the other two proxies", func(ctx context.Context) bool {
+		_, services, _ := goResolver(server).LookupSRV(ctx, "http", "tcp", "proxy.stead.")
+		return len(services) == 4
+	})
 	f := func(query string, want ...string) {
 		t.Helper()
 		got := dig(t, server, strings.Fields(query)...)

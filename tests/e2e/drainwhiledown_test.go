@@ -27,7 +27,7 @@ func TestDrainWhileANodeIsDown(t *testing.T) {
 	logTime(t, "draining n5 while n3 is down", time.Since(began))
 	load.end()
 	load.checkNoFailures(t, 100)
-	feed, err := c.Client.Slots(t.Context())
+	feed, err := c.Client.Slots(latest(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}

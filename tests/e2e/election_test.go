@@ -19,6 +19,7 @@ func TestLeaderStallsUnderRequests(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 3})
 	c.Static("n1", cluster.FreeAddress(t))
 	for round := range 2 {
+		c.AwaitMembers()
 		leader := c.Leader()
 		c.Members[leader].Pause()
 		var followers, stopped sync.WaitGroup

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -29,10 +30,8 @@ func TestHungDisk(t *testing.T) {
 		}
 	}
 	file := filepath.Join(dir, "canary")
-	if err := os.Rename(file, file+".good"); err != nil {
-		t.Fatal(err)
-	}
-	if err := syscall.Mkfifo(file, 0o600); err != nil {
+	// The name is never free, or the node would create the file again.
+	if err := errors.Join(os.Link(file, file+".good"), syscall.Mkfifo(file+".hung", 0o600), os.Rename(file+".hung", file)); err != nil {
 		t.Fatal(err)
 	}
 	logTime(t, "disk hung to node down", c.Await("the node to be down", status(api.NodeDown)))

@@ -5,6 +5,7 @@ package e2e
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -200,29 +201,34 @@ func TestImportDatabasesInUse(t *testing.T) {
 	})
 	startNotes(t, c, "s1", t.TempDir())
 	awaitShares(t, c, "s1")
-	for number := range 2 {
-		writer := exec.Command("python3", "testdata/databases.py", "write", fmt.Sprintf("%s/tenant-%d.db", old, number))
-		stdout, err := writer.StdoutPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := writer.Start(); err != nil {
-			t.Fatal(err)
-		}
-		defer func() {
-			_ = writer.Process.Kill()
-			_ = writer.Wait()
-		}()
-		if _, err := bufio.NewReader(stdout).ReadString('\n'); err != nil {
-			t.Fatal(err)
-		}
-	}
+	writers := []func(){keepWriting(t, old+"/tenant-0.db"), keepWriting(t, old+"/tenant-1.db")}
 	for range 5 {
+		for _, awaitCommit := range writers {
+			awaitCommit()
+		}
 		if result, err := runImport(t, c, "--replace", "--sqlite", old+"/{key}.db"); err != nil || result.Copied != 2 {
 			t.Fatalf("%v, %+v", err, result)
 		}
 		stead(t, c, "export", "--replace", "--sqlite", out+"/{key}.db")
 		databasesCommand(t, "compare", out, out)
+	}
+}
+
+// keepWriting writes to a database until the test ends.
+func keepWriting(t *testing.T, file string) (awaitCommit func()) {
+	writer := exec.CommandContext(t.Context(), "python3", "testdata/databases.py", "write", file)
+	stdin, inErr := writer.StdinPipe()
+	stdout, outErr := writer.StdoutPipe()
+	if err := errors.Join(inErr, outErr, writer.Start()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = writer.Wait() })
+	answers := bufio.NewReader(stdout)
+	return func() {
+		fmt.Fprintln(stdin)
+		if _, err := answers.ReadString('\n'); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

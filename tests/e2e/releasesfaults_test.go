@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
@@ -74,7 +73,7 @@ func TestReleasesUnderFaults(t *testing.T) {
 func (c *releaseCluster) underFaults(command string, makes int) {
 	programs := func() (list api.ProgramList) {
 		wait.NoError(c.t, func() (err error) {
-			list, err = c.Client.Programs(client.WithConsistency(c.t.Context(), "linearizable"))
+			list, err = c.Client.Programs(latest(c.t.Context()))
 			return err
 		})
 		return list

@@ -86,7 +86,7 @@ func TestRestoreOverANewerState(t *testing.T) {
 	if output := steadFails(t, "snapshot", "save", file, "--control", c.APIs[0]); !strings.Contains(output, "--replace") {
 		t.Errorf("over a file: %s", output)
 	}
-	before, err := c.Client.Ring(t.Context())
+	before, err := c.Client.Ring(latest(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestRestoreOverANewerState(t *testing.T) {
 	c.AwaitAssigned()
 	stead(t, c, "ring", "rebalance")
 	c.AwaitConverged()
-	moved, err := c.Client.Ring(t.Context())
+	moved, err := c.Client.Ring(latest(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
@@ -151,11 +152,14 @@ func startManaged(t *testing.T, replicas, nodes, slots int) *cluster.Cluster {
 	return c
 }
 
+// latest makes a read see all earlier changes. Otherwise any member answers for the ring and the slots, also one that lags.
+func latest(ctx context.Context) context.Context { return client.WithConsistency(ctx, "linearizable") }
+
 // awaitReplicas waits until every slot has all its replicas, and the wanted primary, and until the proxies know that.
 func awaitReplicas(t *testing.T, c *cluster.Cluster, replicas int) {
 	t.Helper()
 	c.Await("every slot to have its replicas", func(ctx context.Context) bool {
-		feed, err := c.Client.Slots(ctx)
+		feed, err := c.Client.Slots(latest(ctx))
 		return err == nil && haveReplicas(slices.Values(feed.Slots), replicas)
 	})
 	c.AwaitConverged()
@@ -175,7 +179,7 @@ func keysOf(t *testing.T, c *cluster.Cluster, id api.NodeID, count int) (keys []
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), cluster.Timeout)
 	defer cancel()
-	view, err := c.Client.Ring(ctx)
+	view, err := c.Client.Ring(latest(ctx))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -55,7 +55,7 @@ func TestRestartsDrivenByWait(t *testing.T) {
 // expectCopies checks that every slot has a number of copies on nodes that are up.
 func expectCopies(t *testing.T, c *cluster.Cluster, copies int) {
 	t.Helper()
-	feed, err := c.Client.Slots(t.Context())
+	feed, err := c.Client.Slots(latest(t.Context()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,10 +1,10 @@
 """The SQLite databases of a service that runs on a single machine.
 
 databases.py make DIRECTORY COUNT KILOBYTES   makes tenant-0.db and so on; every second one has a write-ahead log
-databases.py write FILE                       adds a row in every transaction, until the process is killed
+databases.py write FILE                       adds rows until it is killed; answers a line of input after one more commit
 databases.py compare DIRECTORY DIRECTORY      compares all databases row by row, and checks those in the second directory
 """
-import os, random, sqlite3, sys
+import os, random, select, sqlite3, sys
 
 
 def make(directory: str, count: str, kilobytes: str) -> None:
@@ -25,12 +25,13 @@ def write(path: str) -> None:
     db = sqlite3.connect(path, timeout=30, isolation_level=None)
     db.execute("CREATE TABLE IF NOT EXISTS pair (a, b)")
     for number in range(1 << 40):
+        asked, _, _ = select.select([sys.stdin], [], [], 0)
         db.execute("BEGIN IMMEDIATE")
         db.execute("INSERT INTO pair VALUES (?, randomblob(3000))", [number])
         db.execute("UPDATE pair SET b = randomblob(3000) WHERE a = ?", [number // 2])
         db.execute("COMMIT")
-        if number == 0:
-            print("writing", flush=True)
+        if asked and sys.stdin.readline():
+            print("committed", flush=True)
 
 
 def compare(before: str, after: str) -> None:
