@@ -95,6 +95,28 @@ func TestNoOrphans(t *testing.T) {
 	})
 }
 
+// TestReaperKilledAtStart: the program may have children before the reaper has said that it runs. Some of the attempts get that order.
+func TestReaperKilledAtStart(t *testing.T) {
+	family, _ := NewFamily(rand.Text(), discard)
+	input, silent, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer input.Close()
+	defer silent.Close()
+	for range 10 {
+		child := exec.Command("sh", "-c", `exec 4<&0; read line <&4 & kill -9 $PPID`)
+		child.Stdin = input
+		p, startErr := family.Start(child, Isolation{})
+		if startErr == nil {
+			p.members.await(nil)
+		}
+		if count := killMarked(family.name + "/"); count > 0 {
+			t.Fatalf("%d processes were left; the start: %v", count, startErr)
+		}
+	}
+}
+
 // startStray starts a shell whose grandchild is an orphan with its own session and no environment. That one runs script, and has $0.
 func startStray(t *testing.T, script, zero string) (p *Process, stray int) {
 	if _, err := exec.LookPath("setsid"); err != nil {

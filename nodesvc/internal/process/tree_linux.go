@@ -50,6 +50,7 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 	if err != nil || pid < 0 {
 		_, ended := t.socket.Close(), child.Wait()
 		if err != nil {
+			killMarked(mark) // the command may have begun
 			return nil, fmt.Errorf("%s has failed: %v", child.Args[0], ended)
 		}
 		return nil, &fs.PathError{Op: "exec", Path: path, Err: syscall.Errno(-pid)}
