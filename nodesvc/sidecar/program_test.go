@@ -80,7 +80,7 @@ func programDoes(verb, name, body string, write func(name, content string) error
 	case "link":
 		return "", os.Symlink(body, full)
 	case "crash":
-		_ = write(name, "")
+		_, _ = syscall.Open(full, syscall.O_WRONLY|syscall.O_TRUNC, 0) // it stays open: a file that is closed is whole, and may be replicated
 		os.Exit(2)
 	case "env":
 		return os.Getenv(name), nil
