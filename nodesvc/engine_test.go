@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,6 +37,7 @@ type fakeEngine struct {
 	onBackup    func(io.Writer) error
 	restored    string
 	failed      chan struct{}
+	failovers   atomic.Int64
 	movesTake   time.Duration // how long Moves takes
 }
 
@@ -111,17 +113,24 @@ func (f *fakeEngine) Read(_ context.Context, _ api.Slot, read func() error, loca
 
 func (f *fakeEngine) Hold(ctx context.Context, slot api.Slot, during func(context.Context)) error {
 	f.called(fmt.Sprintf("hold %d", slot))
-	during(ctx)
+	during(f.held(ctx))
 	return nil
 }
 
 func (f *fakeEngine) HoldIdle(ctx context.Context, slot api.Slot, during func(context.Context)) error {
 	f.called(fmt.Sprintf("hold %d idle", slot))
-	during(ctx)
+	during(f.held(ctx))
 	return nil
 }
 
-func (f *fakeEngine) Holds(context.Context, api.Slot) bool { return false }
+// held returns the context of a hold, which lasts until the next failover.
+func (f *fakeEngine) held(ctx context.Context) context.Context {
+	return context.WithValue(ctx, f, f.failovers.Load())
+}
+
+func (f *fakeEngine) Holds(ctx context.Context, _ api.Slot) bool {
+	return ctx.Value(f) == f.failovers.Load()
+}
 
 func (f *fakeEngine) HandOverAll(ctx context.Context) error {
 	f.called("hand over")
@@ -171,7 +180,7 @@ func (f *fakeEngine) BeginRead(_ context.Context, slot api.Slot) func(context.Co
 }
 
 func (f *fakeEngine) BeginHold(ctx context.Context, _ api.Slot) (context.Context, func(), error) {
-	return ctx, func() {}, nil
+	return f.held(ctx), func() {}, nil
 }
 
 func (f *fakeEngine) DelayHandover(context.Context, api.Slot) (*replication.HandoverDelay, error) {

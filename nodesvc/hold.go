@@ -31,8 +31,8 @@ func (n *Node) BeginHold(ctx context.Context, key []byte) (*Hold, error) {
 			return nil, err
 		}
 	}
-	h.held = heldContext{Context: ctx, holder: n.holder, slot: slot}
-	h.moving = heldContext{Context: context.Background(), holder: n.holder, slot: slot}
+	h.held = heldContext{Context: ctx, hold: ctx, holder: n.holder, slot: slot}
+	h.moving = heldContext{Context: context.Background(), hold: ctx, holder: n.holder, slot: slot}
 	return h, nil
 }
 

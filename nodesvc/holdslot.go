@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -15,7 +16,7 @@ import (
 // and when this node stops. during must then return within Config.DrainTimeout, otherwise the slot stays on this node
 // for the time being. It reads and changes state with Read and Update, like any handler. With its context, or one
 // derived from that, they do not wait for the handover: context.WithoutCancel(ctx) is for what must still be written
-// before the slot moves.
+// before the slot moves. After a failover they fail with not_owner, even if the slot has returned.
 //
 // HoldSlot returns an error only if it has not called during. Pass it to WriteError.
 func (n *Node) HoldSlot(ctx context.Context, key []byte, during func(context.Context)) error {
@@ -56,7 +57,7 @@ func (h *slotHolder) holdSlot(
 }
 
 func (h *slotHolder) hold(ctx context.Context, slot api.Slot, during func(context.Context)) {
-	held := &heldContext{Context: ctx, holder: h, slot: slot}
+	held := &heldContext{Context: ctx, hold: ctx, holder: h, slot: slot}
 	defer held.stop()
 	during(held)
 }
@@ -64,7 +65,8 @@ func (h *slotHolder) hold(ctx context.Context, slot api.Slot, during func(contex
 // heldContext is cancelled when its slot is about to move. It watches the slot only once something waits for that: most
 // requests do not.
 type heldContext struct {
-	context.Context // of the caller of HoldSlot
+	context.Context                 // of the caller of HoldSlot
+	hold            context.Context // as the engine has passed it on
 	holder          *slotHolder
 	slot            api.Slot
 
@@ -88,14 +90,14 @@ func (h *heldContext) watch() context.Context {
 		return h.watched
 	}
 	h.watched, h.end = context.WithCancel(h.Context)
-	if h.stopped || h.holder.isSlotMoving(h.slot) {
+	if h.stopped || h.isSlotMoving() {
 		h.end()
 		return h.watched
 	}
 	ctx, end := h.watched, h.end
 	h.watching.Go(func() {
 		defer end()
-		h.holder.awaitSlotMove(ctx, h.slot)
+		h.awaitSlotMove(ctx)
 	})
 	return h.watched
 }
@@ -111,31 +113,26 @@ func (h *heldContext) stop() {
 	h.watching.Wait()
 }
 
-// isSlotMoving reports whether awaitSlotMove would return at once.
-func (h *slotHolder) isSlotMoving(slot api.Slot) bool {
-	select {
-	case <-h.life.draining:
+// isSlotMoving reports whether this node stops, is about to hand the slot over, or has lost it at some time since the hold began.
+func (h *heldContext) isSlotMoving() bool {
+	slots, life := h.holder.slots, h.holder.life
+	if opened := slots.opened.Load(); opened != nil && !opened.engine.Holds(h.hold, h.slot) {
 		return true
-	case <-h.life.failure.Failed():
-		return true
-	default:
-		return h.slots.status(slot).State != replication.Serving
 	}
+	return chans.IsClosed(life.draining) || chans.IsClosed(life.failure.Failed()) || slots.status(h.slot).State != replication.Serving
 }
 
-// awaitSlotMove returns when this node does not serve the slot, or is about to hand it over.
-func (h *slotHolder) awaitSlotMove(ctx context.Context, slot api.Slot) {
+// awaitSlotMove returns when isSlotMoving is true, or ctx has ended.
+func (h *heldContext) awaitSlotMove(ctx context.Context) {
 	for {
-		status := h.slots.status(slot)
-		if status.State != replication.Serving {
+		changed := h.holder.slots.status(h.slot).Changed
+		if h.isSlotMoving() {
 			return
 		}
 		select {
-		case <-status.Changed:
-		case <-h.life.draining:
-			return
-		case <-h.life.failure.Failed():
-			return
+		case <-changed:
+		case <-h.holder.life.draining:
+		case <-h.holder.life.failure.Failed():
 		case <-ctx.Done():
 			return
 		}

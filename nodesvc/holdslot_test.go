@@ -61,6 +61,27 @@ func TestHoldSlotWithEngine(t *testing.T) {
 	})
 }
 
+// A holder learns of a failover even if the slot is back before anything has looked.
+func TestHoldEndsAlthoughSlotIsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeEngine(replication.Serving)
+		config, _ := engineConfig(t, f)
+		node := openNode(t, config)
+		defer closeNode(t, node)
+		synctest.Wait()
+		hold, err := node.BeginHold(t.Context(), []byte("acme"))
+		if err != nil || hold.Context().Err() != nil {
+			t.Fatal("the hold has not begun:", err)
+		}
+		defer hold.Release()
+		synctest.Wait()
+		f.failovers.Add(1)
+		f.setStatus(replication.Serving, 7, "n1")
+		<-hold.Context().Done() // it was watched
+		<-hold.Moving()         // it was not
+	})
+}
+
 // TestBeforeHandover checks that the function is called when the handover begins, and that the slot does not count as in use until then.
 func TestBeforeHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -61,7 +61,7 @@ func (e *Engine) BeginRead(ctx context.Context, number api.Slot) (confirm func(c
 // nor timed: how long it takes says nothing about how fast the slot is.
 //
 // Updates and reads of the slot with the context that during gets are part of the hold: they do not wait for a handover that has
-// begun, because the handover waits for the hold.
+// begun, because the handover waits for the hold. After a failover they fail with not_owner, even if the slot has returned.
 func (e *Engine) Hold(ctx context.Context, number api.Slot, during func(context.Context)) error {
 	return e.hold(ctx, number, during, false)
 }

@@ -39,27 +39,29 @@ func (e *Engine) Holds(ctx context.Context, number api.Slot) bool {
 }
 
 // beginWithin begins an operation that is part of one in progress, see Engine.Hold and Join. It returns nil if ctx belongs to none.
-func (s *slot) beginWithin(ctx context.Context) *slotOp {
+func (s *slot) beginWithin(ctx context.Context) (*slotOp, error) {
 	held, _ := ctx.Value(heldKey{}).(*slotOp)
 	isHeld, joins := held != nil && held.slot == s, ctx.Value(joinKey{}) != nil
 	if !isHeld && !joins {
-		return nil
+		return nil, nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isHeld = isHeld && !held.ended && held.isValid()
+	if isHeld = isHeld && !held.ended; isHeld && !held.isValid() {
+		return nil, s.notOwner() // also if the slot is back: the holder does not know what other stores have done meanwhile
+	}
 	if !isHeld && (!joins || s.primary == nil || s.primary.opsInProgress == 0) {
-		return nil
+		return nil, nil
 	}
 	s.primary.opsInProgress++
-	return &slotOp{slot: s, primary: s.primary}
+	return &slotOp{slot: s, primary: s.primary}, nil
 }
 
 // beginOp waits until this store serves the slot, and begins an operation. One that is part of another does not wait: a handover
 // that has begun waits for both.
 func (s *slot) beginOp(ctx context.Context) (*slotOp, error) {
-	if op := s.beginWithin(ctx); op != nil {
-		return op, nil
+	if op, err := s.beginWithin(ctx); op != nil || err != nil {
+		return op, err
 	}
 	s.engine.count.parked.Add(1)
 	defer s.engine.count.parked.Add(-1)

@@ -93,7 +93,7 @@ func (l *life) cutWhileRunning(isAnswering, isFirst bool) {
 // mayPass reports whether an error of the replicas says that nothing was replicated, and a later attempt may succeed.
 func (l *life) mayPass(err error) bool {
 	problem, isProblem := errors.AsType[*api.Problem](err)
-	return isProblem && problem.Retryable() && l.config.Node.Owns(l.slot)
+	return isProblem && problem.Retryable() && problem.Code != api.CodeNotOwner && l.config.Node.Owns(l.slot)
 }
 
 // cut replicates the directory. With the first writes of a release, it replicates that the key has that release.
