@@ -34,6 +34,7 @@ type engine interface {
 	Hold(ctx context.Context, slot api.Slot, during func(context.Context)) error
 	HoldIdle(ctx context.Context, slot api.Slot, during func(context.Context)) error
 	// BeginHold is Hold as a value. BeginRead and DelayHandover implement the methods of Hold and Node.
+	IsHoldLost(ctx context.Context, slot api.Slot) bool
 	BeginHold(ctx context.Context, slot api.Slot) (held context.Context, end func(), err error)
 	BeginRead(ctx context.Context, slot api.Slot) (confirm func(context.Context) error)
 	DelayHandover(ctx context.Context, slot api.Slot) (*replication.HandoverDelay, error)

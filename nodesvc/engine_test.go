@@ -128,8 +128,10 @@ func (f *fakeEngine) held(ctx context.Context) context.Context {
 	return context.WithValue(ctx, f, f.failovers.Load())
 }
 
-func (f *fakeEngine) Holds(ctx context.Context, _ api.Slot) bool {
-	return ctx.Value(f) == f.failovers.Load()
+func (f *fakeEngine) Holds(context.Context, api.Slot) bool { return false }
+
+func (f *fakeEngine) IsHoldLost(ctx context.Context, _ api.Slot) bool {
+	return ctx.Value(f) != f.failovers.Load()
 }
 
 func (f *fakeEngine) HandOverAll(ctx context.Context) error {

@@ -116,7 +116,7 @@ func (h *heldContext) stop() {
 // isSlotMoving reports whether this node stops, is about to hand the slot over, or has lost it at some time since the hold began.
 func (h *heldContext) isSlotMoving() bool {
 	slots, life := h.holder.slots, h.holder.life
-	if opened := slots.opened.Load(); opened != nil && !opened.engine.Holds(h.hold, h.slot) {
+	if opened := slots.opened.Load(); opened != nil && opened.engine.IsHoldLost(h.hold, h.slot) {
 		return true
 	}
 	return chans.IsClosed(life.draining) || chans.IsClosed(life.failure.Failed()) || slots.status(h.slot).State != replication.Serving

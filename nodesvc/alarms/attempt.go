@@ -139,7 +139,7 @@ func (a *attempt) record(ctx context.Context, r record) error {
 		switch {
 		case err == nil || errors.Is(err, ErrAbsent):
 			return nil
-		case ctx.Err() != nil || a.status().State != replication.Serving || a.runner.isStopping():
+		case ctx.Err() != nil || a.status().State != replication.Serving || a.runner.isStopping() || api.CodeOf(err) == api.CodeNotOwner:
 			return err
 		}
 		a.pause(ctx)

@@ -351,6 +351,20 @@ func TestRunnerNotWritable(t *testing.T) {
 	})
 }
 
+// After a failover, the hold of an attempt can record nothing, although the slot is back. The alarm is sent again, with a new hold.
+func TestRunnerGivesUpLostHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var r *testRunner
+		loseHold := sync.OnceFunc(func() { r.engine.setBroken(api.NewProblem(api.CodeNotOwner, "")) })
+		r = startRunner(t, func(string, api.Alarm, int) error { loseHold(); return nil })
+		r.schedule(1, "a", alarmAt("x", time.Now()))
+		r.await(1)
+		synctest.Wait()
+		r.engine.setBroken(nil)
+		r.await(2)
+	})
+}
+
 // TestRunnerRecordsLater checks that an alarm is sent only once if its outcome cannot be recorded for a while.
 func TestRunnerRecordsLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -31,7 +31,7 @@ func (s *States) use(slot api.Slot, key []byte) *entry {
 	if e == nil {
 		e = &entry{
 			slot: slot, key: bytes.Clone(key), version: s.versions.Add(1), storing: make(chan struct{}, 1), changed: make(chan struct{}),
-			holding: make(map[*visit]struct{}), running: make(map[*activity]struct{}),
+			running: make(map[*activity]struct{}),
 		}
 		s.entries[string(key)] = e
 	}

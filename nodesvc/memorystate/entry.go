@@ -50,9 +50,9 @@ type entry struct {
 	changed chan struct{} // closed when version or change have changed
 	written time.Time     // when a state was last replicated
 
-	interrupted bool                // the service may have a change of a request that the gate has ended
-	replaced    chan struct{}       // see whenReplaced; nil: nothing waits for it
-	holding     map[*visit]struct{} // requests and sockets that hold the slot
+	interrupted bool          // the service may have a change of a request that the gate has ended
+	replaced    chan struct{} // see whenReplaced; nil: nothing waits for it
+	holding     list.List     // of *visit: requests and sockets that hold the slot, the oldest first
 	running     map[*activity]struct{}
 	polls       pollPaths
 	warming     warming
@@ -128,8 +128,8 @@ func (e *entry) whenReplaced() <-chan struct{} {
 func (e *entry) within(ctx context.Context) context.Context {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for v := range e.holding {
-		return context.WithoutCancel(v.held)
+	if newest := e.holding.Back(); newest != nil { // older ones may be from before a failover
+		return context.WithoutCancel(newest.Value.(*visit).held)
 	}
 	return ctx
 }

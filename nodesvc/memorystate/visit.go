@@ -1,6 +1,7 @@
 package memorystate
 
 import (
+	"container/list"
 	"context"
 	"net/http"
 	"strconv"
@@ -48,6 +49,7 @@ type visit struct {
 	endTurn func()
 
 	held     context.Context
+	listed   *list.Element   // in entry.holding
 	sent     counts          // of the entry when the request was sent
 	replaced <-chan struct{} // closed when the version is replaced
 	running  *activity       // until the header has arrived; nil: the request is a poll from its start
@@ -103,10 +105,11 @@ func (v *visit) becomePoll() {
 func (v *visit) setHolding(holds bool) {
 	v.entry.mu.Lock()
 	defer v.entry.mu.Unlock()
-	if holds {
-		v.entry.holding[v] = struct{}{}
-	} else {
-		delete(v.entry.holding, v)
+	if holds && v.listed == nil {
+		v.listed = v.entry.holding.PushBack(v)
+	} else if !holds && v.listed != nil {
+		v.entry.holding.Remove(v.listed)
+		v.listed = nil
 	}
 }
 

@@ -74,6 +74,7 @@ func (f *follower) onStart(from api.Replica, m Start) {
 		s.notifyStatus()
 	}
 	s.stepDown()
+	s.otherEpoch = m.Epoch
 	shared := ownership.CommonPrefix(f.log.meta.History, f.log.last, m.History, m.Last)
 	if f.objectsTo(m, shared) {
 		f.followState = followState{}

@@ -41,7 +41,7 @@ func (e *Engine) Read(ctx context.Context, number api.Slot, read func() error, l
 // BeginRead is Read in two steps, with the context of a hold. It asks the replicas at once. The caller then reads, and calls confirm
 // before it passes anything on. confirm asks again if that has taken longer than answersFresh.
 func (e *Engine) BeginRead(ctx context.Context, number api.Slot) (confirm func(context.Context) error) {
-	held, _ := ctx.Value(heldKey{}).(*slotOp)
+	held := holdOf(ctx)
 	var round *confirmRound
 	if held != nil && held.slot.number == number {
 		round = held.askReplicas()
@@ -61,7 +61,7 @@ func (e *Engine) BeginRead(ctx context.Context, number api.Slot) (confirm func(c
 // nor timed: how long it takes says nothing about how fast the slot is.
 //
 // Updates and reads of the slot with the context that during gets are part of the hold: they do not wait for a handover that has
-// begun, because the handover waits for the hold. After a failover they fail with not_owner, even if the slot has returned.
+// begun, because the handover waits for the hold. After a failover they fail, see IsHoldLost.
 func (e *Engine) Hold(ctx context.Context, number api.Slot, during func(context.Context)) error {
 	return e.hold(ctx, number, during, false)
 }

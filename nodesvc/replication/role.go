@@ -69,6 +69,9 @@ func (s *slot) becomePrimaryIfDue() {
 // followOther adopts an epoch in which another store, or none, is primary. Lower epochs are rejected from then on.
 func (s *slot) followOther(next slotConfig) {
 	s.stepDown()
+	if next.Primary.Node != "" && !s.isSelf(next.Primary) {
+		s.otherEpoch = next.Epoch
+	}
 	s.follower.followState = followState{following: next.Primary}
 	if (s.log.meta.HasState || s.log.last > 0) && !s.isUnreported(next.Epoch) {
 		s.log.persistEpoch(next, nil)

@@ -28,6 +28,7 @@ type slot struct {
 	mu             sync.Mutex
 	config         slotConfig    // the newest known
 	configPosition uint64        // where in the control plane's log config is from; 0: another replica sent it
+	otherEpoch     api.Epoch     // the last one in which another store is known to have been primary
 	want           []api.NodeID  // the nodes that should hold the slot, the primary to be first
 	recovering     bool          // the control plane was restored, and waits for nodes to report what they hold
 	statusChanged  chan struct{} // closed and replaced when status may have changed

@@ -29,7 +29,7 @@ func Join(ctx context.Context) context.Context { return context.WithValue(ctx, j
 
 // Holds reports whether ctx is one that Engine.Hold has passed on for the slot, and the hold has not ended.
 func (e *Engine) Holds(ctx context.Context, number api.Slot) bool {
-	held, _ := ctx.Value(heldKey{}).(*slotOp)
+	held := holdOf(ctx)
 	if held == nil || held.slot != e.slot(number) {
 		return false
 	}
@@ -38,46 +38,63 @@ func (e *Engine) Holds(ctx context.Context, number api.Slot) bool {
 	return !held.ended && held.isValid()
 }
 
-// beginWithin begins an operation that is part of one in progress, see Engine.Hold and Join. It returns nil if ctx belongs to none.
-func (s *slot) beginWithin(ctx context.Context) (*slotOp, error) {
+// IsHoldLost reports whether ctx belongs to a hold of the slot during which another store has become primary. The holder does not know what
+// that store has done, so it can neither read nor write any more, even if the slot has returned.
+func (e *Engine) IsHoldLost(ctx context.Context, number api.Slot) bool {
+	s, held := e.slot(number), holdOf(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.isLost(held)
+}
+
+// holdOf returns the hold that has passed ctx on, or nil.
+func holdOf(ctx context.Context) *slotOp {
 	held, _ := ctx.Value(heldKey{}).(*slotOp)
+	return held
+}
+
+// isLost is IsHoldLost. The slot is locked.
+func (s *slot) isLost(held *slotOp) bool {
+	return held != nil && held.slot == s && !held.ended && !held.isValid() && s.otherEpoch > held.primary.epoch
+}
+
+// beginWithin begins an operation that is part of one in progress, see Engine.Hold and Join. It returns nil if ctx belongs to none.
+func (s *slot) beginWithin(ctx context.Context, held *slotOp) *slotOp {
 	isHeld, joins := held != nil && held.slot == s, ctx.Value(joinKey{}) != nil
 	if !isHeld && !joins {
-		return nil, nil
+		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if isHeld = isHeld && !held.ended; isHeld && !held.isValid() {
-		return nil, s.notOwner() // also if the slot is back: the holder does not know what other stores have done meanwhile
-	}
-	if !isHeld && (!joins || s.primary == nil || s.primary.opsInProgress == 0) {
-		return nil, nil
+	isHeld = isHeld && !held.ended && held.isValid()
+	if !isHeld && (!joins || s.isLost(held) || s.primary == nil || s.primary.opsInProgress == 0) {
+		return nil
 	}
 	s.primary.opsInProgress++
-	return &slotOp{slot: s, primary: s.primary}, nil
+	return &slotOp{slot: s, primary: s.primary}
 }
 
 // beginOp waits until this store serves the slot, and begins an operation. One that is part of another does not wait: a handover
 // that has begun waits for both.
 func (s *slot) beginOp(ctx context.Context) (*slotOp, error) {
-	if op, err := s.beginWithin(ctx); op != nil || err != nil {
-		return op, err
+	held := holdOf(ctx)
+	if op := s.beginWithin(ctx, held); op != nil {
+		return op, nil
 	}
 	s.engine.count.parked.Add(1)
 	defer s.engine.count.parked.Add(-1)
 	for {
 		s.mu.Lock()
 		status := s.status()
-		switch status.State {
-		case Serving:
+		switch {
+		case status.State == NotServedHere || s.isLost(held):
+			s.mu.Unlock()
+			return nil, s.notOwner()
+		case status.State == Serving:
 			op := &slotOp{slot: s, primary: s.primary}
 			op.primary.opsInProgress++
 			s.mu.Unlock()
 			return op, nil
-		case NotServedHere:
-			err := s.notOwner()
-			s.mu.Unlock()
-			return nil, err
 		}
 		s.mu.Unlock()
 		select {

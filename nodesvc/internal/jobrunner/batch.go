@@ -120,7 +120,7 @@ func (b batch) record(held context.Context, record []byte) error {
 	for {
 		err := b.update(ctx, b.slot, record)
 		status := b.Engine.SlotStatus(b.slot)
-		if err == nil || status.State != replication.Serving {
+		if err == nil || status.State != replication.Serving || api.CodeOf(err) == api.CodeNotOwner {
 			return err
 		}
 		select {
