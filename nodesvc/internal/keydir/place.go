@@ -294,6 +294,9 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 	if err := p.checkClosed(name); err != nil {
 		return err
 	}
+	if closed, err := os.Lstat(full); err == nil && !isRight && stampOf(closed) != stampOf(info) { // the service has written it meanwhile
+		isKnown, now = false, stampOf(closed)
+	}
 	if p.isChanged = true; !isRight && !isKnown && !p.leftovers.Discard && (now.size > 0 || len(suffixes) > 1) {
 		return p.setAside(full, suffixes, loss)
 	}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/stead-io/stead/api"
 )
 
 // TestWriteDuringPlacement: a file that the service writes after it was examined is neither replaced, removed, nor taken for right.
@@ -35,4 +37,27 @@ func TestWriteDuringPlacement(t *testing.T) {
 	f("create", true, (*placement).create)
 	f("finish", false, (*placement).finish)
 	f("remove", false, func(p *placement, _ entry) error { return p.removeIf(true) })
+}
+
+// TestWriteDuringExamination: a file that was empty or outdated when it was listed is set aside, if the service writes it just then.
+func TestWriteDuringExamination(t *testing.T) {
+	for _, name := range []string{"empty", "outdated"} {
+		p := newSharedPair(t)
+		p.write("outdated", "old")
+		p.cut()
+		dir := p.elsewhere()
+		p.write("outdated", "replaced")
+		p.cut()
+		check(t, os.WriteFile(filepath.Join(dir, "empty"), nil, 0o644))
+		var kept []byte
+		p.there.config.Warn = func(w api.FileWarning) { kept, _ = os.ReadFile(w.KeptAt) }
+		placement, err := p.there.newPlacement(1, key, Leftovers{})
+		check(t, err)
+		listed, err := os.Lstat(filepath.Join(dir, name))
+		check(t, err, os.WriteFile(filepath.Join(dir, name), []byte("a job's"), 0o644), placement.examine(name, listed))
+		placement.stored.Close()
+		if string(kept) != "a job's" {
+			t.Errorf("%s: %q is set aside", name, kept)
+		}
+	}
 }
