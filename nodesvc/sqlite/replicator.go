@@ -80,6 +80,8 @@ type Replicator struct {
 	audits  *audit.Queue
 	started time.Time
 
+	reporting sync.Mutex // taken before mu; a response waits for a report of unmatched files that is in progress
+
 	fence                  atomic.Uint64 // see Fence
 	usesLocks, hasSwitched atomic.Bool   // see preferLog
 	openFiles              atomic.Int64

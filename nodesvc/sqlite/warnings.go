@@ -41,6 +41,8 @@ func (r *Replicator) noteUnmatched(file string) {
 
 // reportUnmatched tells the operator of the files that were noted and still exist.
 func (r *Replicator) reportUnmatched() {
+	r.reporting.Lock()
+	defer r.reporting.Unlock()
 	r.mu.Lock()
 	if len(r.unmatched) == 0 {
 		r.mu.Unlock()
