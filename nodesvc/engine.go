@@ -34,12 +34,13 @@ type engine interface {
 	Hold(ctx context.Context, slot api.Slot, during func(context.Context)) error
 	HoldIdle(ctx context.Context, slot api.Slot, during func(context.Context)) error
 	// BeginHold is Hold as a value. BeginRead and DelayHandover implement the methods of Hold and Node.
-	IsHoldLost(ctx context.Context, slot api.Slot) bool
 	BeginHold(ctx context.Context, slot api.Slot) (held context.Context, end func(), err error)
 	BeginRead(ctx context.Context, slot api.Slot) (confirm func(context.Context) error)
 	DelayHandover(ctx context.Context, slot api.Slot) (*replication.HandoverDelay, error)
 	// Holds reports whether ctx is one that Hold has passed on for the slot, and the hold has not ended.
 	Holds(ctx context.Context, slot api.Slot) bool
+	// IsHoldLost reports whether another store has been primary during that hold.
+	IsHoldLost(ctx context.Context, slot api.Slot) bool
 	// HoldForAlarm is Hold for an alarm that is sent. It returns false at once unless MaySendAlarms is true.
 	HoldForAlarm(ctx context.Context, slot api.Slot, during func(context.Context)) bool
 	// MaySendAlarms reports whether this node serves the slot, is not about to hand it over, and accepts updates for it.

@@ -69,13 +69,18 @@ func (s *slot) becomePrimaryIfDue() {
 // followOther adopts an epoch in which another store, or none, is primary. Lower epochs are rejected from then on.
 func (s *slot) followOther(next slotConfig) {
 	s.stepDown()
-	if next.Primary.Node != "" && !s.isSelf(next.Primary) {
+	if next.Primary.Node != "" && !s.isSelf(next.Primary) && !isUndecided(next) {
 		s.otherEpoch = next.Epoch
 	}
 	s.follower.followState = followState{following: next.Primary}
 	if (s.log.meta.HasState || s.log.last > 0) && !s.isUnreported(next.Epoch) {
 		s.log.persistEpoch(next, nil)
 	}
+}
+
+// isUndecided reports whether a configuration names nodes whose logs are compared, or have diverged, in place of a primary.
+func isUndecided(c slotConfig) bool {
+	return c.Primary.Store == api.StoreCompared || c.Primary.Store == api.StoreDiverged
 }
 
 // isUnreported reports whether an epoch is of a generation in which this store has not registered yet. Until it has, the

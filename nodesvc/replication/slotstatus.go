@@ -39,7 +39,7 @@ func (s *slot) status() SlotStatus {
 		s.isAssignedPrimary() && s.follower.work != workNone,
 		s.config.Epoch == 0 && !s.engine.cluster.configured.Load(): // no configuration has arrived since the start
 		status.State = ServingSoon
-	case s.recovering, s.config.Primary.Store == api.StoreCompared, s.config.Primary.Store == api.StoreDiverged:
+	case s.recovering, isUndecided(s.config):
 		status.Owner = ""
 	}
 	return status
