@@ -53,7 +53,7 @@ func TestDatabasesOutliveTheirDirectory(t *testing.T) {
 	if err := os.RemoveAll(directory); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Mkdir(directory, 0o700); err != nil {
+	if err := os.MkdirAll(directory, 0o700); err != nil { // the sidecar may be faster
 		t.Fatal(err)
 	}
 	for range 2 { // the first may be the one that notices it

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -73,10 +74,16 @@ func openWithFiles(t *testing.T, names ...string) withFiles {
 }
 
 func (f withFiles) write(name, content string) {
-	path := filepath.Join(f.root, name)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644)); err != nil {
+	if err := f.tryWrite(name, content); err != nil {
 		f.t.Error(err)
 	}
+}
+
+func (f withFiles) tryWrite(name, content string) error {
+	syscall.ForkLock.RLock() // the child of another test would keep the file open until its exec
+	defer syscall.ForkLock.RUnlock()
+	path := filepath.Join(f.root, name)
+	return errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644))
 }
 
 // request has the service do something in a request for a key.
@@ -287,7 +294,9 @@ func TestFilesOfAJobFailNoRequest(t *testing.T) {
 	f.giveAway(away)
 	f.write(away+"/first", "1")
 	wait.For(t, "the file to be set aside", func() bool { return f.setAside() == "1" })
-	f.do(own, func() { f.write(away+"/second", "2") })
+	f.do(own, func() { // the sidecar may be about to remove the empty directory
+		awaitInService(t, "the job's second write", func() bool { return f.tryWrite(away+"/second", "2") == nil })
+	})
 }
 
 // TestFilesAfterInterimResponse: the final response waits for the files of other keys, too.

@@ -214,6 +214,15 @@ func TestRowsWaitForFiles(t *testing.T) {
 	c.wantReplicated("ann", 2)
 }
 
+// betweenRounds makes several changes to a key's files one.
+func (n *testNode) betweenRounds(key string, change func()) {
+	k := n.use(n.view.Slot([]byte(key)), []byte(key))
+	defer k.release()
+	k.takeTurn()
+	defer k.endTurn()
+	change()
+}
+
 // TestDamage: bytes that change without SQLite are kept and reported, and the replicas stay as they are.
 func TestDamage(t *testing.T) {
 	f := func(name string, damage func(content []byte) []byte) {
@@ -223,9 +232,12 @@ func TestDamage(t *testing.T) {
 			c.here.succeed("ann", func() { addRow(t, path); check(t, os.Chtimes(path, old, old)) })
 			c.here.restAll()
 			content, err := os.ReadFile(path)
-			check(t, err, os.WriteFile(path, damage(content), 0o600))
-			if name == "bit" {
-				check(t, os.Chtimes(path, old, old))
+			check(t, err)
+			write := func() { check(t, os.WriteFile(path, damage(content), 0o600)) }
+			if name == "bit" { // a disk flips it without a moment in which the file has a new time
+				c.here.betweenRounds("ann", func() { write(); check(t, os.Chtimes(path, old, old)) })
+			} else {
+				write()
 			}
 			c.here.wantKept(api.FileDamaged, "ann.db", -1)
 			c.here.wantRows("ann", 1)
@@ -321,7 +333,7 @@ func TestOrphan(t *testing.T) {
 	check(t, err)
 	service := exec.CommandContext(t.Context(), "sleep", "60")
 	service.Stdin = file
-	check(t, service.Start(), file.Close(), os.RemoveAll(c.here.data), os.Mkdir(c.here.data, 0o700))
+	check(t, service.Start(), file.Close(), os.RemoveAll(c.here.data), os.MkdirAll(c.here.data, 0o700))
 	c.here.wantRows("bob", 1)
 	if _, err := c.here.Enter(t.Context(), c.view.Slot([]byte("ann")), []byte("ann")); api.CodeOf(err) != api.CodeStateUnusable {
 		t.Error("a request for the open database:", err)

@@ -24,6 +24,12 @@ func TestOneNodeBackAfterAllStopped(t *testing.T) {
 		store(t, c, key, key)
 	}
 	awaitReplicas(t, c, 2)
+	c.Await("the followers to have moved, too", func(ctx context.Context) bool {
+		feed, err := c.Client.Slots(latest(ctx))
+		return err == nil && !slices.ContainsFunc(feed.Slots, func(slot api.SlotConfig) bool {
+			return len(slot.Want) > 0 && slices.ContainsFunc(slot.ISR, func(r api.Replica) bool { return !slices.Contains(slot.Want, r.Node) })
+		})
+	})
 	before, err := c.Client.Slots(latest(t.Context()))
 	if err != nil {
 		t.Fatal(err)

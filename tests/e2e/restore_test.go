@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -192,11 +193,12 @@ func TestRestoreIntoAFreshCluster(t *testing.T) {
 	var files []string
 	c.Await("the scheduled snapshot of the last state", func(context.Context) bool {
 		files, _ = filepath.Glob(filepath.Join(saved, "*"))
+		slices.SortStableFunc(files, func(a, b string) int { return len(a) - len(b) }) // version 10 follows 9
 		var facts api.SnapshotInfo
 		return len(files) == 2 && json.Unmarshal([]byte(stead(t, c, "snapshot", "inspect", files[1], "-o", "json")), &facts) == nil && facts.Nodes == 5
 	})
 	pause(2 * time.Second)
-	if now, _ := filepath.Glob(filepath.Join(saved, "*")); len(now) != 2 || now[1] != files[1] {
+	if now, _ := filepath.Glob(filepath.Join(saved, "*")); !slices.Equal(now, slices.Sorted(slices.Values(files))) {
 		t.Errorf("nothing changed, but there are %v", now)
 	}
 	shown := stead(t, c, "snapshot", "inspect", files[1])

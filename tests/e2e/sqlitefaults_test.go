@@ -249,7 +249,7 @@ func injectFaults(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode, random 
 func awaitSlots(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode) {
 	t.Helper()
 	awaitRecovery(t, "all slots to have their replicas", func(ctx context.Context) bool {
-		feed, err := c.Client.Slots(ctx)
+		feed, err := c.Client.Slots(latest(ctx))
 		return err == nil && haveReplicas(slices.Values(feed.Slots), 2) &&
 			!slices.ContainsFunc(nodes, func(n *sqliteNode) bool { return !slices.ContainsFunc(feed.Slots, n.holds) })
 	})
