@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
@@ -186,14 +187,22 @@ func (d *Directory) unwatchAll() {
 	}
 }
 
-// Tidy leaves each database as one file, unless a process has it open. The last cut has replicated the directory.
+// forkWait is how long a database may seem open after its program has ended: a child of this process has our descriptors until its exec.
+// If the log stayed, the next placement would miss its commits without checksums, and set the database aside.
+const forkWait = 250 * time.Millisecond
+
+// Tidy leaves each database as one file, unless a process has it open; then its stamp is not exact. The last cut has replicated the
+// directory.
 func (d *Directory) Tidy() {
+	began := time.Now()
 	for _, db := range d.allDatabases() {
 		full, known := filepath.Join(d.path, db.name), d.stamps.files[db.name]
 		if info, err := d.root.Lstat(db.name); err != nil || isAlone(full) || db.file == nil && d.openDatabase(db, info) != nil {
 			continue
 		}
-		_ = db.file.Tidy() // then its stamp is not exact
+		for db.file.Tidy() == nil && !d.host.isShared() && databaseStamp(full).logSize > 0 && time.Since(began) < forkWait {
+			time.Sleep(forkWait / 100)
+		}
 		if d.closeDatabase(db); db.activity.IsUnchanged() && stampOfDatabase(db.known.Stamp) != known.stamp {
 			d.stamps.set(db.name, stamped{stamp: stampOfDatabase(db.known.Stamp), tag: known.tag})
 			d.stamps.flush()

@@ -5,6 +5,8 @@ package keydir
 import (
 	"os"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 // TestInterruptedPlacement: the files that it has made are no writes of a program, also if the key has changed since.
@@ -22,6 +24,16 @@ func TestInterruptedPlacement(t *testing.T) {
 
 // TestTidySavesStamps: after a crash in the audit that follows, its checkpoint is no write of a program.
 func TestTidySavesStamps(t *testing.T) {
+	p := newPairWithLog(t)
+	p.Tidy()
+	saved := readStamps(p.stamps.path, key, p.here.boot).files["a.db"].stamp
+	if now := databaseStamp(p.at("a.db")); !isAlone(p.at("a.db")) || saved != now {
+		t.Errorf("%+v is saved, and the file has %+v", saved, now)
+	}
+}
+
+// newPairWithLog returns a pair that has replicated a.db, whose program has left a log.
+func newPairWithLog(t *testing.T) *pair {
 	p := newPair(t)
 	db := connect(t, p.at("a.db"), "PRAGMA journal_mode=WAL;"+insertRow)
 	p.cut()
@@ -31,10 +43,20 @@ func TestTidySavesStamps(t *testing.T) {
 	p.write("a.db", string(file)) // as a killed program leaves them
 	p.write("a.db-wal", string(log))
 	p.cut()
-	p.Tidy()
-	saved := readStamps(p.stamps.path, key, p.here.boot).files["a.db"].stamp
-	if now := databaseStamp(p.at("a.db")); !isAlone(p.at("a.db")) || saved != now {
-		t.Errorf("%+v is saved, and the file has %+v", saved, now)
+	return p
+}
+
+// TestTidyOutwaitsFork: the start of another key's program keeps the sidecar's descriptors open for a moment.
+func TestTidyOutwaitsFork(t *testing.T) {
+	p := newPairWithLog(t)
+	inherited, err := os.Open(p.at("a.db"))
+	check(t, err)
+	synctest.Test(t, func(*testing.T) {
+		time.AfterFunc(forkWait/2, func() { _ = inherited.Close() })
+		p.Tidy()
+	})
+	if !isAlone(p.at("a.db")) {
+		t.Error("the log is left")
 	}
 }
 
