@@ -16,7 +16,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -80,8 +79,6 @@ func (f withFiles) write(name, content string) {
 }
 
 func (f withFiles) tryWrite(name, content string) error {
-	syscall.ForkLock.RLock() // the child of another test would keep the file open until its exec
-	defer syscall.ForkLock.RUnlock()
 	path := filepath.Join(f.root, name)
 	return errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644))
 }

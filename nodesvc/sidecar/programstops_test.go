@@ -42,7 +42,6 @@ func (p perKey) hang(key string) net.Conn {
 
 // TestDownloadHoldsUpNoStop: a client that does not read keeps no program from its SIGTERM.
 func TestDownloadHoldsUpNoStop(t *testing.T) {
-	t.Parallel()
 	p := openPerKey(t, func(c *Config) { c.StopTimeout = time.Hour }, "acme")
 	if _, err := p.begin("acme", "/download").Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
@@ -55,7 +54,6 @@ func TestDownloadHoldsUpNoStop(t *testing.T) {
 
 // TestUploadHoldsUpNoStop: nor does a client that does not send. It learns that the program may have kept a part.
 func TestUploadHoldsUpNoStop(t *testing.T) {
-	t.Parallel()
 	p := openPerKey(t, func(c *Config) { c.StopTimeout = time.Hour }, "acme")
 	conn, err := net.Dial("tcp", p.sidecar.Addr())
 	if err != nil {
@@ -79,7 +77,6 @@ func TestUploadHoldsUpNoStop(t *testing.T) {
 
 // TestRequestHoldsUpNoStop: when the sidecar stops, its time is for the program, and not for a request that does not end.
 func TestRequestHoldsUpNoStop(t *testing.T) {
-	t.Parallel()
 	p := openPerKey(t, func(c *Config) { c.StopTimeout = time.Hour }, "acme")
 	dir := p.succeed("acme", "/env/DATA", "")
 	p.hang("acme")
@@ -93,7 +90,6 @@ func TestRequestHoldsUpNoStop(t *testing.T) {
 
 // TestKilledProgramFailsTheStop: what a program has not saved in time is lost, so the stop was not clean.
 func TestKilledProgramFailsTheStop(t *testing.T) {
-	t.Parallel()
 	p := openPerKey(t, func(c *Config) { c.StopTimeout = 100 * time.Millisecond }, "acme")
 	p.succeed("acme", "/write/stubborn", "")
 	if err := p.sidecar.Close(t.Context()); err == nil || !strings.Contains(err.Error(), "was killed") {
@@ -104,7 +100,6 @@ func TestKilledProgramFailsTheStop(t *testing.T) {
 
 // TestAbandonedRequestKeepsProgram: a program may go on with a request whose client has gone, so it is not idle.
 func TestAbandonedRequestKeepsProgram(t *testing.T) {
-	t.Parallel()
 	p := openPerKey(t, func(c *Config) { c.PerKey.AwakeMax, c.PerKey.Idle = 1, 100*time.Millisecond }, "acme", "bob")
 	_ = p.hang("acme").Close()
 	if wait.Within(time.Second, func() bool { return p.send("bob", "/", "").status != http.StatusServiceUnavailable }) {
@@ -114,7 +109,6 @@ func TestAbandonedRequestKeepsProgram(t *testing.T) {
 
 // TestAlarmOutlastsItsWake: a program that schedules its alarm at each start gets the one that has woken it.
 func TestAlarmOutlastsItsWake(t *testing.T) {
-	t.Parallel()
 	p := openPerKey(t, nil, "acme")
 	p.succeed("acme", "/write/alarm", `{"in": 3600, "path": "/"}`)
 	p.want(p.operate("POST", KeyRestartPath, "acme", ""), http.StatusOK, "restarted")
