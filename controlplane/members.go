@@ -71,10 +71,10 @@ func (s *memberSet) Transfer(to string) error {
 	if replica == nil {
 		return noLeader()
 	}
-	if err := replica.TransferLeadership(target); err != nil {
-		if errors.Is(err, consensus.ErrNotLeader) {
-			return noLeader()
-		}
+	switch err := replica.TransferLeadership(target); {
+	case errors.Is(err, consensus.ErrNotLeader):
+		return noLeader()
+	case err != nil && !replica.AwaitSuccessor(target):
 		return api.NewProblem(api.CodeConflict, "%v", err)
 	}
 	return nil

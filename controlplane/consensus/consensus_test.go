@@ -179,6 +179,28 @@ func TestTransferIsRepeated(t *testing.T) {
 	}
 }
 
+// TestAwaitSuccessor: a transfer that has timed out counts only if the member that was asked for leads.
+func TestAwaitSuccessor(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t)
+	g.roundTrip = patientRoundTrip
+	leader, other := g.open("c1", "127.0.0.1:0", "c1", "c2"), g.open("c2", "127.0.0.1:0", "c1", "c2")
+	wait.For(t, "a leader", func() bool { return leader.IsLeader() || other.IsLeader() })
+	if other.IsLeader() {
+		leader, other = other, leader
+	}
+	if leader.AwaitSuccessor("") && !other.IsLeader() {
+		t.Error("the leader is its own successor")
+	}
+	wait.For(t, "the successor", func() bool {
+		_ = leader.TransferLeadership(other.id) // it may time out
+		return leader.AwaitSuccessor(other.id) && leader.AwaitSuccessor("")
+	})
+	if leader.AwaitSuccessor("c3") {
+		t.Error("another member counts as the one that was asked for")
+	}
+}
+
 // TestStaleAddressesAreHarmless: two of five members run, and the addresses of the other three lead to the second. It must
 // not count four times towards the majority: entries would be committed that only two of five disks hold.
 func TestStaleAddressesAreHarmless(t *testing.T) {

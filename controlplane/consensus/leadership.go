@@ -68,6 +68,17 @@ func (r *Replica) TransferLeadership(to api.MemberID) error {
 	}
 }
 
+// AwaitSuccessor reports whether a member, or any other if to is empty, becomes the leader soon. Raft gives a transfer up after one election
+// timeout, but cannot call it off: a slow member may still take over.
+func (r *Replica) AwaitSuccessor(to api.MemberID) bool {
+	for deadline := time.Now().Add(r.transferTimeout() / 2); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		if leader := r.Leader(); leader != "" && leader != api.MemberID(r.conf.LocalID) && (to == "" || leader == to) {
+			return true
+		}
+	}
+	return false
+}
+
 // transferTimeout is long enough for an election. A leader that has lost the majority has stepped down by then, too.
 func (r *Replica) transferTimeout() time.Duration {
 	return max(transferTimeoutMin, 2*r.conf.ElectionTimeout)
