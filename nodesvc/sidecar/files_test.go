@@ -73,14 +73,10 @@ func openWithFiles(t *testing.T, names ...string) withFiles {
 }
 
 func (f withFiles) write(name, content string) {
-	if err := f.tryWrite(name, content); err != nil {
+	path := filepath.Join(f.root, name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644)); err != nil {
 		f.t.Error(err)
 	}
-}
-
-func (f withFiles) tryWrite(name, content string) error {
-	path := filepath.Join(f.root, name)
-	return errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(content), 0o644))
 }
 
 // request has the service do something in a request for a key.
@@ -291,9 +287,7 @@ func TestFilesOfAJobFailNoRequest(t *testing.T) {
 	f.giveAway(away)
 	f.write(away+"/first", "1")
 	wait.For(t, "the file to be set aside", func() bool { return f.setAside() == "1" })
-	f.do(own, func() { // the sidecar may be about to remove the empty directory
-		awaitInService(t, "the job's second write", func() bool { return f.tryWrite(away+"/second", "2") == nil })
-	})
+	f.do(own, func() { f.write(away+"/second", "2") })
 }
 
 // TestFilesAfterInterimResponse: the final response waits for the files of other keys, too.
