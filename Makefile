@@ -113,8 +113,9 @@ api/js/node_modules: api/js/package-lock.json
 
 # Four at a time of those that call t.Parallel, for they mostly wait.
 GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 4
-# The first time, this test compiles a release and unpacks Debian, which can stall others for longer than a proxy repeats a request.
-ALONE := '^TestBinaryNeedsOnlyDebian$$'
+# These run before the others. The first compiles a release and unpacks Debian, which can stall others for longer than a proxy repeats a
+# request. In the second, an earlier node has 15 s to hand over 2,700 slots: that takes both cores for 5 s.
+ALONE := '^Test(BinaryNeedsOnlyDebian|Upgrade)$$'
 
 e2e: export STEAD_TEST_BINARY := $(CURDIR)/bin/e2e/stead
 e2e: ## the tests that run real binaries: the next four targets, side by side

@@ -50,6 +50,9 @@ func TestUpgrade(t *testing.T) {
 	t.Logf("upgraded within %.0f s", time.Since(begun).Seconds())
 	load.end(t)
 	for i, m := range l.machines {
+		if t.Failed() {
+			t.Log(m.run(t, "journalctl --no-pager --output=cat --unit='stead-node@*' | grep -E 'WARN|ERROR' | tail -n 2"))
+		}
 		if version := m.run(t, fmt.Sprintf("systemctl is-active stead-control stead-proxy stead-node@n%d && /proc/$(systemctl show --value -p MainPID stead-proxy)/exe version", i+1)); !strings.Contains(version, "0.1.") {
 			t.Errorf("machine %d: %s", i+1, version)
 		}
