@@ -96,6 +96,9 @@ func beginTerm(ctx context.Context, config ArchiverConfig) (*archiver, error) {
 			return nil, fmt.Errorf("cannot read the catalog: %w", err)
 		}
 	}
+	if err := config.Archive.readmitBundles(ctx, c); err != nil {
+		return nil, err
+	}
 	return &archiver{
 		ArchiverConfig: config, term: term.Term, catalog: c, clock: newSteadyClock(c.Clock, config.Now),
 		erased: make(map[api.ArchiveErasure]bool), rotated: make(map[string]bool),

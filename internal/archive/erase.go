@@ -242,7 +242,8 @@ func (c *Catalog) remainsOf(task erasing) string {
 		return fmt.Sprintf("the archive has slot %d only as a whole, and keeps the key until that history expires", task.Slot)
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Faults)) {
-		if f := c.Faults[name]; f.IsOwn && !strings.HasPrefix(name, dirCatalog) {
+		_, isBundle := uploaderOf(name)
+		if f := c.Faults[name]; isBundle || f.IsOwn && !strings.HasPrefix(name, dirCatalog) {
 			return "the archive may have the key in an object that it cannot rewrite: " + f.Text
 		}
 	}

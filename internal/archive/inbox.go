@@ -55,6 +55,22 @@ func (c *Catalog) unmerged(objects []bucket.Object) []bucket.Object {
 	})
 }
 
+// readmitBundles removes a catalog's faults about bundles that an earlier archiver could not read, and this one can: a node may upload with
+// a new key before the archiver has learned of the rotation.
+func (a *Archive) readmitBundles(ctx context.Context, c *Catalog) error {
+	for name, f := range c.Faults {
+		if _, isBundle := uploaderOf(name); !isBundle || f.IsOwn {
+			continue
+		}
+		if _, err := a.getBundle(ctx, name); err == nil {
+			delete(c.Faults, name)
+		} else if !isObjectError(err) {
+			return err
+		}
+	}
+	return nil
+}
+
 // waiting reads what a catalog has put aside.
 func (a *Archive) waiting(ctx context.Context, c *Catalog) (*Bundle, error) {
 	if c.Waiting == "" {

@@ -57,6 +57,35 @@ func TestRotate(t *testing.T) {
 	})
 }
 
+// TestUploadBeforeTheArchiverRotates: each node learns of a rotation with its own heartbeat, so a bundle may have a key that the archiver lacks.
+func TestUploadBeforeTheArchiverRotates(t *testing.T) {
+	inWorld(t, time.Second, day, func(w *world) {
+		began, old, next := time.Now(), w.archive.key, NewKey()
+		both, _ := ParseKey(old.Text() + "\n" + next.Text())
+		rotating := Open(w.bucket, both, testID)
+		w.upload()
+		w.writeRandom(8)
+		if err := rotating.Upload(w.Context(), w.take()); err != nil {
+			t.Fatal(err)
+		}
+		afterTerm := func(wantFaults int) {
+			t.Helper()
+			stop := w.startArchiver()
+			w.rounds(1)
+			stop()
+			faults, remains := w.control.lastSummary().Faults, w.read().Catalog().remainsOf(erasing{})
+			if len(faults) != wantFaults || (remains == "") != (wantFaults == 0) {
+				t.Errorf("faults: %q, want %d; an erasure would say %q", faults, wantFaults, remains)
+			}
+		}
+		afterTerm(1)
+		afterTerm(1)
+		w.archive, w.control.settings.KeyID, w.control.settings.OldKeyID = rotating, next.ID(), old.ID()
+		afterTerm(0)
+		w.checkAll(began)
+	})
+}
+
 func TestAddKey(t *testing.T) {
 	path, first := filepath.Join(t.TempDir(), "key"), NewKey()
 	if err := os.WriteFile(path, []byte(first.Text()), 0o640); err != nil {
