@@ -130,6 +130,10 @@ func (a *Archive) Catalog(ctx context.Context, name string) (*Catalog, error) {
 
 // Newest reads the newest catalog. The control plane may not have committed it, but all that it names is there.
 func (a *Archive) Newest(ctx context.Context) (*Catalog, error) {
+	return retryMissing(func() (*Catalog, error) { return a.newest(ctx) })
+}
+
+func (a *Archive) newest(ctx context.Context) (*Catalog, error) {
 	names, err := a.listCatalogs(ctx)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -100,6 +101,37 @@ func TestLostBundle(t *testing.T) {
 		w.rounds(2)
 		if all := w.complaints(); len(all) > 0 {
 			t.Errorf("at the end: %q", all)
+		}
+	})
+}
+
+// staleListing returns an earlier listing once.
+type staleListing struct {
+	bucket.Bucket
+	earlier []bucket.Object
+}
+
+func (s *staleListing) List(ctx context.Context, prefix string) (objects []bucket.Object, err error) {
+	if objects, s.earlier = s.earlier, nil; objects != nil {
+		return objects, nil
+	}
+	return s.Bucket.List(ctx, prefix)
+}
+
+// TestCatalogSweptAfterItsListing: the control plane would replace an archive that seems to have no catalog.
+func TestCatalogSweptAfterItsListing(t *testing.T) {
+	inWorld(t, time.Second, day, func(w *world) {
+		a, err := beginTerm(w.Context(), w.archiverConfig())
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = a.round(w.Context())
+		earlier, _ := w.bucket.List(w.Context(), w.archive.path(dirCatalog))
+		if err := errors.Join(err, a.sweep(w.Context(), 0), a.sweep(w.Context(), 0)); err != nil {
+			t.Fatal(err)
+		}
+		if all, err := List(w.Context(), &staleListing{w.bucket, earlier}, w.archive.key); err != nil || len(all) != 1 || all[0].Err != nil {
+			t.Errorf("%v, %v", all, err)
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/internal/archive/bucket"
 )
 
-// readAttempts is how often Read begins again because the archiver has deleted what it had listed.
+// readAttempts is how often a read begins again because the archiver has deleted what it had listed.
 const readAttempts = 5
 
 // ReadOptions say what a Reader is for.
@@ -36,14 +36,18 @@ type Reader struct {
 }
 
 // Read returns a Reader.
-func (a *Archive) Read(ctx context.Context, options ReadOptions) (r *Reader, err error) {
+func (a *Archive) Read(ctx context.Context, options ReadOptions) (*Reader, error) {
 	options.Scratch = cmp.Or(options.Scratch, bucket.Bucket(new(bucket.Memory)))
+	return retryMissing(func() (*Reader, error) { return a.read(ctx, options) })
+}
+
+func retryMissing[T any](listAndRead func() (T, error)) (result T, err error) {
 	for range readAttempts {
-		if r, err = a.read(ctx, options); !errors.Is(err, ErrMissing) {
+		if result, err = listAndRead(); !errors.Is(err, ErrMissing) {
 			break
 		}
 	}
-	return r, err
+	return result, err
 }
 
 // read lists the bundles before it reads the catalog: a bundle that the listing lacks is then in the catalog.

@@ -3,6 +3,7 @@ package shipper
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -13,8 +14,12 @@ import (
 	"github.com/stead-io/stead/internal/archive/bucket"
 )
 
-// requestTimeout limits an upload, besides the time for its bytes, and the reading of a catalog.
-const requestTimeout = 2 * time.Minute
+const (
+	// requestTimeout limits an upload, besides the time for its bytes, and the reading of a catalog.
+	requestTimeout = 2 * time.Minute
+	// nextOrderWait is how long a missing catalog is no problem: the archiver may have replaced it since the last beat.
+	nextOrderWait = 4 * api.NodeBeatInterval
+)
 
 // task is something that a session does, and that can fail.
 type task uint8
@@ -119,6 +124,9 @@ func (s *session) pause(duration time.Duration, wake <-chan struct{}) bool {
 func (s *session) fetchCatalogs() {
 	for s.ctx.Err() == nil {
 		err := s.fetchCatalog()
+		if errors.Is(err, archive.ErrMissing) && s.pause(nextOrderWait, s.ordered) {
+			err = s.fetchCatalog()
+		}
 		if s.note(readingCatalog, err); err != nil {
 			s.pause(s.every(), s.ordered)
 			continue

@@ -44,6 +44,21 @@ func TestOneUploadEachSecondAndNoneWhenIdle(t *testing.T) {
 	})
 }
 
+// TestMissingCatalog: the archiver may delete a catalog that a beat has just named. It is a problem only if no later beat names another.
+func TestMissingCatalog(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		n := s.running(t, largeHold)
+		time.Sleep(2 * testRound)
+		s.catalog.Store(&api.ArchiveCatalog{Number: 1000, Name: "catalog/deleted"})
+		if time.Sleep(2 * api.NodeBeatInterval); n.report().Problem != "" {
+			t.Errorf("after two beats: %+v", n.report())
+		}
+		if time.Sleep(time.Second); !strings.Contains(n.report().Problem, "cannot read the catalog") {
+			t.Errorf("a second later: %+v", n.report())
+		}
+	})
+}
+
 func TestBucketAway(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		n := s.running(t, largeHold)
