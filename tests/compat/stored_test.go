@@ -133,6 +133,7 @@ func testCluster(t *testing.T, dir string, want expected) {
 	proxy := startProxy(t, t.TempDir(), control)
 	sameEntries(t, proxy.address, want)
 	if archive != nil {
+		awaitReplicas(t, control) // a drill leaves out slots that move
 		stead(t, "archive", "drill", "--all", "--control", control)
 	}
 
