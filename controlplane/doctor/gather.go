@@ -22,8 +22,9 @@ const (
 	askTimeout    = 3 * time.Second // for the requests to one process
 	dialTimeout   = 2 * time.Second
 	gatherTimeout = 30 * time.Second
-	concurrency   = 32 // requests or connections at a time
-	changesRead   = 50 // of the history
+	catchUpTime   = 4 * api.ProxyBeatInterval // for a proxy to get a ring and report it
+	concurrency   = 32                        // requests or connections at a time
+	changesRead   = 50                        // of the history
 )
 
 // Asker is a client of one control-plane member.
@@ -83,6 +84,7 @@ func Gather(ctx context.Context, config Config) *Facts {
 		asking.Go(func() { g.dialAll(ctx, facts) })
 	}
 	asking.Wait()
+	g.recheckLag(ctx, facts)
 	return facts
 }
 
@@ -253,6 +255,30 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 			return
 		}
 	}
+}
+
+// recheckLag reduces the lag of proxies to what they still lack of the same ring after catchUpTime. While slots move, the ring gets many
+// versions between two beats.
+func (g *gatherer) recheckLag(ctx context.Context, facts *Facts) {
+	first := facts.Proxies
+	if first == nil || !slices.ContainsFunc(first.Proxies, func(p api.Proxy) bool { return p.Status != api.ProxyDown && p.Lag > lagMax }) {
+		return
+	}
+	select {
+	case <-time.After(catchUpTime):
+	case <-ctx.Done():
+		return
+	}
+	_ = g.with(ctx, leaderFirst(facts.Members)[0].API, func(ctx context.Context, asker Asker) error { // after an error, the lag stays
+		later, err := asker.Proxies(ctx)
+		for _, proxy := range later.Proxies {
+			i := slices.IndexFunc(first.Proxies, func(p api.Proxy) bool { return p.ID == proxy.ID })
+			if i >= 0 && proxy.Version.Generation == first.Version.Generation {
+				first.Proxies[i].Lag = first.Version.Number - min(proxy.Version.Number, first.Version.Number)
+			}
+		}
+		return err
+	})
 }
 
 func leaderFirst(members []Member) []Member {

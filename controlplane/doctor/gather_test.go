@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -140,6 +141,32 @@ func TestGather(t *testing.T) {
 			t.Errorf("%s: shut %v, tried %v", address, got, tried)
 		}
 	}
+}
+
+// busyRing gets 100 versions each second. Proxy p1 follows it, and p2 does not.
+type busyRing struct {
+	fakeAsker
+	began time.Time
+}
+
+func (b busyRing) Proxies(context.Context) (api.ProxyList, error) {
+	current := 100 + uint64(100*time.Since(b.began).Seconds())
+	at := func(id api.ProxyID, number uint64) api.Proxy {
+		return api.Proxy{ID: id, Status: api.ProxyUp, Version: api.Version{Number: number}, Lag: current - number}
+	}
+	return api.ProxyList{Version: api.Version{Number: current}, Proxies: []api.Proxy{at("p1", current-25), at("p2", 75)}}, nil
+}
+
+func TestGatherLagWhileSlotsMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const address = "http://c1:1"
+		p := &fakeCluster{clusters: map[string]api.Cluster{address: {Leader: "c1-1", Members: []api.Member{{ID: "c1-1", API: address}}}}}
+		ring := busyRing{fakeAsker{p, address}, time.Now()}
+		facts := Gather(t.Context(), Config{Members: []string{address}, Ask: func(string) (Asker, error) { return ring, nil }})
+		if proxies := facts.Proxies.Proxies; proxies[0].Lag != 0 || proxies[1].Lag != 25 {
+			t.Errorf("%+v", proxies)
+		}
+	})
 }
 
 // TestGatherAdminPorts: an admin port at a loopback address belongs to the proxy's own machine. From another one it leads nowhere, or
