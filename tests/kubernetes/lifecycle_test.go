@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,7 +46,10 @@ func TestLifecycle(t *testing.T) {
 	}
 	l := newLoad(k, release)
 	defer l.end()
-	l.repeat(ctx, t, http.MethodPut, "http://"+release+"/kv/first", "x") // a proxy may not have the ring yet
+	if err := k.awaitProxies(ctx, 2); err != nil {
+		t.Fatal(err)
+	}
+	l.repeat(ctx, t, http.MethodPut, "http://"+release+"/kv/first", "x")
 	t.Logf("%-20s %37.1f s", "install", time.Since(began).Seconds())
 	l.start()
 	l.scene(t, "replace all pods", func() error { return k.upgrade(ctx, mustRender(t, slots, "image.tag=0.1.1")) })
@@ -180,6 +184,21 @@ func mustRender(t *testing.T, values ...string) *rendered {
 func (k *kubernetes) exec(ctx context.Context, args ...string) (string, error) {
 	p := k.podNamed("stead-control-0")
 	return p.running.exec(ctx, p.process.Process, append([]string{"stead"}, args...)...)
+}
+
+// awaitProxies waits until a number of proxies have the current ring. They are ready with any ring, also one without nodes.
+func (k *kubernetes) awaitProxies(ctx context.Context, want int) error {
+	return wait.Poll(ctx, func() error {
+		output, err := k.exec(ctx, "proxies", "-o", "json")
+		var list api.ProxyList
+		if err == nil {
+			err = json.Unmarshal([]byte(output), &list)
+		}
+		if len(list.Proxies) != want || slices.ContainsFunc(list.Proxies, func(p api.Proxy) bool { return p.Version != list.Version }) {
+			return fmt.Errorf("there are not %d proxies with the current ring: %s, %w", want, output, err)
+		}
+		return err
+	})
 }
 
 // awaitNodes waits until the cluster has a number of nodes, all of which serve slots.
