@@ -115,6 +115,9 @@ func (s *conformanceFaults) underLoad(name string, node api.NodeID, fault func()
 		for i, client := range s.clients {
 			loads[i] = startSteadyLoad(t, s.Cluster, sendBy(client), keys[i*conformanceClients:][:conformanceClients], conformanceInterval)
 		}
+		for i, client := range s.clients { // the first requests of a program can take longer than the fault
+			s.Await(client.Name+" to get responses", func(context.Context) bool { return loads[i].responses() >= conformanceClients })
+		}
 		pause(time.Second)
 		began := time.Now()
 		fault()

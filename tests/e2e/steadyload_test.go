@@ -117,6 +117,12 @@ func (s *steadyLoad) ask(method string, proxy int, key, value []byte) (resp, err
 	return got, err
 }
 
+func (s *steadyLoad) responses() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.requests
+}
+
 // end stops the clients and waits for their last responses.
 func (s *steadyLoad) end() {
 	s.stop()
