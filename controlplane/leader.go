@@ -1,6 +1,7 @@
 package controlplane
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -29,6 +30,9 @@ const (
 	// nodes. A node that is alive has then had twice the time it needs to send a beat. Replicas in sync do not wait for this:
 	// they take over once the node has been silent for its ttl.
 	replanAfterElection = 2 * api.TTLDefault
+	// outAfterElection is the same for marking nodes as out. After a long stop of the whole cluster, all have been down for long
+	// enough, and their machines do not start at the same moment.
+	outAfterElection = time.Minute
 	// reportTimeout is how long after a restore the leader makes no plans while running nodes have yet to report their slots.
 	reportTimeout = 5 * time.Second
 	// markedOutMax limits how many nodes are marked out in one round: each takes an entry in the log.
@@ -161,7 +165,8 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 // markNodesOut marks nodes as out that have been down for ReplaceAfter or ReplaceLastAfter, so that others get their slots. A
 // new leader first waits for the nodes' beats.
 func (l *leader) markNodesOut(ctx context.Context, now time.Time) {
-	if l.trackers.leadingFor(now) < l.config.electionMax(replanAfterElection) {
+	timeToStart := min(outAfterElection, cmp.Or(l.config.ReplaceLastAfter, l.config.ReplaceAfter))
+	if l.trackers.leadingFor(now) < l.config.electionMax(max(replanAfterElection, timeToStart)) {
 		return
 	}
 	for _, out := range planner.NodesToReplace(l.local.State(), l.config.replaceTimes(), now, markedOutMax) {

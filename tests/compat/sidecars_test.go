@@ -49,6 +49,17 @@ func TestSidecars(t *testing.T) {
 	}
 }
 
+// TestNodesStartLate: the recorded nodes have been down for days. They keep their slots if they start some seconds after the members.
+func TestNodesStartLate(t *testing.T) {
+	t.Parallel()
+	s := unpackSidecars(t, "testdata/"+lastRelease+"/sidecars/sqlite-stopped")
+	control := startControl(t, filepath.Join(s.dir, "c1"))
+	lastChange := func() object { return get(t, control.address, "/v1/ring/changes")["changes"].([]any)[0].(object) }
+	if recorded := lastChange()["id"]; wait.Within(6*time.Second, func() bool { return lastChange()["id"] != recorded }) {
+		t.Errorf("before the nodes could start: %v", lastChange())
+	}
+}
+
 func unpackSidecars(t *testing.T, name string) *sidecars {
 	service, err := filepath.Abs("testdata/service.py")
 	if err != nil {
