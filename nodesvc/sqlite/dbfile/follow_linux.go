@@ -2,9 +2,13 @@ package dbfile
 
 import (
 	"maps"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
+
+// eventWait is how long a write of a checkpoint may take. Linux sets the file's time before the write, and sends the event after it.
+const eventWait = time.Second
 
 // look says how far the files were followed. Both parts are from before the log was read.
 type look struct {
@@ -12,15 +16,32 @@ type look struct {
 	file   Stamp
 }
 
+// lookNow reads the stamp last, so that a write which changes it later also has a later event.
+func (f *File) lookNow() look { return look{f.activity.read().now, f.stampNow()} }
+
 // follow adds to the pending pages what may have changed since the last look. The package's comment says why that is all.
+//
+// A look that overlaps a checkpoint may see writes without the commits or events that explain them. It is repeated, because a comparison
+// of all pages takes long, and takes a flipped bit for a write.
 func (f *File) follow() error {
-	before, file, events := f.looked, f.stampNow(), f.activity.read()
-	now := look{events.now, file}
+	if err := retry(eventWait, func() error { return f.followOnce(true) }); err != ErrBusy {
+		return err
+	}
+	return f.followOnce(false)
+}
+
+// followOnce takes one look. With mayRepeat, it may take that back, and return errLocked.
+func (f *File) followOnce(mayRepeat bool) error {
+	before, now := f.looked, f.lookNow()
 	if now == before && f.wal.isCurrent && !f.wal.isWriting {
 		return nil
 	}
-	position := f.wal.frames.Position
-	found, err := f.wal.read(&f.pending)
+	isSameLog := f.wal.isSame()
+	if !isSameLog { // the checkpoint that has removed a log belongs to the look that reads its rest
+		now = f.lookNow()
+	}
+	file, events, earlier := now.file, f.activity.soFar(), f.wal.progress
+	found, err := f.wal.read(&f.pending, isSameLog)
 	if err != nil {
 		return err
 	}
@@ -30,18 +51,22 @@ func (f *File) follow() error {
 	isWritten := file != before.file || events.write > before.moment
 	isCounted := found.isCounted && events.index <= before.moment
 	wasRead := found.hadCommits || found.hasCommits && events.logRemoval <= before.moment // the log that a checkpoint has copied
+	overlaps := now != look{events.now, file} || found.hasCommits && events.write <= before.moment
 	switch {
 	case events.foreign > before.moment:
 		f.pending.widen(extentForeign)
 	case !isWritten:
-	case file.Size <= SmallMax:
+	case file.Size <= SmallMax, f.pending.extent != extentNamed:
 		f.pending.widen(extentAny)
 	case found.continues, isCounted:
 	case wasRead && events.write > before.moment && events.gap <= before.moment:
+	case mayRepeat && overlaps && isSameLog && f.wal.log.File != nil && !found.hasLost && events.gap <= before.moment:
+		f.wal.progress = earlier
+		return errLocked
 	default:
 		f.pending.widen(extentAny)
 	}
-	if found.hasLost || !found.continues && !isCounted && !isWritten && f.lacks(position, before) {
+	if found.hasLost || !found.continues && !isCounted && !isWritten && f.lacks(earlier.frames.Position, before) {
 		f.pending.damage = errLostCommits
 	}
 	if f.looked = now; f.pending.isEmpty() && f.current == nil {
@@ -86,10 +111,9 @@ func (f *File) setMark(mark Mark, moment uint64) {
 
 // resume follows the files from their present state on, which is the File's own work. It has others locked out.
 func (f *File) resume() error {
-	f.wal.frames, f.wal.newest, f.wal.header = frames{}, nil, indexHeader{}
-	f.looked = look{f.activity.read().now, f.stampNow()}
+	f.wal.progress, f.looked = progress{}, f.lookNow()
 	f.replaced() // for Info
-	if _, err := f.wal.read(&pending{}); err != nil {
+	if _, err := f.wal.read(&pending{}, f.wal.isSame()); err != nil {
 		return err
 	}
 	f.activity.update(func() { f.activity.hasFrames, f.activity.isOpen = f.wal.frames.Frames > 0, false })

@@ -224,3 +224,76 @@ func TestEmptyLogExcusesNoWriter(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// TestCheckpointDuringLook: wherever a connection's commit and end fall, only the pages of its log count. A comparison of all pages would
+// take long, and take a flipped bit for a write.
+func TestCheckpointDuringLook(t *testing.T) {
+	const drains = 5 // of the events; the connection can act before and after each
+	path, c := newLogged(t)
+	c.enlarge()
+	c.close()
+	f, replica := open(t, path), &copyOf{}
+	drain := f.activity.drain
+	for commitAt := range 2 * drains {
+		for closeAt := commitAt; closeAt < 2*drains; closeAt++ {
+			c = c.service.connect(path, 0)
+			c.do("SELECT count(*) FROM t")
+			replica.follow(t, f)
+			step := 0
+			act := func() {
+				if step == commitAt {
+					c.do("INSERT INTO t VALUES (2)")
+				}
+				if step == closeAt {
+					c.close()
+				}
+				step++
+			}
+			f.activity.drain = func() { act(); drain(); act() }
+			for range drains + 1 {
+				f.activity.Note(indexSuffix, dirwatch.Closed) // without any event, the log is not read
+				if _, isAll, _ := f.Pending(); isAll {
+					t.Errorf("commit at step %d, end at step %d: all pages are compared", commitAt, closeAt)
+					break
+				}
+			}
+			f.activity.drain = drain
+		}
+	}
+	replica.follow(t, f)
+	replica.check(t, c.service.connect(path, 0))
+}
+
+// TestLookWaitsForEvent: Linux sets a file's time when a write begins, and reports the write when it has ended.
+func TestLookWaitsForEvent(t *testing.T) {
+	for _, isReported := range []bool{true, false} {
+		path, c := newLogged(t)
+		c.enlarge()
+		c.close()
+		if err := errors.Join(os.WriteFile(path+logSuffix, nil, 0o600), os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
+			t.Fatal(err)
+		}
+		activity := watchThrough(t, path, func(a *Activity, suffix string, op dirwatch.Op) {
+			if suffix != "" {
+				a.Note(suffix, op)
+			}
+		})
+		f, replica := openKnown(t, path, activity, Mark{}), &copyOf{}
+		replica.follow(t, f)
+		c = c.service.connect(path, 0)
+		c.do("INSERT INTO t VALUES (2)")
+		c.do("PRAGMA wal_checkpoint(PASSIVE)")
+		drain, drains := activity.drain, 0
+		activity.drain = func() {
+			drain()
+			if drains++; drains == 3 && isReported { // after the first look
+				activity.Note("", dirwatch.Written)
+			}
+		}
+		if _, isAll, _ := f.Pending(); isAll == isReported {
+			t.Errorf("the write is reported: %v; all pages are compared: %v", isReported, isAll)
+		}
+		replica.follow(t, f)
+		replica.check(t, c)
+	}
+}

@@ -31,11 +31,15 @@ type wal struct {
 	log, index beside
 	isJoined   bool // the File counts as a connection, so the index is valid
 	isCurrent  bool // the last read has succeeded
+	isWriting  bool // a transaction was open then: it can commit without another event
+	progress
+}
 
-	header    indexHeader // at the last read, if connections were using the index
-	isWriting bool        // a transaction was open then: it can commit without another event
-	frames    frames
-	newest    map[uint32]uint32 // page → its newest frame
+// progress is how far the open log was read.
+type progress struct {
+	header indexHeader // at the last read, if connections were using the index
+	frames frames
+	newest map[uint32]uint32 // page → its newest frame
 }
 
 // reading says how the log relates to the position at which the last read had ended.
@@ -62,15 +66,19 @@ func (w *wal) open(position Position) error {
 	return err
 }
 
+// isSame reports whether the open log is still the database's, or there still is none.
+func (w *wal) isSame() bool { return w.log.isAt(w.path + logSuffix) }
+
 // read reads what was committed since the last call, and adds its pages to p. After an error, the next call reads them again.
-func (w *wal) read(p *pending) (found reading, err error) {
+// isSame is what that method has just returned.
+func (w *wal) read(p *pending, isSame bool) (found reading, err error) {
 	w.isCurrent = false
-	hadLog, isSame := w.log.File != nil, w.log.isAt(w.path+logSuffix)
+	hadLog := w.log.File != nil
 	if !isSame {
 		if hadLog {
 			found, err = w.readRemoved(p)
 		}
-		w.frames, w.newest, w.header = frames{}, nil, indexHeader{}
+		w.progress = progress{}
 		err = errors.Join(err, w.log.open(w.path+logSuffix))
 	}
 	if w.log.File == nil {
@@ -237,7 +245,7 @@ func (w *wal) begin(header indexHeader) (frames, error) {
 
 // mismatch returns the error for a log that does not have what a header of the index says.
 func (w *wal) mismatch(header indexHeader) error {
-	if again, err := w.liveHeader(); err != nil || again != header || !w.log.isAt(w.path+logSuffix) {
+	if again, err := w.liveHeader(); err != nil || again != header || !w.isSame() {
 		return errors.Join(ErrChanged, err)
 	}
 	return errLogHeader
