@@ -51,7 +51,7 @@ func (f *File) followOnce(mayRepeat bool) error {
 	isWritten := file != before.file || events.write > before.moment
 	isCounted := found.isCounted && events.index <= before.moment
 	wasRead := found.hadCommits || found.hasCommits && events.logRemoval <= before.moment // the log that a checkpoint has copied
-	overlaps := now != look{events.now, file} || found.hasCommits && events.write <= before.moment
+	mayRepeat = mayRepeat && isSameLog && f.wal.log.File != nil && !found.hasLost && events.gap <= before.moment
 	switch {
 	case events.foreign > before.moment:
 		f.pending.widen(extentForeign)
@@ -60,7 +60,7 @@ func (f *File) followOnce(mayRepeat bool) error {
 		f.pending.widen(extentAny)
 	case found.continues, isCounted:
 	case wasRead && events.write > before.moment && events.gap <= before.moment:
-	case mayRepeat && overlaps && isSameLog && f.wal.log.File != nil && !found.hasLost && events.gap <= before.moment:
+	case mayRepeat && f.overlapsCheckpoint(now, found.hasCommits && events.write <= before.moment):
 		f.wal.progress = earlier
 		return errLocked
 	default:
@@ -73,6 +73,12 @@ func (f *File) followOnce(mayRepeat bool) error {
 		f.setMark(f.markNow())
 	}
 	return nil
+}
+
+// overlapsCheckpoint reports whether a checkpoint may have gone on since a look, or may still send the event that the look lacks.
+func (f *File) overlapsCheckpoint(l look, lacksEvent bool) bool {
+	isCopying, events := f.isCopying(), f.activity.read() // in this order: a checkpoint keeps its locks until its events are sent
+	return isCopying && lacksEvent || max(events.write, events.logRemoval) > l.moment || f.stampNow() != l.file
 }
 
 // lacks reports whether the commit at a position that the log no longer has was not copied to the file either, which is as it was at a

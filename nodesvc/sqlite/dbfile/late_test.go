@@ -266,7 +266,10 @@ func TestCheckpointDuringLook(t *testing.T) {
 
 // TestLookWaitsForEvent: Linux sets a file's time when a write begins, and reports the write when it has ended.
 func TestLookWaitsForEvent(t *testing.T) {
-	for _, isReported := range []bool{true, false} {
+	for _, test := range []struct {
+		locking              string // EXCLUSIVE: for the lock of a checkpoint that is under way
+		isReported, wantsAll bool
+	}{{"EXCLUSIVE", true, false}, {"EXCLUSIVE", false, true}, {"NORMAL", true, true}} {
 		path, c := newLogged(t)
 		c.enlarge()
 		c.close()
@@ -281,17 +284,18 @@ func TestLookWaitsForEvent(t *testing.T) {
 		f, replica := openKnown(t, path, activity, Mark{}), &copyOf{}
 		replica.follow(t, f)
 		c = c.service.connect(path, 0)
+		c.do("PRAGMA locking_mode=" + test.locking)
 		c.do("INSERT INTO t VALUES (2)")
 		c.do("PRAGMA wal_checkpoint(PASSIVE)")
 		drain, drains := activity.drain, 0
 		activity.drain = func() {
 			drain()
-			if drains++; drains == 3 && isReported { // after the first look
+			if drains++; drains == 4 && test.isReported { // after the first look
 				activity.Note("", dirwatch.Written)
 			}
 		}
-		if _, isAll, _ := f.Pending(); isAll == isReported {
-			t.Errorf("the write is reported: %v; all pages are compared: %v", isReported, isAll)
+		if _, isAll, _ := f.Pending(); isAll != test.wantsAll {
+			t.Errorf("%+v: all pages are compared: %v", test, isAll)
 		}
 		replica.follow(t, f)
 		replica.check(t, c)
