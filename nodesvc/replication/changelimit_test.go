@@ -149,7 +149,9 @@ func slotWithoutPlaces(t *testing.T, replicas int) *slot {
 	tc.want(7, "n1")
 	n1.put(t, 7, "a", "1")
 	for _, limiter := range []*changeLimiter{n1.limits.joins, n1.limits.removals} {
+		limiter.mu.Lock()
 		limiter.max = 1
+		limiter.mu.Unlock()
 		limiter.acquire(&slot{})
 	}
 	return n1.slot(7)
