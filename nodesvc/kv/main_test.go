@@ -112,6 +112,9 @@ func awaitSlots(server *Server) error {
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 	defer cancel()
 	return wait.Poll(ctx, func() error {
+		if view, served := server.node.View(), server.node.Stats().Slots; view == nil || served < view.Table.Bits.Slots() {
+			return fmt.Errorf("the node is primary of only %d slots", served)
+		}
 		got, err := try(server, "GET", "/kv/none", nil, api.HeaderKey+": acme")
 		if err != nil || got.status != http.StatusNotFound {
 			return fmt.Errorf("the node does not serve its slots: %v, %w", got, err)
