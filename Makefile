@@ -51,14 +51,14 @@ lint-js: api/js/node_modules
 	@.ci/lint/node_modules/.bin/tsc --project .ci/lint/tsconfig.browser.json
 
 # The packages whose tests take longest begin first.
-SLOWEST := ./nodesvc/internal/stops ./tests/simulation ./nodesvc/sqlite/dbfile ./controlplane ./nodesvc/sidecar \
-	./nodesvc/internal/sqlquery ./internal/archive ./nodesvc/sqlite ./tests/observability ./dataplane
+SLOWEST := ./nodesvc/internal/sidecar/stops ./tests/simulation ./nodesvc/sqlite/dbfile ./controlplane ./nodesvc/sidecar \
+	./nodesvc/internal/sidecar/sqlquery ./internal/archive ./nodesvc/sqlite ./tests/observability ./dataplane
 # These run clusters of real processes, and compile an earlier release. They are a part of e2e.
 STATE_TESTS := ./tests/compat ./tests/twin
 ALL_EXCEPT = $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(1))")
 # Packages whose tests have nothing for the race detector to find, or, as the simulation, check much more without it.
 # The issuer's tests run Let's Encrypt's Pebble, which has a race of its own.
-UNRACED := ./nodesvc/internal/stops ./tests/simulation ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness \
+UNRACED := ./nodesvc/internal/sidecar/stops ./tests/simulation ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness \
 	./controlplane/membership ./controlplane/planner ./api/shardkey ./api/wire ./tests/history ./controlplane/internal/issuer
 # Tests that compute in one goroutine, and take minutes with the race detector.
 UNRACED_TESTS := MemoryIsBounded|ThirtyDays|RandomChanges|CronWhenClocksAreSet

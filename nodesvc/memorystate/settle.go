@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 )
 
 // settleHead stores the change that came with a response, and returns once everything that the header depends on is replicated.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 )
 
 // Headers between the sidecar and the service.

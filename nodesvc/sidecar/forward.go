@@ -17,8 +17,8 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/gate"
-	"github.com/stead-io/stead/nodesvc/internal/suspects"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/suspects"
 )
 
 // flushDelay is how long the service may pause within a response whose length is known, before what has arrived is flushed.

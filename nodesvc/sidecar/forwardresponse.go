@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api/h1"
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
-	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 )
 
 // relay writes the response to the client as it arrives. The error is that of reading or writing it.

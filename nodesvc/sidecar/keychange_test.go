@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 )
 
 // deleteKey deletes a key as the node does, and reports whether it had state.

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
 )
 
 // execRequestMax limits the JSON of an api.Exec, in which each byte of the command may take six.

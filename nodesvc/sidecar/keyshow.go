@@ -9,9 +9,9 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keylist"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/keydir"
-	"github.com/stead-io/stead/nodesvc/internal/perkey"
-	"github.com/stead-io/stead/nodesvc/internal/releases"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )

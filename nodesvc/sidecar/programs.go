@@ -8,9 +8,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/perkey"
-	"github.com/stead-io/stead/nodesvc/internal/releases"
-	"github.com/stead-io/stead/nodesvc/internal/sqlquery"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/sqlquery"
 )
 
 // PerKey says how the program of each key runs. NewPerKey returns one with defaults.

@@ -7,8 +7,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/gate"
-	"github.com/stead-io/stead/nodesvc/internal/restarts"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/restarts"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 

@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/process"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/sticky"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/gate"
-	"github.com/stead-io/stead/nodesvc/internal/suspects"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/suspects"
 )
 
 // tunnelCounts count the connections that have switched to another protocol.

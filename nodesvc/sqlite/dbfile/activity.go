@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
 )
 
 // Suffixes of the files that SQLite keeps beside a database.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/nodesvc/internal/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
 )
 
 // patientWait only ends tests that hang.

@@ -50,18 +50,18 @@ var mutants = []mutant{
 	// Nodes report no marks, so the control plane trusts a disk that was restored. Its node serves outdated state.
 	{"trusts-old-disk", "nodesvc/olderdisk.go", "opened != nil && opened.state == api.StateManaged {", "opened != nil && opened.state == api.StateNone {"},
 	// A sidecar relays responses before the replicas have acknowledged what the service has written.
-	{"responds-early", "nodesvc/internal/gate/response.go", "r.err = cmp.Or(interruption, r.passage.settle())", "r.err = cmp.Or(interruption)"},
+	{"responds-early", "nodesvc/internal/sidecar/gate/response.go", "r.err = cmp.Or(interruption, r.passage.settle())", "r.err = cmp.Or(interruption)"},
 }
 
 var twinMutants = []mutant{
 	// A sidecar does not see that a file or directory was renamed.
-	{"ignores-renames", "nodesvc/internal/dirwatch/events_linux.go", `case name != "":`, `case name != "" && event&unix.IN_MOVE == 0:`},
+	{"ignores-renames", "nodesvc/internal/sidecar/dirwatch/events_linux.go", `case name != "":`, `case name != "" && event&unix.IN_MOVE == 0:`},
 	// A sidecar takes the response to every request with Upgrade for a tunnel, and relays it at once.
-	{"releases-upgrades", "nodesvc/internal/gate/response.go", "interruption := r.passage.silence.end()\n\tif r.err != nil {", "interruption := r.passage.silence.end()\n\tif r.err != nil || r.passage.HTTP.Header[\"Upgrade\"] != nil {"},
+	{"releases-upgrades", "nodesvc/internal/sidecar/gate/response.go", "interruption := r.passage.silence.end()\n\tif r.err != nil {", "interruption := r.passage.silence.end()\n\tif r.err != nil || r.passage.HTTP.Header[\"Upgrade\"] != nil {"},
 	// A sidecar does not see what a request writes to the databases of other keys.
 	{"skips-other-keys", "nodesvc/sqlite/events.go", "k.changed(effect == dbfile.Write)", "if len(k.visits) > 0 || len(d.replicator.visited) == 0 {\n\t\tk.changed(effect == dbfile.Write)\n\t}"},
 	// A sidecar with --per-key lists a new subdirectory, but does not see what happens in it afterwards.
-	{"misses-subdirectories", "nodesvc/internal/keydir/events.go", "name, m := path.Join(dir, entry), marksOfOps[op]", "name, m := path.Join(dir, entry), marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
+	{"misses-subdirectories", "nodesvc/internal/sidecar/keydir/events.go", "name, m := path.Join(dir, entry), marksOfOps[op]", "name, m := path.Join(dir, entry), marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
 }
 
 // simMutants break the hold of the archive. TestArchive of the simulation must fail with each.
@@ -84,7 +84,7 @@ var auditMutants = []mutant{
 
 // service returns what the nodes of the run must be, see chaos.Service.
 func (m mutant) service() string {
-	if strings.HasPrefix(m.file, "nodesvc/internal/gate/") {
+	if strings.HasPrefix(m.file, "nodesvc/internal/sidecar/gate/") {
 		return "python"
 	}
 	return "kv"

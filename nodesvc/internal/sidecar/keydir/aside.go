@@ -1,0 +1,82 @@
+package keydir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/filewarnings"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// Once so many bytes or files of a key are set aside, the copies of each placement replace those of the one before. The copies of files
+// that an audit or a check has found to differ always stay.
+const (
+	asideBytesMax = 64 << 20
+	asideFilesMax = 1000
+)
+
+// copies are the paths to which this process has set a key's files aside.
+type copies struct{ earlier, last []string }
+
+// setAside moves a file with those beside it to where the operator finds them, and syncs them.
+func (p *placement) setAside(full string, suffixes []string, loss api.FileWarning) error {
+	config := p.host.config
+	if loss.Path, loss.Time = full, time.Now(); loss.Reason == "" {
+		loss.Reason = reasonUnknown
+	}
+	loss.KeptAt = filepath.Join(config.Aside, filewarnings.AsideName(strings.TrimPrefix(full, config.Root+"/"), loss.Time))
+	err := durable.MakeDirectories(config.Aside, 0o700)
+	for i := 0; err == nil && i < len(suffixes); i++ {
+		kept := loss.KeptAt + suffixes[i]
+		if err = move(full+suffixes[i], kept); err == nil {
+			err = errors.Join(os.Chmod(kept, 0o600), dbfile.Sync(kept))
+		}
+		if err == nil && loss.Remedy == remedyCheck {
+			p.noteCopy(kept)
+		}
+		err = ignoreMissing(err)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot set %s aside: %w", full, err)
+	}
+	config.Warn(loss)
+	return dbfile.Sync(config.Aside)
+}
+
+func (p *placement) noteCopy(path string) {
+	if p.copies == nil {
+		known, _ := p.host.copies.LoadOrStore(string(p.key), new(copies))
+		if p.copies = known.(*copies); p.copies.areTooMany() {
+			for _, path := range p.copies.last {
+				if os.Remove(path) == nil {
+					p.host.config.Logger.Warn("too much of a key is set aside, so a copy is deleted; the first ones and the newest stay",
+						"key", string(p.key), "path", path)
+				}
+			}
+		} else {
+			p.copies.earlier = append(p.copies.earlier, p.copies.last...)
+		}
+		p.copies.last = nil
+	}
+	p.copies.last = append(p.copies.last, path)
+}
+
+// areTooMany counts the earlier copies that the operator has not deleted.
+func (c *copies) areTooMany() bool {
+	var size int64
+	c.earlier = slices.DeleteFunc(c.earlier, func(path string) bool {
+		info, err := os.Lstat(path)
+		if err == nil {
+			size += info.Size()
+		}
+		return err != nil
+	})
+	return size >= asideBytesMax || len(c.earlier) >= asideFilesMax
+}

@@ -1,0 +1,205 @@
+package keydir
+
+import (
+	"math"
+	"os"
+	"path"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// mark says why a cut has to look at a path.
+type mark uint8
+
+const (
+	markOpened     mark = 1 << iota // it may be open for writing
+	markPolled                      // it may have changed without an event, or was closed after writing
+	markClosed                      // by a writer
+	markAttributes                  // its mode or times have changed
+	markWritten
+	markNamed     // a file or directory has come to the path, or left it
+	markJournaled // SQLite has kept a log or journal beside it
+	markLost      // events are missing, here and below
+
+	markChanged = markAttributes | markWritten | markNamed | markLost
+)
+
+// versionPending stands for the version of a cut that is being replicated.
+const versionPending = math.MaxUint64
+
+// events are what has happened in a directory since the last cut.
+type events struct {
+	changed, written chan struct{}
+
+	// Events are handled with the lock of the watches, so none of their methods is called with this one, nor one of a dbfile.File.
+	mu         sync.Mutex
+	marks      map[string]mark
+	databases  map[string]*database
+	version    uint64 // of the index in the store
+	requests   int    // that wait for their responses
+	unanswered string // the last path that has changed while there were none
+	changedAt  time.Time
+}
+
+func newEvents(version uint64) events {
+	return events{
+		changed: make(chan struct{}, 1), written: make(chan struct{}, 1), marks: make(map[string]mark),
+		databases: make(map[string]*database), version: version,
+	}
+}
+
+// Changed returns a channel that has a value after an event.
+func (d *Directory) Changed() <-chan struct{} { return d.changed }
+
+// Written returns a channel that has a value after an event that is a change.
+func (d *Directory) Written() <-chan struct{} { return d.written }
+
+// ChangedAt returns when the last change was noticed.
+func (d *Directory) ChangedAt() time.Time {
+	d.host.watches.Drain()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.changedAt
+}
+
+// AddRequests counts requests that wait for the program's response. Changes during one of them may be its own.
+func (d *Directory) AddRequests(count int) {
+	d.host.watches.Drain()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.requests += count
+}
+
+// Unanswered returns a path with a change that is not replicated, and was made while no request was waiting, so that no client can be
+// told of its loss. It is empty if there is none.
+func (d *Directory) Unanswered() string {
+	d.host.watches.Drain()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.unanswered
+}
+
+// watch begins to watch a directory, and returns it open. What is listed afterwards is complete, or has events.
+func (d *Directory) watch(name string) (*os.File, error) {
+	dir, err := d.root.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	if err != nil {
+		return nil, err
+	}
+	watch, err := d.host.watches.Add(dir, func(entry string, op dirwatch.Op) { d.note(name, entry, op) })
+	if err != nil {
+		_ = dir.Close()
+		return nil, err
+	}
+	d.host.watches.Remove(d.watches[name])
+	d.watches[name] = watch
+	return dir, nil
+}
+
+var marksOfOps = [...]mark{
+	dirwatch.Opened: markOpened, dirwatch.Closed: markClosed | markPolled, dirwatch.Attributes: markAttributes, dirwatch.Written: markWritten,
+	dirwatch.Created: markNamed, dirwatch.Removed: markNamed, dirwatch.Overflow: markLost,
+}
+
+// note records an event.
+func (d *Directory) note(dir, entry string, op dirwatch.Op) {
+	name, m := path.Join(dir, entry), marksOfOps[op]
+	if op == dirwatch.Overflow {
+		name = "."
+	}
+	base, suffix := splitBeside(name)
+	if excluded := d.host.config.Exclude; excluded.have(name) && excluded.have(base) { // a log has commits of its database
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	isChange := m&markChanged != 0
+	if d.databases[base] != nil {
+		if m, isChange = d.noteDatabase(d.databases[base], suffix, op); m == 0 {
+			return
+		}
+		name = base
+	} else if suffix != "" && isChange {
+		d.marks[base] |= markJournaled
+	}
+	d.marks[name] |= m
+	notify(d.changed)
+	if isChange {
+		if d.changedAt = time.Now(); d.requests == 0 {
+			d.unanswered = name
+		}
+		notify(d.written)
+	}
+}
+
+func notify(to chan struct{}) {
+	select {
+	case to <- struct{}{}:
+	default:
+	}
+}
+
+// noteDatabase records an event of a database's files, and returns the mark for the database. The Directory is locked.
+func (d *Directory) noteDatabase(db *database, suffix string, op dirwatch.Op) (m mark, isChange bool) {
+	if op == dirwatch.Opened {
+		return 0, false // SQLite writes with system calls
+	}
+	effect := db.activity.Note(suffix, op)
+	if suffix == "" && op != dirwatch.Written {
+		m = marksOfOps[op]
+	}
+	if effect != dbfile.NoEffect {
+		m |= markPolled
+	}
+	if suffix != "" && effect != dbfile.NoEffect && db.file != nil {
+		d.host.mu.Lock()
+		d.host.logged[db.file] = true
+		d.host.mu.Unlock()
+	}
+	return m, effect == dbfile.Write
+}
+
+// takeMarks returns the marks of everything that has happened before the call, and clears them.
+func (d *Directory) takeMarks() (marks map[string]mark) {
+	d.host.watches.Drain()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.marks) > 0 {
+		marks, d.marks = d.marks, make(map[string]mark)
+	}
+	return marks
+}
+
+// addMark has the next pass look at a path.
+func (d *Directory) addMark(name string, m mark) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.marks[name] |= m
+}
+
+// forgetOpen clears the mark of the cut's own open of a file. The cut asks afterwards whether the file has a writer.
+func (d *Directory) forgetOpen(name string) {
+	d.host.watches.Drain()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.marks[name] &^= markOpened; d.marks[name] == 0 {
+		delete(d.marks, name)
+	}
+}
+
+// swapUnanswered sets what Unanswered returns, and returns what it was.
+func (d *Directory) swapUnanswered(is string) (was string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	was, d.unanswered = d.unanswered, is
+	return was
+}
+
+func (d *Directory) setVersion(version uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.version = version
+}

@@ -1,0 +1,430 @@
+package keydir
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+const (
+	dataName = "data"
+	// checkMax is how many bytes are compared with the store at each wake although their stamps are right, because a disk may have
+	// changed them. Each file counts as checkMin at least.
+	checkMax = 1 << 20
+	checkMin = 32 << 10
+
+	reasonUnknown = "it has writes from just before its program or the sidecar ended, or from while neither was running"
+	remedyCheck   = "it usually has only writes that no response has confirmed, but may have one that the sidecar has missed; " +
+		"take what you need from the copy, then delete the copy"
+	remedyMissed = "it may have an acknowledged write that the sidecar has missed; take what you need from the copy, then delete the copy"
+)
+
+// Leftovers says what becomes of files with bytes that were never replicated.
+type Leftovers struct {
+	// Discard deletes them, because no client relies on them. Otherwise they are set aside.
+	Discard bool
+	// Reason says why they were not replicated. It may be empty.
+	Reason string
+}
+
+// placement makes a directory equal to the store. No process uses the directory meanwhile.
+type placement struct {
+	host      *Host
+	key       []byte
+	base      string
+	data      string
+	stored    *Stored
+	leftovers Leftovers
+
+	before     map[string]stamped
+	stamps     *stamps           // of the files that are right
+	linked     map[uint64]string // a file that is right, for each group of hard links
+	linkStamps map[uint64]stamp  // of files with hard links, by inode: removing one name changes the stamp of the others
+	examined   map[string]stamp  // of the files that are right, when that was found
+	excluded   []string
+	copies     *copies // nil: it has set nothing aside
+	isChanged  bool
+	checkLeft  int64
+	isWake     bool
+	isRemoval  bool // the files go, so no audit follows
+}
+
+func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*placement, error) {
+	stored, err := h.Stored(slot, key)
+	if err != nil {
+		return nil, err
+	}
+	base := h.baseOf(slot, key)
+	p := &placement{
+		host: h, key: key, base: base, data: filepath.Join(base, dataName), stored: stored, leftovers: leftovers,
+		stamps: readStamps(filepath.Join(base, stampsName), key, h.boot), linked: make(map[uint64]string), linkStamps: make(map[uint64]stamp),
+		examined: make(map[string]stamp),
+	}
+	if h.isShared() {
+		p.data = h.config.Locate(key)
+	}
+	p.before, p.stamps.files = p.stamps.files, map[string]stamped{".": {tag: stored.index.tag, isExact: true}}
+	return p, nil
+}
+
+// Clean removes from a key's directory whatever differs from the store.
+func (h *Host) Clean(slot api.Slot, key []byte, leftovers Leftovers) error {
+	p, err := h.newPlacement(slot, key, leftovers)
+	if err != nil {
+		return err
+	}
+	defer p.stored.Close()
+	if err := p.removeWrong(); err != nil || !p.stored.Exists() {
+		return errors.Join(err, p.removeIf(err == nil))
+	}
+	p.removeExcluded()
+	for name := range p.stamps.files {
+		if e := p.stored.index.entries[name]; e.kind.hasContent() {
+			err = errors.Join(err, p.finish(e.entry))
+		}
+	}
+	return errors.Join(err, ignoreMissing(p.stamps.save()))
+}
+
+// Remove removes a key's directory from this node. The store keeps what it has.
+func (h *Host) Remove(slot api.Slot, key []byte, leftovers Leftovers) error {
+	p, err := h.newPlacement(slot, key, leftovers)
+	if err != nil {
+		return err
+	}
+	defer p.stored.Close()
+	h.config.Audits.Forget(keystate.Name{Slot: slot, Key: key})
+	h.marks.Delete(string(key))
+	p.isRemoval = true
+	err = p.removeWrong()
+	return errors.Join(err, p.removeIf(err == nil))
+}
+
+func (p *placement) removeIf(isSafe bool) error {
+	if !isSafe {
+		return nil
+	}
+	if p.host.isShared() {
+		if err := p.removeRight(); err != nil {
+			return err
+		}
+	}
+	return dirtar.RemoveAll(p.base)
+}
+
+func ignoreMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// run makes the directory equal to the store.
+func (p *placement) run() error {
+	p.checkLeft, p.isWake = checkMax, true
+	if err := p.removeWrong(); err != nil {
+		return err
+	}
+	if err := errors.Join(os.MkdirAll(p.base, 0o700), os.MkdirAll(p.data, p.host.dataMode())); err != nil {
+		return err
+	}
+	paths := slices.DeleteFunc(p.stored.index.paths(), p.host.config.Exclude.have)
+	if err := p.createMissing(paths); err != nil {
+		return err
+	}
+	p.removeExcluded()
+	for _, name := range slices.Backward(paths) { // directories last: they may be read-only, and new entries change their times
+		if err := p.finish(p.stored.index.entries[name].entry); err != nil {
+			return err
+		}
+	}
+	if maps.Equal(p.before, p.stamps.files) {
+		return nil
+	}
+	return p.stamps.save()
+}
+
+// createMissing saves the stamp of each file at once. So after a crash, the next placement knows that no program has written it.
+func (p *placement) createMissing(paths []string) error {
+	defer p.stamps.close()
+	for _, name := range paths {
+		if _, isRight := p.stamps.files[name]; isRight {
+			continue
+		}
+		e := p.stored.index.entries[name].entry
+		p.isChanged = true
+		if err := p.create(e); err != nil {
+			return err
+		}
+		if e.kind.hasContent() {
+			if err := p.finish(e); err != nil {
+				return err
+			}
+			p.stamps.write(p.stamps.files[name].append(nil, name))
+		}
+	}
+	return nil
+}
+
+// removeExcluded removes the files that are not replicated, unless the directory is as the program has left it: they may be caches of
+// what has changed since.
+func (p *placement) removeExcluded() {
+	if p.isChanged || p.before["."].tag != p.stored.index.tag {
+		for _, name := range p.excluded {
+			_ = dirtar.RemoveAll(filepath.Join(p.data, name)) // the program can use what is left
+		}
+	}
+}
+
+func (p *placement) removeWrong() error {
+	info, err := os.Lstat(p.data)
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	if !info.IsDir() && p.host.isShared() {
+		return &Refusal{".", errors.New("it is no directory"), "move it away; a key's directory cannot be a symbolic link"}
+	} else if !info.IsDir() {
+		return p.examine(".", info)
+	}
+	return p.examineDirectory(".", info)
+}
+
+func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
+	full := filepath.Join(p.data, dir)
+	if info.Mode()&0o700 != 0o700 {
+		_ = os.Chmod(full, info.Mode()|0o700) // otherwise the next call fails
+	}
+	entries, err := os.ReadDir(full)
+	for i := 0; err == nil && i < len(entries); i++ {
+		name := path.Join(dir, entries[i].Name())
+		if p.host.config.Exclude.have(name) {
+			p.excluded = append(p.excluded, name)
+		} else if info, statErr := entries[i].Info(); statErr == nil {
+			err = p.examine(name, info)
+		} else {
+			err = ignoreMissing(statErr) // it has gone with its database
+		}
+	}
+	return err
+}
+
+// examine removes a path unless it is right.
+func (p *placement) examine(name string, info fs.FileInfo) error {
+	full, wanted := filepath.Join(p.data, name), p.stored.index.entries[name].entry
+	isRight := false
+	switch {
+	case info.Mode().IsRegular():
+		return p.examineFile(name, info, wanted)
+	case info.IsDir():
+		outside := len(p.excluded)
+		if err := p.examineDirectory(name, info); err != nil {
+			return err
+		}
+		if isRight = wanted.kind == kindDirectory; !isRight {
+			p.excluded = p.excluded[:outside] // they go with it, and a link in its place would lead to other files
+		}
+	case wanted.kind == kindLink:
+		target, _ := os.Readlink(full)
+		isRight = target == p.targetOf(wanted)
+	}
+	if isRight {
+		p.stamps.files[name] = stamped{isExact: true}
+		return nil
+	}
+	p.isChanged = p.isChanged || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) == 0
+	return p.remove(full)
+}
+
+func (p *placement) targetOf(link entry) string {
+	return strings.Replace(link.target, rootMark, cmp.Or(p.host.config.Alias, p.data), 1)
+}
+
+func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) error {
+	full, before := filepath.Join(p.data, name), p.before[name]
+	suffixes := []string{""}
+	if wanted.kind == kindDatabase || before.inode != 0 && before.changed == 0 { // see databaseStamp
+		suffixes = dbfile.Suffixes[:]
+	}
+	now := stampOf(info)
+	if first, isSeen := p.linkStamps[now.inode]; isSeen {
+		now = first
+	} else if namesOf(info) > 1 {
+		p.linkStamps[now.inode] = now
+	}
+	isKnown := now == before.stamp || len(suffixes) > 1 && databaseStamp(full) == before.stamp
+	isCurrent := isKnown && wanted.kind.hasContent() && before.tag == wanted.tag
+	isRight := isCurrent && before.isExact && (before.standing == audit.Audited || !p.isRemoval || p.leftovers.Discard)
+	standing, loss := before.standing, api.FileWarning{Kind: api.FileSetAside, Reason: p.leftovers.Reason, Remedy: remedyCheck}
+	switch cost := max(now.size, checkMin); {
+	case isRight && standing != audit.Audited: // the audit decides who wins
+	case isRight && cost <= p.checkLeft:
+		p.checkLeft -= cost
+		if isRight = p.isEqual(full, wanted); !isRight {
+			isKnown, loss.Kind, loss.Reason = false, api.FileDamaged, "its bytes have changed while its key was asleep, and its times have not"
+			loss.Remedy = "check the disk; if that is sound, " + remedyMissed
+			p.host.config.Audits.Count(p.key, full, &audit.Difference{What: loss.Reason})
+		}
+	case isRight && wanted.kind == kindDatabase && p.isWake: // a cut would add pages to what the disk has changed
+		standing = audit.Rested
+	case !isRight && (isCurrent || !isKnown && !p.leftovers.Discard):
+		isRight, standing = p.isEqual(full, wanted), audit.Audited
+		if isKnown = isRight; !isRight && isCurrent && before.isExact { // otherwise a write in the tick of the clock that the stamp has
+			loss.Reason, loss.Remedy = "it differs from what this node has replicated", remedyMissed
+			p.host.config.Audits.Count(p.key, full, &audit.Difference{What: loss.Reason})
+		}
+	}
+	if isRight && p.keep(full, info, wanted, standing) {
+		return nil
+	}
+	if err := p.checkClosed(name); err != nil {
+		return err
+	}
+	if closed, err := os.Lstat(full); err == nil && !isRight && stampOf(closed) != stampOf(info) { // the service has written it meanwhile
+		isKnown, now = false, stampOf(closed)
+	}
+	if p.isChanged = true; !isRight && !isKnown && !p.leftovers.Discard && (now.size > 0 || len(suffixes) > 1) {
+		return p.setAside(full, suffixes, loss)
+	}
+	for _, suffix := range suffixes {
+		if err := ignoreMissing(os.Remove(full + suffix)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keep counts a file with the right content as right, unless it has other hard links than it should, or a database cannot be made one file.
+func (p *placement) keep(full string, info fs.FileInfo, wanted entry, standing audit.Standing) bool {
+	first, hasFirst := p.linked[wanted.links]
+	if hasFirst && dbfile.InodeOf(first) != stampOf(info).inode || wanted.links == 0 && namesOf(info) > 1 {
+		return false
+	}
+	if wanted.kind == kindDatabase && !p.tidyDatabase(full) {
+		return false
+	}
+	p.examined[wanted.path] = stampOf(info)
+	if p.stamps.files[wanted.path] = (stamped{tag: wanted.tag, isExact: true, standing: standing}); wanted.links != 0 {
+		p.linked[wanted.links] = full
+	}
+	return true
+}
+
+// isEqual reports whether a file has the content of an entry.
+func (p *placement) isEqual(full string, wanted entry) bool {
+	if wanted.kind == kindDatabase {
+		return p.isEqualDatabase(full, wanted)
+	}
+	file, err := os.Open(full)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	rest := bufio.NewReaderSize(file, int(min(wanted.size+1, readSize)))
+	if wanted.kind != kindPlain || writeContent(&comparer{from: rest}, p.stored.files, wanted) != nil {
+		return false
+	}
+	_, err = rest.ReadByte()
+	return err == io.EOF
+}
+
+// comparer is a writer that fails unless it gets what it reads.
+type comparer struct {
+	from   io.Reader
+	buffer []byte
+}
+
+func (c *comparer) Write(data []byte) (int, error) {
+	c.buffer = slices.Grow(c.buffer[:0], len(data))[:len(data)]
+	if _, err := io.ReadFull(c.from, c.buffer); err != nil || !bytes.Equal(c.buffer, data) {
+		return 0, errors.New("the file differs")
+	}
+	return len(data), nil
+}
+
+// create makes a path that is missing. A file appears whole, so that the next placement does not set half of it aside.
+func (p *placement) create(e entry) (err error) {
+	full := filepath.Join(p.data, e.path)
+	switch first, hasFirst := p.linked[e.links]; {
+	case e.kind == kindDirectory:
+		return os.Mkdir(full, 0o700)
+	case e.kind == kindLink:
+		return os.Symlink(p.targetOf(e), full)
+	case hasFirst:
+		return os.Link(first, full)
+	case e.links != 0:
+		p.linked[e.links] = full
+	}
+	unfinished := p.unfinished()
+	_ = os.Remove(unfinished) // a crash may have left one that cannot be written
+	file, err := os.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	err = dirtar.WriteSparse(file, func(w io.Writer) error {
+		buffered := bufio.NewWriterSize(w, int(min(e.size+1, readSize)))
+		return errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush())
+	})
+	err = errors.Join(err, dirtar.SetAttributes(unfinished, e.mode, e.modifiedAt()))
+	info, statErr := file.Stat()
+	if err := errors.Join(err, statErr, file.Close(), p.checkUnwritten(e)); err != nil {
+		return errors.Join(err, os.Remove(unfinished))
+	}
+	p.examined[e.path] = stampOf(info)
+	return os.Rename(unfinished, full)
+}
+
+// finish gives a path its mode and time, and notes its stamp. That is from the look that finds the file unwritten; otherwise the service
+// may have written it in between, which an audit finds out.
+func (p *placement) finish(e entry) error {
+	full := filepath.Join(p.data, e.path)
+	info, err := os.Lstat(full)
+	if err != nil {
+		return err
+	}
+	now, isKept := p.stamps.files[e.path]
+	if now.stamp, now.tag, now.isExact = stampFor(e.kind, full, info), e.tag, true; !isKept {
+		now.standing = audit.Audited
+	}
+	if err = p.checkUnwrittenAt(e, info); err == nil && e.kind != kindLink && (dirtar.KeptMode(info.Mode()) != e.mode || info.ModTime().UnixNano() != e.modified) {
+		if err = dirtar.SetAttributes(full, e.mode, e.modifiedAt()); err == nil {
+			info, err = os.Lstat(full)
+		}
+		if err == nil {
+			now.stamp = stampFor(e.kind, full, info)
+		}
+		if p.host.isShared() && now.standing == audit.Audited {
+			now.standing = audit.Earlier
+		}
+	}
+	if err == nil {
+		p.stamps.files[e.path] = now
+	}
+	return err
+}
+
+// stampFor returns the stamp that is kept for a path.
+func stampFor(k kind, full string, info fs.FileInfo) stamp {
+	switch k {
+	case kindPlain:
+		return stampOf(info)
+	case kindDatabase:
+		return databaseStamp(full)
+	default:
+		return stamp{}
+	}
+}

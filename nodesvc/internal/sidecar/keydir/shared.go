@@ -1,0 +1,193 @@
+package keydir
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// With Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so it may write at
+// any time: a cut does not wait for a file that grows, and a placement removes only what it has examined, and no file that is open.
+
+// Service is the Program of a cut if one service has all directories.
+type Service struct{}
+
+// Signal implements Program.
+func (Service) Signal(syscall.Signal) {}
+
+// IsEnding implements Program.
+func (Service) IsEnding() bool { return false }
+
+// WasTerminated implements Program.
+func (Service) WasTerminated() bool { return false }
+
+func (h *Host) isShared() bool { return h.config.Locate != nil }
+
+// WasPlaced reports whether the node has had the key's directory equal to the store, at some time.
+func (h *Host) WasPlaced(slot api.Slot, key []byte) bool {
+	return keyIn(filepath.Join(h.baseOf(slot, key), stampsName)) != ""
+}
+
+// Forget removes the stamps of a directory of which the store has nothing.
+func (h *Host) Forget(slot api.Slot, key []byte) error { return dirtar.RemoveAll(h.baseOf(slot, key)) }
+
+// Resume is Place for a directory that only the service has changed since it was last equal to the store. The next cut has these
+// changes. If the store has changed meanwhile, the error is ErrOutdated.
+func (h *Host) Resume(slot api.Slot, key []byte) (*Directory, error) {
+	return h.open(slot, key, func(p *placement) error {
+		if p.before["."].tag != p.stored.index.tag {
+			return ErrOutdated
+		}
+		for name, known := range p.before {
+			if _, isStored := p.stored.index.entries[name]; isStored {
+				if !known.isExact && p.stored.index.entries[name].kind == kindPlain {
+					known.size = sizeUnread
+				}
+				p.stamps.files[name] = known
+			}
+		}
+		if p.stored.Exists() {
+			return nil
+		}
+		return errors.Join(os.MkdirAll(p.base, 0o700), p.stamps.save())
+	})
+}
+
+// Touch has the next cut read a path that was written before the directory was watched.
+func (d *Directory) Touch(name string) { d.note(".", name, dirwatch.Written) }
+
+// IsInPlace reports whether the directory is still at its path.
+func (d *Directory) IsInPlace() bool {
+	now, err := os.Lstat(d.path)
+	return err == nil && os.SameFile(now, d.rootInfo)
+}
+
+// Version returns the version of the key's index in the store, as of the last cut. It is 0 if the store has no directory.
+func (d *Directory) Version() uint64 { return d.index.version }
+
+// unfinished returns where a file is written before it gets its name.
+func (p *placement) unfinished() string {
+	if !p.host.isShared() {
+		return filepath.Join(p.base, "unfinished")
+	}
+	_ = os.MkdirAll(p.host.config.Scratch, 0o700) // it vanishes with the root; after an error, the write fails
+	return filepath.Join(p.host.config.Scratch, rand.Text())
+}
+
+// move renames a file. To another mount it copies the file, and removes it once the copy is durable and the file has not changed.
+func move(from, to string) error {
+	if err := os.Rename(from, to); !errors.Is(err, syscall.EXDEV) {
+		return err
+	}
+	source, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	before, err := source.Stat()
+	if err != nil {
+		return err
+	}
+	target, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(target, source)
+	err = errors.Join(err, target.Sync(), target.Close(), dbfile.Sync(filepath.Dir(to)))
+	if now, statErr := os.Lstat(from); err == nil && statErr == nil && stampOf(now) != stampOf(before) {
+		err = errors.New("the service has written it meanwhile")
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(to))
+	}
+	return ignoreMissing(os.Remove(from))
+}
+
+// remove removes a path that was examined, with what was examined in it.
+func (p *placement) remove(full string) error {
+	if p.host.isShared() {
+		return ignoreMissing(os.Remove(full))
+	}
+	return dirtar.RemoveAll(full)
+}
+
+// checkClosed returns a Refusal if the service has a file open for writing. After its removal, these writes would be lost unseen.
+func (p *placement) checkClosed(name string) error {
+	if !p.host.isShared() {
+		return nil
+	}
+	file, err := os.OpenFile(filepath.Join(p.data, name), os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return nil // what follows fails, too, or keeps the bytes
+	}
+	defer file.Close()
+	if isOpen, _ := hasWriter(file); isOpen {
+		return &Refusal{name, errors.New("the service has it open for writing, and the replicas have other content"),
+			"have the service close its files before it responds, and restart it"}
+	}
+	return nil
+}
+
+// checkUnwritten returns an error if the service has written a file since it was examined, or was found missing. The next
+// placement sets it aside.
+func (p *placement) checkUnwritten(e entry) error {
+	info, err := os.Lstat(filepath.Join(p.data, e.path))
+	if err != nil {
+		return ignoreMissing(err)
+	}
+	return p.checkUnwrittenAt(e, info)
+}
+
+// checkUnwrittenAt is checkUnwritten for the moment of an earlier look at the file.
+func (p *placement) checkUnwrittenAt(e entry, info fs.FileInfo) error {
+	if !p.host.isShared() || !e.kind.hasContent() || e.links != 0 {
+		return nil
+	}
+	full := filepath.Join(p.data, e.path)
+	now, then := stampOf(info), p.examined[e.path]
+	isSame := now.inode == then.inode && now.size == then.size && now.written == then.written
+	if e.kind == kindDatabase { // the placement's own checkpoint changes the stamp, too
+		isSame = databaseStamp(full).logSize == 0 && (isSame || now.inode == then.inode && p.isEqual(full, e))
+	}
+	if !isSame {
+		return fmt.Errorf("the service has written %s meanwhile", e.path)
+	}
+	return nil
+}
+
+// removeRight removes the paths that are equal to the store, which are all that is left.
+func (p *placement) removeRight() error {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(p.stamps.files)), func(name string) bool { return name == "." })
+	for _, name := range slices.Backward(names) {
+		if e := p.stored.index.entries[name].entry; e.kind.hasContent() {
+			if err := cmp.Or(p.checkClosed(name), p.checkUnwritten(e)); err != nil {
+				return err
+			}
+		}
+		if err := p.remove(filepath.Join(p.data, name)); err != nil {
+			return err
+		}
+	}
+	return p.remove(p.data)
+}
+
+// dataMode returns the mode of a key's directory. A web server beside the service may have to read one that is shared.
+func (h *Host) dataMode() fs.FileMode {
+	if h.isShared() {
+		return 0o755
+	}
+	return 0o700
+}

@@ -1,0 +1,137 @@
+package perkey
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+// Defaults and limits of Settings.
+const (
+	IdleDefault         = 30 * time.Second
+	AwakeMaxDefault     = 500
+	StartTimeoutDefault = time.Minute
+	StartTimeoutMax     = time.Hour
+	SaveWaitMax         = 2 * time.Second
+	envMax              = 1000 // variables
+)
+
+// Settings are what an operator says about the program of each key.
+type Settings struct {
+	// Env has variables of the program as NAME=VALUE, with the placeholders of its command. The program inherits only a few, such as PATH.
+	Env []string
+	// Exclude are patterns of files that are not replicated. They are deleted when the key has changed on another node.
+	Exclude []string
+	// AppendOnly are patterns of files that only grow. Only their ends are read.
+	AppendOnly []string
+	// Template is a directory with which each new key begins. Empty: it begins without files.
+	Template string
+	// CreateOnRequest has a request for an unknown key create it. Otherwise it gets 404.
+	CreateOnRequest bool
+	// AllowExec lets operators run commands in the directories of keys.
+	AllowExec bool
+	// AllowDeploy lets operators give keys releases and settings, and so run any code.
+	AllowDeploy bool
+
+	// Idle is how long a program runs without requests.
+	Idle time.Duration
+	// AwakeMax is how many programs run at most. For another one, the one that was idle longest is stopped.
+	AwakeMax int
+	// MemoryMax is how many bytes of memory all programs may use before idle ones are stopped. 0: there is no limit.
+	MemoryMax uint64
+	// StartTimeout is how long a program may take to become ready.
+	StartTimeout time.Duration
+	// SaveWait is how long no file must have changed before the response to an unsafe request is released.
+	SaveWait time.Duration
+
+	// Sandbox gives each program its own files and processes, with its directory at /data. It needs bwrap.
+	Sandbox bool
+	// Confine keeps each program from the files, ports and processes of other keys and of the sidecar.
+	Confine bool
+	// Shared are files and directories that isolated programs may read, besides those of the system. Hidden are left out of all these.
+	Shared, Hidden []string
+	// AllowPorts are the TCP ports to which confined programs may connect.
+	AllowPorts []int
+	// MorePorts lets confined programs in a sandbox bind and connect to the ports from which the kernel picks.
+	MorePorts bool
+}
+
+// NewSettings returns Settings with every default filled in.
+func NewSettings() Settings {
+	return Settings{Idle: IdleDefault, AwakeMax: AwakeMaxDefault, StartTimeout: StartTimeoutDefault}
+}
+
+// Validate returns an error for the first invalid field.
+func (s Settings) Validate() error {
+	if err := errors.Join(keydir.Patterns(s.Exclude).Validate(), keydir.Patterns(s.AppendOnly).Validate()); err != nil {
+		return err
+	}
+	for _, variable := range s.Env {
+		if name, _, ok := strings.Cut(variable, "="); !ok || name == "" || strings.ContainsRune(variable, 0) {
+			return fmt.Errorf("the variable %q is not NAME=VALUE", name)
+		}
+	}
+	switch {
+	case len(s.Env) > envMax:
+		return fmt.Errorf("there are %d variables, and there can be %d", len(s.Env), envMax)
+	case s.Idle <= 0:
+		return fmt.Errorf("idle time %v is not positive", s.Idle)
+	case s.AwakeMax < 1:
+		return fmt.Errorf("at least 1 key must be able to be awake, not %d", s.AwakeMax)
+	case s.StartTimeout <= 0 || s.StartTimeout > StartTimeoutMax:
+		return fmt.Errorf("start timeout %v is not between 0s and %v", s.StartTimeout, StartTimeoutMax)
+	case s.SaveWait < 0 || s.SaveWait > SaveWaitMax:
+		return fmt.Errorf("the wait for saves, %v, is not between 0s and %v", s.SaveWait, SaveWaitMax)
+	case !s.Confine && !s.Sandbox && len(s.Shared) > 0:
+		return errors.New("--shared needs --sandbox or --confine; without them, programs read everything that the sidecar does")
+	case !s.Confine && len(s.AllowPorts) > 0:
+		return errors.New("--allow-port needs --confine; without it, programs reach all ports")
+	case s.MorePorts && !(s.Sandbox && s.Confine):
+		return errors.New("--more-ports needs --sandbox and --confine")
+	case slices.ContainsFunc(s.AllowPorts, func(port int) bool { return port < 1 || port > 65535 }):
+		return errors.New("ports are from 1 to 65535")
+	}
+	return nil
+}
+
+// Config configures a Keeper.
+type Config struct {
+	Settings
+	// Command starts the program. In its words, {port}, {socket}, {data} and {key} are replaced.
+	Command []string
+	// HealthPath must respond with 2xx before a program counts as ready. Empty: it only has to accept a connection.
+	HealthPath string
+	// StopTimeout is how long requests may take to finish before SIGTERM, and the program to end after it.
+	StopTimeout time.Duration
+	// MoveGrace is the time between the close of a key's last socket and SIGTERM.
+	MoveGrace time.Duration
+	// Leaving is closed when the sidecar begins to stop.
+	Leaving <-chan struct{}
+
+	DataDir string // the sidecar's; absolute
+	Aside   string // directory for files whose bytes the replicas do not have
+	Node    *nodesvc.Node
+	Store   *keystate.Store // the node's Service
+	// Releases has the settings of keys. The Keeper starts and closes it.
+	Releases *releases.Host
+	// LocalPort is where the sidecar serves Keeper.Local, as host:port.
+	LocalPort string
+	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
+	Warn func(api.FileWarning)
+	// Auditor has the directories audited.
+	Auditor *audit.Auditor
+	// Forget is called when the program at a target has ended.
+	Forget func(upstream.Target)
+	Logger *slog.Logger
+}

@@ -1,0 +1,45 @@
+package perkey
+
+import (
+	"context"
+	"errors"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/filewarnings"
+)
+
+var errChanging = errors.New("the key's program is starting or stopping")
+
+// Erase removes the directory of a key that was deleted. If the key's program runs, it has started from the store since, and its
+// directory stays.
+func (k *Keeper) Erase(ctx context.Context, slot api.Slot, key []byte) error {
+	k.mu.Lock()
+	l, err := k.lives[string(key)], error(nil)
+	isOwn := l == nil
+	if isOwn {
+		l, err = k.begin(key, slot, func(l *life) error { return k.dirs.Erase(slot, l.key) })
+	}
+	isAwake := !isOwn && l.serves
+	if !isOwn && l.isAudit {
+		l.stop()
+	}
+	k.mu.Unlock()
+	switch {
+	case err != nil:
+		return err
+	case isAwake && chans.IsClosed(l.ready) && l.stopping.Err() == nil && k.config.Node.Owns(slot):
+		return l.dir.Check()
+	case !isOwn:
+		return errChanging
+	}
+	select {
+	case <-l.ended:
+		return l.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Owner says which of the files that were set aside are from a key's directory.
+func (k *Keeper) Owner(slot api.Slot, key []byte) filewarnings.Owner { return k.dirs.Owner(slot, key) }

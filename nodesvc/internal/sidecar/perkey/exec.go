@@ -1,0 +1,66 @@
+package perkey
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os/exec"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+)
+
+// Command is what an operator runs in a key's directory. Its words can have {data}, {key}, {release} and {secret}.
+type Command struct {
+	Argv           []string
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+}
+
+// Exec stops a key's program, runs a command in its directory, and replicates the result. It returns the command's exit status. If the
+// command is killed, for example because ctx ends or the slot moves, what it has written is undone.
+func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status int, err error) {
+	if !k.config.AllowExec {
+		return 0, api.NewProblem(api.CodeForbidden, "node %s runs no commands", k.config.Node.ID()).WithNext("start the sidecars with --allow-exec")
+	}
+	if err := (recipe{command: command.Argv, env: k.config.Env}).checkKey(key); err != nil {
+		return 0, err
+	}
+	err = k.exclusive(ctx, key, func(l *life) (err error) {
+		status, err = l.exec(command)
+		return err
+	})
+	return status, err
+}
+
+func (l *life) exec(command Command) (status int, err error) {
+	if err := l.place(false); err != nil {
+		return 0, err
+	}
+	if err := l.chooseRelease(command.Argv); err != nil {
+		return 0, err
+	}
+	defer l.run.End()
+	err = l.launch(0, func(child *exec.Cmd) {
+		child.Dir, child.Stdin, child.Stdout, child.Stderr = l.pathsOf(&program{}).data, command.Stdin, command.Stdout, command.Stderr
+	})
+	if err != nil {
+		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), l.finish(true))
+	}
+	select {
+	case <-l.program.Ended():
+		if exit, isExit := errors.AsType[process.ExitError](l.program.Exit()); isExit {
+			status = exit.ExitCode()
+		}
+		if status < 0 {
+			l.fail(l.program.Exit(), true)
+		}
+	case <-l.stopping.Done():
+		l.fail(errors.New("the command was killed, because the key's slot moves, the node stops, or the operator has gone"), true)
+	}
+	if err := l.finish(true); err != nil {
+		return 0, problemOf(err)
+	}
+	l.forget()
+	return status, nil
+}

@@ -1,0 +1,154 @@
+package perkey
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
+)
+
+// runDir is the subdirectory of the sidecar's data directory that has one for each program that runs, with its socket and temporary files.
+const runDir = "run"
+
+// Keeper runs the programs of keys, and replicates their directories.
+type Keeper struct {
+	config    Config
+	dirs      *keydir.Host
+	audits    *audit.Queue
+	family    *process.Family
+	recent    recentOutput
+	lateSaves lateSaves
+	starting  chan struct{} // has one for each program that is starting
+
+	runs, starts, crashes, cuts, undone atomic.Uint64
+	lastKilled                          atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
+
+	open      context.Context // ends with Close; lives stop then
+	close     context.CancelFunc
+	patient   context.Context // ends with Abandon; lives wait for nothing then
+	abandon   context.CancelFunc
+	running   sync.WaitGroup
+	measuring chan struct{} // has one after a program has started
+
+	mu          sync.Mutex
+	lives       map[string]*life // by key
+	tokens      map[string]*life // see Local
+	ports       map[int]bool     // that programs were given
+	awaited     map[string]int   // how many jobs of operators wait for a key
+	backoffs    map[string]backoff
+	memoryOfAll uint64 // bytes
+}
+
+// Open returns a Keeper. The node is open, and has the lock of the data directory.
+func Open(config Config) (*Keeper, error) {
+	if err := errors.Join(checkTemplate(config.Template), checkCommand(config)); err != nil {
+		return nil, err
+	}
+	k := &Keeper{
+		config: config, starting: make(chan struct{}, runtime.GOMAXPROCS(0)), measuring: make(chan struct{}, 1),
+		lives: make(map[string]*life), tokens: make(map[string]*life), ports: make(map[int]bool), backoffs: make(map[string]backoff),
+		awaited: make(map[string]int), recent: recentOutput{bySlot: make(map[api.Slot]map[string]*recent)},
+		lateSaves: lateSaves{routine: make(map[string]bool)},
+	}
+	var err error
+	if k.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger); err != nil {
+		return nil, err
+	}
+	run := filepath.Join(config.DataDir, runDir)
+	if err = errors.Join(dirtar.RemoveAll(run), os.Mkdir(run, 0o700), k.checkIsolation()); err != nil {
+		return nil, err
+	}
+	k.audits = config.Auditor.For(audited{k})
+	dirs := keydir.Config{
+		Root: filepath.Join(config.DataDir, keydir.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
+		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
+	}
+	if config.Sandbox {
+		dirs.Alias = process.SandboxData
+	}
+	if k.dirs, err = keydir.Open(dirs); err != nil {
+		return nil, err
+	}
+	if config.Template != "" {
+		config.Logger.Warn("each new key gets a copy of the template, with any secrets in it: a token that one key signs may be valid for all",
+			"template", config.Template)
+	}
+	k.recent.forgetWith(config.Store)
+	k.patient, k.abandon = context.WithCancel(context.Background())
+	k.open, k.close = context.WithCancel(k.patient)
+	k.running.Go(k.measure)
+	k.running.Go(k.sweep)
+	if config.Releases.Start(config.Node); config.AllowDeploy {
+		k.running.Go(newWaker(k).run)
+	} else if config.recipe().mentions(releases.SecretPart) {
+		config.Logger.Warn("{secret} is replaced only with --allow-deploy; all keys get it as it is written")
+	}
+	return k, nil
+}
+
+// checkCommand returns an error if no key could start its program.
+func checkCommand(config Config) error {
+	const socketPathMax = 107
+	if !strings.Contains(config.Command[0], "{") {
+		if _, err := exec.LookPath(config.Command[0]); err != nil {
+			return fmt.Errorf("cannot start the program of keys: %w", err)
+		}
+	}
+	if longest := filepath.Join(config.DataDir, runDir, "1000000000", socketName); config.recipe().mentions(socketPart) && len(longest) > socketPathMax {
+		return fmt.Errorf("the path of a socket can have %d bytes, and %s has more: use %s, or a shorter --data-dir", socketPathMax, longest, portPart)
+	}
+	return nil
+}
+
+// Abandon kills all programs, and ends everything that waits for replicas. What is not replicated then is set aside.
+func (k *Keeper) Abandon() { k.abandon() }
+
+// Close stops all programs, and replicates what they save then.
+func (k *Keeper) Close() {
+	k.mu.Lock()
+	k.close()
+	k.mu.Unlock()
+	k.running.Wait()
+	k.abandon()
+	k.dirs.Close()
+	k.config.Releases.Close()
+}
+
+// CheckStops returns an error if a program had to be killed since a time, because it did not end after SIGTERM.
+func (k *Keeper) CheckStops(since time.Time) error {
+	if killed := k.lastKilled.Load(); killed != nil && killed.After(since) {
+		return errors.New("a key's program was killed while it stopped; the log names the key")
+	}
+	return nil
+}
+
+// Report returns the numbers of the node's programs.
+func (k *Keeper) Report() api.ProgramReport {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll}
+	for _, l := range k.lives {
+		if l.serves {
+			report.Awake++
+		}
+	}
+	return report
+}
+
+// Cuts returns how often changes of a directory were replicated, and how often they were undone.
+func (k *Keeper) Cuts() (replicated, undone uint64) { return k.cuts.Load(), k.undone.Load() }

@@ -1,0 +1,40 @@
+package perkey
+
+import (
+	"context"
+
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+)
+
+// CheckKey returns a problem if a key cannot have a program, unless it holds files of a release, which a rebuild writes.
+func (k *Keeper) CheckKey(key []byte) error {
+	if releasecall.IsPieceKey(key) {
+		return nil
+	}
+	return k.config.recipe().checkKey(key)
+}
+
+// AroundKeyChange stops a key's program, replicates what it has saved, and calls replace, which replaces or deletes all of the key in the
+// store. Requests wait meanwhile, and the next one starts the program on what the store has then. The context of replace holds the slot.
+// replace must not return while a record of it may still be applied.
+func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, replace func(held context.Context) error) error {
+	return k.exclusive(ctx, key, func(l *life) error {
+		held, cancel := context.WithCancel(l.held)
+		defer cancel()
+		defer context.AfterFunc(l.stopping, cancel)()
+		before, err := k.config.Store.DirectoryVersion(l.slot, key)
+		if err != nil {
+			return err
+		}
+		err = replace(held)
+		if after, _ := k.config.Store.DirectoryVersion(l.slot, key); after == before && err != nil {
+			return err
+		}
+		l.forget()
+		if err := k.dirs.Remove(l.slot, key, keydir.Leftovers{Discard: true}); err != nil { // no program starts on them
+			k.config.Logger.Error("cannot remove the former files of a key that was copied or deleted", "key", string(key), "error", err)
+		}
+		return err
+	})
+}

@@ -1,0 +1,169 @@
+package perkey
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os/exec"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+)
+
+const (
+	// Programs get ports from portMin up to portEnd, where Linux begins with those of outgoing connections.
+	portMin, portEnd = 20_000, 32_768
+	portTries        = 100
+	// strangersMax is how often a program is started again because something else has taken its port.
+	strangersMax = 3
+
+	// The sidecar connects to a program that starts every probeFirst, and after probeFirstFor every probeLater.
+	probeFirst    = time.Millisecond
+	probeFirstFor = 100 * time.Millisecond
+	probeLater    = 5 * time.Millisecond
+	// turnMax is how long a program that starts counts as using a core. It may be waiting for something else.
+	turnMax = 2 * time.Second
+)
+
+var (
+	errStranger = errors.New("another process listens on its port")
+	errDaemon   = errors.New("it has ended with status 0 before it was ready; it must stay in the foreground")
+)
+
+// start starts the key's program, and returns when it is ready.
+func (l *life) start() error {
+	select {
+	case l.starting <- struct{}{}:
+	case <-l.stopping.Done():
+		return context.Canceled
+	}
+	endTurn := sync.OnceFunc(func() { <-l.starting })
+	defer endTurn()
+	defer time.AfterFunc(turnMax, endTurn).Stop()
+	for strangers := 0; ; strangers++ {
+		err := l.startOnce()
+		if !errors.Is(err, errStranger) || strangers == strangersMax {
+			return err
+		}
+		l.endProgram()
+		l.program = nil
+	}
+}
+
+func (l *life) startOnce() error {
+	output, err := newOutput(l.config.Logger.With("key", string(l.key)), func(line string) { l.recent.addLine(l.slot, l.key, line) })
+	if err != nil {
+		return err
+	}
+	defer output.writer.Close()
+	port, err := l.pickPort(l.recipe)
+	if err == nil {
+		err = l.launch(port, func(child *exec.Cmd) { child.Stdout, child.Stderr = output.writer, output.writer })
+	}
+	if err != nil {
+		output.close()
+		return err
+	}
+	l.starts.Add(1)
+	l.program.output = output
+	return l.awaitReady()
+}
+
+// pickPort returns a port that is free, or 0 if the program listens on a socket.
+func (k *Keeper) pickPort(r recipe) (int, error) {
+	if r.mentions(socketPart) && !r.mentions(portPart) {
+		return 0, nil
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for range portTries {
+		if port := portMin + rand.IntN(portEnd-portMin); !k.ports[port] && isFree(port) {
+			k.ports[port] = true
+			return port, nil
+		}
+	}
+	return 0, fmt.Errorf("no port from %d to %d is free", portMin, portEnd-1)
+}
+
+// isFree connects to the port. To listen on it would pass the socket to a process that is being forked at that moment.
+func isFree(port int) bool {
+	conn, err := net.DialTimeout("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), 10*time.Millisecond)
+	if err == nil {
+		_ = conn.Close()
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
+}
+
+func (l *life) awaitReady() error {
+	p, began := l.program, time.Now()
+	ctx, cancel := context.WithTimeout(l.stopping, l.config.StartTimeout)
+	defer cancel()
+	for {
+		err := l.probe(ctx)
+		switch {
+		case err == nil || errors.Is(err, errStranger):
+			return err
+		case p.HasEnded() && p.port != 0 && !isFree(p.port) && !errors.Is(p.Exit(), process.ErrEndedWell):
+			return errStranger
+		case p.HasEnded() && errors.Is(p.Exit(), process.ErrEndedWell):
+			return errDaemon
+		case p.HasEnded():
+			return p.Exit()
+		case l.stopping.Err() != nil:
+			return context.Canceled
+		case ctx.Err() != nil:
+			return fmt.Errorf("it was not ready at %s within --start-timeout (%v): %v", p.target.Address, l.config.StartTimeout, err)
+		case time.Since(began) < probeFirstFor:
+			time.Sleep(probeFirst)
+		default:
+			time.Sleep(probeLater)
+		}
+	}
+}
+
+// probe returns nil if the program is ready.
+func (l *life) probe(ctx context.Context) error {
+	p := l.program
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		if socket, isSocket := strings.CutPrefix(p.target.Address, "unix:"); isSocket {
+			return process.DialSocket(ctx, socket)
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", p.target.Address)
+	}
+	conn, err := dial(ctx, "", "")
+	if err != nil {
+		return err
+	}
+	if _ = conn.Close(); p.HasEnded() || p.port != 0 && !p.Listens(p.port) {
+		if p.awaitEnd(endDelay); p.HasEnded() && errors.Is(p.Exit(), process.ErrEndedWell) {
+			return errDaemon
+		}
+		return errStranger
+	}
+	if l.recipe.healthPath == "" {
+		return nil
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+l.recipe.healthPath, nil)
+	if err != nil {
+		return err
+	}
+	request.Host = jobcall.HostOf(l.config.Node.View().Settings, l.key)
+	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	_, _ = io.CopyN(io.Discard, response.Body, 64<<10)
+	if _ = response.Body.Close(); response.StatusCode/100 != 2 {
+		return fmt.Errorf("GET %s returned %s", l.recipe.healthPath, response.Status)
+	}
+	return nil
+}

@@ -1,0 +1,35 @@
+package perkey
+
+import (
+	"maps"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+)
+
+func (k *Keeper) sweep() {
+	for discovered := make(map[api.Slot]bool); pause(k.open, keydir.SweepInterval); {
+		k.discover(discovered)
+		k.mu.Lock()
+		maps.DeleteFunc(k.backoffs, func(_ string, b backoff) bool { return time.Since(b.until) > backoffMax })
+		k.mu.Unlock()
+		if err := k.dirs.Sweep(k.config.Node, k.removeDirectory); err != nil {
+			k.config.Logger.Warn("cannot remove the directories of keys that other nodes serve", "error", err)
+		}
+	}
+}
+
+func (k *Keeper) removeDirectory(slot api.Slot, key []byte) error {
+	var l *life
+	k.mu.Lock()
+	if k.lives[string(key)] == nil {
+		l, _ = k.begin(key, slot, func(l *life) error { return k.dirs.Remove(slot, l.key, keydir.Leftovers{}) })
+	}
+	k.mu.Unlock()
+	if l == nil {
+		return nil
+	}
+	<-l.ended
+	return l.err
+}

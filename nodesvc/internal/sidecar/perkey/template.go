@@ -1,0 +1,77 @@
+package perkey
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+)
+
+// Create creates a key from the template. If it exists, the error is api.CodePrecondition, and its program keeps running. Without force,
+// it refuses a template whose files name its directory, or another key's.
+func (k *Keeper) Create(ctx context.Context, key []byte, force bool) error {
+	return k.create(ctx, key, force, nil)
+}
+
+// create gives the key a value too, unless that is nil.
+func (k *Keeper) create(ctx context.Context, key []byte, force bool, value []byte) error {
+	if _, err := k.checkNew(ctx, key, keydir.Import{}); err != nil {
+		return err
+	}
+	return k.exclusive(ctx, key, func(l *life) error {
+		if _, err := k.checkNew(l.held, key, keydir.Import{}); err != nil {
+			return err
+		}
+		return l.createFromTemplate(force, value)
+	})
+}
+
+func checkTemplate(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	if err := dirtar.Write(io.Discard, dir); err != nil {
+		return fmt.Errorf("cannot use the template %s: %w", dir, err)
+	}
+	return nil
+}
+
+func (l *life) createFromTemplate(force bool, value []byte) error {
+	from := l.newRun()
+	defer dirtar.RemoveAll(from)
+	err := os.Mkdir(from, 0o700)
+	if err == nil && l.config.Template != "" {
+		err = l.readArchive(l.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, from) })
+		if err == nil && !force {
+			err = l.readArchive(from, func(archive io.Reader) error { return keydir.CheckTemplate(archive, l.key, l.templatePaths()...) })
+		}
+	}
+	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {
+		return problem
+	} else if err != nil {
+		l.config.Logger.Error("cannot copy the template", "error", err)
+		return api.NewProblem(api.CodeStateUnusable, "cannot copy the template of keys; the node's log says why")
+	}
+	return l.replaceFiles(from, keydir.Cut{Value: value})
+}
+
+func (k *Keeper) readArchive(dir string, read func(archive io.Reader) error) error {
+	reader, writer := io.Pipe()
+	k.running.Go(func() { writer.CloseWithError(dirtar.Write(writer, dir)) })
+	return errors.Join(read(reader), reader.Close())
+}
+
+// templatePaths returns the paths by which a program may have known the template, and that are not those of its copies.
+func (k *Keeper) templatePaths() []string {
+	given, _ := filepath.Abs(k.config.Template)
+	real, _ := filepath.EvalSymlinks(given)
+	return slices.DeleteFunc([]string{given, real}, func(path string) bool { return path == "" || k.config.Sandbox && path == process.SandboxData })
+}

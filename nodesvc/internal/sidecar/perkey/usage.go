@@ -1,0 +1,123 @@
+package perkey
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+)
+
+const (
+	// measureInterval is the time between two measurements of a program. It is busyInterval while one with limits is in use, unless these
+	// measurements would take more than one part in measureShare of the time. It is reportInterval if no limit depends on them.
+	reportInterval  = 10 * time.Second
+	measureInterval = 2 * time.Second
+	busyInterval    = 250 * time.Millisecond
+	measureShare    = 20
+)
+
+// aboveLimit says why a program was killed.
+type aboveLimit struct{ flag, used, limit string }
+
+func (a aboveLimit) Error() string {
+	return fmt.Sprintf("it was killed at %s, above its limit --%s %s", a.used, a.flag, a.limit)
+}
+
+// measure keeps each program within its limits, and all within MemoryMax. It does nothing while none runs.
+func (k *Keeper) measure() {
+	for {
+		select {
+		case <-k.open.Done():
+			return
+		case <-k.measuring:
+		}
+		for delay, hasPrograms := busyInterval, true; hasPrograms && pause(k.open, delay); {
+			began := time.Now()
+			for l, running := range k.dueForMeasuring() {
+				l.enforceLimits(running)
+			}
+			delay, hasPrograms = min(max(busyInterval, measureShare*time.Since(began)), measureInterval), k.limitMemory()
+		}
+	}
+}
+
+func (k *Keeper) dueForMeasuring() map[*life]*process.Process {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	due := make(map[*life]*process.Process)
+	for _, l := range k.tokens {
+		limits, interval := l.limits(), measureInterval
+		if isLimited := limits.Memory+limits.Processes > 0; isLimited && l.idleTime() < measureInterval {
+			interval = 0
+		} else if !isLimited && k.config.MemoryMax == 0 && !l.measuredAt.IsZero() {
+			interval = reportInterval
+		}
+		if l.alive != nil && time.Since(cmp.Or(l.measuredAt, l.started)) >= interval {
+			due[l], l.measuredAt = l.alive, time.Now()
+		}
+	}
+	return due
+}
+
+// limits returns those of the key. They do not hold for an operator's command.
+func (l *life) limits() (limits api.Limits) {
+	if l.serves {
+		limits = l.config.Node.LimitsOf(l.key)
+	}
+	return limits
+}
+
+func (l *life) enforceLimits(running *process.Process) {
+	limits := l.limits()
+	memoryMax := uint64(cmp.Or(limits.Memory, math.MaxInt64))
+	used := running.Usage(memoryMax)
+	if used.Memory > memoryMax { // processes that come and go meanwhile can have their shares counted twice
+		used.Memory = min(used.Memory, running.Usage(memoryMax).Memory)
+	}
+	l.mu.Lock()
+	l.memory = used.Memory
+	l.mu.Unlock()
+	var cause aboveLimit
+	switch {
+	case limits.Processes > 0 && int64(used.Processes) > limits.Processes:
+		cause = aboveLimit{"processes", fmt.Sprint(used.Processes, " processes"), fmt.Sprint(limits.Processes)}
+	case used.Memory > memoryMax:
+		cause = aboveLimit{"memory", humanize.IBytes(used.Memory), humanize.IBytes(memoryMax)}
+	default:
+		return
+	}
+	if running.Abort(cause) {
+		l.recent.addLine(l.slot, l.key, "stead: the program has ended: "+cause.Error())
+		l.config.Logger.Warn("a key's program is above its limit", "key", string(l.key), "reason", cause, "remedy", "stead keys limit raises it")
+	}
+}
+
+// limitMemory stops idle programs while all have more than MemoryMax.
+func (k *Keeper) limitMemory() (hasPrograms bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.memoryOfAll = 0
+	staying := uint64(0)
+	for _, l := range k.tokens {
+		if k.memoryOfAll += l.memory; l.stopping.Err() == nil {
+			staying += l.memory
+		}
+	}
+	if k.config.MemoryMax == 0 || staying <= k.config.MemoryMax {
+		return len(k.tokens) > 0
+	}
+	for _, l := range idleFirst(slices.Collect(maps.Values(k.tokens))) {
+		if staying > k.config.MemoryMax && l.stopping.Err() == nil {
+			staying -= l.memory
+			l.stop()
+		}
+	}
+	return true
+}

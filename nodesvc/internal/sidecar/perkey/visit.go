@@ -1,0 +1,299 @@
+package perkey
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+)
+
+const (
+	// endDelay is how long the end of a program may stay unnoticed after it has broken off a request.
+	endDelay = 100 * time.Millisecond
+	// abandonedTime is for how long a program counts as busy with an unsafe request whose client has gone.
+	abandonedTime = 30 * time.Second
+)
+
+// Options implements gate.Keeper.
+func (*Keeper) Options() gate.Options { return gate.Options{} }
+
+// Begin implements gate.Keeper. It returns when the key's program is ready, or has the proxy send the request again.
+func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
+	if r.Key == nil {
+		return nil, api.NewProblem(api.CodeNoKey, "each key has a program of its own, and the request has no key")
+	}
+	if r.HTTP.Header[api.HeaderAlarm] != nil { // before the wake, so that a program that schedules it at its start does not replace it
+		if err := nodesvc.BeginAlarm(r.HTTP); err != nil {
+			return nil, err
+		}
+	}
+	var waiting context.Context
+	for {
+		l, hasJoined, err := k.join(r)
+		if err != nil {
+			return nil, err
+		}
+		if hasJoined && chans.IsClosed(l.ready) && waiting == nil {
+			return l.newVisit(r), nil
+		}
+		if waiting == nil {
+			var cancel context.CancelFunc
+			waiting, cancel = k.config.Node.Patience(r.HTTP)
+			defer cancel()
+		}
+		if isReady, err := k.await(waiting, l, hasJoined); isReady {
+			return l.newVisit(r), nil
+		} else if err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (k *Keeper) errStarting() error {
+	within := k.config.StartTimeout + 2*k.config.StopTimeout
+	if k.config.Node.Programs().Revision > 0 {
+		within += k.config.StartTimeout // for the former release, after one that hangs
+	}
+	return nodesvc.Starting{Within: within}
+}
+
+// await waits until a life that the request has joined is ready, or until a life has ended. Without one, it waits for a moment.
+func (k *Keeper) await(ctx context.Context, l *life, hasJoined bool) (isReady bool, err error) {
+	if l == nil {
+		if !pause(ctx, time.Millisecond) {
+			return false, k.errStarting()
+		}
+		return false, nil
+	}
+	var ready chan struct{}
+	if hasJoined {
+		ready = l.ready
+	}
+	select {
+	case <-ready:
+		if ctx.Err() == nil { // otherwise the proxy may have stopped waiting
+			return true, nil
+		}
+	case <-l.ended:
+		if hasJoined {
+			l.leave(false)
+			return false, l.err
+		}
+		return false, nil
+	case <-ctx.Done():
+	}
+	if hasJoined {
+		l.leave(false)
+	}
+	return false, k.errStarting()
+}
+
+// join returns the life of a request's key, which it wakes if need be. Unless the request has joined it, it has to wait for its end.
+func (k *Keeper) join(r *gate.Request) (l *life, hasJoined bool, err error) {
+	k.mu.Lock()
+	l = k.lives[string(r.Key)]
+	k.mu.Unlock()
+	mayCreate := k.config.CreateOnRequest && !nodesvc.IsAlarmOrJob(r.HTTP)
+	if l == nil && !mayCreate {
+		if mayCreate, err = k.checkKnown(r); err != nil {
+			return nil, false, err
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if l = k.lives[string(r.Key)]; l == nil && k.awaited[string(r.Key)] == 0 {
+		if l, err = k.wake(r.Key, r.Slot, mayCreate); err != nil {
+			return nil, false, err
+		}
+		l.isOnlyForJob = true
+	}
+	if hasJoined = l != nil && l.serves && l.stopping.Err() == nil; hasJoined {
+		l.visits++
+		l.isOnlyForJob = l.isOnlyForJob && r.HTTP.Header[api.HeaderJob] != nil
+	} else if l != nil && l.isAudit {
+		l.stop()
+	}
+	return l, hasJoined, nil
+}
+
+// checkKnown returns an error for a key that does not exist, once the replicas have confirmed that. With CreateOnRequest, an alarm may
+// create its key, unless it was deleted with the key while it waited.
+func (k *Keeper) checkKnown(r *gate.Request) (mayCreate bool, err error) {
+	check := func() error {
+		version, err := k.config.Store.DirectoryVersion(r.Slot, r.Key)
+		if err == nil && version == 0 {
+			return errUnknown()
+		}
+		return err
+	}
+	if check() == nil {
+		return false, nil
+	}
+	if k.config.CreateOnRequest {
+		return true, nodesvc.BeginAlarm(r.HTTP)
+	}
+	return false, k.config.Node.Read(r.HTTP.Context(), r.Key, check)
+}
+
+func errUnknown() error {
+	return api.NewProblem(api.CodeKeyUnknown, "").WithNext("an operator creates it with: stead keys create KEY")
+}
+
+// leave ends a visit that has joined.
+func (l *life) leave(wasSocket bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lastUsed = time.Now(); wasSocket {
+		l.lastSocket = l.lastUsed
+	}
+	if l.visits--; l.visits == 0 {
+		// Otherwise a job would wake as many programs as may be awake, in place of those that clients use. A start goes on.
+		if l.isOnlyForJob && l.idleTime() >= 0 {
+			l.stop()
+		}
+		select {
+		case l.unused <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// visit is a request, a stream or a socket that is in a key's program. It implements gate.Visit.
+type visit struct {
+	life    *life
+	request *gate.Request
+	held    context.Context // of the request; does not end with it
+
+	commits     uint64 // of the life, when it entered
+	status      int    // of the response; 0: there is none yet
+	isAnswering bool   // the directory counts it
+}
+
+func (l *life) newVisit(r *gate.Request) *visit {
+	r.Target, r.Ending = l.program.target, l.stopping.Done()
+	r.CatchUp = func() { _, _ = l.settle(false) } // the response gets the error
+	return &visit{life: l, request: r}
+}
+
+// Enter implements gate.Visit.
+func (v *visit) Enter(held context.Context) error {
+	l := v.life
+	l.failIfOutdated()
+	if l.program.HasEnded() || l.failure.Load() != nil {
+		l.stop()
+		return l.errStarting() // the next life serves it
+	}
+	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), l.commits.Load(), true
+	l.dir.AddRequests(1)
+	if !v.request.IsSafe() {
+		l.writes.change(func() { l.writes.unanswered[v] = time.Now() })
+	}
+	return nil
+}
+
+// Head implements gate.Visit.
+func (v *visit) Head(status int, _ http.Header) int {
+	v.status = status
+	return 0
+}
+
+// Settle implements gate.Visit.
+func (v *visit) Settle([]byte) error {
+	l := v.life
+	if v.status == 0 && v.request.HTTP.Context().Err() == nil && l.program.IsEnding() {
+		l.program.awaitEnd(endDelay) // so that no cut takes half a file from a program that has crashed
+	}
+	isReplicated, err := v.cut()
+	if err == nil && !isReplicated {
+		err = v.confirm()
+	}
+	if err == nil && v.status == 0 && l.program.WasTerminated() && v.request.IsSafe() {
+		return gate.Repeatable{Problem: api.NewProblem(api.CodeSlotMoving, "the key's program was stopped")}
+	}
+	if err == nil {
+		return v.checkDisk()
+	}
+	problem := problemOf(err)
+	switch {
+	case problem.Retryable() && v.Replicated() && !v.request.IsSafe():
+		return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %s", problem.Detail)
+	case problem.Code == api.CodeWriteUndone && !errors.Is(err, errCrashed):
+		return gate.Repeatable{Problem: problem}
+	}
+	return problem
+}
+
+// cut returns when what the program has written so far is replicated.
+func (v *visit) cut() (isReplicated bool, err error) {
+	l, w := v.life, &v.life.writes
+	if v.status != 0 {
+		defer v.endAnswering()
+	}
+	if v.request.IsSafe() && v.status != http.StatusSwitchingProtocols {
+		return l.settle(v.isAnswering)
+	}
+	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
+	if isConfirmation {
+		l.awaitQuiet()
+	}
+	w.change(func() {
+		if w.acknowledging++; isConfirmation {
+			delete(w.unanswered, v)
+			w.confirmedAt = time.Now()
+		}
+	})
+	isReplicated, err = l.settle(v.isAnswering)
+	w.change(func() {
+		if w.acknowledging--; isConfirmation && v.Replicated() || v.status == http.StatusSwitchingProtocols { // a message may be saved next
+			w.unsavedAt = time.Time{}
+		} else if isConfirmation {
+			w.unsavedAt = time.Now()
+		}
+	})
+	return isReplicated, err
+}
+
+// confirm returns once the replicas have confirmed that what the program has read was current.
+func (v *visit) confirm() error {
+	err := v.life.config.Node.Read(v.held, v.life.key, v.life.dir.Check)
+	if err != nil && api.CodeOf(err) == "" {
+		v.life.fail(err, false)
+	}
+	return err
+}
+
+func (v *visit) endAnswering() {
+	if v.isAnswering {
+		v.isAnswering = false
+		v.life.dir.AddRequests(-1)
+		v.life.writes.change(func() { delete(v.life.writes.unanswered, v) })
+	}
+}
+
+// Replicated implements gate.Visit.
+func (v *visit) Replicated() bool { return v.life.commits.Load() != v.commits }
+
+// Undone implements gate.Visit. Request.Ending covers that case.
+func (*visit) Undone() <-chan struct{} { return nil }
+
+// LastWrite implements gate.Visit.
+func (*visit) LastWrite() time.Time { return time.Time{} }
+
+// Leave implements gate.Visit.
+func (v *visit) Leave(outcome gate.Outcome) {
+	if outcome == gate.Failed && v.status == 0 && !v.request.IsSafe() && v.request.HTTP.Context().Err() != nil {
+		v.life.mu.Lock()
+		v.life.busyUntil = time.Now().Add(abandonedTime)
+		v.life.mu.Unlock()
+	}
+	if outcome != gate.NotSent {
+		v.life.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
+	}
+	v.endAnswering()
+	v.life.leave(v.status == http.StatusSwitchingProtocols)
+}

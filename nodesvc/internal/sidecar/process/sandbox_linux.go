@@ -1,0 +1,111 @@
+package process
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/process/reaper"
+)
+
+const (
+	// temporaryMax is how many bytes each of inMemory takes.
+	temporaryMax = 256 << 20
+	// inodeCost is about how many bytes of the kernel's memory an empty file takes there.
+	inodeCost = 1 << 10
+	// optionsDescriptor is where bwrap finds its options. They have the program's variables, which no command line may show.
+	optionsDescriptor = reaper.BinaryDescriptor + 1
+
+	sandboxRemedy = "it needs bubblewrap 0.8 and user namespaces: see the sysctls user.max_user_namespaces and " +
+		"kernel.apparmor_restrict_unprivileged_userns, a unit's RestrictNamespaces and ProtectKernelTunables, or a pod's securityContext"
+)
+
+// inMemory are the directories of a sandbox that a program can write, and that are on no disk.
+var inMemory = []string{SandboxTemporary, "/dev/shm"}
+
+// CheckSandbox returns an error unless a program can run with an isolation.
+func (f *Family) CheckSandbox(isolation Isolation) error {
+	var name unix.Utsname
+	var release [2]int
+	_ = unix.Uname(&name) // it cannot fail
+	if _, err := fmt.Sscanf(string(name.Release[:]), "%d.%d", &release[0], &release[1]); err == nil && slices.Compare(release[:], []int{5, 14}) < 0 {
+		return errors.New("it needs Linux 5.14, which counts the processes of each sandbox apart")
+	}
+	for _, path := range realPaths(isolation.Shared...) {
+		if isBelow(path, SandboxData) || slices.Contains([]string{"/", "/dev", "/proc", "/run", SandboxTemporary}, path) {
+			return fmt.Errorf("each sandbox has its own %s: give --shared another path", path)
+		}
+	}
+	var output bytes.Buffer
+	child := exec.Command("/bin/true")
+	child.Stderr = &output
+	p, err := f.Start(child, isolation)
+	if err == nil {
+		<-p.Ended()
+		if p.Kill(); errors.Is(p.Exit(), ErrEndedWell) {
+			return nil
+		}
+		err = p.Exit()
+	}
+	return fmt.Errorf("%w; %s; %s", err, strings.TrimSpace(output.String()), sandboxRemedy)
+}
+
+// enclose has the command of a reaper run as the first process of a sandbox. The caller closes the files after the start.
+func (i Isolation) enclose(child *exec.Cmd, mark string) (files []*os.File, err error) {
+	bwrap, err := exec.LookPath("bwrap")
+	if err != nil {
+		return nil, errors.New("bwrap is not installed (the package bubblewrap)")
+	}
+	const link = "/run/" + reaper.Name
+	v := i.view()
+	options := append([]string{
+		"--unshare-user", "--unshare-pid", "--unshare-ipc", "--disable-userns", "--cap-drop", "ALL", "--new-session", "--as-pid-1",
+		"--symlink", "/proc/self/fd/" + strconv.Itoa(reaper.BinaryDescriptor), link, "--chdir", cmp.Or(child.Dir, v.workingDir),
+	}, v.options...)
+	for _, variable := range child.Env {
+		name, value, _ := strings.Cut(variable, "=")
+		options = append(options, "--setenv", name, value)
+	}
+	binary, err := os.OpenFile(self, unix.O_PATH, 0)
+	if err != nil {
+		return nil, err
+	}
+	descriptor, err := unix.MemfdCreate("options", unix.MFD_CLOEXEC)
+	if err != nil {
+		return []*os.File{binary}, err
+	}
+	files = []*os.File{binary, os.NewFile(uintptr(descriptor), "options")}
+	_, err = files[1].WriteAt([]byte(strings.Join(options, "\x00")+"\x00"), 0)
+	child.Args = append([]string{"bwrap", "--args", strconv.Itoa(optionsDescriptor), link}, child.Args[1:]...)
+	child.Path, child.Dir, child.Env, child.ExtraFiles = bwrap, "", []string{markVariable + "=" + mark}, append(child.ExtraFiles, files...)
+	return files, err
+}
+
+// idOutside returns the id here of a process in the sandbox below bwrap, or 0 if it has ended.
+func idOutside(bwrap, inside int) int {
+	for _, pid := range reaper.Below(bwrap) {
+		if ids := fieldOf(readProc(pid, "status"), "NSpid"); len(ids) > 1 && ids[len(ids)-1] == strconv.Itoa(inside) {
+			return pid
+		}
+	}
+	return 0
+}
+
+// temporaryBytes returns how much memory the files take that the sandbox of a process has in inMemory.
+func temporaryBytes(pid int) (sum uint64) {
+	for _, dir := range inMemory {
+		var space unix.Statfs_t
+		if unix.Statfs("/proc/"+strconv.Itoa(pid)+"/root"+dir, &space) == nil {
+			sum += (space.Blocks-space.Bfree)*uint64(space.Bsize) + (space.Files-space.Ffree)*inodeCost
+		}
+	}
+	return sum
+}
