@@ -15,21 +15,21 @@ func (b *Bundle) encode() []byte {
 	}
 	raw := appendNumbers(appendBytes(make([]byte, 0, b.Size()), marks), uint64(len(b.Segments)))
 	for _, segment := range b.Segments {
-		raw = appendNumbers(segment.After.append(appendNumbers(raw, uint64(segment.Slot))), uint64(len(segment.Records)))
+		raw = appendNumbers(appendPosition(appendNumbers(raw, uint64(segment.Slot)), segment.After), uint64(len(segment.Records)))
 		for _, r := range segment.Records {
-			raw = appendNumbers(r.Position.append(raw), uint64(r.Effect), microsOf(r.Time), uint64(r.Part), flagsOf(r.Continues, r.Deletes))
+			raw = appendNumbers(appendPosition(raw, r.Position), uint64(r.Effect), microsOf(r.Time), uint64(r.Part), flagsOf(r.Continues, r.Deletes))
 			raw = appendBytes(appendTexts(appendBytes(raw, r.Key), r.Requests), r.Data)
 		}
 	}
 	raw = appendNumbers(raw, uint64(len(b.Chunks)))
 	for _, c := range b.Chunks {
-		raw = appendNumbers(c.At.append(raw), uint64(c.Slot), uint64(c.Part), microsOf(c.Time), uint64(c.Index), flagsOf(c.IsLast, c.IsAbsent))
+		raw = appendNumbers(appendPosition(raw, c.At), uint64(c.Slot), uint64(c.Part), microsOf(c.Time), uint64(c.Index), flagsOf(c.IsLast, c.IsAbsent))
 		raw = appendBytes(appendBytes(appendNumbers(raw, uint64(c.Base.Epoch), c.Base.Number, c.Number), c.Key), c.Data)
 	}
 	return raw
 }
 
-func (p Position) append(dst []byte) []byte {
+func appendPosition(dst []byte, p Position) []byte {
 	return binary.AppendUvarint(appendNumbers(dst, uint64(p.Epoch), p.Seq), p.Digest)
 }
 

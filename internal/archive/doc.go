@@ -4,8 +4,9 @@
 // catalog (catalog.go), and a Reader finds the image and the records that make up a key at a moment. It does not know what images and
 // records mean, nor when a node uploads them.
 //
-// Package bucket reaches the storage. Packages archiveprobe and archivefill have the messages with which members and the command ask nodes
-// to try a bucket, or to rebuild a cluster from it. The node's side is nodesvc/archiving.
+// Package bucket reaches the storage, and package record has what replication hands to the archive. Packages archiveprobe and archivefill
+// have the messages with which members and the command ask nodes to try a bucket, or to rebuild a cluster from it. The node's side is
+// nodesvc/archiving.
 //
 // Below the archive's ID, a bucket has:
 //

@@ -4,6 +4,9 @@
 // An [Agent] attaches to the node in nodesvc/archive.go. Each heartbeat carries its report, and each response the control plane's order,
 // which names the bucket, the committed catalog and the archiver (agent.go, buckets.go).
 //
+// Every service in Go compiles this package, and so the S3 client. A service that only sets nodesvc.ArchiveConfig.KeyFile must upload as
+// soon as an operator enables an archive in S3, so nodesvc cannot leave that import to the service.
+//
 // # A write's way to the bucket
 //
 //  1. The primary wraps the write's record in an envelope with its time, its key and the ids of its requests (nodesvc/origins.go,

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archive/record"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 )
 
@@ -55,7 +55,7 @@ func sizeOf(entries []slotlog.Entry) (size int64) {
 }
 
 // Records returns committed records that follow a position: at least one if there is any, and at most about sizeMax bytes.
-func (a *Archiving) Records(number api.Slot, after archive.Position, sizeMax int) ([]archive.Record, error) {
+func (a *Archiving) Records(number api.Slot, after record.Position, sizeMax int) ([]record.Record, error) {
 	s, from := a.engine.slot(number), seq(after.Seq)+1
 	s.mu.Lock()
 	entries, upTo, truncations := s.takeFresh(), s.uploadLimit(), s.log.mark.truncationCount()
@@ -75,7 +75,7 @@ func (a *Archiving) Records(number api.Slot, after archive.Position, sizeMax int
 	if chainDigest(after.Digest, entries[0]) != entries[0].Digest {
 		return nil, ErrForked
 	}
-	records := make([]archive.Record, min(len(entries), int(upTo-from+1)))
+	records := make([]record.Record, min(len(entries), int(upTo-from+1)))
 	for i := range records {
 		if records[i], err = archivedForm(entries[i]); err != nil {
 			return nil, fmt.Errorf("cannot read record %d of slot %d: %w", entries[i].Seq, number, err)
@@ -84,39 +84,39 @@ func (a *Archiving) Records(number api.Slot, after archive.Position, sizeMax int
 	return records, nil
 }
 
-func archivedForm(entry slotlog.Entry) (archive.Record, error) {
+func archivedForm(entry slotlog.Entry) (record.Record, error) {
 	e, err := unwrap(entry)
-	r := archive.Record{Position: archive.Position{Epoch: entry.Epoch, Seq: uint64(entry.Seq), Digest: entry.Digest}}
+	r := record.Record{Position: record.Position{Epoch: entry.Epoch, Seq: uint64(entry.Seq), Digest: entry.Digest}}
 	if e.micros != 0 {
 		r.Time = time.UnixMicro(int64(e.micros))
 	}
 	switch {
 	case e.kind == recordRestore && (len(e.record) == 0 || e.record[0] != pieceLast):
-		r.Effect = archive.Passes
+		r.Effect = record.Passes
 	case e.kind == recordRestore, e.micros == 0:
-		r.Effect = archive.Breaks
+		r.Effect = record.Breaks
 	case e.kind == recordAlarms && len(e.key) == 0:
-		r.Effect = archive.Passes
+		r.Effect = record.Passes
 	default:
 		origin := e.origin()
 		r.Key, r.Data, r.Requests, r.Continues, r.Deletes = e.key, e.record, origin.Requests, origin.Continues, origin.Deletes
 		if e.kind == recordAlarms {
-			r.Part = archive.Alarms
+			r.Part = record.Alarms
 		}
 	}
 	return r, err
 }
 
 // Base returns the position after which the log begins since the last copy or cut. It may have been trimmed since.
-func (a *Archiving) Base(number api.Slot) archive.Position {
+func (a *Archiving) Base(number api.Slot) record.Position {
 	s := a.engine.slot(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return archive.Position{Epoch: epochAt(s.log.meta.History, s.log.meta.Base), Seq: uint64(s.log.meta.Base), Digest: s.log.meta.Digest}
+	return record.Position{Epoch: epochAt(s.log.meta.History, s.log.meta.Base), Seq: uint64(s.log.meta.Base), Digest: s.log.meta.Digest}
 }
 
 // Applied returns the position of the last record that is applied.
-func (a *Archiving) Applied(number api.Slot) archive.Position {
+func (a *Archiving) Applied(number api.Slot) record.Position {
 	s := a.engine.slot(number)
 	s.applier.mu.Lock()
 	defer s.applier.mu.Unlock()
@@ -126,13 +126,13 @@ func (a *Archiving) Applied(number api.Slot) archive.Position {
 }
 
 // position needs both locks.
-func (a *applier) position() archive.Position {
-	return archive.Position{Epoch: epochAt(a.slot.log.meta.History, a.applied), Seq: uint64(a.applied), Digest: a.tip}
+func (a *applier) position() record.Position {
+	return record.Position{Epoch: epochAt(a.slot.log.meta.History, a.applied), Seq: uint64(a.applied), Digest: a.tip}
 }
 
 // Moment is a moment between two records of a slot that this store serves.
 type Moment struct {
-	At     archive.Position
+	At     record.Position
 	Epoch  api.Epoch // as LogStatus.Epoch
 	Locked []string  // the keys that an update has locked; only Pause sets it
 }
