@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"log/slog"
-	"net/http"
 	"path/filepath"
 	"time"
 
@@ -81,13 +80,6 @@ func (c *Cluster) Environment() []string {
 		variables = append(variables, "STEAD_TOKEN="+c.options.Token)
 	}
 	return variables
-}
-
-// clientFor returns a client that may read from the servers of a role.
-func (c *Cluster) clientFor(role transport.Role) *http.Client {
-	via := c.Security(transport.RoleReader, "prometheus").Transport(transport.Identity{Role: role})
-	via.DisableKeepAlives = true
-	return &http.Client{Transport: via}
 }
 
 // Scheme is the scheme of all URLs, except those of proxies for clients.

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -49,6 +48,8 @@ type Cluster struct {
 	binary  string
 	options Options
 	issued  map[transport.Identity]transport.Files
+	// nodeProcesses has the processes of Nodes, RunNode and Adopt.
+	nodeProcesses map[api.NodeID]*Process
 
 	Members, Proxies, Nodes []*Process
 	APIs                    []string // of the members, host:port
@@ -58,10 +59,11 @@ type Cluster struct {
 	Client                  *client.Client
 }
 
-// Start runs a cluster and waits until it serves.
+// Start runs a cluster and waits until it has settled.
 func Start(t testing.TB, options Options) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, dir: t.TempDir(), binary: options.Binary, options: options, issued: make(map[transport.Identity]transport.Files)}
+	c := &Cluster{t: t, dir: t.TempDir(), binary: options.Binary, options: options,
+		issued: make(map[transport.Identity]transport.Files), nodeProcesses: make(map[api.NodeID]*Process)}
 	t.Cleanup(func() { _ = dirtar.RemoveAll(c.dir) }) // the files of releases are read-only
 	if c.binary == "" {
 		c.binary = Binary(t)
@@ -93,10 +95,7 @@ func Start(t testing.TB, options Options) *Cluster {
 	if options.Nodes > 0 {
 		c.assign()
 	}
-	for i := range c.Proxies {
-		c.AwaitProxy(i)
-	}
-	c.AwaitMembers()
+	c.Settle()
 	return c
 }
 
@@ -110,9 +109,8 @@ func (c *Cluster) AwaitMembers() {
 
 func (c *Cluster) awaitReady(role transport.Role, address string) {
 	c.t.Helper()
-	client := c.clientFor(role)
 	c.Await(fmt.Sprintf("%s %s to be ready", role, address), func(ctx context.Context) bool {
-		return statusOf(ctx, client, c.Scheme()+"://"+address+"/readyz") == http.StatusOK
+		return c.get(ctx, role, address, "/readyz", nil) == nil
 	})
 }
 
@@ -184,8 +182,20 @@ func (c *Cluster) AddNode(extra ...string) *Process {
 		"--data-dir", filepath.Join(c.dir, name), "--control", strings.Join(c.APIs, ",")}
 	args = append(args, c.tlsArgs(transport.RoleNode, name)...)
 	args = append(append(args, c.options.NodeArgs...), extra...)
-	node := Run(c.t, name, c.binary, args...)
+	node := c.RunNode(c.t, name, c.binary, args...)
 	c.Nodes, c.NodeAddrs = append(c.Nodes, node), append(c.NodeAddrs, address)
+	return node
+}
+
+// RunNode is Run for a node that the test configures itself, such as a sidecar. See Adopt.
+func (c *Cluster) RunNode(t testing.TB, id, path string, args ...string) *Process {
+	t.Helper()
+	return c.Adopt(Run(t, id, path, args...))
+}
+
+// Adopt makes Settle wait for a process whose name is the id of its node. It replaces an earlier process of that name.
+func (c *Cluster) Adopt(node *Process) *Process {
+	c.nodeProcesses[api.NodeID(node.Name)] = node
 	return node
 }
 
@@ -221,8 +231,7 @@ func (c *Cluster) Await(what string, reached func(context.Context) bool) time.Du
 	})
 }
 
-// assign distributes the slots as soon as all nodes are registered. Without the rebalance, the leader would wait 3 s
-// for more nodes.
+// assign distributes the slots evenly when all nodes are registered. With state none, a node that joins late would get none otherwise.
 func (c *Cluster) assign() {
 	c.t.Helper()
 	c.Await("the nodes to register", func(ctx context.Context) bool {
@@ -233,7 +242,6 @@ func (c *Cluster) assign() {
 		_, err := c.Client.Rebalance(ctx)
 		return err == nil
 	})
-	c.AwaitAssigned()
 }
 
 // AwaitAssigned waits until every slot has a node, all started nodes are registered, and the proxies know that.
@@ -246,14 +254,14 @@ func (c *Cluster) AwaitAssigned() {
 	c.AwaitConverged()
 }
 
-// AwaitProxy waits until a proxy is ready and routes by the newest ring.
+// AwaitProxy waits until a proxy is ready and routes by the newest ring. Unlike Settle, it lets slots go on moving.
 func (c *Cluster) AwaitProxy(i int) {
 	c.t.Helper()
 	c.awaitReady(transport.RoleProxy, c.AdminAddrs[i])
 	c.AwaitConverged()
 }
 
-// AwaitConverged waits until all live proxies route by the newest ring.
+// AwaitConverged waits until all proxies route by the newest ring. It is for tests that look at a cluster before it has settled.
 func (c *Cluster) AwaitConverged() {
 	c.t.Helper()
 	c.Await("the proxies to catch up", func(ctx context.Context) bool {
@@ -269,19 +277,6 @@ func (c *Cluster) AwaitConverged() {
 		}
 		return caughtUp >= len(c.Proxies)
 	})
-}
-
-func statusOf(ctx context.Context, client *http.Client, url string) int {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return 0
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return 0
-	}
-	_ = response.Body.Close()
-	return response.StatusCode
 }
 
 // Leader returns the index of the leader.

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -36,6 +37,8 @@ type Process struct {
 	cmd  *exec.Cmd
 	done chan struct{} // closed when it has exited
 	out  tail
+	// mayEnd says that the test has ended the process since its last start, or has waited for its end.
+	mayEnd atomic.Bool
 	// MayDiffer says that the test gives the audit of a sidecar something to find. Otherwise a difference fails the test.
 	MayDiffer bool
 }
@@ -134,6 +137,7 @@ func (p *Process) Start(args ...string) {
 		p.args = args
 	}
 	endOnSignal()
+	p.mayEnd.Store(false)
 	p.cmd = exec.Command(p.path, p.args...)
 	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = p.dir, &p.out, &p.out
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: p.user}
@@ -179,12 +183,14 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 
 // Kill kills the process with SIGKILL and waits for its end.
 func (p *Process) Kill() {
+	p.mayEnd.Store(true)
 	_ = p.cmd.Process.Kill() // it may have exited
 	<-p.done
 }
 
 // StopOrKill stops the process with SIGTERM, and kills it if that takes too long.
 func (p *Process) StopOrKill() {
+	p.mayEnd.Store(true)
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-p.done:
@@ -196,6 +202,7 @@ func (p *Process) StopOrKill() {
 // Stop stops the process with SIGTERM, and fails the test if that takes too long.
 func (p *Process) Stop() {
 	p.t.Helper()
+	p.mayEnd.Store(true)
 	_ = p.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-p.done:
@@ -210,6 +217,7 @@ func (p *Process) Signal(signal os.Signal) { _ = p.cmd.Process.Signal(signal) }
 // Ended waits until the process exits, and returns its exit code.
 func (p *Process) Ended() int {
 	p.t.Helper()
+	p.mayEnd.Store(true)
 	select {
 	case <-p.done:
 		return p.cmd.ProcessState.ExitCode()
@@ -275,6 +283,19 @@ func (p *Process) Pause() {
 	p.t.Helper()
 	p.Signal(syscall.SIGSTOP)
 	wait.For(p.t, p.Name+" to stop", p.stopped)
+}
+
+// runs reports whether the process has neither exited nor been paused. It fails the test if the process has exited unexpectedly.
+func (p *Process) runs() bool {
+	select {
+	case <-p.done:
+		if !p.mayEnd.Load() {
+			p.t.Fatalf("%s has ended by itself: %v", p.Name, p.cmd.ProcessState)
+		}
+		return false
+	default:
+		return !p.stopped()
+	}
 }
 
 // stopped reports whether all threads have stopped; the kernel stops them one by one.
