@@ -116,7 +116,7 @@ type run struct {
 	progress Progress
 	result   Result
 
-	places places // of an export
+	output Output // of an export
 }
 
 // item is a database to copy.

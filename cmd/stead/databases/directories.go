@@ -24,9 +24,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
 
-// workPrefix begins the name of the directory in which an export works. One that was killed leaves it.
-const workPrefix = ".stead-export-"
-
 var (
 	errOtherFiles = errors.New("there is a directory with other files; to replace it, add --replace")
 	errKeyExists  = errors.New("the key exists, and has other files or has changed since its import; to replace them, add --replace")
@@ -153,7 +150,7 @@ func (c *countingWriter) Write(part []byte) (int, error) {
 
 // ExportDirectories is Export for the directories of keys that get a program each.
 func ExportDirectories(ctx context.Context, config Config) (Result, error) {
-	r := &run{Config: config, result: Result{Failed: []Failure{}}}
+	r := &run{Config: config, result: Result{Failed: []Failure{}}, output: Output{Replace: config.Replace}}
 	items, err := r.selected(ctx, r.listKeys, "directory")
 	if err == nil {
 		err = r.choosePattern("{key}/")
@@ -198,13 +195,10 @@ func (r *run) exportDirectory(ctx context.Context, i item) (outcome, error) {
 		return copied, err
 	}
 	if existing, err := digestOf(path); err == nil && existing == digest {
-		return equal, r.places.keep(path, i.key)
+		return equal, r.output.keep(path, i.key)
 	}
 	size := sizeOf(part)
-	if err = syncAll(part); err == nil {
-		err = r.places.putDirectory(part, path, filepath.Join(work, "old"), i.key, r.Replace)
-	}
-	if err != nil {
+	if err := r.output.place(part, path, i.key, false); err != nil {
 		return copied, err
 	}
 	r.mu.Lock()
@@ -237,17 +231,4 @@ func (r *run) downloadDirectory(ctx context.Context, node ring.Node, i item, dir
 		return "", fmt.Errorf("%w: the directory was damaged on its way: its digest is %s, not %q", slotclient.ErrAgain, digest, sent)
 	}
 	return digest, nil
-}
-
-func syncAll(dir string) error {
-	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.Type()&fs.ModeSymlink != 0 {
-			return err
-		}
-		file, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		return errors.Join(file.Sync(), file.Close())
-	})
 }

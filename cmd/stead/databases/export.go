@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/stead-io/stead/api"
@@ -22,7 +23,7 @@ import (
 // Export copies the databases of all keys, or of the selected ones, to where the pattern says. The error says why it could not begin, or was interrupted;
 // databases that were not copied are in the result.
 func Export(ctx context.Context, config Config) (Result, error) {
-	r := &run{Config: config, result: Result{Failed: []Failure{}}}
+	r := &run{Config: config, result: Result{Failed: []Failure{}}, output: Output{Replace: config.Replace}}
 	items, err := r.selected(ctx, r.list, "database")
 	if err == nil {
 		err = r.choosePattern(databasesPattern(items))
@@ -83,7 +84,7 @@ func (r *run) exportOne(ctx context.Context, i item) (outcome, error) {
 		isEqual, err := r.isEqual(ctx, i, path)
 		switch {
 		case isEqual:
-			err = r.places.keep(path, i.key)
+			err = r.output.keep(path, i.key)
 		case err == nil && !r.Replace:
 			err = errExists
 		}
@@ -100,7 +101,7 @@ func (r *run) exportOne(ctx context.Context, i item) (outcome, error) {
 	if err := r.Nodes.Retry(ctx, i.slot, func(node ring.Node) error { return r.download(ctx, node, i, part) }); err != nil {
 		return copied, err
 	}
-	return copied, r.places.put(part, path, i.key, r.Replace)
+	return copied, r.output.place(part, path, i.key, true)
 }
 
 // pathOf returns the path for a database.
@@ -116,6 +117,16 @@ func (r *run) pathOf(i item) (string, error) {
 		return "", err
 	}
 	return path, checkName(filepath.Base(path))
+}
+
+// checkName returns an error if SQLite would take an exported file for a part of another database, and delete it.
+func checkName(name string) error {
+	for _, suffix := range []string{"-wal", "-shm", "-journal"} {
+		if strings.HasSuffix(name, suffix) {
+			return fmt.Errorf("SQLite reserves names that end with %s; use a pattern that ends with .db", suffix)
+		}
+	}
+	return nil
 }
 
 // isEqual reports whether a file has the content of a database in the cluster.
@@ -151,8 +162,8 @@ func (r *run) download(ctx context.Context, node ring.Node, i item, path string)
 	}
 	if _, err = io.Copy(file, body); err != nil {
 		err = slotclient.CopyError("the database", err)
-	} else if err = finishExport(file, response.Trailer.Get(sidecar.HeaderDigest)); err == nil {
-		err = file.Sync()
+	} else {
+		err = finishExport(file, response.Trailer.Get(sidecar.HeaderDigest))
 	}
 	return errors.Join(err, file.Close())
 }
