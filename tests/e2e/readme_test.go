@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -15,20 +14,31 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/pki"
 	"github.com/stead-io/stead/tests/cluster"
 )
 
 // notRunFirstPages is to README and the tutorial what notRun is to the other pages.
 var notRunFirstPages = map[string][]string{
-	"README.md":        {"it is how this is run", "needs PocketBase", "needs PocketBase"},
-	"docs/tutorial.md": slices.Concat(slices.Repeat([]string{"TestTutorialDev runs it"}, 5), slices.Repeat([]string{"TestTutorial runs it"}, 12), slices.Repeat([]string{"TestTutorialDeploy runs it"}, 4)),
+	"README.md": {"needs machines"},
+	"docs/tutorial.md": slices.Concat(slices.Repeat([]string{"TestTutorialPerKey runs it"}, 8),
+		slices.Repeat([]string{"TestTutorialSQLite runs it"}, 2), slices.Repeat([]string{"TestTutorial runs it"}, 12)),
 }
 
-// TestReadme: the shell blocks of README and docs work as they are, except for the ports.
+// TestReadme: the shell blocks of README and docs work as they are, except for the ports. Those of README print what it shows.
 func TestReadme(t *testing.T) {
 	t.Parallel()
+	sessions := readmeSessions(t)
+	if len(sessions) != 2 {
+		t.Fatalf("README starts %d clusters, want 2", len(sessions))
+	}
+	t.Run("basic uses", func(t *testing.T) { followReadme(t, sessions[0], expectSound) })
+	t.Run("tenants", func(t *testing.T) { followReadme(t, sessions[1], expectOneNodeDown) })
+	t.Run("docs", runDocs)
+}
+
+// runDocs runs the blocks of the pages below docs against one cluster, and checks which blocks are marked as not run.
+func runDocs(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3, DNS: true, ControlArgs: []string{"--slots", "256"}})
 	ports := strings.NewReplacer(
 		"127.0.0.11:8080", c.ProxyAddrs[0], "127.0.0.12:8080", c.ProxyAddrs[1], "-p 7453", "-p "+port(c.DNSAddrs[0]),
@@ -49,6 +59,9 @@ func TestReadme(t *testing.T) {
 				marked[page] = append(marked[page], block.reason)
 				continue
 			}
+			if page == "README.md" {
+				continue // followReadme runs it
+			}
 			command := exec.Command("sh", "-ec", ports.Replace(block.script))
 			command.Env, command.Dir = environment, dir
 			begun := time.Now()
@@ -61,7 +74,7 @@ func TestReadme(t *testing.T) {
 				t.Logf("%s:%d: ok %v", page, block.line, took)
 			}
 			ran++
-			awaitChanges(c)
+			c.Settle() // with state none, a write can fail while its slot moves
 		}
 	}
 	expected := maps.Clone(notRun)
@@ -74,16 +87,7 @@ func TestReadme(t *testing.T) {
 	}
 }
 
-// awaitChanges waits until the slots have moved that a block has asked to. With state none, a write can fail while its slot moves.
-func awaitChanges(c *cluster.Cluster) {
-	c.Await("the changes to finish", func(ctx context.Context) bool {
-		list, err := c.Client.Changes(ctx, 0, 100)
-		return err == nil && !slices.ContainsFunc(list.Changes, func(change api.Change) bool { return change.Finished == nil })
-	})
-	c.AwaitConverged()
-}
-
-// pages returns README and all pages below docs, README first: it creates what the others show.
+// pages returns README and all pages below docs.
 func pages(t *testing.T) []string {
 	t.Helper()
 	found := []string{"README.md"}
@@ -104,6 +108,7 @@ type block struct {
 	line   int
 	script string
 	reason string // why it is not run
+	shown  string // the output that the page shows right after it, in a text block
 }
 
 // blocks finds the sh blocks of a page, and curl lines in running text. Lines with a <placeholder> are left out. A
@@ -132,7 +137,7 @@ func blocks(t *testing.T, page string) (found []block) {
 		script := strings.Join(content, "\n")
 		switch {
 		case language == "sh":
-			found = append(found, block{line: i + 1, script: script, reason: reasonIn(lines[max(0, i-1)])})
+			found = append(found, block{line: i + 1, script: script, reason: reasonIn(lines[max(0, i-1)]), shown: shownIn(lines[end+1:])})
 		case language == "" && (strings.HasPrefix(script, "stead ") || strings.HasPrefix(script, "curl ")):
 			t.Errorf("%s:%d: a block of commands is to begin with ```sh", page, i+1)
 		}
@@ -147,4 +152,14 @@ func reasonIn(line string) string {
 		return ""
 	}
 	return strings.TrimSuffix(reason, " -->")
+}
+
+// shownIn returns the content of the text block with which lines begin, after an empty line.
+func shownIn(lines []string) string {
+	rest, isShown := strings.CutPrefix(strings.Join(lines, "\n"), "\n```text\n")
+	if !isShown {
+		return ""
+	}
+	shown, _, _ := strings.Cut(rest, "```")
+	return shown
 }

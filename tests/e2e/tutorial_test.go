@@ -25,29 +25,28 @@ const (
 	tutorialTimeout = 4 * time.Minute // ends a step that hangs
 )
 
-// TestTutorialDev runs the first section of the tutorial: stead dev in one terminal, and requests and a restore in another.
-func TestTutorialDev(t *testing.T) { followTutorialWithDev(t, 5) }
+// TestTutorialPerKey runs the first two sections of the tutorial: stead dev in one terminal, and a restore and a rollback in another.
+func TestTutorialPerKey(t *testing.T) { followTutorialWithDev(t) }
 
-// TestTutorialDeploy runs its last section in the same way: a bad release and its rollback.
-func TestTutorialDeploy(t *testing.T) { followTutorialWithDev(t, 4) }
+// TestTutorialSQLite runs the third section in the same way.
+func TestTutorialSQLite(t *testing.T) { followTutorialWithDev(t) }
 
-func followTutorialWithDev(t *testing.T, count int) {
+func followTutorialWithDev(t *testing.T) {
 	t.Parallel()
 	steps := tutorialSteps(t)
-	arguments, found := strings.CutPrefix(steps[0].script, "bin/stead dev ")
-	if !found || len(steps) != count {
-		t.Fatalf("the section has other steps: %+v", steps)
+	arguments, found := devArguments(steps[0])
+	if !found {
+		t.Fatalf("the section does not begin with stead dev: %+v", steps[0])
 	}
-	arguments = strings.NewReplacer("'", "", "examples/", "../../examples/").Replace(arguments)
 	dev(t, func(stdout *bufio.Reader, _ string) {
-		summary := readSummary(t, stdout)
+		summary := readWholeSummary(t, stdout)
 		command := "STEAD_CONTROL=" + strings.TrimPrefix(summary.Control[0].API, "http://") + " bin/stead"
-		followTutorial(t, steps[1:], "http://127.0.0.11:8080", summary.Proxies[0].URL, "http://127.0.0.12:8080", summary.Proxies[1].URL,
-			"bin/stead", command, "REQUEST_ID", `"$(`+command+` archive history ann | awk 'NR == 2 { print $NF }')" --yes`)
-	}, append([]string{"--json"}, strings.Fields(arguments)...)...)
+		followTutorial(t, steps[1:], append(devPorts(summary),
+			"bin/stead", command, "REQUEST_ID", `"$(`+command+` archive history ann | awk 'NR == 2 { print $NF }')" --yes`)...)
+	}, arguments...)
 }
 
-// TestTutorial runs the other sections in one shell: three machines, a node that is killed, one that joins, a backup and a restore.
+// TestTutorial runs the last section in one shell: three machines, a node that is killed, one that joins, a backup and a restore.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	var ports []string
@@ -57,31 +56,10 @@ func TestTutorial(t *testing.T) {
 	followTutorial(t, tutorialSteps(t), ports...)
 }
 
-// tutorialStep is a shell block, and the output that the page shows right after it.
-type tutorialStep struct {
-	block
-	shown string
-}
-
 // tutorialSteps returns the blocks that are marked with the name of the test.
-func tutorialSteps(t *testing.T) (steps []tutorialStep) {
+func tutorialSteps(t *testing.T) []block {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join("../..", tutorialPage))
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := strings.Split(string(page), "\n")
-	for _, block := range blocks(t, tutorialPage) {
-		if block.reason != t.Name()+" runs it" {
-			continue
-		}
-		step := tutorialStep{block: block}
-		_, after, _ := strings.Cut(strings.Join(lines[block.line:], "\n"), "```\n")
-		if output, isShown := strings.CutPrefix(after, "\n```text\n"); isShown {
-			step.shown, _, _ = strings.Cut(output, "```")
-		}
-		steps = append(steps, step)
-	}
+	steps := slices.DeleteFunc(blocks(t, tutorialPage), func(b block) bool { return b.reason != t.Name()+" runs it" })
 	if len(steps) == 0 {
 		t.Fatalf("%s has no block for %s", tutorialPage, t.Name())
 	}
@@ -89,7 +67,7 @@ func tutorialSteps(t *testing.T) (steps []tutorialStep) {
 }
 
 // followTutorial runs steps in one shell, after replacing pairs of old and new text. Each must succeed, and print what the page shows.
-func followTutorial(t *testing.T, steps []tutorialStep, replacements ...string) {
+func followTutorial(t *testing.T, steps []block, replacements ...string) {
 	t.Helper()
 	root := tutorialRoot(t)
 	var script strings.Builder

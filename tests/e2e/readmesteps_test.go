@@ -1,0 +1,177 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/client"
+	devcluster "github.com/stead-io/stead/cmd/stead/dev"
+	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
+)
+
+const readmeStepTimeout = time.Minute // ends a step that hangs
+
+// readmeSessions returns the blocks of README that are run, by cluster. The first block of each session starts the cluster.
+func readmeSessions(t *testing.T) (sessions [][]block) {
+	t.Helper()
+	for _, step := range blocks(t, "README.md") {
+		switch _, starts := devArguments(step); {
+		case step.reason != "":
+		case starts:
+			sessions = append(sessions, []block{step})
+		case len(sessions) == 0:
+			t.Fatalf("README.md:%d: no cluster runs yet", step.line)
+		default:
+			sessions[len(sessions)-1] = append(sessions[len(sessions)-1], step)
+		}
+	}
+	return sessions
+}
+
+// devArguments returns the arguments for dev, if a block starts stead dev. `make run` starts it without any.
+func devArguments(b block) (arguments []string, found bool) {
+	if strings.HasPrefix(b.script, "make run ") {
+		return []string{"--json"}, true
+	}
+	rest, found := strings.CutPrefix(b.script, "bin/stead dev ")
+	return strings.Fields("--json " + strings.NewReplacer("'", "", "examples/", "../../examples/").Replace(rest)), found
+}
+
+// readWholeSummary is like readSummary, with the addresses for DNS.
+func readWholeSummary(t *testing.T, stdout *bufio.Reader) (summary devcluster.Summary) {
+	t.Helper()
+	if err := json.NewDecoder(stdout).Decode(&summary); err != nil {
+		t.Fatal(err)
+	}
+	return summary
+}
+
+// devPorts returns pairs of an address that stead dev has by default, and the one that it has in this test.
+func devPorts(summary devcluster.Summary) []string {
+	address := func(url string) string { return strings.TrimPrefix(url, "http://") }
+	return []string{
+		"127.0.0.11:8080", address(summary.Proxies[0].URL), "127.0.0.12:8080", address(summary.Proxies[1].URL),
+		"localhost:8080", "localhost:" + port(address(summary.Proxies[0].URL)),
+		"127.0.0.1:7400", address(summary.Control[0].API), "-p 7453", "-p " + port(summary.Control[0].DNS),
+	}
+}
+
+// primaryLine matches the line of `stead ring locate` that tells the reader which node to kill.
+var primaryLine = regexp.MustCompile(`(?m)^primary +(\S+)`)
+
+// followReadme starts the cluster of a session, runs the other blocks, and then calls check.
+func followReadme(t *testing.T, session []block, check func(*testing.T, *client.Client)) {
+	arguments, _ := devArguments(session[0])
+	dev(t, func(stdout *bufio.Reader, _ string) {
+		summary := readWholeSummary(t, stdout)
+		member := strings.TrimPrefix(summary.Control[0].API, "http://")
+		control, err := client.New(client.Config{Members: []string{member}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer control.Close()
+		pids := map[string]string{}
+		for _, node := range summary.Nodes {
+			pids[node.ID] = strconv.Itoa(node.PID)
+		}
+		replacements := append(devPorts(summary), "bin/stead", cluster.Binary(t), "127.0.0.1:7503", cluster.FreeAddress(t))
+		for _, step := range session[1:] {
+			output := runReadmeStep(t, step, strings.NewReplacer(replacements...), member)
+			if primary := primaryLine.FindStringSubmatch(output); primary != nil {
+				replacements = append(replacements, "PID", pids[primary[1]])
+			}
+			wait.For(t, "nodes without a process to expire", func() bool { // they do while the reader reads on
+				list, err := control.Nodes(t.Context())
+				return err == nil && !slices.ContainsFunc(list.Nodes, func(n api.Node) bool { return pids[string(n.ID)] == "" && n.Status != api.NodeDown })
+			})
+		}
+		check(t, control)
+	}, arguments...)
+}
+
+// runReadmeStep runs a block and returns its standard output. README must show all of that in order, and otherwise only lines of the
+// standard error. It need not show all of those: they include progress, which a terminal erases.
+func runReadmeStep(t *testing.T, step block, replacer *strings.Replacer, member string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), readmeStepTimeout)
+	defer cancel()
+	shell := exec.CommandContext(ctx, "sh", "-ec", replacer.Replace(step.script))
+	shell.Env, shell.WaitDelay = append(os.Environ(), "STEAD_CONTROL="+member), time.Second
+	var stdout, stderr strings.Builder
+	shell.Stdout, shell.Stderr = &stdout, &stderr
+	if err := shell.Run(); err != nil {
+		t.Fatalf("README.md:%d: %v\n%s\n%s%s", step.line, err, step.script, &stdout, &stderr)
+	}
+	notes := maskedLines(stderr.String())
+	shown := slices.DeleteFunc(maskedLines(step.shown), func(line string) bool { return slices.Contains(notes, line) })
+	if !slices.Equal(maskedLines(stdout.String()), shown) {
+		t.Fatalf("README.md:%d: the output is\n%s\nthe standard error is\n%s\nand README shows\n%s", step.line, &stdout, &stderr, step.shown)
+	}
+	return stdout.String()
+}
+
+// varying matches what differs between runs. Its group is the text before that, which stays.
+var varying = []*regexp.Regexp{
+	regexp.MustCompile(`()\d{4}-\d\d-\d\dT[\d:.]+Z`),                // a time
+	regexp.MustCompile(`("last_beat":")[^"]+`),                      // a duration
+	regexp.MustCompile(`(127\.0\.0\.1:)\d+`),                        // a port
+	regexp.MustCompile(`(primary +)n\d`),                            // the hash key is random
+	regexp.MustCompile(`(restore-|write |request )[0-9a-f]{24,}`),   // the id of a request
+	regexp.MustCompile(`(stays is )[\d.]+`),                         // the id of a key's change
+	regexp.MustCompile(`("session":"1-|"number":|"index":| 1-)\d+`), // positions in the log, and ring versions
+	regexp.MustCompile(`("level":)\d+`),                             // it rises with each release
+	regexp.MustCompile(`(,)\n`),                                     // README breaks long lines of JSON
+}
+
+// maskedLines returns the lines of an output without what varies, and without the widths of its columns.
+func maskedLines(output string) (lines []string) {
+	for _, pattern := range varying {
+		output = pattern.ReplaceAllString(output, "$1")
+	}
+	for line := range strings.Lines(output) {
+		lines = append(lines, strings.Join(strings.Fields(line), " "))
+	}
+	return lines
+}
+
+// expectSound waits until the cluster has just its three nodes, all up, and no unfinished change.
+func expectSound(t *testing.T, control *client.Client) {
+	wait.For(t, "three nodes that are up, and no unfinished change", func() bool {
+		changes, err := control.Changes(t.Context(), 0, 100)
+		return err == nil && !slices.ContainsFunc(changes.Changes, func(c api.Change) bool { return c.Finished == nil }) &&
+			slices.Equal(nodeStatuses(t, control), []api.NodeStatus{api.NodeUp, api.NodeUp, api.NodeUp})
+	})
+}
+
+// expectOneNodeDown makes sure that the steps have killed a node.
+func expectOneNodeDown(t *testing.T, control *client.Client) {
+	wait.For(t, "one node to be down", func() bool {
+		return slices.Equal(nodeStatuses(t, control), []api.NodeStatus{api.NodeDown, api.NodeUp, api.NodeUp})
+	})
+}
+
+// nodeStatuses returns the sorted statuses of all nodes, or none after an error.
+func nodeStatuses(t *testing.T, control *client.Client) (statuses []api.NodeStatus) {
+	list, err := control.Nodes(t.Context())
+	if err != nil {
+		return nil
+	}
+	for _, node := range list.Nodes {
+		statuses = append(statuses, node.Status)
+	}
+	slices.Sort(statuses)
+	return statuses
+}
