@@ -126,7 +126,7 @@ func TestGRPC(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := wait.Header(); err != nil {
-		t.Error(err)
+		t.Fatal(err) // the call may not have reached the handler
 	}
 	cancelWait()
 	<-cancelled

@@ -294,7 +294,7 @@ func TestH2CCancelled(t *testing.T) {
 		<-r.Context().Done()
 		close(ended)
 	})
-	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)))
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), patient)
 	conn := dial(t, proxy)
 	_, _ = io.WriteString(conn, getA)
 	<-began
@@ -310,18 +310,20 @@ func TestH2CCancelled(t *testing.T) {
 // ends the upload.
 func TestH2CInterruptedUpload(t *testing.T) {
 	t.Parallel()
-	read := make(chan error, 1)
+	began, read := make(chan struct{}), make(chan error, 1)
 	address := startH2C(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.RequestURI, "early") {
 			w.WriteHeader(http.StatusRequestEntityTooLarge)
 			return
 		}
+		close(began)
 		_, err := io.Copy(io.Discard, r.Body)
 		read <- err
 	})
-	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)))
+	proxy, _ := start(t, ringOf(t, 1, 1, up("n1", address)), patient)
 	conn := dial(t, proxy)
 	_, _ = io.WriteString(conn, "PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: 100000\r\n\r\npart")
+	<-began // a proxy that sees the client's end before it has sent the request need not send it
 	_ = conn.(*net.TCPConn).CloseWrite()
 	if err := <-read; err == nil {
 		t.Error("a truncated body looks complete to the node")
@@ -341,7 +343,7 @@ func TestH2CDrain(t *testing.T) {
 		<-release
 		_, _ = io.WriteString(w, "ok")
 	})
-	proxy, _ := start(t, ringOf(t, 1, 1, ring.Node{ID: "n1", Address: address, Status: ring.StatusUp}))
+	proxy, _ := start(t, ringOf(t, 1, 1, ring.Node{ID: "n1", Address: address, Status: ring.StatusUp}), patient)
 	conn := dial(t, proxy)
 	_, _ = io.WriteString(conn, getA)
 	<-began

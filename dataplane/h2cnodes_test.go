@@ -192,22 +192,21 @@ func TestNodeEndsUpload(t *testing.T) {
 			t.Errorf("got %v %q", response.Status, body)
 		}
 	}
-	closed := make(chan net.Conn, 1)
+	done := make(chan struct{})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer listener.Close()
+	t.Cleanup(func() { _ = listener.Close(); <-done }) // the proxy may never have connected
 	go func() {
+		defer close(done)
 		conn, err := listener.Accept()
 		if err == nil {
 			_, _ = io.CopyN(io.Discard, conn, 1_900_000)
 			_ = conn.Close()
-			closed <- conn
 		}
 	}()
 	f(listener.Addr().String())
-	<-closed
 	f(startH2C(t, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.CopyN(io.Discard, r.Body, 1_900_000)
 		panic(http.ErrAbortHandler)

@@ -41,7 +41,11 @@ func TestH2CNodePauses(t *testing.T) {
 		response, body := ask(t, proxy, fmt.Sprintf("PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("x", size)))
 		uploaded <- fmt.Sprint(response.StatusCode, body)
 	}()
-	<-paused
+	select {
+	case <-paused:
+	case status := <-uploaded:
+		t.Fatalf("the upload got %s before it reached the node", status)
+	}
 	wait.For(t, "a response to another request", func() bool {
 		response, _ := ask(t, proxy, getA)
 		return response.StatusCode == 200

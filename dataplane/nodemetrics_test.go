@@ -22,7 +22,7 @@ func TestNodeMetrics(t *testing.T) {
 	})
 	first := startNode(t, resp("HTTP/1.1 421 Misdirected Request\r\nStead-Epoch: 9\r\nStead-Owner: n2\r\nContent-Length: 0\r\n\r\n"))
 	view := ringOf(t, 1, 5, up("n1", first.address()), up("n2", second.address()), up("n3", "127.0.0.1:1"))
-	proxy, fake := start(t, view)
+	proxy, fake := start(t, view, patient)
 	at := func(node string) string { return "GET /kv/" + keyAt(view, node) + " HTTP/1.1\r\nHost: h\r\n" }
 	f := func(wants ...string) {
 		t.Helper()

@@ -166,7 +166,7 @@ func TestDrain(t *testing.T) {
 		_, err := io.WriteString(conn, okResponse)
 		return err == nil
 	})
-	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", node.address())))
+	proxy, fake := start(t, ringOf(t, 1, 1, up("n1", node.address())), patient)
 	busy := dial(t, proxy)
 	_, _ = io.WriteString(busy, getA)
 	<-arrived

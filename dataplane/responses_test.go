@@ -122,7 +122,7 @@ func TestTruncatedForHTTP10(t *testing.T) {
 // progress.
 func TestStreaming(t *testing.T) {
 	t.Parallel()
-	proceed := make(chan struct{})
+	proceed := make(chan struct{}, 1) // the handler does not run if the deadline has passed before
 	node := startNode(t, func(conn net.Conn, _ int, _ received) bool {
 		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n")
 		for i := range 3 {
@@ -223,7 +223,7 @@ func TestEarlyResponse(t *testing.T) {
 	_, _ = io.WriteString(conn, "PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: 1000000\r\n\r\n"+strings.Repeat("x", 200000))
 	response, body := readResponse(t, bufio.NewReader(conn))
 	if response.StatusCode != 413 || body != "no" || !response.Close {
-		t.Errorf("got %s %q, close %v", response.Status, body, response.Close)
+		t.Fatalf("got %s %q, close %v", response.Status, body, response.Close)
 	}
 	<-done
 }

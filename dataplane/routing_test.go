@@ -296,6 +296,9 @@ func TestMisdirectedBeforeBody(t *testing.T) {
 	proxy, _ := start(t, view)
 	size := 3 << 20
 	served(t, proxy, fmt.Sprintf("PUT /kv/a HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("x", size)), "second")
+	if t.Failed() {
+		return // the first node may have received nothing
+	}
 	if sent := <-head; !strings.Contains(sent, "\r\nExpect: 100-continue\r\n") {
 		t.Errorf("the first node received %q", sent)
 	}
