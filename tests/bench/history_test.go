@@ -17,7 +17,6 @@ const historyVersions = 10_000
 // and forth between nodes.
 func TestHistoryMemory(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 3, Nodes: 3, State: api.StateManaged, ControlArgs: []string{"--plan-delay", "100ms"}})
-	awaitSettled(t, c.Client, 3)
 	move := func(verb func(context.Context, api.NodeID) (api.ChangeResponse, error), nodes int) {
 		t.Helper()
 		if _, err := verb(t.Context(), "n1"); err != nil {

@@ -38,11 +38,11 @@ func TestImport(t *testing.T) {
 	var nodes []*cluster.Process
 	for i := range 3 {
 		id, upstream := fmt.Sprint("n", i+1), cluster.FreeAddress(t)
-		nodes = append(nodes, cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
+		nodes = append(nodes, c.RunNode(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
 			"--data-dir", c.Dir(id), "--sqlite", filepath.Join(served, id, "{key}.db"), "--health", "", "--upstream", upstream, "--",
 			"python3", "../../examples/notes-python/app.py", upstream[len("127.0.0.1:"):], filepath.Join(served, id)))
 	}
-	awaitSettled(t, c.Client, 3)
+	c.Settle()
 
 	var table figures
 	table.add("", "time", "MB/s", "CPU of the nodes, s", "written to disk, MB")

@@ -47,9 +47,9 @@ func measureLargestKeys(t *testing.T) {
 		}
 		args := append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
 			"--health", "", "--upstream", upstream}, state...)
-		nodes = append(nodes, cluster.Run(t, id, cluster.Binary(t), append(append(args, "--"), tenantsCommand(t, template)(upstream, dir)...)...))
+		nodes = append(nodes, c.RunNode(t, id, cluster.Binary(t), append(append(args, "--"), tenantsCommand(t, template)(upstream, dir)...)...))
 	}
-	awaitSettled(t, c.Client, len(nodes))
+	c.Settle()
 	restoreGeneratedKeys(t, c)
 	for before := int64(-1 << 20); workOf(t, nodes...).written-before >= 1<<20; time.Sleep(2 * time.Second) { // until the stores are quiet
 		before = workOf(t, nodes...).written

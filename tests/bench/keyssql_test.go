@@ -90,10 +90,10 @@ func startNotesSidecars(t *testing.T) *cluster.Cluster {
 	})
 	for i := range 3 {
 		id, upstream := fmt.Sprint("n", i+1), cluster.FreeAddress(t)
-		cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
+		c.RunNode(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
 			"--data-dir", c.Dir(id), "--sqlite", filepath.Join(served, id, "{key}.db"), "--health", "", "--upstream", upstream, "--",
 			"python3", "../../examples/notes-python/app.py", upstream[len("127.0.0.1:"):], filepath.Join(served, id))
 	}
-	awaitSettled(t, c.Client, 3)
+	c.Settle()
 	return c
 }

@@ -33,7 +33,6 @@ const (
 // replicas.
 func TestLargeValues(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, Binary: *largeStead})
-	awaitSettled(t, c.Client, 3)
 	stores := []*kv{newKV(c.ProxyAddrs[0])}
 	for i := range distantKeys {
 		if err := stores[0].put(t.Context(), keyOf(i), []byte("first")); err != nil {
@@ -66,7 +65,7 @@ func TestLargeValues(t *testing.T) {
 		t.Logf("%d at once: %v each time, %d failed, p99 %v, %d slots changed", count, took, load.failed, quantile(load.times, 0.99), changed)
 		table.add(count, took.Round(time.Millisecond), len(load.times)+load.failed, load.failed,
 			milliseconds(quantile(load.times, 0.5)), milliseconds(quantile(load.times, 0.99)), milliseconds(quantile(load.times, 1)), changed)
-		awaitSettled(t, c.Client, 3)
+		c.Settle()
 	}
 	table.print(fmt.Sprintf("Small values while values of %d MiB are written", *largeValue>>20))
 }

@@ -29,7 +29,6 @@ const (
 func growStead(nodeArgs ...string) func(testing.TB, values) moved {
 	return func(t testing.TB, all values) (m moved) {
 		c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: *replicas, NodeArgs: nodeArgs})
-		awaitSettled(t, c.Client, 3)
 		proxy := newKV(c.ProxyAddrs[0])
 		defer proxy.http.CloseIdleConnections()
 		m.load = all.load(t, func(i int, value []byte) error { return proxy.put(t.Context(), keyOf(i), value) })
@@ -56,6 +55,7 @@ func awaitMoving(t testing.TB, c *client.Client, nodes int) time.Duration {
 }
 
 // awaitSettled waits until every slot is on the nodes that should have it, and the given number of nodes have slots.
+// It is for measured moves: Cluster.Settle polls every process, which would add to their time and CPU.
 func awaitSettled(t testing.TB, c *client.Client, nodes int) {
 	t.Helper()
 	allNodesUp := func(api.Replica) bool { return true }

@@ -133,10 +133,9 @@ func startSteadNotes(t *testing.T, binary string) system {
 		sidecar := []string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", strings.Join(c.APIs, ","),
 			"--admin-listen", metrics[len(metrics)-1],
 			"--data-dir", t.TempDir(), "--sqlite", filepath.Join(files, "{key}.db"), "--health", "", "--upstream", upstream, "--"}
-		processes = append(processes, cluster.Run(t, id, binary, append(sidecar, notesCommand(t, upstream, files, *peersSynchronous)...)...))
+		processes = append(processes, c.RunNode(t, id, binary, append(sidecar, notesCommand(t, upstream, files, *peersSynchronous)...)...))
 	}
-	awaitSettled(t, c.Client, 2)
-	c.AwaitConverged()
+	c.Settle()
 	s := notesAt(t, c.ProxyAddrs[0], processes)
 	s.metrics = metrics
 	return s

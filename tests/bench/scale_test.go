@@ -42,7 +42,6 @@ func TestScale(t *testing.T) {
 func measureScale(t *testing.T, size scale, table *figures) {
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: size.nodes, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--slots", fmt.Sprint(size.slots), "--plan-delay", "100ms"}})
-	awaitSettled(t, c.Client, size.nodes)
 	proxy := newKV(c.ProxyAddrs[0])
 	defer proxy.http.CloseIdleConnections()
 	all, value := values{count: size.keys}, bytes.Repeat([]byte("x"), size.valueSize)

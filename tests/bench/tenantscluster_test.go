@@ -48,10 +48,11 @@ func startTwoNodes(t *testing.T, binary string, perNode int, start func(*testing
 	c.Cluster = cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
 		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--plan-delay", "1s"}})
 	for _, id := range []string{"n1", "n2"} {
-		c.nodes = append(c.nodes, start(t, c.Cluster, id))
+		node := start(t, c.Cluster, id)
+		c.Adopt(node.Process)
+		c.nodes = append(c.nodes, node)
 	}
-	awaitSettled(t, c.Client, len(c.nodes))
-	c.AwaitConverged()
+	c.Settle()
 	return c
 }
 

@@ -244,16 +244,6 @@ func (c *Cluster) assign() {
 	})
 }
 
-// AwaitAssigned waits until every slot has a node, all started nodes are registered, and the proxies know that.
-func (c *Cluster) AwaitAssigned() {
-	c.t.Helper()
-	c.Await("all slots assigned", func(ctx context.Context) bool {
-		cluster, err := c.Client.Cluster(ctx)
-		return err == nil && cluster.Unassigned == 0 && cluster.Nodes.Up >= len(c.Nodes)
-	})
-	c.AwaitConverged()
-}
-
 // AwaitProxy waits until a proxy is ready and routes by the newest ring. Unlike Settle, it lets slots go on moving.
 func (c *Cluster) AwaitProxy(i int) {
 	c.t.Helper()

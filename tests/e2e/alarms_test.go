@@ -81,8 +81,7 @@ func TestReservationsMove(t *testing.T) {
 	for _, id := range []string{"a1", "a2", "a3"} {
 		startStateful(t, c, id, "sh", "-c", "PYTHONPATH=../../api/python exec python3 ../../examples/reservations-python/app.py $0 0")
 	}
-	awaitShares(t, c, "a1", "a2", "a3")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	load := &keyWriters{t: t, proxy: c.ProxyAddrs[0], method: http.MethodPost, path: "/t%d/7", body: func(int, int) string { return "" }}
 	load.start()
 	moveAll(c, t, "a1")
@@ -169,7 +168,7 @@ func TestAlarmsOfHooks(t *testing.T) {
 	})
 	startKeepingNotes(t, c, "h1", "hooks", "--hooks")
 	other := startKeepingNotes(t, c, "h2", "hooks", "--hooks")
-	awaitShares(t, c, "h1", "h2")
+	c.Settle()
 	scheduleNotes(t, c.ProxyAddrs[0], 2*time.Second)
 	moveAll(c, t, "h1")
 	awaitNotes(t, c)
@@ -187,8 +186,7 @@ func TestAlarmsOfDatabases(t *testing.T) {
 	})
 	killed := startKeepingNotes(t, c, "s1", "notes-python", "--health", "", "--sqlite")
 	startKeepingNotes(t, c, "s2", "notes-python", "--health", "", "--sqlite")
-	awaitShares(t, c, "s1", "s2")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	scheduleNotes(t, c.ProxyAddrs[0], 2*time.Second)
 	killed.Kill()
 	awaitTakenOver(t, c, "s1")
@@ -208,5 +206,5 @@ func startKeepingNotes(t *testing.T, c *cluster.Cluster, id, example string, fla
 	}
 	args := append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
 		"--upstream", upstream}, flags...)
-	return cluster.Run(t, id, cluster.Binary(t), append(args, "--", "python3", app, port(upstream), data)...)
+	return c.RunNode(t, id, cluster.Binary(t), append(args, "--", "python3", app, port(upstream), data)...)
 }

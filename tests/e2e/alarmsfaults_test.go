@@ -95,8 +95,7 @@ func TestAlarmsUnderFaults(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 2, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--slots", "256"}})
 	start := func(id string) *cluster.Process { return startBeside(t, c, id, server) }
 	nodes := []*cluster.Process{start("n1"), start("n2"), start("n3"), start("n4")}
-	awaitShares(t, c, "n1", "n2", "n3", "n4")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 
 	period := max(alarmsPeriod, time.Duration(total)*time.Second/alarmRate)
 	first := time.Now().Add(2*time.Second + time.Duration(total)*time.Second/scheduleRate)
@@ -126,14 +125,14 @@ func TestAlarmsUnderFaults(t *testing.T) {
 		node.Kill()
 		<-time.After(period / 20)
 		node.Start()
-		awaitReplicas(t, c, 2)
+		c.Settle()
 	}
 	killAndRestart(nodes[0])
 	t.Logf("%v: n2 is drained", time.Since(first).Round(time.Second))
 	moveAll(c, t, "n2")
 	t.Logf("%v: n5 joins", time.Since(first).Round(time.Second))
 	nodes = append(nodes, start("n5"))
-	awaitShares(t, c, "n5")
+	awaitMoved(t, c, "n5", func(slots int) bool { return slots > 0 }) // the next node fails while slots move
 	for remaining := nodes[2:]; time.Since(first) < period; remaining = append(remaining[1:], remaining[0]) {
 		killAndRestart(remaining[0])
 	}
@@ -146,7 +145,7 @@ func TestAlarmsUnderFaults(t *testing.T) {
 // startBeside starts a sidecar for a service that runs in the test, and keeps its state in memory.
 func startBeside(t *testing.T, c *cluster.Cluster, id string, service *httptest.Server) *cluster.Process {
 	t.Helper()
-	return cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
+	return c.RunNode(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
 		"--data-dir", t.TempDir(), "--memory-state", "--health", "", "--upstream", service.Listener.Addr().String())
 }
 

@@ -58,8 +58,7 @@ func TestQueuesMove(t *testing.T) {
 	for _, id := range []string{"n1", "n2", "n3"} {
 		startBeside(t, c, id, server)
 	}
-	awaitShares(t, c, "n1", "n2", "n3")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	var want []string
 	for n := range length {
 		want = append(want, fmt.Sprint("begin ", n), fmt.Sprint("end ", n))

@@ -23,13 +23,7 @@ func TestOneNodeBackAfterAllStopped(t *testing.T) {
 	for _, key := range keys {
 		store(t, c, key, key)
 	}
-	awaitReplicas(t, c, 2)
-	c.Await("the followers to have moved, too", func(ctx context.Context) bool {
-		feed, err := c.Client.Slots(latest(ctx))
-		return err == nil && !slices.ContainsFunc(feed.Slots, func(slot api.SlotConfig) bool {
-			return len(slot.Want) > 0 && slices.ContainsFunc(slot.ISR, func(r api.Replica) bool { return !slices.Contains(slot.Want, r.Node) })
-		})
-	})
+	c.Settle()
 	before, err := c.Client.Slots(latest(t.Context()))
 	if err != nil {
 		t.Fatal(err)
@@ -71,5 +65,5 @@ func TestOneNodeBackAfterAllStopped(t *testing.T) {
 		return err == nil && !slices.ContainsFunc(feed.Slots, func(slot api.SlotConfig) bool { return slot.Primary == "n3" })
 	})
 	c.Nodes[2].Start()
-	awaitReplicas(t, c, 2)
+	c.Settle()
 }

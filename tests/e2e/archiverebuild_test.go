@@ -152,7 +152,7 @@ func TestArchiveRebuildsDatabases(t *testing.T) {
 			ControlArgs: append([]string{"--keys", "path:/notes/{key}", "--slots", "256"}, planAtOnce...),
 		})
 		startSite(t, c, a.flags, "s1", "s2")
-		awaitReplicas(t, c, 2)
+		c.Settle()
 		for i := range lostTenants {
 			if i == lostTenants/2 {
 				a.enable(t, c)
@@ -218,7 +218,7 @@ func TestArchiveRebuildsValues(t *testing.T) {
 			Members: 1, Proxies: 1, Nodes: 1, NodeArgs: a.flags, State: api.StateManaged,
 			ControlArgs: append([]string{"--slots", "256"}, planAtOnce...),
 		})
-		awaitReplicas(t, c, 1)
+		c.Settle()
 		write(t, c, "PUT", "changed", "old")
 		a.enable(t, c)
 		write(t, c, "PUT", "deleted", "old")
@@ -233,7 +233,7 @@ func TestArchiveRebuildsValues(t *testing.T) {
 	}
 	expect := func(t *testing.T, c *cluster.Cluster, status api.AlarmStatus, values ...string) {
 		t.Helper()
-		awaitReplicas(t, c, 1)
+		c.Settle()
 		for i, key := range []string{"changed", "deleted", "added"} {
 			got := must(t, "GET", kvURL(c.ProxyAddrs[0], []byte(key)), nil)
 			if values[i] == "" && got.status != http.StatusNotFound || values[i] != "" && string(got.body) != values[i] {
@@ -250,7 +250,7 @@ func TestArchiveRebuildsValues(t *testing.T) {
 		a.rebuild(t, c, []string{"--at", "1 day ago"}, 1, "nothing was changed", "the archive begins later")
 		a.rebuild(t, c, []string{"--at", time.Now().Format(time.RFC3339Nano)}, 1, "nothing was changed", "cannot show that none followed")
 		addReadyProxy(c)
-		awaitReplicas(t, c, 1)
+		c.Settle()
 		write(t, c, "PUT", "early", "kept")
 		a.rebuild(t, c, nil, 1, "nothing was changed", "not empty")
 	})
@@ -303,6 +303,6 @@ func checkRebuiltSQLite(t *testing.T, c *cluster.Cluster, a *lostArchive, record
 	nodes := []*sqliteNode{startSQLiteNode(t, second, "m1", false, a.flags...), startSQLiteNode(t, second, "m2", false, a.flags...)}
 	a.rebuild(t, second, []string{"--no-archive"}, 0)
 	addReadyProxy(second)
-	awaitSlots(t, second, nodes)
+	second.Settle()
 	checkSQLite(t, second, nodes, recorder, operations)
 }

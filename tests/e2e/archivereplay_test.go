@@ -134,7 +134,7 @@ func TestArchiveExportsAndDrillsDatabases(t *testing.T) {
 		Members: 1, Proxies: 1, State: api.StateManaged, ControlArgs: []string{"--keys", "path:/notes/{key}", "--slots", "256", "--plan-delay", "100ms"},
 	})
 	startNotes(t, c, "s1", t.TempDir(), a.nodeArgs()...)
-	awaitReplicas(t, c, 1)
+	c.Settle()
 	for i := range 12 {
 		if i == 2 {
 			a.enable(t, c)

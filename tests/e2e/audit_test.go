@@ -40,10 +40,10 @@ func inEachMode(t *testing.T, test func(*auditedCluster)) {
 			for _, id := range []string{"n1", "n2"} {
 				n := &sqliteNode{id: api.NodeID(id), dir: t.TempDir()}
 				args := append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir()}, c.archive.nodeArgs()...)
-				n.sidecar = cluster.Run(t, id, cluster.Binary(t), append(args, strings.Fields(strings.NewReplacer("DIR", n.dir, "PORT", port(cluster.FreeAddress(t))).Replace(flags))...)...)
+				n.sidecar = c.RunNode(t, id, cluster.Binary(t), append(args, strings.Fields(strings.NewReplacer("DIR", n.dir, "PORT", port(cluster.FreeAddress(t))).Replace(flags))...)...)
 				n.sidecar.MayDiffer, c.nodes = true, append(c.nodes, n)
 			}
-			c.awaitShares()
+			c.Settle()
 			test(c)
 		})
 	}
@@ -140,7 +140,7 @@ func TestDeposedFileLoses(t *testing.T) {
 		}
 		wait.For(t, "the failover", func() bool { return !c.isOnFirst(key) })
 		first.Signal(syscall.SIGCONT)
-		c.awaitShares()
+		c.Settle()
 		stead(t, c.Cluster, "nodes", "drain", "n2")
 		wait.For(t, "the key to return", func() bool { return c.isOnFirst(key) })
 		_, _ = steadTry(t, c.Cluster, "slots", "check", "--wait", "0s", fmt.Sprint(c.slotOf(key).Slot)) // it audits, and lacks a replica

@@ -44,7 +44,7 @@ func TestBalance(t *testing.T) {
 	if !strings.HasPrefix(round.Detail, "the load of n1 is ") || round.Progress.Done > len(keys) {
 		t.Errorf("the round is %+v", round)
 	}
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	for _, node := range steadCode[api.ClusterLoad](t, c, 0, "ring", "load").Nodes {
 		if node.Rate == 0 || node.Bytes == 0 || node.FreeDisk == nil || node.FreeMemory == nil || (node.Placed < 0) != (node.ID == "n1") {
 			t.Errorf("after the round: %+v", node)
@@ -84,7 +84,7 @@ func TestPins(t *testing.T) {
 		moved, err := c.Client.Slot(ctx, other)
 		return err == nil && moved.Primary == "n4"
 	})
-	awaitReplicas(t, c, 2)
+	c.Settle()
 
 	c.Nodes[2].Stop()
 	awaitPinned(t, c, false)
@@ -107,6 +107,6 @@ func awaitPinned(t *testing.T, c *cluster.Cluster, isPinned bool) {
 		return err == nil && len(list.Pins) == 1 && (list.Pins[0].Primary == list.Pins[0].Node) == isPinned
 	})
 	if isPinned {
-		awaitReplicas(t, c, 2)
+		c.Settle()
 	}
 }

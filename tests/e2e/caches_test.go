@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -30,7 +29,7 @@ func startCaching(t *testing.T, minInSync string, flags ...string) *cachingClust
 		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms", "--min-in-sync", minInSync}})}
 	c.add("n1")
 	c.add("n2")
-	c.awaitShares()
+	c.Settle()
 	return c
 }
 
@@ -40,20 +39,8 @@ func (c *cachingCluster) add(id string) {
 	n, upstream := &sqliteNode{id: api.NodeID(id), dir: t.TempDir()}, cluster.FreeAddress(t)
 	args := append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
 		"--sqlite", filepath.Join(n.dir, "{key}.db"), "--upstream", upstream, "--health="}, c.flags...)
-	n.sidecar = cluster.Run(t, id, cluster.Binary(t), append(args, "--", "python3", "testdata/cached.py", port(upstream), n.dir)...)
+	n.sidecar = c.RunNode(t, id, cluster.Binary(t), append(args, "--", "python3", "testdata/cached.py", port(upstream), n.dir)...)
 	c.nodes = append(c.nodes, n)
-}
-
-// awaitShares waits until every node serves its share of the slots.
-func (c *cachingCluster) awaitShares() {
-	c.t.Helper()
-	awaitRecovery(c.t, "each node to have its share", func(ctx context.Context) bool {
-		list, err := c.Client.Nodes(ctx)
-		return err == nil && len(list.Nodes) == len(c.nodes) &&
-			!slices.ContainsFunc(list.Nodes, func(node api.Node) bool { return node.Slots < 256/len(c.nodes) })
-	})
-	awaitSlots(c.t, c.Cluster, c.nodes)
-	c.AwaitProxy(0)
 }
 
 func (c *cachingCluster) slotOf(key string) api.SlotConfig {
@@ -125,7 +112,7 @@ func TestCachesAwayAndBack(t *testing.T) {
 		c.expect(key, "/add", 1)
 	}
 	c.add("n3")
-	c.awaitShares()
+	c.Settle()
 	var away, stayed []string
 	for _, key := range keys {
 		if c.isOnFirst(key) {
@@ -163,7 +150,7 @@ func TestCachesAfterUndo(t *testing.T) {
 		t.Fatalf("%d %s", got.status, got.body)
 	}
 	c.nodes[1].sidecar.Start()
-	awaitSlots(t, c.Cluster, c.nodes)
+	c.Settle()
 	c.expect(key, "/cached", 1)
 	c.expect(key, "/stored", 1)
 }

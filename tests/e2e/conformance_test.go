@@ -125,7 +125,7 @@ func TestConformance(t *testing.T) {
 		_, err := c.Client.Rebalance(ctx)
 		return err == nil
 	})
-	c.AwaitAssigned()
+	c.Settle()
 	clients := conformance.StartAll(t, func(conformance.Program) conformance.Config {
 		return conformance.Config{Members: c.APIs, Proxies: c.ProxyAddrs}
 	})

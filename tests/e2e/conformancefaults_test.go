@@ -46,7 +46,7 @@ func TestConformanceUnderFaults(t *testing.T) {
 		awaitDown(s.Cluster, "n1")
 		pause(time.Second)
 		s.Nodes[0].Start()
-		awaitReplicas(t, s.Cluster, 2)
+		s.Settle()
 	})
 	s.underLoad("frozen node", "n3", func() {
 		s.Nodes[2].Pause()
@@ -56,21 +56,21 @@ func TestConformanceUnderFaults(t *testing.T) {
 			s.Await(client.Name+" not to wait for n3", func(context.Context) bool { return client.HasFinished(last) })
 		}
 		s.Nodes[2].Signal(syscall.SIGCONT)
-		awaitReplicas(t, s.Cluster, 2)
+		s.Settle()
 	})
 	s.underLoad("rolling restart", "", func() {
 		for i, node := range s.Nodes {
 			node.Stop()
 			node.Start()
 			s.Await(node.Name+" to be ready", readyAt(s.NodeAddrs[i]))
-			awaitReplicas(t, s.Cluster, 2)
+			s.Settle()
 		}
 	})
 	s.saveRings()
 	formerKeys := keysOf(t, s.Cluster, "n1", 8*conformanceClients)
 	stead(t, s.Cluster, "nodes", "undrain", "n2")
 	s.Await("slots on n2", func(ctx context.Context) bool { return s.primaries(ctx, "n2") > 0 })
-	awaitReplicas(t, s.Cluster, 2)
+	s.Settle()
 	moved := keysOf(t, s.Cluster, "n2", conformanceClients)
 	// These are on n1 in the old ring, too. For others, a client would be redirected, and wait for a newer ring.
 	stranded := slices.DeleteFunc(keysOf(t, s.Cluster, "n1", 8*conformanceClients), func(key []byte) bool {
@@ -161,7 +161,7 @@ func (s *conformanceFaults) awaitEmpty(id api.NodeID) {
 			return slices.ContainsFunc(slot.ISR, func(replica api.Replica) bool { return replica.Node == id })
 		})
 	})
-	awaitReplicas(s.t, s.Cluster, 2)
+	s.Settle()
 }
 
 // saveRings copies the current rings of the client programs and of a proxy. What starts with them later has an old ring.
@@ -210,7 +210,7 @@ func (s *conformanceFaults) testOtherCluster(keys [][]byte) {
 	s.Nodes[0].Kill()
 	other := cluster.Start(s.t, cluster.Options{Members: 1, Proxies: 1})
 	other.AddNode("--listen", s.NodeAddrs[0])
-	other.AwaitAssigned()
+	other.Settle()
 	var all sync.WaitGroup
 	for _, client := range s.clients {
 		for _, key := range keys {

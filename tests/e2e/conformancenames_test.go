@@ -51,7 +51,7 @@ func TestConformanceNames(t *testing.T) {
 		_, err := c.Client.Rebalance(ctx)
 		return err == nil
 	})
-	c.AwaitAssigned()
+	c.Settle()
 	keys := make(map[api.NodeID]string)
 	for _, node := range []api.NodeID{"s1", "s2", "s3"} {
 		keys[node] = "http://svc/kv/" + string(keysOf(t, c, node, 1)[0])

@@ -138,9 +138,9 @@ func TestControlPlaneDown(t *testing.T) {
 	for _, member := range c.Members {
 		member.Start()
 	}
-	c.AwaitConverged()
+	c.Settle()
 	c.Static("late", "127.0.0.1:2001")
-	c.AwaitConverged()
+	c.Settle()
 }
 
 // awaitRingOnDisk waits until a proxy or node has saved the current ring, which it does at most once a second.

@@ -26,7 +26,6 @@ func TestCrashedNode(t *testing.T) {
 			const slots = 256
 			c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2,
 				ControlArgs: []string{"--slots", fmt.Sprint(slots), "--plan-delay", "100ms"}, NodeArgs: []string{"--ttl", ttl.String()}})
-			awaitReplicas(t, c, 2)
 			keys, load := keysOf(t, c, "", slots), make([][]byte, killedKeys)
 			for i := range load {
 				load[i] = fmt.Append(nil, "load-", i)
@@ -42,7 +41,7 @@ func TestCrashedNode(t *testing.T) {
 			}
 			end()
 			c.Nodes[0].Start()
-			awaitReplicas(t, c, 2)
+			c.Settle()
 		})
 	}
 }
@@ -52,7 +51,7 @@ func TestCrashedNode(t *testing.T) {
 func killReplicated(t *testing.T, c *cluster.Cluster) (killed time.Time) {
 	t.Helper()
 	for {
-		awaitReplicas(t, c, 2)
+		c.Settle()
 		c.Nodes[0].Kill()
 		killed = time.Now()
 		feed, err := c.Client.Slots(t.Context())

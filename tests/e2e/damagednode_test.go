@@ -29,7 +29,7 @@ func TestDamagedNode(t *testing.T) {
 	node, dir := c.Nodes[0], c.Dir("n1")
 	node.Kill()
 	node.Start() // it moves what it finds in the write-ahead log to other files
-	c.AwaitAssigned()
+	c.Settle()
 	c.Await("the node to serve", func(ctx context.Context) bool {
 		got, err := try(ctx, http.MethodGet, kvURL(c.ProxyAddrs[0], []byte("key-1")), nil)
 		return err == nil && got.status == http.StatusOK

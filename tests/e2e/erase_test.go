@@ -69,7 +69,6 @@ func startErasing(t *testing.T, mode string) *erasingCluster {
 	c.Cluster = cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms", "--keys", "header:X-Shard-Key"}})
 	script, _ := filepath.Abs("testdata/erased.py")
-	var held []*sqliteNode
 	for _, id := range []api.NodeID{"n1", "n2", "n3"} {
 		dir, upstream := t.TempDir(), cluster.FreeAddress(t)
 		app := filepath.Join(dir, "app")
@@ -84,11 +83,9 @@ func startErasing(t *testing.T, mode string) *erasingCluster {
 				"--", "python3", script, mode, port(upstream), app},
 		}[mode]
 		args = slices.Insert(args, 1, "--id", string(id), "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", dir+"/data")
-		c.nodes[id], c.dirs[id] = cluster.Run(t, string(id), cluster.Binary(t), args...), dir
-		held = append(held, &sqliteNode{id: id})
+		c.nodes[id], c.dirs[id] = c.RunNode(t, string(id), cluster.Binary(t), args...), dir
 	}
-	awaitSlots(t, c.Cluster, held)
-	stead(t, c.Cluster, "nodes", "wait")
+	c.Settle()
 	return c
 }
 

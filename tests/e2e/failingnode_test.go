@@ -27,7 +27,7 @@ func TestFailingNodeIsNamed(t *testing.T) {
 		t.Cleanup(node.Close)
 		c.Static(id, node.Listener.Addr().String())
 	}
-	c.AwaitAssigned()
+	c.Settle()
 	load := func() {
 		for i := range 80 {
 			response, err := http.Get(kvURL(c.ProxyAddrs[0], fmt.Append(nil, i)))

@@ -26,7 +26,7 @@ func TestFullNodeDisk(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "disk")
 	cluster.SmallDisk(t, dir, "384m")
 	small := c.AddNode("--data-dir", dir)
-	c.AwaitAssigned()
+	c.Settle()
 	pid := small.PID()
 
 	acked := writeWhile(t, c, "before", 5*time.Second, nil)
@@ -94,7 +94,7 @@ func TestStopWithFullDisk(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "disk")
 	cluster.SmallDisk(t, dir, "384m")
 	node := c.AddNode("--data-dir", dir, "--stop-timeout", "3s")
-	c.AwaitAssigned()
+	c.Settle()
 	acked := writeWhile(t, c, "before", 2*time.Second, nil)
 	for attempt := 1; ; attempt++ {
 		cluster.FillDisk(t, dir)
@@ -115,7 +115,7 @@ func TestStopWithFullDisk(t *testing.T) {
 	node.Stop()
 	cluster.FreeDisk(t, dir)
 	node.Start()
-	c.AwaitAssigned()
+	c.Settle()
 	awaitValues(c, acked)
 	node.Stop() // before the disk is unmounted
 }

@@ -22,7 +22,7 @@ func TestHungDisk(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 1, ControlArgs: planAtOnce})
 	dir := t.TempDir()
 	c.AddNode("--data-dir", dir, "--ttl", "1s")
-	c.AwaitAssigned()
+	c.Settle()
 	status := func(want api.NodeStatus) func(context.Context) bool {
 		return func(ctx context.Context) bool {
 			node, err := c.Client.Node(ctx, "n1")
@@ -53,7 +53,7 @@ func TestFullDiskIsNoHungDisk(t *testing.T) {
 	cluster.SmallDisk(t, dir, "64m")
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, ControlArgs: planAtOnce})
 	node := c.AddNode("--data-dir", dir, "--ttl", "1s")
-	c.AwaitAssigned()
+	c.Settle()
 	put(t, c, "key", 1) // after this the node has nothing to write
 	cluster.FillDisk(t, dir)
 	for full := time.Now(); time.Since(full) < 3*time.Second; time.Sleep(100 * time.Millisecond) {

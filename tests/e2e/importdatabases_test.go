@@ -35,7 +35,7 @@ func startNotes(t *testing.T, c *cluster.Cluster, id, dir string, flags ...strin
 	upstream, dir := cluster.FreeAddress(t), filepath.Join(dir, id)
 	args := append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
 		"--data-dir", t.TempDir(), "--sqlite", dir + "/{key}.db", "--health", "", "--upstream", upstream}, flags...)
-	return cluster.Run(t, id, cluster.Binary(t), append(args, "--", "python3", "../../examples/notes-python/app.py", port(upstream), dir)...)
+	return c.RunNode(t, id, cluster.Binary(t), append(args, "--", "python3", "../../examples/notes-python/app.py", port(upstream), dir)...)
 }
 
 // runImport runs stead import and returns what it reports.
@@ -103,8 +103,7 @@ func TestImportDatabases(t *testing.T) {
 		ControlArgs: []string{"--keys", "path:/notes/{key}", "--slots", "256", "--plan-delay", "100ms"},
 	})
 	nodes := []*cluster.Process{startNotes(t, c, "s1", served), startNotes(t, c, "s2", served), startNotes(t, c, "s3", served)}
-	awaitShares(t, c, "s1", "s2", "s3")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	url := "http://" + c.ProxyAddrs[0] + "/notes/"
 
 	// Three files cannot be imported.
@@ -200,7 +199,7 @@ func TestImportDatabasesInUse(t *testing.T) {
 		Members: 1, State: api.StateManaged, ControlArgs: []string{"--keys", "path:/notes/{key}", "--slots", "256", "--plan-delay", "100ms"},
 	})
 	startNotes(t, c, "s1", t.TempDir())
-	awaitShares(t, c, "s1")
+	c.Settle()
 	writers := []func(){keepWriting(t, old+"/tenant-0.db"), keepWriting(t, old+"/tenant-1.db")}
 	for range 5 {
 		for _, awaitCommit := range writers {

@@ -50,7 +50,7 @@ func TestMovesAreInvisible(t *testing.T) {
 			awaitMoved(t, c, "n4", func(slots int) bool { return slots > 0 })
 			stead(t, c, "nodes", "drain", "n1")
 			awaitMoved(t, c, "n1", func(slots int) bool { return slots == 0 })
-			awaitReplicas(t, c, replicas)
+			c.Settle()
 			load.end()
 			load.checkNoFailures(t, 5*keys)
 		})

@@ -12,7 +12,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -112,22 +111,20 @@ func startTenants(t *testing.T, options cluster.Options, nodes int) *tenantClust
 	options.ControlArgs = []string{"--slots", "256", "--plan-delay", "100ms", "--keys", "path:/t/{key}/"}
 	c := &tenantCluster{Cluster: cluster.Start(t, options), t: t, service: &tenantService{template: content, requests: make(map[string]int)}}
 	c.flags = options.NodeArgs
-	var ids []api.NodeID
 	for range nodes {
-		ids = append(ids, c.addNode())
+		c.addNode()
 	}
-	c.awaitPlaced(ids...)
+	c.Settle()
 	return c
 }
 
-func (c *tenantCluster) addNode() api.NodeID {
+func (c *tenantCluster) addNode() {
 	id, dir := fmt.Sprint("n", len(c.nodes)+1), c.t.TempDir()
 	server := httptest.NewServer(c.service.handler(dir))
 	c.t.Cleanup(server.Close)
-	c.nodes = append(c.nodes, cluster.Run(c.t, id, cluster.Binary(c.t), append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(c.t),
+	c.nodes = append(c.nodes, c.RunNode(c.t, id, cluster.Binary(c.t), append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(c.t),
 		"--control", strings.Join(c.APIs, ","), "--data-dir", c.t.TempDir(), "--sqlite", filepath.Join(dir, "{key}.db"), "--health", "",
 		"--upstream", server.Listener.Addr().String()}, c.flags...)...))
-	return api.NodeID(id)
 }
 
 func (c *tenantCluster) drain(id api.NodeID) {
@@ -135,21 +132,6 @@ func (c *tenantCluster) drain(id api.NodeID) {
 	wait.NoError(c.t, func() error {
 		_, err := c.Client.Drain(c.t.Context(), id)
 		return err
-	})
-}
-
-// awaitPlaced waits until all slots are where they should be, and each of some nodes is up and serves some.
-func (c *tenantCluster) awaitPlaced(ids ...api.NodeID) {
-	c.t.Helper()
-	awaitRecovery(c.t, "all slots to have their replicas", func(ctx context.Context) bool {
-		feed, err := c.Client.Slots(ctx)
-		isUp := func(replica api.Replica) bool {
-			return slices.ContainsFunc(feed.Nodes, func(node api.SlotNode) bool { return node.ID == replica.Node && node.IsUp(replica) })
-		}
-		return err == nil && !slices.ContainsFunc(feed.Slots, func(slot api.SlotConfig) bool { return slot.Health(isUp) != api.SlotSettled }) &&
-			!slices.ContainsFunc(ids, func(id api.NodeID) bool {
-				return !slices.ContainsFunc(feed.Slots, func(slot api.SlotConfig) bool { return slot.Primary == id })
-			})
 	})
 }
 

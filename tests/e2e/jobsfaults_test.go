@@ -47,9 +47,9 @@ func TestMigrationUnderFaults(t *testing.T) {
 		name   string
 		inject func()
 	}{
-		{"n1 is killed, and starts again", func() { c.nodes[0].Kill(); c.nodes[0].Start(); c.awaitPlaced("n1") }},
+		{"n1 is killed, and starts again", func() { c.nodes[0].Kill(); c.nodes[0].Start(); c.Settle() }},
 		{"the leader is killed", func() { c.Members[c.Leader()].Kill() }},
-		{"n4 joins, and n2 is drained", func() { c.addNode(); c.drain("n2"); c.awaitPlaced("n4") }},
+		{"n4 joins, and n2 is drained", func() { c.addNode(); c.drain("n2"); c.Settle() }},
 		{"n3 is killed", func() { c.nodes[2].Kill() }},
 	}
 	for i, fault := range faults {

@@ -38,7 +38,7 @@ func TestCopyAndDeleteKeys(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{
 		Members: 1, Proxies: 1, Nodes: 2, State: api.StateManaged, Replicas: 2, TLS: true, ControlArgs: []string{"--slots", "256"},
 	})
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	get := func(key string) resp { return must(t, http.MethodGet, kvURL(c.ProxyAddrs[0], []byte(key)), nil) }
 	must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], []byte("acme")), []byte("first"))
 	schedule(t, c, "acme", "later", `{"path": "/kv/acme", "in": 3600}`)
@@ -137,7 +137,7 @@ func TestCopiesSurviveFaults(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{
 		Members: 3, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--slots", "256"},
 	})
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	value := randomKey(t, 600<<10)
 	for name := range 3 {
 		if got := must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], keyNumber(name)), value, "X-Shard-Key", "template"); got.status != http.StatusCreated {
@@ -163,7 +163,7 @@ func TestCopiesSurviveFaults(t *testing.T) {
 	}
 	for _, fault := range []func(){
 		func() { c.Nodes[0].Kill() },
-		func() { c.Nodes[0].Start(); awaitReplicas(t, c, 2) },
+		func() { c.Nodes[0].Start(); c.Settle() },
 		func() { stead(t, c, "nodes", "drain", "n2") },
 		func() { c.Members[c.Leader()].Kill() },
 	} {

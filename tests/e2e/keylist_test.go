@@ -139,8 +139,7 @@ func TestKeyWithDatabaseIsShown(t *testing.T) {
 	})
 	dir, begun := t.TempDir(), time.Now().Truncate(time.Millisecond)
 	nodes := map[api.NodeID]*cluster.Process{"n1": startNotes(t, c, "n1", dir), "n2": startNotes(t, c, "n2", dir)}
-	awaitShares(t, c, "n1", "n2")
-	stead(t, c, "nodes", "wait")
+	c.Settle()
 	for _, key := range []string{"globex", "acme"} {
 		wait.For(t, "a write", func() bool {
 			return must(t, http.MethodPost, "http://"+c.ProxyAddrs[0]+"/notes/"+key, []byte("milk")).status == 200
@@ -174,10 +173,10 @@ func TestKeyWithDatabaseIsShown(t *testing.T) {
 func TestKeyWithProgramIsShown(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
-	cluster.Run(t, "n1", cluster.Binary(t), "sidecar", "--id", "n1", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
+	c.RunNode(t, "n1", cluster.Binary(t), "sidecar", "--id", "n1", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
 		"--per-key", "--idle", "10m", "--", "sh", "-c",
 		`printf 'hello \033[2J\n'; echo milk > {data}/note; exec python3 -m http.server --bind 127.0.0.1 --directory {data} {port}`)
-	awaitShares(t, c, "n1")
+	c.Settle()
 	stead(t, c, "keys", "create", "acme")
 	if shown, _ := printedBy[api.KeyDetail](t, c, "keys", "show", "acme"); shown.Process == nil || shown.Process.Awake || shown.Written.IsZero() {
 		t.Fatalf("a new key is %+v", shown)

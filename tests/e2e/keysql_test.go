@@ -57,8 +57,7 @@ func TestKeysSQL(t *testing.T) {
 	databasesCommand(t, "make", old, fmt.Sprint(tenants), "1")
 	c := startQueryCluster(t)
 	nodes := []*cluster.Process{startNotes(t, c, "s1", served), startNotes(t, c, "s2", served), startNotes(t, c, "s3", served)}
-	awaitShares(t, c, "s1", "s2", "s3")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	stead(t, c, "import", "--sqlite", old+"/{key}.db")
 	postQueriedNote(t, c, "=a b", "=1+1\x1b[2J")
 	postQueriedNote(t, c, "=z", "{}")
@@ -130,11 +129,10 @@ func TestKeysSQLPerKey(t *testing.T) {
 	addresses := []string{cluster.FreeAddress(t), cluster.FreeAddress(t)}
 	for i, address := range addresses {
 		id := fmt.Sprint("s", i+1)
-		cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", address, "--control", c.APIs[0], "--data-dir", t.TempDir(),
+		c.RunNode(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", address, "--control", c.APIs[0], "--data-dir", t.TempDir(),
 			"--per-key", "--health", "", "--", "python3", "../../examples/notes-python/app.py", "{port}", "{data}")
 	}
-	awaitShares(t, c, "s1", "s2")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	databasesCommand(t, "make", old+"/one/sub", "1", "200")
 	databasesCommand(t, "make", old+"/two", "2", "1")
 	databasesCommand(t, "make", old+"/none", "0", "0")

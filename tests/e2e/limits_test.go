@@ -34,7 +34,6 @@ func limitResult(t *testing.T, method, url, body string, header ...string) strin
 func TestLimitsOfAlarms(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 1, State: api.StateManaged, Replicas: 1, ControlArgs: []string{"--slots", "256"}})
-	awaitReplicas(t, c, 1)
 	f := func(method, key, name, want string) {
 		t.Helper()
 		alarm := map[string]string{"PUT": fmt.Sprintf(`{"in": 9000, "path": "/kv/%s", "body": "%2000s"}`, key, "")}[method]
@@ -59,7 +58,6 @@ func TestLimitsOfAlarms(t *testing.T) {
 func TestLimitsOfKeys(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 2, Nodes: 2, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--slots", "256"}})
-	awaitReplicas(t, c, 2)
 	sent := 0
 	send := func(method, key string) string {
 		sent++
@@ -101,7 +99,7 @@ func TestLimitsOfKeys(t *testing.T) {
 	for _, node := range c.Nodes {
 		node.Stop()
 		node.Start()
-		awaitReplicas(t, c, 2)
+		c.Settle()
 		f("GET", "large", "503 key_suspended")
 	}
 	stead(t, c, "keys", "resume", "large")

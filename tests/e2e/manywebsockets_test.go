@@ -93,7 +93,7 @@ func TestManyWebSockets(t *testing.T) {
 	})
 	startRooms(t, c, "r1", 4)
 	startRooms(t, c, "r2", 4)
-	awaitRooms(t, c, "r1", "r2")
+	c.Settle()
 	before, err := c.Client.Ring(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -110,7 +110,7 @@ func TestManyWebSockets(t *testing.T) {
 	t.Cleanup(func() { stopTalking(); talking.Wait() }) // if the test fails early
 	began := time.Now()
 	startRooms(t, c, "r3", 1)
-	awaitRooms(t, c, "r3")
+	c.Settle()
 	t.Logf("the third node has its slots after %v", time.Since(began).Round(time.Millisecond))
 	pause(2 * talkInterval) // every client has sent a message since then
 	stopTalking()

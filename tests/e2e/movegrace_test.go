@@ -97,8 +97,7 @@ func testMoveGrace(t *testing.T, move func(*cluster.Cluster, *cluster.Process)) 
 	r1 := startLateSaver(t, c, "r1", &polls)
 	startLateSaver(t, c, "r2", nil)
 	startLateSaver(t, c, "r3", nil)
-	awaitShares(t, c, "r1", "r2", "r3")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	for _, room := range roomsOn(t, c, "r1", rooms) {
 		socket := enter(t, c, 0, "/?room="+room)
 		clients.Go(func() { reconnect(t, c, socket, room) })
@@ -121,7 +120,7 @@ func startLateSaver(t *testing.T, c *cluster.Cluster, id string, polls *sync.Wai
 	saver := &lateSaver{sidecar: cluster.FreeAddress(t), polls: polls}
 	service := httptest.NewServer(saver)
 	t.Cleanup(service.Close)
-	return cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
+	return c.RunNode(t, id, cluster.Binary(t), "sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
 		"--data-dir", t.TempDir(), "--memory-state", "--state-listen", saver.sidecar, "--health", "", "--upstream", service.Listener.Addr().String(),
 		"--ttl", wait.Limit.String(), "--stop-timeout", (3 * wait.Limit).String())
 }

@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"context"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -90,11 +89,7 @@ func startRegion(t *testing.T, mode string) *erasingCluster {
 			"--", "python3", script, mode, port(upstream), app},
 	}[mode]
 	node := []string{"sidecar", "--id", "n1", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", dir + "/data"}
-	cluster.Run(t, "n1", cluster.Binary(t), slices.Concat(node, service)...)
-	c.Await("the node to serve", func(context.Context) bool {
-		_, err := steadTry(t, c, "nodes", "wait", "n1", "--timeout", "5s")
-		return err == nil
-	})
-	c.AwaitConverged()
+	c.RunNode(t, "n1", cluster.Binary(t), slices.Concat(node, service)...)
+	c.Settle()
 	return &erasingCluster{Cluster: c, t: t, dirs: map[api.NodeID]string{"n1": dir}}
 }

@@ -116,8 +116,7 @@ func TestNodeKilledUnderLoad(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
 	c.AddProxy("--mux", "off")
-	c.AwaitProxy(1)
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	victims := keysOf(t, c, "n1", killedKeys)
 	others := append(keysOf(t, c, "n2", killedKeys), keysOf(t, c, "n3", killedKeys)...)
 	all, end := startKeyClients(t, c, append(slices.Clone(victims), others...))

@@ -73,7 +73,7 @@ func TestJoinUnderLoad(t *testing.T) {
 		node, err := c.Client.Node(ctx, "n4")
 		return err == nil && node.Slots > 0
 	})
-	c.AwaitConverged()
+	c.Settle()
 	time.Sleep(time.Second) // under load with the new ring
 	load.end()
 	diff, err := c.Client.Diff(ctx, before.Table.Version.String(), "")
@@ -118,7 +118,7 @@ func TestCacheKilled(t *testing.T) {
 			node, err := c.Client.Node(ctx, id)
 			return err == nil && node.Status == api.NodeUp && node.Slots > 0
 		})
-		c.AwaitConverged()
+		c.Settle()
 	}
 }
 

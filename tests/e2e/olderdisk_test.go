@@ -19,7 +19,6 @@ func TestOlderDiskReturnsFirst(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
-	awaitReplicas(t, c, 2)
 	keys, n1, snapshot := keysOf(t, c, "", 24), c.Nodes[0], t.TempDir()+"/n1"
 	storeAll := func(value string) {
 		for _, key := range keys {
@@ -57,7 +56,7 @@ func TestOlderDiskReturnsFirst(t *testing.T) {
 	c.Nodes[1].Start()
 	c.Nodes[2].Start()
 	stead(t, c, "slots", "--wait")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	for _, key := range keys {
 		if got := must(t, http.MethodGet, kvURL(c.ProxyAddrs[0], key), nil); string(got.body) != "new" {
 			t.Errorf("%s: %d %s", key, got.status, got.body)

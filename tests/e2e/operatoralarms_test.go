@@ -41,7 +41,7 @@ func TestOperatorsOfAlarms(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{
 		Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, TLS: true, ControlArgs: []string{"--slots", "256"},
 	})
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	value := func(key string) int { return must(t, http.MethodGet, kvURL(c.ProxyAddrs[0], []byte(key)), nil).status }
 
 	// The alarm replaces a value that is not there, so it fails.

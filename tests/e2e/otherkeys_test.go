@@ -41,10 +41,9 @@ func startCallingCluster(t *testing.T, isPerKey bool, flags ...string) callingCl
 		} else {
 			args = append(args, "--sqlite", dir+"/{key}.db", "--upstream", upstream, "--", "python3", script, port(upstream), dir+"/KEY.db")
 		}
-		c.nodes[id] = cluster.Run(t, id, cluster.Binary(t), args...)
+		c.nodes[id] = c.RunNode(t, id, cluster.Binary(t), args...)
 	}
-	awaitShares(t, c.Cluster, "a1", "a2")
-	awaitReplicas(t, c.Cluster, 2)
+	c.Settle()
 	return c
 }
 

@@ -72,12 +72,8 @@ func TestPlanApplyDiffRollback(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3})
 	c.AddNode()
-	c.AwaitAssigned()
 	stopRenewing := renew(t, c, "idle")
-	c.Await("the joins to be planned", func(ctx context.Context) bool {
-		list, err := c.Client.Changes(ctx, 0, 20)
-		return err == nil && !slices.ContainsFunc(list.Changes, func(change api.Change) bool { return change.Status == api.ChangePending })
-	})
+	c.Settle()
 	load := startLoad(t, c.ProxyAddrs)
 	slotOf, err := c.Client.Ring(t.Context())
 	if err != nil {
@@ -130,7 +126,7 @@ func TestPlanApplyDiffRollback(t *testing.T) {
 		}
 	}
 
-	c.AwaitConverged()
+	c.Settle()
 	load.end()
 	moved := map[api.Slot]bool{}
 	for _, slot := range plan.Diff.Slots {

@@ -49,7 +49,7 @@ func TestRegisterWithCurl(t *testing.T) {
 		curl(t, "-X", "POST", "http://"+c.APIs[i]+"/v1/nodes", "-d",
 			fmt.Sprintf(`{"id":%q,"address":%q,"lease":"none","check":{"http":"/who","interval":"200ms"}}`, id, address))
 	}
-	c.AwaitAssigned()
+	c.Settle()
 	for i := range 30 {
 		key := fmt.Sprintf("tenant-%d", i)
 		var location, located, explained api.Location

@@ -34,7 +34,7 @@ func startReleases(t *testing.T, options cluster.Options, nodes int) *releaseClu
 	for range nodes {
 		c.addSidecar()
 	}
-	c.settle()
+	c.Settle()
 	return c
 }
 
@@ -44,19 +44,12 @@ func (c *releaseCluster) addSidecar(flags ...string) *cluster.Process {
 		files := c.Files(transport.RoleNode, id)
 		flags = append(flags, "--tls-ca", files.CA, "--tls-cert", files.Cert, "--tls-key", files.Key)
 	}
-	sidecar := cluster.Run(c.t, id, cluster.Binary(c.t), slices.Concat([]string{
+	sidecar := c.RunNode(c.t, id, cluster.Binary(c.t), slices.Concat([]string{
 		"sidecar", "--id", id, "--listen", cluster.FreeAddress(c.t), "--control", strings.Join(c.APIs, ","), "--data-dir", c.Dir(id),
 		"--per-key", "--allow-deploy", "--allow-exec", "--idle", "10m",
 	}, c.options.NodeArgs, flags, []string{"--", "/usr/bin/python3", "-S", "testdata/versioned/versioned.py", "{port}"})...)
 	c.sidecars = append(c.sidecars, sidecar)
 	return sidecar
-}
-
-func (c *releaseCluster) settle() {
-	for _, sidecar := range c.sidecars {
-		awaitShares(c.t, c.Cluster, api.NodeID(sidecar.Name))
-	}
-	awaitReplicas(c.t, c.Cluster, c.options.Replicas)
 }
 
 // run expects a command to succeed, and refuses expects it to fail, with texts in its output.

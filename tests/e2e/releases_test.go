@@ -148,7 +148,7 @@ func (c *releaseCluster) joinAndPrune() {
 	awaitCopies(3)
 	c.run("deploy notes --dir testdata/versioned")
 	c.run("deploy notes")
-	c.settle()
+	c.Settle()
 	c.run("programs prune notes --yes", "removed 1 release") // the copy still has release 2
 	awaitCopies(0)
 	c.want("sleeps/", "5|5|a|")
@@ -329,7 +329,7 @@ func TestRebuildWithReleases(t *testing.T) {
 	succeed := func(fill func(*releaseCluster)) *releaseCluster {
 		c := &releaseCluster{Cluster: startEmpty(t, 0, nil), t: t, options: lost.options}
 		c.addSidecar()
-		c.settle()
+		c.Settle()
 		fill(c)
 		addReadyProxy(c.Cluster)
 		c.awaitProcess("bob", isAwake)

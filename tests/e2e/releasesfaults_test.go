@@ -102,7 +102,7 @@ func (c *releaseCluster) underFaults(command string, makes int) {
 	c.awaitNode(victims[0].Name, func(n api.Node) bool { return n.Boot > boot })
 	err := <-ended
 	c.t.Logf("%s, without %s and %s: %v", command, victims[0].Name, victims[1].Name, err)
-	if c.settle(); err != nil && programs().Programs[0].Newest != makes {
+	if c.Settle(); err != nil && programs().Programs[0].Newest != makes {
 		wait.NoError(c.t, attempt)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/history"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestReplicasChange changes the number of replicas from 2 to 3, 1 and 2 under load. No request fails, the responses are
@@ -40,7 +42,7 @@ func TestReplicasChangeWithEarlierProcesses(t *testing.T) {
 		if i == 0 {
 			c.AwaitProxy(0)
 		}
-		awaitReplicas(t, c, 2)
+		c.Settle()
 	}
 	load := startRegisterLoad(t, c)
 	changeReplicas(t, c, 2, 3, 1, 2)
@@ -63,7 +65,7 @@ func changeReplicas(t *testing.T, c *cluster.Cluster, had int, numbers ...int) {
 			return err == nil && change.Status == api.ChangeDone
 		})
 		logTime(t, fmt.Sprintf("from %d to %d replicas", had, replicas), time.Since(began))
-		awaitReplicas(t, c, replicas)
+		expectReplicas(t, c, replicas)
 		if fewest := copies(); fewest < min(had, replicas) {
 			t.Errorf("%s: a slot had %d copies", setting, fewest)
 		}
@@ -184,4 +186,17 @@ func (l *registerLoad) end(t *testing.T) {
 	if err := l.recorder.Close(); err != nil {
 		t.Error(err)
 	}
+}
+
+// expectReplicas checks the number of replicas of every slot, once the cluster has settled.
+func expectReplicas(t *testing.T, c *cluster.Cluster, replicas int) {
+	t.Helper()
+	c.Settle()
+	wait.NoError(t, func() error { // under load, a replica can leave an in-sync set for a moment
+		feed, err := c.Client.Slots(latest(t.Context()))
+		if i := slices.IndexFunc(feed.Slots, func(slot api.SlotConfig) bool { return len(slot.ISR) != replicas }); i >= 0 {
+			return fmt.Errorf("want %d replicas: %+v", replicas, feed.Slots[i])
+		}
+		return err
+	})
 }

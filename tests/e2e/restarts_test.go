@@ -40,7 +40,7 @@ func TestRollingRestart(t *testing.T) {
 		node.Stop()
 		node.Start()
 		c.Await(fmt.Sprintf("node %d to be ready", i+1), readyAt(c.NodeAddrs[i]))
-		awaitReplicas(t, c, 2)
+		c.Settle()
 	}
 	load.end()
 	load.checkNoFailures(t, 100)
@@ -67,7 +67,7 @@ func TestOwnersOutliveControlPlane(t *testing.T) {
 		member.Start()
 	}
 	c.Leader()
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	load.end()
 	load.checkNoFailures(t, 100)
 }
@@ -91,7 +91,7 @@ func TestWipedWhileMoving(t *testing.T) {
 	}
 	c.Nodes[1].Start(append(c.Nodes[1].Args(), "--replace")...)
 	awaitMoved(t, c, "n1", func(slots int) bool { return slots == 0 })
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	for i, key := range keys {
 		if got := must(t, http.MethodGet, kvURL(c.ProxyAddrs[i%2], key), nil); got.status != http.StatusOK || string(got.body) != string(key) {
 			t.Errorf("%s was acknowledged and is %d %s", key, got.status, got.body)

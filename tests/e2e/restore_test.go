@@ -92,9 +92,9 @@ func TestRestoreOverANewerState(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.AddNode()
-	c.AwaitAssigned()
+	c.Settle()
 	stead(t, c, "ring", "rebalance")
-	c.AwaitConverged()
+	c.Settle()
 	moved, err := c.Client.Ring(latest(t.Context()))
 	if err != nil {
 		t.Fatal(err)
@@ -267,7 +267,7 @@ func TestRecover(t *testing.T) {
 	c.AwaitConverged()
 	logTime(t, "from the start to all slots recovered", time.Since(began))
 	mustHave(t, c, keys)
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	if output := steadFails(t, append(recover, "--yes")...); !strings.Contains(output, "another process") {
 		t.Errorf("while it runs: %s", output)
 	}

@@ -22,7 +22,7 @@ func rearrange(t *testing.T, c *cluster.Cluster) (keys [][]byte) {
 	keys = put(t, c, "drained", 100)
 	stead(t, c, "nodes", "undrain", "n1")
 	awaitMoved(t, c, "n1", func(slots int) bool { return slots > 0 })
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	return append(keys, put(t, c, "undrained", 100)...)
 }
 
@@ -57,7 +57,7 @@ func TestRestoreOfReplicatedSlots(t *testing.T) {
 			t.Logf("recovered %v after the last node was back", awaitRecovered(c))
 			c.AwaitConverged()
 			mustHave(t, c, keys)
-			awaitReplicas(t, c, 2)
+			c.Settle()
 			mustHave(t, c, append(keys, put(t, c, "after", 20)...))
 			if history := stead(t, c, "ring", "history"); !strings.Contains(history, "restore") || !strings.Contains(history, "lossy") {
 				t.Errorf("history says\n%s", history)
@@ -97,7 +97,7 @@ func TestRecoverOfReplicatedSlots(t *testing.T) {
 	t.Logf("recovered after %v", awaitRecovered(c))
 	c.AwaitConverged()
 	mustHave(t, c, keys)
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	mustHave(t, c, append(keys, put(t, c, "after", 20)...))
 	node, err := c.Client.Node(t.Context(), "n1")
 	if err != nil || node.Status != api.NodeUp {

@@ -19,19 +19,19 @@ func TestRestoreWithOtherReplicas(t *testing.T) {
 	stead(t, c, "backup", "--out", backup)
 
 	stead(t, c, "cluster", "set", "replicas=3")
-	awaitReplicas(t, c, 3)
+	expectReplicas(t, c, 3)
 	put(t, c, "late", 50) // the backup does not have these
 	stead(t, c, "restore", backup, "--over", "--yes")
 	mustHave(t, c, keys)
-	awaitReplicas(t, c, 3)
+	expectReplicas(t, c, 3)
 
 	keys = append(keys, put(t, c, "late", 50)...)
 	stead(t, c, "snapshot", "restore", snapshot, "--yes")
 	t.Logf("recovered after %v", awaitRecovered(c))
 	c.AwaitConverged()
 	mustHave(t, c, keys)
-	awaitReplicas(t, c, 1)
+	expectReplicas(t, c, 1)
 	mustHave(t, c, keys)
 	stead(t, c, "cluster", "set", "replicas=2")
-	awaitReplicas(t, c, 2)
+	expectReplicas(t, c, 2)
 }

@@ -24,7 +24,7 @@ func TestRoomsMove(t *testing.T) {
 	const room = "/?room=lobby"
 	startRooms(t, c, "r1", 1)
 	startRooms(t, c, "r2", 1)
-	awaitRooms(t, c, "r1", "r2")
+	c.Settle()
 	ann, bob := enter(t, c, 0, room), enter(t, c, 1, room)
 	say(t, ann, "hello")
 	for _, ws := range []*webSocket{ann, bob} {
@@ -61,15 +61,8 @@ func TestRoomsMove(t *testing.T) {
 func startRooms(t *testing.T, c *cluster.Cluster, id string, weight int) {
 	t.Helper()
 	upstream := cluster.FreeAddress(t)
-	cluster.Run(t, id, cluster.Binary(t), "sidecar", "--id", id, "--weight", fmt.Sprint(weight), "--listen", cluster.FreeAddress(t),
+	c.RunNode(t, id, cluster.Binary(t), "sidecar", "--id", id, "--weight", fmt.Sprint(weight), "--listen", cluster.FreeAddress(t),
 		"--control", c.APIs[0], "--data-dir", t.TempDir(), "--hooks", "--upstream", upstream, "--", "node", "testdata/hooksroom.mjs", port(upstream))
-}
-
-// awaitRooms waits until the nodes have their shares of the slots, and the proxies follow.
-func awaitRooms(t *testing.T, c *cluster.Cluster, ids ...api.NodeID) {
-	t.Helper()
-	awaitShares(t, c, ids...)
-	awaitReplicas(t, c, 1)
 }
 
 func say(t *testing.T, ws *webSocket, text string) {

@@ -347,7 +347,7 @@ func impersonateNode(t *testing.T, c *cluster.Cluster) {
 	defer impostor.Close()
 	c.Static("n8", listener.Addr().String())
 	stead(t, c, "ring", "rebalance")
-	c.AwaitConverged()
+	c.Settle()
 	for i := range 1000 {
 		location, err := c.Client.Locate(t.Context(), keyNumber(i))
 		if err != nil {

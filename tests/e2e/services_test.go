@@ -111,15 +111,6 @@ func awaitServed(c *cluster.Cluster, t *testing.T, ask func(key int) int) {
 	})
 }
 
-// awaitShares waits until all of these nodes have slots, and the proxies know that.
-func awaitShares(t *testing.T, c *cluster.Cluster, ids ...api.NodeID) {
-	t.Helper()
-	for _, id := range ids {
-		awaitMoved(t, c, id, func(slots int) bool { return slots > 0 })
-	}
-	c.AwaitConverged()
-}
-
 // moveAll drains a node and waits until it holds no slot.
 func moveAll(c *cluster.Cluster, t *testing.T, id api.NodeID) {
 	t.Helper()
@@ -146,7 +137,7 @@ func TestSQLiteMoves(t *testing.T) {
 		t.Fatalf("%v: %s", err, output)
 	}
 	for i := range 3 {
-		cluster.Run(t, fmt.Sprint("s", i+1), binary, "--id", fmt.Sprint("s", i+1), "--listen", cluster.FreeAddress(t),
+		c.RunNode(t, fmt.Sprint("s", i+1), binary, "--id", fmt.Sprint("s", i+1), "--listen", cluster.FreeAddress(t),
 			"--control", c.APIs[0], "--data-dir", t.TempDir())
 	}
 	url := func(key int) string { return fmt.Sprintf("http://%s/notes/t%d", c.ProxyAddrs[0], key) }
@@ -157,7 +148,7 @@ func TestSQLiteMoves(t *testing.T) {
 	load := &keyWriters{t: t, proxy: c.ProxyAddrs[0], method: "POST", path: "/notes/t%d", body: func(_, number int) string {
 		return fmt.Sprint(number)
 	}}
-	awaitShares(t, c, "s1", "s2", "s3")
+	c.Settle()
 	load.start()
 	moveAll(c, t, "s1")
 	load.end()
@@ -181,7 +172,7 @@ func TestHooksMove(t *testing.T) {
 	for i := range 2 {
 		upstream := cluster.FreeAddress(t)
 		_, port, _ := strings.Cut(upstream, ":")
-		cluster.Run(t, fmt.Sprint("h", i+1), cluster.Binary(t), "sidecar", "--id", fmt.Sprint("h", i+1), "--listen", cluster.FreeAddress(t),
+		c.RunNode(t, fmt.Sprint("h", i+1), cluster.Binary(t), "sidecar", "--id", fmt.Sprint("h", i+1), "--listen", cluster.FreeAddress(t),
 			"--control", c.APIs[0], "--data-dir", t.TempDir(), "--hooks", "--upstream", upstream, "--",
 			"python3", "../../examples/hooks/app.py", port, t.TempDir())
 	}
@@ -193,7 +184,7 @@ func TestHooksMove(t *testing.T) {
 	load := &keyWriters{t: t, proxy: c.ProxyAddrs[0], method: "POST", path: "/notes/t%d", body: func(key, number int) string {
 		return fmt.Sprintf("%d-%d", key, number)
 	}}
-	awaitShares(t, c, "h1", "h2")
+	c.Settle()
 	load.start()
 	moveAll(c, t, "h1")
 	load.end()

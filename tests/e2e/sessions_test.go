@@ -49,7 +49,7 @@ func startStatefulWith(t *testing.T, c *cluster.Cluster, id string, flags []stri
 	args := append([]string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
 		"--memory-state", "--health", "", "--upstream", upstream}, flags...)
 	args = append(append(args, "--"), command...)
-	return cluster.Run(t, id, cluster.Binary(t), append(args, port(upstream))...)
+	return c.RunNode(t, id, cluster.Binary(t), append(args, port(upstream))...)
 }
 
 // awaitTakenOver waits until other nodes serve the slots of one that was killed.
@@ -114,8 +114,7 @@ func TestSessionsSurvive(t *testing.T) {
 	for _, id := range []api.NodeID{"s1", "s2", "s3"} {
 		join(id)
 	}
-	awaitShares(t, c, "s1", "s2", "s3")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 
 	url := "http://" + c.ProxyAddrs[0] + "/"
 	stop := make(chan struct{})
@@ -144,8 +143,7 @@ func TestSessionsSurvive(t *testing.T) {
 	defer halt()
 
 	join("s4")
-	awaitShares(t, c, "s4")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	processes["s1"].Kill()
 	awaitTakenOver(t, c, "s1")
 	halt()

@@ -44,10 +44,10 @@ func startParts(t *testing.T, parts, flags string) *partsCluster {
 		}
 		args := []string{"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", dataDir, "--ttl", "20s"}
 		args = append(args, strings.Fields(strings.ReplaceAll(flags+" "+service+" "+parts, "DIR", n.dir))...)
-		n.sidecar = cluster.Run(t, id, cluster.Binary(t), args...)
+		n.sidecar = c.RunNode(t, id, cluster.Binary(t), args...)
 		c.nodes, c.upstreams, c.dataDirs = append(c.nodes, n), append(c.upstreams, upstream), append(c.dataDirs, dataDir)
 	}
-	c.awaitShares()
+	c.Settle()
 	return c
 }
 
@@ -255,7 +255,7 @@ func TestKilledDuringACopy(t *testing.T) {
 		killed.sidecar.Kill()
 		killed.sidecar.Start()
 		copyErr, words := <-ended, ""
-		c.awaitShares()
+		c.Settle()
 		awaitRecovery(t, "the target", func(context.Context) (isServed bool) {
 			got, err := c.post(target, "/", "")
 			words = got

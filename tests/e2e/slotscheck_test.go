@@ -23,7 +23,6 @@ var fewSlotsAtOnce = []string{"--slots", "256", "--plan-delay", "100ms"}
 func TestFlippedBits(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, ControlArgs: fewSlotsAtOnce})
-	awaitReplicas(t, c, 2)
 	values := map[string][]byte{}
 	for i := range 60 {
 		key := keyNumber(i)
@@ -53,7 +52,7 @@ func TestFlippedBits(t *testing.T) {
 		shown, err := c.Client.Node(ctx, "n1")
 		return err == nil && shown.Slots > 80
 	})
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	c.Await("the background check to find damage", func(context.Context) bool {
 		flipBits(filepath.Join(dir, "log", "log")) // again and again: the node may delete a table before it reads it
 		return strings.Contains(node.Output(), filepath.Join(dir, "log", "log"))
@@ -99,9 +98,11 @@ func TestFullServiceDisk(t *testing.T) {
 	cluster.SmallDisk(t, dir, "64m")
 	args := []string{"sidecar", "--id", "n1", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
 		"--sqlite", filepath.Join(dir, "{key}.db"), "--upstream", upstream, "--"}
-	small := cluster.Run(t, "n1", cluster.Binary(t), slices.Concat(args, strings.Fields(*faultsService), []string{"127.0.0.1", port(upstream), dir})...)
+	small := c.RunNode(t, "n1", cluster.Binary(t), slices.Concat(args, strings.Fields(*faultsService), []string{"127.0.0.1", port(upstream), dir})...)
 	defer small.Stop() // before the disk is unmounted
-	awaitSlots(t, c, []*sqliteNode{{id: "n1"}, startSQLiteNode(t, c, "n2", true), startSQLiteNode(t, c, "n3", true)})
+	startSQLiteNode(t, c, "n2", true)
+	startSQLiteNode(t, c, "n3", true)
+	c.Settle()
 	values := map[string][]byte{}
 	write := func(value string) {
 		for i := range 20 {

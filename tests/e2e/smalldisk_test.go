@@ -20,11 +20,7 @@ func TestSmallDiskGetsWhatFits(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 1, ControlArgs: []string{"--slots", "256"}})
 	startSQLiteNode(t, c, "n1", true)
-	c.Await("n1 to serve all slots", func(ctx context.Context) bool {
-		node, err := c.Client.Node(ctx, "n1")
-		return err == nil && node.Slots == 256
-	})
-	c.AwaitConverged()
+	c.Settle()
 	const count, size = 120, 512 << 10
 	value := make([]byte, size)
 	for i := range count {

@@ -73,7 +73,7 @@ func startSQLiteNode(t *testing.T, c *cluster.Cluster, id string, isChild bool, 
 	} else {
 		n.service = cluster.Run(t, id+"'s service", service[0], service[1:]...)
 	}
-	n.sidecar = cluster.Run(t, id, cmp.Or(*faultsBinary, cluster.Binary(t)), args...)
+	n.sidecar = c.RunNode(t, id, cmp.Or(*faultsBinary, cluster.Binary(t)), args...)
 	return n
 }
 
@@ -121,7 +121,7 @@ func TestSQLiteUnderFaults(t *testing.T) {
 	nodes := []*sqliteNode{
 		startSQLiteNode(t, c, "n1", true, a.flags...), startSQLiteNode(t, c, "n2", true, a.flags...), startSQLiteNode(t, c, "n3", false, a.flags...),
 	}
-	awaitSlots(t, c, nodes)
+	c.Settle()
 	a.enable(t, c)
 
 	recorder, err := history.Open(filepath.Join(t.ArtifactDir(), "journal"), *faultsKeys)
@@ -230,9 +230,8 @@ func injectFaults(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode, random 
 	began := time.Now()
 	for i := 0; time.Since(began) < *faultsTime; i++ {
 		if i == len(faults)/2 {
-			joins := startSQLiteNode(t, c, "n4", false, nodes[0].flags...)
-			nodes = append(nodes, joins)
-			awaitSlots(t, c, []*sqliteNode{joins})
+			nodes = append(nodes, startSQLiteNode(t, c, "n4", false, nodes[0].flags...))
+			c.Settle()
 		}
 		if i%len(faults) == 0 {
 			random.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
@@ -240,20 +239,9 @@ func injectFaults(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode, random 
 		fault, node := faults[i%len(faults)], nodes[random.IntN(len(nodes))]
 		t.Logf("%v: %s of %s", time.Since(began).Round(time.Millisecond), fault.name, node.id)
 		fault.inject(node)
-		awaitSlots(t, c, []*sqliteNode{node})
+		c.Settle()
 	}
 	return nodes
-}
-
-// awaitSlots waits until all slots have their replicas, each of the nodes holds some, and the proxies know that.
-func awaitSlots(t *testing.T, c *cluster.Cluster, nodes []*sqliteNode) {
-	t.Helper()
-	awaitRecovery(t, "all slots to have their replicas", func(ctx context.Context) bool {
-		feed, err := c.Client.Slots(latest(ctx))
-		return err == nil && haveReplicas(slices.Values(feed.Slots), 2) &&
-			!slices.ContainsFunc(nodes, func(n *sqliteNode) bool { return !slices.ContainsFunc(feed.Slots, n.holds) })
-	})
-	c.AwaitConverged()
 }
 
 // recoveryMax is how long the cluster may take to recover. It copies slots under load.

@@ -39,8 +39,7 @@ func TestStateExample(t *testing.T) {
 	for _, id := range []api.NodeID{"a1", "a2"} {
 		processes[id] = startStateful(t, c, string(id), "python3", app)
 	}
-	awaitShares(t, c, "a1", "a2")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	count := func(want int) {
 		t.Helper()
 		status, body := sendTo(t, http.MethodPost, "http://"+c.ProxyAddrs[0]+"/acme", "")

@@ -34,8 +34,7 @@ func testRooms(t *testing.T, app string, flags []string) {
 	for _, id := range []api.NodeID{"r1", "r2", "r3"} {
 		processes[id] = startStatefulWith(t, c, string(id), flags, "node", app)
 	}
-	awaitShares(t, c, "r1", "r2", "r3")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 
 	const room = "/?room=lobby"
 	var said []string

@@ -8,10 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"net/http"
 	"net/http/httptrace"
-	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -149,36 +147,15 @@ func (s *steadyLoad) checkNoFailures(t *testing.T, requestsMin int) {
 	}
 }
 
-// startManaged starts a cluster with managed state, and waits until every slot has all its replicas.
+// startManaged starts a cluster with managed state, three members and two proxies.
 func startManaged(t *testing.T, replicas, nodes, slots int) *cluster.Cluster {
 	t.Helper()
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: nodes, State: api.StateManaged, Replicas: replicas,
+	return cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: nodes, State: api.StateManaged, Replicas: replicas,
 		ControlArgs: []string{"--slots", fmt.Sprint(slots), "--plan-delay", "100ms"}})
-	awaitReplicas(t, c, replicas)
-	return c
 }
 
 // latest makes a read see all earlier changes. Otherwise any member answers for the ring and the slots, also one that lags.
 func latest(ctx context.Context) context.Context { return client.WithConsistency(ctx, "linearizable") }
-
-// awaitReplicas waits until every slot has all its replicas, and the wanted primary, and until the proxies know that.
-func awaitReplicas(t *testing.T, c *cluster.Cluster, replicas int) {
-	t.Helper()
-	c.Await("every slot to have its replicas", func(ctx context.Context) bool {
-		feed, err := c.Client.Slots(latest(ctx))
-		return err == nil && haveReplicas(slices.Values(feed.Slots), replicas)
-	})
-	c.AwaitConverged()
-}
-
-func haveReplicas(slots iter.Seq[api.SlotConfig], replicas int) bool {
-	for slot := range slots {
-		if slot.Primary == "" || len(slot.ISR) != replicas || len(slot.Want) > 0 && slot.Want[0] != slot.Primary {
-			return false
-		}
-	}
-	return true
-}
 
 // keysOf finds keys of different slots that have a node as their primary; "" stands for any node.
 func keysOf(t *testing.T, c *cluster.Cluster, id api.NodeID, count int) (keys [][]byte) {

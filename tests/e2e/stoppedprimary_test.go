@@ -65,7 +65,7 @@ func checkStoppedPrimary(t *testing.T, c *cluster.Cluster, key []byte, round int
 	if !slices.ContainsFunc(allowed, func(value []byte) bool { return bytes.Equal(got.body, value) }) {
 		t.Errorf("round %d: %s is %s, acknowledged were %q", round, key, got.body, allowed)
 	}
-	awaitReplicas(t, c, 2)
+	c.Settle()
 }
 
 // store writes a key as soon as that is possible.

@@ -38,15 +38,9 @@ func startFragile(t *testing.T, options cluster.Options, nodes int, flags ...str
 		for _, flag := range flags {
 			args = append(args, strings.ReplaceAll(flag, "DIR", t.TempDir()))
 		}
-		f.sidecars[api.NodeID(id)] = cluster.Run(t, id, cluster.Binary(t), append(args, "--", "python3", "testdata/fragile.py", port(upstream), f.dir)...)
+		f.sidecars[api.NodeID(id)] = f.RunNode(t, id, cluster.Binary(t), append(args, "--", "python3", "testdata/fragile.py", port(upstream), f.dir)...)
 	}
-	f.Await("all nodes to serve slots", func(ctx context.Context) bool {
-		list, err := f.Client.Nodes(ctx)
-		return err == nil && len(list.Nodes) == nodes && !slices.ContainsFunc(list.Nodes, func(n api.Node) bool { return n.Slots < 256/nodes })
-	})
-	if options.Replicas > 1 {
-		awaitReplicas(t, f.Cluster, options.Replicas)
-	}
+	f.Settle()
 	f.awaitCode("bad", "/", "200")
 	return f
 }
@@ -147,7 +141,7 @@ func TestAlarmThatCrashes(t *testing.T) {
 		t.Errorf("resume of another key: %v %s", err, output)
 	}
 	first.Start()
-	awaitReplicas(t, f.Cluster, 2)
+	f.Settle()
 	f.expectReceived("/crash", 1)
 
 	stead(t, f.Cluster, "keys", "resume", "bad", "--actor", "ann")

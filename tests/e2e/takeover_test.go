@@ -62,7 +62,7 @@ func takeover(t *testing.T, c *cluster.Cluster, victim int, leaderToo bool) time
 	for _, process := range killed {
 		process.Start()
 	}
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	return took
 }
 

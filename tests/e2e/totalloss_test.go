@@ -63,7 +63,7 @@ func backUpAndLose(t *testing.T) (backup string) {
 			ControlArgs: []string{"--keys", "path:/notes/{key}", "--slots", "256", "--plan-delay", "100ms"},
 		})
 		startSite(t, c, nil, "s1", "s2")
-		awaitReplicas(t, c, 2)
+		c.Settle()
 		for i := range lostTenants {
 			if got := must(t, "POST", fmt.Sprintf("http://%s/notes/t%d", c.ProxyAddrs[0], i), fmt.Append(nil, "note ", i)); got.status != http.StatusOK {
 				t.Fatalf("%d %s", got.status, got.body)
@@ -102,7 +102,7 @@ func failsWith(t *testing.T, c *cluster.Cluster, next string, args ...string) {
 
 func expectNotes(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	for i := range lostTenants {
 		if got := must(t, "GET", fmt.Sprintf("http://%s/notes/t%d", c.ProxyAddrs[0], i), nil); string(got.body) != fmt.Sprintln("note", i) {
 			t.Errorf("tenant %d: %d %q", i, got.status, got.body)

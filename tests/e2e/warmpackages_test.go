@@ -38,7 +38,7 @@ func testTakeovers(t *testing.T, command ...string) {
 	for _, id := range []api.NodeID{"w1", "w2"} {
 		processes[id] = startStatefulWith(t, c, string(id), []string{"--warm-replicas", "--health", "/memory"}, command...)
 	}
-	awaitShares(t, c, "w1", "w2")
+	c.Settle()
 
 	var words []string
 	add := func() (applied int) {
@@ -54,7 +54,7 @@ func testTakeovers(t *testing.T, command ...string) {
 		return applied
 	}
 	for range 3 {
-		awaitReplicas(t, c, 2)
+		c.Settle()
 		for range 3 {
 			add()
 		}

@@ -27,8 +27,7 @@ func TestWarmReplica(t *testing.T) {
 	for _, id := range []api.NodeID{"a1", "a2"} {
 		processes[id] = startStatefulWith(t, c, string(id), []string{"--warm-replicas", "--health", "/memory"}, "python3", app)
 	}
-	awaitShares(t, c, "a1", "a2")
-	awaitReplicas(t, c, 2)
+	c.Settle()
 	add := func(word, want string) {
 		t.Helper()
 		if status, body := sendTo(t, http.MethodPost, "http://"+c.ProxyAddrs[0]+"/acme", word); status != http.StatusOK || body != want {

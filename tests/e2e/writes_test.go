@@ -52,11 +52,7 @@ func TestAcknowledgedWritesSurvive(t *testing.T) {
 	pause(300 * time.Millisecond)
 	stop()
 	writers.Wait()
-	c.Await("all nodes to serve", func(ctx context.Context) bool {
-		cluster, err := c.Client.Cluster(ctx)
-		return err == nil && cluster.Nodes.Up == 3
-	})
-	c.AwaitConverged()
+	c.Settle()
 	t.Logf("%d writes were acknowledged", len(acknowledged))
 	if len(acknowledged) < 100 {
 		t.Error("too few writes for a meaningful test")

@@ -21,7 +21,7 @@ func TestAddressOfAnotherCluster(t *testing.T) {
 	c.Members[0].Pause()
 	c.Nodes[0].Kill()
 	foreign := other.AddNode("--listen", c.NodeAddrs[0])
-	other.AwaitAssigned()
+	other.Settle()
 	for i := range 200 {
 		key := keyNumber(i)
 		got := must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], key), []byte("x"))

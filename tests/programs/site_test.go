@@ -52,8 +52,7 @@ func startSite(t *testing.T, setup setup) *site {
 	for _, id := range []string{"n1", "n2", "n3"} {
 		s.startNode(id, filepath.Join(files, id), setup.sidecar)
 	}
-	s.awaitSlotsOn(len(s.nodes))
-	s.AwaitProxy(0)
+	s.Settle()
 	return s
 }
 
@@ -79,7 +78,7 @@ func (s *site) startNode(id, data string, flags []string) {
 		node = cluster.Run(s.t, id, s.binary, args...)
 	}
 	s.t.Cleanup(func() { kill(node) })
-	s.nodes = append(s.nodes, node)
+	s.nodes = append(s.nodes, s.Adopt(node))
 }
 
 // kill kills a sidecar and the process groups of its programs.
@@ -126,23 +125,6 @@ func (s *site) await(what string, reached func() bool) {
 	if !wait.Within(stepMax, reached) {
 		s.t.Fatalf("waited %v for %s", stepMax, what)
 	}
-}
-
-// awaitSlotsOn waits until all slots are where they should be, and that many nodes serve them.
-func (s *site) awaitSlotsOn(nodes int) {
-	s.t.Helper()
-	s.await("the slots to settle", func() bool {
-		feed, err := s.Client.Slots(s.t.Context())
-		primaries := make(map[api.NodeID]bool)
-		for _, slot := range feed.Slots {
-			if slot.Health(func(api.Replica) bool { return true }) != api.SlotSettled {
-				return false
-			}
-			primaries[slot.Primary] = true
-		}
-		return err == nil && len(primaries) == nodes
-	})
-	s.AwaitConverged()
 }
 
 // serves reports whether a node is the primary of any slot.

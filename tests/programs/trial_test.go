@@ -55,7 +55,7 @@ func (r *trial) injectFaults() {
 	r.awaitWrites("kill -9 of "+node.Name, *writesFlag)
 	node.Start()
 	r.stead("nodes", "wait", node.Name)
-	r.awaitSlotsOn(len(r.nodes))
+	r.Settle()
 	r.awaitWrites("its return", *writesFlag)
 
 	if r.pauses {
@@ -64,7 +64,7 @@ func (r *trial) injectFaults() {
 		r.awaitWrites("SIGSTOP of "+node.Name, *writesFlag)
 		r.await("its slots to leave", func() bool { return !r.serves(node) })
 		node.Signal(syscall.SIGCONT)
-		r.awaitSlotsOn(len(r.nodes))
+		r.Settle()
 		r.awaitWrites("its return", *writesFlag)
 	}
 
@@ -72,14 +72,14 @@ func (r *trial) injectFaults() {
 	r.stead("nodes", "drain", node.Name)
 	r.awaitWrites("the drain of "+node.Name, *writesFlag)
 	r.stead("nodes", "undrain", node.Name)
-	r.awaitSlotsOn(len(r.nodes))
+	r.Settle()
 	r.awaitWrites("its return", *writesFlag)
 
 	node, _ = r.busiest(r.load.writesSoFar())
 	node.StopOrKill()
 	node.Start()
 	r.stead("nodes", "wait", node.Name)
-	r.awaitSlotsOn(len(r.nodes))
+	r.Settle()
 	r.awaitWrites("a restart of "+node.Name, *writesFlag)
 }
 

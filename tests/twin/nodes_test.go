@@ -72,7 +72,7 @@ func startTwins(t *testing.T, binary, pattern string, counts *counts) *twins {
 		w.nodes = append(w.nodes, w.startNode(id))
 	}
 	w.cluster.AddProxy("--deadline", patience.String())
-	w.cluster.AwaitProxy(0)
+	w.cluster.Settle()
 	err := w.settle()
 	if err == nil {
 		w.view, err = w.cluster.Client.Ring(t.Context())
@@ -80,7 +80,6 @@ func startTwins(t *testing.T, binary, pattern string, counts *counts) *twins {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.cluster.AwaitConverged()
 	return w
 }
 
@@ -95,7 +94,7 @@ func (w *twins) startNode(id api.NodeID) *node {
 	} else if w.hasFiles() {
 		mode = append([]string{"--files", filesOf(s.pattern)}, mode...)
 	}
-	n.Process = cluster.Run(w.t, string(id), w.binary, append([]string{"sidecar", "--id", string(id), "--listen", cluster.FreeAddress(w.t),
+	n.Process = w.cluster.RunNode(w.t, string(id), w.binary, append([]string{"sidecar", "--id", string(id), "--listen", cluster.FreeAddress(w.t),
 		"--control", w.cluster.APIs[0], "--data-dir", n.dataDir, "--ttl", "20s"}, mode...)...)
 	return n
 }
@@ -177,7 +176,8 @@ func (w *twins) bringBack() error {
 	return w.settle()
 }
 
-// settle waits until no slot has to move. The proxy may learn that a moment later.
+// settle waits until no slot has to move, and records the slots. Unlike Cluster.Settle, it does not wait for the proxy, so the next
+// action may meet an old ring, and it returns an error, so that the failing sequence can be reported.
 func (w *twins) settle() error {
 	var unsettled string
 	if !w.eventually(func() bool {
