@@ -19,6 +19,12 @@ import (
 
 var update = flag.Bool("update", false, "write new golden log entries; never change one that was released")
 
+// The highest level and the highest number of a command in the last release, 7ad4e89d.
+const (
+	releasedLevel   = 12
+	releasedCommand = 55
+)
+
 // goldenCommands returns one command of each type. Their log entries are in testdata/log: every version must decode what
 // earlier versions wrote.
 func goldenCommands() map[byte]Command {
@@ -117,6 +123,8 @@ func TestGoldenLogEntries(t *testing.T) {
 		}
 		if level := commands[number].level; level < 1 || level > LevelSupported {
 			t.Errorf("command %d needs level %d", number, level)
+		} else if (number > releasedCommand) != (level > releasedLevel) {
+			t.Errorf("command %d needs level %d, but the released level %d has exactly the commands up to %d", number, level, releasedLevel, releasedCommand)
 		}
 		header := Header{Time: 1_700_000_000_000, Origin: By("alice@host")}
 		encoded, err := Encode(header, command)

@@ -7,6 +7,8 @@ import (
 // The FSM level is a number in the state that all members support. A member proposes a command, or a command with
 // certain fields, only if the cluster has reached the level that it needs: members of earlier versions would ignore
 // what they do not know, and reach another state. The levels that key rules and alarms need are in package api.
+//
+// Levels up to 12 are released, and never change. A new command, field or stored format needs level 13.
 const (
 	// EventsLevel is the level from which on changes carry the log index of their last update, which events need.
 	EventsLevel = 2
