@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	perKeyRelease = flag.String("per-key-release", "6ef90dd", "the commit beside which programs are measured")
+	perKeyRelease = flag.String("per-key-release", "7ad4e89", "the commit beside which programs are measured")
 	perKeyUpload  = flag.Int64("per-key-upload", 1e9, "bytes of the upload")
 )
 

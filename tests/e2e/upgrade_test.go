@@ -15,7 +15,8 @@ import (
 // Commits whose binaries run together with today's.
 const (
 	previousRelease = "834d1e1" // the last one of FSM level 1; members are upgraded from it
-	lastRelease     = "6ef90dd"
+	lastRelease     = "7ad4e89"
+	level11Release  = "6ef90dd"
 	fixedReplicas   = "b3fa09f" // the last one in which the number of replicas could not change
 )
 
@@ -60,11 +61,18 @@ func TestRollingUpgrade(t *testing.T) {
 	checkHistory(t, c, nil)
 }
 
-// TestUpgradeAndBack: under load, each process of the last release is replaced by today's, and then by that release's again, which finds
+// TestUpgradeAndBack: under load, each process of a release is replaced by today's, and then by that release's again, which finds
 // what a kill has left. The level stays as it is. Nothing acknowledged is lost.
 func TestUpgradeAndBack(t *testing.T) {
 	t.Parallel()
-	released := cluster.BinaryOf(t, lastRelease)
+	for _, release := range []string{level11Release, lastRelease} {
+		t.Run(release, func(t *testing.T) { testUpgradeAndBack(t, release) })
+	}
+}
+
+func testUpgradeAndBack(t *testing.T, release string) {
+	t.Parallel()
+	released := cluster.BinaryOf(t, release)
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3, State: api.StateManaged, Replicas: 3, Binary: released,
 		ControlArgs: []string{"--slots", "256"}})
 	stead(t, c, "nodes", "wait")
