@@ -8,20 +8,20 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
-
-	"github.com/stead-io/stead/tests/cluster"
 )
 
-// TestArchiveOfRelease restores from the archive and the backup of the last release, before and after a rotation of its key.
+// TestArchiveOfRelease restores from the archive and the backup of a release, before and after a rotation of its key.
 func TestArchiveOfRelease(t *testing.T) {
 	t.Parallel()
-	const name = "testdata/" + lastRelease + "/sidecars/sqlite-stopped"
+	for _, release := range recentReleases {
+		t.Run(release, func(t *testing.T) { testArchive(t, "testdata/"+release+"/sidecars/sqlite-stopped") })
+	}
+}
+
+func testArchive(t *testing.T, name string) {
+	t.Parallel()
 	s := unpackSidecars(t, name)
-	s.archiveFlags = archiveFlags(t, s.dir)
-	s.control = startControl(t, filepath.Join(s.dir, "c1"))
-	s.running = []*cluster.Process{s.start("s1"), s.start("s2")}
-	s.proxy = startProxy(t, t.TempDir(), s.control.address)
-	awaitReplicas(t, s.control.address)
+	s.startAll()
 	s.want.Alarms = nil // restores pause them
 	s.stead("cluster", "set", "level=12")
 	recorded, moment := maps.Clone(s.want.Lines), time.Now().Format(time.RFC3339Nano)
@@ -45,11 +45,16 @@ func TestArchiveOfRelease(t *testing.T) {
 	restores("from the backup", "restore", filepath.Join(s.dir, "backup"), "--over", "--yes")
 
 	lost := unpackSidecars(t, name) // no process of today has touched its archive
-	lost.archiveFlags, lost.want.Alarms = s.archiveFlags, nil
-	lost.control = startControl(t, t.TempDir(), "--state", "managed")
-	lost.start("m1")
-	lost.start("m2")
-	lost.stead("archive", "rebuild", "file://"+filepath.Join(lost.dir, "archive"), "--yes")
-	lost.proxy = startProxy(t, t.TempDir(), lost.control.address)
+	lost.rebuild()
 	lost.compare("after a rebuild")
+}
+
+// rebuild starts a cluster with empty directories, and fills it from the recorded archive.
+func (s *sidecars) rebuild() {
+	s.want.Alarms = nil
+	s.control = startControl(s.t, s.t.TempDir(), append(s.sealFlags(), "--state", "managed")...)
+	s.start("m1")
+	s.start("m2")
+	s.stead("archive", "rebuild", "file://"+filepath.Join(s.dir, "archive"), "--yes")
+	s.startProxy(s.t.TempDir())
 }

@@ -7,14 +7,19 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// lastRelease must read all that today's binary writes, until the cluster's level is raised above that of the recorded files.
-const lastRelease = "6ef90dd"
+const (
+	level11Release = "6ef90dd"
+	lastRelease    = "7ad4e89"
+)
 
-// goBack ends all processes, and starts the last release on their directories. None of today's runs beside it, and could supply what it
+// recentReleases must read all that today's binary writes, until the cluster's level is raised above that of their recorded files.
+var recentReleases = []string{level11Release, lastRelease}
+
+// goBack ends all processes, and starts a release on their directories. None of today's runs beside it, and could supply what it
 // cannot read. Its replicas must agree with each other and with the archive. goBack returns its binary.
-func goBack(t *testing.T, end func(*cluster.Process), control, proxy server, nodes []*cluster.Process) string {
+func goBack(t *testing.T, release string, end func(*cluster.Process), control, proxy server, nodes []*cluster.Process) string {
 	t.Helper()
-	released := cluster.BinaryOf(t, lastRelease)
+	released := cluster.BinaryOf(t, release)
 	for _, p := range append(append([]*cluster.Process{proxy.Process}, nodes...), control.Process) {
 		end(p)
 		p.Upgrade(released)

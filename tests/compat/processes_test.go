@@ -16,6 +16,7 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -24,6 +25,7 @@ import (
 func unpack(t *testing.T, archive string) string {
 	t.Helper()
 	dir := t.TempDir()
+	t.Cleanup(func() { _ = dirtar.RemoveAll(dir) }) // sidecars make the directories of releases read-only
 	file, err := os.Open(archive)
 	if err != nil {
 		t.Fatal(err)
@@ -51,6 +53,9 @@ func unpack(t *testing.T, archive string) string {
 func extract(path string, header *tar.Header, content io.Reader) error {
 	if header.Typeflag == tar.TypeDir {
 		return os.MkdirAll(path, 0o700)
+	}
+	if header.Typeflag == tar.TypeSymlink {
+		return os.Symlink(header.Linkname, path)
 	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, header.FileInfo().Mode().Perm())
 	if err != nil {
@@ -98,10 +103,11 @@ func awaitLeader(t *testing.T, control string) {
 }
 
 // startProxy starts a proxy and returns once it has a ring.
-func startProxy(t *testing.T, dir, control string) server {
+func startProxy(t *testing.T, dir, control string, flags ...string) server {
 	t.Helper()
 	address, admin := cluster.FreeAddress(t), cluster.FreeAddress(t)
-	proxy := cluster.Run(t, "p1", cluster.Binary(t), "proxy", "--id", "p1", "--data-dir", dir, "--listen", address, "--admin-listen", admin, "--control", control)
+	flags = append([]string{"proxy", "--id", "p1", "--data-dir", dir, "--listen", address, "--admin-listen", admin, "--control", control}, flags...)
+	proxy := cluster.Run(t, "p1", cluster.Binary(t), flags...)
 	wait.For(t, "the proxy", func() bool { return get(t, admin, "/v1/ring")["version"] != nil })
 	return server{proxy, address}
 }

@@ -96,7 +96,8 @@ class Cluster:
 
     def run(self, *args: str) -> str:
         """Runs an operator's command and returns its output."""
-        command = [str(self.binary), *args, "--control", CONTROL, "--actor", "ann"]
+        end = args.index("--") if "--" in args else len(args)
+        command = [str(self.binary), *args[:end], "--control", CONTROL, "--actor", "ann", *args[end:]]
         return subprocess.run(command, cwd=self.root, check=True, stdout=subprocess.PIPE, text=True, timeout=TIMEOUT).stdout
 
     def enable_archive(self) -> None:

@@ -15,12 +15,14 @@ import tempfile
 import urllib.parse
 from typing import Any
 
-from record import CONTROL, NODES, PROXY, RAFT, Cluster, get, request, wait_for
+import record_deployed
+from record import CONTROL, NODES, PROXY, PROXY_ADMIN, RAFT, Cluster, get, request, wait_for
 
 SERVICE = pathlib.Path(__file__).resolve().parent / "testdata" / "service.py"
 SIDECARS = {"s1": NODES["n1"], "s2": NODES["n2"]}
-# The kinds of state, and how the processes end. "files" has databases too.
-CLUSTERS = [("sqlite", "stopped"), ("memory", "stopped"), *[(kind, end) for kind in ("files", "per-key") for end in ("stopped", "killed")]]
+# The kinds of state, and how the processes end. "files" has databases too, and "deployed" is "per-key" with releases.
+CLUSTERS = [("sqlite", "stopped"), ("memory", "stopped"), ("per-key", "stopped"),
+            *[(kind, end) for kind in ("files", "deployed") for end in ("stopped", "killed")]]
 KEYS = [urllib.parse.quote(key) for key in (*[f"{habit}-{i}" for habit in ("open", "closed") for i in range(2)], "grüß dich", "k" * 200)]
 ALARMS: dict[str, tuple[str, dict[str, Any]]] = {  # by name: the key, and the alarm without its path
     "waiting": ("open-0", {"in": 9 * 365 * 86400, "body": "in nine years", "headers": {"Content-Type": "text/plain"}}),
@@ -39,8 +41,9 @@ def start_sidecar(cluster: Cluster, name: str, kind: str) -> None:
     sqlite = ["--sqlite", f"{directory}/{{key}}.db"]
     state = {"sqlite": sqlite, "files": [*sqlite, "--files", f"{directory}/uploads/{{key}}/"], "memory": ["--memory-state"]}
     service = ["--", sys.executable, str(SERVICE)]
-    if kind == "per-key":
-        flags = ["--per-key", "--create-on-request", *service, "{port}", "{data}", kind]
+    per_key = {"per-key": ["--per-key"], "deployed": ["--per-key", "--allow-deploy"]}
+    if kind in per_key:
+        flags = [*per_key[kind], "--create-on-request", *service, "{port}", "{data}", "per-key"]
     else:
         flags = [*state[kind], "--upstream", f"127.0.0.1:{port}", *service, str(port), str(directory), kind]
     cluster.start(name, "sidecar", "--id", name, "--listen", SIDECARS[name], "--control", CONTROL, "--ttl", "10m", "--health", "",
@@ -64,7 +67,7 @@ def write(cluster: Cluster) -> None:
     cluster.run("alarms", "pause", ALARMS["paused"][0])
     for name, (key, alarm) in ALARMS.items():
         send("PUT", f"/.stead/alarms/{name}?key={key}", json.dumps(alarm | {"path": f"/{key}/{'fail' if name == 'dead' else 'add'}"}))
-    wait_for("the alarm to fail", lambda: get(PROXY, f"/.stead/alarms/dead?key={ALARMS['dead'][0]}")["status"] == "dead")
+    wait_for("the alarm to fail", lambda: str(get(PROXY, f"/.stead/alarms/dead?key={ALARMS['dead'][0]}")["status"]) == "dead")
     cluster.run("keys", "limit", "open-1", "--rate", "1000/s", "--bytes", "1GiB")
     cluster.run("keys", "each", "GET", "/{key}/lines", "--prefix", "open")
 
@@ -72,23 +75,33 @@ def write(cluster: Cluster) -> None:
 def record(cluster: Cluster, kind: str, end: str) -> dict[str, Any]:
     """Has a cluster store things, ends it, and returns what clients saw last."""
     snapshots = ["--raft-snapshot-interval", "100ms", "--raft-snapshot-threshold", "1"] if end == "stopped" else []
+    deploys = kind == "deployed"
+    if deploys:
+        record_deployed.write_seal_key(cluster)
     cluster.start("c1", "control", "--name", "c1", "--listen", CONTROL, "--raft-listen", RAFT, "--slots", "256", "--replicas", "2",
-                  "--keys", "path:/{key}/", "--plan-delay", "500ms", *snapshots)
+                  "--keys", "path:/{key}/", "--plan-delay", "500ms", *snapshots, *(record_deployed.SEAL_FLAGS if deploys else []))
     for name in SIDECARS:
         start_sidecar(cluster, name, kind)
-    cluster.start("p1", "proxy", "--id", "p1", "--listen", PROXY, "--control", CONTROL)
+    cluster.start("p1", "proxy", "--id", "p1", "--listen", PROXY, "--admin-listen", PROXY_ADMIN, "--control", CONTROL,
+                  *(record_deployed.HTTPS_FLAGS if deploys else []))
     wait_for("the slots to settle", cluster.settled)
     cluster.enable_archive()
     write(cluster)
+    keys, paths = KEYS, ["/v1/keys/limits", "/v1/jobs/1", "/v1/archive/history?key=open-1"]
+    if deploys:
+        record_deployed.write(cluster)
+        keys, paths = [*keys, *record_deployed.KEYS], [*paths, "/v1/jobs/2", "/v1/keys/erased"]
     cluster.run("archive", "drill", "--all")
     cluster.run("backup", "--out", str(cluster.root / "backup"))
     seen = {
         "kind": kind,
         "end": end,
-        "lines": {key: send("GET", f"/{key}/lines") for key in KEYS},
+        "lines": {key: send("GET", f"/{key}/lines") for key in keys},
         "alarms": {name: {"key": key, "shown": get(PROXY, f"/.stead/alarms/{name}?key={key}")} for name, (key, _) in ALARMS.items()},
-        "control": {path: get(CONTROL, path) for path in ("/v1/keys/limits", "/v1/jobs/1", "/v1/archive/history?key=open-1")},
+        "control": {path: get(CONTROL, path) for path in paths},
     }
+    if deploys:
+        seen["deployed"] = record_deployed.seen(cluster)
     for name in ("p1", *SIDECARS, "c1"):
         (cluster.stop if end == "stopped" else cluster.kill)(name)
     return seen
@@ -97,12 +110,15 @@ def record(cluster: Cluster, kind: str, end: str) -> dict[str, Any]:
 def pack(root: pathlib.Path, path: pathlib.Path) -> None:
     """Writes the archive. It has the times of files in nanoseconds, because a sidecar may compare them."""
     def exact(member: tarfile.TarInfo) -> tarfile.TarInfo:
-        member.pax_headers = {"mtime": "%d.%09d" % divmod((root / member.name).stat().st_mtime_ns, 10**9)}
+        member.pax_headers = {"mtime": "%d.%09d" % divmod((root / member.name).lstat().st_mtime_ns, 10**9)}
         return member
 
     with tarfile.open(path, "w:gz", format=tarfile.PAX_FORMAT) as archive:
         for name in ("c1", "s1", "s1-service", "s2", "s2-service", "backup", "archive", "archive.key"):
             archive.add(root / name, name, filter=exact)
+        if (root / "seal.key").exists():
+            for name in ("seal.key", "p1"):
+                archive.add(root / name, name, filter=exact)
 
 
 def main(binary: str, directory: pathlib.Path) -> None:

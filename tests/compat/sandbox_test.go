@@ -14,14 +14,13 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// TestSandboxAfterRelease moves the keys of the last release into sandboxes, while s2 still runs that release.
+// TestSandboxAfterRelease moves the keys of a release without sandboxes into sandboxes, while s2 still runs that release.
 func TestSandboxAfterRelease(t *testing.T) {
 	if _, err := exec.LookPath("bwrap"); err != nil {
 		t.Skip("bubblewrap is not installed")
 	}
 	t.Parallel()
-	s := unpackSidecars(t, "testdata/"+lastRelease+"/sidecars/per-key-stopped")
-	s.archiveFlags = archiveFlags(t, s.dir)
+	s := unpackSidecars(t, "testdata/"+level11Release+"/sidecars/per-key-stopped")
 	s.control = startControl(t, filepath.Join(s.dir, "c1"))
 	first, second := s.start("s1"), s.start("s2")
 	s.proxy = startProxy(t, t.TempDir(), s.control.address)
@@ -43,7 +42,7 @@ func TestSandboxAfterRelease(t *testing.T) {
 	awaitReplicas(t, s.control.address)
 	refuses("level 12", "cluster", "set", "kind=per-key+sandbox")
 	refuses("level 12", "keys", "limit", "--default", "--memory", "1GiB")
-	restart(second, cluster.BinaryOf(t, lastRelease))
+	restart(second, cluster.BinaryOf(t, level11Release))
 	s.stead("cluster", "set", "level=12")
 	refuses("takes no releases", "deploy", "notes", "--control", s.control.address, "--", "true")
 	refuses("node s2 cannot limit", "keys", "limit", "--default", "--memory", "1GiB")

@@ -20,17 +20,18 @@ import (
 
 // sidecarsSeen is what clients saw of a release's sidecars before they ended.
 type sidecarsSeen struct {
-	Kind   string            // sqlite, files, per-key or memory
+	Kind   string            // sqlite, files, per-key, deployed or memory
 	End    string            // stopped or killed
 	Lines  map[string]string // by percent-encoded key
 	Alarms map[string]struct {
 		Key   string
 		Shown object
 	} // by name
-	Control map[string]object // responses of the control API, by path
+	Control  map[string]object // responses of the control API, by path
+	Deployed *deployedSeen     // nil for the other kinds
 }
 
-// TestSidecars starts today's sidecars on the directories that those of each release left, and then the last release again.
+// TestSidecars starts today's sidecars on the directories that those of each release left, and then a recent release again.
 func TestSidecars(t *testing.T) {
 	files, err := filepath.Glob("testdata/*/sidecars/*.json")
 	if err != nil || len(files) == 0 {
@@ -42,8 +43,8 @@ func TestSidecars(t *testing.T) {
 			t.Parallel()
 			s := unpackSidecars(t, name)
 			s.test()
-			if strings.Contains(name, lastRelease) {
-				s.testGoingBack()
+			if release := strings.Split(name, "/")[1]; slices.Contains(recentReleases, release) {
+				s.testGoingBack(release)
 			}
 		})
 	}
@@ -66,6 +67,7 @@ func unpackSidecars(t *testing.T, name string) *sidecars {
 		t.Fatal(err)
 	}
 	s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", cluster.Python(t), "-S", service}}
+	s.archiveFlags = archiveFlags(t, s.dir)
 	text, err := os.ReadFile(name + ".json")
 	if err == nil {
 		err = json.Unmarshal(text, &s.want)
@@ -83,6 +85,7 @@ type sidecars struct {
 	service        []string // the end of a sidecar's command line, without the service's arguments
 	archiveFlags   []string
 	control, proxy server
+	https          string // the proxy's address for TLS, if the cluster has hosts
 	running        []*cluster.Process
 	want           sidecarsSeen
 }
@@ -92,11 +95,7 @@ func (s *sidecars) test() {
 	if s.want.End == "stopped" { // otherwise the member's state is in its log
 		flags = frequentSnapshots
 	}
-	s.archiveFlags = archiveFlags(s.t, s.dir)
-	s.control = startControl(s.t, filepath.Join(s.dir, "c1"), flags...)
-	s.running = []*cluster.Process{s.start("s1"), s.start("s2")}
-	s.proxy = startProxy(s.t, s.t.TempDir(), s.control.address)
-	awaitReplicas(s.t, s.control.address)
+	s.startAll(flags...)
 	s.compare("after the start")
 	for path, shown := range s.want.Control {
 		same(s.t, path, shown, get(s.t, s.control.address, path))
@@ -121,8 +120,8 @@ func (s *sidecars) test() {
 	s.compare("after the restore")
 }
 
-// testGoingBack writes with today's binary, and has the last release continue.
-func (s *sidecars) testGoingBack() {
+// testGoingBack writes with today's binary, and has the release continue.
+func (s *sidecars) testGoingBack(release string) {
 	backup := filepath.Join(s.t.TempDir(), "backup")
 	s.addLines("before going back")
 	s.stead("keys", "limit", "closed-1", "--rate", "1000/s")
@@ -131,11 +130,15 @@ func (s *sidecars) testGoingBack() {
 	s.addLines("after the backup")
 
 	end := map[string]func(*cluster.Process){"stopped": (*cluster.Process).Stop, "killed": (*cluster.Process).Kill}[s.want.End]
-	released := goBack(s.t, end, s.control, s.proxy, s.running)
+	released := goBack(s.t, release, end, s.control, s.proxy, s.running)
 	s.compare("after going back")
 	limits, _ := get(s.t, s.control.address, "/v1/keys/limits")["keys"].([]any)
 	same(s.t, "the number of limits", 2, len(limits))
-	same(s.t, "today's job", "done", get(s.t, s.control.address, "/v1/jobs/2")["status"])
+	job := "/v1/jobs/2"
+	if s.want.Control[job] != nil { // a rollback
+		job = "/v1/jobs/3"
+	}
+	same(s.t, "today's job", "done", get(s.t, s.control.address, job)["status"])
 	s.checkNothingAside()
 	if s.want.End == "killed" {
 		return // a backup does not depend on that
@@ -146,6 +149,31 @@ func (s *sidecars) testGoingBack() {
 		s.want.Lines[key] = strings.TrimSuffix(lines, "after the backup\n")
 	}
 	s.compare("after the release has restored today's backup")
+}
+
+// startAll starts the member, the sidecars and a new proxy, and waits for the replicas.
+func (s *sidecars) startAll(memberFlags ...string) {
+	s.control = startControl(s.t, filepath.Join(s.dir, "c1"), append(s.sealFlags(), memberFlags...)...)
+	s.running = []*cluster.Process{s.start("s1"), s.start("s2")}
+	s.startProxy(s.t.TempDir())
+	awaitReplicas(s.t, s.control.address)
+}
+
+func (s *sidecars) startProxy(dir string) {
+	flags := s.sealFlags()
+	if flags != nil {
+		s.https = cluster.FreeAddress(s.t)
+		flags = append(flags, "--https-listen", s.https)
+	}
+	s.proxy = startProxy(s.t, dir, s.control.address, flags...)
+}
+
+// sealFlags returns the flags that members and proxies need for the recorded certificate, if there is one.
+func (s *sidecars) sealFlags() []string {
+	if s.want.Deployed == nil {
+		return nil
+	}
+	return []string{"--seal-key", filepath.Join(s.dir, "seal.key")}
 }
 
 // start starts a sidecar with its service, and waits until it has registered.
@@ -161,8 +189,8 @@ func (s *sidecars) start(id string) *cluster.Process {
 
 // serviceFlags returns the flags for the kind of state, and the service's command.
 func (s *sidecars) serviceFlags(id string) []string {
-	if s.want.Kind == "per-key" {
-		return slices.Concat([]string{"--per-key"}, s.service, []string{"{port}", "{data}", s.want.Kind})
+	if flags := map[string][]string{"per-key": {"--per-key"}, "deployed": {"--per-key", "--allow-deploy"}}[s.want.Kind]; flags != nil {
+		return slices.Concat(flags, s.service, []string{"{port}", "{data}", "per-key"})
 	}
 	upstream, directory := cluster.FreeAddress(s.t), filepath.Join(s.dir, id+"-service")
 	_, port, _ := net.SplitHostPort(upstream)
@@ -205,7 +233,7 @@ func (s *sidecars) request(method, path, body string) []byte {
 	return got.body
 }
 
-// compare checks the lines of every key, and every alarm.
+// compare checks the lines of every key, every alarm, and what was deployed.
 func (s *sidecars) compare(when string) {
 	s.t.Helper()
 	for name, alarm := range s.want.Alarms {
@@ -221,6 +249,9 @@ func (s *sidecars) compare(when string) {
 	}
 	for key, lines := range s.want.Lines {
 		same(s.t, when+", key "+key, lines, string(s.request("GET", "/"+key+"/lines", "")))
+	}
+	if s.want.Deployed != nil {
+		s.compareDeployed(when)
 	}
 }
 

@@ -107,7 +107,7 @@ func testCluster(t *testing.T, dir string, want expected) {
 	now := get(t, control, "/v1/cluster")
 	same(t, "cluster", want.Cluster, now, "members", "nodes", "term", "time")
 	same(t, "member", want.Cluster["members"].([]any)[0], now["members"].([]any)[0], "api", "raft", "applied", "level")
-	same(t, "nodes", want.Nodes, get(t, control, "/v1/nodes")["nodes"], "last_beat", "load", "moves", "status", "store")
+	same(t, "nodes", want.Nodes, get(t, control, "/v1/nodes")["nodes"], "clock_ahead", "last_beat", "load", "moves", "status", "store")
 	same(t, "slots", want.Slots, get(t, control, "/v1/slots")["slots"])
 	same(t, "changes", want.Changes, get(t, control, "/v1/ring/changes?limit=1000")["changes"])
 	same(t, "versions", want.Versions, get(t, control, "/v1/ring/versions?limit=1000")["versions"])
@@ -127,7 +127,7 @@ func testCluster(t *testing.T, dir string, want expected) {
 		nodes = append(nodes, cluster.RunIn(t, dir, id, cluster.Binary(t), append(flags, archive...)...))
 		wait.For(t, id+" to register", func() bool { return get(t, control, "/v1/nodes/"+id)["boot"] != node["boot"] })
 		now := get(t, control, "/v1/nodes/"+id)
-		same(t, id, node, now, "address", "boot", "last_beat", "load", "moves", "nonce", "since", "slots", "status", "store", "ttl")
+		same(t, id, node, now, "address", "boot", "clock_ahead", "last_beat", "load", "moves", "nonce", "since", "slots", "status", "store", "ttl")
 		same(t, id+"'s boots", node["boot"].(float64)+1, now["boot"])
 	}
 	proxy := startProxy(t, t.TempDir(), control)
@@ -142,10 +142,10 @@ func testCluster(t *testing.T, dir string, want expected) {
 	sameEntries(t, proxy.address, want)
 	restoreIntoNewCluster(t, dir, want)
 
-	if want.release == lastRelease {
+	if slices.Contains(recentReleases, want.release) {
 		want.Entries = append(overwrite(t, proxy.address, want.Entries[:10]), want.Entries[10:]...)
 		want.Keyed = writeAfresh(t, proxy.address, want.Keyed, want.Entries[:10])
-		goBack(t, (*cluster.Process).Stop, member, proxy, nodes)
+		goBack(t, want.release, (*cluster.Process).Stop, member, proxy, nodes)
 		sameEntries(t, proxy.address, want)
 	}
 }
@@ -248,7 +248,7 @@ func testSnapshot(t *testing.T, dir string, want expected) {
 	now := get(t, control, "/v1/cluster")
 	same(t, "settings", want.Cluster["settings"], now["settings"])
 	same(t, "cluster", want.Cluster["cluster"], now["cluster"])
-	same(t, "nodes", want.Nodes, get(t, control, "/v1/nodes")["nodes"], "last_beat", "load", "moves", "slots", "status", "store")
+	same(t, "nodes", want.Nodes, get(t, control, "/v1/nodes")["nodes"], "clock_ahead", "last_beat", "load", "moves", "slots", "status", "store")
 	changes := get(t, control, "/v1/ring/changes?limit=1000")["changes"].([]any)
 	same(t, "changes", want.Changes, changes[len(changes)-len(want.Changes):])
 }
