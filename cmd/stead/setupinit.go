@@ -12,9 +12,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/stead-io/stead/api/textfile"
 	"github.com/stead-io/stead/cmd/stead/internal/setup"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+	"github.com/stead-io/stead/internal/secrets"
 )
 
 const setupInitLong = `Write stead.toml and the directory stead-secrets, which git ignores, to the current directory. It contacts no machine;
@@ -37,7 +39,7 @@ var initSections = map[string][]string{
 }
 
 // initCopies are the names among the secrets of the files that flags name.
-var initCopies = map[string]string{"acme-ca": "acme-ca.pem", "archive-credentials-file": "archive.credentials"}
+var initCopies = map[string]string{"acme-ca": "acme-ca.pem", "archive-credentials-file": setup.CredentialsName}
 
 type setupInitFlags struct {
 	spec     spec.Spec
@@ -79,6 +81,13 @@ func (f *setupInitFlags) run(command *cobra.Command, args []string) error {
 	f.spec.Command = args
 	if err := cmp.Or(f.readMachines(command.Context()), f.readSections(command.Flags()), f.readVariables(), f.readArchive(), checkSpec(&f.spec)); err != nil {
 		return usageError{err}
+	}
+	if credentials, has := f.secrets[setup.CredentialsName]; has {
+		text, err := textfile.Decode([]byte(credentials))
+		if err != nil {
+			return usage("--archive-credentials-file: %v", err)
+		}
+		f.secrets[setup.CredentialsName] = secrets.CredentialsHeading + "\n" + string(text)
 	}
 	if err := setup.Init(".", &f.spec, f.secrets); err != nil {
 		return err
@@ -171,7 +180,7 @@ func (f *setupInitFlags) readArchive() error {
 
 // readCredentials takes the bucket's credentials from the environment, unless they expire. Otherwise it leaves a file to fill in.
 func (f *setupInitFlags) readCredentials() {
-	name := initCopies["archive-credentials-file"]
+	const name = setup.CredentialsName
 	id, secret, note := os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), "the machines will get the AWS credentials of your environment, from "
 	if id == "" || secret == "" || os.Getenv("AWS_SESSION_TOKEN") != "" {
 		id, secret, note = "", "", "write the bucket's credentials into "

@@ -33,20 +33,23 @@ func Header(name string, mode fs.FileMode, modified time.Time, size int64, link 
 
 // Write writes the archive of a directory, depth first and in the order of the names. It leaves out sockets, pipes, and the index that
 // SQLite keeps beside a log: readers change that, and SQLite rebuilds it.
-func Write(w io.Writer, dir string) error {
+func Write(w io.Writer, dir string) error { return WriteExcept(w, dir, nil) }
+
+// WriteExcept is Write without the files and subdirectories for whose paths skip returns true. skip may be nil.
+func WriteExcept(w io.Writer, dir string, skip func(path string) bool) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
 	archive := tar.NewWriter(w)
-	if err := writeEntries(archive, root, "."); err != nil {
+	if err := writeEntries(archive, root, ".", skip); err != nil {
 		return err
 	}
 	return archive.Close()
 }
 
-func writeEntries(archive *tar.Writer, root *os.Root, dir string) error {
+func writeEntries(archive *tar.Writer, root *os.Root, dir string, skip func(string) bool) error {
 	file, err := root.Open(dir)
 	if err != nil {
 		return err
@@ -60,7 +63,10 @@ func writeEntries(archive *tar.Writer, root *os.Root, dir string) error {
 		if base, is := strings.CutSuffix(name, "-shm"); is && slices.Contains(names, base+"-wal") && isDatabase(root, path.Join(dir, base)) {
 			continue
 		}
-		if err := writeEntry(archive, root, path.Join(dir, name)); err != nil {
+		if skip != nil && skip(path.Join(dir, name)) {
+			continue
+		}
+		if err := writeEntry(archive, root, path.Join(dir, name), skip); err != nil {
 			return err
 		}
 	}
@@ -79,7 +85,7 @@ func isDatabase(root *os.Root, name string) bool {
 	return err == nil && string(head) == mark
 }
 
-func writeEntry(archive *tar.Writer, root *os.Root, name string) error {
+func writeEntry(archive *tar.Writer, root *os.Root, name string, skip func(string) bool) error {
 	info, err := root.Lstat(name)
 	if err != nil {
 		return err
@@ -102,7 +108,7 @@ func writeEntry(archive *tar.Writer, root *os.Root, name string) error {
 		return err
 	}
 	if info.IsDir() {
-		return writeEntries(archive, root, name)
+		return writeEntries(archive, root, name, skip)
 	}
 	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/secrets"
 )
 
 // Names of the CA's files, and the end of the name of each key.
@@ -38,7 +39,7 @@ const (
 	DaysMax         = 36500
 
 	day        = 24 * time.Hour
-	skew       = 5 * time.Minute // certificates are valid this long before now, because clocks differ
+	skew       = 5 * time.Minute // certificates are valid this long before now, because clocks differ; package secrets knows a CA by it
 	serialBits = 127
 )
 
@@ -53,7 +54,7 @@ func Init(dir, name string, days int, now time.Time) error {
 	if err := checkDays(days); err != nil {
 		return err
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, err := newKey()
 	if err != nil {
 		return fmt.Errorf("cannot make a key: %w", err)
 	}
@@ -140,7 +141,7 @@ func sign(request Request, authority *x509.Certificate, authorityKey *ecdsa.Priv
 	if err != nil {
 		return nil, nil, err
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, err := newKey()
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot make a key: %w", err)
 	}
@@ -185,6 +186,16 @@ func checkName(role transport.Role, name string) error {
 // isName reports whether a host is a DNS name, with or without a wildcard.
 func isName(host string) bool {
 	return api.ValidateAddress(net.JoinHostPort(strings.TrimPrefix(host, "*."), "1")) == nil
+}
+
+// newKey returns a key that package secrets knows in any file.
+func newKey() (key *ecdsa.PrivateKey, err error) {
+	for range 2 { // one value in four billion is no key
+		if key, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), secrets.New()); err == nil {
+			break
+		}
+	}
+	return key, err
 }
 
 func checkDays(days int) error {

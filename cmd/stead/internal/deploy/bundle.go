@@ -11,8 +11,8 @@ import (
 	"os"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/secrets"
 )
 
 // Bundle is the files of a release at one moment, in the pieces of package releasecall. The zero value has none.
@@ -22,8 +22,8 @@ type Bundle struct {
 	file   *os.File // has no name
 }
 
-// Pack reads a directory, and tells progress how many bytes it has. The caller closes the Bundle.
-func Pack(ctx context.Context, dir string, progress func(bytes int64)) (*Bundle, error) {
+// Pack reads a directory through a finder of secrets, and tells progress how many bytes it has. The caller closes the Bundle.
+func Pack(ctx context.Context, dir string, finder *secrets.Finder, progress func(bytes int64)) (*Bundle, error) {
 	if entries, err := os.ReadDir(dir); err != nil {
 		return nil, err
 	} else if len(entries) == 0 {
@@ -39,7 +39,7 @@ func Pack(ctx context.Context, dir string, progress func(bytes int64)) (*Bundle,
 		return cmp.Or(ctx.Err(), b.add(piece))
 	}), api.ReleasePieceSize)
 	if err = os.Remove(file.Name()); err == nil {
-		err = dirtar.Write(out, dir)
+		err = finder.Write(out, dir)
 	}
 	if err == nil {
 		_, _ = out.Write(make([]byte, out.Available()%releasecall.PageSize)) // Flush has the error

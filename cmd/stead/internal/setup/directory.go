@@ -22,10 +22,11 @@ const SecretsDir = "stead-secrets"
 
 // Files in SecretsDir, beside the CA and the operator's certificate.
 const (
-	VariablesName  = "service.env"
-	sealKeyName    = "seal.key"
-	archiveKeyName = "archive.key"
-	recordName     = "applied.json"
+	VariablesName   = "service.env"
+	CredentialsName = "archive.credentials"
+	sealKeyName     = "seal.key"
+	archiveKeyName  = "archive.key"
+	recordName      = "applied.json"
 )
 
 // FileSizeMax is the maximum size in bytes of a secret, and of a file that a setting names.
@@ -49,10 +50,7 @@ type record struct {
 
 // Open reads a directory, or that of a stead.toml. The caller checks the settings if it needs them.
 func Open(path string) (*Directory, error) {
-	if filepath.Base(path) == spec.FileName {
-		path = filepath.Dir(path)
-	}
-	d := &Directory{path: path}
+	d := newDirectory(path)
 	content, err := ReadFile(d.Path(spec.FileName), spec.SizeMax)
 	if err != nil {
 		return nil, err
@@ -70,6 +68,13 @@ func Open(path string) (*Directory, error) {
 		return nil, fmt.Errorf("cannot read %s: %w", d.secret(recordName), err)
 	}
 	return d, nil
+}
+
+func newDirectory(path string) *Directory {
+	if filepath.Base(path) == spec.FileName {
+		path = filepath.Dir(path)
+	}
+	return &Directory{path: path}
 }
 
 // Path returns the path of a file that stead.toml names.

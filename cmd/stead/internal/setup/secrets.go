@@ -2,7 +2,6 @@ package setup
 
 import (
 	"cmp"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -19,9 +18,8 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 	"github.com/stead-io/stead/cmd/stead/pki"
 	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/secrets"
 )
-
-const sealKeySize = 32
 
 // operator is the certificate of the commands that run in the directory.
 var operator = pki.Request{Role: transport.RoleOperator, Name: "admin", Days: pki.DaysLeafDefault}
@@ -54,9 +52,7 @@ func (d *Directory) makeSecrets(given map[string]string) error {
 	if err := durable.WriteFile(d.secret(".gitignore"), []byte("*\n")); err != nil {
 		return err
 	}
-	seal := make([]byte, sealKeySize)
-	_, _ = rand.Read(seal) // it never fails
-	files := map[string]string{sealKeyName: fmt.Sprintf("%x\n", seal)}
+	files := map[string]string{sealKeyName: fmt.Sprintf("%x\n", secrets.New())}
 	maps.Copy(files, given)
 	for name, content := range files {
 		if err := durable.WriteFile(d.secret(name), []byte(content)); err != nil {
@@ -70,6 +66,12 @@ func (d *Directory) makeSecrets(given map[string]string) error {
 		return err
 	}
 	return d.renewOperator(true)
+}
+
+// SecretFiles returns the files in the SecretsDir of a directory, or of a stead.toml, of which no tenant may get a copy. They need not exist.
+func SecretFiles(path string) []string {
+	d := newDirectory(path)
+	return []string{d.secret(pki.CAKeyName), d.Operator().Key, d.secret(sealKeyName), d.secret(CredentialsName)}
 }
 
 // Operator returns the files with which commands connect to the cluster.

@@ -56,7 +56,7 @@ type Keeper struct {
 
 // Open returns a Keeper. The node is open, and has the lock of the data directory.
 func Open(config Config) (*Keeper, error) {
-	if err := errors.Join(checkTemplate(config.Template), checkCommand(config)); err != nil {
+	if err := errors.Join(checkTemplate(config.Template, config.Logger), checkCommand(config)); err != nil {
 		return nil, err
 	}
 	k := &Keeper{

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/secrets"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
@@ -34,11 +36,15 @@ func (k *Keeper) create(ctx context.Context, key []byte, force bool, value []byt
 	})
 }
 
-func checkTemplate(dir string) error {
+// checkTemplate only logs a secret: that must stop new keys, but not the node with its other keys.
+func checkTemplate(dir string, logger *slog.Logger) error {
 	if dir == "" {
 		return nil
 	}
-	if err := dirtar.Write(io.Discard, dir); err != nil {
+	err := secrets.NewFinder().Write(io.Discard, dir)
+	if _, hasSecret := errors.AsType[*secrets.Found](err); hasSecret {
+		logger.Error("no key can be created, because the template contains a secret of Stead", "template", dir, "error", err)
+	} else if err != nil {
 		return fmt.Errorf("cannot use the template %s: %w", dir, err)
 	}
 	return nil
@@ -50,12 +56,17 @@ func (l *life) createFromTemplate(force bool, value []byte) error {
 	err := os.Mkdir(from, 0o700)
 	if err == nil && l.config.Template != "" {
 		err = l.readArchive(l.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, from) })
+		if err == nil { // the copy, because the template may change meanwhile
+			err = secrets.NewFinder().Write(io.Discard, from)
+		}
 		if err == nil && !force {
 			err = l.readArchive(from, func(archive io.Reader) error { return keydir.CheckTemplate(archive, l.key, l.templatePaths()...) })
 		}
 	}
 	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {
 		return problem
+	} else if secret, hasSecret := errors.AsType[*secrets.Found](err); hasSecret {
+		return api.NewProblem(api.CodeStateUnusable, "cannot use the template of keys: %v", secret)
 	} else if err != nil {
 		l.config.Logger.Error("cannot copy the template", "error", err)
 		return api.NewProblem(api.CodeStateUnusable, "cannot copy the template of keys; the node's log says why")

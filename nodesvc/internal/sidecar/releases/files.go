@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/secrets"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 )
 
@@ -31,6 +33,7 @@ type files struct {
 	read    func(ctx context.Context, digest string) ([]byte, error)
 	open    context.Context
 	running *sync.WaitGroup
+	logger  *slog.Logger
 
 	mu     sync.Mutex
 	placed map[string]*placing // by directoryOf
@@ -38,8 +41,9 @@ type files struct {
 
 // placing is an attempt to put files in place.
 type placing struct {
-	done chan struct{}
-	err  error
+	done   chan struct{}
+	err    error
+	secret *secrets.Found // in the files; keys that have the release keep running it
 }
 
 // directoryOf is the same for releases with the same files.
@@ -60,7 +64,10 @@ func (f *files) get(ctx context.Context, release api.Release) (string, error) {
 		f.placed[name] = p
 		f.running.Go(func() {
 			defer close(p.done)
-			p.err = f.place(filepath.Join(f.dir, name), release.Pieces)
+			if p.secret, p.err = f.place(filepath.Join(f.dir, name), release.Pieces); p.secret != nil {
+				f.logger.Error("a release contains a secret of Stead; if a key has run it, see docs/operating/security.md#after-a-secret-has-leaked",
+					"release", release.Number, "file", p.secret.File, "secret", p.secret.What)
+			}
 		})
 	}
 	f.mu.Unlock()
@@ -72,23 +79,33 @@ func (f *files) get(ctx context.Context, release api.Release) (string, error) {
 	}
 }
 
-func (f *files) place(base string, digests []string) error {
+// secretIn returns a file with one of Stead's secrets in a release that get has returned, or nil.
+func (f *files) secretIn(release api.Release) *secrets.Found {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if p := f.placed[directoryOf(release)]; p != nil && chans.IsClosed(p.done) {
+		return p.secret
+	}
+	return nil
+}
+
+func (f *files) place(base string, digests []string) (*secrets.Found, error) {
 	dir, sumPath := filepath.Join(base, filesName), filepath.Join(base, sumName)
 	stored, _ := os.ReadFile(sumPath) // without it, the files are unpacked again
-	sum, err := sumOf(dir)
+	sum, secret, err := examine(dir)
 	if err == nil && bytes.Equal(sum, stored) {
-		return nil
+		return secret, nil
 	}
 	if err = errors.Join(dirtar.RemoveAll(base), os.MkdirAll(dir, 0o700)); err == nil {
 		err = f.unpack(dir, digests)
 	}
 	if err == nil {
-		sum, err = sumOf(dir)
+		sum, secret, err = examine(dir)
 	}
 	if err != nil {
-		return errors.Join(err, dirtar.RemoveAll(base))
+		return nil, errors.Join(err, dirtar.RemoveAll(base))
 	}
-	return os.WriteFile(sumPath, sum, 0o600)
+	return secret, os.WriteFile(sumPath, sum, 0o600)
 }
 
 // unpack leaves the files read-only, because all keys share them.
@@ -116,10 +133,13 @@ func (f *files) unpack(dir string, digests []string) error {
 	})
 }
 
-func sumOf(dir string) ([]byte, error) {
-	sum := sha256.New()
-	err := dirtar.Write(sum, dir)
-	return sum.Sum(nil), err
+// examine returns the digest of a directory, and a file in it with one of Stead's secrets, if there is one.
+func examine(dir string) (sum []byte, secret *secrets.Found, err error) {
+	digest := sha256.New()
+	if err = secrets.NewFinder().Write(digest, dir); errors.As(err, &secret) {
+		err = nil
+	}
+	return digest.Sum(nil), secret, err
 }
 
 // sweep removes the files that no release has.

@@ -67,7 +67,7 @@ func New(config Config) *Host {
 func (h *Host) Start(node *nodesvc.Node) {
 	h.node, h.pieces = node, newPieces(node, h.Config)
 	h.open, h.close = context.WithCancel(context.Background())
-	h.files = files{dir: h.Dir, read: h.pieces.fetch, open: h.open, running: &h.running, placed: make(map[string]*placing)}
+	h.files = files{dir: h.Dir, read: h.pieces.fetch, open: h.open, running: &h.running, logger: h.Logger, placed: make(map[string]*placing)}
 	if h.IsAllowed {
 		h.running.Go(h.follow)
 		h.running.Go(h.keepFiles)

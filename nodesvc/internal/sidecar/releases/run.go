@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/hex"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,7 +15,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/secrets"
 	"github.com/stead-io/stead/nodesvc/internal/keyops"
 )
 
@@ -142,7 +143,7 @@ func (r *Run) Secret() (string, error) {
 	}
 	next := r.settings
 	err := r.host.edit(r.Held, r.Slot, r.Key, func(s *settings) error {
-		s.Secret = cmp.Or(s.Secret, releasecall.Digest([]byte(rand.Text()+rand.Text())))
+		s.Secret = cmp.Or(s.Secret, hex.EncodeToString(secrets.New()))
 		next.Secret = s.Secret
 		return nil
 	})
