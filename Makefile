@@ -9,11 +9,12 @@ CHAOS_TIME ?= 60s
 PYTHON ?= python3
 MUTANT_TIME ?= 4m
 TWIN_TIME ?= 5m
+STRESS_TIME ?= 10m
 # No file is left out for having one of these.
 TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint lint-python lint-js test test-go test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
+.PHONY: help run build check record-api lint lint-python lint-js test test-go watchdog stress test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -61,40 +62,64 @@ ALL_EXCEPT = $$(go list $(SLOWEST) ./... | grep -vxF "$$(go list $(1))")
 UNRACED := ./nodesvc/internal/sidecar/stops ./tests/simulation ./api/ownership ./api/ring ./controlplane/fsm ./controlplane/liveness \
 	./controlplane/membership ./controlplane/planner ./api/shardkey ./api/wire ./tests/history ./controlplane/internal/issuer
 # Tests that compute in one goroutine, and take minutes with the race detector.
-UNRACED_TESTS := MemoryIsBounded|ThirtyDays|RandomChanges|CronWhenClocksAreSet
+UNRACED_TESTS := ThirtyDays|RandomChanges|CronWhenClocksAreSet
+# Files with tests that the race detector would disturb, and that a build with it lacks.
+UNRACED_FILES = $(shell git grep -l --all-match -e '^//go:build .*!race' -e '^func Test' -- '*_test.go')
 # Up to this size, the race detector clears its notes on an allocation in place. Otherwise it maps them again, and each page faults.
 export GORACE ?= clear_shadow_mmap_threshold=67108864
 
 # Tests that lack a program or a privilege are left out, and named at the end. With COMPLETE=1, as in CI, that is a failure.
-REPORT = go run ./tests/internal/report $(if $(COMPLETE),-complete)
+REPORT = go run ./tests/internal/report -errors bin/test-errors $(if $(COMPLETE),-complete)
 LEFT_OUT = $(if $(COMPLETE),!) echo 'left out:'
 # Four packages at a time, because most tests wait more than they compute. No cache, because Go cannot tell whether the result of a test
 # that runs other programs still holds. `make check` vets. `make model` and SIM_REPLAY run the two tests that are skipped.
 SKIPPED := ModelWithinLargeBounds|ReplayTranscript
-GO_TEST = go test -json -tags stops -p 4 -count=1 -vet=off -timeout 30m -skip '^Test($(SKIPPED))$$'
+GO_TEST = go test -json -tags stops -p 4 -count=1 -vet=off $(WATCHED) -timeout 30m -skip '^Test($(SKIPPED))$$'
+# If no test of a package begins or ends for this long, those that run have failed. Some tests with processes first compile a release.
+HANG_TIME = 5m
+stress test-processes test-programs test-state: HANG_TIME = 10m
+e2e test-release: HANG_TIME = 15m
+WATCHED = -exec "'$(CURDIR)/bin/watchdog' $(HANG_TIME)"
 
-# The tests of Node.js and Python mostly wait, so they run beside those of Go. Their output comes last.
-test: ## all tests except those of e2e; says which it has left out for lack of a program. RACE=1 adds the race detector, as in CI
-	@mkdir -p bin; $(MAKE) --no-print-directory test-packages >bin/test-packages.log 2>&1 & \
-	$(MAKE) --no-print-directory test-go || failed=1; \
-	wait $$! || failed=1; cat bin/test-packages.log; exit $${failed:-0}
-
-test-go:
 ifdef RACE
-	@set -o pipefail; { $(GO_TEST) $(UNRACED) || failed=1; \
-		$(GO_TEST) -run '^Test($(UNRACED_TESTS))$$' $$(git grep -lE '^func Test($(UNRACED_TESTS))\(' | sed 's,^,./,; s,/[^/]*$$,,') || failed=1; \
-		$(GO_TEST) -race -skip '^Test($(SKIPPED)|$(UNRACED_TESTS))$$' $(call ALL_EXCEPT,$(STATE_TESTS) $(UNRACED)) && \
-		exit $${failed:-0}; } | $(REPORT)
+GO_TESTS = $(GO_TEST) $(UNRACED) || failed=1; \
+	$(GO_TEST) -run '^Test($(UNRACED_TESTS))$$' $$(git grep -lE '^func Test($(UNRACED_TESTS))\(' | sed 's,^,./,; s,/[^/]*$$,,') || failed=1; \
+	$(foreach file,$(UNRACED_FILES),$(GO_TEST) -run "^($$(grep -o '^func Test\w*' $(file) | cut -c 6- | paste -sd '|' -))$$" ./$(dir $(file)) || failed=1;) \
+	$(GO_TEST) -race -skip '^Test($(SKIPPED)|$(UNRACED_TESTS))$$' $(call ALL_EXCEPT,$(STATE_TESTS) $(UNRACED)) || failed=1
 else
-	@set -o pipefail; $(GO_TEST) $(call ALL_EXCEPT,$(STATE_TESTS)) | $(REPORT)
+GO_TESTS = $(GO_TEST) $(call ALL_EXCEPT,$(STATE_TESTS)) || failed=1
 endif
+
+# The tests of Node.js and Python mostly wait, so they run beside those of Go. Their output comes before the report's last lines.
+test: watchdog ## all tests except those of e2e; says which it has left out for lack of a program. RACE=1 adds the race detector, as in CI
+	@set -o pipefail; { $(MAKE) --no-print-directory test-packages >bin/test-packages.log 2>&1 & $(GO_TESTS); \
+		wait $$! || failed=1; cat bin/test-packages.log; exit $${failed:-0}; } | $(REPORT)
+
+test-go: watchdog
+	@set -o pipefail; { $(GO_TESTS); exit $${failed:-0}; } | $(REPORT)
+
+watchdog:
+	@go build -o bin/watchdog ./tests/internal/watchdog
+
+# These need root or programs that others wrote, and the machine to themselves.
+UNSTRESSED := tests/install tests/kubernetes tests/units tests/programs
+SINCE ?= $(shell git rev-parse --quiet --verify '@{upstream}' 2>/dev/null || echo HEAD)
+
+stress: export STEAD_TEST_BINARY := $(CURDIR)/bin/e2e/stead
+stress: watchdog ## repeat the tests of the packages that have changed SINCE a commit, or of PACKAGES, on a starved CPU for STRESS_TIME (10m)
+	@go build -ldflags=-w -o "$$STEAD_TEST_BINARY" ./cmd/stead
+	@set -o pipefail; go run ./tests/internal/stress -time $(STRESS_TIME) -since '$(SINCE)' -except '$(UNSTRESSED)' -tags stops,e2e \
+		-hang-time $(HANG_TIME) -skip '^Test($(SKIPPED))$$' $(if $(RACE),-race) $(STRESS_FLAGS) $(PACKAGES) | $(REPORT)
 
 test-packages: ## the tests of the packages for Node.js and Python
 	@$(MAKE) --no-print-directory --keep-going test-js test-python
 
+# Node.js 18 lacks this flag.
+JS_HANG_TIME = $$(node --help | grep -q -e --test-timeout && echo --test-timeout=300000)
+
 test-js:
 	@if command -v node >/dev/null && command -v npm >/dev/null; then \
-		$(MAKE) -s api/js/node_modules && cd api/js && node --test --test-reporter=spec test/*.test.js test/client/*.test.js; \
+		$(MAKE) -s api/js/node_modules && cd api/js && node --test --test-reporter=spec $(JS_HANG_TIME) test/*.test.js test/client/*.test.js; \
 	else $(LEFT_OUT) 'Node.js and npm are not installed (the tests of api/js)'; fi
 
 test-python:
@@ -112,28 +137,29 @@ api/js/node_modules: api/js/package-lock.json
 	@npm ci --prefix api/js --silent --no-audit --no-fund && touch $@
 
 # Four at a time of those that call t.Parallel, for they mostly wait.
-GO_E2E = go test -json -tags e2e -count=1 -timeout 30m -p 1 -parallel 4
+GO_E2E = go test -json -tags e2e -count=1 $(WATCHED) -timeout 30m -p 1 -parallel 4
 # These run before the others. The first compiles a release and unpacks Debian, which can stall others for longer than a proxy repeats a
 # request. In the second, an earlier node has 15 s to hand over 2,700 slots: that takes both cores for 5 s.
 ALONE := '^Test(BinaryNeedsOnlyDebian|Upgrade)$$'
 
 e2e: export STEAD_TEST_BINARY := $(CURDIR)/bin/e2e/stead
-e2e: ## the tests that run real binaries: the next four targets, side by side
+e2e: watchdog ## the tests that run real binaries: the next four targets, side by side
 	@go build -ldflags=-w -o "$$STEAD_TEST_BINARY" ./cmd/stead
 	@set -o pipefail; $(GO_E2E) -run $(ALONE) ./tests/install | $(REPORT)
-	@$(MAKE) --no-print-directory --keep-going --jobs 3 test-processes test-programs test-release test-state RELEASE_FLAGS='-skip $$(ALONE)'
+	@rm -f bin/test-errors; $(MAKE) --no-print-directory --keep-going --jobs 3 test-processes test-programs test-release test-state \
+		RELEASE_FLAGS='-skip $$(ALONE)' || { cat bin/test-errors; exit 1; }
 
-test-processes: ## clusters of real processes: kill -9, restarts, real input, the examples of the docs
+test-processes: watchdog ## clusters of real processes: kill -9, restarts, real input, the examples of the docs
 	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
 
-test-release: ## units, kubernetes and test-install: root on Linux
+test-release: watchdog ## units, kubernetes and test-install: root on Linux
 	@set -o pipefail; $(GO_E2E) $(RELEASE_FLAGS) ./tests/install ./tests/kubernetes ./tests/units | $(REPORT)
 
 # It waits for test-release if both are asked for: three long parts at once would overload two cores.
-test-state: | $(filter test-release,$(MAKECMDGOALS)) ## today's binary on the files of each release, and a service beside its twin
+test-state: watchdog | $(filter test-release,$(MAKECMDGOALS)) ## today's binary on the files of each release, and a service beside its twin
 	@set -o pipefail; $(GO_TEST) $(if $(RACE),-race) $(STATE_TESTS) | $(REPORT)
 
-test-programs: ## Fossil and DokuWiki behind sidecars
+test-programs: watchdog ## Fossil and DokuWiki behind sidecars
 	@set -o pipefail; $(GO_E2E) -run '^Test(Fossil|PerKeyDokuWiki)$$' ./tests/programs -programs-writes 2 -programs-keys 4 | $(REPORT)
 
 programs: tests/programs/testdata/node/node_modules ## programs that others wrote, behind sidecars and under faults: about ten minutes

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime/pprof"
 	"slices"
 	"strconv"
 	"strings"
@@ -160,9 +161,11 @@ var running sync.Map
 // endOnSignal kills all started processes if the test program is interrupted.
 var endOnSignal = sync.OnceFunc(func() {
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	go func() {
-		<-signals
+		if <-signals == syscall.SIGQUIT { // from the watchdog
+			_ = pprof.Lookup("goroutine").WriteTo(os.Stderr, 2)
+		}
 		running.Range(func(pid, _ any) bool {
 			_ = syscall.Kill(-pid.(int), syscall.SIGKILL) // the process group, with all child processes
 			return true

@@ -38,6 +38,7 @@ type outcome struct {
 	output   []event
 	actions  map[string]string // by test: "pass", "fail" or "skip". A test that has not ended has none.
 	hasEnded map[string]bool   // by test: its last line is printed
+	runs     map[string]bool   // by test: it has begun, and does not wait for its turn
 }
 
 type report struct {
@@ -45,7 +46,7 @@ type report struct {
 	running  map[string]*outcome // by package
 	counts   map[string]int      // of tests, by action
 	leftOut  map[string][]string // tests, by reason
-	failures []string            // packages
+	failures []string            // tests, or packages that have failed outside of their tests
 	messages []string            // of failed tests: the logs of their processes bury them
 }
 
@@ -68,7 +69,7 @@ func run(events io.Reader, out io.Writer, complete bool) error {
 	case lines.Err() != nil:
 		return fmt.Errorf("cannot read the output of go test: %w", lines.Err())
 	case len(r.failures) > 0:
-		return fmt.Errorf("failed: %s", strings.Join(r.failures, " "))
+		return fmt.Errorf("failed: %.2000s", strings.Join(r.failures, " "))
 	case r.counts["pass"] == 0:
 		return errors.New("no test has run")
 	case complete && len(r.leftOut) > 0:
@@ -83,9 +84,11 @@ func (r *report) add(e event) {
 		return
 	}
 	if r.running[e.Package] == nil {
-		r.running[e.Package] = &outcome{actions: map[string]string{}, hasEnded: map[string]bool{}}
+		r.running[e.Package] = &outcome{actions: map[string]string{}, hasEnded: map[string]bool{}, runs: map[string]bool{}}
 	}
 	switch o := r.running[e.Package]; e.Action {
+	case "run", "cont", "pause":
+		o.runs[e.Test] = e.Action != "pause"
 	case "output":
 		if o.hasEnded[e.Test] { // go test gives a panic or a timeout to the test that has printed last
 			e.Test = ""
@@ -105,19 +108,28 @@ func (r *report) add(e event) {
 func (r *report) endPackage(name, action string) {
 	o := r.running[name]
 	delete(r.running, name)
+	for test, runs := range o.runs {
+		if runs && o.actions[test] == "" && action == "fail" {
+			o.actions[test] = "fail"
+			r.messages = append(r.messages, fmt.Sprintf("%s.%s: it has not ended: it hangs, or the test program has crashed\n", path.Base(name), test))
+		}
+	}
+	failedBefore := len(r.failures)
 	for _, test := range slices.Sorted(maps.Keys(o.actions)) {
 		r.counts[o.actions[test]]++
 		switch o.actions[test] {
 		case "fail":
+			r.failures = append(r.failures, path.Base(name)+"."+test)
 			for _, message := range o.lastMessages(test, messagesMax) {
 				r.messages = append(r.messages, fmt.Sprintf("%s.%s: %.300s\n", path.Base(name), test, message))
 			}
 		case "skip":
-			reason := o.lastMessages(test, 1)[0]
+			reason := append(o.lastMessages(test, 1), "no reason is given")[0]
 			r.leftOut[reason] = append(r.leftOut[reason], path.Base(name)+"."+test)
 		}
 	}
-	if action == "fail" {
+	if action == "fail" && len(r.failures) == failedBefore { // it does not compile, or has left a goroutine
+		r.counts["fail"]++
 		r.failures = append(r.failures, name)
 	}
 	for _, e := range o.output {
@@ -128,15 +140,12 @@ func (r *report) endPackage(name, action string) {
 	}
 }
 
-// lastMessages returns the first lines of the last messages of a test, at least one. It leaves out logs, whose headings begin with dashes.
+// lastMessages returns the first lines of the last messages of a test. It leaves out logs, whose headings begin with dashes.
 func (o *outcome) lastMessages(test string, count int) (messages []string) {
 	for _, e := range o.output {
 		if match := logLine.FindStringSubmatch(e.Output); e.Test == test && match != nil && !strings.HasPrefix(match[1], "--- ") {
 			messages = append(messages, match[1])
 		}
-	}
-	if len(messages) == 0 {
-		return []string{"no reason is given"}
 	}
 	return messages[max(0, len(messages)-count):]
 }
