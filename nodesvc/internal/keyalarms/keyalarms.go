@@ -80,7 +80,7 @@ func (a *Alarms) schedule(ctx context.Context, key []byte, alarm api.Alarm, by s
 	problem = cmp.Or(alarms.CheckSchedule(alarm, now), addKey(a.Node.View(), key, &alarm))
 	if problem == nil && by == byClient {
 		view := a.Node.View()
-		problem = cmp.Or(inheritHeaders(view, key, &alarm, header), a.Limiter.CheckSize(view.Slot(key), key, opened.Store))
+		problem = cmp.Or(inheritHeaders(view, key, &alarm, header), a.Limiter.CheckSize(view.Slot(key), key, opened.Store.BytesOf))
 	}
 	if problem != nil {
 		return stored, false, problem

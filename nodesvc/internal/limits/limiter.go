@@ -17,7 +17,6 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/wire"
-	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/keytable"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 	"github.com/stead-io/stead/nodesvc/internal/turns"
@@ -79,8 +78,8 @@ func MayStore(r *http.Request) bool {
 	return !wire.IsSafeMethod(r.Method) && r.Method != http.MethodDelete
 }
 
-// CheckSize refuses a key that has reached its limit, together with its alarms if there is a store of them.
-func (l *Limiter) CheckSize(slot api.Slot, key []byte, stored *alarms.Store) *api.Problem {
+// CheckSize refuses a key that has reached its limit, together with its alarms unless bytesOfAlarms is nil.
+func (l *Limiter) CheckSize(slot api.Slot, key []byte, bytesOfAlarms func(slot api.Slot, key []byte, enough int64) (int64, error)) *api.Problem {
 	limit := l.restrictions.RuleOf(key).Bytes
 	if l.sizeOf == nil || limit == 0 {
 		return nil
@@ -89,9 +88,9 @@ func (l *Limiter) CheckSize(slot api.Slot, key []byte, stored *alarms.Store) *ap
 	if errors.Is(err, fs.ErrNotExist) {
 		size, err = 0, nil
 	}
-	if err == nil && stored != nil {
+	if err == nil && bytesOfAlarms != nil {
 		var ofAlarms int64
-		ofAlarms, err = stored.BytesOf(slot, key, limit-size)
+		ofAlarms, err = bytesOfAlarms(slot, key, limit-size)
 		size += ofAlarms
 	}
 	switch {
