@@ -74,7 +74,7 @@ type KeyDetail struct {
 	// Alarms are the first 100 by name, without their headers and bodies.
 	Alarms     []Alarm `json:"alarms"`
 	MoreAlarms bool    `json:"more_alarms,omitempty"`
-	// Limits are those that hold for the key: its own, and the default for the others.
+	// Limits are those that apply to the key: its own, and the default for the others.
 	Limits Limits `json:"limits"`
 	// Domains are the hosts that belong to the key.
 	Domains []Domain `json:"domains,omitempty"`

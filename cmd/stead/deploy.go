@@ -18,7 +18,7 @@ import (
 )
 
 const deployLong = `Give the keys of a program a new release: a command and its files. The sidecars need --per-key and --allow-deploy. The command
-returns when the nodes have the release. Each key that is not pinned gets it from its next request on.
+returns when the nodes have the release. Each key without a fixed release gets it from its next request on.
 
 If the release does not start for a key, its writes are undone, and the key goes on with its former release. After 3 such keys
 the rollout stops. "stead programs" shows it.

@@ -30,7 +30,7 @@ type keySettingFlags struct {
 
 func (f *keySettingFlags) add(flags *pflag.FlagSet, canUnset bool) {
 	flags.StringVar(&f.program, "program", "", "`name` of the program from stead deploy that the keys run; '': the sidecars' own command")
-	flags.IntVar(&f.release, "release", 0, "pin the keys to the release with this `number`; 0: they follow deploys")
+	flags.IntVar(&f.release, "release", 0, "give the keys the fixed release with this `number`; 0: they follow deploys")
 	flags.BoolVar(&f.alwaysAwake, "always-awake", false, "run the programs also without requests; --always-awake=false ends that")
 	addVariableFlags(flags, &f.asked.VariableChange, canUnset)
 	omitVariables(flags)

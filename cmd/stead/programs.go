@@ -21,11 +21,11 @@ const programsLong = `List the releases that "stead deploy" has made, and why ke
   FAILED    could not start it
   ERRORS    responses with a status of 500 or more, and requests without a response, since the nodes have started`
 
-const programsPromoteLong = `Give the newest release of a program to all keys that are not pinned, or to another share of them. A rollout that has stopped
+const programsPromoteLong = `Give the newest release of a program to all keys without a fixed release, or to another share of them. A rollout that has stopped
 goes on, and the keys that could not start the release try again.`
 
-const programsPruneLong = `Remove the releases of a program that no key runs, is pinned to, or would return to, and delete their files. The current release
-stays, with all later ones and the one before it. If a restore returns a key to a removed release, the key needs a newer one, and no pin.`
+const programsPruneLong = `Remove the releases of a program that no key runs, is fixed to, or would return to, and delete their files. The current release
+stays, with all later ones and the one before it. If a restore returns a key to a removed release, the key needs a newer one, and must not be fixed to the removed one.`
 
 var programColumns = []string{"PROGRAM", "RELEASE", "STATUS", "KEYS", "PINNED", "DUE", "FAILED", "REQUESTS", "ERRORS", "CREATED", "COMMAND"}
 

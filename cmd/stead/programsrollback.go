@@ -8,8 +8,8 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-const programsRollbackLong = `Return the keys of a program's newest release to the release that each ran before. The command shows a plan, and asks. Pinned
-keys stay. Repeating the command goes no further back: name an earlier release with --release.
+const programsRollbackLong = `Return the keys of a program's newest release to the release that each ran before. The command shows a plan, and asks. Keys
+with a fixed release stay. Repeating the command goes no further back: name an earlier release with --release.
 
 Without --with-data, the older code gets the data as it is now. With it, the archive returns each key to just before its upgrade,
 which undoes all its later writes. That runs as a job, so Ctrl-C leaves it running. --undo undoes either kind.`

@@ -154,7 +154,7 @@ func (s *State) RunningChanges() []*Change {
 	return running
 }
 
-// HeldChanges returns the changes that the eviction governor holds.
+// HeldChanges returns the changes that the eviction governor defers.
 func (s *State) HeldChanges() []*Change {
 	var held []*Change
 	for _, change := range s.changes.list {

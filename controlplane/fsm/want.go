@@ -128,7 +128,7 @@ func (t *txn) finishPlanned(ids []api.ChangeID, flipped flipCount) {
 	t.state.changes.pending = without(t.state.changes.pending, ids)
 }
 
-// Hold marks changes that the eviction governor holds until an operator decides.
+// Hold marks changes that the eviction governor defers until an operator decides.
 type Hold struct {
 	Changes []api.ChangeID `json:"changes"`
 	Reason  string         `json:"reason"`

@@ -190,7 +190,7 @@ var gauges = []gauge{
 	single("stead_ring_slots_most", "Slots of the node that holds the most.", stateSample.mostSlots),
 	single("stead_ring_skew_ratio", "Slots of a node, relative to its share by weight, for the node with the highest ratio. Without nodes that are down or draining.", func(r stateSample) float64 { return skew(r.state.Nodes(), r.slots) }),
 	single("stead_ring_changes_pending", "Changes that wait to be planned.", func(r stateSample) int { return len(r.state.Pending()) }),
-	single("stead_ring_changes_held", "Changes that the eviction governor holds until an operator decides.", func(r stateSample) int { return len(r.state.HeldChanges()) }),
+	single("stead_ring_changes_held", "Changes that the eviction governor defers until an operator decides.", func(r stateSample) int { return len(r.state.HeldChanges()) }),
 	single("stead_keys_suspended", "Keys that are suspended because a service has failed during their requests.", func(r stateSample) int {
 		return len(r.state.Restrictions(time.Now()).AfterFailures().Of(api.KeySuspended))
 	}),

@@ -119,7 +119,7 @@ func leavingCopies(state *fsm.State, holders, wanted []ring.NodeIndex) (leaving,
 }
 
 // keepsPlaces reports whether other nodes get the places of a node that is down only if a node is drained: it is expected back,
-// or the eviction governor holds it.
+// or the eviction governor defers it.
 func keepsPlaces(node *fsm.Node, now time.Time) bool { return node.Held || node.Maintained(now) }
 
 // holdersUp returns the nodes that are up and have a copy of the slot in sync.

@@ -11,7 +11,7 @@ var rebuildOperations = []operation{
 	},
 	{
 		endpoint: "POST /v1/archive/rebuild/end", id: "endRebuild", tag: keysTag, write: true,
-		summary:   "Let the nodes serve keys again after a rebuild, whatever their slots hold.",
+		summary:   "Let the nodes serve keys again after a rebuild, whatever their slots contain.",
 		responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeUnsupported},
 		requests: []apiRequest{{status: 200}},
 	},

@@ -8,7 +8,7 @@ const codes = {
   bad_key: { status: 400, title: 'the sharding key is repeated, malformed, or not 1 to 1024 bytes long' },
   no_key: { status: 400, title: 'the request has no sharding key' },
   no_ring: { status: 503, title: 'the proxy or node has not received a ring yet', retryAfter: 1 },
-  owner_down: { status: 503, title: "the node that holds the key's state is down; the request was not sent", retryAfter: 1 },
+  owner_down: { status: 503, title: "the node that has the key's state is down; the request was not sent", retryAfter: 1 },
   owner_timeout: { status: 504, title: 'the node did not respond in time; the request may have been applied' },
   slot_moving: { status: 503, title: 'the slot is moving to another node; nothing of the request was applied', retryAfter: 1 },
   slot_unassigned: { status: 503, title: 'no node holds the slot of this key yet', retryAfter: 1 },

@@ -10,7 +10,7 @@ PROBLEMS = {  # status, whether it is safe to send the request again, and the me
     "no_ring": (503, True, "the proxy or node has not received a ring yet"),
     "slot_unassigned": (503, True, "no node holds the slot of this key yet"),
     "slot_moving": (503, True, "the slot is moving to another node; nothing of the request was applied"),
-    "owner_down": (503, True, "the node that holds the key's state is down; the request was not sent"),
+    "owner_down": (503, True, "the node that has the key's state is down; the request was not sent"),
     "owner_timeout": (504, False, "the node did not respond in time; the request may have been applied"),
 }
 
