@@ -1,20 +1,14 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"os"
-	"path"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/deploy"
-	"github.com/stead-io/stead/cmd/stead/internal/setup"
 	"github.com/stead-io/stead/internal/releasecall"
-	"github.com/stead-io/stead/internal/secrets"
 )
 
 const deployLong = `Give the keys of a program a new release: a command and its files. The sidecars need --per-key and --allow-deploy. The command
@@ -26,7 +20,7 @@ the rollout stops. "stead programs" shows it.
 The command and the variables can have {release} for the files, {secret}, {port}, {socket}, {data} and {key}. What you leave out
 stays as in the newest release that was not rolled back.
 
-Every tenant can read the files. So the command leaves out stead-secrets, and refuses any other file with a secret that Stead has made.`
+Every tenant can read the files. So the command leaves out stead-secrets, and refuses any other file or variable with a secret that Stead has made.`
 
 // deployFlags are the flags of stead deploy.
 type deployFlags struct {
@@ -90,8 +84,12 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 // stage returns a new release when the nodes have its files.
 func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 	ctx, bundle := r.command.Context(), new(deploy.Bundle)
+	finder := f.secretFinder(r)
+	if err = f.checkWords(finder); err != nil {
+		return release, err
+	}
 	if f.dir != "" {
-		if bundle, err = f.pack(r); err != nil {
+		if bundle, err = f.pack(r, finder); err != nil {
 			return release, err
 		}
 		defer bundle.Close()
@@ -116,23 +114,4 @@ func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 		_, err = r.nodes.Prepare(ctx, releasecall.Prepare{Program: r.name, Release: release.Number})
 	}
 	return release, err
-}
-
-// pack reads the files of the release, without the cluster's secrets.
-func (f *deployFlags) pack(r *rollout) (*deploy.Bundle, error) {
-	finder := secrets.NewFinder(slices.Concat(setup.SecretFiles(cmp.Or(os.Getenv(clusterVariable), ".")), setup.SecretFiles(f.dir))...)
-	finder.Skip = func(name string) bool {
-		if path.Base(name) != setup.SecretsDir {
-			return false
-		}
-		r.say("left out %q: no tenant may read it. If an earlier release has it, see docs/operating/security.md#after-a-secret-has-leaked", name)
-		return true
-	}
-	bundle, err := deploy.Pack(r.command.Context(), f.dir, finder, func(bytes int64) { r.line.draw(0, 1, formatBytes(uint64(bytes))+" read") })
-	if _, hasSecret := errors.AsType[*secrets.Found](err); hasSecret {
-		return nil, fmt.Errorf("in %s, %w", f.dir, err)
-	} else if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %w", f.dir, err)
-	}
-	return bundle, nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/ecdh"
 	"crypto/ecdsa"
-	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/hex"
@@ -12,7 +11,6 @@ import (
 	"io"
 	"iter"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -24,10 +22,16 @@ const (
 	// overlap is how many bytes of a chunk are searched again with the next one. It is more than a secret or a certificate has.
 	overlap = 16 << 10
 	// signatureMax is how many bytes after the beginning of a signature its pattern sees.
-	signatureMax = 256
+	signatureMax = 1024
 )
 
-const privateKey = "the private key of a cluster's CA or certificate"
+const (
+	privateKey  = "the private key of a cluster's CA or certificate"
+	credentials = "the credentials of a cluster's bucket"
+)
+
+// bucketSecret finds the secret in a file with a bucket's credentials.
+var bucketSecret = regexp.MustCompile(`(?i)aws_secret_access_key[ \t]*=[ \t"']*([\w/+=-]+)`)
 
 // signatures are the secrets that a fixed text precedes.
 var signatures = []struct {
@@ -36,6 +40,7 @@ var signatures = []struct {
 	what string
 }{
 	{"stead-archive-key-1-", regexp.MustCompile(`^[0-9a-f]{80}`), "an archive's key"},
+	{CredentialsHeading, bucketSecret, credentials},
 	{api.HashSipHash24, regexp.MustCompile(`(?s)^.{1,32}hash_key.{1,8}[0-9a-f]{32}`), "a cluster's hash key, as snapshots, backups and data directories do"},
 	{`{"owner":"`, regexp.MustCompile(`^[0-9a-f]{64}","secret":"[0-9a-f]{64}"`), "a key's secret, as exports and backups do"},
 }
@@ -43,8 +48,8 @@ var signatures = []struct {
 // scalarPrefix precedes the 32 bytes of a private key in DER (RFC 5915), which PKCS #8 wraps.
 var scalarPrefix = []byte{2, 1, 1, 4, Size}
 
-// pemFiller is what may stand between the digits of a PEM block, also in YAML or in a string of JSON.
-var pemFiller = strings.NewReplacer(`\n`, "", `\r`, "", `\`, "", "\n", "", "\r", "", " ", "", "\t", "")
+// pemFiller is what may stand between the digits of a PEM block, also in YAML, in a comment, or in the strings of a program.
+var pemFiller = regexp.MustCompile(`\\[nr]|["'] ?\+|[^A-Za-z0-9+/=]`)
 
 func (f *Finder) searchFile(name string, file io.Reader) error {
 	if f.buffer == nil {
@@ -60,9 +65,6 @@ func (f *Finder) searchFile(name string, file io.Reader) error {
 		if isWide = isWide || kept == 0 && (bytes.HasPrefix(chunk, []byte("\xff\xfe")) || bytes.HasPrefix(chunk, []byte("\xfe\xff"))); isWide {
 			chunk = bytes.ReplaceAll(chunk, []byte{0}, nil) // UTF-16
 		}
-		if kept == 0 && (bytes.HasPrefix(trim(chunk), []byte(CredentialsHeading)) || err != nil && len(f.known) > 0 && f.known[digestOf(chunk)]) {
-			return &Found{File: name, What: "a copy of one of the cluster's secret files"}
-		}
 		if what := f.search(name, chunk); what != "" {
 			return &Found{File: name, What: what}
 		}
@@ -72,22 +74,28 @@ func (f *Finder) searchFile(name string, file io.Reader) error {
 	}
 }
 
-// trim removes a byte-order mark, and white space around a text.
-func trim(text []byte) []byte {
-	for len(text) > 0 && text[0] >= 0xbb {
-		text = text[1:]
-	}
-	return bytes.TrimSpace(text)
-}
-
-// digestOf is the same for a text with other line ends.
-func digestOf(text []byte) string {
-	sum := sha256.Sum256(bytes.ReplaceAll(trim(text), []byte("\r"), nil))
-	return string(sum[:])
-}
-
-// search returns what secret a chunk of a file has, or "".
+// search returns what secret a chunk of a file has, as it is or in base64, or "".
 func (f *Finder) search(name string, chunk []byte) (what string) {
+	if what = f.searchPlain(name, chunk); what != "" {
+		return what
+	}
+	for run := range base64Digits.runs(chunk, base64.RawStdEncoding.EncodedLen(2*Size)) {
+		for skipped := range 4 { // the run may begin with the end of a word
+			decoded, _ := base64.RawStdEncoding.AppendDecode(nil, run[skipped:]) // what it has decoded may suffice
+			if what = f.searchPlain(name, decoded); what != "" {
+				return what
+			}
+		}
+	}
+	return ""
+}
+
+func (f *Finder) searchPlain(name string, chunk []byte) (what string) {
+	for _, secret := range f.bucketSecrets {
+		if bytes.Contains(chunk, secret) {
+			return credentials
+		}
+	}
 	for _, s := range signatures {
 		for rest := range after(chunk, []byte(s.text)) {
 			if s.rest.Match(rest[:min(len(rest), signatureMax)]) {
@@ -98,7 +106,7 @@ func (f *Finder) search(name string, chunk []byte) (what string) {
 	blocks := [][]byte{chunk}
 	for rest := range after(chunk, []byte("-----BEGIN ")) {
 		if parts := bytes.SplitN(rest[:min(len(rest), overlap)], []byte("-----"), 3); len(parts) == 3 {
-			block, _ := base64.StdEncoding.DecodeString(pemFiller.Replace(string(parts[1]))) // what it has decoded may suffice
+			block, _ := base64.StdEncoding.DecodeString(string(pemFiller.ReplaceAll(parts[1], nil))) // what it has decoded may suffice
 			blocks = append(blocks, block)
 		}
 	}
@@ -107,9 +115,11 @@ func (f *Finder) search(name string, chunk []byte) (what string) {
 			return privateKey
 		}
 	}
-	for value := range hexValues(chunk) {
-		if f.isSecret(value) {
-			return "a seal key or a key's secret"
+	for run := range hexDigits.runs(chunk, 2*Size) {
+		for ; len(run) >= 2*Size && len(run) < 4*Size; run = run[1:] { // letters beside it may look like digits; longer runs are other data
+			if value, _ := hex.AppendDecode(nil, run[:2*Size]); f.isSecret(value) {
+				return "a seal key or a key's secret"
+			}
 		}
 	}
 	return ""
@@ -162,32 +172,36 @@ func after(data, text []byte) iter.Seq[[]byte] {
 	}
 }
 
-var isHex = func() (table [256]bool) {
-	for _, c := range "0123456789abcdefABCDEF" {
-		table[c] = true
-	}
-	return table
-}()
+type alphabet [256]bool
 
-// hexValues returns the values of the runs of exactly 64 hex digits. In most data it reads one byte in 64.
-func hexValues(data []byte) iter.Seq[[]byte] {
-	const digits = 2 * Size
+func alphabetOf(letters string) (a alphabet) {
+	for _, c := range letters {
+		a[c] = true
+	}
+	return a
+}
+
+var (
+	hexDigits    = alphabetOf("0123456789abcdefABCDEF")
+	base64Digits = alphabetOf("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/\r\n")
+)
+
+// runs returns the runs of at least some letters of the alphabet. In most data it reads only one byte in that many.
+func (a *alphabet) runs(data []byte, lengthMin int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		for at := digits - 1; at < len(data); at += digits {
-			if !isHex[data[at]] {
+		for at := lengthMin - 1; at < len(data); at += lengthMin {
+			if !a[data[at]] {
 				continue
 			}
 			begin := at
-			for begin > 0 && isHex[data[begin-1]] {
+			for begin > 0 && a[data[begin-1]] {
 				begin--
 			}
-			for at < len(data) && isHex[data[at]] {
+			for at < len(data) && a[data[at]] {
 				at++
 			}
-			if at-begin == digits {
-				if value, _ := hex.AppendDecode(nil, data[begin:at]); !yield(value) {
-					return
-				}
+			if at-begin >= lengthMin && !yield(data[begin:at]) {
+				return
 			}
 		}
 	}

@@ -24,6 +24,8 @@ const (
 	Size = 32
 	// checksumSize leaves 208 random bits. One in 2^48 other values has a matching checksum.
 	checksumSize = 6
+	// bucketSecretMin is the length from which a bucket's secret is no word that other files may have too.
+	bucketSecretMin = 16
 )
 
 // CredentialsHeading is the first line of the file to which Stead writes the bucket's credentials.
@@ -56,32 +58,38 @@ func (f *Found) Error() string {
 	return fmt.Sprintf("%q contains %s, which every tenant would get; move the file out of the directory", f.File, f.What)
 }
 
-// Finder looks for secrets in one directory.
+// Finder looks for secrets in one release or template.
 type Finder struct {
 	// Skip reports whether a file or subdirectory is left out. It may be nil.
 	Skip func(path string) bool
 
-	isLearning bool
-	known      map[string]bool   // secrets without a checksum, and digests of files
-	certified  map[string]bool   // the public keys of Stead's certificates
-	keys       map[string]string // the files with other private keys, by public key: a later file may have the certificate
-	buffer     []byte
+	isLearning    bool
+	known         map[string]bool // secrets without a checksum
+	bucketSecrets [][]byte
+	certified     map[string]bool   // the public keys of Stead's certificates
+	keys          map[string]string // the files with other private keys, by public key: a later file may have the certificate
+	buffer        []byte
 }
 
-// NewFinder returns a Finder that also knows copies of some files of the cluster, and the keys that these contain or certify. It ignores
-// files that it cannot read.
+// NewFinder returns a Finder that also knows the secrets in some files of the cluster, and the keys that these certify. It ignores files
+// that it cannot read.
 func NewFinder(files ...string) *Finder {
 	f := &Finder{known: map[string]bool{}, certified: map[string]bool{}, keys: map[string]string{}, isLearning: true}
 	for _, file := range files {
-		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && info.Size() > 0 && info.Size() < chunkSize {
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && info.Size() < chunkSize {
 			content, _ := os.ReadFile(file)
-			f.search(file, content)
-			f.known[digestOf(content)] = len(content) > 0
+			f.searchPlain(file, content)
+			if match := bucketSecret.FindSubmatch(content); match != nil && len(match[1]) >= bucketSecretMin {
+				f.bucketSecrets = append(f.bucketSecrets, match[1])
+			}
 		}
 	}
 	f.isLearning = false
 	return f
 }
+
+// In returns what secret a text has, as Found.What does, or "".
+func (f *Finder) In(text string) (what string) { return f.search("", []byte(text)) }
 
 // Write writes the archive of a directory as dirtar.Write does, and searches those very bytes. If the error is a *Found, the archive is
 // whole, but must not reach a tenant.

@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
@@ -89,7 +90,14 @@ var savings = map[string]func(text string) string{
 	"in JSON":           func(text string) string { return string(must(json.Marshal(map[string]string{"key": text}))) },
 	"in YAML":           func(text string) string { return "key: |\n  " + strings.ReplaceAll(text, "\n", "\n  ") },
 	"in a variable":     func(text string) string { return "PORT=80\nKEY=" + text },
-	"in a large file":   func(text string) string { return strings.Repeat("-", 1<<20-40) + text + strings.Repeat("\x00", 1<<20) },
+	"in base64": func(text string) string {
+		return "KEY=" + base64.StdEncoding.EncodeToString([]byte(text)) + "\nPORT=80"
+	},
+	"in lines of base64": func(text string) string { return "end" + strings.Split(pemOf("X", []byte(text)), "-----")[2] },
+	"commented out":      func(text string) string { return "# " + strings.ReplaceAll(text, "\n", "\n# ") },
+	"in a program":       func(text string) string { return `key = "` + strings.ReplaceAll(text, "\n", `\n" +`+"\n"+`  "`) + `"` },
+	"in a database":      func(text string) string { return "\x03secret_key_base" + strings.TrimSpace(text) + "created" },
+	"in a large file":    func(text string) string { return strings.Repeat("-", 1<<20-40) + text + strings.Repeat("\x00", 1<<20) },
 }
 
 func TestSecretsAreFoundInAnyFile(t *testing.T) {
@@ -101,6 +109,7 @@ func TestSecretsAreFoundInAnyFile(t *testing.T) {
 		"private key": keyText(key),
 		"converted":   pemOf("EC PRIVATE KEY", must(x509.MarshalECPrivateKey(key))),
 		"archive key": archive.NewKey().Text() + "\n",
+		"credentials": secrets.CredentialsHeading + "\n[default]\naws_access_key_id = a\naws_secret_access_key = b\n",
 		"hash key":    `{"hash": "siphash-2-4", "hash_key": "` + random.Hex(16) + `"}`,
 	} {
 		for way, save := range savings {
@@ -131,8 +140,8 @@ func TestSecretsWithoutChecksum(t *testing.T) {
 	})
 	nodeKey, node := pair(x509.Certificate{Subject: pkix.Name{Organization: []string{"stead-node"}, CommonName: "n1"}})
 	ownKey, own := pair(x509.Certificate{Subject: pkix.Name{CommonName: "shop"}, IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true})
-	seal, credentials := random.Hex(32)+"\n", "AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b\n"
-	cluster := directory(t, map[string]string{"seal": seal, "key": caKey, "credentials": credentials, "empty": ""})
+	seal, credentials := random.Hex(32)+"\n", "AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY="+random.Hex(20)+"\n"
+	cluster := directory(t, map[string]string{"seal": seal, "key": caKey, "credentials": credentials, "empty": "\n", "short": "AWS_SECRET_ACCESS_KEY=c"})
 	known := must(filepath.Glob(cluster + "/*"))
 	f := func(files map[string]string, want string, known ...string) {
 		t.Helper()
@@ -145,15 +154,14 @@ func TestSecretsWithoutChecksum(t *testing.T) {
 	f(map[string]string{"both": node + nodeKey}, "both")
 	f(map[string]string{"a": savings["in JSON"](caKey)}, "a", known...)
 	f(map[string]string{"a": "SEAL=" + seal}, "a", known...)
-	for _, way := range []string{"as it is", "without a newline", "on Windows", "in UTF-16"} {
-		f(map[string]string{"a": savings[way](credentials)}, "a", known...)
-		f(map[string]string{"a": savings[way](secrets.CredentialsHeading + "\n" + credentials)}, "a")
+	for _, save := range savings {
+		f(map[string]string{"a": save(credentials)}, "a", known...)
 	}
 	f(map[string]string{"a.state": fmt.Sprintf(`{"owner":"%s","secret":"%s"}`, random.Hex(32), random.Hex(32))}, "a.state")
 
 	// Certificates are no secrets, and the user's own secrets are the user's business.
 	f(map[string]string{
-		"ca": ca, "node": node, "own": own, "own-key": ownKey, "sum": random.Hex(32) + "\n", "empty": "", ".env": "AWS_SECRET_ACCESS_KEY=c\n",
+		"unfilled": secrets.CredentialsHeading + "\nAWS_SECRET_ACCESS_KEY=\nAWS_ACCESS_KEY_ID=\n", "ca": ca, "node": node, "own": own, "own-key": ownKey, "sum": random.Hex(32) + "\n", "empty": "", ".env": "AWS_SECRET_ACCESS_KEY=c\n",
 		"settings": `{"hash_key": "` + random.Hex(16) + `"}`,
 	}, "", append(known, cluster+"/missing", cluster)...)
 }

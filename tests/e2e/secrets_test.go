@@ -18,7 +18,7 @@ import (
 const beforeChecksums = "7ad4e89"
 
 const (
-	makeSecrets = `AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=hush stead setup init --machines root@127.0.0.1 --archive s3://bucket/prod --per-key -- true
+	makeSecrets = `AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=a-secret-of-some-length stead setup init --machines root@127.0.0.1 --archive s3://bucket/prod --per-key -- true
 		stead pki init && stead pki issue --dir pki node n1 && stead archive keygen other.key`
 	versionedCommand = " -- /usr/bin/python3 -S {release}/versioned.py {port}"
 )
@@ -90,6 +90,8 @@ func TestSecretsStayOutOfReleases(t *testing.T) {
 		elsewhere.shell(stead, 1, "stead keys create bob --force", `"innocent`, "every tenant")
 		elsewhere.shell(stead, 0, "rm -r "+copied)
 	}
+	p.shell(stead, 1, `stead deploy notes --env "KEY=$(cat stead-secrets/archive.key)"`, "the variable KEY contains an archive's key")
+	p.shell(stead, 1, `stead deploy notes -- env "$(cat stead-secrets/seal.key)"`, "the command contains a seal key")
 	if release := c.newest().Release; release.Number != 1 {
 		t.Errorf("a refused deploy has made %+v", release)
 	}
@@ -109,10 +111,13 @@ func TestEarlierSecretsStayOutOfReleases(t *testing.T) {
 	earlier, stead := cluster.BinaryOf(t, beforeChecksums), cluster.Binary(t)
 	p := newProject(startReleases(t, cluster.Options{}, 1), earlier)
 	p.shell(earlier, 1, "stead deploy notes --dir ."+versionedCommand, "no key has got the release", "every tenant")
+	p.shell(earlier, 0, "stead pki issue --dir stead-secrets operator ann")
 	for _, files := range []string{
-		"stead-secrets/ca-key.pem", "stead-secrets/operator-admin-key.pem", "stead-secrets/archive.key", "stead-secrets/seal.key",
+		"stead-secrets/operator-ann-key.pem", "stead-secrets/ca-key.pem", "stead-secrets/operator-admin-key.pem", "stead-secrets/archive.key", "stead-secrets/seal.key",
 		"stead-secrets/archive.credentials", "pki/ca-key.pem pki/ca.pem", "pki/node-n1-key.pem pki/node-n1.pem",
 	} {
 		p.shell(stead, 1, "mkdir -p dist && cat "+files+" >dist/innocent && stead deploy notes --dir dist"+versionedCommand, `"innocent" contains`)
 	}
+	p.shell(stead, 1, "cp stead-secrets/seal.key dist/innocent && mkdir dist/ops && mv stead-secrets dist/ops && stead deploy notes --dir dist"+
+		versionedCommand, `"innocent" contains`)
 }

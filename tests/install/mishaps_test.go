@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var mishaps = flag.Bool("setup-mishaps", false, "continue TestSetupChanges with mistakes, lost machines and other modes, for some minutes")
+var mishaps = flag.Bool("setup-mishaps", false, "continue the tests of stead setup with mistakes, lost machines, leaked secrets and other modes, for some minutes")
 
 // survivesMishaps begins with a cluster on the machines 2 to 4, and leaves it on the second.
 func (l *laptop) survivesMishaps(t *testing.T) {

@@ -58,6 +58,9 @@ func TestSetup(t *testing.T) {
 		test ! -e /proc/$(systemctl show --value -p MainPID stead-program@m1)/root/etc/stead/private/seal.key`)
 	t.Run("deploy", l.deploys)
 	t.Run("beside stead dev", l.keepsClustersApart)
+	if *mishaps {
+		t.Run("after a leak", l.replacesLeakedSecrets)
+	}
 }
 
 // deploys runs a release's own file within the unit and its sandbox.

@@ -68,10 +68,16 @@ func (d *Directory) makeSecrets(given map[string]string) error {
 	return d.renewOperator(true)
 }
 
-// SecretFiles returns the files in the SecretsDir of a directory, or of a stead.toml, of which no tenant may get a copy. They need not exist.
-func SecretFiles(path string) []string {
+// SecretFiles returns the files in the SecretsDir of a directory, or of a stead.toml, except the one that is meant for the service.
+func SecretFiles(path string) (files []string) {
 	d := newDirectory(path)
-	return []string{d.secret(pki.CAKeyName), d.Operator().Key, d.secret(sealKeyName), d.secret(CredentialsName)}
+	entries, _ := os.ReadDir(d.secret("")) // there may be none
+	for _, entry := range entries {
+		if entry.Name() != VariablesName {
+			files = append(files, d.secret(entry.Name()))
+		}
+	}
+	return files
 }
 
 // Operator returns the files with which commands connect to the cluster.

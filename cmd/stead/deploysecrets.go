@@ -1,0 +1,62 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/stead-io/stead/cmd/stead/internal/deploy"
+	"github.com/stead-io/stead/cmd/stead/internal/setup"
+	"github.com/stead-io/stead/internal/secrets"
+)
+
+// secretFinder returns a finder that leaves out each stead-secrets in the release, and knows their secrets and those of the command's cluster.
+func (f *deployFlags) secretFinder(r *rollout) *secrets.Finder {
+	files := setup.SecretFiles(cmp.Or(os.Getenv(clusterVariable), "."))
+	if f.dir != "" {
+		_ = fs.WalkDir(os.DirFS(f.dir), ".", func(name string, _ fs.DirEntry, _ error) error { // pack reports what it cannot read
+			if path.Base(name) == setup.SecretsDir {
+				files = append(files, setup.SecretFiles(filepath.Join(f.dir, path.Dir(name)))...)
+			}
+			return nil
+		})
+	}
+	finder := secrets.NewFinder(files...)
+	finder.Skip = func(name string) bool {
+		if path.Base(name) != setup.SecretsDir {
+			return false
+		}
+		r.say("left out %q: no tenant may read it. If an earlier release has it, see docs/operating/security.md#after-a-secret-has-leaked", name)
+		return true
+	}
+	return finder
+}
+
+// checkWords returns an error if the command or a variable of the release has a secret.
+func (f *deployFlags) checkWords(finder *secrets.Finder) error {
+	if what := finder.In(strings.Join(f.asked.Command, " ")); what != "" {
+		return fmt.Errorf("the command contains %s, which every tenant would get", what)
+	}
+	for _, variable := range f.asked.Env {
+		if name, _, _ := strings.Cut(variable, "="); finder.In(variable) != "" {
+			return fmt.Errorf("the variable %s contains %s, which every tenant would get", name, finder.In(variable))
+		}
+	}
+	return nil
+}
+
+// pack reads the files of the release.
+func (f *deployFlags) pack(r *rollout, finder *secrets.Finder) (*deploy.Bundle, error) {
+	bundle, err := deploy.Pack(r.command.Context(), f.dir, finder, func(bytes int64) { r.line.draw(0, 1, formatBytes(uint64(bytes))+" read") })
+	if _, hasSecret := errors.AsType[*secrets.Found](err); hasSecret {
+		return nil, fmt.Errorf("in %s, %w", f.dir, err)
+	} else if err != nil {
+		return nil, fmt.Errorf("cannot read %s: %w", f.dir, err)
+	}
+	return bundle, nil
+}
