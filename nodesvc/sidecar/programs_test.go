@@ -193,7 +193,8 @@ func TestAwakeMax(t *testing.T) {
 	second := p.succeed("bob", "/", "")
 	p.takeAway(t, "bob")
 	_, _ = io.Copy(io.Discard, stream.Body)
-	wait.For(t, "the program of a key that has left to end", func() bool { return hasEnded(second) })
+	// The sidecar notes this kill a moment after the process has ended, and Close would report it as its own.
+	wait.For(t, "the program of a key that has left to end", func() bool { return hasEnded(second) && p.sidecar.programReport().Awake == 0 })
 }
 
 // TestProgramActsForItsKey: an alarm wakes a key. No program can set one for another key, and a deleted key has none.
