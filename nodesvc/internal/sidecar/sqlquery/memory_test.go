@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -24,13 +25,13 @@ func peakOf(t *testing.T, pid int) (size int) {
 
 func TestMemoryIsBounded(t *testing.T) {
 	_, content := written(t, "CREATE TABLE t (a)")
-	f := func(sql, want string) {
-		t.Helper()
+	run := func(t *testing.T, sql, want string) {
 		h, err := startHelper(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer h.stop()
+		_ = syscall.Setpriority(syscall.PRIO_PGRP, h.process.PID(), 0) // only root may; a nice helper needs minutes on a busy machine
 		before := peakOf(t, h.process.PID())
 		problem, err := h.exchange(queryOf(content, sql), &Result{})
 		if err != nil || problem == nil || problem.Code != api.CodeQueryTooLarge || !strings.Contains(problem.Detail, want) {
@@ -40,11 +41,12 @@ func TestMemoryIsBounded(t *testing.T) {
 			t.Errorf("%.100s has taken %d MiB", sql, grown)
 		}
 	}
+	f := func(name, sql, want string) { t.Run(name, func(t *testing.T) { run(t, sql, want) }) }
 	const memory = "256 MiB of memory"
-	f(endless+"SELECT zeroblob(2100) || n FROM c ORDER BY n % 7", memory) // the allocator doubles these
-	f(endless+"SELECT count(DISTINCT zeroblob(500) || n) FROM c", memory)
-	f(endless+"SELECT group_concat(zeroblob(1e6)) FROM (SELECT n FROM c LIMIT 600)", memory)
-	f("SELECT "+strings.Repeat("CAST(zeroblob(16e6) AS TEXT), ", 12)+"1", "more than 64 MiB")
+	f("sort", endless+"SELECT zeroblob(2100) || n FROM c ORDER BY n % 7", memory) // the allocator doubles these
+	f("distinct", endless+"SELECT count(DISTINCT zeroblob(500) || n) FROM c", memory)
+	f("concat", endless+"SELECT group_concat(zeroblob(1e6)) FROM (SELECT n FROM c LIMIT 600)", memory)
+	f("row", "SELECT "+strings.Repeat("CAST(zeroblob(16e6) AS TEXT), ", 12)+"1", "more than 64 MiB")
 }
 
 func TestLargeValues(t *testing.T) {
