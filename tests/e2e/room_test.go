@@ -62,7 +62,9 @@ func startRooms(t *testing.T, c *cluster.Cluster, id string, weight int) {
 	t.Helper()
 	upstream := cluster.FreeAddress(t)
 	c.RunNode(t, id, cluster.Binary(t), "sidecar", "--id", id, "--weight", fmt.Sprint(weight), "--listen", cluster.FreeAddress(t),
-		"--control", c.APIs[0], "--data-dir", t.TempDir(), "--hooks", "--upstream", upstream, "--", "node", "testdata/hooksroom.mjs", port(upstream))
+		"--control", c.APIs[0], "--data-dir", t.TempDir(), "--hooks", "--upstream", upstream,
+		"--health-failures", "60", // a busy service must not count as down: a node that joins meanwhile would get none of its slots
+		"--", "node", "testdata/hooksroom.mjs", port(upstream))
 }
 
 func say(t *testing.T, ws *webSocket, text string) {
