@@ -54,7 +54,8 @@ func openWebSocket(address, target string) (*webSocket, error) {
 	}
 	sum := sha1.Sum([]byte(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
 	if response.StatusCode != http.StatusSwitchingProtocols || response.Header.Get("Sec-WebSocket-Accept") != base64.StdEncoding.EncodeToString(sum[:]) {
-		return nil, errors.Join(fmt.Errorf("%w: %s", errNoWebSocket, response.Status), conn.Close())
+		problem, _ := io.ReadAll(response.Body) // the status says enough without it
+		return nil, errors.Join(fmt.Errorf("%w: %s %s", errNoWebSocket, response.Status, problem), conn.Close())
 	}
 	return &webSocket{conn, reader}, nil
 }
