@@ -23,10 +23,11 @@ func TestBalance(t *testing.T) {
 	keys := keysOf(t, c, "n1", 24)
 	load := startSteadyLoad(t, c, sendWithRetry, keys, 200*time.Millisecond)
 	steadRefuses(t, c, "neither count nor load", "cluster", "set", "balance=size")
-	stead(t, c, "cluster", "set", "balance=load")
 
 	page := browser.Open(t, "http://"+c.APIs[0]+"/ui/#/moves")
-	page.Await("The leader does not balance now", "Of its share", "300 %")
+	page.Await("Of its share", "300 %") // before the leader may even it out
+	stead(t, c, "cluster", "set", "balance=load")
+	page.Await("The leader does not balance now")
 	page.Click("Even out the load …")
 	page.Await("Even out the load?")
 

@@ -198,7 +198,7 @@ func TestTemplateNamesItself(t *testing.T) {
 
 // TestProgramLimits: a program above a limit ends alone, however it takes the memory. What its processes share counts once.
 func TestProgramLimits(t *testing.T) {
-	c := startEval(t, "{port}", "--sandbox", "--shared", "CODE")
+	c := startEval(t, "{port}", "--sandbox", "--shared", "CODE", "--idle", "10m") // acme must stay awake while the others run
 	stead(t, c.Cluster, "keys", "limit", "--default", "--memory", "64MiB", "--processes", "8")
 	c.eval("acme", `kept.append(b"x" * (30 << 20)), [os.fork() or time.sleep(600) for _ in range(5)]`)
 	c.eval("spawns", `kept.append(b"x" * (40 << 20)), os.mkfifo("/tmp/wait")`)
