@@ -33,7 +33,7 @@ func (f *perKeyFlags) add(flags *pflag.FlagSet) {
 	own.IntVar(&s.AwakeMax, "awake-max", s.AwakeMax, "with --per-key, number of programs that run at once; the one that was idle longest makes room")
 	own.StringVar(&f.memoryMax, "memory-max", "", "with --per-key, `size` of the memory of all programs above which idle ones are stopped, such as 8GiB; by default there is no limit")
 	own.DurationVar(&s.StartTimeout, "start-timeout", s.StartTimeout, "with --per-key, time limit for a program to become ready")
-	own.DurationVar(&s.SaveWait, "wait-for-saves", 0, "with --per-key, delay the response to a write until no file has changed for this `time`, for a program that saves after it responds; at most 2s")
+	own.DurationVar(&s.SaveWait, "wait-for-saves", 0, "with --per-key, delay the response to a write until the program has had no write and changed no file for this `time`, for a program that saves after it responds; at most 2s")
 	own.BoolVar(&s.Sandbox, "sandbox", false, "with --per-key, give each program its own files and processes, with its directory at /data; needs bubblewrap")
 	own.BoolVar(&s.Confine, "confine", false, "with --per-key, keep each program from the files, ports and processes of others; needs Linux 6.12")
 	own.StringArrayVar(&s.Shared, "shared", nil, "with --sandbox or --confine, a `path` that programs may read besides /usr, /etc and /opt, such as that of their code; can be repeated")

@@ -10,8 +10,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
@@ -230,7 +233,7 @@ func TestProgramLimits(t *testing.T) {
 	}
 }
 
-// TestLateSaves: the doctor names the file, and with --wait-for-saves the response has it replicated.
+// TestLateSaves: the doctor names the file, and with --wait-for-saves the response has it replicated, also if other writes postpone it.
 func TestLateSaves(t *testing.T) {
 	c := startEval(t, "{port}")
 	const save = `threading.Timer(0.1, lambda: open(os.environ["DATA"] + "/notes.json", "a").write("x")).start()`
@@ -250,6 +253,21 @@ func TestLateSaves(t *testing.T) {
 	before := stored()
 	if c.eval("acme", save); stored() != before+1 {
 		t.Error("the response came before the save was replicated")
+	}
+
+	// Each write postpones the save, and the writes go on for longer than a response waits.
+	const postpone = `[timer.cancel() for timer in kept], kept.append(threading.Timer(0.5, lambda: ` +
+		`open(os.environ["DATA"] + "/notes.json", "r+").truncate(1000 + len(kept)))), kept[-1].start(), 1000 + len(kept)`
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	for range 15 {
+		clients.Go(func() {
+			got := c.try("acme", "("+postpone+")[-1]")
+			if size, err := strconv.ParseInt(string(got.body), 10, 64); err != nil || stored() < size {
+				t.Errorf("the response %d %s came before its save was replicated", got.status, got.body)
+			}
+		})
+		time.Sleep(200 * time.Millisecond) // the rate of the writes
 	}
 }
 

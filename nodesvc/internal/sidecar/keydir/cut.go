@@ -56,7 +56,9 @@ type Cut struct {
 	// WritingSince is when the oldest unsafe request began that has no response yet. It is zero if there is none, or if the cut is for
 	// the response to another one. See writer.go.
 	WritingSince time.Time
-	Origin       Origin
+	// IsAwaited says that a response waits for the cut.
+	IsAwaited bool
+	Origin    Origin
 	// Value becomes that of the key with the same record, unless it is nil.
 	Value []byte
 }
@@ -104,6 +106,7 @@ type version struct {
 	hashes        []uint64 // of a plain file
 	isOverwritten bool     // and it lacks some of its former bytes
 	lags          bool     // only its end was read
+	accessed      int64    // its time of access
 	restsAt       stamp    // zero: it does not rest
 	database      databaseVersion
 }

@@ -18,9 +18,12 @@ const readSize = 64 << 10
 
 var buffers = sync.Pool{New: func() any { return new([readSize]byte) }}
 
-// open opens the regular file that a pass has seen.
+// open opens the regular file that a pass has seen. Reads leave its time of access alone, if the sidecar owns it.
 func (c *cut) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error) {
-	file, err := c.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	file, err := c.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|noAccessTime, 0)
+	if errors.Is(err, syscall.EPERM) {
+		file, err = c.openToRead(name)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -55,7 +58,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 	}
 	earlier := s.next[name]
 	v, base := s.claim(name, info)
-	v.kind, v.size, v.stamp = kindPlain, info.Size(), stampOf(info)
+	v.kind, v.size, v.stamp, v.accessed = kindPlain, info.Size(), stampOf(info), accessOf(info)
 	changes, err := s.comparePlain(file, v, base, m)
 	if err != nil {
 		return err

@@ -14,6 +14,16 @@ func stampOf(info fs.FileInfo) stamp {
 	return stamp{inode: s.Ino, size: s.Size, written: s.Mtim.Nano(), changed: s.Ctim.Nano()}
 }
 
+const noAccessTime = unix.O_NOATIME
+
+func accessOf(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Atim.Nano() }
+
+// stampsReads reports whether the first read of a file after a write changes its time of access. It does not on a mount with noatime.
+func stampsReads(file *os.File) bool {
+	var system unix.Statfs_t
+	return unix.Fstatfs(int(file.Fd()), &system) == nil && system.Flags&unix.ST_NOATIME == 0
+}
+
 // namesOf returns how many hard links a file has.
 func namesOf(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Nlink) }
 

@@ -9,6 +9,10 @@ import (
 
 // These are never called, because Open fails.
 
+const noAccessTime = 0
+
+func accessOf(fs.FileInfo) int64       { return 0 }
+func stampsReads(*os.File) bool        { return false }
 func stampOf(fs.FileInfo) stamp        { return stamp{} }
 func namesOf(fs.FileInfo) int          { return 1 }
 func isLocked(*os.File) bool           { return false }

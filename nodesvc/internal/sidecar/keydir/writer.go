@@ -11,8 +11,8 @@ import (
 // told of the next write to a mapping, and changes the stamp.
 //
 // It lags: it was begun during a request that has no response yet, it has only grown since, and the cut changes no other file. The cut then
-// reads its end alone. A failover can leave such a file without an overwrite of its beginning, but no response has confirmed its bytes:
-// the cut for a write's response reads all of it.
+// reads its end alone. A failover can leave such a file without an overwrite of its beginning, but no client has seen that: the cut for a
+// write's response reads all of it, and so does that for any response unless the file's time of access proves that it was never read.
 const (
 	// restAfter is how long a stamp must be unchanged: longer than a tick of the clock, and than a write that has set it takes to begin.
 	restAfter = 50 * time.Millisecond
@@ -29,6 +29,7 @@ type writer struct {
 	isLasting bool      // the program keeps it open, so no cut waits for its close
 	habit     habit
 	begunAt   time.Time // when a cut saw that it had begun the file afresh; zero: it has not
+	accessed  int64     // the file's time of access then; 0: its file system keeps none
 }
 
 // habit is what cuts have seen a writer do.
@@ -71,7 +72,8 @@ func (c *cut) prepareRest(file *os.File, v *version, m mark) {
 func (c *cut) mayLag(v *version, base entry, m mark) bool {
 	w := c.writers[v.path]
 	isUnconfirmed := w != nil && !c.WritingSince.IsZero() && w.begunAt.After(c.WritingSince)
-	return isUnconfirmed && w.habit == appends && m&(markClosed|markLost) == 0 && base.size >= lagSizeMin && c.continues(v, base)
+	isUnseen := isUnconfirmed && (!c.IsAwaited || w.accessed != 0 && w.accessed == v.accessed)
+	return isUnseen && w.habit == appends && m&(markClosed|markLost) == 0 && base.size >= lagSizeMin && c.continues(v, base)
 }
 
 // catchUp has the next pass read the files that lag as a whole, if the cut has other changes. It reports whether there are such files.
@@ -103,7 +105,9 @@ func (s *survey) isHalfWritten(changes *plainChanges, base entry, m mark) (bool,
 	if w == nil || m&markNamed != 0 || m&markClosed != 0 && v.size < base.size { // otherwise a second descriptor may have been closed
 		w = &writer{}
 		if s.writers[v.path] = w; changes.skipped == 0 && len(changes.numbers) == len(v.hashes) || v.size < base.size/2 {
-			w.begunAt = time.Now()
+			if w.begunAt = time.Now(); stampsReads(changes.file) {
+				w.accessed = v.accessed
+			}
 		}
 	}
 	if v.isOverwritten && w.since.IsZero() {

@@ -68,7 +68,7 @@ func TestAuditOfRestingFile(t *testing.T) {
 	p.wantReplicated()
 }
 
-// TestLaggingFile: a cut reads only the end of an upload, unless it is for a response or has another change.
+// TestLaggingFile: a cut reads only the end of an upload, unless it has another change, or is for a response that may depend on the rest.
 func TestLaggingFile(t *testing.T) {
 	f := func(what string, mayLag, isWhole bool, also func(*pair)) {
 		p, began := newPair(t), map[bool]time.Time{true: time.Now()}[mayLag]
@@ -82,7 +82,7 @@ func TestLaggingFile(t *testing.T) {
 		_, headErr := file.WriteAt([]byte("head"), 0)
 		_, endErr := file.WriteAt([]byte("end"), lagSizeMin)
 		also(p)
-		_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, WritingSince: began})
+		_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, WritingSince: began, IsAwaited: strings.Contains(what, "GET")})
 		there, readErr := os.ReadFile(p.elsewhere() + "/upload")
 		if check(t, headErr, endErr, err, readErr); bytes.HasPrefix(there, []byte("head")) != isWhole || !bytes.HasSuffix(there, []byte("end")) {
 			t.Errorf("%s: the replicas have %q and %q", what, there[:4], there[lagSizeMin-1:])
@@ -93,6 +93,23 @@ func TestLaggingFile(t *testing.T) {
 	f("with stored content", true, true, func(*pair) {})
 	f("begun before the request", true, true, func(p *pair) { p.writers["upload"].begunAt = time.Now().Add(-time.Hour) })
 	f("for a response", false, true, func(*pair) {})
+	read := func(p *pair) {
+		_, err := os.ReadFile(p.at("upload"))
+		check(t, err)
+	}
+	age := func(p *pair) { // reads within one tick of the kernel's clock have the same time
+		check(t, os.Chtimes(p.at("upload"), time.Unix(1, 0), time.Time{}))
+		if w := p.writers["upload"]; w.accessed != 0 {
+			w.accessed = int64(time.Second)
+		}
+	}
+	probe, err := os.Open(t.TempDir())
+	check(t, err)
+	defer probe.Close()
+	f("for a GET that has not read it", true, !stampsReads(probe), age)
+	f("for a GET that has read it", true, true, func(p *pair) { age(p); read(p) })
+	f("for a GET, on a disk with noatime", true, true, func(p *pair) { p.writers["upload"].accessed = 0 })
+	f("in the background, after a read", true, false, read)
 	f("beside another change", true, true, func(p *pair) { p.write("other", "") })
 	f("after an overwrite", true, true, func(p *pair) { p.writers["upload"].habit = overwrites })
 }

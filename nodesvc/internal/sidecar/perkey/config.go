@@ -52,7 +52,7 @@ type Settings struct {
 	MemoryMax uint64
 	// StartTimeout is how long a program may take to become ready.
 	StartTimeout time.Duration
-	// SaveWait is how long no file must have changed before the response to an unsafe request is released.
+	// SaveWait is how long the program must have had no write, and changed no file, before the response to an unsafe request is released.
 	SaveWait time.Duration
 
 	// Sandbox gives each program its own files and processes, with its directory at /data. It needs bwrap.

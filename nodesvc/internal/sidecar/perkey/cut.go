@@ -20,9 +20,10 @@ var errCrashed = errors.New("the key's program has ended")
 
 // cutter is what a life knows about its cuts. Responses that wait at the same time share one.
 type cutter struct {
-	begun   atomic.Uint64 // cuts
-	commits atomic.Uint64 // that have replicated something, or may have
-	failure atomic.Pointer[failure]
+	begun    atomic.Uint64 // cuts
+	commits  atomic.Uint64 // that have replicated something, or may have
+	failure  atomic.Pointer[failure]
+	awaiting atomic.Int64 // calls of settle
 
 	// life.cutting guards these.
 	last     outcome // of the cut that has begun last
@@ -50,6 +51,8 @@ func (l *life) fail(err error, isTold bool) {
 
 // settle returns when a cut has ended that began after the call. isAnswering says that the caller can tell a client of an error.
 func (l *life) settle(isAnswering bool) (isReplicated bool, err error) {
+	l.awaiting.Add(1)
+	defer l.awaiting.Add(-1)
 	before := l.begun.Load()
 	l.cutting.Lock()
 	defer l.cutting.Unlock()
@@ -74,7 +77,7 @@ func (l *life) cutWhileRunning(isAnswering, isFirst bool) {
 		l.last = outcome{err: keydir.ErrEnded}
 	default:
 		unanswered := l.dir.Unanswered()
-		l.last = l.cut(keydir.Cut{Program: l.program, IsFirst: isFirst, WritingSince: l.writes.since()})
+		l.last = l.cut(keydir.Cut{Program: l.program, IsFirst: isFirst, WritingSince: l.writes.since(), IsAwaited: l.awaiting.Load() > 0})
 		if l.last.isReplicated && unanswered != "" && !isFirst {
 			l.noteUnanswered(unanswered)
 		}

@@ -17,8 +17,6 @@ const (
 	lateTimes = 3
 	// routineMax is how many names of files are remembered that change without such a response.
 	routineMax = 1000
-	// quietTries is how many times SaveWait a response waits at most.
-	quietTries = 5
 )
 
 // mayBeLateSave reports whether a change now may be the save of a write that was confirmed, and no other write's response is to come.
@@ -55,16 +53,5 @@ func (l *life) noteUnanswered(name string) {
 				Reason: "the program has saved it after its response to a write; a crash in between loses that write",
 			})
 		}
-	}
-}
-
-// awaitQuiet returns when no file has changed for SaveWait, or the program cannot save any more.
-func (l *life) awaitQuiet() {
-	for began, left := time.Now(), l.config.SaveWait; left > 0; {
-		l.program.awaitEnd(left)
-		if l.program.HasEnded() {
-			return
-		}
-		left = min(l.config.SaveWait-time.Since(l.dir.ChangedAt()), quietTries*l.config.SaveWait-time.Since(began))
 	}
 }

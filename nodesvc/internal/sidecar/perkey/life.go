@@ -40,6 +40,7 @@ type life struct {
 	cutting sync.Mutex
 	cutter
 	writes writes
+	lull   lull
 
 	// The Keeper's lock guards these.
 	alive        *process.Process // of the program; nil: none runs

@@ -183,6 +183,9 @@ func (l *life) newVisit(r *gate.Request) *visit {
 // Enter implements gate.Visit.
 func (v *visit) Enter(held context.Context) error {
 	l := v.life
+	if !v.request.IsSafe() {
+		l.admitWrite()
+	}
 	l.failIfOutdated()
 	if l.program.HasEnded() || l.failure.Load() != nil {
 		l.stop()
@@ -239,7 +242,9 @@ func (v *visit) cut() (isReplicated bool, err error) {
 	}
 	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
 	if isConfirmation {
-		l.awaitQuiet()
+		l.awaitSave()
+	} else if v.isAnswering {
+		l.noteWrite()
 	}
 	w.change(func() {
 		if w.acknowledging++; isConfirmation {
