@@ -13,6 +13,7 @@ import (
 type cluster struct {
 	info              atomic.Pointer[clusterInfo]
 	configured        atomic.Bool   // configurations have arrived: a slot without one has no primary
+	nodesAhead        atomic.Bool   // info has changed, and the configurations that came with it are not all applied
 	learnedUpTo       atomic.Uint64 // position up to which all configurations are known
 	registeredAt      atomic.Uint64 // position at which this process registered first, or unregistered
 	sessionGeneration atomic.Uint64 // generation of the newest session
@@ -97,6 +98,7 @@ func (e *Engine) ApplyConfigs(feed api.SlotFeed) {
 			returned[id] = time.Now()
 		}
 	}
+	c.nodesAhead.Store(!sameNodes)
 	c.info.Store(&clusterInfo{nodes: nodes, returned: returned, settings: feed.Settings})
 	if e.options.Network != nil && !sameNodes {
 		e.options.Network.Follow(feed.Nodes)
@@ -106,6 +108,7 @@ func (e *Engine) ApplyConfigs(feed api.SlotFeed) {
 			e.slot(next.Slot).applyConfig(next, position)
 		}
 	}
+	c.nodesAhead.Store(false)
 	if !c.configured.Swap(true) {
 		e.lockEachSlot((*slot).notifyStatus)
 	}
