@@ -3,6 +3,9 @@ package api
 // OlderDisksLevel is the cluster level from which on the control plane recognizes a node that returns with an older disk.
 const OlderDisksLevel = 10
 
+// DiskFaultsLevel is the cluster level from which on a slot remembers each replica that leaves its in-sync set, until another has joined.
+const DiskFaultsLevel = 13
+
 // MarkMax is the highest mark of a store, see [Registration].
 const MarkMax = 1<<53 - 1
 

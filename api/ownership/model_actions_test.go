@@ -1,6 +1,7 @@
 package ownership_test
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -21,6 +22,7 @@ type bounds struct {
 	noRestart     bool  // crashed nodes do not restart, and only they are marked as down
 	stops         bool  // nodes that are marked as down may have said that they stop, or their processes may have ended
 	olderDisk     bool  // a snapshot of a node's disk is restored
+	powerCut      bool  // with olderDisk: instead, all nodes crash at once, and any of them return with the disks that they began with
 	unnoticed     bool  // the control plane does not notice that: only invariant 13 holds
 	reads         bool
 	isr           set  // at the start; the first one is the primary
@@ -66,6 +68,7 @@ const (
 	wantChanges
 	isCopied
 	isRolledBack
+	losesPower
 	disputes
 	isChosen
 	misbehaves // only mutants do this
@@ -79,7 +82,7 @@ type step struct {
 	node   int // that takes the step
 	other  int // that is affected
 	epoch  uint8
-	what   uint8 // a proposal or a record
+	what   uint8 // a proposal, a record, or nodes as bits
 }
 
 // stepWords describe the actions. The names in braces are replaced by the fields of the step.
@@ -114,6 +117,7 @@ var stepWords = [actionCount]string{
 	wantChanges:   "the wanted replicas of slot {slot} change",
 	isCopied:      "a snapshot is taken of n{node}'s disk",
 	isRolledBack:  "the snapshot of n{node}'s disk is restored",
+	losesPower:    "all nodes lose power, and the disks of nodes {nodes} lose their writes",
 	disputes:      "n{other} objects that n{node} lacks committed records",
 	isChosen:      "the logs are compared, and that of n{node} is the best",
 	misbehaves:    "n{node} breaks a rule for slot {slot}, because of the mutant",
@@ -122,6 +126,7 @@ var stepWords = [actionCount]string{
 func (s step) String() string {
 	return strings.NewReplacer("{slot}", strconv.Itoa(s.slot), "{node}", strconv.Itoa(s.node), "{other}", strconv.Itoa(s.other),
 		"{epoch}", strconv.Itoa(int(s.epoch)), "{what}", strconv.Itoa(int(s.what)), "{proposal}", proposal(s.what).String(),
+		"{nodes}", fmt.Sprintf("%03b", s.what),
 	).Replace(stepWords[s.action])
 }
 
@@ -159,6 +164,9 @@ func (m *model) initial() *state {
 	}
 	for index := range m.slots {
 		m.found(&s.slots[index])
+	}
+	if m.powerCut {
+		m.commitFirstWrite(&s.slots[0])
 	}
 	return s
 }
@@ -238,6 +246,9 @@ func (m *model) make(s *slot, next ownership.Config[member]) (broken string, ok 
 		return "", false
 	}
 	broken = brokenConfig(s, next)
+	if m.olderDisk {
+		m.trackFormer(s, next)
+	}
 	s.epoch++
 	s.history[s.epoch] = configuration{primary: next.Primary, isr: setOf(next.ISR)}
 	if m.mutant != casWithoutEpoch {

@@ -22,6 +22,9 @@ func (m *model) broken(s *state) string {
 }
 
 func (m *model) brokenSlot(s *state, at *slot) string {
+	if m.isCompared(at) && at.seen&^at.compared() != 0 {
+		return lostWrite
+	}
 	for _, x := range at.history[at.epoch].isr.members() {
 		if m.memory && s.silent(x) {
 			continue // the store was lost with its process, and leaves the set when the next process registers

@@ -50,6 +50,8 @@ const (
 	trustsSoleDisk          // it does if no other replica is in sync
 	joinsByLostAcks         // the epoch does not end for a slot that it is joining
 	neverObjects            // a replica follows a primary that lacks committed records
+	forgetsIfEnough         // former replicas are forgotten as soon as enough others are in sync, as below level 13
+	deletesUnproved         // a former replica deletes the slot before the primary has registered again
 
 	// These mutants lose nothing, but slots are no longer served.
 	takesOverDown  // a transfer to a node that is down is accepted
@@ -128,6 +130,13 @@ func (m mutant) failover(now membership, up func(member) bool, prefer func([]mem
 	return ownership.Failover(now, up, prefer)
 }
 
+func (m mutant) former(was, former, next []member, replicas int) []member {
+	if m == forgetsIfEnough && len(next) >= replicas {
+		return nil
+	}
+	return ownership.Former(was, former, next, replicas)
+}
+
 // Bounds within which a search finds the mutants quickly.
 var (
 	soleDisk    = bounds{nodes: 2, slots: 1, epochs: 3, writes: 2, crashes: 1, reads: true, isr: oneNode()}
@@ -196,6 +205,10 @@ func TestMutantsAreFound(t *testing.T) {
 	f("an older disk is trusted if it is alone in sync", trustsSoleDisk, olderDisk, lostWrite, 10)
 	f("an older disk joins by what it has lost", joinsByLostAcks, olderJoins, lostWrite, 13)
 	f("a replica follows a primary with an older disk", neverObjects, unnoticedDisk, truncatesApplied, 12)
+	f("a former replica is forgotten because fewer are wanted", forgetsIfEnough, cutWhileFewer, lostWrite, 7)
+	f("a former replica is forgotten because it is drained", forgetsIfEnough, cutWhileDrained, lostWrite, 6)
+	f("a former replica is forgotten because the slot has moved", forgetsIfEnough, cutWhileMoved, lostWrite, 10)
+	f("a former replica deletes the slot during a power cut", deletesUnproved, cutWhileMoved, lostWrite, 11)
 }
 
 // TestMutantsThatStopServiceAreFound: the search finds every mutant that loses nothing but leaves a slot unserved.

@@ -213,7 +213,7 @@ func (m *model) delete(s *state, index, node int, to emit) {
 	if m.mutant == deleteByOlder {
 		may = !at.config(adopted).InSync(s.member(node))
 	}
-	if !may {
+	if !may || m.mayLoseState(s, r) {
 		return
 	}
 	next := *s

@@ -103,6 +103,9 @@ func (m *model) decide(s *state, index int, p proposal, to emit) {
 	}
 	broken := m.brokenDecision(s, at, p, config)
 	if wrong, ok := m.make(at, config); ok {
+		if p < shrink {
+			m.noteJoined(at)
+		}
 		to(&next, taken, cmp.Or(wrong, broken))
 	}
 }

@@ -87,6 +87,9 @@ type slot struct {
 	want     uint8                       // index in bounds.wants
 	proposed uint64                      // proposals in flight, as bits; see proposal
 	lost     bool                        // the only copy was in the memory of a process that ended
+	// With older disks: what ownership.Former has returned, and the nodes in whose place others have joined, as bits.
+	former   set
+	replaced uint8
 	// After a restore: the highest reported epoch, and the nodes that have reported, as bits.
 	recovering     bool
 	best, reported uint8

@@ -35,7 +35,7 @@ var small = []bounds{
 	{name: "two copies, nodes that stop or end", nodes: 2, slots: 1, epochs: 3, crashes: 1, suspicions: 1, stops: true, isr: twoNodes(), statesMin: 100_000},
 	{name: "two slots on the same nodes", nodes: 2, slots: 2, epochs: 2, crashes: 1, reads: true, isr: twoNodes(), statesMin: 100_000, statesLimit: 100_000},
 	{name: "a restore", nodes: 2, slots: 1, epochs: 3, writes: 1, restores: 1, isr: twoNodes(), awaitAllNodes: true, statesMin: 100_000},
-	resized, olderDisk, unnoticedDisk,
+	resized, olderDisk, unnoticedDisk, cutWhileFewer, cutWhileDrained, cutWhileMoved,
 }
 
 // big has the bounds for make model. Their searches have a limit because of their memory.
@@ -49,6 +49,7 @@ var big = []bounds{
 	{name: "three copies, nodes that stop or end", nodes: 3, slots: 1, epochs: 3, writes: 1, suspicions: 2, stops: true, isr: threeNodes(), statesLimit: bigLimit},
 	{name: "two slots on the same nodes", nodes: 2, slots: 2, epochs: 2, writes: 1, crashes: 1, suspicions: 1, reads: true, isr: twoNodes(), statesLimit: bigLimit},
 	{name: "two copies, an older disk", nodes: 2, slots: 1, epochs: 6, writes: 2, crashes: 1, suspicions: 1, olderDisk: true, guided: true, isr: twoNodes(), wants: [][]int{{0, 1}}, statesLimit: bigLimit},
+	{name: "a power cut", nodes: 3, slots: 1, epochs: 7, suspicions: 2, olderDisk: true, powerCut: true, guided: true, isr: twoNodes(), wants: [][]int{{0, 1}, {1, 2}, {2}}, replans: 1, statesLimit: bigLimit},
 	{name: "a restore", nodes: 2, slots: 1, epochs: 4, writes: 1, crashes: 1, suspicions: 1, restores: 1, isr: oneNode(), awaitAllNodes: true, statesLimit: bigLimit},
 	{name: "a restore of two copies", nodes: 2, slots: 1, epochs: 4, writes: 1, suspicions: 1, restores: 1, isr: twoNodes(), awaitAllNodes: true, statesLimit: bigLimit},
 }

@@ -2,6 +2,7 @@ package ownership
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/stead-io/stead/api"
 )
@@ -27,6 +28,18 @@ func WithoutOlder[M comparable](now Config[M], older M, up func(M) bool, prefer 
 		return next, Moved
 	}
 	return Config[M]{Epoch: now.Epoch + 1, Primary: prefer(others), ISR: others}, Moved
+}
+
+// Former returns the replicas that are outside the in-sync set next, but may have writes that the replicas in it lose. was and former
+// are the in-sync set and the result for the previous epoch. The replica that left last comes first.
+//
+// A replica that leaves is remembered whatever the reason, because the disks that remain may be without power already. Only a replica
+// that joins has just proved that it has every write. If the set is complete with it, the former replicas are forgotten.
+func Former[M comparable](was, former, next []M, replicas int) []M {
+	if hasJoined := len(next) > len(was) && len(was) > 0 && subset(was, next); hasJoined && len(next) >= replicas {
+		return nil
+	}
+	return difference(slices.Concat(was, former), next)
 }
 
 // EndOf returns where a log with a history ends.

@@ -2,6 +2,7 @@ package ownership_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -23,6 +24,21 @@ func TestWithoutOlder(t *testing.T) {
 	f([]string{"old", "a", "b"}, "a", "{5 b [b]} false")
 	f([]string{"a", "b"}, "", "{5 a [a b]} false")
 	f([]string{"old"}, "", "{4 old [old]} true")
+}
+
+func TestFormer(t *testing.T) {
+	f := func(was, former, next string, replicas int, want string) {
+		t.Helper()
+		if got := strings.Join(ownership.Former(strings.Fields(was), strings.Fields(former), strings.Fields(next), replicas), " "); got != want {
+			t.Errorf("from %q and %q to %q: got %q, want %q", was, former, next, got, want)
+		}
+	}
+	f("a b c", "", "b c", 2, "a")
+	f("b c", "a", "c", 1, "b a")
+	f("c", "b a", "c", 1, "b a")
+	f("c", "b a", "c a", 3, "b")
+	f("c", "b a", "c d", 2, "")
+	f("", "a", "b c", 2, "a")
 }
 
 func TestEndOf(t *testing.T) {

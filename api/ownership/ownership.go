@@ -22,7 +22,7 @@
 //     epoch in which it acknowledged a record of the slot.
 //  11. A replica that responds leaves the in-sync set only if as many remain as the slot should have.
 //  12. A store that registers with less than it once reported is in no in-sync set until it has caught up, or its log has been
-//     compared with all that may be better. Until it has registered, invariants 3 and 4 do not hold for it.
+//     compared with all that may be better, see Former. Until it has registered, invariants 3 and 4 do not hold for it.
 //  13. A store does not give up records that it knows to be committed for a primary that lacks them, except after Force.
 package ownership
 

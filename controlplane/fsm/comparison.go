@@ -38,49 +38,6 @@ func (s *State) Unreported(number ring.Slot) (nodes []api.NodeID) {
 	return nodes
 }
 
-// trackHistory completes a slot that gets a new epoch by what a comparison needs to know of the earlier ones.
-func (s *State) trackHistory(was, next Slot) Slot {
-	if !s.ChecksDisks() || next.Epoch == was.Epoch {
-		return next
-	}
-	next.Reports, next.Former = nil, nil
-	// Even if one replica is enough by now, the former ones count after a failure: the last one may be down too, and return with an older disk.
-	isAloneByFailure := s.Level >= api.RecoveryLevel && len(next.ISR) == 1 && next.Proposer == ""
-	switch {
-	case next.Undecided() != "" || next.Recovering() || was.Epoch == 0:
-	case next.Kind == SlotKind(ownership.Force) || next.Kind == KindAssign || next.Kind == KindVacate || next.Kind == KindReport:
-		next.GivenUp = next.Epoch
-	case len(next.ISR) < s.Settings.Replicas || isAloneByFailure:
-		for _, index := range s.nodes.pastHolders(was) {
-			if _, holds := next.holds(index); !holds {
-				next.Former = append(next.Former, s.nodes.byIndex[index].Registration.ID)
-			}
-		}
-	}
-	return next
-}
-
-// pastHolders returns the nodes that are in sync, then those that were since the slot last had all of its replicas.
-func (n *nodeTable) pastHolders(slot Slot) (nodes []ring.NodeIndex) {
-	for _, replica := range slot.ISR {
-		nodes = append(nodes, replica.Node)
-	}
-	for _, id := range slot.Former {
-		if node := n.get(id); node != nil && len(nodes) < isrMax {
-			nodes = append(nodes, node.Index)
-		}
-	}
-	return nodes
-}
-
-// mayHaveState returns the nodes that have a slot, had it, or are getting it. A node that is down with its store in memory has
-// nothing.
-func (s *State) mayHaveState(number ring.Slot) []ring.NodeIndex {
-	return slices.DeleteFunc(append(s.nodes.pastHolders(s.slots.at(number)), s.Wanted(number)...), func(index ring.NodeIndex) bool {
-		return s.nodes.byIndex[index].Status == api.NodeDown && s.nodes.byIndex[index].Registration.Volatile
-	})
-}
-
 // compare makes a slot undecided between nodes, in a new epoch. The list may have a node more than once.
 func (t *txn) compare(number ring.Slot, how api.StoreID, nodes []ring.NodeIndex) {
 	slot := t.state.slots.at(number)

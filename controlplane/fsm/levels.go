@@ -28,7 +28,7 @@ const (
 	// DataLevel is the level from which on the history has what operators do to data, and a backup can rebuild a cluster.
 	DataLevel = 10
 	// LevelSupported is the highest level that this program supports.
-	LevelSupported = api.ProgramsLevel
+	LevelSupported = api.DiskFaultsLevel
 )
 
 // originLevel is needed by commands with an idempotency key or a base.

@@ -124,6 +124,45 @@ func TestFormerReplicaOutlivesFewerReplicas(t *testing.T) {
 	}
 }
 
+// TestFormerReplicaOutlivesSurplus: n1 leaves a set that has enough replicas without it. Then the other disks turn out to be older.
+func TestFormerReplicaOutlivesSurplus(t *testing.T) {
+	f := func(level int, leave func(*history), want ...api.NodeID) {
+		t.Helper()
+		h := marked(t)
+		h.state.Level = level
+		h.propose("n1", 0, "expand", "n1 n2 n3")
+		h.want(h.rows("n2 n3"))
+		leave(h)
+		h.restart("n2", 49)
+		h.restart("n3", 49)
+		h.expectUndecided(0, api.StoreCompared, want...)
+	}
+	fails := func(h *history) { h.end("n1") }
+	handsOver := func(h *history) { h.propose("n2", 0, "transfer", "n2 n3") }
+	isRestored := func(h *history) {
+		fails(h)
+		lost := h.loseAndRestore(h.state)
+		for i, id := range []string{"n1", "n2", "n3"} {
+			h.reportConfigs(id, i+1, 1, lost)
+		}
+	}
+	for _, leave := range []func(*history){fails, handsOver, isRestored} {
+		f(api.DiskFaultsLevel, leave, "n1", "n2", "n3")
+		f(api.DiskFaultsLevel-1, leave, "n2", "n3")
+	}
+}
+
+// TestReplacedReplicaIsForgotten: a comparison does not wait for a node that has been down since another one took its place.
+func TestReplacedReplicaIsForgotten(t *testing.T) {
+	h := marked(t)
+	h.end("n2")
+	h.want(h.rows("n1 n3"))
+	h.propose("n1", 0, "expand", "n1 n3")
+	h.end("n3")
+	h.restart("n1", 49)
+	h.expectUndecided(0, api.StoreCompared, "n1", "n3")
+}
+
 func TestRemovalEndsTheWaitForALog(t *testing.T) {
 	h := soleOlder(t)
 	h.must(Remove{Node: "n2", Force: true})

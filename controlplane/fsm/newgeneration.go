@@ -94,7 +94,10 @@ func (t *txn) adoptSlots(from *State) {
 		}
 		slot.Known = known
 		slot.Epoch, slot.Kind, slot.Proposer, slot.Proposal = floor+1, KindReport, "", 0
-		slot.WantedBy, slot.Former, slot.Reports = 0, nil, nil
+		slot.WantedBy, slot.Reports = 0, nil
+		if s.Level < api.DiskFaultsLevel {
+			slot.Former = nil
+		}
 		if s.HandsOver() {
 			slot.Updated = s.Index
 			slot = s.nodes.awaitReports(slot, claim)

@@ -68,7 +68,7 @@ type Slot struct {
 
 	// The following fields are only used if State.ChecksDisks, see comparison.go.
 
-	// Former are the nodes that have left the in-sync set since it last had all replicas.
+	// Former are the nodes that have left the in-sync set and may still have the state, see ownership.Former.
 	Former []api.NodeID `json:"former,omitempty"`
 	// GivenUp is the last epoch that began without the state of the one before, as after Force. 0: there was none.
 	GivenUp ring.Epoch `json:"given_up,omitempty"`

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"os"
 	"strings"
@@ -19,29 +20,14 @@ func TestOlderDiskReturnsFirst(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
-	keys, n1, snapshot := keysOf(t, c, "", 24), c.Nodes[0], t.TempDir()+"/n1"
-	storeAll := func(value string) {
-		for _, key := range keys {
-			store(t, c, key, []byte(value))
-		}
-	}
-	storeAll("old")
-	n1.Stop()
-	if err := os.CopyFS(snapshot, os.DirFS(c.Dir("n1"))); err != nil {
-		t.Fatal(err)
-	}
-	n1.Start()
-	stead(t, c, "nodes", "wait", "n1")
-	storeAll("new")
+	keys, n1 := keysOf(t, c, "", 24), c.Nodes[0]
+	storeInAll(t, c, keys, "old")
+	restore := snapshotDisk(t, c, n1)
+	storeInAll(t, c, keys, "new")
 	for _, node := range []*cluster.Process{c.Nodes[1], c.Nodes[2], n1} {
 		node.Kill()
 	}
-	if err := os.RemoveAll(c.Dir("n1")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.CopyFS(c.Dir("n1"), os.DirFS(snapshot)); err != nil {
-		t.Fatal(err)
-	}
+	restore()
 
 	n1.Start()
 	c.Await("the doctor to name the older disk, and the slots that wait", func(context.Context) bool {
@@ -55,10 +41,72 @@ func TestOlderDiskReturnsFirst(t *testing.T) {
 	}
 	c.Nodes[1].Start()
 	c.Nodes[2].Start()
+	expectSettledWith(t, c, keys, "new")
+}
+
+// TestFewerReplicasDuringPowerCut: three replicas become two while n1 is without power, and then the others lose it too. They return with
+// older disks. The slots wait for n1, which has all writes, although enough replicas were in sync without it.
+func TestFewerReplicasDuringPowerCut(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 3,
+		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
+	keys, n1, n2, n3 := keysOf(t, c, "", 24), c.Nodes[0], c.Nodes[1], c.Nodes[2]
+	storeInAll(t, c, keys, "old")
+	restore2, restore3 := snapshotDisk(t, c, n2), snapshotDisk(t, c, n3)
+	storeInAll(t, c, keys, "new")
+	n1.Pause() // a machine without power does not refuse connections
+	stead(t, c, "cluster", "set", "replicas=2")
+	awaitDoctor := func(says string) {
+		c.Await("the doctor to say "+says, func(context.Context) bool {
+			output, _ := steadTry(t, c, "doctor")
+			return strings.Contains(output, says)
+		})
+	}
+	awaitDoctor("n1 is down")
+	for _, node := range c.Nodes {
+		node.Kill()
+	}
+	restore2()
+	restore3()
+	n2.Start()
+	n3.Start()
+	awaitDoctor("node n2 has returned with an older disk")
+	awaitDoctor("node n3 has returned with an older disk")
+	n1.Start()
+	expectSettledWith(t, c, keys, "new")
+}
+
+func storeInAll(t *testing.T, c *cluster.Cluster, keys [][]byte, value string) {
+	t.Helper()
+	for _, key := range keys {
+		store(t, c, key, []byte(value))
+	}
+}
+
+// snapshotDisk restarts a node, and copies its directory in between. restore puts the copy in place while the node is down.
+func snapshotDisk(t *testing.T, c *cluster.Cluster, node *cluster.Process) (restore func()) {
+	t.Helper()
+	dir, snapshot := c.Dir(node.Name), t.TempDir()+"/disk"
+	node.Stop()
+	if err := os.CopyFS(snapshot, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	node.Start()
+	stead(t, c, "nodes", "wait", node.Name)
+	return func() {
+		if err := errors.Join(os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(snapshot))); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// expectSettledWith waits until all slots have settled, and checks the value of each key.
+func expectSettledWith(t *testing.T, c *cluster.Cluster, keys [][]byte, value string) {
+	t.Helper()
 	stead(t, c, "slots", "--wait")
 	c.Settle()
 	for _, key := range keys {
-		if got := must(t, http.MethodGet, kvURL(c.ProxyAddrs[0], key), nil); string(got.body) != "new" {
+		if got := must(t, http.MethodGet, kvURL(c.ProxyAddrs[0], key), nil); string(got.body) != value {
 			t.Errorf("%s: %d %s", key, got.status, got.body)
 		}
 	}
