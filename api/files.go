@@ -40,6 +40,28 @@ const (
 // FileWarningKinds lists the kinds of FileWarning, the worst first.
 var FileWarningKinds = []FileWarningKind{FileSetAside, FileDamaged, FileHealed, FileUnwatched, FileSavedLate, FileUnmatched}
 
+// KeptFile is a version of one of a key's files that a sidecar has set aside.
+type KeptFile struct {
+	Node NodeID `json:"node"`
+	Name string `json:"name"` // of the copy, in set-aside/ of the node's data directory
+	// File is its path in the key's directory, encoded as a key is. For a database of --sqlite, it is what stands for the * in the pattern.
+	File       string      `json:"file"`
+	IsDatabase bool        `json:"database,omitempty"` // of --sqlite
+	Version    KeptVersion `json:"version"`
+	Time       time.Time   `json:"time"`
+	Bytes      int64       `json:"bytes"`
+}
+
+// KeptVersion says what a KeptFile has.
+type KeptVersion string
+
+// Versions of a KeptFile.
+const (
+	KeptOfReplicas KeptVersion = "replicas" // what the replicas had, before they took a change that may be damage
+	KeptOfDisk     KeptVersion = "disk"     // what the node's disk had, before the replicas' version was put in its place
+	KeptUnusable   KeptVersion = "unusable" // only a part of the file, or a file whose path is not known any more
+)
+
 // Limits of a FileReport.
 const (
 	FileExamplesMax = 5   // for each kind

@@ -28,7 +28,7 @@ const localTimeout = time.Second
 // readingCommands change nothing in a cluster, whatever their flags. All others count as changing, so a new command is safe by default.
 var readingCommands = []string{
 	"alarms", "alarms show", "archive export", "archive history", "archive status", "cluster", "cluster show", "doctor", "domains", "explain",
-	"export", "jobs", "jobs list", "jobs show", "keys", "keys erasures", "keys logs", "keys show", "keys sql", "keys suspended", "members",
+	"export", "jobs", "jobs list", "jobs show", "keys", "keys erasures", "keys kept", "keys logs", "keys show", "keys sql", "keys suspended", "members",
 	"nodes", "nodes wait", "programs", "proxies", "ring", "ring diff", "ring history", "ring load", "ring locate", "ring show", "ring watch",
 	"slots", "slots show", "snapshot save", "top",
 }

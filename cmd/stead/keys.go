@@ -33,6 +33,7 @@ func keysCommand() *cobra.Command {
 	suspended := &cobra.Command{Use: "suspended", Short: "List suspended keys and suspects", Long: suspendedLong, Args: cobra.NoArgs}
 	o.list(o.listsKeys(suspended), suspendedColumns, listSuspended)
 	command.AddCommand(keyChangeCommands(o)...)
+	command.AddCommand(keysKeptCommands(o)...)
 	command.AddCommand(keysEachCommand(o))
 	command.AddCommand(keysSQLCommand(o))
 	command.AddCommand(keysCopyCommand(o), keysDeleteCommand(o))

@@ -17,7 +17,7 @@ const auditDelayMax = 15 * time.Minute
 var fileTexts = map[api.FileWarningKind]struct{ what, do string }{
 	api.FileSetAside:  {"set aside, with other content than the replicas have", "take what you need from them, then delete them"},
 	api.FileDamaged:   {"damaged, and replaced by the replicated state", "check the disk and other programs that write there, then delete the kept files"},
-	api.FileHealed:    {"with writes that only an audit has found, and that are replicated now", "find out what has written them, then delete the kept files"},
+	api.FileHealed:    {"with a change that may be damage or a missed write, and that is replicated now", "stead keys put-back KEY undoes it; otherwise delete the kept files"},
 	api.FileUnwatched: {"in which the sidecar cannot see every write", "follow the remedy in the node's log"},
 	api.FileSavedLate: {"that its program saves after it has responded, so that a crash loses acknowledged writes", "set or raise --wait-for-saves"},
 	api.FileUnmatched: {"that no pattern covers, and that no other node has", "cover them with --sqlite, store them elsewhere, or declare them with --local"},

@@ -66,6 +66,9 @@ func (s *Sidecar) receiveDatabase(r *http.Request, key []byte, name string) (sto
 	if err != nil {
 		return stored, err
 	}
+	if r.URL.Query().Get("put_back") == "true" {
+		return s.databases.PutBack(r.Context(), key, name, content, sent)
+	}
 	return s.databases.Import(r.Context(), key, name, content, sent, condition == "")
 }
 

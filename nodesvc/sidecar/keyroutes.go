@@ -30,7 +30,8 @@ const (
 //	PUT    /.stead/key?key=K         creates a key; with force=true, also from a template that names its own directory
 //	DELETE /.stead/key?key=K         deletes it
 //	GET    /.stead/key/files?key=K   its directory, as a tar archive
-//	PUT    /.stead/key/files?key=K   creates it from an archive; with replace=true, also if it exists; with dry_run=true, only checks
+//	PUT    /.stead/key/files?key=K   creates it from an archive; with replace=true, also if it exists; with dry_run=true, only checks;
+//	                                 with put_back=true, adds the files to it, and keeps those that they replace
 //	POST   /.stead/key/restart?key=K stops its program
 //	POST   /.stead/key/exec?key=K    runs a command in its directory
 //	PUT    /.stead/key/settings?key=K creates it with settings; PATCH changes them
@@ -150,7 +151,7 @@ func (s *Sidecar) restartKey(_ http.ResponseWriter, r *http.Request, key []byte)
 
 func (s *Sidecar) importKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
 	what := keydir.Import{Archive: r.Body}
-	for name, value := range map[string]*bool{"replace": &what.Replace, "dry_run": &what.DryRun} {
+	for name, value := range map[string]*bool{"replace": &what.Replace, "dry_run": &what.DryRun, "put_back": &what.PutBack} {
 		var err error
 		if *value, err = strconv.ParseBool(r.URL.Query().Get(name)); err != nil && r.URL.Query().Has(name) {
 			return "", api.NewProblem(api.CodeInvalid, "%s must be true or false", name).InField(name)

@@ -30,14 +30,15 @@ const databaseType = "application/vnd.sqlite3"
 //
 //	GET  /.stead/databases?slot=N       the databases of a slot, from its primary
 //	GET  /.stead/database?key=K&file=F  a database; with HEAD, only its digest
-//	PUT  /.stead/database?key=K&file=F  replaces a database on all replicas; with If-None-Match: *, only if the key has none
+//	PUT  /.stead/database?key=K&file=F  replaces a database on all replicas; with If-None-Match: *, only if the key has none;
+//	                                    with put_back=true, in any case, and keeps the one that it replaces
 //	GET  /.stead/database/check?key=K&file=F  refuses the names that PUT refuses
 //	PUT  /.stead/offer?key=K&file=F     for other sidecars, see offerDatabase
 func (s *Sidecar) operatorRoutes(node http.Handler) http.Handler {
 	if s.queries != nil {
 		node = s.queryRoute(node)
 	}
-	node = s.showRoutes(node)
+	node = s.keptRoutes(s.showRoutes(node))
 	if s.programs != nil || s.files != nil {
 		node = s.keyRoutes(node)
 	}

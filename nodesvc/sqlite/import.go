@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -16,14 +18,40 @@ import (
 // digest is that of content. If the key has another database there already, it is kept and the error is api.CodePrecondition, unless
 // replace is set. Import returns the digest of what the replicas have.
 func (r *Replicator) Import(ctx context.Context, key []byte, file string, content dbfile.Content, digest Digest, replace bool) (Digest, error) {
-	with := replacement{name: keystate.Name{Key: key, File: file}, content: content}
+	return r.importWith(ctx, keystate.Name{Key: key, File: file}, content, digest, func(*keystate.Database) error {
+		if !replace {
+			return api.NewProblem(api.CodePrecondition, "the key has a database with other content")
+		}
+		return nil
+	})
+}
+
+// PutBack is Import for a database that was set aside. It keeps the one that it replaces.
+func (r *Replicator) PutBack(ctx context.Context, key []byte, file string, content dbfile.Content, digest Digest) (Digest, error) {
+	return r.importWith(ctx, keystate.Name{Key: key, File: file}, content, digest, func(stored *keystate.Database) error {
+		path := r.config.Pattern.path(r.node.View().Slot(key), key, file)
+		return r.audits.KeepReplaced(audit.Loser{Path: path, Name: strings.TrimPrefix(path, r.matcher.root), Size: dbfile.SizeOf(stored), Before: stored})
+	})
+}
+
+// FileAt returns what stands for the * in the path of a database.
+func (r *Replicator) FileAt(path string) (file string, isDatabase bool) {
+	found, isDatabase := r.matcher.database(path)
+	return found.File, isDatabase
+}
+
+// importWith calls replacing before it replaces a database with other content.
+func (r *Replicator) importWith(
+	ctx context.Context, name keystate.Name, content dbfile.Content, digest Digest, replacing func(*keystate.Database) error,
+) (Digest, error) {
+	with := replacement{name: name, content: content}
 	with.before = func(stored *keystate.Database) (isNeeded bool, err error) {
 		if stored == nil {
 			return true, nil
 		}
 		found, err := DigestOf(stored, nil)
-		if err == nil && found != digest && !replace {
-			err = api.NewProblem(api.CodePrecondition, "the key has a database with other content")
+		if err == nil && found != digest {
+			err = replacing(stored)
 		}
 		return found != digest, err
 	}

@@ -94,7 +94,7 @@ func TestAuditHeals(t *testing.T) {
 		}
 		wait.For(t, "the doctor to name the file", func() bool {
 			output, _ := steadTry(t, c.Cluster, "doctor")
-			return strings.Contains(output, "only an audit has found") && strings.Contains(output, keys[0]+".db")
+			return strings.Contains(output, "stead keys put-back") && strings.Contains(output, keys[0]+".db")
 		})
 		if line := c.nodes[0].sidecar.Difference(); !strings.Contains(line, "key="+keys[0]) {
 			t.Errorf("the log: %s", line)

@@ -1,6 +1,7 @@
 // Package databases copies SQLite databases between files and a cluster whose sidecars replicate them: into the cluster from a machine
 // that a service leaves, and out of it. Both ways can be repeated: databases that are equal are skipped.
-// It does the same for the directories of keys that get a program each (directories.go).
+// It does the same for the directories of keys that get a program each (directories.go), and puts files back that nodes have
+// set aside (putback.go).
 package databases
 
 import (
@@ -111,6 +112,7 @@ func reasonOf(err error) Reason {
 // run has the state of an import or export.
 type run struct {
 	Config
+	isPutBack bool // the node adds what is sent to the key, and keeps what that replaces
 
 	mu       sync.Mutex
 	progress Progress

@@ -108,7 +108,7 @@ func (r *run) importDirectory(ctx context.Context, i item) (outcome, error) {
 func (r *run) sendDirectory(ctx context.Context, node ring.Node, i item, digest string, isDryRun bool, change *api.KeyChange) (err error) {
 	request := slotclient.Request{
 		Method: http.MethodPut, Header: http.Header{sidecar.HeaderDigest: {digest}}, IsWrite: !isDryRun,
-		Target: fmt.Sprintf("%s&replace=%t&dry_run=%t", slotclient.KeyTarget(sidecar.KeyFilesPath, i.key), r.Replace, isDryRun),
+		Target: fmt.Sprintf("%s&replace=%t&dry_run=%t&put_back=%t", slotclient.KeyTarget(sidecar.KeyFilesPath, i.key), r.Replace, isDryRun, r.isPutBack),
 	}
 	if isDryRun {
 		return keyclient.Client{Nodes: r.Nodes}.Call(ctx, node, request, change)

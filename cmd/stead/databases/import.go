@@ -133,6 +133,9 @@ func (r *run) upload(ctx context.Context, node ring.Node, i item, local *localCo
 	request := i.request(http.MethodPut, sidecar.DatabasePath)
 	request.Content, request.Size, request.IsWrite = body, local.Size(), true
 	request.Header = http.Header{sidecar.HeaderDigest: {local.digest.String()}}
+	if r.isPutBack { // an earlier version of the node obeys If-None-Match instead
+		request.Target += "&put_back=true"
+	}
 	if !r.Replace {
 		request.Header.Set("If-None-Match", "*")
 	}

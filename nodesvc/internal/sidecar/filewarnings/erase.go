@@ -15,7 +15,7 @@ import (
 )
 
 // asideForm matches what AsideName returns, and the files that SQLite keeps beside such a one.
-var asideForm = regexp.MustCompile(`^((.*)\.\d{8}T\d{6}\.[a-z2-7]{8})(-journal|-wal|-shm)?$`)
+var asideForm = regexp.MustCompile(`^((.*)\.(\d{8}T\d{6})\.([a-z2-7]{8}))(-journal|-wal|-shm)?$`)
 
 // Owner says from where the files of a key are set aside.
 type Owner struct {

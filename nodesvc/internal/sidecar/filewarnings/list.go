@@ -1,7 +1,7 @@
 // Package filewarnings keeps the warnings about files of a service that are not replicated. It logs them, counts them, remembers them
 // over a restart, and ends each one when its file is gone.
 //
-// It does not find such files, and never changes one.
+// It does not find such files, and never changes one. It lists the copies of a key (kept.go), and erases them (erase.go).
 //
 // Invariant: memory and the saved file have a fixed limit, however many files there are. The log names every file that was set aside or
 // damaged, and the first file of each directory and ending.

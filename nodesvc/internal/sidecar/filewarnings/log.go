@@ -50,7 +50,7 @@ func (l *limitedLog) write(w api.FileWarning, now time.Time) bool {
 	}
 	message := "a file is not replicated"
 	if w.Kind == api.FileHealed {
-		message = "a write that was missed is replicated now"
+		message = "a change that may be damage or a missed write is replicated now"
 	} else if w.Kind == api.FileSavedLate {
 		message = "a key's program saves after it has responded"
 	}

@@ -41,6 +41,7 @@ type Import struct {
 	Archive io.Reader
 	Digest  *Origin // that the archive must have; nil: any
 	Replace bool    // a directory that exists. Otherwise that is ErrExists
+	PutBack bool    // the files are added to the directory: see Directory.PutBack
 	DryRun  bool    // only the key is checked
 }
 
@@ -57,6 +58,8 @@ const (
 // Check returns what the import would do to a stored directory.
 func (i Import) Check(stored *Stored) (Imported, error) {
 	switch {
+	case i.PutBack:
+		return Replaced, nil
 	case !stored.Exists():
 		return Created, nil
 	case i.Digest != nil && *i.Digest != (Origin{}) && stored.Origin() == *i.Digest:
@@ -89,6 +92,14 @@ func (i Import) Unpack(dir string) (Origin, error) {
 	default:
 		return origin, nil
 	}
+}
+
+// Fill gives a directory the files that Unpack has made, and returns the origin for the cut that replicates them.
+func (i Import) Fill(d *Directory, from string, origin Origin) (Origin, error) {
+	if i.PutBack {
+		return Origin{}, d.PutBack(from)
+	}
+	return origin, d.Fill(from)
 }
 
 // ErrFull is the problem for errors of which IsFull is true.

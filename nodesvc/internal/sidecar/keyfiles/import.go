@@ -37,7 +37,7 @@ func (k *Keeper) Import(ctx context.Context, name []byte, what keydir.Import) (r
 			result, err = k.checkImport(context.WithoutCancel(held), name, what)
 		}
 		if err == nil && result != keydir.Equal {
-			err = key.replaceFiles(held, from, origin)
+			err = key.replaceFiles(held, from, what, origin)
 		}
 	})
 	if holdErr != nil {
@@ -60,12 +60,14 @@ func (k *Keeper) checkImport(ctx context.Context, name []byte, what keydir.Impor
 	return result, err
 }
 
-func (k *key) replaceFiles(held context.Context, from string, origin keydir.Origin) error {
+func (k *key) replaceFiles(held context.Context, from string, what keydir.Import, origin keydir.Origin) error {
 	err := k.place(func() error {
 		if k.dir == nil {
 			return keydir.ErrReplaced
 		}
-		if err := errors.Join(os.Chmod(from, 0o755), k.dir.Fill(from)); err != nil {
+		modeErr := os.Chmod(from, 0o755)
+		origin, err := what.Fill(k.dir, from, origin)
+		if err = errors.Join(modeErr, err); err != nil {
 			return err
 		}
 		return k.cut(held, origin)

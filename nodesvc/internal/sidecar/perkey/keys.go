@@ -20,15 +20,18 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 		return "", err
 	}
 	defer stored.Close()
+	if what.PutBack && !stored.Exists() {
+		return "", errUnknown()
+	}
 	return what.Check(stored)
 }
 
-// replaceFiles makes a directory the key's, on all replicas.
-func (l *life) replaceFiles(from string, how keydir.Cut) (err error) {
+// replaceFiles gives the key the files of a directory, on all replicas.
+func (l *life) replaceFiles(from string, what keydir.Import, how keydir.Cut) (err error) {
 	if l.dir, err = l.dirs.Place(l.slot, l.key); err != nil {
 		return problemOf(err)
 	}
-	if err = l.dir.Fill(from); err == nil {
+	if how.Origin, err = what.Fill(l.dir, from, how.Origin); err == nil {
 		err = l.lastCut(how).err
 	}
 	if err != nil {
@@ -63,7 +66,7 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		if result, err = k.checkNew(l.held, key, what); err != nil || result == keydir.Equal {
 			return err
 		}
-		return l.replaceFiles(from, keydir.Cut{Origin: origin})
+		return l.replaceFiles(from, what, keydir.Cut{Origin: origin})
 	})
 	return result, err
 }

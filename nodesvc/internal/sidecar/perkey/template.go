@@ -71,7 +71,7 @@ func (l *life) createFromTemplate(force bool, value []byte) error {
 		l.config.Logger.Error("cannot copy the template", "error", err)
 		return api.NewProblem(api.CodeStateUnusable, "cannot copy the template of keys; the node's log says why")
 	}
-	return l.replaceFiles(from, keydir.Cut{Value: value})
+	return l.replaceFiles(from, keydir.Import{}, keydir.Cut{Value: value})
 }
 
 func (k *Keeper) readArchive(dir string, read func(archive io.Reader) error) error {

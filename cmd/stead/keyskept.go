@@ -1,0 +1,121 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/databases"
+	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+)
+
+const keysKeptLong = `List the versions of a key's files that the nodes have set aside, the oldest first:
+
+  replicas  what the replicas had, before they took a change or a deletion that may be damage
+  disk      what a node's disk had, before the replicas' version was put in its place
+  unusable  only a part of a file, or a file whose path is not known any more; it cannot be put back
+
+If a node cannot be asked, it lists the files of the others, and the exit code is 1.`
+
+const keysPutBackLong = `Put files that the nodes have set aside back into a key, on all replicas. A NAME is one that "stead keys kept" lists, or a path that
+"stead doctor" prints. Without names, it takes all copies of the version "replicas", unless a file has several.
+
+The key's other files stay. Its node keeps each file that is replaced, so the command can be undone in the same way. A database must pass
+SQLite's integrity check. The key's program is stopped meanwhile, and its requests wait.`
+
+func keysKeptCommands(o *clientFlags) []*cobra.Command {
+	var yes, isHex bool
+	kept := &cobra.Command{Use: "kept KEY", Short: "List the files of a key that nodes have set aside", Long: keysKeptLong, Args: cobra.ExactArgs(1)}
+	kept.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
+		key, err := parseWholeKey(args[0], isHex)
+		if err != nil {
+			return err
+		}
+		files, failures := databases.Kept(s.command.Context(), keys.Nodes, key)
+		return errors.Join(failures, s.print(map[string]any{"files": append([]api.KeptFile{}, files...)}, func(t *table) { drawKept(t, files) }))
+	})
+	putBack := &cobra.Command{
+		Use: "put-back KEY [NAME...]", Short: "Put files that nodes have set aside back into a key", Long: keysPutBackLong, Args: cobra.MinimumNArgs(1),
+	}
+	putBack.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
+		key, err := parseWholeKey(args[0], isHex)
+		if err != nil {
+			return err
+		}
+		return putBackFiles(s, keys, key, args[1:], yes)
+	})
+	putBack.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	for _, command := range []*cobra.Command{kept, putBack} {
+		command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
+	}
+	return []*cobra.Command{kept, putBack}
+}
+
+func drawKept(t *table, files []api.KeptFile) {
+	t.header = []string{"FILE", "VERSION", "SIZE", "KEPT", "NODE", "NAME"}
+	for _, file := range files {
+		t.add(keptFileName(file), file.Version, formatBytes(uint64(file.Bytes)), formatTime(file.Time), file.Node, file.Name)
+	}
+}
+
+func keptFileName(file api.KeptFile) string {
+	if file.File == "" && file.IsDatabase {
+		return "(the database)"
+	} else if file.File == "" {
+		return "-"
+	}
+	return printableKey(file.File)
+}
+
+func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []string, yes bool) error {
+	kept, failures := databases.Kept(s.command.Context(), keys.Nodes, key)
+	files, err := chooseKept(kept, names)
+	if err != nil || failures != nil && len(names) == 0 { // a node that has not responded may have another version
+		return advisedError{errors.Join(err, failures), "list the copies with stead keys kept KEY, and name those that you want"}
+	}
+	var plan table
+	drawKept(&plan, files)
+	_ = plan.write(s.command.ErrOrStderr()) // the question would fail in the same way
+	what := fmt.Sprintf("%s of key %s", plural(len(files), "file"), printableKey(api.EncodeKey(key)))
+	if err := confirm(s.command, "Put "+what+" back? Later changes to them are undone, and kept.", yes); err != nil {
+		return err
+	}
+	line := newProgressLine(s.command.ErrOrStderr())
+	err = databases.PutBack(s.command.Context(), databases.Config{Nodes: keys.Nodes, Progress: func(p databases.Progress) {
+		line.draw(p.Done, p.Total, fmt.Sprintf("%d of %s", p.Done, plural(p.Total, "file")))
+	}}, key, files)
+	if line.end(); err != nil {
+		return err
+	}
+	return s.print(map[string]any{"files": files}, func(t *table) { t.add("put back " + what) })
+}
+
+// chooseKept returns the copies that have names, or without names those of the replicas' version. There is one for each file.
+func chooseKept(kept []api.KeptFile, names []string) (chosen []api.KeptFile, err error) {
+	for _, name := range names {
+		if !slices.ContainsFunc(kept, func(file api.KeptFile) bool { return file.Name == filepath.Base(name) }) {
+			return nil, fmt.Errorf("no node has a copy %q of a file of the key", name)
+		}
+	}
+	seen := make(map[api.KeptFile]bool)
+	for _, file := range kept {
+		isNamed := slices.ContainsFunc(names, func(name string) bool { return file.Name == filepath.Base(name) })
+		switch place := (api.KeptFile{File: file.File, IsDatabase: file.IsDatabase}); {
+		case !isNamed && (len(names) > 0 || file.Version != api.KeptOfReplicas):
+		case file.Version == api.KeptUnusable:
+			return nil, fmt.Errorf("%s has only a part of a file, or the file's path is not known", file.Name)
+		case seen[place]:
+			return nil, fmt.Errorf("there are several copies of %s", keptFileName(file))
+		default:
+			seen[place], chosen = true, append(chosen, file)
+		}
+	}
+	if len(chosen) == 0 {
+		return nil, errors.New("no node keeps a file that the replicas of the key had")
+	}
+	return chosen, nil
+}

@@ -1,0 +1,95 @@
+package keydir
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+// PutBack copies the regular files of another directory into this one, which is replicated, and keeps those that they replace. The next
+// cut replicates them.
+func (d *Directory) PutBack(from string) error {
+	files, err := d.host.config.Store.Directory(d.slot, d.key)
+	if err != nil {
+		return err
+	}
+	defer files.Close()
+	source := os.DirFS(from)
+	return fs.WalkDir(source, ".", func(name string, found fs.DirEntry, err error) error {
+		switch stored, isStored := d.index.entries[name]; {
+		case err != nil || name == ".":
+			return err
+		case found.IsDir() && (!isStored || stored.kind == kindDirectory):
+			return d.root.MkdirAll(name, 0o755)
+		case !found.Type().IsRegular() || isStored && !stored.kind.hasContent() || d.host.config.Exclude.have(name):
+			return api.NewProblem(api.CodeInvalid, "cannot put %q back: the key has another kind of file there, or it is excluded", name)
+		default:
+			return d.putBack(source, name, files)
+		}
+	})
+}
+
+func (d *Directory) putBack(source fs.FS, name string, files *keystate.Directory) error {
+	mode, suffixes := fs.FileMode(0o644), []string{""}
+	if stored, isStored := d.index.entries[name]; isStored {
+		if isEqual, err := hasContent(source, name, files, stored.entry); isEqual || err != nil {
+			return err
+		}
+		if err := d.keepReplaced(files, stored.entry); err != nil {
+			return err
+		}
+		if mode = stored.mode; stored.kind == kindDatabase {
+			suffixes = append(suffixes, "-wal", "-shm", "-journal")
+		}
+	}
+	for _, suffix := range suffixes {
+		if err := ignoreMissing(d.root.Remove(name + suffix)); err != nil {
+			return err
+		}
+	}
+	target, err := d.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	return errors.Join(copyFrom(target, source, name), target.Close())
+}
+
+func (d *Directory) keepReplaced(files *keystate.Directory, e entry) error {
+	full := path.Join(d.path, e.path)
+	loser := audit.Loser{Path: full, Name: strings.TrimPrefix(full, d.host.config.Root+"/"), Size: e.size}
+	if e.size > 0 {
+		content, err := files.File(e.id)
+		if err != nil {
+			return err
+		}
+		defer content.Close()
+		loser.Before = content
+	}
+	return d.host.config.Audits.KeepReplaced(loser)
+}
+
+// hasContent reports whether a file has the bytes of a stored one.
+func hasContent(source fs.FS, name string, files *keystate.Directory, e entry) (bool, error) {
+	is, shouldBe := sha256.New(), sha256.New()
+	err := errors.Join(copyFrom(is, source, name), writeContent(shouldBe, files, e))
+	return bytes.Equal(is.Sum(nil), shouldBe.Sum(nil)), err
+}
+
+func copyFrom(to io.Writer, source fs.FS, name string) error {
+	file, err := source.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	_, err = io.Copy(to, file)
+	return err
+}

@@ -1,0 +1,59 @@
+//go:build e2e && linux
+
+package e2e
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/cluster"
+)
+
+func keptFiles(t *testing.T, c *cluster.Cluster, key string) []api.KeptFile {
+	t.Helper()
+	var list struct{ Files []api.KeptFile }
+	if output := stead(t, c, "keys", "kept", key, "-o", "json"); json.Unmarshal([]byte(output), &list) != nil {
+		t.Fatal(output)
+	}
+	return list.Files
+}
+
+// TestPutBack: one command brings back what the replicas had, also from a node that serves the key no longer, and can be undone.
+func TestPutBack(t *testing.T) {
+	inEachMode(t, func(c *auditedCluster) {
+		t, keys := c.t, c.keysOfFirst(2)
+		key, healed := keys[0], c.miss(keys[0])
+		steadRefuses(t, c.Cluster, "no node keeps a file", "keys", "put-back", keys[1], "--yes")
+		stead(t, c.Cluster, "slots", "check")
+		first := keptFiles(t, c.Cluster, key)
+		if len(first) != 1 || first[0].Version != api.KeptOfReplicas || first[0].Node != "n1" {
+			t.Fatalf("%+v", first)
+		}
+		steadRefuses(t, c.Cluster, "no node has a copy", "keys", "put-back", keys[1], first[0].Name, "--yes")
+		steadRefuses(t, c.Cluster, "--yes", "keys", "put-back", key)
+		stead(t, c.Cluster, "keys", "pin", key, "--node", "n2")
+		c.Settle()
+
+		stead(t, c.Cluster, "keys", "put-back", key, "--yes")
+		if got := c.read(key); got != strings.Replace(healed, "written-unseen", "written-before", 1) {
+			t.Errorf("the key has %s, and had %s", got, healed)
+		}
+		steadRefuses(t, c.Cluster, "several copies", "keys", "put-back", key, "--yes")
+		both := keptFiles(t, c.Cluster, key)
+		replaced := slices.IndexFunc(both, func(file api.KeptFile) bool { return file.Node == "n2" })
+		if len(both) != 2 || replaced < 0 {
+			t.Fatalf("%+v", both)
+		}
+		stead(t, c.Cluster, "keys", "put-back", key, "/any/directory/"+both[replaced].Name, "--yes")
+		if got := c.read(key); got != healed {
+			t.Errorf("after the undo the key has %s, and had %s", got, healed)
+		}
+		stead(t, c.Cluster, "keys", "delete", key, "--erase", "--yes")
+		if left := keptFiles(t, c.Cluster, key); len(left) > 0 {
+			t.Errorf("an erasure has left %+v", left)
+		}
+	})
+}
