@@ -40,6 +40,8 @@ type Activity struct {
 	hasFrames bool // the log may have some, so a write to the database may be a checkpoint
 	isOpen    bool // the last write was to the database itself; SQLite would go on with its journal or log before it closes the file
 	isMuted   bool // the writes are those of a File
+
+	sums []uint64 // of the last accepted states, see Judge. Only a File uses them, with its lock
 }
 
 // moments number the events. Each field is the number of the last event of its kind.
@@ -48,6 +50,7 @@ type moments struct {
 	write      uint64 // to the database
 	close      uint64 // of the database
 	journal    uint64 // a journal or log was created, written or removed
+	commit     uint64 // the same, without what a connection does to a log if it only reads
 	logWrite   uint64
 	logRemoval uint64
 	index      uint64 // it was created, removed, emptied or extended
@@ -55,6 +58,7 @@ type moments struct {
 	// copied. Commits since before a gap may be in no log.
 	gap     uint64
 	foreign uint64 // another program may have written the database
+	loss    uint64 // of events
 }
 
 // NewActivity returns the Activity of a database whose files were as stamp says until now. drain returns when Note has been called for
@@ -89,6 +93,9 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 	case suffix == indexSuffix:
 		a.last.index = a.last.now
 		return NoEffect
+	}
+	if suffix != logSuffix || op == dirwatch.Written {
+		a.last.commit = a.last.now
 	}
 	mayCommit := a.isOpen // the end of a journal commits what was written to the database
 	if a.last.journal, a.isOpen = a.last.now, false; suffix == logSuffix {
@@ -138,7 +145,7 @@ func (a *Activity) noteLog(op dirwatch.Op) Effect {
 func (a *Activity) Lose() {
 	a.update(func() {
 		a.last.now++
-		a.last.write, a.last.foreign, a.lastWrite = a.last.now, a.last.now, time.Now()
+		a.last.write, a.last.foreign, a.last.commit, a.last.loss, a.lastWrite = a.last.now, a.last.now, a.last.now, a.last.now, time.Now()
 	})
 }
 

@@ -1,6 +1,7 @@
 package dbfile
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,6 +24,7 @@ type Changes struct {
 	hashes   []uint64 // of these pages
 	isSame   bool
 	mayBeOld bool
+	signs    signs
 
 	pages    []byte    // all of them, or none if they are too many
 	snapshot *snapshot // nil: they are in pages
@@ -87,7 +89,7 @@ func (f *File) readChanges() (*Changes, error) {
 	}
 	c.covered, f.pending = f.pending, pending{}
 	if s.journal != nil { // the transaction may have written all its pages by now
-		f.pending = pending{extent: extentAny, isAttached: s.journal.super != ""}
+		f.pending = pending{extent: extentAny, isBlind: true, isAttached: s.journal.super != ""}
 	}
 	if len(c.numbers) == 0 && s.pageCount == f.accepted.pageCount && s.pageCount > 0 {
 		f.accept(c)
@@ -105,13 +107,13 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 	}
 	isKnown := old.hashes.sum() != 0
 	if !isKnown && SizeOf(s) <= SmallMax {
-		f.pending.widen(extentAny)
+		f.pending.suspect(extentAny)
 	}
 	before := old.pageCount
 	if before == 0 {
 		before = s.pageCount
 	}
-	c := &Changes{file: f, next: accepted{pageSize: s.pageSize, pageCount: s.pageCount, head: old.head}}
+	c := &Changes{file: f, next: accepted{pageSize: s.pageSize, pageCount: s.pageCount, head: old.head, counter: old.counter}}
 	c.next.Mark, c.next.moment = f.markNow()
 	sum, isNamed, err := c.read(s, f.pending.numbers(before, s.pageCount, nil))
 	if err != nil {
@@ -122,15 +124,17 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 	h, _ := parseHeader(c.next.head[:]) // zero if it is damaged
 	c.mayBeOld = extent != extentNamed && !isNamed && h.wal && SizeOf(s) > SmallMax
 	// SQLite writes a journal or a log with each change, unless it is told not to.
-	isForeign := extent != extentNamed && (!isNamed || s.log == nil) && (extent == extentForeign || f.activity.soFar().journal <= old.moment)
+	isForeign := extent == extentForeign || f.activity.soFar().journal <= old.moment
 	switch {
-	case c.isSame || s.pageCount == 0:
+	case c.isSame || s.pageCount == 0 || extent == extentNamed || isNamed && s.log != nil:
 	case isForeign && old.Sum != 0 && old.LogSize == 0 && s.log == nil && f.hasOldTime(s):
 		err = errOwnTime
-	case isForeign && s.log == nil && s.journal == nil && int64(declaredPages(c.next.head[:]))*int64(s.pageSize) > s.stat.Size:
+	case s.log == nil && s.journal == nil && int64(declaredPages(c.next.head[:]))*int64(s.pageSize) > s.stat.Size:
 		err = fmt.Errorf("%w: its end is cut off", ErrDamaged)
-	case isForeign || extent != extentNamed && !isKnown:
-		err = CheckStructure(s)
+	default:
+		now := c.hashesAfter()
+		c.signs = f.signsOf(s, h, sum)
+		err = f.shapes.check(s, &old.hashes, &now)
 	}
 	return c, err
 }
@@ -159,6 +163,7 @@ func (c *Changes) read(s *snapshot, numbers []uint32) (sum uint64, isNamed bool,
 			if c.next.head = head(page); hasChecksum(page) {
 				return 0, false, errChecksumVFS
 			}
+			c.next.counter = binary.BigEndian.Uint32(page[counterAt:])
 		}
 		if hash == f.accepted.hashes.of(number) && (number > 1 || c.next.head == f.accepted.head) {
 			continue
@@ -187,8 +192,8 @@ func (f *File) Distrust() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.endReading()
-	f.accepted, f.wal.header, f.wal.isCurrent = accepted{}, indexHeader{}, false
-	f.pending.widen(extentForeign)
+	f.accepted, f.wal.header, f.wal.isCurrent = accepted{counter: f.accepted.counter, isDistrusted: true}, indexHeader{}, false
+	f.pending.suspect(extentAny)
 	f.wal.frames = frames{}
 }
 
@@ -223,6 +228,7 @@ func (f *File) accept(c *Changes) {
 	if c.next.Sum = c.applyTo(&known); c.next.Sum == 0 && c.isSame {
 		c.next.Sum = f.accepted.Sum
 	}
+	f.activity.remember(f.accepted.Sum)
 	f.accepted = c.next
 	f.accepted.hashes = known
 	f.setMark(c.next.Mark, c.next.moment)
@@ -262,9 +268,15 @@ func (c *Changes) MayBeOld() bool { return c.mayBeOld }
 
 // Sum returns what SumOf would return for the database after the changes, or 0 if not all pages were ever read.
 func (c *Changes) Sum() uint64 {
+	known := c.hashesAfter()
+	return known.sum()
+}
+
+func (c *Changes) hashesAfter() hashes {
 	known := c.file.accepted.hashes
 	known.list = slices.Clone(known.list)
-	return c.applyTo(&known)
+	c.applyTo(&known)
+	return known
 }
 
 // applyTo changes the hashes of the accepted state, and returns their sum.

@@ -284,7 +284,7 @@ func TestCopyBesideLog(t *testing.T) {
 	path, c := newLogged(t)
 	c.do("CREATE TABLE u AS SELECT 'old' AS v")
 	c.enlarge()
-	f, replica := open(t, path), &copyOf{}
+	f, replica := open(t, path), &copyOf{allowsDoubt: true}
 	replica.follow(t, f)
 	c.do("INSERT INTO t VALUES (2)")
 	c.do("PRAGMA wal_checkpoint(FULL)")

@@ -11,6 +11,9 @@
 // exactly the commits that were found, or if the events show that only the logs that were read can have been copied. In every other case,
 // and always with a rollback journal, all pages are compared. File.follow is that rule.
 //
+// A page that a log has named is a write. Others that differ are suspects. They count only if they fit into the database's structure
+// (structure.go), and Changes.Judge says whether a write explains them.
+//
 // It works on Linux, where locks can belong to an open file instead of a process. SQLite's own locks vanish when any
 // descriptor of the file is closed in the process.
 package dbfile

@@ -27,6 +27,7 @@ type File struct {
 
 	looked   look // when the files were last followed
 	accepted accepted
+	shapes   shapes
 	pending  pending  // what lies between the two
 	current  *Changes // that were returned, and are not accepted yet
 }
@@ -38,7 +39,10 @@ type accepted struct {
 	pageSize  int
 	pageCount uint32 // 0: not known
 	head      head
+	counter   uint32 // at most the file's change counter. That in head may be the store's
 	hashes    hashes
+
+	isDistrusted bool // see Distrust
 }
 
 // Open opens the database at path to follow what others commit. It changes nothing. known is what the files were like when the
@@ -84,6 +88,8 @@ func (f *File) open(known Mark) error {
 	if f.looked = (look{f.accepted.moment, known.withoutLog()}); known.Inode != f.stat.Ino {
 		f.pending.widen(extentForeign)
 		known.Position = Position{}
+	} else if h, err := f.readHeader(); err == nil && stampOf(&f.stat) == known.withoutLog() {
+		f.accepted.counter = h.counter
 	}
 	return f.wal.open(known.Position)
 }

@@ -52,15 +52,17 @@ func (f *File) followOnce(mayRepeat bool) error {
 	isCounted := found.isCounted && events.index <= before.moment
 	wasRead := found.hadCommits || found.hasCommits && events.logRemoval <= before.moment // the log that a checkpoint has copied
 	mayRepeat = mayRepeat && isSameLog && f.wal.log.File != nil && !found.hasLost && events.gap <= before.moment
+	if events.foreign > before.moment {
+		f.pending.suspect(extentForeign)
+	} else if isWritten && file.Size <= SmallMax {
+		f.pending.suspect(extentAny)
+	}
 	switch {
-	case events.foreign > before.moment:
+	case events.loss > before.moment:
 		f.pending.widen(extentForeign)
-	case !isWritten:
-	case file.Size <= SmallMax, f.pending.extent != extentNamed:
-		f.pending.widen(extentAny)
-	case found.continues, isCounted:
+	case !isWritten, found.continues, isCounted:
 	case wasRead && events.write > before.moment && events.gap <= before.moment:
-	case mayRepeat && f.overlapsCheckpoint(now, found.hasCommits && events.write <= before.moment):
+	case mayRepeat && f.pending.extent == extentNamed && f.overlapsCheckpoint(now, found.hasCommits && events.write <= before.moment):
 		f.wal.progress = earlier
 		return errLocked
 	default:

@@ -17,6 +17,7 @@ const (
 	freeListAt      = 32
 	freeCountAt     = 36
 	schemaAt        = 40
+	largestRootAt   = 52 // 0 without auto_vacuum
 	counterOfSizeAt = 92 // the counter when the size at byte 28 was written
 )
 

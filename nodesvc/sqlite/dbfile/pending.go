@@ -10,6 +10,8 @@ type pending struct {
 	pages  map[uint32]struct{}
 	extent extent
 	damage error // commits have vanished from the log
+	// isBlind says that SQLite may have written pages that no log has named.
+	isBlind bool
 	// isAttached says that a journal waits for the commit of several databases, which has no event of this one's files.
 	isAttached bool
 }
@@ -35,14 +37,18 @@ func (p *pending) has(page uint32) bool {
 	return found
 }
 
-func (p *pending) widen(to extent) { p.extent = max(p.extent, to) }
+// widen says that SQLite, too, may have written any page.
+func (p *pending) widen(to extent) { p.extent, p.isBlind = max(p.extent, to), true }
+
+// suspect has all pages compared, although the log has named what SQLite has written.
+func (p *pending) suspect(to extent) { p.extent = max(p.extent, to) }
 
 // merge adds what another one has.
 func (p *pending) merge(other pending) {
 	for page := range other.pages {
 		p.add(page)
 	}
-	if p.widen(other.extent); p.damage == nil {
+	if p.extent, p.isBlind = max(p.extent, other.extent), p.isBlind || other.isBlind; p.damage == nil {
 		p.damage = other.damage
 	}
 }

@@ -53,6 +53,7 @@ func (f *File) put(content Content, differing []uint32) error {
 	}
 	a := &f.accepted
 	a.Sum, a.pageSize, a.pageCount, a.head, f.pending = a.hashes.sum(), content.PageSize(), content.PageCount(), p.head, pending{}
+	a.counter = binary.BigEndian.Uint32(p.head[counterAt:])
 	return f.resume()
 }
 

@@ -150,6 +150,8 @@ func (c connection) dump() string {
 type copyOf struct {
 	pageSize int
 	pages    [][]byte
+
+	allowsDoubt bool
 }
 
 func (c *copyOf) PageSize() int     { return c.pageSize }
@@ -175,7 +177,16 @@ func (c *copyOf) apply(changes *Changes) error {
 	return nil
 }
 
-func (c *copyOf) clone() *copyOf { return &copyOf{c.pageSize, append([][]byte{}, c.pages...)} }
+func (c *copyOf) clone() *copyOf {
+	return &copyOf{pageSize: c.pageSize, pages: append([][]byte{}, c.pages...)}
+}
+
+func (c *copyOf) judge(changes *Changes, isRequested bool) (doubt string, err error) {
+	if !changes.IsSuspect() || len(c.pages) == 0 {
+		return "", nil
+	}
+	return changes.Judge(c, isRequested)
+}
 
 // follow applies what has changed, as often as it changes while it is read.
 func (c *copyOf) follow(t testing.TB, f *File) (hasChanged bool) {
@@ -187,6 +198,9 @@ func (c *copyOf) follow(t testing.TB, f *File) (hasChanged bool) {
 		}
 		if changes == nil {
 			return false
+		}
+		if doubt, err := c.judge(changes, c.allowsDoubt); err != nil && !errors.Is(err, ErrChanged) || doubt != "" && !c.allowsDoubt {
+			t.Fatalf("a write counts as damage: %q, %v", doubt, err)
 		}
 		if err := c.apply(changes); errors.Is(err, ErrChanged) {
 			continue

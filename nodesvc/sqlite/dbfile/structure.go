@@ -2,16 +2,8 @@ package dbfile
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
-)
-
-// Kinds of pages of b-trees.
-const (
-	indexInterior = 2
-	tableInterior = 5
-	indexLeaf     = 10
-	tableLeaf     = 13
+	"slices"
 )
 
 // depthMax is how deep SQLite lets a b-tree become.
@@ -20,7 +12,20 @@ const depthMax = 20
 // CheckStructure returns ErrDamaged unless the pages of a database fit together: its size is that of its header, the b-trees of all
 // tables and indexes can be walked, and no page is used twice. Like PRAGMA quick_check, it does not compare indexes with tables. Unlike
 // it, it needs none of the service's extensions.
-func CheckStructure(content Content) error {
+func CheckStructure(content Content) error { return new(shapes).check(content, &hashes{}, &hashes{}) }
+
+// shapes are what earlier checks have read of the pages, so that the next one reads only those that have changed.
+type shapes struct {
+	hashes hashes // of the pages as they were read; inverted for overflow pages
+	links  map[uint32][]links
+}
+
+// check is CheckStructure for a database whose pages had some hashes before, and have others now. A fault counts only if one of the pages
+// that it concerns may have changed. So a database that was damaged when it came into the cluster can still be written.
+func (s *shapes) check(content Content, before, now *hashes) error {
+	if s.hashes.resize(content.PageCount()); s.links == nil {
+		s.links = map[uint32][]links{}
+	}
 	first := make([]byte, content.PageSize())
 	if err := content.ReadPage(1, first); err != nil {
 		return err
@@ -29,149 +34,138 @@ func CheckStructure(content Content) error {
 		return err
 	}
 	if first[formatAt+1] > formatWAL || [3]byte(first[fractionsAt:]) != fractions {
-		return damagedPage(1, "has a header that SQLite does not accept")
+		return fmt.Errorf("%w: page 1 has a header that SQLite does not accept", ErrDamaged)
 	}
-	w := walker{content: content, usable: len(first) - int(first[reservedAt]), used: make([]bool, content.PageCount()+1)}
+	w := walker{shapes: s, content: content, before: before, now: now, usable: len(first) - int(first[reservedAt])}
 	if count := declaredPages(first); count > content.PageCount() || w.usable < 480 {
 		return fmt.Errorf("%w: it has %d pages of %d", ErrDamaged, content.PageCount(), count)
 	}
-	if err := w.tree(1, 0, true); err != nil {
-		return err
-	}
+	h := head(first)
+	w.parents, w.page, w.inPage = make([]uint32, content.PageCount()+1), first, 1
+	w.tree(1, 1, 0, true)
 	for _, root := range w.roots {
-		if err := w.tree(root, 0, false); err != nil {
-			return err
-		}
+		w.tree(root[0], root[1], 0, false)
 	}
-	return w.freeList(binary.BigEndian.Uint32(first[freeListAt:]))
+	w.freeList(binary.BigEndian.Uint32(h[freeListAt:]), binary.BigEndian.Uint32(h[freeCountAt:]))
+	if binary.BigEndian.Uint32(h[largestRootAt:]) != 0 {
+		w.pointerMaps()
+	}
+	return w.err
 }
 
 // walker visits each page that is in use.
 type walker struct {
-	content Content
-	usable  int // bytes of a page, without those that an extension has reserved
-	used    []bool
-	roots   []uint32 // of the tables and indexes that the schema names
-	buffers [depthMax + 2][]byte
+	*shapes
+	content     Content
+	before, now *hashes
+	usable      int         // bytes of a page, without those that an extension has reserved
+	parents     []uint32    // by page: the one that leads to it; 0: none so far
+	roots       [][2]uint32 // pages of the schema, and the first pages of the tables and indexes that they name
+	page        []byte
+	inPage      uint32 // the number of that page
+	err         error
 }
 
-func damagedPage(number uint32, what string) error {
-	return fmt.Errorf("%w: page %d %s", ErrDamaged, number, what)
+func (w *walker) mayHaveChanged(number uint32) bool {
+	return w.now.of(number) != w.before.of(number) || w.before.known == 0
 }
 
-func (w *walker) use(number uint32) error {
-	if number == 0 || number > w.content.PageCount() || w.used[number] {
-		return damagedPage(number, "does not exist, or is used twice")
+// fail records a fault of a page, unless all pages that it concerns are as they were.
+func (w *walker) fail(number uint32, what string, concerned ...uint32) {
+	if w.err == nil && slices.ContainsFunc(concerned, w.mayHaveChanged) {
+		w.err = fmt.Errorf("%w: page %d %s", ErrDamaged, number, what)
 	}
-	w.used[number] = true
-	return nil
 }
 
-// read returns the usable part of a page. It is valid until the next call for the same level.
-func (w *walker) read(number uint32, level int) ([]byte, error) {
-	if err := w.use(number); err != nil {
-		return nil, err
-	}
-	if w.buffers[level] == nil {
-		w.buffers[level] = make([]byte, w.content.PageSize())
-	}
-	return w.buffers[level][:w.usable], w.content.ReadPage(number, w.buffers[level])
-}
-
-func (w *walker) tree(number uint32, depth int, isSchema bool) error {
-	if depth > depthMax {
-		return damagedPage(number, "is too deep in its tree")
-	}
-	page, err := w.read(number, depth)
-	if err != nil {
-		return err
-	}
-	header := page
-	if number == 1 {
-		header = page[headerSize:]
-	}
-	kind, cells, pointers := header[0], int(binary.BigEndian.Uint16(header[3:])), header[8:]
-	switch kind {
-	case indexInterior, tableInterior:
-		if err := w.tree(binary.BigEndian.Uint32(pointers), depth+1, isSchema); err != nil {
-			return err
-		}
-		pointers = pointers[4:]
-	case indexLeaf, tableLeaf:
+// use records that a page leads to another one, and reports whether the walk goes on there.
+func (w *walker) use(parent, number uint32) bool {
+	switch {
+	case number == 0 || number > w.content.PageCount():
+		w.fail(parent, "leads to a page that does not exist", parent, max(number, parent))
+	case w.parents[number] != 0:
+		w.fail(number, "is used twice", parent, w.parents[number])
 	default:
-		return damagedPage(number, "is no part of a b-tree")
+		w.parents[number] = parent
+		return w.err == nil
 	}
-	if 2*cells > len(pointers) {
-		return damagedPage(number, "has too many cells")
-	}
-	for i := range cells {
-		at := int(binary.BigEndian.Uint16(pointers[2*i:]))
-		err := errCell
-		if at >= len(page)-len(pointers)+2*cells && at <= len(page)-4 {
-			err = w.cell(kind, page[at:], depth, isSchema)
-		}
-		if err == errCell {
-			return damagedPage(number, "has a malformed cell")
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
+	return false
 }
 
-var errCell = errors.New("malformed cell")
-
-func (w *walker) cell(kind byte, cell []byte, depth int, isSchema bool) error {
-	if kind == indexInterior || kind == tableInterior {
-		if err := w.tree(binary.BigEndian.Uint32(cell), depth+1, isSchema); err != nil || kind == tableInterior {
-			return err
-		}
-		cell = cell[4:]
+// read returns the usable part of a page. It is valid until the next call.
+func (w *walker) read(number uint32) []byte {
+	if number != w.inPage && w.err == nil {
+		w.inPage, w.err = number, w.content.ReadPage(number, w.page)
 	}
-	size, cell := varint(cell)
-	if kind == tableLeaf {
-		_, cell = varint(cell)
-	}
-	local := w.localSize(kind, size)
-	if cell == nil || size == 0 || size > 1<<31 || local > len(cell) || uint64(local) < size && local+4 > len(cell) {
-		return errCell
-	}
-	var row []byte
-	if isSchema {
-		row = append(row, cell[:local]...)
-	}
-	for rest, next := int(size)-local, cell[local:]; rest > 0; rest -= w.usable - 4 {
-		page, err := w.read(binary.BigEndian.Uint32(next), depthMax+1)
-		if err != nil {
-			return err
-		}
-		if next = page; isSchema {
-			row = append(row, page[4:]...)
-		}
-	}
-	if isSchema {
-		return w.addRoot(row)
-	}
-	return nil
+	return w.page[:w.usable]
 }
 
-// localSize returns how many bytes of a payload are in the page of the b-tree. The others are in a chain of overflow pages.
-func (w *walker) localSize(kind byte, size uint64) int {
-	most, least := uint64((w.usable-12)*64/255-23), uint64((w.usable-12)*32/255-23)
-	if kind == tableLeaf {
-		most = uint64(w.usable - 35)
+// remember keeps the links of a page for as long as it has a hash.
+func (w *walker) remember(number uint32, hash uint64, found []links) {
+	if w.err != nil || w.now.of(number) == 0 {
+		hash = 0
 	}
-	if size <= most {
-		return int(size)
+	if w.hashes.set(number, hash); found == nil {
+		delete(w.links, number)
+	} else {
+		w.links[number] = found
 	}
-	if local := least + (size-least)%uint64(w.usable-4); local <= most {
-		return int(local)
+}
+
+func (w *walker) tree(parent, number uint32, depth int, isSchema bool) {
+	if depth > depthMax {
+		w.fail(number, "is too deep in its tree", parent, number)
+		return
+	} else if !w.use(parent, number) {
+		return
 	}
-	return int(least)
+	var rows [][]byte // of the schema, one for each of the links
+	if hash := w.now.of(number); isSchema || hash == 0 || hash != w.hashes.of(number) {
+		var found []links
+		start := 0
+		if number == 1 {
+			start = headerSize
+		}
+		if !readCells(w.read(number), start, func(c cell) {
+			if isSchema {
+				rows = append(rows, slices.Clone(c.local))
+			}
+			if isSchema || c.links != (links{}) {
+				found = append(found, c.links)
+			}
+		}) {
+			w.fail(number, "is no sound part of a b-tree", number)
+			return
+		}
+		w.remember(number, hash, found)
+	}
+	for i, l := range w.links[number] {
+		if l.child != 0 {
+			w.tree(number, l.child, depth+1, isSchema)
+		}
+		if !isSchema {
+			w.chain(number, l, nil)
+		} else if len(rows[i]) > 0 {
+			w.addRoot(number, w.chain(number, l, rows[i]))
+		}
+	}
+}
+
+// chain walks the overflow pages of a cell. It appends their bytes to payload, unless that is nil.
+func (w *walker) chain(parent uint32, l links, payload []byte) []byte {
+	for rest, number := int(l.rest), l.overflow; rest > 0 && w.use(parent, number); rest -= w.usable - 4 {
+		if hash := ^w.now.of(number); payload != nil || hash != w.hashes.of(number) {
+			page := w.read(number)
+			if w.remember(number, hash, []links{{overflow: binary.BigEndian.Uint32(page)}}); payload != nil {
+				payload = append(payload, page[4:]...)
+			}
+		}
+		parent, number = number, w.links[number][0].overflow
+	}
+	return payload
 }
 
 // addRoot reads a row of the schema, whose fourth column is the first page of a table or index, or 0.
-func (w *walker) addRoot(row []byte) error {
+func (w *walker) addRoot(number uint32, row []byte) {
 	at, kinds := varint(row)
 	var size, kind uint64
 	for range 4 {
@@ -183,7 +177,8 @@ func (w *walker) addRoot(row []byte) error {
 			size = []uint64{0, 1, 2, 3, 4, 6, 8, 8}[kind]
 		}
 		if kinds == nil || at > uint64(len(row)) || size > uint64(len(row))-at {
-			return errCell
+			w.fail(number, "has a malformed row of the schema", number)
+			return
 		}
 	}
 	root := uint32(0)
@@ -191,40 +186,39 @@ func (w *walker) addRoot(row []byte) error {
 		root = root<<8 | uint32(b)
 	}
 	if root > 0 && kind < 7 {
-		w.roots = append(w.roots, root)
+		w.roots = append(w.roots, [2]uint32{number, root})
 	}
-	return nil
 }
 
-func (w *walker) freeList(trunk uint32) error {
-	for trunk != 0 {
-		page, err := w.read(trunk, 0)
-		if err != nil {
-			return err
-		}
-		leaves := binary.BigEndian.Uint32(page[4:])
-		if leaves > uint32(w.usable/4-2) {
-			return damagedPage(trunk, "lists too many free pages")
-		}
+// freeList walks the list of free pages, of which the header counts some.
+func (w *walker) freeList(trunk, count uint32) {
+	trunks := []uint32{1}
+	for trunk != 0 && w.use(trunks[len(trunks)-1], trunk) {
+		page := w.read(trunk)
+		leaves := min(binary.BigEndian.Uint32(page[4:]), uint32(w.usable/4-2))
 		for i := range leaves {
-			if err := w.use(binary.BigEndian.Uint32(page[8+4*i:])); err != nil {
-				return err
+			w.use(trunk, binary.BigEndian.Uint32(page[8+4*i:]))
+		}
+		trunks, trunk, count = append(trunks, trunk), binary.BigEndian.Uint32(page), count-1-binary.BigEndian.Uint32(page[4:])
+	}
+	if count != 0 {
+		w.fail(1, "counts other free pages than there are", trunks...)
+	}
+}
+
+// pointerMaps compares the pages in which a database with auto_vacuum names the parent of each page.
+func (w *walker) pointerMaps() {
+	const entrySize, kindFree, kindMax = 5, 2, 5 // the kinds up to kindFree have no parents
+	for first, step := uint32(2), uint32(w.usable/entrySize+1); first < w.content.PageCount(); first += step {
+		number := first
+		if number == lockPage(len(w.page)) {
+			number++
+		}
+		for of := number + 1; of < first+step && of <= w.content.PageCount() && w.mayHaveChanged(number); of++ {
+			entry := w.read(number)[entrySize*(of-number-1):]
+			if kind := entry[0]; w.parents[of] != 0 && (kind == 0 || kind > kindMax || kind > kindFree && binary.BigEndian.Uint32(entry[1:]) != w.parents[of]) {
+				w.fail(number, "names a wrong parent of a page", number)
 			}
 		}
-		trunk = binary.BigEndian.Uint32(page)
 	}
-	return nil
-}
-
-// varint reads one of SQLite's numbers of one to nine bytes. rest is nil if raw ends before the number does.
-func varint(raw []byte) (value uint64, rest []byte) {
-	for i, b := range raw {
-		if i == 8 {
-			return value<<8 | uint64(b), raw[9:]
-		}
-		if value = value<<7 | uint64(b&0x7f); b < 0x80 {
-			return value, raw[i+1:]
-		}
-	}
-	return 0, nil
 }

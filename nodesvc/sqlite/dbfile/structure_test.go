@@ -29,7 +29,7 @@ func TestCheckStructure(t *testing.T) {
 		if _, err := fmt.Sscanf(c.do("SELECT rootpage FROM sqlite_schema WHERE name = 'keyed'"), "[[%d]]", &root); err != nil {
 			t.Fatal(err)
 		}
-		for _, damaged := range []*copyOf{replica.clone(), {replica.pageSize, replica.pages[:len(replica.pages)-1]}} {
+		for _, damaged := range []*copyOf{replica.clone(), {pageSize: replica.pageSize, pages: replica.pages[:len(replica.pages)-1]}} {
 			if len(damaged.pages) == len(replica.pages) {
 				damaged.pages[root-1] = make([]byte, replica.pageSize)
 			}

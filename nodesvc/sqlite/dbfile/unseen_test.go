@@ -78,7 +78,7 @@ func TestWriteWithoutEvent(t *testing.T) {
 	if err := os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	f, replica := open(t, path), &copyOf{}
+	f, replica := open(t, path), &copyOf{allowsDoubt: true}
 	replica.follow(t, f)
 	mapFile(t, path, 8192)[8191] = 8 // the row's value becomes 0
 	replica.follow(t, f)

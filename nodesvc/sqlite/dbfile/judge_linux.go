@@ -1,0 +1,108 @@
+package dbfile
+
+import (
+	"errors"
+	"fmt"
+	"math/bits"
+	"slices"
+)
+
+// sumsMax is how many earlier states of a database are recognized if they come back.
+const sumsMax = 64
+
+// signs say how pages that no log has named have come to differ.
+type signs struct {
+	isSuspect bool
+	isBlind   bool // SQLite may have written them
+	isCopy    bool // the file has an earlier time or content than the accepted state, or was overwritten beside a log with commits
+	isLapse   bool // its change counter has gone back, and no program has overwritten it
+	isMapped  bool // its time has changed without an event, so a program has written it
+	isAudited bool // an audit has found the difference, and keeps what the replicas have
+}
+
+// signsOf collects what the files and the events say about a snapshot with a header and a sum.
+func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
+	old, isForeign := &f.accepted, f.pending.extent == extentForeign
+	isOther := old.Inode != s.stat.Ino && !old.isDistrusted
+	if !isOther && !h.wal && old.counter != 0 && h.counter > old.counter { // each commit without a log raises it
+		return signs{}
+	}
+	events := f.activity.soFar()
+	isBlind := f.pending.isBlind && (isOther || events.commit > old.moment) || s.stat.Nlink > 1
+	isKnown := (!isBlind || isOther) && slices.Contains(f.activity.sums, sum)
+	isCopy := isForeign && old.Written != 0 && (isKnown || s.stat.Mtim.Nano() < old.Written || !isBlind && s.log != nil)
+	isBack := h.counter < old.counter
+	return signs{
+		isSuspect: !isBlind || isForeign || isBack, isBlind: isBlind, isCopy: isCopy,
+		isLapse: isBack && !isForeign && !f.activity.IsBeingWritten(), isAudited: old.isDistrusted,
+		isMapped: events.write <= old.moment && old.Written != 0 && s.stat.Mtim.Nano() != old.Written,
+	}
+}
+
+// remember adds the sum of a state that another one follows.
+func (a *Activity) remember(sum uint64) {
+	if sum != 0 && !slices.Contains(a.sums, sum) {
+		a.sums = append(a.sums[max(0, len(a.sums)+1-sumsMax):], sum)
+	}
+}
+
+// IsSuspect reports whether Judge has to be called before the changes are replicated. It is false after SQLite's usual commits.
+func (c *Changes) IsSuspect() bool { return c.signs.isSuspect }
+
+// Judge compares suspect changes with what the replicas have. isRequested says that a request may have replaced the database on purpose.
+// The error wraps ErrDamaged if the changes are no write: the store wins. If they may be one or not, doubt says why: the caller keeps what
+// the replicas have, tells the operator, and replicates them.
+func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err error) {
+	first := make([]byte, stored.PageSize())
+	if err := stored.ReadPage(1, first); err != nil {
+		return "", err
+	}
+	was, _ := parseHeader(first) // zero if it is damaged
+	is, _ := parseHeader(c.next.head[:])
+	s, isBack := c.signs, is.counter < was.counter && is.schema <= was.schema // VACUUM INTO begins to count again, and raises the other one
+	if !is.wal && is.counter > was.counter || s.isBlind && !isBack && !s.isCopy {
+		return "", nil
+	}
+	number, flipped, err := c.unnamedDifference(stored)
+	switch err = errors.Join(err, c.Check()); {
+	case err != nil || flipped == 0:
+		return "", err
+	case flipped == 1 && !s.isBlind && !s.isMapped:
+		return "", fmt.Errorf("%w: one bit of page %d has changed, and no commit explains that", ErrDamaged, number)
+	case s.isLapse || s.isCopy && !isRequested:
+		return "", fmt.Errorf("%w: it seems to be an older copy, and no request has put it there", ErrDamaged)
+	case s.isAudited:
+		return "", nil
+	case s.isCopy || isBack:
+		return "it may be an older copy of the database", nil
+	case isRequested && c.covered.extent == extentForeign: // the service has written the whole file
+		return "", nil
+	}
+	return fmt.Sprintf("its page %d has changed, and no commit explains that", number), nil
+}
+
+// unnamedDifference returns a page that differs from the store although no log has named it, and in how many bits such pages differ:
+// 0, 1 or more.
+func (c *Changes) unnamedDifference(stored Content) (found uint32, flipped int, err error) {
+	if stored.PageSize() != c.PageSize() || stored.PageCount() != c.PageCount() && !c.covered.has(1) {
+		return 1, 2, nil
+	}
+	is, was := make([]byte, c.PageSize()), make([]byte, c.PageSize())
+	for _, number := range c.numbers {
+		if flipped > 1 || number > stored.PageCount() || c.covered.has(number) {
+			continue
+		}
+		if err := errors.Join(c.ReadPage(number, is), stored.ReadPage(number, was)); err != nil {
+			return 0, 0, err
+		}
+		if number == 1 {
+			*(*head)(is), *(*head)(was) = head(is).essence(), head(was).essence()
+		}
+		for i := range is {
+			if is[i] != was[i] {
+				found, flipped = number, flipped+bits.OnesCount8(is[i]^was[i])
+			}
+		}
+	}
+	return found, flipped, nil
+}
