@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"context"
 	"maps"
 	"path/filepath"
 
@@ -29,7 +30,14 @@ const releasesDir = "releases"
 // openReleases has the node say whether it takes releases.
 func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 	dir, err := filepath.Abs(filepath.Join(config.DataDir, releasesDir))
-	s.releases = releases.New(releases.Config{IsAllowed: s.config.PerKey.AllowDeploy, Dir: dir, Store: s.state, Security: config.Security, Logger: s.logger})
+	s.releases = releases.New(releases.Config{
+		IsAllowed: s.config.PerKey.AllowDeploy, Dir: dir, Store: s.state, Security: config.Security, Logger: s.logger,
+		Damaged: func(path string) { s.auditor.Lost(path, filepath.Base(path), "this file of a release has changed, is gone, or cannot be read") },
+	})
+	config.AuditFiles = func(ctx context.Context, slot api.Slot) ([]string, error) {
+		differed, err := s.auditor.Check(ctx, slot)
+		return append(differed, s.releases.Verify()...), err
+	}
 	if s.releases.IsAllowed {
 		meta := map[string]string{api.MetaDeploy: "true"}
 		maps.Copy(meta, config.Meta)

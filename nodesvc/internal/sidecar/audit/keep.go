@@ -45,6 +45,13 @@ func (a *Auditor) KeepReplaced(loser Loser) error {
 	return a.keep(loser, warning, loser.Size)
 }
 
+// Lost tells the operator of damage of which there are no bytes to keep. An empty copy stands for it, so that the warning lasts until the
+// operator deletes that. path and name are those of a Loser.
+func (a *Auditor) Lost(path, name, reason string) {
+	warning := api.FileWarning{Kind: api.FileDamaged, Reason: reason, Remedy: "check the disk and what else uses the directory; then delete the empty copy"}
+	_ = a.keep(Loser{Path: path, Name: name, Size: -1}, warning, 0) // the log has the warning in any case
+}
+
 // keep writes up to room bytes. The copy gets the name of a whole one only when all of it is on the disk.
 func (a *Auditor) keep(loser Loser, warning api.FileWarning, room int64) (err error) {
 	pathAt := func(at time.Time, isWhole bool) string {

@@ -130,7 +130,7 @@ func (l *life) abortStart(cause error) error {
 	_ = l.finish(true)
 	_, isRefusal := errors.AsType[*keydir.Refusal](cause)
 	switch {
-	case isInterrupted || errors.Is(cause, keydir.ErrOutdated):
+	case isInterrupted || errors.Is(cause, keydir.ErrOutdated) || l.run.WasDamaged():
 		return nil // they wait for the next life
 	case l.run.CanFallBack:
 		l.fallBack(cause, isRefusal || errors.Is(cause, errCrashed))

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
@@ -27,13 +29,14 @@ const (
 )
 
 // files keeps the files of releases on the disk. Nothing is synced: each process compares them with their sum before it uses them, which
-// also finds what a disk or a program has changed.
+// also finds what a disk or a program has changed. Afterwards it keeps verifying them (verify.go).
 type files struct {
 	dir     string
 	read    func(ctx context.Context, digest string) ([]byte, error)
 	open    context.Context
 	running *sync.WaitGroup
 	logger  *slog.Logger
+	damaged func(path string, in *placing)
 
 	mu     sync.Mutex
 	placed map[string]*placing // by directoryOf
@@ -41,26 +44,59 @@ type files struct {
 
 // placing is an attempt to put files in place.
 type placing struct {
-	done   chan struct{}
-	err    error
-	secret *secrets.Found // in the files; keys that have the release keep running it
+	name, dir  string
+	done       chan struct{}
+	err        error
+	secret     *secrets.Found // in the files; keys that have the release keep running it
+	manifest   manifest
+	restsUntil atomic.Pointer[time.Time]
+
+	verifying  sync.Mutex
+	verifiedAt time.Time
+	damaged    string // a path
 }
+
+// path returns the directory of the files. It is empty for nil, which a release without files has.
+func (p *placing) path() string {
+	if p == nil {
+		return ""
+	}
+	return p.dir
+}
+
+func (p *placing) isPlaced() bool { return chans.IsClosed(p.done) && p.err == nil }
 
 // directoryOf is the same for releases with the same files.
 func directoryOf(release api.Release) string {
 	return releasecall.Digest([]byte(strings.Join(release.Pieces, "")))[:32]
 }
 
-// get returns the directory of a release when it is complete, or "" if the release has no files. The work goes on if ctx ends.
-func (f *files) get(ctx context.Context, release api.Release) (string, error) {
-	if len(release.Pieces) == 0 {
-		return "", nil
+// get returns the files of a release when they are complete, or nil if it has none. The work goes on if ctx ends.
+func (f *files) get(ctx context.Context, release api.Release) (*placing, error) {
+	for began := time.Now(); len(release.Pieces) > 0; {
+		p := f.begin(release)
+		select {
+		case <-p.done:
+			if p.err != nil {
+				return nil, p.err
+			} else if f.isSound(p, began) {
+				return p, nil
+			}
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
+	return nil, nil
+}
+
+// begin begins to put the files of a release in place, unless they are there or on their way.
+func (f *files) begin(release api.Release) *placing {
 	name := directoryOf(release)
 	f.mu.Lock()
+	defer f.mu.Unlock()
 	p := f.placed[name]
 	if p == nil || chans.IsClosed(p.done) && p.err != nil {
-		p = &placing{done: make(chan struct{})}
+		p = &placing{name: name, dir: filepath.Join(f.dir, name, filesName), done: make(chan struct{})}
 		f.placed[name] = p
 		f.running.Go(func() {
 			defer close(p.done)
@@ -68,15 +104,13 @@ func (f *files) get(ctx context.Context, release api.Release) (string, error) {
 				f.logger.Error("a release contains a secret of Stead; if a key has run it, see docs/operating/security.md#after-a-secret-has-leaked",
 					"release", release.Number, "file", p.secret.File, "secret", p.secret.What)
 			}
+			if p.verifiedAt = time.Now(); p.err == nil {
+				p.restsUntil.Store(new(p.verifiedAt))
+				p.manifest, p.err = readManifest(p.dir)
+			}
 		})
 	}
-	f.mu.Unlock()
-	select {
-	case <-p.done:
-		return filepath.Join(f.dir, name, filesName), p.err
-	case <-ctx.Done():
-		return "", ctx.Err()
-	}
+	return p
 }
 
 // secretIn returns a file with one of Stead's secrets in a release that get has returned, or nil.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
@@ -25,9 +26,9 @@ func placeArchive(t *testing.T, dir string, headers ...tar.Header) (placed strin
 	t.Cleanup(func() { _ = dirtar.RemoveAll(dir) })
 	f := files{dir: dir, open: t.Context(), running: new(sync.WaitGroup), placed: make(map[string]*placing)}
 	f.read = func(context.Context, string) ([]byte, error) { reads++; return piece.Bytes(), nil }
-	placed, err = f.get(t.Context(), api.Release{Pieces: []string{"only"}})
+	p, err := f.get(t.Context(), api.Release{Pieces: []string{"only"}})
 	f.running.Wait()
-	return placed, reads, err
+	return p.path(), reads, err
 }
 
 func TestFilesStayInTheirDirectory(t *testing.T) {
@@ -61,4 +62,45 @@ func TestChangedFilesAreFetchedAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(1)
+}
+
+// TestDamageWhileInUse: a small release is put right before the next start, a large one during it. A file that a program adds is no damage.
+func TestDamageWhileInUse(t *testing.T) {
+	for _, size := range []int64{1, quickMax} {
+		var piece bytes.Buffer
+		writer, dir, damaged := tar.NewWriter(&piece), t.TempDir(), 0
+		t.Cleanup(func() { _ = dirtar.RemoveAll(dir) })
+		_ = writer.WriteHeader(&tar.Header{Name: "app", Mode: 0o644, Size: size}) // get fails if the piece is wrong
+		_, _ = writer.Write(make([]byte, size))
+		f := files{dir: dir, open: t.Context(), running: new(sync.WaitGroup), placed: make(map[string]*placing)}
+		f.read = func(context.Context, string) ([]byte, error) { return piece.Bytes(), nil }
+		f.damaged = func(string, *placing) { damaged++ }
+		start := func() string {
+			p, err := f.get(t.Context(), api.Release{Pieces: []string{"only"}})
+			if f.running.Wait(); err != nil {
+				t.Fatal(err)
+			}
+			p.restsUntil.Store(new(time.Time))
+			return p.dir
+		}
+		for i, change := range []func(string) error{
+			func(dir string) error {
+				return errors.Join(os.Chmod(dir, 0o755), os.WriteFile(dir+"/cache", nil, 0o600))
+			},
+			func(dir string) error {
+				return errors.Join(os.Chmod(dir+"/app", 0o644), os.WriteFile(dir+"/app", []byte{1}, 0))
+			},
+			dirtar.RemoveAll,
+		} {
+			if err := change(start()); err != nil {
+				t.Fatal(err)
+			}
+			if size == quickMax {
+				start()
+			}
+			if content, err := os.ReadFile(start() + "/app"); !bytes.Equal(content, make([]byte, size)) || damaged != i {
+				t.Errorf("change %d of %d bytes: %d are left after %d warnings: %v", i, size, len(content), damaged, err)
+			}
+		}
+	}
 }

@@ -38,6 +38,7 @@ type Config struct {
 	Store     *keystate.Store
 	Security  transport.Security // of requests to other nodes
 	Logger    *slog.Logger
+	Damaged   func(path string) // tells the operator of a file that has changed on the disk, and is unpacked again
 }
 
 // Host has the releases of a node. Its methods are safe for concurrent use.
@@ -67,7 +68,7 @@ func New(config Config) *Host {
 func (h *Host) Start(node *nodesvc.Node) {
 	h.node, h.pieces = node, newPieces(node, h.Config)
 	h.open, h.close = context.WithCancel(context.Background())
-	h.files = files{dir: h.Dir, read: h.pieces.fetch, open: h.open, running: &h.running, logger: h.Logger, placed: make(map[string]*placing)}
+	h.files = files{dir: h.Dir, read: h.pieces.fetch, open: h.open, running: &h.running, logger: h.Logger, damaged: h.stopDamaged, placed: make(map[string]*placing)}
 	if h.IsAllowed {
 		h.running.Go(h.follow)
 		h.running.Go(h.keepFiles)
@@ -111,6 +112,8 @@ func (h *Host) stopOutdated() {
 
 // keepFiles gets the files of the releases that keys get now, and removes those of releases that are gone. Others come when a key needs them.
 func (h *Host) keepFiles() {
+	verify := time.NewTicker(verifyInterval)
+	defer verify.Stop()
 	for h.open.Err() == nil {
 		changed, list := h.node.RestrictionsChanged(), h.node.Programs()
 		var retry <-chan time.Time
@@ -127,6 +130,8 @@ func (h *Host) keepFiles() {
 		select {
 		case <-changed:
 		case <-retry:
+		case <-verify.C:
+			h.Verify()
 		case <-h.open.Done():
 		}
 	}

@@ -64,12 +64,12 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 	defer cancel()
 	program, _ := h.node.Programs().Program(asked.Program)
 	release := program.Release(asked.Release)
-	dir, err := h.files.get(ctx, release)
+	placed, err := h.files.get(ctx, release)
 	if secret := h.files.secretIn(release); err == nil && secret != nil { // a deploy without --dir, or by an earlier version of stead
 		err = fmt.Errorf("%w, and deploy that with --dir", secret)
 	}
 	if err == nil && release.Number > 0 {
-		if name := Executable(strings.ReplaceAll(release.Command[0], FilesPart, dir), dir); !strings.Contains(name, "{") {
+		if name := Executable(strings.ReplaceAll(release.Command[0], FilesPart, placed.path()), placed.path()); !strings.Contains(name, "{") {
 			_, err = exec.LookPath(name)
 		}
 	}

@@ -57,6 +57,7 @@ type Run struct {
 
 	host     *Host
 	hash     uint64
+	placed   *placing // nil: the release has no files
 	traffic  *traffic // nil without a release
 	settings settings // as they are stored; changed with the Host locked
 }
@@ -78,7 +79,8 @@ func (h *Host) Begin(ctx context.Context, use Use) (*Run, error) {
 			WithNext("deploy the newest files with --dir until there is that number, or choose a release: stead keys set KEY --release N --force")
 	}
 	r.Env = slices.Concat(r.Release.Env, s.Env, []string{"STEAD_RELEASE=" + strconv.Itoa(r.Release.Number)})
-	if r.Files, err = r.awaitFiles(ctx); err == nil {
+	if r.placed, err = r.awaitFiles(ctx); err == nil {
+		r.Files = r.placed.path()
 		return r, nil
 	}
 	if r.End(); r.CanFallBack && ctx.Err() == nil {
@@ -117,7 +119,7 @@ func (r *Run) narrow(choices []api.Release, due time.Time) []api.Release {
 }
 
 // awaitFiles gives up early if another release can serve the requests that wait.
-func (r *Run) awaitFiles(ctx context.Context) (string, error) {
+func (r *Run) awaitFiles(ctx context.Context) (*placing, error) {
 	if r.CanFallBack {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, prepareWait)

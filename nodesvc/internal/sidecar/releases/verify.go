@@ -1,0 +1,144 @@
+package releases
+
+import (
+	"errors"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+const (
+	// quickMax is the size up to which a release is verified before each start of a key. Each path counts as pathCost.
+	quickMax = 512 << 10
+	pathCost = 16 << 10
+	// restFactor is how many times as long as its verification has taken a larger release is not verified again.
+	restFactor = 50
+	// verifyInterval is the time between two verifications of releases that no key starts.
+	verifyInterval = time.Hour
+	// checkFreshness is how old the verification of a larger release may be that answers an operator's check, which asks for each slot.
+	checkFreshness = 10 * time.Second
+)
+
+// manifest has a checksum for each path of a release. Files that a program adds, such as caches, are no damage.
+type manifest struct {
+	sums map[string]uint32
+	cost int64
+}
+
+func readManifest(dir string) (m manifest, err error) {
+	m.sums = make(map[string]uint32)
+	err = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err == nil {
+			m.cost += pathCost + info.Size()
+			m.sums[path], err = sumOf(path)
+		}
+		return err
+	})
+	return m, err
+}
+
+// differing returns a path that has changed, is gone or cannot be read, or "".
+func (m manifest) differing() string {
+	for path, wanted := range m.sums {
+		sum, err := sumOf(path)
+		if isShortage := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE); !isShortage && (err != nil || sum != wanted) {
+			return path
+		}
+	}
+	return ""
+}
+
+func sumOf(path string) (uint32, error) {
+	info, err := os.Lstat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		target, _ := os.Readlink(path) // only a link has one
+		return crc32.ChecksumIEEE([]byte(target)), err
+	}
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close()
+	sum := crc32.NewIEEE()
+	_, err = io.Copy(sum, file)
+	return sum.Sum32(), err
+}
+
+// verify reads placed files again, unless that was done since a time, and returns a path that differs, or "". The next get then unpacks
+// the release again.
+func (f *files) verify(p *placing, since time.Time) string {
+	p.verifying.Lock()
+	defer p.verifying.Unlock()
+	if began := time.Now(); p.damaged == "" && p.verifiedAt.Before(since) {
+		p.damaged, p.verifiedAt = p.manifest.differing(), began
+		p.restsUntil.Store(new(time.Now().Add(restFactor * time.Since(began))))
+		if p.damaged != "" {
+			f.forget(p)
+			f.damaged(p.damaged, p)
+		}
+	}
+	return p.damaged
+}
+
+func (f *files) forget(p *placing) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.placed[p.name] == p {
+		delete(f.placed, p.name)
+	}
+}
+
+// isSound verifies a small release at once. A larger one is used meanwhile, and takes a bounded share of the time.
+func (f *files) isSound(p *placing, since time.Time) bool {
+	if p.manifest.cost <= quickMax {
+		return f.verify(p, since) == ""
+	}
+	if until := p.restsUntil.Load(); until.Before(since) && p.restsUntil.CompareAndSwap(until, new(since.Add(verifyInterval))) {
+		f.running.Go(func() { f.verify(p, time.Now()) })
+	}
+	return true
+}
+
+// Verify verifies the files of all releases, and returns a path of each that was damaged.
+func (h *Host) Verify() (differed []string) {
+	var all []*placing
+	f := &h.files
+	f.mu.Lock()
+	for _, p := range f.placed {
+		if p.isPlaced() {
+			all = append(all, p)
+		}
+	}
+	f.mu.Unlock()
+	for _, p := range all {
+		since := time.Now()
+		if p.manifest.cost > quickMax {
+			since = since.Add(-checkFreshness)
+		}
+		if path := f.verify(p, since); path != "" {
+			differed = append(differed, path)
+		}
+	}
+	return differed
+}
+
+// WasDamaged reports whether the files of the run's release were damaged, so that a start that has failed says nothing about it.
+func (r *Run) WasDamaged() bool {
+	return r.placed != nil && r.host.files.verify(r.placed, time.Now()) != ""
+}
+
+// stopDamaged tells the operator of a damaged file, and stops the programs that may have read it.
+func (h *Host) stopDamaged(path string, p *placing) {
+	h.Damaged(path)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for r := range h.runs {
+		if r.Stop != nil && directoryOf(r.Release) == p.name {
+			r.Stop()
+		}
+	}
+}
