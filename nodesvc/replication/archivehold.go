@@ -97,7 +97,7 @@ func (s *slot) refuseCopy(now time.Time) (refusal string) {
 	switch waited := now.Sub(s.archive.copyRefused); {
 	case waited < repairPatience:
 		return notNow
-	case waited < movePatience && !s.isUnderReplicated():
+	case waited < movePatience && (!s.isUnderReplicated() || s.engine.archiving.config.RepairsWait):
 		return awaitsArchive
 	}
 	s.archive.released = s.uploadLimit()

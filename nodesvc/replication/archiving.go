@@ -16,6 +16,8 @@ import (
 type ArchiveConfig struct {
 	// HoldBytes is about how many bytes of records are kept because the archive lacks them.
 	HoldBytes int64
+	// RepairsWait lets a copy wait for the archive as long as that of a move, also if the slot lacks a replica. Nodes do not set it.
+	RepairsWait bool
 	// Origin describes an update of a key, just before its first record is appended. Its error refuses the update.
 	Origin func(ctx context.Context, slot api.Slot, key []byte) (Origin, error)
 	// KeyOfAlarms returns the key that a record of alarms changes, if it changes one.

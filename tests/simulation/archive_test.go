@@ -28,7 +28,8 @@ import (
 type archiveMode string
 
 const (
-	// archiveKept leaves out the faults that may lose records: older and full disks. The archive must have no gap.
+	// archiveKept leaves out the faults that may lose records: older and full disks. Repairs wait for the bucket. The archive
+	// must have no gap.
 	archiveKept archiveMode = "kept"
 	// archiveLossy has all faults, and a small hold. The archive must report each gap.
 	archiveLossy archiveMode = "lossy"
@@ -172,7 +173,7 @@ func (p *process) archiveConfig() *replication.ArchiveConfig {
 		return nil
 	}
 	config := &replication.ArchiveConfig{
-		HoldBytes: math.MaxInt64, KeyOfAlarms: alarms.KeyOfRecord,
+		HoldBytes: math.MaxInt64, RepairsWait: p.scenario.Archive == archiveKept, KeyOfAlarms: alarms.KeyOfRecord,
 		Origin: func(ctx context.Context, _ api.Slot, _ []byte) (replication.Origin, error) {
 			id, _ := ctx.Value(requestIDKey{}).(string)
 			return replication.Origin{Requests: []string{id}}, nil
@@ -189,7 +190,7 @@ func (p *process) openShipper() {
 		return
 	}
 	config := shipper.Config{Log: p.engine.Archiving(), Slots: 1 << slotBits, Alarms: alarmImages{p.alarms}}
-	config.Logger = slog.New(slog.DiscardHandler)
+	config.Logger = p.checker.transcript.logger(p.id)
 	if p.scenario.isArchivedByKey() {
 		config.State = p.entries
 	}

@@ -28,7 +28,7 @@ import (
 //	state      the digest of the control plane's state, after the index of the last entry
 //	operation  a client's operation with its response, as JSON
 //	alarm      an alarm was scheduled, or sent
-//	warning    what a node's engine has logged
+//	warning    what a node's engine or shipper has logged
 //	violation  a failed check
 //	fault      what was done to the cluster
 type transcript struct {
