@@ -36,6 +36,8 @@ type Options struct {
 	Replicas int
 	// Binary is the path of another build of stead. By default, it is built from the source.
 	Binary string
+	// Dir has the data directories. By default, it is a temporary one.
+	Dir string
 }
 
 // operatorName is the name in the certificate of the client and the commands.
@@ -62,9 +64,11 @@ type Cluster struct {
 // Start runs a cluster and waits until it has settled.
 func Start(t testing.TB, options Options) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, dir: t.TempDir(), binary: options.Binary, options: options,
+	c := &Cluster{t: t, dir: cmp.Or(options.Dir, t.TempDir()), binary: options.Binary, options: options,
 		issued: make(map[transport.Identity]transport.Files), nodeProcesses: make(map[api.NodeID]*Process)}
-	t.Cleanup(func() { _ = dirtar.RemoveAll(c.dir) }) // the files of releases are read-only
+	if options.Dir == "" {
+		t.Cleanup(func() { _ = dirtar.RemoveAll(c.dir) }) // the files of releases are read-only
+	}
 	if c.binary == "" {
 		c.binary = Binary(t)
 	}

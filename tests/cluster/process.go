@@ -42,6 +42,8 @@ type Process struct {
 	mayEnd atomic.Bool
 	// MayDiffer says that the test gives the audit of a sidecar something to find. Otherwise a difference fails the test.
 	MayDiffer bool
+	// Supervised says that the process may end by itself, because the test calls Exited.
+	Supervised bool
 }
 
 var build struct {
@@ -230,6 +232,16 @@ func (p *Process) Ended() int {
 	}
 }
 
+// Exited returns the exit code, if the process has ended. It does not wait.
+func (p *Process) Exited() (code int, hasEnded bool) {
+	select {
+	case <-p.done:
+		return p.cmd.ProcessState.ExitCode(), true
+	default:
+		return 0, false
+	}
+}
+
 // Output returns the last part of what the process wrote.
 func (p *Process) Output() string { return p.out.String() }
 
@@ -292,7 +304,7 @@ func (p *Process) Pause() {
 func (p *Process) runs() bool {
 	select {
 	case <-p.done:
-		if !p.mayEnd.Load() {
+		if !p.mayEnd.Load() && !p.Supervised {
 			p.t.Fatalf("%s has ended by itself: %v", p.Name, p.cmd.ProcessState)
 		}
 		return false

@@ -42,12 +42,13 @@ func (c *Cluster) Settle() {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), settleMax)
 	defer cancel()
-	if err := wait.Poll(ctx, c.checkSettled); err != nil {
+	if err := wait.Poll(ctx, c.CheckSettled); err != nil {
 		c.t.Fatalf("the cluster has not settled after %v: %v", settleMax, err)
 	}
 }
 
-func (c *Cluster) checkSettled() error {
+// CheckSettled looks once, and returns what Settle would still wait for.
+func (c *Cluster) CheckSettled() error {
 	ctx, cancel := context.WithTimeout(client.WithConsistency(context.Background(), "linearizable"), roundMax)
 	defer cancel()
 	cluster, err := c.Client.Cluster(ctx)

@@ -1,0 +1,200 @@
+//go:build e2e && linux
+
+package damage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/tests/cluster"
+)
+
+// target is a file that a trial damages.
+type target struct {
+	kind   *kind
+	root   string // the machine's directory
+	key    string // whose file it is, if any
+	copies []fileCopy
+
+	path string // from the damage on
+	lost []byte // some bytes that the damage has taken away
+	err  error  // why the damage could not be done
+}
+
+type fileCopy struct {
+	path    string
+	content []byte
+	changed time.Time
+}
+
+// saveCopies keeps the files of the target's kind, as a backup does.
+func (g *target) saveCopies() {
+	for _, name := range g.kind.find(g.root, g.key) {
+		path := filepath.Join(g.root, name)
+		info, statErr := os.Stat(path)
+		if content, err := os.ReadFile(path); err == nil && statErr == nil {
+			g.copies = append(g.copies, fileCopy{path, content, info.ModTime()})
+		}
+	}
+}
+
+// choose picks one of the files of the kind: the newest that has the aim, or else the newest with content. Immutable files are all alike.
+func (g *target) choose(random *rand.Rand) (content []byte, err error) {
+	names := g.kind.find(g.root, g.key)
+	if g.kind.is(immutable) && !g.kind.is(replayed) || g.kind.is(empty) {
+		random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	}
+	for _, name := range slices.Backward(names) {
+		path := filepath.Join(g.root, name)
+		found, err := os.ReadFile(path)
+		if hasAim := bytes.Contains(found, []byte(g.kind.aim)); err == nil && (len(content) == 0 || hasAim && len(found) > 0) {
+			if g.path, content = path, found; hasAim && len(found) > 0 {
+				break
+			}
+		}
+	}
+	if g.path == "" {
+		return nil, fmt.Errorf("there is no file %s", g.kind.path)
+	}
+	return content, nil
+}
+
+// position returns a place near the middle, or the next aim from there on, or the first aim.
+func (g *target) position(content []byte, random *rand.Rand) int {
+	at, aim := len(content)*(40+random.IntN(30))/100, []byte(g.kind.aim)
+	if next := bytes.Index(content[at:], aim); next >= 0 && g.kind.aim == rowStart {
+		return at + next + len(aim)
+	}
+	if first := bytes.Index(content, aim); first >= 0 && len(aim) > 0 {
+		return first + len(aim) - 2
+	}
+	return at
+}
+
+// vandal damages files.
+type vandal struct {
+	disk       *cluster.VolatileDisk
+	readErrors readErrors
+	random     *rand.Rand
+}
+
+func (v *vandal) harm(targets []*target, d damage) {
+	contents := make([][]byte, len(targets))
+	for i, g := range targets { // all first, because they may share a directory
+		contents[i], g.err = g.choose(v.random)
+	}
+	var removed []string
+	for i, g := range targets {
+		switch dir := g.directory(); {
+		case g.err != nil:
+		case d != removal:
+			g.err = v.harmFile(g, contents[i], d)
+		case !slices.ContainsFunc(removed, func(gone string) bool { return strings.HasPrefix(dir+"/", gone+"/") }):
+			removed, g.err = append(removed, dir), removeSlowly(dir)
+		}
+	}
+}
+
+// directory is what rm -rf gets.
+func (g *target) directory() string {
+	if above, _, found := strings.Cut(g.kind.path, "/KEY"); found && g.kind.is(directory) {
+		return filepath.Join(g.root, strings.TrimSuffix(above, `/\d+`))
+	}
+	return filepath.Dir(g.path)
+}
+
+func (v *vandal) harmFile(g *target, content []byte, d damage) error {
+	if d == deletion {
+		g.lost = content[len(content)/2 : min(len(content), len(content)/2+rowSize/4)]
+		return os.Remove(g.path)
+	}
+	if len(content) == 0 {
+		return fmt.Errorf("%s is empty", g.path)
+	}
+	at := g.position(content, v.random)
+	g.lost = content[max(0, at-len(rowStart)):min(len(content), at+2*len(rowStart))]
+	file, err := os.Open(g.path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	switch d {
+	case flip:
+		return v.rot(file, at, []byte{content[at] ^ 1<<v.random.IntN(3)})
+	case zero:
+		at -= at % cluster.BlockSize
+		return v.rot(file, at, make([]byte, min(cluster.BlockSize, len(content)-at)))
+	case truncation:
+		return os.Truncate(g.path, int64(at))
+	case older:
+		return g.putCopyBack(content)
+	default:
+		return v.readErrors.fail(file)
+	}
+}
+
+// rot changes bytes on the disk. If the kernel keeps the page because a process is using it, rot changes the page too.
+func (v *vandal) rot(file *os.File, at int, wrong []byte) error {
+	if err := v.disk.Rot(file, int64(at), wrong); err != nil {
+		return err
+	}
+	seen := make([]byte, len(wrong))
+	if _, err := file.ReadAt(seen, int64(at)); err != nil && err != io.EOF || bytes.Equal(seen, wrong) {
+		return err
+	}
+	writable, err := os.OpenFile(file.Name(), os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer writable.Close()
+	mapped, err := unix.Mmap(int(writable.Fd()), 0, at+len(wrong), unix.PROT_WRITE, unix.MAP_SHARED)
+	if err != nil {
+		return err
+	}
+	copy(mapped[at:], wrong)
+	return unix.Munmap(mapped)
+}
+
+// putCopyBack overwrites the file with the newest copy that differs.
+func (g *target) putCopyBack(content []byte) error {
+	for _, c := range slices.Backward(g.copies) {
+		if c.path != g.path || bytes.Equal(c.content, content) {
+			continue
+		}
+		for _, text := range []string{revisionText(lastRevision), noteText(aimedNote)} {
+			if bytes.Contains(content, []byte(text)) {
+				g.lost = []byte(text)
+			}
+		}
+		return errors.Join(os.WriteFile(g.path, c.content, 0o600), os.Chtimes(g.path, c.changed, c.changed))
+	}
+	return fmt.Errorf("there is no older copy of %s", g.path)
+}
+
+// removeSlowly is rm -rf on a slow disk, so that a sidecar sees a large directory half removed.
+func removeSlowly(dir string) error {
+	if names := walk(dir); len(names) >= manyKeys {
+		for _, name := range names {
+			_ = os.Remove(filepath.Join(dir, name)) // a sidecar may have been faster
+			time.Sleep(time.Millisecond)
+		}
+	}
+	err := os.RemoveAll(dir)
+	for attempt := 1; errors.Is(err, unix.ENOTEMPTY) && attempt < attempts; attempt++ { // a program has made a file meanwhile
+		err = os.RemoveAll(dir)
+	}
+	if errors.Is(err, unix.ENOTEMPTY) {
+		return nil // rm would leave the directory too
+	}
+	return err
+}

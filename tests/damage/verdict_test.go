@@ -1,0 +1,169 @@
+//go:build e2e && linux
+
+package damage
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+type outcome string
+
+const (
+	healed   outcome = "healed"
+	reported outcome = "reported"
+	harmless outcome = "harmless"
+	excepted outcome = "excepted"
+	failed   outcome = "failed"
+)
+
+// exceptions are the cells in which the damaged content may reach all replicas without a word. The key's other files have to stay right.
+var exceptions = []struct {
+	reason  string
+	applies func(cell) bool
+}{
+	{"a plain file has no structure, so wrong bytes in one that the program is just changing look like a part of that change",
+		func(c cell) bool {
+			return c.kind.is(changing) && c.moment.isAwake() && (c.damage == flip || c.damage == zero)
+		}},
+	{"a running program may itself delete, shorten or overwrite a file, and Linux does not say which process has done so",
+		func(c cell) bool {
+			isPlain := c.kind.shape.Journal == ""
+			return c.programRuns() && c.kind.is(working) && !c.kind.is(whileOpen|disposable|directory) &&
+				(c.damage == deletion || c.damage == older || c.damage == truncation && isPlain || c.damage == removal && c.mode == files)
+		}},
+}
+
+// programRuns reports whether a process runs that may change the key's files. A service for all keys runs while a key sleeps.
+func (c cell) programRuns() bool { return c.moment.isAwake() || c.moment == asleep && c.mode != perKey }
+
+// parts returns the parts of a key that are in the damaged file or directory.
+func (c cell) parts() part {
+	switch {
+	case c.damage == removal:
+		return ballast | notes | otherFiles
+	case c.kind.shape.Journal != "":
+		return ballast | notes
+	case c.kind.is(changing):
+		return notes
+	}
+	return ballast
+}
+
+// harmless returns why the operator need not be told, if there is a reason. It matters only if every read was right, from both machines.
+func (c cell) harmless(e evidence) string {
+	k, isMissing := c.kind, c.damage == deletion || c.damage == removal
+	switch {
+	case k.is(disposable):
+		return "no state depends on the file"
+	case k.is(working|standby|code) && isMissing && (!c.programRuns() || c.role == follower):
+		return "a copy that no program uses is missing, and is made again like any other that a node lacks"
+	case k.is(working|standby) && c.moment == powerCut:
+		return "these files are not synced, so a power cut alone may damage them"
+	case k.is(derived) && !c.moment.isAwake():
+		return "a crash can leave the store in the same state, and the replication log supplies what it lacks"
+	case !k.is(working|standby|code) && e.isGone && (c.moment.isAwake() || !k.is(replayed)):
+		return "the file became obsolete before anything had read it"
+	case k.is(whileOpen) && e.isGone:
+		return "the file became obsolete before anything had read it"
+	}
+	return ""
+}
+
+// evidence is what a trial has found out about a cell.
+type evidence struct {
+	untried   error  // why the damage could not be done
+	served    []flaw // while the damaged machine took part
+	final     []flaw // on the sound machines
+	refusal   error  // of a request, while the damaged machine took part
+	unsettled error
+	isDown    bool   // the damaged process stays down
+	isGone    bool   // the damaged file does not exist any more
+	isKept    bool   // the node has kept a file with the bytes that the damage took
+	isTold    bool   // by the doctor or an exit code, with the name of the file or key
+	said      string // what the operator has got
+}
+
+func (r *trial) evidenceOf(g *target) evidence {
+	_, err := os.Lstat(g.path)
+	e := evidence{untried: g.err, unsettled: r.unsettled, isDown: r.victim.hasFailed, isGone: err != nil}
+	kept := filepath.Join(r.root(), "stead", "set-aside")
+	e.isKept = len(g.lost) > 0 && slices.ContainsFunc(walk(kept), func(name string) bool {
+		return strings.Contains(name, g.key) && fileHas(filepath.Join(kept, name), g.lost)
+	})
+	// What is missing or outdated has no file to blame.
+	isVague := r.damage == deletion || r.damage == removal || r.damage == older
+	isAlerted := len(r.findings) > 0 || r.victim.failures > 0
+	e.isTold = isAlerted && (r.isNamed(g) || isVague && (g.key == "" || r.victim.failures > 0)) ||
+		g.key == "" && r.damage == truncation && slices.ContainsFunc(r.findings, func(f string) bool { return strings.HasPrefix(f, "old-disks") })
+	switch {
+	case r.victim.failures > 0:
+		words := "\n" + strings.ReplaceAll(r.victim.lastWords, r.disk.Dir, "")
+		e.said = "it has ended with: " + words[1+max(0, strings.LastIndex(words, "\nstead: "), strings.LastIndex(words, "\npanic: ")):]
+	case r.isNamed(g):
+		e.said = "only the log names it"
+	case g.key == "" && isAlerted:
+		e.said = "the doctor says: " + r.findings[0]
+	}
+	return e
+}
+
+// isNamed reports whether the doctor, the check or a warning in the log names the target's key or file.
+func (r *trial) isNamed(g *target) bool {
+	log := r.victim.log()
+	said := strings.Join(r.findings, "\n") + r.checked + r.victim.lastWords + complaints(log[min(r.logged, len(log)):])
+	name := filepath.Base(g.path)
+	if g.kind.is(immutable) && strings.HasPrefix(name, "0") {
+		name = strings.TrimSuffix(name, filepath.Ext(name)) // Pebble names a file by its number
+	}
+	if g.kind.word != "" {
+		return strings.Contains(strings.ReplaceAll(said, r.disk.Dir, ""), g.kind.word)
+	}
+	return g.path != "" && (strings.Contains(said, cmp.Or(g.key, "/"+name)) || g.key == "" && len(name) >= 6 && strings.Contains(said, name))
+}
+
+func fileHas(path string, text []byte) bool {
+	content, err := os.ReadFile(path)
+	return err == nil && bytes.Contains(content, text)
+}
+
+// judge returns a cell's outcome, and the reason for it.
+func (c cell) judge(e evidence) (outcome, string) {
+	beyond := func(flaws []flaw) bool {
+		return slices.ContainsFunc(flaws, func(f flaw) bool { return !c.kind.is(working) || f.part&c.parts() == 0 })
+	}
+	switch {
+	case e.untried != nil:
+		return failed, fmt.Sprint("not tried: ", e.untried)
+	case len(e.final) > 0 && !beyond(e.final) && c.programRuns() && e.isKept && e.isTold:
+		return reported, "the node could not tell damage from a write, and has kept both versions"
+	case len(e.final) > 0:
+		for _, exception := range exceptions {
+			if exception.applies(c) && !beyond(e.final) {
+				return excepted, exception.reason
+			}
+		}
+		return failed, "the sound replica is spoiled: " + describe(e.final)
+	// A program that is awake reads its files without Stead.
+	case len(e.served) > 0 && !(c.moment.isAwake() && c.role == primary && (c.kind.is(code) || !beyond(e.served))):
+		return failed, "wrong bytes were served: " + describe(e.served)
+	}
+	needsOperator := e.isDown || e.refusal != nil || e.unsettled != nil
+	switch reason := c.harmless(e); {
+	case e.isTold && needsOperator:
+		return reported, fmt.Sprint(cmp.Or(e.refusal, e.unsettled, errors.New(e.said)))
+	case e.isTold:
+		return healed, ""
+	case needsOperator && !e.isDown:
+		return failed, fmt.Sprintf("the machine does not work, and the operator is not told: %v; %s", cmp.Or(e.refusal, e.unsettled), e.said)
+	case reason != "" && !needsOperator && len(e.served) == 0:
+		return harmless, reason
+	}
+	return failed, "the operator is not told of the file or key: " + cmp.Or(e.said, "nothing is said")
+}
