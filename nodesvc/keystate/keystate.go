@@ -12,6 +12,7 @@
 package keystate
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -51,6 +52,8 @@ type Store struct {
 	isPrepared      func(api.Slot) bool                    // see PreparedBy; nil: all slots are
 	checkName       func(Name) error                       // see NamesCheckedBy; nil: any name will do
 	pauseWrites     func(api.Slot, []byte) (resume func()) // see WritesPausedBy; may be nil
+
+	verify func(context.Context, int, int, func(int) error) error // see VerifiedWith; may be nil
 }
 
 // Open opens the store in a directory, and creates it if need be. With an empty dir the store is in memory.
@@ -84,6 +87,24 @@ func (s *Store) PreparedBy(isPrepared func(api.Slot) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.isPrepared = isPrepared
+}
+
+// VerifiedWith sets a function that VerifyFiles also calls, for files that are made from the store.
+func (s *Store) VerifiedWith(verify func(ctx context.Context, part, parts int, pace func(bytes int) error) error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.verify = verify
+}
+
+// VerifyFiles implements nodesvc.Verifier.
+func (s *Store) VerifyFiles(ctx context.Context, part, parts int, pace func(bytes int) error) error {
+	s.mu.RLock()
+	verify := s.verify
+	s.mu.RUnlock()
+	if err := s.Store.VerifyFiles(ctx, part, parts, pace); err != nil || verify == nil {
+		return err
+	}
+	return verify(ctx, part, parts, pace)
 }
 
 // IsPrepared implements nodesvc.Preparer.

@@ -94,7 +94,11 @@ type databaseVisit struct {
 
 // Enter implements gate.Visit.
 func (v *databaseVisit) Enter(held context.Context) (err error) {
-	if v.Visit, err = v.keeper.databases.Enter(held, v.request.Slot, v.request.Key); err != nil {
+	enter := v.keeper.databases.Enter
+	if v.request.IsSafe() && v.request.HTTP.Header.Get("Upgrade") == "" {
+		enter = v.keeper.databases.EnterToRead
+	}
+	if v.Visit, err = enter(held, v.request.Slot, v.request.Key); err != nil {
 		return err
 	}
 	v.lasting = v.keeper.databases.Lasting(held)

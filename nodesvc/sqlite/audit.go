@@ -63,6 +63,10 @@ func (r audited) Audit(held context.Context, name keystate.Name) error {
 func (d *database) audit(held context.Context) (isDone bool, err error) {
 	r := d.replicator
 	isAudited, err := r.audits.Step(d.name, func(round *audit.Round) (bool, error) {
+		if d.currentVerification() == verificationDue { // earlier steps were taken before the file has rested
+			round.Progress = nil
+			d.setVerification(verificationBegun)
+		}
 		if round.Progress == nil {
 			round.Progress = new(audit.Pages)
 		}
@@ -73,6 +77,9 @@ func (d *database) audit(held context.Context) (isDone bool, err error) {
 		}
 		return isDone, err
 	})
+	if isDone {
+		d.setVerification(verificationDone)
+	}
 	if isAudited {
 		d.setStanding(audit.Audited)
 	} else if isDone {
@@ -142,7 +149,8 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 	d.events.unvisited++
 	r.mu.Unlock()
 	if _, err = d.key.serve(r.Lasting(held), busyWait); d.refusal != nil {
-		return err // the file is set aside
+		_, err = d.key.serve(r.Lasting(held), backgroundWait) // it sets the file aside
+		return err
 	} else if err != nil && d.file != nil {
 		if _, unread := d.file.Changes(0); errors.Is(unread, dbfile.ErrDamaged) {
 			return err // so it will be, unless its writer makes it sound
@@ -193,30 +201,6 @@ func (d *database) notePut(isWhole bool) {
 			r.audits.Doubt(d.name)
 		}
 	}
-}
-
-// auditAfterRest checks that the disk has not changed the open file: at once if it is small.
-func (d *database) auditAfterRest(held context.Context) {
-	r, isSmall := d.replicator, d.file.Info().Size <= dbfile.SmallMax
-	if isSmall && d.compareAll() == nil { // without the cost of a round
-		r.audits.Forget(d.name)
-		d.setStanding(audit.Audited)
-		return
-	}
-	if d.standing() == audit.Audited {
-		d.setStanding(audit.Rested)
-	}
-	r.audits.Found(d.name, d.standing())
-	for isDone, err := !isSmall, error(nil); !isDone && err == nil && r.audits.Waits(d.name); {
-		isDone, err = d.audit(held)
-	}
-}
-
-func (d *database) compareAll() (err error) {
-	for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
-		isDone, err = d.compare(pages)
-	}
-	return err
 }
 
 // auditBeforeLoss audits a locked file that is about to be removed or overwritten, unless that was done. Of a large one that requests wait

@@ -30,6 +30,8 @@ type database struct {
 	noted         dbfile.Stamp // of the file, when its writes were last noted for the audit
 	offered       []uint64     // the sums of what was sent to another node, which may have taken it
 	kept          keptCopy
+	keptVersion   uint64       // see keepStored
+	standbyStamp  dbfile.Stamp // as the sidecar has left the standby; zero: there is none, or it is from before this process
 	renamesAtOpen uint64
 	warned        map[string]bool // by reason
 
@@ -41,6 +43,9 @@ type database struct {
 	isSending   bool    // records are being replicated that were
 	isLarge     bool    // it needs a standby
 	isUnsettled bool    // the file has changes that wait for the slot, or the ledger does not know all about it
+
+	verification verification
+	wave         *wave // in which the file was last deleted
 }
 
 // eventCounts count what the service has done to a database.
@@ -181,6 +186,7 @@ func (d *database) forget() {
 	d.replicator.audits.Forget(d.name)
 	d.refusal, d.kept, d.offered = nil, keptCopy{}, nil
 	d.activity.Forget()
+	d.setVerification(verificationNone)
 }
 
 // stored returns the database as the store has it, or nil. The caller calls done when it has read it.

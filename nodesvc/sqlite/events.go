@@ -25,13 +25,13 @@ const (
 
 // directory is what is known about the service's directory besides the ledger. The Replicator's lock guards it.
 type directory struct {
-	foreign     map[string][]string // by key: files that are not in the ledger, and were there before this process
-	early       map[string]bool     // paths of databases that have changed before the node knew the slots of keys
-	unmatched   map[string]bool     // paths that were written, and are not reported yet
-	logged      map[*database]bool  // whose logs or journals were written, and are not followed yet
-	stock       []Found             // the databases that were there at the start; nil afterwards
-	orphans     []orphan            // see findOrphans
-	lastDeleted time.Time           // when the service has deleted a database last
+	foreign   map[string][]string // by key: files that are not in the ledger, and were there before this process
+	early     map[string]bool     // paths of databases that have changed before the node knew the slots of keys
+	unmatched map[string]bool     // paths that were written, and are not reported yet
+	logged    map[*database]bool  // whose logs or journals were written, and are not followed yet
+	stock     []Found             // the databases that were there at the start; nil afterwards
+	orphans   []orphan            // see findOrphans
+	wave      *wave               // the last one
 }
 
 func newDirectory() directory {
@@ -106,7 +106,7 @@ func (r *Replicator) note(path, suffix string, op dirwatch.Op) (isDatabase bool)
 	if !isDatabase || name.Key == nil || op == dirwatch.Closed { // it matters only after a write, which has brought the key into memory
 		return isDatabase
 	}
-	_, isKnown := r.ledger.get(name)
+	e, isKnown := r.ledger.get(name)
 	_, isServed := r.node.Epoch(name.Slot)
 	if isDeletion {
 		r.forgetForeign(name)
@@ -118,8 +118,11 @@ func (r *Replicator) note(path, suffix string, op dirwatch.Op) (isDatabase bool)
 	}
 	d = r.slot(name.Slot).key(name.Key).add(name.File)
 	if isDeletion && (isServed || d.key.slot.tenure.phase >= phaseArrived) { // also during a handover
-		d.events.deletions++
-		r.lastDeleted = time.Now()
+		if d.events.deletions++; e.version != 0 && !d.activity.IsOwn() {
+			d.noteDeletion()
+		} else {
+			d.wave = nil
+		}
 	}
 	d.note(suffix, op)
 	d.key.forgetIfIdle()
@@ -268,7 +271,7 @@ func (r *Replicator) directoryMoved(dir string) {
 func (r *Replicator) rootLost() {
 	r.logger.Error("the directory of the databases was removed or replaced; they are put back. Restart the service if it keeps connections open",
 		"path", r.config.Pattern.Root())
-	orphans := r.findOrphans()
+	orphans := r.findOrphans(r.ledger.each)
 	r.ledger.each(func(name keystate.Name, _ entry) { r.ledger.remove(name) })
 	r.mu.Lock()
 	defer r.mu.Unlock()

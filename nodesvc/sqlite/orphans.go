@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// orphan is a database that has vanished with its directory, and that a process still has open. In WAL mode SQLite goes on writing to
+// orphan is a database that has vanished, and that a process still has open. In WAL mode SQLite goes on writing to
 // it, and no event tells of that.
 type orphan struct {
 	key        string
@@ -21,14 +21,14 @@ type orphan struct {
 	descriptor string // below /proc
 }
 
-// findOrphans returns the databases of the ledger that other processes have open, as far as this one may look at them.
-func (r *Replicator) findOrphans() (orphans []orphan) {
+// findOrphans returns those of some databases of the ledger that other processes have open, as far as this one may look at them.
+func (r *Replicator) findOrphans(each func(func(keystate.Name, entry))) (orphans []orphan) {
 	type file struct {
 		name  string // another file system may have the same inode
 		inode uint64
 	}
 	known, names := make(map[file]orphan), make(map[string]bool)
-	r.ledger.each(func(name keystate.Name, e entry) {
+	each(func(name keystate.Name, e entry) {
 		path := r.config.Pattern.path(name.Slot, name.Key, name.File)
 		known[file{filepath.Base(path), e.mark.Inode}] = orphan{key: string(name.Key), path: path, inode: e.mark.Inode}
 		names[filepath.Base(path)] = true
@@ -61,7 +61,7 @@ func (k *keyFiles) checkOrphans() error {
 	defer r.mu.Unlock()
 	r.orphans = slices.DeleteFunc(r.orphans, func(o orphan) bool { return o.key == string(k.key) && !o.isOpen() })
 	if i := slices.IndexFunc(r.orphans, func(o orphan) bool { return o.key == string(k.key) }); i >= 0 {
-		return api.NewProblem(api.CodeStateUnusable, "%s has vanished with its directory, and is still open as %s; restart the service",
+		return api.NewProblem(api.CodeStateUnusable, "%s has vanished, and is still open as %s; restart the service",
 			r.orphans[i].path, r.orphans[i].descriptor)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -30,6 +31,11 @@ func (k *keyFiles) wake(held context.Context) error {
 			return err
 		}
 	}
+	if slices.ContainsFunc(k.list(), (*database).hasStrayDeletion) { // first it is replicated, or the database is put back
+		if _, err := k.serve(r.Lasting(held), busyWait); err != nil && k.currentPhase() != keyUnplaced {
+			return api.NewProblem(api.CodeServiceUnhealthy, "%v", err)
+		}
+	}
 	if k.currentPhase() != keyPlaced {
 		return nil
 	}
@@ -41,7 +47,7 @@ func (k *keyFiles) wake(held context.Context) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if k.phase == keyPlaced {
+	if k.phase == keyPlaced && !slices.ContainsFunc(k.databases, (*database).isStray) {
 		k.phase = keyAwake
 	}
 	return nil
@@ -60,7 +66,7 @@ func (d *database) wake(held context.Context) error {
 		d.preferLog()
 		d.file.Follow()
 	}
-	d.auditAfterRest(held)
+	d.verifyAfterRest(held)
 	if r := d.replicator; r.openFiles.Load() > 2*r.openMax {
 		d.rest()
 	}
@@ -129,6 +135,7 @@ func (k *keyFiles) placed(unplacings uint64, hasChanged bool) {
 // place makes the file equal to the replicated state, unless all that differs are new commits. It reports whether it has changed it.
 func (d *database) place(content *keystate.Database, wrong pageSet, isOutdated bool, wait time.Duration) (hasChanged bool, err error) {
 	d.mode = 0
+	d.setVerification(verificationNone)
 	d.setLarge(content)
 	if isCurrent, err := d.isCurrent(content, isOutdated); err != nil {
 		return false, err

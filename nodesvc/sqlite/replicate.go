@@ -17,10 +17,6 @@ const (
 	// still has it open. Until then it may be on its way to become one.
 	quietClosed = 200 * time.Millisecond
 	quietOpen   = 10 * time.Second
-	// A database that no request is for counts as deleted when no other one was deleted for deletionQuiet, and after deletionWaitMax.
-	// Until then the whole directory may be on its way out.
-	deletionQuiet   = 100 * time.Millisecond
-	deletionWaitMax = 5 * time.Second
 )
 
 var (
@@ -51,8 +47,19 @@ func (d *database) replicate(ctx context.Context, c *change, wait time.Duration)
 func (d *database) replicateOnce(ctx context.Context, c *change, events eventCounts, wait time.Duration) (replicated bool, err error) {
 	e, isKnown := d.entry()
 	isStored := isKnown && e.version != 0
+	deletions := d.eventsSoFar().deletions
+	if isStored && deletions != d.covered.deletions {
+		if err := d.judgeDeletion(); err != nil {
+			return false, err
+		}
+	}
 	changes, err := d.changes(wait, !isStored)
+	if err == nil && isStored && changes != nil && changes.PageCount() > 0 {
+		err = d.judge(changes)
+	}
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {
+	case isStored && d.eventsSoFar().deletions != deletions: // it is not judged yet
+		return false, dbfile.ErrChanged
 	case err != nil && !isMissing:
 		return false, err
 	case changes != nil && changes.IsSame() && d.isEmptied(): // the service has only closed it
@@ -68,8 +75,8 @@ func (d *database) replicateOnce(ctx context.Context, c *change, events eventCou
 	case !isStored:
 		d.forgetEmpty(isMissing)
 		return false, nil
-	case d.eventsSoFar().deletions != d.covered.deletions:
-		return d.replicateDeletion(ctx, c)
+	case deletions != d.covered.deletions:
+		return d.replicateDeletion(ctx)
 	case isMissing:
 		return false, errVanished
 	default:
@@ -159,32 +166,6 @@ func (d *database) preferLog() {
 	if d.file.PreferLog(r.usesLocks.Load()) && !r.hasSwitched.Swap(true) {
 		r.logger.Info("a database that is large or busy is switched to WAL mode; others may follow", "path", d.path)
 	}
-}
-
-// replicateDeletion deletes the database on all replicas, unless it has vanished with its directory.
-func (d *database) replicateDeletion(ctx context.Context, c *change) (replicated bool, err error) {
-	r := d.replicator
-	for c.isUnclaimed && time.Since(c.began) < deletionWaitMax {
-		r.tree.Drain()
-		r.mu.Lock()
-		rest := deletionQuiet - time.Since(r.lastDeleted)
-		r.mu.Unlock()
-		if rest <= 0 {
-			break
-		}
-		time.Sleep(rest)
-	}
-	if r.tree.Verify(); d.key.currentPhase() == keyUnplaced {
-		return false, errVanished
-	}
-	if stamp, err := dbfile.StampOf(d.path); err == nil && stamp.Size > 0 {
-		return false, dbfile.ErrChanged // another file has taken its place
-	}
-	if _, replicated, err = d.send(ctx, nil, 0); err == nil {
-		d.forget()
-		dbfile.RemoveEmptyLog(d.path)
-	}
-	return replicated, err
 }
 
 // forgetEmpty handles a file that is missing or has 0 bytes, of a database that the store does not have either.

@@ -141,6 +141,7 @@ func New(config Config) (_ *Replicator, err error) {
 	config.Store.OnApply(r.applied)
 	config.Store.OnMode(r.modeApplied)
 	config.Store.PreparedBy(r.isPrepared)
+	config.Store.VerifiedWith(r.verifyStandbys)
 	config.Store.NamesCheckedBy(r.checkName)
 	return r, nil
 }

@@ -7,8 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -163,6 +165,7 @@ func (d *database) updateStandby(content *keystate.Database, wrong pageSet, isOu
 		}
 		return d.restore(content, wrong, 0)
 	}
+	d.checkStandbyStamp(content, wrong)
 	return d.writeStandby(content, wrong, func(*dbfile.File) error { return nil })
 }
 
@@ -179,6 +182,7 @@ func standbyOf(path string) string {
 }
 
 func (d *database) removeStandby() error {
+	d.standbyStamp = dbfile.Stamp{}
 	err := dbfile.Remove(d.standbyPath(), 0)
 	if d.replicator.matcher.isOfKey(d.path) {
 		_ = os.Remove(filepath.Dir(d.standbyPath())) // if it is empty: the service may want to remove the key's directory
@@ -187,8 +191,14 @@ func (d *database) removeStandby() error {
 }
 
 // writeStandby makes the standby equal to content, and calls then with it, locked.
-func (d *database) writeStandby(content dbfile.Content, wrong pageSet, then func(*dbfile.File) error) error {
+func (d *database) writeStandby(content dbfile.Content, wrong pageSet, then func(*dbfile.File) error) (err error) {
 	path := d.standbyPath()
+	defer func() {
+		if d.standbyStamp, _ = dbfile.StampOf(path); errors.Is(err, syscall.EIO) && !nodesvc.IsDamaged(err) {
+			d.discardStandby(err)
+			err = errors.Join(err, fs.ErrNotExist)
+		}
+	}()
 	stamp, err := dbfile.StampOf(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = makeDirectory(filepath.Dir(path)); err == nil {
@@ -212,6 +222,7 @@ func (d *database) writeStandby(content dbfile.Content, wrong pageSet, then func
 
 // moveFromStandby puts the standby in place. The error is fs.ErrNotExist if there is none.
 func (d *database) moveFromStandby(content dbfile.Content, wrong pageSet, mode fs.FileMode) (mark dbfile.Mark, err error) {
+	d.checkStandbyStamp(content, wrong)
 	if _, err := os.Lstat(d.standbyPath()); err != nil {
 		return mark, err
 	}
@@ -248,5 +259,6 @@ func (d *database) moveToStandby() (isGone bool, err error) {
 		d.setWrong()
 		err = d.file.Remove()
 	}
+	d.standbyStamp, _ = dbfile.StampOf(d.standbyPath())
 	return err == nil, err
 }

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -29,13 +30,22 @@ type Visit struct {
 // Enter admits a request to the service, once its key's databases are in place. ctx is one that Node.HoldSlot has passed on. If the
 // request has no key, key is nil. The caller calls Leave when the service has responded.
 func (r *Replicator) Enter(ctx context.Context, slot api.Slot, key []byte) (*Visit, error) {
+	return r.enter(ctx, slot, key, true)
+}
+
+// EnterToRead is Enter for a request that writes nothing. It does not wait until large files are verified.
+func (r *Replicator) EnterToRead(ctx context.Context, slot api.Slot, key []byte) (*Visit, error) {
+	return r.enter(ctx, slot, key, false)
+}
+
+func (r *Replicator) enter(ctx context.Context, slot api.Slot, key []byte, mayWrite bool) (*Visit, error) {
 	r.tree.Verify() // earlier writes are not those of this request
 	r.noteEarly()
 	if key == nil {
 		return r.enterWithoutKey(), nil
 	}
 	k := r.use(slot, key)
-	v, err := k.enter(ctx)
+	v, err := k.enter(ctx, mayWrite)
 	if err != nil {
 		k.release()
 	}
@@ -52,20 +62,22 @@ func (r *Replicator) enterWithoutKey() *Visit {
 	return r.keyless.admit()
 }
 
-func (k *keyFiles) enter(ctx context.Context) (*Visit, error) {
+func (k *keyFiles) enter(ctx context.Context, mayWrite bool) (*Visit, error) {
 	if k.hasEmptied.Load() && k.awaitTurn(ctx) {
 		k.removeEmptied()
 		k.endTurn()
 	}
 	for range attemptsMax {
-		if v, err := k.tryEnter(); v != nil || err != nil {
+		if v, err := k.tryEnter(mayWrite); v != nil || err != nil {
 			return v, err
 		}
 		if !k.awaitTurn(ctx) {
 			return nil, api.NewProblem(api.CodeSlotMoving, "the key's databases are being put in place")
 		}
 		err := k.wake(ctx)
-		k.endTurn()
+		if k.endTurn(); err == nil && mayWrite {
+			err = k.awaitVerified(ctx)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -74,14 +86,14 @@ func (k *keyFiles) enter(ctx context.Context) (*Visit, error) {
 }
 
 // tryEnter admits a request if the files are ready; otherwise it returns nil.
-func (k *keyFiles) tryEnter() (*Visit, error) {
+func (k *keyFiles) tryEnter(mayWrite bool) (*Visit, error) {
 	r := k.replicator
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if refusal := r.refused[string(k.key)]; refusal.isRepeated {
 		return nil, refusal.problem
 	}
-	if k.phase != keyAwake {
+	if k.phase != keyAwake || mayWrite && slices.ContainsFunc(k.databases, (*database).isUnverified) {
 		return nil, nil
 	}
 	k.slot.watchHandover(k.key)

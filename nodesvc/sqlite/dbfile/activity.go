@@ -180,6 +180,13 @@ func (a *Activity) IsBeingWritten() bool {
 	return a.isOpen
 }
 
+// IsOwn reports whether the events that are noted now are those of a File that has locked the database.
+func (a *Activity) IsOwn() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.isMuted
+}
+
 // read returns the moments of all that has happened so far.
 func (a *Activity) read() moments {
 	a.drain()

@@ -30,6 +30,9 @@ func hashPage(number uint32, page []byte) uint64 {
 	return max(digest.Sum64(), 1)
 }
 
+// AreEqual reports whether SQLite finds the same content in two versions of a page.
+func AreEqual(number uint32, a, b []byte) bool { return hashPage(number, a) == hashPage(number, b) }
+
 // hashes are those of the pages of a database, as far as they are known.
 type hashes struct {
 	list  []uint64 // from page 1 on; 0: not known

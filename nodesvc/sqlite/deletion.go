@@ -1,0 +1,170 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// A deletion may be the beginning of rm -r of the whole directory, which must not reach the replicas. So it waits for those that follow
+// it, unless it is the only one and an unsafe request for its key explains it. Any other deletion is a stray.
+const (
+	// A wave without strays lasts for waveMin. Others end when no stray has followed for quietFew, or for quietMany after fewMax of them.
+	waveMin   = 20 * time.Millisecond
+	quietFew  = 100 * time.Millisecond
+	quietMany = time.Second
+	fewMax    = 16
+	// Responses wait for the first waveWait of a wave. After waveMax it ends, because a job may go on deleting for ever.
+	waveWait = 5 * time.Second
+	waveMax  = time.Minute
+)
+
+var errDeleting = fmt.Errorf("%w, or other databases are being deleted", dbfile.ErrBusy)
+
+// wave is deletions that follow each other. The Replicator's lock guards it.
+type wave struct {
+	began, end time.Time
+	strays     int
+	deleted    map[string]deletion // by path, except those that requests have made and that are replicated
+	checked    sync.Once
+}
+
+// deletion is a database that has left its path.
+type deletion struct {
+	name     keystate.Name
+	isStray  bool
+	answered uint64 // see eventCounts
+	isInUse  bool   // a request for its key was in the service that had entered during the wave
+}
+
+// noteDeletion adds a database that the store has to the wave. The Replicator is locked.
+func (d *database) noteDeletion() {
+	r, k, now := d.replicator, d.key, time.Now()
+	if r.wave == nil || !now.Before(r.wave.end) {
+		r.wave = &wave{began: now, end: now.Add(waveMin), deleted: make(map[string]deletion)}
+	}
+	w := r.wave
+	d.wave, w.deleted[d.path] = w, deletion{d.name, k.changing == 0, d.events.answered + 1, k.answering > 0 && k.lastEntered.After(w.began)}
+	if k.changing == 0 {
+		quiet := quietFew
+		if w.strays++; w.strays > fewMax {
+			quiet = quietMany
+		}
+		w.end = now.Add(min(quiet, waveMax-now.Sub(w.began)))
+	}
+	if w.strays > 0 && k.phase == keyAwake { // the next request would make another file
+		k.phase = keyPlaced
+	}
+}
+
+// hasStrayDeletion reports whether the file has gone in a wave with strays, and no round has decided about that yet.
+func (d *database) hasStrayDeletion() bool {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	return d.isStray()
+}
+
+// isStray is hasStrayDeletion with the Replicator locked. The caller has the turn.
+func (d *database) isStray() bool {
+	return d.events.deletions != d.covered.deletions && d.wave != nil && d.wave.strays > 0
+}
+
+// awaitWave returns when no deletion goes on that this database's may be a part of. It returns nil if that has only one, by a request.
+func (d *database) awaitWave() (*wave, error) {
+	r := d.replicator
+	for {
+		r.tree.Verify()
+		r.mu.Lock()
+		w, rest := d.wave, time.Duration(0)
+		if w != nil && w.strays == 0 && len(w.deleted) <= 1 {
+			clear(w.deleted)
+			w = nil
+		} else if w != nil {
+			rest = time.Until(w.end)
+		}
+		r.mu.Unlock()
+		if rest <= 0 {
+			return w, nil
+		} else if time.Since(w.began) > waveWait {
+			return nil, errDeleting
+		}
+		time.Sleep(min(rest, quietFew))
+	}
+}
+
+// judgeDeletion decides about a database that has left its path, whether or not another file has taken its place. The error is
+// errVanished if it has to be put back. If the service may have deleted it or not, the replicas' version is kept.
+func (d *database) judgeDeletion() error {
+	r := d.replicator
+	w, err := d.awaitWave()
+	isStray := w != nil && d.hasStrayDeletion()
+	if isStray {
+		w.checked.Do(func() { r.check(w) })
+	}
+	switch stamp, missing := dbfile.StampOf(d.path); {
+	case err != nil:
+		return err
+	case d.key.currentPhase() == keyUnplaced:
+		return errVanished
+	case !isStray:
+		return nil
+	case missing == nil && stamp.Size == 0 || d.key.checkOrphans() != nil: // the service still uses it
+		return errVanished
+	case missing == nil && d.eventsSoFar().answered <= w.deleted[d.path].answered: // no request has made that file
+		return nil
+	}
+	return d.keepStored(nil, "it was deleted without a request that explains that, by the service or by something else")
+}
+
+// check looks at the directory after a wave with strays. If every database is gone and a request has made one again, that has kept rm
+// from removing the directory: all are put back.
+func (r *Replicator) check(w *wave) {
+	orphans := r.findOrphans(func(f func(keystate.Name, entry)) {
+		for _, deleted := range w.deleted {
+			if e, isKnown := r.ledger.get(deleted.name); isKnown {
+				f(deleted.name, e)
+			}
+		}
+	})
+	isLoss := len(w.deleted) > 1 && slices.ContainsFunc(slices.Collect(maps.Keys(w.deleted)), func(path string) bool {
+		stamp, err := dbfile.StampOf(path)
+		return err == nil && (stamp.Size == 0 || w.deleted[path].isInUse)
+	})
+	if isLoss {
+		r.ledger.each(func(name keystate.Name, e entry) {
+			_, isDeleted := w.deleted[r.config.Pattern.path(name.Slot, name.Key, name.File)]
+			_, isServed := r.node.Epoch(name.Slot)
+			isLoss = isLoss && (isDeleted || !isServed || e.version == 0)
+		})
+	}
+	if isLoss {
+		r.rootLost()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.orphans = append(r.orphans, orphans...)
+	if isLoss && r.keyless != nil { // rootLost fails the requests with keys
+		for v := range r.keyless.visits {
+			v.fail(api.NewProblem(api.CodeOutcomeUnknown, "all databases of this node were deleted while others used them, and are put back"))
+		}
+	}
+}
+
+// replicateDeletion deletes the database on all replicas, unless it has vanished with its directory.
+func (d *database) replicateDeletion(ctx context.Context) (replicated bool, err error) {
+	if stamp, err := dbfile.StampOf(d.path); err == nil && stamp.Size > 0 {
+		return false, dbfile.ErrChanged // another file has taken its place
+	}
+	if _, replicated, err = d.send(ctx, nil, 0); err == nil {
+		d.forget()
+		dbfile.RemoveEmptyLog(d.path)
+	}
+	return replicated, err
+}

@@ -1,0 +1,129 @@
+//go:build linux
+
+package sqlite
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
+)
+
+// newTenants returns a cluster with some keys that have one row each.
+func newTenants(t *testing.T, count int) (c *cluster, keys []string) {
+	c = newCluster(t, "{key}.db")
+	for i := range count {
+		keys = append(keys, fmt.Sprint("tenant", i))
+		c.here.succeed(keys[i], c.here.adding(keys[i]+".db"))
+	}
+	return c, keys
+}
+
+func (n *testNode) removeAll(keys []string) {
+	for _, key := range keys {
+		check(n.t, os.Remove(n.path(key+".db")))
+	}
+}
+
+// TestRemovedDirectory: a request that ends while rm is at work does not take its database along.
+func TestRemovedDirectory(t *testing.T) {
+	c, keys := newTenants(t, 2*fewMax)
+	visit, settled := c.here.enter(keys[0]), make(chan error)
+	c.here.removeAll(keys[:len(keys)-1])
+	go func() { settled <- visit.Settle(c.here.Lasting(t.Context())) }()
+	select {
+	case err := <-settled:
+		t.Fatal("the request has not waited:", err)
+	case <-time.After(quietFew):
+	}
+	check(t, os.RemoveAll(c.here.data))
+	if err := <-settled; api.CodeOf(err) != api.CodeWriteUndone {
+		t.Error(err)
+	}
+	visit.Leave()
+	for _, key := range keys {
+		c.wantReplicated(key, 1)
+	}
+}
+
+// TestReaderMakesFileAgain: its empty file replaces no database. If all were gone, it has kept rm from removing the directory.
+func TestReaderMakesFileAgain(t *testing.T) {
+	for _, count := range []int{1, 2 * fewMax} {
+		c, keys := newTenants(t, count)
+		visit := c.here.enter(keys[0])
+		visit.MarkSafe()
+		c.here.removeAll(keys)
+		check(t, os.WriteFile(c.here.path(keys[0]+".db"), nil, 0o600))
+		if err := visit.Settle(c.here.Lasting(t.Context())); api.CodeOf(err) != api.CodeWriteUndone {
+			t.Error(err)
+		}
+		visit.Leave()
+		for _, key := range keys {
+			c.here.wantRows(key, 1)
+		}
+		for _, key := range keys {
+			c.wantReplicated(key, 1)
+		}
+	}
+}
+
+// TestServiceDeletesAll: that is replicated. No request for their keys explains it, so the databases are kept.
+func TestServiceDeletesAll(t *testing.T) {
+	c, keys := newTenants(t, 3)
+	c.here.succeed("", func() { c.here.removeAll(keys) })
+	warnings := c.here.warningsSoFar()
+	for i, key := range keys {
+		c.wantReplicated(key, 0)
+		if len(warnings) != len(keys) || countRows(t, warnings[i].KeptAt) != 1 {
+			t.Fatalf("%+v", warnings)
+		}
+	}
+}
+
+// TestRequestAfterDeletion: a request that follows a job's deletion begins with no database, and does not bring the former one back.
+func TestRequestAfterDeletion(t *testing.T) {
+	c, keys := newTenants(t, 1)
+	c.here.succeed(keys[0], c.here.adding(keys[0]+".db"))
+	c.here.removeAll(keys)
+	c.here.succeed(keys[0], c.here.adding(keys[0]+".db"))
+	c.wantReplicated(keys[0], 1)
+	c.here.wantKept(api.FileHealed, keys[0]+".db", 2)
+}
+
+// TestDeletionInRequestDoesNotWait for others, also if one follows another.
+func TestDeletionInRequestDoesNotWait(t *testing.T) {
+	c, keys := newTenants(t, 3)
+	for i, key := range keys {
+		visit := c.here.enter(key)
+		c.here.removeAll(keys[i : i+1])
+		if w, err := visit.files.list()[0].awaitWave(); w != nil || err != nil {
+			t.Fatal(w, err)
+		}
+		check(t, visit.Settle(c.here.Lasting(t.Context())))
+		visit.Leave()
+		c.wantReplicated(key, 0)
+	}
+	c.here.wantNoWarnings()
+}
+
+// TestOpenDatabaseVanishes: the service has not deleted a file that it still has open, and must not write to it.
+func TestOpenDatabaseVanishes(t *testing.T) {
+	c, keys := newTenants(t, 1)
+	file, err := os.Open(c.here.path(keys[0] + ".db"))
+	check(t, err)
+	service := exec.CommandContext(t.Context(), "sleep", "60")
+	service.Stdin = file
+	check(t, service.Start(), file.Close())
+	c.here.removeAll(keys)
+	wait.For(t, "the file to be put back", func() bool { return isFile(file.Name()) })
+	if _, err := c.here.Enter(t.Context(), c.view.Slot([]byte(keys[0])), []byte(keys[0])); api.CodeOf(err) != api.CodeStateUnusable {
+		t.Error("a request for the open database:", err)
+	}
+	check(t, service.Process.Kill())
+	_ = service.Wait() // it was killed
+	c.wantReplicated(keys[0], 1)
+}

@@ -1,0 +1,149 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// verification says whether the disk may have changed a file while no program had it open.
+type verification uint8
+
+const (
+	verificationNone  verification = iota // the file has not been used since it was put in place
+	verificationDue                       // requests that may write wait for an audit that has yet to begin
+	verificationBegun                     // they wait for its end
+	verificationDone
+)
+
+// verifyAfterRest checks that the disk has not changed the open file. If that is small, it does so before the service reads it.
+func (d *database) verifyAfterRest(held context.Context) {
+	r, isSmall := d.replicator, d.file.Info().Size <= dbfile.SmallMax
+	if isSmall && d.compareAll() == nil { // without the cost of a round
+		r.audits.Forget(d.name)
+		d.setStanding(audit.Audited)
+		d.setVerification(verificationDone)
+		return
+	}
+	if d.standing() == audit.Audited {
+		d.setStanding(audit.Rested)
+	}
+	if d.currentVerification() != verificationDone || !d.file.IsOpenElsewhere() {
+		d.setVerification(verificationDue)
+	}
+	r.audits.Found(d.name, d.standing())
+	for isDone, err := !isSmall, error(nil); !isDone && err == nil && r.audits.Waits(d.name); {
+		isDone, err = d.audit(held)
+	}
+}
+
+func (d *database) compareAll() (err error) {
+	for pages, isDone := new(audit.Pages), false; !isDone && err == nil; {
+		isDone, err = d.compare(pages)
+	}
+	return err
+}
+
+// awaitVerified audits the key's files that no program had open, so that a write cannot build on damage. Reads are served between the
+// steps. It gives up on a file that a job keeps writing.
+func (k *keyFiles) awaitVerified(held context.Context) error {
+	r := k.replicator
+	for advanced := time.Now(); ; {
+		r.mu.Lock()
+		databases := k.databases
+		i, isAwake := slices.IndexFunc(databases, (*database).isUnverified), k.phase == keyAwake
+		r.mu.Unlock()
+		if i < 0 || !isAwake {
+			return nil
+		} else if held.Err() != nil {
+			return api.NewProblem(api.CodeSlotMoving, "the key's databases are being compared with the replicated state")
+		}
+		d := databases[i]
+		r.audits.Found(d.name, d.standing())
+		switch err := (audited{r}).Audit(held, d.name); {
+		case err == nil:
+			advanced = time.Now()
+		case !errors.Is(err, audit.ErrLater):
+			return placeProblem(err)
+		case time.Since(advanced) > backgroundWait:
+			d.setVerification(verificationDone)
+		default:
+			time.Sleep(watchPause)
+		}
+	}
+}
+
+// isUnverified needs the Replicator's lock.
+func (d *database) isUnverified() bool {
+	return d.verification == verificationDue || d.verification == verificationBegun
+}
+
+func (d *database) currentVerification() verification {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	return d.verification
+}
+
+func (d *database) setVerification(v verification) {
+	d.replicator.mu.Lock()
+	defer d.replicator.mu.Unlock()
+	d.verification = v
+}
+
+// judge returns an error if no write explains some changes. If one may, it keeps what the replicas have.
+func (d *database) judge(changes *dbfile.Changes) error {
+	if !changes.IsSuspect() {
+		return nil
+	}
+	events := d.eventsSoFar()
+	isRequested := events.unsafe != d.covered.unsafe
+	if isRequested && events.deletions != d.covered.deletions { // the request has begun another database
+		return nil
+	}
+	content, done, err := d.stored()
+	defer done()
+	if content == nil {
+		return err
+	}
+	doubt, err := changes.Judge(content, isRequested)
+	if doubt == "" {
+		return err
+	}
+	return d.keepStored(changes, doubt)
+}
+
+// keepStored keeps what the replicas have, once for each version, before they take changes that may be damage. nil stands for a deletion.
+func (d *database) keepStored(changes *dbfile.Changes, reason string) error {
+	content, done, err := d.stored()
+	defer done()
+	if content == nil || content.Version() == d.keptVersion {
+		return err
+	}
+	r := d.replicator
+	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.root), Size: dbfile.SizeOf(content), Before: content}
+	if d.keptVersion = content.Version(); changes != nil {
+		loser.After = overlay{changes, content}
+	}
+	r.audits.Keep(loser, reason+"; the replicas of key "+api.Truncate(string(d.name.Key))+" take that change", "find out what has done that")
+	return nil
+}
+
+// overlay is a database with changes.
+type overlay struct {
+	*dbfile.Changes
+	before dbfile.Content
+}
+
+// ReadPage implements dbfile.Content.
+func (o overlay) ReadPage(number uint32, dst []byte) error {
+	if _, isChanged := slices.BinarySearch(o.Numbers(), number); isChanged {
+		return o.Changes.ReadPage(number, dst)
+	}
+	return o.before.ReadPage(number, dst)
+}

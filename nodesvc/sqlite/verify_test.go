@@ -1,0 +1,131 @@
+//go:build linux
+
+package sqlite
+
+import (
+	"bytes"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/tests/wait"
+)
+
+// newStandby returns a cluster in which ann has one row at the end of a large database, and the path of its standby on the second node.
+func newStandby(t *testing.T) (c *cluster, standby string) {
+	c = newCluster(t, "{key}.db")
+	c.here.succeed("ann", func() {
+		db := connect(t, c.here.path("ann.db"))
+		defer db.Close()
+		execute(t, db, "PRAGMA page_size=65536; PRAGMA journal_mode=WAL; CREATE TABLE filler AS SELECT zeroblob(33 << 20);"+insertRow)
+	})
+	standby = c.there.path(standbyDir + "/ann.db")
+	c.awaitStandby(standby, 1)
+	return c, standby
+}
+
+func (c *cluster) awaitStandby(path string, rows int) {
+	wait.For(c.t, "the standby", func() bool {
+		content, _ := os.ReadFile(path) // it may not be there yet
+		return bytes.Count(content, []byte("balance=1000")) == rows
+	})
+	c.there.betweenRounds("ann", func() {})
+}
+
+// flipInPlace changes a bit of the row, and leaves the file's time.
+func flipInPlace(t *testing.T, path string) {
+	before, err := os.Stat(path)
+	content, readErr := os.ReadFile(path)
+	check(t, err, readErr)
+	content[bytes.LastIndex(content, []byte("=1000"))+1] ^= 8
+	check(t, os.WriteFile(path, content, 0o600), os.Chtimes(path, time.Time{}, before.ModTime()))
+}
+
+// TestOlderStandby is found by its stamp, before a request reads it.
+func TestOlderStandby(t *testing.T) {
+	c, standby := newStandby(t)
+	older, err := os.ReadFile(standby)
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	c.awaitStandby(standby, 2)
+	check(t, err, os.WriteFile(standby, older, 0o600))
+	c.there.auditor.Close() // it could be faster than the request
+	c.move("ann", true)
+	visit, err := c.there.EnterToRead(t.Context(), c.view.Slot([]byte("ann")), []byte("ann"))
+	check(t, err)
+	defer visit.Leave()
+	if rows := countRows(t, c.there.path("ann.db")); rows != 2 {
+		t.Errorf("the request finds %d rows", rows)
+	}
+	c.there.wantKept(api.FileDamaged, "ann.db", 1)
+}
+
+// TestWriteWaitsForVerification: after a takeover it does not build on a bit that has flipped in the standby.
+func TestWriteWaitsForVerification(t *testing.T) {
+	c, standby := newStandby(t)
+	flipInPlace(t, standby)
+	c.there.auditor.Close()
+	c.move("ann", true)
+	c.there.succeed("ann", c.there.adding("ann.db"))
+	c.there.wantKept(api.FileDamaged, "ann.db", 0)
+	c.move("ann", false)
+	c.here.wantRows("ann", 2)
+}
+
+// TestCheckAuditsStandby: a sound one passes while writes arrive, and a damaged one is written again.
+func TestCheckAuditsStandby(t *testing.T) {
+	c, standby := newStandby(t)
+	verify := func() { check(t, c.there.store.VerifyFiles(t.Context(), 0, 1, func(int) error { return nil })) }
+	c.here.succeed("ann", c.here.adding("ann.db"))
+	verify()
+	c.there.wantNoWarnings()
+	c.awaitStandby(standby, 2)
+	flipInPlace(t, standby)
+	verify()
+	c.there.wantKept(api.FileDamaged, "ann.db", 1)
+	c.awaitStandby(standby, 2)
+}
+
+// TestOlderCopy loses. If a request may have restored it on purpose, it wins, and the newer one is kept.
+func TestOlderCopy(t *testing.T) {
+	for _, isRequested := range []bool{false, true} {
+		c := newAnn(t, 0)
+		older, err := os.ReadFile(c.here.path("ann.db"))
+		check(t, err)
+		c.here.succeed("ann", c.here.adding("ann.db"))
+		restore := func() {
+			check(t, os.WriteFile(c.here.dir+"/older", older, 0o600), os.Rename(c.here.dir+"/older", c.here.path("ann.db")))
+		}
+		if isRequested {
+			c.here.succeed("ann", restore)
+			c.here.wantKept(api.FileHealed, "ann.db", 2)
+			c.wantReplicated("ann", 1)
+		} else {
+			restore()
+			c.here.wantKept(api.FileDamaged, "ann.db", 1)
+			c.wantReplicated("ann", 2)
+		}
+	}
+}
+
+// TestBitInFileThatIsInUse: the audit does not take it for a missed write.
+func TestBitInFileThatIsInUse(t *testing.T) {
+	c := newAnn(t, 0)
+	c.here.betweenRounds("ann", func() {
+		flipInPlace(t, c.here.path("ann.db"))
+		c.here.tree.Drain()
+		k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+		defer k.release()
+		d := k.list()[0]
+		d.close() // with another activity, which knows nothing of these events
+		stamp, err := dbfile.StampOf(d.path)
+		check(t, err)
+		c.here.Replicator.mu.Lock()
+		defer c.here.Replicator.mu.Unlock()
+		d.activity, d.covered = dbfile.NewActivity(stamp, c.here.tree.Drain), d.events
+	})
+	c.here.checkAll(1)
+	c.here.wantKept(api.FileDamaged, "ann.db", 0)
+	c.wantReplicated("ann", 1)
+}
