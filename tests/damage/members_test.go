@@ -64,7 +64,7 @@ func tryMembers(base *trial) map[cell]evidence {
 		}
 	}
 	for c, e := range found {
-		e.served, e.final, e.refusal = served, final, refusal
+		e.lasting, e.final, e.outage = served, final, refusal
 		found[c] = e
 	}
 	return found

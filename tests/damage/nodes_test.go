@@ -3,6 +3,7 @@
 package damage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,7 +44,8 @@ func tryNodes(base *trial) map[cell]evidence {
 	r.readSoundReplica()
 	for c, e := range found {
 		for _, n := range r.subjects[c] {
-			e.served, e.final, e.refusal = append(e.served, n.served...), append(e.final, n.final...), errors.Join(e.refusal, n.refusal)
+			e.served, e.lasting, e.final = append(e.served, n.served...), append(e.lasting, n.lasting...), append(e.final, n.final...)
+			e.refusal, e.outage = cmp.Or(e.refusal, n.refusal), cmp.Or(e.outage, n.outage)
 		}
 		found[c] = e
 	}
@@ -198,6 +200,7 @@ func (r *nodeTrial) check() {
 	if !r.victim.hasFailed {
 		r.during(func(ctx context.Context) { r.checked, _ = r.stead(ctx, "", "slots", "check", "--timeout", "5s") }) // the output has the result
 		r.settle()
+		r.each((*tenant).lookAgain)
 	}
 	r.askDoctor()
 	if slices.ContainsFunc(r.targets, r.isNamed) {

@@ -4,6 +4,7 @@ package damage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -51,8 +52,10 @@ type tenant struct {
 	acked   []int
 
 	served  []flaw // in responses while the damaged machine took part
+	lasting []flaw // in the response after stead slots check
 	final   []flaw // on the sound machine
 	refusal error  // the last request that has failed in all attempts
+	outage  error  // the same after stead slots check
 }
 
 var errNotFound = errors.New("not found")
@@ -206,6 +209,17 @@ func (n *tenant) look(ctx context.Context) error {
 	flaws, err := n.read(ctx)
 	n.served = append(n.served, flaws...)
 	return err
+}
+
+// lookAgain reads the key when the node has had every chance to heal it.
+func (n *tenant) lookAgain(ctx context.Context) {
+	earlier := n.refusal
+	n.refusal = nil
+	n.insist(ctx, func(ctx context.Context) (err error) {
+		n.lasting, err = n.read(ctx)
+		return err
+	})
+	n.outage, n.refusal = n.refusal, cmp.Or(earlier, n.refusal)
 }
 
 func describe(flaws []flaw) string {

@@ -80,8 +80,10 @@ func (c cell) harmless(e evidence) string {
 type evidence struct {
 	untried   error  // why the damage could not be done
 	served    []flaw // while the damaged machine took part
+	lasting   []flaw // and after it was checked
 	final     []flaw // on the sound machines
 	refusal   error  // of a request, while the damaged machine took part
+	outage    error  // and after it was checked
 	unsettled error
 	isDown    bool   // the damaged process stays down
 	isGone    bool   // the damaged file does not exist any more
@@ -150,20 +152,24 @@ func (c cell) judge(e evidence) (outcome, string) {
 			}
 		}
 		return failed, "the sound replica is spoiled: " + describe(e.final)
+	case len(e.lasting) > 0:
+		return failed, "wrong bytes are still served after the check: " + describe(e.lasting)
 	// A program that is awake reads its files without Stead.
 	case len(e.served) > 0 && !(c.moment.isAwake() && c.role == primary && (c.kind.is(code) || !beyond(e.served))):
 		return failed, "wrong bytes were served: " + describe(e.served)
 	}
-	needsOperator := e.isDown || e.refusal != nil || e.unsettled != nil
+	needsOperator := e.isDown || e.outage != nil || e.unsettled != nil
 	switch reason := c.harmless(e); {
 	case e.isTold && needsOperator:
-		return reported, fmt.Sprint(cmp.Or(e.refusal, e.unsettled, errors.New(e.said)))
+		return reported, fmt.Sprint(cmp.Or(e.outage, e.unsettled, errors.New(e.said)))
 	case e.isTold:
 		return healed, ""
 	case needsOperator && !e.isDown:
-		return failed, fmt.Sprintf("the machine does not work, and the operator is not told: %v; %s", cmp.Or(e.refusal, e.unsettled), e.said)
-	case reason != "" && !needsOperator && len(e.served) == 0:
+		return failed, fmt.Sprintf("the machine does not work, and the operator is not told: %v; %s", cmp.Or(e.outage, e.unsettled), e.said)
+	case reason != "" && !needsOperator && len(e.served) == 0 && e.refusal == nil:
 		return harmless, reason
+	case reason != "" && e.refusal != nil:
+		return failed, fmt.Sprint("requests have failed, and the operator is not told: ", e.refusal)
 	}
 	return failed, "the operator is not told of the file or key: " + cmp.Or(e.said, "nothing is said")
 }
