@@ -170,8 +170,8 @@ func (r *trial) stead(ctx context.Context, input string, args ...string) (string
 	return string(output), err
 }
 
-// aboutFiles are the doctor's checks that can tell of damage. The others tell of what the test itself does, such as stopping a node.
-var aboutFiles = []string{"files", "stores", "old-disks", "warnings", "disks", "log"}
+// aboutFiles are the doctor's checks that can tell of damage to the own files of a process. Most others tell of what the test itself does, such as stopping a node.
+var aboutFiles = []string{"stores", "old-disks", "warnings", "disks", "log"}
 
 // askDoctor notes what the doctor says about the victim's files.
 func (r *trial) askDoctor() {
@@ -182,7 +182,8 @@ func (r *trial) askDoctor() {
 	_ = json.NewDecoder(strings.NewReader(output)).Decode(&report)  // without a report, the operator is not told
 	for _, f := range report.Findings {
 		what := strings.ReplaceAll(f.What, r.disk.Dir, "")
-		if f.Level != "ok" && slices.Contains(aboutFiles, f.Check) && strings.Contains(what, r.victim.Name) {
+		isRelevant := slices.Contains(aboutFiles, f.Check) || f.Check == "files" && r.cells[0].kind.is(working|standby|code|disposable)
+		if f.Level != "ok" && isRelevant && strings.Contains(what, r.victim.Name) {
 			r.findings = append(r.findings, f.Check+": "+what)
 		}
 	}

@@ -121,7 +121,9 @@ func (r *trial) isNamed(g *target) bool {
 	log := r.victim.log()
 	said := strings.Join(r.findings, "\n") + r.checked + r.victim.lastWords + complaints(log[min(r.logged, len(log)):])
 	name := filepath.Base(g.path)
-	if g.kind.is(immutable) && strings.HasPrefix(name, "0") {
+	if r.damage == removal && g.key == "" {
+		name = filepath.Base(g.directory())
+	} else if g.kind.is(immutable) && strings.HasPrefix(name, "0") {
 		name = strings.TrimSuffix(name, filepath.Ext(name)) // Pebble names a file by its number
 	}
 	if g.kind.word != "" {
