@@ -27,7 +27,6 @@ type target struct {
 	copies []fileCopy
 
 	path string // from the damage on
-	lost []byte // some bytes that the damage has taken away
 	err  error  // why the damage could not be done
 }
 
@@ -115,14 +114,12 @@ func (g *target) directory() string {
 
 func (v *vandal) harmFile(g *target, content []byte, d damage) error {
 	if d == deletion {
-		g.lost = content[len(content)/2 : min(len(content), len(content)/2+rowSize/4)]
 		return os.Remove(g.path)
 	}
 	if len(content) == 0 {
 		return fmt.Errorf("%s is empty", g.path)
 	}
 	at := g.position(content, v.random)
-	g.lost = content[max(0, at-len(rowStart)):min(len(content), at+2*len(rowStart))]
 	file, err := os.Open(g.path)
 	if err != nil {
 		return err
@@ -170,11 +167,6 @@ func (g *target) putCopyBack(content []byte) error {
 	for _, c := range slices.Backward(g.copies) {
 		if c.path != g.path || bytes.Equal(c.content, content) {
 			continue
-		}
-		for _, text := range []string{revisionText(lastRevision), noteText(aimedNote)} {
-			if bytes.Contains(content, []byte(text)) {
-				g.lost = []byte(text)
-			}
 		}
 		return errors.Join(os.WriteFile(g.path, c.content, 0o600), os.Chtimes(g.path, c.changed, c.changed))
 	}

@@ -71,7 +71,7 @@ func tryMembers(base *trial) map[cell]evidence {
 }
 
 func (r *memberTrial) start() {
-	r.c = cluster.Start(r.t, cluster.Options{Members: 3, Dir: r.disk.Dir, ControlArgs: []string{"--slots", "256",
+	r.c = cluster.Start(r.t, cluster.Options{Members: 3, Dir: r.disk.Dir, ControlArgs: []string{"--slots", "256", "--member-round-trip", "100ms",
 		"--raft-snapshot-interval", "100ms", "--raft-snapshot-threshold", fmt.Sprint(snapshotEntries), "--raft-trailing-logs", "5"}})
 	r.c.AwaitMembers()
 	for _, p := range r.c.Members {

@@ -27,6 +27,9 @@ func tryNodes(base *trial) map[cell]evidence {
 	r.start()
 	r.addTenants()
 	r.fill()
+	for _, n := range r.tenants {
+		n.early = len(n.acked)
+	}
 	r.operate = r.removeStrandingNode
 	r.harmAtMoment()
 	r.settle()
@@ -36,6 +39,7 @@ func tryNodes(base *trial) map[cell]evidence {
 	}
 	r.takeOver()
 	r.check()
+	r.putBack()
 	r.checkKinds()
 	found := make(map[cell]evidence)
 	for _, c := range r.cells {
@@ -46,6 +50,7 @@ func tryNodes(base *trial) map[cell]evidence {
 		for _, n := range r.subjects[c] {
 			e.served, e.lasting, e.final = append(e.served, n.served...), append(e.lasting, n.lasting...), append(e.final, n.final...)
 			e.refusal, e.outage = cmp.Or(e.refusal, n.refusal), cmp.Or(e.outage, n.outage)
+			e.isPutBack = e.isPutBack || n.isPutBack
 		}
 		found[c] = e
 	}
@@ -210,6 +215,24 @@ func (r *nodeTrial) check() {
 			}
 			return len(r.findings) > 0 || r.victim.failures > 0
 		})
+	}
+}
+
+// putBack is what the operator does for a key that is still wrong. If the notes are in the damaged file, that undoes the later ones.
+func (r *nodeTrial) putBack() {
+	for _, c := range r.cells {
+		for _, n := range r.subjects[c] {
+			if len(n.lasting) == 0 || !r.isAboutKeys() {
+				continue
+			}
+			r.during(func(ctx context.Context) {
+				_, err := r.stead(ctx, "", "keys", "put-back", n.key, "--yes")
+				n.isPutBack = err == nil
+			})
+			if n.isPutBack && c.parts()&notes != 0 {
+				n.acked = n.acked[:n.early]
+			}
+		}
 	}
 }
 

@@ -50,12 +50,14 @@ type tenant struct {
 	ballast uint32 // the checksum
 	sent    int    // the number of the last note
 	acked   []int
+	early   int // how many of them were acknowledged well before the damage
 
-	served  []flaw // in responses while the damaged machine took part
-	lasting []flaw // in the response after stead slots check
-	final   []flaw // on the sound machine
-	refusal error  // the last request that has failed in all attempts
-	outage  error  // the same after stead slots check
+	isPutBack bool   // by the operator
+	served    []flaw // in responses while the damaged machine took part
+	lasting   []flaw // in the response after stead slots check
+	final     []flaw // on the sound machine
+	refusal   error  // the last request that has failed in all attempts
+	outage    error  // the same after stead slots check
 }
 
 var errNotFound = errors.New("not found")

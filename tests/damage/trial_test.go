@@ -171,7 +171,7 @@ func (r *trial) stead(ctx context.Context, input string, args ...string) (string
 }
 
 // aboutFiles are the doctor's checks that can tell of damage to the own files of a process. Most others tell of what the test itself does, such as stopping a node.
-var aboutFiles = []string{"stores", "old-disks", "warnings", "disks", "log"}
+var aboutFiles = []string{"stores", "old-disks", "warnings", "disks", "log", "members"}
 
 // askDoctor notes what the doctor says about the victim's files.
 func (r *trial) askDoctor() {

@@ -87,7 +87,7 @@ type evidence struct {
 	unsettled error
 	isDown    bool   // the damaged process stays down
 	isGone    bool   // the damaged file does not exist any more
-	isKept    bool   // the node has kept a file with the bytes that the damage took
+	isPutBack bool   // the replicas had taken the damage, and the operator has put a kept file back
 	isTold    bool   // by the doctor or an exit code, with the name of the file or key
 	said      string // what the operator has got
 }
@@ -95,10 +95,6 @@ type evidence struct {
 func (r *trial) evidenceOf(g *target) evidence {
 	_, err := os.Lstat(g.path)
 	e := evidence{untried: g.err, unsettled: r.unsettled, isDown: r.victim.hasFailed, isGone: err != nil}
-	kept := filepath.Join(r.root(), "stead", "set-aside")
-	e.isKept = len(g.lost) > 0 && slices.ContainsFunc(walk(kept), func(name string) bool {
-		return strings.Contains(name, g.key) && fileHas(filepath.Join(kept, name), g.lost)
-	})
 	// What is missing or outdated has no file to blame.
 	isVague := r.damage == deletion || r.damage == removal || r.damage == older
 	isAlerted := len(r.findings) > 0 || r.victim.failures > 0
@@ -145,15 +141,15 @@ func (c cell) judge(e evidence) (outcome, string) {
 	switch {
 	case e.untried != nil:
 		return failed, fmt.Sprint("not tried: ", e.untried)
-	case len(e.final) > 0 && !beyond(e.final) && c.programRuns() && e.isKept && e.isTold:
-		return reported, "the node could not tell damage from a write, and has kept both versions"
-	case len(e.final) > 0:
+	case len(e.final) == 0 && e.isPutBack && e.isTold && c.programRuns():
+		return reported, "the node could not tell damage from a write, and stead keys put-back has undone it"
+	case len(e.final) > 0 || e.isPutBack:
 		for _, exception := range exceptions {
 			if exception.applies(c) && !beyond(e.final) {
 				return excepted, exception.reason
 			}
 		}
-		return failed, "the sound replica is spoiled: " + describe(e.final)
+		return failed, "the sound replica is spoiled: " + cmp.Or(describe(e.final), "until stead keys put-back; "+e.said)
 	case len(e.lasting) > 0:
 		return failed, "wrong bytes are still served after the check: " + describe(e.lasting)
 	// A program that is awake reads its files without Stead.
