@@ -74,6 +74,9 @@ func (d *database) audit(held context.Context) (isDone bool, err error) {
 		if difference, differs := errors.AsType[*audit.Difference](err); differs {
 			round.Progress = nil
 			return false, d.heal(held, round, difference)
+		} else if isUnreadable(err, d.path) {
+			round.Progress = nil
+			return false, d.refuse(held, err)
 		}
 		return isDone, err
 	})
@@ -128,15 +131,10 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 	r := d.replicator
 	e, _ := d.entry()
 	if !round.FileWins(d.path, e.standing, difference) {
-		if d.refusal = difference; e.standing.MayRot() && !difference.IsInLog {
-			d.refusal = fmt.Errorf("%w: %w, although nothing has written there", dbfile.ErrDamaged, difference)
+		if e.standing.MayRot() && !difference.IsInLog {
+			return d.refuse(held, fmt.Errorf("%w: %w, although nothing has written there", dbfile.ErrDamaged, difference))
 		}
-		d.setWrong()
-		r.mu.Lock()
-		d.key.invalidate(errUndone())
-		r.mu.Unlock()
-		_, err := d.key.serve(r.Lasting(held), backgroundWait)
-		return err
+		return d.refuse(held, difference)
 	}
 	before, done, err := d.stored()
 	defer done()
@@ -168,6 +166,18 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 		err = fmt.Errorf("cannot heal %s: %w", d.path, difference)
 	}
 	round.Healed(difference, loser)
+	return err
+}
+
+// refuse sets the file aside, and puts the replicated state back.
+func (d *database) refuse(held context.Context, refusal error) error {
+	r := d.replicator
+	d.refusal = refusal
+	d.setWrong()
+	r.mu.Lock()
+	d.key.invalidate(errUndone())
+	r.mu.Unlock()
+	_, err := d.key.serve(r.Lasting(held), backgroundWait)
 	return err
 }
 

@@ -271,6 +271,7 @@ func (r *Replicator) directoryMoved(dir string) {
 func (r *Replicator) rootLost() {
 	r.logger.Error("the directory of the databases was removed or replaced; they are put back. Restart the service if it keeps connections open",
 		"path", r.config.Pattern.Root())
+	r.warnLost(r.config.Pattern.Root(), "the directory of the databases has vanished, and they are put back")
 	orphans := r.findOrphans(r.ledger.each)
 	r.ledger.each(func(name keystate.Name, _ entry) { r.ledger.remove(name) })
 	r.mu.Lock()

@@ -23,7 +23,7 @@ func (k *keyFiles) wake(held context.Context) error {
 	if err := r.config.Pattern.check(k.slot.number, k.key, "x"); err != nil {
 		return api.NewProblem(api.CodeBadKey, "%v, and the service keeps a file for each key", err)
 	}
-	if err := cmp.Or(k.checkWatched(), k.checkOrphans()); err != nil {
+	if err := k.checkWatched(); err != nil {
 		return err
 	}
 	if k.currentPhase() == keyUnplaced {
@@ -36,8 +36,8 @@ func (k *keyFiles) wake(held context.Context) error {
 			return api.NewProblem(api.CodeServiceUnhealthy, "%v", err)
 		}
 	}
-	if k.currentPhase() != keyPlaced {
-		return nil
+	if err := k.checkOrphans(); err != nil || k.currentPhase() != keyPlaced {
+		return err
 	}
 	k.removeEmptied()
 	for _, d := range k.list() {
@@ -59,6 +59,8 @@ func (d *database) wake(held context.Context) error {
 	}
 	if err := d.open(); errors.Is(err, fs.ErrNotExist) {
 		return nil // the next round finds out why
+	} else if isUnreadable(err, d.path) {
+		return d.refuse(held, err)
 	} else if err != nil {
 		return err
 	}
@@ -143,7 +145,10 @@ func (d *database) place(content *keystate.Database, wrong pageSet, isOutdated b
 		return false, d.placeMode()
 	}
 	for range attemptsMax {
-		if err = d.restore(content, wrong, wait); !errors.Is(err, fs.ErrExist) && !errors.Is(err, dbfile.ErrChanged) {
+		if err = d.restore(content, wrong, wait); isUnreadable(err, d.path) {
+			err = d.replaceUnreadable(content, err)
+		}
+		if !errors.Is(err, fs.ErrExist) && !errors.Is(err, dbfile.ErrChanged) {
 			break // otherwise the service has made another file meanwhile
 		}
 	}
@@ -199,6 +204,9 @@ func (d *database) isCurrent(content *keystate.Database, isOutdated bool) (bool,
 
 // restore makes the file equal to content, or removes it if that is nil. What the replicas lack is set aside before.
 func (d *database) restore(content *keystate.Database, wrong pageSet, wait time.Duration) error {
+	if isUnreadable(d.refusal, d.path) { // the pages that would be read below may be others
+		return d.refusal
+	}
 	_, isKnown := d.entry()
 	if err := d.open(); errors.Is(err, fs.ErrNotExist) {
 		if isKnown {

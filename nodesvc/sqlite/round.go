@@ -173,7 +173,9 @@ func (k *keyFiles) failed(d *database, c *change, err error) error {
 	r.stats.undone.Add(1)
 	problem = undoneProblem(err)
 	if err == errVanished {
-		r.logger.Warn("a database has vanished, and is put back", "path", d.path)
+		if _, isKnown := d.entry(); isKnown { // otherwise its directory has
+			r.warnLost(d.path, "it has vanished, and is put back")
+		}
 	} else if api.CodeOf(err) == "" && !errors.Is(err, dbfile.ErrDamaged) {
 		r.logger.Error("cannot replicate a database", "path", d.path, "error", err)
 	}

@@ -7,10 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -194,7 +192,7 @@ func (d *database) removeStandby() error {
 func (d *database) writeStandby(content dbfile.Content, wrong pageSet, then func(*dbfile.File) error) (err error) {
 	path := d.standbyPath()
 	defer func() {
-		if d.standbyStamp, _ = dbfile.StampOf(path); errors.Is(err, syscall.EIO) && !nodesvc.IsDamaged(err) {
+		if d.standbyStamp, _ = dbfile.StampOf(path); isUnreadable(err, path) {
 			d.discardStandby(err)
 			err = errors.Join(err, fs.ErrNotExist)
 		}

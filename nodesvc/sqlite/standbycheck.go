@@ -4,17 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/filewarnings"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -112,20 +106,11 @@ func (d *database) compareStandby(content dbfile.Content, done, last uint32, cha
 
 // discardStandby sets a damaged standby aside, and tells the operator.
 func (d *database) discardStandby(damage error) {
-	r, path := d.replicator, d.standbyPath()
-	loss := d.loss(api.FileDamaged, "its standby "+path+" is written again: "+damage.Error(), remedyDamage)
-	loss.KeptAt = filepath.Join(r.config.Aside, filewarnings.AsideName(strings.TrimPrefix(d.path, r.matcher.root), loss.Time))
-	err := durable.MakeDirectories(r.config.Aside, 0o700)
-	if err == nil && os.Rename(path, loss.KeptAt) != nil { // it has no write that would be worth a copy
-		err = os.WriteFile(loss.KeptAt, nil, 0o600)
+	path := d.standbyPath()
+	reason := "its standby " + path + " is written again: " + damage.Error()
+	if d.standbyStamp = (dbfile.Stamp{}); d.moveAside(path, reason) != nil { // it has no write that would be worth a copy
+		_ = os.Remove(path) // otherwise its pages are compared before it is used
+		d.setWrong()
+		d.replicator.warnLost(d.path, reason)
 	}
-	for _, suffix := range dbfile.Suffixes {
-		if removeErr := os.Remove(path + suffix); !errors.Is(removeErr, fs.ErrNotExist) {
-			err = errors.Join(err, removeErr)
-		}
-	}
-	if r.config.Warn(*loss); err != nil {
-		r.logger.Warn("cannot set a standby aside", "path", path, "error", err)
-	}
-	d.standbyStamp = dbfile.Stamp{}
 }

@@ -79,6 +79,25 @@ func (k *keyFiles) awaitVerified(held context.Context) error {
 	}
 }
 
+// recheck finds the damage that a write would hide, see dbfile.File.Recheck. It leaves a key alone that is being written.
+func (k *keyFiles) recheck(held context.Context) {
+	r := k.replicator
+	r.mu.Lock()
+	isIdle := k.phase == keyAwake && k.changing == 0
+	r.mu.Unlock()
+	if !isIdle || !k.tryTurn() {
+		return
+	}
+	defer k.endTurn()
+	isDue := false
+	for _, d := range k.list() {
+		isDue = d.file != nil && d.file.Recheck() || isDue
+	}
+	if isDue {
+		_, _ = k.serve(r.Lasting(held), 0) // it tells those whom an error concerns
+	}
+}
+
 // isUnverified needs the Replicator's lock.
 func (d *database) isUnverified() bool {
 	return d.verification == verificationDue || d.verification == verificationBegun

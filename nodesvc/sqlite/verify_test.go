@@ -109,23 +109,37 @@ func TestOlderCopy(t *testing.T) {
 	}
 }
 
-// TestBitInFileThatIsInUse: the audit does not take it for a missed write.
-func TestBitInFileThatIsInUse(t *testing.T) {
-	c := newAnn(t, 0)
-	c.here.betweenRounds("ann", func() {
-		flipInPlace(t, c.here.path("ann.db"))
-		c.here.tree.Drain()
-		k := c.here.use(c.view.Slot([]byte("ann")), []byte("ann"))
+// rot flips a bit of the row in a file that is in use, and has the sidecar forget the events of that.
+func (n *testNode) rot() {
+	n.betweenRounds("ann", func() {
+		flipInPlace(n.t, n.path("ann.db"))
+		n.tree.Drain()
+		k := n.use(n.view.Slot([]byte("ann")), []byte("ann"))
 		defer k.release()
 		d := k.list()[0]
-		d.close() // with another activity, which knows nothing of these events
+		d.close()
 		stamp, err := dbfile.StampOf(d.path)
-		check(t, err)
-		c.here.Replicator.mu.Lock()
-		defer c.here.Replicator.mu.Unlock()
-		d.activity, d.covered = dbfile.NewActivity(stamp, c.here.tree.Drain), d.events
+		n.Replicator.mu.Lock()
+		d.activity, d.covered = dbfile.NewActivity(stamp, n.tree.Drain), d.events
+		n.Replicator.mu.Unlock()
+		check(n.t, err, d.open())
 	})
-	c.here.checkAll(1)
-	c.here.wantKept(api.FileDamaged, "ann.db", 0)
-	c.wantReplicated("ann", 1)
+}
+
+// TestBitInFileThatIsInUse: neither the audit nor the next commit takes it for a write.
+func TestBitInFileThatIsInUse(t *testing.T) {
+	for _, isAudited := range []bool{true, false} {
+		c := newAnn(t, 0)
+		if c.here.rot(); isAudited {
+			c.here.checkAll(1)
+		} else {
+			c.here.auditor.Close()
+			wait.For(t, "the file to rest", func() bool {
+				c.here.enter("ann").Leave()
+				return len(c.here.warningsSoFar()) > 0
+			})
+		}
+		c.here.wantKept(api.FileDamaged, "ann.db", 0)
+		c.wantReplicated("ann", 1)
+	}
 }

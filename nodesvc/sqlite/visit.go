@@ -67,6 +67,9 @@ func (k *keyFiles) enter(ctx context.Context, mayWrite bool) (*Visit, error) {
 		k.removeEmptied()
 		k.endTurn()
 	}
+	if mayWrite {
+		k.recheck(ctx)
+	}
 	for range attemptsMax {
 		if v, err := k.tryEnter(mayWrite); v != nil || err != nil {
 			return v, err

@@ -120,6 +120,9 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 		return nil, err
 	}
 	extent := f.pending.extent
+	if extent != extentNamed {
+		f.comparedAt = time.Now()
+	}
 	c.isSame = extent != extentNamed && max(sum, 1) == old.Sum || len(c.numbers) == 0 && s.pageCount == old.pageCount
 	h, _ := parseHeader(c.next.head[:]) // zero if it is damaged
 	c.mayBeOld = extent != extentNamed && !isNamed && h.wal && SizeOf(s) > SmallMax

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -30,6 +31,8 @@ type File struct {
 	shapes   shapes
 	pending  pending  // what lies between the two
 	current  *Changes // that were returned, and are not accepted yet
+
+	comparedAt time.Time // when all pages were last compared, or the File was opened
 }
 
 // accepted is what is known of the state that was accepted or put last.
@@ -57,7 +60,7 @@ func Open(path string, activity *Activity, known Mark) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &File{name: path, path: real, activity: activity, db: db, wal: wal{path: real, db: db}}
+	f := &File{name: path, path: real, activity: activity, db: db, wal: wal{path: real, db: db}, comparedAt: time.Now()}
 	if err := f.open(known); err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot open %s: %w", path, err), f.Close())
 	}

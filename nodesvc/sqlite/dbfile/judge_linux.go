@@ -5,10 +5,16 @@ import (
 	"fmt"
 	"math/bits"
 	"slices"
+	"time"
 )
 
-// sumsMax is how many earlier states of a database are recognized if they come back.
-const sumsMax = 64
+const (
+	// sumsMax is how many earlier states of a database are recognized if they come back.
+	sumsMax = 64
+	// Recheck leaves a database alone for restMin after all pages were compared, and for restPerSmall more for each SmallMax bytes.
+	restMin      = 250 * time.Millisecond
+	restPerSmall = 25 * time.Millisecond
+)
 
 // signs say how pages that no log has named have come to differ.
 type signs struct {
@@ -44,6 +50,18 @@ func (a *Activity) remember(sum uint64) {
 	if sum != 0 && !slices.Contains(a.sums, sum) {
 		a.sums = append(a.sums[max(0, len(a.sums)+1-sumsMax):], sum)
 	}
+}
+
+// Recheck has the next call of Changes compare all pages, if the database has rested and no log will name the pages of its next commit.
+// That commit would pass for the cause of every difference. If it returns true, the caller calls Changes before the service writes.
+func (f *File) Recheck() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.wal.log.File != nil || time.Since(f.comparedAt) < restMin+restPerSmall*time.Duration(f.stat.Size/SmallMax) {
+		return false
+	}
+	f.pending.suspect(extentAny)
+	return true
 }
 
 // IsSuspect reports whether Judge has to be called before the changes are replicated. It is false after SQLite's usual commits.

@@ -220,3 +220,19 @@ func TestEarlierDamageAllowsWrites(t *testing.T) {
 	s.commit()
 	s.want("write", true)
 }
+
+// TestRecheck finds a bit before a commit hides it, unless a log will name the pages of that commit.
+func TestRecheck(t *testing.T) {
+	for _, journal := range journals {
+		s := newSubject(t, journal, false)
+		s.rot(replace("row 20=1000", "row 20=9000"))
+		if s.file.comparedAt = time.Now().Add(time.Hour); s.file.Recheck() {
+			t.Error(journal, "is compared although it has not rested")
+		}
+		if s.file.comparedAt = time.Now().Add(-restMin); s.file.Recheck() != (journal != "wal") {
+			t.Error(journal, "is compared, or is not")
+		} else if journal != "wal" {
+			s.want("damage", false)
+		}
+	}
+}

@@ -88,4 +88,5 @@ func (*Changes) Check() error                          { return errLinux }
 func (*Changes) Sum() uint64                           { return 0 }
 func (*Changes) IsSuspect() bool                       { return false }
 func (*Changes) Judge(Content, bool) (string, error)   { return "", errLinux }
+func (*File) Recheck() bool                            { return false }
 func (*File) Distrust()                                {}

@@ -1,0 +1,67 @@
+package sqlite
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/filewarnings"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// isUnreadable reports whether the disk has failed for a file of the database at a path.
+func isUnreadable(err error, path string) bool {
+	failure, isOfFile := errors.AsType[*fs.PathError](err)
+	return isOfFile && failure.Err == syscall.EIO && strings.HasPrefix(failure.Path, path)
+}
+
+// replaceUnreadable sets a database aside that cannot be read, and so not be repaired in place, and writes another file.
+func (d *database) replaceUnreadable(content *keystate.Database, cause error) error {
+	r := d.replicator
+	e, _ := d.entry()
+	orphans := r.findOrphans(func(f func(keystate.Name, entry)) { f(d.name, e) })
+	if err := d.moveAside(d.path, cause.Error()); err != nil {
+		r.warnInPlace(d.path, fmt.Sprintf("%v, and it cannot be set aside: %v", cause, err), "check the disk, and stop this node")
+		return cause
+	}
+	r.mu.Lock()
+	r.orphans = append(r.orphans, orphans...)
+	r.mu.Unlock()
+	return d.create(content, pageSet{all: true})
+}
+
+// moveAside renames the damaged files at a path without reading them, and tells the operator.
+func (d *database) moveAside(path, reason string) error {
+	r, loss := d.replicator, d.loss(api.FileDamaged, reason, remedyDamage)
+	loss.KeptAt = filepath.Join(r.config.Aside, filewarnings.AsideName(strings.TrimPrefix(d.path, r.matcher.root), loss.Time))
+	if err := errors.Join(durable.MakeDirectories(r.config.Aside, 0o700), os.Rename(path, loss.KeptAt)); err != nil {
+		return err
+	}
+	for _, suffix := range dbfile.Suffixes {
+		if suffix != "" {
+			_ = os.Rename(path+suffix, loss.KeptAt+suffix) // there may be none
+		}
+	}
+	r.config.Warn(*loss)
+	return nil
+}
+
+// warnLost tells the operator of damage that has left nothing to keep. An empty file stands for it, so that deleting that ends the warning.
+func (r *Replicator) warnLost(path, reason string) {
+	w := api.FileWarning{Kind: api.FileDamaged, Path: path, Reason: reason, Remedy: "find out what has done that; then delete the empty copy", Time: time.Now()}
+	w.KeptAt = filepath.Join(r.config.Aside, filewarnings.StoredName(strings.TrimPrefix(path, r.matcher.root), w.Time, false))
+	if err := durable.MakeDirectories(r.config.Aside, 0o700); err == nil {
+		if file, err := os.OpenFile(w.KeptAt, os.O_CREATE, 0o600); err == nil { // otherwise only the log has the warning
+			_ = file.Close() // nothing was written
+		}
+	}
+	r.config.Warn(w)
+}
