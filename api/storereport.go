@@ -1,5 +1,10 @@
 package api
 
+import (
+	"slices"
+	"time"
+)
+
 // StoreReport is what a node says about its data directory and its disks.
 type StoreReport struct {
 	// Full is a directory whose disk is nearly full: the node's own, or that of its service.
@@ -18,11 +23,23 @@ type StoreReport struct {
 	// CheckEvery is how long a round of the background check takes; 0: there is none. CheckBehind is how far it is behind its schedule.
 	CheckEvery  Duration `json:"check_every,omitempty"`
 	CheckBehind Duration `json:"check_behind,omitempty"`
+	// Repairs lists the node's latest repairs of damaged files, the oldest first.
+	Repairs []Repair `json:"repairs,omitempty"`
+	// DamagedSlots lists the first slots that the node does not have whole since, at most DifferingMax. DamagedCount counts all of them.
+	DamagedSlots []Slot `json:"damaged_slots,omitempty"`
+	DamagedCount int    `json:"damaged_count,omitempty"`
+}
+
+// Repair says that a node has found damaged files, and has kept what was whole.
+type Repair struct {
+	Time   time.Time `json:"time"`
+	Damage string    `json:"damage"` // names the file
 }
 
 // Limits of a StoreReport.
 const (
 	DifferingMax = 16
+	repairsMax   = 8
 	storeTextMax = 400     // bytes
 	storeSizeMax = 1 << 53 // bytes: JavaScript has no larger exact numbers
 )
@@ -32,6 +49,10 @@ func (r StoreReport) Limited() StoreReport {
 	r.Full, r.Damaged = r.Full[:min(len(r.Full), storeTextMax)], r.Damaged[:min(len(r.Damaged), storeTextMax)]
 	r.Room, r.Used = min(r.Room, storeSizeMax), min(r.Used, storeSizeMax)
 	r.Differing = r.Differing[:min(len(r.Differing), DifferingMax)]
+	r.DamagedSlots, r.Repairs = r.DamagedSlots[:min(len(r.DamagedSlots), DifferingMax)], slices.Clone(r.Repairs[max(0, len(r.Repairs)-repairsMax):])
+	for i, repair := range r.Repairs {
+		r.Repairs[i].Damage = repair.Damage[:min(len(repair.Damage), storeTextMax)]
+	}
 	return r
 }
 

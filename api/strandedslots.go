@@ -23,6 +23,10 @@ func (s StrandedSlots) Add(slot SlotConfig) {
 	case StoreCompared:
 		s["the logs of "+strings.Join(names, " and ")]++
 	case StoreDiverged:
+		if len(names) == 1 {
+			s["an operator to accept the damage on "+names[0]]++
+			return
+		}
 		s["an operator to choose between "+strings.Join(names, " and ")]++
 	default:
 		s[strings.Join(names, " or ")]++

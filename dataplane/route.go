@@ -39,7 +39,8 @@ func (x *exchange) route() *api.Problem {
 	}
 	slot, epoch, node, held := x.ring.View.Locate(key)
 	if !held {
-		return api.NewProblem(api.CodeSlotUnassigned, "slot %d has no node in ring %s", slot, x.ring.Version())
+		return api.NewProblem(api.CodeSlotUnassigned, "slot %d has no node in ring %s", slot, x.ring.Version()).
+			WithNext("if that lasts, a disk may have lost its writes: see stead doctor")
 	}
 	x.routeHeaders, x.node = upstream.RouteHeaders{Key: key, Slot: slot, Epoch: epoch}, node
 	if node.Status == ring.StatusDown {

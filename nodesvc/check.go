@@ -32,14 +32,16 @@ const (
 //		VerifyFiles(ctx context.Context, part, parts int, pace func(bytes int) error) error
 //	}
 //
-// The background check and stead slots check call it. An error that wraps [ErrDamaged] stops the node. Without it, the node only
-// reads the snapshots of the slots, and compares them with those of the other replicas.
+// The background check and stead slots check call it. An error that wraps [ErrDamaged] stops the node. At its next start the
+// node calls Snapshot for each slot, and gets those again from other replicas for which that fails likewise. Without a Verifier, the node
+// only reads the snapshots of the slots, and compares them with those of the other replicas.
 type Verifier = replication.Verifier
 
 // checkedEngine is an engine that can be checked. *replication.Engine implements it.
 type checkedEngine interface {
 	checker.Engine
 	Differing() []api.Slot
+	DamagedSlots() []api.Slot
 	Sizes() []uint64
 }
 

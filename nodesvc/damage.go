@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 	"github.com/stead-io/stead/nodesvc/sticky"
@@ -21,14 +22,15 @@ const damagedName = "damaged"
 // ErrDamaged is wrapped by an error of a [Service] whose files do not have the bytes that it has written.
 var ErrDamaged = sticky.ErrDamaged
 
-// IsDamaged reports whether a node cannot be opened, or has failed, because files in its data directory are damaged. Then it needs a
-// new directory.
+// IsDamaged reports whether a node cannot be opened, or has failed, because files in its data directory are damaged. Unless
+// [MayRepair] is true, it then needs a new directory.
 func IsDamaged(err error) bool { return slotlog.IsDamaged(err) }
 
 // ReportDamage tells the control plane if err, with which a node or its service could not be opened, is due to damage. Other nodes
 // then copy its slots at once. A node that has registered does that itself. ReportDamage takes a second at most, and only logs failures.
+// It does nothing if [MayRepair] is true.
 func ReportDamage(config Config, err error) {
-	if !IsDamaged(err) {
+	if !IsDamaged(err) || MayRepair(config, err) {
 		return
 	}
 	logger := config.logger()
@@ -65,7 +67,7 @@ func reportDamage(config Config, logger *slog.Logger, damage error) error {
 
 // findDamage returns the error of a part of the node that has found damage, or nil.
 func findDamage(slots *nodeSlots, life *lifecycle) error {
-	parts := []any{slots.service, life.failure}
+	parts := []any{life.failure, slots.service}
 	if opened := slots.opened.Load(); opened != nil {
 		parts = append(parts, opened.log, opened.engine)
 		if opened.alarms != nil {
@@ -80,19 +82,36 @@ func findDamage(slots *nodeSlots, life *lifecycle) error {
 	return nil
 }
 
-// verifyAfterDamage reads all files if the last process has found damage. Otherwise a node that is restarted would take its slots back,
-// and fail again at some later read.
+// verifyAfterDamage reads all files if the last process has found damage. Otherwise a node that could not repair it would take its slots
+// back, and fail again at some later read.
 func verifyAfterDamage(ctx context.Context, dir *dataDir, slots checkedEngine, logger *slog.Logger) error {
-	path := dir.besideLog(damagedName)
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+	if !dir.isSuspect() {
 		return nil
 	}
+	path := dir.besideLog(damagedName)
 	logger.Warn("the last process has found damage; reading all files before the node registers", "see", path)
 	if err := slots.VerifyFiles(ctx, 0, 1, replication.Urgent); err != nil {
 		return fmt.Errorf("cannot verify the files, which %s asks for: %w", path, err)
 	}
 	return os.Remove(path)
 }
+
+// isSuspect reports whether the last process has found damage.
+func (d *dataDir) isSuspect() bool {
+	_, err := os.Stat(d.besideLog(damagedName))
+	return err == nil
+}
+
+// noteDamage leaves damage for the next start to repair. It returns why that will not happen, or nil.
+func (d *dataDir) noteDamage(damage error) error {
+	if d.path == "" || errors.Is(damage, scrub.ErrBeyondRepair) {
+		return scrub.ErrBeyondRepair
+	}
+	return errors.Join(d.countRepair(damage), durable.WriteFile(d.besideLog(damagedName), fmt.Appendln(nil, damage)))
+}
+
+// knowsDamage reports whether the control plane knows what a node says about damaged slots.
+func (m *membership) knowsDamage() bool { return m.level.Load() >= api.DiskFaultsLevel }
 
 // besideLog returns the path of a file in the directory of the log, or "" if the store is in memory.
 func (d *dataDir) besideLog(name string) string {

@@ -48,6 +48,8 @@ type identity struct {
 	Home *storeLayout `json:"home,omitempty"`
 	// Kind is the kind of service whose slots are stored here. It is empty until the node has registered.
 	Kind api.Kind `json:"kind,omitempty"`
+	// HasLog says that a log was opened here. If there is none then, it was lost.
+	HasLog bool `json:"has_log,omitempty"`
 }
 
 // storeLayout is what the layout of stored keys depends on. Once set, it does not change.
@@ -80,9 +82,10 @@ type dataDir struct {
 	path     string
 	layout   int // required by this node
 	lock     *durable.Lock
-	identity identity // only Home, Kind and Boot change while the directory is open
+	hadLog   bool     // identity.HasLog before this start
+	identity identity // only Home, Kind, HasLog and Boot change while the directory is open
 
-	mu sync.Mutex // guards these three
+	mu sync.Mutex // guards these four
 }
 
 // storedLayout returns the layout of the cluster that the store belongs to; known is false if it belongs to none yet.
@@ -131,7 +134,7 @@ func (d *dataDir) open() (err error) {
 	}
 	saved.Boot++
 	saved.Layout = d.layout
-	d.identity = saved
+	d.identity, d.hadLog = saved, saved.HasLog
 	if err := d.emptyScratch(); err != nil {
 		return err
 	}

@@ -117,8 +117,9 @@ func (n *Node) startPurges(ctx context.Context, opened *openedSlots, layout stor
 	}
 	config := purge.Config{
 		Engine: engine, Log: log, Service: service, Archive: n.archive, Slots: 1 << layout.SlotBits,
-		Delay: cmp.Or(n.config.PurgeDelay, PurgeDelayDefault), PurgeFiles: n.config.PurgeFiles, EraseFiles: n.config.EraseFiles,
-		Self: api.Replica{Node: n.config.ID, Store: n.registration.StoreID}, Wanted: n.membership.erasures, Logger: n.logger,
+		Delay: cmp.Or(n.config.PurgeDelay, PurgeDelayDefault), PurgeFiles: n.config.PurgeFiles,
+		EraseFiles: opened.repairs.erasing(n.config.EraseFiles),
+		Self:       api.Replica{Node: n.config.ID, Store: n.registration.StoreID}, Wanted: n.membership.erasures, Logger: n.logger,
 	}
 	config.Control, _ = n.control.(purge.Control)
 	if opened.alarms != nil {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
 )
 
 const (
@@ -70,23 +69,23 @@ func (d *departure) leave(ctx context.Context) error {
 	return finished
 }
 
-// giveUpSlots is Leave for a node with damage. It hands nothing over: the control plane has the replicas in sync take over at once, and
-// other nodes copy the slots from these.
+// giveUpSlots is Leave for a node with damage. It hands nothing over: the control plane has the replicas in sync take over at once. Unless
+// the node's next start repairs the damage, other nodes copy the slots from these.
 func (d *departure) giveUpSlots(ctx context.Context, damage error) error {
 	d.life.fail(damage)
-	d.logger.Error("the data directory is damaged; the node gives up its slots", "error", damage)
+	var report *api.StoreReport
+	if reason := d.dir.noteDamage(damage); reason != nil {
+		report = new(api.StoreReport{Damaged: damage.Error()}.Limited())
+		d.logger.Error("the data directory is damaged; the node gives up its slots", "error", damage, "reason", reason)
+	} else {
+		d.logger.Error("the data directory is damaged; the node stops, and repairs it at its next start", "error", damage)
+	}
 	d.membership.stop(ctx)
 	if registered := d.membership.current.Load(); registered != nil {
 		bounded, cancel := context.WithTimeout(ctx, leaveCallTimeout)
 		defer cancel()
-		report := api.StoreReport{Damaged: damage.Error()}.Limited()
-		if _, err := d.control.Beat(bounded, d.config.ID, api.Beat{Session: registered.Session, Leaving: true, Store: &report}); err != nil {
+		if _, err := d.control.Beat(bounded, d.config.ID, api.Beat{Session: registered.Session, Leaving: true, Store: report}); err != nil {
 			d.logger.Warn("cannot announce that the node is leaving", "error", err)
-		}
-	}
-	if path := d.dir.besideLog(damagedName); path != "" {
-		if err := durable.WriteFile(path, fmt.Appendln(nil, damage)); err != nil {
-			d.logger.Warn("cannot record the damage for the next start", "error", err)
 		}
 	}
 	return d.drainRequests(ctx)

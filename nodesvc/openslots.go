@@ -37,7 +37,7 @@ func (n *Node) runSlots(ctx context.Context) {
 	if opened.checks != nil {
 		watch := &storeWatch{
 			config: n.config, dir: n.dir, slots: n.slots, checks: opened.checks, report: &n.membership.store, meter: n.limiter.Meter,
-			life: n.life, logger: n.logger,
+			repairs: opened.repairs, knowsDamage: n.membership.knowsDamage, life: n.life, logger: n.logger,
 		}
 		n.running.Go(func() { watch.run(ctx) })
 	}
@@ -118,7 +118,7 @@ func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err err
 	config := o.engineConfig(layout)
 	config.WithoutLog = opened.state == api.StateHooks
 	config.Archive = o.archiveConfig(opened.state)
-	if opened.log, err = o.openLog(); err != nil {
+	if opened.log, err = o.openLog(layout); err != nil {
 		return err
 	}
 	config.Log, config.Reserve = opened.log, reserve(o.config.DiskReserve, opened.log)
@@ -133,6 +133,10 @@ func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err err
 		config.ComparesLogs = func() bool {
 			return opened.state == api.StateManaged && o.membership.level.Load() >= api.OlderDisksLevel
 		}
+		config.KnowsDamage = o.membership.knowsDamage
+	}
+	if _, repairs := o.config.Service.(repairer); !repairs {
+		config.ReadsStates = o.dir.isSuspect()
 	}
 	if opened.engine, err = o.config.openEngine(config); err != nil {
 		return err
@@ -141,7 +145,8 @@ func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err err
 		opened.alarms.Engine, opened.alarms.Runner = opened.engine, o.sender.newRunner(opened)
 	}
 	handler.Handler, opened.checks = opened.engine, o.openChecks(opened, layout)
-	return nil
+	opened.repairs, err = o.noteRepairs(opened)
+	return err
 }
 
 // engineConfig returns the engine's configuration without the parts that it uses.
@@ -164,11 +169,11 @@ func (o slotsOpener) engineConfig(layout storeLayout) replication.Config {
 }
 
 // openLog opens the log in the data directory, or in memory if there is none.
-func (o slotsOpener) openLog() (slotlog.Store, error) {
+func (o slotsOpener) openLog(layout storeLayout) (slotlog.Store, error) {
 	if o.dir.path == "" {
 		return slotlog.NewMemory(), nil
 	}
-	return slotlog.OpenDisk(o.dir.file(logName), slotlog.DiskOptions{Logger: o.logger})
+	return slotlog.OpenDisk(o.dir.file(logName), slotlog.DiskOptions{Logger: o.logger, Slots: 1 << layout.SlotBits, MustExist: o.dir.hadLog})
 }
 
 // Defaults of Config.DiskReserve.

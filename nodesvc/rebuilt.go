@@ -57,7 +57,7 @@ func (d *dataDir) release() error {
 		return nil
 	}
 	released := d.file(releasedLogName)
-	if err := os.RemoveAll(released); err != nil {
+	if err := errors.Join(os.RemoveAll(released), d.setHasLog(false)); err != nil {
 		return err
 	}
 	if err := os.Rename(d.file(logName), released); err != nil {

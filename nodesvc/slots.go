@@ -123,12 +123,13 @@ func (s *nodeSlots) read(ctx context.Context, key []byte, read func() error) err
 
 // openedSlots are the parts that keep the slots of a node with a Service.
 type openedSlots struct {
-	state  api.State // how slots move
-	engine engine
-	log    slotlog.Store
-	peers  *peer.Manager // nil with state none: there are no other replicas
-	checks *nodeChecks
-	alarms *keyalarms.Slots // nil with state none: slots do not keep their state
+	state   api.State // how slots move
+	engine  engine
+	log     slotlog.Store
+	peers   *peer.Manager // nil with state none: there are no other replicas
+	checks  *nodeChecks
+	repairs *nodeRepairs
+	alarms  *keyalarms.Slots // nil with state none: slots do not keep their state
 }
 
 // close closes the parts that have been opened, in the reverse order.

@@ -55,6 +55,9 @@ type storeWatch struct {
 	meter  *loadmeter.Meter
 	life   *lifecycle
 	logger *slog.Logger
+
+	repairs     *nodeRepairs
+	knowsDamage func() bool // the control plane accepts reports of repairs
 }
 
 // run keeps the report for heartbeats current, and fails the node when one of its parts has found damage. A disk that hangs
@@ -72,6 +75,9 @@ func (w *storeWatch) run(ctx context.Context) {
 		report, now := api.StoreReport{Used: last.Used, Differing: w.checks.engine.Differing()}, time.Now()
 		report.DifferingCount = len(report.Differing)
 		report.CheckEvery, report.CheckBehind = api.Duration(w.config.CheckEvery), api.Duration(w.checks.Behind(now))
+		if w.repairs.report(&report); !w.knowsDamage() {
+			report.Repairs, report.DamagedSlots, report.DamagedCount = nil, nil, 0
+		}
 		report.Room, report.Full = w.room()
 		if report.Full != last.Full {
 			w.logRoom(report.Full)

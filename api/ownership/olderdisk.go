@@ -69,6 +69,13 @@ func CompareLogs(a, b api.LogEnd, givenUp api.Epoch) int {
 	return cmp.Or(cmp.Compare(counts(a), counts(b)), cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Seq, b.Seq))
 }
 
+// Replaces reports whether a slot may continue with a sound log, although a damaged store reports what its log once had. It may if the
+// sound log has followed the slot, and has all that the damaged store knows to have been committed. Otherwise an operator decides.
+func Replaces(sound, damaged api.LogEnd, givenUp api.Epoch) bool {
+	isObsolete := damaged.Followed > 0 && IsGivenUp(damaged, givenUp)
+	return sound.Followed > 0 && !IsGivenUp(sound, givenUp) && (isObsolete || sound.Epoch >= damaged.Epoch && sound.Seq >= damaged.Seq)
+}
+
 // Objection returns what a store proposes instead of following a primary that lacks committed records; ok is false if it may
 // follow. The two logs are equal up to record shared. commit and primaryCommit are the last records that the store and the primary
 // know to be committed.

@@ -24,6 +24,8 @@
 //  12. A store that registers with less than it once reported is in no in-sync set until it has caught up, or its log has been
 //     compared with all that may be better, see Former. Until it has registered, invariants 3 and 4 do not hold for it.
 //  13. A store does not give up records that it knows to be committed for a primary that lacks them, except after Force.
+//  14. A store that cannot prove at its start that it has a slot whole acknowledges nothing for it and is not its primary, until it has
+//     got a copy or Force has chosen it. Invariant 3 does not hold for it until the control plane knows.
 package ownership
 
 import (

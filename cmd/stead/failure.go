@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,9 @@ const (
 	exitDone   = 0
 	exitFailed = 1
 	exitUsage  = 2
+	// exitRepair is the exit code of a node that repairs damaged files at its next start. main starts it again, if it can. sysexits(3)
+	// calls it EX_TEMPFAIL.
+	exitRepair = 75
 	// exitFinal is the exit code of a server that would fail in the same way if it was started again. The units in docs/systemd
 	// do not restart it. sysexits(3) calls it EX_CONFIG, and systemctl shows that name.
 	exitFinal = 78
@@ -41,6 +45,22 @@ func (e detailedError) Unwrap() error { return e.error }
 type finalError struct{ error }
 
 func (e finalError) Unwrap() error { return e.error }
+
+// repairError is the failure of a node that has to be started again.
+type repairError struct{ error }
+
+// afterDamage returns a repairError if a node that was not told to stop repairs the damage at its next start. Otherwise it tells the
+// control plane of any damage.
+func afterDamage(ctx context.Context, config nodesvc.Config, err error) error {
+	if !nodesvc.MayRepair(config, err) {
+		nodesvc.ReportDamage(config, err)
+		return err
+	}
+	if ctx.Err() != nil {
+		return errors.New(err.Error()) // neither final nor a reason to start again
+	}
+	return repairError{err}
+}
 
 // markFinal returns a finalError if the cluster has removed a server or is for another service, or if the server's directory is
 // damaged. Everything else may pass, or can be corrected while the server is restarted again and again: an address that
@@ -110,6 +130,9 @@ func report(stderr io.Writer, command *cobra.Command, err error) int {
 	}
 	if errors.As(err, new(detailedError)) {
 		return exitUsage
+	}
+	if errors.As(err, new(repairError)) {
+		return exitRepair
 	}
 	if errors.As(err, new(finalError)) {
 		return exitFinal

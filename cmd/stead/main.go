@@ -5,6 +5,7 @@ package main
 import (
 	"os"
 	"runtime"
+	"syscall"
 
 	_ "golang.org/x/crypto/x509roots/fallback" // for webhooks and traces over TLS where the system has no certificates, as in the image
 
@@ -23,5 +24,9 @@ func main() {
 		go hugepages.Keep()
 	}
 	runtime.UnlockOSThread()
-	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
+	code := run(os.Args[1:], os.Stdout, os.Stderr)
+	if path, err := os.Executable(); code == exitRepair && err == nil { // only a new process can open a database that has failed
+		_ = timerslack.WithOriginal(func() error { return syscall.Exec(path, os.Args, os.Environ()) })
+	}
+	os.Exit(code)
 }

@@ -143,9 +143,7 @@ func nodeCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = serveNode(command, &f.serverFlags, config, kv.Open)
-			nodesvc.ReportDamage(config.Node, err)
-			return err
+			return afterDamage(command.Context(), config.Node, serveNode(command, &f.serverFlags, config, kv.Open))
 		},
 	}
 	f.membershipFlags.add(command, &f.config.Listen)

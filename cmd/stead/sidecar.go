@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
@@ -60,9 +59,7 @@ replicated before each response.`,
 				config.AllowKeys = &f.allowKeys
 			}
 			config.Command, config.Logger = args, config.Node.Logger
-			err = serveNode(command, &f.serverFlags, config, sidecar.Open)
-			nodesvc.ReportDamage(config.Node, err)
-			return err
+			return afterDamage(command.Context(), config.Node, serveNode(command, &f.serverFlags, config, sidecar.Open))
 		},
 	}
 	f.membershipFlags.add(command, &f.config.Listen)

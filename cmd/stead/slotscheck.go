@@ -161,7 +161,7 @@ func (s *clientCommand) printCheck(report slotcheck.Report) error {
 		return err
 	}
 	if slices.ContainsFunc(report.Nodes, func(n slotcheck.NodeResult) bool { return n.Damaged != "" }) {
-		s.say("next:  %s", damagedNode)
+		s.say("next:  such a node starts again and repairs itself, see stead doctor; if it ends with exit code 78, %s", damagedNode)
 	}
 	if i := slices.IndexFunc(report.Open, func(c api.SlotCheck) bool { return c.Outcome == api.CheckDiffers }); i >= 0 {
 		s.say("next:  it is not known which replica is sound, so nothing was changed; to decide: stead slots check %d --keep NODE", report.Open[i].Slot)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -22,6 +23,7 @@ func checkStores(f *Facts, r *report) {
 		case store.Damaged != "":
 			r.add(levelOf(node), damageAdvice(node), "the data directory of node %s is damaged: %q", node.ID, store.Damaged)
 		case node.Status != api.NodeDown:
+			reportRepairs(f, node, r)
 			for _, slot := range store.Differing {
 				differing[slot] = true
 			}
@@ -37,6 +39,30 @@ func checkStores(f *Facts, r *report) {
 	}
 	reportDiffering(r, differing, most)
 	r.ok("no node has found damage, or replicas that differ; the background check runs on %s", counted(checking, "node"))
+}
+
+// repairsSpan is for how long the doctor tells of a repair that has succeeded.
+const repairsSpan = 7 * 24 * time.Hour
+
+// reportRepairs reports the repairs of a node that is up, and the slots that it does not have whole since.
+func reportRepairs(f *Facts, node api.Node, r *report) {
+	store := node.Store
+	for _, repair := range store.Repairs {
+		if f.Cluster.Time.Sub(repair.Time) < repairsSpan {
+			r.warn("check its disk, and replace it if that happens again", "node %s has repaired damaged files at %s: %q",
+				node.ID, repair.Time.Format(time.RFC3339), repair.Damage)
+		}
+	}
+	if store.DamagedCount == 0 {
+		return
+	}
+	var names []string
+	for _, slot := range store.DamagedSlots {
+		names = append(names, fmt.Sprint(slot))
+	}
+	r.warn(fmt.Sprintf("it gets them from other replicas by itself, and keeps the damaged files until then; for slots that have none, accept the loss "+
+		"with stead slots force --diverged --node %s --yes, and restore them from a backup or the archive", node.ID),
+		"damaged files have cost node %s its replicas of %s, beginning with %s", node.ID, counted(int64(store.DamagedCount), "slot"), strings.Join(names, ", "))
 }
 
 // damageAdvice says how a node with damage returns. Slots that wait for it may have all their writes on other nodes: after a power

@@ -78,6 +78,8 @@ func (t *txn) proposeLog(by *Node, asked api.SlotProposal) (refusal ownership.Re
 		return ownership.StaleEpoch, true
 	case kind == ownership.Compare:
 		return t.reportLog(asked.Slot, by, *asked.Log), true
+	case asked.Log.Damaged:
+		return t.proposeDamage(asked.Slot, by), true
 	case slot.Primary == ring.NoNode || slot.Undecided() != "":
 		return ownership.Malformed, true
 	case ownership.IsGivenUp(*asked.Log, slot.GivenUp):
@@ -87,25 +89,26 @@ func (t *txn) proposeLog(by *Node, asked api.SlotProposal) (refusal ownership.Re
 	if kind == ownership.Diverge {
 		how, nodes = api.StoreDiverged, nodes[:2]
 	}
-	t.recordDispute(t.state.nodes.byIndex[slot.Primary], by)
+	t.recordLoss(t.state.nodes.byIndex[slot.Primary], "it was primary without writes that "+string(by.Registration.ID)+" has, and may have served outdated state")
 	t.compare(asked.Slot, how, nodes)
 	return ownership.Accepted, true
 }
 
-// recordDispute records that a primary lacks committed records. Disputes in a row share a change, because one disk causes many.
-func (t *txn) recordDispute(primary, by *Node) {
+// recordLoss records that a node lacks committed records of a slot. Losses in a row share a change, because one disk causes many.
+func (t *txn) recordLoss(node *Node, detail string) {
 	const sharedFor = 60_000 // milliseconds
-	id := primary.Registration.ID
+	id := node.Registration.ID
 	last, problem := t.state.Change(t.state.changes.lastID)
 	if problem == nil && last.Kind == api.ChangeOlderDisk && last.Node == id && t.header.Time-last.Time < sharedFor {
 		return
 	}
 	change := t.addChange(api.ChangeOlderDisk, id, api.ChangeDone)
 	change.Words = "older disk of " + string(id)
-	change.Detail = "it was primary without writes that " + string(by.Registration.ID) + " has, and may have served outdated state"
+	change.Detail = detail
 }
 
-// reportLog records a node's log. After the last one, the node with the best log becomes the only replica in sync.
+// reportLog records a node's log. After the last one, the node with the best log becomes the only replica in sync. If no log
+// replaces a damaged one, an operator has to choose.
 func (t *txn) reportLog(number ring.Slot, by *Node, log api.LogEnd) ownership.Refusal {
 	slot, id := t.state.slots.at(number), by.Registration.ID
 	if _, holds := slot.holds(by.Index); !holds || slot.Undecided() != api.StoreCompared {
@@ -119,9 +122,18 @@ func (t *txn) reportLog(number ring.Slot, by *Node, log api.LogEnd) ownership.Re
 		t.setSlot(number, slot)
 		return ownership.Accepted
 	}
-	most := slices.MaxFunc(slot.Reports, func(a, b LogReport) int { return ownership.CompareLogs(a.Log, b.Log, slot.GivenUp) })
+	usable := slices.DeleteFunc(slices.Clone(slot.Reports), func(candidate LogReport) bool {
+		return candidate.Log.Damaged || slices.ContainsFunc(slot.Reports, func(other LogReport) bool {
+			return other.Log.Damaged && !ownership.Replaces(candidate.Log, other.Log, slot.GivenUp)
+		})
+	})
+	if len(usable) == 0 {
+		t.compare(number, api.StoreDiverged, t.state.nodes.pastHolders(slot))
+		return ownership.Accepted
+	}
+	most := slices.MaxFunc(usable, func(a, b LogReport) int { return ownership.CompareLogs(a.Log, b.Log, slot.GivenUp) })
 	var best []Replica
-	for _, report := range slot.Reports {
+	for _, report := range usable {
 		if ownership.CompareLogs(report.Log, most.Log, slot.GivenUp) == 0 {
 			best = append(best, t.state.Node(report.Node).replica())
 		}

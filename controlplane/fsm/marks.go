@@ -5,6 +5,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/api/ring"
 )
 
 // Marks records how far the stores of nodes have written, as their beats say. A store that registers with a lower mark later has
@@ -56,16 +57,11 @@ func (t *txn) returnOlder(node *Node) {
 		if slot.Recovering() || slot.Undecided() != "" {
 			continue
 		}
-		now := slot.config()
-		switch next, outcome := ownership.WithoutOlder(now, node.replica(), t.state.nodes.up, t.state.preferredPrimary(number)); {
-		case outcome == ownership.Lost:
-			t.compare(number, api.StoreCompared, t.state.mayHaveState(number))
+		switch wasInSync := slot.config().InSync(node.replica()); {
+		case t.withoutOlder(number, node) == ownership.Lost:
 			sole++
-		case outcome == ownership.Moved && now.InSync(node.replica()):
-			t.setSlot(number, slot.with(next, SlotKind(ownership.Promote), ""))
+		case wasInSync:
 			shared++
-		case outcome == ownership.Moved:
-			t.setSlot(number, slot.with(next, SlotKind(ownership.Abort), ""))
 		}
 	}
 	id := node.Registration.ID
@@ -75,4 +71,36 @@ func (t *txn) returnOlder(node *Node) {
 	if change.Lossy = sole > 0; change.Lossy {
 		change.Detail += fmt.Sprintf("; %d slots had no other replica in sync: they continue with the best log; if there were writes that only %s had, they are lost", sole, id)
 	}
+}
+
+// withoutOlder takes a node that has lost writes of a slot out of its in-sync set. If it was alone there, the logs are compared.
+func (t *txn) withoutOlder(number ring.Slot, node *Node) ownership.Outcome {
+	slot := t.state.slots.at(number)
+	now := slot.config()
+	next, outcome := ownership.WithoutOlder(now, node.replica(), t.state.nodes.up, t.state.preferredPrimary(number))
+	switch {
+	case outcome == ownership.Lost:
+		t.compare(number, api.StoreCompared, t.state.mayHaveState(number))
+	case outcome == ownership.Moved && now.InSync(node.replica()):
+		t.setSlot(number, slot.with(next, SlotKind(ownership.Promote), ""))
+	case outcome == ownership.Moved:
+		t.setSlot(number, slot.with(next, SlotKind(ownership.Abort), ""))
+	}
+	return outcome
+}
+
+// proposeDamage decides the report of a node that damaged files have cost it a slot. The refusal is GivenUp if the slot was given to it
+// whatever it has. That was after the damage: a node finds it at its start, and the primary's registration ends an epoch.
+func (t *txn) proposeDamage(number ring.Slot, by *Node) ownership.Refusal {
+	switch slot := t.state.slots.at(number); {
+	case slot.Recovering() || !slot.config().InSync(by.replica()):
+		return ownership.NotInSync
+	case slot.Primary == by.Index && (slot.Kind == SlotKind(ownership.Force) || slot.Kind == KindAssign):
+		return ownership.GivenUp
+	}
+	if t.withoutOlder(number, by) == ownership.Lost {
+		t.recordLoss(by, "damaged files have cost it slots that had no other replica in sync: they continue only with a replica that has "+
+			"all writes that it still knows of")
+	}
+	return ownership.Accepted
 }

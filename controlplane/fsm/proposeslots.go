@@ -20,6 +20,9 @@ type ProposeSlots struct {
 }
 
 func (c ProposeSlots) fieldLevel() int {
+	if slices.ContainsFunc(c.Proposals, func(p api.SlotProposal) bool { return p.Log != nil && p.Log.Damaged }) {
+		return api.DiskFaultsLevel
+	}
 	if slices.ContainsFunc(c.Proposals, func(p api.SlotProposal) bool { return p.Log != nil }) {
 		return api.OlderDisksLevel
 	}

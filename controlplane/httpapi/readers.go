@@ -23,6 +23,12 @@ func nodeWithoutKeys(node api.Node) api.Node {
 		node.Store = new(*node.Store)
 		node.Store.Damaged = api.Withheld
 	}
+	if node.Store != nil && node.Store.Repairs != nil {
+		node.Store = new(node.Store.Limited())
+		for i := range node.Store.Repairs {
+			node.Store.Repairs[i].Damage = api.Withheld
+		}
+	}
 	if node.Moves != nil {
 		node.Moves = new(*node.Moves)
 		node.Moves.Blocked = blockedWithoutKeys(node.Moves.Blocked)

@@ -73,8 +73,13 @@ func undecidedWarnings(state *fsm.State) (list []string) {
 			"start it, or give up what only it has with `stead nodes remove %s --force`", awaited[id], id, id))
 	}
 	for _, names := range slices.Sorted(maps.Keys(diverged)) {
-		list = append(list, fmt.Sprintf("%d slots are not served because %s each have acknowledged writes that the other lacks; "+
-			"copy their directories, then keep the writes of one with `stead slots force --diverged --node ID --yes`", diverged[names], names))
+		why := names + " each have acknowledged writes that the other lacks, or damaged files have cost the one with the most; " +
+			"copy their directories, then keep the writes of one with `stead slots force --diverged --node ID --yes`"
+		if !strings.Contains(names, " ") {
+			why = "damaged files have cost " + names + " their only replica; copy its directory, then continue with what is left with " +
+				"`stead slots force --diverged --node " + names + " --yes`, and restore them if you have a backup or an archive"
+		}
+		list = append(list, fmt.Sprintf("%d slots are not served because %s", diverged[names], why))
 	}
 	return list[:min(len(list), warningNamesMax)]
 }

@@ -1,6 +1,7 @@
 package alarms
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +28,7 @@ type StoreConfig struct {
 // Store keeps the alarms of slots. It implements replication.Alarms. Its methods can be called from several goroutines.
 type Store struct {
 	config StoreConfig
+	used   usedSlots
 	wake   atomic.Pointer[func(api.Slot, moment)] // called when a slot may have to be looked at, at a time; nil: never
 
 	opening sync.Mutex
@@ -53,7 +55,7 @@ func (i slotInfo) next() moment {
 
 // Open opens the alarms in the directory, if there are any.
 func Open(config StoreConfig) (*Store, error) {
-	s := &Store{config: config, known: make([]slotInfo, config.Slots)}
+	s := &Store{config: config, used: newUsedSlots(config), known: make([]slotInfo, config.Slots)}
 	if config.Memory || !exists(config.Config) {
 		return s, nil
 	}
@@ -124,8 +126,12 @@ func (s *Store) learn(slot api.Slot, header slotstore.Header, first string) {
 	info := slotInfo{position: readPosition(header), totals: readTotals(header.User), first: first}
 	s.mu.Lock()
 	isSame := s.known[slot].next() == info.next() && s.known[slot].totals.paused == info.totals.paused
+	isFirst := s.known[slot].position == replication.AlarmsPosition{}
 	s.known[slot] = info
 	s.mu.Unlock()
+	if isFirst {
+		s.used.add(slot)
+	}
 	if !isSame {
 		s.ServingChanged(slot)
 	}
@@ -142,7 +148,10 @@ func (s *Store) InUse() bool { return s.slots.Load() != nil }
 
 // Position implements replication.Alarms.
 func (s *Store) Position(slot api.Slot) (replication.AlarmsPosition, error) {
-	return s.info(slot).position, nil
+	if position := s.info(slot).position; position != (replication.AlarmsPosition{}) {
+		return position, nil
+	}
+	return replication.AlarmsPosition{}, s.used.checkUnused(slot)
 }
 
 // Apply implements replication.Alarms. The result of a record that schedules an alarm is whether the key had none of its name.
@@ -222,7 +231,7 @@ func (s *Store) View(slot api.Slot) (replication.View, error) {
 // Restore implements replication.Alarms.
 func (s *Store) Restore(slot api.Slot, at ownership.Seq, r io.Reader) error {
 	slots, err := s.open()
-	if err != nil {
+	if err = cmp.Or(err, s.used.remove(slot)); err != nil {
 		return err
 	}
 	err = slots.RestoreAt(slot, at, r)
@@ -234,6 +243,7 @@ func (s *Store) Restore(slot api.Slot, at ownership.Seq, r io.Reader) error {
 		s.forget(slot)
 		return err
 	}
+	s.used.add(slot)
 	return errors.Join(err, s.learnAll(slots, slot, header))
 }
 
@@ -245,8 +255,8 @@ func (s *Store) forget(slot api.Slot) {
 
 // Drop implements replication.Alarms.
 func (s *Store) Drop(slot api.Slot) error {
-	if s.info(slot).position == (replication.AlarmsPosition{}) {
-		return nil
+	if err := s.used.remove(slot); err != nil || s.info(slot).position == (replication.AlarmsPosition{}) {
+		return err
 	}
 	if err := s.slots.Load().Drop(slot); err != nil {
 		return err

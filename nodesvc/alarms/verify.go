@@ -17,3 +17,11 @@ func (s *Store) Err() error {
 	}
 	return nil
 }
+
+// Damage is that method of slotstore.Store.
+func (s *Store) Damage() (kept string, cause error) {
+	if slots := s.slots.Load(); slots != nil {
+		return slots.Damage()
+	}
+	return "", nil
+}

@@ -48,6 +48,11 @@ type Config struct {
 	IsServiceFull func() bool
 	// Archive is nil if the cluster never has an archive. Otherwise the engine keeps its records until Archiving.Enable says.
 	Archive *ArchiveConfig
+
+	// KnowsDamage reports whether the control plane accepts api.LogEnd.Damaged; nil: it does not.
+	KnowsDamage func() bool
+	// ReadsStates has Open read the service's state of each slot, to find those that are damaged.
+	ReadsStates bool
 }
 
 // Defaults of a Config.

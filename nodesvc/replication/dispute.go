@@ -35,7 +35,12 @@ func (f *follower) objectsTo(m Start, shared seq) bool {
 	return true
 }
 
-func (f *follower) logEnd() api.LogEnd { return ownership.EndOf(f.log.meta.History, f.log.durable) }
+func (f *follower) logEnd() api.LogEnd {
+	if f.log.meta.IsDamaged {
+		return f.damagedEnd()
+	}
+	return ownership.EndOf(f.log.meta.History, f.log.durable)
+}
 
 // isDisputing reports whether the control plane has yet to decide on this store's objection.
 func (f *follower) isDisputing() bool {
@@ -87,6 +92,8 @@ func (s *slot) logDecided(asked api.SlotProposal, refusal ownership.Refusal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch f := s.follower; {
+	case refusal == ownership.GivenUp && asked.Log.Damaged && f.owesDamage() && s.config.Epoch == asked.Base:
+		s.acceptDamage()
 	case refusal == ownership.GivenUp && f.dispute.epoch == asked.Base:
 		f.dispute.givenUp = true // the primary sends Start again
 	case refusal == ownership.Accepted && asked.Kind == ownership.Compare.String():

@@ -69,6 +69,7 @@ type Engine struct {
 	sizes        slotSizes
 	count        counters
 	latencies    latencies
+	damage       error // see Damage
 
 	handoverTime movingAverage // for how long a slot was not served
 
@@ -108,28 +109,6 @@ func Open(config Config) (*Engine, error) {
 	e.disk.update()
 	e.start()
 	return e, nil
-}
-
-var errNoState = fmt.Errorf("%w, or has lost writes: the log does not fit the service's state", sticky.ErrDamaged)
-
-// load creates the slots that the log has, and finds out which of their records the service's state includes.
-func (e *Engine) load() error {
-	found, err := e.options.Log.Load()
-	if err != nil {
-		return err
-	}
-	for number, loaded := range found {
-		if int(number) >= len(e.slots) {
-			return fmt.Errorf("the log has slot %d, the ring has %d slots", number, len(e.slots))
-		}
-		s := newSlot(e, number, loaded)
-		if err := s.applier.load(loaded); err != nil {
-			return fmt.Errorf("cannot load slot %d: %w", number, err)
-		}
-		e.slots[number].Store(s)
-		e.trimmer.add(s)
-	}
-	return nil
 }
 
 // start starts the engine's goroutines, which Close stops.

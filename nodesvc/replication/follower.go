@@ -65,10 +65,10 @@ func (f *follower) onStart(from api.Replica, m Start) {
 		f.sendStale(from)
 		return
 	}
-	if f.work == workDeleting || s.isUnreported(m.Epoch) {
+	next := slotConfig{Epoch: m.Epoch, Primary: m.Primary, ISR: m.ISR}
+	if f.work == workDeleting || s.isUnreported(m.Epoch) || f.ignoresDamaged(next) {
 		return // the primary will send Start again
 	}
-	next := slotConfig{Epoch: m.Epoch, Primary: m.Primary, ISR: m.ISR}
 	if m.Epoch > s.config.Epoch {
 		s.config, s.configPosition = next, 0
 		s.notifyStatus()
@@ -76,14 +76,14 @@ func (f *follower) onStart(from api.Replica, m Start) {
 	s.stepDown()
 	s.otherEpoch = m.Epoch
 	shared := ownership.CommonPrefix(f.log.meta.History, f.log.last, m.History, m.Last)
-	if f.objectsTo(m, shared) {
+	if !f.log.meta.IsDamaged && f.objectsTo(m, shared) {
 		f.followState = followState{}
 		f.log.persistEpoch(next, nil)
 		return
 	}
 	f.log.meta.AckedEpoch = max(f.log.meta.AckedEpoch, m.Epoch)
 	needsCopy := shared < max(s.applier.reached(), f.log.knownCommit()) || shared < f.log.meta.Base || f.incoming != nil || s.check.isUnsound ||
-		f.engine.disk.isFull() && !next.InSync(f.engine.options.Self)
+		f.log.meta.IsDamaged || f.engine.disk.isFull() && !next.InSync(f.engine.options.Self)
 	f.followState = followState{following: from, logsAgree: !needsCopy}
 	if needsCopy {
 		f.log.persistEpoch(next, nil)

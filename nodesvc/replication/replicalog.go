@@ -187,6 +187,7 @@ func (l *replicaLog) truncateMemory(last seq) {
 // record at, with which the log begins. done is called once that is on disk.
 func (l *replicaLog) reset(hasState bool, at seq, digest uint64, history []ownership.EpochStart, done func(error)) {
 	l.meta.HasState, l.meta.History, l.meta.Base, l.meta.Digest = hasState, history, at, digest
+	l.meta.IsDamaged, l.meta.Had = false, 0
 	l.last, l.tip, l.commit, l.meta.Commit, l.durable, l.tail = at, digest, at, at, at, nil
 	truncations, epoch := l.mark.truncated(0), l.meta.AdoptedEpoch
 	l.store.Reset(l.number, l.metaCopy(), func(err error) {

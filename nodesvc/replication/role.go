@@ -30,7 +30,7 @@ func (s *slot) setConfig(next slotConfig) {
 // isAssignedPrimary reports whether the newest configuration makes this store primary.
 func (s *slot) isAssignedPrimary() bool {
 	role := ownership.RoleIn(s.config, s.engine.options.Self, s.configPosition, s.engine.cluster.registeredAt.Load())
-	return !s.recovering && role == ownership.Primary && s.config.Epoch >= s.log.meta.AdoptedEpoch
+	return !s.recovering && !s.log.meta.IsDamaged && role == ownership.Primary && s.config.Epoch >= s.log.meta.AdoptedEpoch
 }
 
 // becomePrimary starts an epoch with this store as primary: the whole in-sync set has to acknowledge the log again. If the

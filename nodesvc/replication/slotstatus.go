@@ -39,7 +39,7 @@ func (s *slot) status() SlotStatus {
 		s.isAssignedPrimary() && s.follower.work != workNone,
 		s.config.Epoch == 0 && !s.engine.cluster.configured.Load(): // no configuration has arrived since the start
 		status.State = ServingSoon
-	case s.recovering, isUndecided(s.config):
+	case s.recovering, isUndecided(s.config), s.log.meta.IsDamaged && s.isSelf(s.config.Primary):
 		status.Owner = ""
 	}
 	return status

@@ -34,6 +34,8 @@ func (f *follower) reconcile() (again bool) {
 	switch {
 	case f.owesReport():
 		return f.reportLog()
+	case f.owesDamage():
+		return f.reportDamage()
 	case f.isDisputing():
 		return f.proposeDispute()
 	case f.seal != nil:

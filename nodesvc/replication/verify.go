@@ -45,7 +45,11 @@ func (e *Engine) VerifyFiles(ctx context.Context, part, parts int, pace Pace) er
 		return errors.New(diskNearlyFull) // a database also writes when it verifies, and would wait for space
 	}
 	return e.whileOpen(ctx, func(ctx context.Context) (err error) {
-		for _, store := range []any{e.options.Service, e.options.Alarms, e.options.Log} {
+		stores := []any{e.options.Service, e.options.Alarms, e.options.Log}
+		if _, repairs := e.options.Service.(interface{ Damage() (string, error) }); !repairs && len(e.DamagedSlots()) > 0 {
+			stores = stores[1:] // the service keeps its damaged files until these slots are replaced
+		}
+		for _, store := range stores {
 			if verifier, ok := store.(Verifier); ok && err == nil {
 				err = verifier.VerifyFiles(ctx, part, parts, func(bytes int) error { return e.paces[pace].Wait(ctx, bytes) })
 			}

@@ -47,7 +47,8 @@ const (
 // ErrLayout says that another version of Stead has written the store, in a layout that this one cannot read.
 var ErrLayout = errors.New("the store has a layout that this version of Stead does not know")
 
-// Open opens a store, and creates it if need be.
+// Open opens a store, and creates it if need be. If its files are damaged it repairs them: each slot then has the state after one of its
+// records, or none. Damage says so.
 func Open(config Config) (*Store, error) {
 	if config.Memory {
 		return openMemory(config)
@@ -55,6 +56,14 @@ func Open(config Config) (*Store, error) {
 	if config.Scratch {
 		return openScratch(config)
 	}
+	s, err := openOnDisk(config)
+	if errors.Is(scrub.ReadError(err), sticky.ErrDamaged) && !errors.Is(err, scrub.ErrBeyondRepair) {
+		return openOnDisk(config) // the first reads have found damage, which is repaired now
+	}
+	return s, err
+}
+
+func openOnDisk(config Config) (*Store, error) {
 	dir, fs, logger := config.Dir, config.FS, config.Logger
 	if fs == nil {
 		fs = vfs.OnDiskFull(vfs.Default, func() { fulldisk.AwaitSpace(dir, durable.DiskSpace, logger) })
@@ -73,7 +82,6 @@ func Open(config Config) (*Store, error) {
 	if err := s.open(dir, options); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	s.files = scrub.New(s.db, dir, options, s.Error)
 	s.tables.fs, s.tables.path, s.tables.sizeMin = fs, dir, cmp.Or(config.TableSize, tableSizeDefault)
 	s.tables.options = sstable.WriterOptions{TableFormat: s.db.TableFormat(), FilterPolicy: bloom.FilterPolicy(bloomBits)}
 	return s, nil
@@ -96,12 +104,17 @@ func openMemory(config Config) (*Store, error) {
 	return s, nil
 }
 
-func (s *Store) open(path string, options *pebble.Options) error {
-	db, err := scrub.Open(path, options)
-	if err != nil {
-		return fmt.Errorf("cannot open store %s: %w", path, sticky.OpenError(err))
+func (s *Store) open(path string, options *pebble.Options) (err error) {
+	if s.lock == nil { // nothing outlives the process
+		s.db, err = pebble.Open(path, options)
+	} else {
+		schema := scrub.Schema{SlotPrefixes: []byte{slotRecords}, Slots: 1 << 16, LayoutKey: layoutKey, Layout: []byte(s.format.Layout)}
+		s.db, s.files, err = scrub.Open(path, options, schema, s.Error)
 	}
-	s.db = db
+	if err != nil {
+		return fmt.Errorf("cannot open store %s: %w", path, err)
+	}
+	db := s.db
 	s.reclaimer = reclaim.New(reclaim.Config{
 		Sync: s.Sync, Flush: db.AsyncFlush, Usage: func() reclaim.Usage { return usageOf(db) },
 		Compact: func(ctx context.Context) error { return db.Compact(ctx, []byte{0}, []byte{0xff}, false) },

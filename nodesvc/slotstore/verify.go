@@ -10,3 +10,12 @@ func (s *Store) VerifyFiles(ctx context.Context, part, parts int, pace func(byte
 	defer s.recoverPanic(&err)
 	return s.files.Verify(ctx, part, parts, pace)
 }
+
+// Damage returns the directory in which repairs keep damaged files, which need not exist, and why Open has repaired or created the store,
+// if it has. The node reports that, and removes the directory when it has all slots whole.
+func (s *Store) Damage() (kept string, cause error) {
+	if s.files == nil {
+		return "", nil
+	}
+	return s.files.Damage()
+}

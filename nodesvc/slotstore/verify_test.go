@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
@@ -115,8 +116,38 @@ func TestDamagedManifest(t *testing.T) {
 		t.Errorf("the check: %v", err)
 	}
 	_, _ = s.Close(), s.CloseFailed()
-	if _, err := Open(config); !errors.Is(err, sticky.ErrDamaged) || !strings.Contains(err.Error(), "MANIFEST") {
-		t.Errorf("the next start: %v", err)
+	if s, err = Open(config); err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	headers, err := s.Headers()
+	if _, cause := s.Damage(); err != nil || len(headers) != 6 || !errors.Is(cause, sticky.ErrDamaged) || !strings.Contains(cause.Error(), "MANIFEST") {
+		t.Errorf("the next start has %d slots after %v: %v", len(headers), cause, err)
+	}
+}
+
+// TestRepairKeepsSoundSlots: after a read has found damage, the next Open drops the slot that has it.
+func TestRepairKeepsSoundSlots(t *testing.T) {
+	s, dir := openFilled(t)
+	mustPut(t, s, 200, "a", []byte("sound"))
+	want := stateOf(t, s, 200)
+	damageAll(t, dir, ".blob", flipAt(0.6))
+	if err := errors.Join(s.Sync(), s.Snapshot(7, &strings.Builder{})); !errors.Is(err, sticky.ErrDamaged) {
+		t.Fatal(err)
+	}
+	config := testConfig(nil)
+	config.Memory, config.Dir = false, t.TempDir()
+	if err := os.CopyFS(config.Dir, os.DirFS(dir)); err != nil { // the failed store has the lock
+		t.Fatal(err)
+	}
+	repaired, err := Open(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer repaired.Close()
+	applied, err := repaired.Applied(7)
+	if err = errors.Join(err, verify(t, repaired, 1)); err != nil || applied != 0 || !reflect.DeepEqual(stateOf(t, repaired, 200), want) {
+		t.Errorf("the damaged slot is after record %d: %v", applied, err)
 	}
 }
 

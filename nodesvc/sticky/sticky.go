@@ -2,13 +2,17 @@
 // failed. The first error stays: nothing clears it but a restart of the process.
 package sticky
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // Error is a component's first fatal error. It is safe for concurrent use.
 type Error struct {
 	once   sync.Once
 	failed chan struct{}
 	err    error // written before failed is closed
+	onSet  atomic.Pointer[func(error)]
 }
 
 // New returns an Error that has not been set.
@@ -18,10 +22,21 @@ func New() *Error { return &Error{failed: make(chan struct{})} }
 func (e *Error) Set(err error) (first bool) {
 	e.once.Do(func() {
 		e.err = err
+		if observe := e.onSet.Load(); observe != nil {
+			(*observe)(err)
+		}
 		close(e.failed)
 		first = true
 	})
 	return first
+}
+
+// OnSet has Set call observe before anything else learns of the error. If the error is set already, OnSet calls it.
+func (e *Error) OnSet(observe func(error)) {
+	e.onSet.Store(&observe)
+	if err := e.Err(); err != nil {
+		observe(err)
+	}
 }
 
 // Failed returns a channel that is closed when the error has been set.

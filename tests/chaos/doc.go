@@ -37,7 +37,7 @@
 //   - A disk that is full, or has less space than its reserve.
 //   - A restored disk: a node is killed, and returns with its directory as it was 2 s before. In half of the cases all nodes are
 //     killed, and that one returns first.
-//   - Flipped bits in the files of a running node, which must end with 78. Then the files get their bytes back.
+//   - Flipped bits in the files of a running node, which must repair itself.
 //   - A reused address: a node or member is killed, and one of another cluster has its address for 4 s.
 //
 // Late requests run beside these. The third proxy, whose deadline is 2 s, has no network for 14 to 18 s while clients write through

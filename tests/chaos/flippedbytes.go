@@ -16,43 +16,36 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// flip is a bit of a file that was inverted.
+// flip is a bit of a file to invert.
 type flip struct {
 	path string
 	at   int64
 	bit  byte
 }
 
-// flipBytes damages files of a running node. The node must find that out, by a request or by its check, and end with 78. Its supervisor
-// restarts it for a while. Then the files get their bytes back, so that the run loses nothing even if a slot had no other replica.
+// flipBytes damages files of a running node. The node must find that out, by a request or by its check, start again by itself, and get its
+// slots back from the other replicas. If slots have no second copy, it damages nothing.
 func (n *nemesis) flipBytes(ctx context.Context, s Fault) error {
-	random := rand.New(rand.NewPCG(uint64(s.Length), 0))
-	exits := func() int { return n.counts.snapshot().Exits[s.Victim+" exit status 78"] }
-	var flips []flip
-	var failure error
-	before, isSound := exits(), true
-	err := await(ctx, s.Victim+" to end because of its damaged files", func(ctx context.Context) bool {
-		if isSound { // nothing is damaged yet, or the files were deleted in time
-			var more []flip
-			more, failure = flipSome(n.cluster.path(s.Victim), random)
-			flips = append(flips, more...)
+	if err := n.observer.awaitSteady(ctx, n.observer.missingReplicas); err != nil || n.cluster.config.Replicas == 1 {
+		return err
+	}
+	random, repairs := rand.New(rand.NewPCG(uint64(s.Length), 0)), n.cluster.path(s.Victim, "log", "repairs.json")
+	exists := func(path string) bool { _, err := os.Stat(path); return err == nil }
+	failure, isSound := os.RemoveAll(repairs), true // so that the disk does not count as one that keeps failing
+	err := await(ctx, s.Victim+" to repair its damaged files", func(ctx context.Context) bool {
+		if isSound && failure == nil { // nothing is damaged yet, or the files were deleted in time
+			failure = flipSome(n.cluster.path(s.Victim), random)
 		}
-		isSound = exits() == before && n.cluster.checkFiles(ctx, s.Victim)
-		return exits() > before || failure != nil
+		isSound = n.cluster.checkFiles(ctx, s.Victim)
+		return isSound && exists(repairs) && !exists(n.cluster.path(s.Victim, "log", "damaged")) || failure != nil
 	})
 	if err = errors.Join(err, failure); err != nil {
 		return err
 	}
-	sleep(ctx, s.Length/2)
-	process := n.cluster.processes[s.Victim]
-	process.Kill()
-	for _, f := range flips {
-		if err := f.invert(); err != nil {
-			return err
-		}
+	if err := n.cluster.awaitReady(ctx, s.Victim); err != nil {
+		return err
 	}
-	process.Start()
-	return n.cluster.awaitReady(ctx, s.Victim)
+	return n.observer.awaitSteady(ctx, n.observer.missingReplicas)
 }
 
 // checkFiles has a node write what it has in memory to files, and read all of them. It reports whether the node has called them sound.
@@ -72,7 +65,7 @@ func (l *Cluster) checkFiles(ctx context.Context, node string) (isSound bool) {
 }
 
 // flipSome inverts a bit in some tables and files of large values of a data directory: of the store, the log or the alarms.
-func flipSome(dir string, random *rand.Rand) (flips []flip, err error) {
+func flipSome(dir string, random *rand.Rand) error {
 	const filesMax = 3
 	var paths []string
 	for _, pattern := range []string{"*/*.sst", "*/*.blob", "log/*/*.sst", "log/*/*.blob"} {
@@ -83,12 +76,11 @@ func flipSome(dir string, random *rand.Rand) (flips []flip, err error) {
 		if info, err := os.Stat(paths[i]); err == nil && info.Size() > 0 {
 			f := flip{path: paths[i], at: random.Int64N(info.Size()), bit: 1 << random.IntN(8)}
 			if err := f.invert(); err != nil {
-				return flips, err
+				return err
 			}
-			flips = append(flips, f)
 		}
 	}
-	return flips, nil
+	return nil
 }
 
 // invert inverts the bit, unless the node has deleted the file.

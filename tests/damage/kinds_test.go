@@ -79,6 +79,7 @@ var kinds = slices.Concat(
 		{name: "release", modes: []mode{perKey}, path: `stead/releases/\w+/files/` + releaseName, traits: code | immutable, word: "release", aim: rowStart},
 		{name: "release-sum", modes: []mode{perKey}, path: `stead/releases/\w+/sum`, traits: immutable | disposable},
 		{name: "identity", modes: nodeModes, path: `stead/store\.json`},
+		{name: "alarms-used", modes: nodeModes, path: `stead/log/alarms\.used/\d+`, traits: disposable | empty},
 		{name: "ring", modes: nodeModes, path: "stead/ring", traits: disposable},
 		{name: "canary", modes: nodeModes, path: "stead/canary", traits: disposable | immutable},
 		{name: "check", modes: nodeModes, path: `stead/log/check\.json`, traits: disposable},
@@ -127,6 +128,7 @@ func pebble(name, dir string, traits trait, modes ...mode) []*kind {
 		{name: name + "-manifest", modes: modes, path: dir + `MANIFEST-\d+`, traits: replayed | traits},
 		{name: name + "-options", modes: modes, path: dir + `OPTIONS-\d+`, traits: immutable | replayed},
 		{name: name + "-marker", modes: modes, path: dir + `marker\.[\w.-]+`, traits: empty | replayed},
+		{name: name + "-receipts", modes: modes, path: dir + `synced/(\d+\.log|MANIFEST-\d+|flushed)`, traits: disposable},
 		{name: name + "-lock", modes: modes, path: dir + "LOCK", traits: empty | disposable},
 	}
 }
@@ -137,6 +139,7 @@ var untried = regexp.MustCompile(`^(` + strings.Join([]string{
 	`.*(\.tmp|\.dbtmp|\.new|\.next)(/.*)?`,                 // unfinished, and renamed in a moment
 	`uploads/\.stead-files/.*`,                             // the same
 	`stead/(set-aside/.*|file-warnings\.json|log/damaged)`, // what a node has written because of the damage
+	`stead/(log/repairs\.json|(log/log|log/alarms|state|kv)/(damaged|repair\.\w+)/.*|.*/synced/(suspect|unsure))`, // the same
 }, "|") + `)$`)
 
 // find returns the files of this kind on a machine, sorted by name. With the key "", it returns those of all keys.

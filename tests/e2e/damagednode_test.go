@@ -16,53 +16,136 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
-// TestDamagedNode: a node whose files are damaged names the file and the way out, and is not restarted by its unit.
-func TestDamagedNode(t *testing.T) {
-	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 1, State: api.StateManaged, ControlArgs: planAtOnce})
-	for i := range 100 {
-		url := kvURL(c.ProxyAddrs[0], fmt.Appendf(nil, "key-%d", i))
-		if got, err := try(t.Context(), http.MethodPut, url, bytes.Repeat([]byte{byte(i)}, 20_000)); err != nil || got.status != http.StatusCreated {
-			t.Fatal(got, err)
+// putOrders writes one key after the other, each with a value that can be found in files.
+func putOrders(t *testing.T, c *cluster.Cluster, count int) map[string][]byte {
+	t.Helper()
+	values := map[string][]byte{}
+	for i := range count {
+		key := fmt.Sprint("order", i)
+		values[key] = fmt.Appendf(nil, "<value of %s>", key)
+		must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], []byte(key)), values[key])
+	}
+	return values
+}
+
+// zeroValue overwrites a value in the files that match a pattern.
+func zeroValue(t *testing.T, pattern string, value []byte) {
+	t.Helper()
+	paths, _ := filepath.Glob(pattern)
+	changed := 0
+	for _, path := range paths {
+		if content, err := os.ReadFile(path); err == nil && bytes.Contains(content, value) {
+			if changed++; os.WriteFile(path, bytes.ReplaceAll(content, value, make([]byte, len(value))), 0o600) != nil {
+				t.Fatalf("cannot write %s", path)
+			}
 		}
 	}
-	node, dir := c.Nodes[0], c.Dir("n1")
-	node.Kill()
-	node.Start() // it moves what it finds in the write-ahead log to other files
-	c.Settle()
-	c.Await("the node to serve", func(ctx context.Context) bool {
-		got, err := try(ctx, http.MethodGet, kvURL(c.ProxyAddrs[0], []byte("key-1")), nil)
-		return err == nil && got.status == http.StatusOK
+	if changed == 0 {
+		t.Fatalf("no file %s has %s", pattern, value)
+	}
+}
+
+func awaitDoctor(t *testing.T, c *cluster.Cluster, level, check, text string) {
+	t.Helper()
+	c.Await("the doctor to say "+text, func(context.Context) bool { return diagnose(t, c).says(level, check, text) })
+}
+
+func awaitDoctorsWords(t *testing.T, c *cluster.Cluster, text string) {
+	t.Helper()
+	c.Await("the doctor to say "+text, func(context.Context) bool {
+		output, _ := steadTry(t, c, "doctor") // it fails because of its findings
+		return strings.Contains(output, text)
 	})
+}
+
+// awaitWhole waits until a node has removed the damaged files that it has kept.
+func awaitWhole(c *cluster.Cluster, dir string) {
+	c.Await("the kept files to be removed", func(context.Context) bool {
+		inStore, _ := filepath.Glob(filepath.Join(dir, "*", "damaged", "*"))
+		inLog, _ := filepath.Glob(filepath.Join(dir, "log", "*", "damaged", "*"))
+		return len(inStore)+len(inLog) == 0
+	})
+}
+
+// TestDamageOnOnlyReplica: the node serves the slots that it has whole, and the others when an operator has accepted the loss.
+func TestDamageOnOnlyReplica(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 1, State: api.StateManaged, ControlArgs: fewSlotsAtOnce})
+	values, node, dir := putOrders(t, c, 60), c.Nodes[0], c.Dir("n1")
 	node.Kill()
-	f := func(pattern string) {
-		t.Helper()
-		files, _ := filepath.Glob(filepath.Join(dir, pattern))
-		if len(files) == 0 {
-			t.Fatalf("no file %s", pattern)
-		}
-		whole, err := os.ReadFile(files[0])
-		if err == nil {
-			err = os.WriteFile(files[0], whole[:len(whole)/2], 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		before := len(node.Output())
-		node.Start()
-		code := node.Ended()
-		output := node.Output()[before:]
-		if code != 78 || !strings.Contains(output, "the data directory is damaged") || !strings.Contains(output, "--replace") || strings.Contains(output, "panic") {
-			t.Errorf("%s: exit code %d\n%s", pattern, code, output)
-		}
-		if err := os.WriteFile(files[0], whole, 0o600); err != nil {
-			t.Fatal(err)
+	zeroValue(t, filepath.Join(dir, "log", "log", "*.log"), values["order7"])
+	node.Start()
+	awaitDoctor(t, c, "warn", "stores", "damaged files have cost node n1 its replicas of 1 slot")
+	awaitDoctor(t, c, "warn", "stores", filepath.Join(dir, "log", "log"))
+	awaitDoctorsWords(t, c, "damaged files have cost n1 their only replica")
+	served := 0
+	for key, value := range values {
+		switch got, err := try(t.Context(), http.MethodGet, kvURL(c.ProxyAddrs[0], []byte(key)), nil); {
+		case err == nil && bytes.Equal(got.body, value) && key != "order7":
+			served++
+		case err != nil || got.status != http.StatusServiceUnavailable || !bytes.Contains(got.body, []byte("stead doctor")):
+			t.Errorf("%s: %d %s, %v", key, got.status, got.body, err)
 		}
 	}
-	f("log/log/*.blob")
-	if found := diagnose(t, c); !found.says("fail", "stores", "the data directory of node n1 is damaged") {
-		t.Errorf("stead doctor: %+v", found)
+	if kept, _ := filepath.Glob(filepath.Join(dir, "log", "log", "damaged", "first", "*.log")); served < 55 || len(kept) == 0 {
+		t.Errorf("%d keys are served, and the kept files are %v", served, kept)
 	}
-	f("kv/*.sst")
-	f("store.json")
+	node.Kill()
+	node.Start()
+	c.Await("the node to accept the loss", func(context.Context) bool {
+		_, _ = steadTry(t, c, "slots", "force", "--diverged", "--node", "n1", "--yes") // it fails while the node counts as down
+		return !diagnose(t, c).says("warn", "stores", "have cost") && diagnose(t, c).says("warn", "stores", "has repaired")
+	})
+	c.Settle()
+	must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], []byte("order7")), values["order7"])
+	awaitValues(c, values)
+	awaitWhole(c, dir)
+
+	node.Kill()
+	if err := os.WriteFile(filepath.Join(dir, "store.json"), []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.RemoveAll(filepath.Join(dir, "log")); err != nil {
+		t.Fatal(err)
+	}
+	node.Start()
+	if wantDamaged(t, node); !strings.Contains(node.Output(), "--replace") {
+		t.Errorf("without its identity:\n%s", node.Output())
+	}
+}
+
+// TestDamageAfterPowerCut: the damaged node returns first, and is alone in sync. It waits for the other replica, and gets its slots back.
+func TestDamageAfterPowerCut(t *testing.T) {
+	t.Parallel()
+	f := func(name string, damage func(t *testing.T, dir string, values map[string][]byte)) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 2, State: api.StateManaged, Replicas: 2, ControlArgs: fewSlotsAtOnce})
+			values, dir := putOrders(t, c, 20), c.Dir("n1")
+			c.Nodes[1].Kill()
+			c.Await("n1 to be alone in sync", func(ctx context.Context) bool {
+				feed, err := c.Client.Slots(ctx)
+				return err == nil && !strings.Contains(fmt.Sprint(feed.Slots[0].ISR, feed.Slots[len(feed.Slots)-1].ISR), "n2")
+			})
+			c.Nodes[0].Kill()
+			damage(t, dir, values)
+			c.Nodes[0].Start()
+			awaitDoctorsWords(t, c, "wait for node n2, which may have them")
+			c.Nodes[1].Start()
+			c.Settle()
+			awaitValues(c, values)
+			awaitDoctor(t, c, "warn", "stores", "node n1 has repaired damaged files")
+			awaitWhole(c, dir)
+			c.Nodes[1].Kill()
+			awaitValues(c, values)
+		})
+	}
+	f("a record", func(t *testing.T, dir string, values map[string][]byte) {
+		zeroValue(t, filepath.Join(dir, "log", "log", "*.log"), values["order2"])
+	})
+	f("the log", func(t *testing.T, dir string, _ map[string][]byte) {
+		if err := os.RemoveAll(filepath.Join(dir, "log")); err != nil {
+			t.Fatal(err)
+		}
+	})
 }

@@ -18,8 +18,8 @@ import (
 
 var fewSlotsAtOnce = []string{"--slots", "256", "--plan-delay", "100ms"}
 
-// TestFlippedBits: stead slots check finds damage under a running node, and so does the background check. The node ends with 78, and
-// other nodes copy its slots from the sound replicas.
+// TestFlippedBits: stead slots check finds damage under a running node, and so does the background check. The node repairs itself.
+// When its disk keeps failing it ends with 78, and other nodes copy its slots from the sound replicas.
 func TestFlippedBits(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, ControlArgs: fewSlotsAtOnce})
@@ -38,13 +38,21 @@ func TestFlippedBits(t *testing.T) {
 		t.Errorf("after bits were flipped: %v\n%s", err, output)
 	}
 	node := c.Nodes[0]
+	awaitDoctor(t, c, "warn", "stores", "node n1 has repaired damaged files")
+	c.Settle()
+	awaitWhole(c, c.Dir("n1"))
+	stead(t, c, "slots", "check")
+
+	c.Await("n1 to give up", func(context.Context) bool {
+		flipBits(filepath.Join(c.Dir("n1"), "kv"))
+		_, _ = steadTry(t, c, "slots", "check")
+		return strings.Contains(node.Output(), "the node gives up its slots")
+	})
 	wantDamaged(t, node)
 	awaitGone(t, c, "n1")
 	if found := diagnose(t, c); !found.says("warn", "stores", "the data directory of node n1 is damaged") {
 		t.Errorf("stead doctor: %+v", found)
 	}
-	node.Start()
-	wantDamaged(t, node)
 
 	dir := t.TempDir()
 	node.Start(append(node.Args(), "--data-dir", dir, "--replace", "--check-every", "2s")...)
@@ -57,7 +65,7 @@ func TestFlippedBits(t *testing.T) {
 		flipBits(filepath.Join(dir, "log", "log")) // again and again: the node may delete a table before it reads it
 		return strings.Contains(node.Output(), filepath.Join(dir, "log", "log"))
 	})
-	wantDamaged(t, node)
+	c.Settle()
 	awaitValues(c, values)
 }
 

@@ -2,13 +2,11 @@ package scrub
 
 import (
 	"bytes"
-	"errors"
 	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/record"
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // manifestOf returns records of these sizes as Pebble writes them, and where the last one begins.
@@ -27,27 +25,13 @@ func manifestOf(t *testing.T, sizes ...int) (content []byte, last int) {
 	return file.Bytes(), last
 }
 
-func isDamaged(t *testing.T, content []byte) bool {
-	t.Helper()
-	files := vfs.NewMem()
-	file, err := files.Create("MANIFEST", vfs.WriteCategoryUnspecified)
-	if err == nil {
-		_, err = file.Write(slices.Clone(content))
-	}
-	if err == nil {
-		err = readManifest(files, "MANIFEST", func(int) error { return nil })
-	}
-	if err != nil && !errors.Is(err, errChecksum) {
-		t.Fatal(err)
-	}
-	return err != nil
-}
+func isDamaged(content []byte) bool { return !isTornManifest(content) }
 
 func TestEachFlippedBitIsDamage(t *testing.T) {
 	content, _ := manifestOf(t, 40, 600, 90)
 	for bit := range 8 * len(content) {
 		content[bit/8] ^= 1 << (bit % 8)
-		if !isDamaged(t, content) {
+		if !isDamaged(content) {
 			t.Errorf("bit %d of byte %d is not noticed", bit%8, bit/8)
 		}
 		content[bit/8] ^= 1 << (bit % 8)
@@ -59,13 +43,13 @@ func TestTornRecordIsNoDamage(t *testing.T) {
 		t.Helper()
 		content, last := manifestOf(t, sizes...)
 		for end := len(content); end >= last; end -= 1 + len(content)/500 {
-			if isDamaged(t, content[:end]) {
+			if isDamaged(content[:end]) {
 				t.Errorf("%v: the file ends at %d", sizes, end)
 			}
 		}
 		for sector := last / sectorSize * sectorSize; sector < len(content); sector += sectorSize {
 			torn := slices.Clone(content)
-			if clear(torn[max(sector, last):min(sector+sectorSize, len(torn))]); isDamaged(t, torn) {
+			if clear(torn[max(sector, last):min(sector+sectorSize, len(torn))]); isDamaged(torn) {
 				t.Errorf("%v: the sector at %d was not written", sizes, sector)
 			}
 		}
@@ -78,7 +62,7 @@ func TestTornRecordIsNoDamage(t *testing.T) {
 
 func TestZerosBeforeARecordAreDamage(t *testing.T) {
 	content, _ := manifestOf(t, 100, 2*blockSize, 90)
-	if clear(content[sectorSize:][:sectorSize]); !isDamaged(t, content) {
+	if clear(content[sectorSize:][:sectorSize]); !isDamaged(content) {
 		t.Error("the damage is not noticed")
 	}
 }

@@ -155,11 +155,7 @@ func (d *Database) awaitRemovals(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	dir, err := d.fs.OpenDir(d.dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return d.syncDir()
 }
 
 // named returns the names of the files in the directory that have one of the suffixes.

@@ -60,6 +60,7 @@ func (l *logFiles) purge(ctx context.Context, d *Database) error {
 	}
 	for name := range names {
 		if err == nil {
+			d.fs.retire(name)
 			err = l.removeIfThere(l.PathJoin(d.dir, name))
 		}
 	}

@@ -26,14 +26,35 @@ func (f pacedFile) ReadAt(data []byte, offset int64) (int, error) {
 	return f.File.ReadAt(data, offset)
 }
 
+// pacedFS opens files whose reads are paced, and reach the disk.
+type pacedFS struct {
+	vfs.FS
+	pace func(bytes int) error
+	err  error // the first of pace
+}
+
+// Open implements vfs.FS.
+func (p *pacedFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+	file, err := p.FS.Open(name, options...)
+	if err != nil {
+		return nil, err
+	}
+	dropCache(file)
+	return pacedFile{file, func(bytes int) error {
+		if p.err == nil {
+			p.err = p.pace(bytes)
+		}
+		return p.err
+	}}, nil
+}
+
 // read reads every block of a file. Pebble's readers verify the checksums.
 func (d *Database) read(ctx context.Context, path, suffix string, pace func(int) error) error {
-	opened, err := d.fs.Open(path)
+	opened, err := (&pacedFS{FS: d.fs, pace: pace}).Open(path)
 	if err != nil {
 		return err
 	}
-	dropCache(opened)
-	readable, err := sstable.NewSimpleReadable(pacedFile{opened, pace})
+	readable, err := sstable.NewSimpleReadable(opened)
 	if err != nil {
 		return errors.Join(err, opened.Close())
 	}

@@ -1,11 +1,15 @@
 // Package scrub finds damage in the files of a Pebble database: it reads them, past every cache, and verifies their checksums. It also
-// recognizes the errors by which Pebble and the system report damage, and purges the files of what was deleted (purge.go).
+// recognizes the errors by which Pebble and the system report damage, repairs a damaged database before it is opened (open.go), and
+// purges the files of what was deleted (purge.go).
 //
-// It changes no data, and does not decide what becomes of a damaged database. Its invariant: an error wraps sticky.ErrDamaged only if
-// a file that the database uses does not have the bytes that were written to it.
+// It does not decide what becomes of a slot that a repair has lost. Its invariants:
+//
+//   - An error wraps sticky.ErrDamaged only if a file that the database uses does not have the bytes that were written to it.
+//   - After a repair, a slot has nothing, or all of its writes up to some moment, or Schema.Lose has been told of it.
 package scrub
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +20,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/stead-io/stead/nodesvc/sticky"
 )
@@ -24,6 +27,9 @@ import (
 // ReadError adds sticky.ErrDamaged to the error of a read, if it says that a file has other bytes than were written, or that the disk
 // has lost them. File systems with checksums report damage as EIO or EBADMSG.
 func ReadError(err error) error {
+	if err == nil {
+		return nil
+	}
 	isDamage := pebble.IsCorruptionError(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG)
 	if !isDamage || errors.Is(err, sticky.ErrDamaged) {
 		return err
@@ -45,18 +51,13 @@ func damaged(path string, cause error) error {
 
 // Database is an open Pebble database.
 type Database struct {
-	db      *pebble.DB
-	fs      vfs.FS
-	dir     string
-	reading sstable.ReaderOptions
-	failure *sticky.Error
-}
-
-// New returns the database that was opened in dir with these options. Verify sets failure if it finds damage.
-func New(db *pebble.DB, dir string, options *pebble.Options, failure *sticky.Error) *Database {
-	options = options.Clone()
-	options.EnsureDefaults()
-	return &Database{db: db, fs: options.FS, dir: dir, reading: options.MakeReaderOptions(), failure: failure}
+	db       *pebble.DB
+	fs       *receiptsFS
+	dir      string
+	schema   Schema
+	reading  sstable.ReaderOptions
+	failure  *sticky.Error
+	repaired error // see Damage
 }
 
 // file is a table, or a file of large values.
@@ -72,19 +73,19 @@ const (
 	blobSuffix  = ".blob"
 )
 
-// Verify reads the files whose number modulo parts is part, and with part 0 the manifest. A file keeps its number, so the parts from 0 to
-// parts-1 cover every file that exists during all of the calls. Before each read, Verify calls pace with the number of bytes, and ends
-// with its error.
+// Verify reads the files whose number modulo parts is part, and with part 0 the manifest and the write-ahead logs. A file keeps its
+// number, so the parts from 0 to parts-1 cover every file that exists during all of the calls. Before each read, Verify calls pace with
+// the number of bytes, and ends with its error.
 //
-// After the last part, the database writes what it has in memory to a table. Then it no longer needs its write-ahead log, in which damage
-// cannot be told from a write in progress. That comes last because a compaction may follow, which would hide damage of cached blocks.
+// After the last part, the database writes what it has in memory to a table. Then it no longer needs its write-ahead logs. That comes
+// last because a compaction may follow, which would hide damage of cached blocks.
 func (d *Database) Verify(ctx context.Context, part, parts int, pace func(bytes int) error) error {
 	if err := d.failure.Err(); err != nil {
 		return err
 	}
 	files, err := d.files()
 	if err == nil && part == 0 {
-		err = d.verifyManifest(pace)
+		err = d.verifyRecords(ctx, pace)
 	}
 	for _, f := range files {
 		if err == nil && f.number%uint64(parts) == uint64(part) {
@@ -98,6 +99,30 @@ func (d *Database) Verify(ctx context.Context, part, parts int, pace func(bytes 
 		return err
 	}
 	return d.flush(ctx)
+}
+
+// verifyRecords inspects the files. Pebble changes them meanwhile, so only a fault counts that a second inspection finds again. The writes
+// of a damaged log are still in memory, and a flush saves them.
+func (d *Database) verifyRecords(ctx context.Context, pace func(int) error) error {
+	schema, first := d.schema, ""
+	schema.MustExist = true
+	for {
+		files := &pacedFS{FS: d.fs, pace: pace}
+		in, err := inspect(files, d.dir, schema)
+		switch err = cmp.Or(files.err, err); {
+		case errors.Is(err, fs.ErrNotExist):
+			return damaged(d.dir, errMissing)
+		case err != nil || in.damage == nil:
+			return err
+		case in.damage.Error() == first && in.manifest != "":
+			return errors.Join(in.damage, d.flush(ctx))
+		case in.damage.Error() == first:
+			return in.damage
+		case first != "":
+			return nil
+		}
+		first = in.damage.Error()
+	}
 }
 
 func (d *Database) flush(ctx context.Context) error {
@@ -162,7 +187,7 @@ func (d *Database) verify(ctx context.Context, f file, pace func(int) error) err
 
 // classify returns the error for a file in use that could not be read.
 func classify(path string, err error) error {
-	if errors.Is(ReadError(err), sticky.ErrDamaged) || errors.Is(err, errChecksum) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) {
+	if errors.Is(ReadError(err), sticky.ErrDamaged) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) {
 		return damaged(path, err)
 	}
 	return fmt.Errorf("cannot read %s: %w", path, err)

@@ -1,8 +1,10 @@
 package slotlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"strconv"
 
@@ -17,6 +19,52 @@ import (
 // saved state says so.
 func IsDamaged(err error) bool {
 	return errors.Is(err, sticky.ErrDamaged) || errors.Is(err, ErrDamaged) || pebble.IsCorruptionError(err)
+}
+
+func schemaOf(options DiskOptions) scrub.Schema {
+	return scrub.Schema{
+		SlotPrefixes: []byte{recordKeys, metaKeys}, Slots: cmp.Or(options.Slots, 1<<16), LayoutKey: layoutKey, Layout: []byte(storeLayout),
+		NamesSlots: true, MustExist: options.MustExist, Lose: markDamaged,
+		// Without its mark the store counts as an older disk: it leads only after its logs were compared with the others.
+		Doubt: func(db *pebble.DB) error { return db.Delete(markKey, pebble.Sync) },
+	}
+}
+
+// markDamaged sets Meta.IsDamaged for slots.
+func markDamaged(db *pebble.DB, slots []api.Slot) error {
+	for _, slot := range slots {
+		var meta Meta
+		if value, closer, err := db.Get(metaKey(slot)); err == nil {
+			meta, _ = readMeta(value) // what is malformed is lost, too
+			_ = closer.Close()
+		}
+		meta.IsDamaged = true
+		if err := db.Set(metaKey(slot), appendMeta(nil, &meta), pebble.NoSync); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Damage returns the directory in which repairs keep damaged files, which need not exist, and why OpenDisk has repaired or created the
+// log, if it has.
+func (d *diskStore) Damage() (kept string, cause error) { return d.files.Damage() }
+
+// SetStateAside moves the saved state of a slot to the damaged files that a store on disk keeps, if it is damaged. It returns the damage
+// then, and otherwise nil.
+func SetStateAside(store Store, slot api.Slot) (damage error) {
+	d, isOnDisk := store.(*diskStore)
+	if !isOnDisk {
+		return nil
+	}
+	if damage = scrub.ReadError(d.verifyState(slot, func(int) error { return nil })); !IsDamaged(damage) {
+		return nil
+	}
+	kept, _ := d.Damage()
+	if d.fs.MkdirAll(kept, 0o700) != nil || d.fs.Rename(d.statePath(slot), d.fs.PathJoin(kept, fmt.Sprint("state-", slot))) != nil {
+		return nil
+	}
+	return damage
 }
 
 // VerifyFiles implements replication.Verifier, for the records and the saved states. The store fails if a file is damaged.

@@ -55,6 +55,10 @@ var ErrLayout = errors.New("the log has a layout that this version of Stead does
 type DiskOptions struct {
 	FS     vfs.FS       // nil: that of the operating system. Tests use one that fails
 	Logger *slog.Logger // nil: nothing is logged
+	// Slots is the number of slots of the ring; 0: the highest possible. MustExist says that the directory has had a log. If a repair cannot
+	// tell which slots have lost records, it marks so many as damaged.
+	Slots     int
+	MustExist bool
 }
 
 // disk is a backend that uses Pebble.
@@ -68,6 +72,7 @@ type disk struct {
 	purger    *scrub.Purger
 	mark      *Mark
 	metas     map[api.Slot]string // as they were last written; only commit uses it
+	unsynced  []api.Slot          // that commit has changed since its last sync
 	buffer    [512]byte           // in which commit encodes them
 }
 
@@ -78,7 +83,8 @@ type diskStore struct {
 	files *scrub.Database
 }
 
-// OpenDisk opens the store in a directory, and creates it if need be. It locks the directory: no other process can open it.
+// OpenDisk opens the store in a directory, and creates it if need be. It locks the directory: no other process can open it. If files are
+// damaged it repairs them, and sets Meta.IsDamaged for each slot that may have lost writes.
 func OpenDisk(path string, options DiskOptions) (Store, error) {
 	if options.Logger == nil {
 		options.Logger = slog.New(slog.DiscardHandler)
@@ -106,11 +112,11 @@ func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, er
 	}
 	opening := pebbleOptions(options, failed)
 	purger := scrub.NewPurger(opening, largeRecords)
-	db, err := scrub.Open(path, opening)
+	db, files, err := scrub.Open(path, opening, schemaOf(options), failed)
 	if err != nil {
-		return nil, sticky.OpenError(err)
+		return nil, err
 	}
-	d := &disk{Error: failed, db: db, files: scrub.New(db, path, opening, failed), purger: purger, metas: make(map[api.Slot]string)}
+	d := &disk{Error: failed, db: db, files: files, purger: purger, metas: make(map[api.Slot]string)}
 	if err := d.checkLayout(); err != nil {
 		return nil, errors.Join(err, sticky.ClosePebble(db))
 	}
@@ -189,8 +195,13 @@ func (d *disk) commit(writes []*write) (err error) {
 			return fmt.Errorf("cannot write log of slot %d: %w", w.slot, err)
 		}
 	}
+	d.files.Writing(d.unsynced)
 	if err := d.mark.commit(batch, writes, sync); err != nil {
 		return fmt.Errorf("cannot write log: %w", err)
+	}
+	if sync.Sync {
+		d.unsynced = nil
+		d.files.Writing(nil)
 	}
 	if removes {
 		d.reclaimer.Deleted()
@@ -207,6 +218,9 @@ func batchSize(writes []*write) int {
 }
 
 func (d *disk) put(batch *pebble.Batch, w *write) error {
+	if w.piece != nil || w.from < w.to || len(w.entries) > 0 {
+		d.changes(w.slot)
+	}
 	if w.piece != nil {
 		return batch.Set(pieceKey(w.slot, w.from, w.piece.number), w.piece.data, nil)
 	}
@@ -234,7 +248,15 @@ func (d *disk) put(batch *pebble.Batch, w *write) error {
 		return nil
 	}
 	d.metas[w.slot] = string(meta)
+	d.changes(w.slot)
 	return batch.Set(metaKey(w.slot), meta, nil)
+}
+
+// changes notes that a slot would miss the next batch.
+func (d *disk) changes(slot api.Slot) {
+	if len(d.unsynced) == 0 || d.unsynced[len(d.unsynced)-1] != slot {
+		d.unsynced = append(d.unsynced, slot)
+	}
 }
 
 // putEntry puts a record, of which the first bytes may already be there in pieces.

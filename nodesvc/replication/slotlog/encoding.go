@@ -19,7 +19,7 @@ import (
 //	1 slot16 seq64 number16
 //	                 → a piece of the record's bytes. A crash can leave pieces of a record that was not completed: they count
 //	                   for nothing
-//	2 slot16         → meta: adopted64 acked64 base64 digest64 flags8, the configuration if flags has
+//	2 slot16         → meta: adopted64 acked64 base64 digest64 flags8, had64 if flags has flagDamaged, the configuration if it has
 //	                   flagConfig, then the history: epoch64 start64 each
 //
 // A configuration consists of primary8, the position of the primary in the in-sync set or 255, and count8, the size of that set.
@@ -56,7 +56,8 @@ const flagPieces = 0x80
 const (
 	flagHasState = 1
 	flagConfig   = 2
-	flagsKnown   = flagHasState | flagConfig
+	flagDamaged  = 4 // earlier versions refuse the log as damaged
+	flagsKnown   = flagHasState | flagConfig | flagDamaged
 )
 
 var layoutKey = append([]byte{ownKeys}, "layout"...)
@@ -159,6 +160,9 @@ func appendMeta(dst []byte, meta *Meta) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(meta.Base))
 	dst = binary.BigEndian.AppendUint64(dst, meta.Digest)
 	dst = append(dst, flagsOf(meta))
+	if meta.IsDamaged {
+		dst = binary.BigEndian.AppendUint64(dst, uint64(meta.Had))
+	}
 	if len(meta.Config.ISR) > 0 {
 		dst = appendConfig(dst, meta.Config)
 	}
@@ -176,6 +180,9 @@ func flagsOf(meta *Meta) (flags byte) {
 	if len(meta.Config.ISR) > 0 {
 		flags |= flagConfig
 	}
+	if meta.IsDamaged {
+		flags |= flagDamaged
+	}
 	return flags
 }
 
@@ -191,6 +198,12 @@ func readMeta(value []byte) (Meta, error) {
 		HasState:     value[32]&flagHasState != 0,
 	}
 	rest := value[metaHeadSize:]
+	if meta.IsDamaged = value[32]&flagDamaged != 0; meta.IsDamaged {
+		if len(rest) < 8 {
+			return Meta{}, errMalformed
+		}
+		meta.Had, rest = ownership.Seq(binary.BigEndian.Uint64(rest)), rest[8:]
+	}
 	if value[32]&flagConfig != 0 {
 		var err error
 		if meta.Config, rest, err = readConfig(meta.AdoptedEpoch, rest); err != nil {

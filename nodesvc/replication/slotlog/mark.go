@@ -69,7 +69,7 @@ func (m *Mark) Continue(reported uint64, advanced func()) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.advanced = advanced
-	if reported <= m.Value() && !m.missed {
+	if reported <= m.Value() && !m.missed && m.Value() > MarkFirst { // so that MarkFirst is lower than what the store has reported
 		return nil
 	}
 	next := max(reported, m.Value()) + 1

@@ -67,7 +67,7 @@ func TestMarkOfFailedWrite(t *testing.T) {
 			t.Fatal(err)
 		}
 		isBroken.Store(true)
-		if err := write(store); err == nil || MarkOf(store).Value() != MarkFirst {
+		if err := write(store); err == nil || MarkOf(store).Value() != MarkFirst+1 {
 			t.Errorf("after %v, the mark is %d", err, MarkOf(store).Value())
 		}
 	}

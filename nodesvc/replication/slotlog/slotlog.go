@@ -43,6 +43,9 @@ type Meta struct {
 	HasState     bool                   // the store has state of the slot, which may be empty
 	// Config is the configuration adopted last, of epoch AdoptedEpoch. It is zero if it is not known.
 	Config ownership.Config[api.Replica]
+	// IsDamaged says that damaged files have cost the slot some of its records or its state. It had committed those up to Had, at least.
+	IsDamaged bool
+	Had       ownership.Seq
 }
 
 // LoadedSlot is a slot as Load found it.

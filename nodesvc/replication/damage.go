@@ -1,0 +1,180 @@
+package replication
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc/internal/scrub"
+	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/nodesvc/sticky"
+)
+
+// At its start a store proves that it has a slot whole: the log has lost nothing, and fits the state. Every other slot is damaged.
+//
+// A damaged slot has no records, and keeps what is left of its state. The store acknowledges nothing for it and is not its primary.
+// Whenever it finds itself in the in-sync set, it tells the control plane, which treats it as an older disk, see dispute.go. The damage
+// ends when the state is replaced by a copy or deleted, or when an operator forces the slot to this store.
+
+var (
+	errNoState = fmt.Errorf("%w, or has lost writes: the log does not fit the service's state", sticky.ErrDamaged)
+	errNoLog   = fmt.Errorf("%w, or has lost writes: the log lacks records", sticky.ErrDamaged)
+)
+
+// load creates the slots of which the store has anything, and finds out which of their records the service's state includes.
+func (e *Engine) load() error {
+	found, err := e.options.Log.Load()
+	if err != nil {
+		return err
+	}
+	for number := range found {
+		if int(number) >= len(e.slots) {
+			return fmt.Errorf("the log has slot %d, the ring has %d slots", number, len(e.slots))
+		}
+	}
+	for i := range e.slots {
+		number := api.Slot(i)
+		loaded, isInLog := found[number]
+		if !isInLog && !e.hasStateWithoutLog(number) {
+			continue
+		}
+		loaded.IsDamaged = loaded.IsDamaged || !isInLog
+		s, err := e.loadSlot(number, loaded)
+		if err != nil {
+			return fmt.Errorf("cannot load slot %d: %w", number, err)
+		}
+		e.slots[number].Store(s)
+		e.trimmer.add(s)
+	}
+	return nil
+}
+
+// getsSlotsBack reports whether there is a way for a damaged slot to become whole.
+func (e *Engine) getsSlotsBack() bool {
+	return e.options.ComparesLogs != nil && !e.options.WithoutLog && !e.options.Volatile
+}
+
+func (e *Engine) hasStateWithoutLog(number api.Slot) bool {
+	durable, isDurable := e.options.Service.(Durable)
+	if !isDurable || !e.getsSlotsBack() {
+		return false
+	}
+	applied, err := durable.Applied(number)
+	return err == nil && applied > 0
+}
+
+func (e *Engine) loadSlot(number api.Slot, found slotlog.LoadedSlot) (*slot, error) {
+	s, err := e.loadWhole(number, found)
+	if err == nil || errors.Is(err, ErrBroken) {
+		return s, err
+	}
+	if damage := slotlog.SetStateAside(e.options.Log, number); damage != nil {
+		e.damage, err = cmp.Or(e.damage, damage), damage
+		if _, isDurable := e.options.Service.(Durable); !isDurable {
+			s, err = e.loadWhole(number, found) // the log may still have all records
+		}
+	}
+	switch {
+	case !slotlog.IsDamaged(err):
+		return s, err
+	case !e.getsSlotsBack():
+		return nil, fmt.Errorf("%w; %w", err, scrub.ErrBeyondRepair)
+	case !found.IsDamaged || found.First == 0: // otherwise an earlier process or the log's repair has found it
+		e.damage = cmp.Or(e.damage, fmt.Errorf("slot %d: %w", number, err))
+	}
+	return e.loadDamaged(number, found)
+}
+
+func (e *Engine) loadWhole(number api.Slot, found slotlog.LoadedSlot) (*slot, error) {
+	if found.IsDamaged {
+		return nil, errNoLog
+	}
+	s := newSlot(e, number, found)
+	err := s.applier.load(found)
+	if err == nil && found.HasState && e.options.ReadsStates {
+		err = e.options.Service.Snapshot(number, io.Discard)
+	}
+	return s, err
+}
+
+// loadDamaged durably marks a slot as damaged, and lets its log begin after what is left of its state.
+func (e *Engine) loadDamaged(number api.Slot, found slotlog.LoadedSlot) (*slot, error) {
+	service, restoring, err := e.states.load(number)
+	if errors.Is(err, ErrBroken) || err != nil && !slotlog.IsDamaged(err) {
+		return nil, err
+	}
+	alarms, alarmsLost := e.states.alarms.Position(number)
+	at, meta := max(service, alarms.Applied), found.Meta
+	meta.Had = max(meta.Had, meta.Commit, meta.Base, at)
+	meta.IsDamaged, meta.HasState, meta.Base, meta.Digest, meta.Commit = true, true, at, 0, at
+	written := make(chan error, 1)
+	e.options.Log.Reset(number, meta, func(err error) { written <- err })
+	if err = <-written; err == nil && alarmsLost != nil {
+		err = e.states.alarms.Drop(number)
+	}
+	if err == nil && restoring > 0 {
+		err = e.options.Log.DropState(number)
+	}
+	s := newSlot(e, number, slotlog.LoadedSlot{Meta: meta, First: at + 1, Last: at})
+	s.applier.applied, s.applier.alarms, s.log.commit = at, AlarmsPosition{Service: service}, at
+	return s, cmp.Or(err, s.applier.advanceAlarms())
+}
+
+// Damage returns the first damage that Open has found in a slot, or nil. The engine keeps no files.
+func (e *Engine) Damage() (kept string, cause error) { return "", e.damage }
+
+// DamagedSlots returns the slots that this store does not have whole, in ascending order.
+func (e *Engine) DamagedSlots() (slots []api.Slot) {
+	e.lockEachSlot(func(s *slot) {
+		if s.log.meta.IsDamaged {
+			slots = append(slots, s.number)
+		}
+	})
+	return slots
+}
+
+// ignoresDamaged reports whether a damaged slot must not answer Start. It may have forgotten the epochs that it has adopted, so it
+// waits for those of the control plane. And a replica in sync gets no copy.
+func (f *follower) ignoresDamaged(next slotConfig) bool {
+	c := &f.engine.cluster
+	return f.log.meta.IsDamaged &&
+		(c.learnedUpTo.Load() < c.registeredAt.Load() || next.Epoch < f.slot.config.Epoch || next.InSync(f.engine.options.Self))
+}
+
+// owesDamage reports whether the control plane counts on a slot that is damaged.
+func (f *follower) owesDamage() bool {
+	return f.log.meta.IsDamaged && f.slot.config.InSync(f.engine.options.Self)
+}
+
+func (f *follower) reportDamage() (again bool) {
+	if f.engine.cluster.registeredAt.Load() != unregistered && f.engine.mayReportDamage() {
+		f.proposeLog(ownership.Dispute)
+	}
+	return true
+}
+
+func (e *Engine) mayReportDamage() bool {
+	return e.options.KnowsDamage != nil && e.options.KnowsDamage()
+}
+
+// damagedEnd returns what the log of a damaged slot is known to have had. For a control plane that does not know damage it is empty.
+func (f *follower) damagedEnd() api.LogEnd {
+	if !f.engine.mayReportDamage() {
+		return api.LogEnd{}
+	}
+	end := ownership.EndOf(f.log.meta.History, f.log.meta.Had)
+	end.Damaged = true
+	return end
+}
+
+// acceptDamage continues with what is left of a slot that was forced to this store. The state counts as written in that epoch, because
+// no other log is known to lead to it.
+func (s *slot) acceptDamage() {
+	s.engine.logger.Warn("a damaged slot continues with what is left of it", "slot", s.number, "has", s.log.last, "had", s.log.meta.Had)
+	s.log.meta.IsDamaged, s.log.meta.Had = false, 0
+	s.log.meta.History = []ownership.EpochStart{{Epoch: s.config.Epoch, Start: 1}}
+	s.becomePrimaryIfDue()
+}
