@@ -36,7 +36,7 @@ type files struct {
 	open    context.Context
 	running *sync.WaitGroup
 	logger  *slog.Logger
-	damaged func(path string, in *placing)
+	damaged func(path, name string) // name is that of the release's directory
 
 	mu     sync.Mutex
 	placed map[string]*placing // by directoryOf
@@ -130,6 +130,7 @@ func (f *files) place(base string, digests []string) (*secrets.Found, error) {
 	if err == nil && bytes.Equal(sum, stored) {
 		return secret, nil
 	}
+	former, _ := readManifest(dir) // what cannot be read is missing in it
 	if err = errors.Join(dirtar.RemoveAll(base), os.MkdirAll(dir, 0o700)); err == nil {
 		err = f.unpack(dir, digests)
 	}
@@ -138,6 +139,11 @@ func (f *files) place(base string, digests []string) (*secrets.Found, error) {
 	}
 	if err != nil {
 		return nil, errors.Join(err, dirtar.RemoveAll(base))
+	}
+	if now, err := readManifest(dir); stored != nil && err == nil {
+		if path := now.differingIn(former); path != "" {
+			f.damaged(path, filepath.Base(base))
+		}
 	}
 	return secret, os.WriteFile(sumPath, sum, 0o600)
 }

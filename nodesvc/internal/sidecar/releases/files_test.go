@@ -25,6 +25,7 @@ func placeArchive(t *testing.T, dir string, headers ...tar.Header) (placed strin
 	}
 	t.Cleanup(func() { _ = dirtar.RemoveAll(dir) })
 	f := files{dir: dir, open: t.Context(), running: new(sync.WaitGroup), placed: make(map[string]*placing)}
+	f.damaged = func(path, _ string) { _ = os.WriteFile(dir+"/told", []byte(path), 0o600) }
 	f.read = func(context.Context, string) ([]byte, error) { reads++; return piece.Bytes(), nil }
 	p, err := f.get(t.Context(), api.Release{Pieces: []string{"only"}})
 	f.running.Wait()
@@ -62,6 +63,9 @@ func TestChangedFilesAreFetchedAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(1)
+	if told, err := os.ReadFile(dir + "/told"); string(told) != app {
+		t.Errorf("the operator is told of %q: %v", told, err)
+	}
 }
 
 // TestDamageWhileInUse: a small release is put right before the next start, a large one during it. A file that a program adds is no damage.
@@ -74,7 +78,7 @@ func TestDamageWhileInUse(t *testing.T) {
 		_, _ = writer.Write(make([]byte, size))
 		f := files{dir: dir, open: t.Context(), running: new(sync.WaitGroup), placed: make(map[string]*placing)}
 		f.read = func(context.Context, string) ([]byte, error) { return piece.Bytes(), nil }
-		f.damaged = func(string, *placing) { damaged++ }
+		f.damaged = func(_, _ string) { damaged++ }
 		start := func() string {
 			p, err := f.get(t.Context(), api.Release{Pieces: []string{"only"}})
 			if f.running.Wait(); err != nil {

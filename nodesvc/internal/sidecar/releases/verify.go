@@ -41,6 +41,16 @@ func readManifest(dir string) (m manifest, err error) {
 	return m, err
 }
 
+// differingIn returns a path that another manifest lacks or has with other content, or "".
+func (m manifest) differingIn(other manifest) string {
+	for path, wanted := range m.sums {
+		if sum, exists := other.sums[path]; !exists || sum != wanted {
+			return path
+		}
+	}
+	return ""
+}
+
 // differing returns a path that has changed, is gone or cannot be read, or "".
 func (m manifest) differing() string {
 	for path, wanted := range m.sums {
@@ -78,7 +88,7 @@ func (f *files) verify(p *placing, since time.Time) string {
 		p.restsUntil.Store(new(time.Now().Add(restFactor * time.Since(began))))
 		if p.damaged != "" {
 			f.forget(p)
-			f.damaged(p.damaged, p)
+			f.damaged(p.damaged, p.name)
 		}
 	}
 	return p.damaged
@@ -89,6 +99,7 @@ func (f *files) forget(p *placing) {
 	defer f.mu.Unlock()
 	if f.placed[p.name] == p {
 		delete(f.placed, p.name)
+		_ = os.Remove(filepath.Join(f.dir, p.name, sumName)) // at worst, the operator is told twice
 	}
 }
 
@@ -132,12 +143,12 @@ func (r *Run) WasDamaged() bool {
 }
 
 // stopDamaged tells the operator of a damaged file, and stops the programs that may have read it.
-func (h *Host) stopDamaged(path string, p *placing) {
+func (h *Host) stopDamaged(path, name string) {
 	h.Damaged(path)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for r := range h.runs {
-		if r.Stop != nil && directoryOf(r.Release) == p.name {
+		if r.Stop != nil && directoryOf(r.Release) == name {
 			r.Stop()
 		}
 	}
