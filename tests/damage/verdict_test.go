@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -117,9 +118,10 @@ func (r *trial) isNamed(g *target) bool {
 	log := r.victim.log()
 	said := strings.Join(r.findings, "\n") + r.checked + r.victim.lastWords + complaints(log[min(r.logged, len(log)):])
 	name := filepath.Base(g.path)
-	if r.damage == removal && g.key == "" {
-		name = filepath.Base(g.directory())
-	} else if g.kind.is(immutable) && strings.HasPrefix(name, "0") {
+	if r.damage == removal && regexp.MustCompile(regexp.QuoteMeta(strings.TrimPrefix(g.directory(), r.disk.Dir))+`/?[^\w/.]`).MatchString(said) {
+		return true
+	}
+	if g.kind.is(immutable) && strings.HasPrefix(name, "0") {
 		name = strings.TrimSuffix(name, filepath.Ext(name)) // Pebble names a file by its number
 	}
 	if g.kind.word != "" {
