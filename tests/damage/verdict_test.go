@@ -29,9 +29,11 @@ var exceptions = []struct {
 	reason  string
 	applies func(cell) bool
 }{
-	{"a plain file has no structure, so wrong bytes in one that the program is just changing look like a part of that change",
+	{"the program changes the file next, no lasting log says which bytes it has written, and the wrong bytes break no structure",
 		func(c cell) bool {
-			return c.kind.is(changing) && c.moment.isAwake() && (c.damage == flip || c.damage == zero)
+			s := c.kind.shape
+			lacksLog := s.Journal != "" && (s.Journal != "wal" || s.Closes) && !c.kind.is(whileOpen)
+			return c.moment.isAwake() && (c.kind.is(changing) && (c.damage == flip || c.damage == zero) || lacksLog && c.damage == flip)
 		}},
 	{"a running program may itself delete, shorten or overwrite a file, and Linux does not say which process has done so",
 		func(c cell) bool {
