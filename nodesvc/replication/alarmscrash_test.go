@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 	"github.com/stead-io/stead/tests/wait"
@@ -136,6 +138,31 @@ func TestKilledWhileRestoringWithAlarms(t *testing.T) {
 		if n = openCrashing(t, m, inMemory(m), 0, fmt.Sprint("seed ", seed)); n.compare() {
 			n.close()
 		}
+	}
+}
+
+// A log that ends before the alarms has lost records, also if the service's state is older than its end.
+func TestAlarmsAheadOfTheLog(t *testing.T) {
+	m := newMachine(1)
+	n := openCrashing(t, m, inMemory(m), 0, "")
+	_, first := n.engine.UpdateAlarms(n.ctx, 7, []byte("a1 "))
+	_, second := n.engine.Update(n.ctx, 7, nil, func() ([]byte, error) { return []byte("s2 "), nil })
+	older := m.disk.CrashClone(vfs.CrashCloneCfg{})
+	_, third := n.engine.UpdateAlarms(n.ctx, 7, []byte("a3 "))
+	synced := recordsAlarms{m}.Sync()
+	n.close()
+	m.start(inMemory(m), 0)
+	log, err := slotlog.OpenDisk("/log", slotlog.DiskOptions{FS: older})
+	if err := errors.Join(first, second, third, synced, err); err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	engine, err := Open(Config{Self: n.engine.options.Self, Bits: testBits, Service: inMemory(m), Alarms: recordsAlarms{m}, Log: log})
+	if err == nil {
+		_ = engine.Close()
+	}
+	if !errors.Is(err, errNoState) {
+		t.Errorf("the start: %v", err)
 	}
 }
 

@@ -67,6 +67,9 @@ func (a *applier) load(found slotlog.LoadedSlot) error {
 	if at < oldest || at > found.Last {
 		return fmt.Errorf("%w: the state is after record %d, the log has %d to %d", errNoState, at, found.First, found.Last)
 	}
+	if a.reached() > found.Last {
+		return fmt.Errorf("%w: a part of the state is after record %d, the log ends with %d", errNoState, a.reached(), found.Last)
+	}
 	a.applied, s.log.commit = at, at
 	switch at {
 	case found.Last:
