@@ -178,7 +178,7 @@ func (in *inspection) readLog(name string, number uint32, isNewest bool) error {
 		in.found(name, fmt.Errorf("it lacks a record at byte %d that later ones follow", end))
 		in.isCut = true
 	}
-	hasAllReceipts := synced.boot != 0 && synced.boot == thisBoot() && end == synced.size // only the process has ended
+	hasAllReceipts := synced.boot != 0 && synced.boot == thisBoot(in.fs) && end == synced.size // only the process has ended
 	in.isUnsure = !hasAllReceipts && (hasChunks || end < stop || in.damage != nil && !file.isMended)
 	return nil
 }

@@ -177,8 +177,10 @@ func (d *Database) exists(names ...string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-func (d *Database) syncDir(names ...string) error {
-	dir, err := d.fs.OpenDir(d.path(names...))
+func (d *Database) syncDir(names ...string) error { return syncDir(d.fs, d.path(names...)) }
+
+func syncDir(files vfs.FS, path string) error {
+	dir, err := files.OpenDir(path)
 	if err != nil {
 		return err
 	}

@@ -2,8 +2,9 @@ package scrub
 
 import (
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
-	"os"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,8 +17,8 @@ import (
 )
 
 // A file that has lost its end looks like one that was never longer. So after each sync of a write-ahead log or the manifest, a receipt
-// is appended to a file of the same name in receiptsDir. Receipts are not synced: a power cut may take the last ones, and one that is
-// missing or damaged proves nothing. Numbers are big-endian.
+// is appended to a file of the same name in receiptsDir. Only the first and the last receipt of a file are synced, so that the loss of the
+// whole file always shows. A power cut may take others, and one that is missing or damaged proves nothing. Numbers are big-endian.
 //
 //	checksum32 number32 boot32 size64 closed8 count32, then count times slot16
 const (
@@ -30,10 +31,15 @@ const (
 )
 
 // thisBoot is another number after each start of the machine. It is 0 if the system does not tell.
-var thisBoot = sync.OnceValue(func() uint32 {
-	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
+func thisBoot(files vfs.FS) uint32 {
+	file, err := files.Open("/proc/sys/kernel/random/boot_id")
+	if err != nil {
+		return 0
+	}
+	defer file.Close()
+	id, _ := io.ReadAll(file)
 	return crc32.Checksum(id, castagnoli)
-})
+}
 
 // receipt says that a file was synced.
 type receipt struct {
@@ -140,7 +146,7 @@ func (r *receiptsFS) track(path string, file vfs.File, category vfs.DiskWriteCat
 	if err != nil {
 		return file
 	}
-	return &trackedFile{File: file, fs: r, receipts: receipts, last: receipt{number: number, boot: thisBoot()}}
+	return &trackedFile{File: file, fs: r, receipts: receipts, last: receipt{number: number, boot: thisBoot(r.FS)}}
 }
 
 // retire removes the receipts of a file that is no longer needed.
@@ -183,12 +189,16 @@ func (f *trackedFile) synced(err error) error {
 	if err != nil {
 		return err
 	}
+	isFirst := f.last.size == 0
 	f.last.size, f.last.slots = f.written, nil
 	if slots := f.fs.writing.Load(); slots != nil {
 		f.last.slots = *slots
 	}
 	f.buffer = f.last.append(f.buffer[:0])
 	_, _ = f.receipts.Write(f.buffer)
+	if isFirst || f.last.isClosed {
+		_ = errors.Join(f.receipts.Sync(), syncDir(f.fs.FS, f.fs.PathJoin(f.fs.dir, receiptsDir)))
+	}
 	return nil
 }
 

@@ -156,7 +156,7 @@ func (f *recordFile) mend(chunk []byte) bool {
 // after the first of these chunks was written.
 func (f *recordFile) judgeRest(stop int) (hasChunks, wasSynced bool) {
 	number, counts := binary.LittleEndian.AppendUint32(nil, f.number), map[uint64]bool{}
-	hasChunks = f.hasOwnHeader(f.restOfBlock(stop))
+	hasChunks = f.hasOwnHeader(f.restOfBlock(stop)) || isCutHeader(f.restOfBlock(stop))
 	for at := stop + 1; at+chunkHeaderSize < len(f.content); at++ {
 		skipped := bytes.Index(f.content[at+chunkHeaderSize:], number)
 		if skipped < 0 {
@@ -176,6 +176,12 @@ func (f *recordFile) judgeRest(stop int) (hasChunks, wasSynced bool) {
 		at += chunkSize(chunk, f.headerSize(chunk)) - 1
 	}
 	return hasChunks, false
+}
+
+// isCutHeader reports whether data begins with a part of a header, which the end of the file or zeros have cut off.
+func isCutHeader(data []byte) bool {
+	left := len(bytes.TrimRight(data[:min(len(data), syncedHeaderSize)], "\x00"))
+	return left > 0 && (left <= chunkHeaderSize || len(data) < syncedHeaderSize)
 }
 
 func chunkSize(chunk []byte, header int) int {

@@ -39,6 +39,7 @@ type killedLog struct {
 func newKilledLog(t *testing.T, halfway func(Store, killedLog)) killedLog {
 	t.Helper()
 	files := vfs.NewCrashableMem()
+	killedLog{t, files}.boot()
 	store, err := OpenDisk("/data", DiskOptions{FS: files})
 	if err == nil {
 		err = MarkOf(store).Continue(0, func() {})
@@ -54,6 +55,15 @@ func newKilledLog(t *testing.T, halfway func(Store, killedLog)) killedLog {
 		mustAppend(t, store, slot, &Meta{AdoptedEpoch: 1, HasState: true}, Entry{Seq: 1, Epoch: 1, Record: recordOf(slot)})
 	}
 	return killedLog{t, files}.clone()
+}
+
+// boot gives the machine the id of its start, which no power cut outlives.
+func (k killedLog) boot() {
+	k.must(k.MkdirAll("/proc/sys/kernel/random", 0o700))
+	file, err := k.Create("/proc/sys/kernel/random/boot_id", vfs.WriteCategoryUnspecified)
+	k.must(err)
+	_, err = file.Write([]byte("1"))
+	k.must(errors.Join(err, file.Close()))
 }
 
 func (k killedLog) clone() killedLog {
@@ -189,6 +199,23 @@ func TestDamagedWriteAheadLog(t *testing.T) {
 	if got := k.outcome(unreadable); got != "repaired, lost 50-99" {
 		t.Errorf("EIO in the second block: %q", got)
 	}
+}
+
+// TestLossAtPowerCut: a power cut takes all receipts that were not synced, and then the log loses more than the cut explains.
+func TestLossAtPowerCut(t *testing.T) {
+	var cut killedLog
+	newKilledLog(t, func(_ Store, k killedLog) { cut = killedLog{t, k.CrashClone(vfs.CrashCloneCfg{})} })
+	k := cut.clone()
+	k.must(k.Remove(k.path(".log")))
+	if got := k.outcome(k.MemFS); !strings.HasPrefix(got, "repaired") {
+		t.Errorf("the file: %q", got)
+	}
+
+	const keyAndHeads = 12 + 19 + 1 + 1 + recordKeySize + 2 + recordHeadSize
+	k = newKilledLog(t, nil)
+	k.change(".log", func(content []byte) []byte { return content[:bytes.Index(content, recordOf(99)[:20])-keyAndHeads+5] })
+	k.loseReceipts()
+	k.expect("all but five bytes of the last record", "unsure")
 }
 
 // A process that is killed in the middle of a write leaves a record that no client has been told of.
