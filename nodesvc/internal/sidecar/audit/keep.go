@@ -24,17 +24,31 @@ type Loser struct {
 	Size   int64          // negative: the store had no such file
 	Before dbfile.Content // nil: the store had no pages
 	After  dbfile.Content // nil: it is not known
+	// IsWhole has Keep exceed its limit. It is for the files of one deletion, whose room on the disk has just become free: see HasRoom.
+	IsWhole bool
 }
 
 // Keep keeps the loser, as far as there is room, and tells the operator why the replicas take another version, and what to do about it.
 func (a *Auditor) Keep(loser Loser, reason, remedy string) {
-	if a.kept.Load()+loser.Size > keptMax { // the operator may have deleted some
+	if !loser.IsWhole && a.kept.Load()+loser.Size > keptMax { // the operator may have deleted some
 		a.kept.Store(filewarnings.StoredBytes(a.config.Aside))
 	}
 	warning := api.FileWarning{Kind: api.FileHealed, Reason: reason, Remedy: remedy + "; " + remedyPutBack}
-	if err := a.keep(loser, warning, keptMax-a.kept.Load()); err != nil {
+	room := keptMax - a.kept.Load()
+	if loser.IsWhole {
+		room = loser.Size
+	}
+	if err := a.keep(loser, warning, room); err != nil {
 		a.config.Logger.Warn("cannot keep what the replicas had of a file", "path", loser.Path, "error", err)
 	}
+}
+
+// HasRoom reports whether the node keeps less than it may.
+func (a *Auditor) HasRoom() bool {
+	if a.kept.Load() >= keptMax {
+		a.kept.Store(filewarnings.StoredBytes(a.config.Aside))
+	}
+	return a.kept.Load() < keptMax
 }
 
 const remedyPutBack = "the copy has what the replicas had: stead keys put-back KEY puts it back; delete it if it is not needed"

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"math/bits"
 	"slices"
 
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -22,8 +23,9 @@ type Capture interface {
 
 // Difference is the error for a file that the store should be equal to, and is not.
 type Difference struct {
-	What    string
-	IsInLog bool // SQLite has written what differs, so it has not rotted
+	What     string
+	IsInLog  bool // SQLite has written what differs, so it has not rotted
+	IsOneBit bool // which is far more likely a fault of the disk than a missed write
 }
 
 func (d *Difference) Error() string { return "an audit has found that " + d.What }
@@ -84,7 +86,7 @@ func (p *Pages) compare(file *Database, stored dbfile.Content, numbers []uint32,
 				if err := file.ReadPage(number, is); err != nil {
 					return nil, err
 				}
-				isEqual = areEqual(number, is, shouldBe)
+				isEqual = AreEqual(number, is, shouldBe)
 			}
 			sum = crc32.ChecksumIEEE(shouldBe)
 		}
@@ -95,14 +97,47 @@ func (p *Pages) compare(file *Database, stored dbfile.Content, numbers []uint32,
 	return differing, nil
 }
 
-// areEqual compares two pages. Of the first one it leaves out the kind of journal, the counters and the version of SQLite.
-func areEqual(number uint32, is, shouldBe []byte) bool {
+// AreEqual compares two pages. Of the first one it leaves out the counters, the version of SQLite, and the kind of journal if that is valid.
+func AreEqual(number uint32, is, shouldBe []byte) bool {
 	if number == 1 {
-		for _, part := range [...][2]int{{18, 20}, {24, 28}, {40, 44}, {92, 100}} {
+		if is[18] == is[19] && (is[18] == 1 || is[18] == 2) {
+			copy(is[18:20], shouldBe[18:])
+		}
+		for _, part := range [...][2]int{{24, 28}, {40, 44}, {92, 100}} {
 			copy(is[part[0]:part[1]], shouldBe[part[0]:])
 		}
 	}
 	return bytes.Equal(is, shouldBe)
+}
+
+// DiffersInOneBit reports whether two pages of one size do.
+func DiffersInOneBit(is, shouldBe []byte) bool {
+	flipped := 0
+	for i := range is {
+		flipped += bits.OnesCount8(is[i] ^ shouldBe[i])
+	}
+	return flipped == 1
+}
+
+// IsOneBitApart reports whether two databases differ in exactly one bit.
+func IsOneBitApart(file, stored dbfile.Content) bool {
+	return file.PageCount() == stored.PageCount() && isOneBitApart(file, stored, 1, stored.PageCount())
+}
+
+func isOneBitApart(file, stored dbfile.Content, first, last uint32) (isApart bool) {
+	is, shouldBe := make([]byte, file.PageSize()), make([]byte, stored.PageSize())
+	for number := first; number <= last; number++ {
+		if len(is) != len(shouldBe) || file.ReadPage(number, is) != nil || stored.ReadPage(number, shouldBe) != nil {
+			return false
+		}
+		if !AreEqual(number, is, shouldBe) {
+			if isApart || !DiffersInOneBit(is, shouldBe) {
+				return false
+			}
+			isApart = true
+		}
+	}
+	return isApart
 }
 
 // judge removes the pages that the log has named since the last capture, and returns a *Difference for one that no commit explains.
@@ -114,9 +149,10 @@ func judge(differing map[uint32]uint32, file *Database, stored dbfile.Content, c
 		switch isOfSize := number == 0 || number > file.pageCount; {
 		case isAll || isAny && isOfSize:
 		case isOfSize:
-			return &Difference{fmt.Sprintf("it has %d bytes, and the replicas have %d", dbfile.SizeOf(file), dbfile.SizeOf(stored)), file.isLog}
+			return &Difference{What: fmt.Sprintf("it has %d bytes, and the replicas have %d", dbfile.SizeOf(file), dbfile.SizeOf(stored)), IsInLog: file.isLog}
 		default:
-			return &Difference{fmt.Sprintf("its page %d differs from that of the replicas", number), isInLog && file.isLog}
+			isOneBit := len(differing) == 1 && isOneBitApart(file, stored, number, number)
+			return &Difference{fmt.Sprintf("its page %d differs from that of the replicas", number), isInLog && file.isLog, isOneBit}
 		}
 	}
 	return nil

@@ -86,6 +86,16 @@ func (q *Queue) Waits(name keystate.Name) bool {
 	return q.find(name) != nil
 }
 
+// MayWin reports whether a file of some standing would win a difference now, if it is sound.
+func (q *Queue) MayWin(name keystate.Name, standing Standing) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if r := q.find(name); r != nil {
+		return r.mayWin && !standing.MayRot()
+	}
+	return standing == Earlier
+}
+
 // Step calls step with the round of a file, if one is due or will be. When step says that it has compared all, and nothing was written
 // since the round began, isAudited is true. The caller keeps other steps for the file out, and calls of Written.
 func (q *Queue) Step(name keystate.Name, step func(*Round) (isDone bool, err error)) (isAudited bool, err error) {

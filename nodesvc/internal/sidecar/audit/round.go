@@ -38,7 +38,7 @@ func (r *Round) isBegun() bool { return !r.began.IsZero() }
 // to be set aside.
 func (r *Round) FileWins(path string, standing Standing, d *Difference) bool {
 	r.queue.mu.Lock()
-	wins := r.mayWin && (!standing.MayRot() || d.IsInLog)
+	wins := r.mayWin && (!standing.MayRot() && !d.IsOneBit || d.IsInLog)
 	r.queue.mu.Unlock()
 	r.queue.Count(r.name.Key, path, d)
 	return wins

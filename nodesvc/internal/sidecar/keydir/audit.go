@@ -121,6 +121,8 @@ func (s *auditStep) run() (err error) {
 		if difference, differs := errors.AsType[*audit.Difference](err); differs {
 			s.left = 0 // a cut may follow, after which s.files is outdated
 			isDone, err = s.judge(name, difference)
+		} else if errors.Is(err, syscall.EIO) {
+			isDone, err = true, s.lose(name, &audit.Difference{What: "the disk cannot read it"})
 		} else if errors.Is(err, audit.ErrLater) {
 			err = errors.Join(err, s.cut())
 		}
@@ -274,12 +276,15 @@ func (d *Directory) unmark(name string, file *os.File) {
 // outlasts a cut, and no event explains it.
 func (s *auditStep) judge(name string, difference *audit.Difference) (isDone bool, err error) {
 	f, wanted := &s.file, s.index.entries[name].entry
+	if !s.isRunning && s.Unanswered() != "" { // a cut would take the change for the program's
+		return true, s.lose(name, difference)
+	}
 	if s.writers[name] != nil { // it may change without events, so each cut reads all of it unless it rests
 		if info, err := s.root.Lstat(name); err != nil || stampOf(info) != s.rested[name] {
 			return true, s.cut()
 		}
 	}
-	if !s.isProven && (f.suspectedAt.IsZero() || f.suspect != wanted) || s.isMarked(name) {
+	if !s.isProven && (f.suspectedAt.IsZero() || f.suspect != wanted) || s.isMarked(name, markChanged) {
 		f.suspect, f.suspectedAt = wanted, time.Now()
 		if err := s.cut(); err != nil {
 			return false, err
@@ -295,25 +300,33 @@ func (s *auditStep) judge(name string, difference *audit.Difference) (isDone boo
 		return false, audit.ErrLater
 	}
 	known, standing := s.stamps.files[name], audit.Unaudited
-	if known.standing == audit.Rested || f.isBegun && f.stamp == known.stamp {
-		standing = known.standing
+	if f.isBegun && f.stamp == known.stamp {
+		if standing = known.standing; wanted.kind == kindPlain && s.rested[name] != known.stamp && !s.appended[name] {
+			standing = audit.Audited // no write has a stamp or a descriptor
+		}
 	}
 	if !s.round.FileWins(filepath.Join(s.path, name), standing, difference) {
-		s.stamps.set(name, stamped{stamp: stamp{inode: known.inode, size: sizeUnread, changed: known.changed}})
-		s.stamps.flush()
+		s.distrust(name)
 		return true, difference
 	}
 	return true, s.heal(wanted, name, difference)
 }
 
-// isMarked reports whether the next cut reads a path, or may.
-func (d *Directory) isMarked(name string) bool {
+// lose has the store win a difference.
+func (s *auditStep) lose(name string, difference *audit.Difference) error {
+	s.host.config.Audits.Count(s.key, filepath.Join(s.path, name), difference)
+	s.distrust(name)
+	return difference
+}
+
+// isMarked reports whether the next cut reads a path for one of some marks, or may.
+func (d *Directory) isMarked(name string, with mark) bool {
 	d.host.watches.Drain()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for marked, m := range d.marks {
 		isRelated := marked == name || marked == "." || strings.HasPrefix(name, marked+"/") || d.index.entries[name].links != 0
-		if isRelated && m&markChanged != 0 {
+		if isRelated && m&with != 0 {
 			return true
 		}
 	}
@@ -330,18 +343,12 @@ func (s *auditStep) heal(wanted entry, name string, difference *audit.Difference
 	if _, isRefusal := errors.AsType[*Refusal](err); isRefusal || api.CodeOf(err) == api.CodeStateUnusable {
 		return err // the file is set aside
 	}
-	full := filepath.Join(s.path, name)
-	loser := audit.Loser{Path: full, Name: strings.TrimPrefix(full, s.host.config.Root+"/"), Size: wanted.size}
+	loser := s.host.loserAt(s.path, name, wanted.size)
 	var done func()
 	loser.Before, done = pagesOf(s.files, wanted)
 	defer done()
 	if err == nil {
-		files, err := s.host.config.Store.Directory(s.slot, s.key)
-		if err != nil {
-			return err
-		}
-		defer files.Close()
-		loser.After, done = pagesOf(files, wanted)
+		loser.After, done = s.storedPages(wanted)
 		defer done()
 	}
 	s.round.Healed(difference, loser)

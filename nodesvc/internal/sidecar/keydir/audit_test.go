@@ -3,7 +3,6 @@
 package keydir
 
 import (
-	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -19,6 +18,7 @@ func TestAuditHeals(t *testing.T) {
 			p := newPair(t)
 			p.write("dir/file", "before")
 			p.cut()
+			p.awaitAge("dir/file")
 			change(p)
 			p.takeMarks()
 			check(t, p.audit())
@@ -44,28 +44,6 @@ func TestAuditHeals(t *testing.T) {
 		check(t, os.Remove(p.at("link")))
 		p.cut()
 	})
-}
-
-// TestRottenDatabaseLoses: a wake does not compare a large one, so the audit does.
-func TestRottenDatabaseLoses(t *testing.T) {
-	p := newPair(t)
-	check(t, connect(t, p.at("a.db"), insertRow+"INSERT INTO t VALUES (zeroblob(5000000)), ('sound')").Close())
-	p.wantReplicated()
-	p.sleep()
-	before, err := os.Stat(p.at("a.db"))
-	content, readErr := os.ReadFile(p.at("a.db"))
-	p.write("a.db", strings.Replace(string(content), "sound", "round", 1))
-	check(t, err, readErr, os.Chtimes(p.at("a.db"), before.ModTime(), before.ModTime()))
-	p.wake()
-	if _, differs := errors.AsType[*audit.Difference](p.audit()); !differs {
-		t.Fatal("the store has not won")
-	}
-	p.Close()
-	check(t, p.here.Clean(1, key, Leftovers{}))
-	p.wake()
-	if now, err := os.ReadFile(p.at("a.db")); err != nil || string(now) != string(content) || len(p.warnings) != 1 {
-		t.Errorf("%v, %+v", err, p.warnings)
-	}
 }
 
 // TestFileIsAuditedBeforeItGoes: a file whose stamp fits is compared, unless an audit has done that.

@@ -1,6 +1,7 @@
 package keydir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -17,6 +18,8 @@ const (
 	slowPass = 100 * time.Millisecond
 	// waitPause is the time between two passes while a file is half written.
 	waitPause = 500 * time.Microsecond
+	// deletionPause is that time while a deletion may be going on.
+	deletionPause = 10 * time.Millisecond
 	// A cut gives up after passesMax passes, but not before timeMax.
 	passesMax = 50
 	timeMax   = 10 * time.Second
@@ -59,6 +62,8 @@ type Cut struct {
 	// IsAwaited says that a response waits for the cut.
 	IsAwaited bool
 	Origin    Origin
+	// Witness knows the requests of a service that has all directories. Nil: the directory does, see Directory.Begin.
+	Witness *Witness
 	// Value becomes that of the key with the same record, unless it is nil.
 	Value []byte
 }
@@ -87,11 +92,15 @@ type cut struct {
 	next     map[string]*version // what the cut has found
 	claims   map[keystate.FileID]string
 	lastID   keystate.FileID
-	attempts map[string]int // that have failed
-	anchor   string         // the database that is to be read last, see pass
-	readLast string         // the path that was read last, if it is a database and that has succeeded
+	attempts map[string]int  // that have failed
+	anchor   string          // the database that is to be read last, see pass
+	readLast string          // the path that was read last, if it is a database and that has succeeded
+	inUse    map[string]bool // databases that have gone while the program had them open
+	damage   error           // the Refusal of a file that no further pass can mend
 
 	// Of the present pass.
+	passBegan            time.Time
+	deletion             deletion
 	isChanged, isWaiting bool
 }
 
@@ -100,6 +109,7 @@ type version struct {
 	entry    // of kind none: nothing
 	stamp    stamp
 	basePath string // of the stored entry whose pages it changes
+	doubt    string // why its difference from those pages may be no write
 	// accept is called when the store has this version. It may be nil.
 	accept func()
 
@@ -137,6 +147,8 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 	}
 	if errors.Is(err, keystate.ErrStale) {
 		err = ErrOutdated
+	} else if err == errPostponed {
+		err = nil
 	}
 	return isChanged, err
 }
@@ -144,8 +156,9 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 func (d *Directory) newCut(how Cut) *cut {
 	c := &cut{
 		Cut: how, Directory: d, taken: make(map[string]mark), next: make(map[string]*version), claims: make(map[keystate.FileID]string),
-		lastID: d.index.lastID, attempts: make(map[string]int),
+		lastID: d.index.lastID, attempts: make(map[string]int), inUse: make(map[string]bool),
 	}
+	c.Witness = cmp.Or(c.Witness, d.witness)
 	c.commit = d.host.config.Store.NewCommit(d.slot, d.key, c.stage)
 	return c
 }
@@ -165,14 +178,20 @@ func (c *cut) capture() error {
 	}
 	defer freeze(false)
 	for began, passes, restless := time.Now(), 0, 0; ; passes++ {
-		c.isChanged, c.isWaiting = false, false
-		passBegan := time.Now()
+		c.isChanged, c.isWaiting, c.passBegan = false, false, time.Now()
 		if err := c.pass(passes == 0); err != nil {
 			return err
 		}
 		switch {
 		case !c.isChanged && !c.isWaiting && !c.catchUp():
-			return c.checkRoot()
+			if isDeleting, err := c.isDeleting(); err != nil {
+				return err
+			} else if !isDeleting {
+				return c.checkDeletion()
+			}
+			freeze(false)
+			time.Sleep(deletionPause)
+			restless = 0
 		case passes > passesMax && time.Since(began) > timeMax:
 			return ErrRestless
 		case c.isWaiting:
@@ -180,16 +199,9 @@ func (c *cut) capture() error {
 			time.Sleep(waitPause)
 		default:
 			restless++
-			freeze(isFrozen || restless >= freezeAfter || restless > 1 && time.Since(passBegan) > slowPass)
+			freeze(isFrozen || restless >= freezeAfter || restless > 1 && time.Since(c.passBegan) > slowPass)
 		}
 	}
-}
-
-func (c *cut) checkRoot() error {
-	if !c.IsInPlace() {
-		return &Refusal{".", ErrReplaced, "change only what is in it"}
-	}
-	return nil
 }
 
 // pass reads the paths that may have changed. If none has, the cut is the directory as it was when the last pass ended.
@@ -250,6 +262,9 @@ func (c *cut) sendStaged() error {
 // replicate replicates what the cut has found, if it differs from the store.
 func (c *cut) replicate() (isChanged bool, err error) {
 	draft, err := c.draft()
+	if err == nil {
+		err = c.keepDoubted()
+	}
 	if err != nil {
 		return false, err
 	}
@@ -263,6 +278,7 @@ func (c *cut) replicate() (isChanged bool, err error) {
 	for name, m := range c.taken {
 		isWritten = isWritten || name != "." && m&markChanged != 0
 	}
+	c.noteHabits()
 	for name, v := range c.next {
 		if v.accept != nil {
 			v.accept()

@@ -278,7 +278,7 @@ func TestAppendOnlyIsOverwritten(t *testing.T) {
 	p.write("a.log", noise(20_000))
 	p.cut()
 	p.sleep()
-	if len(p.warnings) != 1 || !strings.Contains(p.warnings[0].Remedy, "--append-only") {
+	if len(p.warnings) != 2 || !strings.Contains(p.warnings[0].Remedy, "--append-only") || p.warnings[1].KeptAt == "" {
 		t.Fatalf("%+v", p.warnings)
 	}
 	p.warnings = nil

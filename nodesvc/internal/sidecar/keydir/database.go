@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -83,6 +84,14 @@ func (d *Directory) dropDatabase(name string) {
 		d.mu.Unlock()
 		d.markBesides(name)
 	}
+}
+
+// loseDatabase is dropDatabase for a path that has no database any more.
+func (c *cut) loseDatabase(name string) {
+	if db := c.databaseAt(name); db != nil && db.file != nil && db.file.IsOpenElsewhere() {
+		c.inUse[name] = true
+	}
+	c.dropDatabase(name)
 }
 
 func (d *Directory) markBesides(name string) {
@@ -271,6 +280,9 @@ func (s *survey) newDatabaseVersion(db *database, info fs.FileInfo, changes *dbf
 		s.commit.Unset(v.id) // an earlier pass may have found changes that a later transaction has reversed
 	} else {
 		v.size = dbfile.SizeOf(changes)
+		if err := s.judgeSuspects(v, base, changes); err != nil {
+			return nil, err
+		}
 		if err := errors.Join(s.setContent(v, base, changes), changes.Check()); err != nil {
 			return nil, err
 		}
@@ -291,7 +303,7 @@ func (s *survey) judge(db *database, found sighting, err error) (isDatabase bool
 	isRecent := s.Program != nil && time.Since(time.Unix(0, stampOf(found.info).changed)).Abs() < patience
 	isDamaged, stored := errors.Is(err, dbfile.ErrDamaged), s.stamps.files[db.name]
 	switch {
-	case s.failed != nil:
+	case s.failed != nil || s.damage != nil:
 		return true, err
 	case errors.Is(err, dbfile.ErrRestless) || errors.Is(err, dbfile.ErrChanged): // the cut pauses the program in the end
 		s.addMark(db.name, found.mark&^(markNamed|markLost)|markPolled)
@@ -300,9 +312,8 @@ func (s *survey) judge(db *database, found sighting, err error) (isDatabase bool
 	case errors.Is(err, dbfile.ErrBusy) || isDamaged && isRecent: // it may be in the middle of a copy
 		s.wait(db.name, found.mark&^(markNamed|markLost))
 		return true, nil
-	case isDamaged && s.index.entries[db.name].kind == kindDatabase && stored.inode == stampOf(found.info).inode:
-		err = errors.New(strings.ReplaceAll(err.Error(), db.pathInDir(), db.name))
-		return true, &Refusal{db.name, err, "change a database only with SQLite, or replace the whole file"}
+	case isDamaged && s.index.entries[db.name].kind == kindDatabase && (stored.inode == stampOf(found.info).inode || s.Witness.traceOf(db.name).write == whileIdle):
+		return true, s.refuseDamaged(db.name, errors.New(strings.ReplaceAll(err.Error(), db.pathInDir(), db.name)))
 	case isDamaged || errors.Is(err, dbfile.ErrUnsupported):
 		s.opaque[db.name] = true
 		return false, nil
@@ -342,22 +353,23 @@ func (p *placement) openAlone(full string) (*dbfile.File, error) {
 	return dbfile.Open(full, activity, dbfile.Mark{})
 }
 
-// isEqualDatabase reports whether SQLite finds the content of an entry in a database that no process has open.
-func (p *placement) isEqualDatabase(full string, wanted entry) bool {
+// compareDatabase reports whether SQLite finds the content of an entry in a database that no process has open. If it does not, isWrite
+// says that the database is sound, and differs in more than one bit.
+func (p *placement) compareDatabase(full string, wanted entry) (isEqual, isWrite bool) {
 	content, err := p.stored.files.File(wanted.id)
 	if err != nil {
-		return false
+		return false, false
 	}
 	defer content.Close()
 	file, err := p.openAlone(full)
 	if err != nil {
-		return false
+		return false, false
 	}
 	defer file.Close()
 	changes, err := file.Changes(0)
 	if err != nil || changes == nil {
-		return false
+		return false, false
 	}
-	areIn, err := changes.AreIn(content)
-	return err == nil && areIn
+	isEqual, err = changes.AreIn(content)
+	return err == nil && isEqual, err == nil && !isEqual && !audit.IsOneBitApart(changes, content)
 }

@@ -57,12 +57,28 @@ type Directory struct {
 	appended map[string]bool    // files of which only the end was read
 	slow     map[string]bool    // files that the log has named for their cost
 
+	unverified map[string]bool // see mayDefer
+	onlyGrows  map[string]bool // false: a cut has seen the file overwritten
+	own        map[string]bool // files that the program has made while it was idle
+	kept       map[entry]bool  // by cuts that have failed
+	series     series
+	witness    *Witness
+	start      *Work // until Ready
+
 	isUnaudited atomic.Bool // a round has not ended
 	events
 }
 
 // Place makes a key's directory equal to the store, and begins to watch it. It is empty if the store has none. The caller calls Close.
 func (h *Host) Place(slot api.Slot, key []byte) (*Directory, error) {
+	return h.open(slot, key, func(p *placement) error {
+		p.isWake = true
+		return p.run()
+	})
+}
+
+// PlaceUnverified is Place for a caller that gives the files to no program. It trusts their stamps.
+func (h *Host) PlaceUnverified(slot api.Slot, key []byte) (*Directory, error) {
 	return h.open(slot, key, (*placement).run)
 }
 
@@ -80,7 +96,12 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 		host: h, slot: slot, key: key, path: p.data, restores: restores, index: p.stored.index, stamps: p.stamps,
 		hashes: make(map[keystate.FileID][]uint64), watches: make(map[string]*dirwatch.Watch), writers: make(map[string]*writer),
 		opaque: make(map[string]bool), appended: make(map[string]bool), slow: make(map[string]bool),
-		rested: make(map[string]stamp), events: newEvents(p.stored.index.version),
+		rested: make(map[string]stamp), events: newEvents(p.stored.index.version), witness: NewWitness(h.watches.Drain),
+		unverified: p.unverified, onlyGrows: make(map[string]bool), own: make(map[string]bool), kept: make(map[entry]bool),
+	}
+	d.start = d.witness.Begin()
+	for _, name := range p.missed {
+		d.addMark(name, markLost)
 	}
 	if d.root, err = os.OpenRoot(d.path); err != nil {
 		return nil, err
@@ -125,6 +146,12 @@ func (d *Directory) watchAll() (err error) {
 	}
 	return nil
 }
+
+// Ready says that the program has started. From now on, only what is between Begin and Work.End explains a change.
+func (d *Directory) Ready() { d.start.End() }
+
+// Begin says that the program gets a request, or is told to stop.
+func (d *Directory) Begin() *Work { return d.witness.Begin() }
 
 // Path returns the path of the directory.
 func (d *Directory) Path() string { return d.path }
@@ -211,13 +238,14 @@ func (d *Directory) Tidy() {
 	}
 }
 
-// Sleep is Close for a directory whose program has ended, and that the last cut has replicated. The next Place then reads no file.
+// Sleep is Close for a directory whose program has ended, and that the last cut has replicated.
 func (d *Directory) Sleep() {
 	d.Tidy()
 	databases, marks := d.allDatabases(), make(map[string]dbfile.Mark)
 	d.Close()
 	for name, known := range d.stamps.files {
-		if known.isExact = true; d.host.isShared() && d.writers[name] != nil { // it may be mapped
+		known.isExact = !d.host.isShared() || time.Since(time.Unix(0, known.changed)).Abs() > restAfter // a write now may leave the stamp
+		if d.host.isShared() && d.writers[name] != nil {                                                // it may be mapped
 			known.size = sizeUnread
 		}
 		d.stamps.files[name] = known

@@ -8,8 +8,12 @@
 //
 // In the store, an index has an entry for each path (index.go), and package keystate has the pages. Plain files are compared by the
 // hashes of their pages (plain.go), SQLite databases are read by package dbfile (database.go). An audit then reads all again
-// (audit.go). The invariants:
+// (audit.go).
 //
+// The store wins a difference that no write explains. A wake verifies the files (verify.go). A cut asks what the program was doing
+// (witness.go) before it replicates a deletion (deletion.go) or a suspect change (suspect.go). The invariants:
+//
+//   - If a change may be damage, what the replicas had is kept before they take it, and the operator is told (doubt.go).
 //   - All files of a cut take effect together, or none does.
 //   - Bytes that the replicas do not have are deleted only if the caller says that no client relies on them. Otherwise they are set
 //     aside, and the operator is told.

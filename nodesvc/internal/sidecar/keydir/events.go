@@ -13,10 +13,12 @@ import (
 )
 
 // mark says why a cut has to look at a path.
-type mark uint8
+type mark uint16
 
 const (
 	markOpened     mark = 1 << iota // it may be open for writing
+	markRead                        // an event says that it was opened
+	markMapped                      // it has been open for writing since before the cut
 	markPolled                      // it may have changed without an event, or was closed after writing
 	markClosed                      // by a writer
 	markAttributes                  // its mode or times have changed
@@ -100,8 +102,8 @@ func (d *Directory) watch(name string) (*os.File, error) {
 }
 
 var marksOfOps = [...]mark{
-	dirwatch.Opened: markOpened, dirwatch.Closed: markClosed | markPolled, dirwatch.Attributes: markAttributes, dirwatch.Written: markWritten,
-	dirwatch.Created: markNamed, dirwatch.Removed: markNamed, dirwatch.Overflow: markLost,
+	dirwatch.Opened: markOpened | markRead, dirwatch.Closed: markClosed | markPolled, dirwatch.Attributes: markAttributes,
+	dirwatch.Written: markWritten, dirwatch.Created: markNamed, dirwatch.Removed: markNamed, dirwatch.Overflow: markLost,
 }
 
 // note records an event.
@@ -114,6 +116,7 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 	if excluded := d.host.config.Exclude; excluded.have(name) && excluded.have(base) { // a log has commits of its database
 		return
 	}
+	d.witness.Note(name, op)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	isChange := m&markChanged != 0
@@ -185,7 +188,7 @@ func (d *Directory) forgetOpen(name string) {
 	d.host.watches.Drain()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.marks[name] &^= markOpened; d.marks[name] == 0 {
+	if d.marks[name] &^= markOpened | markRead; d.marks[name] == 0 {
 		delete(d.marks, name)
 	}
 }

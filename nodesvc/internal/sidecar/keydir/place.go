@@ -2,7 +2,6 @@ package keydir
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"errors"
 	"io"
@@ -23,10 +22,6 @@ import (
 
 const (
 	dataName = "data"
-	// checkMax is how many bytes are compared with the store at each wake although their stamps are right, because a disk may have
-	// changed them. Each file counts as checkMin at least.
-	checkMax = 1 << 20
-	checkMin = 32 << 10
 
 	reasonUnknown = "it has writes from just before its program or the sidecar ended, or from while neither was running"
 	remedyCheck   = "it usually has only writes that no response has confirmed, but may have one that the sidecar has missed; " +
@@ -46,6 +41,7 @@ type Leftovers struct {
 type placement struct {
 	host      *Host
 	key       []byte
+	name      keystate.Name
 	base      string
 	data      string
 	stored    *Stored
@@ -57,11 +53,15 @@ type placement struct {
 	linkStamps map[uint64]stamp  // of files with hard links, by inode: removing one name changes the stamp of the others
 	examined   map[string]stamp  // of the files that are right, when that was found
 	excluded   []string
-	copies     *copies // nil: it has set nothing aside
+	copies     *copies         // nil: it has set nothing aside
+	removed    map[string]bool // files that had bytes
 	isChanged  bool
-	checkLeft  int64
-	isWake     bool
+	isWake     bool // a program is about to use the files
 	isRemoval  bool // the files go, so no audit follows
+
+	verified   int64 // bytes, see mayDefer
+	unverified map[string]bool
+	missed     []string // databases that may have a write which the capture has missed
 }
 
 func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*placement, error) {
@@ -73,7 +73,8 @@ func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*pl
 	p := &placement{
 		host: h, key: key, base: base, data: filepath.Join(base, dataName), stored: stored, leftovers: leftovers,
 		stamps: readStamps(filepath.Join(base, stampsName), key, h.boot), linked: make(map[uint64]string), linkStamps: make(map[uint64]stamp),
-		examined: make(map[string]stamp),
+		examined: make(map[string]stamp), removed: make(map[string]bool), unverified: make(map[string]bool),
+		name: keystate.Name{Slot: slot, Key: key},
 	}
 	if h.isShared() {
 		p.data = h.config.Locate(key)
@@ -108,7 +109,7 @@ func (h *Host) Remove(slot api.Slot, key []byte, leftovers Leftovers) error {
 		return err
 	}
 	defer p.stored.Close()
-	h.config.Audits.Forget(keystate.Name{Slot: slot, Key: key})
+	h.config.Audits.Forget(p.name)
 	h.marks.Delete(string(key))
 	p.isRemoval = true
 	err = p.removeWrong()
@@ -136,7 +137,6 @@ func ignoreMissing(err error) error {
 
 // run makes the directory equal to the store.
 func (p *placement) run() error {
-	p.checkLeft, p.isWake = checkMax, true
 	if err := p.removeWrong(); err != nil {
 		return err
 	}
@@ -162,6 +162,7 @@ func (p *placement) run() error {
 // createMissing saves the stamp of each file at once. So after a crash, the next placement knows that no program has written it.
 func (p *placement) createMissing(paths []string) error {
 	defer p.stamps.close()
+	p.reportMissing(paths)
 	for _, name := range paths {
 		if _, isRight := p.stamps.files[name]; isRight {
 			continue
@@ -179,6 +180,19 @@ func (p *placement) createMissing(paths []string) error {
 		}
 	}
 	return nil
+}
+
+// reportMissing tells the operator of files that this node had, and that are gone or empty.
+func (p *placement) reportMissing(paths []string) {
+	lost := slices.DeleteFunc(slices.Clone(paths), func(name string) bool {
+		_, isRight := p.stamps.files[name]
+		e := p.stored.index.entries[name]
+		return isRight || !e.kind.hasContent() || p.before[name].tag != e.tag || p.removed[name]
+	})
+	if len(lost) > 0 {
+		p.host.config.Logger.Warn("files of a key have vanished from this node's disk, and are put back from the replicated state",
+			"key", string(p.key), "path", filepath.Join(p.data, lost[0]), "files", len(lost))
+	}
 }
 
 // removeExcluded removes the files that are not replicated, unless the directory is as the program has left it: they may be caches of
@@ -268,24 +282,12 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 	}
 	isKnown := now == before.stamp || len(suffixes) > 1 && databaseStamp(full) == before.stamp
 	isCurrent := isKnown && wanted.kind.hasContent() && before.tag == wanted.tag
-	isRight := isCurrent && before.isExact && (before.standing == audit.Audited || !p.isRemoval || p.leftovers.Discard)
+	isRight := isCurrent && before.isExact && p.mayTrust(wanted, before)
 	standing, loss := before.standing, api.FileWarning{Kind: api.FileSetAside, Reason: p.leftovers.Reason, Remedy: remedyCheck}
-	switch cost := max(now.size, checkMin); {
-	case isRight && standing != audit.Audited: // the audit decides who wins
-	case isRight && cost <= p.checkLeft:
-		p.checkLeft -= cost
-		if isRight = p.isEqual(full, wanted); !isRight {
-			isKnown, loss.Kind, loss.Reason = false, api.FileDamaged, "its bytes have changed while its key was asleep, and its times have not"
-			loss.Remedy = "check the disk; if that is sound, " + remedyMissed
-			p.host.config.Audits.Count(p.key, full, &audit.Difference{What: loss.Reason})
-		}
-	case isRight && wanted.kind == kindDatabase && p.isWake: // a cut would add pages to what the disk has changed
-		standing = audit.Rested
-	case !isRight && (isCurrent || !isKnown && !p.leftovers.Discard):
+	if !isRight && (isCurrent || !isKnown && !p.leftovers.Discard) {
 		isRight, standing = p.isEqual(full, wanted), audit.Audited
 		if isKnown = isRight; !isRight && isCurrent && before.isExact { // otherwise a write in the tick of the clock that the stamp has
-			loss.Reason, loss.Remedy = "it differs from what this node has replicated", remedyMissed
-			p.host.config.Audits.Count(p.key, full, &audit.Difference{What: loss.Reason})
+			isRight, standing = p.judgeDifference(full, wanted, before.standing, &loss), before.standing
 		}
 	}
 	if isRight && p.keep(full, info, wanted, standing) {
@@ -297,7 +299,8 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 	if closed, err := os.Lstat(full); err == nil && !isRight && stampOf(closed) != stampOf(info) { // the service has written it meanwhile
 		isKnown, now = false, stampOf(closed)
 	}
-	if p.isChanged = true; !isRight && !isKnown && !p.leftovers.Discard && (now.size > 0 || len(suffixes) > 1) {
+	p.isChanged, p.removed[name] = true, now.size > 0 || isRight
+	if !isRight && !isKnown && !p.leftovers.Discard && (now.size > 0 || len(suffixes) > 1) {
 		return p.setAside(full, suffixes, loss)
 	}
 	for _, suffix := range suffixes {
@@ -306,6 +309,28 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 		}
 	}
 	return nil
+}
+
+// mayTrust reports whether a file whose stamp fits need not be compared.
+func (p *placement) mayTrust(wanted entry, known stamped) bool {
+	if p.isWake {
+		return p.mayDefer(wanted, known)
+	}
+	return known.standing == audit.Audited || !p.isRemoval || p.leftovers.Discard
+}
+
+// judgeDifference reports whether a file wins that differs although its stamp fits. Otherwise it says in loss why it does not.
+func (p *placement) judgeDifference(full string, wanted entry, standing audit.Standing, loss *api.FileWarning) (wins bool) {
+	loss.Reason, loss.Remedy = "it differs from what this node has replicated", remedyMissed
+	if wins = p.mayBeMissedWrite(full, wanted, standing); wins {
+		p.missed = append(p.missed, wanted.path)
+		p.host.keep(p.data, p.stored.files, map[entry]string{wanted: loss.Reason + ", and may have a write that the sidecar had missed"})
+	} else if standing == audit.Audited || p.isWake && wanted.kind == kindPlain {
+		loss.Kind, loss.Reason = api.FileDamaged, "its bytes have changed while its key was asleep, and its times have not"
+		loss.Remedy = "check the disk; if that is sound, " + remedyMissed
+	}
+	p.host.config.Audits.Count(p.key, full, &audit.Difference{What: loss.Reason})
+	return wins
 }
 
 // keep counts a file with the right content as right, unless it has other hard links than it should, or a database cannot be made one file.
@@ -322,38 +347,6 @@ func (p *placement) keep(full string, info fs.FileInfo, wanted entry, standing a
 		p.linked[wanted.links] = full
 	}
 	return true
-}
-
-// isEqual reports whether a file has the content of an entry.
-func (p *placement) isEqual(full string, wanted entry) bool {
-	if wanted.kind == kindDatabase {
-		return p.isEqualDatabase(full, wanted)
-	}
-	file, err := os.Open(full)
-	if err != nil {
-		return false
-	}
-	defer file.Close()
-	rest := bufio.NewReaderSize(file, int(min(wanted.size+1, readSize)))
-	if wanted.kind != kindPlain || writeContent(&comparer{from: rest}, p.stored.files, wanted) != nil {
-		return false
-	}
-	_, err = rest.ReadByte()
-	return err == io.EOF
-}
-
-// comparer is a writer that fails unless it gets what it reads.
-type comparer struct {
-	from   io.Reader
-	buffer []byte
-}
-
-func (c *comparer) Write(data []byte) (int, error) {
-	c.buffer = slices.Grow(c.buffer[:0], len(data))[:len(data)]
-	if _, err := io.ReadFull(c.from, c.buffer); err != nil || !bytes.Equal(c.buffer, data) {
-		return 0, errors.New("the file differs")
-	}
-	return len(data), nil
 }
 
 // create makes a path that is missing. A file appears whole, so that the next placement does not set half of it aside.

@@ -38,7 +38,7 @@ func (c *cut) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error)
 // readPlain adds a plain file to the cut, if it may have changed.
 func (s *survey) readPlain(name string, found sighting) error {
 	before, m := s.entryAt(name), found.mark
-	isTouched := m&^(markOpened|markJournaled) != 0 || before.kind != kindPlain || stampOf(found.info) != s.stampAt(name) ||
+	isTouched := m&^(markOpened|markRead|markJournaled) != 0 || before.kind != kindPlain || stampOf(found.info) != s.stampAt(name) ||
 		before.links != s.links[stampOf(found.info).inode] || s.Program == nil && s.appended[name]
 	if !isTouched && m&markOpened == 0 || s.rests(name, stampOf(found.info), m) && s.writers[name] != nil && m&markClosed == 0 {
 		return nil
@@ -52,9 +52,12 @@ func (s *survey) readPlain(name string, found sighting) error {
 		return s.followResting(name, file)
 	}
 	if !isTouched {
-		if isOpen, err := hasWriter(file); err != nil || !isOpen {
+		if isOpen, err := hasWriter(file); err != nil || !isOpen && s.isAsStored(file, before, m) {
 			return err
 		}
+	}
+	if s.writers[name] != nil {
+		s.taken[name] |= markMapped
 	}
 	earlier := s.next[name]
 	v, base := s.claim(name, info)
@@ -64,6 +67,9 @@ func (s *survey) readPlain(name string, found sighting) error {
 		return err
 	}
 	if isHalf, err := s.isHalfWritten(changes, base, m); isHalf || err != nil {
+		return err
+	}
+	if err := s.judgePlain(changes, base, m); err != nil {
 		return err
 	}
 	if earlier != nil && v.repeats(earlier) {
@@ -89,6 +95,9 @@ func (d *Directory) acceptPlain(v *version, lacksHashes bool) {
 	}
 	if delete(d.rested, v.path); v.restsAt == v.stamp {
 		d.rested[v.path] = v.stamp
+	}
+	if delete(d.unverified, v.path); v.isOverwritten {
+		d.onlyGrows[v.path] = false
 	}
 	if w := d.writers[v.path]; w != nil {
 		w.habit = max(w.habit, appends)

@@ -47,7 +47,7 @@ func (s *survey) readPath(name string, found sighting) error {
 		s.host.watches.Remove(s.watches[name])
 		delete(s.watches, name)
 	}
-	s.dropDatabase(name)
+	s.loseDatabase(name)
 	delete(s.writers, name)
 	delete(s.rested, name)
 	delete(s.opaque, name)
@@ -110,7 +110,7 @@ func (s *survey) readFile(name string, found sighting) error {
 	if err != nil || isDatabase {
 		return err
 	}
-	s.dropDatabase(name)
+	s.loseDatabase(name)
 	return s.readPlain(name, found)
 }
 

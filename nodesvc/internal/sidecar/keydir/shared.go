@@ -45,15 +45,17 @@ func (h *Host) WasPlaced(slot api.Slot, key []byte) bool {
 func (h *Host) Forget(slot api.Slot, key []byte) error { return dirtar.RemoveAll(h.baseOf(slot, key)) }
 
 // Resume is Place for a directory that only the service has changed since it was last equal to the store. The next cut has these
-// changes. If the store has changed meanwhile, the error is ErrOutdated.
+// changes. If the store has changed meanwhile, or the disk has changed a file, the error is ErrOutdated.
 func (h *Host) Resume(slot api.Slot, key []byte) (*Directory, error) {
 	return h.open(slot, key, func(p *placement) error {
 		if p.before["."].tag != p.stored.index.tag {
 			return ErrOutdated
 		}
 		for name, known := range p.before {
-			if _, isStored := p.stored.index.entries[name]; isStored {
-				if !known.isExact && p.stored.index.entries[name].kind == kindPlain {
+			if e, isStored := p.stored.index.entries[name]; isStored {
+				if p.isRotten(e.entry, known) {
+					return ErrOutdated
+				} else if !known.isExact && e.kind == kindPlain {
 					known.size = sizeUnread
 				}
 				p.stamps.files[name] = known
@@ -105,7 +107,9 @@ func move(from, to string) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(target, source)
+	if _, err = io.Copy(target, source); errors.Is(err, syscall.EIO) { // the copy has what the disk still gives
+		err = nil
+	}
 	err = errors.Join(err, target.Sync(), target.Close(), dbfile.Sync(filepath.Dir(to)))
 	if now, statErr := os.Lstat(from); err == nil && statErr == nil && stampOf(now) != stampOf(before) {
 		err = errors.New("the service has written it meanwhile")

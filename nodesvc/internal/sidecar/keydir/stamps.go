@@ -25,8 +25,8 @@ const (
 	outdatedMax = 1000
 )
 
-// exactStandings are the standings of exact stamps, by their saved values.
-var exactStandings = []audit.Standing{1: audit.Earlier, 2: audit.Audited, 3: audit.Unaudited, 4: audit.Rested}
+// exactStandings are the standings of exact stamps, by their saved values. Only earlier versions write 4.
+var exactStandings = []audit.Standing{1: audit.Earlier, 2: audit.Audited, 3: audit.Unaudited, 4: audit.Unaudited}
 
 // stamp is what the file system says about a file. A write changes it.
 type stamp struct {
@@ -108,9 +108,6 @@ func (s *stamps) set(name string, to stamped) (isChanged bool) {
 	if exists && old.stamp == to.stamp && old.tag == to.tag {
 		return false
 	}
-	if old.standing == audit.Rested && old.inode == to.inode {
-		to.standing = audit.Rested
-	}
 	s.files[name], s.unsaved = to, to.append(s.unsaved, name)
 	s.records++
 	return true
@@ -122,7 +119,7 @@ func (s *stamps) standing() audit.Standing {
 	for _, one := range s.files {
 		found[one.standing] = found[one.standing] || one.inode != 0 // only files have stamps
 	}
-	for _, standing := range [...]audit.Standing{audit.Unaudited, audit.Earlier, audit.Rested} {
+	for _, standing := range [...]audit.Standing{audit.Unaudited, audit.Earlier} {
 		if found[standing] {
 			return standing
 		}

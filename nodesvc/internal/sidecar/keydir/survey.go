@@ -75,10 +75,14 @@ func (s *survey) retried(name string, m mark, err error) error {
 	case err == nil || s.failed != nil:
 		return s.failed
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR): // it has gone since it was seen
+	case s.damage != nil:
+		return s.damage
 	case s.attempts[name] < attemptsMax:
 		s.attempts[name]++
 	case errors.As(err, &refusal):
 		return err
+	case errors.Is(err, syscall.EIO):
+		return s.refuseDamaged(name, err)
 	case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
 		return fmt.Errorf("%w: cannot read %s: %w", ErrRestless, name, err)
 	default:

@@ -1,6 +1,7 @@
 package keyfiles
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -68,6 +69,7 @@ func (k *Keeper) handle(e dirwatch.Event) {
 	case e.Op == dirwatch.Overflow:
 		for name := range k.placed {
 			k.add(name).change.add(change{since: time.Now(), hasWrites: true})
+			k.keys[name].witness.Note(".", e.Op)
 		}
 	case e.Op == dirwatch.Unwatched:
 		k.config.Warn(api.FileWarning{
@@ -89,6 +91,7 @@ func (k *key) note(path string, op dirwatch.Op) {
 		k.change.add(change{since: time.Now()})
 		return
 	}
+	k.witness.Note(cmp.Or(path, "."), op)
 	k.change.add(change{since: time.Now(), isService: true, hasWrites: !isRemoval, isJob: len(k.answering) == 0})
 	isClaimed := k.isClaimed()
 	if !isRemoval {

@@ -16,6 +16,7 @@ import (
 type key struct {
 	*Keeper
 	name, path string
+	witness    *keydir.Witness
 
 	turn     sync.Mutex        // for work on the directory
 	dir      *keydir.Directory // nil: the key is asleep
@@ -55,6 +56,7 @@ func (k *Keeper) use(name string) *key {
 func (k *Keeper) add(name string) *key {
 	if k.keys[name] == nil {
 		k.keys[name] = &key{Keeper: k, name: name, path: k.config.Pattern.path(name), visits: make(map[*visit]bool)}
+		k.keys[name].witness = keydir.NewWitness(func() { k.tree.Drain() })
 	}
 	return k.keys[name]
 }
@@ -144,6 +146,13 @@ func (k *key) isCurrent() bool {
 	return err == nil && k.root == k.rootsLost
 }
 
+// hasRoot reports whether the directory of all keys is the one in which the key has woken.
+func (k *key) hasRoot() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.root == k.rootsLost
+}
+
 // replicateDeletion deletes a directory on all replicas that the service has deleted.
 func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 	k.tree.DrainRemoval(k.path)
@@ -151,10 +160,16 @@ func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 	if err != nil {
 		return err
 	}
+	defer stored.Close()
 	record, err := k.dirs.Deletion(k.slot(), []byte(k.name), stored)
-	if stored.Close(); err != nil {
+	if err != nil {
 		return err
 	}
+	if k.awaitQuiet(ownWaitMax); !k.hasRoot() {
+		return keydir.ErrOutdated
+	}
+	k.dirs.KeepDeleted([]byte(k.name), stored, k.witness)
+	k.witness.Forget(time.Now())
 	if err := replicate([][]byte{record}); err != nil {
 		return err
 	}
@@ -168,6 +183,7 @@ func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 func (k *key) place(do func() error) error {
 	k.placings++
 	k.tree.Drain()
+	k.witness.Forget(time.Now())
 	k.mu.Lock()
 	delete(k.placed, k.name)
 	k.isPlacing, k.change = true, change{since: k.change.since}

@@ -121,7 +121,8 @@ func (k *key) isOtherFile() bool {
 func (k *key) cut(held context.Context, origin keydir.Origin) error {
 	var sender keydir.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
-	if _, err := k.dir.Cut(keydir.Cut{Replicate: k.replicateBy(held, &sender), Program: keydir.Service{}, Origin: origin}); err != nil {
+	how := keydir.Cut{Replicate: k.replicateBy(held, &sender), Program: keydir.Service{}, Origin: origin, Witness: k.witness}
+	if _, err := k.dir.Cut(how); err != nil {
 		return err
 	}
 	mayCommit := k.dir.MayCommit()

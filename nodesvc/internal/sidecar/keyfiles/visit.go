@@ -34,6 +34,7 @@ type visit struct {
 	key       *key // nil: the request has none, or has not entered
 	held      context.Context
 	undone    chan struct{}
+	work      *keydir.Work
 	hasHead   bool // the final response has begun
 	hadOthers bool // it has waited for some
 
@@ -56,6 +57,7 @@ func (v *visit) Enter(held context.Context) error {
 		if err := v.key.admit(held); err != nil {
 			return err
 		}
+		v.work = v.key.witness.Begin()
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -145,8 +147,9 @@ func (k *key) failVisits(problem error) {
 }
 
 // Head implements gate.Visit.
-func (v *visit) Head(int, http.Header) int {
+func (v *visit) Head(status int, _ http.Header) int {
 	v.hasHead = true
+	v.work.Respond(!v.request.IsSafe() || status == http.StatusSwitchingProtocols)
 	return 0
 }
 
@@ -232,7 +235,7 @@ func (v *visit) LastWrite() time.Time {
 
 // Leave implements gate.Visit.
 func (v *visit) Leave(outcome gate.Outcome) {
-	if v.key != nil && outcome != gate.NotSent && !v.hasHead {
+	if v.work.End(); v.key != nil && outcome != gate.NotSent && !v.hasHead {
 		v.keeper.unfinished.Add(v.key.name)
 	}
 	v.keeper.mu.Lock()

@@ -86,7 +86,7 @@ func (l *life) auditAsleep(held context.Context) (err error) {
 			l.audits.Forget(keystate.Name{Slot: l.slot, Key: l.key})
 			return err
 		}
-		l.dir, err = l.dirs.Place(l.slot, l.key)
+		l.dir, err = l.dirs.PlaceUnverified(l.slot, l.key)
 		if l.audits.Charge(began); err != nil {
 			return err
 		}

@@ -47,6 +47,7 @@ func (l *life) serve(mayCreate bool) error {
 	l.mu.Lock()
 	l.lastUsed, l.staysAwake = time.Now(), l.run.AlwaysAwake && (l.staysAwake || l.roomToStay() > 0)
 	l.mu.Unlock()
+	l.dir.Ready()
 	close(l.ready)
 	l.config.Logger.Debug("a key is awake", "key", string(l.key), "pid", l.program.PID(), "after", time.Since(began))
 	l.watch()
@@ -57,6 +58,7 @@ func (l *life) serve(mayCreate bool) error {
 		l.crashed(l.program.Exit(), time.Since(began))
 	} else if l.failure.Load() == nil {
 		_, _ = l.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
+		defer l.dir.Begin().End()
 		if l.terminate(); l.program.Cause() != nil {
 			l.lastKilled.Store(new(time.Now()))
 			l.fail(l.program.crashError(), false)

@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
 
 const (
@@ -172,6 +173,7 @@ type visit struct {
 	commits     uint64 // of the life, when it entered
 	status      int    // of the response; 0: there is none yet
 	isAnswering bool   // the directory counts it
+	work        *keydir.Work
 }
 
 func (l *life) newVisit(r *gate.Request) *visit {
@@ -193,6 +195,7 @@ func (v *visit) Enter(held context.Context) error {
 	}
 	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), l.commits.Load(), true
 	l.dir.AddRequests(1)
+	v.work = l.dir.Begin()
 	if !v.request.IsSafe() {
 		l.writes.change(func() { l.writes.unanswered[v] = time.Now() })
 	}
@@ -238,6 +241,7 @@ func (v *visit) cut() (isReplicated bool, err error) {
 		defer v.endAnswering()
 	}
 	if v.request.IsSafe() && v.status != http.StatusSwitchingProtocols {
+		v.respond(false)
 		return l.settle(v.isAnswering)
 	}
 	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
@@ -246,6 +250,7 @@ func (v *visit) cut() (isReplicated bool, err error) {
 	} else if v.isAnswering {
 		l.noteWrite()
 	}
+	v.respond(true)
 	w.change(func() {
 		if w.acknowledging++; isConfirmation {
 			delete(w.unanswered, v)
@@ -261,6 +266,13 @@ func (v *visit) cut() (isReplicated bool, err error) {
 		}
 	})
 	return isReplicated, err
+}
+
+// respond says that the program has begun its final response, if it has.
+func (v *visit) respond(mayWrite bool) {
+	if v.status >= http.StatusOK || v.status == http.StatusSwitchingProtocols {
+		v.work.Respond(mayWrite)
+	}
 }
 
 // confirm returns once the replicas have confirmed that what the program has read was current.
@@ -300,5 +312,6 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.life.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
 	}
 	v.endAnswering()
+	v.work.End()
 	v.life.leave(v.status == http.StatusSwitchingProtocols)
 }

@@ -1,0 +1,152 @@
+//go:build linux
+
+package keydir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// withFiles runs a test in a bubble, with a pair whose program is idle, and the names of its files.
+func withFiles(t *testing.T, test func(t *testing.T, p *pair, names []string)) {
+	synctest.Test(t, func(t *testing.T) {
+		p, names := newPair(t), []string{}
+		p.here.watches.Stop() // the bubble's time stands still while a goroutine waits for events
+		p.there.watches.Stop()
+		for i := range 3 * fewMax {
+			names = append(names, fmt.Sprint("uploads/", i))
+			p.write(names[i], "upload")
+		}
+		p.cut()
+		p.Ready()
+		test(t, p, names)
+	})
+}
+
+// request has the program do something in a request, and returns the error of the response's cut.
+func (p *pair) request(mayWrite bool, do func()) error {
+	work := p.Begin()
+	defer work.End()
+	do()
+	work.Respond(mayWrite)
+	_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, IsAwaited: true})
+	return err
+}
+
+func (p *pair) wantStoredFiles(want int) {
+	p.t.Helper()
+	if got := p.index.inside["uploads"]; got != want {
+		p.t.Fatalf("the replicas have %d files, want %d", got, want)
+	}
+}
+
+// TestRemovalOfTheDirectory: however slow rm is and whatever requests come, each file stays with the replicas, or is kept.
+func TestRemovalOfTheDirectory(t *testing.T) {
+	f := func(what string, pause time.Duration, lostMax int, cut func(p *pair) error) {
+		t.Run(what, func(t *testing.T) {
+			withFiles(t, func(t *testing.T, p *pair, names []string) {
+				var err error
+				go func() {
+					for _, name := range names {
+						time.Sleep(pause)
+						check(t, os.Remove(p.at(name)))
+					}
+					check(t, os.RemoveAll(p.Path()))
+				}()
+				for began := time.Now(); err == nil && time.Since(began) < time.Minute; time.Sleep(7 * time.Millisecond) {
+					err = cut(p)
+				}
+				if !errors.Is(err, ErrReplaced) {
+					t.Fatalf("the cuts end with %v", err)
+				}
+				lost := len(names) - p.index.inside["uploads"]
+				if p.wantKept(api.FileHealed, "upload", names[:lost]...); lost > lostMax {
+					t.Errorf("the replicas have lost %d files", lost)
+				}
+			})
+		})
+	}
+	read := func(p *pair) error { return p.request(false, func() {}) }
+	write := func(p *pair) error {
+		return p.request(true, func() { _ = os.WriteFile(p.at("new"), []byte(noise(9)), 0o600) })
+	}
+	f("in the background", time.Second, 0, (*pair).tryCut)
+	f("beside reads", 20*time.Millisecond, 0, read)
+	f("beside reads, for long", 200*time.Millisecond, 0, read)
+	f("beside writes", 20*time.Millisecond, 1, write)
+	f("beside writes, for long", 200*time.Millisecond, 3*fewMax, write)
+}
+
+// TestFoiledRemoval: rm leaves the directory, because a request has made a file in it.
+func TestFoiledRemoval(t *testing.T) {
+	withFiles(t, func(t *testing.T, p *pair, names []string) {
+		check(t, os.RemoveAll(p.at("uploads")))
+		if err := p.request(true, func() { p.write(names[0], "again") }); !errors.Is(err, ErrReplaced) {
+			t.Errorf("the cut ends with %v", err)
+		}
+		p.wantStoredFiles(len(names))
+	})
+}
+
+// TestProgramDeletes: a request does not wait for a few deletions, and may delete all files. Nothing is kept.
+func TestProgramDeletes(t *testing.T) {
+	withFiles(t, func(t *testing.T, p *pair, names []string) {
+		began := time.Now()
+		for _, name := range names[:fewMax+2] {
+			check(t, p.request(true, func() { check(t, os.Remove(p.at(name))) }))
+		}
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("the requests have waited for %v", waited)
+		}
+		check(t, p.request(true, func() { check(t, os.RemoveAll(p.at("uploads"))) }))
+		time.Sleep(time.Second)
+		p.write("lock of a timer", "pid")
+		p.cut()
+		time.Sleep(time.Second)
+		check(t, os.Remove(p.at("lock of a timer")))
+		p.cut()
+		p.wantStoredFiles(0)
+		p.wantReplicated()
+	})
+}
+
+// TestDoubtfulDeletion: what goes under an idle program is deleted on the replicas, and kept once.
+func TestDoubtfulDeletion(t *testing.T) {
+	for _, count := range []int{1, 3 * fewMax} {
+		withFiles(t, func(t *testing.T, p *pair, names []string) {
+			for _, name := range names[:count] {
+				check(t, os.Remove(p.at(name)))
+			}
+			p.refusal = api.NewProblem(api.CodeTooFewInSync, "")
+			if err := p.request(false, func() {}); err == nil {
+				t.Error("the replicas have not refused")
+			}
+			p.refusal = nil
+			check(t, p.request(false, func() {}))
+			p.wantStoredFiles(len(names) - count)
+			p.wantKept(api.FileHealed, "upload", names[:count]...)
+		})
+	}
+}
+
+// TestOpenDatabaseIsDeleted: its next commits would be acknowledged, and be in no file.
+func TestOpenDatabaseIsDeleted(t *testing.T) {
+	for _, mode := range []string{"WAL", "DELETE"} {
+		p := newPair(t)
+		db := connect(t, p.at("a.db"), "PRAGMA journal_mode="+mode+";"+insertRow)
+		p.cut()
+		p.Ready()
+		check(t, os.Remove(p.at("a.db")))
+		err := p.request(false, func() {})
+		_ = db.Close()
+		if p.wantStoreWins(err); countRows(t, p.at("a.db")) != 1 {
+			t.Errorf("%s: the database is not put back", mode)
+		}
+	}
+}

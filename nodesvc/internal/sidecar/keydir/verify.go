@@ -1,0 +1,94 @@
+package keydir
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+)
+
+// A wake compares each file with the store, whatever its stamp says. Only once it has read eagerMax bytes, it leaves old plain files
+// to the cut that follows their first use: see isAsStored. Each file counts as costMin at least.
+const (
+	eagerMax = 64 << 20
+	costMin  = 32 << 10
+	oldAfter = time.Hour
+)
+
+// mayDefer reports whether a wake leaves a file unverified, and notes that.
+func (p *placement) mayDefer(e entry, known stamped) bool {
+	isQuiet := e.kind == kindPlain && known.standing == audit.Audited && time.Since(time.Unix(0, known.written)) > oldAfter
+	if p.verified += max(e.size, costMin); !isQuiet || p.verified <= eagerMax || e.size > slowSize && !p.host.isShared() { // a program may overwrite that one at its start
+		return false
+	}
+	p.unverified[e.path] = true
+	return true
+}
+
+// isRotten reports whether a file of a service differs from the store, although the service has not written it since its audit.
+func (p *placement) isRotten(e entry, known stamped) bool {
+	full := p.data + "/" + e.path
+	isUntouched := func() bool {
+		info, err := os.Lstat(full)
+		return err == nil && stampFor(e.kind, full, info) == known.stamp && (e.kind == kindPlain || isAlone(full))
+	}
+	if !e.kind.hasContent() || !known.isExact || known.tag != e.tag || e.kind == kindDatabase && known.standing != audit.Audited {
+		return false
+	}
+	return isUntouched() && !p.mayDefer(e, known) && !p.hasBytes(full, e) && p.checkClosed(e.path) == nil && isUntouched()
+}
+
+// isEqual reports whether a file has the content of an entry.
+func (p *placement) isEqual(full string, wanted entry) bool {
+	if wanted.kind == kindDatabase && !isAlone(full) {
+		isEqual, _ := p.compareDatabase(full, wanted)
+		return isEqual
+	}
+	return wanted.kind.hasContent() && p.hasBytes(full, wanted)
+}
+
+// hasBytes is isEqual for a file that has no log or journal beside it.
+func (p *placement) hasBytes(full string, wanted entry) bool {
+	file, err := os.Open(full)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	rest := bufio.NewReaderSize(file, int(min(wanted.size+1, readSize)))
+	if writeContent(&comparer{from: rest, hasHeader: wanted.kind == kindDatabase}, p.stored.files, wanted) != nil {
+		return false
+	}
+	_, err = rest.ReadByte()
+	return err == io.EOF
+}
+
+// comparer is a writer that fails unless it gets what it reads.
+type comparer struct {
+	from      io.Reader
+	buffer    []byte
+	hasHeader bool // the next write is the first page of a database
+}
+
+func (c *comparer) Write(data []byte) (int, error) {
+	c.buffer = slices.Grow(c.buffer[:0], len(data))[:len(data)]
+	_, err := io.ReadFull(c.from, c.buffer)
+	if err != nil || !bytes.Equal(c.buffer, data) && (!c.hasHeader || !audit.AreEqual(1, c.buffer, data)) {
+		return 0, errors.New("the file differs")
+	}
+	c.hasHeader = false
+	return len(data), nil
+}
+
+// mayBeMissedWrite reports whether a database that differs wins, as it would in the audit that it is waiting for.
+func (p *placement) mayBeMissedWrite(full string, wanted entry, standing audit.Standing) bool {
+	if wanted.kind != kindDatabase || !p.isWake || !p.host.config.Audits.MayWin(p.name, standing) {
+		return false
+	}
+	_, isWrite := p.compareDatabase(full, wanted)
+	return isWrite
+}
