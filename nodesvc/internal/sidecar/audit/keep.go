@@ -43,6 +43,14 @@ func (a *Auditor) Keep(loser Loser, reason, remedy string) {
 	}
 }
 
+// ReportVanished tells the operator of files that the disk has lost, and the replicas have. An empty file stands for them until the
+// operator deletes it.
+func (a *Auditor) ReportVanished(loser Loser, reason string) {
+	loser.Size = 1 // so that the empty file does not count as a whole copy
+	warning := api.FileWarning{Kind: api.FileDamaged, Reason: reason, Remedy: "find out what has deleted it, then delete the empty copy"}
+	_ = a.keep(loser, warning, 0) // it warns also after an error
+}
+
 // HasRoom reports whether the node keeps less than it may.
 func (a *Auditor) HasRoom() bool {
 	if a.kept.Load() >= keptMax {

@@ -137,7 +137,9 @@ func (c *cut) noteHabits() {
 // checkDeletion returns a Refusal if what has gone cannot be the work of the program.
 func (c *cut) checkDeletion() error {
 	if !c.IsInPlace() || c.isFoiledRemoval() {
-		c.keepEarly()
+		if c.keepEarly(); !c.host.isShared() {
+			c.host.config.Audits.ReportVanished(c.host.loserAt(c.path, ".", 0), ErrReplaced.Error())
+		}
 		return &Refusal{".", ErrReplaced, "change only what is in it"}
 	}
 	for _, e := range c.deletion.files {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -65,6 +66,7 @@ func TestRemovalOfTheDirectory(t *testing.T) {
 				if !errors.Is(err, ErrReplaced) {
 					t.Fatalf("the cuts end with %v", err)
 				}
+				p.warnings = slices.DeleteFunc(p.warnings, func(w api.FileWarning) bool { return w.Reason == ErrReplaced.Error() })
 				lost := len(names) - p.index.inside["uploads"]
 				if p.wantKept(api.FileHealed, "upload", names[:lost]...); lost > lostMax {
 					t.Errorf("the replicas have lost %d files", lost)

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"maps"
@@ -182,16 +183,15 @@ func (p *placement) createMissing(paths []string) error {
 	return nil
 }
 
-// reportMissing tells the operator of files that this node had, and that are gone or empty.
+// reportMissing tells the operator of files that have gone or become empty while their key was asleep.
 func (p *placement) reportMissing(paths []string) {
 	lost := slices.DeleteFunc(slices.Clone(paths), func(name string) bool {
 		_, isRight := p.stamps.files[name]
 		e := p.stored.index.entries[name]
-		return isRight || !e.kind.hasContent() || p.before[name].tag != e.tag || p.removed[name]
+		return isRight || !e.kind.hasContent() || p.before[name].tag != e.tag || !p.before[name].isExact || p.removed[name]
 	})
-	if len(lost) > 0 {
-		p.host.config.Logger.Warn("files of a key have vanished from this node's disk, and are put back from the replicated state",
-			"key", string(p.key), "path", filepath.Join(p.data, lost[0]), "files", len(lost))
+	if len(lost) > 0 && !p.host.isShared() {
+		p.host.config.Audits.ReportVanished(p.host.loserAt(p.data, lost[0], 0), fmt.Sprintf("it has vanished or is empty, as one of %d of its key", len(lost)))
 	}
 }
 

@@ -115,6 +115,20 @@ func TestWakeVerifies(t *testing.T) {
 	}
 }
 
+// TestWakeReportsMissingFiles: there is nothing to set aside, and the operator is told all the same.
+func TestWakeReportsMissingFiles(t *testing.T) {
+	for _, lose := range []func(string) error{os.Remove, func(path string) error { return os.Truncate(path, 0) }} {
+		p := newPair(t)
+		p.write("file", "sound")
+		p.sleep()
+		check(t, lose(p.at("file")))
+		if p.wake(); p.read("file") != "sound" {
+			t.Error("the file is not put back")
+		}
+		p.wantKept(api.FileDamaged, "", "file")
+	}
+}
+
 // TestWakeHeals: a database that sleeps before its audit may have a write that was missed. Both versions are kept.
 func TestWakeHeals(t *testing.T) {
 	p := newPair(t)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
 
@@ -81,11 +82,12 @@ func (p *placer) run() {
 	}
 	p.tree.Verify()
 	p.mu.Lock()
-	if p.roots != p.rootsLost {
-		p.roots = p.rootsLost
+	isLost := p.roots != p.rootsLost
+	p.roots = p.rootsLost
+	if p.mu.Unlock(); isLost {
 		clear(p.epochs)
+		p.audits.ReportVanished(audit.Loser{Path: p.config.Pattern.root, Name: p.config.Pattern.root}, "it was removed or replaced")
 	}
-	p.mu.Unlock()
 	for number := range view.Table.Bits.Slots() {
 		slot := api.Slot(number)
 		if epoch, serves := p.node.Epoch(slot); serves && p.epochs[slot] != epoch && p.open.Err() == nil {
