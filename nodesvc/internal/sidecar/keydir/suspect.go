@@ -28,7 +28,8 @@ func (s *survey) judgeSuspects(v *version, base entry, changes *dbfile.Changes) 
 		return nil
 	}
 	t := s.Witness.traceOf(v.path)
-	if !t.removedAt.IsZero() && t.write == inRequest { // a request has begun another database
+	isReplaced := s.taken[v.path]&markNamed != 0 || s.stamps.files[v.path].inode != s.stampAt(v.path).inode
+	if isReplaced && t.write == inRequest {
 		return nil
 	}
 	stored, done := s.storedPages(base)
