@@ -41,6 +41,9 @@ var (
 	ErrEncrypted = fmt.Errorf("%w: it is no SQLite database, or an encrypted one; encrypt the disk instead", ErrDamaged)
 )
 
+// DoubtOlder is one of the doubts of Changes.Judge.
+const DoubtOlder = "it may be an older copy of the database"
+
 // Content is a database as it should be. Pages have numbers from 1.
 type Content interface {
 	PageSize() int

@@ -92,7 +92,7 @@ func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err err
 	case s.isAudited:
 		return "", nil
 	case s.isCopy || isBack:
-		return "it may be an older copy of the database", nil
+		return DoubtOlder, nil
 	case isRequested && c.covered.extent == extentForeign: // the service has written the whole file
 		return "", nil
 	}

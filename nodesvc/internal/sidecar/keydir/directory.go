@@ -36,8 +36,8 @@ func (r *Refusal) Unwrap() error { return r.Reason }
 
 const remedyExclude = "change that, or leave it out with --exclude"
 
-// Directory is the directory of a key while a program may use it. Cut, Audit, Fill, MayChange, MayCommit, Tidy and Close are called
-// one at a time; the other methods, at any time.
+// Directory is the directory of a key while a program may use it. Cut, Audit, Fill, MayChange, MayCommit, Recheck, Tidy and Close are
+// called one at a time; the other methods, at any time.
 type Directory struct {
 	host     *Host
 	slot     api.Slot
@@ -188,6 +188,14 @@ func (d *Directory) MayChange() bool {
 // MayCommit reports whether the last cut has found a transaction that can commit without another event.
 func (d *Directory) MayCommit() bool {
 	return slices.ContainsFunc(d.openDatabases(), (*database).isWriting)
+}
+
+// Recheck reports whether a cut should precede a request that may write, because its commit would hide damage: see dbfile.File.Recheck.
+func (d *Directory) Recheck() (isDue bool) {
+	for _, db := range d.openDatabases() {
+		isDue = db.file.Recheck() || isDue
+	}
+	return isDue
 }
 
 // Fill replaces all files by those that are in another directory of the same file system, which is gone afterwards. No program runs.

@@ -39,6 +39,8 @@ func (s *survey) judgeSuspects(v *version, base entry, changes *dbfile.Changes) 
 	}
 	if v.doubt, err = changes.Judge(stored, t.write != whileIdle); errors.Is(err, dbfile.ErrDamaged) {
 		return s.refuseDamaged(v.path, err)
+	} else if v.doubt == dbfile.DoubtOlder && t.write == inRequest && v.modified >= base.modified { // as from a template
+		v.doubt = ""
 	}
 	return err
 }

@@ -54,6 +54,9 @@ func (v *visit) Enter(held context.Context) error {
 		v.key = k.use(string(v.request.Key))
 		v.key.turn.Lock()
 		defer v.key.turn.Unlock()
+		if dir := v.key.dir; dir != nil && !v.request.IsSafe() && dir.Recheck() {
+			_ = v.key.serve(held) // after a refusal, the files are put back below
+		}
 		if err := v.key.admit(held); err != nil {
 			return err
 		}

@@ -65,6 +65,16 @@ func (l *life) settle(isAnswering bool) (isReplicated bool, err error) {
 	return l.last.isReplicated && l.begun.Load() != before, l.last.err
 }
 
+// recheck finds the damage that a write would hide. It leaves a key alone that is being replicated.
+func (l *life) recheck() {
+	if l.cutting.TryLock() {
+		defer l.cutting.Unlock()
+		if !l.isClosed && l.dir.Recheck() {
+			l.cutWhileRunning(false, false)
+		}
+	}
+}
+
 // cutWhileRunning makes a cut, and decides what follows from its error. Changes that the replicas refuse for now are undone if a request
 // can be told. Otherwise they wait for the next cut. life.cutting is locked.
 func (l *life) cutWhileRunning(isAnswering, isFirst bool) {

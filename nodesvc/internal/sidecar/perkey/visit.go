@@ -187,6 +187,7 @@ func (v *visit) Enter(held context.Context) error {
 	l := v.life
 	if !v.request.IsSafe() {
 		l.admitWrite()
+		l.recheck()
 	}
 	l.failIfOutdated()
 	if l.program.HasEnded() || l.failure.Load() != nil {
