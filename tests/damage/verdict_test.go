@@ -29,16 +29,16 @@ var exceptions = []struct {
 	reason  string
 	applies func(cell) bool
 }{
-	{"the program changes the file next, no lasting log says which bytes it has written, and the wrong bytes break no structure",
+	{"the program is just changing the file, no lasting log says which bytes it has written, and the wrong bytes break no structure",
 		func(c cell) bool {
 			s := c.kind.shape
 			lacksLog := s.Journal != "" && (s.Journal != "wal" || s.Closes) && !c.kind.is(whileOpen)
-			return c.moment.isAwake() && (c.kind.is(changing) && (c.damage == flip || c.damage == zero) || lacksLog && c.damage == flip)
+			return c.moment == busy && (c.kind.is(changing) && (c.damage == flip || c.damage == zero) || lacksLog && c.damage == flip)
 		}},
-	{"a running program may itself delete, shorten or overwrite a file, and Linux does not say which process has done so",
+	{"in a request, a program may itself delete, shorten or overwrite a file, and Linux does not say which process has done so",
 		func(c cell) bool {
 			isPlain := c.kind.shape.Journal == ""
-			return c.programRuns() && c.kind.is(working) && !c.kind.is(whileOpen|disposable|directory) &&
+			return c.moment == busy && c.kind.is(working) && !c.kind.is(whileOpen|disposable|directory) &&
 				(c.damage == deletion || c.damage == older || c.damage == truncation && isPlain || c.damage == removal && c.mode == files)
 		}},
 }
