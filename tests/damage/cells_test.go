@@ -101,6 +101,8 @@ func (c cell) exists() bool {
 		return false // it has no bytes
 	case k.is(immutable) && c.damage == older:
 		return false // an older copy is the same
+	case k.is(lastWrite) && (c.moment != powerCut || c.damage != flip && c.damage != zero && c.damage != truncation):
+		return false // that is a cell of the whole file
 	case k.is(directory) && c.damage != removal:
 		return false
 	}

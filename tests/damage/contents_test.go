@@ -30,6 +30,7 @@ const (
 	rowStart     = "<ballast"
 	lastRevision = 2
 	aimedNote    = 3 // the first note after the last older copy; further ones follow before the damage
+	lastNote     = 5 // before a power cut
 	releaseName  = "greeting"
 )
 

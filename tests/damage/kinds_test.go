@@ -20,6 +20,7 @@ const (
 	whileOpen                    // it exists only while a database is open
 	changing                     // the program changes it with each write
 	costly                       // it takes longer than all other files of keys together
+	lastWrite                    // the damage hits the last write before a power cut, which may also have torn it
 	empty                        // it has no bytes
 	immutable                    // it is written once
 	directory                    // the directory of all keys, which the cell finds by one of its files
@@ -78,6 +79,7 @@ var kinds = slices.Concat(
 		{name: "ledger", modes: []mode{sqlite}, path: `stead/sqlite\.ledger`, traits: disposable},
 		{name: "release", modes: []mode{perKey}, path: `stead/releases/\w+/files/` + releaseName, traits: code | immutable, word: "release", aim: rowStart},
 		{name: "release-sum", modes: []mode{perKey}, path: `stead/releases/\w+/sum`, traits: immutable | disposable},
+		{name: "log-end", modes: nodeModes, path: `stead/log/log/\d+\.log`, traits: replayed | lastWrite, aim: noteText(lastNote)},
 		{name: "identity", modes: nodeModes, path: `stead/store\.json`},
 		{name: "alarms-used", modes: nodeModes, path: `stead/log/alarms\.used/\d+`, traits: disposable | empty},
 		{name: "ring", modes: nodeModes, path: "stead/ring", traits: disposable},

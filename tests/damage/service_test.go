@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -19,7 +20,7 @@ import (
 	_ "modernc.org/sqlite"
 )
 
-// order is the body of a request to the service.
+// order is the query of a request to the service.
 type order struct {
 	Shape  shape
 	Action string // revise, note, read or close
@@ -60,7 +61,8 @@ func serve(address string, s *service) error {
 func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var o order
 	var found contents
-	err := json.NewDecoder(r.Body).Decode(&o)
+	query, _ := url.QueryUnescape(r.URL.RawQuery) // otherwise it is empty, which is no JSON
+	err := json.Unmarshal([]byte(query), &o)
 	if err == nil {
 		found, err = s.perform(r.Header.Get("Stead-Key"), r.Header.Get("Stead-State"), o)
 	}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -90,7 +91,11 @@ func fetch(request *http.Request) ([]byte, error) {
 
 func (n *tenant) order(ctx context.Context, action string, number int) (found contents, err error) {
 	body, _ := json.Marshal(order{Shape: n.shape, Action: action, Number: number}) // it has only texts and numbers
-	if body, err = n.send(ctx, http.MethodPost, "/", body); err == nil {
+	method := http.MethodPost
+	if action == "read" { // a sidecar does less before a safe request
+		method = http.MethodGet
+	}
+	if body, err = n.send(ctx, method, "/?"+url.QueryEscape(string(body)), nil); err == nil {
 		err = json.Unmarshal(body, &found)
 	}
 	return found, err

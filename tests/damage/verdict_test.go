@@ -37,14 +37,30 @@ var exceptions = []struct {
 		}},
 	{"in a request, a program may itself delete, shorten or overwrite a file, and Linux does not say which process has done so",
 		func(c cell) bool {
-			isPlain := c.kind.shape.Journal == ""
-			return c.moment == busy && c.kind.is(working) && !c.kind.is(whileOpen|disposable|directory) &&
-				(c.damage == deletion || c.damage == older || c.damage == truncation && isPlain || c.damage == removal && c.mode == files)
+			return c.moment == busy && c.kind.is(working) && !c.kind.is(whileOpen|disposable) && c.damage != flip && c.damage != zero && c.looksLikeWrite()
 		}},
 }
 
 // programRuns reports whether a process runs that may change the key's files. A service for all keys runs while a key sleeps.
 func (c cell) programRuns() bool { return c.moment.isAwake() || c.moment == asleep && c.mode != perKey }
+
+// looksLikeWrite reports whether a program could have done the same. No program removes the directory that Stead has given it, or
+// leaves a database malformed.
+func (c cell) looksLikeWrite() bool {
+	switch c.damage {
+	case zero, truncation:
+		return c.programRuns() && c.kind.shape.Journal == ""
+	case removal:
+		return c.programRuns() && c.mode == files && !c.kind.is(directory)
+	}
+	return c.programRuns() && c.damage != readError
+}
+
+// isReadUnverified reports whether clients may read the damage until the check. A program that is awake reads its files without Stead,
+// and a file of many megabytes is served while it is verified.
+func (c cell) isReadUnverified() bool {
+	return c.moment.isAwake() && c.role == primary || c.kind.shape.Filler > 0 && (c.damage == flip || c.damage == zero)
+}
 
 // parts returns the parts of a key that are in the damaged file or directory.
 func (c cell) parts() part {
@@ -140,12 +156,12 @@ func fileHas(path string, text []byte) bool {
 // judge returns a cell's outcome, and the reason for it.
 func (c cell) judge(e evidence) (outcome, string) {
 	beyond := func(flaws []flaw) bool {
-		return slices.ContainsFunc(flaws, func(f flaw) bool { return !c.kind.is(working) || f.part&c.parts() == 0 })
+		return slices.ContainsFunc(flaws, func(f flaw) bool { return !c.kind.is(working|standby) || f.part&c.parts() == 0 })
 	}
 	switch {
 	case e.untried != nil:
 		return failed, fmt.Sprint("not tried: ", e.untried)
-	case len(e.final) == 0 && e.isPutBack && e.isTold && c.programRuns():
+	case len(e.final) == 0 && e.isPutBack && e.isTold && c.looksLikeWrite():
 		return reported, "the node could not tell damage from a write, and stead keys put-back has undone it"
 	case len(e.final) > 0 || e.isPutBack:
 		for _, exception := range exceptions {
@@ -156,8 +172,7 @@ func (c cell) judge(e evidence) (outcome, string) {
 		return failed, "the sound replica is spoiled: " + cmp.Or(describe(e.final), "until stead keys put-back; "+e.said)
 	case len(e.lasting) > 0:
 		return failed, "wrong bytes are still served after the check: " + describe(e.lasting)
-	// A program that is awake reads its files without Stead.
-	case len(e.served) > 0 && !(c.moment.isAwake() && c.role == primary && (c.kind.is(code) || !beyond(e.served))):
+	case len(e.served) > 0 && !(c.isReadUnverified() && (c.kind.is(code) || !beyond(e.served))):
 		return failed, "wrong bytes were served: " + describe(e.served)
 	}
 	needsOperator := e.isDown || e.outage != nil || e.unsettled != nil

@@ -5,6 +5,7 @@
 //	mutants twin           list those for the twin test
 //	mutants sim            list those for the simulation
 //	mutants audit          list those that the audit must heal
+//	mutants damage         list those for the matrix of damage, each with an outcome and the cells of which one must have it
 //	mutants NAME OUTPUT    build one, and print the CHAOS_SERVICE to run it with
 //	mutants sim NAME OUT   build the simulation's test binary with one
 package main
@@ -111,6 +112,11 @@ func run(args []string) error {
 	case len(args) == 1 && args[0] == "audit":
 		list(auditMutants)
 		return nil
+	case len(args) == 1 && args[0] == "damage":
+		for _, m := range damageMutants {
+			fmt.Println(m.name, m.outcome, m.cells)
+		}
+		return nil
 	case len(args) == 2:
 		m, err := find(args[0])
 		if err != nil {
@@ -125,12 +131,20 @@ func run(args []string) error {
 		}
 		return m.build("test", "-vet=off", "-c", "-o", args[2], "./tests/simulation")
 	default:
-		return errors.New("usage: mutants [twin | sim | audit | [sim] NAME OUTPUT]")
+		return errors.New("usage: mutants [twin | sim | audit | damage | [sim] NAME OUTPUT]")
 	}
 }
 
+func all() []mutant {
+	found := slices.Concat(mutants, twinMutants, simMutants, auditMutants)
+	for _, m := range damageMutants {
+		found = append(found, m.mutant)
+	}
+	return found
+}
+
 func find(name string) (mutant, error) {
-	for _, m := range slices.Concat(mutants, twinMutants, simMutants, auditMutants) {
+	for _, m := range all() {
 		if m.name == name {
 			return m, nil
 		}

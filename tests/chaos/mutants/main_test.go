@@ -3,14 +3,13 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
 
 // TestMutantsFitTheSource checks that the text each mutant changes still occurs exactly once.
 func TestMutantsFitTheSource(t *testing.T) {
-	for _, m := range slices.Concat(mutants, twinMutants, simMutants, auditMutants) {
+	for _, m := range all() {
 		source, err := os.ReadFile(filepath.Join("../../..", m.file))
 		if err != nil {
 			t.Fatal(err)

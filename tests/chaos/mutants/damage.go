@@ -1,0 +1,41 @@
+package main
+
+// damageMutant lacks a rule that keeps damage on one machine. With it, one of some cells of tests/damage must have an outcome that it
+// does not have otherwise.
+type damageMutant struct {
+	mutant
+	outcome, cells string
+}
+
+var damageMutants = []damageMutant{
+	// With --per-key, a wake trusts a file whose size and times are as before.
+	{mutant{"trusts-sleeping-files", "nodesvc/internal/sidecar/keydir/place.go", "before.isExact && p.mayTrust(wanted, before)", "before.isExact && (true || p.mayTrust(wanted, before))"},
+		"failed", "per-key/(asleep|stopped)/(plain|db-wal)-large/flip"},
+	// With --sqlite, a database that no program had open counts as verified.
+	{mutant{"trusts-closed-databases", "nodesvc/sqlite/verify.go", "if isSmall && d.compareAll() == nil {", "if true || isSmall && d.compareAll() == nil {"},
+		"failed", "sqlite/stopped/db-wal-large/flip"},
+	// A follower does not compare its standby files with the store.
+	{mutant{"trusts-standbys", "nodesvc/sqlite/standbycheck.go", "if changed.all {", "if true || changed.all {"},
+		"failed", "sqlite/idle/standby/older"},
+	// Every page that differs counts as a write, also if no log has named it.
+	{mutant{"skips-structure", "nodesvc/sqlite/dbfile/changes_linux.go", "case c.isSame || s.pageCount == 0 ||", "case true || c.isSame || s.pageCount == 0 ||"},
+		"failed", "(per-key|sqlite)/busy/db-(delete|memory)/zero"},
+	// The deletion of many files is replicated while it goes on.
+	{mutant{"deletes-files-at-once", "nodesvc/internal/sidecar/keydir/deletion.go", "len(d.files) == 0 || !c.IsInPlace() {", "true || len(d.files) == 0 || !c.IsInPlace() {"},
+		"failed", "per-key/(idle|busy)/plain-among-many/rm-rf"},
+	// So is that of many databases.
+	{mutant{"deletes-databases-at-once", "nodesvc/sqlite/deletion.go", "if w != nil && w.strays == 0 && len(w.deleted) <= 1 {", "if w != nil && (true || w.strays == 0 && len(w.deleted) <= 1) {"},
+		"failed", "sqlite/(idle|busy)/all-databases/rm-rf"},
+	// A node that cannot tell damage from a write does not keep what the replicas had.
+	{mutant{"keeps-nothing", "nodesvc/internal/sidecar/audit/keep.go", "reason, remedy string) {\n", "reason, remedy string) {\n\tif true {\n\t\treturn\n\t}\n"},
+		"failed", "(sqlite/idle/db-wal-closed|files/idle/plain)/delete"},
+	// A node leaves its write-ahead logs to Pebble, which takes a bad record for a torn tail.
+	{mutant{"takes-damage-for-a-tail", "nodesvc/internal/scrub/inspect.go", "if err == nil && !in.isCut {", "if false && err == nil && !in.isCut {"},
+		"failed", "kv/power-cut/log-wal/flip"},
+	// A node leads without a comparison, although the end of its log is not whole.
+	{mutant{"leads-unsure", "nodesvc/internal/scrub/inspect.go", "in.isUnsure = !hasAllReceipts &&", "in.isUnsure = false && !hasAllReceipts &&"},
+		"failed", "kv/power-cut/log-end/"},
+	// Damage in some slots keeps the whole node down.
+	{mutant{"repairs-nothing", "nodesvc/internal/scrub/open.go", "if err := d.repair(in, options); err != nil {", "if err := d.repair(in, options); true || err != nil {"},
+		"reported", "kv/stopped/log-wal/flip"},
+}
