@@ -249,6 +249,10 @@ func TestDamageIsNoChange(t *testing.T) {
 	for _, journal := range []string{"DELETE", "WAL"} {
 		f(journal, "header", garbage(0))
 		f(journal, "page", garbage(4096))
+		f(journal, "format", func(file *os.File, _ os.FileInfo) error {
+			_, err := file.WriteAt([]byte{3}, formatAt+1)
+			return err
+		})
 		f(journal, "cut", func(file *os.File, _ os.FileInfo) error { return file.Truncate(4096) })
 		f(journal, "last byte", func(file *os.File, before os.FileInfo) error { return file.Truncate(before.Size() - 1) })
 		f(journal, "empty sector", func(file *os.File, before os.FileInfo) error {

@@ -11,8 +11,12 @@ type head [headerSize]byte
 
 // essence returns the header without what is incidental.
 func (h head) essence() head {
+	format := [2]byte(h[formatAt:])
 	for _, part := range incidental {
 		clear(h[part[0]:part[1]])
+	}
+	if format != [2]byte{formatJournal, formatJournal} && format != [2]byte{formatWAL, formatWAL} { // SQLite writes no others
+		copy(h[formatAt:], format[:])
 	}
 	return h
 }
