@@ -74,7 +74,7 @@ func (d *database) audit(held context.Context) (isDone bool, err error) {
 		if difference, differs := errors.AsType[*audit.Difference](err); differs {
 			round.Progress = nil
 			return false, d.heal(held, round, difference)
-		} else if isUnreadable(err, d.path) {
+		} else if isUnreadable(err, d.path) || errors.Is(err, dbfile.ErrDamaged) {
 			round.Progress = nil
 			return false, d.refuse(held, err)
 		}
@@ -105,7 +105,10 @@ func (d *database) compare(pages *audit.Pages) (isDone bool, err error) {
 	case err != nil:
 		return false, err
 	case content != nil:
-		return pages.Step(d.openForAudit, content, d.file)
+		if isDone, err = pages.Step(d.openForAudit, content, d.file); isDone {
+			err = d.file.CheckIndex()
+		}
+		return isDone && err == nil, err
 	}
 	file, err := audit.OpenDatabase(d.openForAudit, d.file.IsIndexUsed())
 	if err != nil {

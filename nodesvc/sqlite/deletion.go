@@ -13,14 +13,15 @@ import (
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// A deletion may be the beginning of rm -r of the whole directory, which must not reach the replicas. So it waits for those that follow
-// it, unless it is the only one and an unsafe request for its key explains it. Any other deletion is a stray.
+// A deletion may be the beginning of rm -r of the whole directory, which must not reach the replicas. So it waits for those that follow it.
+// It is a stray unless an unsafe request for its key explains it.
 const (
-	// A wave without strays lasts for waveMin. Others end when no stray has followed for quietFew, or for quietMany after fewMax of them.
-	waveMin   = 20 * time.Millisecond
-	quietFew  = 100 * time.Millisecond
-	quietMany = time.Second
-	fewMax    = 16
+	// A wave ends when no deletion has followed for a while. That is longer for several, for more than fewMax, and with strays.
+	quietLone    = 5 * time.Millisecond
+	quietSeveral = 25 * time.Millisecond
+	quietStray   = 100 * time.Millisecond
+	quietMany    = time.Second
+	fewMax       = 16
 	// Responses wait for the first waveWait of a wave. After waveMax it ends, because a job may go on deleting for ever.
 	waveWait = 5 * time.Second
 	waveMax  = time.Minute
@@ -28,18 +29,18 @@ const (
 
 var errDeleting = fmt.Errorf("%w, or other databases are being deleted", dbfile.ErrBusy)
 
-// wave is deletions that follow each other. The Replicator's lock guards it.
+// wave is deletions that follow each other. The Replicator's lock guards it until it is over.
 type wave struct {
 	began, end time.Time
-	strays     int
-	deleted    map[string]deletion // by path, except those that requests have made and that are replicated
+	strayedAt  time.Time           // zero: it has no strays
+	deleted    map[string]deletion // by path
+	isOver     bool
 	checked    sync.Once
 }
 
 // deletion is a database that has left its path.
 type deletion struct {
 	name     keystate.Name
-	isStray  bool
 	answered uint64 // see eventCounts
 	isInUse  bool   // a request for its key was in the service that had entered during the wave
 }
@@ -47,21 +48,33 @@ type deletion struct {
 // noteDeletion adds a database that the store has to the wave. The Replicator is locked.
 func (d *database) noteDeletion() {
 	r, k, now := d.replicator, d.key, time.Now()
-	if r.wave == nil || !now.Before(r.wave.end) {
-		r.wave = &wave{began: now, end: now.Add(waveMin), deleted: make(map[string]deletion)}
+	if r.wave == nil || r.wave.isOver || now.Sub(r.wave.end) > waveWait {
+		r.wave = &wave{began: now, deleted: make(map[string]deletion)}
 	}
 	w := r.wave
-	d.wave, w.deleted[d.path] = w, deletion{d.name, k.changing == 0, d.events.answered + 1, k.answering > 0 && k.lastEntered.After(w.began)}
+	d.wave, w.deleted[d.path] = w, deletion{d.name, d.events.answered + 1, k.answering > 0 && k.lastEntered.After(w.began)}
 	if k.changing == 0 {
-		quiet := quietFew
-		if w.strays++; w.strays > fewMax {
-			quiet = quietMany
-		}
-		w.end = now.Add(min(quiet, waveMax-now.Sub(w.began)))
+		w.strayedAt = now
 	}
-	if w.strays > 0 && k.phase == keyAwake { // the next request would make another file
+	if w.extend(now); !w.strayedAt.IsZero() && k.phase == keyAwake { // the next request would make another file
 		k.phase = keyPlaced
 	}
+}
+
+// extend sets the end of the wave after a deletion. Those that requests explain do not keep it going for long.
+func (w *wave) extend(now time.Time) {
+	quiet, last := quietLone, w.began
+	switch hasStrays := !w.strayedAt.IsZero(); {
+	case hasStrays && len(w.deleted) > fewMax:
+		quiet, last = quietMany, w.strayedAt
+	case hasStrays:
+		quiet, last = quietStray, w.strayedAt
+	case len(w.deleted) > fewMax:
+		quiet = quietStray
+	case len(w.deleted) > 1:
+		quiet = quietSeveral
+	}
+	w.end = now.Add(min(quiet, quietMany-now.Sub(last), waveMax-now.Sub(w.began)))
 }
 
 // hasStrayDeletion reports whether the file has gone in a wave with strays, and no round has decided about that yet.
@@ -73,21 +86,19 @@ func (d *database) hasStrayDeletion() bool {
 
 // isStray is hasStrayDeletion with the Replicator locked. The caller has the turn.
 func (d *database) isStray() bool {
-	return d.events.deletions != d.covered.deletions && d.wave != nil && d.wave.strays > 0
+	return d.events.deletions != d.covered.deletions && d.wave != nil && !d.wave.strayedAt.IsZero()
 }
 
-// awaitWave returns when no deletion goes on that this database's may be a part of. It returns nil if that has only one, by a request.
+// awaitWave returns the wave of the database's deletion when that is over, or nil if the sidecar has removed the file.
 func (d *database) awaitWave() (*wave, error) {
 	r := d.replicator
 	for {
 		r.tree.Verify()
 		r.mu.Lock()
 		w, rest := d.wave, time.Duration(0)
-		if w != nil && w.strays == 0 && len(w.deleted) <= 1 {
-			clear(w.deleted)
-			w = nil
-		} else if w != nil {
+		if w != nil && !w.isOver {
 			rest = time.Until(w.end)
+			w.isOver = rest <= 0
 		}
 		r.mu.Unlock()
 		if rest <= 0 {
@@ -95,7 +106,7 @@ func (d *database) awaitWave() (*wave, error) {
 		} else if time.Since(w.began) > waveWait {
 			return nil, errDeleting
 		}
-		time.Sleep(min(rest, quietFew))
+		time.Sleep(min(rest, quietStray))
 	}
 }
 
@@ -104,7 +115,7 @@ func (d *database) awaitWave() (*wave, error) {
 func (d *database) judgeDeletion() error {
 	r := d.replicator
 	w, err := d.awaitWave()
-	isStray := w != nil && d.hasStrayDeletion()
+	isStray := w != nil && !w.strayedAt.IsZero()
 	if isStray {
 		w.checked.Do(func() { r.check(w) })
 	}

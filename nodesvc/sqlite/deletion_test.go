@@ -38,7 +38,7 @@ func TestRemovedDirectory(t *testing.T) {
 	select {
 	case err := <-settled:
 		t.Fatal("the request has not waited:", err)
-	case <-time.After(quietFew):
+	case <-time.After(quietStray):
 	}
 	check(t, os.RemoveAll(c.here.data))
 	if err := <-settled; api.CodeOf(err) != api.CodeWriteUndone {
@@ -94,13 +94,13 @@ func TestRequestAfterDeletion(t *testing.T) {
 	c.here.wantKept(api.FileHealed, keys[0]+".db", 2)
 }
 
-// TestDeletionInRequestDoesNotWait for others, also if one follows another.
-func TestDeletionInRequestDoesNotWait(t *testing.T) {
+// TestDeletionInRequestHardlyWaits, also if one follows another.
+func TestDeletionInRequestHardlyWaits(t *testing.T) {
 	c, keys := newTenants(t, 3)
 	for i, key := range keys {
 		visit := c.here.enter(key)
 		c.here.removeAll(keys[i : i+1])
-		if w, err := visit.files.list()[0].awaitWave(); w != nil || err != nil {
+		if w, err := visit.files.list()[0].awaitWave(); err != nil || w.end.Sub(w.began) > quietLone {
 			t.Fatal(w, err)
 		}
 		check(t, visit.Settle(c.here.Lasting(t.Context())))
@@ -126,4 +126,23 @@ func TestOpenDatabaseVanishes(t *testing.T) {
 	check(t, service.Process.Kill())
 	_ = service.Wait() // it was killed
 	c.wantReplicated(keys[0], 1)
+}
+
+// TestRemovalUnderRequests: each key has an unsafe request, and the deletions wait for each other all the same.
+func TestRemovalUnderRequests(t *testing.T) {
+	c, keys := newTenants(t, 2*fewMax)
+	var visits []*Visit
+	for _, key := range keys {
+		visits = append(visits, c.here.enter(key))
+		defer visits[len(visits)-1].Leave()
+	}
+	c.here.removeAll(keys)
+	c.here.tree.Drain()
+	c.here.Replicator.mu.Lock()
+	w := c.here.wave
+	count, lasts := len(w.deleted), w.end.Sub(w.began)
+	c.here.Replicator.mu.Unlock()
+	if count != len(keys) || lasts < quietStray {
+		t.Errorf("a wave of %d deletions lasts for %v", count, lasts)
+	}
 }

@@ -1,6 +1,7 @@
 package dbfile
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -70,8 +71,8 @@ func (f *File) readChanges() (*Changes, error) {
 	if err := f.follow(); err != nil || f.pending.isEmpty() {
 		return nil, err
 	}
-	if f.pending.damage != nil {
-		return nil, f.pending.damage
+	if err := cmp.Or(f.pending.damage, f.wal.checkIndex(blockOf(f.wal.header.frames()))); err != nil {
+		return nil, err
 	}
 	s, err := f.snapshot()
 	var c *Changes

@@ -177,6 +177,13 @@ func (f *File) IsIndexUsed() bool {
 	return f.wal.openIndex() == nil && f.wal.isIndexUsed()
 }
 
+// CheckIndex returns ErrDamaged if the index of the log hides commits from connections. Changes checks only its last part.
+func (f *File) CheckIndex() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.wal.checkIndex(0)
+}
+
 // IsWriting reports whether a transaction was open at the last call of Changes that can commit without another event.
 func (f *File) IsWriting() bool {
 	f.mu.Lock()

@@ -236,3 +236,22 @@ func TestRecheck(t *testing.T) {
 		}
 	}
 }
+
+// TestDamagedIndex: connections would not find the commits in the log.
+func TestDamagedIndex(t *testing.T) {
+	s := newSubject(t, "wal", false)
+	s.c.do("INSERT INTO t VALUES (3)")
+	s.replica.follow(t, s.file)
+	if err := s.file.CheckIndex(); err != nil {
+		t.Fatal(err)
+	}
+	rows := s.c.do("SELECT a FROM t")
+	clear(mapFile(t, s.path+indexSuffix, indexBlockSize)[4*blockFrames:])
+	if err := s.file.CheckIndex(); !errors.Is(err, ErrDamaged) {
+		t.Fatal(err)
+	}
+	s.c.do("INSERT INTO t VALUES (4)")
+	s.want("damage", true)
+	put(t, s.file, s.replica, nil)
+	s.c.want("SELECT a FROM t", rows)
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -22,6 +23,8 @@ const (
 	// checksumWait is how long it may pause while it adds the checksums of a transaction that has overwritten its own frames.
 	checksumWait = time.Second
 )
+
+var indexBlocks = sync.Pool{New: func() any { return new(indexBlock) }}
 
 // wal follows the logs of a database: one after another, because the last connection deletes each.
 type wal struct {
@@ -217,6 +220,26 @@ func (w *wal) liveHeader() (header indexHeader, err error) {
 		return indexHeader{}, nil
 	}
 	return header, err
+}
+
+// checkIndex returns an error if connections cannot find the frames that were read, from a block of the index on. They would read earlier
+// versions of these pages, and commit on top of them.
+func (w *wal) checkIndex(from int) error {
+	last, block := w.header.frames(), indexBlocks.Get().(*indexBlock)
+	defer indexBlocks.Put(block)
+	for number := from; w.header.isValid() && w.index.File != nil && last > 0 && number <= blockOf(last); number++ {
+		block.number = number
+		if n, err := w.index.ReadAt(block.data[:], int64(number)*indexBlockSize); n < indexBlockSize {
+			return ignoreEOF(err) // a connection has emptied it
+		}
+		if !block.finds(last) {
+			if again, err := w.liveHeader(); err != nil || again != w.header { // the log may have restarted
+				return err
+			}
+			return errLogHeader
+		}
+	}
+	return nil
 }
 
 // isIndexUsed reports whether a connection has the index open, with its lock or after it has lost that.

@@ -102,6 +102,20 @@ func (b *indexBlock) truncate(last uint32) {
 	}
 }
 
+// finds reports whether connections find each frame of the block up to the last one.
+func (b *indexBlock) finds(last uint32) bool {
+	at, before := b.start()
+	for position := uint32(1); position <= min(last-before, uint32(blockFrames-at/4)); position++ {
+		page := binary.NativeEndian.Uint32(b.data[at+4*int(position-1):])
+		for i := page * 383; uint32(binary.NativeEndian.Uint16(b.slot(i))) != position; i++ {
+			if binary.NativeEndian.Uint16(b.slot(i)) == 0 || i == page*383+2*blockFrames {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // add enters the next frame.
 func (b *indexBlock) add(frame, page uint32) {
 	at, before := b.start()
