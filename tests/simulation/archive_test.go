@@ -28,8 +28,8 @@ import (
 type archiveMode string
 
 const (
-	// archiveKept leaves out the faults that may lose records: older and full disks. Repairs wait for the bucket. The archive
-	// must have no gap.
+	// archiveKept leaves out the faults that may lose records: older, rotten and full disks. Repairs wait for the bucket. The
+	// archive must have no gap.
 	archiveKept archiveMode = "kept"
 	// archiveLossy has all faults, and a small hold. The archive must report each gap.
 	archiveLossy archiveMode = "lossy"

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 )
 
 const (
@@ -60,8 +61,10 @@ type cluster struct {
 	history      *operations
 	alarms       *alarmHistory
 	archive      *archiveSite
-	// sparingCopies is held while a disk is restored, and by the faults that could take the other copies of its writes away.
+	// sparingCopies is held while a disk is restored or damaged, and by the faults that could take the other copies of its writes away.
 	sparingCopies sync.Mutex
+	// disturbing is held by each of clusterFaults, and while a node runs with a damaged file.
+	disturbing sync.Mutex
 }
 
 func newCluster(t *testing.T, scenario scenario) *cluster {
@@ -126,7 +129,7 @@ func (c *cluster) sample() {
 		if p == nil {
 			continue
 		}
-		if err := p.engine.Err(); err != nil && !n.diskBroken.Load() {
+		if err := p.engine.Err(); err != nil && !n.diskBroken.Load() && !(n.isRotten.Load() && slotlog.IsDamaged(err)) {
 			c.checker.violation("%s failed: %v", n.id, err)
 		}
 		for slot := range api.Slot(1) << slotBits {

@@ -31,6 +31,9 @@ var nodeFaults = []fault{
 	{"disk nearly full", 2, (*nemesis).fillDisk},
 	{"disk full", 2, (*nemesis).breakDisk},
 	{"restored disk", 3, (*nemesis).restoreOne},
+	{"rot while a node runs", 2, (*nemesis).rotWhileRunning},
+	{"rot while a node is down", 2, (*nemesis).rotWhileDown},
+	{"rot at a power cut", 2, (*nemesis).rotAtPowerCut},
 }
 
 // These move slots or affect the control plane. They occur one after another, at the same time as the others.
@@ -55,13 +58,15 @@ var placingFaults = []fault{{"place slots", 1, (*nemesis).placeSlots}}
 type nemesis struct {
 	*cluster
 	random *rand.Rand
+	turn   *sync.Mutex // held during each fault
 }
 
 // injectFaults injects faults for the duration of the scenario.
 func (c *cluster) injectFaults() {
 	var making sync.WaitGroup
 	for i, kinds := range [][]fault{nodeFaults, clusterFaults, placingFaults} {
-		n := &nemesis{cluster: c, random: rand.New(rand.NewPCG(c.scenario.Seed, uint64(10+i)))}
+		turn := []*sync.Mutex{new(sync.Mutex), &c.disturbing, new(sync.Mutex)}[i]
+		n := &nemesis{cluster: c, random: rand.New(rand.NewPCG(c.scenario.Seed, uint64(10+i))), turn: turn}
 		making.Go(func() { n.run(kinds) })
 	}
 	if c.scenario.Archive != "" {
@@ -76,6 +81,9 @@ func (n *nemesis) run(kinds []fault) {
 		sum += kind.weight
 	}
 	for end := time.Now().Add(n.scenario.Length); time.Now().Before(end) && n.checker.ok(); n.wait(300 * time.Millisecond) {
+		if !until(time.Until(end), n.turn.TryLock) { // Lock would stop the simulated clock
+			return
+		}
 		place := n.random.IntN(sum)
 		for _, kind := range kinds {
 			if place -= kind.weight; place < 0 {
@@ -85,6 +93,7 @@ func (n *nemesis) run(kinds []fault) {
 				break
 			}
 		}
+		n.turn.Unlock()
 	}
 }
 

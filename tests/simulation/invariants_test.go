@@ -36,6 +36,7 @@ type counts struct {
 	Crashes, Restarts, Elections   int
 	Faults, Resizes, Cancelled     int
 	OlderDisks, Placed             int
+	Rots, Repairs                  int // files that were damaged, and starts that have found damage
 	Renewed                        int // slots that have begun another line in the archive
 	DiskFailures, Copies           uint64
 

@@ -89,7 +89,7 @@ func (o *logObserver) Load() (map[api.Slot]slotlog.LoadedSlot, error) {
 	for slot, loaded := range found {
 		e := o.slot(slot)
 		e.meta, e.highestAdopted, e.last = loaded.Meta, loaded.AdoptedEpoch, loaded.Last
-		for next := loaded.First; next <= loaded.Last; {
+		for next := loaded.First; next <= loaded.Last && !loaded.IsDamaged; {
 			entries, err := o.Store.Read(slot, next, 1<<20)
 			if err != nil || len(entries) == 0 {
 				return nil, err
@@ -191,11 +191,14 @@ func (o *logObserver) DropState(slot api.Slot) error {
 }
 
 // has reports whether a record is durable: in the log, or in the state before it. known is false if the process has
-// ended.
+// ended, or knows that the slot is damaged.
 func (o *logObserver) has(slot api.Slot, seq ownership.Seq, digest uint64) (has, known bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	e := o.slot(slot)
+	if e.meta.IsDamaged {
+		return false, false
+	}
 	kept, found := e.records[seq]
 	if found && kept.digest != digest {
 		return false, !o.stopped

@@ -43,6 +43,7 @@ type node struct {
 	disk         *vfs.MemFS
 	diskBroken   atomic.Bool // the disk accepts no writes
 	hasOlderDisk atomic.Bool // until a process has registered with it
+	isRotten     atomic.Bool // a file was damaged, and the node has yet to get all of its slots back
 
 	// What the last crash has left, and the mark that was synced by then.
 	crashedDisk *vfs.MemFS
@@ -120,9 +121,11 @@ func (n *node) start(random *rand.Rand) error {
 		p.stop()
 		return err
 	}
-	if mark := p.mark().Value(); n.disk == n.crashedDisk && mark < n.crashedMark {
+	// A store whose log has a torn end gives its mark up, because it cannot tell that from damage.
+	if mark := p.mark().Value(); n.disk == n.crashedDisk && mark < n.crashedMark && mark != slotlog.MarkFirst {
 		n.checker.violation("%s had synced its log up to mark %d, and has %d after a crash", n.id, n.crashedMark, mark)
 	}
+	p.checkRepairs()
 	n.last = p.log
 	n.network.listen(host(n.id), func(c net.Conn) { p.links.Accept(c, "") })
 	p.running.Go(p.registerAndBeat)
@@ -155,7 +158,8 @@ func (p *process) open() error {
 		p.engine, err = replication.Open(replication.Config{
 			Self: p.self, Bits: slotBits, Service: p.entries, Alarms: p.keptAlarms(), Log: p.log, Network: p.links, Control: p, Volatile: p.memory,
 			AckTimeout: p.byClock(ackTimeout), DrainTimeout: p.byClock(replication.DrainTimeoutDefault), LogBytes: logBytes, Reserve: reserve,
-			ComparesLogs: func() bool { return true }, Archive: p.archiveConfig(), Logger: p.checker.transcript.logger(p.id),
+			ComparesLogs: func() bool { return true }, KnowsDamage: func() bool { return true },
+			Archive: p.archiveConfig(), Logger: p.checker.transcript.logger(p.id),
 		})
 	}
 	if err != nil {
@@ -188,7 +192,7 @@ func (p *process) openLog() (slotlog.Store, error) {
 	if p.memory {
 		return slotlog.NewMemory(), nil
 	}
-	return slotlog.OpenDisk(dataDir, slotlog.DiskOptions{FS: p.files()})
+	return slotlog.OpenDisk(dataDir, slotlog.DiskOptions{FS: p.files(), Slots: 1 << slotBits, MustExist: p.boot > 1 && !p.scenario.Forgetful})
 }
 
 // byClock converts a timeout to the speed of the process's clock.

@@ -70,14 +70,7 @@ func (n *nemesis) restoreOne() {
 	defer n.sparingCopies.Unlock()
 	snapshot := at.snapshotDisk()
 	mark := at.process().mark().Value()
-	since := time.Now()
-	isReady := until(10*time.Second, func() bool {
-		if state := n.controlPlane.newest(); !n.fullyReplicated() || state.Settings.Replicas == 1 || state.InRecovery() {
-			since = time.Now()
-		}
-		return time.Since(since) > quiet && n.isNoticed(at, mark)
-	})
-	if !isReady {
+	if !n.awaitSpareCopies(func() bool { return n.isNoticed(at, mark) }) {
 		return
 	}
 	victims := []*node{at}
@@ -86,6 +79,17 @@ func (n *nemesis) restoreOne() {
 		n.random.Shuffle(len(victims), func(i, j int) { victims[i], victims[j] = victims[j], victims[i] })
 	}
 	n.crashAndRestore(victims, at, snapshot)
+}
+
+// awaitSpareCopies waits until every write has had two copies for a while, and a further condition holds. It gives up after some seconds.
+func (n *nemesis) awaitSpareCopies(holds func() bool) bool {
+	since := time.Now()
+	return until(10*time.Second, func() bool {
+		if state := n.controlPlane.newest(); !n.fullyReplicated() || state.Settings.Replicas == 1 || state.InRecovery() {
+			since = time.Now()
+		}
+		return time.Since(since) > quiet && holds()
+	})
 }
 
 // crashAndRestore crashes nodes at once, and starts them in order, one of them with an older disk.

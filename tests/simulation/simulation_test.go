@@ -11,6 +11,7 @@
 // Two happen at a time, while drains, evictions and new weights move slots, and the number of replicas changes:
 //   - One or two nodes crash and lose part of what was not synced, half-written records included. A node shuts down.
 //   - A node returns with an older disk: alone, or first or last after all nodes have crashed.
+//   - A file of one node gets a flipped bit or a zeroed page, is truncated or lost: while the node runs, is down, or all have crashed.
 //   - Connections break in the middle of a frame, or lose data in one or both directions.
 //   - Nodes and members pause. Disks are nearly full, or accept no writes.
 //   - A firewall makes a running node look as if its process had ended.
