@@ -99,6 +99,7 @@ func (s *Store) open() (*slotstore.Store, error) {
 	if err != nil {
 		return nil, errors.Join(err, slots.Close())
 	}
+	s.used.sync()
 	s.slots.Store(slots)
 	return slots, nil
 }
@@ -203,7 +204,9 @@ func (s *Store) update(
 		first, err = firstFrom(c.stored, []byte(first))
 	}
 	if err == nil {
-		s.learn(slot, header, first)
+		if s.learn(slot, header, first); before.position == (replication.AlarmsPosition{}) {
+			s.used.sync()
+		}
 		if c.info.first != c.wasKey.first { // the slot's next time stays the same while another key has earlier alarms
 			s.wakeAt(slot, c.info.first)
 		}
@@ -244,6 +247,7 @@ func (s *Store) Restore(slot api.Slot, at ownership.Seq, r io.Reader) error {
 		return err
 	}
 	s.used.add(slot)
+	s.used.sync()
 	return errors.Join(err, s.learnAll(slots, slot, header))
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // A slot whose alarms are lost looks like one that never had any. So each slot that has some on disk also has an empty file in a directory
-// beside the database. A crash may take the file, but does not bring it back.
+// beside the database. The file is synced after the alarms, and removed before them.
 
 // usedSuffix is added to the name of the database's directory.
 const usedSuffix = ".used"
@@ -44,16 +44,28 @@ func (u usedSlots) add(slot api.Slot) {
 	}
 }
 
+// sync makes the files that were added durable. It ignores errors, as add does.
+func (u usedSlots) sync() {
+	if u.fs != nil {
+		_ = errors.Join(u.syncDir(u.dir), u.syncDir(u.fs.PathDir(u.dir)))
+	}
+}
+
 func (u usedSlots) remove(slot api.Slot) error {
 	if u.fs == nil {
 		return nil
 	}
-	if err := u.fs.Remove(u.path(slot)); errors.Is(err, fs.ErrNotExist) {
+	if _, err := u.fs.Stat(u.path(slot)); errors.Is(err, fs.ErrNotExist) {
 		return nil
-	} else if err != nil {
+	}
+	if err := u.fs.Remove(u.path(slot)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	dir, err := u.fs.OpenDir(u.dir)
+	return u.syncDir(u.dir)
+}
+
+func (u usedSlots) syncDir(path string) error {
+	dir, err := u.fs.OpenDir(path)
 	if err != nil {
 		return err
 	}
