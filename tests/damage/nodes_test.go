@@ -19,8 +19,12 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-// beatsMax is how long the doctor may take to say what a node has logged.
-const beatsMax = 15 * time.Second
+const (
+	// beatsMax is how long the doctor may take to say what a node has logged.
+	beatsMax = 15 * time.Second
+	// aloneTime is how long clients wait for the damaged node while the sound one is still down after a power cut.
+	aloneTime = 3 * time.Second
+)
 
 func tryNodes(base *trial) map[cell]evidence {
 	r := &nodeTrial{trial: base}
@@ -113,6 +117,11 @@ func (r *nodeTrial) returnFirst() {
 			return errors.New("n1 has not registered after the power cut, or n2 is not down")
 		}
 		return nil
+	})
+	r.each(func(n *tenant, ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, aloneTime)
+		defer cancel()
+		_ = n.look(ctx) // the node need not serve, but what it serves has to be right
 	})
 	r.other.start()
 }

@@ -123,7 +123,7 @@ func (r *trial) evidenceOf(g *target) evidence {
 	case r.victim.failures > 0:
 		words := "\n" + strings.ReplaceAll(r.victim.lastWords, r.disk.Dir, "")
 		e.said = "it has ended with: " + words[1+max(0, strings.LastIndex(words, "\nstead: "), strings.LastIndex(words, "\npanic: ")):]
-	case r.isNamed(g):
+	case r.isNamed(g) && !isAlerted:
 		e.said = "only the log names it"
 	case g.key == "" && isAlerted:
 		e.said = "the doctor says: " + r.findings[0]
@@ -180,7 +180,7 @@ func (c cell) judge(e evidence) (outcome, string) {
 	case e.isTold && needsOperator:
 		return reported, fmt.Sprint(cmp.Or(e.outage, e.unsettled, errors.New(e.said)))
 	case e.isTold:
-		return healed, ""
+		return healed, e.said
 	case needsOperator && !e.isDown:
 		return failed, fmt.Sprintf("the machine does not work, and the operator is not told: %v; %s", cmp.Or(e.outage, e.unsettled), e.said)
 	case reason != "" && !needsOperator && len(e.served) == 0 && e.refusal == nil:

@@ -10,10 +10,10 @@ type damageMutant struct {
 var damageMutants = []damageMutant{
 	// With --per-key, a wake trusts a file whose size and times are as before.
 	{mutant{"trusts-sleeping-files", "nodesvc/internal/sidecar/keydir/place.go", "before.isExact && p.mayTrust(wanted, before)", "before.isExact && (true || p.mayTrust(wanted, before))"},
-		"failed", "per-key/(asleep|stopped)/(plain|db-wal)-large/flip"},
+		"failed", "per-key/asleep/(plain|db-wal)-large/flip"},
 	// With --sqlite, a database that no program had open counts as verified.
 	{mutant{"trusts-closed-databases", "nodesvc/sqlite/verify.go", "if isSmall && d.compareAll() == nil {", "if true || isSmall && d.compareAll() == nil {"},
-		"failed", "sqlite/stopped/db-wal-large/flip"},
+		"failed", "sqlite/asleep/db-wal-large/flip"},
 	// A follower does not compare its standby files with the store.
 	{mutant{"trusts-standbys", "nodesvc/sqlite/standbycheck.go", "if changed.all {", "if true || changed.all {"},
 		"failed", "sqlite/idle/standby/older"},
