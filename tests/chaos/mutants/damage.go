@@ -34,7 +34,7 @@ var damageMutants = []damageMutant{
 		"failed", "kv/power-cut/log-wal/flip"},
 	// A node leads without a comparison, although the end of its log is not whole.
 	{mutant{"leads-unsure", "nodesvc/internal/scrub/inspect.go", "in.isUnsure = !hasAllReceipts &&", "in.isUnsure = false && !hasAllReceipts &&"},
-		"failed", "kv/power-cut/log-end/"},
+		"failed", "kv/power-cut/log-end/truncate"},
 	// Damage in some slots keeps the whole node down.
 	{mutant{"repairs-nothing", "nodesvc/internal/scrub/open.go", "if err := d.repair(in, options); err != nil {", "if err := d.repair(in, options); true || err != nil {"},
 		"reported", "kv/stopped/log-wal/flip"},
