@@ -4,6 +4,7 @@ package damage
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -26,8 +27,9 @@ type target struct {
 	key    string // whose file it is, if any
 	copies []fileCopy
 
-	path string // from the damage on
-	err  error  // why the damage could not be done
+	path    string // from the damage on
+	content []byte // just before it
+	err     error  // why the damage could not be done
 }
 
 type fileCopy struct {
@@ -47,15 +49,19 @@ func (g *target) saveCopies() {
 	}
 }
 
-// choose picks one of the files of the kind: the newest that has the aim, or else the newest with content. Immutable files are all alike.
-func (g *target) choose(random *rand.Rand) (content []byte, err error) {
+// choose picks one of the files of the kind: the newest that has the aim, or else the newest with content. Among tables and markers, the
+// newest is no better than another one.
+func (g *target) choose(d damage, random *rand.Rand) (content []byte, err error) {
 	names := g.kind.find(g.root, g.key)
-	if g.kind.is(immutable) && !g.kind.is(replayed) || g.kind.is(empty) {
+	if g.kind.is(immutable) && !g.kind.is(replayed) || g.kind.is(empty|disposable) {
 		random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	}
 	for _, name := range slices.Backward(names) {
 		path := filepath.Join(g.root, name)
 		found, err := os.ReadFile(path)
+		if d == older && g.olderCopy(path, found) == nil {
+			continue
+		}
 		if hasAim := bytes.Contains(found, []byte(g.kind.aim)); err == nil && (len(content) == 0 || hasAim && len(found) > 0) {
 			if g.path, content = path, found; hasAim && len(found) > 0 {
 				break
@@ -63,21 +69,31 @@ func (g *target) choose(random *rand.Rand) (content []byte, err error) {
 		}
 	}
 	if g.path == "" {
-		return nil, fmt.Errorf("there is no file %s", g.kind.path)
+		return nil, fmt.Errorf("there is no file %s that %s can damage", g.kind.path, d)
 	}
 	return content, nil
 }
 
-// position returns a place near the middle, or the next aim from there on, or the first aim.
-func (g *target) position(content []byte, random *rand.Rand) int {
-	at, aim := len(content)*(40+random.IntN(30))/100, []byte(g.kind.aim)
-	if next := bytes.Index(content[at:], aim); next >= 0 && g.kind.aim == rowStart {
-		return at + next + len(aim)
+// places returns where the damage hits: in a row near the middle, at the aim, or else anywhere near the middle.
+func (g *target) places(random *rand.Rand) (places []int) {
+	middle := len(g.content) * (40 + random.IntN(30)) / 100
+	if g.kind.aim == rowStart {
+		if next := bytes.Index(g.content[middle:], []byte(rowStart)); next >= 0 {
+			return []int{middle + next + len(rowStart)}
+		}
 	}
-	if first := bytes.Index(content, aim); first >= 0 && len(aim) > 0 {
-		return first + len(aim) - 2
+	for from := 0; g.kind.aim != "" && (len(places) == 0 || g.kind.is(copiesPages)); {
+		next := bytes.Index(g.content[from:], []byte(g.kind.aim))
+		if next < 0 {
+			break
+		}
+		from += next + len(g.kind.aim)
+		places = append(places, from-2)
 	}
-	return at
+	if len(places) == 0 {
+		return []int{middle}
+	}
+	return places
 }
 
 // vandal damages files.
@@ -88,16 +104,15 @@ type vandal struct {
 }
 
 func (v *vandal) harm(targets []*target, d damage) {
-	contents := make([][]byte, len(targets))
-	for i, g := range targets { // all first, because they may share a directory
-		contents[i], g.err = g.choose(v.random)
+	for _, g := range targets { // all first, because they may share a directory
+		g.content, g.err = g.choose(d, v.random)
 	}
 	var removed []string
-	for i, g := range targets {
+	for _, g := range targets {
 		switch dir := g.directory(); {
 		case g.err != nil:
 		case d != removal:
-			g.err = v.harmFile(g, contents[i], d)
+			g.err = v.harmFile(g, d)
 		case !slices.ContainsFunc(removed, func(gone string) bool { return strings.HasPrefix(dir+"/", gone+"/") }):
 			removed, g.err = append(removed, dir), removeSlowly(dir)
 		}
@@ -112,14 +127,15 @@ func (g *target) directory() string {
 	return filepath.Dir(g.path)
 }
 
-func (v *vandal) harmFile(g *target, content []byte, d damage) error {
+func (v *vandal) harmFile(g *target, d damage) error {
+	content := g.content
 	if d == deletion {
 		return os.Remove(g.path)
 	}
 	if len(content) == 0 {
 		return fmt.Errorf("%s is empty", g.path)
 	}
-	at := g.position(content, v.random)
+	places := g.places(v.random)
 	file, err := os.Open(g.path)
 	if err != nil {
 		return err
@@ -127,14 +143,21 @@ func (v *vandal) harmFile(g *target, content []byte, d damage) error {
 	defer file.Close()
 	switch d {
 	case flip:
-		return v.rot(file, at, []byte{content[at] ^ 1<<v.random.IntN(3)})
+		for _, at := range places {
+			err = cmp.Or(err, v.rot(file, at, []byte{content[at] ^ 1<<v.random.IntN(3)}))
+		}
+		return err
 	case zero:
-		at -= at % cluster.BlockSize
-		return v.rot(file, at, make([]byte, min(cluster.BlockSize, len(content)-at)))
+		for _, at := range places {
+			at -= at % cluster.BlockSize
+			err = cmp.Or(err, v.rot(file, at, make([]byte, min(cluster.BlockSize, len(content)-at))))
+		}
+		return err
 	case truncation:
-		return os.Truncate(g.path, int64(at))
+		return os.Truncate(g.path, int64(places[0]))
 	case older:
-		return g.putCopyBack(content)
+		c := g.olderCopy(g.path, content)
+		return errors.Join(os.WriteFile(g.path, c.content, 0o600), os.Chtimes(g.path, c.changed, c.changed))
 	default:
 		return v.readErrors.fail(file)
 	}
@@ -162,15 +185,14 @@ func (v *vandal) rot(file *os.File, at int, wrong []byte) error {
 	return unix.Munmap(mapped)
 }
 
-// putCopyBack overwrites the file with the newest copy that differs.
-func (g *target) putCopyBack(content []byte) error {
+// olderCopy returns the newest copy of a file that differs from its content, or nil.
+func (g *target) olderCopy(path string, content []byte) *fileCopy {
 	for _, c := range slices.Backward(g.copies) {
-		if c.path != g.path || bytes.Equal(c.content, content) {
-			continue
+		if c.path == path && !bytes.Equal(c.content, content) {
+			return &c
 		}
-		return errors.Join(os.WriteFile(g.path, c.content, 0o600), os.Chtimes(g.path, c.changed, c.changed))
 	}
-	return fmt.Errorf("there is no older copy of %s", g.path)
+	return nil
 }
 
 // removeSlowly is rm -rf on a slow disk, so that a sidecar sees a large directory half removed.

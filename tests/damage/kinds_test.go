@@ -14,19 +14,20 @@ import (
 type trait int
 
 const (
-	working    trait = 1 << iota // a program uses it, or the sidecar keeps it beside such files
-	standby                      // a follower's copy of a large database
-	code                         // of a release
-	whileOpen                    // it exists only while a database is open
-	changing                     // the program changes it with each write
-	costly                       // it takes longer than all other files of keys together
-	lastWrite                    // the damage hits the last write before a power cut, which may also have torn it
-	empty                        // it has no bytes
-	immutable                    // it is written once
-	directory                    // the directory of all keys, which the cell finds by one of its files
-	disposable                   // a lock, a cache, or an obsolete file: no state depends on it
-	replayed                     // it is read only at a start, and replaced while the process runs or starts
-	derived                      // if its end is missing, the store is as before some writes, which the replication log then supplies
+	working     trait = 1 << iota // a program uses it, or the sidecar keeps it beside such files
+	standby                       // a follower's copy of a large database
+	code                          // of a release
+	whileOpen                     // it exists only while a database is open
+	changing                      // the program changes it with each write
+	costly                        // it takes longer than all other files of keys together
+	lastWrite                     // the damage hits the last write before a power cut, which may also have torn it
+	copiesPages                   // it has outdated copies of its pages, so the damage hits each copy of the aim
+	empty                         // it has no bytes
+	immutable                     // it is written once
+	directory                     // the directory of all keys, which the cell finds by one of its files
+	disposable                    // a lock, a cache, or an obsolete file: no state depends on it
+	replayed                      // it is read only at a start, and replaced while the process runs or starts
+	derived                       // if its end is missing, the store is as before some writes, which the replication log then supplies
 )
 
 // kind is a kind of file.
@@ -87,10 +88,10 @@ var kinds = slices.Concat(
 		{name: "check", modes: nodeModes, path: `stead/log/check\.json`, traits: disposable},
 		{name: "lock", modes: nodeModes, path: "stead/lock", traits: disposable | empty},
 
-		{name: "raft-log", modes: []mode{member}, path: `raft\.db`, aim: limitedKey(aimedNote)},
+		{name: "raft-log", modes: []mode{member}, path: `raft\.db`, traits: copiesPages, aim: limitedKey(aimedNote)},
 		{name: "snapshot", modes: []mode{member}, path: `snapshots/[\d-]+/state\.bin`, traits: immutable | replayed, word: "snapshot"},
 		{name: "snapshot-meta", modes: []mode{member}, path: `snapshots/[\d-]+/meta\.json`, traits: immutable | replayed, word: "snapshot"},
-		{name: "identity", modes: []mode{member}, path: `member\.json`, traits: immutable},
+		{name: "identity", modes: []mode{member}, path: `member\.json`},
 		{name: "addresses", modes: []mode{member}, path: `addresses\.json`, traits: disposable | immutable},
 		{name: "lock", modes: []mode{member}, path: "lock", traits: disposable | empty},
 	})

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -85,6 +85,11 @@ func (r *memberTrial) start() {
 
 // fill writes until the victim has a snapshot, and some entries after it. Then it gives the victim its role.
 func (r *memberTrial) fill() {
+	if r.damage == older { // the identity changes only at a start
+		r.saveCopies()
+		r.victim.stop()
+		r.victim.start()
+	}
 	r.sent = 1000 // the numbers below are for the entries after the snapshot
 	for range snapshotEntries {
 		r.must(r.await(r.write))
@@ -110,16 +115,14 @@ func (r *memberTrial) fill() {
 func (r *memberTrial) harmAtMoment() {
 	switch r.moment {
 	case busy:
-		var isHarmed atomic.Bool
-		r.during(func(ctx context.Context) {
-			go func() {
-				r.harm()
-				isHarmed.Store(true)
-			}()
-			for !isHarmed.Load() {
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for range snapshotEntries / 3 { // so few that no snapshot replaces the damaged entries
 				_ = r.write() // only acknowledged writes count
 			}
 		})
+		r.harm()
+		r.during(func(context.Context) { writer.Wait() })
 	case stopped:
 		r.victim.stop()
 		r.harm()
