@@ -14,7 +14,7 @@ STRESS_TIME ?= 10m
 TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint lint-python lint-js test test-go watchdog stress test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants damage damage-mutants release image clean
+.PHONY: help run build check record-api lint lint-python lint-js test test-go watchdog stress test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants damage damage-sample damage-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -243,6 +243,9 @@ audit-mutants: ## sidecars whose capture drops a commit, a page or a truncation:
 damage: export DAMAGE_CELLS := $(value DAMAGE_CELLS)
 damage: ## each kind of file of one machine, damaged in each way and at each moment: about 25 minutes, root on Linux
 	@cd tests/damage && go test -tags e2e -count=1 -timeout 0 -damage-cells "$$DAMAGE_CELLS" -damage-seed $(or $(DAMAGE_SEED),0) $(DAMAGE_FLAGS)
+
+damage-sample: watchdog ## a sample of the matrix with a new seed, about two minutes
+	@set -o pipefail; $(GO_E2E) ./tests/damage -damage-time 1m -damage-parallel 4 | $(REPORT)
 
 damage-mutants: ## the matrix with nodes that lack one rule against damage each: fails unless it finds them all
 	@set -o pipefail; go run ./tests/chaos/mutants damage | grep -E "^($$(echo $${MUTANTS:-[a-z-]+} | tr ' ' '|')) " | while read -r mutant outcome cells; do \

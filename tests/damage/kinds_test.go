@@ -23,7 +23,7 @@ const (
 	lastWrite                     // the damage hits the last write before a power cut, which may also have torn it
 	copiesPages                   // it has outdated copies of its pages, so the damage hits each copy of the aim
 	empty                         // it has no bytes
-	immutable                     // it is written once
+	immutable                     // it is written once, or once in hours
 	directory                     // the directory of all keys, which the cell finds by one of its files
 	disposable                    // a lock, a cache, or an obsolete file: no state depends on it
 	replayed                      // it is read only at a start, and replaced while the process runs or starts
@@ -85,7 +85,7 @@ var kinds = slices.Concat(
 		{name: "alarms-used", modes: nodeModes, path: `stead/log/alarms\.used/\d+`, traits: disposable | empty},
 		{name: "ring", modes: nodeModes, path: "stead/ring", traits: disposable},
 		{name: "canary", modes: nodeModes, path: "stead/canary", traits: disposable | immutable},
-		{name: "check", modes: nodeModes, path: `stead/log/check\.json`, traits: disposable},
+		{name: "check", modes: nodeModes, path: `stead/log/check\.json`, traits: disposable | immutable},
 		{name: "lock", modes: nodeModes, path: "stead/lock", traits: disposable | empty},
 
 		{name: "raft-log", modes: []mode{member}, path: `raft\.db`, traits: copiesPages, aim: limitedKey(aimedNote)},
@@ -140,7 +140,8 @@ func pebble(name, dir string, traits trait, modes ...mode) []*kind {
 var untried = regexp.MustCompile(`^(` + strings.Join([]string{
 	`.*/other-\d+`,                                         // the many files beside the damaged one
 	`.*(\.tmp|\.dbtmp|\.new|\.next)(/.*)?`,                 // unfinished, and renamed in a moment
-	`uploads/\.stead-files/.*`,                             // the same
+	`stead/log/scratch/.*`,                                 // what a drill of the archive reads back, and deletes
+	`uploads/\.stead-files/.*`,                             // unfinished files of keys
 	`stead/(set-aside/.*|file-warnings\.json|log/damaged)`, // what a node has written because of the damage
 	`stead/(log/repairs\.json|(log/log|log/alarms|state|kv)/(damaged|repair\.\w+)/.*|.*/synced/(suspect|unsure))`, // the same
 }, "|") + `)$`)

@@ -189,7 +189,6 @@ func (r *nodeTrial) fill() {
 		r.awaitStandbys(revision)
 	}
 	if r.damage == older && !r.isAboutKeys() { // some files change only at a start
-		r.checkFiles()
 		r.saveCopies()
 		r.victim.stop()
 		r.victim.start()

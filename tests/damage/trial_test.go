@@ -85,6 +85,10 @@ func (r *trial) checkKinds() {
 
 func (r *trial) harm() {
 	r.logged = len(r.victim.log())
+	if r.moment.isAwake() && !r.cells[0].kind.is(working|standby) { // or it might replace the file between the choice and the damage
+		r.victim.Pause()
+		defer r.victim.Signal(syscall.SIGCONT)
+	}
 	r.vandal.harm(r.targets, r.damage)
 }
 

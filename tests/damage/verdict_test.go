@@ -89,6 +89,8 @@ func (c cell) harmless(e evidence) string {
 		return "a crash can leave the store in the same state, and the replication log supplies what it lacks"
 	case !k.is(working|standby|code) && e.isGone && (c.moment.isAwake() || !k.is(replayed)):
 		return "the file became obsolete before anything had read it"
+	case c.mode == member && k.name == "identity" && c.damage == older:
+		return "the copy has the same identity, and the member learns the rest again"
 	case k.is(whileOpen) && e.isGone:
 		return "the file became obsolete before anything had read it"
 	}
