@@ -232,7 +232,7 @@ func (w *wal) checkIndex(from int) error {
 		if n, err := w.index.ReadAt(block.data[:], int64(number)*indexBlockSize); n < indexBlockSize {
 			return ignoreEOF(err) // a connection has emptied it
 		}
-		if !block.finds(last) {
+		if !block.has(last) {
 			if again, err := w.liveHeader(); err != nil || again != w.header { // the log may have restarted
 				return err
 			}
