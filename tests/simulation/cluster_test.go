@@ -63,7 +63,7 @@ type cluster struct {
 	archive      *archiveSite
 	// sparingCopies is held while a disk is restored or damaged, and by the faults that could take the other copies of its writes away.
 	sparingCopies sync.Mutex
-	// disturbing is held by each of clusterFaults, and while a node runs with a damaged file.
+	// disturbing is held by each of clusterFaults, and until a node that gets a damaged file is down.
 	disturbing sync.Mutex
 }
 

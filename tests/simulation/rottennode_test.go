@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,33 +43,40 @@ func TestRot(t *testing.T) {
 	})
 }
 
-// rotWhileRunning lets a node go on with a damaged file, until it fails or crashes. No fault meanwhile leaves it alone with new writes.
+// rotWhileRunning lets a node go on with a damaged file, until it fails or crashes.
 func (n *nemesis) rotWhileRunning() {
-	if !n.scenario.allowsRot() || !until(10*time.Second, n.disturbing.TryLock) {
-		return
-	}
-	defer n.disturbing.Unlock()
-	n.withSpareCopies(func(at *node) {
+	n.stopRotten(func(at *node) {
 		p := at.process()
 		n.rot(at)
 		if !until(time.Duration(n.random.Int64N(int64(2*time.Second))), func() bool { return p.engine.Err() != nil }) && n.random.IntN(2) == 0 {
 			_ = p.verifyFiles()
 		}
 		n.crash(at)
-		n.wait(2 * time.Second)
-		n.startRotten(at)
 	})
 }
 
 // rotWhileDown damages a file of a node that has crashed or shut down.
 func (n *nemesis) rotWhileDown() {
-	n.withSpareCopies(func(at *node) {
+	n.stopRotten(func(at *node) {
 		if n.random.IntN(2) == 0 {
 			n.crash(at)
 		} else {
 			at.leave()
 		}
 		n.rot(at)
+	})
+}
+
+// stopRotten has a fault damage and stop a node, and starts it again. Until it is down, no other fault leaves it alone with new writes.
+func (n *nemesis) stopRotten(stop func(*node)) {
+	if !n.scenario.allowsRot() || !until(10*time.Second, n.disturbing.TryLock) {
+		return
+	}
+	unlock := sync.OnceFunc(n.disturbing.Unlock)
+	defer unlock()
+	n.withSpareCopies(func(at *node) {
+		stop(at)
+		unlock()
 		n.wait(3 * time.Second)
 		n.startRotten(at)
 	})
