@@ -3,6 +3,7 @@ package simulation
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,6 +32,10 @@ var nodeFaults = []fault{
 	{"disk nearly full", 2, (*nemesis).fillDisk},
 	{"disk full", 2, (*nemesis).breakDisk},
 	{"restored disk", 3, (*nemesis).restoreOne},
+}
+
+// These are among nodeFaults if the scenario allows rot.
+var rotFaults = []fault{
 	{"rot while a node runs", 2, (*nemesis).rotWhileRunning},
 	{"rot while a node is down", 2, (*nemesis).rotWhileDown},
 	{"rot at a power cut", 2, (*nemesis).rotAtPowerCut},
@@ -64,7 +69,11 @@ type nemesis struct {
 // injectFaults injects faults for the duration of the scenario.
 func (c *cluster) injectFaults() {
 	var making sync.WaitGroup
-	for i, kinds := range [][]fault{nodeFaults, clusterFaults, placingFaults} {
+	ofNodes := nodeFaults
+	if c.scenario.allowsRot() && c.scenario.BrokenAlarms == "" { // a run with a broken rule is short, and needs the other faults
+		ofNodes = slices.Concat(nodeFaults, rotFaults)
+	}
+	for i, kinds := range [][]fault{ofNodes, clusterFaults, placingFaults} {
 		turn := []*sync.Mutex{new(sync.Mutex), &c.disturbing, new(sync.Mutex)}[i]
 		n := &nemesis{cluster: c, random: rand.New(rand.NewPCG(c.scenario.Seed, uint64(10+i))), turn: turn}
 		making.Go(func() { n.run(kinds) })
@@ -72,7 +81,19 @@ func (c *cluster) injectFaults() {
 	if c.scenario.Archive != "" {
 		making.Go(c.injectBucketFaults)
 	}
+	if c.scenario.Restores {
+		making.Go(c.restoreOnce)
+	}
 	making.Wait()
+}
+
+// restoreOnce restores the control plane halfway through the run, between two other faults of the cluster.
+func (c *cluster) restoreOnce() {
+	time.Sleep(c.scenario.Length / 2)
+	if until(c.scenario.Length, c.disturbing.TryLock) {
+		defer c.disturbing.Unlock()
+		(&nemesis{cluster: c}).restore()
+	}
 }
 
 func (n *nemesis) run(kinds []fault) {

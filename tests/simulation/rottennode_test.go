@@ -69,7 +69,7 @@ func (n *nemesis) rotWhileDown() {
 
 // stopRotten has a fault damage and stop a node, and starts it again. Until it is down, no other fault leaves it alone with new writes.
 func (n *nemesis) stopRotten(stop func(*node)) {
-	if !n.scenario.allowsRot() || !until(10*time.Second, n.disturbing.TryLock) {
+	if !until(10*time.Second, n.disturbing.TryLock) {
 		return
 	}
 	unlock := sync.OnceFunc(n.disturbing.Unlock)
@@ -107,7 +107,7 @@ func (s scenario) allowsRot() bool { return !s.Memory && s.Replicas > 1 && s.Arc
 // withSpareCopies lets a fault damage a node once every write has another copy. Then it waits until the node has all of its slots again.
 func (n *nemesis) withSpareCopies(damage func(*node)) {
 	at := n.one()
-	if !n.scenario.allowsRot() || !n.sparingCopies.TryLock() {
+	if !n.sparingCopies.TryLock() {
 		return
 	}
 	defer n.sparingCopies.Unlock()

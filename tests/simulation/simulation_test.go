@@ -57,7 +57,7 @@ func TestMain(m *testing.M) {
 
 // shortScenarios run with every test.
 var shortScenarios = []scenario{
-	{Seed: 1, Replicas: 1}, {Seed: 2, Replicas: 2}, {Seed: 3, Replicas: 3},
+	{Seed: 1, Replicas: 1, Restores: true}, {Seed: 2, Replicas: 2, Restores: true}, {Seed: 3, Replicas: 3},
 	{Seed: 4, Replicas: 2, Memory: true}, {Seed: 5, Replicas: 3, Memory: true},
 }
 
