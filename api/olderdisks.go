@@ -18,7 +18,8 @@ const ChangeOlderDisk = "older"
 const (
 	// StoreCompared means that the nodes report their logs. After the last report, the node with the most becomes primary.
 	StoreCompared = "compared"
-	// StoreDiverged means that each of two nodes has acknowledged writes which the other lacks. An operator must choose one.
+	// StoreDiverged means that each of two nodes has acknowledged writes which the other lacks, or that damaged files have cost the
+	// node with the most some of them. An operator must choose one.
 	StoreDiverged = "diverged"
 )
 

@@ -2,15 +2,12 @@ package nodesvc
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
-	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 	"github.com/stead-io/stead/nodesvc/sticky"
@@ -41,11 +38,7 @@ func ReportDamage(config Config, err error) {
 
 // reportDamage sends a heartbeat without a session, if the control plane knows the node with this store.
 func reportDamage(config Config, logger *slog.Logger, damage error) error {
-	raw, err := os.ReadFile(filepath.Join(config.DataDir, identityName))
-	if err != nil {
-		return err
-	}
-	own, err := readIdentity(raw, config.ID)
+	own, err := readIdentity(filepath.Join(config.DataDir, identityName), config.ID)
 	if err != nil {
 		return err
 	}
@@ -101,17 +94,6 @@ func (d *dataDir) isSuspect() bool {
 	_, err := os.Stat(d.besideLog(damagedName))
 	return err == nil
 }
-
-// noteDamage leaves damage for the next start to repair. It returns why that will not happen, or nil.
-func (d *dataDir) noteDamage(damage error) error {
-	if d.path == "" || errors.Is(damage, scrub.ErrBeyondRepair) {
-		return scrub.ErrBeyondRepair
-	}
-	return errors.Join(d.countRepair(damage), durable.WriteFile(d.besideLog(damagedName), fmt.Appendln(nil, damage)))
-}
-
-// knowsDamage reports whether the control plane knows what a node says about damaged slots.
-func (m *membership) knowsDamage() bool { return m.level.Load() >= api.DiskFaultsLevel }
 
 // besideLog returns the path of a file in the directory of the log, or "" if the store is in memory.
 func (d *dataDir) besideLog(name string) string {

@@ -1,8 +1,6 @@
 package nodesvc
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,7 +13,6 @@ import (
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/api/ring"
-	"github.com/stead-io/stead/nodesvc/sticky"
 )
 
 // Names in a data directory. All others belong to the service.
@@ -36,21 +33,6 @@ const (
 // ErrForeignDirectory is wrapped by errors about a data directory that belongs to another node or cluster, or to another
 // version of Stead.
 var ErrForeignDirectory = errors.New("the data directory does not belong to this node")
-
-// identity is the content of store.json. It is written before the node registers, so that no two starts of a store
-// ever register with the same Boot.
-type identity struct {
-	Layout  int         `json:"layout"`
-	Node    api.NodeID  `json:"node"`
-	StoreID api.StoreID `json:"store_id"`
-	Boot    uint64      `json:"boot"` // number of starts, including this one
-	// Home is the cluster whose keys are stored here. It is nil until the node has received a ring.
-	Home *storeLayout `json:"home,omitempty"`
-	// Kind is the kind of service whose slots are stored here. It is empty until the node has registered.
-	Kind api.Kind `json:"kind,omitempty"`
-	// HasLog says that a log was opened here. If there is none then, it was lost.
-	HasLog bool `json:"has_log,omitempty"`
-}
 
 // storeLayout is what the layout of stored keys depends on. Once set, it does not change.
 type storeLayout struct {
@@ -82,6 +64,7 @@ type dataDir struct {
 	path     string
 	layout   int // required by this node
 	lock     *durable.Lock
+	damage   error    // of store.json, which this start has repaired
 	hadLog   bool     // identity.HasLog before this start
 	identity identity // only Home, Kind, HasLog and Boot change while the directory is open
 
@@ -118,14 +101,10 @@ func (d *dataDir) open() (err error) {
 	if d.lock, err = durable.LockDir(d.path); err != nil {
 		return err
 	}
-	raw, err := os.ReadFile(d.file(identityName))
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	saved, err := d.loadIdentity()
+	if errors.Is(err, fs.ErrNotExist) {
 		return d.saveIdentity()
-	case err != nil:
-		return err
 	}
-	saved, err := readIdentity(raw, d.identity.Node)
 	if err == nil {
 		err = d.checkLayout(saved.Layout)
 	}
@@ -134,30 +113,12 @@ func (d *dataDir) open() (err error) {
 	}
 	saved.Boot++
 	saved.Layout = d.layout
+	notedDamage.Delete(d.path)
 	d.identity, d.hadLog = saved, saved.HasLog
 	if err := d.emptyScratch(); err != nil {
 		return err
 	}
 	return d.saveIdentity()
-}
-
-func readIdentity(raw []byte, node api.NodeID) (identity, error) {
-	var saved identity
-	decoder := json.NewDecoder(bytes.NewReader(raw))
-	if err := decoder.Decode(&saved); err != nil {
-		return identity{}, fmt.Errorf("%w: cannot read %s: %w", sticky.ErrDamaged, identityName, err)
-	}
-	if saved.Layout != layoutPlain && saved.Layout != layoutSlots {
-		return identity{}, fmt.Errorf("%w: it has layout %d, but this version of Stead only reads %d and %d",
-			ErrForeignDirectory, saved.Layout, layoutPlain, layoutSlots)
-	}
-	if err := saved.StoreID.Validate(); err != nil {
-		return identity{}, fmt.Errorf("%w: cannot read %s: %w", sticky.ErrDamaged, identityName, err)
-	}
-	if saved.Node != node {
-		return identity{}, fmt.Errorf("%w: it belongs to node %s, not to %s", ErrForeignDirectory, saved.Node, node)
-	}
-	return saved, nil
 }
 
 // checkLayout returns an error if a directory with the given layout cannot be this node's. A directory without slots
@@ -176,17 +137,6 @@ func (d *dataDir) checkLayout(layout int) error {
 			"from that cluster's proxy to this one's", ErrForeignDirectory)
 	}
 	return nil
-}
-
-func (d *dataDir) saveIdentity() error {
-	if d.path == "" {
-		return nil
-	}
-	raw, err := json.MarshalIndent(d.identity, "", "\t")
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(d.file(identityName), append(raw, '\n'))
 }
 
 // bindCluster binds the store to the cluster of the first ring it is called with, and refuses rings of any other

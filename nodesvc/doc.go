@@ -69,4 +69,6 @@
 // identity of the store), ring (the last ring), log/ (records and the slots' configurations), lock and canary. The
 // service may use all other names. The node counts as alive only while the disk accepts writes and [Config.Healthy]
 // succeeds.
+//
+// A node that finds damaged files fails. At its next start it gets the slots that they have cost from other replicas, see [MayRepair].
 package nodesvc

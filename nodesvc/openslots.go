@@ -37,7 +37,7 @@ func (n *Node) runSlots(ctx context.Context) {
 	if opened.checks != nil {
 		watch := &storeWatch{
 			config: n.config, dir: n.dir, slots: n.slots, checks: opened.checks, report: &n.membership.store, meter: n.limiter.Meter,
-			repairs: opened.repairs, knowsDamage: n.membership.knowsDamage, life: n.life, logger: n.logger,
+			repairs: opened.repairs, life: n.life, logger: n.logger,
 		}
 		n.running.Go(func() { watch.run(ctx) })
 	}
@@ -133,7 +133,7 @@ func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err err
 		config.ComparesLogs = func() bool {
 			return opened.state == api.StateManaged && o.membership.level.Load() >= api.OlderDisksLevel
 		}
-		config.KnowsDamage = o.membership.knowsDamage
+		config.KnowsDamage = func() bool { return o.membership.level.Load() >= api.DiskFaultsLevel }
 	}
 	if _, repairs := o.config.Service.(repairer); !repairs {
 		config.ReadsStates = o.dir.isSuspect()

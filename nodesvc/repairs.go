@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -25,14 +26,24 @@ const (
 
 var errKeepsFailing = fmt.Errorf("%w: it has made %d repairs within a day", scrub.ErrBeyondRepair, repairsMax)
 
-// MayRepair reports whether a node that has failed with err because of damage repairs it, if its process is started again. It does not
-// if it has tried in vain, or if its disk keeps failing.
+// notedDamage has the result of noteDamage for each data directory, until that is opened again.
+var notedDamage sync.Map
+
+// MayRepair reports whether a node or its service that has failed with err because of damage repairs it, if the process is started again.
+// It does not if it has tried in vain, or if its disk keeps failing. The damage counts as one repair.
 func MayRepair(config Config, err error) bool {
-	if !IsDamaged(err) || errors.Is(err, scrub.ErrBeyondRepair) || config.DataDir == "" {
-		return false
+	return IsDamaged(err) && (&dataDir{path: config.DataDir}).noteDamage(err) == nil
+}
+
+// noteDamage leaves damage for the next start to repair. It returns why that will not happen, or nil.
+func (d *dataDir) noteDamage(damage error) error {
+	if d.path == "" || errors.Is(damage, scrub.ErrBeyondRepair) {
+		return scrub.ErrBeyondRepair
 	}
-	_, missing := os.Stat(filepath.Join(config.DataDir, logName, damagedName))
-	return missing == nil && !keepsFailing(readRepairs(filepath.Join(config.DataDir, logName, repairsName)))
+	note, _ := notedDamage.LoadOrStore(d.path, sync.OnceValue(func() error {
+		return errors.Join(d.countRepair(damage), durable.WriteFile(d.besideLog(damagedName), fmt.Appendln(nil, damage)))
+	}))
+	return note.(func() error)()
 }
 
 // readRepairs returns the latest repairs, the oldest first. If their file is damaged there are none.
@@ -85,7 +96,7 @@ func (o slotsOpener) noteRepairs(opened *openedSlots) (*nodeRepairs, error) {
 	if opened.alarms != nil {
 		parts = append(parts, opened.alarms.Store)
 	}
-	var first error
+	first := o.dir.damage
 	for _, part := range append(parts, opened.engine) {
 		if part, ok := part.(repairer); ok {
 			kept, damage := part.Damage()
@@ -119,6 +130,16 @@ func (r *nodeRepairs) report(to *api.StoreReport) {
 	}
 }
 
+// recent returns the number of repairs that count for repairsMax.
+func (r *nodeRepairs) recent() (count int) {
+	for _, repair := range r.latest {
+		if time.Since(repair.Time) < repairsSpan {
+			count++
+		}
+	}
+	return count
+}
+
 func (r *nodeRepairs) removeKept() (err error) {
 	for _, dir := range r.kept {
 		err = errors.Join(err, os.RemoveAll(dir), durable.SyncNames(filepath.Dir(dir)))
@@ -134,15 +155,4 @@ func (r *nodeRepairs) erasing(files func(context.Context, api.Slot, []byte) erro
 		}
 		return files(ctx, slot, key)
 	}
-}
-
-// setHasLog stores whether the directory has a log.
-func (d *dataDir) setHasLog(hasLog bool) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.identity.HasLog == hasLog {
-		return nil
-	}
-	d.identity.HasLog = hasLog
-	return d.saveIdentity()
 }

@@ -44,6 +44,8 @@ type Stats struct {
 	Comparisons [len(api.CheckOutcomes)]uint64
 	Differing   int
 	CheckBehind time.Duration
+	// Repairs is how often the node has repaired damaged files in the last 24 hours.
+	Repairs int
 }
 
 // Stats returns the node's statistics.
@@ -64,7 +66,7 @@ func (n *Node) Stats() Stats {
 	if opened := n.slots.opened.Load(); opened != nil {
 		replicated := opened.engine.Stats()
 		stats.Replication, stats.Slots = &replicated, replicated.Primaries
-		stats.Alarms = &alarms.Stats{}
+		stats.Alarms, stats.Repairs = &alarms.Stats{}, opened.repairs.recent()
 		if opened.alarms != nil {
 			*stats.Alarms = opened.alarms.Runner.Stats(n.Owns)
 		}

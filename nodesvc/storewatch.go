@@ -47,17 +47,15 @@ func (r *storeReport) next(now time.Time) *api.StoreReport {
 
 // storeWatch looks at the data directory and the disks at intervals.
 type storeWatch struct {
-	config Config
-	dir    *dataDir
-	slots  *nodeSlots
-	checks *nodeChecks
-	report *storeReport
-	meter  *loadmeter.Meter
-	life   *lifecycle
-	logger *slog.Logger
-
-	repairs     *nodeRepairs
-	knowsDamage func() bool // the control plane accepts reports of repairs
+	config  Config
+	dir     *dataDir
+	slots   *nodeSlots
+	checks  *nodeChecks
+	report  *storeReport
+	meter   *loadmeter.Meter
+	life    *lifecycle
+	logger  *slog.Logger
+	repairs *nodeRepairs
 }
 
 // run keeps the report for heartbeats current, and fails the node when one of its parts has found damage. A disk that hangs
@@ -75,9 +73,7 @@ func (w *storeWatch) run(ctx context.Context) {
 		report, now := api.StoreReport{Used: last.Used, Differing: w.checks.engine.Differing()}, time.Now()
 		report.DifferingCount = len(report.Differing)
 		report.CheckEvery, report.CheckBehind = api.Duration(w.config.CheckEvery), api.Duration(w.checks.Behind(now))
-		if w.repairs.report(&report); !w.knowsDamage() {
-			report.Repairs, report.DamagedSlots, report.DamagedCount = nil, nil, 0
-		}
+		w.repairs.report(&report)
 		report.Room, report.Full = w.room()
 		if report.Full != last.Full {
 			w.logRoom(report.Full)

@@ -22,6 +22,7 @@ type bounds struct {
 	noRestart     bool  // crashed nodes do not restart, and only they are marked as down
 	stops         bool  // nodes that are marked as down may have said that they stop, or their processes may have ended
 	olderDisk     bool  // a snapshot of a node's disk is restored
+	damage        bool  // with olderDisk: instead, a node loses its log, and knows that
 	powerCut      bool  // with olderDisk: instead, all nodes crash at once, and any of them return with the disks that they began with
 	unnoticed     bool  // the control plane does not notice that: only invariant 13 holds
 	reads         bool
@@ -71,6 +72,9 @@ const (
 	losesPower
 	disputes
 	isChosen
+	isDamaged
+	reportsDamage
+	getsCopy
 	misbehaves // only mutants do this
 	actionCount
 )
@@ -119,6 +123,9 @@ var stepWords = [actionCount]string{
 	isRolledBack:  "the snapshot of n{node}'s disk is restored",
 	losesPower:    "all nodes lose power, and the disks of nodes {nodes} lose their writes",
 	disputes:      "n{other} objects that n{node} lacks committed records",
+	isDamaged:     "the files of n{node} are damaged",
+	reportsDamage: "n{node} reports its damage",
+	getsCopy:      "n{node} gets a copy",
 	isChosen:      "the logs are compared, and that of n{node} is the best",
 	misbehaves:    "n{node} breaks a rule for slot {slot}, because of the mutant",
 }

@@ -234,7 +234,9 @@ func (m *model) view(s *state, index, node int) ownership.View[member] {
 	return view
 }
 
-func (s *state) silent(x member) bool { return !s.nodes[x.node()].up || s.member(x.node()) != x }
+func (s *state) silent(x member) bool {
+	return !s.nodes[x.node()].up || s.member(x.node()) != x || s.nodes[x.node()].damaged.isSet
+}
 
 func (m *model) silentBits(s *state, members []member) (bits proposal) {
 	for _, x := range members {

@@ -22,12 +22,15 @@ func (m *model) broken(s *state) string {
 }
 
 func (m *model) brokenSlot(s *state, at *slot) string {
-	if m.isCompared(at) && at.seen&^at.compared() != 0 {
+	if m.isCompared(at) && !m.damage && at.seen&^at.compared() != 0 {
 		return lostWrite
 	}
 	for _, x := range at.history[at.epoch].isr.members() {
 		if m.memory && s.silent(x) {
 			continue // the store was lost with its process, and leaves the set when the next process registers
+		}
+		if m.damage && (m.isCompared(at) || s.nodes[x.node()].damaged.isSet) {
+			continue // it serves nothing
 		}
 		r := &at.replicas[x.node()]
 		if m.isCompared(at) || s.nodes[x.node()].older {

@@ -51,6 +51,8 @@ const (
 	joinsByLostAcks         // the epoch does not end for a slot that it is joining
 	neverObjects            // a replica follows a primary that lacks committed records
 	forgetsIfEnough         // former replicas are forgotten as soon as enough others are in sync, as below level 13
+	trustsDamaged           // a store that has lost a slot to damage does not notice
+	takesShorterLog         // a log replaces a damaged one that had more
 	deletesUnproved         // a former replica deletes the slot before the primary has registered again
 
 	// These mutants lose nothing, but slots are no longer served.
@@ -201,6 +203,9 @@ func TestMutantsAreFound(t *testing.T) {
 	f("a read is confirmed by earlier responses", confirmationKept, pairRead, staleRead, 10)
 	f("surplus is removed early", dropsEarly, resized, "11: a replica left the in-sync set although too few remain", 4)
 	f("a previous process registers late", staleBoot, pairTwice, "a process has the session of an earlier one that has ended", 6)
+	f("damage is not noticed", trustsDamaged, damagedFiles, lostWrite, 6)
+	f("a damaged store joins by what it has lost", joinsByLostAcks, damagedFiles, lostWrite, 16)
+	f("a shorter log replaces a damaged one", takesShorterLog, damagedFiles, lostWrite, 12)
 	f("an older disk is trusted", trustsOlderDisk, olderDisk, lostWrite, 9)
 	f("an older disk is trusted if it is alone in sync", trustsSoleDisk, olderDisk, lostWrite, 10)
 	f("an older disk joins by what it has lost", joinsByLostAcks, olderJoins, lostWrite, 13)

@@ -46,6 +46,8 @@ func (m *model) diskSteps(s *state, node int, to emit) {
 	next := *s
 	at := &next.slots[0]
 	switch {
+	case m.damage:
+		m.damageSteps(s, node, to)
 	case !m.olderDisk || s.snapshot.restored:
 	case m.powerCut:
 		if node == 0 {
@@ -201,7 +203,7 @@ func (m *model) endComparison(s *state, to emit) {
 	compared := s.slots[0].config(s.slots[0].epoch).ISR
 	for _, x := range compared {
 		r := &s.slots[0].replicas[x.node()]
-		if !s.nodes[x.node()].registered || r.adopted != s.slots[0].epoch {
+		if !s.nodes[x.node()].registered || r.adopted != s.slots[0].epoch && !s.nodes[x.node()].damaged.isSet {
 			return
 		}
 		ends = append(ends, ownership.EndOf(r.log(), ownership.Seq(r.last)))
@@ -211,7 +213,7 @@ func (m *model) endComparison(s *state, to emit) {
 		next, node := *s, compared[i].node()
 		at := &next.slots[0]
 		sole := ownership.Config[member]{Epoch: api.Epoch(at.epoch + 1), Primary: s.member(node), ISR: []member{s.member(node)}}
-		if _, ok := m.make(at, sole); ok && ownership.CompareLogs(end, most, 0) == 0 {
+		if _, ok := m.make(at, sole); ok && ownership.CompareLogs(end, most, 0) == 0 && m.mayWin(s, node, end) {
 			to(&next, step{action: isChosen, node: node}, "")
 		}
 	}

@@ -11,7 +11,7 @@ func (m *model) primarySteps(s *state, index, node int, to emit) {
 		if other == node {
 			continue
 		}
-		if s.nodes[other].up {
+		if s.nodes[other].up && !s.nodes[other].damaged.isSet {
 			m.replicate(s, index, node, other, to)
 		}
 		m.acknowledge(s, index, node, other, to)

@@ -147,7 +147,7 @@ func (m *model) registerLate(s *state, node int, to emit) {
 func (m *model) replicaSteps(s *state, index, node int, to emit) {
 	n, at := &s.nodes[node], &s.slots[index]
 	r := &at.replicas[node]
-	if !n.up {
+	if !n.up || n.damaged.isSet {
 		return
 	}
 	for epoch := max(r.adopted, 1); epoch <= at.epoch; epoch++ {

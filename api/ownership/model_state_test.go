@@ -117,6 +117,7 @@ type node struct {
 	late      uint8 // boot of a process that ended while its registration was in flight
 	lateStore uint8
 	older     bool // its disk was restored, and no process has registered with it yet
+	damaged   damagedLog
 	down      bool // whether the control plane has marked the node as down
 }
 

@@ -35,7 +35,7 @@ var small = []bounds{
 	{name: "two copies, nodes that stop or end", nodes: 2, slots: 1, epochs: 3, crashes: 1, suspicions: 1, stops: true, isr: twoNodes(), statesMin: 100_000},
 	{name: "two slots on the same nodes", nodes: 2, slots: 2, epochs: 2, crashes: 1, reads: true, isr: twoNodes(), statesMin: 100_000, statesLimit: 100_000},
 	{name: "a restore", nodes: 2, slots: 1, epochs: 3, writes: 1, restores: 1, isr: twoNodes(), awaitAllNodes: true, statesMin: 100_000},
-	resized, olderDisk, unnoticedDisk, cutWhileFewer, cutWhileDrained, cutWhileMoved,
+	resized, olderDisk, unnoticedDisk, damagedFiles, cutWhileFewer, cutWhileDrained, cutWhileMoved,
 }
 
 // big has the bounds for make model. Their searches have a limit because of their memory.

@@ -223,7 +223,8 @@ that a node has acknowledged while it was cut off. The history marks the change 
 
 If the primary is up, use stead slots move or stead nodes drain, which move the slot with its state.
 
-With --diverged, force every slot in which the node and another one each have writes that the other lacks.`,
+With --diverged, force every slot in which the node and another one each have writes that the other lacks, and
+every slot that damaged files have cost its last whole replica. The node continues with what it has.`,
 		Example:           "  stead slots force 1234 --node n3 --yes\n  stead slots force --diverged --node n2 --yes",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: o.complete(1, slotWords),
@@ -253,7 +254,7 @@ With --diverged, force every slot in which the node and another one each have wr
 		}),
 	}
 	command.Flags().StringVar(&node, "node", "", "`id` of the node that gets the slot")
-	command.Flags().BoolVar(&diverged, "diverged", false, "force all slots in which the node's writes and those of another node have diverged")
+	command.Flags().BoolVar(&diverged, "diverged", false, "force all slots in which the node's writes and those of another node have diverged, or are damaged")
 	command.Flags().BoolVar(&sure, "yes", false, "lose the slot's state on other nodes")
 	return command
 }

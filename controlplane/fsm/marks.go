@@ -93,9 +93,11 @@ func (t *txn) withoutOlder(number ring.Slot, node *Node) ownership.Outcome {
 // whatever it has. That was after the damage: a node finds it at its start, and the primary's registration ends an epoch.
 func (t *txn) proposeDamage(number ring.Slot, by *Node) ownership.Refusal {
 	switch slot := t.state.slots.at(number); {
-	case slot.Recovering() || !slot.config().InSync(by.replica()):
-		return ownership.NotInSync
-	case slot.Primary == by.Index && (slot.Kind == SlotKind(ownership.Force) || slot.Kind == KindAssign):
+	case slot.Recovering():
+		return ownership.NotPrimary
+	case slot.Undecided() != "":
+		return ownership.Accepted // the node is in no later in-sync set, unless an operator chooses it
+	case slot.config().Primary == by.replica() && (slot.Kind == SlotKind(ownership.Force) || slot.Kind == KindAssign):
 		return ownership.GivenUp
 	}
 	if t.withoutOlder(number, by) == ownership.Lost {

@@ -215,6 +215,12 @@ groups:
         annotations:
           summary: Replicas on node {{ $labels.instance }} differ from those on other nodes.
           description: "`stead slots check` repairs what it can, and says how to decide on the rest."
+      - alert: SteadNodeRepairedDamage
+        expr: stead_node_recent_repairs > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: Node {{ $labels.instance }} has found damaged files within the last day.
+          description: "`stead doctor` names them, and the slots that are not whole yet. Replace the disk if that happens again."
       - alert: SteadWebhookBehind
         expr: max by (cluster, webhook) (stead_webhook_lag_seconds) > 300
         labels: {severity: ticket}

@@ -16,8 +16,8 @@ import (
 // At its start a store proves that it has a slot whole: the log has lost nothing, and fits the state. Every other slot is damaged.
 //
 // A damaged slot has no records, and keeps what is left of its state. The store acknowledges nothing for it and is not its primary.
-// Whenever it finds itself in the in-sync set, it tells the control plane, which treats it as an older disk, see dispute.go. The damage
-// ends when the state is replaced by a copy or deleted, or when an operator forces the slot to this store.
+// It tells the control plane, which treats it as an older disk, and again whenever it finds itself in the in-sync set. The damage ends
+// when the state is replaced by a copy or deleted, or when an operator forces the slot to this store.
 
 var (
 	errNoState = fmt.Errorf("%w, or has lost writes: the log does not fit the service's state", sticky.ErrDamaged)
@@ -136,17 +136,20 @@ func (e *Engine) DamagedSlots() (slots []api.Slot) {
 	return slots
 }
 
-// ignoresDamaged reports whether a damaged slot must not answer Start. It may have forgotten the epochs that it has adopted, so it
-// waits for those of the control plane. And a replica in sync gets no copy.
+// ignoresDamaged reports whether a damaged slot must not answer Start. A replica in sync gets no copy. And the store may have forgotten
+// the epochs that it has adopted, and be joining by records that it has lost: so it waits for an epoch that began after its report. If the
+// control plane accepts no report, its newest configuration has to do.
 func (f *follower) ignoresDamaged(next slotConfig) bool {
-	c := &f.engine.cluster
-	return f.log.meta.IsDamaged &&
-		(c.learnedUpTo.Load() < c.registeredAt.Load() || next.Epoch < f.slot.config.Epoch || next.InSync(f.engine.options.Self))
+	c, isNew := &f.engine.cluster, f.damageKnownFrom > 0 && next.Epoch >= f.damageKnownFrom
+	if !f.engine.mayReportDamage() {
+		isNew = c.learnedUpTo.Load() >= c.registeredAt.Load()
+	}
+	return f.log.meta.IsDamaged && (!isNew || next.Epoch < f.slot.config.Epoch || next.InSync(f.engine.options.Self))
 }
 
-// owesDamage reports whether the control plane counts on a slot that is damaged.
+// owesDamage reports whether the control plane has to learn that the slot is damaged.
 func (f *follower) owesDamage() bool {
-	return f.log.meta.IsDamaged && f.slot.config.InSync(f.engine.options.Self)
+	return f.log.meta.IsDamaged && (f.slot.config.InSync(f.engine.options.Self) || f.damageKnownFrom == 0 && f.engine.mayReportDamage())
 }
 
 func (f *follower) reportDamage() (again bool) {

@@ -91,8 +91,11 @@ func (f *follower) proposeLog(kind ownership.ProposalKind) {
 func (s *slot) logDecided(asked api.SlotProposal, refusal ownership.Refusal) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if refusal == ownership.Accepted && asked.Log.Damaged {
+		s.follower.damageKnownFrom = asked.Base + 1
+	}
 	switch f := s.follower; {
-	case refusal == ownership.GivenUp && asked.Log.Damaged && f.owesDamage() && s.config.Epoch == asked.Base:
+	case refusal == ownership.GivenUp && asked.Log.Damaged && f.log.meta.IsDamaged && s.config.Epoch == asked.Base:
 		s.acceptDamage()
 	case refusal == ownership.GivenUp && f.dispute.epoch == asked.Base:
 		f.dispute.givenUp = true // the primary sends Start again

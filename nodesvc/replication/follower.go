@@ -17,8 +17,9 @@ type follower struct {
 	incoming *incomingCopy // nil: no copy is being received
 	work     stateWork     // what is being done to this store's state of the slot
 
-	dispute    dispute   // the last one; zero: there was none
-	reportedIn api.Epoch // the last epoch in which the control plane has got the end of the log
+	dispute         dispute   // the last one; zero: there was none
+	reportedIn      api.Epoch // the last epoch in which the control plane has got the end of the log
+	damageKnownFrom api.Epoch // the first epoch after the control plane has learned that the slot is damaged; 0: it has not
 }
 
 // followState is what a follower and its primary have sent each other on the present connection.

@@ -49,6 +49,9 @@ func (r Reader) readStored(key []byte, use func(value []byte) error) error {
 	if err != nil {
 		return r.store.failRead(err)
 	}
+	if source, ok := closer.(*pebble.Iterator); ok && source.Error() != nil { // Get returns no error if it cannot read a large value
+		return r.store.failRead(closer.Close())
+	}
 	return errors.Join(use(found), closer.Close())
 }
 
@@ -92,8 +95,8 @@ func (r Reader) scan(from, to []byte, each func(Entry) bool) (err error) {
 		}
 	}()
 	for ok := entries.First(); ok; ok = entries.Next() {
-		if !each(Entry{Key: entries.Key()[slotPrefixSize:], Value: entries.Value()}) {
-			return nil
+		if value, err := entries.ValueAndErr(); err != nil || !each(Entry{Key: entries.Key()[slotPrefixSize:], Value: value}) {
+			return nil // the iterator keeps the error
 		}
 	}
 	return nil

@@ -103,6 +103,9 @@ func (v *View) write(out *bufio.Writer, records *pebble.Iterator) error {
 		}
 		count++
 	}
+	if err := records.Error(); err != nil { // without its end, no reader accepts the snapshot
+		return v.store.failRead(err)
+	}
 	_, err := out.Write(binary.BigEndian.AppendUint64([]byte{0, 0, 0, 0}, count))
 	return err
 }

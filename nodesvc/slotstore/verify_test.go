@@ -151,6 +151,30 @@ func TestRepairKeepsSoundSlots(t *testing.T) {
 	}
 }
 
+// TestMissingLargeValues: Pebble's Get returns an empty value, and Pebble opens a database without such a file.
+func TestMissingLargeValues(t *testing.T) {
+	s, dir := openFilled(t)
+	damageAll(t, dir, ".blob", func([]byte) []byte { return nil })
+	config := testConfig(nil)
+	config.Memory, config.Dir = false, t.TempDir()
+	if err := os.CopyFS(config.Dir, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		if value, err := s.Slot(7).Get(keyNamed("7")); err == nil || !errors.Is(s.Err(), sticky.ErrDamaged) {
+			t.Errorf("got %d bytes and %v; the store has %v", len(value), err, s.Err())
+		}
+	}
+	repaired, err := Open(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer repaired.Close()
+	if _, cause := repaired.Damage(); cause == nil || !strings.Contains(cause.Error(), ".blob") {
+		t.Errorf("the next start: %v", cause)
+	}
+}
+
 // TestVerifyEndsWithPace: a check that is broken off has found no damage.
 func TestVerifyEndsWithPace(t *testing.T) {
 	s, _ := openFilled(t)
@@ -174,6 +198,11 @@ func TestReadFindsDamage(t *testing.T) {
 	damageAll(t, dir, ".blob", flipAt(0.6))
 	if err := s.Snapshot(7, &strings.Builder{}); !errors.Is(err, sticky.ErrDamaged) || !errors.Is(s.Err(), sticky.ErrDamaged) {
 		t.Errorf("got %v; the store has %v", err, s.Err())
+	}
+	cut, dir := openFilled(t)
+	damageAll(t, dir, ".blob", func(content []byte) []byte { return content[:len(content)/2] })
+	if err := cut.Snapshot(7, &strings.Builder{}); !errors.Is(cut.Err(), sticky.ErrDamaged) || !strings.Contains(err.Error(), ".blob") {
+		t.Errorf("without the footer: %v", err)
 	}
 	for cause, want := range map[error]bool{syscall.EIO: true, syscall.EMFILE: false} {
 		s, _ := openFilled(t)

@@ -442,6 +442,15 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadReplicasDiffer", cluster="a", instance="n1", severity="ticket"}', value: 1}]
 
+  - name: SteadNodeRepairedDamage
+    interval: 1m
+    input_series:
+      - {series: 'stead_node_recent_repairs{cluster="a",instance="n1"}', values: '1x99'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadNodeRepairedDamage", alertstate="firing"})
+        eval_time: 1h
+        exp_samples: [{labels: '{alertname="SteadNodeRepairedDamage", cluster="a", instance="n1", severity="ticket"}', value: 1}]
+
   - name: SteadWebhookBehind
     interval: 1m
     input_series:

@@ -111,10 +111,26 @@ func (d *Database) open(options *pebble.Options, known error) error {
 		return err
 	}
 	if d.db, err = pebble.Open(d.dir, options); err != nil {
-		return sticky.OpenError(err)
+		return sticky.OpenError(cmp.Or(d.checkOptions(options), err))
 	}
 	if err := d.settle(); err != nil {
 		return errors.Join(err, sticky.ClosePebble(d.db))
+	}
+	return nil
+}
+
+// checkOptions returns an error that names the file with the options, if Pebble cannot use it. Its own error does not.
+func (d *Database) checkOptions(options *pebble.Options) error {
+	found, err := pebble.Peek(d.dir, d.fs)
+	if err != nil || found.OptionsFilename == "" {
+		return nil
+	}
+	content, err := readFile(d.fs, found.OptionsFilename)
+	if err == nil && options.CheckCompatibility(d.dir, string(content)) != nil {
+		err = errors.New("it has no valid options")
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", found.OptionsFilename, err)
 	}
 	return nil
 }
@@ -134,6 +150,19 @@ func (d *Database) create(in *inspection, format pebble.FormatMajorVersion) erro
 
 // settle completes the opening of a database.
 func (d *Database) settle() error {
+	blobs, err := d.blobFiles()
+	if err != nil {
+		return err
+	}
+	for _, blob := range blobs { // Pebble misses only tables, and panics when it reads such a file
+		if d.exists(blob.name()) {
+			continue
+		}
+		if now, _ := d.blobFiles(); slices.Contains(now, blob) { // a compaction may have deleted it
+			damage := damaged(d.path(blob.name()), errMissing)
+			return errors.Join(damage, d.note(suspectName, damage.Error())) // a compaction may read it before the database is closed
+		}
+	}
 	names, _ := d.fs.List(d.path(receiptsDir))
 	for _, name := range names {
 		if name == unsureName && d.schema.Doubt != nil {

@@ -10,6 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/stead-io/stead/nodesvc/sticky"
 )
 
 // pacedFile calls pace before each read.
@@ -99,4 +101,32 @@ func readBlobs(ctx context.Context, readable objstorage.Readable) error {
 		values.Release()
 	}
 	return nil
+}
+
+// checkBlobs returns an error if a file of large values, which was opened with err, is missing or has a damaged footer. It closes the
+// file then. The error hides its cause: if Pebble knew that, it would panic, also in a compaction.
+func checkBlobs(path string, file vfs.File, err error) error {
+	if err == nil {
+		var readable objstorage.Readable
+		if readable, err = sstable.NewSimpleReadable(file); err == nil {
+			_, err = blob.NewFileReader(context.Background(), readable, blob.FileReaderOptions{})
+		}
+		if err == nil {
+			return nil
+		}
+		_ = file.Close()
+	}
+	if errors.Is(classify(path, err), sticky.ErrDamaged) {
+		return damaged(path, errors.New(err.Error()))
+	}
+	return err
+}
+
+// checkedFile is a file whose reads say if they fail because of damage.
+type checkedFile struct{ vfs.File }
+
+// ReadAt implements io.ReaderAt.
+func (f checkedFile) ReadAt(data []byte, offset int64) (int, error) {
+	n, err := f.File.ReadAt(data, offset)
+	return n, ReadError(err)
 }

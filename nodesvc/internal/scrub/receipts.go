@@ -110,6 +110,9 @@ func (r *receiptsFS) Unwrap() vfs.FS { return r.FS }
 // Open implements vfs.FS.
 func (r *receiptsFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 	file, err := r.FS.Open(name, options...)
+	if strings.HasSuffix(name, blobSuffix) {
+		err = checkBlobs(name, file, err)
+	}
 	if err != nil {
 		return nil, ReadError(err)
 	}
@@ -209,13 +212,4 @@ func (f *trackedFile) Close() error {
 	}
 	_ = f.receipts.Close()
 	return f.File.Close()
-}
-
-// checkedFile passes the errors of reads through ReadError.
-type checkedFile struct{ vfs.File }
-
-// ReadAt implements io.ReaderAt.
-func (f checkedFile) ReadAt(data []byte, offset int64) (int, error) {
-	n, err := f.File.ReadAt(data, offset)
-	return n, ReadError(err)
 }

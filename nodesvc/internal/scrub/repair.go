@@ -150,13 +150,14 @@ func readSpan(db *pebble.DB, start, end []byte, visit func(key, value []byte) bo
 	if err != nil {
 		return err
 	}
+	defer func() { err = errors.Join(err, keys.Close()) }()
 	for ok := keys.First(); ok; ok = keys.Next() {
 		var value []byte
 		if value, err = keys.ValueAndErr(); err != nil || !visit(keys.Key(), value) {
 			break
 		}
 	}
-	return errors.Join(err, keys.Close())
+	return err
 }
 
 // openSound opens the database for reading, with the records that the inspection has found in place of its manifest and its logs.

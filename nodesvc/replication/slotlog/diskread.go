@@ -171,5 +171,8 @@ func (d *disk) iterate(from, to []byte, visit func(*pebble.Iterator) error) erro
 		return err
 	}
 	err = visit(records)
-	return errors.Join(err, records.Error(), records.Close())
+	if err = errors.Join(err, records.Error(), records.Close()); IsDamaged(err) {
+		d.Set(err)
+	}
+	return err
 }
