@@ -93,7 +93,7 @@ func (a *Auditor) keep(loser Loser, warning api.FileWarning, room int64) (err er
 		return err
 	}
 	written, err := loser.writeTo(file, room)
-	a.kept.Add(written)
+	a.kept.Add(max(written, filewarnings.StoredBytesMin))
 	if err = errors.Join(err, file.Sync(), file.Close()); err == nil && written == loser.Size {
 		if err = os.Rename(warning.KeptAt, pathAt(at, true)); err == nil {
 			warning.KeptAt = pathAt(at, true)

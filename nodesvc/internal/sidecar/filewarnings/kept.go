@@ -61,13 +61,16 @@ func (l *List) OpenKept(name string) (*os.File, error) {
 	return file, nil
 }
 
+// StoredBytesMin is the size as which a small copy counts, so that a limit on their bytes is one on their number, too.
+const StoredBytesMin = 64 << 10
+
 // StoredBytes returns the size of the files in a directory that have a StoredName.
 func StoredBytes(aside string) (size int64) {
 	entries, _ := os.ReadDir(aside) // there may be none
 	for _, entry := range entries {
 		if ending := filepath.Ext(entry.Name()); ending == "."+endingStored || ending == "."+endingPart {
 			if info, err := entry.Info(); err == nil {
-				size += info.Size()
+				size += max(info.Size(), StoredBytesMin)
 			}
 		}
 	}

@@ -28,7 +28,7 @@ var errPostponed = errors.New("files are being deleted")
 // series is what cuts have seen of deletions that follow each other.
 type series struct {
 	lastAt    time.Time
-	doubtedAt time.Time // when the first one was doubtful
+	waitedAt  time.Time // since when cuts wait for their end
 	overrunAt time.Time // when one was last replicated that had not ended
 	strays    int       // cuts that have deleted files outside of requests
 	early     earlyLosses
@@ -85,16 +85,20 @@ func (c *cut) isDeleting() (bool, error) {
 		return false, nil
 	}
 	quiet := now.Sub(d.lastAt)
-	if s.lastAt, d.isDoubtful = now, d.isDoubtful || now.Sub(s.overrunAt) < quietAlone; !d.isDoubtful {
+	if s.lastAt, d.isDoubtful = now, d.isDoubtful || now.Sub(s.overrunAt) < quietAlone; s.waitedAt.IsZero() {
+		s.waitedAt = now
+	}
+	age := now.Sub(s.waitedAt)
+	if !d.isDoubtful {
 		// Under a load of writes, a slow rm looks like a program that deletes a file after each response. Only that program stops while
 		// its responses wait, so they do at the 2nd, 8th, 32nd ... such deletion.
 		count := s.strays + 1
-		return quiet < quietAwaited && (d.isMany || d.isStray && count&(count-1) == 0 && count&0xAAAAAAAA != 0), nil
+		if quiet >= quietAwaited || !d.isMany && (!d.isStray || count&(count-1) != 0 || count&0xAAAAAAAA == 0) {
+			s.waitedAt = time.Time{}
+			return false, nil
+		}
+		return age <= delayMax, nil
 	}
-	if s.doubtedAt.IsZero() {
-		s.doubtedAt = now
-	}
-	age := now.Sub(s.doubtedAt)
 	switch {
 	case quiet < quietAlone && age < postponeMax && (!c.IsAwaited || age > delayMax && quiet < quietAwaited) && c.mayPostpone():
 		return false, errPostponed

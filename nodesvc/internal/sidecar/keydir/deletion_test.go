@@ -60,7 +60,7 @@ func TestRemovalOfTheDirectory(t *testing.T) {
 					}
 					check(t, os.RemoveAll(p.Path()))
 				}()
-				for began := time.Now(); err == nil && time.Since(began) < time.Minute; time.Sleep(7 * time.Millisecond) {
+				for began := time.Now(); err == nil && time.Since(began) < time.Minute; time.Sleep(pause / 3) {
 					err = cut(p)
 				}
 				if !errors.Is(err, ErrReplaced) {
@@ -114,6 +114,29 @@ func TestProgramDeletes(t *testing.T) {
 		check(t, os.Remove(p.at("lock of a timer")))
 		p.cut()
 		p.wantStoredFiles(0)
+		p.wantReplicated()
+	})
+}
+
+// TestLongDeletionInRequest: it delays other responses for a limited time.
+func TestLongDeletionInRequest(t *testing.T) {
+	withFiles(t, func(t *testing.T, p *pair, names []string) {
+		work, ended := p.Begin(), make(chan struct{})
+		go func() {
+			defer close(ended)
+			for i, name := range names {
+				if check(t, os.Remove(p.at(name))); i > fewMax {
+					time.Sleep(quietAwaited - deletionPause)
+				}
+			}
+		}()
+		synctest.Wait()
+		began := time.Now()
+		if check(t, p.request(false, func() {})); time.Since(began) < delayMax || time.Since(began) > delayMax+quietAwaited {
+			t.Errorf("the response has waited for %v", time.Since(began))
+		}
+		<-ended
+		work.End()
 		p.wantReplicated()
 	})
 }

@@ -54,7 +54,7 @@ func (c *cut) keepDoubted() error {
 			c.series.early.add(files, e)
 		}
 	}
-	if c.deletion.isDoubtful && c.deletion.isMany {
+	if c.deletion.isDoubtful && c.deletion.isMany && c.host.config.Audits.HasRoom() {
 		c.keepEarly()
 	}
 	maps.DeleteFunc(doubts, func(e entry, _ string) bool { return c.kept[e] })
@@ -67,11 +67,15 @@ func (c *cut) keepDoubted() error {
 
 // keep keeps stored files of the directory at a path, each for its reason.
 func (h *Host) keep(dir string, files *keystate.Directory, reasons map[entry]string) {
-	isWhole := len(reasons) > 0 && h.config.Audits.HasRoom()
+	if len(reasons) > 0 && !h.config.Audits.HasRoom() {
+		h.config.Logger.Warn("changes that may be damage are replicated without a copy, because too much is set aside; delete the copies",
+			"path", dir, "files", len(reasons))
+		return
+	}
 	for e, reason := range reasons {
 		loser := h.loserAt(dir, e.path, e.size)
 		before, done := pagesOf(files, e)
-		loser.Before, loser.IsWhole = before, isWhole
+		loser.Before, loser.IsWhole = before, true
 		h.config.Audits.Keep(loser, reason, remedyDoubt)
 		done()
 	}

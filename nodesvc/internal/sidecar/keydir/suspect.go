@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"os"
 	"slices"
 	"time"
@@ -12,7 +13,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// A plain file has no structure to check, so only its stamp and its events can say whether a difference is a write.
+// Most plain files have no structure to check, so only their stamps and events can say whether a difference is a write.
 const (
 	// headSize is how many bytes at the start of a file may be a header, in which a program counts what it appends.
 	headSize   = 64
@@ -84,8 +85,12 @@ func (s *survey) judgePlain(changes *plainChanges, base entry, m mark) (err erro
 		}
 	case isInPlace && v.size == known.size && v.stamp.written == known.written && s.isUnwritten(changes, known.stamp, m, t):
 		return s.refuseDamaged(v.path, errUnwritten)
+	case isInPlace && s.isBrokenDatabase(changes, base):
+		if v.doubt = "it is a database without a journal, and no longer sound"; m&markMapped != 0 && (t.write != inRequest || v.size >= base.size) {
+			return s.refuseDamaged(v.path, errors.New(v.doubt))
+		}
 	case s.own[v.path]:
-	case t.write == whileIdle && v.size < base.size && (t.isReused || len(changes.numbers) <= 1 && s.isBeginning(changes, base)):
+	case v.size < base.size && (t.write == whileIdle && t.isReused || t.write != inRequest && s.isBeginning(changes, base)):
 		v.doubt = "it was cut short outside of a request, by the program or by something else"
 	case t.write == whileIdle && v.modified < base.modified:
 		v.doubt = "an older file was put in its place outside of a request"
@@ -109,16 +114,35 @@ func (s *survey) isUnwritten(changes *plainChanges, known stamp, m mark, t trace
 	case m&markChanged != 0:
 		return t.write == whileIdle && time.Duration(changes.version.stamp.changed-known.changed) > restAfter
 	case m&markClosed != 0: // it may have been mapped
-		return t.write == whileIdle && age > restAfter || age > patience && s.host.stampsMappings()
+		return t.close == whileIdle && age > restAfter || age > patience && s.host.stampsMappings()
 	}
 	info, err := changes.file.Stat()
 	return err == nil && stampOf(info) == known
 }
 
+// isBrokenDatabase reports whether a file that has shrunk, or has got a page of zeros, is a database that is not sound. SQLite writes
+// such a plain file if it is told to keep no journal.
+func (s *survey) isBrokenDatabase(changes *plainChanges, base entry) bool {
+	v, zeros := changes.version, maphash.Bytes(changes.seed, make([]byte, pageSize))
+	isZeroed := slices.ContainsFunc(changes.numbers, func(number uint32) bool { return v.hashes[int(number)-1-changes.skipped] == zeros })
+	header := make([]byte, dbfile.HeaderSize)
+	if v.size >= base.size && !isZeroed || readAt(changes.file, header, 0) != nil {
+		return false
+	} else if _, err := dbfile.PageSizeOf(header); err != nil || isLocked(changes.file) {
+		return false
+	}
+	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return s.openToRead(v.path + suffix) }, false)
+	if err != nil {
+		return false
+	}
+	defer database.Close()
+	return errors.Is(dbfile.CheckStructure(database), dbfile.ErrDamaged) && !isLocked(changes.file) && !s.isMarked(v.path, markChanged)
+}
+
 // isBeginning reports whether a file that has shrunk has only stored bytes.
 func (s *survey) isBeginning(changes *plainChanges, base entry) bool {
-	if len(changes.numbers) == 0 {
-		return true
+	if len(changes.numbers) != 1 {
+		return len(changes.numbers) == 0
 	}
 	is, was := s.bothPages(changes, base, changes.numbers[0])
 	return is != nil && bytes.Equal(is, was)

@@ -194,6 +194,24 @@ func TestUnwrittenDifferenceLoses(t *testing.T) {
 	})
 }
 
+// TestDatabaseWithoutJournal: it is a plain file, and its structure is checked all the same.
+func TestDatabaseWithoutJournal(t *testing.T) {
+	p := newPair(t)
+	p.isImpatient = true
+	db := connect(t, p.at("a.db"), "PRAGMA journal_mode=OFF; PRAGMA secure_delete=ON;"+strings.Repeat(insertRow, 9))
+	p.cut()
+	_, err := db.Exec("DELETE FROM t WHERE rowid > 5; VACUUM; DELETE FROM t WHERE rowid > 2")
+	check(t, err)
+	p.wantReplicated()
+	p.Ready()
+	check(t, os.Truncate(p.at("a.db"), 2*pageSize))
+	err = p.tryCut()
+	check(t, db.Close())
+	if p.wantStoreWins(err); countRows(t, p.at("a.db")) != 2 {
+		t.Error("the database is not put back")
+	}
+}
+
 // TestDoubtfulWriteIsKept: the replicas take a change that may be damage, and the node keeps what they had.
 func TestDoubtfulWriteIsKept(t *testing.T) {
 	before := strings.Repeat("a line\n", 1000) + "sound" + strings.Repeat("a line\n", 1000)

@@ -34,9 +34,9 @@ type Witness struct {
 
 // trace has the weakest causes of what has happened to a path.
 type trace struct {
-	removal, write cause
-	removedAt, at  time.Time
-	isReused       bool // a request has written it since
+	removal, write, close cause
+	removedAt, at         time.Time
+	isReused              bool // a request has written it since
 }
 
 // NewWitness returns a Witness. drain returns when Note has been called for all that has happened so far.
@@ -106,10 +106,10 @@ func (w *Witness) Note(name string, op dirwatch.Op) {
 	switch t.at = now; {
 	case op == dirwatch.Removed || op == dirwatch.DirectoryMoved || op == dirwatch.Overflow:
 		t.removal, t.removedAt = max(t.removal, why), now
-	case why == inRequest:
-		t.isReused = t.isReused || op != dirwatch.Closed
 	case op == dirwatch.Closed:
-		t.write = max(t.write, why)
+		t.close = max(t.close, why)
+	case why == inRequest:
+		t.isReused = true
 	default:
 		if t.write, t.isReused, w.workedAt = max(t.write, why), false, now; op == dirwatch.Created { // what has removed it has replaced it
 			t.removal = inRequest
