@@ -49,7 +49,8 @@ func (w *Witness) judgeDeletion(files []entry, own map[string]bool) deletion {
 	for _, e := range files {
 		t := w.traceOf(e.path)
 		d.isStray = d.isStray || t.removal != inRequest
-		d.isDoubtful = d.isDoubtful || d.isStray && d.isMany || t.removal == whileIdle && e.size > 0 && !own[e.path]
+		isMissed := t.removal == nearWork && t.isReused // the next request has made it again
+		d.isDoubtful = d.isDoubtful || d.isStray && d.isMany || (t.removal == whileIdle || isMissed) && e.size > 0 && !own[e.path]
 		if t.removedAt.After(d.lastAt) {
 			d.lastAt = t.removedAt
 		}

@@ -160,6 +160,15 @@ func TestDoubtfulDeletion(t *testing.T) {
 	}
 }
 
+// TestFileIsMadeAgain: it has gone between two requests, and the second one begins it afresh.
+func TestFileIsMadeAgain(t *testing.T) {
+	withFiles(t, func(t *testing.T, p *pair, names []string) {
+		check(t, p.request(true, func() {}), os.Remove(p.at(names[0])))
+		check(t, p.request(true, func() { p.write(names[0], "afresh") }))
+		p.wantKept(api.FileHealed, "upload", names[0])
+	})
+}
+
 // TestOpenDatabaseIsDeleted: its next commits would be acknowledged, and be in no file.
 func TestOpenDatabaseIsDeleted(t *testing.T) {
 	for _, mode := range []string{"WAL", "DELETE"} {
