@@ -24,7 +24,7 @@ var damageMutants = []damageMutant{
 	{mutant{"deletes-files-at-once", "nodesvc/internal/sidecar/keydir/deletion.go", "len(d.files) == 0 || !c.IsInPlace() {", "true || len(d.files) == 0 || !c.IsInPlace() {"},
 		"failed", "per-key/(idle|busy)/plain-among-many/rm-rf"},
 	// So is that of many databases.
-	{mutant{"deletes-databases-at-once", "nodesvc/sqlite/deletion.go", "if w != nil && w.strays == 0 && len(w.deleted) <= 1 {", "if w != nil && (true || w.strays == 0 && len(w.deleted) <= 1) {"},
+	{mutant{"deletes-databases-at-once", "nodesvc/sqlite/deletion.go", "w, rest := d.wave, time.Duration(0)", "w, rest := (*wave)(nil), time.Duration(0)"},
 		"failed", "sqlite/(idle|busy)/all-databases/rm-rf"},
 	// A node that cannot tell damage from a write does not keep what the replicas had.
 	{mutant{"keeps-nothing", "nodesvc/internal/sidecar/audit/keep.go", "reason, remedy string) {\n", "reason, remedy string) {\n\tif true {\n\t\treturn\n\t}\n"},
