@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/sqlquery"
@@ -32,7 +33,9 @@ func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 	dir, err := filepath.Abs(filepath.Join(config.DataDir, releasesDir))
 	s.releases = releases.New(releases.Config{
 		IsAllowed: s.config.PerKey.AllowDeploy, Dir: dir, Store: s.state, Security: config.Security, Logger: s.logger,
-		Damaged: func(path string) { s.auditor.Lost(path, filepath.Base(path), "this file of a release has changed, is gone, or cannot be read") },
+		Damaged: func(path string) {
+			s.auditor.ReportVanished(audit.Loser{Path: path, Name: filepath.Base(path)}, "this file of a release has changed, is gone, or cannot be read")
+		},
 	})
 	config.AuditFiles = func(ctx context.Context, slot api.Slot) ([]string, error) {
 		differed, err := s.auditor.Check(ctx, slot)

@@ -159,7 +159,7 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 	}
 	after, doneAfter, _ := d.stored()
 	defer doneAfter()
-	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.root)}
+	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.root), Size: -1}
 	if before != nil {
 		loser.Size, loser.Before = dbfile.SizeOf(before), before
 	}

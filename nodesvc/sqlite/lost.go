@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/filewarnings"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -54,14 +54,7 @@ func (d *database) moveAside(path, reason string) error {
 	return nil
 }
 
-// warnLost tells the operator of damage that has left nothing to keep. An empty file stands for it, so that deleting that ends the warning.
+// warnLost tells the operator of damage that has left nothing to keep.
 func (r *Replicator) warnLost(path, reason string) {
-	w := api.FileWarning{Kind: api.FileDamaged, Path: path, Reason: reason, Remedy: "find out what has done that; then delete the empty copy", Time: time.Now()}
-	w.KeptAt = filepath.Join(r.config.Aside, filewarnings.StoredName(strings.TrimPrefix(path, r.matcher.root), w.Time, false))
-	if err := durable.MakeDirectories(r.config.Aside, 0o700); err == nil {
-		if file, err := os.OpenFile(w.KeptAt, os.O_CREATE, 0o600); err == nil { // otherwise only the log has the warning
-			_ = file.Close() // nothing was written
-		}
-	}
-	r.config.Warn(w)
+	r.audits.ReportVanished(audit.Loser{Path: path, Name: strings.TrimPrefix(path, r.matcher.root)}, reason)
 }

@@ -14,8 +14,12 @@ import (
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-// keptMax is how many bytes of the store's versions a node keeps. Of a file that does not fit, it keeps the pages that have changed.
-const keptMax = 1 << 30
+const (
+	// keptMax is how many bytes of the store's versions a node keeps. Of a file that does not fit, it keeps the pages that have changed.
+	keptMax = 1 << 30
+	// keptOfKeyMax keeps a program that deletes files on a timer from taking the room of all other keys.
+	keptOfKeyMax = keptMax / 4
+)
 
 // Loser is what the store had of a file before it became equal to it.
 type Loser struct {
@@ -31,7 +35,8 @@ type Loser struct {
 // Keep keeps the loser, as far as there is room, and tells the operator why the replicas take another version, and what to do about it.
 func (a *Auditor) Keep(loser Loser, reason, remedy string) {
 	if !loser.IsWhole && a.kept.Load()+loser.Size > keptMax { // the operator may have deleted some
-		a.kept.Store(filewarnings.StoredBytes(a.config.Aside))
+		all, _ := filewarnings.StoredBytes(a.config.Aside, "")
+		a.kept.Store(all)
 	}
 	warning := api.FileWarning{Kind: api.FileHealed, Reason: reason, Remedy: remedy + "; " + remedyPutBack}
 	room := keptMax - a.kept.Load()
@@ -46,17 +51,16 @@ func (a *Auditor) Keep(loser Loser, reason, remedy string) {
 // ReportVanished tells the operator of files that the disk has lost, and the replicas have. An empty file stands for them until the
 // operator deletes it.
 func (a *Auditor) ReportVanished(loser Loser, reason string) {
-	loser.Size = 1 // so that the empty file does not count as a whole copy
-	warning := api.FileWarning{Kind: api.FileDamaged, Reason: reason, Remedy: "find out what has deleted it, then delete the empty copy"}
+	loser.Size = -1 // so that the empty file does not count as a whole copy
+	warning := api.FileWarning{Kind: api.FileDamaged, Reason: reason, Remedy: "check the disk and what else uses the directory, then delete the empty copy"}
 	_ = a.keep(loser, warning, 0) // it warns also after an error
 }
 
-// HasRoom reports whether the node keeps less than it may.
-func (a *Auditor) HasRoom() bool {
-	if a.kept.Load() >= keptMax {
-		a.kept.Store(filewarnings.StoredBytes(a.config.Aside))
-	}
-	return a.kept.Load() < keptMax
+// HasRoom reports whether the node keeps less than it may, in all and from a key's directory. name is the Name of a Loser for that.
+func (a *Auditor) HasRoom(name string) bool {
+	all, own := filewarnings.StoredBytes(a.config.Aside, name+"/")
+	a.kept.Store(all)
+	return all < keptMax && own < keptOfKeyMax
 }
 
 const remedyPutBack = "the copy has what the replicas had: stead keys put-back KEY puts it back; delete it if it is not needed"
@@ -65,13 +69,6 @@ const remedyPutBack = "the copy has what the replicas had: stead keys put-back K
 func (a *Auditor) KeepReplaced(loser Loser) error {
 	warning := api.FileWarning{Kind: api.FileSetAside, Reason: "an operator has put another version back", Remedy: "delete the copy if it is not needed"}
 	return a.keep(loser, warning, loser.Size)
-}
-
-// Lost tells the operator of damage of which there are no bytes to keep. An empty copy stands for it, so that the warning lasts until the
-// operator deletes that. path and name are those of a Loser.
-func (a *Auditor) Lost(path, name, reason string) {
-	warning := api.FileWarning{Kind: api.FileDamaged, Reason: reason, Remedy: "check the disk and what else uses the directory; then delete the empty copy"}
-	_ = a.keep(Loser{Path: path, Name: name, Size: -1}, warning, 0) // the log has the warning in any case
 }
 
 // keep writes up to room bytes. The copy gets the name of a whole one only when all of it is on the disk.

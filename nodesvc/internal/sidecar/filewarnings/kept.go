@@ -64,15 +64,20 @@ func (l *List) OpenKept(name string) (*os.File, error) {
 // StoredBytesMin is the size as which a small copy counts, so that a limit on their bytes is one on their number, too.
 const StoredBytesMin = 64 << 10
 
-// StoredBytes returns the size of the files in a directory that have a StoredName.
-func StoredBytes(aside string) (size int64) {
-	entries, _ := os.ReadDir(aside) // there may be none
+// StoredBytes returns the size of the files in a directory that have a StoredName: of all, and of those whose paths have a prefix.
+func StoredBytes(aside, prefix string) (all, some int64) {
+	prefix = url.PathEscape(prefix)
+	prefix = prefix[:min(len(prefix), asideNameMax/2)] // a long name loses its middle
+	entries, _ := os.ReadDir(aside)                    // there may be none
 	for _, entry := range entries {
 		if ending := filepath.Ext(entry.Name()); ending == "."+endingStored || ending == "."+endingPart {
 			if info, err := entry.Info(); err == nil {
-				size += max(info.Size(), StoredBytesMin)
+				size := max(info.Size(), StoredBytesMin)
+				if all += size; strings.HasPrefix(entry.Name(), prefix) {
+					some += size
+				}
 			}
 		}
 	}
-	return size
+	return all, some
 }

@@ -223,6 +223,9 @@ func (s *auditStep) compareDatabase(wanted entry, info fs.FileInfo) (isDone bool
 	isDone, err = s.file.pages.Step(func(suffix string) (*os.File, error) { return s.openToRead(wanted.path + suffix) }, content, db.file)
 	if _, s.isProven = errors.AsType[*audit.Difference](err); errors.Is(err, audit.ErrLater) {
 		s.addMark(wanted.path, markPolled)
+	} else if isDone && errors.Is(db.file.CheckIndex(), dbfile.ErrDamaged) {
+		s.distrust(wanted.path)
+		return false, &Refusal{wanted.path, errors.New("the index of its log hides commits"), "check the disk and what else uses the directory"}
 	} else if isDone && len(s.openDatabases()) > openDatabasesMax && !db.isWriting() {
 		s.closeDatabase(db)
 	}
@@ -344,6 +347,9 @@ func (s *auditStep) heal(wanted entry, name string, difference *audit.Difference
 		return err // the file is set aside
 	}
 	loser := s.host.loserAt(s.path, name, wanted.size)
+	if !wanted.kind.hasContent() {
+		loser.Size = -1
+	}
 	var done func()
 	loser.Before, done = pagesOf(s.files, wanted)
 	defer done()

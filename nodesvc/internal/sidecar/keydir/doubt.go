@@ -54,7 +54,7 @@ func (c *cut) keepDoubted() error {
 			c.series.early.add(files, e)
 		}
 	}
-	if c.deletion.isDoubtful && c.deletion.isMany && c.host.config.Audits.HasRoom() {
+	if c.deletion.isDoubtful && c.deletion.isMany && c.host.hasRoom(c.path) {
 		c.keepEarly()
 	}
 	maps.DeleteFunc(doubts, func(e entry, _ string) bool { return c.kept[e] })
@@ -67,7 +67,7 @@ func (c *cut) keepDoubted() error {
 
 // keep keeps stored files of the directory at a path, each for its reason.
 func (h *Host) keep(dir string, files *keystate.Directory, reasons map[entry]string) {
-	if len(reasons) > 0 && !h.config.Audits.HasRoom() {
+	if len(reasons) > 0 && !h.hasRoom(dir) {
 		h.config.Logger.Warn("changes that may be damage are replicated without a copy, because too much is set aside; delete the copies",
 			"path", dir, "files", len(reasons))
 		return
@@ -80,6 +80,8 @@ func (h *Host) keep(dir string, files *keystate.Directory, reasons map[entry]str
 		done()
 	}
 }
+
+func (h *Host) hasRoom(dir string) bool { return h.config.Audits.HasRoom(h.loserAt(dir, ".", 0).Name) }
 
 func (h *Host) loserAt(dir, name string, size int64) audit.Loser {
 	full := filepath.Join(dir, name)
