@@ -241,7 +241,7 @@ audit-mutants: ## sidecars whose capture drops a commit, a page or a truncation:
 
 # tests/damage/doc.go describes the cells and the flags.
 damage: export DAMAGE_CELLS := $(value DAMAGE_CELLS)
-damage: ## each kind of file of one machine, damaged in each way and at each moment: about 25 minutes, root on Linux
+damage: ## each kind of file of one machine, damaged in each way and at each moment: root on Linux
 	@cd tests/damage && go test -tags e2e -count=1 -timeout 0 -damage-cells "$$DAMAGE_CELLS" -damage-seed $(or $(DAMAGE_SEED),0) $(DAMAGE_FLAGS)
 
 damage-sample: watchdog ## a sample of the matrix with a new seed, about two minutes

@@ -78,8 +78,9 @@ func TestMatrix(t *testing.T) {
 	close(queue)
 	workers.Wait()
 	s.print()
-	if s.failures > 0 {
-		t.Errorf("%d cells have failed. To repeat one: make damage DAMAGE_SEED=%d DAMAGE_CELLS=NAME", s.failures, *seed)
+	if len(s.failures) > 0 {
+		t.Errorf("%d cells have failed, among them %v. To repeat one: make damage DAMAGE_SEED=%d DAMAGE_CELLS=NAME",
+			len(s.failures), s.failures[:min(5, len(s.failures))], *seed)
 	}
 }
 
@@ -155,7 +156,7 @@ type score struct {
 
 	mu       sync.Mutex
 	done     int
-	failures int
+	failures []cell
 	counts   map[mode]map[outcome]int
 }
 
@@ -173,14 +174,14 @@ func (s *score) add(cells []cell, found map[cell]evidence) (hasFailed bool) {
 		}
 		s.counts[c.mode][result]++
 		if result == failed {
-			s.failures, hasFailed = s.failures+1, true
+			s.failures, hasFailed = append(s.failures, c), true
 		}
 		if result == failed || *selected != "" || *keepDir != "" {
 			fmt.Printf("%-8s %s: %.600s\n", result, c, strings.ReplaceAll(reason, "\n", " "))
 		}
 	}
 	if s.done++; s.done%10 == 0 {
-		fmt.Printf("%d of %d trials after %v, %d cells have failed\n", s.done, s.trials, time.Since(s.began).Round(time.Second), s.failures)
+		fmt.Printf("%d of %d trials after %v, %d cells have failed\n", s.done, s.trials, time.Since(s.began).Round(time.Second), len(s.failures))
 	}
 	return hasFailed
 }
