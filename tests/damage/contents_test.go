@@ -18,11 +18,12 @@ import (
 // shape says what a key has. Each key has ballast, which changes only before the damage, and notes, which clients go on adding. They are
 // two tables of a database, or two plain files.
 type shape struct {
-	Journal string // the database's journal mode; "" for plain files
-	Rows    int    // of the ballast
-	Files   int    // further plain files
-	Filler  int    // bytes in a further table, which make a database large at little cost
-	Closes  bool   // the service closes the database after each request
+	Journal  string // the database's journal mode; "" for plain files
+	Rows     int    // of the ballast
+	Files    int    // further plain files
+	Filler   int    // bytes in a further table, which make a database large at little cost
+	PageSize int    // 0 for the default
+	Closes   bool   // the service closes the database after each request
 }
 
 const (

@@ -120,7 +120,8 @@ func (r *nodeTrial) addTenants() {
 }
 
 func (c cell) shapes() []shape {
-	database, plain := shape{Journal: "wal", Rows: smallRows}, shape{Rows: smallRows}
+	// The store keeps such large pages in files of their own.
+	database, plain := shape{Journal: "wal", Rows: smallRows, PageSize: 32 << 10}, shape{Rows: smallRows}
 	switch {
 	case c.kind.is(directory) && c.mode == sqlite:
 		return slices.Repeat([]shape{c.kind.shape}, manyKeys)

@@ -100,6 +100,9 @@ func (s *service) perform(key, state string, o order) (found contents, err error
 		}
 		c.db.SetMaxOpenConns(1)
 		c.state = state
+		if o.Shape.PageSize > 0 {
+			_, _ = c.db.Exec(fmt.Sprint("PRAGMA page_size=", o.Shape.PageSize)) // it matters only for a new database
+		}
 		if o.Shape.Journal != "delete" { // the default, to which a database cannot return if the sidecar has switched it
 			_, _ = c.db.Exec("PRAGMA journal_mode=" + o.Shape.Journal) // the next statement fails too if the file is damaged
 		}
