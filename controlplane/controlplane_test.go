@@ -328,6 +328,10 @@ func TestDamagedMemberIsRefused(t *testing.T) {
 		return errors.Join(err, os.Truncate(path, 8<<10), os.Truncate(path, info.Size())) // all pages from the third are zeros
 	})
 	f("member.json", os.Remove)
+	f("member.json", func(path string) error {
+		raw, err := os.ReadFile(path)
+		return errors.Join(err, os.WriteFile(path, bytes.Replace(raw, []byte(`"nonce":"`), []byte(`"nonce":"0`), 1), 0o600))
+	})
 	f("member.json", func(path string) error { return os.WriteFile(path, []byte("{}"), 0o600) })
 	f("member.json", func(path string) error { return os.Truncate(path, 5) })
 	c.start(0)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
@@ -63,6 +64,9 @@ func (c *contents) checkSnapshots(dataDir string, logger *slog.Logger) (newest u
 		return 0, fmt.Errorf("cannot list snapshots: %w", err)
 	}
 	for _, snapshot := range kept {
+		if !strings.HasPrefix(snapshot.ID, fmt.Sprintf("%d-%d-", snapshot.Term, snapshot.Index)) { // the checksum covers only the state
+			return 0, fmt.Errorf("%w: the term and index of snapshot %s in %s do not fit its name", ErrDamaged, snapshot.ID, filepath.Join(dataDir, snapshotsName))
+		}
 		if _, content, err := store.Open(snapshot.ID); err == nil { // it compares the checksum
 			newest = snapshot.Index
 			_ = content.Close()

@@ -79,6 +79,11 @@ func TestMissingSnapshotIsDamage(t *testing.T) {
 	})
 	f(func(copied string) error { return os.Truncate(newestSnapshot(t, copied, "meta.json"), 20) })
 	f(func(copied string) error { return os.Remove(newestSnapshot(t, copied, "meta.json")) })
+	f(func(copied string) error {
+		meta, err := os.ReadFile(newestSnapshot(t, copied, "meta.json"))
+		changed := strings.Replace(string(meta), `"Index":`, `"Index":1`, 1)
+		return errors.Join(err, os.WriteFile(newestSnapshot(t, copied, "meta.json"), []byte(changed), 0o600))
+	})
 }
 
 // TestOlderSnapshotIsEnough: the newest snapshot is damaged, and the log has all entries since the one before.

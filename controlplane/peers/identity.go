@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -25,6 +26,8 @@ type Identity struct {
 	// ListedAt is the log index of the latest known configuration that lists the member. A later one that does not list it means that
 	// the member was removed.
 	ListedAt uint64 `json:"listed_at,omitempty"`
+	// Checksum is that of the other fields. Earlier releases write none.
+	Checksum uint32 `json:"checksum,omitempty"`
 
 	dataDir string
 }
@@ -55,7 +58,7 @@ func ReadIdentity(dataDir, name string) (*Identity, error) {
 		return nil, fmt.Errorf("cannot read the member's identity: %w", err)
 	}
 	identity := &Identity{dataDir: dataDir}
-	if err := json.Unmarshal(raw, identity); err != nil || identity.Name == "" || identity.Nonce == "" {
+	if err := json.Unmarshal(raw, identity); err != nil || identity.Name == "" || identity.Nonce == "" || !identity.isSound() {
 		return nil, fmt.Errorf("cannot read %s: %w", path, ErrDamaged)
 	}
 	if identity.Name != name {
@@ -110,7 +113,14 @@ func (i *Identity) MarkListed(at uint64) error {
 	return i.save()
 }
 
+func (i *Identity) sum() uint32 {
+	return crc32.ChecksumIEEE(fmt.Appendln(nil, i.Name, i.Nonce, i.Boot, i.Joined, i.Newcomer, i.ListedAt))
+}
+
+func (i *Identity) isSound() bool { return i.Checksum == 0 || i.Checksum == i.sum() }
+
 func (i *Identity) save() error {
+	i.Checksum = i.sum()
 	raw, err := json.Marshal(i)
 	if err != nil {
 		return fmt.Errorf("cannot encode the member's identity: %w", err)
