@@ -42,7 +42,7 @@ func (o slotsOpener) openAlarms(layout storeLayout) (*keyalarms.Slots, error) {
 	if !config.Memory {
 		config.Dir = filepath.Join(o.dir.file(logName), alarmsName)
 	}
-	store, err := alarms.Open(alarms.StoreConfig{Config: config, Slots: 1 << layout.SlotBits})
+	store, err := alarms.Open(alarms.StoreConfig{Config: config, Slots: 1 << layout.SlotBits, AfterEarlierVersion: !o.dir.hadLog})
 	if err != nil {
 		return nil, err
 	}

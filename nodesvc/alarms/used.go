@@ -29,7 +29,11 @@ func newUsedSlots(config StoreConfig) usedSlots {
 	if config.Memory || config.Scratch {
 		return usedSlots{}
 	}
-	return usedSlots{cmp.Or(config.FS, vfs.Default), config.Dir + usedSuffix}
+	u := usedSlots{cmp.Or(config.FS, vfs.Default), config.Dir + usedSuffix}
+	if config.AfterEarlierVersion {
+		_ = u.fs.RemoveAll(u.dir) // Open writes the files again; one that stays makes its slot count as damaged
+	}
+	return u
 }
 
 func (u usedSlots) path(slot api.Slot) string { return u.fs.PathJoin(u.dir, strconv.Itoa(int(slot))) }

@@ -153,7 +153,7 @@ func (in *inspection) readLog(name string, number uint32, isNewest bool) error {
 	}
 	synced := last(receipts)
 	end, stop := file.read(0)
-	for end < synced.size && !in.isCut {
+	for stop < synced.size && !in.isCut { // a sync may have come in the middle of the last record
 		in.found(name, fmt.Errorf("it lacks a record at byte %d that was synced", end))
 		in.isCut = !in.schema.NamesSlots
 		next, _ := slices.BinarySearchFunc(receipts, end+1, func(r receipt, size int) int { return cmp.Compare(r.size, size) })

@@ -25,6 +25,7 @@ const (
 	receiptsDir     = "synced"
 	flushedName     = "flushed" // in receiptsDir: the receipts of the newest write-ahead log that Pebble no longer needs
 	receiptHeadSize = 4 + 4 + 4 + 8 + 1 + 4
+	receiptsRoom    = 1 << 20 // bytes that are reserved at a time
 
 	logSuffix      = ".log"
 	manifestPrefix = "MANIFEST-"
@@ -148,6 +149,9 @@ func (r *receiptsFS) track(path string, file vfs.File, category vfs.DiskWriteCat
 	receipts, err := r.FS.Create(r.PathJoin(r.dir, receiptsDir, name), category)
 	if err != nil {
 		return file
+	}
+	if strings.HasSuffix(name, logSuffix) { // as the log itself: a sync must not wait for a disk that another process has filled
+		receipts = vfs.NewSyncingFile(receipts, vfs.SyncingFileOptions{PreallocateSize: receiptsRoom, NoSyncOnClose: true})
 	}
 	return &trackedFile{File: file, fs: r, receipts: receipts, last: receipt{number: number, boot: thisBoot(r.FS)}}
 }

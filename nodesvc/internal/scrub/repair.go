@@ -25,7 +25,7 @@ import (
 const copyBatchSize = 1 << 20
 
 func (d *Database) repair(in *inspection, options *pebble.Options) error {
-	if err := errors.Join(d.fs.RemoveAll(d.path(copyingDir)), d.checkRoom(in)); err != nil {
+	if err := d.checkRoom(in); err != nil {
 		return err
 	}
 	copied := &Database{failure: sticky.New()}

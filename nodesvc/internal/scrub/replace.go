@@ -21,6 +21,9 @@ const (
 
 // finishRepair puts a complete copy in the place of the database, if there is one.
 func (d *Database) finishRepair() (err error) {
+	if err := d.fs.RemoveAll(d.path(copyingDir)); err != nil { // no erasure would find a copy that a crash has interrupted
+		return err
+	}
 	if d.exists(copiedDir) {
 		if err = d.moveFiles("", leavingDir); err == nil {
 			err = d.rename(copiedDir, enteringDir)
