@@ -134,7 +134,7 @@ func (d *database) heal(held context.Context, round *audit.Round, difference *au
 	r := d.replicator
 	e, _ := d.entry()
 	if !round.FileWins(d.path, e.standing, difference) {
-		if e.standing.MayRot() && !difference.IsInLog {
+		if (e.standing.MayRot() || difference.IsOneBit) && !difference.IsInLog {
 			return d.refuse(held, fmt.Errorf("%w: %w, although nothing has written there", dbfile.ErrDamaged, difference))
 		}
 		return d.refuse(held, difference)

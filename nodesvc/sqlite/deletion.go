@@ -52,6 +52,9 @@ func (d *database) noteDeletion() {
 		r.wave = &wave{began: now, deleted: make(map[string]deletion)}
 	}
 	w := r.wave
+	if k.changing > 0 && !w.strayedAt.IsZero() && now.Sub(w.began) > waveWait { // a job must not hold up the keys of others; a copy is kept
+		w = &wave{began: now, strayedAt: now, deleted: make(map[string]deletion)}
+	}
 	d.wave, w.deleted[d.path] = w, deletion{d.name, d.events.answered + 1, k.answering > 0 && k.lastEntered.After(w.began)}
 	if k.changing == 0 {
 		w.strayedAt = now

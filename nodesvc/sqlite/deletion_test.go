@@ -146,3 +146,36 @@ func TestRemovalUnderRequests(t *testing.T) {
 		t.Errorf("a wave of %d deletions lasts for %v", count, lasts)
 	}
 }
+
+// TestInodeIsUsedAgain: an open database of another key is no orphan, even if it has the name and the inode of a deleted one.
+func TestInodeIsUsedAgain(t *testing.T) {
+	c := newCluster(t, "{key}/data.db")
+	check(t, os.Mkdir(c.here.path("a"), 0o700), os.Mkdir(c.here.path("b"), 0o700))
+	c.here.succeed("a", c.here.adding("a/data.db"))
+	check(t, os.Link(c.here.path("a/data.db"), c.here.path("b/data.db")))
+	file, err := os.Open(c.here.path("b/data.db"))
+	check(t, err)
+	service := exec.CommandContext(t.Context(), "sleep", "60")
+	service.Stdin = file
+	check(t, service.Start(), file.Close())
+	orphans := c.here.findOrphans(c.here.ledger.each)
+	check(t, service.Process.Kill())
+	if _ = service.Wait(); len(orphans) > 0 { // it was killed
+		t.Errorf("%+v", orphans)
+	}
+}
+
+// TestResetOutsideOfRequests: SQLite builds the same file each time, and that is no older copy.
+func TestResetOutsideOfRequests(t *testing.T) {
+	c, keys := newTenants(t, 1)
+	path := c.here.path(keys[0] + ".db")
+	for range 3 {
+		c.here.succeed("", func() {
+			check(t, os.Remove(path))
+			addRow(t, path)
+		})
+		c.here.wantRows(keys[0], 1)
+		c.here.succeed(keys[0], c.here.adding(keys[0]+".db"))
+	}
+	c.wantReplicated(keys[0], 2)
+}

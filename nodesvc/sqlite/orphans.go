@@ -41,6 +41,9 @@ func (r *Replicator) findOrphans(each func(func(keystate.Name, entry))) (orphans
 		if !names[name] || strings.HasPrefix(descriptor, own) {
 			continue
 		}
+		if _, hasPath := r.matcher.database(target); hasPath && !strings.HasSuffix(target, " (deleted)") {
+			continue // a new database often gets the inode of one that was just deleted
+		}
 		if o, isKnown := known[file{name, dbfile.InodeOf(descriptor)}]; isKnown && o.inode != 0 {
 			o.descriptor = descriptor
 			orphans = append(orphans, o)

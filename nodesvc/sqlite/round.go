@@ -114,7 +114,7 @@ func (k *keyFiles) delayed(c *change, cause error) {
 		return
 	}
 	isBusy := errors.Is(cause, dbfile.ErrBusy)
-	if !isBusy {
+	if !isBusy || errors.Is(cause, errDeleting) {
 		k.blame(k.errPending(cause))
 	}
 	if isUrgent := !isBusy && c.hadVisits && c.isAnonymous; !c.isAwaited || !isUrgent && time.Since(c.began) < delayMax {

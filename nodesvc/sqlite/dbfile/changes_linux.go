@@ -80,7 +80,7 @@ func (f *File) readChanges() (*Changes, error) {
 		c, err = f.compare(s)
 	}
 	if checkErr := s.check(); checkErr != nil { // what looks like damage may be a write in progress
-		err = checkErr
+		err, f.shapes = checkErr, shapes{} // a page may have been read again after it was hashed
 	}
 	if err != nil || c.snapshot == nil {
 		s.close()
@@ -138,7 +138,10 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 	default:
 		now := c.hashesAfter()
 		c.signs = f.signsOf(s, h, sum)
-		err = f.shapes.check(s, &old.hashes, &now)
+		if err = f.shapes.check(s, &old.hashes, &now); errors.Is(err, ErrDamaged) { // only the pages themselves prove that
+			f.shapes = shapes{}
+			err = f.shapes.check(s, &old.hashes, &now)
+		}
 	}
 	return c, err
 }

@@ -33,6 +33,7 @@ type File struct {
 	current  *Changes // that were returned, and are not accepted yet
 
 	comparedAt time.Time // when all pages were last compared, or the File was opened
+	openUntil  uint64    // just after the last look that has found a transaction open, which commits without another event
 }
 
 // accepted is what is known of the state that was accepted or put last.

@@ -45,6 +45,9 @@ func (f *File) followOnce(mayRepeat bool) error {
 	if err != nil {
 		return err
 	}
+	if f.wal.isWriting {
+		f.openUntil = now.moment + 1
+	}
 	if !found.continues { // a log shows its restart before the event does, but after the events of the checkpoint
 		file, events = f.stampNow(), f.activity.read()
 	}

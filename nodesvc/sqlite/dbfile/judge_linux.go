@@ -34,8 +34,9 @@ func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
 		return signs{}
 	}
 	events := f.activity.soFar()
-	isBlind := f.pending.isBlind && (isOther || events.commit > old.moment) || s.stat.Nlink > 1
-	isKnown := (!isBlind || isOther) && slices.Contains(f.activity.sums, sum)
+	mayHaveCommits := max(events.commit, f.openUntil) > old.moment
+	isBlind := f.pending.isBlind && (isOther || mayHaveCommits) || s.stat.Nlink > 1
+	isKnown := (!isBlind || isOther) && !mayHaveCommits && slices.Contains(f.activity.sums, sum) // SQLite can build the same file twice
 	isCopy := isForeign && old.Written != 0 && (isKnown || s.stat.Mtim.Nano() < old.Written || !isBlind && s.log != nil)
 	isBack := h.counter < old.counter
 	return signs{

@@ -76,7 +76,7 @@ func (s *survey) judgePlain(changes *plainChanges, base entry, m mark) (err erro
 	m |= s.taken[v.path]
 	isInPlace := base.path == v.path && known.inode == v.stamp.inode && m&markNamed == 0
 	switch {
-	case base.kind == kindDatabase && isInPlace && (t.write != inRequest || s.inUse[v.path] || known.written == v.stamp.written):
+	case base.kind == kindDatabase && isInPlace && !s.opaque[v.path] && (t.write != inRequest || s.inUse[v.path] || known.written == v.stamp.written):
 		return s.refuseDamaged(v.path, errors.New("it is no database any more"))
 	case base.path != v.path || base.size == 0:
 	case !v.isOverwritten:
