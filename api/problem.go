@@ -220,7 +220,7 @@ var Codes = map[Code]CodeInfo{
 	CodeLoop:               {508, false, "the request has returned to a proxy that forwarded it before: an address in the ring leads there"},
 	CodeWrongHost:          {421, false, "the TLS connection is for another host"},
 	CodeNoRing:             {503, true, "the proxy or node has not received a ring yet"},
-	CodeSlotUnassigned:     {503, true, "no node holds the slot of this key: not yet, or not since a disk has lost its writes"},
+	CodeSlotUnassigned:     {503, true, "no node holds the slot of this key yet"},
 	CodeSlotMoving:         {503, true, "the slot is moving to another node; nothing of the request was applied"},
 	CodeOwnerDown:          {503, true, "the node that has the key's state is down; the request was not sent"},
 	CodeOwnerFailed:        {502, false, "the node's response was incomplete, invalid or missing; the request may have been applied"},
