@@ -42,7 +42,12 @@ func (o slotsOpener) openAlarms(layout storeLayout) (*keyalarms.Slots, error) {
 	if !config.Memory {
 		config.Dir = filepath.Join(o.dir.file(logName), alarmsName)
 	}
-	store, err := alarms.Open(alarms.StoreConfig{Config: config, Slots: 1 << layout.SlotBits, AfterEarlierVersion: !o.dir.hadLog})
+	if !config.Memory && !o.dir.hadLog {
+		if err := alarms.ForgetUsed(config.Dir); err != nil {
+			return nil, err
+		}
+	}
+	store, err := alarms.Open(alarms.StoreConfig{Config: config, Slots: 1 << layout.SlotBits})
 	if err != nil {
 		return nil, err
 	}

@@ -23,8 +23,6 @@ var ErrAbsent = slotstore.ErrAbsent
 type StoreConfig struct {
 	slotstore.Config     // without Format. Dir is created with the first alarm
 	Slots            int // of the ring
-	// AfterEarlierVersion says that a version may have used Dir last that did not record which slots have alarms.
-	AfterEarlierVersion bool
 }
 
 // Store keeps the alarms of slots. It implements replication.Alarms. Its methods can be called from several goroutines.

@@ -29,12 +29,12 @@ func newUsedSlots(config StoreConfig) usedSlots {
 	if config.Memory || config.Scratch {
 		return usedSlots{}
 	}
-	u := usedSlots{cmp.Or(config.FS, vfs.Default), config.Dir + usedSuffix}
-	if config.AfterEarlierVersion {
-		_ = u.fs.RemoveAll(u.dir) // Open writes the files again; one that stays makes its slot count as damaged
-	}
-	return u
+	return usedSlots{cmp.Or(config.FS, vfs.Default), config.Dir + usedSuffix}
 }
+
+// ForgetUsed removes the record of which slots have alarms in a directory, after a version has used it that keeps no such record. Open
+// writes it again.
+func ForgetUsed(dir string) error { return vfs.Default.RemoveAll(dir + usedSuffix) }
 
 func (u usedSlots) path(slot api.Slot) string { return u.fs.PathJoin(u.dir, strconv.Itoa(int(slot))) }
 
