@@ -34,7 +34,7 @@ func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
 		return signs{}
 	}
 	events := f.activity.soFar()
-	mayHaveCommits := max(events.commit, f.openUntil) > old.moment
+	mayHaveCommits := max(events.commit, f.openUntil) > old.moment || s.journal != nil // no journal has the free pages that its writer fills
 	isBlind := f.pending.isBlind && (isOther || mayHaveCommits) || s.stat.Nlink > 1
 	isKnown := (!isBlind || isOther) && !mayHaveCommits && slices.Contains(f.activity.sums, sum) // SQLite can build the same file twice
 	isCopy := isForeign && old.Written != 0 && (isKnown || s.stat.Mtim.Nano() < old.Written || !isBlind && s.log != nil)
