@@ -30,7 +30,7 @@ var errKeepsFailing = fmt.Errorf("%w: it has made %d repairs within a day", scru
 var notedDamage sync.Map
 
 // MayRepair reports whether a node or its service that has failed with err because of damage repairs it, if the process is started again.
-// It does not if it has tried in vain, or if its disk keeps failing. The damage counts as one repair.
+// It does not if a repair has failed, or if its disk keeps failing. The damage counts as one repair.
 func MayRepair(config Config, err error) bool {
 	return IsDamaged(err) && (&dataDir{path: config.DataDir}).noteDamage(err) == nil
 }

@@ -7,9 +7,8 @@ import (
 	"io/fs"
 	"strconv"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/sticky"
 )
 
@@ -21,7 +20,7 @@ const usedSuffix = ".used"
 
 // usedSlots is that directory. Without a file system it does nothing.
 type usedSlots struct {
-	fs  vfs.FS
+	fs  scrub.FS
 	dir string
 }
 
@@ -29,12 +28,12 @@ func newUsedSlots(config StoreConfig) usedSlots {
 	if config.Memory || config.Scratch {
 		return usedSlots{}
 	}
-	return usedSlots{cmp.Or(config.FS, vfs.Default), config.Dir + usedSuffix}
+	return usedSlots{cmp.Or(config.FS, scrub.Disk), config.Dir + usedSuffix}
 }
 
 // ForgetUsed removes the record of which slots have alarms in a directory, after a version has used it that keeps no such record. Open
 // writes it again.
-func ForgetUsed(dir string) error { return vfs.Default.RemoveAll(dir + usedSuffix) }
+func ForgetUsed(dir string) error { return scrub.Disk.RemoveAll(dir + usedSuffix) }
 
 func (u usedSlots) path(slot api.Slot) string { return u.fs.PathJoin(u.dir, strconv.Itoa(int(slot))) }
 
@@ -43,7 +42,7 @@ func (u usedSlots) add(slot api.Slot) {
 	if u.fs == nil || u.fs.MkdirAll(u.dir, 0o700) != nil {
 		return
 	}
-	if file, err := u.fs.Create(u.path(slot), vfs.WriteCategoryUnspecified); err == nil {
+	if file, err := u.fs.Create(u.path(slot), ""); err == nil {
 		_ = file.Close()
 	}
 }

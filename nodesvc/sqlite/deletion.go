@@ -22,7 +22,7 @@ const (
 	quietStray   = 100 * time.Millisecond
 	quietMany    = time.Second
 	fewMax       = 16
-	// Responses wait for the first waveWait of a wave. After waveMax it ends, because a job may go on deleting for ever.
+	// Responses wait for the first waveWait of a wave. After waveMax it ends, because a job may never stop deleting.
 	waveWait = 5 * time.Second
 	waveMax  = time.Minute
 )
