@@ -36,7 +36,7 @@ func TestBudgets(t *testing.T) {
 		}
 		t.Errorf("%s costs %+v, and its budget is %+v", what, got, budget)
 	}
-	f("a write on three nodes", http.MethodPut, c.Nodes, c.NodeAddrs, cost{160, 13}) // three are the receipts of the syncs, see decision 47
+	f("a write on three nodes", http.MethodPut, c.Nodes, c.NodeAddrs, cost{160, 10})
 	f("a read on three nodes", http.MethodGet, c.Nodes, c.NodeAddrs, cost{80, 7})
 	f("a request in the proxy", http.MethodGet, c.Proxies, c.AdminAddrs, cost{10, 2})
 }

@@ -25,7 +25,6 @@ const (
 	receiptsDir     = "synced"
 	flushedName     = "flushed" // in receiptsDir: the receipts of the newest write-ahead log that Pebble no longer needs
 	receiptHeadSize = 4 + 4 + 4 + 8 + 1 + 4
-	receiptsRoom    = 1 << 20 // bytes that are reserved at a time
 
 	logSuffix      = ".log"
 	manifestPrefix = "MANIFEST-"
@@ -150,8 +149,8 @@ func (r *receiptsFS) track(path string, file vfs.File, category vfs.DiskWriteCat
 	if err != nil {
 		return file
 	}
-	if strings.HasSuffix(name, logSuffix) { // as the log itself: a sync must not wait for a disk that another process has filled
-		receipts = vfs.NewSyncingFile(receipts, vfs.SyncingFileOptions{PreallocateSize: receiptsRoom, NoSyncOnClose: true})
+	if strings.HasSuffix(name, logSuffix) {
+		receipts = mapped(receipts)
 	}
 	return &trackedFile{File: file, fs: r, receipts: receipts, last: receipt{number: number, boot: thisBoot(r.FS)}}
 }
