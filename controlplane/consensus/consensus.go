@@ -16,6 +16,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -58,7 +59,7 @@ type StateMachine interface {
 // Config configures a replica.
 type Config struct {
 	ID       api.MemberID
-	DataDir  string       // holds raft.db and snapshots/
+	DataDir  string       // holds raft.db, raft.receipt and snapshots/
 	Listener net.Listener // for connections of other members; the replica closes it
 	// Dial connects to a member at an address. Resolve returns the member's current address.
 	Dial    func(ctx context.Context, id api.MemberID, address string) (net.Conn, error)
@@ -101,11 +102,13 @@ type Replica struct {
 // with them. All founding members must be given the same list.
 func Open(config Config, founders []api.MemberID) (_ *Replica, err error) {
 	defer recoverDamage(&err)
+	receipt := openReceipt(config.DataDir)
 	database, err := openStore(config.DataDir)
 	if err != nil {
+		_ = receipt.file.Close()
 		return nil, err
 	}
-	store := guardedStore{checksumStore{database}, config.Damaged, new(guardState)}
+	store := guardedStore{checksumStore{database}, receipt, config.Damaged, new(guardState)}
 	logger := newRaftLogger(config.Logger)
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger(config.DataDir, snapshotsKept, logger)
 	if err != nil {
@@ -131,7 +134,7 @@ func Open(config Config, founders []api.MemberID) (_ *Replica, err error) {
 		logs: logs, calls: newCalls(),
 		conf: raftConfig(config, logger),
 	}
-	replica.snapshots = &snapshotStore{snapshots, logs.align, replica.setConfiguration}
+	replica.snapshots = &snapshotStore{snapshots, filepath.Join(config.DataDir, snapshotsName), logs.align, replica.setConfiguration}
 	if err := replica.start(config.Machine, founders); err != nil {
 		_ = transport.Close()
 		_ = store.Close()

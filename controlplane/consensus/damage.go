@@ -63,9 +63,11 @@ func (c *contents) checkSnapshots(dataDir string, logger *slog.Logger) (newest u
 	if err != nil {
 		return 0, fmt.Errorf("cannot list snapshots: %w", err)
 	}
+	path := filepath.Join(dataDir, snapshotsName)
 	for _, snapshot := range kept {
-		if !strings.HasPrefix(snapshot.ID, fmt.Sprintf("%d-%d-", snapshot.Term, snapshot.Index)) { // the checksum covers only the state
-			return 0, fmt.Errorf("%w: the term and index of snapshot %s in %s do not fit its name", ErrDamaged, snapshot.ID, filepath.Join(dataDir, snapshotsName))
+		dir := filepath.Join(path, snapshot.ID)
+		if !strings.HasPrefix(snapshot.ID, fmt.Sprintf("%d-%d-", snapshot.Term, snapshot.Index)) || !fitsMetaReceipt(dir) {
+			return 0, fmt.Errorf("%w: %s has changed", ErrDamaged, filepath.Join(dir, metaName))
 		}
 		if _, content, err := store.Open(snapshot.ID); err == nil { // it compares the checksum
 			newest = snapshot.Index
@@ -73,7 +75,6 @@ func (c *contents) checkSnapshots(dataDir string, logger *slog.Logger) (newest u
 			break
 		}
 	}
-	path := filepath.Join(dataDir, snapshotsName)
 	needed := max(c.last.Index, newestName(path))
 	if needed > newest && (needed > c.last.Index || c.from > newest+1) {
 		return 0, fmt.Errorf("%w: the snapshots in %s are damaged or missing: the newest one that can be read has the entries up to %d, and the log has those from %d to %d",

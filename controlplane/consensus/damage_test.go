@@ -79,11 +79,12 @@ func TestMissingSnapshotIsDamage(t *testing.T) {
 	})
 	f(func(copied string) error { return os.Truncate(newestSnapshot(t, copied, "meta.json"), 20) })
 	f(func(copied string) error { return os.Remove(newestSnapshot(t, copied, "meta.json")) })
-	f(func(copied string) error {
-		meta, err := os.ReadFile(newestSnapshot(t, copied, "meta.json"))
-		changed := strings.Replace(string(meta), `"Index":`, `"Index":1`, 1)
-		return errors.Join(err, os.WriteFile(newestSnapshot(t, copied, "meta.json"), []byte(changed), 0o600))
-	})
+	for was, is := range map[string]string{`"Index":`: `"Index":1`, `"ID":"c1"`: `"ID":"c3"`} {
+		f(func(copied string) error {
+			meta, err := os.ReadFile(newestSnapshot(t, copied, "meta.json"))
+			return errors.Join(err, os.WriteFile(newestSnapshot(t, copied, "meta.json"), []byte(strings.Replace(string(meta), was, is, 1)), 0o600))
+		})
+	}
 }
 
 // TestOlderSnapshotIsEnough: the newest snapshot is damaged, and the log has all entries since the one before.
@@ -98,6 +99,41 @@ func TestOlderSnapshotIsEnough(t *testing.T) {
 	}
 	again := g.open("c1", "127.0.0.1:0")
 	wait.For(t, "the entries", func() bool { return again.journal.String() == "a b c d e" })
+}
+
+// TestOlderLogIsDamage: its member could elect a leader that lacks committed entries.
+func TestOlderLogIsDamage(t *testing.T) {
+	t.Parallel()
+	g, dir := closedMember(t, 1000)
+	path, logger := filepath.Join(dir, databaseName), slog.New(slog.DiscardHandler)
+	ofEarlierTerm, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := g.open("c1", "127.0.0.1:0")
+	g.propose(m, "f")
+	ofSameTerm, err := os.ReadFile(path)
+	g.propose(m, "g")
+	if err := errors.Join(err, m.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if has, err := HasState(dir, logger); err != nil || !has {
+		t.Fatalf("the newest log: %v, %v", has, err)
+	}
+	for _, older := range [][]byte{ofSameTerm, ofEarlierTerm} {
+		if err := os.WriteFile(path, older, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := HasState(dir, logger); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "older copy") {
+			t.Errorf("got %v", err)
+		}
+	}
+	if err := os.Remove(filepath.Join(dir, receiptName)); err != nil {
+		t.Fatal(err)
+	}
+	if has, err := HasState(dir, logger); err != nil || !has {
+		t.Errorf("without the receipt: %v, %v", has, err)
+	}
 }
 
 func TestDatabaseContentIsChecked(t *testing.T) {

@@ -34,6 +34,9 @@ func HasState(dataDir string, logger *slog.Logger) (bool, error) {
 		return false, err
 	}
 	snapshot, err := found.checkSnapshots(dataDir, logger)
+	if err == nil {
+		err = found.checkReceipt(dataDir, snapshot)
+	}
 	return found.last.Index > 0 || snapshot > 0, err
 }
 

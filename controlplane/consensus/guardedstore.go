@@ -13,6 +13,7 @@ import (
 // Raft would panic if it got an error.
 type guardedStore struct {
 	checksumStore
+	receipt *receipt
 	damaged func(error)
 	*guardState
 }
@@ -32,10 +33,16 @@ func (s guardedStore) guard(allowed bool) {
 			cause = "a part of the file cannot be read"
 		}
 		s.broken.Store(true)
-		s.damaged(fmt.Errorf("%v", cause))
+		s.damaged(fmt.Errorf("%s: %v", databaseName, cause))
 		select {}
 	}
 	debug.SetPanicOnFault(allowed)
+}
+
+// Close closes the log and its receipt.
+func (s guardedStore) Close() error {
+	_ = s.receipt.file.Close()
+	return s.checksumStore.Close()
 }
 
 // FirstIndex implements raft.LogStore, as do the next five.
@@ -58,7 +65,11 @@ func (s guardedStore) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*ra
 
 func (s guardedStore) StoreLogs(entries []*raft.Log) error {
 	defer s.guard(debug.SetPanicOnFault(true))
-	return s.checksumStore.StoreLogs(entries)
+	err := s.checksumStore.StoreLogs(entries)
+	if last := len(entries) - 1; err == nil && last >= 0 {
+		s.receipt.write(position{entries[last].Index, entries[last].Term})
+	}
+	return err
 }
 
 func (s guardedStore) DeleteRange(first, last uint64) error {

@@ -3,6 +3,7 @@ package consensus
 import (
 	"fmt"
 	"io"
+	"path/filepath"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -76,6 +77,7 @@ func (s *logStore) align(snapshot position) error {
 // opened. Such a configuration is committed, and a member that starts from a snapshot never sees its log entry.
 type snapshotStore struct {
 	raft.SnapshotStore
+	dir        string
 	align      func(position) error
 	configured func(index uint64, servers raft.Configuration)
 }
@@ -86,7 +88,7 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 	if err != nil {
 		return nil, err
 	}
-	return &aligningSink{SnapshotSink: sink, align: s.align, at: position{index, term}}, nil
+	return &aligningSink{SnapshotSink: sink, dir: filepath.Join(s.dir, sink.ID()), align: s.align, at: position{index, term}}, nil
 }
 
 // Open implements raft.SnapshotStore.
@@ -101,6 +103,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 // aligningSink calls align when the snapshot is safely on disk, before Raft uses it.
 type aligningSink struct {
 	raft.SnapshotSink
+	dir   string
 	align func(position) error
 	at    position
 }
@@ -110,5 +113,6 @@ func (s *aligningSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
 	}
+	writeMetaReceipt(s.dir)
 	return s.align(s.at)
 }

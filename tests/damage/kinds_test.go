@@ -90,8 +90,10 @@ var kinds = slices.Concat(
 		{name: "lock", modes: nodeModes, path: "stead/lock", traits: disposable | empty},
 
 		{name: "raft-log", modes: []mode{member}, path: `raft\.db`, traits: copiesPages, aim: limitedKey(aimedNote)},
+		{name: "raft-receipt", modes: []mode{member}, path: `raft\.receipt`, traits: disposable},
 		{name: "snapshot", modes: []mode{member}, path: `snapshots/[\d-]+/state\.bin`, traits: immutable | replayed, word: "snapshot"},
 		{name: "snapshot-meta", modes: []mode{member}, path: `snapshots/[\d-]+/meta\.json`, traits: immutable | replayed, word: "snapshot"},
+		{name: "snapshot-receipt", modes: []mode{member}, path: `snapshots/[\d-]+/meta\.receipt`, traits: immutable | disposable},
 		{name: "identity", modes: []mode{member}, path: `member\.json`},
 		{name: "addresses", modes: []mode{member}, path: `addresses\.json`, traits: disposable | immutable},
 		{name: "lock", modes: []mode{member}, path: "lock", traits: disposable | empty},
