@@ -66,6 +66,18 @@ func (e *Engine) hasStateWithoutLog(number api.Slot) bool {
 	return err == nil && applied > 0
 }
 
+// lacksAllState reports whether a service on disk has nothing. Its state may only be in another place, and a slot that counts as damaged
+// gives up the records that belong to it.
+func (e *Engine) lacksAllState() bool {
+	durable, isDurable := e.options.Service.(Durable)
+	for number := 0; isDurable && number < len(e.slots); number++ {
+		if applied, err := durable.Applied(api.Slot(number)); applied > 0 || err != nil {
+			return false
+		}
+	}
+	return isDurable
+}
+
 func (e *Engine) loadSlot(number api.Slot, found slotlog.LoadedSlot) (*slot, error) {
 	s, err := e.loadWhole(number, found)
 	if err == nil || errors.Is(err, ErrBroken) {
@@ -82,6 +94,8 @@ func (e *Engine) loadSlot(number api.Slot, found slotlog.LoadedSlot) (*slot, err
 		return s, err
 	case !e.getsSlotsBack():
 		return nil, fmt.Errorf("%w; %w", err, scrub.ErrBeyondRepair)
+	case !found.IsDamaged && len(found.Config.ISR) == 1 && e.lacksAllState():
+		return nil, fmt.Errorf("%w; %w: the service has no state at all, and no other replica is in sync. Is its disk mounted?", err, scrub.ErrBeyondRepair)
 	case !found.IsDamaged || found.First == 0: // otherwise an earlier process or the log's repair has found it
 		e.damage = cmp.Or(e.damage, fmt.Errorf("slot %d: %w", number, err))
 	}

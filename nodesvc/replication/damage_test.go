@@ -43,6 +43,7 @@ func writeLogs(t *testing.T, dir string, savesStates bool) {
 	}
 	for slot := api.Slot(1); slot <= 3; slot++ {
 		meta := slotlog.Meta{AdoptedEpoch: 1, HasState: true, Commit: 3, History: []ownership.EpochStart{{Epoch: 1, Start: 1}}}
+		meta.Config = slotConfig{Epoch: 1, ISR: []api.Replica{{Node: "n1", Store: "s1"}}}
 		if slot == 3 {
 			meta.Base = 2
 		}
@@ -98,6 +99,20 @@ func TestDamagedSavedState(t *testing.T) {
 	expectDamaged(t, dir, Config{Service: newMapService()}, 3)
 	if _, err := os.Stat(filepath.Join(dir, "log", scrub.KeptDir, "state-3")); err != nil {
 		t.Error(err)
+	}
+}
+
+// A start without the service's disk leaves the records of an only replica alone.
+func TestStateThatIsNotMounted(t *testing.T) {
+	dir := t.TempDir()
+	writeLogs(t, dir, false)
+	config := Config{Service: unreadable{newMapService(), nil, 0}, ComparesLogs: func() bool { return true }}
+	if _, _, err := damagedAtStart(t, dir, config); !errors.Is(err, scrub.ErrBeyondRepair) {
+		t.Errorf("without the state: %v", err)
+	}
+	config.Service = unreadable{newMapService(), map[api.Slot]seq{3: 2}, 0}
+	if slots, _, err := damagedAtStart(t, dir, config); err != nil || len(slots) > 0 {
+		t.Errorf("with the state, slots %v are damaged: %v", slots, err)
 	}
 }
 
