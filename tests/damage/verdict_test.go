@@ -85,6 +85,8 @@ func (c cell) harmless(e evidence) string {
 		return "a copy that no program uses is missing, and is made again like any other that a node lacks"
 	case k.is(working|standby) && c.moment == powerCut:
 		return "these files are not synced, so a power cut alone may damage them"
+	case k.is(standby) && c.moment == stopped:
+		return "any page of a standby may lag after a restart, so the node compares them all before it uses the file"
 	case k.is(derived) && !c.moment.isAwake():
 		return "a crash can leave the store in the same state, and the replication log supplies what it lacks"
 	case !k.is(working|standby|code) && e.isGone && (c.moment.isAwake() || !k.is(replayed)):
