@@ -41,7 +41,7 @@ func openLedger(path string) (*ledger, error) {
 	l := &ledger{slots: make(map[api.Slot]map[string][]entry), saved: ledgerFile{path: path}}
 	l.saved.boot, _ = os.ReadFile("/proc/sys/kernel/random/boot_id") // if there is none, no boot is noticed
 	raw, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !isUnreadable(err, path) { // without entries, the files are compared
 		return nil, err
 	}
 	raw, isLedger := bytes.CutPrefix(raw, []byte(ledgerMagic))

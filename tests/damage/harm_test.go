@@ -101,7 +101,11 @@ type vandal struct {
 	disk       *cluster.VolatileDisk
 	readErrors readErrors
 	random     *rand.Rand
+	hasStalled bool // a removal has paused for stallTime
 }
+
+// stallTime is the shortest pause after which a sidecar takes the deletion of many files for ended.
+const stallTime = 250 * time.Millisecond
 
 func (v *vandal) harm(targets []*target, d damage) {
 	for _, g := range targets { // all first, because they may share a directory
@@ -114,7 +118,7 @@ func (v *vandal) harm(targets []*target, d damage) {
 		case d != removal:
 			g.err = v.harmFile(g, d)
 		case !slices.ContainsFunc(removed, func(gone string) bool { return strings.HasPrefix(dir+"/", gone+"/") }):
-			removed, g.err = append(removed, dir), removeSlowly(dir)
+			removed, g.err = append(removed, dir), v.removeSlowly(dir)
 		}
 	}
 }
@@ -196,12 +200,9 @@ func (g *target) olderCopy(path string, content []byte) *fileCopy {
 }
 
 // removeSlowly is rm -rf on a slow disk, so that a sidecar sees a large directory half removed.
-func removeSlowly(dir string) error {
-	if names := walk(dir); len(names) >= manyKeys {
-		for _, name := range names {
-			_ = os.Remove(filepath.Join(dir, name)) // a sidecar may have been faster
-			time.Sleep(time.Millisecond)
-		}
+func (v *vandal) removeSlowly(dir string) error {
+	if len(walk(dir)) >= manyKeys {
+		v.removeInOrder(dir, new(time.Now()))
 	}
 	err := os.RemoveAll(dir)
 	for attempt := 1; errors.Is(err, unix.ENOTEMPTY) && attempt < attempts; attempt++ { // a program has made a file meanwhile
@@ -211,4 +212,14 @@ func removeSlowly(dir string) error {
 		return nil // rm would leave the directory too
 	}
 	return err
+}
+
+func (v *vandal) removeInOrder(path string, last *time.Time) {
+	entries, _ := os.ReadDir(path) // a file has none
+	for _, entry := range entries {
+		v.removeInOrder(filepath.Join(path, entry.Name()), last)
+	}
+	_ = os.Remove(path) // a sidecar may have been faster
+	v.hasStalled, *last = v.hasStalled || time.Since(*last) > stallTime, time.Now()
+	time.Sleep(time.Millisecond)
 }

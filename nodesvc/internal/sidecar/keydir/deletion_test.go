@@ -47,6 +47,22 @@ func (p *pair) wantStoredFiles(want int) {
 	}
 }
 
+// TestWriteAfterAnOlderCopy: the request's write would give the file a new time.
+func TestWriteAfterAnOlderCopy(t *testing.T) {
+	withFiles(t, func(t *testing.T, p *pair, names []string) {
+		if time.Sleep(time.Second); p.Recheck() {
+			t.Fatal("a cut is due without a change")
+		}
+		p.write(names[0], "former")
+		if check(t, os.Chtimes(p.at(names[0]), time.Time{}, time.Unix(1e9, 0))); !p.Recheck() {
+			t.Fatal("no cut is due before the request")
+		}
+		if p.cut(); len(p.warnings) != 1 || p.Recheck() {
+			t.Errorf("after the cut: %+v", p.warnings)
+		}
+	})
+}
+
 // TestRemovalOfTheDirectory: however slow rm is and whatever requests come, each file stays with the replicas, or is kept.
 func TestRemovalOfTheDirectory(t *testing.T) {
 	f := func(what string, pause time.Duration, lostMax int, cut func(p *pair) error) {

@@ -190,8 +190,10 @@ func (d *Directory) MayCommit() bool {
 	return slices.ContainsFunc(d.openDatabases(), (*database).isWriting)
 }
 
-// Recheck reports whether a cut should precede a request that may write, because its commit would hide damage: see dbfile.File.Recheck.
+// Recheck reports whether a cut should precede a request that may write, because its write would hide damage: a file has changed while
+// the program was idle, or see dbfile.File.Recheck.
 func (d *Directory) Recheck() (isDue bool) {
+	isDue = d.witness.HasIdleWrite()
 	for _, db := range d.openDatabases() {
 		isDue = db.file.Recheck() || isDue
 	}

@@ -133,6 +133,19 @@ func (w *Witness) traceOf(name string) trace {
 	return t
 }
 
+// HasIdleWrite reports whether no cut has seen a write yet that nothing explains.
+func (w *Witness) HasIdleWrite() bool {
+	w.drain()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, t := range w.traces {
+		if t.write == whileIdle {
+			return true
+		}
+	}
+	return false
+}
+
 // requests returns how many requests are in the program, or wait for the cut of their writes.
 func (w *Witness) requests() int {
 	w.mu.Lock()

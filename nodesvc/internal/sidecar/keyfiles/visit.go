@@ -54,7 +54,7 @@ func (v *visit) Enter(held context.Context) error {
 		v.key = k.use(string(v.request.Key))
 		v.key.turn.Lock()
 		defer v.key.turn.Unlock()
-		if dir := v.key.dir; dir != nil && !v.request.IsSafe() && dir.Recheck() {
+		if dir := v.key.dir; dir != nil && !v.request.IsSafe() && (dir.Recheck() || v.key.witness.HasIdleWrite()) {
 			_ = v.key.serve(held) // after a refusal, the files are put back below
 		}
 		if err := v.key.admit(held); err != nil {
