@@ -95,8 +95,8 @@ func (c cell) exists() bool {
 		return false // only a primary has working files, and only a follower has standby files
 	case c.moment == asleep && !k.is(working|standby|code):
 		return false // only keys sleep; for the other files, that is the moment idle
-	case k.is(whileOpen) && (c.moment == asleep || c.moment == stopped):
-		return false // SQLite deletes the file when its last connection closes
+	case k.is(whileOpen) && (c.moment == asleep || c.moment == stopped) && (c.damage != older || k.is(disposable)):
+		return false // SQLite deletes the file when its last connection closes; only a backup can bring a log back
 	case k.is(empty) && c.damage != deletion && c.damage != removal:
 		return false // it has no bytes
 	case k.is(immutable) && c.damage == older:

@@ -68,7 +68,9 @@ func (g *target) choose(d damage, random *rand.Rand) (content []byte, err error)
 			}
 		}
 	}
-	if g.path == "" {
+	if len(names) == 0 && len(g.copies) > 0 && g.kind.is(whileOpen) {
+		g.path = g.copies[0].path
+	} else if g.path == "" {
 		return nil, fmt.Errorf("there is no file %s that %s can damage", g.kind.path, d)
 	}
 	return content, nil
@@ -135,6 +137,9 @@ func (v *vandal) harmFile(g *target, d damage) error {
 	content := g.content
 	if d == deletion {
 		return os.Remove(g.path)
+	} else if d == older {
+		c := g.olderCopy(g.path, content)
+		return errors.Join(os.WriteFile(g.path, c.content, 0o600), os.Chtimes(g.path, c.changed, c.changed))
 	}
 	if len(content) == 0 {
 		return fmt.Errorf("%s is empty", g.path)
@@ -159,9 +164,6 @@ func (v *vandal) harmFile(g *target, d damage) error {
 		return err
 	case truncation:
 		return os.Truncate(g.path, int64(places[0]))
-	case older:
-		c := g.olderCopy(g.path, content)
-		return errors.Join(os.WriteFile(g.path, c.content, 0o600), os.Chtimes(g.path, c.changed, c.changed))
 	default:
 		return v.readErrors.fail(file)
 	}

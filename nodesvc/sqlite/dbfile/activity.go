@@ -39,6 +39,7 @@ type Activity struct {
 	lastWrite time.Time
 	hasFrames bool // the log may have some, so a write to the database may be a checkpoint
 	isOpen    bool // the last write was to the database itself; SQLite would go on with its journal or log before it closes the file
+	hasIndex  bool // a process may have the index open
 	isMuted   bool // the writes are those of a File
 
 	sums []uint64 // of the last accepted states, see Judge. Only a File uses them, with its lock
@@ -53,6 +54,8 @@ type moments struct {
 	commit     uint64 // the same, without what a connection does to a log if it only reads
 	logWrite   uint64
 	logRemoval uint64
+	logArrival uint64
+	unindexed  uint64 // the first write to a log that had no index, unless its writer has gone on to the database
 	index      uint64 // it was created, removed, emptied or extended
 	// gap is a write to the database after which its log may have restarted, or a removal of a log after which another one may have been
 	// copied. Commits since before a gap may be in no log.
@@ -89,9 +92,10 @@ func (a *Activity) Note(suffix string, op dirwatch.Op) Effect {
 	case suffix == "":
 		return a.noteDatabase(op)
 	case op == dirwatch.Closed || op == dirwatch.Attributes:
+		a.hasIndex = a.hasIndex && (suffix != indexSuffix || op != dirwatch.Closed)
 		return NoEffect
 	case suffix == indexSuffix:
-		a.last.index = a.last.now
+		a.last.index, a.hasIndex = a.last.now, op != dirwatch.Removed
 		return NoEffect
 	}
 	if suffix != logSuffix || op == dirwatch.Written {
@@ -118,6 +122,9 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 		m.foreign, a.isOpen = m.now, false
 		return Upkeep
 	case dirwatch.Written:
+		if m.index < m.unindexed { // a checkpoint with locking_mode=EXCLUSIVE
+			m.unindexed = 0
+		}
 		if m.write, m.gap, a.isOpen, a.lastWrite = m.now, max(m.gap, m.logRemoval), true, time.Now(); a.hasFrames {
 			return Upkeep
 		}
@@ -130,7 +137,12 @@ func (a *Activity) noteDatabase(op dirwatch.Op) Effect {
 func (a *Activity) noteLog(op dirwatch.Op) Effect {
 	m := &a.last
 	switch op {
+	case dirwatch.Created:
+		m.logArrival = m.now
 	case dirwatch.Written:
+		if m.logArrival > max(m.logWrite, m.index) && !a.hasIndex {
+			m.unindexed = m.now
+		}
 		if m.logWrite, a.hasFrames = m.now, true; m.write > m.logRemoval {
 			m.gap = m.write
 		}

@@ -130,7 +130,7 @@ func (f *File) compare(s *snapshot) (*Changes, error) {
 	// SQLite writes a journal or a log with each change, unless it is told not to.
 	isForeign := extent == extentForeign || f.activity.soFar().journal <= old.moment
 	switch {
-	case c.isSame || s.pageCount == 0 || extent == extentNamed || isNamed && s.log != nil:
+	case c.isSame || s.pageCount == 0 || extent == extentNamed || isNamed && s.log != nil && !f.pending.hasCopiedLog:
 	case isForeign && old.Sum != 0 && old.LogSize == 0 && s.log == nil && f.hasOldTime(s):
 		err = errOwnTime
 	case s.log == nil && s.journal == nil && int64(declaredPages(c.next.head[:]))*int64(s.pageSize) > s.stat.Size:

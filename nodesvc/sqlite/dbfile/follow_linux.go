@@ -55,8 +55,9 @@ func (f *File) followOnce(mayRepeat bool) error {
 	isCounted := found.isCounted && events.index <= before.moment
 	wasRead := found.hadCommits || found.hasCommits && events.logRemoval <= before.moment // the log that a checkpoint has copied
 	mayRepeat = mayRepeat && isSameLog && f.wal.log.File != nil && !found.hasLost && events.gap <= before.moment
-	if events.foreign > before.moment {
+	if isCopied := f.isLogCopied(before, events, found); isCopied || events.foreign > before.moment {
 		f.pending.suspect(extentForeign)
+		f.pending.hasCopiedLog = f.pending.hasCopiedLog || isCopied
 	} else if isWritten && file.Size <= SmallMax {
 		f.pending.suspect(extentAny)
 	}
@@ -78,6 +79,24 @@ func (f *File) followOnce(mayRepeat bool) error {
 		f.setMark(f.markNow())
 	}
 	return nil
+}
+
+// isLogCopied reports whether a log has come since a look that no connection has written, such as one from a backup. SQLite would take its
+// frames for commits. A connection makes an index before it writes a log, or else keeps the database locked until it has copied the log back.
+func (f *File) isLogCopied(before look, events moments, found reading) bool {
+	isNew := found.hasCommits && events.logArrival > before.moment && events.loss <= before.moment
+	isUnused := func() bool { return lockedBy(f.db, shared, lockShared) != exclusive && !f.IsOpenElsewhere() }
+	switch {
+	case f.accepted.Inode != f.stat.Ino:
+		return false
+	case events.unindexed > before.moment && events.index > events.unindexed:
+		return true
+	case isNew && events.foreign > before.moment: // with its database
+		return isUnused() && f.wal.isSame()
+	case events.unindexed > before.moment, isNew && events.logArrival > max(events.logWrite, events.index): // it was moved there
+		return isUnused() && f.activity.read().write <= events.logArrival
+	}
+	return false
 }
 
 // overlapsCheckpoint reports whether a checkpoint may have gone on since a look, or may still send the event that the look lacks.

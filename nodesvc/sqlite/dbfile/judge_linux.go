@@ -29,6 +29,9 @@ type signs struct {
 // signsOf collects what the files and the events say about a snapshot with a header and a sum.
 func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
 	old, isForeign := &f.accepted, f.pending.extent == extentForeign
+	if f.pending.hasCopiedLog {
+		return signs{isSuspect: true, isCopy: true}
+	}
 	isOther := old.Inode != s.stat.Ino && !old.isDistrusted
 	if !isOther && !h.wal && old.counter != 0 && h.counter > old.counter { // each commit without a log raises it
 		return signs{}
@@ -103,7 +106,7 @@ func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err err
 // unnamedDifference returns a page that differs from the store although no log has named it, and in how many bits such pages differ:
 // 0, 1 or more.
 func (c *Changes) unnamedDifference(stored Content) (found uint32, flipped int, err error) {
-	if stored.PageSize() != c.PageSize() || stored.PageCount() != c.PageCount() && !c.covered.has(1) {
+	if c.covered.hasCopiedLog || stored.PageSize() != c.PageSize() || stored.PageCount() != c.PageCount() && !c.covered.has(1) {
 		return 1, 2, nil
 	}
 	is, was := make([]byte, c.PageSize()), make([]byte, c.PageSize())

@@ -255,3 +255,50 @@ func TestDamagedIndex(t *testing.T) {
 	put(t, s.file, s.replica, nil)
 	s.c.want("SELECT a FROM t", rows)
 }
+
+// TestOlderLogIsNoCommit: a log from a backup appears beside a database that no connection has open.
+func TestOlderLogIsNoCommit(t *testing.T) {
+	f := func(name, verdict string, isRequested bool, bring func(s *subject, log, index []byte) error) {
+		t.Run(name, func(t *testing.T) {
+			s := newSubject(t, "wal", false)
+			s.c.do("INSERT INTO t VALUES (3)")
+			log, logErr := os.ReadFile(s.path + logSuffix)
+			index, indexErr := os.ReadFile(s.path + indexSuffix)
+			s.c.do("INSERT INTO t VALUES (4)")
+			s.c.close()
+			s.replica.follow(t, s.file)
+			if err := errors.Join(logErr, indexErr, bring(s, log, index)); err != nil {
+				t.Fatal(err)
+			}
+			s.want(verdict, isRequested)
+		})
+	}
+	copyLog := func(s *subject, log, _ []byte) error { return os.WriteFile(s.path+logSuffix, log, 0o600) }
+	f("copied", "damage", false, copyLog)
+	f("copied in a request", "doubt", true, copyLog)
+	f("with its index", "damage", false, func(s *subject, log, index []byte) error {
+		return errors.Join(os.WriteFile(s.path+indexSuffix, index, 0o600), copyLog(s, log, nil))
+	})
+	f("with its database", "damage", false, func(s *subject, log, _ []byte) error {
+		return errors.Join(copyLog(s, log, nil), os.WriteFile(s.path, s.bytes(), 0o600))
+	})
+	f("moved", "damage", false, func(s *subject, log, _ []byte) error {
+		return errors.Join(os.WriteFile(s.path+".next", log, 0o600), os.Rename(s.path+".next", s.path+logSuffix))
+	})
+	f("copied back by a connection", "damage", false, func(s *subject, log, _ []byte) error {
+		err, reader := copyLog(s, log, nil), s.c.service.connect(s.path, 0)
+		reader.do("SELECT count(*) FROM t")
+		reader.close()
+		return err
+	})
+	for _, closes := range []bool{false, true} {
+		f(fmt.Sprint("a connection without an index, closed: ", closes), "write", false, func(s *subject, _, _ []byte) error {
+			writer := s.c.service.connect(s.path, 0)
+			writer.do("PRAGMA locking_mode=EXCLUSIVE")
+			if writer.do("INSERT INTO t VALUES (5)"); closes {
+				writer.close()
+			}
+			return nil
+		})
+	}
+}

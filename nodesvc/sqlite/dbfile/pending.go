@@ -12,6 +12,8 @@ type pending struct {
 	damage error // commits have vanished from the log
 	// isBlind says that SQLite may have written pages that no log has named.
 	isBlind bool
+	// hasCopiedLog says that no connection has written the log, so its frames prove nothing.
+	hasCopiedLog bool
 	// isAttached says that a journal waits for the commit of several databases, which has no event of this one's files.
 	isAttached bool
 }
@@ -48,6 +50,7 @@ func (p *pending) merge(other pending) {
 	for page := range other.pages {
 		p.add(page)
 	}
+	p.hasCopiedLog = p.hasCopiedLog || other.hasCopiedLog
 	if p.extent, p.isBlind = max(p.extent, other.extent), p.isBlind || other.isBlind; p.damage == nil {
 		p.damage = other.damage
 	}
