@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -22,10 +23,14 @@ const keysKeptLong = `List the versions of a key's files that the nodes have set
 If a node cannot be asked, it lists the files of the others, and the exit code is 1.`
 
 const keysPutBackLong = `Put files that the nodes have set aside back into a key, on all replicas. A NAME is one that "stead keys kept" lists, or a path that
-"stead doctor" prints. Without names, it takes all copies of the version "replicas", unless a file has several.
+"stead doctor" prints. Without names, it takes all copies of the version "replicas", unless a file has several or they are from
+different times.
 
 The key's other files stay. Its node keeps each file that is replaced, so the command can be undone in the same way. A database must pass
 SQLite's integrity check. The key's program is stopped meanwhile, and its requests wait.`
+
+// keptGapMax is the longest time between two copies that count as those of one fault.
+const keptGapMax = 30 * time.Second
 
 func keysKeptCommands(o *clientFlags) []*cobra.Command {
 	var yes, isHex bool
@@ -108,6 +113,8 @@ func chooseKept(kept []api.KeptFile, names []string) (chosen []api.KeptFile, err
 		case !isNamed && (len(names) > 0 || file.Version != api.KeptOfReplicas):
 		case file.Version == api.KeptUnusable:
 			return nil, fmt.Errorf("%s has only a part of a file, or the file's path is not known", file.Name)
+		case !isNamed && len(chosen) > 0 && file.Time.Sub(chosen[len(chosen)-1].Time) > keptGapMax:
+			return nil, errors.New("the copies are from different times, and the earlier ones may undo later writes")
 		case seen[place]:
 			return nil, fmt.Errorf("there are several copies of %s", keptFileName(file))
 		default:
