@@ -79,7 +79,7 @@ var kinds = slices.Concat(
 		{name: "all-databases", modes: []mode{sqlite}, path: `data/KEY\.db`, traits: working | directory, shape: shape{Journal: "delete", Rows: 10}},
 		{name: "ledger", modes: []mode{sqlite}, path: `stead/sqlite\.ledger`, traits: disposable},
 		{name: "release", modes: []mode{perKey}, path: `stead/releases/\w+/files/` + releaseName, traits: code | immutable, word: "release", aim: rowStart},
-		{name: "release-sum", modes: []mode{perKey}, path: `stead/releases/\w+/sum`, traits: immutable | disposable},
+		{name: "release-sum", modes: []mode{perKey}, path: `stead/releases/\w+/sum`, traits: immutable | disposable, word: "release"},
 		{name: "log-end", modes: nodeModes, path: `stead/log/log/\d+\.log`, traits: replayed | lastWrite, aim: noteText(lastNote)},
 		{name: "identity", modes: nodeModes, path: `stead/store\.json`},
 		{name: "identity-copy", modes: nodeModes, path: `stead/log/store\.json`, traits: disposable},

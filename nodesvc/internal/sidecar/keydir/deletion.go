@@ -10,6 +10,8 @@ import (
 const (
 	// fewMax is how many files a request can delete without that wait.
 	fewMax = 16
+	// foiledMin is how many files have to go before a program that replaces them all looks like rm.
+	foiledMin = 4
 	// A deletion has ended when no file has gone for quietAwaited, or for quietAlone if nothing else has to be replicated.
 	quietAwaited = 250 * time.Millisecond
 	quietAlone   = 1500 * time.Millisecond
@@ -19,7 +21,7 @@ const (
 	// seriesGap is the pause that ends a series.
 	seriesGap = 10 * time.Second
 
-	reasonDeleted = "it was deleted outside of a request, by the program or by something else"
+	reasonDeleted = "it was deleted outside of a request or with all other files, by the program or by something else"
 )
 
 // errPostponed ends a cut that has found only a deletion which may be going on.
@@ -63,7 +65,9 @@ func (c *cut) findDeletion() deletion {
 	var files []entry
 	for name, v := range c.next {
 		old := c.index.entries[name].entry
-		if heir, isClaimed := c.claims[old.id]; !old.kind.hasContent() || isClaimed && (heir != name || v.tag == old.tag) {
+		heir, isClaimed := c.claims[old.id]
+		isRenamed := isClaimed && heir != name && !c.next[heir].isOverwritten // otherwise a new file may only have got its inode
+		if !old.kind.hasContent() || isRenamed || heir == name && v.tag == old.tag {
 			continue
 		}
 		if !v.kind.hasContent() || c.Witness.traceOf(name).removal != inRequest {
@@ -141,11 +145,15 @@ func (c *cut) noteHabits() {
 
 // checkDeletion returns a Refusal if what has gone cannot be the work of the program.
 func (c *cut) checkDeletion() error {
-	if !c.IsInPlace() || c.isFoiledRemoval() {
+	isFoiled := c.mayBeFoiledRemoval()
+	if !c.IsInPlace() || isFoiled && c.deletion.isDoubtful && c.deletion.isMany {
 		if c.keepEarly(); !c.host.isShared() {
 			c.host.config.Audits.ReportVanished(c.host.loserAt(c.path, ".", 0), ErrReplaced.Error())
 		}
 		return &Refusal{".", ErrReplaced, "change only what is in it"}
+	}
+	if isFoiled { // although requests explain it
+		c.deletion.isDoubtful, c.deletion.isMany = true, true
 	}
 	for _, e := range c.deletion.files {
 		isInUse := c.inUse[e.path] && c.Witness.traceOf(e.path).removal != inRequest || c.writers[e.path+"-wal"] != nil
@@ -156,9 +164,11 @@ func (c *cut) checkDeletion() error {
 	return nil
 }
 
-// isFoiledRemoval reports whether all files are gone without a request, and the directory is left because a request has made a new one.
-func (c *cut) isFoiledRemoval() (is bool) {
-	if !c.deletion.isDoubtful || !c.deletion.isMany || c.host.isShared() {
+// mayBeFoiledRemoval reports whether all files are gone, and a request has made a few new ones, which would keep rm from removing the
+// directory.
+func (c *cut) mayBeFoiledRemoval() (is bool) {
+	left := len(c.deletion.files)
+	if left < foiledMin || c.host.isShared() {
 		return false
 	}
 	for name := range c.eachPath {
@@ -168,7 +178,7 @@ func (c *cut) isFoiledRemoval() (is bool) {
 		} else if c.index.entries[name].kind.hasContent() && t.removedAt.IsZero() {
 			return false
 		}
-		is = is || t.isReused
+		is, left = is || t.isReused, left-2
 	}
-	return is
+	return is && left >= 0
 }

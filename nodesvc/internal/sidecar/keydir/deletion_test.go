@@ -57,6 +57,7 @@ func TestWriteAfterAnOlderCopy(t *testing.T) {
 		if check(t, os.Chtimes(p.at(names[0]), time.Time{}, time.Unix(1e9, 0))); !p.Recheck() {
 			t.Fatal("no cut is due before the request")
 		}
+		time.Sleep(time.Millisecond)
 		if p.cut(); len(p.warnings) != 1 || p.Recheck() {
 			t.Errorf("after the cut: %+v", p.warnings)
 		}
@@ -109,6 +110,28 @@ func TestFoiledRemoval(t *testing.T) {
 			t.Errorf("the cut ends with %v", err)
 		}
 		p.wantStoredFiles(len(names))
+	})
+}
+
+// TestRemovalDuringRequest: rm cannot remove the directory, because the request has made a file.
+func TestRemovalDuringRequest(t *testing.T) {
+	withFiles(t, func(t *testing.T, p *pair, names []string) {
+		check(t, p.request(true, func() {
+			check(t, os.RemoveAll(p.at("uploads")))
+			p.write("uploads/new", "another")
+		}))
+		p.wantKept(api.FileHealed, "upload", names...)
+	})
+}
+
+// TestOlderFileIsMovedIn: as rsync does it, by way of a temporary file.
+func TestOlderFileIsMovedIn(t *testing.T) {
+	withFiles(t, func(t *testing.T, p *pair, names []string) {
+		time.Sleep(time.Second)
+		p.write("temporary", "former")
+		check(t, os.Chtimes(p.at("temporary"), time.Time{}, time.Unix(1e9, 0)), os.Rename(p.at("temporary"), p.at(names[0])))
+		p.cut()
+		p.wantKept(api.FileHealed, "upload", names[0])
 	})
 }
 

@@ -29,6 +29,7 @@ func (s *survey) judgeSuspects(v *version, base entry, changes *dbfile.Changes) 
 		return nil
 	}
 	t := s.Witness.traceOf(v.path)
+	t.write = max(t.write, s.Witness.traceOf(v.path+"-wal").write)
 	isReplaced := s.taken[v.path]&markNamed != 0 || s.stamps.files[v.path].inode != s.stampAt(v.path).inode
 	if isReplaced && t.write == inRequest {
 		return nil
@@ -92,7 +93,7 @@ func (s *survey) judgePlain(changes *plainChanges, base entry, m mark) (err erro
 	case s.own[v.path]:
 	case v.size < base.size && (t.write == whileIdle && t.isReused || t.write != inRequest && s.isBeginning(changes, base)):
 		v.doubt = "it was cut short outside of a request, by the program or by something else"
-	case t.write == whileIdle && v.modified < base.modified:
+	case t.write != inRequest && v.modified < base.modified:
 		v.doubt = "an older file was put in its place outside of a request"
 	case isInPlace && s.unverified[v.path]:
 		v.doubt = "it was overwritten before it was verified"
