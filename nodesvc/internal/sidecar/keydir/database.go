@@ -19,7 +19,8 @@ import (
 // openDatabasesMax is how many databases of a key stay open after a cut. Each takes four descriptors.
 const openDatabasesMax = 8
 
-// database is a file that SQLite writes. A header does not make one: a file counts from when SQLite has kept a log or journal beside it.
+// database is a file that SQLite writes. A header does not make one: a file counts from when SQLite has kept a log or journal beside it,
+// or the program keeps it open and overwrites it, as SQLite does without a journal.
 type database struct {
 	name     string
 	inode    uint64
@@ -171,8 +172,12 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 		return true, nil
 	}
 	wasOne := db != nil || s.kindAt(name) == kindDatabase || s.index.entries[name].kind == kindDatabase || s.index.entries[s.former[inode]].kind == kindDatabase
-	if s.opaque[name] || !wasOne && found.mark&markJournaled == 0 && !s.hasJournal(name, found) {
+	w := s.writers[name]
+	isKeptOpen := w != nil && w.isLasting && w.habit == overwrites && !w.isExamined && found.info.Size() >= dbfile.HeaderSize
+	if s.opaque[name] || !wasOne && !isKeptOpen && found.mark&markJournaled == 0 && !s.hasJournal(name, found) {
 		return false, nil
+	} else if isKeptOpen {
+		w.isExamined = true
 	}
 	file, _, err := s.open(name, found.info)
 	if err != nil {

@@ -158,7 +158,9 @@ func (c *cut) checkDeletion() error {
 	for _, e := range c.deletion.files {
 		isInUse := c.inUse[e.path] && c.Witness.traceOf(e.path).removal != inRequest || c.writers[e.path+"-wal"] != nil
 		if e.kind == kindDatabase && isInUse && !c.kindAt(e.path).hasContent() { // the program's next commits would go to no file
-			return c.refuseDamaged(e.path, errors.New("it was deleted while the program had it open"))
+			const reason = "it was deleted while the program had it open"
+			c.host.config.Audits.ReportVanished(c.host.loserAt(c.path, e.path, 0), reason)
+			return c.refuseDamaged(e.path, errors.New(reason))
 		}
 	}
 	return nil

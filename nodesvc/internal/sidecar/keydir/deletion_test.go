@@ -210,10 +210,12 @@ func TestFileIsMadeAgain(t *testing.T) {
 
 // TestOpenDatabaseIsDeleted: its next commits would be acknowledged, and be in no file.
 func TestOpenDatabaseIsDeleted(t *testing.T) {
-	for _, mode := range []string{"WAL", "DELETE"} {
+	for _, mode := range []string{"WAL", "DELETE", "OFF"} {
 		p := newPair(t)
 		db := connect(t, p.at("a.db"), "PRAGMA journal_mode="+mode+";"+insertRow)
+		p.isImpatient = true
 		p.cut()
+		p.cut() // without a journal, the first one finds that the program keeps the file open
 		p.Ready()
 		check(t, os.Remove(p.at("a.db")))
 		err := p.request(false, func() {})

@@ -25,11 +25,12 @@ const (
 
 // writer says that a file is open for writing.
 type writer struct {
-	since     time.Time // when a cut began to wait for its close
-	isLasting bool      // the program keeps it open, so no cut waits for its close
-	habit     habit
-	begunAt   time.Time // when a cut saw that it had begun the file afresh; zero: it has not
-	accessed  int64     // the file's time of access then; 0: its file system keeps none
+	since      time.Time // when a cut began to wait for its close
+	isLasting  bool      // the program keeps it open, so no cut waits for its close
+	isExamined bool      // for the header of a database
+	habit      habit
+	begunAt    time.Time // when a cut saw that it had begun the file afresh; zero: it has not
+	accessed   int64     // the file's time of access then; 0: its file system keeps none
 }
 
 // habit is what cuts have seen a writer do.
