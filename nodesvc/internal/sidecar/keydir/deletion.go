@@ -120,7 +120,7 @@ func (c *cut) mayPostpone() bool {
 			return false
 		}
 	}
-	return c.Program != nil && !c.host.isShared() && c.Value == nil && !c.Witness.mayConfirm()
+	return c.Program != nil && !c.host.isShared() && c.Value == nil && len(c.inUse) == 0 && !c.Witness.mayConfirm()
 }
 
 // noteHabits keeps what a cut that has succeeded says about the program, before the stamps are those of the cut.

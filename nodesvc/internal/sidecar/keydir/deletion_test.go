@@ -218,7 +218,7 @@ func TestOpenDatabaseIsDeleted(t *testing.T) {
 		p.cut() // without a journal, the first one finds that the program keeps the file open
 		p.Ready()
 		check(t, os.Remove(p.at("a.db")))
-		err := p.request(false, func() {})
+		err := p.tryCut() // a later cut would not know that it was open
 		_ = db.Close()
 		if p.wantStoreWins(err); countRows(t, p.at("a.db")) != 1 {
 			t.Errorf("%s: the database is not put back", mode)
