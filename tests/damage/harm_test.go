@@ -78,7 +78,7 @@ func (g *target) choose(d damage, random *rand.Rand) (content []byte, err error)
 
 // places returns where the damage hits: in a row near the middle, at the aim, or else anywhere near the middle.
 func (g *target) places(random *rand.Rand) (places []int) {
-	middle := len(g.content) * (40 + random.IntN(30)) / 100
+	middle := len(bytes.TrimRight(g.content, "\x00")) * (40 + random.IntN(30)) / 100 // zeros at the end are reserved room
 	if g.kind.aim == rowStart {
 		if next := bytes.Index(g.content[middle:], []byte(rowStart)); next >= 0 {
 			return []int{middle + next + len(rowStart)}
@@ -103,11 +103,7 @@ type vandal struct {
 	disk       *cluster.VolatileDisk
 	readErrors readErrors
 	random     *rand.Rand
-	hasStalled bool // a removal has paused for stallTime
 }
-
-// stallTime is the shortest pause after which a sidecar takes the deletion of many files for ended.
-const stallTime = 250 * time.Millisecond
 
 func (v *vandal) harm(targets []*target, d damage) {
 	for _, g := range targets { // all first, because they may share a directory
@@ -120,7 +116,7 @@ func (v *vandal) harm(targets []*target, d damage) {
 		case d != removal:
 			g.err = v.harmFile(g, d)
 		case !slices.ContainsFunc(removed, func(gone string) bool { return strings.HasPrefix(dir+"/", gone+"/") }):
-			removed, g.err = append(removed, dir), v.removeSlowly(dir)
+			removed, g.err = append(removed, dir), removeSlowly(dir)
 		}
 	}
 }
@@ -202,9 +198,9 @@ func (g *target) olderCopy(path string, content []byte) *fileCopy {
 }
 
 // removeSlowly is rm -rf on a slow disk, so that a sidecar sees a large directory half removed.
-func (v *vandal) removeSlowly(dir string) error {
+func removeSlowly(dir string) error {
 	if len(walk(dir)) >= manyKeys {
-		v.removeInOrder(dir, new(time.Now()))
+		removeInOrder(dir)
 	}
 	err := os.RemoveAll(dir)
 	for attempt := 1; errors.Is(err, unix.ENOTEMPTY) && attempt < attempts; attempt++ { // a program has made a file meanwhile
@@ -216,12 +212,11 @@ func (v *vandal) removeSlowly(dir string) error {
 	return err
 }
 
-func (v *vandal) removeInOrder(path string, last *time.Time) {
+func removeInOrder(path string) {
 	entries, _ := os.ReadDir(path) // a file has none
 	for _, entry := range entries {
-		v.removeInOrder(filepath.Join(path, entry.Name()), last)
+		removeInOrder(filepath.Join(path, entry.Name()))
 	}
 	_ = os.Remove(path) // a sidecar may have been faster
-	v.hasStalled, *last = v.hasStalled || time.Since(*last) > stallTime, time.Now()
 	time.Sleep(time.Millisecond)
 }

@@ -111,14 +111,13 @@ type evidence struct {
 	isDown    bool   // the damaged process stays down
 	isGone    bool   // the damaged file does not exist any more
 	isPutBack bool   // the replicas had taken the damage, and the operator has put a kept file back
-	isStalled bool   // the machine was so busy that rm seemed to have ended before it reached the directory
 	isTold    bool   // by the doctor or an exit code, with the name of the file or key
 	said      string // what the operator has got
 }
 
 func (r *trial) evidenceOf(g *target) evidence {
 	_, err := os.Lstat(g.path)
-	e := evidence{untried: g.err, unsettled: r.unsettled, isDown: r.victim.hasFailed, isGone: err != nil, isStalled: r.vandal.hasStalled}
+	e := evidence{untried: g.err, unsettled: r.unsettled, isDown: r.victim.hasFailed, isGone: err != nil}
 	// What is missing or outdated has no file to blame.
 	isVague := r.damage == deletion || r.damage == removal || r.damage == older
 	isAlerted := len(r.findings) > 0 || r.victim.failures > 0
@@ -166,8 +165,10 @@ func (c cell) judge(e evidence) (outcome, string) {
 	switch {
 	case e.untried != nil:
 		return failed, fmt.Sprint("not tried: ", e.untried)
-	case len(e.final) == 0 && e.isPutBack && e.isTold && (c.looksLikeWrite() || e.isStalled):
+	case len(e.final) == 0 && e.isPutBack && e.isTold && c.looksLikeWrite():
 		return reported, "the node could not tell damage from a write, and stead keys put-back has undone it"
+	case len(e.final) == 0 && e.isPutBack && e.isTold && c.moment == busy && c.damage == removal:
+		return reported, "requests seemed to explain the first deletions of a slow rm, and stead keys put-back has undone them"
 	case len(e.final) > 0 || e.isPutBack:
 		for _, exception := range exceptions {
 			if exception.applies(c) && !beyond(e.final) {
