@@ -94,7 +94,8 @@ func (f *File) isLogCopied(before look, events moments, found reading) bool {
 	case isNew && events.foreign > before.moment: // with its database
 		return isUnused() && f.wal.isSame()
 	case events.unindexed > before.moment, isNew && events.logArrival > max(events.logWrite, events.index): // it was moved there
-		return isUnused() && f.activity.read().write <= events.logArrival
+		isUnused, now := isUnused(), f.activity.read() // a process that has ended in between has closed the database
+		return isUnused && max(now.write, now.close) <= events.logArrival
 	}
 	return false
 }

@@ -174,16 +174,20 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 	wasOne := db != nil || s.kindAt(name) == kindDatabase || s.index.entries[name].kind == kindDatabase || s.index.entries[s.former[inode]].kind == kindDatabase
 	w := s.writers[name]
 	isKeptOpen := w != nil && w.isLasting && w.habit == overwrites && !w.isExamined && found.info.Size() >= dbfile.HeaderSize
-	if s.opaque[name] || !wasOne && !isKeptOpen && found.mark&markJournaled == 0 && !s.hasJournal(name, found) {
+	hasSigns := wasOne || found.mark&markJournaled != 0 || s.hasJournal(name, found)
+	if s.opaque[name] || !hasSigns && !isKeptOpen {
 		return false, nil
-	} else if isKeptOpen {
-		w.isExamined = true
 	}
 	file, _, err := s.open(name, found.info)
 	if err != nil {
 		return false, err
 	}
 	defer file.Close()
+	if !hasSigns { // with locking_mode=EXCLUSIVE and no journal, nothing would show the end of a transaction
+		if w.isExamined = !isLocked(file); !w.isExamined {
+			return false, nil
+		}
+	}
 	header := make([]byte, dbfile.HeaderSize)
 	if err := readAt(file, header, 0); err != nil {
 		return false, err

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/tests/wait"
@@ -240,4 +242,21 @@ func TestDoubtfulWriteIsKept(t *testing.T) {
 	f("an append, and zeros", true, true, func(p *pair) { p.write("file", before[:4096]+string(make([]byte, 4096))+before[8192:]+"more") })
 	f("an append, and a count in the header", false, true, func(p *pair) { p.write("file", "c"+before[1:]+"more") })
 	f("an append, and an overwrite", false, true, func(p *pair) { p.write("file", strings.Replace(before, "sound", "newer", 1)+"more") })
+}
+
+// TestLockedDatabaseWithoutJournal: it stays a plain file, because its connection never shows that a transaction has ended.
+func TestLockedDatabaseWithoutJournal(t *testing.T) {
+	p := newPair(t)
+	p.isImpatient = true
+	db := connect(t, p.at("a.db"), "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=OFF;"+insertRow)
+	locked, err := os.Open(p.at("a.db")) // the connection's own lock ends when this process closes the file
+	check(t, err, unix.FcntlFlock(locked.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_RDLCK, Len: 1}))
+	defer locked.Close()
+	for range 3 {
+		_, err := db.Exec(insertRow)
+		check(t, err)
+		if p.cut(); p.index.entries["a.db"].kind != kindPlain {
+			t.Fatal("it counts as a database")
+		}
+	}
 }
