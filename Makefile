@@ -143,11 +143,12 @@ GO_E2E = go test -json -tags e2e -count=1 $(WATCHED) -timeout 30m -p 1 -parallel
 ALONE := '^Test(BinaryNeedsOnlyDebian|Upgrade)$$'
 
 e2e: export STEAD_TEST_BINARY := $(CURDIR)/bin/e2e/stead
-e2e: watchdog ## the tests that run real binaries: the next four targets, side by side
+e2e: watchdog ## the tests that run real binaries: the next four targets side by side, then damage-sample
 	@go build -ldflags=-w -o "$$STEAD_TEST_BINARY" ./cmd/stead
 	@set -o pipefail; $(GO_E2E) -run $(ALONE) ./tests/install | $(REPORT)
 	@rm -f bin/test-errors; $(MAKE) --no-print-directory --keep-going --jobs 3 test-processes test-programs test-release test-state \
 		RELEASE_FLAGS='-skip $$(ALONE)' || { cat bin/test-errors; exit 1; }
+	@$(MAKE) --no-print-directory damage-sample
 
 test-processes: watchdog ## clusters of real processes: kill -9, restarts, real input, the examples of the docs
 	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
@@ -244,8 +245,8 @@ damage: export DAMAGE_CELLS := $(value DAMAGE_CELLS)
 damage: ## each kind of file of one machine, damaged in each way and at each moment: root on Linux
 	@cd tests/damage && go test -tags e2e -count=1 -timeout 0 -damage-cells "$$DAMAGE_CELLS" -damage-seed $(or $(DAMAGE_SEED),0) $(DAMAGE_FLAGS)
 
-damage-sample: watchdog ## a sample of the matrix with a new seed, about two minutes
-	@set -o pipefail; $(GO_E2E) ./tests/damage -damage-time 1m -damage-parallel 4 | $(REPORT)
+damage-sample: watchdog ## a sample of the matrix, about two minutes: DAMAGE_SEED (71)
+	@set -o pipefail; $(GO_E2E) ./tests/damage -damage-time 1m -damage-parallel 4 -damage-seed $(or $(DAMAGE_SEED),71) | $(REPORT)
 
 damage-mutants: ## the matrix with nodes that lack one rule against damage each: fails unless it finds them all
 	@set -o pipefail; go run ./tests/chaos/mutants damage | grep -E "^($$(echo $${MUTANTS:-[a-z-]+} | tr ' ' '|')) " | while read -r mutant outcome cells; do \
