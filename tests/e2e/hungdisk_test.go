@@ -50,7 +50,7 @@ func TestHungDisk(t *testing.T) {
 func TestFullDiskIsNoHungDisk(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "disk")
-	cluster.SmallDisk(t, dir, "64m")
+	cluster.SmallDisk(t, dir, "128m") // three write-ahead logs take 54 MiB, and the reserve a quarter
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, ControlArgs: planAtOnce})
 	node := c.AddNode("--data-dir", dir, "--ttl", "1s")
 	c.Settle()
