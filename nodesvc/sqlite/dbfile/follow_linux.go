@@ -84,20 +84,18 @@ func (f *File) followOnce(mayRepeat bool) error {
 // isLogCopied reports whether a log has come since a look that no connection has written, such as one from a backup. SQLite would take its
 // frames for commits. A connection makes an index before it writes a log, or else keeps the database locked until it has copied the log back.
 func (f *File) isLogCopied(before look, events moments, found reading) bool {
-	isNew := found.hasCommits && events.logArrival > before.moment && events.loss <= before.moment
-	isUnused := func() bool { return lockedBy(f.db, shared, lockShared) != exclusive && !f.IsOpenElsewhere() }
+	isUnindexed := events.unindexed > before.moment
+	isMovedIn := found.hasCommits && events.logArrival > max(before.moment, events.logWrite, events.index) && events.loss <= before.moment
 	switch {
-	case f.accepted.Inode != f.stat.Ino:
+	case f.accepted.Inode != f.stat.Ino || !isUnindexed && !isMovedIn:
 		return false
-	case events.unindexed > before.moment && events.index > events.unindexed:
+	case isUnindexed && events.index > events.unindexed:
 		return true
-	case isNew && events.foreign > before.moment: // with its database
-		return isUnused() && f.wal.isSame()
-	case events.unindexed > before.moment, isNew && events.logArrival > max(events.logWrite, events.index): // it was moved there
-		isUnused, now := isUnused(), f.activity.read() // a process that has ended in between has closed the database
-		return isUnused && max(now.write, now.close) <= events.logArrival
+	case lockedBy(f.db, shared, lockShared) == exclusive || f.IsOpenElsewhere():
+		return false
 	}
-	return false
+	now := f.activity.read() // a process that has ended meanwhile has closed the database
+	return max(now.write, now.close) <= events.logArrival
 }
 
 // overlapsCheckpoint reports whether a checkpoint may have gone on since a look, or may still send the event that the look lacks.

@@ -280,7 +280,7 @@ func TestOlderLogIsNoCommit(t *testing.T) {
 		return errors.Join(os.WriteFile(s.path+indexSuffix, index, 0o600), copyLog(s, log, nil))
 	})
 	f("with its database", "damage", false, func(s *subject, log, _ []byte) error {
-		return errors.Join(copyLog(s, log, nil), os.WriteFile(s.path, s.bytes(), 0o600))
+		return errors.Join(os.WriteFile(s.path, s.bytes(), 0o600), copyLog(s, log, nil))
 	})
 	f("moved", "damage", false, func(s *subject, log, _ []byte) error {
 		return errors.Join(os.WriteFile(s.path+".next", log, 0o600), os.Rename(s.path+".next", s.path+logSuffix))
