@@ -93,6 +93,8 @@ func (c cell) harmless(e evidence) string {
 		return "the file became obsolete before anything had read it"
 	case c.mode == member && k.name == "identity" && c.damage == older:
 		return "the copy has the same identity, and the member learns the rest again"
+	case k.name == "raft-log" && c.damage == older && c.moment.isAwake():
+		return "the member had its entries in memory, and has made a snapshot of them before its next start, which checks for gaps"
 	case k.is(whileOpen) && e.isGone:
 		return "the file became obsolete before anything had read it"
 	}

@@ -20,6 +20,9 @@ var damageMutants = []damageMutant{
 	// Every page that differs counts as a write, also if no log has named it.
 	{mutant{"skips-structure", "nodesvc/sqlite/dbfile/changes_linux.go", "case c.isSame || s.pageCount == 0 ||", "case true || c.isSame || s.pageCount == 0 ||"},
 		"failed", "(per-key|sqlite)/busy/db-(delete|memory)/zero"},
+	// A member starts with an older copy of its log.
+	{mutant{"trusts-older-raft-logs", "controlplane/consensus/receipt.go", "	if raw == nil {", "	if true || raw == nil {"},
+		"failed", "member/stopped/raft-log/older"},
 	// The deletion of many files is replicated while it goes on.
 	{mutant{"deletes-files-at-once", "nodesvc/internal/sidecar/keydir/deletion.go", "len(d.files) == 0 || !c.IsInPlace() {", "true || len(d.files) == 0 || !c.IsInPlace() {"},
 		"failed", "per-key/(idle|busy)/plain-among-many/rm-rf"},
