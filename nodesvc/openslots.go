@@ -1,13 +1,13 @@
 package nodesvc
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 )
@@ -176,20 +176,8 @@ func (o slotsOpener) openLog(layout storeLayout) (slotlog.Store, error) {
 	return slotlog.OpenDisk(o.dir.file(logName), slotlog.DiskOptions{Logger: o.logger, Slots: 1 << layout.SlotBits, MustExist: o.dir.hadLog})
 }
 
-// Defaults of Config.DiskReserve.
-const (
-	reserveMin     = 1 << 30 // bytes
-	reservePart    = 20      // a twentieth of the disk
-	reservePartMax = 4       // never more than a quarter: a small disk would take no writes at all
-)
-
 // reserve returns how many bytes of the log's disk must stay free. For a log in memory that is 0.
 func reserve(configured uint64, log slotlog.Store) uint64 {
 	_, size, _ := log.Free() // 0 after an error
-	return reserveOf(configured, size)
-}
-
-// reserveOf returns how many bytes of a disk of that size must stay free.
-func reserveOf(configured, size uint64) uint64 {
-	return cmp.Or(configured, min(max(reserveMin, size/reservePart), size/reservePartMax))
+	return fulldisk.Reserve(configured, size)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 )
 
@@ -172,7 +173,7 @@ func roomIn(dir string, configured uint64) (bytes uint64, isFull bool) {
 	if err != nil || size == 0 {
 		return math.MaxUint64, false
 	}
-	kept := reserveOf(configured, size)
+	kept := fulldisk.Reserve(configured, size)
 	return free - min(free, kept), free < kept
 }
 

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/spf13/cobra"
 
@@ -111,7 +112,13 @@ func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 		err = r.nodes.CheckStored(ctx, release.Pieces)
 	}
 	if err == nil {
-		_, err = r.nodes.Prepare(ctx, releasecall.Prepare{Program: r.name, Release: release.Number})
+		var warning atomic.Pointer[string] // nodes are alike, so one is enough
+		r.nodes.Warn = func(node api.NodeID, text string) {
+			warning.Store(new(fmt.Sprintf("warning of node %s: %q", node, text)))
+		}
+		if _, err = r.nodes.Prepare(ctx, releasecall.Prepare{Program: r.name, Release: release.Number}); warning.Load() != nil {
+			r.say("%s", *warning.Load())
+		}
 	}
 	return release, err
 }

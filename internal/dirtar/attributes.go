@@ -3,10 +3,11 @@ package dirtar
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // special are the bits beside the permissions that a directory keeps. A file keeps none: its owner changes on the way.
@@ -42,19 +43,13 @@ func ModeOf(bits uint16) fs.FileMode {
 	return mode
 }
 
-// SetAttributes gives a file its mode and time of modification. Unlike os.Chtimes, it sets times after 2262. Where setgid is forbidden, as
-// by the RestrictSUIDSGID of systemd, it does without.
-func SetAttributes(path string, mode fs.FileMode, modified time.Time) error {
-	accessed, _ := unix.TimeToTimespec(time.Now())
-	at, err := unix.TimeToTimespec(modified)
-	if err == nil {
-		err = unix.UtimesNano(path, []unix.Timespec{accessed, at})
-	}
-	if err != nil {
-		return &fs.PathError{Op: "chtimes", Path: path, Err: err}
-	}
-	if err := os.Chmod(path, mode); !errors.Is(err, fs.ErrPermission) {
+// SetAttributes gives a file its mode and time of modification. Where setgid is forbidden, as by the RestrictSUIDSGID of systemd, it does
+// without.
+func SetAttributes(dir *safedir.Dir, name string, mode fs.FileMode, modified time.Time) error {
+	if err := dir.SetModified(name, modified); err != nil {
+		return err
+	} else if err := dir.Chmod(name, mode); !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	return os.Chmod(path, mode&^fs.ModeSetgid)
+	return dir.Chmod(name, mode&^fs.ModeSetgid)
 }

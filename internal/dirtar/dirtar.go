@@ -10,11 +10,11 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // Header returns the header of a file. Equal files have equal headers, even with different owners. link is the target of a symbolic link.
@@ -37,45 +37,34 @@ func Write(w io.Writer, dir string) error { return WriteExcept(w, dir, nil) }
 
 // WriteExcept is Write without the files and subdirectories for whose paths skip returns true. skip may be nil.
 func WriteExcept(w io.Writer, dir string, skip func(path string) bool) error {
-	root, err := os.OpenRoot(dir)
+	root, err := safedir.Open(dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
 	archive := tar.NewWriter(w)
-	if err := writeEntries(archive, root, ".", skip); err != nil {
+	err = root.Walk(".", func(name string, info fs.FileInfo) error {
+		if isIndex(root, name) || skip != nil && skip(name) {
+			return fs.SkipDir
+		}
+		return writeEntry(archive, root, name, info)
+	})
+	if err != nil {
 		return err
 	}
 	return archive.Close()
 }
 
-func writeEntries(archive *tar.Writer, root *os.Root, dir string, skip func(string) bool) error {
-	file, err := root.Open(dir)
-	if err != nil {
-		return err
-	}
-	names, err := file.Readdirnames(0)
-	if err = errors.Join(err, file.Close()); err != nil {
-		return err
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		if base, is := strings.CutSuffix(name, "-shm"); is && slices.Contains(names, base+"-wal") && isDatabase(root, path.Join(dir, base)) {
-			continue
-		}
-		if skip != nil && skip(path.Join(dir, name)) {
-			continue
-		}
-		if err := writeEntry(archive, root, path.Join(dir, name), skip); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func isDatabase(root *os.Root, name string) bool {
+// isIndex reports whether a path is the index of a database's log.
+func isIndex(root *safedir.Dir, name string) bool {
 	const mark = "SQLite format 3\x00"
-	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	base, hasSuffix := strings.CutSuffix(name, "-shm")
+	if !hasSuffix {
+		return false
+	} else if _, err := root.Lstat(base + "-wal"); err != nil {
+		return false
+	}
+	file, err := root.Open(base)
 	if err != nil {
 		return false
 	}
@@ -85,11 +74,7 @@ func isDatabase(root *os.Root, name string) bool {
 	return err == nil && string(head) == mark
 }
 
-func writeEntry(archive *tar.Writer, root *os.Root, name string, skip func(string) bool) error {
-	info, err := root.Lstat(name)
-	if err != nil {
-		return err
-	}
+func writeEntry(archive *tar.Writer, root *safedir.Dir, name string, info fs.FileInfo) (err error) {
 	link := ""
 	switch kind := info.Mode().Type(); {
 	case kind&(fs.ModeSocket|fs.ModeNamedPipe) != 0:
@@ -100,17 +85,14 @@ func writeEntry(archive *tar.Writer, root *os.Root, name string, skip func(strin
 		if link, err = root.Readlink(name); err != nil {
 			return err
 		}
-		if err := checkLink(name, link); err != nil {
+		if err := checkLink(root, name); err != nil {
 			return err
 		}
 	}
-	if err := archive.WriteHeader(Header(name, info.Mode(), info.ModTime(), info.Size(), link)); err != nil || link != "" {
+	if err := archive.WriteHeader(Header(name, info.Mode(), info.ModTime(), info.Size(), link)); err != nil || !info.Mode().IsRegular() {
 		return err
 	}
-	if info.IsDir() {
-		return writeEntries(archive, root, name, skip)
-	}
-	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	file, err := root.Open(name)
 	if err != nil {
 		return err
 	}
@@ -121,21 +103,27 @@ func writeEntry(archive *tar.Writer, root *os.Root, name string, skip func(strin
 	return err
 }
 
-func checkLink(name, target string) error {
-	if path.IsAbs(target) || !filepath.IsLocal(path.Join(path.Dir(name), target)) {
+// checkLink returns an error if a path is a symbolic link that leads to outside.
+func checkLink(root *safedir.Dir, name string) error {
+	targetOf := func(name string) string {
+		target, _ := root.Readlink(name) // only a link has one
+		return target
+	}
+	if target := targetOf(name); safedir.LeadsOutside("", name, targetOf) {
 		return fmt.Errorf("%s is a symbolic link to %s, which is absolute or outside; replace it by a copy or by a relative link", name, target)
 	}
 	return nil
 }
 
-// Extract reads an archive into an empty directory. Directories that have no entry of their own get mode 0755.
+// Extract reads an archive into an empty directory, which the caller removes after an error. Directories without an entry get mode 0755.
 func Extract(r io.Reader, dir string) error {
-	root, err := os.OpenRoot(dir)
+	root, err := safedir.Open(dir)
 	if err != nil {
 		return err
 	}
 	defer root.Close()
 	var dirs []*tar.Header
+	var links []string
 	for archive := tar.NewReader(r); ; {
 		h, err := archive.Next()
 		if err == io.EOF {
@@ -150,8 +138,16 @@ func Extract(r io.Reader, dir string) error {
 		if err := extractEntry(root, h, archive); err != nil {
 			return err
 		}
-		if h.Typeflag == tar.TypeDir {
+		switch h.Typeflag {
+		case tar.TypeDir:
 			dirs = append(dirs, h)
+		case tar.TypeSymlink, tar.TypeLink: // a symbolic link can have a hard link, too
+			links = append(links, h.Name)
+		}
+	}
+	for _, name := range links { // a later link can change where an earlier one leads
+		if err := checkLink(root, name); err != nil {
+			return errors.Join(err, root.Remove(name))
 		}
 	}
 	for _, h := range slices.Backward(dirs) { // last: they may be read-only, and new entries change their times
@@ -162,7 +158,7 @@ func Extract(r io.Reader, dir string) error {
 	return nil
 }
 
-func extractEntry(root *os.Root, h *tar.Header, content io.Reader) error {
+func extractEntry(root *safedir.Dir, h *tar.Header, content io.Reader) error {
 	if err := root.MkdirAll(path.Dir(h.Name), 0o755); err != nil {
 		return err
 	}
@@ -170,11 +166,8 @@ func extractEntry(root *os.Root, h *tar.Header, content io.Reader) error {
 	case tar.TypeDir:
 		return root.MkdirAll(h.Name, 0o700)
 	case tar.TypeLink:
-		return root.Link(h.Linkname, h.Name)
+		return root.Link(path.Clean(h.Linkname), h.Name)
 	case tar.TypeSymlink:
-		if err := checkLink(h.Name, h.Linkname); err != nil {
-			return err
-		}
 		return root.Symlink(h.Linkname, h.Name)
 	case tar.TypeReg:
 		file, err := root.OpenFile(h.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -188,21 +181,6 @@ func extractEntry(root *os.Root, h *tar.Header, content io.Reader) error {
 	}
 }
 
-// setAttributes is for a path that root has made, so no link leads from it to outside.
-func setAttributes(root *os.Root, h *tar.Header) error {
-	return SetAttributes(root.Name()+"/"+h.Name, KeptMode(h.FileInfo().Mode()), h.ModTime)
-}
-
-// RemoveAll is os.RemoveAll, also for directories that are read-only.
-func RemoveAll(dir string) error {
-	if os.RemoveAll(dir) == nil {
-		return nil
-	}
-	_ = filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() {
-			_ = os.Chmod(name, 0o700) // the second attempt says what is in the way
-		}
-		return nil
-	})
-	return os.RemoveAll(dir)
+func setAttributes(root *safedir.Dir, h *tar.Header) error {
+	return SetAttributes(root, h.Name, KeptMode(h.FileInfo().Mode()), h.ModTime)
 }

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 func check(t *testing.T, errs ...error) {
@@ -24,7 +26,7 @@ func check(t *testing.T, errs ...error) {
 // TestRoundTrip: a copy has the same archive, so the same bytes, modes and times. Pipes and SQLite's index are left out.
 func TestRoundTrip(t *testing.T) {
 	from, to := t.TempDir()+"/from", t.TempDir()+"/to"
-	defer func() { check(t, RemoveAll(from), RemoveAll(to)) }()
+	defer func() { check(t, safedir.RemoveAll(from), safedir.RemoveAll(to)) }()
 	check(t, os.MkdirAll(from+"/locked/empty", 0o750), os.Mkdir(to, 0o700))
 	for _, name := range []string{".secret", "a.db", "a.db-shm", "a.db-wal", "b-shm", "b-wal", "locked/page"} {
 		check(t, os.WriteFile(filepath.Join(from, name), []byte("SQLite format 3\x00"+name), 0o640))
@@ -72,7 +74,7 @@ func TestExtractRefuses(t *testing.T) {
 		}
 		check(t, os.Mkdir(outer+"/dir", 0o700))
 		err := Extract(&archive, outer+"/dir")
-		check(t, RemoveAll(outer+"/dir"))
+		check(t, safedir.RemoveAll(outer+"/dir"))
 		if entries, _ := os.ReadDir(outer); err == nil || len(entries) != 1 {
 			t.Errorf("%s: the error is %v, and outside are %v", headers[0].Name, err, entries)
 		}

@@ -61,5 +61,6 @@ type Prepare struct {
 
 // Prepared is the response to a Prepare.
 type Prepared struct {
-	IsDone bool `json:"done"` // otherwise the node goes on, and the caller asks again
+	IsDone  bool   `json:"done"`              // otherwise the node goes on, and the caller asks again
+	Warning string `json:"warning,omitempty"` // for the operator
 }

@@ -3,6 +3,7 @@
 package fulldisk
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 )
@@ -30,3 +31,13 @@ func AwaitSpace(dir string, free func(dir string) (free, total uint64, err error
 
 // IsFull reports whether writes to a disk would wait, given how many of its bytes are free.
 func IsFull(free, total uint64) bool { return free < min(spaceMin, total/partMin) }
+
+// Reserve returns how many bytes of a disk of a size must stay free. configured is 0 for the default.
+func Reserve(configured, size uint64) uint64 {
+	const (
+		reserveMin     = 1 << 30 // bytes
+		reservePart    = 20      // a twentieth of the disk
+		reservePartMax = 4       // never more than a quarter: a small disk would take no writes at all
+	)
+	return cmp.Or(configured, min(max(reserveMin, size/reservePart), size/reservePartMax))
+}

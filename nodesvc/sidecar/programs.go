@@ -3,12 +3,14 @@ package sidecar
 import (
 	"context"
 	"maps"
+	"os"
 	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
@@ -33,6 +35,7 @@ func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 	dir, err := filepath.Abs(filepath.Join(config.DataDir, releasesDir))
 	s.releases = releases.New(releases.Config{
 		IsAllowed: s.config.PerKey.AllowDeploy, Dir: dir, Store: s.state, Security: config.Security, Logger: s.logger,
+		IsWritable: os.Geteuid() == 0 && !s.config.PerKey.Sandbox && !s.config.PerKey.Confine,
 		Damaged: func(path string) {
 			s.auditor.ReportVanished(audit.Loser{Path: path, Name: filepath.Base(path)}, "this file of a release has changed, is gone, or cannot be read")
 		},
@@ -60,6 +63,7 @@ func (s *Sidecar) openPrograms(localPort string) error {
 		StopTimeout: s.config.StopTimeout, MoveGrace: s.config.MoveGrace, Leaving: s.stopping,
 		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: s.node, Store: s.state, Releases: s.releases, LocalPort: localPort,
 		Auditor: s.auditor, Warn: s.warnings.Warn, Forget: s.forwarder.transport.Forget, Logger: s.logger,
+		Reserve: func(size uint64) uint64 { return fulldisk.Reserve(s.config.Node.DiskReserve, size) },
 	})
 	s.reported.Store(s.programs)
 	return err

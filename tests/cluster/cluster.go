@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
-	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -67,7 +67,7 @@ func Start(t testing.TB, options Options) *Cluster {
 	c := &Cluster{t: t, dir: cmp.Or(options.Dir, t.TempDir()), binary: options.Binary, options: options,
 		issued: make(map[transport.Identity]transport.Files), nodeProcesses: make(map[api.NodeID]*Process)}
 	if options.Dir == "" {
-		t.Cleanup(func() { _ = dirtar.RemoveAll(c.dir) }) // the files of releases are read-only
+		t.Cleanup(func() { _ = safedir.RemoveAll(c.dir) }) // the files of releases are read-only
 	}
 	if c.binary == "" {
 		c.binary = Binary(t)

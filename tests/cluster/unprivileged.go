@@ -25,6 +25,16 @@ func RunUnprivileged(t testing.TB, own, name, path string, args ...string) *Proc
 	return p.run()
 }
 
+// Give makes files those of the user of RunUnprivileged.
+func Give(t testing.TB, paths ...string) {
+	t.Helper()
+	for i := 0; os.Geteuid() == 0 && i < len(paths); i++ {
+		if err := os.Chown(paths[i], nobody, nobody); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 // Expose lets every user reach some temporary files.
 func Expose(t testing.TB, paths ...string) {
 	t.Helper()

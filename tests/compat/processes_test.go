@@ -16,7 +16,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -25,7 +25,7 @@ import (
 func unpack(t *testing.T, archive string) string {
 	t.Helper()
 	dir := t.TempDir()
-	t.Cleanup(func() { _ = dirtar.RemoveAll(dir) }) // sidecars make the directories of releases read-only
+	t.Cleanup(func() { _ = safedir.RemoveAll(dir) }) // sidecars make the directories of releases read-only
 	file, err := os.Open(archive)
 	if err != nil {
 		t.Fatal(err)

@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -185,7 +186,7 @@ func (r *run) exportDirectory(ctx context.Context, i item) (outcome, error) {
 	if err != nil {
 		return copied, err
 	}
-	defer dirtar.RemoveAll(work)
+	defer safedir.RemoveAll(work)
 	part, digest := filepath.Join(work, "new"), ""
 	err = r.Nodes.Retry(ctx, i.slot, func(node ring.Node) (err error) {
 		digest, err = r.downloadDirectory(ctx, node, i, part)
@@ -209,7 +210,7 @@ func (r *run) exportDirectory(ctx context.Context, i item) (outcome, error) {
 
 // downloadDirectory copies a key's files to a directory, and returns the digest of their archive.
 func (r *run) downloadDirectory(ctx context.Context, node ring.Node, i item, dir string) (string, error) {
-	if err := errors.Join(dirtar.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
+	if err := errors.Join(safedir.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return "", err
 	}
 	request := slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeyFilesPath, i.key)}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // Limits.
@@ -254,7 +254,7 @@ func (c *Cluster) Close(ctx context.Context) error {
 	if !c.temporary {
 		return nil
 	}
-	if err := dirtar.RemoveAll(c.config.DataDir); err != nil {
+	if err := safedir.RemoveAll(c.config.DataDir); err != nil {
 		return fmt.Errorf("cannot remove the data directory: %w", err)
 	}
 	return nil

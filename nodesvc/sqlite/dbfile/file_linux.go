@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // File is a database that other processes have open. Follow may be called at any time; the other methods, one at a time.
@@ -57,8 +59,19 @@ func Open(path string, activity *Activity, known Mark) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	return openAt(path, real, activity, known)
+}
+
+// OpenExactly is Open that follows no symbolic link in the last element of the path.
+func OpenExactly(path string, activity *Activity, known Mark) (*File, error) {
+	return openAt(path, path, activity, known)
+}
+
+func openAt(path, real string, activity *Activity, known Mark) (*File, error) {
 	db, err := openWritable(real)
-	if err != nil {
+	if errors.Is(err, safedir.ErrIrregular) {
+		return nil, fmt.Errorf("%w: %w", ErrUnsupported, err)
+	} else if err != nil {
 		return nil, err
 	}
 	f := &File{name: path, path: real, activity: activity, db: db, wal: wal{path: real, db: db}, comparedAt: time.Now()}
@@ -80,9 +93,6 @@ func Target(path string) (string, error) {
 func (f *File) open(known Mark) error {
 	if err := unix.Fstat(int(f.db.Fd()), &f.stat); err != nil {
 		return err
-	}
-	if f.stat.Mode&unix.S_IFMT != unix.S_IFREG {
-		return fmt.Errorf("%w: it is no regular file", ErrUnsupported)
 	}
 	if err := CheckFileSystem(f.db); err != nil {
 		return err

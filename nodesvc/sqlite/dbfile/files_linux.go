@@ -9,33 +9,25 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
-// openFile opens a file that Go's poller need not know.
-func openFile(path string, flags int, mode fs.FileMode) (*os.File, error) {
-	for {
-		fd, err := unix.Open(path, flags|unix.O_CLOEXEC, uint32(mode))
-		if err == nil {
-			return os.NewFile(uintptr(fd), path), nil
-		} else if err != unix.EINTR {
-			return nil, &fs.PathError{Op: "open", Path: path, Err: err}
-		}
-	}
-}
+// openFile opens a regular file. Like SQLite, it does not follow a symbolic link.
+var openFile = safedir.Trusted.OpenFile
 
-// openWritable opens a file to read and write, also if its owner, who is this process, has made it read-only. Like SQLite, it does not
-// follow a symbolic link.
+// openWritable opens a file to read and write, also if its owner, who is this process, has made it read-only.
 func openWritable(path string) (*os.File, error) {
-	file, err := openFile(path, unix.O_RDWR|unix.O_NOFOLLOW, 0)
+	file, err := openFile(path, unix.O_RDWR, 0)
 	if !errors.Is(err, fs.ErrPermission) {
 		return file, err
 	}
-	info, statErr := os.Stat(path)
-	if statErr != nil || os.Chmod(path, info.Mode()|0o600) != nil {
+	info, statErr := os.Lstat(path)
+	if statErr != nil || safedir.Trusted.Chmod(path, info.Mode()|0o600) != nil {
 		return nil, err
 	}
-	defer os.Chmod(path, info.Mode())
-	return openFile(path, unix.O_RDWR|unix.O_NOFOLLOW, 0)
+	defer safedir.Trusted.Chmod(path, info.Mode()) //nolint:errcheck // the file may be gone
+	return openFile(path, unix.O_RDWR, 0)
 }
 
 // beside is a file that SQLite keeps beside a database.
@@ -111,7 +103,7 @@ func StampOf(path string) (Stamp, error) {
 		return Stamp{}, err
 	}
 	stamp := stampOf(&s)
-	if unix.Stat(path+logSuffix, &s) == nil && s.Size > 0 {
+	if unix.Lstat(path+logSuffix, &s) == nil && s.Size > 0 {
 		stamp.LogSize, stamp.LogWritten = s.Size, s.Mtim.Nano()
 	}
 	return stamp, nil

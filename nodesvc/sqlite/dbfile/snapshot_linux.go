@@ -52,14 +52,14 @@ func (f *File) snapshot() (*snapshot, error) {
 		if h, err := f.readHeader(); err == nil && h.pageSize != s.pageSize {
 			return s, fmt.Errorf("%w: pages of the log have %d bytes, those of the database %d", ErrDamaged, s.pageSize, h.pageSize)
 		}
-		return s, nil
+		return s, s.checkSize(len(s.newest))
 	}
 	if err := s.openJournal(); err != nil {
 		return s, err
 	}
 	if s.readsFile = true; s.journal != nil {
 		s.pageSize, s.pageCount = s.journal.pageSize, s.journal.pageCount
-		return s, nil
+		return s, s.checkSize(len(s.journal.pages))
 	}
 	h, err := f.readHeader()
 	if err == nil {
@@ -68,8 +68,18 @@ func (f *File) snapshot() (*snapshot, error) {
 	return s, err
 }
 
+// checkSize refuses a log or journal with some pages that claims a far larger database than the files can hold. SQLite's checkpoint
+// allows 64 KiB.
+func (s *snapshot) checkSize(pages int) error {
+	const unwrittenMax = 1 << 30
+	if SizeOf(s) > s.stat.Size+int64(pages)*int64(s.pageSize)+unwrittenMax {
+		return fmt.Errorf("%w: its log or journal claims %d pages, which its files do not have", ErrDamaged, s.pageCount)
+	}
+	return nil
+}
+
 func (s *snapshot) openJournal() (err error) {
-	s.journalFile, err = openFile(s.file.path+journalSuffix, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	s.journalFile, err = openFile(s.file.path+journalSuffix, unix.O_RDONLY, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	} else if err != nil {

@@ -18,7 +18,8 @@ type File struct{}
 type Changes struct{ Content }
 
 // Open returns ErrUnsupported.
-func Open(string, *Activity, Mark) (*File, error) { return nil, errLinux }
+func Open(string, *Activity, Mark) (*File, error)        { return nil, errLinux }
+func OpenExactly(string, *Activity, Mark) (*File, error) { return nil, errLinux }
 
 // Target returns ErrUnsupported.
 func Target(string) (string, error) { return "", errLinux }

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/archiving/replay"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -68,7 +69,7 @@ func (e *export) writeKey(ctx context.Context, r *archive.Reader, slot api.Slot,
 	if err != nil {
 		return done, err
 	}
-	defer dirtar.RemoveAll(work)
+	defer safedir.RemoveAll(work)
 	f := &keyFiles{slot: slot, key: key, base: filepath.Join(work, "key"), hasFiles: e.hasFiles, hasSettings: r.Catalog().Cluster.Kind.RunsPrograms()}
 	if !state.IsEmpty() {
 		err = e.pool.Load(ctx, state, f.writeState)

@@ -31,6 +31,8 @@ type Nodes struct {
 	Revision uint64 // of the api.ProgramList that a node must have
 	// Progress is called one at a time.
 	Progress func(done, all int, text string)
+	// Warn gets what a node says about a release. It may be nil, and is called at any time.
+	Warn func(node api.NodeID, text string)
 }
 
 // each does some steps, several at a time, until one fails. format has two %d.
@@ -129,6 +131,9 @@ func (n Nodes) prepare(ctx context.Context, id api.NodeID, asked releasecall.Pre
 		case errors.Is(err, slotclient.ErrAgain) && ctx.Err() == nil && time.Since(responded) < nodePatience:
 			_ = n.Client.Renew(ctx, view) // without the control plane, the old ring may still be right
 		default:
+			if prepared.Warning != "" && n.Warn != nil {
+				n.Warn(id, prepared.Warning)
+			}
 			return true, err
 		}
 	}

@@ -3,7 +3,6 @@ package keydir
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/filewarnings"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -25,9 +25,12 @@ const (
 // copies are the paths to which this process has set a key's files aside.
 type copies struct{ earlier, last []string }
 
-// setAside moves a file with those beside it to where the operator finds them, and syncs them.
-func (p *placement) setAside(full string, suffixes []string, loss api.FileWarning) error {
-	config := p.host.config
+// setAside moves a file with those beside it to where the operator finds them, and syncs them. It keeps only regular files.
+func (p *placement) setAside(dir *safedir.Dir, name string, suffixes []string, loss api.FileWarning) error {
+	config, full := p.host.config, name
+	if dir != safedir.Trusted {
+		full = filepath.Join(p.data, name)
+	}
 	if loss.Path, loss.Time = full, time.Now(); loss.Reason == "" {
 		loss.Reason = reasonUnknown
 	}
@@ -35,8 +38,12 @@ func (p *placement) setAside(full string, suffixes []string, loss api.FileWarnin
 	err := durable.MakeDirectories(config.Aside, 0o700)
 	for i := 0; err == nil && i < len(suffixes); i++ {
 		kept := loss.KeptAt + suffixes[i]
-		if err = move(full+suffixes[i], kept); err == nil {
-			err = errors.Join(os.Chmod(kept, 0o600), dbfile.Sync(kept))
+		if info, missing := dir.Lstat(name + suffixes[i]); missing == nil && !info.Mode().IsRegular() {
+			err = p.remove(dir, name+suffixes[i])
+			continue
+		}
+		if err = move(dir, name+suffixes[i], kept); err == nil {
+			err = errors.Join(safedir.Trusted.Chmod(kept, 0o600), dbfile.Sync(kept))
 		}
 		if err == nil && loss.Remedy == remedyCheck {
 			p.noteCopy(kept)
@@ -45,6 +52,9 @@ func (p *placement) setAside(full string, suffixes []string, loss api.FileWarnin
 	}
 	if err != nil {
 		return fmt.Errorf("cannot set %s aside: %w", full, err)
+	}
+	if p.asideCount++; p.asideCount == asideFilesMax && p.isWorthless(".") {
+		config.Logger.Warn("too much of a key is set aside, so its further files that were never replicated are deleted", "key", string(p.key))
 	}
 	config.Warn(loss)
 	return dbfile.Sync(config.Aside)
@@ -55,7 +65,7 @@ func (p *placement) noteCopy(path string) {
 		known, _ := p.host.copies.LoadOrStore(string(p.key), new(copies))
 		if p.copies = known.(*copies); p.copies.areTooMany() {
 			for _, path := range p.copies.last {
-				if os.Remove(path) == nil {
+				if safedir.Trusted.Remove(path) == nil {
 					p.host.config.Logger.Warn("too much of a key is set aside, so a copy is deleted; the first ones and the newest stay",
 						"key", string(p.key), "path", path)
 				}
@@ -72,7 +82,7 @@ func (p *placement) noteCopy(path string) {
 func (c *copies) areTooMany() bool {
 	var size int64
 	c.earlier = slices.DeleteFunc(c.earlier, func(path string) bool {
-		info, err := os.Lstat(path)
+		info, err := safedir.Trusted.Lstat(path)
 		if err == nil {
 			size += info.Size()
 		}

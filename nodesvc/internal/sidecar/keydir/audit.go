@@ -163,7 +163,7 @@ func (s *auditStep) compare(name string) (isDone bool, err error) {
 
 // listUnknown adds the paths in a directory that the index lacks.
 func (s *auditStep) listUnknown(dir string) error {
-	file, err := s.root.OpenFile(dir, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	file, err := s.root.OpenDir(dir)
 	if err != nil {
 		return ignoreMissing(err)
 	}
@@ -179,7 +179,7 @@ func (s *auditStep) listUnknown(dir string) error {
 
 func (s *auditStep) compareFile(wanted entry, info fs.FileInfo) (isDone bool, err error) {
 	name := wanted.path
-	known, now := s.stamps.files[name], stampFor(wanted.kind, s.path+"/"+name, info)
+	known, now := s.stamps.files[name], stampFor(s.root, wanted, info)
 	switch {
 	case s.appended[name] && s.isRunning: // no cut has looked for overwrites yet
 		return true, nil
@@ -220,7 +220,7 @@ func (s *auditStep) compareDatabase(wanted entry, info fs.FileInfo) (isDone bool
 	}
 	defer content.Close()
 	s.left -= min(wanted.size, audit.StepSize)
-	isDone, err = s.file.pages.Step(func(suffix string) (*os.File, error) { return s.openToRead(wanted.path + suffix) }, content, db.file)
+	isDone, err = s.file.pages.Step(func(suffix string) (*os.File, error) { return s.root.Open(wanted.path + suffix) }, content, db.file)
 	if _, s.isProven = errors.AsType[*audit.Difference](err); errors.Is(err, audit.ErrLater) {
 		s.addMark(wanted.path, markPolled)
 	} else if isDone && errors.Is(db.file.CheckIndex(), dbfile.ErrDamaged) {
@@ -239,7 +239,7 @@ func (s *auditStep) comparePlain(wanted entry, info fs.FileInfo) (isDone bool, e
 		}
 		return true, nil
 	}
-	file, err := s.openToRead(wanted.path)
+	file, err := s.root.Open(wanted.path)
 	if err != nil {
 		return false, errors.Join(audit.ErrLater, err)
 	}
@@ -261,10 +261,6 @@ func (s *auditStep) comparePlain(wanted entry, info fs.FileInfo) (isDone bool, e
 		}
 	}
 	return false, nil
-}
-
-func (d *Directory) openToRead(name string) (*os.File, error) {
-	return d.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }
 
 // unmark keeps the audit's own open of a file from making a cut read it, which would heal a difference in silence.

@@ -3,7 +3,6 @@ package keydir
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"iter"
 	"syscall"
 	"time"
@@ -64,6 +63,8 @@ type Cut struct {
 	Origin    Origin
 	// Witness knows the requests of a service that has all directories. Nil: the directory does, see Directory.Begin.
 	Witness *Witness
+	// MayGrow returns an error unless the key can have so many bytes more than the store has. It may be nil.
+	MayGrow func(bytes int64) error
 	// Value becomes that of the key with the same record, unless it is nil.
 	Value []byte
 }
@@ -86,7 +87,9 @@ type cut struct {
 	commit *keystate.Commit
 	staged [][]byte
 	size   int   // of these
-	failed error // of Replicate
+	failed error // of Replicate, or of the budget
+	began  time.Time
+	growth int64 // bytes that Cut.MayGrow has allowed
 
 	taken    map[string]mark     // all marks so far
 	next     map[string]*version // what the cut has found
@@ -156,7 +159,7 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 func (d *Directory) newCut(how Cut) *cut {
 	c := &cut{
 		Cut: how, Directory: d, taken: make(map[string]mark), next: make(map[string]*version), claims: make(map[keystate.FileID]string),
-		lastID: d.index.lastID, attempts: make(map[string]int), inUse: make(map[string]bool),
+		lastID: d.index.lastID, attempts: make(map[string]int), inUse: make(map[string]bool), began: time.Now(),
 	}
 	c.Witness = cmp.Or(c.Witness, d.witness)
 	c.commit = d.host.config.Store.NewCommit(d.slot, d.key, c.stage)
@@ -177,22 +180,24 @@ func (c *cut) capture() error {
 		}
 	}
 	defer freeze(false)
-	for began, passes, restless := time.Now(), 0, 0; ; passes++ {
+	for passes, restless := 0, 0; ; passes++ {
 		c.isChanged, c.isWaiting, c.passBegan = false, false, time.Now()
 		if err := c.pass(passes == 0); err != nil {
 			return err
 		}
 		switch {
+		case c.checkWanted() != nil:
+			return c.failed
 		case !c.isChanged && !c.isWaiting && !c.catchUp():
 			if isDeleting, err := c.isDeleting(); err != nil {
 				return err
 			} else if !isDeleting {
-				return c.checkDeletion()
+				return cmp.Or(c.checkDeletion(), c.checkLinks())
 			}
 			freeze(false)
 			time.Sleep(deletionPause)
 			restless = 0
-		case passes > passesMax && time.Since(began) > timeMax:
+		case passes > passesMax && time.Since(c.began) > timeMax:
 			return ErrRestless
 		case c.isWaiting:
 			freeze(false)
@@ -252,7 +257,7 @@ func (c *cut) stage(record []byte) error {
 }
 
 func (c *cut) sendStaged() error {
-	if len(c.staged) > 0 {
+	if len(c.staged) > 0 && c.checkWanted() == nil {
 		c.failed = c.Replicate(c.staged)
 		c.staged, c.size = nil, 0
 	}
@@ -261,6 +266,9 @@ func (c *cut) sendStaged() error {
 
 // replicate replicates what the cut has found, if it differs from the store.
 func (c *cut) replicate() (isChanged bool, err error) {
+	if c.grown += max(0, c.growthOf(nil)); c.growth > 0 {
+		c.grown = 0
+	}
 	draft, err := c.draft()
 	if err == nil {
 		err = c.keepDoubted()
@@ -321,7 +329,7 @@ func (c *cut) draft() (*draft, error) {
 		return nil, err
 	}
 	if count > max(FilesMax, len(c.index.entries)) {
-		return nil, &Refusal{".", fmt.Errorf("it has more than %d files", FilesMax), "keep fewer, or leave some out with --exclude"}
+		return nil, errTooMany()
 	}
 	return draft, draft.check()
 }

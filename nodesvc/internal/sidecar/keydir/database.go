@@ -2,16 +2,15 @@ package keydir
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -27,7 +26,7 @@ type database struct {
 	activity *dbfile.Activity
 	known    dbfile.Mark // of the stored state, while the file is closed; zero: every page has to be compared
 
-	dir  *os.File     // in which the file is opened, so that no link is followed to it
+	dir  *safedir.Dir // in which the file is opened, so that no link is followed to it
 	file *dbfile.File // nil: it is closed. It is set with the Directory's lock
 }
 
@@ -50,9 +49,17 @@ func splitBeside(name string) (base, suffix string) {
 }
 
 // databaseStamp returns the stamp of a database with its log. It has no time of the last change, unlike that of a plain file.
-func databaseStamp(full string) stamp {
-	s, _ := dbfile.StampOf(full) // a stamp of zeros fits no file
-	return stampOfDatabase(s)
+func databaseStamp(root *safedir.Dir, name string) (s stamp) {
+	info, err := root.Lstat(name)
+	if err != nil {
+		return stamp{} // it fits no file
+	}
+	s = stampOf(info)
+	s.changed = 0
+	if log, err := root.Lstat(name + "-wal"); err == nil && log.Size() > 0 {
+		s.logSize, s.logWrittenLast = log.Size(), stampOf(log).written
+	}
+	return s
 }
 
 func stampOfDatabase(s dbfile.Stamp) stamp {
@@ -120,15 +127,16 @@ func (d *Directory) openDatabases() []*database {
 }
 
 func (d *Directory) openDatabase(db *database, seen fs.FileInfo) (err error) {
-	if db.dir, err = d.root.OpenFile(path.Dir(db.name), os.O_RDONLY|syscall.O_DIRECTORY, 0); err != nil {
+	if db.dir, err = d.root.Sub(path.Dir(db.name)); err != nil {
 		return err
 	}
-	file, err := dbfile.Open(db.pathInDir(), db.activity, db.known)
+	file, err := dbfile.OpenExactly(db.pathInDir(), db.activity, db.known)
 	if err == nil && file.Info().Inode != stampOf(seen).inode {
 		err = errors.Join(fs.ErrNotExist, file.Close())
 	}
 	if err != nil {
-		return errors.Join(err, db.dir.Close())
+		db.dir.Close()
+		return err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -136,9 +144,7 @@ func (d *Directory) openDatabase(db *database, seen fs.FileInfo) (err error) {
 	return nil
 }
 
-func (db *database) pathInDir() string {
-	return fmt.Sprint("/proc/self/fd/", db.dir.Fd(), "/", path.Base(db.name))
-}
+func (db *database) pathInDir() string { return db.dir.Path(path.Base(db.name)) }
 
 func (d *Directory) closeDatabase(db *database) {
 	d.mu.Lock()
@@ -147,7 +153,8 @@ func (d *Directory) closeDatabase(db *database) {
 	d.mu.Unlock()
 	if file != nil {
 		db.known = file.Mark()
-		_, _ = file.Close(), db.dir.Close() // nothing was written
+		_ = file.Close() // nothing was written
+		db.dir.Close()
 	}
 }
 
@@ -199,7 +206,7 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 		return false, nil
 	}
 	s.dropDatabase(name)
-	s.addDatabase(name, databaseStamp(s.path+"/"+name), false)
+	s.addDatabase(name, databaseStamp(s.root, name), false)
 	s.markBesides(name)
 	delete(s.writers, name)
 	return true, nil
@@ -224,7 +231,7 @@ func (s *survey) isUploadedWithOthers(name string, file *os.File) bool {
 }
 
 func (s *survey) beginsWithZero(name string) bool {
-	file, err := s.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	file, err := s.root.Open(name)
 	if err != nil {
 		return false
 	}
@@ -242,7 +249,7 @@ func (s *survey) hasJournal(name string, found sighting) bool {
 // readDatabase adds a database to the cut. It returns false if the file has to be read as a plain one.
 func (s *survey) readDatabase(name string, found sighting) (isDatabase bool, err error) {
 	db, before, earlier := s.databaseAt(name), s.entryAt(name), s.next[name]
-	now := databaseStamp(s.path + "/" + name)
+	now := databaseStamp(s.root, name)
 	if db.file == nil {
 		mayRecover := s.Program == nil && now.logSize > 0 // a commit that a killed process has left
 		if db.activity.IsUnchanged() && now.ofDatabase() == db.known.Stamp && found.mark&markChanged == 0 && earlier == nil && !mayRecover {
@@ -289,6 +296,9 @@ func (s *survey) newDatabaseVersion(db *database, info fs.FileInfo, changes *dbf
 		s.commit.Unset(v.id) // an earlier pass may have found changes that a later transaction has reversed
 	} else {
 		v.size = dbfile.SizeOf(changes)
+		if err := s.checkSize(db.name, v.size); err != nil {
+			return nil, err
+		}
 		if err := s.judgeSuspects(v, base, changes); err != nil {
 			return nil, err
 		}
@@ -340,45 +350,51 @@ func (h *Host) changesWait() time.Duration {
 }
 
 // isAlone reports whether a database is one file.
-func isAlone(full string) bool {
+func isAlone(root *safedir.Dir, name string) bool {
 	return !slices.ContainsFunc(dbfile.Suffixes[:], func(suffix string) bool {
-		_, err := os.Lstat(full + suffix)
-		return suffix != "" && err == nil
+		if suffix == "" {
+			return false
+		}
+		_, err := root.Lstat(name + suffix)
+		return err == nil
 	})
 }
 
 // tidyDatabase leaves a database that no process has open as one file, and reports whether that has worked.
-func (p *placement) tidyDatabase(full string) bool {
-	if isAlone(full) {
-		return true
-	}
-	file, err := p.openAlone(full)
-	return err == nil && errors.Join(file.Tidy(), file.Close()) == nil && isAlone(full)
+func (p *placement) tidyDatabase(name string) bool {
+	return isAlone(p.root, name) || p.withDatabase(name, (*dbfile.File).Tidy) == nil && isAlone(p.root, name)
 }
 
-func (p *placement) openAlone(full string) (*dbfile.File, error) {
-	activity := dbfile.NewActivity(databaseStamp(full).ofDatabase(), func() {})
+func (p *placement) withDatabase(name string, use func(*dbfile.File) error) error {
+	dir, err := p.root.Sub(path.Dir(name))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	activity := dbfile.NewActivity(databaseStamp(p.root, name).ofDatabase(), func() {})
 	activity.Alias = dbfile.Alias{Dir: p.data, Path: p.host.config.Alias}
-	return dbfile.Open(full, activity, dbfile.Mark{})
+	file, err := dbfile.OpenExactly(dir.Path(path.Base(name)), activity, dbfile.Mark{})
+	if err != nil {
+		return err
+	}
+	return errors.Join(use(file), file.Close())
 }
 
 // compareDatabase reports whether SQLite finds the content of an entry in a database that no process has open. If it does not, isWrite
 // says that the database is sound, and differs in more than one bit.
-func (p *placement) compareDatabase(full string, wanted entry) (isEqual, isWrite bool) {
+func (p *placement) compareDatabase(wanted entry) (isEqual, isWrite bool) {
 	content, err := p.stored.files.File(wanted.id)
 	if err != nil {
 		return false, false
 	}
 	defer content.Close()
-	file, err := p.openAlone(full)
-	if err != nil {
-		return false, false
-	}
-	defer file.Close()
-	changes, err := file.Changes(0)
-	if err != nil || changes == nil {
-		return false, false
-	}
-	isEqual, err = changes.AreIn(content)
-	return err == nil && isEqual, err == nil && !isEqual && !audit.IsOneBitApart(changes, content)
+	err = p.withDatabase(wanted.path, func(file *dbfile.File) error {
+		changes, err := file.Changes(0)
+		if err == nil && changes != nil {
+			isEqual, err = changes.AreIn(content)
+			isWrite = err == nil && !isEqual && !audit.IsOneBitApart(changes, content)
+		}
+		return err
+	})
+	return isEqual && err == nil, isWrite
 }

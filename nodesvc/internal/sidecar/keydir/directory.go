@@ -4,14 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -43,7 +41,7 @@ type Directory struct {
 	slot     api.Slot
 	key      []byte
 	path     string
-	root     *os.Root
+	root     *safedir.Dir
 	rootInfo fs.FileInfo
 	restores uint64 // of the slot, before the directory was placed
 
@@ -61,6 +59,7 @@ type Directory struct {
 	onlyGrows  map[string]bool // false: a cut has seen the file overwritten
 	own        map[string]bool // files that the program has made while it was idle
 	kept       map[entry]bool  // by cuts that have failed
+	grown      int64           // bytes, see checkGrowth
 	series     series
 	witness    *Witness
 	start      *Work // until Ready
@@ -88,7 +87,7 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 	if err != nil {
 		return nil, err
 	}
-	defer p.stored.Close()
+	defer p.close()
 	if err := prepare(p); err != nil {
 		return nil, err
 	}
@@ -103,7 +102,7 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 	for _, name := range p.missed {
 		d.addMark(name, markLost)
 	}
-	if d.root, err = os.OpenRoot(d.path); err != nil {
+	if d.root, err = safedir.Trusted.Sub(d.path); err != nil {
 		return nil, err
 	}
 	if err := d.watchAll(); err != nil {
@@ -122,7 +121,7 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 }
 
 func (d *Directory) watchAll() (err error) {
-	if d.rootInfo, err = d.root.Stat("."); err != nil {
+	if d.rootInfo, err = d.root.Lstat("."); err != nil {
 		return err
 	}
 	kept, _ := d.host.marks.LoadAndDelete(string(d.key))
@@ -130,7 +129,7 @@ func (d *Directory) watchAll() (err error) {
 	for name, placed := range d.stamps.files {
 		switch kind := d.index.entries[name].kind; {
 		case kind == kindDatabase:
-			isUnwritten := placed.stamp == databaseStamp(d.path+"/"+name)
+			isUnwritten := placed.stamp == databaseStamp(d.root, name)
 			if db := d.addDatabase(name, placed.stamp, isUnwritten && placed.isExact); isUnwritten && marks[name].Stamp == placed.ofDatabase() {
 				db.known = marks[name]
 			}
@@ -203,12 +202,13 @@ func (d *Directory) Recheck() (isDue bool) {
 // Fill replaces all files by those that are in another directory of the same file system, which is gone afterwards. No program runs.
 func (d *Directory) Fill(from string) error {
 	d.unwatchAll()
-	if err := errors.Join(d.root.Close(), dirtar.RemoveAll(d.path), os.Rename(from, d.path)); err != nil {
+	d.root.Close()
+	err := errors.Join(d.host.config.Trash.Discard(safedir.Trusted, d.path, d.key), safedir.Trusted.Rename(from, safedir.Trusted, d.path))
+	if err != nil {
 		return err
 	}
-	var err error
-	if d.root, err = os.OpenRoot(d.path); err == nil {
-		d.rootInfo, err = d.root.Stat(".")
+	if d.root, err = safedir.Trusted.Sub(d.path); err == nil {
+		d.rootInfo, err = d.root.Lstat(".")
 	}
 	d.note(".", "", dirwatch.Overflow)
 	return err
@@ -233,11 +233,11 @@ const forkWait = 250 * time.Millisecond
 func (d *Directory) Tidy() {
 	began := time.Now()
 	for _, db := range d.allDatabases() {
-		full, known := filepath.Join(d.path, db.name), d.stamps.files[db.name]
-		if info, err := d.root.Lstat(db.name); err != nil || isAlone(full) || db.file == nil && d.openDatabase(db, info) != nil {
+		known := d.stamps.files[db.name]
+		if info, err := d.root.Lstat(db.name); err != nil || isAlone(d.root, db.name) || db.file == nil && d.openDatabase(db, info) != nil {
 			continue
 		}
-		for db.file.Tidy() == nil && !d.host.isShared() && databaseStamp(full).logSize > 0 && time.Since(began) < forkWait {
+		for db.file.Tidy() == nil && !d.host.isShared() && databaseStamp(d.root, db.name).logSize > 0 && time.Since(began) < forkWait {
 			time.Sleep(forkWait / 100)
 		}
 		if d.closeDatabase(db); db.activity.IsUnchanged() && stampOfDatabase(db.known.Stamp) != known.stamp {
@@ -262,7 +262,7 @@ func (d *Directory) Sleep() {
 	}
 	for _, db := range databases {
 		known := d.stamps.files[db.name]
-		if known.isExact = isAlone(filepath.Join(d.path, db.name)); !db.activity.IsUnchanged() { // also if a transaction was open
+		if known.isExact = isAlone(d.root, db.name); !db.activity.IsUnchanged() { // also if a transaction was open
 			known.size = sizeUnread
 		} else if !known.isExact && d.host.isShared() {
 			marks[db.name] = db.known
@@ -280,7 +280,5 @@ func (d *Directory) Close() {
 	d.host.opened.CompareAndDelete(string(d.key), d)
 	d.unwatchAll()
 	d.stamps.close()
-	if d.root != nil {
-		_ = d.root.Close()
-	}
+	d.root.Close()
 }

@@ -17,5 +17,5 @@
 //   - All files of a cut take effect together, or none does.
 //   - Bytes that the replicas do not have are deleted only if the caller says that no client relies on them. Otherwise they are set
 //     aside, and the operator is told.
-//   - No symbolic link leads a read or write to outside of the directory.
+//   - The directory is untrusted input. Only package safedir leads into it, and its size is checked before it is read (budget.go).
 package keydir

@@ -1,11 +1,11 @@
 package keydir
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/filewarnings"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -13,7 +13,7 @@ import (
 // Erase is Remove that keeps nothing, and is durable.
 func (h *Host) Erase(slot api.Slot, key []byte) error {
 	data := h.dataOf(slot, key)
-	if _, err := os.Lstat(data); err != nil && h.isShared() {
+	if _, err := safedir.Trusted.Lstat(data); err != nil && h.isShared() {
 		return ignoreMissing(err)
 	}
 	if err := h.Remove(slot, key, Leftovers{Discard: true}); err != nil {

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
@@ -87,7 +86,7 @@ func (d *Directory) Unanswered() string {
 
 // watch begins to watch a directory, and returns it open. What is listed afterwards is complete, or has events.
 func (d *Directory) watch(name string) (*os.File, error) {
-	dir, err := d.root.OpenFile(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
+	dir, err := d.root.OpenDir(name)
 	if err != nil {
 		return nil, err
 	}

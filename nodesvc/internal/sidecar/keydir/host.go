@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -47,9 +48,12 @@ type Config struct {
 	// Scratch is a directory on the mount of these paths, for files that are not whole yet.
 	Scratch    string
 	Store      *keystate.Store
-	Audits     *audit.Queue // its keeper calls Directory.Audit and Host.Files
-	Exclude    Patterns     // of files that are not replicated
-	AppendOnly Patterns     // of files of which only the end is read
+	Audits     *audit.Queue   // its keeper calls Directory.Audit and Host.Files
+	Exclude    Patterns       // of files that are not replicated
+	AppendOnly Patterns       // of files of which only the end is read
+	Trash      *safedir.Trash // for what a program has left. It may be nil
+	// IsUnwanted reports whether an operator waits for the end of a key's long cut or wake. It may be nil.
+	IsUnwanted func(key []byte) bool
 	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
 	Warn   func(api.FileWarning)
 	Logger *slog.Logger // nil: the default one
@@ -67,6 +71,7 @@ type Host struct {
 	marks   sync.Map          // key → map[string]dbfile.Mark: where the logs were that a service has kept open while the key sleeps
 	copies  sync.Map          // key → *copies
 
+	watchesMax     int         // of a key that has a program; 0: there is no limit
 	stampsMappings func() bool // whether files can rest, see writer.go
 
 	mu       sync.Mutex
@@ -95,6 +100,10 @@ func Open(config Config) (*Host, error) {
 	}
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // if there is none, no stamp is trusted
 	h.boot = string(boot)
+	if quota, err := os.ReadFile("/proc/sys/fs/inotify/max_user_watches"); err == nil && !h.isShared() {
+		h.watchesMax, _ = strconv.Atoi(strings.TrimSpace(string(quota)))
+		h.watchesMax /= 2
+	}
 	config.Store.OnApply(h.applied)
 	h.running.Go(h.watch)
 	return h, nil
@@ -189,3 +198,15 @@ func (h *Host) Keys(slot api.Slot) (keys [][]byte, err error) {
 	}
 	return keys, err
 }
+
+// makeDirectories makes a key's directory, and the one for its stamps.
+func (h *Host) makeDirectories(base, data string) error {
+	mode := fs.FileMode(0o700)
+	if h.isShared() { // a web server beside the service may have to read it
+		mode = 0o755
+	}
+	return errors.Join(makeOwn(base), os.MkdirAll(data, mode))
+}
+
+// makeOwn makes a directory of the sidecar, with those above it.
+func makeOwn(path string) error { return os.MkdirAll(path, 0o700) }

@@ -5,11 +5,11 @@ import (
 	"crypto/sha256"
 	"errors"
 	"io"
-	"os"
 	"syscall"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // ErrExists is the problem for a key that has a directory, and should have none.
@@ -75,7 +75,7 @@ func (i Import) Check(stored *Stored) (Imported, error) {
 func (i Import) Unpack(dir string) (Origin, error) {
 	digest := sha256.New()
 	archive := io.TeeReader(i.Archive, digest)
-	err := os.Mkdir(dir, 0o700)
+	err := safedir.Trusted.Mkdir(dir, 0o700)
 	if err == nil {
 		err = dirtar.Extract(archive, dir)
 	}

@@ -13,9 +13,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
@@ -23,6 +25,8 @@ import (
 
 const (
 	dataName = "data"
+	// comparedMax is by how many bytes an unknown file can exceed the stored one, and still be compared: its log may have shrunk it.
+	comparedMax = 1 << 30
 
 	reasonUnknown = "it has writes from just before its program or the sidecar ended, or from while neither was running"
 	remedyCheck   = "it usually has only writes that no response has confirmed, but may have one that the sidecar has missed; " +
@@ -34,6 +38,8 @@ const (
 type Leftovers struct {
 	// Discard deletes them, because no client relies on them. Otherwise they are set aside.
 	Discard bool
+	// AreTooLarge says that they would fill the disk. Excluded files are deleted then, and so are others beyond asideBytesMax.
+	AreTooLarge bool
 	// Reason says why they were not replicated. It may be empty.
 	Reason string
 }
@@ -45,6 +51,8 @@ type placement struct {
 	name      keystate.Name
 	base      string
 	data      string
+	root      *safedir.Dir // at data; nil: there is no directory
+	began     time.Time
 	stored    *Stored
 	leftovers Leftovers
 
@@ -54,8 +62,11 @@ type placement struct {
 	linkStamps map[uint64]stamp  // of files with hard links, by inode: removing one name changes the stamp of the others
 	examined   map[string]stamp  // of the files that are right, when that was found
 	excluded   []string
-	copies     *copies         // nil: it has set nothing aside
-	removed    map[string]bool // files that had bytes
+	asideCount int // of files that it has set aside
+	asideBytes int64
+	unchanged  map[string]fs.FileInfo // of paths that are right, as long as nothing can have changed them
+	copies     *copies                // nil: it has set nothing aside
+	removed    map[string]bool        // files that had bytes
 	isChanged  bool
 	isWake     bool // a program is about to use the files
 	isRemoval  bool // the files go, so no audit follows
@@ -75,13 +86,27 @@ func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*pl
 		host: h, key: key, base: base, data: filepath.Join(base, dataName), stored: stored, leftovers: leftovers,
 		stamps: readStamps(filepath.Join(base, stampsName), key, h.boot), linked: make(map[uint64]string), linkStamps: make(map[uint64]stamp),
 		examined: make(map[string]stamp), removed: make(map[string]bool), unverified: make(map[string]bool),
-		name: keystate.Name{Slot: slot, Key: key},
+		name: keystate.Name{Slot: slot, Key: key}, began: time.Now(), unchanged: make(map[string]fs.FileInfo),
 	}
 	if h.isShared() {
 		p.data = h.config.Locate(key)
 	}
 	p.before, p.stamps.files = p.stamps.files, map[string]stamped{".": {tag: stored.index.tag, isExact: true}}
+	p.root, _ = safedir.Trusted.Sub(p.data) // removeWrong finds out why
 	return p, nil
+}
+
+func (p *placement) close() {
+	p.stored.Close()
+	p.root.Close()
+}
+
+// checkWanted returns an error if a wake is interrupted. Other placements clean up.
+func (p *placement) checkWanted() error {
+	if !p.isWake {
+		return nil
+	}
+	return p.host.checkWanted(p.key, p.began)
 }
 
 // Clean removes from a key's directory whatever differs from the store.
@@ -90,7 +115,7 @@ func (h *Host) Clean(slot api.Slot, key []byte, leftovers Leftovers) error {
 	if err != nil {
 		return err
 	}
-	defer p.stored.Close()
+	defer p.close()
 	if err := p.removeWrong(); err != nil || !p.stored.Exists() {
 		return errors.Join(err, p.removeIf(err == nil))
 	}
@@ -109,11 +134,12 @@ func (h *Host) Remove(slot api.Slot, key []byte, leftovers Leftovers) error {
 	if err != nil {
 		return err
 	}
-	defer p.stored.Close()
+	defer p.close()
 	h.config.Audits.Forget(p.name)
 	h.marks.Delete(string(key))
-	p.isRemoval = true
-	err = p.removeWrong()
+	if p.isRemoval = true; h.isShared() || !leftovers.Discard {
+		err = p.removeWrong()
+	}
 	return errors.Join(err, p.removeIf(err == nil))
 }
 
@@ -126,7 +152,7 @@ func (p *placement) removeIf(isSafe bool) error {
 			return err
 		}
 	}
-	return dirtar.RemoveAll(p.base)
+	return p.host.config.Trash.Discard(safedir.Trusted, p.base, p.key)
 }
 
 func ignoreMissing(err error) error {
@@ -141,7 +167,11 @@ func (p *placement) run() error {
 	if err := p.removeWrong(); err != nil {
 		return err
 	}
-	if err := errors.Join(os.MkdirAll(p.base, 0o700), os.MkdirAll(p.data, p.host.dataMode())); err != nil {
+	err := p.host.makeDirectories(p.base, p.data)
+	if p.root.Close(); err == nil {
+		p.root, err = safedir.Trusted.Sub(p.data)
+	}
+	if err != nil {
 		return err
 	}
 	paths := slices.DeleteFunc(p.stored.index.paths(), p.host.config.Exclude.have)
@@ -170,7 +200,7 @@ func (p *placement) createMissing(paths []string) error {
 		}
 		e := p.stored.index.entries[name].entry
 		p.isChanged = true
-		if err := p.create(e); err != nil {
+		if err := cmp.Or(p.checkWanted(), p.create(e)); err != nil {
 			return err
 		}
 		if e.kind.hasContent() {
@@ -198,52 +228,64 @@ func (p *placement) reportMissing(paths []string) {
 // removeExcluded removes the files that are not replicated, unless the directory is as the program has left it: they may be caches of
 // what has changed since.
 func (p *placement) removeExcluded() {
-	if p.isChanged || p.before["."].tag != p.stored.index.tag {
+	if p.isChanged || p.leftovers.AreTooLarge || p.before["."].tag != p.stored.index.tag {
 		for _, name := range p.excluded {
-			_ = dirtar.RemoveAll(filepath.Join(p.data, name)) // the program can use what is left
+			_ = p.host.config.Trash.Discard(p.root, name, p.key) // the program can use what is left
 		}
 	}
 }
 
 func (p *placement) removeWrong() error {
-	info, err := os.Lstat(p.data)
-	if err != nil {
+	info, err := safedir.Trusted.Lstat(p.data)
+	switch {
+	case err != nil:
 		return ignoreMissing(err)
-	}
-	if !info.IsDir() && p.host.isShared() {
+	case info.IsDir() && p.root == nil:
+		return fmt.Errorf("cannot open %s", p.data)
+	case info.IsDir():
+		return p.examineDirectory(".", info)
+	case p.host.isShared():
 		return &Refusal{".", errors.New("it is no directory"), "move it away; a key's directory cannot be a symbolic link"}
-	} else if !info.IsDir() {
-		return p.examine(".", info)
 	}
-	return p.examineDirectory(".", info)
+	p.isChanged = true
+	return p.setAside(safedir.Trusted, p.data, []string{""}, api.FileWarning{Kind: api.FileSetAside, Remedy: remedyCheck})
 }
 
 func (p *placement) examineDirectory(dir string, info fs.FileInfo) error {
-	full := filepath.Join(p.data, dir)
 	if info.Mode()&0o700 != 0o700 {
-		_ = os.Chmod(full, info.Mode()|0o700) // otherwise the next call fails
+		_ = p.root.Chmod(dir, info.Mode()|0o700) // otherwise the next call fails
 	}
-	entries, err := os.ReadDir(full)
+	entries, err := p.root.List(dir)
 	for i := 0; err == nil && i < len(entries); i++ {
-		name := path.Join(dir, entries[i].Name())
+		name, info := path.Join(dir, entries[i].Name()), entries[i]
+		if _, suffix := splitBeside(name); suffix != "" || p.host.isShared() || !info.IsDir() && namesOf(info) > 1 {
+			info, err = p.root.Lstat(name) // it may have gone with its database, or have lost another name
+		}
 		if p.host.config.Exclude.have(name) {
 			p.excluded = append(p.excluded, name)
-		} else if info, statErr := entries[i].Info(); statErr == nil {
-			err = p.examine(name, info)
-		} else {
-			err = ignoreMissing(statErr) // it has gone with its database
+		} else if err == nil {
+			err = cmp.Or(p.examine(name, info), p.checkWanted())
+			continue
 		}
+		err = ignoreMissing(err)
 	}
 	return err
 }
 
+// isWorthless reports whether a path that the store lacks goes without a look at it. No cut can have taken a path beyond PathMax. Only
+// an undo, which has a reason, knows that all those files are newer than the last cut.
+func (p *placement) isWorthless(name string) bool {
+	return !p.host.isShared() && (p.leftovers.Discard || len(name) > PathMax || p.leftovers.Reason != "" && p.asideCount >= asideFilesMax)
+}
+
 // examine removes a path unless it is right.
 func (p *placement) examine(name string, info fs.FileInfo) error {
-	full, wanted := filepath.Join(p.data, name), p.stored.index.entries[name].entry
+	wanted := p.stored.index.entries[name].entry
 	isRight := false
 	switch {
 	case info.Mode().IsRegular():
 		return p.examineFile(name, info, wanted)
+	case info.IsDir() && wanted.kind != kindDirectory && p.isWorthless(name):
 	case info.IsDir():
 		outside := len(p.excluded)
 		if err := p.examineDirectory(name, info); err != nil {
@@ -253,7 +295,7 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 			p.excluded = p.excluded[:outside] // they go with it, and a link in its place would lead to other files
 		}
 	case wanted.kind == kindLink:
-		target, _ := os.Readlink(full)
+		target, _ := p.root.Readlink(name)
 		isRight = target == p.targetOf(wanted)
 	}
 	if isRight {
@@ -261,7 +303,7 @@ func (p *placement) examine(name string, info fs.FileInfo) error {
 		return nil
 	}
 	p.isChanged = p.isChanged || info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) == 0
-	return p.remove(full)
+	return p.remove(p.root, name)
 }
 
 func (p *placement) targetOf(link entry) string {
@@ -269,7 +311,7 @@ func (p *placement) targetOf(link entry) string {
 }
 
 func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) error {
-	full, before := filepath.Join(p.data, name), p.before[name]
+	before := p.before[name]
 	suffixes := []string{""}
 	if wanted.kind == kindDatabase || before.inode != 0 && before.changed == 0 { // see databaseStamp
 		suffixes = dbfile.Suffixes[:]
@@ -280,31 +322,33 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 	} else if namesOf(info) > 1 {
 		p.linkStamps[now.inode] = now
 	}
-	isKnown := now == before.stamp || len(suffixes) > 1 && databaseStamp(full) == before.stamp
+	isKnown := now == before.stamp || len(suffixes) > 1 && databaseStamp(p.root, name) == before.stamp
 	isCurrent := isKnown && wanted.kind.hasContent() && before.tag == wanted.tag
 	isRight := isCurrent && before.isExact && p.mayTrust(wanted, before)
 	standing, loss := before.standing, api.FileWarning{Kind: api.FileSetAside, Reason: p.leftovers.Reason, Remedy: remedyCheck}
-	if !isRight && (isCurrent || !isKnown && !p.leftovers.Discard) {
-		isRight, standing = p.isEqual(full, wanted), audit.Audited
+	if !isRight && (isCurrent || !isKnown && !p.leftovers.Discard && now.size <= wanted.size+comparedMax) {
+		isRight, standing = p.isEqual(wanted), audit.Audited
 		if isKnown = isRight; !isRight && isCurrent && before.isExact { // otherwise a write in the tick of the clock that the stamp has
-			isRight, standing = p.judgeDifference(full, wanted, before.standing, &loss), before.standing
+			isRight, standing = p.judgeDifference(wanted, before.standing, &loss), before.standing
 		}
 	}
-	if isRight && p.keep(full, info, wanted, standing) {
+	if isRight && p.keep(info, wanted, standing) {
 		return nil
 	}
 	if err := p.checkClosed(name); err != nil {
 		return err
 	}
-	if closed, err := os.Lstat(full); err == nil && !isRight && stampOf(closed) != stampOf(info) { // the service has written it meanwhile
+	if closed, err := p.root.Lstat(name); err == nil && !isRight && stampOf(closed) != stampOf(info) { // the service has written it meanwhile
 		isKnown, now = false, stampOf(closed)
 	}
 	p.isChanged, p.removed[name] = true, now.size > 0 || isRight
-	if !isRight && !isKnown && !p.leftovers.Discard && (now.size > 0 || len(suffixes) > 1) {
-		return p.setAside(full, suffixes, loss)
+	mayKeep := (wanted.kind != kindNone || !p.isWorthless(name)) && (!p.leftovers.AreTooLarge || p.asideBytes+now.size <= asideBytesMax)
+	if !isRight && !isKnown && !p.leftovers.Discard && (now.size > 0 || len(suffixes) > 1) && mayKeep {
+		p.asideBytes += now.size
+		return p.setAside(p.root, name, suffixes, loss)
 	}
 	for _, suffix := range suffixes {
-		if err := ignoreMissing(os.Remove(full + suffix)); err != nil {
+		if err := p.remove(p.root, name+suffix); err != nil {
 			return err
 		}
 	}
@@ -320,85 +364,87 @@ func (p *placement) mayTrust(wanted entry, known stamped) bool {
 }
 
 // judgeDifference reports whether a file wins that differs although its stamp fits. Otherwise it says in loss why it does not.
-func (p *placement) judgeDifference(full string, wanted entry, standing audit.Standing, loss *api.FileWarning) (wins bool) {
+func (p *placement) judgeDifference(wanted entry, standing audit.Standing, loss *api.FileWarning) (wins bool) {
 	loss.Reason, loss.Remedy = "it differs from what this node has replicated", remedyMissed
-	if wins = p.mayBeMissedWrite(full, wanted, standing); wins {
+	if wins = p.mayBeMissedWrite(wanted, standing); wins {
 		p.missed = append(p.missed, wanted.path)
 		p.host.keep(p.data, p.stored.files, map[entry]string{wanted: loss.Reason + ", and may have a write that the sidecar had missed"})
 	} else if standing == audit.Audited || p.isWake && wanted.kind == kindPlain {
 		loss.Kind, loss.Reason = api.FileDamaged, "its bytes have changed while its key was asleep, and its times have not"
 		loss.Remedy = "check the disk; if that is sound, " + remedyMissed
 	}
-	p.host.config.Audits.Count(p.key, full, &audit.Difference{What: loss.Reason})
+	p.host.config.Audits.Count(p.key, filepath.Join(p.data, wanted.path), &audit.Difference{What: loss.Reason})
 	return wins
 }
 
 // keep counts a file with the right content as right, unless it has other hard links than it should, or a database cannot be made one file.
-func (p *placement) keep(full string, info fs.FileInfo, wanted entry, standing audit.Standing) bool {
+func (p *placement) keep(info fs.FileInfo, wanted entry, standing audit.Standing) bool {
 	first, hasFirst := p.linked[wanted.links]
-	if hasFirst && dbfile.InodeOf(first) != stampOf(info).inode || wanted.links == 0 && namesOf(info) > 1 {
+	if hasFirst && p.examined[first].inode != stampOf(info).inode || wanted.links == 0 && namesOf(info) > 1 {
 		return false
 	}
-	if wanted.kind == kindDatabase && !p.tidyDatabase(full) {
+	if wanted.kind == kindDatabase && !p.tidyDatabase(wanted.path) {
 		return false
 	}
-	p.examined[wanted.path] = stampOf(info)
+	if p.examined[wanted.path] = stampOf(info); wanted.kind == kindPlain && wanted.links == 0 && !p.host.isShared() {
+		p.unchanged[wanted.path] = info
+	}
 	if p.stamps.files[wanted.path] = (stamped{tag: wanted.tag, isExact: true, standing: standing}); wanted.links != 0 {
-		p.linked[wanted.links] = full
+		p.linked[wanted.links] = wanted.path
 	}
 	return true
 }
 
 // create makes a path that is missing. A file appears whole, so that the next placement does not set half of it aside.
 func (p *placement) create(e entry) (err error) {
-	full := filepath.Join(p.data, e.path)
 	switch first, hasFirst := p.linked[e.links]; {
 	case e.kind == kindDirectory:
-		return os.Mkdir(full, 0o700)
+		return p.root.Mkdir(e.path, 0o700)
 	case e.kind == kindLink:
-		return os.Symlink(p.targetOf(e), full)
+		return p.root.Symlink(p.targetOf(e), e.path)
 	case hasFirst:
-		return os.Link(first, full)
+		return p.root.Link(first, e.path)
 	case e.links != 0:
-		p.linked[e.links] = full
+		p.linked[e.links] = e.path
 	}
 	unfinished := p.unfinished()
-	_ = os.Remove(unfinished) // a crash may have left one that cannot be written
-	file, err := os.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	_ = safedir.Trusted.Remove(unfinished) // a crash may have left one that cannot be written
+	file, err := safedir.Trusted.OpenFile(unfinished, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
 	err = dirtar.WriteSparse(file, func(w io.Writer) error {
-		buffered := bufio.NewWriterSize(w, int(min(e.size+1, readSize)))
+		buffered := bufio.NewWriterSize(wantedWriter{w, p}, int(min(e.size+1, readSize)))
 		return errors.Join(writeContent(buffered, p.stored.files, e), buffered.Flush())
 	})
-	err = errors.Join(err, dirtar.SetAttributes(unfinished, e.mode, e.modifiedAt()))
+	err = errors.Join(err, dirtar.SetAttributes(safedir.Trusted, unfinished, e.mode, e.modifiedAt()))
 	info, statErr := file.Stat()
 	if err := errors.Join(err, statErr, file.Close(), p.checkUnwritten(e)); err != nil {
-		return errors.Join(err, os.Remove(unfinished))
+		return errors.Join(err, safedir.Trusted.Remove(unfinished))
 	}
 	p.examined[e.path] = stampOf(info)
-	return os.Rename(unfinished, full)
+	return safedir.Trusted.Rename(unfinished, p.root, e.path)
 }
 
 // finish gives a path its mode and time, and notes its stamp. That is from the look that finds the file unwritten; otherwise the service
 // may have written it in between, which an audit finds out.
-func (p *placement) finish(e entry) error {
-	full := filepath.Join(p.data, e.path)
-	info, err := os.Lstat(full)
-	if err != nil {
-		return err
+func (p *placement) finish(e entry) (err error) {
+	info := p.unchanged[e.path]
+	if info == nil {
+		if info, err = p.root.Lstat(e.path); err != nil {
+			return err
+		}
 	}
 	now, isKept := p.stamps.files[e.path]
-	if now.stamp, now.tag, now.isExact = stampFor(e.kind, full, info), e.tag, true; !isKept {
+	if now.stamp, now.tag, now.isExact = stampFor(p.root, e, info), e.tag, true; !isKept {
 		now.standing = audit.Audited
 	}
 	if err = p.checkUnwrittenAt(e, info); err == nil && e.kind != kindLink && (dirtar.KeptMode(info.Mode()) != e.mode || info.ModTime().UnixNano() != e.modified) {
-		if err = dirtar.SetAttributes(full, e.mode, e.modifiedAt()); err == nil {
-			info, err = os.Lstat(full)
+		if err = dirtar.SetAttributes(p.root, e.path, e.mode, e.modifiedAt()); err == nil {
+			info, err = p.root.Lstat(e.path)
 		}
 		if err == nil {
-			now.stamp = stampFor(e.kind, full, info)
+			now.stamp = stampFor(p.root, e, info)
 		}
 		if p.host.isShared() && now.standing == audit.Audited {
 			now.standing = audit.Earlier
@@ -411,12 +457,12 @@ func (p *placement) finish(e entry) error {
 }
 
 // stampFor returns the stamp that is kept for a path.
-func stampFor(k kind, full string, info fs.FileInfo) stamp {
-	switch k {
+func stampFor(root *safedir.Dir, e entry, info fs.FileInfo) stamp {
+	switch e.kind {
 	case kindPlain:
 		return stampOf(info)
 	case kindDatabase:
-		return databaseStamp(full)
+		return databaseStamp(root, e.path)
 	default:
 		return stamp{}
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // TestInterruptedPlacement: the files that it has made are no writes of a program, also if the key has changed since.
@@ -16,8 +18,10 @@ func TestInterruptedPlacement(t *testing.T) {
 	p.cut()
 	placement, err := p.there.newPlacement(1, key, Leftovers{})
 	check(t, err, os.MkdirAll(placement.data, 0o700))
+	placement.root, err = safedir.Open(placement.data)
+	check(t, err)
 	check(t, placement.createMissing([]string{"a"}))
-	placement.stored.Close()
+	placement.close()
 	p.write("a", "after!")
 	p.wantReplicated()
 }
@@ -27,7 +31,7 @@ func TestTidySavesStamps(t *testing.T) {
 	p := newPairWithLog(t)
 	p.Tidy()
 	saved := readStamps(p.stamps.path, key, p.here.boot).files["a.db"].stamp
-	if now := databaseStamp(p.at("a.db")); !isAlone(p.at("a.db")) || saved != now {
+	if now := databaseStamp(safedir.Trusted, p.at("a.db")); !isAlone(safedir.Trusted, p.at("a.db")) || saved != now {
 		t.Errorf("%+v is saved, and the file has %+v", saved, now)
 	}
 }
@@ -55,7 +59,7 @@ func TestTidyOutwaitsFork(t *testing.T) {
 		time.AfterFunc(forkWait/2, func() { _ = inherited.Close() })
 		p.Tidy()
 	})
-	if !isAlone(p.at("a.db")) {
+	if !isAlone(safedir.Trusted, p.at("a.db")) {
 		t.Error("the log is left")
 	}
 }
@@ -75,7 +79,7 @@ func TestInterruptedTransactionSleeps(t *testing.T) {
 		p.cut()
 		p.Sleep()
 		saved := readStamps(p.stamps.path, key, p.here.boot).files["a.db"].stamp
-		if now := databaseStamp(p.at("a.db")); isAlone(p.at("a.db")) || saved != now {
+		if now := databaseStamp(safedir.Trusted, p.at("a.db")); isAlone(safedir.Trusted, p.at("a.db")) || saved != now {
 			t.Errorf("%+v is saved, and the file has %+v", saved, now)
 		}
 	}

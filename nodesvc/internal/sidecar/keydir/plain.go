@@ -1,6 +1,7 @@
 package keydir
 
 import (
+	"cmp"
 	"errors"
 	"hash/maphash"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"syscall"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // readSize is how many bytes of a file are read at once.
@@ -20,16 +22,16 @@ var buffers = sync.Pool{New: func() any { return new([readSize]byte) }}
 
 // open opens the regular file that a pass has seen. Reads leave its time of access alone, if the sidecar owns it.
 func (c *cut) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error) {
-	file, err := c.root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK|noAccessTime, 0)
+	file, err := c.root.OpenFile(name, os.O_RDONLY|noAccessTime, 0)
 	if errors.Is(err, syscall.EPERM) {
-		file, err = c.openToRead(name)
+		file, err = c.root.Open(name)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
 	c.forgetOpen(name)
 	info, err := file.Stat()
-	if err != nil || !os.SameFile(info, seen) {
+	if err != nil || !safedir.SameFile(info, seen) {
 		return nil, nil, errors.Join(fs.ErrNotExist, file.Close())
 	}
 	return file, info, nil
@@ -48,6 +50,9 @@ func (s *survey) readPlain(name string, found sighting) error {
 		return err
 	}
 	defer file.Close()
+	if err := s.checkSize(name, info.Size()); err != nil {
+		return err
+	}
 	if s.rests(name, stampOf(info), m) {
 		return s.followResting(name, file)
 	}
@@ -140,7 +145,7 @@ func (s *survey) comparePlain(file *os.File, v *version, base entry, m mark) (*p
 	defer buffers.Put(buffer)
 	for at := int64(c.skipped+len(v.hashes)) * pageSize; at < v.size; {
 		chunk := buffer[:min(readSize, v.size-at)]
-		if err := readAt(file, chunk, at); err != nil {
+		if err := cmp.Or(s.checkWanted(), readAt(file, chunk, at)); err != nil {
 			return nil, err
 		}
 		for page := range slices.Chunk(chunk, pageSize) {

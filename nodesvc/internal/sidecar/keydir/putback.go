@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -23,14 +24,16 @@ func (d *Directory) PutBack(from string) error {
 		return err
 	}
 	defer files.Close()
-	source := os.DirFS(from)
-	return fs.WalkDir(source, ".", func(name string, found fs.DirEntry, err error) error {
+	source, err := safedir.Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	return source.Walk(".", func(name string, found fs.FileInfo) error {
 		switch stored, isStored := d.index.entries[name]; {
-		case err != nil || name == ".":
-			return err
 		case found.IsDir() && (!isStored || stored.kind == kindDirectory):
 			return d.root.MkdirAll(name, 0o755)
-		case !found.Type().IsRegular() || isStored && !stored.kind.hasContent() || d.host.config.Exclude.have(name):
+		case !found.Mode().IsRegular() || isStored && !stored.kind.hasContent() || d.host.config.Exclude.have(name):
 			return api.NewProblem(api.CodeInvalid, "cannot put %q back: the key has another kind of file there, or it is excluded", name)
 		default:
 			return d.putBack(source, name, files)
@@ -38,7 +41,7 @@ func (d *Directory) PutBack(from string) error {
 	})
 }
 
-func (d *Directory) putBack(source fs.FS, name string, files *keystate.Directory) error {
+func (d *Directory) putBack(source *safedir.Dir, name string, files *keystate.Directory) error {
 	mode, suffixes := fs.FileMode(0o644), []string{""}
 	if stored, isStored := d.index.entries[name]; isStored {
 		if isEqual, err := hasContent(source, name, files, stored.entry); isEqual || err != nil {
@@ -78,13 +81,13 @@ func (d *Directory) keepReplaced(files *keystate.Directory, e entry) error {
 }
 
 // hasContent reports whether a file has the bytes of a stored one.
-func hasContent(source fs.FS, name string, files *keystate.Directory, e entry) (bool, error) {
+func hasContent(source *safedir.Dir, name string, files *keystate.Directory, e entry) (bool, error) {
 	is, shouldBe := sha256.New(), sha256.New()
 	err := errors.Join(copyFrom(is, source, name), writeContent(shouldBe, files, e))
 	return bytes.Equal(is.Sum(nil), shouldBe.Sum(nil)), err
 }
 
-func copyFrom(to io.Writer, source fs.FS, name string) error {
+func copyFrom(to io.Writer, source *safedir.Dir, name string) error {
 	file, err := source.Open(name)
 	if err != nil {
 		return err

@@ -1,16 +1,17 @@
 package keydir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"path"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -70,21 +71,36 @@ func (c *cut) readLink(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	stored := c.host.storedTarget(c.path, target)
-	full := strings.Replace(stored, rootMark, c.path, 1)
-	if !path.IsAbs(full) {
-		full = c.path + "/" + path.Dir(name) + "/" + target
-	}
-	realRoot, _ := filepath.EvalSymlinks(c.path)
-	real, err := filepath.EvalSymlinks(full)
-	leadsOutside := err == nil && !isBelow(real, realRoot) && c.host.config.Alias == "" // in a sandbox, links lead elsewhere than here
-	switch {
-	case !isBelow(path.Clean(full), c.path) || !isBelow(full, c.path) || leadsOutside:
-		return "", &Refusal{name, fmt.Errorf("it is a symbolic link to %s, outside of the key's directory", target), remedyExclude}
-	case len(target) > PathMax:
+	if len(target) > PathMax {
 		return "", &Refusal{name, fmt.Errorf("its target has more than %d bytes", PathMax), remedyExclude}
 	}
-	return stored, nil
+	return c.host.storedTarget(c.path, target), nil
+}
+
+// checkLinks returns a Refusal if the cut has a symbolic link lead to outside. One link can change where all others lead.
+func (c *cut) checkLinks() error {
+	hasChanged := false
+	for name, v := range c.next {
+		hasChanged = hasChanged || v.target != c.index.entries[name].target
+	}
+	if !hasChanged {
+		return nil
+	}
+	before, now := func(name string) entry { return c.index.entries[name].entry }, c.entryAt
+	for name := range c.eachPath {
+		if err := c.checkWanted(); err != nil {
+			return err
+		} else if target := now(name).target; target != "" && leadsOutside(c.path, name, now) && !leadsOutside(c.path, name, before) {
+			target = strings.Replace(target, rootMark, cmp.Or(c.host.config.Alias, c.path), 1)
+			return &Refusal{name, fmt.Errorf("it is a symbolic link to %s, outside of the key's directory", target), remedyExclude}
+		}
+	}
+	return nil
+}
+
+// leadsOutside is safedir.LeadsOutside for entries.
+func leadsOutside(dir, name string, entryAt func(string) entry) bool {
+	return safedir.LeadsOutside(dir, name, func(name string) string { return strings.Replace(entryAt(name).target, rootMark, dir, 1) })
 }
 
 func isBelow(name, dir string) bool { return strings.HasPrefix(name+"/", dir+"/") }

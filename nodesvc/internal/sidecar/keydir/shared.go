@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -42,7 +42,7 @@ func (h *Host) WasPlaced(slot api.Slot, key []byte) bool {
 }
 
 // Forget removes the stamps of a directory of which the store has nothing.
-func (h *Host) Forget(slot api.Slot, key []byte) error { return dirtar.RemoveAll(h.baseOf(slot, key)) }
+func (h *Host) Forget(slot api.Slot, key []byte) error { return safedir.RemoveAll(h.baseOf(slot, key)) }
 
 // Resume is Place for a directory that only the service has changed since it was last equal to the store. The next cut has these
 // changes. If the store has changed meanwhile, or the disk has changed a file, the error is ErrOutdated.
@@ -64,7 +64,7 @@ func (h *Host) Resume(slot api.Slot, key []byte) (*Directory, error) {
 		if p.stored.Exists() {
 			return nil
 		}
-		return errors.Join(os.MkdirAll(p.base, 0o700), p.stamps.save())
+		return errors.Join(makeOwn(p.base), p.stamps.save())
 	})
 }
 
@@ -73,8 +73,8 @@ func (d *Directory) Touch(name string) { d.note(".", name, dirwatch.Written) }
 
 // IsInPlace reports whether the directory is still at its path.
 func (d *Directory) IsInPlace() bool {
-	now, err := os.Lstat(d.path)
-	return err == nil && os.SameFile(now, d.rootInfo)
+	now, err := safedir.Trusted.Lstat(d.path)
+	return err == nil && safedir.SameFile(now, d.rootInfo)
 }
 
 // Version returns the version of the key's index in the store, as of the last cut. It is 0 if the store has no directory.
@@ -85,16 +85,16 @@ func (p *placement) unfinished() string {
 	if !p.host.isShared() {
 		return filepath.Join(p.base, "unfinished")
 	}
-	_ = os.MkdirAll(p.host.config.Scratch, 0o700) // it vanishes with the root; after an error, the write fails
+	_ = makeOwn(p.host.config.Scratch) // it vanishes with the root; after an error, the write fails
 	return filepath.Join(p.host.config.Scratch, rand.Text())
 }
 
 // move renames a file. To another mount it copies the file, and removes it once the copy is durable and the file has not changed.
-func move(from, to string) error {
-	if err := os.Rename(from, to); !errors.Is(err, syscall.EXDEV) {
+func move(dir *safedir.Dir, from, to string) error {
+	if err := dir.Rename(from, safedir.Trusted, to); !errors.Is(err, syscall.EXDEV) {
 		return err
 	}
-	source, err := os.Open(from)
+	source, err := dir.Open(from)
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func move(from, to string) error {
 	if err != nil {
 		return err
 	}
-	target, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	target, err := safedir.Trusted.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
@@ -111,21 +111,21 @@ func move(from, to string) error {
 		err = nil
 	}
 	err = errors.Join(err, target.Sync(), target.Close(), dbfile.Sync(filepath.Dir(to)))
-	if now, statErr := os.Lstat(from); err == nil && statErr == nil && stampOf(now) != stampOf(before) {
+	if now, statErr := dir.Lstat(from); err == nil && statErr == nil && stampOf(now) != stampOf(before) {
 		err = errors.New("the service has written it meanwhile")
 	}
 	if err != nil {
-		return errors.Join(err, os.Remove(to))
+		return errors.Join(err, safedir.Trusted.Remove(to))
 	}
-	return ignoreMissing(os.Remove(from))
+	return ignoreMissing(dir.Remove(from))
 }
 
 // remove removes a path that was examined, with what was examined in it.
-func (p *placement) remove(full string) error {
+func (p *placement) remove(dir *safedir.Dir, name string) error {
 	if p.host.isShared() {
-		return ignoreMissing(os.Remove(full))
+		return ignoreMissing(dir.Remove(name))
 	}
-	return dirtar.RemoveAll(full)
+	return p.host.config.Trash.Discard(dir, name, p.key)
 }
 
 // checkClosed returns a Refusal if the service has a file open for writing. After its removal, these writes would be lost unseen.
@@ -133,7 +133,7 @@ func (p *placement) checkClosed(name string) error {
 	if !p.host.isShared() {
 		return nil
 	}
-	file, err := os.OpenFile(filepath.Join(p.data, name), os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
+	file, err := p.root.Open(name)
 	if err != nil {
 		return nil // what follows fails, too, or keeps the bytes
 	}
@@ -148,7 +148,7 @@ func (p *placement) checkClosed(name string) error {
 // checkUnwritten returns an error if the service has written a file since it was examined, or was found missing. The next
 // placement sets it aside.
 func (p *placement) checkUnwritten(e entry) error {
-	info, err := os.Lstat(filepath.Join(p.data, e.path))
+	info, err := p.root.Lstat(e.path)
 	if err != nil {
 		return ignoreMissing(err)
 	}
@@ -160,11 +160,10 @@ func (p *placement) checkUnwrittenAt(e entry, info fs.FileInfo) error {
 	if !p.host.isShared() || !e.kind.hasContent() || e.links != 0 {
 		return nil
 	}
-	full := filepath.Join(p.data, e.path)
 	now, then := stampOf(info), p.examined[e.path]
 	isSame := now.inode == then.inode && now.size == then.size && now.written == then.written
 	if e.kind == kindDatabase { // the placement's own checkpoint changes the stamp, too
-		isSame = databaseStamp(full).logSize == 0 && (isSame || now.inode == then.inode && p.isEqual(full, e))
+		isSame = databaseStamp(p.root, e.path).logSize == 0 && (isSame || now.inode == then.inode && p.isEqual(e))
 	}
 	if !isSame {
 		return fmt.Errorf("the service has written %s meanwhile", e.path)
@@ -181,17 +180,9 @@ func (p *placement) removeRight() error {
 				return err
 			}
 		}
-		if err := p.remove(filepath.Join(p.data, name)); err != nil {
+		if err := p.remove(p.root, name); err != nil {
 			return err
 		}
 	}
-	return p.remove(p.data)
-}
-
-// dataMode returns the mode of a key's directory. A web server beside the service may have to read one that is shared.
-func (h *Host) dataMode() fs.FileMode {
-	if h.isShared() {
-		return 0o755
-	}
-	return 0o700
+	return p.remove(safedir.Trusted, p.data)
 }

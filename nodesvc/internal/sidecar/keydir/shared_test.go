@@ -26,7 +26,7 @@ func TestWriteDuringPlacement(t *testing.T) {
 			}
 			placement, err := p.there.newPlacement(1, key, Leftovers{})
 			check(t, err)
-			defer placement.stored.Close()
+			defer placement.close()
 			check(t, placement.removeWrong(), os.WriteFile(path, []byte("newer"), 0o644))
 			err = next(placement, placement.stored.index.entries["photo"].entry)
 			if content, _ := os.ReadFile(path); err == nil || string(content) != "newer" {
@@ -55,7 +55,7 @@ func TestWriteDuringExamination(t *testing.T) {
 		check(t, err)
 		listed, err := os.Lstat(filepath.Join(dir, name))
 		check(t, err, os.WriteFile(filepath.Join(dir, name), []byte("a job's"), 0o644), placement.examine(name, listed))
-		placement.stored.Close()
+		placement.close()
 		if string(kept) != "a job's" {
 			t.Errorf("%s: %q is set aside", name, kept)
 		}

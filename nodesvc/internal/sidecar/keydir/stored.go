@@ -63,6 +63,8 @@ func (s *Stored) WriteArchive(w io.Writer) error {
 		} else if full := path.Join(path.Dir(name), e.target); strings.HasPrefix(full, "../") { // it leaves the directory, and returns
 			names := strings.Split(full, "/")
 			e.target, _ = filepath.Rel("/"+path.Dir(name), "/"+path.Join(names[min(2*strings.Count(full, "../"), len(names)):]...))
+		} else if e.kind == kindLink && leadsOutside("/\x01", name, func(name string) entry { return s.index.entries[name].entry }) {
+			e.target = path.Clean(e.target) // earlier versions have judged it by this text
 		}
 		if err := archive.WriteHeader(dirtar.Header(name, mode, e.modifiedAt(), e.size, e.target)); err != nil {
 			return err

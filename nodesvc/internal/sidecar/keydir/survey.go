@@ -10,6 +10,8 @@ import (
 	"path"
 	"slices"
 	"syscall"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // sighting is what a pass has found at a path, before it reads any content.
@@ -50,6 +52,9 @@ func (c *cut) read(marks map[string]mark) error {
 			s.former[inode] = name
 		}
 	}
+	if err := s.checkGrowth(); err != nil {
+		return err
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.seen)) { // and each database before its log
 		c.readLast = ""
 		if err := s.retried(name, s.seen[name].mark, s.readPath(name, s.seen[name])); err != nil {
@@ -72,7 +77,7 @@ func parentsFirst(marks map[string]mark) []string {
 func (s *survey) retried(name string, m mark, err error) error {
 	var refusal *Refusal
 	switch {
-	case err == nil || s.failed != nil:
+	case s.checkWanted() != nil || err == nil:
 		return s.failed
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR): // it has gone since it was seen
 	case s.damage != nil:
@@ -116,7 +121,10 @@ func (s *survey) isDirectory(name string) bool {
 	return name == "." || s.kindAt(name) == kindDirectory && s.isDirectory(path.Dir(name))
 }
 
-func (s *survey) see(name string, m mark) error {
+func (s *survey) see(name string, m mark) error { return s.seeAs(name, m, nil) }
+
+// seeAs is see for a path that a listing has just described, unless info is nil.
+func (s *survey) seeAs(name string, m mark, info fs.FileInfo) error {
 	found, isSeen := s.seen[name]
 	if found.mark |= m; isSeen || s.host.config.Exclude.have(name) {
 		if isSeen {
@@ -124,16 +132,19 @@ func (s *survey) see(name string, m mark) error {
 		}
 		return nil
 	}
-	if name == "." || s.isDirectory(path.Dir(name)) {
+	if found.info = info; info == nil && (name == "." || s.isDirectory(path.Dir(name))) {
 		info, err := s.root.Lstat(name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
 			return s.retried(name, m, err)
 		}
 		found.info = info
 	}
+	if err := s.checkPath(name, found); err != nil {
+		return err
+	}
 	s.seen[name] = found
 	isDirectory, wasDirectory := s.isDirectory(name), s.kindAt(name) == kindDirectory
-	if isDirectory && (m&(markNamed|markLost) != 0 || s.watches[name] == nil) {
+	if isDirectory && len(name) <= PathMax && (m&(markNamed|markLost) != 0 || s.watches[name] == nil) {
 		return s.list(name, m, wasDirectory)
 	}
 	if !isDirectory && wasDirectory {
@@ -148,9 +159,9 @@ func (s *survey) see(name string, m mark) error {
 // list sees all that is in a directory.
 func (s *survey) list(name string, m mark, wasDirectory bool) error {
 	dir, err := s.watch(name)
-	var names []string
+	var entries []fs.FileInfo
 	if err == nil {
-		names, err = dir.Readdirnames(0)
+		entries, err = safedir.List(dir)
 		err = errors.Join(err, dir.Close())
 	}
 	if err != nil {
@@ -159,15 +170,14 @@ func (s *survey) list(name string, m mark, wasDirectory bool) error {
 	if wasDirectory {
 		s.listed[name] = true
 	}
-	slices.Sort(names)
-	for _, entry := range names {
-		child, inherited := path.Join(name, entry), m&markLost
-		if info, err := s.root.Lstat(child); err == nil && info.IsDir() {
+	for _, info := range entries {
+		child, inherited := path.Join(name, info.Name()), m&markLost
+		if info.IsDir() {
 			inherited |= markNamed
 		} else if s.Program != nil {
 			inherited |= markOpened
 		}
-		if err := s.see(child, inherited); err != nil {
+		if err := s.seeAs(child, inherited, info); err != nil {
 			return err
 		}
 		if base, suffix := splitBeside(child); suffix != "" && s.seen[base].info != nil {

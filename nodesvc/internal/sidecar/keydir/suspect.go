@@ -132,7 +132,7 @@ func (s *survey) isBrokenDatabase(changes *plainChanges, base entry) bool {
 	} else if _, err := dbfile.PageSizeOf(header); err != nil || isLocked(changes.file) {
 		return false
 	}
-	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return s.openToRead(v.path + suffix) }, false)
+	database, err := audit.OpenDatabase(func(suffix string) (*os.File, error) { return s.root.Open(v.path + suffix) }, false)
 	if err != nil {
 		return false
 	}

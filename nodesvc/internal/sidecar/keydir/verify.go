@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"os"
 	"slices"
 	"time"
 
@@ -32,29 +31,28 @@ func (p *placement) mayDefer(e entry, known stamped) bool {
 
 // isRotten reports whether a file of a service differs from the store, although the service has not written it since its audit.
 func (p *placement) isRotten(e entry, known stamped) bool {
-	full := p.data + "/" + e.path
 	isUntouched := func() bool {
-		info, err := os.Lstat(full)
-		return err == nil && stampFor(e.kind, full, info) == known.stamp && (e.kind == kindPlain || isAlone(full))
+		info, err := p.root.Lstat(e.path)
+		return err == nil && stampFor(p.root, e, info) == known.stamp && (e.kind == kindPlain || isAlone(p.root, e.path))
 	}
 	if !e.kind.hasContent() || !known.isExact || known.tag != e.tag || e.kind == kindDatabase && known.standing != audit.Audited {
 		return false
 	}
-	return isUntouched() && !p.mayDefer(e, known) && !p.hasBytes(full, e) && p.checkClosed(e.path) == nil && isUntouched()
+	return isUntouched() && !p.mayDefer(e, known) && !p.hasBytes(e) && p.checkClosed(e.path) == nil && isUntouched()
 }
 
 // isEqual reports whether a file has the content of an entry.
-func (p *placement) isEqual(full string, wanted entry) bool {
-	if wanted.kind == kindDatabase && !isAlone(full) {
-		isEqual, _ := p.compareDatabase(full, wanted)
+func (p *placement) isEqual(wanted entry) bool {
+	if wanted.kind == kindDatabase && !isAlone(p.root, wanted.path) {
+		isEqual, _ := p.compareDatabase(wanted)
 		return isEqual
 	}
-	return wanted.kind.hasContent() && p.hasBytes(full, wanted)
+	return wanted.kind.hasContent() && p.hasBytes(wanted)
 }
 
 // hasBytes is isEqual for a file that has no log or journal beside it.
-func (p *placement) hasBytes(full string, wanted entry) bool {
-	file, err := os.Open(full)
+func (p *placement) hasBytes(wanted entry) bool {
+	file, err := p.root.Open(wanted.path)
 	if err != nil {
 		return false
 	}
@@ -85,10 +83,10 @@ func (c *comparer) Write(data []byte) (int, error) {
 }
 
 // mayBeMissedWrite reports whether a database that differs wins, as it would in the audit that it is waiting for.
-func (p *placement) mayBeMissedWrite(full string, wanted entry, standing audit.Standing) bool {
+func (p *placement) mayBeMissedWrite(wanted entry, standing audit.Standing) bool {
 	if wanted.kind != kindDatabase || !p.isWake || !p.host.config.Audits.MayWin(p.name, standing) {
 		return false
 	}
-	_, isWrite := p.compareDatabase(full, wanted)
+	_, isWrite := p.compareDatabase(wanted)
 	return isWrite
 }

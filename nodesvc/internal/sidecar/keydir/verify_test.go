@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -43,7 +44,7 @@ func (p *pair) rot(name, text, by string) {
 	check(p.t, os.Chtimes(unwatched, before.ModTime(), before.ModTime()), os.Remove(unwatched))
 	after, err := os.Stat(p.at(name))
 	known := p.stamps.files[name]
-	known.stamp = stampFor(p.index.entries[name].kind, p.at(name), after)
+	known.stamp = stampFor(safedir.Trusted, entry{path: p.at(name), kind: p.index.entries[name].kind}, after)
 	p.stamps.files[name] = known
 	check(p.t, err, p.stamps.save())
 }

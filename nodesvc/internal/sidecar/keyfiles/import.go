@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
 
@@ -19,7 +19,7 @@ func (k *Keeper) Import(ctx context.Context, name []byte, what keydir.Import) (r
 		return result, err
 	}
 	from := filepath.Join(k.config.Pattern.scratch(), rand.Text())
-	defer dirtar.RemoveAll(from)
+	defer safedir.RemoveAll(from)
 	_ = os.MkdirAll(filepath.Dir(from), 0o700) // otherwise the next call fails
 	origin, err := what.Unpack(from)
 	if err != nil {

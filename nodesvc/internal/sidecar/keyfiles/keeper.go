@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
@@ -121,7 +121,7 @@ func Open(config Config) (_ *Keeper, err error) {
 // Start begins to work in the background. The service gets no requests before it.
 func (k *Keeper) Start(node *nodesvc.Node) {
 	k.node = node
-	_ = dirtar.RemoveAll(k.config.Pattern.scratch()) // what a crash has left only takes room
+	_ = safedir.RemoveAll(k.config.Pattern.scratch()) // what a crash has left only takes room
 	k.running.Go(k.watch)
 	k.running.Go(func() { k.every(roundInterval, k.startRounds) })
 	k.running.Go(func() { k.every(placeInterval, (&placer{Keeper: k, epochs: make(map[api.Slot]api.Epoch)}).run) })

@@ -121,6 +121,8 @@ type Config struct {
 
 	DataDir string // the sidecar's; absolute
 	Aside   string // directory for files whose bytes the replicas do not have
+	// Reserve returns how many bytes of a disk of a size the node keeps free.
+	Reserve func(size uint64) uint64
 	Node    *nodesvc.Node
 	Store   *keystate.Store // the node's Service
 	// Releases has the settings of keys. The Keeper starts and closes it.

@@ -126,6 +126,9 @@ func (l *life) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 	update := func(records iter.Seq2[[]byte, error]) error { return l.update(held, records) }
 	var sender keydir.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
+	if l.program != nil && l.serves { // no limit holds for what an operator brings
+		how.MayGrow = l.mayGrow
+	}
 	how.Replicate = func(records [][]byte) error { return sender.Send(records, update) }
 	if o.isReplicated, o.err = l.dir.Cut(how); o.isReplicated {
 		l.cuts.Add(1)
@@ -145,12 +148,15 @@ func (l *life) update(held context.Context, records iter.Seq2[[]byte, error]) er
 func (l *life) undo(isUnused bool) {
 	failed := l.failure.Load()
 	leftovers := keydir.Leftovers{Discard: isUnused || failed.isTold && l.dir.Unanswered() == "", Reason: "its last writes were undone: " + failed.Error()}
+	_, leftovers.AreTooLarge = errors.AsType[tooLarge](failed.error)
 	l.dir.Close()
 	l.isClosed = true
 	l.undone.Add(1)
 	if refusal, isRefusal := errors.AsType[*keydir.Refusal](failed.error); isRefusal {
 		l.config.Logger.Warn("a file cannot be replicated, so its key's last writes are undone", "key", string(l.key),
 			"path", filepath.Join(l.dir.Path(), refusal.Path), "reason", refusal.Reason, "remedy", refusal.Remedy)
+	} else if leftovers.AreTooLarge {
+		l.config.Logger.Warn("a key takes too much room, so its program was stopped, and its last writes are undone", "key", string(l.key), "reason", failed.error)
 	} else if !errors.Is(failed.error, errCrashed) {
 		l.config.Logger.Info("a key's program was stopped, and its last writes are undone", "key", string(l.key), "error", failed.error)
 	}
@@ -165,7 +171,10 @@ func (l *life) undo(isUnused bool) {
 func problemOf(err error) *api.Problem {
 	problem, isProblem := errors.AsType[*api.Problem](err)
 	_, isRefusal := errors.AsType[*keydir.Refusal](err)
+	excess, isTooLarge := errors.AsType[tooLarge](err)
 	switch {
+	case isTooLarge:
+		return excess.problem
 	case keydir.IsFull(err):
 		return keydir.ErrFull
 	case isRefusal:

@@ -12,8 +12,15 @@ import (
 var errChanging = errors.New("the key's program is starting or stopping")
 
 // Erase removes the directory of a key that was deleted. If the key's program runs, it has started from the store since, and its
-// directory stays.
+// directory stays. It returns when the key has nothing in the trash.
 func (k *Keeper) Erase(ctx context.Context, slot api.Slot, key []byte) error {
+	if err := k.eraseDirectory(ctx, slot, key); err != nil {
+		return err
+	}
+	return k.trash.Erase(ctx, key)
+}
+
+func (k *Keeper) eraseDirectory(ctx context.Context, slot api.Slot, key []byte) error {
 	k.mu.Lock()
 	l, err := k.lives[string(key)], error(nil)
 	isOwn := l == nil

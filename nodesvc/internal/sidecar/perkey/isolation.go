@@ -1,14 +1,15 @@
 package perkey
 
 import (
+	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
@@ -46,9 +47,9 @@ func (l *life) isolate(p *program) (i process.Isolation, err error) {
 	i.Release = l.run.Files
 	switch {
 	case !l.config.Sandbox:
-		i.Run, err = p.run, os.MkdirAll(l.pathsOf(p).temporary, 0o700)
+		i.Run, err = p.run, errors.Join(safedir.Trusted.Mkdir(p.run, 0o700), safedir.Trusted.Mkdir(l.pathsOf(p).temporary, 0o700))
 	case l.recipe.mentions(socketPart):
-		i.Run, err = p.run, os.MkdirAll(p.run, 0o700)
+		i.Run, err = p.run, safedir.Trusted.Mkdir(p.run, 0o700)
 	}
 	return i, err
 }
@@ -65,8 +66,8 @@ func (k *Keeper) checkIsolation() error {
 		return nil
 	}
 	empty := k.newRun()
-	defer os.Remove(empty)
-	err := os.Mkdir(empty, 0o700)
+	defer k.discard(empty, nil)
+	err := safedir.Trusted.Mkdir(empty, 0o700)
 	if err == nil {
 		err = k.family.CheckSandbox(k.config.isolation(empty, 0))
 	}

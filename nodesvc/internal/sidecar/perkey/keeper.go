@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -15,15 +14,18 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 )
 
-// runDir is the subdirectory of the sidecar's data directory that has one for each program that runs, with its socket and temporary files.
-const runDir = "run"
+// Subdirectories of the sidecar's data directory.
+const (
+	runDir   = "run" // has one for each program that runs, with its socket and temporary files
+	trashDir = "trash"
+)
 
 // Keeper runs the programs of keys, and replicates their directories.
 type Keeper struct {
@@ -31,6 +33,7 @@ type Keeper struct {
 	dirs      *keydir.Host
 	audits    *audit.Queue
 	family    *process.Family
+	trash     *safedir.Trash
 	recent    recentOutput
 	lateSaves lateSaves
 	starting  chan struct{} // has one for each program that is starting
@@ -38,12 +41,14 @@ type Keeper struct {
 	runs, starts, crashes, cuts, undone atomic.Uint64
 	lastKilled                          atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
 
-	open      context.Context // ends with Close; lives stop then
-	close     context.CancelFunc
-	patient   context.Context // ends with Abandon; lives wait for nothing then
-	abandon   context.CancelFunc
-	running   sync.WaitGroup
-	measuring chan struct{} // has one after a program has started
+	open       context.Context // ends with Close; lives stop then
+	close      context.CancelFunc
+	patient    context.Context // ends with Abandon; lives wait for nothing then
+	abandon    context.CancelFunc
+	running    sync.WaitGroup
+	isGuarding atomic.Bool // guardDisk runs
+	nextGuard  time.Time
+	measuring  chan struct{} // has one after a program has started
 
 	mu          sync.Mutex
 	lives       map[string]*life // by key
@@ -63,20 +68,21 @@ func Open(config Config) (*Keeper, error) {
 		config: config, starting: make(chan struct{}, runtime.GOMAXPROCS(0)), measuring: make(chan struct{}, 1),
 		lives: make(map[string]*life), tokens: make(map[string]*life), ports: make(map[int]bool), backoffs: make(map[string]backoff),
 		awaited: make(map[string]int), recent: recentOutput{bySlot: make(map[api.Slot]map[string]*recent)},
-		lateSaves: lateSaves{routine: make(map[string]bool)},
+		lateSaves: lateSaves{routine: make(map[string]bool)}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
 	}
 	var err error
 	if k.family, err = process.NewFamily(fmt.Sprintf("%.8x", sha256.Sum256([]byte(config.DataDir))), config.Logger); err != nil {
 		return nil, err
 	}
 	run := filepath.Join(config.DataDir, runDir)
-	if err = errors.Join(dirtar.RemoveAll(run), os.Mkdir(run, 0o700), k.checkIsolation()); err != nil {
+	if err = errors.Join(k.trash.Discard(safedir.Trusted, run, nil), safedir.Trusted.Mkdir(run, 0o700), k.checkIsolation()); err != nil {
 		return nil, err
 	}
 	k.audits = config.Auditor.For(audited{k})
 	dirs := keydir.Config{
 		Root: filepath.Join(config.DataDir, keydir.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
 		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
+		Trash: k.trash, IsUnwanted: k.isUnwanted,
 	}
 	if config.Sandbox {
 		dirs.Alias = process.SandboxData
@@ -93,6 +99,9 @@ func Open(config Config) (*Keeper, error) {
 	k.open, k.close = context.WithCancel(k.patient)
 	k.running.Go(k.measure)
 	k.running.Go(k.sweep)
+	k.running.Go(func() {
+		k.trash.Run(k.open, func(err error) { config.Logger.Error("cannot empty the trash; the node tries again", "error", err) })
+	})
 	if config.Releases.Start(config.Node); config.AllowDeploy {
 		k.running.Go(newWaker(k).run)
 	} else if config.recipe().mentions(releases.SecretPart) {

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
 
@@ -57,7 +56,7 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		return result, err
 	}
 	from := k.newRun()
-	defer dirtar.RemoveAll(from)
+	defer k.discard(from, key)
 	origin, err := what.Unpack(from)
 	if err != nil {
 		return "", err
@@ -91,7 +90,7 @@ func (k *Keeper) confirmed(ctx context.Context, key []byte) (*keydir.Stored, err
 
 // Delete stops a key's program, and deletes its alarms and files.
 func (k *Keeper) Delete(ctx context.Context, key []byte) error {
-	return k.exclusive(ctx, key, func(l *life) error {
+	return k.interrupting(ctx, key, func(l *life) error {
 		stored, err := k.Export(l.held, key)
 		if err != nil {
 			return err
@@ -115,7 +114,7 @@ func (k *Keeper) Delete(ctx context.Context, key []byte) error {
 
 // Restart stops a key's program, and forgets its crashes. Its next request starts it.
 func (k *Keeper) Restart(ctx context.Context, key []byte) error {
-	return k.exclusive(ctx, key, func(l *life) error {
+	return k.interrupting(ctx, key, func(l *life) error {
 		stored, err := k.Export(l.held, key)
 		if err == nil {
 			stored.Close()

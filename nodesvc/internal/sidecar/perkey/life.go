@@ -43,18 +43,20 @@ type life struct {
 	lull   lull
 
 	// The Keeper's lock guards these.
-	alive        *process.Process // of the program; nil: none runs
-	started      time.Time        // when that was
-	memory       uint64           // bytes of the program
-	measuredAt   time.Time
-	hasSuccessor bool          // another key waits for its end, to take its place
-	staysAwake   bool          // it is never idle
-	isOnlyForJob bool          // all its requests were those of jobs
-	visits       int           // that have begun, also those that wait for the start
-	unused       chan struct{} // has one after the last visit has left
-	lastUsed     time.Time
-	busyUntil    time.Time // with a request whose client has gone
-	lastSocket   time.Time // when one was closed
+	alive         *process.Process // of the program; nil: none runs
+	started       time.Time        // when that was
+	resolver      process.Resolver // of the program
+	memory        uint64           // bytes of the program
+	measuredAt    time.Time
+	hasSuccessor  bool          // another key waits for its end, to take its place
+	isInterrupted bool          // see interrupting
+	staysAwake    bool          // it is never idle
+	isOnlyForJob  bool          // all its requests were those of jobs
+	visits        int           // that have begun, also those that wait for the start
+	unused        chan struct{} // has one after the last visit has left
+	lastUsed      time.Time
+	busyUntil     time.Time // with a request whose client has gone
+	lastSocket    time.Time // when one was closed
 }
 
 // begin gives a key that has none a life. The Keeper is locked.
@@ -166,6 +168,25 @@ func (k *Keeper) replaceLife(ctx context.Context, key []byte, slot api.Slot, run
 		}
 	}
 	return k.begin(key, slot, run)
+}
+
+// interrupting is exclusive for a job that does not wait for a long cut or wake of the key.
+func (k *Keeper) interrupting(ctx context.Context, key []byte, job func(*life) error) error {
+	k.mu.Lock()
+	if l := k.lives[string(key)]; l != nil {
+		l.isInterrupted = true
+	}
+	k.mu.Unlock()
+	return k.exclusive(ctx, key, job)
+}
+
+// isUnwanted reports whether the work for a key's program is to end. A suspension leaves time for what the program has saved at its end.
+func (k *Keeper) isUnwanted(key []byte) bool {
+	isSuspended := k.config.Node.CheckSuspended(key) != nil
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	l := k.lives[string(key)]
+	return l != nil && l.serves && (l.isInterrupted || l.hurried.Err() != nil || isSuspended && (l.alive != nil || !chans.IsClosed(l.ready)))
 }
 
 func (k *Keeper) slotOf(key []byte) (api.Slot, error) {

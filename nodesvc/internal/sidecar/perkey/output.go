@@ -3,7 +3,6 @@ package perkey
 import (
 	"bufio"
 	"errors"
-	"log/slog"
 	"os"
 	"strings"
 	"sync"
@@ -25,7 +24,7 @@ const (
 	restMax     = 1 << 20
 )
 
-// output logs what a program writes to stdout and stderr.
+// output reads what a program writes to stdout and stderr.
 type output struct {
 	reader, writer *os.File
 	done           chan struct{}
@@ -35,42 +34,38 @@ type output struct {
 	last []string
 }
 
-// newOutput also passes each line to keep.
-func newOutput(logger *slog.Logger, keep func(line string)) (*output, error) {
+// newOutput passes each line to keep.
+func newOutput(keep func(line string)) (*output, error) {
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	o := &output{reader: reader, writer: writer, done: make(chan struct{})}
-	go o.copy(logger, keep)
+	go o.copy(keep)
 	return o, nil
 }
 
-func (o *output) copy(logger *slog.Logger, keep func(line string)) {
+func (o *output) copy(keep func(line string)) {
 	defer close(o.done)
-	count, since := 0, time.Now()
-	endWindow := func() {
-		if count > linesPerWindow {
-			logger.Warn("a key's program writes too much; lines were left out", "count", count-linesPerWindow)
-		}
-		count, since = 0, time.Now()
-	}
-	defer endWindow()
 	for lines := bufio.NewReaderSize(o, lineMax); ; {
 		line, _, err := lines.ReadLine()
 		if err != nil {
 			return
 		}
-		if time.Since(since) > outputWindow {
-			endWindow()
-		}
-		if count++; count <= linesPerWindow {
-			logger.Info("output", "line", string(line))
-		}
 		keep(string(line))
 		o.mu.Lock()
 		o.last = append(o.last[max(0, len(o.last)+1-linesKept):], string(line))
 		o.mu.Unlock()
+	}
+}
+
+// logLine keeps a line of the key's program, and logs it unless the key has written too many, also by earlier programs.
+func (l *life) logLine(line string) {
+	switch count := l.recent.addLine(l.slot, l.key, line); {
+	case count <= linesPerWindow:
+		l.config.Logger.Info("output", "key", string(l.key), "line", line)
+	case count == linesPerWindow+1:
+		l.config.Logger.Warn("a key's program writes too much; lines are left out", "key", string(l.key), "for_at_most", outputWindow)
 	}
 }
 

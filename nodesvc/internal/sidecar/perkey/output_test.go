@@ -1,7 +1,6 @@
 package perkey
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -10,7 +9,7 @@ import (
 // The last line of a program arrives although the log is slow, and another process keeps the pipe open.
 func TestLastOutputWithSlowLog(t *testing.T) {
 	last := ""
-	o, err := newOutput(slog.New(slog.DiscardHandler), func(line string) {
+	o, err := newOutput(func(line string) {
 		if last = line; line == "first" {
 			time.Sleep(3 * outputDelay)
 		}

@@ -16,8 +16,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
-	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 )
@@ -76,6 +76,7 @@ func (p *program) awaitEnd(limit time.Duration) {
 }
 
 func (k *Keeper) newRun() string {
+	_ = safedir.Trusted.Mkdir(filepath.Join(k.config.DataDir, runDir), 0o700) // it may have vanished
 	return filepath.Join(k.config.DataDir, runDir, strconv.FormatUint(k.runs.Add(1), 10))
 }
 
@@ -97,6 +98,7 @@ func (l *life) launch(port int, prepare func(*exec.Cmd)) error {
 	child.Dir, child.Env = seen.release, l.environment(p, seen, parts)
 	prepare(child)
 	isolation, err := l.isolate(p)
+	resolver := isolation.Resolver()
 	if err = cmp.Or(err, l.recipe.checkKey(l.key)); err == nil {
 		l.register(p)
 		p.Process, err = l.family.Start(child, isolation)
@@ -107,7 +109,7 @@ func (l *life) launch(port int, prepare func(*exec.Cmd)) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.program, l.alive, l.started = p, p.Process, time.Now()
+	l.program, l.alive, l.started, l.resolver = p, p.Process, time.Now(), resolver
 	return nil
 }
 
@@ -145,8 +147,13 @@ func (l *life) release(p *program) {
 	delete(l.ports, p.port)
 	l.mu.Unlock()
 	l.config.Forget(p.target)
-	if err := dirtar.RemoveAll(p.run); err != nil {
-		l.config.Logger.Warn("cannot remove the temporary files of a key's program", "error", err)
+	l.discard(p.run, l.key)
+}
+
+// discard throws the directory of a run away.
+func (k *Keeper) discard(run string, key []byte) {
+	if err := k.trash.Discard(safedir.Trusted, run, key); err != nil {
+		k.config.Logger.Warn("cannot remove the temporary files of a key's program", "error", err)
 	}
 }
 

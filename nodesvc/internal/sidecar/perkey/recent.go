@@ -38,10 +38,19 @@ type recent struct {
 	count   int64 // of all lines so far
 	bytes   int   // of lines
 	crashes int
+
+	windowEnd time.Time
+	inWindow  int // lines
 }
 
-func (o *recentOutput) addLine(slot api.Slot, key []byte, text string) {
+// addLine returns how many lines the key has written in this outputWindow.
+func (o *recentOutput) addLine(slot api.Slot, key []byte, text string) (inWindow int) {
 	o.change(slot, key, func(r *recent) {
+		if now := time.Now(); now.After(r.windowEnd) {
+			r.windowEnd, r.inWindow = now.Add(outputWindow), 0
+		}
+		r.inWindow++
+		inWindow = r.inWindow
 		r.lines = append(r.lines, api.KeyLogLine{Time: time.Now().UTC(), Text: text})
 		r.count++
 		for r.bytes += lineCost + len(text); r.bytes > recentOfKeyMax || len(r.lines) > api.KeyLogLinesMax; r.lines = r.lines[1:] {
@@ -49,6 +58,7 @@ func (o *recentOutput) addLine(slot api.Slot, key []byte, text string) {
 			r.lines[0] = api.KeyLogLine{}
 		}
 	})
+	return inWindow
 }
 
 func (o *recentOutput) addCrash(slot api.Slot, key []byte) {

@@ -108,7 +108,9 @@ func (l *life) place(mayCreate bool) (err error) {
 			return err
 		}
 	}
-	if l.dir, err = l.dirs.Place(l.slot, l.key); err != nil {
+	if l.dir, err = l.dirs.Place(l.slot, l.key); errors.Is(err, keydir.ErrInterrupted) {
+		return l.errStarting()
+	} else if err != nil {
 		l.config.Logger.Error("cannot put a key's directory in place", "key", string(l.key), "error", err)
 		if problem := problemOf(err); problem.Code != api.CodeWriteUndone {
 			return problem

@@ -60,7 +60,7 @@ func (l *life) start() error {
 }
 
 func (l *life) startOnce() error {
-	output, err := newOutput(l.config.Logger.With("key", string(l.key)), func(line string) { l.recent.addLine(l.slot, l.key, line) })
+	output, err := newOutput(l.logLine)
 	if err != nil {
 		return err
 	}

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/secrets"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
@@ -52,8 +52,8 @@ func checkTemplate(dir string, logger *slog.Logger) error {
 
 func (l *life) createFromTemplate(force bool, value []byte) error {
 	from := l.newRun()
-	defer dirtar.RemoveAll(from)
-	err := os.Mkdir(from, 0o700)
+	defer l.discard(from, l.key)
+	err := safedir.Trusted.Mkdir(from, 0o700)
 	if err == nil && l.config.Template != "" {
 		err = l.readArchive(l.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, from) })
 		if err == nil { // the copy, because the template may change meanwhile

@@ -11,6 +11,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
@@ -44,6 +45,22 @@ func (k *Keeper) measure() {
 				l.enforceLimits(running)
 			}
 			delay, hasPrograms = min(max(busyInterval, measureShare*time.Since(began)), measureInterval), k.limitMemory()
+			k.followResolver()
+			if k.isGuarding.CompareAndSwap(false, true) { // it may take long
+				k.running.Go(func() { defer k.isGuarding.Store(false); k.guardDisk() })
+			}
+		}
+	}
+}
+
+// followResolver stops the isolated programs that cannot see the machine's resolv.conf any more. Their next requests start them.
+func (k *Keeper) followResolver() {
+	now := k.config.isolation("", 0).Resolver()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, l := range k.tokens {
+		if l.serves && l.alive != nil && l.resolver != now && chans.IsClosed(l.ready) {
+			l.stop()
 		}
 	}
 }

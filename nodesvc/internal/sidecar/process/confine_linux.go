@@ -61,7 +61,11 @@ func (i Isolation) confine(child *exec.Cmd) (rules *os.File, err error) {
 		return nil, CheckConfinement()
 	}
 	filter, err := detourFilter()
-	child.Path, child.Args = self, reaper.ConfinedArguments(filter, child.Path, child.Args)
+	port := i.Listen
+	if i.MorePorts {
+		port = reaper.AnyPort
+	}
+	child.Path, child.Args = self, reaper.ConfinedArguments(filter, port, child.Path, child.Args)
 	if i.MorePorts && err == nil {
 		err = allowPickedPorts(descriptor)
 	}

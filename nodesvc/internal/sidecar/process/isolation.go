@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // Where a program in a sandbox finds Isolation.Data, Isolation.Release, Isolation.Run and its temporary files.
@@ -34,6 +35,26 @@ type Isolation struct {
 	Listen    int   // a TCP port; 0: none
 	Connect   []int // TCP ports, of any host
 	MorePorts bool  // it may bind and connect to all ports that the kernel picks from
+}
+
+// Resolver identifies the file that a program has as /etc/resolv.conf. It is zero if the program would see one that replaces it.
+type Resolver struct {
+	path  string
+	inode uint64
+}
+
+// Resolver returns that of a program that starts now. If the file is outside of /etc, a program is given the file itself, because its
+// directory may have sockets of the system.
+func (i Isolation) Resolver() Resolver {
+	var stat syscall.Stat_t
+	if !i.Sandbox && !i.Confine {
+		return Resolver{}
+	}
+	real := realPaths("/etc/resolv.conf")
+	if len(real) == 0 || isBelow(real[0], "/etc") || syscall.Stat(real[0], &stat) != nil {
+		return Resolver{}
+	}
+	return Resolver{real[0], stat.Ino}
 }
 
 // realPaths returns those paths that exist, without symbolic links.

@@ -68,6 +68,7 @@ func (i Isolation) enclose(child *exec.Cmd, mark string) (files []*os.File, err 
 	v := i.view()
 	options := append([]string{
 		"--unshare-user", "--unshare-pid", "--unshare-ipc", "--disable-userns", "--cap-drop", "ALL", "--new-session", "--as-pid-1",
+		"--cap-add", "CAP_SYS_RESOURCE", // only for the reaper, which sets the quotas of the namespace
 		"--symlink", "/proc/self/fd/" + strconv.Itoa(reaper.BinaryDescriptor), link, "--chdir", cmp.Or(child.Dir, v.workingDir),
 	}, v.options...)
 	for _, variable := range child.Env {

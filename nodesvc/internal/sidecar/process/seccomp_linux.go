@@ -13,7 +13,7 @@ var architectures = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": 
 
 // detourFilter keeps a program from connecting in the ways that Landlock does not check: by Multipath TCP or SMC, which fall back to
 // TCP, by TCP Fast Open, and by io_uring or the calls of another architecture, which the filter cannot read. Programs take the errors
-// for those of a kernel without these features.
+// for those of a kernel without these features. It also refuses keyrings, which all programs of a user share.
 func detourFilter() ([]byte, error) {
 	const x32Calls, protocolSMC = 0x40000000, 256
 	load := func(offset uint32) bpf.Instruction { return bpf.LoadAbsolute{Off: offset, Size: 4} }
@@ -31,6 +31,9 @@ func detourFilter() ([]byte, error) {
 		architecture, bpf.JumpIf{Cond: bpf.JumpEqual, Val: architectures[runtime.GOARCH], SkipFalse: 3},
 		call, bpf.JumpIf{Cond: bpf.JumpGreaterOrEqual, Val: x32Calls, SkipTrue: 1},
 		bpf.JumpIf{Cond: bpf.JumpEqual, Val: unix.SYS_IO_URING_SETUP, SkipFalse: 1}, refuse(unix.ENOSYS),
+	}
+	for _, number := range []uint32{unix.SYS_ADD_KEY, unix.SYS_REQUEST_KEY, unix.SYS_KEYCTL} {
+		filter = append(filter, bpf.JumpIf{Cond: bpf.JumpEqual, Val: number, SkipFalse: 1}, refuse(unix.ENOSYS))
 	}
 	filter = append(filter, refuseIf(unix.SYS_SOCKET, 0, bpf.JumpEqual, unix.AF_SMC, unix.EAFNOSUPPORT)...)
 	filter = append(filter, refuseIf(unix.SYS_SOCKET, 2, bpf.JumpEqual, protocolSMC, unix.EPROTONOSUPPORT)...)

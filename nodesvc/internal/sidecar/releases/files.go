@@ -2,6 +2,7 @@ package releases
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -18,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/secrets"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 )
@@ -131,18 +133,18 @@ func (f *files) place(base string, digests []string) (*secrets.Found, error) {
 		return secret, nil
 	}
 	former, _ := readManifest(dir) // what cannot be read is missing in it
-	if err = errors.Join(dirtar.RemoveAll(base), os.MkdirAll(dir, 0o700)); err == nil {
+	if err = errors.Join(safedir.RemoveAll(base), os.MkdirAll(dir, 0o700)); err == nil {
 		err = f.unpack(dir, digests)
 	}
 	if err == nil {
 		sum, secret, err = examine(dir)
 	}
 	if err != nil {
-		return nil, errors.Join(err, dirtar.RemoveAll(base))
+		return nil, errors.Join(err, safedir.RemoveAll(base))
 	}
 	if now, err := readManifest(dir); stored != nil && err == nil {
 		if path := now.differingIn(former); path != "" {
-			f.damaged(path, filepath.Base(base))
+			f.damaged(filepath.Join(dir, path), filepath.Base(base))
 		}
 	}
 	return secret, os.WriteFile(sumPath, sum, 0o600)
@@ -165,12 +167,26 @@ func (f *files) unpack(dir string, digests []string) error {
 	if err := dirtar.Extract(reader, dir); err != nil {
 		return err
 	}
-	return filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
-		if err != nil || info.Mode()&fs.ModeSymlink != 0 {
-			return err
+	return walk(dir, func(root *safedir.Dir, name string, info fs.FileInfo) error {
+		if info.Mode()&fs.ModeSymlink != 0 {
+			return nil
 		}
-		return os.Chmod(path, info.Mode().Perm()&^0o222)
+		return root.Chmod(name, info.Mode().Perm()&^0o222)
 	})
+}
+
+// walk visits a directory and all below it.
+func walk(dir string, visit func(root *safedir.Dir, name string, info fs.FileInfo) error) error {
+	root, err := safedir.Trusted.Sub(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	info, err := root.Lstat(".")
+	if err == nil {
+		err = visit(root, ".", info)
+	}
+	return cmp.Or(err, root.Walk(".", func(name string, info fs.FileInfo) error { return visit(root, name, info) }))
 }
 
 // examine returns the digest of a directory, and a file in it with one of Stead's secrets, if there is one.
@@ -199,7 +215,7 @@ func (f *files) sweep(current func() api.ProgramList) (err error) {
 	for _, entry := range entries {
 		if p := f.placed[entry.Name()]; !isNeeded[entry.Name()] && (p == nil || chans.IsClosed(p.done)) {
 			delete(f.placed, entry.Name())
-			err = errors.Join(err, dirtar.RemoveAll(filepath.Join(f.dir, entry.Name())))
+			err = errors.Join(err, safedir.RemoveAll(filepath.Join(f.dir, entry.Name())))
 		}
 	}
 	return err

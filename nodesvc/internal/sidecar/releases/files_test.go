@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // placeArchive has a new process get a release whose only piece has these empty files.
@@ -23,7 +23,7 @@ func placeArchive(t *testing.T, dir string, headers ...tar.Header) (placed strin
 			t.Fatal(header)
 		}
 	}
-	t.Cleanup(func() { _ = dirtar.RemoveAll(dir) })
+	t.Cleanup(func() { _ = safedir.RemoveAll(dir) })
 	f := files{dir: dir, open: t.Context(), running: new(sync.WaitGroup), placed: make(map[string]*placing)}
 	f.damaged = func(path, _ string) { _ = os.WriteFile(dir+"/told", []byte(path), 0o600) }
 	f.read = func(context.Context, string) ([]byte, error) { reads++; return piece.Bytes(), nil }
@@ -73,7 +73,7 @@ func TestDamageWhileInUse(t *testing.T) {
 	for _, size := range []int64{1, quickMax} {
 		var piece bytes.Buffer
 		writer, dir, damaged := tar.NewWriter(&piece), t.TempDir(), 0
-		t.Cleanup(func() { _ = dirtar.RemoveAll(dir) })
+		t.Cleanup(func() { _ = safedir.RemoveAll(dir) })
 		_ = writer.WriteHeader(&tar.Header{Name: "app", Mode: 0o644, Size: size}) // get fails if the piece is wrong
 		_, _ = writer.Write(make([]byte, size))
 		f := files{dir: dir, open: t.Context(), running: new(sync.WaitGroup), placed: make(map[string]*placing)}
@@ -94,7 +94,7 @@ func TestDamageWhileInUse(t *testing.T) {
 			func(dir string) error {
 				return errors.Join(os.Chmod(dir+"/app", 0o644), os.WriteFile(dir+"/app", []byte{1}, 0))
 			},
-			dirtar.RemoveAll,
+			safedir.RemoveAll,
 		} {
 			if err := change(start()); err != nil {
 				t.Fatal(err)

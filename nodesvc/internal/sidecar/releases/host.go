@@ -33,12 +33,13 @@ var errNotAllowed = api.NewProblem(api.CodeForbidden, "the node takes no release
 
 // Config configures a Host.
 type Config struct {
-	IsAllowed bool   // otherwise the Host refuses keys with settings
-	Dir       string // for the files of releases; absolute
-	Store     *keystate.Store
-	Security  transport.Security // of requests to other nodes
-	Logger    *slog.Logger
-	Damaged   func(path string) // tells the operator of a file that has changed on the disk, and is unpacked again
+	IsAllowed  bool   // otherwise the Host refuses keys with settings
+	Dir        string // for the files of releases; absolute
+	IsWritable bool   // programs can change these files, whatever their modes
+	Store      *keystate.Store
+	Security   transport.Security // of requests to other nodes
+	Logger     *slog.Logger
+	Damaged    func(path string) // tells the operator of a file that has changed on the disk, and is unpacked again
 }
 
 // Host has the releases of a node. Its methods are safe for concurrent use.

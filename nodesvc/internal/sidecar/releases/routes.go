@@ -76,7 +76,12 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 	if err != nil && ctx.Err() == nil {
 		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err)
 	}
-	endpoint.WriteJSON(w, releasecall.Prepared{IsDone: err == nil})
+	prepared := releasecall.Prepared{IsDone: err == nil}
+	if h.IsWritable && placed != nil {
+		prepared.Warning = "programs run as root without --sandbox or --confine, so each can change the files that all keys share"
+		h.Logger.Warn(prepared.Warning, "program", asked.Program, "release", asked.Release)
+	}
+	endpoint.WriteJSON(w, prepared)
 	return nil
 }
 

@@ -5,10 +5,11 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 const (
@@ -31,11 +32,9 @@ type manifest struct {
 
 func readManifest(dir string) (m manifest, err error) {
 	m.sums = make(map[string]uint32)
-	err = filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
-		if err == nil {
-			m.cost += pathCost + info.Size()
-			m.sums[path], err = sumOf(path)
-		}
+	err = walk(dir, func(root *safedir.Dir, name string, info fs.FileInfo) (err error) {
+		m.cost += pathCost + info.Size()
+		m.sums[name], err = sumOf(root, name)
 		return err
 	})
 	return m, err
@@ -52,23 +51,28 @@ func (m manifest) differingIn(other manifest) string {
 }
 
 // differing returns a path that has changed, is gone or cannot be read, or "".
-func (m manifest) differing() string {
-	for path, wanted := range m.sums {
-		sum, err := sumOf(path)
-		if isShortage := errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE); !isShortage && (err != nil || sum != wanted) {
-			return path
+func (m manifest) differing(dir string) string {
+	isShortage := func(err error) bool { return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) }
+	root, err := safedir.Trusted.Sub(dir)
+	if isShortage(err) {
+		return ""
+	}
+	defer root.Close()
+	for name, wanted := range m.sums {
+		if sum, err := sumOf(root, name); !isShortage(err) && (err != nil || sum != wanted) {
+			return filepath.Join(dir, name)
 		}
 	}
 	return ""
 }
 
-func sumOf(path string) (uint32, error) {
-	info, err := os.Lstat(path)
+func sumOf(root *safedir.Dir, name string) (uint32, error) {
+	info, err := root.Lstat(name)
 	if err != nil || !info.Mode().IsRegular() {
-		target, _ := os.Readlink(path) // only a link has one
+		target, _ := root.Readlink(name) // only a link has one
 		return crc32.ChecksumIEEE([]byte(target)), err
 	}
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	file, err := root.Open(name)
 	if err != nil {
 		return 0, err
 	}
@@ -84,7 +88,7 @@ func (f *files) verify(p *placing, since time.Time) string {
 	p.verifying.Lock()
 	defer p.verifying.Unlock()
 	if began := time.Now(); p.damaged == "" && p.verifiedAt.Before(since) {
-		p.damaged, p.verifiedAt = p.manifest.differing(), began
+		p.damaged, p.verifiedAt = p.manifest.differing(p.dir), began
 		p.restsUntil.Store(new(time.Now().Add(restFactor * time.Since(began))))
 		if p.damaged != "" {
 			f.forget(p)
@@ -99,7 +103,7 @@ func (f *files) forget(p *placing) {
 	defer f.mu.Unlock()
 	if f.placed[p.name] == p {
 		delete(f.placed, p.name)
-		_ = os.Remove(filepath.Join(f.dir, p.name, sumName)) // at worst, the operator is told twice
+		_ = safedir.Trusted.Remove(filepath.Join(f.dir, p.name, sumName)) // at worst, the operator is told twice
 	}
 }
 

@@ -4,7 +4,7 @@ import importlib
 import socketserver
 import sys
 
-MODULES = "glob mmap multiprocessing os socket subprocess threading time"
+MODULES = "ctypes glob mmap multiprocessing odd os socket subprocess threading time"
 NAMES: dict[str, object] = {name: importlib.import_module(name) for name in MODULES.split()}
 NAMES["kept"] = []
 

@@ -17,14 +17,16 @@ const (
 	// niceness is by how much a program's priority is lower than the sidecar's.
 	niceness = 5
 	// tasksMax is how many processes and threads a sandbox can have. It stops a loop of forks until the sidecar has measured it.
-	tasksMax     = 4096
+	tasksMax = 4096
+	// inotifyShare is which part of the user's quotas a sandbox can take. The sidecar needs watches for every key that is awake.
+	inotifyShare = 8
 	killInterval = 10 * time.Millisecond
 )
 
 // init runs on the main thread.
 func init() {
-	if len(os.Args) > 3 && os.Args[0] == confineName {
-		println("cannot start", os.Args[2], "confined:", confine(os.Args[1], os.Args[2], os.Args[3:]).Error())
+	if len(os.Args) > 4 && os.Args[0] == confineName {
+		println("cannot start", os.Args[3], "confined:", confine(os.Args[1], os.Args[3], os.Args[4:]).Error())
 		syscall.Exit(126) // as a shell does
 	}
 	if len(os.Args) > 2 && strings.HasSuffix(os.Args[0], Name) {
@@ -76,15 +78,28 @@ func start(path string, argv []string) (pid int, err error) {
 			return 0, err
 		}
 	}
+	if len(argv) > 2 && argv[0] == confineName {
+		port, _ := strconv.Atoi(argv[2])
+		guardListening(port)
+	}
 	return syscall.ForkExec(path, argv, &syscall.ProcAttr{
 		Env: os.Environ(), Files: files, Sys: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL},
 	})
 }
 
-// guardSandbox limits the processes of a sandbox, and keeps them from the reaper's memory and descriptors, and from its binary.
+// guardSandbox limits the processes and the inotify watches of a sandbox, and keeps them from the reaper's memory and descriptors, and from its binary.
 func guardSandbox() error {
 	const setDumpable, limitOfTasks = 4, 6
 	syscall.CloseOnExec(BinaryDescriptor)
+	for _, name := range []string{"watches", "instances"} { // a security module may refuse it
+		text, _ := os.ReadFile("/proc/sys/fs/inotify/max_user_" + name)
+		if quota, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil {
+			_ = os.WriteFile("/proc/sys/user/max_inotify_"+name, []byte(strconv.Itoa(max(1, quota/inotifyShare))), 0)
+		}
+	}
+	if errno := dropCapabilities(); errno != 0 {
+		return errno
+	}
 	if _, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, setDumpable, 0, 0); errno != 0 {
 		return errno
 	}
