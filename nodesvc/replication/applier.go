@@ -102,7 +102,7 @@ func (a *applier) applyNext() error {
 	for _, entry := range entries {
 		a.captureIfDue()
 		result, err := a.applyOne(entry)
-		if err != nil && errors.Is(err, ErrBroken) {
+		if err != nil && (errors.Is(err, ErrBroken) || slotlog.IsDamaged(err)) { // the other replicas have another result
 			return fmt.Errorf("cannot apply record %d of slot %d: %w", entry.Seq, a.slot.number, err)
 		}
 		a.tip = entry.Digest

@@ -135,7 +135,7 @@ func (s *Store) Probe(context.Context) (err error) {
 
 // write commits the batch that fill fills.
 func (s *Store) write(options *pebble.WriteOptions, fill func(*pebble.Batch) error) error {
-	if err := s.Err(); err != nil {
+	if err := s.checkUnbroken(); err != nil {
 		return err
 	}
 	batch := s.db.NewBatch()
@@ -148,7 +148,7 @@ func (s *Store) write(options *pebble.WriteOptions, fill func(*pebble.Batch) err
 
 // writeSlot is write for a batch that may delete values of a slot.
 func (s *Store) writeSlot(slot api.Slot, options *pebble.WriteOptions, fill func(*Batch) error) error {
-	if err := s.Err(); err != nil {
+	if err := s.checkUnbroken(); err != nil {
 		return err
 	}
 	b := &Batch{store: s, slot: slot, batch: s.db.NewBatch()}
@@ -179,7 +179,16 @@ func (s *Store) commit(batch *pebble.Batch, options *pebble.WriteOptions, err er
 	if err != nil {
 		return s.Fail("write", err)
 	}
-	return s.Err()
+	return s.checkUnbroken()
+}
+
+// checkUnbroken returns the store's failure as the error of a write, also if a check or a compaction has found it. Any other error would
+// count as the result of the record, which the other replicas have applied.
+func (s *Store) checkUnbroken() error {
+	if err := s.Err(); err != nil {
+		return s.Fail("write", err)
+	}
+	return nil
 }
 
 // Fail fails the store because its user cannot do something, such as decode a value. It returns an error that wraps

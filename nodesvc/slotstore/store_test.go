@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/nodesvc/sticky"
 )
 
 // The layout of stores does not change: existing ones must remain readable.
@@ -135,5 +138,15 @@ func TestLargeChange(t *testing.T) {
 	change(true)
 	if got := keysIn(t, s.Slot(7), "a", "c"); len(got) != 100 {
 		t.Errorf("%d values", len(got))
+	}
+}
+
+// A failure that no write has caused breaks the next write. Otherwise its client would hear that a committed record had no effect.
+func TestWriteAfterFailure(t *testing.T) {
+	s := mustOpen(t, nil)
+	defer func() { _, _ = s.Close(), s.CloseFailed() }()
+	s.Set(sticky.ErrDamaged)
+	if err := s.Update(7, 1, func(*Batch) error { return nil }); !errors.Is(err, replication.ErrBroken) || !errors.Is(err, sticky.ErrDamaged) {
+		t.Error(err)
 	}
 }
