@@ -125,7 +125,7 @@ func (l *life) cut(how keydir.Cut) (o outcome) {
 func (l *life) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 	update := func(records iter.Seq2[[]byte, error]) error { return l.update(held, records) }
 	var sender keydir.Sender
-	defer sender.Close() // only a cut that has failed leaves an update open
+	defer sender.Close()              // only a cut that has failed leaves an update open
 	if l.program != nil && l.serves { // no limit holds for what an operator brings
 		how.MayGrow = l.mayGrow
 	}
