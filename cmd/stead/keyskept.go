@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +25,7 @@ If a node cannot be asked, it lists the files of the others, and the exit code i
 
 const keysPutBackLong = `Put files that the nodes have set aside back into a key, on all replicas. A NAME is one that "stead keys kept" lists, or a path that
 "stead doctor" prints. Without names, it takes all copies of the version "replicas", unless a file has several or they are from
-different times.
+different times. If two nodes have a copy with the same name, write NODE:NAME.
 
 The key's other files stay. Its node keeps each file that is replaced, so the command can be undone in the same way. A database must pass
 SQLite's integrity check. The key's program is stopped meanwhile, and its requests wait.`
@@ -101,14 +102,20 @@ func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []s
 
 // chooseKept returns the copies that have names, or without names those of the replicas' version. There is one for each file.
 func chooseKept(kept []api.KeptFile, names []string) (chosen []api.KeptFile, err error) {
+	isName := func(name string, of api.KeptFile) bool {
+		if node, rest, hasNode := strings.Cut(name, ":"); hasNode && slices.ContainsFunc(kept, func(f api.KeptFile) bool { return string(f.Node) == node }) {
+			return string(of.Node) == node && of.Name == filepath.Base(rest)
+		}
+		return of.Name == filepath.Base(name)
+	}
 	for _, name := range names {
-		if !slices.ContainsFunc(kept, func(file api.KeptFile) bool { return file.Name == filepath.Base(name) }) {
+		if !slices.ContainsFunc(kept, func(file api.KeptFile) bool { return isName(name, file) }) {
 			return nil, fmt.Errorf("no node has a copy %q of a file of the key", name)
 		}
 	}
 	seen := make(map[api.KeptFile]bool)
 	for _, file := range kept {
-		isNamed := slices.ContainsFunc(names, func(name string) bool { return file.Name == filepath.Base(name) })
+		isNamed := slices.ContainsFunc(names, func(name string) bool { return isName(name, file) })
 		switch place := (api.KeptFile{File: file.File, IsDatabase: file.IsDatabase}); {
 		case !isNamed && (len(names) > 0 || file.Version != api.KeptOfReplicas):
 		case file.Version == api.KeptUnusable:

@@ -47,7 +47,7 @@ func TestPutBack(t *testing.T) {
 		if len(both) != 2 || replaced < 0 {
 			t.Fatalf("%+v", both)
 		}
-		stead(t, c.Cluster, "keys", "put-back", key, "/any/directory/"+both[replaced].Name, "--yes")
+		stead(t, c.Cluster, "keys", "put-back", key, "n2:/any/directory/"+both[replaced].Name, "--yes") // both may be of the same second
 		if got := c.read(key); got != healed {
 			t.Errorf("after the undo the key has %s, and had %s", got, healed)
 		}
