@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	oddSeed = flag.Uint64("odd-seed", 0, "the seed of TestOddTrees; by default a new one")
+	oddSeed = flag.Uint64("odd-seed", 0, "the seed of TestOddTrees; by default a fixed one, or with -odd-time a new one")
 	oddTime = flag.Duration("odd-time", 0, "for how long TestOddTrees goes on after it has tried each operation once")
 )
 
@@ -37,7 +37,10 @@ type oddCluster struct {
 
 // TestOddTrees: whatever a tenant leaves, each operation ends, nothing outside of its key changes, and its neighbour is served.
 func TestOddTrees(t *testing.T) {
-	c, seed := startOdd(t), cmp.Or(*oddSeed, rand.Uint64N(1e9)+1)
+	c, seed := startOdd(t), cmp.Or(*oddSeed, 1)
+	if *oddSeed == 0 && *oddTime > 0 {
+		seed = rand.Uint64N(1e9) + 1
+	}
 	t.Log("seed", seed)
 	random, operations, before := rand.New(rand.NewPCG(seed, 0)), c.operations(), c.describeOutside()
 	rounds := 0
