@@ -27,10 +27,9 @@ type target struct {
 	key    string // whose file it is, if any
 	copies []fileCopy
 
-	path         string // from the damage on
-	content      []byte // just before it
-	isSuperseded bool   // by a newer file of its kind, at that time
-	err          error  // why the damage could not be done
+	path    string // from the damage on
+	content []byte // just before it
+	err     error  // why the damage could not be done
 }
 
 type fileCopy struct {
@@ -64,7 +63,6 @@ func (g *target) choose(d damage, random *rand.Rand) (content []byte, err error)
 			continue
 		}
 		if hasAim := bytes.Contains(found, []byte(g.kind.aim)); err == nil && (len(content) == 0 || hasAim && len(found) > 0) {
-			g.isSuperseded = name != names[len(names)-1]
 			if g.path, content = path, found; hasAim && len(found) > 0 {
 				break
 			}

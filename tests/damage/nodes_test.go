@@ -38,8 +38,7 @@ func tryNodes(base *trial) map[cell]evidence {
 	r.harmAtMoment()
 	r.settle()
 	r.use()
-	// A restart would unpack a release that is missing without a word, before the check can find it.
-	if r.moment != stopped && r.moment != powerCut && !r.isAboutKeys() && (r.damage != removal || r.cells[0].kind.word != "release") {
+	if r.moment != stopped && r.moment != powerCut && !r.isAboutKeys() {
 		r.restartVictim()
 	}
 	r.takeOver()

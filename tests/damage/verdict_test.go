@@ -89,12 +89,10 @@ func (c cell) harmless(e evidence) string {
 		return "any page of a standby may lag after a restart, so the node compares them all before it uses the file"
 	case k.is(derived) && !c.moment.isAwake():
 		return "a crash can leave the store in the same state, and the replication log supplies what it lacks"
-	case !k.is(working|standby|code) && e.isGone && (c.moment.isAwake() || !k.is(replayed) || e.isSuperseded):
+	case !k.is(working|standby|code) && e.isGone && (c.moment.isAwake() || !k.is(replayed)):
 		return "the file became obsolete before anything had read it"
 	case c.mode == member && k.name == "identity" && c.damage == older:
 		return "the copy has the same identity, and the member learns the rest again"
-	case k.name == "raft-log" && c.damage == older && c.moment.isAwake():
-		return "the member had its entries in memory, and has made a snapshot of them before its next start, which checks for gaps"
 	case k.is(whileOpen) && e.isGone:
 		return "the file became obsolete before anything had read it"
 	}
@@ -103,24 +101,23 @@ func (c cell) harmless(e evidence) string {
 
 // evidence is what a trial has found out about a cell.
 type evidence struct {
-	untried      error  // why the damage could not be done
-	served       []flaw // while the damaged machine took part
-	lasting      []flaw // and after it was checked
-	final        []flaw // on the sound machines
-	refusal      error  // of a request, while the damaged machine took part
-	outage       error  // and after it was checked
-	unsettled    error
-	isDown       bool   // the damaged process stays down
-	isGone       bool   // the damaged file does not exist any more
-	isSuperseded bool   // see target
-	isPutBack    bool   // the replicas had taken the damage, and the operator has put a kept file back
-	isTold       bool   // by the doctor or an exit code, with the name of the file or key
-	said         string // what the operator has got
+	untried   error  // why the damage could not be done
+	served    []flaw // while the damaged machine took part
+	lasting   []flaw // and after it was checked
+	final     []flaw // on the sound machines
+	refusal   error  // of a request, while the damaged machine took part
+	outage    error  // and after it was checked
+	unsettled error
+	isDown    bool   // the damaged process stays down
+	isGone    bool   // the damaged file does not exist any more
+	isPutBack bool   // the replicas had taken the damage, and the operator has put a kept file back
+	isTold    bool   // by the doctor or an exit code, with the name of the file or key
+	said      string // what the operator has got
 }
 
 func (r *trial) evidenceOf(g *target) evidence {
 	_, err := os.Lstat(g.path)
-	e := evidence{untried: g.err, unsettled: r.unsettled, isDown: r.victim.hasFailed, isGone: err != nil, isSuperseded: g.isSuperseded}
+	e := evidence{untried: g.err, unsettled: r.unsettled, isDown: r.victim.hasFailed, isGone: err != nil}
 	// What is missing or outdated has no file to blame.
 	isVague := r.damage == deletion || r.damage == removal || r.damage == older
 	isAlerted := len(r.findings) > 0 || r.victim.failures > 0

@@ -106,9 +106,6 @@ func (r *trial) judge(a *action) (err error) {
 	if expect != expectEqual {
 		r.excused[a.key] = true
 	}
-	if !slices.Contains([]route{byRequest, byParallel, byUpgrade}, a.route) {
-		r.doubted[a.key] = true
-	}
 	if expect == expectGarbage {
 		defer func() { r.undone[a.key] = time.Now() }()
 	}
@@ -244,16 +241,11 @@ func (r *trial) awaitWarning(n *node, key, where, kind string) error {
 // that at a slow journal mode.
 var harmless = regexp.MustCompile(`kind=unmatched .*\.db(\.tmp|-mj)| expected=|is read as a whole`)
 
-// doubts matches warnings about changes that may be damage, if no request of their key explains them. They are replicated all the same.
-var doubts = regexp.MustCompile(`kind=healed .*reason="(it may be an older copy|it was deleted without a request)`)
-
 // checkNoOtherWarnings finds false alarms: warnings about keys whose files were only used in ways that must work.
 func (r *trial) checkNoOtherWarnings() error {
 	for _, n := range r.nodes {
 		for _, line := range n.warnings() {
-			isAboutKey := slices.ContainsFunc(r.keys, func(key string) bool {
-				return !r.excused[key] && !(r.doubted[key] && doubts.MatchString(line)) && names(line, n, key)
-			})
+			isAboutKey := slices.ContainsFunc(r.keys, func(key string) bool { return !r.excused[key] && names(line, n, key) })
 			if !harmless.MatchString(line) && (isAboutKey || r.hasFiles() && strings.Contains(line, r.prefix)) {
 				return differs("false alarm", "%s warns: %s", n.id, line)
 			}
