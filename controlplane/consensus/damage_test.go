@@ -6,8 +6,10 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -133,6 +135,31 @@ func TestOlderLogIsDamage(t *testing.T) {
 	}
 	if has, err := HasState(dir, logger); err != nil || !has {
 		t.Errorf("without the receipt: %v, %v", has, err)
+	}
+}
+
+// TestOlderLogUnderRunningMember: its next entry would hide the gap from the receipt.
+func TestOlderLogUnderRunningMember(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	database, err := openStore(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var told error
+	store := guardedStore{checksumStore{database}, openReceipt(dir), func(err error) { told = err; runtime.Goexit() }, new(guardState)}
+	defer store.Close()
+	store.started.Store(true)
+	path := filepath.Join(dir, databaseName)
+	err = errors.Join(store.StoreLog(&raft.Log{Index: 1}), store.StoreLog(&raft.Log{Index: 2}), store.DeleteRange(2, 2))
+	older, readErr := os.ReadFile(path)
+	if err = errors.Join(err, readErr, store.StoreLog(&raft.Log{Index: 2}), os.WriteFile(path, older, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	var writer sync.WaitGroup
+	writer.Go(func() { t.Error("the member goes on:", store.StoreLog(&raft.Log{Index: 3})) })
+	if writer.Wait(); told == nil || !strings.Contains(told.Error(), "older copy") {
+		t.Errorf("got %v", told)
 	}
 }
 

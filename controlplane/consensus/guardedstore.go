@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -21,6 +22,9 @@ type guardedStore struct {
 type guardState struct {
 	started atomic.Bool // Raft runs; before that, Open returns the error
 	broken  atomic.Bool // the database has panicked, and may never release its locks
+
+	changing sync.Mutex
+	end      uint64 // the log has an entry with at least this index
 }
 
 // guard is deferred by each call. allowed is what debug.SetPanicOnFault has returned: a file that was cut off causes a memory fault.
@@ -65,15 +69,31 @@ func (s guardedStore) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*ra
 
 func (s guardedStore) StoreLogs(entries []*raft.Log) error {
 	defer s.guard(debug.SetPanicOnFault(true))
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	s.checkEnd()
 	err := s.checksumStore.StoreLogs(entries)
 	if last := len(entries) - 1; err == nil && last >= 0 {
+		s.end = entries[last].Index
 		s.receipt.write(position{entries[last].Index, entries[last].Term})
 	}
 	return err
 }
 
+// checkEnd panics if an older copy has overwritten the open file. Further entries would hide that from the next start.
+func (s guardedStore) checkEnd() {
+	if last, err := s.checksumStore.LastIndex(); err == nil && last < s.end {
+		panic(fmt.Sprintf("it is an older copy: it ends with entry %d, but the member has stored entry %d", last, s.end))
+	}
+}
+
 func (s guardedStore) DeleteRange(first, last uint64) error {
 	defer s.guard(debug.SetPanicOnFault(true))
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	if s.checkEnd(); last >= s.end {
+		s.end = 0
+	}
 	return s.checksumStore.DeleteRange(first, last)
 }
 
