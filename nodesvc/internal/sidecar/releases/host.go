@@ -76,10 +76,11 @@ func (h *Host) Start(node *nodesvc.Node) {
 	}
 }
 
-// Close ends the work in the background.
+// Close ends the work in the background. It verifies the files once more, because the next process takes missing ones for new ones.
 func (h *Host) Close() {
 	h.close()
 	h.running.Wait()
+	h.Verify()
 	h.pieces.nodes.Close()
 }
 
