@@ -56,11 +56,40 @@ func TestSetup(t *testing.T) {
 		[ "$(curl -s -o /dev/null -w '%{http_code}' -H 'Host: acme.example.com' http://10.0.0.1/.stead/alarms)" = 403 ]`)
 	l.machines[0].run(t, `test -s /etc/stead/private/seal.key && test ! -e /var/lib/stead-setup &&
 		test ! -e /proc/$(systemctl show --value -p MainPID stead-program@m1)/root/etc/stead/private/seal.key`)
+	t.Run("private keys", l.machines[0].hidesKeysFromServices)
+	t.Run("private keys of an earlier setup", func(t *testing.T) {
+		l.machines[0].run(t, `sed -i '/stead-keys/d; /^SupplementaryGroups/d' /etc/systemd/system/stead-*.service.d/10-setup.conf
+			chgrp stead /etc/stead/tls/* && systemctl daemon-reload && systemctl restart stead-control stead-proxy && groupdel stead-keys`)
+		l.await(t, "stead doctor")
+		l.apply(t, "giving the keys their group", "--renew-certificates")
+		l.machines[0].hidesKeysFromServices(t)
+	})
+	t.Run("no namespaces", func(t *testing.T) {
+		l.machines[1].run(t, "ln -s /bin/false /usr/local/bin/bwrap") // as if it were refused
+		defer l.machines[1].run(t, "rm /usr/local/bin/bwrap")
+		l.refuses(t, "stead setup apply --dry-run", "m2 lacks Linux 5.14 or user namespaces")
+	})
 	t.Run("deploy", l.deploys)
 	t.Run("beside stead dev", l.keepsClustersApart)
 	if *mishaps {
 		t.Run("after a leak", l.replacesLeakedSecrets)
 	}
+}
+
+// hidesKeysFromServices reads as a program without a sandbox would: with the node's user, group and mounts.
+func (m machine) hidesKeysFromServices(t *testing.T) {
+	m.run(t, `pid() { systemctl show --value -p MainPID "$1"; }
+		reads() { nsenter --target "$(pid stead-program@m1)" --mount setpriv --reuid stead --regid stead --init-groups sh -c ': <"$0"' "$1"; }
+		reads /etc/stead/tls/node-m1-key.pem
+		for root in '' /proc/$(pid stead-control)/root /proc/$(pid stead-proxy)/root; do
+			for file in /etc/stead/tls/member-m1-key.pem /etc/stead/tls/proxy-m1-key.pem /etc/stead/private/seal.key /var/lib/stead/control/raft.db; do
+				test -s $root$file
+				if reads $root$file; then exit 1; fi
+			done
+		done
+		for unit in stead-control stead-proxy; do
+			if setpriv --reuid stead --regid stead --init-groups cat /proc/$(pid $unit)/environ; then exit 1; fi
+		done`)
 }
 
 // deploys runs a release's own file within the unit and its sandbox.

@@ -24,8 +24,8 @@ const (
 	// optionsDescriptor is where bwrap finds its options. They have the program's variables, which no command line may show.
 	optionsDescriptor = reaper.BinaryDescriptor + 1
 
-	sandboxRemedy = "it needs bubblewrap 0.8 and user namespaces: see the sysctls user.max_user_namespaces and " +
-		"kernel.apparmor_restrict_unprivileged_userns, a unit's RestrictNamespaces and ProtectKernelTunables, or a pod's securityContext"
+	sandboxRemedy = "it needs bubblewrap 0.8 and user namespaces: see the sysctl user.max_user_namespaces, " +
+		"the profile for AppArmor in docs/services/isolation.md, a unit's RestrictNamespaces and ProtectKernelTunables, or a pod's securityContext"
 )
 
 // inMemory are the directories of a sandbox that a program can write, and that are on no disk.

@@ -17,6 +17,11 @@ import (
 // skewMax is how far clocks may differ. It is well below the time by which certificates are dated back.
 const skewMax = time.Minute
 
+// appArmorCommands let bubblewrap make user namespaces on Ubuntu 24.04 and later.
+const appArmorCommands = `  apt-get install --yes bubblewrap
+  echo 'abi <abi/4.0>, profile bwrap /usr/bin/bwrap flags=(unconfined) { userns, }' >/etc/apparmor.d/bwrap
+  apparmor_parser --replace /etc/apparmor.d/bwrap`
+
 // CheckOwner returns an error if a machine has anything of Stead that is not of this machine in this cluster.
 func (l *Layout) CheckOwner(m spec.Machine, f *Facts) error {
 	differs := func(path, content string) bool {
@@ -53,7 +58,9 @@ func (p *planner) checkMachine(m spec.Machine) error {
 	check(f.get("unreachable") != "", "cannot reach %s: check the addresses in %s, and the firewalls", f.get("unreachable"), spec.FileName)
 	check(m.HasPrivateAddress() && f.get("address") != "" && !f.has("address", m.Address), "does not have the address %s, but %s", m.Address, f.get("address"))
 	if node.IsOn("sandbox") {
-		check(!f.kernelIs("5.14") || !f.has("has", "namespaces"), "lacks Linux 5.14 or user namespaces: to do without, set sandbox = false")
+		isForbidden := !f.has("has", "namespaces") && f.has("has", "apparmor")
+		check(isForbidden, "has AppArmor, which forbids sandboxes; to allow them, run there as root:\n%s", appArmorCommands)
+		check(!f.kernelIs("5.14") || !f.has("has", "namespaces") && !isForbidden, "lacks Linux 5.14 or user namespaces: to do without, set sandbox = false")
 		check(!f.has("has", "bwrap") && !f.has("has", "apt-get"), "lacks bubblewrap: install it, or set sandbox = false")
 	}
 	check(!f.canConfine() && (node.IsOn("confine") || node.Has("allow-port") || node.IsOn("more-ports")),

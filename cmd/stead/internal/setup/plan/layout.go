@@ -24,7 +24,7 @@ const (
 // Paths on a machine.
 const (
 	TLSDir         = "/etc/stead/tls"
-	privateDir     = "/etc/stead/private" // hidden from the node; only a sandbox keeps programs from reaching it through /proc
+	privateDir     = "/etc/stead/private" // hidden from the node
 	copiesDir      = "/etc/stead/copies"  // of files that the settings of nodes name
 	caPath         = TLSDir + "/ca.pem"
 	sealKeyPath    = privateDir + "/seal.key"
@@ -57,7 +57,7 @@ const (
 	restart Effect = "restart"
 )
 
-// File is a file on a machine. Only root and the group stead can read those below /etc/stead.
+// File is a file on a machine. Only root and Stead's processes can read those below /etc/stead.
 type File struct {
 	Path    string
 	Content string
@@ -99,7 +99,8 @@ func (l *Layout) memberFiles(m spec.Machine, join []spec.Machine) []File {
 		"join", Addresses(join), "expect", strconv.Itoa(len(join))))
 	variables, args := environment(with(settings, "name", m.Name, "listen", listen(m, PortControl), "advertise", m.At(PortControl),
 		"raft-listen", listen(m, portRaft), "raft-advertise", m.At(portRaft), "tls-dir", TLSDir, "seal-key", sealKeyPath))
-	unit := "EnvironmentFile=" + foundingPath + "\n" + execStart(controlUnit) + execWords(args) + "\n" + writable(settings.Get("snapshot-dir"))
+	unit := "EnvironmentFile=" + foundingPath + "\n" + execStart(controlUnit) + execWords(args) + "\n" + writable(settings.Get("snapshot-dir")) +
+		keysGroup("member", m.Name)
 	if settings.Has("dns-listen") {
 		unit += "AmbientCapabilities=CAP_NET_BIND_SERVICE\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\n"
 	}
@@ -123,9 +124,10 @@ func (l *Layout) proxyFiles(m spec.Machine, members []spec.Machine) []File {
 	if l.Sections[spec.Control].Has("dns-listen") {
 		settings = with(settings, "drain-delay", "10s")
 	}
-	var unit string
+	unit := keysGroup("proxy", m.Name)
 	if settings.Has("vip") {
-		_, unit, _ = strings.Cut(unitText(proxyUnit+".service.d/floating-addresses.conf"), "[Service]\n")
+		_, floating, _ := strings.Cut(unitText(proxyUnit+".service.d/floating-addresses.conf"), "[Service]\n")
+		unit += floating
 	}
 	return append(files, File{proxyConfPath, notice + proxyConfiguration(settings), replace},
 		File{"/etc/stead/proxy.env", notice + variables, restart}, dropIn(proxyUnit, unit))

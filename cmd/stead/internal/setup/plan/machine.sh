@@ -21,7 +21,8 @@ facts() (
 	[ "$(binary)" = "$(cat $state/binary)" ] && echo "installed $(cat $state/package)"
 	for program in apt-get bwrap; do has $program && echo "has $program"; done
 	[ -d /run/systemd/system ] && echo 'has systemd'
-	[ "$(cat /proc/sys/user/max_user_namespaces)" -gt 0 ] && echo 'has namespaces'
+	try_sandbox && echo 'has namespaces'
+	grep -qx 1 /proc/sys/kernel/apparmor_restrict_unprivileged_userns && echo 'has apparmor'
 	{ cat /sys/kernel/security/lsm || zcat /proc/config.gz | grep ^CONFIG_SECURITY_LANDLOCK=y; } | grep -qi landlock && echo 'has landlock'
 	for address in $(hostname -I); do echo "address $address"; done
 	units --state=active | sed 's/^/active /'
@@ -36,6 +37,12 @@ facts() (
 		[ "$user" = "$own" ] || echo "port $((0x${socket##*:}))"
 	done
 )
+
+# AppArmor judges each program by itself, and lets root pass.
+try_sandbox() {
+	if has bwrap; then set -- bwrap --unshare-user --unshare-pid --ro-bind / /; else set -- unshare --map-root-user --mount; fi
+	(cd / && setpriv --reuid 65534 --regid 65534 --clear-groups "$@" true)
+}
 
 # The units hide these directories.
 needs_path() {
@@ -62,13 +69,18 @@ mark() {
 
 unmark() { for name; do rm -f "$state/pending/$name"; done; }
 
-# put PATH BASE64 replaces a file in one step.
+add_group() { getent group "$1" >/dev/null || groupadd --system "$1"; }
+
+# put PATH BASE64 replaces a file in one step. A private key keeps the group with which its process runs.
 put() {
 	mkdir -p "${1%/*}"
 	(umask 077 && printf %s "$2" | base64 -d >"$1.new")
 	case $1 in
+	/etc/stead/tls/member-*-key.pem | /etc/stead/tls/proxy-*-key.pem)
+		add_group stead-keys && chgrp "$(stat --format %G "$1" 2>/dev/null || echo stead-keys)" "$1.new" && chmod 640 "$1.new"
+		;;
 	/etc/stead/*) chgrp stead "$1.new" && chmod 640 "$1.new" ;;
-	*/10-setup.conf) ;; # its arguments may have secrets
+	*/10-setup.conf) add_group stead-keys ;; # its arguments may have secrets
 	*) chmod 644 "$1.new" ;;
 	esac || exit
 	sync "$1.new"
@@ -101,7 +113,7 @@ install_binary() {
 	check_binary /usr/local/bin/stead.new
 	sync /usr/local/bin/stead.new
 	mv /usr/local/bin/stead.new /usr/local/bin/stead
-	getent group stead || groupadd --system stead
+	add_group stead
 	getent passwd stead || useradd --system --gid stead --home-dir /var/lib/stead --no-create-home --shell /usr/sbin/nologin stead
 }
 

@@ -108,6 +108,10 @@ func TestRefusals(t *testing.T) {
 	f(func(in *Input) { in.set(spec.Control, "keys", "query:b") }, "stead cluster set --force 'keys=query:b'")
 	f(func(in *Input) { in.Command = []string{"app"}; in.set(spec.Node, "per-key", "true") }, "of kind kv")
 	f(func(in *Input) { in.set(spec.Node, "confine", "true") }, "m3 lacks Linux 6.12")
+	f(func(in *Input) {
+		in.set(spec.Node, "sandbox", "true")
+		in.Facts["m2"].lines["has"] = []string{"systemd", "apparmor"}
+	}, "m2 has AppArmor, which forbids sandboxes; to allow them, run there as root:\n  apt-get")
 	f(func(in *Input) { in.ClusterID = "earlier" }, "is /var/lib/stead mounted")
 	f(func(in *Input) { in.Facts["m1"].digests[variablesPath] = "00" }, "m1 has variables")
 	f(func(in *Input) { in.Machines = in.Machines[1:] }, "m1, which was never applied")

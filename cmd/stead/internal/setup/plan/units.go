@@ -41,6 +41,12 @@ func dropIn(unit, lines string) File {
 	return File{"/etc/systemd/system/" + unit + ".service.d/10-setup.conf", notice + "[Service]\n" + lines, restart}
 }
 
+// keysGroup returns the lines that give a member or proxy and its private key a group which the node and its programs lack. Linux then
+// also keeps these from the process's memory, and from its files in /proc. machine.sh has the same name.
+func keysGroup(role, name string) string {
+	return "Group=stead-keys\nSupplementaryGroups=stead\nExecStartPre=+chgrp stead-keys " + TLSDir + "/" + role + "-" + name + "-key.pem\n"
+}
+
 // writable returns the line that lets a process write a directory, if there is one.
 func writable(directory string) string {
 	if directory == "" {
