@@ -20,6 +20,9 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
+// errFlushed says that the damage would hit a file that Pebble only keeps to use its room again. The trial is repeated.
+var errFlushed = errors.New("the log with the last writes was flushed just before")
+
 // target is a file that a trial damages.
 type target struct {
 	kind   *kind
@@ -72,6 +75,8 @@ func (g *target) choose(d damage, random *rand.Rand) (content []byte, err error)
 		g.path = g.copies[0].path
 	} else if g.path == "" {
 		return nil, fmt.Errorf("there is no file %s that %s can damage", g.kind.path, d)
+	} else if g.kind.is(flushed) && g.path != filepath.Join(g.root, names[len(names)-1]) {
+		return nil, errFlushed
 	}
 	return content, nil
 }

@@ -28,6 +28,7 @@ const (
 	disposable                    // a lock, a cache, or an obsolete file: no state depends on it
 	replayed                      // it is read only at a start, and replaced while the process runs or starts
 	derived                       // if its end is missing, the store is as before some writes, which the replication log then supplies
+	flushed                       // a timer may move its content into tables, after which only the newest file of its kind counts
 )
 
 // kind is a kind of file.
@@ -66,7 +67,7 @@ const (
 var kinds = slices.Concat(
 	databases(perKey, keyDir+"data/"), databases(sqlite, "data/"),
 	plainFiles(perKey, keyDir+"data/"), plainFiles(files, "uploads/KEY/"),
-	pebble("log", "stead/log/log/", 0, perKey, sqlite, files, kv),
+	pebble("log", "stead/log/log/", flushed, perKey, sqlite, files, kv),
 	pebble("alarms", "stead/log/alarms/", derived, perKey, sqlite, files, kv),
 	pebble("store", "stead/state/", derived, perKey, sqlite, files),
 	pebble("store", "stead/kv/", derived, kv),
@@ -80,7 +81,7 @@ var kinds = slices.Concat(
 		{name: "ledger", modes: []mode{sqlite}, path: `stead/sqlite\.ledger`, traits: disposable},
 		{name: "release", modes: []mode{perKey}, path: `stead/releases/\w+/files/` + releaseName, traits: code | immutable, word: "release", aim: rowStart},
 		{name: "release-sum", modes: []mode{perKey}, path: `stead/releases/\w+/sum`, traits: immutable | disposable, word: "release"},
-		{name: "log-end", modes: nodeModes, path: `stead/log/log/\d+\.log`, traits: replayed | lastWrite, aim: noteText(lastNote)},
+		{name: "log-end", modes: nodeModes, path: `stead/log/log/\d+\.log`, traits: replayed | lastWrite | flushed, aim: noteText(lastNote)},
 		{name: "identity", modes: nodeModes, path: `stead/store\.json`},
 		{name: "identity-copy", modes: nodeModes, path: `stead/log/store\.json`, traits: disposable},
 		{name: "alarms-used", modes: nodeModes, path: `stead/log/alarms\.used/\d+`, traits: disposable | empty},
@@ -131,7 +132,7 @@ func pebble(name, dir string, traits trait, modes ...mode) []*kind {
 		{name: name + "-wal", modes: modes, path: dir + `\d+\.log`, traits: replayed | traits, aim: noteText(aimedNote)},
 		{name: name + "-table", modes: modes, path: dir + `\d+\.sst`, traits: immutable},
 		{name: name + "-blob", modes: modes, path: dir + `\d+\.blob`, traits: immutable},
-		{name: name + "-manifest", modes: modes, path: dir + `MANIFEST-\d+`, traits: replayed | traits},
+		{name: name + "-manifest", modes: modes, path: dir + `MANIFEST-\d+`, traits: replayed | traits&derived},
 		{name: name + "-options", modes: modes, path: dir + `OPTIONS-\d+`, traits: immutable | disposable},
 		{name: name + "-marker", modes: modes, path: dir + `marker\.[\w.-]+`, traits: empty | replayed},
 		{name: name + "-receipts", modes: modes, path: dir + `synced/(\d+\.log|MANIFEST-\d+|flushed)`, traits: disposable},

@@ -67,7 +67,7 @@ func TestMatrix(t *testing.T) {
 		workers.Go(func() {
 			for cells := range queue {
 				if *duration == 0 || time.Since(s.began) < *duration {
-					t.Run(cells[0].trialName(), func(t *testing.T) { try(t, cells, s) })
+					try(t, cells, s, attempts)
 				}
 			}
 		})
@@ -133,19 +133,27 @@ func randomOf(name string) *rand.Rand {
 	return rand.New(rand.NewPCG(*seed, sum.Sum64()))
 }
 
-func try(t *testing.T, cells []cell, s *score) {
-	var found map[cell]evidence
-	name := cells[0].trialName()
-	r := newTrial(t, cells, randomOf(name))
-	defer func() { // also after t.Fatal
-		if hasFailed := s.add(cells, found); (hasFailed || t.Failed()) && *keepDir != "" && r.victim != nil {
-			r.keepLogs(filepath.Join(*keepDir, name))
+// try runs a trial as a subtest, and again if its damage has found nothing to hit.
+func try(t *testing.T, cells []cell, s *score, attemptsLeft int) {
+	name, isRepeated := cells[0].trialName(), false
+	t.Run(name, func(t *testing.T) {
+		var found map[cell]evidence
+		r := newTrial(t, cells, randomOf(name))
+		defer func() { // also after t.Fatal
+			if isRepeated = attemptsLeft > 1 && slices.ContainsFunc(r.targets, func(g *target) bool { return g.err == errFlushed }); isRepeated {
+				fmt.Printf("%s is repeated: %v\n", name, errFlushed)
+			} else if hasFailed := s.add(cells, found); (hasFailed || t.Failed()) && *keepDir != "" && r.victim != nil {
+				r.keepLogs(filepath.Join(*keepDir, name))
+			}
+		}()
+		if r.mode == member {
+			found = tryMembers(r)
+		} else {
+			found = tryNodes(r)
 		}
-	}()
-	if r.mode == member {
-		found = tryMembers(r)
-	} else {
-		found = tryNodes(r)
+	})
+	if isRepeated {
+		try(t, cells, s, attemptsLeft-1)
 	}
 }
 
