@@ -360,9 +360,27 @@ func isAlone(root *safedir.Dir, name string) bool {
 	})
 }
 
-// tidyDatabase leaves a database that no process has open as one file, and reports whether that has worked.
-func (p *placement) tidyDatabase(name string) bool {
-	return isAlone(p.root, name) || p.withDatabase(name, (*dbfile.File).Tidy) == nil && isAlone(p.root, name)
+// linksOf returns the group of hard links that a file joins, or 0. A database in WAL mode joins none: the store has it with the commits in
+// its log, which its other names lack.
+func (p *placement) linksOf(e entry) uint64 {
+	const versionAt, versionWAL = 18, 2 // in the header
+	if e.links == 0 || e.kind != kindDatabase {
+		return e.links
+	}
+	pages, done := pagesOf(p.stored.files, e)
+	defer done()
+	if pages != nil {
+		if first := make([]byte, pages.PageSize()); pages.ReadPage(1, first) == nil && first[versionAt] != versionWAL {
+			return e.links
+		}
+	}
+	return 0
+}
+
+// tidyDatabase leaves a database that no process has open as one file, and reports whether that has worked. That would also change
+// what its other names have, so one with hard links stays as it is.
+func (p *placement) tidyDatabase(name string, info fs.FileInfo) bool {
+	return isAlone(p.root, name) || namesOf(info) == 1 && p.withDatabase(name, (*dbfile.File).Tidy) == nil && isAlone(p.root, name)
 }
 
 func (p *placement) withDatabase(name string, use func(*dbfile.File) error) error {

@@ -228,13 +228,13 @@ func (d *Directory) unwatchAll() {
 // If the log stayed, the next placement would miss its commits without checksums, and set the database aside.
 const forkWait = 250 * time.Millisecond
 
-// Tidy leaves each database as one file, unless a process has it open; then its stamp is not exact. The last cut has replicated the
-// directory.
+// Tidy leaves each database as one file, unless it has hard links or a process has it open; then its stamp is not exact. The last cut has
+// replicated the directory.
 func (d *Directory) Tidy() {
 	began := time.Now()
 	for _, db := range d.allDatabases() {
 		known := d.stamps.files[db.name]
-		if info, err := d.root.Lstat(db.name); err != nil || isAlone(d.root, db.name) || db.file == nil && d.openDatabase(db, info) != nil {
+		if info, err := d.root.Lstat(db.name); err != nil || isAlone(d.root, db.name) || namesOf(info) > 1 || db.file == nil && d.openDatabase(db, info) != nil {
 			continue
 		}
 		for db.file.Tidy() == nil && !d.host.isShared() && databaseStamp(d.root, db.name).logSize > 0 && time.Since(began) < forkWait {

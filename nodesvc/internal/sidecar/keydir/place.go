@@ -379,33 +379,35 @@ func (p *placement) judgeDifference(wanted entry, standing audit.Standing, loss 
 
 // keep counts a file with the right content as right, unless it has other hard links than it should, or a database cannot be made one file.
 func (p *placement) keep(info fs.FileInfo, wanted entry, standing audit.Standing) bool {
-	first, hasFirst := p.linked[wanted.links]
+	links := p.linksOf(wanted)
+	first, hasFirst := p.linked[links]
 	if hasFirst && p.examined[first].inode != stampOf(info).inode || wanted.links == 0 && namesOf(info) > 1 {
 		return false
 	}
-	if wanted.kind == kindDatabase && !p.tidyDatabase(wanted.path) {
+	if wanted.kind == kindDatabase && !p.tidyDatabase(wanted.path, info) {
 		return false
 	}
 	if p.examined[wanted.path] = stampOf(info); wanted.kind == kindPlain && wanted.links == 0 && !p.host.isShared() {
 		p.unchanged[wanted.path] = info
 	}
-	if p.stamps.files[wanted.path] = (stamped{tag: wanted.tag, isExact: true, standing: standing}); wanted.links != 0 {
-		p.linked[wanted.links] = wanted.path
+	if p.stamps.files[wanted.path] = (stamped{tag: wanted.tag, isExact: true, standing: standing}); links != 0 {
+		p.linked[links] = wanted.path
 	}
 	return true
 }
 
 // create makes a path that is missing. A file appears whole, so that the next placement does not set half of it aside.
 func (p *placement) create(e entry) (err error) {
-	switch first, hasFirst := p.linked[e.links]; {
+	links := p.linksOf(e)
+	switch first, hasFirst := p.linked[links]; {
 	case e.kind == kindDirectory:
 		return p.root.Mkdir(e.path, 0o700)
 	case e.kind == kindLink:
 		return p.root.Symlink(p.targetOf(e), e.path)
 	case hasFirst:
 		return p.root.Link(first, e.path)
-	case e.links != 0:
-		p.linked[e.links] = e.path
+	case links != 0:
+		p.linked[links] = e.path
 	}
 	unfinished := p.unfinished()
 	_ = safedir.Trusted.Remove(unfinished) // a crash may have left one that cannot be written

@@ -4,6 +4,7 @@ package keydir
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,6 +49,26 @@ func newPairWithLog(t *testing.T) *pair {
 	p.write("a.db-wal", string(log))
 	p.cut()
 	return p
+}
+
+// TestSecondNameOfDatabase: as after cp -al. That name lacks the commits in the log, and the database must not get its content.
+func TestSecondNameOfDatabase(t *testing.T) {
+	for _, name := range []string{"0-copy", "z-copy"} {
+		p := newPairWithLog(t)
+		check(t, os.Link(p.at("a.db"), p.at(name)))
+		p.cut()
+		before, err := os.ReadFile(p.at(name))
+		there := p.elsewhere()
+		p.sleep()
+		p.wake()
+		for _, dir := range []string{there, p.Path()} {
+			after, readErr := os.ReadFile(filepath.Join(dir, name))
+			check(t, err, readErr)
+			if rows := countRows(t, filepath.Join(dir, "a.db")); rows != 1 || string(after) != string(before) || len(p.warnings) > 0 {
+				t.Errorf("%s: %d rows, the copy has %d of %d bytes, warnings: %v", dir, rows, len(after), len(before), p.warnings)
+			}
+		}
+	}
 }
 
 // TestTidyOutwaitsFork: the start of another key's program keeps the sidecar's descriptors open for a moment.
