@@ -3,8 +3,10 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
+	"net/url"
 	"regexp"
 	"sync"
 	"testing"
@@ -19,17 +21,19 @@ const (
 	greedyNeighbours = 20
 	greedyTime       = 10 * time.Second
 	greedyPause      = 100 * time.Millisecond // between two requests of a tenant, and two looks at the beats
+	restartPause     = 400 * time.Millisecond
 )
 
-// TestGreedyTenant has one program take what it can, again and again. Its neighbours are on the same node, and write small files.
+// TestGreedyTenant has one program take what it can, again and again. Its neighbours are on the same node, and write small files. A
+// further one is restarted all the time, because a start needs the most of what keys share. The nodes have a user and disks of their own.
 func TestGreedyTenant(t *testing.T) {
-	r := startPerKey(t, &tenantsRun{}, cluster.Binary(t), "--sandbox", "--confine")
+	r := startPerKey(t, &tenantsRun{disk: "1g,nr_inodes=100k"}, cluster.Binary(t), "--sandbox", "--confine", "--exclude", greedyCache)
 	limits := api.LimitChange{Default: true, Memory: new(int64(256 << 20)), Processes: new(int64(64))}
 	if _, err := r.Client.ChangeLimits(t.Context(), limits); err != nil {
 		t.Fatal(err)
 	}
 	var keys []string
-	for number := 0; len(keys) <= greedyNeighbours; number++ {
+	for number := 0; len(keys) < greedyNeighbours+2; number++ {
 		if _, _, primary, _ := r.view.Locate([]byte(tenantKey(number))); primary.ID == "n1" {
 			keys = append(keys, tenantKey(number))
 			r.change(http.MethodPut, sidecar.KeyPath, tenantKey(number))
@@ -37,20 +41,23 @@ func TestGreedyTenant(t *testing.T) {
 		}
 	}
 	var table figures
-	table.add("one tenant takes", "requests", "errors", "p50, ms", "p99, ms", "longest time between beats, ms", "it gets")
-	for _, what := range []string{"nothing", "memory", "processes", "core", "tmp"} {
-		r.change(http.MethodPost, sidecar.KeyRestartPath, keys[0])
-		table.add(r.measureBeside(what, keys[0], keys[1:])...)
+	table.add("one tenant takes", "requests", "errors", "starts", "failed", "p50, ms", "p99, ms", "longest time between beats, ms", "it gets")
+	for _, shared := range sharedThings {
+		t.Run(shared.name, func(*testing.T) {
+			r.change(http.MethodPost, sidecar.KeyRestartPath, keys[0])
+			table.add(r.measureBeside(shared.name, keys[0], keys[1], keys[2:])...)
+		})
 	}
-	table.print("Twenty tenants beside one that wants 1 GiB of memory, 500 processes, a core or 1 GiB of /tmp; limits of 256 MiB and 64 processes")
+	table.print("Twenty tenants beside a greedy one; limits of 256 MiB and 64 processes, and a disk of 1 GiB with 100,000 inodes")
 }
 
-func (r perKeyRun) measureBeside(what, greedy string, neighbours []string) []any {
+func (r perKeyRun) measureBeside(what, greedy, restarted string, neighbours []string) []any {
 	var (
 		running  sync.WaitGroup
 		mu       sync.Mutex
 		times    []time.Duration
 		failures int
+		starts   [2]int // all, and those that have failed
 		outcome  = "200"
 	)
 	end := time.Now().Add(greedyTime)
@@ -72,8 +79,15 @@ func (r perKeyRun) measureBeside(what, greedy string, neighbours []string) []any
 		})
 	}
 	repeat(func() {
-		if err := r.request(http.MethodPost, r.urlOf(greedy)+"?do="+what); err != nil && outcome == "200" {
-			outcome = regexp.MustCompile(`killed[^"]*|no space.*|$`).FindString(err.Error())
+		r.change(http.MethodPost, sidecar.KeyRestartPath, restarted)
+		if starts[0]++; r.try(http.MethodPost, restarted) != nil {
+			starts[1]++
+		}
+		time.Sleep(restartPause)
+	})
+	repeat(func() {
+		if err := r.request(http.MethodPost, r.urlOf(greedy)+"?do="+url.QueryEscape(what)); err != nil && outcome == "200" {
+			outcome = cmp.Or(regexp.MustCompile(`(killed|took|the node's disk|the key's program has ended)[^"\n]*`).FindString(err.Error()), "an error")
 		}
 	})
 	beats, last, longest := 0.0, time.Now(), time.Duration(0)
@@ -84,5 +98,6 @@ func (r perKeyRun) measureBeside(what, greedy string, neighbours []string) []any
 		longest = max(longest, time.Since(last))
 	}
 	running.Wait()
-	return []any{what, len(times), failures, milliseconds(quantile(times, 0.5)), milliseconds(quantile(times, 0.99)), fmt.Sprint(longest.Milliseconds()), outcome}
+	return []any{what, len(times), failures, starts[0], starts[1], milliseconds(quantile(times, 0.5)), milliseconds(quantile(times, 0.99)),
+		fmt.Sprint(longest.Milliseconds()), outcome}
 }

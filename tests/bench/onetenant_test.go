@@ -10,9 +10,7 @@ import (
 	"log"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"time"
 )
 
@@ -42,7 +40,7 @@ func oneTenantMain() {
 var keptOpen *os.File
 
 func oneTenantDoes(what, path string, w io.Writer, body io.Reader) (err error) {
-	const mebibyte, holdTime = 1 << 20, 2 * time.Second
+	const mebibyte = 1 << 20
 	switch what {
 	case "upload":
 		file, err := os.Create(path + ".upload")
@@ -62,25 +60,8 @@ func oneTenantDoes(what, path string, w io.Writer, body io.Reader) (err error) {
 			dir := fmt.Sprint(path, ".", began, ".", i/500)
 			err = errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(fmt.Sprint(dir, "/", i), []byte(dir), 0o600))
 		}
-	case "memory":
-		taken := bytes.Repeat([]byte("x"), 1024*mebibyte)
-		time.Sleep(holdTime)
-		runtime.KeepAlive(taken)
-	case "processes":
-		for i := 0; i < 500 && err == nil; i++ {
-			err = exec.Command("sleep", "60").Start()
-		}
-		time.Sleep(holdTime)
-	case "core":
-		for began := time.Now(); time.Since(began) < holdTime; {
-		}
-	case "tmp":
-		file, err := os.CreateTemp("", "")
-		for i := 0; i < 1024 && err == nil; i++ {
-			_, err = file.Write(make([]byte, mebibyte))
-		}
-		time.Sleep(holdTime)
-		return errors.Join(err, file.Close(), os.Remove(file.Name()))
+	default:
+		return takeShared(what, filepath.Dir(path))
 	}
 	return err
 }

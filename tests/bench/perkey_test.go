@@ -64,6 +64,9 @@ func startPerKey(t *testing.T, run *tenantsRun, binary string, flags ...string) 
 	cluster.Expose(t, self)
 	run.tenantsCluster = startTwoNodes(t, binary, run.perNode, func(t *testing.T, c *cluster.Cluster, id string) *tenantsNode {
 		n := &tenantsNode{admin: cluster.FreeAddress(t), store: c.Dir(id)}
+		if run.disk != "" {
+			cluster.SmallDisk(t, n.store, run.disk)
+		}
 		n.Process = cluster.RunUnprivileged(t, n.store, id, binary, slices.Concat([]string{
 			"sidecar", "--id", id, "--listen", cluster.FreeAddress(t), "--admin-listen", n.admin, "--control", c.APIs[0], "--data-dir", n.store,
 			"--per-key", "--idle", "10m", "--awake-max", fmt.Sprint(*perKeyAwake), "--env", roleVariable + "=" + roleOneTenant,

@@ -38,6 +38,7 @@ type tenantsRun struct {
 	*tenantsCluster
 	table   *tenantsTable
 	perNode int
+	disk    string // the size of a disk in memory for each node of startPerKey; empty: they use the machine's
 }
 
 // tenantsMemory is the memory of a sidecar, in bytes.
