@@ -12,6 +12,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,6 +24,9 @@ var (
 	ErrIrregular = errors.New("it is no regular file")
 	ErrOutside   = errors.New("it is outside of the directory")
 )
+
+// pathMax is how many bytes Linux takes in a path.
+const pathMax = 4095
 
 // Dir is an open directory. Its methods take clean paths below it, or ".". A nil Dir has no files.
 type Dir struct{ fd int }
@@ -38,6 +42,11 @@ func Open(dir string) (*Dir, error) {
 	}
 	return &Dir{fd}, nil
 }
+
+var descriptorPath = regexp.MustCompile(`/proc/self/fd/\d+/`)
+
+// WithoutDescriptors shortens each result of Dir.Path in a message to its last name.
+func WithoutDescriptors(message string) string { return descriptorPath.ReplaceAllString(message, "") }
 
 // Close closes the directory. It can be called again, but not during another call.
 func (d *Dir) Close() {
@@ -191,7 +200,6 @@ func List(dir *os.File) (found []fs.FileInfo, err error) {
 // Walk calls visit for all below a directory, depth first and in the order of the names. visit may return fs.SkipDir. A path beyond
 // pathMax is an error.
 func (d *Dir) Walk(dir string, visit func(name string, info fs.FileInfo) error) error {
-	const pathMax = 4095 // bytes; Linux takes no more
 	found, err := d.List(dir)
 	for i := 0; err == nil && i < len(found); i++ {
 		name := path.Join(dir, found[i].Name())

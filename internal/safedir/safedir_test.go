@@ -88,8 +88,8 @@ func makeDeep(t *testing.T, d *Dir, name string) {
 func TestRemoveAll(t *testing.T) {
 	d, _ := openTemporary(t)
 	makeDeep(t, d, "tree")
-	if bytes, _ := d.Usage(t.Context()); bytes < 1<<50 {
-		t.Errorf("a tree that cannot be walked counts as %d bytes", bytes)
+	if bytes, _, hasMore := d.Usage(t.Context()); !hasMore {
+		t.Errorf("a tree that cannot be walked counts as only %d bytes", bytes)
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	if cancel(); !errors.Is(d.RemoveAll(ended, "tree"), context.Canceled) {

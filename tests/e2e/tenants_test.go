@@ -3,8 +3,12 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -44,19 +48,45 @@ func TestSizeIsCheckedBeforeReading(t *testing.T) {
 	c.await("acme", `os.listdir("/data")`, "['photo']")
 }
 
-// TestProgramFillsTheDisk: it ends alone, although it only fills a file that is not replicated, between requests.
+// TestProgramFillsTheDisk: it ends alone, at whichever moment it fills a file that is not replicated. A neighbour's directory that cannot
+// be measured is no reason to begin with the neighbour.
 func TestProgramFillsTheDisk(t *testing.T) {
 	t.Parallel()
 	c := newEvalCluster(t)
 	cluster.SmallDisk(t, c.Dir("n1"), "256m")
-	c.sidecar = cluster.Run(t, "n1", cluster.Binary(t), c.sidecarArgs("{port}", []string{"--exclude", "cache"})...)
-	c.await("bob", `kept.append("awake")`, "None")
-	c.eval("acme", `threading.Timer(0.1, lambda: subprocess.run(["cp", "/dev/zero", os.environ["DATA"] + "/cache"])).start()`)
-	wait.For(t, "the program to be stopped", func() bool { return strings.Contains(c.sidecar.Output(), "a key takes too much room") })
-	wait.For(t, "a write of the neighbour", func() bool {
-		return c.try("bob", `open(os.environ["DATA"] + "/notes", "w").write("x")`).status == http.StatusOK
-	})
-	c.await("acme", `os.listdir(os.environ["DATA"])`, "[]")
+	args := c.sidecarArgs("{port}", []string{"--exclude", "cache"})
+	args = slices.Insert(args, slices.Index(args, "--")+1, "sh", "-c", `cd "$DATA"; if [ -e start ]; then . ./start; fi; exec "$@"`, "sh")
+	c.sidecar = cluster.Run(t, "n1", cluster.Binary(t), args...)
+	defer c.sidecar.Stop() // with its programs, which keep the disk busy
+	c.await("bob", `kept.append(os.mkdir("cache", 0))`, "None")
+	const fill = "cp /dev/zero cache"
+	atStart := func(script string) func(string) {
+		return func(key string) {
+			c.eval(key, fmt.Sprintf(`open("start", "w").write(%q)`, script))
+			stead(t, c.Cluster, "keys", "restart", key)
+			c.try(key, "1")
+		}
+	}
+	for key, begin := range map[string]func(key string){
+		"running": func(key string) { c.eval(key, fmt.Sprintf(`threading.Timer(0.1, lambda: os.system(%q)).start()`, fill)) },
+		"hanging": atStart(fill + "; sleep 1000"),
+		"failing": atStart("fallocate -l $(($(stat -f -c '%a * %S' .) - 100000)) cache; exit 1"),
+		"ending": func(key string) {
+			c.eval(key, `threading.Timer(0.1, lambda: (os.system("fallocate -l $(($(stat -f -c '%a * %S' .) - 100000)) cache"), os._exit(0))).start()`)
+		},
+	} {
+		c.await(key, "1", "1")
+		begin(key)
+		wait.For(t, "the files of the key "+key+" to be deleted", func() bool {
+			left, _ := filepath.Glob(c.Dir("n1") + "/keys/*/" + key + "/data/cache")
+			return regexp.MustCompile("a key takes too much room.* key="+key).MatchString(c.sidecar.Output()) && len(left) == 0
+		})
+		wait.For(t, "a write of the neighbour", func() bool { return c.try("carol", `open("notes", "a").write("x")`).status == http.StatusOK })
+	}
+	c.await("running", `os.listdir(".")`, "[]")
+	if log := c.sidecar.Output(); strings.Contains(log, "cannot undo") || regexp.MustCompile("too much room.* key=bob").MatchString(log) {
+		t.Error("an undo has failed, or the neighbour was stopped")
+	}
 }
 
 // TestOutputLimitOutlastsProgram: a program that ends after each request cannot fill the node's log either.

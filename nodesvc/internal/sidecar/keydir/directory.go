@@ -27,7 +27,7 @@ type Refusal struct {
 }
 
 func (r *Refusal) Error() string {
-	return fmt.Sprintf("%s cannot be replicated: %v; %s", r.Path, r.Reason, r.Remedy)
+	return fmt.Sprintf("%s cannot be replicated: %s; %s", r.Path, safedir.WithoutDescriptors(r.Reason.Error()), r.Remedy)
 }
 
 func (r *Refusal) Unwrap() error { return r.Reason }

@@ -148,7 +148,7 @@ func (l *life) update(held context.Context, records iter.Seq2[[]byte, error]) er
 func (l *life) undo(isUnused bool) {
 	failed := l.failure.Load()
 	leftovers := keydir.Leftovers{Discard: isUnused || failed.isTold && l.dir.Unanswered() == "", Reason: "its last writes were undone: " + failed.Error()}
-	_, leftovers.AreTooLarge = errors.AsType[tooLarge](failed.error)
+	leftovers.AreTooLarge = errors.As(failed.error, new(tooLarge)) || l.hasLeftTooMuch()
 	l.dir.Close()
 	l.isClosed = true
 	l.undone.Add(1)
@@ -160,7 +160,11 @@ func (l *life) undo(isUnused bool) {
 	} else if !errors.Is(failed.error, errCrashed) {
 		l.config.Logger.Info("a key's program was stopped, and its last writes are undone", "key", string(l.key), "error", failed.error)
 	}
-	if err := l.dirs.Clean(l.slot, l.key, leftovers); err != nil {
+	l.clean(leftovers)
+}
+
+func (l *life) clean(leftovers keydir.Leftovers) {
+	if err := l.dirs.Clean(l.slot, l.key, leftovers); err != nil && !(leftovers.AreTooLarge && keydir.IsFull(err)) { // the trash is still full
 		l.config.Logger.Error("cannot undo the writes to a directory; its key's next request tries again", "key", string(l.key), "error", err)
 	} else if l.run.IsUpgrading() {
 		l.discardUpgrade()

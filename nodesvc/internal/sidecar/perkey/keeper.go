@@ -48,6 +48,7 @@ type Keeper struct {
 	running    sync.WaitGroup
 	isGuarding atomic.Bool // guardDisk runs
 	nextGuard  time.Time
+	shortLooks int           // of guardDisk, since the disk last had room
 	measuring  chan struct{} // has one after a program has started
 
 	mu          sync.Mutex

@@ -88,8 +88,8 @@ func (b backoff) problem() *api.Problem {
 		return problemOf(b.cause)
 	}
 	reason := "the node's log says why"
-	if limit, isAbove := errors.AsType[aboveLimit](b.cause); isAbove {
-		reason = limit.Error()
+	if excess := excessIn(b.cause); excess != nil {
+		reason = excess.Error()
 	}
 	return api.NewProblem(api.CodeKeySuspended, "the key's program has failed, and is started again in %v; %s",
 		max(time.Until(b.until), time.Second).Round(time.Second), reason).WithNext("to try at once: stead keys restart KEY")

@@ -62,10 +62,20 @@ func (p *program) WasTerminated() bool { return p.Process.WasTerminated() && p.C
 
 // crashError returns errCrashed, with what a client may know of the cause. The program may still be ending.
 func (p *program) crashError() error {
-	if limit, isAbove := errors.AsType[aboveLimit](p.Cause()); isAbove {
-		return fmt.Errorf("%w: %w", errCrashed, limit)
+	if excess := excessIn(p.Cause()); excess != nil {
+		return fmt.Errorf("%w: %w", errCrashed, excess)
 	}
 	return errCrashed
+}
+
+// excessIn returns the part of an error that says of what a program has taken too much, or nil.
+func excessIn(err error) error {
+	if limit, isAbove := errors.AsType[aboveLimit](err); isAbove {
+		return limit
+	} else if room, isTooLarge := errors.AsType[tooLarge](err); isTooLarge {
+		return room
+	}
+	return nil
 }
 
 func (p *program) awaitEnd(limit time.Duration) {

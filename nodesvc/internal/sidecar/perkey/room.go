@@ -2,9 +2,9 @@ package perkey
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
-	"maps"
-	"slices"
+	"math"
 	"syscall"
 	"time"
 
@@ -13,7 +13,6 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/chans"
 )
 
 const (
@@ -21,6 +20,8 @@ const (
 	excessMin = 16 << 20
 	// While the disk is nearly full, a program is killed whose files take one part in greedShare of it more than the key's replicated state.
 	greedShare = 50
+	// After so many looks that have found no room, a program is killed for directories that cannot be measured.
+	suspectAfter = 40
 )
 
 // tooLarge says why a key's last writes are undone. Unlike its problem, it does not pass by itself.
@@ -52,45 +53,87 @@ func (l *life) mayGrow(bytes int64) error {
 }
 
 // room is an amount of a disk.
-type room struct{ bytes, files int64 }
+type room struct {
+	bytes, files int64
+	hasMore      bool // in directories that cannot be measured
+}
 
-// guardDisk kills the program that fills the disk, before the node has to refuse the writes of all keys.
-func (k *Keeper) guardDisk() {
+// allowance returns what a key may take beyond its replicated state. isShort is false if the disk has room for everything.
+func (k *Keeper) allowance() (allowed room, isShort bool) {
+	allowed = room{bytes: math.MaxInt64, files: math.MaxInt64}
 	var disk syscall.Statfs_t
-	if time.Now().Before(k.nextGuard) || syscall.Statfs(k.config.DataDir, &disk) != nil {
-		return
+	free, size, err := durable.DiskSpace(k.config.DataDir)
+	if err == nil && free < k.config.Reserve(size)+size/greedShare {
+		allowed.bytes, isShort = int64(size/greedShare), true
 	}
-	free, size, _ := durable.DiskSpace(k.config.DataDir) // as Statfs
-	lacksBytes, lacksFiles := free < k.config.Reserve(size)+size/greedShare, disk.Ffree < disk.Files/greedShare
-	if !lacksBytes && !lacksFiles {
+	if syscall.Statfs(k.config.DataDir, &disk) == nil && disk.Ffree < disk.Files/greedShare {
+		allowed.files, isShort = int64(disk.Files/greedShare), true
+	}
+	return allowed, isShort
+}
+
+// greed is above 1 for more than what is allowed. It is 1 if that may be so.
+func (used room) greed(allowed room) float64 {
+	greed := max(float64(used.bytes)/float64(allowed.bytes), float64(used.files)/float64(allowed.files))
+	if used.hasMore {
+		return max(1, greed)
+	}
+	return greed
+}
+
+func (used room) tooLarge() tooLarge {
+	what := fmt.Sprintf("%s and %d files beyond its replicated state", humanize.IBytes(uint64(max(0, used.bytes))), max(0, used.files))
+	if used.hasMore {
+		what += ", and directories that are too deep or cannot be read"
+	}
+	return tooLarge{api.NewProblem(api.CodeStorageFull, "the node's disk is nearly full, and the key has %s", what)}
+}
+
+// guardDisk kills the program that fills the disk, before the node has to refuse the writes of all keys. That counts as a crash.
+func (k *Keeper) guardDisk() {
+	allowed, isShort := k.allowance()
+	if !isShort {
+		k.shortLooks = 0
+		return
+	} else if k.shortLooks++; time.Now().Before(k.nextGuard) {
 		return
 	}
 	defer func(began time.Time) { k.nextGuard = time.Now().Add(measureShare * time.Since(began)) }(time.Now())
+	programs := make(map[*life]*program)
 	k.mu.Lock()
-	lives := slices.DeleteFunc(slices.Collect(maps.Values(k.tokens)), func(l *life) bool { return !l.serves || !chans.IsClosed(l.ready) })
+	for _, l := range k.tokens {
+		if l.serves && l.alive != nil {
+			programs[l] = l.program
+		}
+	}
 	k.mu.Unlock()
-	var greediest *life
+	var greediest *program
 	var most room
-	for _, l := range lives {
-		used := l.unreplicated()
-		if lacksFiles && used.files > max(most.files, int64(disk.Files/greedShare)) || lacksBytes && used.bytes > max(most.bytes, int64(size/greedShare)) {
-			greediest, most = l, used
+	for l, p := range programs {
+		used := l.unreplicated(p.run)
+		if used.hasMore = used.hasMore && k.shortLooks > suspectAfter; used.greed(allowed) >= max(1, most.greed(allowed)) {
+			greediest, most = p, used
 		}
 	}
 	if greediest != nil {
-		greediest.fail(tooLarge{api.NewProblem(api.CodeStorageFull, "the node's disk is nearly full, and the key has %s and %d files beyond its replicated state",
-			humanize.IBytes(uint64(max(0, most.bytes))), max(0, most.files))}, false)
+		greediest.Abort(most.tooLarge())
 	}
 }
 
-// unreplicated returns by how much the files of a program that is ready exceed the key's replicated state.
-func (l *life) unreplicated() (used room) {
-	for _, path := range []string{l.dir.Path(), l.program.run} {
+// hasLeftTooMuch is the test of guardDisk for a program that has ended before that could look.
+func (l *life) hasLeftTooMuch() bool {
+	allowed, isShort := l.allowance()
+	return isShort && l.unreplicated().greed(allowed) >= 1
+}
+
+// unreplicated returns by how much the key's directory and further ones exceed its replicated state.
+func (l *life) unreplicated(further ...string) (used room) {
+	for _, path := range append(further, l.dir.Path()) {
 		dir, _ := safedir.Trusted.Sub(path) // there may be none
-		bytes, files := dir.Usage(l.stopping)
+		bytes, files, hasMore := dir.Usage(l.hurried)
 		dir.Close()
-		used = room{used.bytes + bytes, used.files + files}
+		used = room{used.bytes + bytes, used.files + files, used.hasMore || hasMore}
 	}
 	bytes, files := l.dirs.StoredUsage(l.slot, l.key)
-	return room{used.bytes - bytes, used.files - files}
+	return room{used.bytes - bytes, used.files - files, used.hasMore}
 }

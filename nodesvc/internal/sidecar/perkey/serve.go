@@ -275,7 +275,10 @@ func (l *life) finish(isUnused bool) error {
 		return failed.error
 	}
 	l.dir.Sleep()
-	l.isClosed = true
+	if l.isClosed = true; l.hasLeftTooMuch() {
+		l.config.Logger.Warn("a key takes too much room, so its excluded files are deleted", "key", string(l.key))
+		l.clean(keydir.Leftovers{AreTooLarge: true})
+	}
 	return nil
 }
 
