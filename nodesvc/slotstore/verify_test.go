@@ -3,6 +3,7 @@ package slotstore
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -89,6 +90,16 @@ func TestVerifyFiles(t *testing.T) {
 	f("a bit at the end", flipAt(1))
 	f("the end is cut off", func(content []byte) []byte { return content[:len(content)/2] })
 	f("the loss", func([]byte) []byte { return nil })
+}
+
+// TestDamagedLargeValue: the store finds that itself, because Pebble would search the value for a flipped bit for minutes.
+func TestDamagedLargeValue(t *testing.T) {
+	s, dir := openFilled(t)
+	damageAll(t, dir, ".blob", flipAt(0.6))
+	err := s.Snapshot(7, io.Discard)
+	if !errors.Is(s.Err(), sticky.ErrDamaged) || !strings.Contains(s.Err().Error(), ".blob") || !strings.Contains(fmt.Sprint(err), "has a wrong checksum") {
+		t.Errorf("got %v; the store has %v", err, s.Err())
+	}
 }
 
 // TestDamagedManifest: Pebble alone would open the store with its newest write, and without some earlier ones.

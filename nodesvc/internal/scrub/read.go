@@ -4,14 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/cockroachdb/pebble/v2/objstorage"
 	"github.com/cockroachdb/pebble/v2/sstable"
-	"github.com/cockroachdb/pebble/v2/sstable/blob"
-	"github.com/cockroachdb/pebble/v2/sstable/block"
-	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/stead-io/stead/nodesvc/sticky"
 )
 
 // pacedFile calls pace before each read.
@@ -70,56 +64,6 @@ func (d *Database) read(ctx context.Context, path, suffix string, pace func(int)
 	}
 	defer table.Close()
 	return table.ValidateBlockChecksums()
-}
-
-// The layout of the index of a file of large values, as Pebble's package blob describes it. Pebble exports no way to list the blocks.
-const (
-	indexHeaderSize = 4
-	offsetsColumn   = 1
-)
-
-func readBlobs(ctx context.Context, readable objstorage.Readable) error {
-	defer readable.Close()
-	blobs, err := blob.NewFileReader(ctx, readable, blob.FileReaderOptions{})
-	if err != nil {
-		return err
-	}
-	index, err := blobs.ReadIndexBlock(ctx, block.NoReadEnv, nil)
-	if err != nil {
-		return err
-	}
-	defer index.Release()
-	var columns colblk.BlockDecoder
-	columns.Init(index.BlockData(), indexHeaderSize)
-	offsets := colblk.DecodeColumn(&columns, offsetsColumn, columns.Rows()+1, colblk.DataTypeUint, colblk.DecodeUnsafeUints)
-	for i := range columns.Rows() {
-		from, to := offsets.At(i), offsets.At(i+1)
-		values, err := blobs.ReadValueBlock(ctx, block.NoReadEnv, nil, block.Handle{Offset: from, Length: to - from - block.TrailerLen})
-		if err != nil {
-			return err
-		}
-		values.Release()
-	}
-	return nil
-}
-
-// checkBlobs returns an error if a file of large values, which was opened with err, is missing or has a damaged footer. It closes the
-// file then. The error hides its cause: if Pebble knew that, it would panic, also in a compaction.
-func checkBlobs(path string, file vfs.File, err error) error {
-	if err == nil {
-		var readable objstorage.Readable
-		if readable, err = sstable.NewSimpleReadable(file); err == nil {
-			_, err = blob.NewFileReader(context.Background(), readable, blob.FileReaderOptions{})
-		}
-		if err == nil {
-			return nil
-		}
-		_ = file.Close()
-	}
-	if errors.Is(classify(path, err), sticky.ErrDamaged) {
-		return damaged(path, errors.New(err.Error()))
-	}
-	return err
 }
 
 // checkedFile is a file whose reads say if they fail because of damage.

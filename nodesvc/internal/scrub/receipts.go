@@ -111,7 +111,7 @@ func (r *receiptsFS) Unwrap() vfs.FS { return r.FS }
 func (r *receiptsFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 	file, err := r.FS.Open(name, options...)
 	if strings.HasSuffix(name, blobSuffix) {
-		err = checkBlobs(name, file, err)
+		file, err = blobFile{file, name}, checkBlobs(name, file, err)
 	}
 	if err != nil {
 		return nil, ReadError(err)
