@@ -2,6 +2,7 @@
 # Runs after an installation or an upgrade, on Debian and Red Hat.
 set -e
 getent group stead >/dev/null || groupadd --system stead
+getent group stead-keys >/dev/null || groupadd --system stead-keys # for the files of stead setup
 getent passwd stead >/dev/null ||
 	useradd --system --gid stead --home-dir /var/lib/stead --no-create-home --shell /usr/sbin/nologin stead
 

@@ -61,6 +61,7 @@ func TestSetup(t *testing.T) {
 		l.machines[0].run(t, `sed -i '/stead-keys/d; /^SupplementaryGroups/d' /etc/systemd/system/stead-*.service.d/10-setup.conf
 			chgrp stead /etc/stead/tls/* && systemctl daemon-reload && systemctl restart stead-control stead-proxy && groupdel stead-keys`)
 		l.await(t, "stead doctor")
+		l.machines[0].run(t, "rm /etc/stead/tls/proxy-m1-key.pem")
 		l.apply(t, "giving the keys their group", "--renew-certificates")
 		l.machines[0].hidesKeysFromServices(t)
 	})

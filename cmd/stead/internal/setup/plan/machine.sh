@@ -71,14 +71,20 @@ unmark() { for name; do rm -f "$state/pending/$name"; done; }
 
 add_group() { getent group "$1" >/dev/null || groupadd --system "$1"; }
 
-# put PATH BASE64 replaces a file in one step. A private key keeps the group with which its process runs.
+# guard_key gives a private key the group with which its unit runs. That is stead until the drop-in of an earlier release is replaced.
+guard_key() {
+	drop_in=/etc/systemd/system/$1.service.d/10-setup.conf
+	add_group stead-keys
+	if [ -e $drop_in ] && ! grep -q stead-keys $drop_in; then chgrp stead "$2"; else chgrp stead-keys "$2"; fi && chmod 640 "$2"
+}
+
+# put PATH BASE64 replaces a file in one step.
 put() {
 	mkdir -p "${1%/*}"
 	(umask 077 && printf %s "$2" | base64 -d >"$1.new")
 	case $1 in
-	/etc/stead/tls/member-*-key.pem | /etc/stead/tls/proxy-*-key.pem)
-		add_group stead-keys && chgrp "$(stat --format %G "$1" 2>/dev/null || echo stead-keys)" "$1.new" && chmod 640 "$1.new"
-		;;
+	/etc/stead/tls/member-*-key.pem) guard_key stead-control "$1.new" ;;
+	/etc/stead/tls/proxy-*-key.pem) guard_key stead-proxy "$1.new" ;;
 	/etc/stead/*) chgrp stead "$1.new" && chmod 640 "$1.new" ;;
 	*/10-setup.conf) add_group stead-keys ;; # its arguments may have secrets
 	*) chmod 644 "$1.new" ;;
