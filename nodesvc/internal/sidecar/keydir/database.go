@@ -360,21 +360,13 @@ func isAlone(root *safedir.Dir, name string) bool {
 	})
 }
 
-// linksOf returns the group of hard links that a file joins, or 0. A database in WAL mode joins none: the store has it with the commits in
-// its log, which its other names lack.
-func (p *placement) linksOf(e entry) uint64 {
-	const versionAt, versionWAL = 18, 2 // in the header
-	if e.links == 0 || e.kind != kindDatabase {
-		return e.links
+// linksOf returns the group of hard links that a file joins, or 0. A database joins none: the store has it as its log or journal completes
+// it, and its other names lack these.
+func linksOf(e entry) uint64 {
+	if e.kind == kindDatabase {
+		return 0
 	}
-	pages, done := pagesOf(p.stored.files, e)
-	defer done()
-	if pages != nil {
-		if first := make([]byte, pages.PageSize()); pages.ReadPage(1, first) == nil && first[versionAt] != versionWAL {
-			return e.links
-		}
-	}
-	return 0
+	return e.links
 }
 
 // tidyDatabase leaves a database that no process has open as one file, and reports whether that has worked. That would also change

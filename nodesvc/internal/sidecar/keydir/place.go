@@ -379,7 +379,7 @@ func (p *placement) judgeDifference(wanted entry, standing audit.Standing, loss 
 
 // keep counts a file with the right content as right, unless it has other hard links than it should, or a database cannot be made one file.
 func (p *placement) keep(info fs.FileInfo, wanted entry, standing audit.Standing) bool {
-	links := p.linksOf(wanted)
+	links := linksOf(wanted)
 	first, hasFirst := p.linked[links]
 	if hasFirst && p.examined[first].inode != stampOf(info).inode || wanted.links == 0 && namesOf(info) > 1 {
 		return false
@@ -398,7 +398,7 @@ func (p *placement) keep(info fs.FileInfo, wanted entry, standing audit.Standing
 
 // create makes a path that is missing. A file appears whole, so that the next placement does not set half of it aside.
 func (p *placement) create(e entry) (err error) {
-	links := p.linksOf(e)
+	links := linksOf(e)
 	switch first, hasFirst := p.linked[links]; {
 	case e.kind == kindDirectory:
 		return p.root.Mkdir(e.path, 0o700)
