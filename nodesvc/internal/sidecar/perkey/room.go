@@ -123,7 +123,7 @@ func (k *Keeper) guardDisk() {
 // hasLeftTooMuch is the test of guardDisk for a program that has ended before that could look.
 func (l *life) hasLeftTooMuch() bool {
 	allowed, isShort := l.allowance()
-	return isShort && l.unreplicated().greed(allowed) >= 1
+	return isShort && l.serves && l.unreplicated().greed(allowed) > 1
 }
 
 // unreplicated returns by how much the key's directory and further ones exceed its replicated state.

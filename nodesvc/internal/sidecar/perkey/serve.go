@@ -133,12 +133,15 @@ func (l *life) abortStart(cause error) error {
 	l.failure.Store(&failure{cause, true})
 	_ = l.finish(true)
 	_, isRefusal := errors.AsType[*keydir.Refusal](cause)
+	lacksRoom := errors.As(cause, new(tooLarge)) // on this node; another one may run the release
 	switch {
 	case isInterrupted || errors.Is(cause, keydir.ErrOutdated) || l.run.WasDamaged():
 		return nil // they wait for the next life
 	case l.run.CanFallBack:
-		l.fallBack(cause, isRefusal || errors.Is(cause, errCrashed))
+		l.fallBack(cause, isRefusal || errors.Is(cause, errCrashed) && !lacksRoom)
 		return nil
+	case lacksRoom && errors.Is(cause, errCrashed):
+		return l.crashed(cause, 0)
 	case isRefusal || errors.Is(cause, errCrashed):
 		l.run.GiveUp(cause, l.lastOutput())
 		return l.crashed(cause, 0)
