@@ -136,7 +136,7 @@ func randomOf(name string) *rand.Rand {
 // try runs a trial as a subtest, and again if its damage has found nothing to hit.
 func try(t *testing.T, cells []cell, s *score, attemptsLeft int) {
 	name, isRepeated := cells[0].trialName(), false
-	t.Run(name, func(t *testing.T) {
+	t.Run(name+strings.Repeat(",again", attempts-attemptsLeft), func(t *testing.T) { // a name with # would end the bucket's URL
 		var found map[cell]evidence
 		r := newTrial(t, cells, randomOf(name))
 		defer func() { // also after t.Fatal
