@@ -65,6 +65,8 @@ func (l *life) createFromTemplate(force bool, value []byte) error {
 	}
 	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {
 		return problem
+	} else if keydir.IsFull(err) {
+		return keydir.ErrFull
 	} else if secret, hasSecret := errors.AsType[*secrets.Found](err); hasSecret {
 		return api.NewProblem(api.CodeStateUnusable, "cannot use the template of keys: %v", secret)
 	} else if err != nil {
