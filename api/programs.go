@@ -38,6 +38,7 @@ type Exec struct {
 type ExecEvent struct {
 	Stdout  []byte   `json:"stdout,omitempty"`
 	Stderr  []byte   `json:"stderr,omitempty"`
-	Status  *int     `json:"status,omitempty"` // the command has ended, and what it has written is replicated
+	Release int      `json:"release,omitempty"` // whose files and variables the command gets; it comes before any output
+	Status  *int     `json:"status,omitempty"`  // the command has ended, and what it has written is replicated
 	Problem *Problem `json:"problem,omitempty"`
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Limits of releases.
@@ -13,9 +15,13 @@ const (
 	ReleaseSizeMax     = 512 << 20 // bytes of its files, as a tar archive
 	ReleasePieceSize   = 8 << 20   // bytes of each piece of that archive, except the last
 	ReleaseCommandMax  = 16 << 10  // bytes
+	ReleaseMessageMax  = 200       // bytes
 	ReleaseFailuresMax = 3         // a rollout stops when the release has not started for so many keys
 	ProgramListMax     = 1 << 20   // bytes of all releases of a cluster as JSON, without their files
 )
+
+// PipelineLevel is the cluster level from which on releases have messages, and a program can be that of new keys.
+const PipelineLevel = 13
 
 // MetaDeploy is the entry of Registration.Meta by which a node says that it takes releases and settings of keys.
 const MetaDeploy = "stead.deploy"
@@ -46,6 +52,7 @@ type Release struct {
 	Pieces  []string      `json:"pieces,omitempty"` // the SHA-256 of each piece of its files, in hex
 	Change  ChangeID      `json:"change"`           // that has staged it
 	Created time.Time     `json:"created"`
+	Message string        `json:"message,omitempty"` // says what is new
 	// Attempt is how often it was promoted. A key tries to start it once in each attempt.
 	Attempt int `json:"attempt,omitempty"`
 	// Failures has ReleaseFailure.Tag of the keys for which it has not started in this attempt.
@@ -63,9 +70,15 @@ func (r Release) IsForAll() bool { return r.Status == ReleaseActive && r.Share =
 
 // Program is what some keys run in place of the sidecars' own command.
 type Program struct {
-	Name     string    `json:"name"`
-	Newest   int       `json:"newest"`             // the last release that was activated; it may have been removed
-	Releases []Release `json:"releases,omitempty"` // the oldest first
+	Name      string    `json:"name"`
+	Newest    int       `json:"newest"`             // the last release that was activated; it may have been removed
+	Releases  []Release `json:"releases,omitempty"` // the oldest first
+	IsDefault bool      `json:"default,omitempty"`  // new keys get it, unless they are given another one
+}
+
+// HasStopped reports whether the rollout of the newest release has stopped, because that has not started for some keys.
+func (p Program) HasStopped() bool {
+	return p.Release(p.Newest).Status == ReleaseStopped && len(p.Release(p.Newest).Failures) > 0
 }
 
 // Release returns a release, which is zero if there is none with the number.
@@ -107,6 +120,16 @@ func (l ProgramList) Program(name string) (Program, *Problem) {
 	return found, nil
 }
 
+// Default returns the name of the program of new keys, or "".
+func (l ProgramList) Default() string {
+	for _, program := range l.Programs {
+		if program.IsDefault {
+			return program.Name
+		}
+	}
+	return ""
+}
+
 // NewRelease is the body of POST /v1/programs/releases. What it leaves out is as in the newest release that was not rolled back.
 type NewRelease struct {
 	Program string   `json:"program"`
@@ -114,6 +137,7 @@ type NewRelease struct {
 	Command []string `json:"command,omitempty"`
 	Health  *string  `json:"health,omitempty"`
 	Pieces  []string `json:"pieces,omitempty"`
+	Message string   `json:"message,omitempty"` // is not taken from an earlier release; it needs PipelineLevel
 	VariableChange
 }
 
@@ -130,6 +154,8 @@ func (n NewRelease) Validate() *Problem {
 		return NewProblem(CodeInvalid, "a name has 1 to 63 of a-z, 0-9, - and _, and begins with a letter or digit").InField("program")
 	case len(line) > ReleaseCommandMax || !isArgument(line) || len(n.Command) > 0 && n.Command[0] == "":
 		return NewProblem(CodeInvalid, "a command has a name, and at most %d bytes of UTF-8", ReleaseCommandMax).InField("command")
+	case len(n.Message) > ReleaseMessageMax || !utf8.ValidString(n.Message) || strings.ContainsFunc(n.Message, unicode.IsControl):
+		return NewProblem(CodeInvalid, "a message is one line, with at most %d bytes of UTF-8", ReleaseMessageMax).InField("message")
 	case n.Health != nil && !healthPath.MatchString(*n.Health):
 		return NewProblem(CodeInvalid, "a path begins with /, and has at most 256 bytes of ASCII without spaces").InField("health")
 	case len(n.Pieces) > ReleaseSizeMax/ReleasePieceSize || slices.ContainsFunc(n.Pieces, func(p string) bool { return !pieceDigest.MatchString(p) }):
@@ -155,6 +181,8 @@ const (
 	RevertRelease    ReleaseAction = "revert"    // rolls it back without data
 	ReinstateRelease ReleaseAction = "reinstate" // undoes that
 	RemoveRelease    ReleaseAction = "remove"
+	SetDefault       ReleaseAction = "set-default" // new keys get its program; it needs PipelineLevel
+	UnsetDefault     ReleaseAction = "unset-default"
 )
 
 // ReleaseChange is the body of POST /v1/programs/rollout.
@@ -171,10 +199,10 @@ func (c ReleaseChange) Validate() *Problem {
 	switch c.Do {
 	case PromoteRelease:
 		return validateShare(c.Share)
-	case ActivateRelease, RevertRelease, ReinstateRelease, RemoveRelease:
+	case ActivateRelease, RevertRelease, ReinstateRelease, RemoveRelease, SetDefault, UnsetDefault:
 		return nil
 	}
-	return NewProblem(CodeInvalid, "it must be activate, promote, revert, reinstate or remove").InField("do")
+	return NewProblem(CodeInvalid, "it must be activate, promote, revert, reinstate, remove, set-default or unset-default").InField("do")
 }
 
 // ReleaseReport is the body of POST /v1/nodes/{id}/releases. Without a failure, it says that a key is about to get settings.

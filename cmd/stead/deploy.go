@@ -18,15 +18,18 @@ returns when the nodes have the release. Each key without a fixed release gets i
 If the release does not start for a key, its writes are undone, and the key goes on with its former release. After 3 such keys
 the rollout stops. "stead programs" shows it.
 
-The command and the variables can have {release} for the files, {secret}, {port}, {socket}, {data} and {key}. What you leave out
-stays as in the newest release that was not rolled back.
+The command and the variables can have {release} for the files, {secret}, {port}, {socket}, {data} and {key}; {{key}} stands for the
+text {key}. What you leave out stays as in the newest release that was not rolled back.
 
-Every tenant can read the files. So the command leaves out stead-secrets, and refuses any other file or variable with a secret that Stead has made.`
+Every tenant can read the files. So the command leaves out stead-secrets and what .steadignore lists, refuses any other file or
+variable with a secret that Stead has made, and names .git, .env and other private keys.`
 
 // deployFlags are the flags of stead deploy.
 type deployFlags struct {
 	asked       api.NewRelease
+	variables   variableFlags
 	dir, health string
+	waits       bool
 }
 
 func deployCommand() *cobra.Command {
@@ -39,7 +42,9 @@ func deployCommand() *cobra.Command {
 	flags := command.Flags()
 	flags.StringVar(&f.dir, "dir", "", "`directory` with the files of the release, at most 512 MiB")
 	flags.StringVar(&f.health, "health", "", "`path` that responds with 2xx when the program is ready; with '', it is ready when it accepts connections")
-	addVariableFlags(flags, &f.asked.VariableChange, true)
+	flags.StringVar(&f.asked.Message, "message", "", "a `line` that says what is new; by default the last commit of git in --dir")
+	flags.BoolVar(&f.waits, "wait", false, "start the release for three keys, and end with 1 if it fails")
+	f.variables.add(flags, &f.asked.VariableChange, true)
 	addCanaryFlag(flags, &f.asked.Share)
 	omitVariables(flags)
 	command.RunE = newOperator(command).withRollout(f.run)
@@ -56,7 +61,7 @@ func (f *deployFlags) parse(command *cobra.Command, args []string) error {
 	if f.asked.Program, f.asked.Command = args[0], args[1:]; command.Flags().Changed("health") {
 		f.asked.Health = &f.health
 	}
-	if err := readVariables(&f.asked.VariableChange); err != nil {
+	if err := f.variables.read(command); err != nil {
 		return err
 	}
 	if problem := f.asked.Validate(); problem != nil {
@@ -79,6 +84,9 @@ func (f *deployFlags) run(r *rollout, _ []string) error {
 	if status, err := r.ArchiveStatus(r.command.Context()); err == nil && status.Settings == nil {
 		r.say("warning: the cluster has no archive, so a rollback cannot bring back the data; see stead archive enable")
 	}
+	if f.waits {
+		return r.try(release)
+	}
 	return nil
 }
 
@@ -95,7 +103,11 @@ func (f *deployFlags) stage(r *rollout) (release api.Release, err error) {
 		}
 		defer bundle.Close()
 	}
-	f.asked.Pieces = bundle.Pieces
+	if f.asked.Pieces = bundle.Pieces; f.dir != "" && !r.command.Flags().Changed("message") {
+		if cluster, err := r.Cluster(ctx); err == nil && cluster.Level >= api.PipelineLevel {
+			f.asked.Message = deploy.LastCommit(ctx, f.dir)
+		}
+	}
 	staged, err := r.StageRelease(ctx, f.asked)
 	if err == nil {
 		err = r.read()

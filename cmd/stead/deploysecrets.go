@@ -8,6 +8,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/stead-io/stead/cmd/stead/internal/deploy"
@@ -50,13 +52,39 @@ func (f *deployFlags) checkWords(finder *secrets.Finder) error {
 	return nil
 }
 
-// pack reads the files of the release.
+// Names of files that a developer rarely means to ship, and exceptions. A warning has namedMax of them.
+var (
+	privateName = regexp.MustCompile(`^(\.git|\.env(\..+)?)$`)
+	exampleName = regexp.MustCompile(`\.(example|sample|template|dist)$`)
+)
+
+const namedMax = 10
+
+// pack reads the files of the release, and names those that may be private.
 func (f *deployFlags) pack(r *rollout, finder *secrets.Finder) (*deploy.Bundle, error) {
+	isIgnored, err := deploy.ReadIgnored(f.dir)
+	if err != nil {
+		return nil, err
+	}
+	var private []string
+	isSecret := finder.Skip
+	finder.Skip = func(name string) bool {
+		isLeftOut := isIgnored(name) || isSecret(name)
+		if !isLeftOut && privateName.MatchString(path.Base(name)) && !exampleName.MatchString(name) {
+			private = append(private, name)
+		}
+		return isLeftOut
+	}
 	bundle, err := deploy.Pack(r.command.Context(), f.dir, finder, func(bytes int64) { r.line.draw(0, 1, formatBytes(uint64(bytes))+" read") })
 	if _, hasSecret := errors.AsType[*secrets.Found](err); hasSecret {
 		return nil, fmt.Errorf("in %s, %w", f.dir, err)
 	} else if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", f.dir, err)
+	}
+	if private = slices.Compact(slices.Sorted(slices.Values(append(private, finder.OtherKeys...)))); len(private) > 0 {
+		r.line.end()
+		r.say("warning: every tenant can read %s that may be private, such as %q; to leave files out, list them in %s",
+			plural(len(private), "path"), private[:min(len(private), namedMax)], filepath.Join(f.dir, deploy.IgnoreName))
 	}
 	return bundle, nil
 }

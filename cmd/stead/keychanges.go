@@ -40,7 +40,7 @@ func keyChangeCommands(o *clientFlags) []*cobra.Command {
 	create.Flags().BoolVar(&f.asked.Force, "force", false, "create keys even if a file of the template has the path of the template, or of another key's directory")
 	create.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
 		request := slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath}
-		switch hasSettings, err := f.read(create.Flags()); {
+		switch hasSettings, err := f.read(create); {
 		case err != nil:
 			return err
 		case hasSettings:

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 
@@ -23,6 +22,7 @@ requests, and has the settings from its next start on. "stead keys show" prints 
 // keySettingFlags are the flags of stead keys set and stead keys create.
 type keySettingFlags struct {
 	asked       api.KeySettingsChange
+	variables   variableFlags
 	program     string
 	release     int
 	alwaysAwake bool
@@ -32,12 +32,13 @@ func (f *keySettingFlags) add(flags *pflag.FlagSet, canUnset bool) {
 	flags.StringVar(&f.program, "program", "", "`name` of the program from stead deploy that the keys run; '': the sidecars' own command")
 	flags.IntVar(&f.release, "release", 0, "give the keys the fixed release with this `number`; 0: they follow deploys")
 	flags.BoolVar(&f.alwaysAwake, "always-awake", false, "run the programs also without requests; --always-awake=false ends that")
-	addVariableFlags(flags, &f.asked.VariableChange, canUnset)
+	f.variables.add(flags, &f.asked.VariableChange, canUnset)
 	omitVariables(flags)
 }
 
 // read completes the request, and reports whether it has a setting.
-func (f *keySettingFlags) read(flags *pflag.FlagSet) (isAny bool, err error) {
+func (f *keySettingFlags) read(command *cobra.Command) (isAny bool, err error) {
+	flags := command.Flags()
 	if flags.Changed("program") {
 		f.asked.Program = &f.program
 	}
@@ -47,7 +48,7 @@ func (f *keySettingFlags) read(flags *pflag.FlagSet) (isAny bool, err error) {
 	if flags.Changed("always-awake") {
 		f.asked.AlwaysAwake = &f.alwaysAwake
 	}
-	return slices.ContainsFunc([]string{"program", "release", "always-awake", "env", "unset"}, flags.Changed), readVariables(&f.asked.VariableChange)
+	return slices.ContainsFunc([]string{"program", "release", "always-awake", "env", "env-file", "unset"}, flags.Changed), f.variables.read(command)
 }
 
 func keysSetCommand(o *clientFlags) *cobra.Command {
@@ -59,7 +60,7 @@ func keysSetCommand(o *clientFlags) *cobra.Command {
 	command.Flags().BoolVar(&f.asked.Force, "force", false, "allow another program, or an older release, than has written the data")
 	f.add(command.Flags(), true)
 	command.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
-		if isAny, err := f.read(command.Flags()); err != nil || !isAny {
+		if isAny, err := f.read(command); err != nil || !isAny {
 			return cmp.Or(err, usage("give a setting, such as --env NAME=VALUE"))
 		}
 		return f.send(s, keys, http.MethodPatch, args)
@@ -72,41 +73,6 @@ func (f *keySettingFlags) send(s *clientCommand, keys keyclient.Client, method s
 		return usage("each variable needs its own --env; a key with = must come first")
 	}
 	return s.changeKeys(keys, slotclient.Request{Method: method, Target: sidecar.KeySettingsPath, Body: f.asked}, args)
-}
-
-// variablesValue is the flag --env. It prints only names, so the history gets no value.
-type variablesValue []string
-
-func (v *variablesValue) String() string { return strings.Join(api.VariableNames(*v), ",") }
-func (*variablesValue) Type() string     { return "variable" }
-
-func (v *variablesValue) Set(text string) error {
-	*v = append(*v, text)
-	return nil
-}
-
-func addVariableFlags(flags *pflag.FlagSet, change *api.VariableChange, canUnset bool) {
-	flags.Var((*variablesValue)(&change.Env), "env", "a `variable` of the program: NAME=VALUE, or the NAME of one in your environment; can be repeated")
-	if canUnset {
-		flags.StringArrayVar(&change.Unset, "unset", nil, "remove the variable with this `name`; can be repeated")
-	}
-}
-
-// readVariables takes missing values from the environment, and checks the variables.
-func readVariables(change *api.VariableChange) error {
-	for i, variable := range change.Env {
-		if strings.Contains(variable, "=") {
-			continue
-		}
-		value, isSet := os.LookupEnv(variable)
-		if change.Env[i] += "=" + value; !isSet {
-			return usage("--env number %d is neither NAME=VALUE nor the name of a variable in your environment", i+1)
-		}
-	}
-	if problem := change.Validate(); problem != nil {
-		return usageError{problem}
-	}
-	return nil
 }
 
 func drawKeySettings(t *table, s api.KeySettings) {

@@ -19,10 +19,14 @@ const programsLong = `List the releases that "stead deploy" has made, and why ke
   KEYS      have run the release last; PINNED of these stay on theirs
   DUE       try it at their next start
   FAILED    could not start it
+  COMMAND   and after #, the message of the deploy
   ERRORS    responses with a status of 500 or more, and requests without a response, since the nodes have started`
 
 const programsPromoteLong = `Give the newest release of a program to all keys without a fixed release, or to another share of them. A rollout that has stopped
 goes on, and the keys that could not start the release try again.`
+
+const programsDefaultLong = `Give a program to each key that is created or imported from now on without one. With '', such keys run the sidecars' own command
+again. A copy gets the program of its source, and a key that a program creates gets that program.`
 
 const programsPruneLong = `Remove the releases of a program that no key runs, is fixed to, or would return to, and delete their files. The current release
 stays, with all later ones and the one before it. If a restore returns a key to a removed release, the key needs a newer one, and must not be fixed to the removed one.`
@@ -33,7 +37,7 @@ func programsCommand() *cobra.Command {
 	command := &cobra.Command{Use: "programs", Short: "List releases and their keys; promote one, or roll it back", Long: programsLong, Args: cobra.NoArgs}
 	o := newOperator(command)
 	command.RunE = o.withRollout(listPrograms)
-	command.AddCommand(programsPromoteCommand(o), programsRollbackCommand(o), programsPruneCommand(o))
+	command.AddCommand(programsPromoteCommand(o), programsRollbackCommand(o), programsPruneCommand(o), programsDefaultCommand(o))
 	return command
 }
 
@@ -44,6 +48,7 @@ type listedRelease struct {
 	releasecall.Count
 	releasecall.Traffic
 	LacksFiles bool `json:"lacks_files,omitempty"`
+	IsDefault  bool `json:"default,omitempty"` // new keys get the program
 }
 
 func listPrograms(r *rollout, _ []string) (incomplete error) {
@@ -60,14 +65,18 @@ func listPrograms(r *rollout, _ []string) (incomplete error) {
 		for _, release := range slices.Backward(program.Releases) {
 			row := listedRelease{Program: program.Name, Release: release, Count: *census.Counts.Of(program.Name, release.Number), Traffic: *census.Traffic.Of(program.Name, release.Number)}
 			row.LacksFiles = incomplete == nil && release.CanRun() && slices.ContainsFunc(release.Pieces, func(p string) bool { return !slices.Contains(census.Pieces, p) })
+			row.IsDefault = program.IsDefault
 			rows = append(rows, row)
 			t.add(program.Name, release.Number, describeRelease(program, release), row.Keys, row.Pinned, row.Due, row.Failed, row.Requests,
-				percent(int(row.Errors), int(row.Requests)), formatTime(release.Created), strings.Join(release.Command, " "))
+				percent(int(row.Errors), int(row.Requests)), formatTime(release.Created), strings.Join(release.Command, " ")+strings.TrimSuffix("  # "+release.Message, "  # "))
 		}
 	}
 	err := r.print(map[string]any{"releases": rows}, func(drawn *table) { *drawn = t })
 	for i := 0; i < len(rows) && !r.json; i++ {
 		rows[i].writeProblems(r.stdout())
+	}
+	if name := r.list.Default(); name != "" && !r.json {
+		fmt.Fprintf(r.stdout(), "\nNew keys get %s.\n", name)
 	}
 	return errors.Join(err, incomplete)
 }
@@ -98,6 +107,29 @@ func programsPromoteCommand(o *clientFlags) *cobra.Command {
 			return err
 		}
 		return r.apply(api.PromoteRelease, release)
+	})
+	return command
+}
+
+func programsDefaultCommand(o *clientFlags) *cobra.Command {
+	command := &cobra.Command{
+		Use: "default PROGRAM", Short: "Choose the program of new keys", Long: programsDefaultLong, Args: cobra.ExactArgs(1),
+		Example: "  stead programs default notes\n  stead programs default ''",
+	}
+	command.RunE = o.withRollout(func(r *rollout, _ []string) (err error) {
+		do := api.SetDefault
+		if r.name == "" {
+			do, r.name = api.UnsetDefault, r.list.Default()
+			r.program, r.unknown = r.list.Program(r.name)
+		}
+		if r.name != "" {
+			if err = r.changeProgram(do); err != nil {
+				return err
+			}
+		}
+		return r.print(map[string]string{"default": r.list.Default()}, func(t *table) {
+			t.add("new keys get " + cmp.Or(r.list.Default(), "the sidecars' own command"))
+		})
 	})
 	return command
 }

@@ -72,6 +72,18 @@ func (r *rollout) change(do api.ReleaseAction, release api.Release) error {
 	return err
 }
 
+// changeProgram makes a change that concerns no particular release, and returns when the nodes obey it.
+func (r *rollout) changeProgram(do api.ReleaseAction) error {
+	release, err := r.release(r.program.Last(api.Release.CanRun).Number)
+	if err == nil {
+		err = r.change(do, release)
+	}
+	if err != nil {
+		return err
+	}
+	return r.awaitNodes()
+}
+
 // apply changes a release, and prints it when the nodes obey that.
 func (r *rollout) apply(do api.ReleaseAction, release api.Release) error {
 	if err := r.change(do, release); err != nil {

@@ -65,6 +65,7 @@ var checks = []check{
 	{"traffic", checkTraffic},
 	{"files", checkFiles},
 	{"keys", checkKeys},
+	{"releases", checkReleases},
 	{"archive", checkArchive},
 	{"key-alarms", checkKeyAlarms},
 	{"alarms", checkWarnings}, // scripts match this name

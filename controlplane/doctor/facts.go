@@ -9,17 +9,18 @@ import (
 
 // Facts is what Gather found out. What it could not find out is nil, or has an error.
 type Facts struct {
-	Here    string       // the process or machine from which Gather sent its requests
-	Silence string       // if Cluster is nil: why no member responded
-	Unknown bool         // if Cluster is nil: a member has rejected the certificate or token
-	Cluster *api.Cluster // from the member that has applied the most log entries; nil if none responded
-	Members []Member
-	Apart   []OtherCluster // members that belong to another control plane
-	Nodes   *api.NodeList
-	Proxies *api.ProxyList
-	Traffic *api.Traffic // of the last minute
-	Load    *api.ClusterLoad
-	Domains *api.DomainStatus
+	Here     string       // the process or machine from which Gather sent its requests
+	Silence  string       // if Cluster is nil: why no member responded
+	Unknown  bool         // if Cluster is nil: a member has rejected the certificate or token
+	Cluster  *api.Cluster // from the member that has applied the most log entries; nil if none responded
+	Members  []Member
+	Apart    []OtherCluster // members that belong to another control plane
+	Nodes    *api.NodeList
+	Proxies  *api.ProxyList
+	Traffic  *api.Traffic // of the last minute
+	Load     *api.ClusterLoad
+	Domains  *api.DomainStatus
+	Programs *api.ProgramList
 	// KeyAlarms are requests that the service gets later. Cluster.Alarms has the warnings.
 	KeyAlarms *api.AlarmSummary
 	Builds    []Build // of proxies; those of members are in Members

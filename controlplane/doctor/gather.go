@@ -234,6 +234,7 @@ func (g *gatherer) askCluster(ctx context.Context, facts *Facts) {
 			}
 			askErasures(ctx, asker, facts)
 			askArchive(ctx, asker, facts)
+			askPrograms(ctx, asker, facts)
 			if facts.Cluster.Leader == "" {
 				return nil // only a leader knows the proxies
 			}

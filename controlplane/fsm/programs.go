@@ -97,11 +97,25 @@ func (p *programs) put(t *txn, name string, release api.Release) {
 	if release.CanRun() {
 		program.Newest = max(program.Newest, release.Number)
 	}
+	program.IsDefault = program.IsDefault && slices.ContainsFunc(releases, api.Release.CanRun)
 	program.Releases = slices.SortedFunc(slices.Values(releases), func(a, b api.Release) int { return a.Number - b.Number })
 	p.Programs = append(slices.DeleteFunc(slices.Clone(p.Programs), func(other api.Program) bool { return other.Name == name }), program)
 	slices.SortFunc(p.Programs, func(a, b api.Program) int { return strings.Compare(a.Name, b.Name) })
 	p.Revision++
 	t.editKeys()
+}
+
+// setDefault says whether new keys get a program. They then get no other one.
+func (p *programs) setDefault(t *txn, name string, isDefault bool) {
+	p.Programs = slices.Clone(p.Programs)
+	for i, program := range p.Programs {
+		if isDefault || program.Name == name {
+			p.Programs[i].IsDefault = isDefault && program.Name == name
+		}
+	}
+	p.Revision++
+	t.editKeys()
+	t.addChange("release", "", api.ChangeDone).Words = "new keys get " + cmp.Or(p.Default(), "the sidecars' own command")
 }
 
 // recordRelease adds an entry to the history. Readers see it, so it has neither the command nor variables.
@@ -116,13 +130,20 @@ type StageRelease struct {
 	api.NewRelease
 }
 
+func (c StageRelease) fieldLevel() int {
+	if c.Message != "" {
+		return api.PipelineLevel
+	}
+	return api.ProgramsLevel
+}
+
 func (c StageRelease) apply(t *txn) *api.Problem {
 	p := &t.state.parts.Programs
 	if problem := cmp.Or(c.Validate(), p.begin(t), checkNoRollback(t, c.Program)); problem != nil {
 		return problem
 	}
 	program, _ := p.Program(c.Program)
-	release, problem := c.complete(program)
+	release, problem := c.complete(program, t.state.Level)
 	if problem != nil {
 		return problem
 	}
@@ -136,10 +157,11 @@ func (c StageRelease) apply(t *txn) *api.Problem {
 }
 
 // complete returns the release, with what it keeps of an earlier one.
-func (c StageRelease) complete(program api.Program) (r api.Release, problem *api.Problem) {
+func (c StageRelease) complete(program api.Program, level int) (r api.Release, problem *api.Problem) {
 	base := program.Last(func(r api.Release) bool { return r.CanRun() && !r.Status.IsRolledBack() })
 	r = api.Release{
 		Number: program.Newest + 1, Status: api.ReleaseStaged, Share: c.Share, Command: base.Command, Health: *cmp.Or(c.Health, &base.Health), Pieces: base.Pieces,
+		Message: c.Message,
 	}
 	if len(c.Command) > 0 {
 		r.Command = c.Command
@@ -148,12 +170,17 @@ func (c StageRelease) complete(program api.Program) (r api.Release, problem *api
 		r.Pieces = c.Pieces
 	}
 	isBaseCurrent := base.IsForAll() && base.Number == program.Newest
-	switch r.Env, problem = c.Apply(base.Env); {
+	r.Env, problem = c.Apply(base.Env)
+	words := strings.Join(slices.Concat(r.Command, r.Env), " ")
+	if level >= api.PipelineLevel {
+		words = strings.ReplaceAll(words, "{{release}}", "")
+	}
+	switch {
 	case len(r.Command) == 0:
 		problem = api.NewProblem(api.CodeInvalid, "%s is a new program, and needs a command", c.Program).WithNext("give it after --")
 	case c.Share < 100 && program.Before(r.Number).Number == 0:
 		problem = api.NewProblem(api.CodeInvalid, "the first release is for all keys").WithNext("leave out --canary")
-	case len(r.Pieces) == 0 && strings.Contains(strings.Join(slices.Concat(r.Command, r.Env), " "), "{release}"):
+	case len(r.Pieces) == 0 && strings.Contains(words, "{release}"):
 		problem = api.NewProblem(api.CodeInvalid, "{release} stands for files, and the release has none").WithNext("add --dir")
 	case len(c.Pieces) == 0 && len(r.Pieces) > 0 && !isBaseCurrent:
 		problem = api.NewProblem(api.CodeInvalid, "release %d is not for all keys, so it is not clear which files to keep", program.Newest).WithNext("add --dir")

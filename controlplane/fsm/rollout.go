@@ -13,11 +13,21 @@ type ChangeRelease struct {
 	api.ReleaseChange
 }
 
+func (c ChangeRelease) fieldLevel() int {
+	if c.Do == api.SetDefault || c.Do == api.UnsetDefault {
+		return api.PipelineLevel
+	}
+	return api.ProgramsLevel
+}
+
 func (c ChangeRelease) apply(t *txn) *api.Problem {
 	p := &t.state.parts.Programs
 	program, r, problem := p.find(c.Program, c.Release)
 	if problem = cmp.Or(c.Validate(), problem, checkNoRollback(t, c.Program)); problem != nil {
 		return problem
+	} else if c.Do == api.SetDefault && r.CanRun() || c.Do == api.UnsetDefault {
+		p.setDefault(t, c.Program, c.Do == api.SetDefault)
+		return nil
 	}
 	switch {
 	case c.Change != r.Change:

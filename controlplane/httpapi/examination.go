@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/doctor"
+	"github.com/stead-io/stead/controlplane/fsm"
 )
 
 const (
@@ -163,6 +164,11 @@ func (m localMember) DomainStatus(context.Context) (api.DomainStatus, error) {
 	}
 	status, _ := m.hosts.survey().Status()
 	return status, nil
+}
+
+// Programs has the values of variables, which no finding quotes.
+func (m localMember) Programs(context.Context) (api.ProgramList, error) {
+	return fsm.ProgramsOf(m.replica.State()), nil
 }
 
 // ArchiveStatus has the texts that may name keys only if the cluster has no roles.

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 )
@@ -21,6 +23,19 @@ func (g *programRoutes) routes() []route {
 		{"POST", "/v1/programs/rollout", onLeader, g.change},
 		{"POST", "/v1/nodes/{id}/releases", onLeader, g.report},
 	}
+}
+
+func stoppedRollouts(replica Replica) prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "stead_rollouts_stopped", Help: "Programs whose newest release has not started for some keys, so that no further key gets it.",
+	}, func() (count float64) {
+		for _, program := range fsm.ProgramsOf(replica.State()).Programs {
+			if program.HasStopped() {
+				count++
+			}
+		}
+		return count
+	})
 }
 
 // list answers GET /v1/programs.

@@ -46,7 +46,7 @@ func (s *Server) attachGroups(config Config) {
 	proxies := &proxyRoutes{replica: control, beats: control, addresses: control}
 	cluster := &clusterRoutes{replica: control, members: control, health: control, commands: commands, plans: plans, replace: config.Replace}
 	hosts := &domainRoutes{replica: control, beats: control, roster: control, commands: commands, issuer: config.Issuer}
-	s.metrics.registry.MustRegister(domainCollector{hosts})
+	s.metrics.registry.MustRegister(domainCollector{hosts}, stoppedRollouts(control))
 	s.overviews = newOverviewFeed(control, &overviewBuilder{
 		replica: control, beats: control, roster: control, members: control, progress: progress, cluster: cluster.cluster,
 		examination: &examination{

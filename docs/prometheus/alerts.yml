@@ -247,6 +247,13 @@ groups:
         annotations:
           summary: Hosts get no certificate, or a proxy cannot serve theirs.
           description: stead domains says which, and why.
+      - alert: SteadRolloutStopped
+        expr: max by (cluster) (stead_rollouts_stopped) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: A release has not started for some keys, so its rollout has stopped.
+          description: stead programs shows the program's output.
       - alert: SteadNodeBeatsFail
         expr: rate(stead_node_beat_failures_total[2m]) > 1
         for: 1m

@@ -15,7 +15,16 @@ type Census struct {
 	Pieces  []string           `json:"pieces"` // that these slots have
 	Counts  ByRelease[Count]   `json:"counts"`
 	Traffic ByRelease[Traffic] `json:"traffic"` // of whole nodes
+	// Both have keys that try a release at their next start. For those of SomeBroken, no release has started the last time.
+	SomeDue    ByRelease[SomeKeys] `json:"some_due,omitempty"`
+	SomeBroken ByRelease[SomeKeys] `json:"some_broken,omitempty"`
 }
+
+// SomeKeys are up to ten keys, as api.EncodeKey returns them.
+type SomeKeys []string
+
+// Add adds keys while there is room.
+func (s *SomeKeys) Add(other SomeKeys) { *s = append(*s, other[:min(len(other), 10-len(*s))]...) }
 
 // ByRelease has a value for each program and release. Release 0 stands for the keys that have run none yet.
 type ByRelease[T any] map[string]map[int]*T
@@ -84,4 +93,6 @@ func (t *Traffic) Add(other Traffic) {
 func (c *Census) Add(other Census) {
 	c.Slots, c.Pieces = append(c.Slots, other.Slots...), append(c.Pieces, other.Pieces...)
 	c.Counts.Merge(other.Counts, (*Count).Add)
+	c.SomeDue.Merge(other.SomeDue, (*SomeKeys).Add)
+	c.SomeBroken.Merge(other.SomeBroken, (*SomeKeys).Add)
 }

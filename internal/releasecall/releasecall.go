@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/stead-io/stead/api"
 )
@@ -19,6 +20,21 @@ const (
 	PreparePath = api.NodeKeysPath + "release-prepare" // POST a Prepare; the response is Prepared
 	CensusPath  = api.NodeKeysPath + "release-census"  // POST a list of slots; the response is a Census
 )
+
+// StartPath takes a POST with the parameter key, and no revision. The node starts the key's program, and the response is an api.KeyChange.
+// If its result is Starting, the node goes on, and the caller asks again.
+const (
+	StartPath = api.NodeKeysPath + "release-start"
+	Starting  = "starting"
+)
+
+// Placeholders are the texts in commands and variables that a node replaces. With doubled braces, each stands for itself.
+var Placeholders = []string{"{port}", "{socket}", "{data}", "{key}", "{release}", "{secret}"}
+
+// HasPlaceholder reports whether a node replaces a placeholder in a text.
+func HasPlaceholder(text, placeholder string) bool {
+	return strings.Count(text, placeholder) > strings.Count(text, "{"+placeholder+"}")
+}
 
 // PageSize divides the size of each piece.
 const PageSize = 16 << 10

@@ -11,6 +11,7 @@ import (
 	"io"
 	"iter"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -51,6 +52,9 @@ var scalarPrefix = []byte{2, 1, 1, 4, Size}
 // pemFiller is what may stand between the digits of a PEM block, also in YAML, in a comment, or in the strings of a program.
 var pemFiller = regexp.MustCompile(`\\[nr]|["'] ?\+|[^A-Za-z0-9+/=]`)
 
+// pemKey also matches a key in a string of JSON, but no program that only knows the heading.
+var pemKey = regexp.MustCompile(`PRIVATE KEY-----(\s|\\[rn])+[A-Za-z0-9+/]{40}`)
+
 func (f *Finder) searchFile(name string, file io.Reader) error {
 	if f.buffer == nil {
 		f.buffer = make([]byte, chunkSize)
@@ -67,6 +71,8 @@ func (f *Finder) searchFile(name string, file io.Reader) error {
 		}
 		if what := f.search(name, chunk); what != "" {
 			return &Found{File: name, What: what}
+		} else if bytes.Contains(chunk, []byte("PRIVATE KEY-----")) && pemKey.Match(chunk) {
+			f.OtherKeys = slices.Compact(append(f.OtherKeys, name))
 		}
 		if err != nil {
 			return nil

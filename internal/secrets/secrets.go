@@ -62,6 +62,8 @@ func (f *Found) Error() string {
 type Finder struct {
 	// Skip reports whether a file or subdirectory is left out. It may be nil.
 	Skip func(path string) bool
+	// OtherKeys are the files so far with a private key in PEM that is not Stead's.
+	OtherKeys []string
 
 	isLearning    bool
 	known         map[string]bool // secrets without a checksum

@@ -33,6 +33,7 @@ func (s *Sidecar) execInKey(w http.ResponseWriter, r *http.Request, key []byte) 
 	events := &execEvents{writer: w}
 	status, err := s.programs.Exec(r.Context(), key, perkey.Command{
 		Argv: request.Command, Stdin: bytes.NewReader(request.Stdin), Stdout: execStream{events, false}, Stderr: execStream{events, true},
+		UsesRelease: func(number int) { _ = events.send(api.ExecEvent{Release: number}) }, // the client notices if the last one is missing
 	})
 	s.logger.Info("an operator's command for a key", "key", string(key), "command", api.Truncate(request.Command[0]), "status", status, "error", err,
 		"actor", api.Truncate(r.Header.Get(api.HeaderActor)))

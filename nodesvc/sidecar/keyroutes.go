@@ -4,11 +4,14 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"io"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
@@ -47,6 +50,7 @@ func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 		mux.Handle("POST "+KeyExecPath, s.forKey(s.execInKey))
 		mux.Handle("PUT "+KeySettingsPath, s.forKey(s.setKey))
 		mux.Handle("PATCH "+KeySettingsPath, s.forKey(s.setKey))
+		mux.Handle("POST "+releasecall.StartPath, s.forKey(s.startKey))
 		s.releases.AddRoutes(mux)
 	}
 	mux.Handle("/", node)
@@ -147,6 +151,17 @@ func (s *Sidecar) deleteKey(_ http.ResponseWriter, r *http.Request, key []byte) 
 
 func (s *Sidecar) restartKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
 	return "restarted", s.programs.Restart(r.Context(), key)
+}
+
+func (s *Sidecar) startKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	const patience = 20 * time.Second
+	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	defer cancel()
+	err := s.programs.Start(ctx, key)
+	if errors.As(err, new(nodesvc.Starting)) {
+		return releasecall.Starting, nil
+	}
+	return "started", err
 }
 
 func (s *Sidecar) importKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {

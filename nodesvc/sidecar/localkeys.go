@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 )
 
 // keysPrefix precedes a key that the service creates, copies to or deletes.
@@ -66,7 +67,7 @@ func (s *Sidecar) changeKey(w http.ResponseWriter, r *http.Request) {
 	case order.from != nil:
 		change.Result, err = "copied", s.node.CopyKey(ctx, order.from, order.key, order.replace)
 	default:
-		change.Result, err = "created", s.node.CreateKey(ctx, order.key)
+		change.Result, err = "created", s.createForProgram(ctx, r, order.key)
 	}
 	if order.from != nil && errors.As(err, &problem) && problem.Code == api.CodePrecondition {
 		exists := *problem
@@ -110,10 +111,26 @@ func readKeyOrder(r *http.Request) (order keyOrder, _ *api.Problem) {
 	return order, nil
 }
 
+// createForProgram creates a key with the program of the key that asks.
+func (s *Sidecar) createForProgram(ctx context.Context, r *http.Request, key []byte) error {
+	if asker, _ := api.DecodeKey(r.Header.Get(api.HeaderKey)); s.releases != nil && s.node.View() != nil {
+		settings, err := s.releases.Describe(s.node.View().Slot(asker), asker)
+		if err != nil {
+			return err
+		} else if settings != nil {
+			ctx = keyops.WithProgram(ctx, settings.Program)
+		}
+	}
+	return s.node.CreateKey(ctx, key)
+}
+
 // createProgramKey is nodesvc.Config.CreateKey. The node may call it before the programs are open.
 func (s *Sidecar) createProgramKey(ctx context.Context, key []byte) error {
-	if programs := s.reported.Load(); programs != nil {
-		return programs.Create(ctx, key, false)
+	programs, name := s.reported.Load(), keyops.ProgramOf(ctx)
+	if programs == nil {
+		return api.NewProblem(api.CodeNoRing, "the node is starting")
+	} else if name != "" {
+		return programs.CreateWith(ctx, key, api.KeySettingsChange{Program: &name})
 	}
-	return api.NewProblem(api.CodeNoRing, "the node is starting")
+	return programs.Create(ctx, key, false)
 }

@@ -62,7 +62,7 @@ func (c *releaseCluster) upgradeAndRollBack() {
 	c.run("programs promote notes", "release 2 of notes: current")
 	c.want("ann/add/b", "2|2|a b|")
 	c.want("pinned/add/b", "1|1|a b|")
-	c.run("keys exec sleeps -- printenv STEAD_RELEASE", "1\n")
+	c.run("keys exec pinned -- printenv STEAD_RELEASE", "using release 1\n1\n")
 	c.run("keys copy ann copy")
 	if other := c.want("copy/", "2|2|a b|hush|"); len(secret) != 64 || len(other) != 64 || other == secret {
 		c.t.Errorf("a key has the secret %q, and its copy %q", secret, other)

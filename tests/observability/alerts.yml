@@ -489,6 +489,16 @@ tests:
         eval_time: 1h
         exp_samples: [{labels: '{alertname="SteadDomainsFail", cluster="a", severity="ticket"}', value: 1}]
 
+  - name: SteadRolloutStopped
+    interval: 1m
+    input_series:
+      - {series: 'stead_rollouts_stopped{cluster="a",instance="c1"}', values: '1x9'}
+      - {series: 'stead_rollouts_stopped{cluster="b",instance="c1"}', values: '0x9'}
+    promql_expr_test:
+      - expr: count without (alertstate) (ALERTS{alertname="SteadRolloutStopped", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="SteadRolloutStopped", cluster="a", severity="ticket"}', value: 1}]
+
   - name: SteadAlarmsLate
     interval: 1m
     input_series:

@@ -3,6 +3,7 @@ package keyops
 import (
 	"context"
 	"net/http"
+	"net/url"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
@@ -10,6 +11,19 @@ import (
 )
 
 const createName = "create"
+
+type programKey struct{}
+
+// WithProgram has Create pass the name of the new key's program on to Config.CreateKey, which reads it with ProgramOf.
+func WithProgram(ctx context.Context, name string) context.Context {
+	return context.WithValue(ctx, programKey{}, name)
+}
+
+// ProgramOf returns the name of WithProgram, or "".
+func ProgramOf(ctx context.Context) string {
+	name, _ := ctx.Value(programKey{}).(string)
+	return name
+}
 
 // Create has the node that serves a key call its Config.CreateKey, see nodesvc.Node.CreateKey.
 func (o *Operations) Create(ctx context.Context, key []byte) error {
@@ -21,6 +35,9 @@ func (o *Operations) Create(ctx context.Context, key []byte) error {
 		return err
 	}
 	request := slotclient.Request{Method: http.MethodPost, Target: slotclient.KeyTarget(api.NodeKeysPath+createName, key)}
+	if name := ProgramOf(ctx); name != "" {
+		request.Target += "&program=" + url.QueryEscape(name)
+	}
 	err = nodes.Retry(ctx, nodes.View().Slot(key), func(node ring.Node) error {
 		err := nodes.Call(ctx, node, request, nil)
 		if mayHaveArrived(err) { // another attempt could not tell its own key from one that was there
@@ -50,7 +67,7 @@ func (o *Operations) serveCreate(w http.ResponseWriter, r *http.Request) error {
 	case o.CreateKey == nil:
 		return errNoCreation
 	}
-	if err := o.CreateKey(r.Context(), key); err != nil {
+	if err := o.CreateKey(WithProgram(r.Context(), r.URL.Query().Get("program")), key); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)

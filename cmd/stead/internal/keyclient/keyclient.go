@@ -118,6 +118,8 @@ func readEvents(body io.Reader, stdout, stderr io.Writer) (status int, err error
 			return 0, event.Problem
 		case event.Status != nil:
 			return *event.Status, nil
+		case event.Release > 0:
+			event.Stderr = fmt.Appendf(nil, "using release %d\n", event.Release)
 		}
 		_, outErr := stdout.Write(event.Stdout)
 		if _, err := stderr.Write(event.Stderr); errors.Join(outErr, err) != nil {

@@ -15,16 +15,22 @@ type Command struct {
 	Argv           []string
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
+	UsesRelease    func(number int) // is called before the command starts, if the key has a release
 }
 
-// Exec stops a key's program, runs a command in its directory, and replicates the result. It returns the command's exit status. If the
-// command is killed, for example because ctx ends or the slot moves, what it has written is undone.
+// Exec upgrades a key if that is due. It then stops the key's program, runs a command in its directory, and replicates the result. It returns
+// the command's exit status. If the command is killed, for example because ctx ends or the slot moves, what it has written is undone.
 func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status int, err error) {
 	if !k.config.AllowExec {
 		return 0, api.NewProblem(api.CodeForbidden, "node %s runs no commands", k.config.Node.ID()).WithNext("start the sidecars with --allow-exec")
 	}
 	if err := (recipe{command: command.Argv, env: k.config.Env}).checkKey(key); err != nil {
 		return 0, err
+	}
+	if slot, err := k.slotOf(key); err == nil {
+		if settings, _ := k.config.Releases.Describe(slot, key); settings != nil && settings.Next > 0 && settings.Release > 0 {
+			_ = k.Start(ctx, key) // the command may be meant to mend what fails
+		}
 	}
 	err = k.exclusive(ctx, key, func(l *life) (err error) {
 		status, err = l.exec(command)
@@ -41,6 +47,9 @@ func (l *life) exec(command Command) (status int, err error) {
 		return 0, err
 	}
 	defer l.run.End()
+	if l.run.Release.Number > 0 {
+		command.UsesRelease(l.run.Release.Number)
+	}
 	err = l.launch(0, func(child *exec.Cmd) {
 		child.Dir, child.Stdin, child.Stdout, child.Stderr = l.pathsOf(&program{}).data, command.Stdin, command.Stdout, command.Stderr
 	})

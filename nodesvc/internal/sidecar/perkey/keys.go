@@ -65,7 +65,11 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		if result, err = k.checkNew(l.held, key, what); err != nil || result == keydir.Equal {
 			return err
 		}
-		return l.replaceFiles(from, what, keydir.Cut{Origin: origin})
+		how := keydir.Cut{Origin: origin}
+		if result == keydir.Created {
+			how.Value = k.config.Releases.Default(key)
+		}
+		return l.replaceFiles(from, what, how)
 	})
 	return result, err
 }

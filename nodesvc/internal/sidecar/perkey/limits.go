@@ -114,7 +114,7 @@ func (l *life) crashed(cause error, ranFor time.Duration) error {
 	b.until, b.cause, b.revision = time.Now().Add(wait), cause, l.config.Node.Programs().Revision
 	l.backoffs[string(l.key)] = b
 	l.mu.Unlock()
-	l.config.Logger.Warn("a key's program has failed", "key", string(l.key), "reason", cause, "output", l.lastOutput(), "next_start_in", wait,
+	l.config.Logger.Warn("a key's program has failed", "key", string(l.key), "reason", cause, "output", l.lastOutput(linesRepeated), "next_start_in", wait,
 		"remedy", "remove the cause; stead keys restart lets it start at once")
 	return b.problem()
 }

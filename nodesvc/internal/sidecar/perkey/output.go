@@ -17,8 +17,8 @@ const (
 	lineMax        = api.KeyLogLengthMax // bytes; a longer line continues in the next entry
 	linesPerWindow = 500
 	outputWindow   = 10 * time.Second
-	// linesKept is how many of the last lines the warning about a crash repeats.
-	linesKept = 5
+	// linesKept is how many of the last lines a failed start of a release keeps. The warning about a crash repeats linesRepeated.
+	linesKept, linesRepeated = 40, 5
 	// outputDelay is how long more output is awaited after a program has ended. Then up to restMax bytes are read that are in the pipe.
 	outputDelay = 100 * time.Millisecond
 	restMax     = 1 << 20
@@ -93,12 +93,12 @@ func (o *output) close() {
 }
 
 // lastOutput returns the last lines that the key's program has written.
-func (l *life) lastOutput() string {
+func (l *life) lastOutput(lines int) string {
 	if l.program == nil || l.program.output == nil {
 		return ""
 	}
 	o := l.program.output
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return strings.Join(o.last, "\n")
+	return strings.Join(o.last[max(0, len(o.last)-lines):], "\n")
 }

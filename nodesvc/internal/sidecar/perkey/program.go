@@ -97,13 +97,13 @@ func (l *life) launch(port int, prepare func(*exec.Cmd)) error {
 	if p.target = (upstream.Target{Node: api.NodeID(p.token), Address: "unix:" + socket}); port != 0 {
 		p.target.Address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	}
-	parts := strings.NewReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(l.key),
+	parts := newReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(l.key),
 		releases.FilesPart, cmp.Or(seen.release, releases.FilesPart), releases.SecretPart, cmp.Or(l.recipe.secret, releases.SecretPart))
 	var argv []string
 	for _, word := range l.recipe.command {
 		argv = append(argv, parts.Replace(word))
 	}
-	child := exec.Command(releases.Executable(argv[0], seen.release), argv[1:]...)
+	child := exec.Command(releases.Executable(argv[0], l.run.Env, l.run.Files, seen.release), argv[1:]...)
 	child.Path, _ = filepath.Abs(child.Path) // after an error, the start fails
 	child.Dir, child.Env = seen.release, l.environment(p, seen, parts)
 	prepare(child)
@@ -121,6 +121,14 @@ func (l *life) launch(port int, prepare func(*exec.Cmd)) error {
 	defer l.mu.Unlock()
 	l.program, l.alive, l.started, l.resolver = p, p.Process, time.Now(), resolver
 	return nil
+}
+
+// newReplacer replaces placeholders by their values, and those with doubled braces by themselves.
+func newReplacer(pairs ...string) *strings.Replacer {
+	for _, placeholder := range releasecall.Placeholders {
+		pairs = append(pairs, "{"+placeholder+"}", placeholder)
+	}
+	return strings.NewReplacer(pairs...)
 }
 
 func (l *life) environment(p *program, seen paths, parts *strings.Replacer) (variables []string) {

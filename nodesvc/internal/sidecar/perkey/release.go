@@ -3,9 +3,9 @@ package perkey
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 )
@@ -26,7 +26,7 @@ func (c Config) recipe() recipe {
 }
 
 func (r recipe) mentions(placeholder string) bool {
-	return slices.ContainsFunc(slices.Concat(r.command, r.env), func(word string) bool { return strings.Contains(word, placeholder) })
+	return slices.ContainsFunc(slices.Concat(r.command, r.env), func(word string) bool { return releasecall.HasPlaceholder(word, placeholder) })
 }
 
 // chooseRelease gives the life its run and its recipe: for an operator's command, or with nil for the key's program. The directory is in
@@ -65,7 +65,7 @@ func (l *life) fallBack(cause error, isToBlame bool) {
 		return
 	}
 	l.crashes.Add(1)
-	l.run.Fail(cause, l.lastOutput())
+	l.run.Fail(cause, l.lastOutput(linesKept))
 }
 
 // discardUpgrade removes the directory of a key whose upgrade was undone, so that not even an excluded file of that release is left.
@@ -73,6 +73,22 @@ func (l *life) discardUpgrade() {
 	if err := l.dirs.Remove(l.slot, l.key, keydir.Leftovers{}); err != nil {
 		l.config.Logger.Warn("cannot remove the files of a release that has not started", "key", string(l.key), "error", err)
 	}
+}
+
+// Start returns when the key's program is ready, and so has tried the releases that are due. It stops a program that no request has used.
+func (k *Keeper) Start(ctx context.Context, key []byte) error {
+	slot, err := k.slotOf(key)
+	for isReady := false; err == nil && !isReady; {
+		var l *life
+		var hasJoined bool
+		if l, hasJoined, err = k.joinLife(key, slot, false, true); err != nil {
+			break
+		}
+		if isReady, err = k.await(ctx, l, hasJoined); isReady {
+			l.leave(false)
+		}
+	}
+	return err
 }
 
 // Set changes the settings of a key. It stops the key's program, whose next start has them.

@@ -48,6 +48,7 @@ func (l *life) serve(mayCreate bool) error {
 	l.lastUsed, l.staysAwake = time.Now(), l.run.AlwaysAwake && (l.staysAwake || l.roomToStay() > 0)
 	l.mu.Unlock()
 	l.dir.Ready()
+	l.run.Ready()
 	close(l.ready)
 	l.config.Logger.Debug("a key is awake", "key", string(l.key), "pid", l.program.PID(), "after", time.Since(began))
 	l.watch()
@@ -143,7 +144,7 @@ func (l *life) abortStart(cause error) error {
 	case lacksRoom && errors.Is(cause, errCrashed):
 		return l.crashed(cause, 0)
 	case isRefusal || errors.Is(cause, errCrashed):
-		l.run.GiveUp(cause, l.lastOutput())
+		l.run.GiveUp(cause, l.lastOutput(linesKept))
 		return l.crashed(cause, 0)
 	}
 	return problemOf(cause)

@@ -23,7 +23,7 @@ func (k *Keeper) Create(ctx context.Context, key []byte, force bool) error {
 	return k.create(ctx, key, force, nil)
 }
 
-// create gives the key a value too, unless that is nil.
+// create gives the key a value too. nil stands for that of the default program.
 func (k *Keeper) create(ctx context.Context, key []byte, force bool, value []byte) error {
 	if _, err := k.checkNew(ctx, key, keydir.Import{}); err != nil {
 		return err
@@ -52,6 +52,9 @@ func checkTemplate(dir string, logger *slog.Logger) error {
 
 func (l *life) createFromTemplate(force bool, value []byte) error {
 	from := l.newRun()
+	if value == nil {
+		value = l.config.Releases.Default(l.key)
+	}
 	defer l.discard(from, l.key)
 	err := safedir.Trusted.Mkdir(from, 0o700)
 	if err == nil && l.config.Template != "" {

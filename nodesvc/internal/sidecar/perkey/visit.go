@@ -105,17 +105,21 @@ func (k *Keeper) join(r *gate.Request) (l *life, hasJoined bool, err error) {
 			return nil, false, err
 		}
 	}
+	return k.joinLife(r.Key, r.Slot, mayCreate, r.HTTP.Header[api.HeaderJob] != nil)
+}
+
+func (k *Keeper) joinLife(key []byte, slot api.Slot, mayCreate, isJob bool) (l *life, hasJoined bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if l = k.lives[string(r.Key)]; l == nil && k.awaited[string(r.Key)] == 0 {
-		if l, err = k.wake(r.Key, r.Slot, mayCreate); err != nil {
+	if l = k.lives[string(key)]; l == nil && k.awaited[string(key)] == 0 {
+		if l, err = k.wake(key, slot, mayCreate); err != nil {
 			return nil, false, err
 		}
 		l.isOnlyForJob = true
 	}
 	if hasJoined = l != nil && l.serves && l.stopping.Err() == nil; hasJoined {
 		l.visits++
-		l.isOnlyForJob = l.isOnlyForJob && r.HTTP.Header[api.HeaderJob] != nil
+		l.isOnlyForJob = l.isOnlyForJob && isJob
 	} else if l != nil && l.isAudit {
 		l.stop()
 	}

@@ -58,6 +58,12 @@ func (h *Host) count(slot api.Slot) (releasecall.Census, error) {
 		if s.Program != "" {
 			s.count(&c.Counts, list, key, view.Hash(key))
 		}
+		if next, some := s.next(list, view.Hash(key)), &c.SomeDue; next > 0 && h.node.CheckSuspended(key) == nil {
+			if s.AllFailed {
+				some = &c.SomeBroken
+			}
+			some.Of(s.Program, next).Add(releasecall.SomeKeys{api.EncodeKey(key)})
+		}
 	})
 	return c, err
 }

@@ -36,11 +36,21 @@ func (h *Host) allowSettings(ctx context.Context) error {
 	return h.node.ReportRelease(ctx, api.ReleaseReport{})
 }
 
-// Initial returns the value of a new key, which the caller commits with its directory.
+// Initial returns the value of a new key, which the caller commits with its directory. Without a program, the key gets the default one.
 func (h *Host) Initial(key []byte, change api.KeySettingsChange) ([]byte, error) {
+	list := h.node.Programs()
+	change.Program = cmp.Or(change.Program, new(list.Default()))
 	var s settings
-	err := s.apply(change, h.node.Programs())
+	err := s.apply(change, list)
 	return s.encode(key), err
+}
+
+// Default is Initial for a key that is given no settings. It is nil unless there is a default program.
+func (h *Host) Default(key []byte) []byte {
+	if name := h.node.Programs().Default(); name != "" {
+		return settings{Program: name}.encode(key)
+	}
+	return nil
 }
 
 // Set changes the settings of a key whose program does not run.

@@ -69,7 +69,8 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 		err = fmt.Errorf("%w, and deploy that with --dir", secret)
 	}
 	if err == nil && release.Number > 0 {
-		if name := Executable(strings.ReplaceAll(release.Command[0], FilesPart, placed.path()), placed.path()); !strings.Contains(name, "{") {
+		dir := placed.path()
+		if name := Executable(strings.ReplaceAll(release.Command[0], FilesPart, dir), release.Env, dir, dir); !strings.Contains(name, "{") {
 			_, err = exec.LookPath(name)
 		}
 	}
@@ -85,10 +86,32 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// Executable returns the path of a command's first word. A relative path is in the directory of the release, if there is one.
-func Executable(name, dir string) string {
-	if dir != "" && strings.Contains(name, "/") && !filepath.IsAbs(name) {
-		return filepath.Join(dir, name)
+// Executable returns the path of a command's first word. A relative path is in the release's files, which are at dir and which the program
+// sees at seen. A mere name is looked up in the last PATH among some variables, and is otherwise left to the sidecar's own PATH.
+func Executable(name string, variables []string, dir, seen string) string {
+	if strings.Contains(name, "/") {
+		return inRelease(name, seen)
+	}
+	var path string
+	for _, variable := range variables {
+		if value, isPath := strings.CutPrefix(variable, "PATH="); isPath {
+			path = value
+		}
+	}
+	for _, entry := range filepath.SplitList(path) {
+		at := func(dir string) string {
+			return inRelease(filepath.Join(strings.ReplaceAll(entry, FilesPart, dir), name), dir)
+		}
+		if _, err := exec.LookPath(at(dir)); err == nil && filepath.IsAbs(at(dir)) {
+			return at(seen)
+		}
 	}
 	return name
+}
+
+func inRelease(path, dir string) string {
+	if dir != "" && !filepath.IsAbs(path) {
+		return filepath.Join(dir, path)
+	}
+	return path
 }

@@ -33,7 +33,7 @@ const (
 	// reportTimeout is for how long a node tries to report a failed start.
 	reportTimeout = 10 * time.Minute
 	// failureTextMax is how many bytes of the reason and of the output of a failed start are kept.
-	failureTextMax = 2 << 10
+	failureTextMax = 8 << 10
 )
 
 // Use says what is about to use a key's directory.
@@ -178,13 +178,22 @@ func (r *Run) Upgrade(commit func(held context.Context, value []byte) bool) {
 func (r *Run) Fail(cause error, output string) {
 	h, number := r.host, r.Release.Number
 	h.Logger.Warn("a release has not started; its key goes on with the former one", "key", string(r.Key), "program", r.settings.Program,
-		"release", number, "reason", cause, "output", output)
-	if r.settings.Pin == 0 && number > r.settings.release() {
-		failure := &api.ReleaseFailure{Program: r.settings.Program, Release: number, Attempt: r.Release.Attempt, Tag: int(uint16(r.hash))}
-		h.running.Go(func() { h.report(failure) })
-	}
+		"release", number, "reason", cause, "output", lastText(output))
 	if err := r.noteFailure(cause, output); err != nil {
 		r.Postpone(err)
+	}
+}
+
+// Ready says that the release has started. Only that shows that a newer one is to blame for its failed start, and not the key's data.
+func (r *Run) Ready() {
+	program, _ := r.host.node.Programs().Program(r.settings.Program)
+	for _, failed := range r.settings.Failed {
+		failure := &api.ReleaseFailure{Program: program.Name, Release: failed.Release, Attempt: failed.Attempt, Tag: int(uint16(r.hash))}
+		release := program.Release(failed.Release)
+		isNews := release.Status == api.ReleaseActive && release.Attempt == failed.Attempt && !slices.Contains(release.Failures, failure.Tag)
+		if isNews && r.settings.Pin == 0 && failed.Release > r.Release.Number {
+			r.host.running.Go(func() { r.host.report(failure) })
+		}
 	}
 }
 
@@ -196,12 +205,15 @@ func (r *Run) GiveUp(cause error, output string) {
 }
 
 func (r *Run) noteFailure(cause error, output string) error {
-	end := func(text string) string { return strings.ToValidUTF8(text[max(0, len(text)-failureTextMax):], "?") }
-	failure := api.FailedStart{Release: r.Release.Number, Attempt: r.Release.Attempt, Time: time.Now().UTC(), Reason: end(cause.Error()), Output: end(output)}
+	failure := api.FailedStart{Release: r.Release.Number, Attempt: r.Release.Attempt, Time: time.Now().UTC(), Reason: lastText(cause.Error()), Output: lastText(output)}
 	return r.host.edit(r.Held, r.Slot, r.Key, func(s *settings) error {
 		s.addFailure(failure, !r.CanFallBack)
 		return nil
 	})
+}
+
+func lastText(text string) string {
+	return strings.ToValidUTF8(text[max(0, len(text)-failureTextMax):], "?")
 }
 
 func (h *Host) report(failure *api.ReleaseFailure) {
