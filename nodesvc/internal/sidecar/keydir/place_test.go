@@ -5,10 +5,12 @@ package keydir
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 )
 
@@ -68,6 +70,21 @@ func TestSecondNameOfDatabase(t *testing.T) {
 				t.Errorf("%s: %d rows, the copy has %d of %d bytes, warnings: %v", dir, rows, len(after), len(before), p.warnings)
 			}
 		}
+	}
+}
+
+// TestLinkBesideDatabaseIsNoDamage: the database cannot be opened then, which says nothing about the disk.
+func TestLinkBesideDatabaseIsNoDamage(t *testing.T) {
+	p := newPair(t)
+	check(t, connect(t, p.at("a.db"), insertRow).Close())
+	p.cut()
+	check(t, p.audit(), os.Symlink("a.db", p.at("a.db-shm")))
+	p.sleep()
+	p.wake()
+	check(t, os.Remove(p.at("a.db-shm")))
+	isBlamed := func(w api.FileWarning) bool { return w.Kind == api.FileDamaged || w.Remedy != remedyCheck }
+	if rows := countRows(t, p.at("a.db")); rows != 1 || slices.ContainsFunc(p.warnings, isBlamed) {
+		t.Errorf("%d rows, warnings: %v", rows, p.warnings)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -48,6 +49,19 @@ func (p *placement) isEqual(wanted entry) bool {
 		return isEqual
 	}
 	return wanted.kind.hasContent() && p.hasBytes(wanted)
+}
+
+// isComparable reports whether a difference in a file, with those beside it, says something about the disk. A program can arrange them so
+// that they cannot be read, or change by another name.
+func (p *placement) isComparable(name string, suffixes []string) bool {
+	needed := fs.FileMode(0o400)
+	if len(suffixes) > 1 { // a database takes locks
+		needed = 0o600
+	}
+	return !slices.ContainsFunc(suffixes, func(suffix string) bool {
+		info, err := p.root.Lstat(name + suffix)
+		return err == nil && (!info.Mode().IsRegular() || info.Mode()&needed != needed || namesOf(info) > 1 || p.linkStamps[stampOf(info).inode] != stamp{})
+	})
 }
 
 // hasBytes is isEqual for a file that has no log or journal beside it.
