@@ -25,7 +25,7 @@ const (
 )
 
 // TestGreedyTenant has one program take what it can, again and again. Its neighbours are on the same node, and write small files. A
-// further one is restarted all the time, because a start needs the most of what keys share. The nodes have a user and disks of their own.
+// further one is restarted all the time, because a start needs the most of what keys share. The nodes are unprivileged, and have small disks.
 func TestGreedyTenant(t *testing.T) {
 	r := startPerKey(t, &tenantsRun{disk: "1g,nr_inodes=100k"}, cluster.Binary(t), "--sandbox", "--confine", "--exclude", greedyCache)
 	limits := api.LimitChange{Default: true, Memory: new(int64(256 << 20)), Processes: new(int64(64))}
