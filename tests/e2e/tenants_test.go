@@ -68,7 +68,9 @@ func TestProgramFillsTheDisk(t *testing.T) {
 		}
 	}
 	for key, begin := range map[string]func(key string){
-		"running": func(key string) { c.eval(key, fmt.Sprintf(`threading.Timer(0.1, lambda: os.system(%q)).start()`, fill)) },
+		"running": func(key string) {
+			c.eval(key, fmt.Sprintf(`threading.Timer(0.1, lambda: os.system(%q)).start()`, fill))
+		},
 		"hanging": atStart(fill + "; sleep 1000"),
 		"failing": atStart("fallocate -l $(($(stat -f -c '%a * %S' .) - 100000)) cache; exit 1"),
 		"ending": func(key string) {
