@@ -58,7 +58,7 @@ func TestSetup(t *testing.T) {
 		test ! -e /proc/$(systemctl show --value -p MainPID stead-program@m1)/root/etc/stead/private/seal.key`)
 	t.Run("private keys", l.machines[0].hidesKeysFromServices)
 	t.Run("private keys of an earlier setup", func(t *testing.T) {
-		l.machines[0].run(t, `sed -i '/stead-keys/d; /^SupplementaryGroups/d' /etc/systemd/system/stead-*.service.d/10-setup.conf
+		l.machines[0].run(t, `rm /etc/systemd/system/stead-*.service.d/20-keys.conf
 			chgrp stead /etc/stead/tls/* && systemctl daemon-reload && systemctl restart stead-control stead-proxy && groupdel stead-keys`)
 		l.await(t, "stead doctor")
 		l.machines[0].run(t, "rm /etc/stead/tls/proxy-m1-key.pem")

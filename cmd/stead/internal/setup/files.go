@@ -20,7 +20,7 @@ func (d *Directory) WriteFiles(target string, out io.Writer) error {
 	if err := makePrivateDirectory(target); err != nil {
 		return err
 	}
-	text := "On each machine, install the package, copy the files to /, and run:\n  groupadd -f --system stead-keys && chgrp -R stead /etc/stead && systemctl daemon-reload\n"
+	text := "On each machine, install the package, copy the files to /, and run:\n  chgrp -R stead /etc/stead && systemctl daemon-reload\n"
 	for _, m := range d.Machines {
 		files, units := layout.Files(m, d.members())
 		for _, file := range files {

@@ -99,12 +99,12 @@ func (l *Layout) memberFiles(m spec.Machine, join []spec.Machine) []File {
 		"join", Addresses(join), "expect", strconv.Itoa(len(join))))
 	variables, args := environment(with(settings, "name", m.Name, "listen", listen(m, PortControl), "advertise", m.At(PortControl),
 		"raft-listen", listen(m, portRaft), "raft-advertise", m.At(portRaft), "tls-dir", TLSDir, "seal-key", sealKeyPath))
-	unit := "EnvironmentFile=" + foundingPath + "\n" + execStart(controlUnit) + execWords(args) + "\n" + writable(settings.Get("snapshot-dir")) +
-		keysGroup("member", m.Name)
+	unit := "EnvironmentFile=" + foundingPath + "\n" + execStart(controlUnit) + execWords(args) + "\n" + writable(settings.Get("snapshot-dir"))
 	if settings.Has("dns-listen") {
 		unit += "AmbientCapabilities=CAP_NET_BIND_SERVICE\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\n"
 	}
-	return append(files, File{foundingPath, notice + first, atOnce}, File{"/etc/stead/control.env", notice + variables, restart}, dropIn(controlUnit, unit))
+	return append(files, File{foundingPath, notice + first, atOnce}, File{"/etc/stead/control.env", notice + variables, restart}, dropIn(controlUnit, unit),
+		keysGroup(controlUnit, "member-"+m.Name))
 }
 
 // proxyFiles has as much as possible in the configuration file: the proxy's successor reads that again, but inherits the variables.
@@ -124,13 +124,12 @@ func (l *Layout) proxyFiles(m spec.Machine, members []spec.Machine) []File {
 	if l.Sections[spec.Control].Has("dns-listen") {
 		settings = with(settings, "drain-delay", "10s")
 	}
-	unit := keysGroup("proxy", m.Name)
+	var unit string
 	if settings.Has("vip") {
-		_, floating, _ := strings.Cut(unitText(proxyUnit+".service.d/floating-addresses.conf"), "[Service]\n")
-		unit += floating
+		_, unit, _ = strings.Cut(unitText(proxyUnit+".service.d/floating-addresses.conf"), "[Service]\n")
 	}
 	return append(files, File{proxyConfPath, notice + proxyConfiguration(settings), replace},
-		File{"/etc/stead/proxy.env", notice + variables, restart}, dropIn(proxyUnit, unit))
+		File{"/etc/stead/proxy.env", notice + variables, restart}, dropIn(proxyUnit, unit), keysGroup(proxyUnit, "proxy-"+m.Name))
 }
 
 // listeners returns the proxies' addresses for clients.

@@ -71,11 +71,11 @@ unmark() { for name; do rm -f "$state/pending/$name"; done; }
 
 add_group() { getent group "$1" >/dev/null || groupadd --system "$1"; }
 
-# guard_key gives a private key the group with which its unit runs. That is stead until the drop-in of an earlier release is replaced.
+# guard_key gives a private key the group with which its unit runs. On a machine of an earlier release, that is still stead.
 guard_key() {
-	drop_in=/etc/systemd/system/$1.service.d/10-setup.conf
+	drop_ins=/etc/systemd/system/$1.service.d
 	add_group stead-keys
-	if [ -e $drop_in ] && ! grep -q stead-keys $drop_in; then chgrp stead "$2"; else chgrp stead-keys "$2"; fi && chmod 640 "$2"
+	if [ -e $drop_ins/10-setup.conf ] && [ ! -e $drop_ins/20-keys.conf ]; then chgrp stead "$2"; else chgrp stead-keys "$2"; fi && chmod 640 "$2"
 }
 
 # put PATH BASE64 replaces a file in one step.
@@ -86,7 +86,8 @@ put() {
 	/etc/stead/tls/member-*-key.pem) guard_key stead-control "$1.new" ;;
 	/etc/stead/tls/proxy-*-key.pem) guard_key stead-proxy "$1.new" ;;
 	/etc/stead/*) chgrp stead "$1.new" && chmod 640 "$1.new" ;;
-	*/10-setup.conf) add_group stead-keys ;; # its arguments may have secrets
+	*/10-setup.conf) ;; # its arguments may have secrets
+	*/20-keys.conf) add_group stead-keys && chmod 644 "$1.new" ;;
 	*) chmod 644 "$1.new" ;;
 	esac || exit
 	sync "$1.new"
@@ -190,7 +191,8 @@ retire() {
 	cd /etc/stead
 	for role in member node proxy; do rm -f "tls/$role-$name.pem" "tls/$role-$name-key.pem"; done
 	rm -f tls/ca.pem private/seal.key private/control-* private/proxy-* copies/node-* archive.key proxy.conf \
-		control.env founding.env node.env program.env proxy.env service.env /etc/systemd/system/stead-*.service.d/10-setup.conf
+		control.env founding.env node.env program.env proxy.env service.env /etc/systemd/system/stead-*.service.d/10-setup.conf \
+		/etc/systemd/system/stead-*.service.d/20-keys.conf
 	systemctl daemon-reload
 	rm $state/machine
 }

@@ -24,7 +24,8 @@ func (l *Layout) nodeFiles(m spec.Machine, members []spec.Machine, canConfine bo
 		_, settings = split(settings, "zone")
 		settings = with(settings, "zone", m.Zone)
 	}
-	unit := "InaccessiblePaths=" + privateDir + " -/var/lib/stead/control -/var/lib/stead/proxy\n"
+	unit := "InaccessiblePaths=" + privateDir + "\n"
+	files = append(files, keysDropIn(l.nodeUnit(m), "InaccessiblePaths=-/var/lib/stead/control -/var/lib/stead/proxy\n"))
 	if url := l.Sections[spec.Archive].Get("url"); url != "" {
 		settings, files = with(settings, "archive-key-file", archiveKeyPath), append(files, File{archiveKeyPath, l.ArchiveKey, atOnce})
 		if directory, isShared := strings.CutPrefix(url, "file://"); isShared {

@@ -41,10 +41,15 @@ func dropIn(unit, lines string) File {
 	return File{"/etc/systemd/system/" + unit + ".service.d/10-setup.conf", notice + "[Service]\n" + lines, restart}
 }
 
-// keysGroup returns the lines that give a member or proxy and its private key a group which the node and its programs lack. Linux then
-// also keeps these from the process's memory, and from its files in /proc. machine.sh has the same name.
-func keysGroup(role, name string) string {
-	return "Group=stead-keys\nSupplementaryGroups=stead\nExecStartPre=+chgrp stead-keys " + TLSDir + "/" + role + "-" + name + "-key.pem\n"
+// keysDropIn has the lines that keep services from the member's and the proxy's keys. machine.sh has the same name.
+func keysDropIn(unit, lines string) File {
+	return File{"/etc/systemd/system/" + unit + ".service.d/20-keys.conf", notice + "[Service]\n" + lines, restart}
+}
+
+// keysGroup gives a process and its private key a group that the node and its programs lack. Linux then also keeps these from the process's
+// memory, and from its files in /proc.
+func keysGroup(unit, owner string) File {
+	return keysDropIn(unit, "Group=stead-keys\nSupplementaryGroups=stead\nExecStartPre=+chgrp stead-keys "+TLSDir+"/"+owner+"-key.pem\n")
 }
 
 // writable returns the line that lets a process write a directory, if there is one.
