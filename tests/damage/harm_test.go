@@ -20,7 +20,7 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
-// errFlushed says that the damage would hit a file that Pebble only keeps to use its room again. The trial is repeated.
+// errFlushed says that the damage would hit a file that Pebble only keeps to use its room again. The cell gets another trial.
 var errFlushed = errors.New("the log with the last writes was flushed just before")
 
 // target is a file that a trial damages.

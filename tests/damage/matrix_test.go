@@ -133,16 +133,17 @@ func randomOf(name string) *rand.Rand {
 	return rand.New(rand.NewPCG(*seed, sum.Sum64()))
 }
 
-// try runs a trial as a subtest, and again if its damage has found nothing to hit.
+// try runs a trial as a subtest. It judges each cell that was damaged, and sets the trial up again for those that had no file to damage.
 func try(t *testing.T, cells []cell, s *score, attemptsLeft int) {
-	name, isRepeated := cells[0].trialName(), false
+	name := cells[0].trialName()
+	var untried []cell
 	t.Run(name+strings.Repeat(",again", attempts-attemptsLeft), func(t *testing.T) { // a name with # would end the bucket's URL
 		var found map[cell]evidence
 		r := newTrial(t, cells, randomOf(name))
 		defer func() { // also after t.Fatal
-			if isRepeated = attemptsLeft > 1 && slices.ContainsFunc(r.targets, func(g *target) bool { return g.err == errFlushed }); isRepeated {
-				fmt.Printf("%s is repeated: %v\n", name, errFlushed)
-			} else if hasFailed := s.add(cells, found); (hasFailed || t.Failed()) && *keepDir != "" && r.victim != nil {
+			isUntried := func(c cell) bool { return attemptsLeft > 1 && found[c].untried == errFlushed }
+			untried = slices.DeleteFunc(slices.Clone(cells), func(c cell) bool { return !isUntried(c) })
+			if hasFailed := s.add(slices.DeleteFunc(slices.Clone(cells), isUntried), found); (hasFailed || t.Failed()) && *keepDir != "" && r.victim != nil {
 				r.keepLogs(filepath.Join(*keepDir, name))
 			}
 		}()
@@ -152,8 +153,12 @@ func try(t *testing.T, cells []cell, s *score, attemptsLeft int) {
 			found = tryNodes(r)
 		}
 	})
-	if isRepeated {
-		try(t, cells, s, attemptsLeft-1)
+	if len(untried) > 0 {
+		fmt.Printf("%d cells of %s get another trial: %v\n", len(untried), name, errFlushed)
+		s.mu.Lock()
+		s.trials++
+		s.mu.Unlock()
+		try(t, untried, s, attemptsLeft-1)
 	}
 }
 
