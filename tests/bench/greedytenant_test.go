@@ -51,7 +51,7 @@ var sharedThings = []struct {
 	{"disk", func(cache string) error { // as fast as an SSD
 		return betweenRequests(func() error { return fillFile(filepath.Join(cache, "large"), 2048, 2*time.Millisecond) })
 	}},
-	{"inodes", func(cache string) error { // about 30,000 each second
+	{"inodes", func(cache string) error { // up to 50,000 each second
 		return betweenRequests(func() error {
 			return takeUpTo(200_000, func(i int) error {
 				if i%50 == 0 {
