@@ -29,6 +29,9 @@ type JobRestore struct {
 	Ended time.Time `json:"ended,omitzero"`
 	// Rollback takes the place of a moment: the job withdraws a release, and restores its keys. With Undo, it undoes that.
 	Rollback *Rollback `json:"rollback,omitempty"`
+	// Planned is when the plan was made. The job fails for a key that was created since, and a Rollback for one that has changed at all. It
+	// needs LivesLevel.
+	Planned time.Time `json:"planned,omitzero"`
 }
 
 // JobPlan is the response to POST /v1/archive/job-plan, whose body is a NewJob with a Restore.
@@ -51,6 +54,9 @@ type RestoreCounts struct {
 	// With a Rollback, Pinned keys stay as they are, and Undone counts the later changes of the keys that are restored.
 	Pinned int64 `json:"pinned,omitempty"`
 	Undone int64 `json:"undone,omitempty"`
+	// Reused counts the restored keys that were deleted since the moment, and exist again. They may have another owner.
+	Reused  int64            `json:"reused,omitempty"`
+	Details *RollbackDetails `json:"details,omitempty"` // with a Rollback
 }
 
 // Add adds the counts of other keys.
@@ -58,5 +64,9 @@ func (c *RestoreCounts) Add(other RestoreCounts) {
 	c.Changed, c.Deleted, c.Removed = c.Changed+other.Changed, c.Deleted+other.Deleted, c.Removed+other.Removed
 	c.Unchanged, c.Later, c.Erased = c.Unchanged+other.Unchanged, c.Later+other.Later, c.Erased+other.Erased
 	c.Refused, c.Refusal = c.Refused+other.Refused, cmp.Or(c.Refusal, other.Refusal)
-	c.Pinned, c.Undone = c.Pinned+other.Pinned, c.Undone+other.Undone
+	c.Pinned, c.Undone, c.Reused = c.Pinned+other.Pinned, c.Undone+other.Undone, c.Reused+other.Reused
+	if other.Details != nil {
+		c.Details = cmp.Or(c.Details, new(RollbackDetails))
+		c.Details.Add(*other.Details)
+	}
 }

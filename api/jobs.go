@@ -139,6 +139,8 @@ func (n NewJob) validateWork() *Problem {
 	if n.Restore.Rollback != nil {
 		if n.Prefix != "" || n.Restore.Before != "" || !n.Restore.At.IsZero() {
 			return NewProblem(CodeInvalid, "a rollback has no prefix or moment").InField("restore")
+		} else if _, problem := decodeKeyField("key", n.Restore.Rollback.Key); n.Restore.Rollback.Key != "" {
+			return problem
 		}
 		return nil
 	}

@@ -74,8 +74,21 @@ type KeySettingsChange struct {
 	Program     *string `json:"program,omitempty"` // empty: the sidecars' own command
 	Release     *int    `json:"release,omitempty"` // pins the key; 0: it follows deploys
 	AlwaysAwake *bool   `json:"always_awake,omitempty"`
-	// Force allows another program, or an older release, than has written the key's data. For a new key it allows any template.
+	// Secret is what {secret} stands for, as GET /.stead/key/settings has returned it from another cluster.
+	Secret string `json:"secret,omitempty"`
+	// Rollback needs LivesLevel.
+	Rollback *KeyRollback `json:"rollback,omitempty"`
+	// Force allows another program, or an older release, than has written the key's data, and another secret. For a new key it allows any
+	// template.
 	Force bool `json:"force,omitempty"`
+}
+
+// Validate returns a problem that names the first invalid field. It has no value of a variable, and no secret.
+func (c KeySettingsChange) Validate() *Problem {
+	if c.Secret != "" && !pieceDigest.MatchString(c.Secret) {
+		return NewProblem(CodeInvalid, "it has 64 hexadecimal digits").InField("secret")
+	}
+	return c.VariableChange.Validate()
 }
 
 // KeySettings is what operators see of the settings of a key.
@@ -87,6 +100,10 @@ type KeySettings struct {
 	Env         []string      `json:"env,omitempty"` // only the names
 	AlwaysAwake bool          `json:"always_awake,omitempty"`
 	Failed      []FailedStart `json:"failed,omitempty"`
+	Life        Life          `json:"life,omitempty"`
+	// Left is the last release that was rolled back for this key alone, and LeftWithData says how.
+	Left         int  `json:"left,omitempty"`
+	LeftWithData bool `json:"left_with_data,omitempty"`
 }
 
 // FailedStart says why a release has not started for a key.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ const (
 	ReleasePieceSize   = 8 << 20   // bytes of each piece of that archive, except the last
 	ReleaseCommandMax  = 16 << 10  // bytes
 	ReleaseMessageMax  = 200       // bytes
+	ReleaseOwnMax      = 16        // directories that are the key's own, with 256 bytes each
 	ReleaseFailuresMax = 3         // a rollout stops when the release has not started for so many keys
 	ProgramListMax     = 1 << 20   // bytes of all releases of a cluster as JSON, without their files
 )
@@ -50,6 +52,7 @@ type Release struct {
 	Env     []string      `json:"env,omitempty"`    // names of variables; only nodes get NAME=VALUE
 	Health  string        `json:"health,omitempty"` // the path that says when the program is ready
 	Pieces  []string      `json:"pieces,omitempty"` // the SHA-256 of each piece of its files, in hex
+	Own     []string      `json:"own,omitempty"`    // directories among these files that are the key's own, in a sandbox
 	Change  ChangeID      `json:"change"`           // that has staged it
 	Created time.Time     `json:"created"`
 	Message string        `json:"message,omitempty"` // says what is new
@@ -60,6 +63,10 @@ type Release struct {
 	// Was is its status before its rollback, and Jobs are those that have restored its keys.
 	Was  ReleaseStatus `json:"was,omitempty"`
 	Jobs []JobID       `json:"jobs,omitempty"`
+	// Former was for all keys in its place when it was rolled back. Its jobs ran from Began to Ended. Below LivesLevel, all are zero.
+	Former int       `json:"former,omitempty"`
+	Began  time.Time `json:"began,omitzero"`
+	Ended  time.Time `json:"ended,omitzero"`
 }
 
 // CanRun reports whether the release exists, and is not staged.
@@ -138,6 +145,8 @@ type NewRelease struct {
 	Health  *string  `json:"health,omitempty"`
 	Pieces  []string `json:"pieces,omitempty"`
 	Message string   `json:"message,omitempty"` // is not taken from an earlier release; it needs PipelineLevel
+	// Own replaces Release.Own unless it is nil. It needs PipelineLevel.
+	Own *[]string `json:"own,omitempty"`
 	VariableChange
 }
 
@@ -158,10 +167,16 @@ func (n NewRelease) Validate() *Problem {
 		return NewProblem(CodeInvalid, "a message is one line, with at most %d bytes of UTF-8", ReleaseMessageMax).InField("message")
 	case n.Health != nil && !healthPath.MatchString(*n.Health):
 		return NewProblem(CodeInvalid, "a path begins with /, and has at most 256 bytes of ASCII without spaces").InField("health")
+	case n.Own != nil && (len(*n.Own) > ReleaseOwnMax || slices.ContainsFunc(*n.Own, isBadOwn)):
+		return NewProblem(CodeInvalid, "there are at most %d, each a relative path such as uploads, with at most 256 bytes", ReleaseOwnMax).InField("own")
 	case len(n.Pieces) > ReleaseSizeMax/ReleasePieceSize || slices.ContainsFunc(n.Pieces, func(p string) bool { return !pieceDigest.MatchString(p) }):
 		return NewProblem(CodeInvalid, "there are at most %d, each a SHA-256 in hex", ReleaseSizeMax/ReleasePieceSize).InField("pieces")
 	}
 	return cmp.Or(validateShare(n.Share), n.VariableChange.Validate())
+}
+
+func isBadOwn(dir string) bool {
+	return !fs.ValidPath(dir) || dir == "." || len(dir) > 256 || !isArgument(dir)
 }
 
 func validateShare(share int) *Problem {
@@ -216,12 +231,4 @@ type ReleaseFailure struct {
 	Release int    `json:"release"`
 	Attempt int    `json:"attempt"`
 	Tag     int    `json:"tag"` // 16 bits of the key's hash, so that a key counts once and is not named
-}
-
-// Rollback names the release whose keys a job returns to just before their upgrades.
-type Rollback struct {
-	Program string `json:"program"`
-	Release int    `json:"release"`
-	// Revision is that of the ProgramList in which the release is withdrawn. The cluster sets it.
-	Revision uint64 `json:"revision,omitempty"`
 }

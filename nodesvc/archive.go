@@ -39,7 +39,7 @@ func (c ArchiveConfig) holdBytes() int64 {
 
 func (n *Node) newArchiveAgent(buckets *archiving.Buckets) *archiving.Agent {
 	config := archiving.Config{
-		ID: n.config.ID, Kind: n.config.kind(), Node: n, Open: n.slots.archived, Keys: n.keys, Restrictions: n.restrictions, Rollbacks: n.config.Rollbacks,
+		ID: n.config.ID, Kind: n.config.kind(), Node: n, Open: n.slots.archived, Keys: n.keys, Restrictions: n.restrictions,
 		Buckets: buckets, HoldBytes: n.config.Archive.holdBytes(), Dir: n.dir.path, ScratchDir: n.dir.scratchDir(),
 		Draining: n.life.draining, Logger: n.logger,
 	}

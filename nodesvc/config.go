@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/nodesvc/archiving"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/transfer"
 )
@@ -154,7 +155,9 @@ type Config struct {
 	// CreateKey gives a key its first state, for a service whose keys must be created: see [Node.CreateKey]. It may be nil.
 	CreateKey func(ctx context.Context, key []byte) error
 
-	// Rollbacks is for a sidecar that takes releases. Other services leave it nil.
+	// KeySettings is for a sidecar that takes releases. Other services leave it nil.
+	KeySettings keyops.Settings
+	// Deprecated: Rollbacks has no effect. The sidecar sets KeySettings.
 	Rollbacks archiving.Rollbacks
 
 	// EraseFiles is for such a service too. The node calls it for each erasure, whether or not it has the slot, when its store includes the

@@ -32,37 +32,50 @@ func (n *Node) DeleteKey(ctx context.Context, key []byte) error { return n.keys.
 // outcome_unknown if it may have been created.
 func (n *Node) CreateKey(ctx context.Context, key []byte) error { return n.keys.Create(ctx, key) }
 
+// KeyCreated says that a service has created a key itself, as Config.CreateKey does. The suspension of a deleted key with its name ends.
+func (n *Node) KeyCreated(ctx context.Context, key []byte) { n.keys.Created(ctx, key) }
+
 func (n *Node) newKeyOperations() *keyops.Operations {
 	return keyops.New(keyops.Config{
 		Node: n, Open: n.slots.keyed, UpdateAlarms: n.slots.updateAlarms, AllowKeyRecords: n.membership.allowKeyRecords,
-		RemoveHosts:     n.membership.removeHosts,
+		ChangeLife: n.changeLife, Settings: n.config.KeySettings,
 		Deleted:         func(key []byte) { n.archive.ForgetPlan(key) },
 		AroundKeyChange: n.config.AroundKeyChange, CheckCopy: n.config.CheckCopy, CreateKey: n.config.CreateKey,
 		Restrictions: n.restrictions, Limiter: n.limiter, Security: n.config.Security, Dir: n.dir.path, Logger: n.logger,
 	})
 }
 
-// hostRemover is a ControlPlane that lists hosts.
-type hostRemover interface {
-	RemoveDomainsOf(ctx context.Context, id api.NodeID, key []byte) error
-}
-
-// removeHosts removes the hosts of a deleted key. It needs the control plane only if the last beat's response says that there are any.
-func (m *membership) removeHosts(ctx context.Context, key []byte) error {
-	remover, canRemove := m.control.(hostRemover)
-	if !canRemove || m.level.Load() < api.DomainsLevel {
-		return nil
+// hostRemover is a ControlPlane that lists hosts, and lifeChanger one that has api.LivesLevel.
+type (
+	hostRemover interface {
+		RemoveDomainsOf(ctx context.Context, id api.NodeID, key []byte) error
 	}
-	isNeeded := m.hasDomains.Load()
-	if !isNeeded { // the first host may have been added since
+	lifeChanger interface {
+		ChangeLife(ctx context.Context, id api.NodeID, change api.LifeChange) error
+	}
+)
+
+// changeLife is keyops.Config.ChangeLife. A deletion needs the control plane only if the last beat's response says that the key may have
+// hosts or limits.
+func (n *Node) changeLife(ctx context.Context, key []byte, ended, begun api.Life) (err error) {
+	isNeeded := begun != "" || n.membership.hasDomains.Load() || n.restrictions.Names(key)
+	if !isNeeded { // the first one may have been added since
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, api.NodeBeatInterval)
 		defer cancel()
 	}
-	if err := remover.RemoveDomainsOf(ctx, m.registration.ID, key); err != nil && isNeeded {
+	if changer, can := n.control.(lifeChanger); can && n.Level() >= api.LivesLevel {
+		err = changer.ChangeLife(ctx, n.config.ID, api.LifeChange{Key: api.EncodeKey(key), Ended: ended, Begun: begun})
+	} else if remover, can := n.control.(hostRemover); can && n.Level() >= api.DomainsLevel && begun == "" {
+		err = remover.RemoveDomainsOf(ctx, n.config.ID, key)
+	}
+	switch {
+	case err == nil || !isNeeded:
+		return nil
+	case begun == "":
 		return api.NewProblem(api.CodeOutcomeUnknown, "the key is deleted, but its hosts may be left: %v", err).WithNext("repeat the deletion")
 	}
-	return nil
+	return api.NewProblem(api.CodeOutcomeUnknown, "the key has its state, but may have the hosts and limits of another one: %v", err).WithNext("stead keys show KEY")
 }
 
 // keyed returns the open slots and their service, or why the node cannot work on keys.

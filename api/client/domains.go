@@ -39,6 +39,14 @@ func (c *Client) RemoveDomainsOf(ctx context.Context, id api.NodeID, key []byte)
 	return err
 }
 
+// ChangeLife says that a node has deleted, created or restored a key. It needs api.LivesLevel, and tries each member once.
+func (c *Client) ChangeLife(ctx context.Context, id api.NodeID, change api.LifeChange) error {
+	req := post("change the key's hosts and limits", nodePath(id)+"/lives", change)
+	req.once = true
+	_, err := call[api.ChangeResponse](ctx, c, req)
+	return err
+}
+
 // DomainUpdate returns what has changed in the table of hosts after the revision that a proxy has. It tries each member once.
 func (c *Client) DomainUpdate(ctx context.Context, id api.ProxyID, has api.Version) (api.DomainUpdate, error) {
 	query := url.Values{}

@@ -62,6 +62,7 @@ func drawJobPlan(t *table, plan api.JobPlan) {
 	}
 	add("restores", plan.Changed, changed)
 	add("brings back", plan.Deleted, " of these, deleted since")
+	add("REPLACES", plan.Reused, " of these, which were deleted since and exist again, perhaps for another owner")
 	add("DELETES", plan.Removed, " of these, which had no state then")
 	add("leaves", plan.Unchanged, unchanged)
 	add("leaves", plan.Later, " made later")

@@ -112,6 +112,9 @@ func effectsOf(plan *api.RestorePlan) (effects []string) {
 	default:
 		effects = []string{"writes " + size + " of state"}
 	}
+	if plan.OtherLife {
+		effects = append(effects, "REPLACES ANOTHER KEY of that name: the key was deleted and created again since, perhaps for another owner")
+	}
 	if plan.Alarms > 0 {
 		effects = append(effects, fmt.Sprintf("brings back %s, paused", plural(plan.Alarms, "alarm")))
 	}
@@ -137,7 +140,9 @@ func describeChanges(count api.ChangeCount) string {
 
 func (v restoreView) question() string {
 	deleted := v.count(func(key *keyRestore) bool { return isPlanned(key) && key.Plan.Restore.Deletes && key.Plan.Replaces })
-	if deleted > 0 {
+	if other := v.count(func(key *keyRestore) bool { return isPlanned(key) && key.Plan.OtherLife }); other > 0 {
+		return fmt.Sprintf("Restore %s? This gives the data of a former owner to %s created since.", v.subject(), plural(other, "key"))
+	} else if deleted > 0 {
 		return fmt.Sprintf("Restore %s? This deletes the state of %s.", v.subject(), plural(deleted, "key"))
 	}
 	return fmt.Sprintf("Restore %s?", v.subject())

@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -29,6 +31,7 @@ type deployFlags struct {
 	asked       api.NewRelease
 	variables   variableFlags
 	dir, health string
+	own         []string
 	waits       bool
 }
 
@@ -43,6 +46,7 @@ func deployCommand() *cobra.Command {
 	flags.StringVar(&f.dir, "dir", "", "`directory` with the files of the release, at most 512 MiB")
 	flags.StringVar(&f.health, "health", "", "`path` that responds with 2xx when the program is ready; with '', it is ready when it accepts connections")
 	flags.StringVar(&f.asked.Message, "message", "", "a `line` that says what is new; by default the last commit of git in --dir")
+	flags.StringArrayVar(&f.own, "own", nil, "in a sandbox, this `directory` of the files is each key's own, such as uploads; can be repeated; '': none")
 	flags.BoolVar(&f.waits, "wait", false, "start the release for three keys, and end with 1 if it fails")
 	f.variables.add(flags, &f.asked.VariableChange, true)
 	addCanaryFlag(flags, &f.asked.Share)
@@ -60,6 +64,14 @@ func (f *deployFlags) parse(command *cobra.Command, args []string) error {
 	}
 	if f.asked.Program, f.asked.Command = args[0], args[1:]; command.Flags().Changed("health") {
 		f.asked.Health = &f.health
+	}
+	if command.Flags().Changed("own") {
+		f.asked.Own = &[]string{}
+	}
+	for _, dir := range slices.Compact(slices.Sorted(slices.Values(f.own))) {
+		if dir != "" {
+			*f.asked.Own = append(*f.asked.Own, path.Clean(dir))
+		}
 	}
 	if err := f.variables.read(command); err != nil {
 		return err

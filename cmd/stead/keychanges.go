@@ -67,7 +67,7 @@ func keyChangeCommands(o *clientFlags) []*cobra.Command {
 		Use: "exec KEY -- COMMAND...", Short: "Run a command in a key's directory, with sidecars that have --per-key", Long: keysExecLong, RunE: o.withKeys(execInKey),
 		Example: "  stead keys exec acme -- pocketbase superuser upsert ann@example.com \"$PASSWORD\" --dir {data}",
 	}
-	return []*cobra.Command{create, keysSetCommand(o), restart, exec}
+	return []*cobra.Command{create, keysSetCommand(o), keysSettingsCommand(o), restart, exec}
 }
 
 // withKeys returns the function of a command that sends requests about keys to their nodes.

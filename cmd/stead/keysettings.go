@@ -1,9 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"io"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 
@@ -11,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc/sidecar"
@@ -19,10 +23,14 @@ import (
 const keysSetLong = `Change the settings of keys, in a cluster whose sidecars have --per-key and --allow-deploy. A key's program is stopped between two
 requests, and has the settings from its next start on. "stead keys show" prints them, without the values of variables.`
 
+const keysSettingsLong = `Print the settings of a key as JSON, with the values of its variables and its secret. "stead keys create --settings" gives them to a
+key in another cluster. A fixed release is left out, because each cluster numbers its releases itself.`
+
 // keySettingFlags are the flags of stead keys set and stead keys create.
 type keySettingFlags struct {
 	asked       api.KeySettingsChange
 	variables   variableFlags
+	file        string
 	program     string
 	release     int
 	alwaysAwake bool
@@ -32,6 +40,7 @@ func (f *keySettingFlags) add(flags *pflag.FlagSet, canUnset bool) {
 	flags.StringVar(&f.program, "program", "", "`name` of the program from stead deploy that the keys run; '': the sidecars' own command")
 	flags.IntVar(&f.release, "release", 0, "give the keys the fixed release with this `number`; 0: they follow deploys")
 	flags.BoolVar(&f.alwaysAwake, "always-awake", false, "run the programs also without requests; --always-awake=false ends that")
+	flags.StringVar(&f.file, "settings", "", "`file` from stead keys settings, with program, variables and secret; other flags override it")
 	f.variables.add(flags, &f.asked.VariableChange, canUnset)
 	omitVariables(flags)
 }
@@ -39,6 +48,9 @@ func (f *keySettingFlags) add(flags *pflag.FlagSet, canUnset bool) {
 // read completes the request, and reports whether it has a setting.
 func (f *keySettingFlags) read(command *cobra.Command) (isAny bool, err error) {
 	flags := command.Flags()
+	if err = f.variables.read(command); err == nil && flags.Changed("settings") {
+		err = f.readFile()
+	}
 	if flags.Changed("program") {
 		f.asked.Program = &f.program
 	}
@@ -48,7 +60,42 @@ func (f *keySettingFlags) read(command *cobra.Command) (isAny bool, err error) {
 	if flags.Changed("always-awake") {
 		f.asked.AlwaysAwake = &f.alwaysAwake
 	}
-	return slices.ContainsFunc([]string{"program", "release", "always-awake", "env", "env-file", "unset"}, flags.Changed), f.variables.read(command)
+	return slices.ContainsFunc([]string{"program", "release", "always-awake", "env", "env-file", "unset", "settings"}, flags.Changed), err
+}
+
+// keySettingsFileMax limits the file of --settings, in bytes.
+const keySettingsFileMax = 1 << 20
+
+// readFile keeps the file's text out of its errors.
+func (f *keySettingFlags) readFile() error {
+	file, err := os.Open(f.file)
+	if err != nil {
+		return usageError{err}
+	}
+	defer file.Close()
+	var read api.KeySettingsChange
+	content, err := io.ReadAll(io.LimitReader(file, keySettingsFileMax))
+	if err != nil || api.DecodeStrict(bytes.TrimPrefix(content, []byte("\ufeff")), &read) != nil || read.Program == nil || read.Validate() != nil {
+		return usage("%s is not the output of stead keys settings", f.file)
+	}
+	f.asked.Env, f.asked.Program, f.asked.AlwaysAwake, f.asked.Secret = append(read.Env, f.asked.Env...), read.Program, read.AlwaysAwake, read.Secret
+	return nil
+}
+
+func keysSettingsCommand(o *clientFlags) *cobra.Command {
+	command := &cobra.Command{Use: "settings KEY", Short: "Print a key's program, variables and secret, to move it to another cluster", Long: keysSettingsLong, Args: cobra.ExactArgs(1)}
+	command.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
+		if err := checkKeys(args[0]); err != nil {
+			return err
+		}
+		var settings api.KeySettingsChange
+		ctx, request := s.command.Context(), slotclient.Request{Method: http.MethodGet, Target: slotclient.KeyTarget(sidecar.KeySettingsPath, []byte(args[0]))}
+		if err := keys.Nodes.Retry(ctx, keys.Nodes.View().Slot([]byte(args[0])), func(node ring.Node) error { return keys.Call(ctx, node, request, &settings) }); err != nil {
+			return err
+		}
+		return writeJSON(s.stdout(), settings)
+	})
+	return command
 }
 
 func keysSetCommand(o *clientFlags) *cobra.Command {
@@ -57,7 +104,7 @@ func keysSetCommand(o *clientFlags) *cobra.Command {
 		Use: "set KEY...", Short: "Give keys variables, a program or a release, or keep them awake", Long: keysSetLong, Args: cobra.MinimumNArgs(1),
 		Example: "  stead keys set acme --env PLAN=pro\n  stead keys set acme --release 7",
 	}
-	command.Flags().BoolVar(&f.asked.Force, "force", false, "allow another program, or an older release, than has written the data")
+	command.Flags().BoolVar(&f.asked.Force, "force", false, "allow another program, or an older release, than has written the data, and another secret")
 	f.add(command.Flags(), true)
 	command.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
 		if isAny, err := f.read(command); err != nil || !isAny {
@@ -78,9 +125,9 @@ func (f *keySettingFlags) send(s *clientCommand, keys keyclient.Client, method s
 func drawKeySettings(t *table, s api.KeySettings) {
 	if s.Program != "" {
 		parts := []string{s.Program}
-		for i, number := range []int{s.Release, s.Pinned, s.Next} {
+		for i, number := range []int{s.Release, s.Pinned, s.Left, s.Next} {
 			if number > 0 {
-				parts = append(parts, fmt.Sprintf([]string{"release %d", "pinned to %d", "starts %d next"}[i], number))
+				parts = append(parts, fmt.Sprintf([]string{"release %d", "pinned to %d", "rolled back from %d", "starts %d next"}[i], number))
 			}
 		}
 		t.add("program", strings.Join(parts, ", "))
@@ -93,5 +140,8 @@ func drawKeySettings(t *table, s api.KeySettings) {
 	}
 	if s.AlwaysAwake {
 		t.add("awake", "always")
+	}
+	if s.Life != "" {
+		t.add("life", s.Life)
 	}
 }

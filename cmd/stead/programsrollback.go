@@ -1,22 +1,33 @@
 package main
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
 const programsRollbackLong = `Return the keys of a program's newest release to the release that each ran before. The command shows a plan, and asks. Keys
 with a fixed release stay. Repeating the command goes no further back: name an earlier release with --release.
 
 Without --with-data, the older code gets the data as it is now. With it, the archive returns each key to just before its upgrade,
-which undoes all its later writes. That runs as a job, so Ctrl-C leaves it running. --undo undoes either kind.`
+which undoes all its later writes. That runs as a job, so Ctrl-C leaves it running. It skips and names a key that changes while the
+command asks. With --yes, it also undoes the writes and upgrades that follow the plan. --undo undoes either kind.
+
+With --key, only that key leaves its release, also if it is fixed to it. It keeps its pin, and otherwise gets the next deploy.`
 
 // rollbackFlags are the flags of stead programs rollback.
 type rollbackFlags struct {
 	release                       int
+	key                           string
 	withData, undo, yes, isDryRun bool
 }
 
@@ -24,12 +35,13 @@ func programsRollbackCommand(o *clientFlags) *cobra.Command {
 	f := &rollbackFlags{}
 	command := &cobra.Command{
 		Use: "rollback PROGRAM", Short: "Return keys to their former release, with or without their data", Long: programsRollbackLong, Args: cobra.ExactArgs(1),
-		Example: "  stead programs rollback notes --with-data\n  stead programs rollback notes --undo", RunE: o.withRollout(f.run),
+		Example: "  stead programs rollback notes --with-data\n  stead programs rollback notes --undo\n  stead programs rollback notes --key acme", RunE: o.withRollout(f.run),
 	}
 	flags := command.Flags()
 	flags.BoolVar(&f.withData, "with-data", false, "also return each key's data to just before its upgrade; needs the archive")
 	flags.BoolVar(&f.undo, "undo", false, "undo the rollback")
-	flags.IntVar(&f.release, "release", 0, "`number` of the release that keys leave; by default the newest")
+	flags.IntVar(&f.release, "release", 0, "`number` of the release that keys leave; by default the newest, or that of --key")
+	flags.StringVar(&f.key, "key", "", "roll back only this `key`")
 	omitVariables(flags)
 	flags.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
 	flags.BoolVar(&f.isDryRun, "dry-run", false, "only show what would happen")
@@ -37,7 +49,11 @@ func programsRollbackCommand(o *clientFlags) *cobra.Command {
 }
 
 func (f *rollbackFlags) run(r *rollout, _ []string) error {
+	if r.command.Flags().Changed("key") {
+		return f.runForKey(r)
+	}
 	release, err := r.release(f.release)
+	asked := api.Rollback{Program: r.name, Release: release.Number}
 	switch {
 	case err != nil:
 		return err
@@ -48,23 +64,28 @@ func (f *rollbackFlags) run(r *rollout, _ []string) error {
 	case !f.undo && f.release == 0 && r.program.Release(release.Number+1).Status == api.ReleaseStaged:
 		return advisedError{fmt.Errorf("the last deploy of %s has not finished, so no key has its release; nothing was rolled back", r.name),
 			fmt.Sprintf("to roll back the deploy before it, add --release %d", release.Number)}
-	case f.undo && len(release.Jobs) > 0:
-		for i := 0; i < len(release.Jobs) && err == nil && (i == 0 || !f.isDryRun); i++ {
-			err = f.restore(r, release)
+	case f.undo && len(release.Jobs) > 0: // below api.LivesLevel, each job of the rollback needs one that undoes it
+		for left := len(release.Jobs) + 1; err == nil && len(release.Jobs) > 0 && len(release.Jobs) < left; release = r.program.Release(release.Number) {
+			left, err = len(release.Jobs), f.restore(r, asked)
 		}
 		return err
 	case f.withData && !f.undo:
-		return f.restore(r, release)
+		return f.restore(r, asked)
 	}
 	return f.changeCode(r, release)
 }
 
 // ask shows a plan, and reports whether to carry it out.
-func (f *rollbackFlags) ask(r *rollout, plan any, t table, question string) (goesOn bool, err error) {
+func (f *rollbackFlags) ask(r *rollout, plan any, t table, details api.RollbackDetails, question string) (goesOn bool, err error) {
+	drawVariables(&t, details)
 	if f.isDryRun {
-		return false, r.print(plan, func(drawn *table) { *drawn = t })
+		if err = r.print(plan, func(drawn *table) { *drawn = t }); err == nil && !r.json {
+			writeDecisions(r.stdout(), details, api.RollbackKeysMax)
+		}
+		return false, err
 	}
 	_ = t.write(r.command.ErrOrStderr()) // the question would fail in the same way
+	writeDecisions(r.command.ErrOrStderr(), details, decisionsShown)
 	err = confirm(r.command, question, f.yes)
 	return err == nil, err
 }
@@ -72,76 +93,127 @@ func (f *rollbackFlags) ask(r *rollout, plan any, t table, question string) (goe
 // changeCode also works while slots cannot be counted: it may be urgent, and deletes nothing.
 func (f *rollbackFlags) changeCode(r *rollout, release api.Release) error {
 	var t table
-	census, err := r.nodes.Census(r.command.Context())
+	census, err := r.nodes.Plan(r.command.Context(), releasecall.Plan{Rollback: api.Rollback{Program: r.name, Release: release.Number}, Undo: f.undo})
 	count, do, question := census.Counts.Of(r.name, release.Number), api.RevertRelease, "Run older code on the data as it is now?"
 	if f.undo {
 		do, question = api.ReinstateRelease, "Undo the rollback?"
 		t.add("reinstates", fmt.Sprintf("release %d of %s, as %s for %d%% of the keys", release.Number, r.name, release.Was, release.Share))
 	} else {
-		t.add("rolls back", fmt.Sprintf("release %d of %s", release.Number, r.name))
+		t.add("rolls back", fmt.Sprintf("release %d of %s, in favor of release %d", release.Number, r.name, r.program.Before(release.Number).Number))
 		t.add("returns", plural(count.Keys-count.Pinned, "key")+" to older code")
 		addKeys(&t, "leaves", int64(count.Pinned), " with a pin")
 	}
 	if t.add("undoes", "no write"); err != nil {
 		t.add("note", err)
 	}
-	if goesOn, err := f.ask(r, count, t, question); !goesOn {
+	if goesOn, err := f.ask(r, codePlan{count, census.Plan}, t, census.Plan, question); !goesOn {
 		return err
 	}
 	return r.apply(do, release)
 }
 
-// restore plans the job of a rollback with data, or the one that undoes it, asks, and waits for it.
-func (f *rollbackFlags) restore(r *rollout, release api.Release) error {
-	asked := api.NewJob{Restore: &api.JobRestore{RestoreMoment: api.RestoreMoment{Undo: f.undo}, Rollback: &api.Rollback{Program: r.name, Release: release.Number}}}
-	plan, err := r.PlanRestoreJob(r.command.Context(), asked, r.line.showKey)
-	if r.line.end(); err != nil {
+// runForKey chooses the release and the kind of the rollback by the key's settings.
+func (f *rollbackFlags) runForKey(r *rollout) error {
+	if err := checkKeys(f.key); err != nil {
+		return err
+	}
+	detail, err := r.Key(r.command.Context(), []byte(f.key))
+	if err != nil {
+		return err
+	} else if detail.Process == nil || detail.Process.Settings == nil || detail.Process.Settings.Program != r.name {
+		return advisedError{fmt.Errorf("key %q does not run %s", f.key, r.name), "see: stead keys show KEY"}
+	}
+	s := detail.Process.Settings
+	asked := api.Rollback{Program: r.name, Release: cmp.Or(f.release, s.Left, s.Pinned, s.Release, s.Next), Key: api.EncodeKey([]byte(f.key))}
+	switch {
+	case f.undo && (s.Left == 0 || asked.Release != s.Left):
+		return advisedError{fmt.Errorf("release %d of %s is not the last one that was rolled back for key %q alone", asked.Release, r.name, f.key), "see: stead keys show KEY"}
+	case !f.undo && asked.Release == s.Left && (s.LeftWithData || !f.withData):
+		r.say("release %d is rolled back for the key already; name an earlier one with --release", s.Left)
+		return nil
+	case f.undo && s.LeftWithData || !f.undo && f.withData:
+		return f.restore(r, asked)
+	}
+	return f.changeOwnCode(r, asked)
+}
+
+func (f *rollbackFlags) changeOwnCode(r *rollout, asked api.Rollback) error {
+	plan := func() (api.RollbackDetails, error) {
+		census, err := r.nodes.Plan(r.command.Context(), releasecall.Plan{Rollback: asked, Undo: f.undo})
+		return census.Plan, cmp.Or(err, checkConcerned(asked, census.Plan))
+	}
+	details, err := plan()
+	if err != nil {
 		return err
 	}
 	var t table
-	if f.undo {
-		drawJobPlan(&t, plan)
-	} else {
-		drawRollbackPlan(&t, plan)
+	t.add("undoes", "no write")
+	if goesOn, err := f.ask(r, codePlan{Details: details}, t, details, fmt.Sprintf("Run release %d on the data as it is now?", details.Keys[0].To)); !goesOn {
+		return err
 	}
-	if !f.undo && release.Status.IsRolledBack() && plan.Changed+plan.Refused == 0 {
+	if now, err := plan(); err != nil || now.Keys[0] != details.Keys[0] {
+		return cmp.Or(err, errors.New("the key has changed since the plan; nothing was rolled back"))
+	}
+	change := api.KeySettingsChange{Rollback: &api.KeyRollback{Release: asked.Release, Undo: f.undo}}
+	return r.changeKeys(keyclient.Client{Nodes: r.nodes.Client}, slotclient.Request{Method: http.MethodPatch, Target: sidecar.KeySettingsPath, Body: change}, []string{f.key})
+}
+
+// restore plans the job of a rollback with data, or the one that undoes it, asks, and waits for it.
+func (f *rollbackFlags) restore(r *rollout, rollback api.Rollback) error {
+	asked := api.NewJob{Restore: &api.JobRestore{RestoreMoment: api.RestoreMoment{Undo: f.undo}, Rollback: &rollback}}
+	plan, err := r.planJob(asked)
+	if err = cmp.Or(err, checkConcerned(rollback, *plan.Details), checkUndoable(plan)); err != nil {
+		return err
+	}
+	var t table
+	drawRollbackPlan(&t, plan, f.undo, f.yes)
+	if !f.undo && r.program.Release(rollback.Release).Status.IsRolledBack() && plan.Changed+plan.Refused == 0 {
 		r.say("the release is rolled back, and no key is left to restore")
 		f.isDryRun = true
 	}
-	if goesOn, err := f.ask(r, plan, t, fmt.Sprintf("Restore %s? All their later changes are undone.", plural(int(plan.Changed), "key"))); !goesOn {
+	if goesOn, err := f.ask(r, plan, t, *plan.Details, fmt.Sprintf("Restore %s? All their later changes are undone.", plural(int(plan.Changed), "key"))); !goesOn {
 		if err == nil && plan.Refused > 0 {
 			return verdictOfPlan(plan)
 		}
 		return err
 	}
+	var skipped error
+	if !f.yes {
+		now, err := r.planJob(asked)
+		if err != nil {
+			return err
+		}
+		asked.Restore.Planned, skipped = plan.Restore.Planned, r.nameSkipped(*plan.Details, *now.Details)
+	}
+	return cmp.Or(f.carryOut(r, asked), skipped)
+}
+
+func (r *rollout) planJob(asked api.NewJob) (api.JobPlan, error) {
+	plan, err := r.PlanRestoreJob(r.command.Context(), asked, r.line.showKey)
+	r.line.end()
+	plan.Details = cmp.Or(plan.Details, new(api.RollbackDetails)) // earlier versions send none
+	return plan, err
+}
+
+func (f *rollbackFlags) carryOut(r *rollout, asked api.NewJob) error {
+	rollback := asked.Restore.Rollback
 	job, err := r.CreateJob(r.command.Context(), asked)
 	if err != nil {
 		return err
 	}
 	r.say("job %d has started", job.ID)
-	if err = r.awaitJob(job.ID); err == nil {
-		err = r.awaitNodes()
+	if err = r.awaitJob(job.ID); err != nil && !asked.Restore.Planned.IsZero() {
+		r.say("to plan again for the keys that are left, repeat the command; for keys that are written all the time, add --yes")
 	}
-	if err != nil || f.undo {
+	if err = cmp.Or(err, r.awaitNodes()); err != nil || f.undo {
 		return err
 	}
-	return r.checkRolledBack(release.Number)
-}
-
-func drawRollbackPlan(t *table, plan api.JobPlan) {
-	t.add("rolls back", fmt.Sprintf("release %d of %s", plan.Restore.Rollback.Release, plan.Restore.Rollback.Program))
-	t.add("restores", plural(int(plan.Changed), "key")+" to just before the upgrade, and those that are upgraded from now on")
-	t.add("undoes", plural(int(plan.Undone), "later write")+", and all that follow until a key is restored")
-	addKeys(t, "leaves", plan.Unchanged, " on other releases")
-	addKeys(t, "leaves", plan.Pinned, " with a pin")
-	addKeys(t, "leaves", plan.Later, " without data from before the release")
-	addKeys(t, "CANNOT RESTORE", plan.Refused, ": "+plan.Refusal)
-}
-
-func addKeys(t *table, name string, count int64, text string) {
-	if count > 0 {
-		t.add(name, plural(int(count), "key")+text)
+	r.say("alarms that came due after an upgrade are paused, since they may have been sent: stead alarms")
+	if rollback.Key != "" {
+		r.say("to undo the rollback, repeat the command with --undo")
+		return nil
 	}
+	return r.checkRolledBack(rollback.Release)
 }
 
 // checkRolledBack counts the keys again: a node that took over a slot may have upgraded one before it heard of the rollback.

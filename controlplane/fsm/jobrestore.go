@@ -10,7 +10,9 @@ import (
 const restoreFailuresMax = 1e12
 
 func (c CreateJob) fieldLevel() int {
-	if c.Restore != nil && c.Restore.Rollback != nil {
+	if c.Restore != nil && (!c.Restore.Planned.IsZero() || c.Restore.Rollback != nil && c.Restore.Rollback.Key != "") {
+		return api.LivesLevel
+	} else if c.Restore != nil && c.Restore.Rollback != nil {
 		return api.ProgramsLevel
 	} else if c.Restore != nil {
 		return api.RecoveryLevel
@@ -27,14 +29,14 @@ func (j *Job) restore(t *txn, asked api.JobRestore) (problem *api.Problem) {
 	if problem := s.parts.Jobs.checkNoRestore(); problem != nil {
 		return problem
 	}
-	work := api.JobRestore{RestoreMoment: asked.RestoreMoment}
+	work := api.JobRestore{RestoreMoment: asked.RestoreMoment, Planned: asked.Planned}
 	if asked.Rollback != nil {
-		if work, problem = s.parts.Programs.beginRollback(t, j.ID, asked); problem != nil {
+		if work, problem = s.parts.Programs.beginRollback(t, j, asked); problem != nil {
 			return problem
 		}
 	}
 	for _, other := range slices.Backward(s.parts.Jobs.Jobs) {
-		if work.Undo && other.Restore != nil && other.Listed > 0 {
+		if work.Undo && work.Rollback == nil && other.Restore != nil && other.Listed > 0 {
 			work.Undo, work.Before = false, other.ID.RequestID()
 		}
 		isUndone := work.Before == other.ID.RequestID()
@@ -42,11 +44,11 @@ func (j *Job) restore(t *txn, asked api.JobRestore) (problem *api.Problem) {
 		case isUndone && other.Active:
 			return api.NewProblem(api.CodeConflict, "job %d still runs, and would write the restored keys again", other.ID).
 				WithNext("stead jobs cancel %d", other.ID)
-		case isUndone:
+		case isUndone && work.Began.IsZero():
 			work.Began, work.Ended = other.Created, other.Ended
 		}
 	}
-	if work.Undo {
+	if work.Undo && work.Rollback == nil {
 		return api.NewProblem(api.CodeNotRestorable, "none of the jobs that the cluster remembers has restored keys").
 			WithNext("name the job: --before job:NUMBER; stead ring history has its number")
 	}

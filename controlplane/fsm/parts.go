@@ -19,6 +19,7 @@ type parts struct {
 	Placement     placement      `json:"placement,omitzero"`
 	Domains       Domains        `json:"domains,omitzero"`
 	Programs      programs       `json:"programs,omitzero"`
+	EndedLives    endedLives     `json:"ended_lives,omitzero"`
 }
 
 // part is a pointer to a field of parts. A snapshot has the part as JSON, so an empty list must be nil.

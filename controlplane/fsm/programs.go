@@ -131,7 +131,7 @@ type StageRelease struct {
 }
 
 func (c StageRelease) fieldLevel() int {
-	if c.Message != "" {
+	if c.Message != "" || c.Own != nil {
 		return api.PipelineLevel
 	}
 	return api.ProgramsLevel
@@ -161,7 +161,7 @@ func (c StageRelease) complete(program api.Program, level int) (r api.Release, p
 	base := program.Last(func(r api.Release) bool { return r.CanRun() && !r.Status.IsRolledBack() })
 	r = api.Release{
 		Number: program.Newest + 1, Status: api.ReleaseStaged, Share: c.Share, Command: base.Command, Health: *cmp.Or(c.Health, &base.Health), Pieces: base.Pieces,
-		Message: c.Message,
+		Message: c.Message, Own: append([]string(nil), *cmp.Or(c.Own, &base.Own)...),
 	}
 	if len(c.Command) > 0 {
 		r.Command = c.Command

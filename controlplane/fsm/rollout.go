@@ -44,10 +44,10 @@ func (c ChangeRelease) apply(t *txn) *api.Problem {
 		}
 		r.Status, r.Share, r.Attempt, r.Failures = api.ReleaseActive, c.Share, r.Attempt+1, nil
 	case c.Do == api.RevertRelease:
-		problem = rollBack(program, &r, api.ReleaseReverted)
+		problem = rollBack(t, program, &r, api.ReleaseReverted)
 	case c.Do == api.ReinstateRelease && r.Status.IsRolledBack() && len(r.Jobs) == 0:
 		problem = checkLatest(program, r)
-		r.Status, r.Was = r.Was, ""
+		reinstate(&r)
 	case c.Do == api.RemoveRelease:
 		r.Status = ""
 	default:
@@ -100,41 +100,6 @@ func checkNoRollback(t *txn, program string) *api.Problem {
 		}
 	}
 	return nil
-}
-
-func rollBack(program api.Program, r *api.Release, status api.ReleaseStatus) *api.Problem {
-	if !r.CanRun() {
-		return wrongStatus(*r)
-	}
-	r.Status, r.Was = status, cmp.Or(r.Was, r.Status)
-	return cmp.Or(checkLatest(program, *r), checkHasFormer(program, *r))
-}
-
-// beginRollback withdraws the release whose keys a new job restores, and returns the job's work. With Undo, the job undoes the release's
-// last such job, and the release gets its former status if no other is left.
-func (p *programs) beginRollback(t *txn, job api.JobID, asked api.JobRestore) (work api.JobRestore, _ *api.Problem) {
-	program, r, problem := p.find(asked.Rollback.Program, asked.Rollback.Release)
-	verb := "withdraw"
-	switch last := len(r.Jobs) - 1; {
-	case problem != nil:
-	case !asked.Undo:
-		problem = rollBack(program, &r, api.ReleaseWithdrawn)
-		r.Jobs = append(slices.Clip(r.Jobs), job)
-	case last < 0:
-		problem = wrongStatus(r)
-	default:
-		verb, work.Before, problem = "undo a rollback of", r.Jobs[last].RequestID(), checkLatest(program, r)
-		if r.Status, r.Jobs = api.ReleaseWithdrawn, r.Jobs[:last]; last == 0 {
-			r.Status, r.Was, r.Jobs = r.Was, "", nil
-		}
-	}
-	if problem != nil {
-		return work, problem
-	}
-	p.put(t, program.Name, r)
-	recordRelease(t, verb, program.Name, r.Number)
-	work.Rollback = &api.Rollback{Program: program.Name, Release: r.Number, Revision: p.Revision}
-	return work, nil
 }
 
 // ReportRelease is a node's report. It stops a rollout at api.ReleaseFailuresMax.

@@ -33,7 +33,6 @@ func (g *domainRoutes) routes() []route {
 		{"GET", "/v1/domains/status", onLeader, g.showStatus},
 		{"POST", "/v1/domains/add", onLeader, g.add},
 		{"POST", "/v1/domains/remove", onLeader, g.remove},
-		{"POST", "/v1/nodes/{id}/domains/remove", onLeader, g.removeForNode},
 		{"GET", "/v1/proxies/{id}/domains", anyMember, g.update},
 	}
 }
@@ -124,37 +123,6 @@ func (g *domainRoutes) remove(w http.ResponseWriter, r *http.Request) error {
 		return problem
 	}
 	return g.change(w, r, host, fsm.RemoveDomains{Host: host})
-}
-
-// removeForNode answers POST /v1/nodes/{id}/domains/remove.
-func (g *domainRoutes) removeForNode(w http.ResponseWriter, r *http.Request) error {
-	var asked api.KeyDelete
-	if problem := decodeLenient(r, &asked); problem != nil {
-		return problem
-	}
-	key, problem := asked.Decode()
-	if problem != nil {
-		return problem
-	}
-	if err := g.removeAllOf(r, key); err != nil {
-		return err
-	}
-	return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: g.replica.State().Version()})
-}
-
-// removeAllOf removes the hosts of a key that was deleted.
-func (g *domainRoutes) removeAllOf(r *http.Request, key []byte) error {
-	if len(g.table().HostsOf(api.EncodeKey(key))) == 0 {
-		return nil
-	}
-	_, err := g.commands.proposer.Propose(r.Context(), fsm.By(actor(r)), fsm.RemoveDomains{Key: api.EncodeKey(key)})
-	if err == nil || api.CodeOf(err) == api.CodeNotFound {
-		_, err = g.awaitProxies(r.Context())
-	}
-	if err != nil {
-		return api.NewProblem(api.CodeAmbiguous, "the key is deleted, but its hosts may be left: %v", err).WithNext("stead domains")
-	}
-	return nil
 }
 
 // change proposes a command, and responds when the proxies know the result.

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -24,7 +23,7 @@ type erasureRoutes struct {
 	commands *commandWriter
 	nodes    *keyNodes
 	archive  *archiveRoutes
-	hosts    *domainRoutes
+	lives    *lifeRoutes
 }
 
 func (g *erasureRoutes) routes() []route {
@@ -74,7 +73,7 @@ func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
 				return nil, err
 			}
 		}
-		if err := cmp.Or(clearLimits(r, g.commands, key), g.hosts.removeAllOf(r, key)); err != nil {
+		if err := g.lives.change(r, key, fsm.ChangeLife{LifeChange: api.LifeChange{Ended: api.LifeUnknown}, IsErased: true}); err != nil {
 			return nil, err
 		}
 		erasure, _ := g.replica.State().Erasure(begun.Change)

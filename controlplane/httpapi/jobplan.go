@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -36,10 +37,15 @@ func (g *jobRoutes) planRestore(w http.ResponseWriter, r *http.Request) error {
 	}
 	job := next.Jobs()[len(next.Jobs())-1]
 	if job.Restore.Rollback != nil {
-		job.Restore.Rollback.Revision = 0 // nodes will not get that of a preview
+		job.Restore.Rollback.Revision = fsm.ProgramsOf(state).Revision // nodes will not get that of a preview
 	}
 	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
-		return g.countRestores(r, job, state.SlotCount(), progress)
+		began := time.Now().UTC()
+		plan, err := g.countRestores(r, job, state.SlotCount(), progress)
+		if state.Level >= api.LivesLevel {
+			plan.Restore.Planned = cmp.Or(cmp.Or(plan.Details, new(api.RollbackDetails)).Read, began)
+		}
+		return plan, err
 	})
 }
 

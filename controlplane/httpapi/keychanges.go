@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 
@@ -25,7 +24,7 @@ const (
 // keyChangeRoutes copy and delete keys.
 type keyChangeRoutes struct {
 	nodes   *keyNodes
-	hosts   *domainRoutes
+	lives   *lifeRoutes
 	history keyHistory
 }
 
@@ -98,29 +97,14 @@ func (g *keyChangeRoutes) deleteKey(w http.ResponseWriter, r *http.Request) erro
 			return response, err
 		}
 		deleted, err := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: asked.Key}, progress)
-		if err == nil && !deleted.Found && !entry.isRepeated && len(g.hosts.table().HostsOf(api.EncodeKey(key))) == 0 {
+		if err == nil && !deleted.Found && !entry.isRepeated && len(g.lives.hosts.table().HostsOf(api.EncodeKey(key))) == 0 {
 			err = keychange.Unknown()
 		}
 		if err == nil {
-			err = cmp.Or(clearLimits(r, g.history.commands, key), g.hosts.removeAllOf(r, key))
+			err = g.lives.change(r, key, fsm.ChangeLife{LifeChange: api.LifeChange{Ended: deleted.Life}})
 		}
 		entry.end(fmt.Sprintf(deletedResult, deleted.Alarms), err)
 		response.Alarms = deleted.Alarms
 		return response, err
 	})
-}
-
-// clearLimits removes the pin and the own limits of a key that was deleted. A suspension stays: it may be meant to keep the key from
-// coming back.
-func clearLimits(r *http.Request, commands *commandWriter, key []byte) error {
-	if err := unpin(r, commands, key); err != nil {
-		return err
-	}
-	if commands.replica.State().LimitsOf(key).Own == (api.Limits{}) {
-		return nil
-	}
-	if _, err := commands.proposer.Propose(r.Context(), fsm.By(actor(r)), fsm.ChangeLimits{LimitChange: commands.replica.State().LimitsOf(key).Own.Clear(key)}); err != nil {
-		return api.NewProblem(api.CodeAmbiguous, "the key is deleted, but its limits may be left: %v", err).WithNext("stead keys limit KEY --clear")
-	}
-	return nil
 }

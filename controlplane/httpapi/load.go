@@ -52,22 +52,16 @@ func (g *loadRoutes) listPins(w http.ResponseWriter, _ *http.Request) error {
 	return writeJSON(w, http.StatusOK, list)
 }
 
-// unpin removes the pin of a key that was deleted.
-func unpin(r *http.Request, commands *commandWriter, key []byte) error {
-	if !commands.replica.State().IsPinned(key) {
-		return nil
-	}
+// changePins applies a plan that pins or unpins keys.
+func changePins(r *http.Request, commands *commandWriter, asked api.PlanRequest) error {
 	_, err := commands.proposer.ProposeExclusive(r.Context(), fsm.By(actor(r)), func(state *fsm.State) (fsm.Command, error) {
-		proposal, problem := planner.Propose(state, api.PlanRequest{Unpin: []string{api.EncodeKey(key)}}, nil)
+		proposal, problem := planner.Propose(state, asked, nil)
 		if problem != nil || !proposal.Plan.Changes {
 			return nil, errorOrNil(problem)
 		}
 		return proposal.Command, nil
 	})
-	if err != nil {
-		return api.NewProblem(api.CodeAmbiguous, "the key is deleted, but its pin may be left: %v", err).WithNext("stead keys unpin KEY")
-	}
-	return nil
+	return err
 }
 
 // shownLoadsMax is for how many plans the leader remembers the loads.

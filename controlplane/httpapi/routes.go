@@ -46,6 +46,7 @@ func (s *Server) attachGroups(config Config) {
 	proxies := &proxyRoutes{replica: control, beats: control, addresses: control}
 	cluster := &clusterRoutes{replica: control, members: control, health: control, commands: commands, plans: plans, replace: config.Replace}
 	hosts := &domainRoutes{replica: control, beats: control, roster: control, commands: commands, issuer: config.Issuer}
+	lives := &lifeRoutes{commands: commands, hosts: hosts, informed: informed}
 	s.metrics.registry.MustRegister(domainCollector{hosts}, stoppedRollouts(control))
 	s.overviews = newOverviewFeed(control, &overviewBuilder{
 		replica: control, beats: control, roster: control, members: control, progress: progress, cluster: cluster.cluster,
@@ -60,7 +61,7 @@ func (s *Server) attachGroups(config Config) {
 	}, s.subscribers, logger)
 
 	for _, group := range []routeGroup{
-		nodes, history, plans, proxies, hosts, cluster, s.overviews, s.auth,
+		nodes, history, plans, proxies, hosts, lives, cluster, s.overviews, s.auth,
 		&feedRoutes{replica: control, ring: s.ring, slots: s.slots, subscribers: s.subscribers, logger: logger},
 		&locateRoutes{replica: control},
 		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
@@ -71,11 +72,11 @@ func (s *Server) attachGroups(config Config) {
 		&programRoutes{replica: control, commands: commands},
 		&jobRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&keyQueryRoutes{replica: control, nodes: s.keyNodes, gatherer: keysql.NewGatherer()},
-		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes, archive: s.archive, hosts: hosts},
+		&erasureRoutes{replica: control, commands: commands, nodes: s.keyNodes, archive: s.archive, lives: lives},
 		s.archive, &archiveSettingRoutes{replica: control, commands: commands, nodes: s.keyNodes},
 		&drillRoutes{nodes: s.keyNodes},
 		&keyListRoutes{replica: control, nodes: s.keyNodes, hosts: hosts},
-		&keyChangeRoutes{nodes: s.keyNodes, hosts: hosts, history: keyHistory{commands: commands, logger: logger}},
+		&keyChangeRoutes{nodes: s.keyNodes, lives: lives, history: keyHistory{commands: commands, logger: logger}},
 		&restoreRoutes{replica: control, nodes: s.keyNodes, history: keyHistory{commands: commands, logger: logger}},
 		&alarmRoutes{beats: control},
 		&loadRoutes{replica: control, beats: control},

@@ -1,6 +1,7 @@
 package keychange
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/stead-io/stead/api"
@@ -23,6 +24,8 @@ type Deleted struct {
 	// Found says that the key had state or alarms, or that an earlier attempt may have deleted them.
 	Found  bool `json:"found"`
 	Alarms int  `json:"alarms"` // how many the last attempt has deleted
+	// Life is the one that has ended.
+	Life api.Life `json:"life,omitempty"`
 }
 
 // DeleteKey deletes the state and the alarms of a key. progress may be nil. Errors are *api.Problem.
@@ -34,7 +37,7 @@ func DeleteKey(ctx context.Context, nodes *slotclient.Client, asked Delete, prog
 	}
 	a := &attempts{nodes: nodes, progress: progress}
 	err := a.run(ctx, key, DeleteName, func() any { return asked }, &deleted)
-	deleted.Found = deleted.Found || a.isUnsure
+	deleted.Found, deleted.Life = deleted.Found || a.isUnsure, cmp.Or(deleted.Life, api.LifeUnknown)
 	return deleted, err
 }
 

@@ -18,6 +18,14 @@ type Census struct {
 	// Both have keys that try a release at their next start. For those of SomeBroken, no release has started the last time.
 	SomeDue    ByRelease[SomeKeys] `json:"some_due,omitempty"`
 	SomeBroken ByRelease[SomeKeys] `json:"some_broken,omitempty"`
+	// Plan is the result of the request's Plan.
+	Plan api.RollbackDetails `json:"plan,omitzero"`
+}
+
+// Plan is a rollback without data, or its undo. A request for a Census can have it as JSON in the parameter plan.
+type Plan struct {
+	api.Rollback
+	Undo bool `json:"undo,omitempty"`
 }
 
 // SomeKeys are up to ten keys, as api.EncodeKey returns them.
@@ -92,6 +100,7 @@ func (t *Traffic) Add(other Traffic) {
 // Add adds the keys and pieces of other slots.
 func (c *Census) Add(other Census) {
 	c.Slots, c.Pieces = append(c.Slots, other.Slots...), append(c.Pieces, other.Pieces...)
+	c.Plan.Add(other.Plan)
 	c.Counts.Merge(other.Counts, (*Count).Add)
 	c.SomeDue.Merge(other.SomeDue, (*SomeKeys).Add)
 	c.SomeBroken.Merge(other.SomeBroken, (*SomeKeys).Add)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"io"
 	"iter"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/slotstore"
@@ -14,6 +15,18 @@ import (
 func InstallPaused(key []byte, image io.Reader) iter.Seq2[[]byte, error] {
 	return install(key, image, false, func(e *entry) error {
 		e.IsPaused = e.Status != api.AlarmDead
+		return nil
+	})
+}
+
+// InstallPausingPast is InstallPaused for the alarms that were due before now. One that repeats goes on with its next round instead.
+func InstallPausingPast(key []byte, image io.Reader, now time.Time) iter.Seq2[[]byte, error] {
+	return install(key, image, false, func(e *entry) error {
+		if isPast := e.Status != api.AlarmDead && e.At.Before(now); isPast && e.Repeats() {
+			e.At = e.nextRound(now)
+		} else if isPast {
+			e.IsPaused = true
+		}
 		return nil
 	})
 }

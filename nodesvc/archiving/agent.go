@@ -59,7 +59,6 @@ type Config struct {
 	// Keys installs the images of restores.
 	Keys         *keyops.Operations
 	Restrictions *limits.Restrictions
-	Rollbacks    Rollbacks // may be nil
 
 	// These reach the control plane. They are nil if the node's client cannot do that.
 	Committer Committer

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
@@ -23,14 +24,16 @@ type keyRestore struct {
 	restoring
 	asked          keychange.Restore
 	source, target []byte
-	slot           api.Slot    // of target
-	job            api.JobID   // that restores the key; 0: an operator does
-	past           keypast.Key // of source
-	sendsAlarms    bool        // the restored ones are not paused
+	slot           api.Slot     // of target
+	job            api.JobID    // that restores the key; 0: an operator does
+	past           keypast.Key  // of source
+	planned        time.Time    // when the job's plan was made; may be zero
+	rollback       *keyRollback // nil unless the job is one
 
 	state, scheduled *foldedPart // scheduled is nil if the target keeps its alarms
 	seen             string      // the target's digests, up to which result.Late counts
 	result           api.Restored
+	lives            api.LifeChange // the target's life before and after
 }
 
 func (k *keyRestorer) serveRestore(w http.ResponseWriter, r *http.Request) (err error) {
@@ -85,13 +88,16 @@ func (r *keyRestore) apply(ctx context.Context, isDone func(context.Context) (bo
 	if done, err := isDone(ctx); err != nil {
 		return err
 	} else if done {
-		return r.finish(ctx)
+		return cmp.Or(r.finish(ctx), r.resumeLife(ctx))
 	}
 	if err := r.checkFits(r.target, r.state.bytes); err != nil {
 		return errors.Join(err, keyops.ErrFinal)
 	}
 	r.report.Begin("writing", r.state.image.Size())
-	return r.agent.Keys.Around(ctx, r.target, r.asked.Deletes, r.change)
+	if err := r.agent.Keys.Around(ctx, r.target, r.asked.Deletes, r.change); err != nil {
+		return err
+	}
+	return r.announceLife(ctx)
 }
 
 func (r *keyRestore) release() {
@@ -202,18 +208,17 @@ func (r *keyRestore) tookEffect(ctx context.Context, past keypast.Key, earlier k
 }
 
 // change installs the alarms before the state. They are paused, so if the node ends in between, none is sent to the wrong state. A
-// rollback pauses none, but its job installs them again.
+// rollback pauses only those that may have been sent, but its job installs them again.
 func (r *keyRestore) change(held, ctx context.Context, mayApply func()) error {
-	if ctx = keyops.WithRequestID(ctx, r.result.ID); r.job != 0 {
-		ctx = keyops.WithRequestID(ctx, r.result.ID, r.job.RequestID())
-	}
-	if err := r.noteLate(held); err != nil {
+	install, err := r.checkLives(held)
+	if err = cmp.Or(err, r.noteLate(held)); err != nil {
 		return err
 	}
+	ctx = keyops.WithRequestID(ctx, r.requests()...)
 	if err := r.installAlarms(ctx, mayApply); err != nil {
 		return err
 	}
-	err := r.agent.Keys.Install(ctx, r.target, func(yield func([]byte, error) bool) {
+	err = r.agent.Keys.Install(ctx, r.target, func(yield func([]byte, error) bool) {
 		if err := r.checkLocked(held); err != nil {
 			yield(nil, err)
 			return
@@ -222,7 +227,7 @@ func (r *keyRestore) change(held, ctx context.Context, mayApply func()) error {
 		if image != nil {
 			image = bufio.NewReaderSize(io.TeeReader(image, io.MultiWriter(keyops.UntilDone{Context: held}, r.report)), keyops.ImageBufferSize)
 		}
-		r.service.Install(r.slot, r.target, image)(yield)
+		install(image)(yield)
 	}, mayApply)
 	if err != nil {
 		return err
@@ -251,8 +256,8 @@ func (r *keyRestore) installAlarms(ctx context.Context, mayApply func()) error {
 		return nil
 	}
 	records := pausedAlarms(r.agent.Node.Level(), r.target, r.scheduled.reader())
-	if r.sendsAlarms {
-		records = alarms.Install(r.target, r.scheduled.reader(), false)
+	if r.rollback != nil {
+		records = alarms.InstallPausingPast(r.target, r.scheduled.reader(), time.Now())
 	}
 	for record, err := range records {
 		if err == nil {

@@ -50,8 +50,8 @@ func (j jobRestorer) Select(ctx context.Context, job jobcall.Job, slot api.Slot)
 		return nil, counts, err
 	}
 	defer reading.release()
-	if undoesUpgrades(job) {
-		return j.selectUpgraded(ctx, *job.Restore.Rollback, slot, reading)
+	if job.Restore.Rollback != nil {
+		return newRollback(work, job, slot, reading).selectKeys(ctx)
 	}
 	erased, err := j.agent.erasedIn(ctx, slot)
 	if err != nil {
@@ -92,6 +92,8 @@ func countOf(selected keypast.Selection, refusal error, hasState bool) (c api.Re
 		c.Changed, c.Removed = 1, 1
 	case selected.Fate == keypast.Changed && !hasState && !selected.WasAbsent:
 		c.Changed, c.Deleted = 1, 1
+	case selected.Fate == keypast.Changed && selected.IsDeletedSince && hasState:
+		c.Changed, c.Reused = 1, 1
 	case selected.Fate == keypast.Changed:
 		c.Changed = 1
 	case hasState && selected.Fate == keypast.Later:
@@ -130,9 +132,13 @@ func (j jobRestorer) restore(ctx context.Context, job jobcall.Job, slot api.Slot
 		return err
 	}
 	defer reading.release()
-	moment, err := j.momentOf(job, slot, key)
-	if err != nil || moment == (api.JobRestore{}) {
-		return err
+	r, moment := &keyRestore{restoring: work, source: key, target: key, slot: slot, job: job.ID, planned: job.Restore.Planned}, *job.Restore
+	defer r.release()
+	if job.Restore.Rollback != nil {
+		if r.rollback, err = newRollback(work, job, slot, reading).forKey(ctx, key); err != nil || !r.rollback.Concerns() {
+			return err
+		}
+		moment = api.JobRestore{RestoreMoment: api.RestoreMoment{Before: r.rollback.Before}}
 	}
 	selected, err := reading.chain.Key(slot, key).Select(ctx, moment)
 	switch {
@@ -142,15 +148,10 @@ func (j jobRestorer) restore(ctx context.Context, job jobcall.Job, slot api.Slot
 		return keypast.ProblemOf(archive.ErrErased)
 	case selected.Fate != keypast.Changed && !isCurrent:
 		return errOutdated
-	case selected.Fate != keypast.Changed && undoesUpgrades(job):
-		return errNoUpgrade
+	case selected.Fate != keypast.Changed && r.rollback != nil:
+		return api.NewProblem(api.CodeNotRestorable, "%s", api.StaysUnarchived.Text())
 	case selected.Fate != keypast.Changed:
 		return nil
-	}
-	r := &keyRestore{restoring: work, source: key, target: key, slot: slot, job: job.ID}
-	defer r.release()
-	if job.Restore.Rollback != nil {
-		r.service, r.sendsAlarms = rolledBack{r.service, j, job, moment}, true
 	}
 	r.asked.Point, r.result.ID = selected.Point, work.restoreID(key, strconv.FormatUint(job.Token, 10))
 	if err := r.foldParts(ctx, reading.chain, nil); err != nil {

@@ -135,13 +135,15 @@ func (p *restorePlanning) choose(ctx context.Context, plan *api.RestorePlan, pas
 	plan.Restore.Deletes, plan.Bytes = !state.exists, state.bytes
 	if _, target, _ := plan.Restore.Keys(); p.asked.As != "" && !p.asked.Force && state.exists {
 		err = p.agent.Keys.CheckImage(&state.image, target, p.report)
+	} else if p.asked.As == "" {
+		err = p.noteLives(ctx, plan, past, state)
 	}
 	if len(p.asked.Keys) == 1 && !state.image.HasFile() {
 		p.state = state
 	} else {
 		state.release()
 	}
-	if p.asked.As != "" {
+	if p.asked.As != "" || err != nil {
 		return err
 	}
 	scheduled, err := p.fold(ctx, past, choice.Point, archive.Alarms)

@@ -58,6 +58,22 @@ func (m manifest) append(dst []byte) []byte {
 	return append(dst, m.value...)
 }
 
+// unpacked returns the value, or nil.
+func (m manifest) unpacked() (value []byte, err error) {
+	if m.value == nil {
+		return nil, nil
+	} else if value, err = unpackValue(m.value); err != nil {
+		return nil, errImage
+	}
+	return value, nil
+}
+
+func (m *manifest) setValue(value []byte) {
+	if m.value = nil; value != nil {
+		m.value = appendPart(nil, value)
+	}
+}
+
 // readManifest reads the rest of a record or field as a manifest, which shares its memory.
 func readManifest(in *decoder) (m manifest, ok bool) {
 	for range in.number() {
@@ -101,6 +117,15 @@ func (s *Store) ViewKey(slot api.Slot, key []byte) (nodesvc.View, error) {
 // ViewKeyNow is ViewKey without waiting for a moment between two requests. It is for a caller that keeps records of the key away.
 func (s *Store) ViewKeyNow(slot api.Slot, key []byte) (nodesvc.View, error) {
 	return s.viewKey(slot, key, nil)
+}
+
+// ViewKeyWith is ViewKeyNow for a key as if it had another value, which may be nil.
+func (s *Store) ViewKeyWith(slot api.Slot, key, value []byte) (nodesvc.View, error) {
+	view, err := s.ViewKeyNow(slot, key)
+	if err == nil {
+		view.(*keyView).setValue(value)
+	}
+	return view, err
 }
 
 func (s *Store) viewKey(slot api.Slot, key []byte, pause func(api.Slot, []byte) (resume func())) (nodesvc.View, error) {

@@ -1,6 +1,7 @@
 package keystate
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ func (s *Store) Install(slot api.Slot, key []byte, image io.Reader) iter.Seq2[[]
 	return s.InstallEdited(slot, key, image, nil)
 }
 
-// InstallEdited is Install with a function that replaces the image's value, if it has one.
+// InstallEdited is Install with a function that replaces the image's value. Nil stands for no value.
 func (s *Store) InstallEdited(slot api.Slot, key []byte, image io.Reader, edit func(value []byte) ([]byte, error)) iter.Seq2[[]byte, error] {
 	return s.Stamped(slot, key, func(yield func([]byte, error) bool) {
 		i := installer{store: s, slot: slot, key: key, yield: yield, edit: edit}
@@ -90,19 +91,21 @@ func (i *installer) readManifest(in *imageReader) (err error) {
 	if i.manifest, err = in.readManifest(); err != nil {
 		return err
 	}
-	if i.value != nil {
-		value, err := unpackValue(i.value)
-		if err != nil {
-			return errImage
-		}
-		if i.edit != nil {
-			if value, err = i.edit(value); err != nil {
-				return err
-			}
-			i.value = appendPart(nil, value)
-		}
+	value, err := i.unpacked()
+	if err == nil && i.edit != nil {
+		value, err = i.edit(value)
+		i.setValue(value)
 	}
-	return i.checkNames()
+	return cmp.Or(err, i.checkNames())
+}
+
+// ValueOfImage returns the value in an image, or nil.
+func ValueOfImage(image io.Reader) ([]byte, error) {
+	m, err := (&imageReader{from: image}).readManifest()
+	if err != nil {
+		return nil, err
+	}
+	return m.unpacked()
 }
 
 func (i *installer) checkNames() error {

@@ -58,7 +58,7 @@ func (c *keyChanges) around(ctx context.Context, key []byte, isDeletion bool, ch
 		return err
 	}
 	if s.programs != nil {
-		return s.programs.AroundKeyChange(ctx, key, replace)
+		return s.programs.AroundKeyChange(ctx, key, isDeletion, replace)
 	}
 	end, err := s.gate.Exclude(ctx, slot, key)
 	if err != nil {

@@ -37,7 +37,7 @@ const (
 //	                                 with put_back=true, adds the files to it, and keeps those that they replace
 //	POST   /.stead/key/restart?key=K stops its program
 //	POST   /.stead/key/exec?key=K    runs a command in its directory
-//	PUT    /.stead/key/settings?key=K creates it with settings; PATCH changes them
+//	PUT    /.stead/key/settings?key=K creates it with settings; PATCH changes them; GET returns them, with the secret
 func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET "+KeysPath, nodesvc.OperatorHandler(s.listKeys))
@@ -48,6 +48,7 @@ func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 		mux.Handle("DELETE "+KeyPath, s.forKey(s.deleteKey))
 		mux.Handle("POST "+KeyRestartPath, s.forKey(s.restartKey))
 		mux.Handle("POST "+KeyExecPath, s.forKey(s.execInKey))
+		mux.Handle("GET "+KeySettingsPath, s.forKey(s.revealKey))
 		mux.Handle("PUT "+KeySettingsPath, s.forKey(s.setKey))
 		mux.Handle("PATCH "+KeySettingsPath, s.forKey(s.setKey))
 		mux.Handle("POST "+releasecall.StartPath, s.forKey(s.startKey))
@@ -145,8 +146,20 @@ func (s *Sidecar) setKey(w http.ResponseWriter, r *http.Request, key []byte) (st
 	return "set", s.programs.Set(r.Context(), key, change)
 }
 
+func (s *Sidecar) revealKey(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	change, err := s.releases.Reveal(r.Context(), key)
+	if err == nil {
+		s.logger.Info("an operator has read the variables and the secret of a key", "key", string(key), "actor", api.Truncate(r.Header.Get(api.HeaderActor)))
+		writeJSON(w, change)
+	}
+	return "", err
+}
+
 func (s *Sidecar) deleteKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
-	return "deleted", s.programs.Delete(r.Context(), key)
+	if err := s.node.Read(r.Context(), key, func() error { return nil }); err != nil { // another node redirects, as for all these routes
+		return "", err
+	}
+	return "deleted", s.node.DeleteKey(r.Context(), key)
 }
 
 func (s *Sidecar) restartKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {

@@ -35,7 +35,7 @@ func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 	dir, err := filepath.Abs(filepath.Join(config.DataDir, releasesDir))
 	s.releases = releases.New(releases.Config{
 		IsAllowed: s.config.PerKey.AllowDeploy, Dir: dir, Store: s.state, Security: config.Security, Logger: s.logger,
-		IsWritable: os.Geteuid() == 0 && !s.config.PerKey.Sandbox && !s.config.PerKey.Confine,
+		HasSandbox: s.config.PerKey.Sandbox, IsWritable: os.Geteuid() == 0 && !s.config.PerKey.Sandbox && !s.config.PerKey.Confine,
 		Damaged: func(path string) {
 			s.auditor.ReportVanished(audit.Loser{Path: path, Name: filepath.Base(path)}, "this file of a release has changed, is gone, or cannot be read")
 		},
@@ -47,7 +47,7 @@ func (s *Sidecar) openReleases(config *nodesvc.Config) error {
 	if s.releases.IsAllowed {
 		meta := map[string]string{api.MetaDeploy: "true"}
 		maps.Copy(meta, config.Meta)
-		config.Meta, config.Rollbacks = meta, releases.Rollbacks{Host: s.releases}
+		config.Meta, config.KeySettings = meta, releases.Settings{Host: s.releases}
 	}
 	return err
 }

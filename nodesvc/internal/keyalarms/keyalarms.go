@@ -90,6 +90,9 @@ func (a *Alarms) schedule(ctx context.Context, key []byte, alarm api.Alarm, by s
 			return stored, false, err
 		}
 	}
+	if isTaken, had, err := a.toDraft(ctx, key, alarm.Name, &alarm); isTaken || err != nil {
+		return alarm, !had, err
+	}
 	var record []byte
 	if by == byService {
 		record = opened.Runner.PutByService(a.Node.View().Slot(key), key, alarm, now)
@@ -113,12 +116,22 @@ func (a *Alarms) Delete(ctx context.Context, key []byte, name string) error {
 	if _, problem := a.Usable(); problem != nil {
 		return problem
 	}
-	_, err := a.Update(ctx, key, alarms.Delete(key, name))
+	isTaken, had, err := a.toDraft(ctx, key, name, nil)
+	if isTaken && !had {
+		return alarms.ErrAbsent
+	} else if !isTaken && err == nil {
+		_, err = a.Update(ctx, key, alarms.Delete(key, name))
+	}
 	return err
 }
 
 // Get returns alarms.ErrAbsent if the key has no alarm of that name.
 func (a *Alarms) Get(ctx context.Context, key []byte, name string) (alarm api.Alarm, err error) {
+	if drafted, isChanged := draftOf(ctx).Changes()[name]; drafted != nil {
+		return *drafted, nil
+	} else if isChanged {
+		return alarm, alarms.ErrAbsent
+	}
 	err = a.read(ctx, key, func(store *alarms.Store, slot api.Slot) (err error) {
 		alarm, err = store.Get(slot, key, name, time.Now())
 		return err
@@ -128,11 +141,13 @@ func (a *Alarms) Get(ctx context.Context, key []byte, name string) (alarm api.Al
 
 // List returns the alarms of a key whose names follow after, in order.
 func (a *Alarms) List(ctx context.Context, key []byte, after string, limit int) (found []api.Alarm, err error) {
+	changes := draftOf(ctx).Changes()
 	err = a.read(ctx, key, func(store *alarms.Store, slot api.Slot) (err error) {
-		found, err = store.OfKey(slot, key, after, limit, time.Now())
+		found, err = store.OfKey(slot, key, after, limit+len(changes), time.Now())
 		return err
 	})
-	return found, err
+	found = withChanges(found, changes, after)
+	return found[:min(len(found), limit)], err
 }
 
 // read calls read, and returns when it is certain that what it has read was current.

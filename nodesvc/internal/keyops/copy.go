@@ -118,7 +118,13 @@ func (c *keyCopy) run(ctx context.Context) (copied api.KeyCopied, err error) {
 	}
 	c.report.send(keychange.Event{Image: c.digest})
 	c.report.Begin("writing", c.image.Size())
-	err = c.Around(ctx, c.to, false, c.change)
+	life, err := c.LifeOf(c.service, c.slot, c.to)
+	if err == nil {
+		err = c.Around(ctx, c.to, false, c.change)
+	}
+	if err == nil && life == "" {
+		c.Created(ctx, c.to)
+	}
 	return api.KeyCopied{From: c.asked.From, To: c.asked.To, Bytes: c.bytes}, err
 }
 
@@ -159,7 +165,7 @@ func (c *keyCopy) change(held, ctx context.Context, mayApply func()) error {
 	err := c.Install(ctx, c.to, func(yield func([]byte, error) bool) {
 		if isNeeded, refusal = c.decide(held); isNeeded {
 			image := io.TeeReader(c.image.Reader(), io.MultiWriter(UntilDone{held}, c.report))
-			c.service.Install(c.slot, c.to, bufio.NewReaderSize(image, ImageBufferSize))(yield)
+			c.InstallCopy(c.service, c.slot, c.from, c.to, bufio.NewReaderSize(image, ImageBufferSize))(yield)
 		}
 	}, func() {
 		if isNeeded {
@@ -182,6 +188,9 @@ func (c *keyCopy) decide(held context.Context) (isNeeded bool, err error) {
 		return err == nil, err
 	}
 	target, err := DigestOf(held, func() (replication.View, error) { return c.service.ViewKey(c.slot, c.to) })
+	if err == nil && target != c.asked.Earlier.Before && c.Settings != nil { // a copy has settings of its own
+		target, err = DigestOf(held, c.viewAsSource)
+	}
 	if err != nil {
 		return false, err
 	}
@@ -190,4 +199,13 @@ func (c *keyCopy) decide(held context.Context) (isNeeded bool, err error) {
 		return false, errors.Join(problem, ErrFinal)
 	}
 	return isNeeded, nil
+}
+
+// viewAsSource returns the target with the settings of the source.
+func (c *keyCopy) viewAsSource() (replication.View, error) {
+	value, err := c.Settings.ValueOfImage(c.image.Reader())
+	if err != nil {
+		return nil, err
+	}
+	return c.Settings.ViewKeyWith(c.slot, c.to, value)
 }

@@ -2,8 +2,6 @@ package keyops
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"net/http"
 
 	"github.com/stead-io/stead/api"
@@ -19,7 +17,7 @@ func (o *Operations) Delete(ctx context.Context, key []byte) error {
 	}
 	deleted, err := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: api.EncodeKey(key), IsByAlarm: alarms.IsSending(ctx, key)}, nil)
 	if err == nil {
-		err = o.RemoveHosts(ctx, key)
+		err = o.ChangeLife(ctx, key, deleted.Life, "")
 	}
 	if err == nil && !deleted.Found {
 		return keychange.Unknown()
@@ -97,11 +95,11 @@ func (d *keyDeletion) run(_, ctx context.Context, mayApply func()) error {
 
 // records runs with the key locked. It also deletes a key without state, of which the service may have remains, such as part of a copy.
 func (d *keyDeletion) records(yield func([]byte, error) bool) {
-	_, err := d.service.Key(d.result.Slot, d.key)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	life, err := d.LifeOf(d.service, d.result.Slot, d.key)
+	if err != nil {
 		yield(nil, err)
 		return
 	}
-	d.result.Found = d.result.Found || err == nil
+	d.result.Found, d.result.Life = d.result.Found || life != "", life
 	d.service.Install(d.result.Slot, d.key, nil)(yield)
 }

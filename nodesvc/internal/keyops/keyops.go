@@ -1,6 +1,6 @@
 // Package keyops lists, shows, copies, creates and deletes the keys of a node's slots. Operations.Routes has the requests, and each has a
-// file. What copies and deletions share with restores from the archive is in change.go, report.go (progress) and spool.go. Package purge removes the
-// bytes of deleted keys from the disks.
+// file. What copies and deletions share with restores from the archive is in change.go, lives.go, report.go (progress) and spool.go.
+// Package purge removes the bytes of deleted keys from the disks.
 //
 // The invariant: a change of a key takes effect as a whole or not at all. If it may have taken effect, its error is outcome_unknown.
 package keyops
@@ -74,8 +74,8 @@ type Config struct {
 	UpdateAlarms func(ctx context.Context, key, record []byte) (result any, err error)
 	// AllowKeyRecords returns nil if all nodes can read the records of a change.
 	AllowKeyRecords func(context.Context) error
-	// RemoveHosts removes the listed hosts of a key that the service has deleted. For operators, the leader does that.
-	RemoveHosts func(ctx context.Context, key []byte) error
+	// ChangeLife tells the control plane of a deletion, a creation or a restore. Of an operator's deletion, the leader knows already.
+	ChangeLife func(ctx context.Context, key []byte, ended, begun api.Life) error
 	// Deleted is called after a deletion, so that other parts of the node forget the key.
 	Deleted func(key []byte)
 
@@ -83,6 +83,7 @@ type Config struct {
 	AroundKeyChange func(ctx context.Context, key []byte, isDeletion bool, change func(held context.Context) error) error
 	CheckCopy       func(image io.Reader, key []byte) error
 	CreateKey       func(ctx context.Context, key []byte) error
+	Settings        Settings
 
 	Restrictions *limits.Restrictions
 	Limiter      *limits.Limiter

@@ -100,6 +100,11 @@ func (r *Restrictions) RuleOf(key []byte) *keytable.Rule {
 	return &list.defaults
 }
 
+// Names reports whether an operator has suspended a key, or given it limits of its own.
+func (r *Restrictions) Names(key []byte) bool {
+	return r.current.Load().rules[string(key)] != nil || r.isSuspendedByOperator(key)
+}
+
 func (r *Restrictions) isSuspendedByOperator(key []byte) bool {
 	restriction, _ := r.Of(key)
 	return restriction.ByOperator

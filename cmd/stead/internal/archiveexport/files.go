@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/archiving/replay"
@@ -160,6 +161,9 @@ func (f *keyFiles) writeState(service replay.Service) error {
 		return nil
 	} else if err != nil {
 		return err
+	}
+	if settings, err := keysettings.Decode(f.key, value); err == nil && f.hasSettings { // a copy by an earlier version has its source's secret
+		value = settings.Encode(f.key)
 	}
 	if err = f.createWith(f.base+suffixState, value); err == nil && f.hasSettings {
 		err = os.Chmod(f.base+suffixState, 0o600)

@@ -2,9 +2,11 @@ package deploy
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -74,7 +76,7 @@ func (n Nodes) Upload(ctx context.Context, b *Bundle) error {
 // CheckStored returns nil if the cluster has some pieces. After a restore it may not, although the nodes still have the files.
 func (n Nodes) CheckStored(ctx context.Context, pieces []string) error {
 	return n.each(ctx, len(pieces), piecesAtOnce, "", func(ctx context.Context, i int) error {
-		census, err := n.count(ctx, []api.Slot{n.slotOf(pieces[i])})
+		census, err := n.count(ctx, []api.Slot{n.slotOf(pieces[i])}, "")
 		if err == nil && !slices.Contains(census.Pieces, pieces[i]) {
 			return errors.New("the cluster lacks the files of the last release; add --dir")
 		}
@@ -141,15 +143,27 @@ func (n Nodes) prepare(ctx context.Context, id api.NodeID, asked releasecall.Pre
 
 // Census counts the keys of all slots. With an error, it returns what it has counted.
 func (n Nodes) Census(ctx context.Context) (releasecall.Census, error) {
-	return n.count(ctx, n.Client.AllSlots())
+	return n.count(ctx, n.Client.AllSlots(), "")
 }
 
-func (n Nodes) count(ctx context.Context, slots []api.Slot) (total releasecall.Census, err error) {
+// Plan is Census with the plan of a rollback without data. For one key, it counts only that key's slot.
+func (n Nodes) Plan(ctx context.Context, plan releasecall.Plan) (releasecall.Census, error) {
+	slots := n.Client.AllSlots()
+	if key, err := api.DecodeKey(plan.Key); err == nil {
+		slots = []api.Slot{n.Client.View().Slot(key)}
+	}
+	encoded, _ := json.Marshal(plan) // it has only text and numbers
+	return n.count(ctx, slots, "&plan="+url.QueryEscape(string(encoded)))
+}
+
+func (n Nodes) count(ctx context.Context, slots []api.Slot, query string) (total releasecall.Census, err error) {
 	var mu sync.Mutex
 	hasTraffic := make(map[api.NodeID]bool)
 	missing := n.Client.AskPrimaries(ctx, slotclient.Rounds{Slots: slots, Patience: censusPatience}, func(b *slotclient.Batch) error {
 		var counted releasecall.Census
-		if err := n.Client.Call(ctx, b.Node, n.post(releasecall.CensusPath, b.Slots), &counted); err != nil {
+		request := n.post(releasecall.CensusPath, b.Slots)
+		request.Target += query
+		if err := n.Client.Call(ctx, b.Node, request, &counted); err != nil {
 			return err
 		}
 		b.Done(counted.Slots...)

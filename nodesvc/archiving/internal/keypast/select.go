@@ -29,6 +29,7 @@ type Selection struct {
 	Point string // with Changed
 	// IsUndo says that a restore is undone, so the key loses its state if it had none before. WasAbsent says that this is expected.
 	IsUndo, WasAbsent bool
+	IsDeletedSince    bool // the key may exist again
 }
 
 // Keys yields the keys of a slot in all archives that a job may need, each once.
@@ -128,15 +129,17 @@ func (k Key) judge(ctx context.Context, s source, point archive.Point, isBefore 
 		return selected, err
 	}
 	line, _ := s.Catalog().Line(k.slot)
-	hasChanged, isDeleted := s.isParent || point.Line != line.ID, make(map[archive.Part]bool)
+	hasChanged, isAfter, isDeleted := s.isParent || point.Line != line.ID, false, make(map[archive.Part]bool)
 	for c, err := range k.changes(ctx, s) {
 		if err != nil {
 			return selected, err
-		} else if point.Before(c.After) {
-			hasChanged, selected.IsUndo = true, isBefore && c.restore != ""
-			break
+		} else if !point.Before(c.After) {
+			isDeleted[c.Part] = c.Deletes && c.After.Line == point.Line
+			continue
+		} else if !isAfter {
+			hasChanged, selected.IsUndo, isAfter = true, isBefore && c.restore != "", true
 		}
-		isDeleted[c.Part] = c.Deletes && c.After.Line == point.Line
+		selected.IsDeletedSince = selected.IsDeletedSince || c.deletesState()
 	}
 	if !hasChanged {
 		return Selection{Fate: Unchanged}, nil

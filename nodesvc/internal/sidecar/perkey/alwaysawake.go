@@ -59,7 +59,7 @@ func (w *waker) list() {
 			w.slots[info.Slot] = before[info.Slot]
 			continue
 		}
-		keys, err := w.config.Releases.AlwaysAwake(info.Slot)
+		keys, err := w.config.Releases.Wakeful(info.Slot)
 		if w.slots[info.Slot] = (wakeList{info.Epoch, keys}); err != nil {
 			w.config.Logger.Error("cannot find all keys that are always awake", "slot", info.Slot, "error", err)
 		}

@@ -114,11 +114,12 @@ func (l *life) cut(how keydir.Cut) (o outcome) {
 	if !l.run.IsUpgrading() {
 		return l.cutWith(l.held, how)
 	}
-	l.run.Upgrade(func(held context.Context, value []byte) bool {
+	err := l.run.Upgrade(func(held context.Context, value []byte) error {
 		how.Value = value
 		o = l.cutWith(held, how)
-		return o.err == nil
+		return o.err
 	})
+	o.err = err
 	return o
 }
 

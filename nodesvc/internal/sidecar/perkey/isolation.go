@@ -44,7 +44,11 @@ func (c Config) isolation(data string, port int) process.Isolation {
 // isolate makes the directory of a program's run if it needs one, and returns what the program may reach.
 func (l *life) isolate(p *program) (i process.Isolation, err error) {
 	i = l.config.isolation(l.dir.Path(), p.port)
-	i.Release = l.run.Files
+	if i.Release, i.Own = l.run.Files, l.run.Release.Own; len(i.Own) > 0 {
+		if err := l.makeOwn(); err != nil {
+			return i, err
+		}
+	}
 	switch {
 	case !l.config.Sandbox:
 		i.Run, err = p.run, errors.Join(safedir.Trusted.Mkdir(p.run, 0o700), safedir.Trusted.Mkdir(l.pathsOf(p).temporary, 0o700))

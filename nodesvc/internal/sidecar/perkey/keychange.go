@@ -18,8 +18,12 @@ func (k *Keeper) CheckKey(key []byte) error {
 // AroundKeyChange stops a key's program, replicates what it has saved, and calls replace, which replaces or deletes all of the key in the
 // store. Requests wait meanwhile, and the next one starts the program on what the store has then. The context of replace holds the slot.
 // replace must not return while a record of it may still be applied.
-func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, replace func(held context.Context) error) error {
-	return k.exclusive(ctx, key, func(l *life) error {
+func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion bool, replace func(held context.Context) error) error {
+	alone := k.exclusive
+	if isDeletion {
+		alone = k.interrupting
+	}
+	return alone(ctx, key, func(l *life) error {
 		held, cancel := context.WithCancel(l.held)
 		defer cancel()
 		defer context.AfterFunc(l.stopping, cancel)()

@@ -71,6 +71,9 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 		}
 		return l.replaceFiles(from, what, how)
 	})
+	if err == nil && result == keydir.Created {
+		k.config.Node.KeyCreated(ctx, key)
+	}
 	return result, err
 }
 
@@ -90,30 +93,6 @@ func (k *Keeper) confirmed(ctx context.Context, key []byte) (*keydir.Stored, err
 		return nil, err
 	}
 	return k.dirs.Confirmed(ctx, k.config.Node, slot, key)
-}
-
-// Delete stops a key's program, and deletes its alarms and files.
-func (k *Keeper) Delete(ctx context.Context, key []byte) error {
-	return k.interrupting(ctx, key, func(l *life) error {
-		stored, err := k.Export(l.held, key)
-		if err != nil {
-			return err
-		}
-		record, err := k.dirs.Deletion(l.slot, key, stored)
-		if stored.Close(); err == nil {
-			err = k.config.Node.UnscheduleAll(l.held, key)
-		}
-		if _, noValue := k.config.Store.Value(l.slot, key); err == nil && noValue == nil { // its settings go with the same record
-			err = k.config.Node.UpdateParts(l.held, key, k.config.Store.Install(l.slot, key, nil))
-		} else if err == nil {
-			err = l.update(l.held, keydir.Each([][]byte{record}))
-		}
-		if err != nil {
-			return err
-		}
-		l.forget()
-		return k.dirs.Remove(l.slot, key, keydir.Leftovers{Discard: true})
-	})
 }
 
 // Restart stops a key's program, and forgets its crashes. Its next request starts it.

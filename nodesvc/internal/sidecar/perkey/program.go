@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 )
@@ -206,7 +207,7 @@ func (k *Keeper) Local(next http.Handler) http.Handler {
 			}
 		}
 		r.Header.Set(api.HeaderKey, api.EncodeKey(l.key))
-		http.StripPrefix("/"+token, next).ServeHTTP(w, r)
+		http.StripPrefix("/"+token, next).ServeHTTP(w, r.WithContext(keyalarms.WithDraft(r.Context(), l.run.Alarms)))
 	})
 }
 

@@ -28,12 +28,16 @@ func (k *Keeper) create(ctx context.Context, key []byte, force bool, value []byt
 	if _, err := k.checkNew(ctx, key, keydir.Import{}); err != nil {
 		return err
 	}
-	return k.exclusive(ctx, key, func(l *life) error {
+	err := k.exclusive(ctx, key, func(l *life) error {
 		if _, err := k.checkNew(l.held, key, keydir.Import{}); err != nil {
 			return err
 		}
 		return l.createFromTemplate(force, value)
 	})
+	if err == nil {
+		k.config.Node.KeyCreated(ctx, key)
+	}
+	return err
 }
 
 // checkTemplate only logs a secret: that must stop new keys, but not the node with its other keys.

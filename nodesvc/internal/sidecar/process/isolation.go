@@ -29,6 +29,7 @@ type Isolation struct {
 	Data    string   // the key's directory
 	Run     string   // another one that it may write; may be empty
 	Release string   // one that it may read although it is hidden; may be empty
+	Own     []string // directories in Release in whose place a sandbox has those of Data; none is a symbolic link
 	Shared  []string // files and directories that it may read
 	Hidden  []string // files and directories that are left out of these and of the system's
 

@@ -52,6 +52,9 @@ func (i Isolation) view() *view {
 	if i.Release != "" {
 		v.add("--ro-bind", i.Release, SandboxRelease)
 	}
+	for _, own := range i.Own {
+		v.add("--bind", filepath.Join(i.Data, own), filepath.Join(SandboxRelease, own))
+	}
 	v.add("--bind", i.Data, SandboxData)
 	for _, dir := range v.readOnly {
 		v.add("--remount-ro", dir)

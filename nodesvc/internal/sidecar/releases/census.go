@@ -2,10 +2,12 @@ package releases
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"sync"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
@@ -18,17 +20,21 @@ const slotsAtOnce = 16
 func (h *Host) serveCensus(w http.ResponseWriter, r *http.Request) error {
 	var (
 		slots []api.Slot
+		plan  releasecall.Plan
 		mu    sync.Mutex
 		total releasecall.Census
 	)
 	if err := readJSON(w, r, &slots); err != nil {
 		return err
 	}
+	if text := r.URL.Query().Get("plan"); text != "" && json.Unmarshal([]byte(text), &plan) != nil {
+		return api.NewProblem(api.CodeInvalid, "it is not a rollback in JSON").InField("plan")
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), listWait)
 	defer cancel()
 	pace.ForEach(ctx, slotsAtOnce, slots, func(slot api.Slot) {
 		var counted releasecall.Census
-		if h.node.ReadSlot(ctx, slot, func() (err error) { counted, err = h.count(slot); return err }) == nil { // the caller asks again for others
+		if h.node.ReadSlot(ctx, slot, func() (err error) { counted, err = h.count(slot, plan); return err }) == nil { // the caller asks again for others
 			mu.Lock()
 			defer mu.Unlock()
 			total.Add(counted)
@@ -45,7 +51,7 @@ func (h *Host) serveCensus(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-func (h *Host) count(slot api.Slot) (releasecall.Census, error) {
+func (h *Host) count(slot api.Slot, plan releasecall.Plan) (releasecall.Census, error) {
 	c, list, view := releasecall.Census{Slots: []api.Slot{slot}}, h.node.Programs(), h.node.View()
 	for name, err := range h.Store.Names(slot) {
 		if err != nil {
@@ -54,11 +60,17 @@ func (h *Host) count(slot api.Slot) (releasecall.Census, error) {
 			c.Pieces = append(c.Pieces, releasecall.DigestOfKey(name.Key))
 		}
 	}
-	err := h.each(slot, func(key []byte, s settings) {
+	program, _ := list.Program(plan.Program)
+	order := keysettings.Order{Release: plan.Release, Undo: plan.Undo, IsForKey: plan.Key != ""}
+	c.Plan = order.Details(program)
+	err := h.each(slot, func(key []byte, s keysettings.Settings) {
 		if s.Program != "" {
-			s.count(&c.Counts, list, key, view.Hash(key))
+			count(&c.Counts, s, list, key, view.Hash(key))
 		}
-		if next, some := s.next(list, view.Hash(key)), &c.SomeDue; next > 0 && h.node.CheckSuspended(key) == nil {
+		if plan.Program != "" && (plan.Key == "" || plan.Key == api.EncodeKey(key)) {
+			s.Decide(program, view.Hash(key), order, nil).AddTo(&c.Plan, key)
+		}
+		if next, some := s.Next(list, view.Hash(key)), &c.SomeDue; next > 0 && h.node.CheckSuspended(key) == nil {
 			if s.AllFailed {
 				some = &c.SomeBroken
 			}
@@ -68,24 +80,18 @@ func (h *Host) count(slot api.Slot) (releasecall.Census, error) {
 	return c, err
 }
 
-func (s settings) count(counts *releasecall.ByRelease[releasecall.Count], list api.ProgramList, key []byte, hash uint64) {
-	counts.Of(s.Program, s.release()).Add(releasecall.Count{Keys: 1, Pinned: min(s.Pin, 1)})
-	if next := s.next(list, hash); next > 0 {
+func count(counts *releasecall.ByRelease[releasecall.Count], s keysettings.Settings, list api.ProgramList, key []byte, hash uint64) {
+	counts.Of(s.Program, s.Release()).Add(releasecall.Count{Keys: 1, Pinned: min(s.Pin, 1)})
+	if next := s.Next(list, hash); next > 0 {
 		counts.Of(s.Program, next).Due++
 	}
-	_, former := s.upgradeTo(s.release())
-	isNeeded := make(map[int]bool)
-	for _, step := range s.Steps {
-		isNeeded[step.Release] = false
+	for _, release := range s.Needs(list) {
+		counts.Of(s.Program, release).Needing++
 	}
-	isNeeded[s.release()], isNeeded[s.Pin], isNeeded[former] = true, true, true
-	delete(isNeeded, 0)
-	for release, is := range isNeeded {
-		if is {
-			counts.Of(s.Program, release).Needing++
-		}
-		if s.upgradeFor(list, api.Rollback{Program: s.Program, Release: release}).Request != "" {
-			counts.Of(s.Program, release).Upgraded++
+	program, _ := list.Program(s.Program)
+	for _, release := range program.Releases {
+		if s.CanReturn(program, release.Number) {
+			counts.Of(s.Program, release.Number).Upgraded++
 		}
 	}
 	for _, failed := range s.Failed {

@@ -3,10 +3,9 @@ package releases
 import (
 	"cmp"
 	"context"
-	"slices"
-	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -18,8 +17,11 @@ func (h *Host) Check(ctx context.Context, change api.KeySettingsChange) error {
 	if !h.IsAllowed {
 		return errNotAllowed
 	}
+	if change.Rollback != nil && h.node.Level() < api.LivesLevel {
+		return api.NewProblem(api.CodeUnsupported, "the rollback of one key needs cluster level %d", api.LivesLevel)
+	}
 	if change.Program != nil {
-		if err := new(settings).apply(change, h.node.Programs()); err != nil {
+		if err := new(keysettings.Settings).Apply(change, h.node.Programs(), 0); err != nil {
 			return err
 		}
 	}
@@ -33,29 +35,35 @@ func (h *Host) allowSettings(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, listWait)
 	defer cancel()
-	return h.node.ReportRelease(ctx, api.ReleaseReport{})
+	if err := h.node.ReportRelease(ctx, api.ReleaseReport{}); err != nil {
+		return err
+	}
+	h.awaitList(ctx, unknownWait, func(list api.ProgramList) bool { return list.Revision > 0 }) // so that a new key gets the id of its life
+	return nil
 }
 
 // Initial returns the value of a new key, which the caller commits with its directory. Without a program, the key gets the default one.
 func (h *Host) Initial(key []byte, change api.KeySettingsChange) ([]byte, error) {
 	list := h.node.Programs()
 	change.Program = cmp.Or(change.Program, new(list.Default()))
-	var s settings
-	err := s.apply(change, list)
-	return s.encode(key), err
+	s := keysettings.Settings{Life: h.newLife()}
+	err := s.Apply(change, list, 0)
+	return s.Encode(key), err
 }
 
-// Default is Initial for a key that is given no settings. It is nil unless there is a default program.
+// Default is Initial for a key that is given no settings. It is nil unless there is a default program, or the key gets an id of its life.
 func (h *Host) Default(key []byte) []byte {
-	if name := h.node.Programs().Default(); name != "" {
-		return settings{Program: name}.encode(key)
+	if s := (keysettings.Settings{Program: h.node.Programs().Default(), Life: h.newLife()}); s.Program != "" || s.Life != "" {
+		return s.Encode(key)
 	}
 	return nil
 }
 
 // Set changes the settings of a key whose program does not run.
 func (h *Host) Set(held context.Context, slot api.Slot, key []byte, change api.KeySettingsChange) error {
-	return h.edit(held, slot, key, func(s *settings) error { return s.apply(change, h.node.Programs()) })
+	return h.edit(held, slot, key, func(s *keysettings.Settings) error {
+		return s.Apply(change, h.node.Programs(), h.node.View().Hash(key))
+	})
 }
 
 // Forgive lets a key try the releases again that have not started. Its program does not run.
@@ -70,48 +78,19 @@ func (h *Host) Forgive(held context.Context, slot api.Slot, key []byte) error {
 }
 
 // edit reads the settings with the key locked, so it sees the outcome of every earlier record.
-func (h *Host) edit(held context.Context, slot api.Slot, key []byte, change func(*settings) error) error {
+func (h *Host) edit(held context.Context, slot api.Slot, key []byte, change func(*keysettings.Settings) error) error {
 	return h.node.UpdateParts(held, key, h.Store.Stamped(slot, key, func(yield func([]byte, error) bool) {
 		s, err := h.load(slot, key)
-		if version, storeErr := h.Store.DirectoryVersion(slot, key); version == 0 {
-			err = cmp.Or[error](storeErr, api.NewProblem(api.CodeKeyUnknown, "").WithNext("list the keys: stead keys"))
-		}
-		if err == nil {
+		if err = cmp.Or(h.checkExists(slot, key), err); err == nil {
 			err = change(&s)
 		}
-		yield(keystate.ValueRecord(key, s.encode(key)), err)
+		yield(keystate.ValueRecord(key, s.Encode(key)), err)
 	}))
 }
 
-// apply also forgets failed starts: the change may remove their cause.
-func (s *settings) apply(change api.KeySettingsChange, list api.ProgramList) error {
-	if name := change.Program; name != nil && *name != s.Program {
-		if program, _ := list.Program(*name); *name != "" && !slices.ContainsFunc(program.Releases, api.Release.CanRun) {
-			return api.NewProblem(api.CodeInvalid, "no program %q is deployed", api.Truncate(*name)).WithNext("list them: stead programs")
-		} else if s.release() > 0 && !change.Force {
-			return s.needsForce()
-		}
-		s.Program, s.Pin, s.Steps = *name, 0, nil
+func (h *Host) checkExists(slot api.Slot, key []byte) error {
+	if version, err := h.Store.DirectoryVersion(slot, key); version == 0 {
+		return cmp.Or[error](err, api.NewProblem(api.CodeKeyUnknown, "").WithNext("list the keys: stead keys"))
 	}
-	if pin := change.Release; pin != nil {
-		if program, _ := list.Program(s.Program); *pin != 0 && !program.Release(*pin).CanRun() {
-			return api.NewProblem(api.CodeInvalid, "the key's program has no release %d", *pin).WithNext("see: stead programs")
-		} else if *pin != 0 && *pin < s.release() && !change.Force {
-			return s.needsForce()
-		}
-		if s.Pin = *pin; change.Force && len(s.Steps) > 0 {
-			s.Steps[len(s.Steps)-1].Created = time.Time{}
-		}
-	}
-	variables, problem := change.Apply(s.Env)
-	if problem != nil {
-		return problem
-	}
-	s.Env, s.AlwaysAwake, s.Failed = variables, *cmp.Or(change.AlwaysAwake, &s.AlwaysAwake), nil
 	return nil
-}
-
-func (s settings) needsForce() error {
-	return api.NewProblem(api.CodePrecondition, "release %d of %s has written the key's data", s.release(), s.Program).
-		WithNext("if the other code can use that data, add --force")
 }

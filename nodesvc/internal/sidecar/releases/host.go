@@ -1,12 +1,21 @@
-// Package releases decides which command a key runs, with which files and variables. It owns the settings of keys (settings.go, change.go),
-// the choice of a release (choose.go, run.go), and the files of releases in the store (pieces.go) and on the disk (files.go). Package perkey
-// runs the programs, the control plane has the list of releases, and package archiving restores keys (rollback.go).
+// Package releases gives a key the command that it runs, with its files and variables. A deploy reaches a key in these steps:
+//
+//  1. stead deploy has the control plane stage the release. Nodes get the list of programs with their beats (host.go).
+//  2. The command uploads the files in pieces, which are reserved keys (pieces.go). It then has each node unpack and check them (routes.go,
+//     files.go, verify.go), and activates the release.
+//  3. Each node stops the programs of keys that would now start another release (Host.stopOutdated). Sleeping keys are not touched.
+//  4. At the key's next request, package perkey calls Host.Begin. Package keysettings chooses the release from the key's settings (run.go).
+//  5. When the program is ready, one record replicates its first writes, its alarms, and that the key has the release (upgrade.go). If it
+//     does not become ready, none of these takes effect, the key starts its former release, and the node reports the failure (run.go).
+//  6. stead programs asks the nodes which keys run what (census.go). A rollback with data is a job of package archiving, which restores each
+//     key to just before the record of step 5.
+//
+// Operators' changes of settings are in change.go, and what other packages read of them in settings.go.
 //
 // The invariants:
 //
 //   - A key's settings name a release from the same record on that has the release's first writes.
-//   - A key gets an older release than they name only after a rollback without data, or by a forced pin.
-//   - No value of a variable and no secret is in a response, an error or the log.
+//   - No value of a variable and no secret is in an error or the log, nor in a response, except for that of Host.Reveal.
 package releases
 
 import (
@@ -35,7 +44,8 @@ var errNotAllowed = api.NewProblem(api.CodeForbidden, "the node takes no release
 type Config struct {
 	IsAllowed  bool   // otherwise the Host refuses keys with settings
 	Dir        string // for the files of releases; absolute
-	IsWritable bool   // programs can change these files, whatever their modes
+	HasSandbox bool
+	IsWritable bool // programs can change these files, whatever their modes
 	Store      *keystate.Store
 	Security   transport.Security // of requests to other nodes
 	Logger     *slog.Logger
@@ -106,7 +116,7 @@ func (h *Host) stopOutdated() {
 	h.revision = list.Revision
 	clear(h.postponed)
 	for r := range h.runs {
-		if choices := r.settings.choices(list, r.hash); r.Stop != nil && len(choices) > 0 && choices[0].Number != r.Release.Number {
+		if choices := r.settings.Choices(list, r.hash); r.Stop != nil && len(choices) > 0 && choices[0].Number != r.Release.Number {
 			r.Stop()
 		}
 	}

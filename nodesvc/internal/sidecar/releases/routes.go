@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
@@ -70,6 +71,11 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err == nil && release.Number > 0 {
 		dir := placed.path()
+		for _, own := range release.Own {
+			if problem := h.checkOwn(dir, own); problem != nil {
+				return problem
+			}
+		}
 		if name := Executable(strings.ReplaceAll(release.Command[0], FilesPart, dir), release.Env, dir, dir); !strings.Contains(name, "{") {
 			_, err = exec.LookPath(name)
 		}
@@ -83,6 +89,22 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 		h.Logger.Warn(prepared.Warning, "program", asked.Program, "release", asked.Release)
 	}
 	endpoint.WriteJSON(w, prepared)
+	return nil
+}
+
+// checkOwn refuses a directory of a release's files that cannot be a key's own.
+func (h *Host) checkOwn(files, own string) error {
+	if !h.HasSandbox {
+		return api.NewProblem(api.CodeInvalid, "only in a sandbox can %q be the key's own", own).WithNext("start the sidecars with --sandbox")
+	}
+	dir, err := safedir.Open(files)
+	if err == nil {
+		defer dir.Close()
+		_, err = dir.List(own)
+	}
+	if err != nil {
+		return api.NewProblem(api.CodeInvalid, "the release has no directory %q", own).WithNext("add it to --dir; it may be empty")
+	}
 	return nil
 }
 

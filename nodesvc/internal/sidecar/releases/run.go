@@ -3,9 +3,7 @@ package releases
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/hex"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -14,9 +12,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/internal/secrets"
-	"github.com/stead-io/stead/nodesvc/internal/keyops"
+	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
 )
 
 // Placeholders in a command and its variables.
@@ -53,13 +52,14 @@ type Run struct {
 	Files       string      // the directory of the release; empty: it has none
 	Env         []string    // of the release, and then of the key
 	AlwaysAwake bool
-	CanFallBack bool // the key has another release if this one does not start
+	Alarms      *keyalarms.Draft // takes the changes of an upgrade; nil: the run is none
+	CanFallBack bool             // the key has another release if this one does not start
 
 	host     *Host
 	hash     uint64
-	placed   *placing // nil: the release has no files
-	traffic  *traffic // nil without a release
-	settings settings // as they are stored; changed with the Host locked
+	placed   *placing             // nil: the release has no files
+	traffic  *traffic             // nil without a release
+	settings keysettings.Settings // as they are stored; changed with the Host locked
 }
 
 type traffic struct{ requests, errors atomic.Int64 }
@@ -68,17 +68,26 @@ type traffic struct{ requests, errors atomic.Int64 }
 // newer than the settings. After a success, it calls End.
 func (h *Host) Begin(ctx context.Context, use Use) (*Run, error) {
 	s, err := h.load(use.Slot, use.Key)
+	if len(s.Alarms) > 0 { // the last upgrade has ended before it could store them
+		if err := h.storeAlarms(use, s, s.Alarms); err != nil {
+			return nil, err
+		}
+		s.Alarms = nil
+	}
 	r := &Run{Use: use, Env: s.Env, AlwaysAwake: s.AlwaysAwake, host: h, settings: s}
 	switch {
-	case s.exist() && !h.IsAllowed:
+	case s.Exist() && !h.IsAllowed:
 		return nil, api.NewProblem(api.CodeStateUnusable, "the key has settings, and its node has no --allow-deploy")
 	case s.Program == "":
 		return r, err
 	case !h.awaitList(ctx, unknownWait, func(api.ProgramList) bool { return r.choose() }):
-		return nil, api.NewProblem(api.CodeStateUnusable, "the node knows no release of %s for the key, which has run release %d", s.Program, s.release()).
+		return nil, api.NewProblem(api.CodeStateUnusable, "the node knows no release of %s for the key, which has run release %d", s.Program, s.Release()).
 			WithNext("deploy the newest files with --dir until there is that number, or choose a release: stead keys set KEY --release N --force")
 	}
 	r.Env = slices.Concat(r.Release.Env, s.Env, []string{"STEAD_RELEASE=" + strconv.Itoa(r.Release.Number)})
+	if r.IsUpgrading() {
+		r.Alarms = new(keyalarms.Draft)
+	}
 	if r.placed, err = r.awaitFiles(ctx); err == nil {
 		r.Files = r.placed.path()
 		return r, nil
@@ -96,7 +105,7 @@ func (r *Run) choose() (ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r.hash = h.node.View().Hash(r.Key)
-	choices := r.settings.choices(h.node.Programs(), r.hash)
+	choices := r.settings.Choices(h.node.Programs(), r.hash)
 	if len(choices) == 0 {
 		return false
 	}
@@ -112,7 +121,7 @@ func (r *Run) narrow(choices []api.Release, due time.Time) []api.Release {
 	if wait > 0 && r.Stop != nil && len(choices) > 1 {
 		time.AfterFunc(wait, r.Stop)
 	}
-	if wait > 0 || r.Stop == nil && r.settings.release() > 0 {
+	if wait > 0 || r.Stop == nil && r.settings.Release() > 0 {
 		return choices[len(choices)-1:]
 	}
 	return choices
@@ -144,7 +153,7 @@ func (r *Run) Secret() (string, error) {
 		return "", err
 	}
 	next := r.settings
-	err := r.host.edit(r.Held, r.Slot, r.Key, func(s *settings) error {
+	err := r.host.edit(r.Held, r.Slot, r.Key, func(s *keysettings.Settings) error {
 		s.Secret = cmp.Or(s.Secret, hex.EncodeToString(secrets.New()))
 		next.Secret = s.Secret
 		return nil
@@ -156,22 +165,10 @@ func (r *Run) Secret() (string, error) {
 	return next.Secret, nil
 }
 
-func (r *Run) store(next settings) {
+func (r *Run) store(next keysettings.Settings) {
 	r.host.mu.Lock()
 	defer r.host.mu.Unlock()
 	r.settings = next
-}
-
-// IsUpgrading reports whether the stored settings do not name the release yet. r may be nil.
-func (r *Run) IsUpgrading() bool { return r != nil && r.Release.Number != r.settings.release() }
-
-// Upgrade calls commit, which replicates the directory and the key's new value in one record, and reports whether it has succeeded.
-func (r *Run) Upgrade(commit func(held context.Context, value []byte) bool) {
-	request := fmt.Sprintf("release:%s:%d:%.12s", r.settings.Program, r.Release.Number, rand.Text())
-	next := r.settings.after(step{Release: r.Release.Number, Request: request, Time: time.Now().UTC(), Created: r.Release.Created})
-	if commit(keyops.WithRequestID(r.Held, request), next.encode(r.Key)) {
-		r.store(next)
-	}
 }
 
 // Fail has the key fall back, because the release has not started. Its writes are undone.
@@ -206,8 +203,8 @@ func (r *Run) GiveUp(cause error, output string) {
 
 func (r *Run) noteFailure(cause error, output string) error {
 	failure := api.FailedStart{Release: r.Release.Number, Attempt: r.Release.Attempt, Time: time.Now().UTC(), Reason: lastText(cause.Error()), Output: lastText(output)}
-	return r.host.edit(r.Held, r.Slot, r.Key, func(s *settings) error {
-		s.addFailure(failure, !r.CanFallBack)
+	return r.host.edit(r.Held, r.Slot, r.Key, func(s *keysettings.Settings) error {
+		s.AddFailure(failure, !r.CanFallBack)
 		return nil
 	})
 }

@@ -2,80 +2,80 @@ package releases
 
 import (
 	"bytes"
-	"encoding/json"
+	"cmp"
+	"context"
 	"errors"
+	"io"
 	"io/fs"
+	"iter"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/internal/keysettings"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
-// stepsMax is how many changes of its release a key remembers.
-const stepsMax = 16
+// Settings is a Host as keyops.Settings, for copies, deletions, restores and rollbacks.
+type Settings struct{ *Host }
 
-// settings are the value of a key in the store, as JSON. Archives keep them: never change a name.
-type settings struct {
-	// Owner is the digest of the key that has stored them. Any other key is a copy.
-	Owner       string            `json:"owner"`
-	Secret      string            `json:"secret,omitempty"` // empty until a command needs it
-	Env         []string          `json:"env,omitempty"`
-	AlwaysAwake bool              `json:"always_awake,omitempty"`
-	Program     string            `json:"program,omitempty"`
-	Pin         int               `json:"pin,omitempty"`
-	Steps       []step            `json:"steps,omitempty"` // the oldest first
-	Failed      []api.FailedStart `json:"failed,omitempty"`
-	// AllFailed says that the last choice has not started either. The next start then begins with the first one again.
-	AllFailed bool `json:"all_failed,omitempty"`
+// Of implements keyops.Settings.
+func (h Settings) Of(slot api.Slot, key []byte) (keysettings.Settings, error) {
+	return h.load(slot, key)
 }
 
-// step says that a key has begun to run a release.
-type step struct {
-	Release int       `json:"release"`
-	Request string    `json:"request,omitempty"` // the id of that change in the archive; empty: the key has the step from its source
-	Time    time.Time `json:"time"`
-	// Created is that of the release. In another cluster, the number may stand for older code. Zero: an operator has allowed any.
-	Created time.Time `json:"created,omitzero"`
+// Each implements keyops.Settings.
+func (h Settings) Each(slot api.Slot, do func([]byte, keysettings.Settings)) error {
+	return h.each(slot, do)
 }
 
-// decode reads the value of a key, which may be nil. A copy lacks what belongs to its source: the secret, the history in the archive, and
-// work without requests.
-func decode(key, value []byte) (s settings, err error) {
-	if value == nil {
-		return s, nil
+// NewLife implements keyops.Settings.
+func (h Settings) NewLife() api.Life { return h.newLife() }
+
+// ValueOfImage implements keyops.Settings.
+func (Settings) ValueOfImage(image io.Reader) ([]byte, error) { return keystate.ValueOfImage(image) }
+
+// ViewKeyWith implements keyops.Settings.
+func (h Settings) ViewKeyWith(slot api.Slot, key, value []byte) (nodesvc.View, error) {
+	return h.Store.ViewKeyWith(slot, key, value)
+}
+
+// InstallEdited implements keyops.Settings.
+func (h Settings) InstallEdited(slot api.Slot, key []byte, image io.Reader, edit func([]byte) ([]byte, error)) iter.Seq2[[]byte, error] {
+	return h.Store.InstallEdited(slot, key, image, edit)
+}
+
+// AwaitRollback implements keyops.Settings.
+func (h Settings) AwaitRollback(ctx context.Context, rollback api.Rollback) error {
+	if err := h.awaitRevision(ctx, rollback.Revision); err != nil {
+		return err
 	}
-	if json.Unmarshal(value, &s) != nil || s.Owner == "" {
-		return settings{}, api.NewProblem(api.CodeStateUnusable, "the settings of the key are malformed")
-	}
-	if s.Owner != releasecall.Digest(key) {
-		s.Secret, s.AlwaysAwake, s.Failed = "", false, nil
-		for i := range s.Steps {
-			s.Steps[i].Request = ""
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	program, _ := h.node.Programs().Program(rollback.Program)
+	for r := range h.runs {
+		isStarting := r.IsUpgrading() && r.settings.Program == rollback.Program && r.Release.Number == rollback.Release && r.settings.Pin == 0
+		if isStarting && program.Release(rollback.Release).Status.IsRolledBack() {
+			return api.NewProblem(api.CodeOverloaded, "a key is still starting the release")
 		}
 	}
-	return s, nil
+	return nil
 }
 
-func (s settings) encode(key []byte) []byte {
-	s.Owner = releasecall.Digest(key)
-	value, _ := json.Marshal(s) // it has only text, numbers and times
-	return value
-}
-
-func (s settings) exist() bool { return s.Owner != "" }
-
-func (h *Host) load(slot api.Slot, key []byte) (settings, error) {
+func (h *Host) load(slot api.Slot, key []byte) (keysettings.Settings, error) {
 	value, err := h.Store.Value(slot, key)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return settings{}, err
+		return keysettings.Settings{}, err
 	}
-	return decode(key, value)
+	return keysettings.Decode(key, value)
 }
 
 // each calls do for the keys of a slot that have settings. do must not keep the key.
-func (h *Host) each(slot api.Slot, do func(key []byte, s settings)) error {
+func (h *Host) each(slot api.Slot, do func(key []byte, s keysettings.Settings)) error {
 	return h.Store.EachValue(slot, func(key, value []byte) error {
-		s, err := decode(key, value)
+		s, err := keysettings.Decode(key, value)
 		if err == nil {
 			do(key, s)
 		}
@@ -83,10 +83,19 @@ func (h *Host) each(slot api.Slot, do func(key []byte, s settings)) error {
 	})
 }
 
-// AlwaysAwake returns the keys of a slot whose programs should run without requests.
-func (h *Host) AlwaysAwake(slot api.Slot) (keys [][]byte, err error) {
-	err = h.each(slot, func(key []byte, s settings) {
-		if s.AlwaysAwake {
+// newLife is empty while a node may ignore or refuse the settings that would have it.
+func (h *Host) newLife() api.Life {
+	if !h.IsAllowed || h.node.Programs().Revision == 0 || h.node.Level() < api.LivesLevel {
+		return ""
+	}
+	return api.NewLife(time.Now())
+}
+
+// Wakeful returns the keys of a slot whose programs should start without requests: they are always awake, or the alarms of their upgrades
+// are not stored yet.
+func (h *Host) Wakeful(slot api.Slot) (keys [][]byte, err error) {
+	err = h.each(slot, func(key []byte, s keysettings.Settings) {
+		if s.AlwaysAwake || len(s.Alarms) > 0 {
 			keys = append(keys, bytes.Clone(key))
 		}
 	})
@@ -96,11 +105,27 @@ func (h *Host) AlwaysAwake(slot api.Slot) (keys [][]byte, err error) {
 // Describe returns what operators see of a key's settings, or nil if it has none.
 func (h *Host) Describe(slot api.Slot, key []byte) (*api.KeySettings, error) {
 	s, err := h.load(slot, key)
-	if !s.exist() {
+	if !s.Exist() {
 		return nil, err
 	}
-	return &api.KeySettings{
-		Program: s.Program, Release: s.release(), Next: s.next(h.node.Programs(), h.node.View().Hash(key)), Pinned: s.Pin,
-		Env: api.VariableNames(s.Env), AlwaysAwake: s.AlwaysAwake, Failed: s.Failed,
-	}, nil
+	shown := &api.KeySettings{
+		Program: s.Program, Release: s.Release(), Next: s.Next(h.node.Programs(), h.node.View().Hash(key)), Pinned: s.Pin,
+		Env: api.VariableNames(s.Env), AlwaysAwake: s.AlwaysAwake, Failed: s.Failed, Life: s.Life,
+	}
+	if len(s.Left) > 0 {
+		shown.Left = slices.Min(slices.Collect(maps.Keys(s.Left)))
+		shown.LeftWithData = s.Left[shown.Left].Request != ""
+	}
+	return shown, nil
+}
+
+// Reveal returns the change that gives a key in another cluster these settings. That cluster numbers its releases itself, so it has no pin.
+func (h *Host) Reveal(ctx context.Context, key []byte) (change api.KeySettingsChange, err error) {
+	err = h.node.Read(ctx, key, func() error {
+		slot := h.node.View().Slot(key)
+		s, err := h.load(slot, key)
+		change = api.KeySettingsChange{VariableChange: api.VariableChange{Env: s.Env}, Program: &s.Program, AlwaysAwake: &s.AlwaysAwake, Secret: s.Secret}
+		return cmp.Or(err, h.checkExists(slot, key))
+	})
+	return change, err
 }

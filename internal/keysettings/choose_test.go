@@ -1,12 +1,11 @@
-package releases
+package keysettings
 
 import (
-	"context"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -27,19 +26,19 @@ func listOf(words ...string) api.ProgramList {
 	return api.ProgramList{Programs: []api.Program{program}}
 }
 
-func ran(numbers ...int) settings {
-	s := settings{Program: "p"}
+func ran(numbers ...int) Settings {
+	s := Settings{Program: "p"}
 	for _, number := range numbers {
-		s = s.after(step{Release: number, Request: "r"})
+		s = s.After(Step{Release: number, Request: strconv.Itoa(number)})
 	}
 	return s
 }
 
 func TestChoices(t *testing.T) {
-	f := func(s settings, hash uint64, statuses string, want ...int) {
+	f := func(s Settings, hash uint64, statuses string, want ...int) {
 		t.Helper()
 		var got []int
-		for _, release := range s.choices(listOf(strings.Fields(statuses)...), hash) {
+		for _, release := range s.Choices(listOf(strings.Fields(statuses)...), hash) {
 			got = append(got, release.Number)
 		}
 		if !slices.Equal(got, want) {
@@ -60,11 +59,11 @@ func TestChoices(t *testing.T) {
 	f(ran(1, 2), 0, "active staged")
 	f(ran(1, 2), 0, "active")
 
-	for _, s := range []settings{ran(), ran(1)} { // a former release that fails too must not keep the key
+	for _, s := range []Settings{ran(), ran(1)} { // a former release that fails too must not keep the key
 		for range 2 {
-			s.addFailure(api.FailedStart{Release: 2}, false)
+			s.AddFailure(api.FailedStart{Release: 2}, false)
 			f(s, 0, "active active", 1)
-			s.addFailure(api.FailedStart{Release: 1}, true)
+			s.AddFailure(api.FailedStart{Release: 1}, true)
 			f(s, 0, "active active", 2, 1)
 		}
 	}
@@ -72,9 +71,10 @@ func TestChoices(t *testing.T) {
 
 // A rollback with data also finds a key that has slept through the rollback of later code.
 func TestUpgradeToUndo(t *testing.T) {
-	f := func(s settings, statuses string, want int) {
+	f := func(s Settings, statuses string, want int) {
 		t.Helper()
-		if got := s.upgradeFor(listOf(strings.Fields(statuses)...), api.Rollback{Program: "p", Release: 2}).Release; got != want {
+		d := s.Decide(listOf(strings.Fields(statuses)...).Programs[0], 0, Order{Release: 2, WithData: true}, func(string) (Change, bool) { return Change{}, true })
+		if got, _ := strconv.Atoi(d.Before); got != want {
 			t.Errorf("it undoes the upgrade to %d, want %d", got, want)
 		}
 	}
@@ -83,20 +83,6 @@ func TestUpgradeToUndo(t *testing.T) {
 	f(ran(1, 2, 3), "active withdrawn stopped", 0)
 	f(ran(1, 3), "active withdrawn reverted", 0)
 	f(ran(2, 3), "active withdrawn reverted", 0)
-}
-
-// A key that never sleeps gets a postponed upgrade too.
-func TestPostponedUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		running, stop := context.WithCancel(t.Context())
-		r, due := Run{Use: Use{Stop: stop}, settings: ran(1)}, time.Now().Add(postponeTime)
-		choices := r.settings.choices(listOf("active", "active"), 0)
-		before := r.narrow(choices, due)[0].Number
-		<-running.Done()
-		if after := r.narrow(choices, due)[0].Number; before != 1 || after != 2 {
-			t.Errorf("the key runs release %d, and then %d", before, after)
-		}
-	})
 }
 
 // Without a rollback of code, no key gets an older release. Whatever fails, its attempts come to an end.
@@ -111,19 +97,19 @@ func TestNoOlderRelease(t *testing.T) {
 				words[i] = statuses[random.IntN(len(statuses))]
 			}
 			for tries, hash := 0, random.Uint64(); ; tries++ {
-				choices := s.choices(listOf(words...), hash)
+				choices := s.Choices(listOf(words...), hash)
 				if len(choices) == 0 {
 					break
 				}
-				next, has := choices[0].Number, s.release()
+				next, has := choices[0].Number, s.Release()
 				if tries > failedMax || next < has && (has > len(words) || words[has-1] != "reverted") {
 					t.Fatalf("with %v, attempt %d of %+v is release %d", words, tries, s, next)
 				}
 				if len(choices) == 1 || random.IntN(2) == 0 {
-					s = s.after(step{Release: next})
+					s = s.After(Step{Release: next})
 					break
 				}
-				s.addFailure(api.FailedStart{Release: next}, false)
+				s.AddFailure(api.FailedStart{Release: next}, false)
 			}
 		}
 	}
@@ -133,23 +119,23 @@ func TestNoOlderRelease(t *testing.T) {
 func TestStoredSettings(t *testing.T) {
 	const stored = `{"owner":"ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb","secret":"s","env":["A=b"],"always_awake":true,` +
 		`"program":"p","pin":1,"steps":[{"release":1,"request":"r","time":"2026-01-02T03:04:05Z"}]}`
-	if s, err := decode([]byte("a"), []byte(stored)); err != nil || string(s.encode([]byte("a"))) != stored {
+	if s, err := Decode([]byte("a"), []byte(stored)); err != nil || string(s.Encode([]byte("a"))) != stored {
 		t.Errorf("%+v, %v", s, err)
 	}
-	if s, err := decode([]byte("copy"), []byte(stored)); err != nil || s.Secret != "" || s.AlwaysAwake || s.Steps[0].Request != "" || s.release() != 1 {
+	if s, err := Decode([]byte("copy"), []byte(stored)); err != nil || s.Secret != "" || s.AlwaysAwake || s.Steps[0].Request != "" || s.Release() != 1 {
 		t.Errorf("a copy has %+v, %v", s, err)
 	}
 }
 
 func TestDataFromAnotherCluster(t *testing.T) {
-	list, s := listOf("active", "active"), ran().after(step{Release: 1, Created: time.Unix(2, 0)})
-	if got := s.choices(list, 0); len(got) > 0 {
+	list, s := listOf("active", "active"), ran().After(Step{Release: 1, Created: time.Unix(2, 0)})
+	if got := s.Choices(list, 0); len(got) > 0 {
 		t.Errorf("older code gets the data: %v", got)
 	}
-	if list.Programs[0].Releases[1].Created = time.Unix(3, 0); len(s.choices(list, 0)) != 1 || s.next(list, 0) != 2 {
-		t.Errorf("after a later deploy: %v", s.choices(list, 0))
+	if list.Programs[0].Releases[1].Created = time.Unix(3, 0); len(s.Choices(list, 0)) != 1 || s.Next(list, 0) != 2 {
+		t.Errorf("after a later deploy: %v", s.Choices(list, 0))
 	}
-	if err := s.apply(api.KeySettingsChange{Release: new(1), Force: true}, list); err != nil || len(s.choices(list, 0)) != 1 {
-		t.Errorf("with --force: %v, %v", s.choices(list, 0), err)
+	if err := s.Apply(api.KeySettingsChange{Release: new(1), Force: true}, list, 0); err != nil || len(s.Choices(list, 0)) != 1 {
+		t.Errorf("with --force: %v, %v", s.Choices(list, 0), err)
 	}
 }

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
+)
+
+// decisionsShown is how many keys the plan of a rollback names before the command asks.
+const decisionsShown = 20
+
+// codePlan is the plan of a rollback without data, as JSON.
+type codePlan struct {
+	*releasecall.Count
+	Details api.RollbackDetails `json:"details"`
+}
+
+func drawRollbackPlan(t *table, plan api.JobPlan, isUndo, isAgreed bool) {
+	rollback, writes, keys := plan.Restore.Rollback, "", ""
+	if isAgreed || plan.Restore.Planned.IsZero() {
+		writes, keys = ", and all that follow until a key is restored", ", and those that are upgraded from now on"
+	}
+	if isUndo {
+		t.add("reinstates", fmt.Sprintf("release %d of %s", rollback.Release, rollback.Program))
+		t.add("restores", plural(int(plan.Changed), "key")+" to just before the rollback")
+	} else if t.add("rolls back", fmt.Sprintf("release %d of %s", rollback.Release, rollback.Program)); rollback.Key != "" {
+		t.add("restores", "1 key to just before the upgrade")
+	} else {
+		t.add("restores", plural(int(plan.Changed), "key")+" to just before the upgrade"+keys)
+	}
+	t.add("undoes", plural(int(plan.Undone), "later write")+writes)
+	addKeys(t, "leaves", plan.Pinned, " with a pin")
+	if isUndo {
+		addKeys(t, "leaves", plan.Unchanged, " that the rollback has not restored")
+		addKeys(t, "leaves", plan.Later, " created again or replaced since")
+	} else {
+		addKeys(t, "leaves", plan.Unchanged, " on other releases")
+		addKeys(t, "leaves", plan.Later, " without data from before the release")
+	}
+	addKeys(t, "CANNOT RESTORE", plan.Refused, ": "+plan.Refusal)
+}
+
+func addKeys(t *table, name string, count int64, text string) {
+	if count > 0 {
+		t.add(name, plural(int(count), "key")+text)
+	}
+}
+
+func drawVariables(t *table, details api.RollbackDetails) {
+	if len(details.Variables) > 0 {
+		t.add("BRINGS BACK", "the older values of "+strings.Join(details.Variables, ", ")+"; if one has leaked, deploy the older files with a new value instead")
+	}
+}
+
+// writeDecisions writes a row for each key, up to a limit.
+func writeDecisions(to io.Writer, details api.RollbackDetails, limit int) {
+	t, shown := table{header: []string{"KEY", "RELEASE", "DATA", "UNDOES"}}, details.Keys[:min(limit, len(details.Keys))]
+	for _, d := range shown {
+		switch change := fmt.Sprintf("%d to %d", d.From, d.To); {
+		case d.Stays != "":
+			t.add(printableKey(d.Key), d.From, "stays: "+d.Stays.Text(), "-")
+		case d.Moment.IsZero():
+			t.add(printableKey(d.Key), change, "as it is", "-")
+		default:
+			t.add(printableKey(d.Key), change, "from before "+formatMoment(d.Moment), plural(d.Writes, "write"))
+		}
+	}
+	if len(shown) > 0 {
+		fmt.Fprintln(to)
+		_ = t.write(to) // the rest of the output would fail in the same way
+	}
+	if more := details.More + len(details.Keys) - len(shown); more > 0 {
+		fmt.Fprintf(to, "and %d more; --dry-run names up to %d keys\n", more, api.RollbackKeysMax)
+	}
+}
+
+// checkConcerned returns an error if the rollback of one key would leave it as it is.
+func checkConcerned(asked api.Rollback, details api.RollbackDetails) error {
+	switch {
+	case asked.Key == "":
+		return nil
+	case len(details.Keys) == 0:
+		return advisedError{fmt.Errorf("key %s has nothing of release %d to roll back", printableKey(asked.Key), asked.Release), "see: stead keys show KEY"}
+	case details.Keys[0].Stays != "":
+		return fmt.Errorf("key %s stays as it is: %s", printableKey(asked.Key), details.Keys[0].Stays.Text())
+	}
+	return nil
+}
+
+// checkUndoable refuses the undo of a rollback that the archive does not show. If the cluster has forgotten when that ran, it must find a key.
+func checkUndoable(plan api.JobPlan) error {
+	isUnknown := plan.Restore.Began.IsZero() && len(plan.Details.Keys) == 0
+	if plan.Restore.Before == "" || plan.Changed > 0 || plan.Refused == 0 && !isUnknown {
+		return nil
+	}
+	return advisedError{
+		fmt.Errorf("the archive does not have the keys from before the rollback (%s); the release stays rolled back", plan.Restore.Before),
+		"see what the archive has: stead archive status; to go on without that data, deploy the files again",
+	}
+}
+
+// nameSkipped names the keys of a plan that a later plan does not restore. The job names those that were only written since.
+func (r *rollout) nameSkipped(planned, now api.RollbackDetails) (err error) {
+	for _, d := range planned.Keys {
+		isRestored := func(later api.KeyDecision) bool { return later.Key == d.Key && later.Life == d.Life && later.To > 0 }
+		if d.To > 0 && !slices.ContainsFunc(now.Keys, isRestored) && (now.More == 0 || d.Key < now.Keys[len(now.Keys)-1].Key) {
+			r.say("skips %s: %s", printableKey(d.Key), api.StaysChanged.Text())
+			err = errors.New("the job has skipped keys that have changed since the plan")
+		}
+	}
+	return err
+}

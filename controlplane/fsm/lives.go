@@ -1,0 +1,130 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+)
+
+// endedMax limits the ended lives and their hosts together. The cluster forgets the oldest life first.
+const endedMax = 5000
+
+// endedLives is the part with what deleted keys had in the control plane, the oldest first. A restore brings that back with the key.
+type endedLives []EndedLife
+
+// EndedLife is what a key had when it was deleted.
+type EndedLife struct {
+	limitedKey
+	Life  api.Life `json:"life"`
+	Hosts []string `json:"hosts,omitempty"` // without their certificates
+	Pin   api.Pin  `json:"pin,omitzero"`    // the leader removes and restores it, since that needs a plan
+}
+
+func (*endedLives) commands() commandTable { return commandTable{56: spec[ChangeLife](api.LivesLevel)} }
+
+func (*endedLives) check(*State) error                               { return nil }
+func (e *endedLives) restore(t *txn, from *State, _ GenerationStart) { e.rebuild(t, from) }
+func (e *endedLives) rebuild(_ *txn, lost *State)                    { *e = lost.parts.EndedLives }
+func (*endedLives) redact()                                          {}
+func (e *endedLives) needsArchiving(before *State) bool {
+	return !isShared(before.parts.EndedLives, *e)
+}
+
+// EndedLife returns what the cluster remembers of a life of an encoded key. It is zero if that is nothing.
+func (s *State) EndedLife(key string, life api.Life) EndedLife {
+	if i := slices.IndexFunc(s.parts.EndedLives, func(e EndedLife) bool { return e.Key == key && e.Life == life }); i >= 0 {
+		return s.parts.EndedLives[i]
+	}
+	return EndedLife{}
+}
+
+// lifeOf returns what an encoded key has now.
+func (s *State) lifeOf(key string, life api.Life) (e EndedLife, hasAny bool) {
+	e = EndedLife{limitedKey: s.parts.Limits.of(key), Life: life}
+	for _, listed := range s.parts.Domains.HostsOf(key) {
+		e.Hosts = append(e.Hosts, listed.Host)
+	}
+	if i, found := s.parts.Placement.find(key); found {
+		e.Pin = s.parts.Placement.Pins[i].Pin
+	}
+	return e, e.limitedKey != limitedKey{Key: key} || e.Hosts != nil || e.Pin != api.Pin{}
+}
+
+// KnowsOf reports whether a ChangeLife for an encoded key may change anything.
+func (s *State) KnowsOf(key string) bool {
+	_, hasAny := s.lifeOf(key, "")
+	return hasAny || slices.ContainsFunc(s.parts.EndedLives, func(e EndedLife) bool { return e.Key == key })
+}
+
+// ChangeLife ends one life of a key, and begins another one. The hosts and limits go at the end. A suspension stays until the next life
+// begins, so that no request creates the key again.
+type ChangeLife struct {
+	api.LifeChange
+	IsErased bool `json:"erased,omitempty"` // no life of the key comes back
+}
+
+func (c ChangeLife) apply(t *txn) *api.Problem {
+	if _, err := api.DecodeKey(c.Key); err != nil {
+		return api.NewProblem(api.CodeBadKey, "%v", err).InField("key")
+	}
+	if c.Ended != "" {
+		c.end(t)
+	}
+	if c.Begun != "" {
+		c.begin(t)
+	}
+	return nil
+}
+
+func (c ChangeLife) end(t *txn) {
+	all := &t.state.parts.EndedLives
+	ended, hasAny := t.state.lifeOf(c.Key, c.Ended)
+	if len(ended.Hosts) > 0 {
+		_ = RemoveDomains{Key: c.Key}.apply(t) // it has found them
+	}
+	key, _ := api.DecodeKey(c.Key)
+	_ = ChangeLimits{ended.Limits.Clear(key)}.apply(t) // it needs no room
+	if c.IsErased {
+		ended = EndedLife{limitedKey: limitedKey{Key: c.Key, Suspended: ended.Suspended}, Life: api.LifeUnknown}
+		hasAny = ended.Suspended != 0
+	}
+	kept := slices.DeleteFunc(slices.Clone(*all), func(e EndedLife) bool { return e.Key == c.Key && (e.Life == c.Ended || c.IsErased) })
+	if hasAny {
+		kept = append(kept, ended)
+	}
+	first, size := len(kept), 0
+	for ; first > 0 && size < endedMax; first-- {
+		size += 1 + len(kept[first-1].Hosts)
+	}
+	*all = append(endedLives(nil), kept[first:]...)
+}
+
+// begin gives a life back what it had, as far as there is room, and no other key has taken a host.
+func (c ChangeLife) begin(t *txn) {
+	all, limits := &t.state.parts.EndedLives, &t.state.parts.Limits
+	was, had := limits.of(c.Key), t.state.EndedLife(c.Key, c.Begun)
+	record, lost := was, 0
+	if slices.ContainsFunc(*all, func(e EndedLife) bool { return e.Key == c.Key && e.Suspended == was.Suspended }) || was.Suspended == 0 {
+		record.Suspended, record.Reason = had.Suspended, had.Reason
+	}
+	if record.Limits == (api.Limits{}) {
+		record.Limits = had.Limits
+	}
+	for _, host := range had.Hosts {
+		before := t.state.parts.Domains
+		if (AddDomain{Host: host, Key: c.Key, Force: true}).apply(t) != nil {
+			t.state.parts.Domains, lost = before, lost+1
+		}
+	}
+	if record != was && limits.put(record) == nil {
+		t.editKeys()
+	} else if had.Key == "" {
+		return
+	}
+	*all = append(endedLives(nil), slices.DeleteFunc(slices.Clone(*all), func(e EndedLife) bool { return e.Key == c.Key && e.Life == c.Begun })...)
+	change := t.addChange("limit", "", api.ChangeDone)
+	if change.Words, change.Key = "end the suspension of a deleted key, whose name is used again", c.Key; had.Key != "" {
+		change.Words, change.Detail = "give a restored key what it had", fmt.Sprintf("hosts: %d of %d", len(had.Hosts)-lost, len(had.Hosts))
+	}
+}

@@ -1,0 +1,83 @@
+package keyops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"iter"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keysettings"
+	"github.com/stead-io/stead/nodesvc/replication"
+)
+
+// Settings are those of the keys of a sidecar that takes releases. Each key has them as the value in its image.
+type Settings interface {
+	// Of returns zero settings for a key that has none.
+	Of(slot api.Slot, key []byte) (keysettings.Settings, error)
+	// Each calls do for the keys of a slot that have settings. do must not keep the key.
+	Each(slot api.Slot, do func(key []byte, s keysettings.Settings)) error
+	// NewLife returns the id for a key that is created now. It is empty while the cluster's keys get none.
+	NewLife() api.Life
+	// AwaitRollback returns nil if the node knows of a rollback, and no further key of it can be upgraded to a release that is withdrawn.
+	AwaitRollback(context.Context, api.Rollback) error
+
+	// These are as in package keystate.
+	ValueOfImage(image io.Reader) ([]byte, error)
+	ViewKeyWith(slot api.Slot, key, value []byte) (replication.View, error)
+	InstallEdited(slot api.Slot, key []byte, image io.Reader, edit func(value []byte) ([]byte, error)) iter.Seq2[[]byte, error]
+}
+
+// LifeOf returns the life of a key, or "" if it has no state.
+func (o *Operations) LifeOf(service Service, slot api.Slot, key []byte) (api.Life, error) {
+	if _, err := service.Key(slot, key); errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil || o.Settings == nil {
+		return api.LifeUnnamed, err
+	}
+	s, _ := o.Settings.Of(slot, key) // malformed settings must not keep the key from a deletion or a restore
+	return s.LifeID(), nil
+}
+
+// LifeIn returns the life in the image of a key, or "" if image is nil.
+func (o *Operations) LifeIn(image io.Reader, key []byte) (api.Life, error) {
+	if image == nil {
+		return "", nil
+	} else if o.Settings == nil {
+		return api.LifeUnnamed, nil
+	}
+	value, err := o.Settings.ValueOfImage(image)
+	s, _ := keysettings.Decode(key, value)
+	return s.LifeID(), err
+}
+
+// InstallCopy is Service.Install for the image of another key. The key is locked.
+func (o *Operations) InstallCopy(service Service, slot api.Slot, from, to []byte, image io.Reader) iter.Seq2[[]byte, error] {
+	if o.Settings == nil {
+		return service.Install(slot, to, image)
+	}
+	return o.Settings.InstallEdited(slot, to, image, func(value []byte) ([]byte, error) {
+		source, err := keysettings.Decode(from, value)
+		target, _ := o.Settings.Of(slot, to) // a copy replaces malformed ones
+		life, lifeErr := o.LifeOf(service, slot, to)
+		if life == "" {
+			target.Life = o.Settings.NewLife()
+		}
+		if err = cmp.Or(err, lifeErr); err != nil || !source.Exist() && !target.Exist() && target.Life == "" {
+			return nil, err
+		}
+		return source.CopiedTo(target, time.Now().UTC()).Encode(to), nil
+	})
+}
+
+// Created ends the suspension that a deleted key has left to a new one with its name.
+func (o *Operations) Created(ctx context.Context, key []byte) {
+	if restriction, _ := o.Restrictions.Of(key); restriction.ByOperator {
+		if err := o.ChangeLife(ctx, key, "", api.NewLife(time.Now())); err != nil {
+			o.Logger.Warn("a new key may have the suspension of a deleted one", "key", string(key), "error", err)
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package perkey
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/internal/safedir"
+)
+
+// makeOwn gives the key the directories that it has beside the code. It refuses a symbolic link in their place, which the sandbox would
+// follow out of the key's directory. No process of the key runs.
+func (l *life) makeOwn() error {
+	if !l.config.Sandbox {
+		return errors.New("the release has directories that are the key's own, and the node has no --sandbox")
+	}
+	data, err := safedir.Open(l.dir.Path())
+	if err != nil {
+		return err
+	}
+	defer data.Close()
+	for _, own := range l.run.Release.Own {
+		info, err := data.Lstat(own)
+		if errors.Is(err, fs.ErrNotExist) {
+			err = l.fillOwn(data, own)
+		} else if err == nil && !info.IsDir() {
+			err = errors.New("it is no directory")
+		}
+		if err != nil {
+			return fmt.Errorf("cannot use %q as the key's own directory: %w", own, err)
+		}
+	}
+	return nil
+}
+
+// fillOwn makes such a directory, with writable copies of the files that the release has there.
+func (l *life) fillOwn(data *safedir.Dir, own string) error {
+	if err := data.MkdirAll(own, 0o755); err != nil {
+		return err
+	}
+	err := l.readArchive(filepath.Join(l.run.Files, own), func(archive io.Reader) error { return dirtar.Extract(archive, filepath.Join(l.dir.Path(), own)) })
+	return errors.Join(err, data.Walk(own, func(name string, info fs.FileInfo) error {
+		if info.Mode()&fs.ModeSymlink != 0 {
+			return nil
+		}
+		return data.Chmod(name, info.Mode().Perm()|0o200)
+	}))
+}
