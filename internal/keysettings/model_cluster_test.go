@@ -1,0 +1,134 @@
+package keysettings_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/controlplane/fsm"
+)
+
+const (
+	programName = "p"
+	releasesMax = 4
+	keyHash     = 10 // in a canary of 50 %, and not in one of 5 %
+)
+
+// A cluster is a state of the real control plane. Equal lists of releases share one, and each remembers where its commands lead.
+type cluster struct {
+	id      int
+	state   *fsm.State
+	list    api.ProgramList
+	program api.Program
+	// named has, for each release that is rolled back without data, the one that the operator was shown in its place.
+	named [releasesMax + 1]int
+
+	next  map[command]*cluster // nil: the control plane refuses
+	known map[string]*cluster
+}
+
+// A command is what an operator, a node or a job asks of the control plane.
+type command struct {
+	do     string
+	number int // a release, or a share of the keys
+}
+
+func newCluster() *cluster {
+	const id = "0123456789abcdef0123456789abcdef"
+	settings := api.Settings{State: api.StateManaged, Keys: []string{"header:Key"}, NoKey: api.NoKeyReject, Service: "s", SlotBits: 8, Replicas: 1, Hash: api.HashSipHash24, HashKey: id}
+	node := api.Registration{ID: "n1", Address: "127.0.0.1:1", Weight: 1, Service: "s", State: api.StateManaged, StoreID: id, Boot: 1, Nonce: "n"}.WithKind(api.KindPerKey)
+	node.Meta[api.MetaDeploy] = "true"
+	archive := api.ArchiveSettings{ArchiveLocation: api.ArchiveLocation{URL: "s3://b/p"}, ID: id[:16], KeyID: id[:16], Keep: api.Duration(time.Hour), Every: api.Duration(time.Second)}
+	state, problem := apply(fsm.New(), fsm.Bootstrap{Cluster: id, Settings: settings, Level: api.LivesLevel}, fsm.Register{Registration: node}, fsm.EnableArchive{Settings: archive})
+	if problem != nil {
+		panic(problem)
+	}
+	return (&cluster{state: state, next: map[command]*cluster{}, known: map[string]*cluster{}}).after("deploy", 100)
+}
+
+func apply(state *fsm.State, commands ...fsm.Command) (*fsm.State, *api.Problem) {
+	for _, c := range commands {
+		var result fsm.Result
+		if state, result = state.Preview(c); result.Problem != nil {
+			return nil, result.Problem
+		}
+	}
+	return state, nil
+}
+
+// after returns the cluster after a command, or nil.
+func (c *cluster) after(do string, number int) *cluster {
+	next, isKnown := c.next[command{do, number}]
+	if !isKnown {
+		if state := c.run(do, number); state != nil {
+			next = c.successor(state, do, number)
+		}
+		c.next[command{do, number}] = next
+	}
+	return next
+}
+
+func (c *cluster) run(do string, number int) (state *fsm.State) {
+	change := func(state *fsm.State, do api.ReleaseAction, number, share int) *fsm.State {
+		program, _ := fsm.ProgramsOf(state).Program(programName)
+		asked := api.ReleaseChange{Program: programName, Release: number, Change: program.Release(number).Change, Do: do, Share: share}
+		state, _ = apply(state, fsm.ChangeRelease{ReleaseChange: asked})
+		return state
+	}
+	switch do {
+	case "deploy":
+		variable := api.VariableChange{Env: []string{fmt.Sprint("TOKEN=", c.program.Newest+1)}}
+		state, _ = apply(c.state, fsm.StageRelease{NewRelease: api.NewRelease{Program: programName, Share: number, Command: []string{"app"}, VariableChange: variable}})
+		if state == nil || c.program.Newest == releasesMax {
+			return nil
+		}
+		return change(state, api.ActivateRelease, c.program.Newest+1, 0)
+	case "stop":
+		state = c.state
+		for tag := range api.ReleaseFailuresMax {
+			failure := api.ReleaseFailure{Program: programName, Release: number, Attempt: c.program.Release(number).Attempt, Tag: tag}
+			state, _ = apply(state, fsm.ReportRelease{ReleaseReport: api.ReleaseReport{Failure: &failure}})
+		}
+		return state
+	case "withdraw", "undo", "failed undo":
+		work := api.JobRestore{RestoreMoment: api.RestoreMoment{Undo: do != "withdraw"}, Rollback: &api.Rollback{Program: programName, Release: number}}
+		if state, _ = apply(c.state, fsm.CreateJob{NewJob: api.NewJob{Restore: &work}}); state != nil {
+			status := map[bool]api.JobStatus{false: api.JobDone, true: api.JobFailed}[do == "failed undo"]
+			state, _ = apply(state, fsm.JobProgress{ID: state.Jobs()[len(state.Jobs())-1].ID, Stopped: true, Status: status})
+		}
+		return state
+	}
+	return change(c.state, api.ReleaseAction(do), number, 100)
+}
+
+func (c *cluster) successor(state *fsm.State, do string, number int) *cluster {
+	next := &cluster{id: len(c.known), state: state, list: fsm.ProgramsOf(state), named: c.named, next: map[command]*cluster{}, known: c.known}
+	next.program, _ = next.list.Program(programName)
+	if do == "revert" {
+		next.named[number] = c.program.Before(number).Number
+	}
+	releases := slices.Clone(next.program.Releases)
+	for i := range next.named {
+		if next.program.Release(i).Status != api.ReleaseReverted {
+			next.named[i] = 0
+		}
+	}
+	for i := range releases {
+		releases[i].Change = 0
+	}
+	identity, _ := json.Marshal([]any{releases, next.program.Newest, next.named, len(state.Jobs())})
+	if c.known[string(identity)] == nil {
+		c.known[string(identity)] = next
+	}
+	return c.known[string(identity)]
+}
+
+// oldestNamed returns the oldest release that rollbacks without data allow on the data of another one.
+func (c *cluster) oldestNamed(release int) int {
+	if c.named[release] > 0 {
+		return c.oldestNamed(c.named[release])
+	}
+	return release
+}
