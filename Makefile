@@ -14,7 +14,7 @@ STRESS_TIME ?= 10m
 TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint lint-python lint-js test test-go watchdog stress test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants damage damage-sample damage-mutants release image clean
+.PHONY: help run build check record-api lint lint-python lint-js test test-go watchdog stress test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model model-releases sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants damage damage-sample damage-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -186,6 +186,9 @@ conformance: ## the same requests through a proxy and by the client libraries, a
 
 model: ## the ownership protocol within large bounds: up to 25 million states each, 6 GB, about an hour
 	@GOMEMLIMIT=7GiB go test -count=1 -v -timeout 3h -run '^TestModelWithinLargeBounds$$' ./api/ownership -large
+
+model-releases: ## all sequences of eight deploys, rollbacks and other steps on one key, and the mutants: about 20 minutes
+	@go test -count=1 -v -timeout 3h -run '^Test(Search|Mutants)$$' ./internal/keysettings -search-steps 8
 
 sim: ## a cluster in one process under seeded faults: SIM_SEEDS (20) scenes of three minutes, from SIM_SEED on
 	@SIM_SEEDS=$${SIM_SEEDS:-20} go test -count=1 -v -timeout 3h -run '^TestSimulation$$' ./tests/simulation

@@ -13,12 +13,14 @@ const (
 	LifeUnnamed Life = "0"
 	// LifeUnknown ends when a key without state is deleted. No restore brings it back.
 	LifeUnknown Life = "-"
+	// LifeCreated begins when a key is created. It has nothing to get back.
+	LifeCreated Life = "+"
 )
 
 // NewLife returns the id of a life that begins at a time.
 func NewLife(begins time.Time) Life { return Life(begins.UTC().Format("20060102T150405.000000Z")) }
 
-// LifeChange is the body of POST /v1/nodes/{id}/lives. A deletion ends a life, a creation begins one, and a restore may do both.
+// LifeChange is the body of POST /v1/nodes/{id}/lives. A deletion ends a life, and a creation or a restore begins one.
 type LifeChange struct {
 	Key   string `json:"key"` // as EncodeKey returns it
 	Ended Life   `json:"ended,omitempty"`

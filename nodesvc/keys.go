@@ -69,13 +69,10 @@ func (n *Node) changeLife(ctx context.Context, key []byte, ended, begun api.Life
 	} else if remover, can := n.control.(hostRemover); can && n.Level() >= api.DomainsLevel && begun == "" {
 		err = remover.RemoveDomainsOf(ctx, n.config.ID, key)
 	}
-	switch {
-	case err == nil || !isNeeded:
+	if err == nil || !isNeeded {
 		return nil
-	case begun == "":
-		return api.NewProblem(api.CodeOutcomeUnknown, "the key is deleted, but its hosts may be left: %v", err).WithNext("repeat the deletion")
 	}
-	return api.NewProblem(api.CodeOutcomeUnknown, "the key has its state, but may have the hosts and limits of another one: %v", err).WithNext("stead keys show KEY")
+	return api.NewProblem(api.CodeOutcomeUnknown, "the key's hosts and limits may be as before: %v", err).WithNext("repeat the request")
 }
 
 // keyed returns the open slots and their service, or why the node cannot work on keys.

@@ -15,17 +15,17 @@ const environmentLong = `Each flag --foo-bar can also be set as STEAD_FOO_BAR in
 These flags have another variable, or none:
 
   archive history --before   STEAD_AFTER
-  deploy --canary --dir --env --env-file --health --message --unset --wait  none
+  deploy --canary --dir --env --env-file --health --message --own --unset --wait  none
   dev --output               none
   export --out               none
-  keys create --always-awake --env --env-file --program --release  none
+  keys create --always-awake --env --env-file --program --release --settings  none
   keys each --no-wait        STEAD_DETACH
-  keys set --always-awake --env --env-file --force --program --release --unset  none
+  keys set --always-awake --env --env-file --force --program --release --settings --unset  none
   members add --timeout      STEAD_WAIT
   members replace --timeout  STEAD_WAIT
   programs promote --canary  none
   programs prune --all       none
-  programs rollback --release --undo --with-data  none
+  programs rollback --key --release --undo --with-data  none
   proxy --keys               STEAD_KEY
   restore --replace          STEAD_OVER
   slots check --timeout      STEAD_WAIT

@@ -205,10 +205,10 @@ func (f *rollbackFlags) carryOut(r *rollout, asked api.NewJob) error {
 	if err = r.awaitJob(job.ID); err != nil && !asked.Restore.Planned.IsZero() {
 		r.say("to plan again for the keys that are left, repeat the command; for keys that are written all the time, add --yes")
 	}
+	r.say("restored alarms whose time has passed may have been sent, so they are paused; to send them: stead alarms resume --all")
 	if err = cmp.Or(err, r.awaitNodes()); err != nil || f.undo {
 		return err
 	}
-	r.say("alarms that came due after an upgrade are paused, since they may have been sent: stead alarms")
 	if rollback.Key != "" {
 		r.say("to undo the rollback, repeat the command with --undo")
 		return nil

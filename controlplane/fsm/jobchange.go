@@ -57,6 +57,7 @@ func (c ChangeJob) apply(t *txn) *api.Problem {
 	}
 	t.recordJob(verb, job)
 	t.state.parts.Jobs.put(job)
+	t.state.parts.Programs.endRollback(t, job)
 	return nil
 }
 

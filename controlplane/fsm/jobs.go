@@ -197,9 +197,7 @@ func (c JobProgress) apply(t *txn) *api.Problem {
 		job.Active, job.Status, job.Ended = false, c.Status, t.state.Time()
 		t.recordJob("end", job)
 	}
-	if !job.Active && job.Status.HasEnded() {
-		t.state.parts.Programs.endRollback(t, job)
-	}
+	t.state.parts.Programs.endRollback(t, job)
 	t.state.parts.Jobs.put(job)
 	return nil
 }

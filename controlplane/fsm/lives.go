@@ -89,8 +89,9 @@ func (c ChangeLife) end(t *txn) {
 		ended = EndedLife{limitedKey: limitedKey{Key: c.Key, Suspended: ended.Suspended}, Life: api.LifeUnknown}
 		hasAny = ended.Suspended != 0
 	}
-	kept := slices.DeleteFunc(slices.Clone(*all), func(e EndedLife) bool { return e.Key == c.Key && (e.Life == c.Ended || c.IsErased) })
-	if hasAny {
+	isRepeated := c.Ended > api.LifeUnnamed && t.state.EndedLife(c.Key, c.Ended).Key != ""
+	kept := slices.DeleteFunc(slices.Clone(*all), func(e EndedLife) bool { return e.Key == c.Key && (e.Life == c.Ended && !isRepeated || c.IsErased) })
+	if hasAny && !isRepeated {
 		kept = append(kept, ended)
 	}
 	first, size := len(kept), 0
@@ -105,7 +106,10 @@ func (c ChangeLife) begin(t *txn) {
 	all, limits := &t.state.parts.EndedLives, &t.state.parts.Limits
 	was, had := limits.of(c.Key), t.state.EndedLife(c.Key, c.Begun)
 	record, lost := was, 0
-	if slices.ContainsFunc(*all, func(e EndedLife) bool { return e.Key == c.Key && e.Suspended == was.Suspended }) || was.Suspended == 0 {
+	isOfAnother := func(e EndedLife) bool { // an unknown life may be the one that is restored
+		return e.Key == c.Key && e.Suspended == was.Suspended && (e.Life != api.LifeUnknown || c.Begun == api.LifeCreated)
+	}
+	if was.Suspended == 0 || slices.ContainsFunc(*all, isOfAnother) {
 		record.Suspended, record.Reason = had.Suspended, had.Reason
 	}
 	if record.Limits == (api.Limits{}) {

@@ -57,9 +57,9 @@ func (p *programs) beginRollback(t *txn, job *Job, asked api.JobRestore) (work a
 	return work, nil
 }
 
-// endRollback follows the end of a job. It notes that of a rollback, and reinstates the release of an undo that has succeeded.
+// endRollback follows each change of a job. It notes the end of a rollback, and reinstates the release of an undo that has succeeded.
 func (p *programs) endRollback(t *txn, job Job) {
-	if job.Restore == nil || job.Restore.Rollback == nil || t.state.Level < api.LivesLevel {
+	if job.Active || !job.Status.HasEnded() || job.Restore == nil || job.Restore.Rollback == nil || t.state.Level < api.LivesLevel {
 		return
 	}
 	program, r, _ := p.find(job.Restore.Rollback.Program, job.Restore.Rollback.Release)

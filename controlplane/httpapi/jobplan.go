@@ -36,8 +36,10 @@ func (g *jobRoutes) planRestore(w http.ResponseWriter, r *http.Request) error {
 		return result.Problem
 	}
 	job := next.Jobs()[len(next.Jobs())-1]
-	if job.Restore.Rollback != nil {
-		job.Restore.Rollback.Revision = fsm.ProgramsOf(state).Revision // nodes will not get that of a preview
+	if rollback := job.Restore.Rollback; rollback != nil && state.Level >= api.LivesLevel {
+		rollback.Revision = fsm.ProgramsOf(state).Revision // nodes will not get that of a preview
+	} else if rollback != nil {
+		rollback.Revision = 0 // earlier nodes know a plan by that
 	}
 	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
 		began := time.Now().UTC()

@@ -358,7 +358,7 @@ func (w *world) checkRollback(p plan, before *world) {
 func (w *world) checkWayBack(order keysettings.Order, was tenant) {
 	undone := *w
 	isPossible := undone.rollBack(keysettings.Order{Release: order.Release, WithData: true, Undo: true, IsForKey: order.IsForKey})
-	w.require(isPossible && (undone.key.files == was.files || len(w.cluster.program.Release(order.Release).Jobs) > 1), noWayOut)
+	w.require(isPossible && undone.key.files == was.files, noWayOut)
 }
 
 // awaitsUndo reports whether only writes have followed the key's restore by one of some rollbacks.

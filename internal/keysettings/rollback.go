@@ -173,12 +173,13 @@ func (s Settings) CanReturn(program api.Program, release int) bool {
 	return e != nil && e.Stays == ""
 }
 
-// undoData concerns a key that a rollback has restored, unless the key has its data from before that rollback again.
+// undoData concerns a key that a rollback has restored, unless the key has its data from before that rollback again. The last
+// such rollback counts.
 func (s Settings) undoData(order Order, past Past) (e *effect) {
 	if order.IsForKey {
 		order.Undone, s = []string{s.Left[order.Release].Request}, s.returningTo(order.Release)
 	}
-	for _, request := range slices.DeleteFunc(slices.Clone(order.Undone), func(request string) bool { return request == "" }) {
+	for _, request := range slices.Backward(slices.DeleteFunc(slices.Clone(order.Undone), func(request string) bool { return request == "" })) {
 		change, found := past(request)
 		if !found && order.IsForKey {
 			return stays(api.StaysUnarchived)

@@ -33,7 +33,7 @@ type keyRestore struct {
 	state, scheduled *foldedPart // scheduled is nil if the target keeps its alarms
 	seen             string      // the target's digests, up to which result.Late counts
 	result           api.Restored
-	lives            api.LifeChange // the target's life before and after
+	former, restored api.Life // of the target, and in the image; empty: there is no state
 }
 
 func (k *keyRestorer) serveRestore(w http.ResponseWriter, r *http.Request) (err error) {
@@ -88,16 +88,17 @@ func (r *keyRestore) apply(ctx context.Context, isDone func(context.Context) (bo
 	if done, err := isDone(ctx); err != nil {
 		return err
 	} else if done {
-		return cmp.Or(r.finish(ctx), r.resumeLife(ctx))
+		return cmp.Or(r.finish(ctx), r.beginLife(ctx))
 	}
 	if err := r.checkFits(r.target, r.state.bytes); err != nil {
 		return errors.Join(err, keyops.ErrFinal)
 	}
 	r.report.Begin("writing", r.state.image.Size())
-	if err := r.agent.Keys.Around(ctx, r.target, r.asked.Deletes, r.change); err != nil {
-		return err
+	err = r.agent.Keys.Around(ctx, r.target, r.asked.Deletes, r.change)
+	if err == nil || r.former != "" && api.CodeOf(err) != api.CodeOutcomeUnknown { // after a failure, the former life goes on
+		err = cmp.Or(err, r.beginLife(ctx))
 	}
-	return r.announceLife(ctx)
+	return err
 }
 
 func (r *keyRestore) release() {
@@ -211,7 +212,10 @@ func (r *keyRestore) tookEffect(ctx context.Context, past keypast.Key, earlier k
 // rollback pauses only those that may have been sent, but its job installs them again.
 func (r *keyRestore) change(held, ctx context.Context, mayApply func()) error {
 	install, err := r.checkLives(held)
-	if err = cmp.Or(err, r.noteLate(held)); err != nil {
+	if err = cmp.Or(err, r.noteLate(held)); err == nil {
+		err = r.endLife(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	ctx = keyops.WithRequestID(ctx, r.requests()...)

@@ -16,15 +16,15 @@ import (
 
 // A restore brings back the life that the key had at its moment, and ends another one that it has now. The operator has to know of that.
 
-// noteLives completes the plan for a key that has state, and had some at the moment. Without ids, a deletion shows another life.
+// noteLives completes the plan for a key that has state. Without ids, a deletion shows another life.
 func (p *restorePlanning) noteLives(ctx context.Context, plan *api.RestorePlan, past keypast.Key, state *foldedPart) error {
 	key, _, _ := plan.Restore.Keys()
 	now, err := p.agent.Keys.LifeOf(p.service, p.agent.Node.View().Slot(key), key)
 	then, imageErr := p.agent.Keys.LifeIn(state.reader(), key)
-	if err = cmp.Or(err, imageErr); err != nil || now == "" || then == "" {
+	if err = cmp.Or(err, imageErr); err != nil || now == "" {
 		return err
 	}
-	if plan.OtherLife = now != then; plan.OtherLife {
+	if plan.OtherLife = now != then && then != ""; now != then {
 		plan.Restore.Life = now
 	} else if now == api.LifeUnnamed {
 		deletions, _ := past.Deletions(ctx, state.point) // Choose has read the same changes
@@ -38,7 +38,7 @@ func (r *keyRestore) checkLives(held context.Context) (install func(image io.Rea
 	keys := r.agent.Keys
 	now, err := keys.LifeOf(r.service, r.slot, r.target)
 	then, imageErr := keys.LifeIn(r.state.reader(), r.source)
-	switch r.lives, err = (api.LifeChange{Ended: now, Begun: then}), cmp.Or(err, imageErr); {
+	switch r.former, r.restored, err = now, then, cmp.Or(err, imageErr); {
 	case err != nil:
 		return nil, err
 	case r.asked.As != "":
@@ -53,7 +53,7 @@ func (r *keyRestore) checkLives(held context.Context) (install func(image io.Rea
 		return func(image io.Reader) iter.Seq2[[]byte, error] {
 			return keys.Settings.InstallEdited(r.slot, r.target, image, func([]byte) ([]byte, error) { return value, nil })
 		}, err
-	case now > api.LifeUnnamed && now != then && then != "" && r.isUnplanned(held, now):
+	case now > api.LifeUnnamed && now != then && r.isUnplanned(held, now):
 		problem := api.NewProblem(api.CodeNotRestorable, "the key was created after the plan, perhaps for another owner; it stays as it is")
 		return nil, errors.Join(problem.WithNext("plan the restore again"), keyops.ErrFinal)
 	}
@@ -82,27 +82,35 @@ func (r *keyRestore) requests() []string {
 	return []string{r.result.ID, r.job.RequestID(), keypast.LifePrefix + string(r.rollback.Life)}
 }
 
-// announceLife has the control plane follow a restore that has changed the key's life.
-func (r *keyRestore) announceLife(ctx context.Context) error {
-	ended, begun := r.lives.Ended, r.lives.Begun
-	if r.asked.As != "" && ended == "" {
-		r.agent.Keys.Created(ctx, r.target)
-	}
-	if r.asked.As != "" || ended == begun {
+// endLife comes before the installation, so the hosts of one life never lead to the data of another one, whatever fails in between.
+func (r *keyRestore) endLife(ctx context.Context) error {
+	if r.former == "" || r.former == r.restored || !r.changesLives() {
 		return nil
-	} else if begun == api.LifeUnnamed { // the cluster remembers only the last life without an id
-		if deletions, err := r.past.Deletions(ctx, r.asked.Point); deletions > 1 || err != nil {
-			begun = api.NewLife(time.Now())
-		}
 	}
-	return r.agent.Keys.ChangeLife(ctx, r.target, ended, begun)
+	return r.agent.Keys.ChangeLife(ctx, r.target, r.former, "")
 }
 
-// resumeLife is announceLife after an earlier attempt, which may have ended the former life already.
-func (r *keyRestore) resumeLife(ctx context.Context) error {
+func (r *keyRestore) changesLives() bool {
+	return r.asked.As == "" && r.rollback == nil && r.agent.Node.Level() >= api.LivesLevel
+}
+
+// beginLife gives the life that the key has now what the control plane remembers of it. A repetition changes nothing.
+func (r *keyRestore) beginLife(ctx context.Context) error {
 	life, err := r.agent.Keys.LifeOf(r.service, r.slot, r.target)
-	if err != nil || life <= api.LifeUnnamed || r.rollback != nil || r.asked.As != "" {
+	switch {
+	case err != nil || life == "" || life == r.former && life == r.restored:
 		return err
+	case r.asked.As != "" && r.former == "":
+		r.agent.Keys.Created(ctx, r.target)
+	case life == api.LifeUnnamed && r.restored == "" && r.former == "": // an earlier attempt has done the work, perhaps within one life
+		return nil
+	case life == api.LifeUnnamed && life != r.former: // the cluster remembers only the last life without an id
+		if deletions, err := r.past.Deletions(ctx, r.asked.Point); deletions > 1 || err != nil {
+			return nil
+		}
+	}
+	if !r.changesLives() {
+		return nil
 	}
 	return r.agent.Keys.ChangeLife(ctx, r.target, "", life)
 }

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -44,7 +45,7 @@ func (c *releaseCluster) addSidecar(flags ...string) *cluster.Process {
 		files := c.Files(transport.RoleNode, id)
 		flags = append(flags, "--tls-ca", files.CA, "--tls-cert", files.Cert, "--tls-key", files.Key)
 	}
-	sidecar := c.RunNode(c.t, id, cluster.Binary(c.t), slices.Concat([]string{
+	sidecar := c.RunNode(c.t, id, cmp.Or(c.options.Binary, cluster.Binary(c.t)), slices.Concat([]string{
 		"sidecar", "--id", id, "--listen", cluster.FreeAddress(c.t), "--control", strings.Join(c.APIs, ","), "--data-dir", c.Dir(id),
 		"--per-key", "--allow-deploy", "--allow-exec", "--idle", "10m",
 	}, c.options.NodeArgs, flags, []string{"--", "/usr/bin/python3", "-S", "testdata/versioned/versioned.py", "{port}"})...)

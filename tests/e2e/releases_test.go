@@ -83,9 +83,11 @@ func (c *releaseCluster) upgradeAndRollBack() {
 		c.t.Errorf("alarms: %+v", counts)
 	}
 	c.run("keys set bob --release 1") // the data of release 2 must not come back under this pin
-	c.run("programs rollback notes --undo --yes")
+	c.run("programs rollback notes --undo --yes", "it is pinned")
 	c.want("ann/", "2|2|a b|pro|"+secret)
-	c.want("bob/", "2|2|a b|")
+	c.want("bob/", "1|1|a|")
+	c.run("keys set bob --release 0")
+	c.want("bob/", "2|2|a|")
 }
 
 func (c *releaseCluster) rollBackCode() {

@@ -37,8 +37,14 @@ var domainOperations = []operation{
 	},
 	{
 		endpoint: "POST /v1/nodes/{id}/domains/remove", id: "removeDomainsOfKey", tag: nodesTag, write: true, proxy: true,
-		summary: "Remove the hosts of a key that a node's service has deleted.",
+		summary: "Remove the hosts, limits and pin of a key that a node has deleted, below level 13.",
 		body:    api.KeyDelete{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeBadKey},
 		requests: []apiRequest{{path: "/v1/nodes/n1/domains/remove", body: `{"key":"acme"}`, status: 200}},
+	},
+	{
+		endpoint: "POST /v1/nodes/{id}/lives", id: "changeLife", tag: nodesTag, write: true, proxy: true,
+		summary: "End the hosts, limits and pin of a key that a node has deleted, or bring back those of one that it has restored.",
+		body:    api.LifeChange{}, open: true, responses: responses{200: jsonOf(api.ChangeResponse{})}, codes: []api.Code{api.CodeBadKey},
+		requests: []apiRequest{{path: "/v1/nodes/n1/lives", body: `{"key":"acme","ended":"0"}`, status: 200}},
 	},
 }

@@ -76,7 +76,7 @@ func (o *Operations) InstallCopy(service Service, slot api.Slot, from, to []byte
 // Created ends the suspension that a deleted key has left to a new one with its name.
 func (o *Operations) Created(ctx context.Context, key []byte) {
 	if restriction, _ := o.Restrictions.Of(key); restriction.ByOperator {
-		if err := o.ChangeLife(ctx, key, "", api.NewLife(time.Now())); err != nil {
+		if err := o.ChangeLife(ctx, key, "", api.LifeCreated); err != nil {
 			o.Logger.Warn("a new key may have the suspension of a deleted one", "key", string(key), "error", err)
 		}
 	}

@@ -45,8 +45,10 @@ func (c Config) isolation(data string, port int) process.Isolation {
 func (l *life) isolate(p *program) (i process.Isolation, err error) {
 	i = l.config.isolation(l.dir.Path(), p.port)
 	if i.Release, i.Own = l.run.Files, l.run.Release.Own; len(i.Own) > 0 {
-		if err := l.makeOwn(); err != nil {
+		if err := l.makeOwn(); err != nil && l.serves {
 			return i, err
+		} else if err != nil {
+			i.Own = nil // an operator's command may be meant to mend them
 		}
 	}
 	switch {

@@ -2,9 +2,9 @@
 
 /KEY/add/WORD stores a word, and /KEY/error fails. Each response has the release, the data, and some variables. If the variable
 WITNESS names a file, a release that finds the data of a newer one says so there. FAULT=exit or hang has it damage its data
-instead, for the keys that begin with FAULTY.
+instead, for the keys that begin with FAULTY. With ALARMS, a migration replaces the alarm of the former release by its own.
 """
-import os, socket, sys, time
+import json, os, socket, sys, time
 
 key, data, release = os.environ["STEAD_KEY"], os.environ["DATA"], int(os.environ.get("STEAD_RELEASE", 0))
 
@@ -19,12 +19,24 @@ def write(name: str, text: str) -> None:
     os.rename(f"{data}/{name}.new", f"{data}/{name}")
 
 
+def alarms(method: str, path: str, body: object = None) -> bytes:
+    from urllib.request import Request, urlopen
+    data = json.dumps(body).encode() if body else None
+    return bytes(urlopen(Request(os.environ["STEAD_SIDECAR"] + "/alarms" + path, data, method=method)).read())
+
+
 found = int(read("schema") or 0)
 if found > release and "WITNESS" in os.environ:
     with open(os.environ["WITNESS"], "a") as witness:
         witness.write(f"{key}: release {release} on data of {found}\n")
 if found < release:
     write("schema", str(release))
+if found < release and "ALARMS" in os.environ:
+    alarms("PUT", f"/of{release}", {"in": 9000, "path": f"/{key}/"})
+    for name in [alarm["name"] for alarm in json.loads(alarms("GET", ""))["alarms"]]:
+        if name.startswith("of") and name != f"of{release}":
+            alarms("DELETE", "/" + name)
+    assert [alarm["name"] for alarm in json.loads(alarms("GET", ""))["alarms"] if alarm["name"].startswith("of")] == [f"of{release}"]
 if os.environ.get("FAULT") and key.startswith(os.environ.get("FAULTY", "")):
     write("words", "damaged")
     print("the migration has failed", flush=True)
