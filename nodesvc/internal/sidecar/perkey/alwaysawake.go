@@ -72,12 +72,12 @@ func (w *waker) wakeAll() {
 	room, left := w.roomToStay(), 0
 	for slot, list := range w.slots {
 		for _, key := range list.keys {
-			if w.lives[string(key)] != nil || w.awaited[string(key)] > 0 {
+			if w.activations[string(key)] != nil || w.awaited[string(key)] > 0 {
 				continue
 			} else if room <= 0 {
 				left++
-			} else if l, err := w.wake(key, slot, false); err == nil { // it refuses a key that is suspended or backs off
-				l.staysAwake = true
+			} else if a, err := w.wake(key, slot, false); err == nil { // it refuses a key that is suspended or backs off
+				a.staysAwake = true
 				room--
 			}
 		}
@@ -89,8 +89,8 @@ func (w *waker) wakeAll() {
 }
 
 // checkTicks says when to compare the directory with the store. It is nil for a key that gets requests or sleeps: each request compares them.
-func (l *life) checkTicks() <-chan time.Time {
-	if !l.run.AlwaysAwake {
+func (a *activation) checkTicks() <-chan time.Time {
+	if !a.run.AlwaysAwake {
 		return nil
 	}
 	return time.Tick(wakeInterval)
@@ -99,8 +99,8 @@ func (l *life) checkTicks() <-chan time.Time {
 // roomToStay returns how many more programs may run without requests. The Keeper is locked.
 func (k *Keeper) roomToStay() int {
 	room := k.config.AwakeMax * 4 / 5
-	for _, l := range k.lives {
-		if l.staysAwake {
+	for _, a := range k.activations {
+		if a.staysAwake {
 			room--
 		}
 	}

@@ -1,7 +1,7 @@
 // Package perkey runs a program for each key, with a directory of its own, and is the gate's keeper of these directories. The program
 // knows nothing of it: it is written for one tenant.
 //
-// A key is asleep, and costs nothing, or has a life (life.go): one goroutine that keeps the key's slot on this node while it does one job.
+// A key is asleep, and costs nothing, or has an activation (activation.go): one goroutine that keeps the key's slot on this node while it does one job.
 // The usual job is to serve (serve.go):
 //
 //	place the directory ──► start ──► ready ──► requests, each with a cut ──► finish them ──► SIGTERM ──► last cut
@@ -12,7 +12,7 @@
 // package process runs the programs. Package releases says which command a key runs (release.go), and whether it runs without requests
 // (alwaysawake.go). The invariants:
 //
-//   - A key has at most one life on a node, and its directory is changed only in that life.
+//   - A key has at most one activation on a node, and its directory is changed only in that activation.
 //   - A program runs only on the state that it has started from, with its own changes. Its files are never put back under it.
 //   - Whatever becomes of a key's program, the node stays healthy.
 package perkey

@@ -22,27 +22,27 @@ func (k *Keeper) Erase(ctx context.Context, slot api.Slot, key []byte) error {
 
 func (k *Keeper) eraseDirectory(ctx context.Context, slot api.Slot, key []byte) error {
 	k.mu.Lock()
-	l, err := k.lives[string(key)], error(nil)
-	isOwn := l == nil
+	a, err := k.activations[string(key)], error(nil)
+	isOwn := a == nil
 	if isOwn {
-		l, err = k.begin(key, slot, func(l *life) error { return k.dirs.Erase(slot, l.key) })
+		a, err = k.begin(key, slot, func(a *activation) error { return k.dirs.Erase(slot, a.key) })
 	}
-	isAwake := !isOwn && l.serves
-	if !isOwn && l.isAudit {
-		l.stop()
+	isAwake := !isOwn && a.serves
+	if !isOwn && a.isAudit {
+		a.stop()
 	}
 	k.mu.Unlock()
 	switch {
 	case err != nil:
 		return err
-	case isAwake && chans.IsClosed(l.ready) && l.stopping.Err() == nil && k.config.Node.Owns(slot):
-		return l.dir.Check()
+	case isAwake && chans.IsClosed(a.ready) && a.stopping.Err() == nil && k.config.Node.Owns(slot):
+		return a.dir.Check()
 	case !isOwn:
 		return errChanging
 	}
 	select {
-	case <-l.ended:
-		return l.err
+	case <-a.ended:
+		return a.err
 	case <-ctx.Done():
 		return ctx.Err()
 	}

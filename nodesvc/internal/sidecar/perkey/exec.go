@@ -32,44 +32,44 @@ func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status 
 			_ = k.Start(ctx, key) // the command may be meant to mend what fails
 		}
 	}
-	err = k.exclusive(ctx, key, func(l *life) (err error) {
-		status, err = l.exec(command)
+	err = k.exclusive(ctx, key, func(a *activation) (err error) {
+		status, err = a.exec(command)
 		return err
 	})
 	return status, err
 }
 
-func (l *life) exec(command Command) (status int, err error) {
-	if err := l.place(false); err != nil {
+func (a *activation) exec(command Command) (status int, err error) {
+	if err := a.place(false); err != nil {
 		return 0, err
 	}
-	if err := l.chooseRelease(command.Argv); err != nil {
+	if err := a.chooseRelease(command.Argv); err != nil {
 		return 0, err
 	}
-	defer l.run.End()
-	if l.run.Release.Number > 0 {
-		command.UsesRelease(l.run.Release.Number)
+	defer a.run.End()
+	if a.run.Release.Number > 0 {
+		command.UsesRelease(a.run.Release.Number)
 	}
-	err = l.launch(0, func(child *exec.Cmd) {
-		child.Dir, child.Stdin, child.Stdout, child.Stderr = l.pathsOf(&program{}).data, command.Stdin, command.Stdout, command.Stderr
+	err = a.launch(0, func(child *exec.Cmd) {
+		child.Dir, child.Stdin, child.Stdout, child.Stderr = a.pathsOf(&program{}).data, command.Stdin, command.Stdout, command.Stderr
 	})
 	if err != nil {
-		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), l.finish(true))
+		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), a.finish(true))
 	}
 	select {
-	case <-l.program.Ended():
-		if exit, isExit := errors.AsType[process.ExitError](l.program.Exit()); isExit {
+	case <-a.program.Ended():
+		if exit, isExit := errors.AsType[process.ExitError](a.program.Exit()); isExit {
 			status = exit.ExitCode()
 		}
 		if status < 0 {
-			l.fail(l.program.Exit(), true)
+			a.fail(a.program.Exit(), true)
 		}
-	case <-l.stopping.Done():
-		l.fail(errors.New("the command was killed, because the key's slot moves, the node stops, or the operator has gone"), true)
+	case <-a.stopping.Done():
+		a.fail(errors.New("the command was killed, because the key's slot moves, the node stops, or the operator has gone"), true)
 	}
-	if err := l.finish(true); err != nil {
+	if err := a.finish(true); err != nil {
 		return 0, problemOf(err)
 	}
-	l.forget()
+	a.forget()
 	return status, nil
 }

@@ -16,15 +16,15 @@ import (
 // paths are those that a program sees.
 type paths struct{ data, socket, temporary, release string }
 
-func (l *life) pathsOf(p *program) paths {
-	if l.config.Sandbox {
+func (a *activation) pathsOf(p *program) paths {
+	if a.config.Sandbox {
 		seen := paths{process.SandboxData, filepath.Join(process.SandboxRun, socketName), process.SandboxTemporary, ""}
-		if l.run.Files != "" {
+		if a.run.Files != "" {
 			seen.release = process.SandboxRelease
 		}
 		return seen
 	}
-	return paths{l.dir.Path(), filepath.Join(p.run, socketName), filepath.Join(p.run, temporaryName), l.run.Files}
+	return paths{a.dir.Path(), filepath.Join(p.run, socketName), filepath.Join(p.run, temporaryName), a.run.Files}
 }
 
 // isolation returns what a program may reach that has a directory and a port, which may be 0.
@@ -42,19 +42,19 @@ func (c Config) isolation(data string, port int) process.Isolation {
 }
 
 // isolate makes the directory of a program's run if it needs one, and returns what the program may reach.
-func (l *life) isolate(p *program) (i process.Isolation, err error) {
-	i = l.config.isolation(l.dir.Path(), p.port)
-	if i.Release, i.Own = l.run.Files, l.run.Release.Own; len(i.Own) > 0 {
-		if err := l.makeOwn(); err != nil && l.serves {
+func (a *activation) isolate(p *program) (i process.Isolation, err error) {
+	i = a.config.isolation(a.dir.Path(), p.port)
+	if i.Release, i.Own = a.run.Files, a.run.Release.Own; len(i.Own) > 0 {
+		if err := a.makeOwn(); err != nil && a.serves {
 			return i, err
 		} else if err != nil {
 			i.Own = nil // an operator's command may be meant to mend them
 		}
 	}
 	switch {
-	case !l.config.Sandbox:
-		i.Run, err = p.run, errors.Join(safedir.Trusted.Mkdir(p.run, 0o700), safedir.Trusted.Mkdir(l.pathsOf(p).temporary, 0o700))
-	case l.recipe.mentions(socketPart):
+	case !a.config.Sandbox:
+		i.Run, err = p.run, errors.Join(safedir.Trusted.Mkdir(p.run, 0o700), safedir.Trusted.Mkdir(a.pathsOf(p).temporary, 0o700))
+	case a.recipe.mentions(socketPart):
 		i.Run, err = p.run, safedir.Trusted.Mkdir(p.run, 0o700)
 	}
 	return i, err

@@ -41,9 +41,9 @@ type Keeper struct {
 	runs, starts, crashes, cuts, undone atomic.Uint64
 	lastKilled                          atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
 
-	open       context.Context // ends with Close; lives stop then
+	open       context.Context // ends with Close; activations stop then
 	close      context.CancelFunc
-	patient    context.Context // ends with Abandon; lives wait for nothing then
+	patient    context.Context // ends with Abandon; activations wait for nothing then
 	abandon    context.CancelFunc
 	running    sync.WaitGroup
 	isGuarding atomic.Bool // guardDisk runs
@@ -52,10 +52,10 @@ type Keeper struct {
 	measuring  chan struct{} // has one after a program has started
 
 	mu          sync.Mutex
-	lives       map[string]*life // by key
-	tokens      map[string]*life // see Local
-	ports       map[int]bool     // that programs were given
-	awaited     map[string]int   // how many jobs of operators wait for a key
+	activations map[string]*activation // by key
+	tokens      map[string]*activation // see Local
+	ports       map[int]bool           // that programs were given
+	awaited     map[string]int         // how many jobs of operators wait for a key
 	backoffs    map[string]backoff
 	memoryOfAll uint64 // bytes
 }
@@ -67,7 +67,7 @@ func Open(config Config) (*Keeper, error) {
 	}
 	k := &Keeper{
 		config: config, starting: make(chan struct{}, runtime.GOMAXPROCS(0)), measuring: make(chan struct{}, 1),
-		lives: make(map[string]*life), tokens: make(map[string]*life), ports: make(map[int]bool), backoffs: make(map[string]backoff),
+		activations: make(map[string]*activation), tokens: make(map[string]*activation), ports: make(map[int]bool), backoffs: make(map[string]backoff),
 		awaited: make(map[string]int), recent: recentOutput{bySlot: make(map[api.Slot]map[string]*recent)},
 		lateSaves: lateSaves{routine: make(map[string]bool)}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
 	}
@@ -152,8 +152,8 @@ func (k *Keeper) Report() api.ProgramReport {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll}
-	for _, l := range k.lives {
-		if l.serves {
+	for _, a := range k.activations {
+		if a.serves {
 			report.Awake++
 		}
 	}

@@ -23,20 +23,20 @@ func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion boo
 	if isDeletion {
 		alone = k.interrupting
 	}
-	return alone(ctx, key, func(l *life) error {
-		held, cancel := context.WithCancel(l.held)
+	return alone(ctx, key, func(a *activation) error {
+		held, cancel := context.WithCancel(a.held)
 		defer cancel()
-		defer context.AfterFunc(l.stopping, cancel)()
-		before, err := k.config.Store.DirectoryVersion(l.slot, key)
+		defer context.AfterFunc(a.stopping, cancel)()
+		before, err := k.config.Store.DirectoryVersion(a.slot, key)
 		if err != nil {
 			return err
 		}
 		err = replace(held)
-		if after, _ := k.config.Store.DirectoryVersion(l.slot, key); after == before && err != nil {
+		if after, _ := k.config.Store.DirectoryVersion(a.slot, key); after == before && err != nil {
 			return err
 		}
-		l.forget()
-		if err := k.dirs.Remove(l.slot, key, keydir.Leftovers{Discard: true}); err != nil { // no program starts on them
+		a.forget()
+		if err := k.dirs.Remove(a.slot, key, keydir.Leftovers{Discard: true}); err != nil { // no program starts on them
 			k.config.Logger.Error("cannot remove the former files of a key that was copied or deleted", "key", string(key), "error", err)
 		}
 		return err

@@ -26,28 +26,28 @@ func (k *Keeper) checkNew(ctx context.Context, key []byte, what keydir.Import) (
 }
 
 // replaceFiles gives the key the files of a directory, on all replicas.
-func (l *life) replaceFiles(from string, what keydir.Import, how keydir.Cut) (err error) {
-	if l.dir, err = l.dirs.Place(l.slot, l.key); err != nil {
+func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cut) (err error) {
+	if a.dir, err = a.dirs.Place(a.slot, a.key); err != nil {
 		return problemOf(err)
 	}
-	if how.Origin, err = what.Fill(l.dir, from, how.Origin); err == nil {
-		err = l.lastCut(how).err
+	if how.Origin, err = what.Fill(a.dir, from, how.Origin); err == nil {
+		err = a.lastCut(how).err
 	}
 	if err != nil {
-		l.fail(err, true)
-		l.undo(true)
+		a.fail(err, true)
+		a.undo(true)
 		return problemOf(err)
 	}
-	l.dir.Sleep()
-	l.forget()
+	a.dir.Sleep()
+	a.forget()
 	return nil
 }
 
 // forget forgets the key's crashes.
-func (l *life) forget() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	delete(l.backoffs, string(l.key))
+func (a *activation) forget() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.backoffs, string(a.key))
 }
 
 // Import gives a key the files of an archive. The key is served until the archive has arrived.
@@ -61,15 +61,15 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 	if err != nil {
 		return "", err
 	}
-	err = k.exclusive(ctx, key, func(l *life) (err error) {
-		if result, err = k.checkNew(l.held, key, what); err != nil || result == keydir.Equal {
+	err = k.exclusive(ctx, key, func(a *activation) (err error) {
+		if result, err = k.checkNew(a.held, key, what); err != nil || result == keydir.Equal {
 			return err
 		}
 		how := keydir.Cut{Origin: origin}
 		if result == keydir.Created {
 			how.Value = k.config.Releases.Default(key)
 		}
-		return l.replaceFiles(from, what, how)
+		return a.replaceFiles(from, what, how)
 	})
 	if err == nil && result == keydir.Created {
 		k.config.Node.KeyCreated(ctx, key)
@@ -97,12 +97,12 @@ func (k *Keeper) confirmed(ctx context.Context, key []byte) (*keydir.Stored, err
 
 // Restart stops a key's program, and forgets its crashes. Its next request starts it.
 func (k *Keeper) Restart(ctx context.Context, key []byte) error {
-	return k.interrupting(ctx, key, func(l *life) error {
-		stored, err := k.Export(l.held, key)
+	return k.interrupting(ctx, key, func(a *activation) error {
+		stored, err := k.Export(a.held, key)
 		if err == nil {
 			stored.Close()
-			l.forget()
-			err = k.config.Releases.Forgive(l.held, l.slot, key)
+			a.forget()
+			err = k.config.Releases.Forgive(a.held, a.slot, key)
 		}
 		return err
 	})
@@ -113,8 +113,8 @@ func (k *Keeper) Awake() []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	keys := slices.Collect(maps.Keys(k.backoffs))
-	for key, l := range k.lives {
-		if l.serves {
+	for key, a := range k.activations {
+		if a.serves {
 			keys = append(keys, key)
 		}
 	}

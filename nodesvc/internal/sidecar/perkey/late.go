@@ -20,8 +20,8 @@ const (
 )
 
 // mayBeLateSave reports whether a change now may be the save of a write that was confirmed, and no other write's response is to come.
-func (l *life) mayBeLateSave() (may bool) {
-	l.writes.change(func() { may = len(l.writes.unanswered) == 0 && time.Since(l.writes.confirmedAt) < lateWindow })
+func (a *activation) mayBeLateSave() (may bool) {
+	a.writes.change(func() { may = len(a.writes.unanswered) == 0 && time.Since(a.writes.confirmedAt) < lateWindow })
 	return may
 }
 
@@ -33,8 +33,8 @@ type lateSaves struct {
 }
 
 // noteUnanswered is called after a cut that has replicated a change which was made while no request was in the program.
-func (l *life) noteUnanswered(name string) {
-	s, w := &l.lateSaves, &l.writes
+func (a *activation) noteUnanswered(name string) {
+	s, w := &a.lateSaves, &a.writes
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	w.mu.Lock()
@@ -48,8 +48,8 @@ func (l *life) noteUnanswered(name string) {
 	default:
 		w.unsavedAt = time.Time{}
 		if s.count++; s.count == lateTimes {
-			l.config.Warn(api.FileWarning{
-				Kind: api.FileSavedLate, Path: filepath.Join(l.dir.Path(), name), Remedy: "set or raise --wait-for-saves; if the file is only a log, --exclude it",
+			a.config.Warn(api.FileWarning{
+				Kind: api.FileSavedLate, Path: filepath.Join(a.dir.Path(), name), Remedy: "set or raise --wait-for-saves; if the file is only a log, --exclude it",
 				Reason: "the program has saved it after its response to a write; a crash in between loses that write",
 			})
 		}

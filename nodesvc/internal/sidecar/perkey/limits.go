@@ -20,8 +20,8 @@ const (
 	soundAfter = time.Minute
 )
 
-// wake gives a sleeping key a life that runs its program. The Keeper is locked.
-func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool) (*life, error) {
+// wake gives a sleeping key an activation that runs its program. The Keeper is locked.
+func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool) (*activation, error) {
 	if problem := k.config.Node.CheckSuspended(key); problem != nil { // since the guard has looked
 		return nil, problem
 	}
@@ -32,31 +32,31 @@ func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool) (*life, error) 
 	if err != nil {
 		return nil, err
 	}
-	l, err := k.begin(key, slot, func(l *life) error {
+	a, err := k.begin(key, slot, func(a *activation) error {
 		if leaving != nil {
 			<-leaving.ended
 		}
-		return holding(func(l *life) error { return l.serve(mayCreate) })(l)
+		return holding(func(a *activation) error { return a.serve(mayCreate) })(a)
 	})
 	if err == nil {
-		l.serves = true
+		a.serves = true
 	}
-	return l, err
+	return a, err
 }
 
-// makeRoom returns the life that has to end before another program may start, or nil. The Keeper is locked.
-func (k *Keeper) makeRoom() (*life, error) {
-	var awake []*life
-	for _, l := range k.lives {
-		if l.serves && !l.hasSuccessor {
-			awake = append(awake, l)
+// makeRoom returns the activation that has to end before another program may start, or nil. The Keeper is locked.
+func (k *Keeper) makeRoom() (*activation, error) {
+	var awake []*activation
+	for _, a := range k.activations {
+		if a.serves && !a.hasSuccessor {
+			awake = append(awake, a)
 		}
 	}
 	lacksMemory := k.config.MemoryMax > 0 && k.memoryOfAll > k.config.MemoryMax
 	if len(awake) < k.config.AwakeMax && !lacksMemory || len(awake) == 0 {
 		return nil, nil
 	}
-	i := slices.IndexFunc(awake, func(l *life) bool { return l.stopping.Err() != nil })
+	i := slices.IndexFunc(awake, func(a *activation) bool { return a.stopping.Err() != nil })
 	if i < 0 {
 		if awake = idleFirst(awake); len(awake) == 0 {
 			return nil, api.NewProblem(api.CodeOverloaded, "the node runs as many programs as --awake-max and --memory-max allow, and none is idle")
@@ -68,11 +68,11 @@ func (k *Keeper) makeRoom() (*life, error) {
 	return awake[i], nil
 }
 
-// idleFirst returns those lives that are idle, the one that was used longest ago first. The Keeper is locked.
-func idleFirst(lives []*life) []*life {
-	lives = slices.DeleteFunc(lives, func(l *life) bool { return l.idleTime() < idleMin })
-	slices.SortFunc(lives, func(a, b *life) int { return a.lastUsed.Compare(b.lastUsed) })
-	return lives
+// idleFirst returns those activations that are idle, the one that was used longest ago first. The Keeper is locked.
+func idleFirst(activations []*activation) []*activation {
+	activations = slices.DeleteFunc(activations, func(a *activation) bool { return a.idleTime() < idleMin })
+	slices.SortFunc(activations, func(a, b *activation) int { return a.lastUsed.Compare(b.lastUsed) })
+	return activations
 }
 
 // backoff is why a key's program is not started for a while.
@@ -96,11 +96,11 @@ func (b backoff) problem() *api.Problem {
 }
 
 // crashed has the key back off, and returns the error for its requests. ranFor is 0 if the program has not become ready.
-func (l *life) crashed(cause error, ranFor time.Duration) error {
-	l.crashes.Add(1)
-	l.recent.addCrash(l.slot, l.key)
-	l.mu.Lock()
-	b := backoff{crashes: l.backoffs[string(l.key)].crashes + 1}
+func (a *activation) crashed(cause error, ranFor time.Duration) error {
+	a.crashes.Add(1)
+	a.recent.addCrash(a.slot, a.key)
+	a.mu.Lock()
+	b := backoff{crashes: a.backoffs[string(a.key)].crashes + 1}
 	if ranFor > soundAfter {
 		b.crashes = 1
 	}
@@ -111,19 +111,19 @@ func (l *life) crashed(cause error, ranFor time.Duration) error {
 	if b.crashes == 1 {
 		wait = 0
 	}
-	b.until, b.cause, b.revision = time.Now().Add(wait), cause, l.config.Node.Programs().Revision
-	l.backoffs[string(l.key)] = b
-	l.mu.Unlock()
-	l.config.Logger.Warn("a key's program has failed", "key", string(l.key), "reason", cause, "output", l.lastOutput(linesRepeated), "next_start_in", wait,
+	b.until, b.cause, b.revision = time.Now().Add(wait), cause, a.config.Node.Programs().Revision
+	a.backoffs[string(a.key)] = b
+	a.mu.Unlock()
+	a.config.Logger.Warn("a key's program has failed", "key", string(a.key), "reason", cause, "output", a.lastOutput(linesRepeated), "next_start_in", wait,
 		"remedy", "remove the cause; stead keys restart lets it start at once")
 	return b.problem()
 }
 
 // forgive forgets the crashes of a key whose program has run well.
-func (l *life) forgive(ranFor time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if ranFor > min(soundAfter, l.config.Idle) {
-		delete(l.backoffs, string(l.key))
+func (a *activation) forgive(ranFor time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if ranFor > min(soundAfter, a.config.Idle) {
+		delete(a.backoffs, string(a.key))
 	}
 }

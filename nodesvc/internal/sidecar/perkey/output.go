@@ -60,12 +60,12 @@ func (o *output) copy(keep func(line string)) {
 }
 
 // logLine keeps a line of the key's program, and logs it unless the key has written too many, also by earlier programs.
-func (l *life) logLine(line string) {
-	switch count := l.recent.addLine(l.slot, l.key, line); {
+func (a *activation) logLine(line string) {
+	switch count := a.recent.addLine(a.slot, a.key, line); {
 	case count <= linesPerWindow:
-		l.config.Logger.Info("output", "key", string(l.key), "line", line)
+		a.config.Logger.Info("output", "key", string(a.key), "line", line)
 	case count == linesPerWindow+1:
-		l.config.Logger.Warn("a key's program writes too much; lines are left out", "key", string(l.key), "for_at_most", outputWindow)
+		a.config.Logger.Warn("a key's program writes too much; lines are left out", "key", string(a.key), "for_at_most", outputWindow)
 	}
 }
 
@@ -93,11 +93,11 @@ func (o *output) close() {
 }
 
 // lastOutput returns the last lines that the key's program has written.
-func (l *life) lastOutput(lines int) string {
-	if l.program == nil || l.program.output == nil {
+func (a *activation) lastOutput(lines int) string {
+	if a.program == nil || a.program.output == nil {
 		return ""
 	}
-	o := l.program.output
+	o := a.program.output
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return strings.Join(o.last[max(0, len(o.last)-lines):], "\n")

@@ -13,19 +13,19 @@ import (
 
 // makeOwn gives the key the directories that it has beside the code. It refuses a symbolic link in their place, which the sandbox would
 // follow out of the key's directory. No process of the key runs.
-func (l *life) makeOwn() error {
-	if !l.config.Sandbox {
+func (a *activation) makeOwn() error {
+	if !a.config.Sandbox {
 		return errors.New("the release has directories that are the key's own, and the node has no --sandbox")
 	}
-	data, err := safedir.Open(l.dir.Path())
+	data, err := safedir.Open(a.dir.Path())
 	if err != nil {
 		return err
 	}
 	defer data.Close()
-	for _, own := range l.run.Release.Own {
+	for _, own := range a.run.Release.Own {
 		info, err := data.Lstat(own)
 		if errors.Is(err, fs.ErrNotExist) {
-			err = l.fillOwn(data, own)
+			err = a.fillOwn(data, own)
 		} else if err == nil && !info.IsDir() {
 			err = errors.New("it is no directory")
 		}
@@ -37,11 +37,11 @@ func (l *life) makeOwn() error {
 }
 
 // fillOwn makes such a directory, with writable copies of the files that the release has there.
-func (l *life) fillOwn(data *safedir.Dir, own string) error {
+func (a *activation) fillOwn(data *safedir.Dir, own string) error {
 	if err := data.MkdirAll(own, 0o755); err != nil {
 		return err
 	}
-	err := l.readArchive(filepath.Join(l.run.Files, own), func(archive io.Reader) error { return dirtar.Extract(archive, filepath.Join(l.dir.Path(), own)) })
+	err := a.readArchive(filepath.Join(a.run.Files, own), func(archive io.Reader) error { return dirtar.Extract(archive, filepath.Join(a.dir.Path(), own)) })
 	return errors.Join(err, data.Walk(own, func(name string, info fs.FileInfo) error {
 		if info.Mode()&fs.ModeSymlink != 0 {
 			return nil

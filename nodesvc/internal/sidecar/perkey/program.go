@@ -92,35 +92,35 @@ func (k *Keeper) newRun() string {
 }
 
 // launch starts the command of the recipe in the key's directory. prepare completes the command. If launch succeeds, the caller calls endProgram.
-func (l *life) launch(port int, prepare func(*exec.Cmd)) error {
-	p := &program{run: l.newRun(), port: port, token: rand.Text()}
-	socket, seen := filepath.Join(p.run, socketName), l.pathsOf(p)
+func (a *activation) launch(port int, prepare func(*exec.Cmd)) error {
+	p := &program{run: a.newRun(), port: port, token: rand.Text()}
+	socket, seen := filepath.Join(p.run, socketName), a.pathsOf(p)
 	if p.target = (upstream.Target{Node: api.NodeID(p.token), Address: "unix:" + socket}); port != 0 {
 		p.target.Address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	}
-	parts := newReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(l.key),
-		releases.FilesPart, cmp.Or(seen.release, releases.FilesPart), releases.SecretPart, cmp.Or(l.recipe.secret, releases.SecretPart))
+	parts := newReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(a.key),
+		releases.FilesPart, cmp.Or(seen.release, releases.FilesPart), releases.SecretPart, cmp.Or(a.recipe.secret, releases.SecretPart))
 	var argv []string
-	for _, word := range l.recipe.command {
+	for _, word := range a.recipe.command {
 		argv = append(argv, parts.Replace(word))
 	}
-	child := exec.Command(releases.Executable(argv[0], l.run.Env, l.run.Files, seen.release), argv[1:]...)
+	child := exec.Command(releases.Executable(argv[0], a.run.Env, a.run.Files, seen.release), argv[1:]...)
 	child.Path, _ = filepath.Abs(child.Path) // after an error, the start fails
-	child.Dir, child.Env = seen.release, l.environment(p, seen, parts)
+	child.Dir, child.Env = seen.release, a.environment(p, seen, parts)
 	prepare(child)
-	isolation, err := l.isolate(p)
+	isolation, err := a.isolate(p)
 	resolver := isolation.Resolver()
-	if err = cmp.Or(err, l.recipe.checkKey(l.key)); err == nil {
-		l.register(p)
-		p.Process, err = l.family.Start(child, isolation)
+	if err = cmp.Or(err, a.recipe.checkKey(a.key)); err == nil {
+		a.register(p)
+		p.Process, err = a.family.Start(child, isolation)
 	}
 	if err != nil {
-		l.release(p)
+		a.release(p)
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.program, l.alive, l.started, l.resolver = p, p.Process, time.Now(), resolver
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.program, a.alive, a.started, a.resolver = p, p.Process, time.Now(), resolver
 	return nil
 }
 
@@ -132,41 +132,41 @@ func newReplacer(pairs ...string) *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }
 
-func (l *life) environment(p *program, seen paths, parts *strings.Replacer) (variables []string) {
+func (a *activation) environment(p *program, seen paths, parts *strings.Replacer) (variables []string) {
 	for _, name := range inherited {
 		if value, isSet := os.LookupEnv(name); isSet {
 			variables = append(variables, name+"="+value)
 		}
 	}
-	variables = append(variables, "DATA="+seen.data, "HOME="+seen.data, "TMPDIR="+seen.temporary, "STEAD_KEY="+api.EncodeKey(l.key),
-		"STEAD_SIDECAR=http://"+l.config.LocalPort+"/"+p.token)
+	variables = append(variables, "DATA="+seen.data, "HOME="+seen.data, "TMPDIR="+seen.temporary, "STEAD_KEY="+api.EncodeKey(a.key),
+		"STEAD_SIDECAR=http://"+a.config.LocalPort+"/"+p.token)
 	if p.port != 0 {
 		variables = append(variables, "PORT="+strconv.Itoa(p.port))
 	}
-	for _, variable := range l.recipe.env {
+	for _, variable := range a.recipe.env {
 		variables = append(variables, parts.Replace(variable))
 	}
 	return variables
 }
 
-func (l *life) register(p *program) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.tokens[p.token] = l
+func (a *activation) register(p *program) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.tokens[p.token] = a
 	select {
-	case l.measuring <- struct{}{}:
+	case a.measuring <- struct{}{}:
 	default:
 	}
 }
 
-func (l *life) release(p *program) {
-	l.mu.Lock()
-	l.alive = nil
-	delete(l.tokens, p.token)
-	delete(l.ports, p.port)
-	l.mu.Unlock()
-	l.config.Forget(p.target)
-	l.discard(p.run, l.key)
+func (a *activation) release(p *program) {
+	a.mu.Lock()
+	a.alive = nil
+	delete(a.tokens, p.token)
+	delete(a.ports, p.port)
+	a.mu.Unlock()
+	a.config.Forget(p.target)
+	a.discard(p.run, a.key)
 }
 
 // discard throws the directory of a run away.
@@ -177,15 +177,15 @@ func (k *Keeper) discard(run string, key []byte) {
 }
 
 // endProgram kills what is left of the program, and returns when that has ended.
-func (l *life) endProgram() {
-	p := l.program
+func (a *activation) endProgram() {
+	p := a.program
 	if p == nil {
 		return
 	}
 	if p.Kill(); p.output != nil {
 		p.output.close()
 	}
-	l.release(p)
+	a.release(p)
 }
 
 // Local returns a handler that passes the requests of programs on to next, each for the key of its program. The first segment of the
@@ -194,20 +194,20 @@ func (k *Keeper) Local(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 		k.mu.Lock()
-		l := k.tokens[token]
+		a := k.tokens[token]
 		k.mu.Unlock()
-		if l == nil {
+		if a == nil {
 			api.NewProblem(api.CodeForbidden, "the URL does not begin with the variable STEAD_SIDECAR of a program that runs").WriteTo(w)
 			return
 		}
 		if named := r.Header.Get(api.HeaderKey); named != "" {
-			if key, _ := api.DecodeKey(named); string(key) != string(l.key) {
+			if key, _ := api.DecodeKey(named); string(key) != string(a.key) {
 				api.NewProblem(api.CodeForbidden, "a program can act only for its own key").WriteTo(w)
 				return
 			}
 		}
-		r.Header.Set(api.HeaderKey, api.EncodeKey(l.key))
-		http.StripPrefix("/"+token, next).ServeHTTP(w, r.WithContext(keyalarms.WithDraft(r.Context(), l.run.Alarms)))
+		r.Header.Set(api.HeaderKey, api.EncodeKey(a.key))
+		http.StripPrefix("/"+token, next).ServeHTTP(w, r.WithContext(keyalarms.WithDraft(r.Context(), a.run.Alarms)))
 	})
 }
 

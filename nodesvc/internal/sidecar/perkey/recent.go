@@ -155,8 +155,8 @@ func (k *Keeper) Process(slot api.Slot, key []byte) api.KeyProcess {
 	p := api.KeyProcess{Crashes: k.recent.crashesOf(slot, key)}
 	var running *process.Process
 	k.mu.Lock()
-	if l := k.lives[string(key)]; l != nil && l.serves && l.alive != nil {
-		running, p.Started = l.alive, l.started.UTC()
+	if a := k.activations[string(key)]; a != nil && a.serves && a.alive != nil {
+		running, p.Started = a.alive, a.started.UTC()
 	}
 	k.mu.Unlock()
 	if running != nil {

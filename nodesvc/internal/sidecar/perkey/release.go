@@ -29,49 +29,49 @@ func (r recipe) mentions(placeholder string) bool {
 	return slices.ContainsFunc(slices.Concat(r.command, r.env), func(word string) bool { return releasecall.HasPlaceholder(word, placeholder) })
 }
 
-// chooseRelease gives the life its run and its recipe: for an operator's command, or with nil for the key's program. The directory is in
+// chooseRelease gives the activation its run and its recipe: for an operator's command, or with nil for the key's program. The directory is in
 // place. After an error it is closed; otherwise the caller ends the run.
-func (l *life) chooseRelease(command []string) (err error) {
-	use := releases.Use{Slot: l.slot, Key: l.key, Held: l.held}
+func (a *activation) chooseRelease(command []string) (err error) {
+	use := releases.Use{Slot: a.slot, Key: a.key, Held: a.held}
 	if command == nil {
-		use.Stop = l.stop
+		use.Stop = a.stop
 	}
-	if l.run, err = l.config.Releases.Begin(l.stopping, use); err != nil {
-		l.dir.Sleep()
+	if a.run, err = a.config.Releases.Begin(a.stopping, use); err != nil {
+		a.dir.Sleep()
 		return err
 	}
-	l.recipe = l.config.recipe()
-	if release := l.run.Release; release.Number > 0 {
-		l.recipe.command, l.recipe.healthPath = release.Command, release.Health
+	a.recipe = a.config.recipe()
+	if release := a.run.Release; release.Number > 0 {
+		a.recipe.command, a.recipe.healthPath = release.Command, release.Health
 	}
 	if command != nil {
-		l.recipe.command = command
+		a.recipe.command = command
 	}
-	l.recipe.env = slices.Concat(l.recipe.env, l.run.Env)
-	if l.config.AllowDeploy && l.recipe.mentions(releases.SecretPart) {
-		if l.recipe.secret, err = l.run.Secret(); err != nil {
-			l.run.End()
-			l.dir.Sleep()
+	a.recipe.env = slices.Concat(a.recipe.env, a.run.Env)
+	if a.config.AllowDeploy && a.recipe.mentions(releases.SecretPart) {
+		if a.recipe.secret, err = a.run.Secret(); err != nil {
+			a.run.End()
+			a.dir.Sleep()
 		}
 	}
 	return err
 }
 
-// fallBack has the key's next life start its former release, after another one has failed to start and its writes were undone. If
-// they were replicated after all, that life finds the other release in the settings.
-func (l *life) fallBack(cause error, isToBlame bool) {
+// fallBack has the key's next activation start its former release, after another one has failed to start and its writes were undone. If
+// they were replicated after all, that activation finds the other release in the settings.
+func (a *activation) fallBack(cause error, isToBlame bool) {
 	if !isToBlame {
-		l.run.Postpone(cause)
+		a.run.Postpone(cause)
 		return
 	}
-	l.crashes.Add(1)
-	l.run.Fail(cause, l.lastOutput(linesKept))
+	a.crashes.Add(1)
+	a.run.Fail(cause, a.lastOutput(linesKept))
 }
 
 // discardUpgrade removes the directory of a key whose upgrade was undone, so that not even an excluded file of that release is left.
-func (l *life) discardUpgrade() {
-	if err := l.dirs.Remove(l.slot, l.key, keydir.Leftovers{}); err != nil {
-		l.config.Logger.Warn("cannot remove the files of a release that has not started", "key", string(l.key), "error", err)
+func (a *activation) discardUpgrade() {
+	if err := a.dirs.Remove(a.slot, a.key, keydir.Leftovers{}); err != nil {
+		a.config.Logger.Warn("cannot remove the files of a release that has not started", "key", string(a.key), "error", err)
 	}
 }
 
@@ -79,13 +79,13 @@ func (l *life) discardUpgrade() {
 func (k *Keeper) Start(ctx context.Context, key []byte) error {
 	slot, err := k.slotOf(key)
 	for isReady := false; err == nil && !isReady; {
-		var l *life
+		var a *activation
 		var hasJoined bool
-		if l, hasJoined, err = k.joinLife(key, slot, false, true); err != nil {
+		if a, hasJoined, err = k.joinActivation(key, slot, false, true); err != nil {
 			break
 		}
-		if isReady, err = k.await(ctx, l, hasJoined); isReady {
-			l.leave(false)
+		if isReady, err = k.await(ctx, a, hasJoined); isReady {
+			a.leave(false)
 		}
 	}
 	return err
@@ -96,9 +96,9 @@ func (k *Keeper) Set(ctx context.Context, key []byte, change api.KeySettingsChan
 	if err := k.config.Releases.Check(ctx, change); err != nil {
 		return err
 	}
-	return k.exclusive(ctx, key, func(l *life) error {
-		l.forget()
-		return k.config.Releases.Set(l.held, l.slot, key, change)
+	return k.exclusive(ctx, key, func(a *activation) error {
+		a.forget()
+		return k.config.Releases.Set(a.held, a.slot, key, change)
 	})
 }
 

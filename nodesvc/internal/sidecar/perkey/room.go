@@ -29,8 +29,8 @@ type tooLarge struct{ problem *api.Problem }
 
 func (t tooLarge) Error() string { return t.problem.Detail }
 
-func (l *life) storedBytes() (int64, error) {
-	state, err := l.config.Store.Key(l.slot, l.key)
+func (a *activation) storedBytes() (int64, error) {
+	state, err := a.config.Store.Key(a.slot, a.key)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
@@ -38,15 +38,15 @@ func (l *life) storedBytes() (int64, error) {
 }
 
 // mayGrow is the keydir.Cut.MayGrow of a program.
-func (l *life) mayGrow(bytes int64) error {
-	if limit := l.limits().Bytes; limit > 0 {
-		if size, err := l.storedBytes(); err != nil {
+func (a *activation) mayGrow(bytes int64) error {
+	if limit := a.limits().Bytes; limit > 0 {
+		if size, err := a.storedBytes(); err != nil {
 			return err
 		} else if size+bytes-limit > max(limit, excessMin) {
 			return tooLarge{api.NewProblem(api.CodeKeyFull, "the key would have %d bytes, and its limit is %d; holes and hard links count", size+bytes, limit)}
 		}
 	}
-	if free, _, err := durable.DiskSpace(l.config.DataDir); err == nil && uint64(bytes) > free {
+	if free, _, err := durable.DiskSpace(a.config.DataDir); err == nil && uint64(bytes) > free {
 		return tooLarge{api.NewProblem(api.CodeStorageFull, "the key would grow by %d bytes, more than its node has free; holes and hard links count", bytes)}
 	}
 	return nil
@@ -99,18 +99,18 @@ func (k *Keeper) guardDisk() {
 		return
 	}
 	defer func(began time.Time) { k.nextGuard = time.Now().Add(measureShare * time.Since(began)) }(time.Now())
-	programs := make(map[*life]*program)
+	programs := make(map[*activation]*program)
 	k.mu.Lock()
-	for _, l := range k.tokens {
-		if l.serves && l.alive != nil {
-			programs[l] = l.program
+	for _, a := range k.tokens {
+		if a.serves && a.alive != nil {
+			programs[a] = a.program
 		}
 	}
 	k.mu.Unlock()
 	var greediest *program
 	var most room
-	for l, p := range programs {
-		used := l.unreplicated(p.run)
+	for a, p := range programs {
+		used := a.unreplicated(p.run)
 		if used.hasMore = used.hasMore && k.shortLooks > suspectAfter; used.greed(allowed) >= max(1, most.greed(allowed)) {
 			greediest, most = p, used
 		}
@@ -121,19 +121,19 @@ func (k *Keeper) guardDisk() {
 }
 
 // hasLeftTooMuch is the test of guardDisk for a program that has ended before that could look.
-func (l *life) hasLeftTooMuch() bool {
-	allowed, isShort := l.allowance()
-	return isShort && l.serves && l.unreplicated().greed(allowed) > 1
+func (a *activation) hasLeftTooMuch() bool {
+	allowed, isShort := a.allowance()
+	return isShort && a.serves && a.unreplicated().greed(allowed) > 1
 }
 
 // unreplicated returns by how much the key's directory and further ones exceed its replicated state.
-func (l *life) unreplicated(further ...string) (used room) {
-	for _, path := range append(further, l.dir.Path()) {
+func (a *activation) unreplicated(further ...string) (used room) {
+	for _, path := range append(further, a.dir.Path()) {
 		dir, _ := safedir.Trusted.Sub(path) // there may be none
-		bytes, files, hasMore := dir.Usage(l.hurried)
+		bytes, files, hasMore := dir.Usage(a.hurried)
 		dir.Close()
 		used = room{used.bytes + bytes, used.files + files, used.hasMore || hasMore}
 	}
-	bytes, files := l.dirs.StoredUsage(l.slot, l.key)
+	bytes, files := a.dirs.StoredUsage(a.slot, a.key)
 	return room{used.bytes - bytes, used.files - files, used.hasMore}
 }

@@ -18,18 +18,18 @@ type lull struct {
 }
 
 // noteWrite begins the lull again.
-func (l *life) noteWrite() {
-	l.lull.mu.Lock()
-	defer l.lull.mu.Unlock()
-	l.lull.lastAt = time.Now()
+func (a *activation) noteWrite() {
+	a.lull.mu.Lock()
+	defer a.lull.mu.Unlock()
+	a.lull.lastAt = time.Now()
 }
 
 // admitWrite returns when an unsafe request may reach the program. It waits for a lull that has not come by itself.
-func (l *life) admitWrite() {
-	u := &l.lull
+func (a *activation) admitWrite() {
+	u := &a.lull
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for u.over != nil && time.Since(u.wantedAt) > l.config.SaveWait {
+	for u.over != nil && time.Since(u.wantedAt) > a.config.SaveWait {
 		over := u.over
 		u.mu.Unlock()
 		<-over
@@ -39,36 +39,36 @@ func (l *life) admitWrite() {
 }
 
 // awaitSave returns when the program has saved a write to which it has just responded, or cannot save any more.
-func (l *life) awaitSave() {
-	wait, began := l.config.SaveWait, time.Now()
+func (a *activation) awaitSave() {
+	wait, began := a.config.SaveWait, time.Now()
 	if wait == 0 {
 		return
 	}
-	for l.awaitLull(); !l.program.HasEnded(); {
-		left := min(wait-time.Since(l.dir.ChangedAt()), quietTries*wait-time.Since(began))
+	for a.awaitLull(); !a.program.HasEnded(); {
+		left := min(wait-time.Since(a.dir.ChangedAt()), quietTries*wait-time.Since(began))
 		if left <= 0 {
 			return
 		}
-		l.program.awaitEnd(left)
+		a.program.awaitEnd(left)
 	}
 }
 
-func (l *life) awaitLull() {
-	u := &l.lull
+func (a *activation) awaitLull() {
+	u := &a.lull
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.lastAt = time.Now(); u.over == nil {
 		u.over, u.wantedAt = make(chan struct{}), u.lastAt
 	}
 	for over := u.over; u.over == over; {
-		left := l.config.SaveWait - time.Since(u.lastAt)
-		if left <= 0 || l.program.HasEnded() {
+		left := a.config.SaveWait - time.Since(u.lastAt)
+		if left <= 0 || a.program.HasEnded() {
 			close(over)
 			u.over = nil
 			return
 		}
 		u.mu.Unlock()
-		l.program.awaitEnd(left)
+		a.program.awaitEnd(left)
 		u.mu.Lock()
 	}
 }

@@ -23,237 +23,237 @@ const (
 )
 
 // serve is the job of running the key's program.
-func (l *life) serve(mayCreate bool) error {
+func (a *activation) serve(mayCreate bool) error {
 	began := time.Now()
-	if err := l.config.recipe().checkKey(l.key); err != nil {
+	if err := a.config.recipe().checkKey(a.key); err != nil {
 		return err
 	}
-	if err := l.place(mayCreate); err != nil {
+	if err := a.place(mayCreate); err != nil {
 		return err
 	}
-	if err := l.chooseRelease(nil); err != nil && l.stopping.Err() != nil {
-		return nil // its requests wait for the next life
+	if err := a.chooseRelease(nil); err != nil && a.stopping.Err() != nil {
+		return nil // its requests wait for the next activation
 	} else if err != nil {
 		return err
 	}
-	defer l.run.End()
-	err := l.start()
+	defer a.run.End()
+	err := a.start()
 	if err == nil {
-		err = l.firstCut()
+		err = a.firstCut()
 	}
 	if err != nil {
-		return l.abortStart(err)
+		return a.abortStart(err)
 	}
-	l.mu.Lock()
-	l.lastUsed, l.staysAwake = time.Now(), l.run.AlwaysAwake && (l.staysAwake || l.roomToStay() > 0)
-	l.mu.Unlock()
-	l.dir.Ready()
-	l.run.Ready()
-	close(l.ready)
-	l.config.Logger.Debug("a key is awake", "key", string(l.key), "pid", l.program.PID(), "after", time.Since(began))
-	l.watch()
-	l.finishRequests()
-	hasCrashed := l.program.HasEnded() && !l.program.hasEndedWell() && (l.failure.Load() == nil || errors.Is(l.failure.Load().error, errCrashed))
+	a.mu.Lock()
+	a.lastUsed, a.staysAwake = time.Now(), a.run.AlwaysAwake && (a.staysAwake || a.roomToStay() > 0)
+	a.mu.Unlock()
+	a.dir.Ready()
+	a.run.Ready()
+	close(a.ready)
+	a.config.Logger.Debug("a key is awake", "key", string(a.key), "pid", a.program.PID(), "after", time.Since(began))
+	a.watch()
+	a.finishRequests()
+	hasCrashed := a.program.HasEnded() && !a.program.hasEndedWell() && (a.failure.Load() == nil || errors.Is(a.failure.Load().error, errCrashed))
 	if hasCrashed {
-		l.fail(l.program.crashError(), false)
-		l.crashed(l.program.Exit(), time.Since(began))
-	} else if l.failure.Load() == nil {
-		_, _ = l.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
-		defer l.dir.Begin().End()
-		if l.terminate(); l.program.Cause() != nil {
-			l.lastKilled.Store(new(time.Now()))
-			l.fail(l.program.crashError(), false)
-			l.crashed(l.program.Cause(), time.Since(began))
+		a.fail(a.program.crashError(), false)
+		a.crashed(a.program.Exit(), time.Since(began))
+	} else if a.failure.Load() == nil {
+		_, _ = a.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
+		defer a.dir.Begin().End()
+		if a.terminate(); a.program.Cause() != nil {
+			a.lastKilled.Store(new(time.Now()))
+			a.fail(a.program.crashError(), false)
+			a.crashed(a.program.Cause(), time.Since(began))
 		}
 	}
-	if l.finish(false) == nil {
-		l.forgive(time.Since(began))
+	if a.finish(false) == nil {
+		a.forgive(time.Since(began))
 	}
 	return nil
 }
 
 // firstCut replicates what the program has written until it was ready. No request reaches a release before the key's settings name it.
-func (l *life) firstCut() error {
-	l.cutting.Lock()
-	defer l.cutting.Unlock()
-	if l.cutWhileRunning(false, true); l.run.IsUpgrading() {
-		l.fail(fmt.Errorf("%w: %v", errUncommitted, l.last.err), false)
+func (a *activation) firstCut() error {
+	a.cutting.Lock()
+	defer a.cutting.Unlock()
+	if a.cutWhileRunning(false, true); a.run.IsUpgrading() {
+		a.fail(fmt.Errorf("%w: %v", errUncommitted, a.last.err), false)
 	}
-	if failed := l.failure.Load(); failed != nil {
+	if failed := a.failure.Load(); failed != nil {
 		return failed.error
 	}
 	return nil
 }
 
 // terminate gives the program SIGTERM and its time, and tells the operator if that was not enough.
-func (l *life) terminate() {
+func (a *activation) terminate() {
 	began := time.Now()
-	if l.program.Terminate(l.hurried, l.config.StopTimeout) {
+	if a.program.Terminate(a.hurried, a.config.StopTimeout) {
 		return
 	}
-	l.lastKilled.Store(new(time.Now()))
-	l.config.Logger.Warn("a key's program is killed, because its time after SIGTERM is over or its slot has gone; what it has not saved is lost",
-		"key", string(l.key), "waited", time.Since(began).Round(time.Millisecond))
+	a.lastKilled.Store(new(time.Now()))
+	a.config.Logger.Warn("a key's program is killed, because its time after SIGTERM is over or its slot has gone; what it has not saved is lost",
+		"key", string(a.key), "waited", time.Since(began).Round(time.Millisecond))
 }
 
 // place puts the key's directory in place.
-func (l *life) place(mayCreate bool) (err error) {
-	version, err := l.config.Store.DirectoryVersion(l.slot, l.key)
-	switch err = cmp.Or(err, l.checkLevel()); {
+func (a *activation) place(mayCreate bool) (err error) {
+	version, err := a.config.Store.DirectoryVersion(a.slot, a.key)
+	switch err = cmp.Or(err, a.checkLevel()); {
 	case err != nil:
 		return err
 	case version == 0 && !mayCreate:
 		return errUnknown()
 	case version == 0:
-		if err := l.createFromTemplate(false, nil); err != nil {
+		if err := a.createFromTemplate(false, nil); err != nil {
 			return err
 		}
 	}
-	if l.dir, err = l.dirs.Place(l.slot, l.key); errors.Is(err, keydir.ErrInterrupted) {
-		return l.errStarting()
+	if a.dir, err = a.dirs.Place(a.slot, a.key); errors.Is(err, keydir.ErrInterrupted) {
+		return a.errStarting()
 	} else if err != nil {
-		l.config.Logger.Error("cannot put a key's directory in place", "key", string(l.key), "error", err)
+		a.config.Logger.Error("cannot put a key's directory in place", "key", string(a.key), "error", err)
 		if problem := problemOf(err); problem.Code != api.CodeWriteUndone {
 			return problem
 		}
 		return api.NewProblem(api.CodeServiceUnhealthy, "cannot put the key's directory in place; the node's log says why")
 	}
-	if l.dir.IsSandboxed() && !l.config.Sandbox {
-		l.dir.Sleep()
+	if a.dir.IsSandboxed() && !a.config.Sandbox {
+		a.dir.Sleep()
 		return errNoSandbox
 	}
 	return nil
 }
 
 // abortStart undoes what a program has written that did not become ready, and returns the error for the requests that have waited.
-func (l *life) abortStart(cause error) error {
+func (a *activation) abortStart(cause error) error {
 	isInterrupted := errors.Is(cause, context.Canceled)
-	if !isInterrupted && l.failure.Load() == nil || errors.Is(cause, errCrashed) {
+	if !isInterrupted && a.failure.Load() == nil || errors.Is(cause, errCrashed) {
 		cause = fmt.Errorf("%w: %w", errCrashed, cause)
 	}
-	l.failure.Store(&failure{cause, true})
-	_ = l.finish(true)
+	a.failure.Store(&failure{cause, true})
+	_ = a.finish(true)
 	_, isRefusal := errors.AsType[*keydir.Refusal](cause)
 	lacksRoom := errors.As(cause, new(tooLarge)) // on this node; another one may run the release
 	switch {
-	case isInterrupted || errors.Is(cause, keydir.ErrOutdated) || l.run.WasDamaged():
-		return nil // they wait for the next life
-	case l.run.CanFallBack:
-		l.fallBack(cause, isRefusal || errors.Is(cause, errCrashed) && !lacksRoom)
+	case isInterrupted || errors.Is(cause, keydir.ErrOutdated) || a.run.WasDamaged():
+		return nil // they wait for the next activation
+	case a.run.CanFallBack:
+		a.fallBack(cause, isRefusal || errors.Is(cause, errCrashed) && !lacksRoom)
 		return nil
 	case lacksRoom && errors.Is(cause, errCrashed):
-		return l.crashed(cause, 0)
+		return a.crashed(cause, 0)
 	case isRefusal || errors.Is(cause, errCrashed):
-		l.run.GiveUp(cause, l.lastOutput(linesKept))
-		return l.crashed(cause, 0)
+		a.run.GiveUp(cause, a.lastOutput(linesKept))
+		return a.crashed(cause, 0)
 	}
 	return problemOf(cause)
 }
 
 // watch replicates what the program writes outside of requests, until it is idle, has ended, or is to stop.
-func (l *life) watch() {
-	idle, due := time.NewTimer(l.config.Idle), time.NewTimer(pollInterval)
+func (a *activation) watch() {
+	idle, due := time.NewTimer(a.config.Idle), time.NewTimer(pollInterval)
 	defer idle.Stop()
 	defer due.Stop()
-	restricted, check := l.stopIfSuspended(), l.checkTicks()
+	restricted, check := a.stopIfSuspended(), a.checkTicks()
 	for changed, warned := (<-chan struct{})(nil), false; ; {
 		select {
 		case <-restricted:
-			restricted = l.stopIfSuspended()
-		case <-l.stopping.Done():
+			restricted = a.stopIfSuspended()
+		case <-a.stopping.Done():
 			return
-		case <-l.program.Ended():
-			l.stop()
+		case <-a.program.Ended():
+			a.stop()
 		case <-check:
-			l.failIfOutdated()
+			a.failIfOutdated()
 		case <-idle.C:
-			idle.Reset(l.stopIfIdle())
+			idle.Reset(a.stopIfIdle())
 		case <-changed:
 			changed = nil
 			due.Reset(cutDelay)
-		case <-l.dir.Written():
-			if l.mayBeLateSave() && !warned && pause(l.stopping, lateDelay) {
+		case <-a.dir.Written():
+			if a.mayBeLateSave() && !warned && pause(a.stopping, lateDelay) {
 				changed = nil
 				due.Reset(0)
 			}
 		case <-due.C:
-			mayChange, err := l.cutInBackground()
-			if changed = l.dir.Changed(); mayChange {
+			mayChange, err := a.cutInBackground()
+			if changed = a.dir.Changed(); mayChange {
 				due.Reset(pollInterval)
 				changed = nil
 			}
-			if err != nil && !warned && l.failure.Load() == nil {
-				l.config.Logger.Warn("a key's writes wait to be replicated", "key", string(l.key), "error", err)
+			if err != nil && !warned && a.failure.Load() == nil {
+				a.config.Logger.Warn("a key's writes wait to be replicated", "key", string(a.key), "error", err)
 			}
 			warned = err != nil
 		}
 	}
 }
 
-func (l *life) cutInBackground() (mayChange bool, err error) {
-	l.cutting.Lock()
-	defer l.cutting.Unlock()
-	if l.dir.MayChange() {
-		l.cutWhileRunning(false, false)
-		err = l.last.err
+func (a *activation) cutInBackground() (mayChange bool, err error) {
+	a.cutting.Lock()
+	defer a.cutting.Unlock()
+	if a.dir.MayChange() {
+		a.cutWhileRunning(false, false)
+		err = a.last.err
 	}
-	return l.dir.MayChange(), err
+	return a.dir.MayChange(), err
 }
 
 // failIfOutdated ends a program whose state was replaced in the store, as by a restore.
-func (l *life) failIfOutdated() {
-	if err := l.dir.Check(); err != nil {
-		l.fail(err, false)
+func (a *activation) failIfOutdated() {
+	if err := a.dir.Check(); err != nil {
+		a.fail(err, false)
 	}
 }
 
 // stopIfSuspended returns a channel that is closed when it is time to ask again.
-func (l *life) stopIfSuspended() <-chan struct{} {
-	changed := l.config.Node.RestrictionsChanged()
-	if l.config.Node.CheckSuspended(l.key) != nil {
-		l.stop()
+func (a *activation) stopIfSuspended() <-chan struct{} {
+	changed := a.config.Node.RestrictionsChanged()
+	if a.config.Node.CheckSuspended(a.key) != nil {
+		a.stop()
 	}
 	return changed
 }
 
 // stopIfIdle returns after what time to ask again.
-func (l *life) stopIfIdle() time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	left := l.config.Idle - l.idleTime()
+func (a *activation) stopIfIdle() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	left := a.config.Idle - a.idleTime()
 	if left <= 0 {
-		l.stop()
+		a.stop()
 	}
 	return left
 }
 
 // finishRequests waits for the requests in progress. The gate ends sockets and streams. Many programs save a room a moment after its
 // last socket has closed, and end at once at SIGTERM, so the program gets that moment.
-func (l *life) finishRequests() {
-	timeout := time.NewTimer(l.config.StopTimeout)
+func (a *activation) finishRequests() {
+	timeout := time.NewTimer(a.config.StopTimeout)
 	defer timeout.Stop()
-	for leaving := l.config.Leaving; ; {
-		l.mu.Lock()
-		visits, lastSocket := l.visits, l.lastSocket
-		l.mu.Unlock()
+	for leaving := a.config.Leaving; ; {
+		a.mu.Lock()
+		visits, lastSocket := a.visits, a.lastSocket
+		a.mu.Unlock()
 		var grace <-chan time.Time
 		if visits == 0 {
-			grace = time.After(l.config.MoveGrace - time.Since(lastSocket))
+			grace = time.After(a.config.MoveGrace - time.Since(lastSocket))
 		}
 		select {
-		case <-l.unused:
+		case <-a.unused:
 			continue
 		case <-leaving:
 			leaving = nil
-			timeout.Reset(min(l.config.StopTimeout, max(leavingWait, l.config.MoveGrace)))
+			timeout.Reset(min(a.config.StopTimeout, max(leavingWait, a.config.MoveGrace)))
 			continue
 		case <-grace:
-		case <-l.program.Ended():
-			if visits > 0 && l.failure.Load() == nil { // those that it has broken off say whether they were waiting for its writes
-				pause(l.hurried, endDelay)
+		case <-a.program.Ended():
+			if visits > 0 && a.failure.Load() == nil { // those that it has broken off say whether they were waiting for its writes
+				pause(a.hurried, endDelay)
 			}
 		case <-timeout.C:
-		case <-l.hurried.Done():
+		case <-a.hurried.Done():
 		}
 		return
 	}
@@ -261,35 +261,35 @@ func (l *life) finishRequests() {
 
 // finish ends the program if there is one, and replicates the directory for the last time. After a failure it undoes the writes instead,
 // and returns the error. isUnused says that no client has used the program.
-func (l *life) finish(isUnused bool) error {
-	l.endProgram()
-	l.cutting.Lock()
-	defer l.cutting.Unlock()
-	l.begun.Add(1)
-	if l.failure.Load() == nil {
-		if l.last = l.lastCut(keydir.Cut{}); l.last.err != nil {
-			l.fail(l.last.err, isUnused)
+func (a *activation) finish(isUnused bool) error {
+	a.endProgram()
+	a.cutting.Lock()
+	defer a.cutting.Unlock()
+	a.begun.Add(1)
+	if a.failure.Load() == nil {
+		if a.last = a.lastCut(keydir.Cut{}); a.last.err != nil {
+			a.fail(a.last.err, isUnused)
 		} else {
-			l.auditBeforeSleep()
+			a.auditBeforeSleep()
 		}
 	}
-	if failed := l.failure.Load(); failed != nil {
-		l.last = outcome{err: failed.error}
-		l.undo(isUnused)
+	if failed := a.failure.Load(); failed != nil {
+		a.last = outcome{err: failed.error}
+		a.undo(isUnused)
 		return failed.error
 	}
-	l.dir.Sleep()
-	if l.isClosed = true; l.hasLeftTooMuch() {
-		l.config.Logger.Warn("a key takes too much room, so its excluded files are deleted", "key", string(l.key))
-		l.clean(keydir.Leftovers{AreTooLarge: true})
+	a.dir.Sleep()
+	if a.isClosed = true; a.hasLeftTooMuch() {
+		a.config.Logger.Warn("a key takes too much room, so its excluded files are deleted", "key", string(a.key))
+		a.clean(keydir.Leftovers{AreTooLarge: true})
 	}
 	return nil
 }
 
-func (l *life) lastCut(how keydir.Cut) outcome {
+func (a *activation) lastCut(how keydir.Cut) outcome {
 	for deadline := time.Now().Add(lastCutWait); ; {
-		o := l.cut(how)
-		if !l.mayPass(o.err) || time.Now().After(deadline) || !pause(l.hurried, lastCutWait/50) {
+		o := a.cut(how)
+		if !a.mayPass(o.err) || time.Now().After(deadline) || !pause(a.hurried, lastCutWait/50) {
 			return o
 		}
 	}

@@ -40,42 +40,42 @@ var (
 )
 
 // start starts the key's program, and returns when it is ready.
-func (l *life) start() error {
+func (a *activation) start() error {
 	select {
-	case l.starting <- struct{}{}:
-	case <-l.stopping.Done():
+	case a.starting <- struct{}{}:
+	case <-a.stopping.Done():
 		return context.Canceled
 	}
-	endTurn := sync.OnceFunc(func() { <-l.starting })
+	endTurn := sync.OnceFunc(func() { <-a.starting })
 	defer endTurn()
 	defer time.AfterFunc(turnMax, endTurn).Stop()
 	for strangers := 0; ; strangers++ {
-		err := l.startOnce()
+		err := a.startOnce()
 		if !errors.Is(err, errStranger) || strangers == strangersMax {
 			return err
 		}
-		l.endProgram()
-		l.program = nil
+		a.endProgram()
+		a.program = nil
 	}
 }
 
-func (l *life) startOnce() error {
-	output, err := newOutput(l.logLine)
+func (a *activation) startOnce() error {
+	output, err := newOutput(a.logLine)
 	if err != nil {
 		return err
 	}
 	defer output.writer.Close()
-	port, err := l.pickPort(l.recipe)
+	port, err := a.pickPort(a.recipe)
 	if err == nil {
-		err = l.launch(port, func(child *exec.Cmd) { child.Stdout, child.Stderr = output.writer, output.writer })
+		err = a.launch(port, func(child *exec.Cmd) { child.Stdout, child.Stderr = output.writer, output.writer })
 	}
 	if err != nil {
 		output.close()
 		return err
 	}
-	l.starts.Add(1)
-	l.program.output = output
-	return l.awaitReady()
+	a.starts.Add(1)
+	a.program.output = output
+	return a.awaitReady()
 }
 
 // pickPort returns a port that is free, or 0 if the program listens on a socket.
@@ -103,12 +103,12 @@ func isFree(port int) bool {
 	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
-func (l *life) awaitReady() error {
-	p, began := l.program, time.Now()
-	ctx, cancel := context.WithTimeout(l.stopping, l.config.StartTimeout)
+func (a *activation) awaitReady() error {
+	p, began := a.program, time.Now()
+	ctx, cancel := context.WithTimeout(a.stopping, a.config.StartTimeout)
 	defer cancel()
 	for {
-		err := l.probe(ctx)
+		err := a.probe(ctx)
 		switch {
 		case err == nil || errors.Is(err, errStranger):
 			return err
@@ -118,10 +118,10 @@ func (l *life) awaitReady() error {
 			return errDaemon
 		case p.HasEnded():
 			return p.Exit()
-		case l.stopping.Err() != nil:
+		case a.stopping.Err() != nil:
 			return context.Canceled
 		case ctx.Err() != nil:
-			return fmt.Errorf("it was not ready at %s within --start-timeout (%v): %v", p.target.Address, l.config.StartTimeout, err)
+			return fmt.Errorf("it was not ready at %s within --start-timeout (%v): %v", p.target.Address, a.config.StartTimeout, err)
 		case time.Since(began) < probeFirstFor:
 			time.Sleep(probeFirst)
 		default:
@@ -131,8 +131,8 @@ func (l *life) awaitReady() error {
 }
 
 // probe returns nil if the program is ready.
-func (l *life) probe(ctx context.Context) error {
-	p := l.program
+func (a *activation) probe(ctx context.Context) error {
+	p := a.program
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		if socket, isSocket := strings.CutPrefix(p.target.Address, "unix:"); isSocket {
 			return process.DialSocket(ctx, socket)
@@ -149,21 +149,21 @@ func (l *life) probe(ctx context.Context) error {
 		}
 		return errStranger
 	}
-	if l.recipe.healthPath == "" {
+	if a.recipe.healthPath == "" {
 		return nil
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+l.recipe.healthPath, nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+a.recipe.healthPath, nil)
 	if err != nil {
 		return err
 	}
-	request.Host = jobcall.HostOf(l.config.Node.View().Settings, l.key)
+	request.Host = jobcall.HostOf(a.config.Node.View().Settings, a.key)
 	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return err
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, 64<<10)
 	if _ = response.Body.Close(); response.StatusCode/100 != 2 {
-		return fmt.Errorf("GET %s returned %s", l.recipe.healthPath, response.Status)
+		return fmt.Errorf("GET %s returned %s", a.recipe.healthPath, response.Status)
 	}
 	return nil
 }

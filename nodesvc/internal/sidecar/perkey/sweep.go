@@ -21,15 +21,15 @@ func (k *Keeper) sweep() {
 }
 
 func (k *Keeper) removeDirectory(slot api.Slot, key []byte) error {
-	var l *life
+	var a *activation
 	k.mu.Lock()
-	if k.lives[string(key)] == nil {
-		l, _ = k.begin(key, slot, func(l *life) error { return k.dirs.Remove(slot, l.key, keydir.Leftovers{}) })
+	if k.activations[string(key)] == nil {
+		a, _ = k.begin(key, slot, func(a *activation) error { return k.dirs.Remove(slot, a.key, keydir.Leftovers{}) })
 	}
 	k.mu.Unlock()
-	if l == nil {
+	if a == nil {
 		return nil
 	}
-	<-l.ended
-	return l.err
+	<-a.ended
+	return a.err
 }

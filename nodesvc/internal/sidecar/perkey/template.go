@@ -28,11 +28,11 @@ func (k *Keeper) create(ctx context.Context, key []byte, force bool, value []byt
 	if _, err := k.checkNew(ctx, key, keydir.Import{}); err != nil {
 		return err
 	}
-	err := k.exclusive(ctx, key, func(l *life) error {
-		if _, err := k.checkNew(l.held, key, keydir.Import{}); err != nil {
+	err := k.exclusive(ctx, key, func(a *activation) error {
+		if _, err := k.checkNew(a.held, key, keydir.Import{}); err != nil {
 			return err
 		}
-		return l.createFromTemplate(force, value)
+		return a.createFromTemplate(force, value)
 	})
 	if err == nil {
 		k.config.Node.KeyCreated(ctx, key)
@@ -54,20 +54,20 @@ func checkTemplate(dir string, logger *slog.Logger) error {
 	return nil
 }
 
-func (l *life) createFromTemplate(force bool, value []byte) error {
-	from := l.newRun()
+func (a *activation) createFromTemplate(force bool, value []byte) error {
+	from := a.newRun()
 	if value == nil {
-		value = l.config.Releases.Default(l.key)
+		value = a.config.Releases.Default(a.key)
 	}
-	defer l.discard(from, l.key)
+	defer a.discard(from, a.key)
 	err := safedir.Trusted.Mkdir(from, 0o700)
-	if err == nil && l.config.Template != "" {
-		err = l.readArchive(l.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, from) })
+	if err == nil && a.config.Template != "" {
+		err = a.readArchive(a.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, from) })
 		if err == nil { // the copy, because the template may change meanwhile
 			err = secrets.NewFinder().Write(io.Discard, from)
 		}
 		if err == nil && !force {
-			err = l.readArchive(from, func(archive io.Reader) error { return keydir.CheckTemplate(archive, l.key, l.templatePaths()...) })
+			err = a.readArchive(from, func(archive io.Reader) error { return keydir.CheckTemplate(archive, a.key, a.templatePaths()...) })
 		}
 	}
 	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {
@@ -77,10 +77,10 @@ func (l *life) createFromTemplate(force bool, value []byte) error {
 	} else if secret, hasSecret := errors.AsType[*secrets.Found](err); hasSecret {
 		return api.NewProblem(api.CodeStateUnusable, "cannot use the template of keys: %v", secret)
 	} else if err != nil {
-		l.config.Logger.Error("cannot copy the template", "error", err)
+		a.config.Logger.Error("cannot copy the template", "error", err)
 		return api.NewProblem(api.CodeStateUnusable, "cannot copy the template of keys; the node's log says why")
 	}
-	return l.replaceFiles(from, keydir.Import{}, keydir.Cut{Value: value})
+	return a.replaceFiles(from, keydir.Import{}, keydir.Cut{Value: value})
 }
 
 func (k *Keeper) readArchive(dir string, read func(archive io.Reader) error) error {

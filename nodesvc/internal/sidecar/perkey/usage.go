@@ -41,8 +41,8 @@ func (k *Keeper) measure() {
 		}
 		for delay, hasPrograms := busyInterval, true; hasPrograms && pause(k.open, delay); {
 			began := time.Now()
-			for l, running := range k.dueForMeasuring() {
-				l.enforceLimits(running)
+			for a, running := range k.dueForMeasuring() {
+				a.enforceLimits(running)
 			}
 			delay, hasPrograms = min(max(busyInterval, measureShare*time.Since(began)), measureInterval), k.limitMemory()
 			k.followResolver()
@@ -58,49 +58,49 @@ func (k *Keeper) followResolver() {
 	now := k.config.isolation("", 0).Resolver()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, l := range k.tokens {
-		if l.serves && l.alive != nil && l.resolver != now && chans.IsClosed(l.ready) {
-			l.stop()
+	for _, a := range k.tokens {
+		if a.serves && a.alive != nil && a.resolver != now && chans.IsClosed(a.ready) {
+			a.stop()
 		}
 	}
 }
 
-func (k *Keeper) dueForMeasuring() map[*life]*process.Process {
+func (k *Keeper) dueForMeasuring() map[*activation]*process.Process {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	due := make(map[*life]*process.Process)
-	for _, l := range k.tokens {
-		limits, interval := l.limits(), measureInterval
-		if isLimited := limits.Memory+limits.Processes > 0; isLimited && l.idleTime() < measureInterval {
+	due := make(map[*activation]*process.Process)
+	for _, a := range k.tokens {
+		limits, interval := a.limits(), measureInterval
+		if isLimited := limits.Memory+limits.Processes > 0; isLimited && a.idleTime() < measureInterval {
 			interval = 0
-		} else if !isLimited && k.config.MemoryMax == 0 && !l.measuredAt.IsZero() {
+		} else if !isLimited && k.config.MemoryMax == 0 && !a.measuredAt.IsZero() {
 			interval = reportInterval
 		}
-		if l.alive != nil && time.Since(cmp.Or(l.measuredAt, l.started)) >= interval {
-			due[l], l.measuredAt = l.alive, time.Now()
+		if a.alive != nil && time.Since(cmp.Or(a.measuredAt, a.started)) >= interval {
+			due[a], a.measuredAt = a.alive, time.Now()
 		}
 	}
 	return due
 }
 
 // limits returns those of the key. They do not hold for an operator's command.
-func (l *life) limits() (limits api.Limits) {
-	if l.serves {
-		limits = l.config.Node.LimitsOf(l.key)
+func (a *activation) limits() (limits api.Limits) {
+	if a.serves {
+		limits = a.config.Node.LimitsOf(a.key)
 	}
 	return limits
 }
 
-func (l *life) enforceLimits(running *process.Process) {
-	limits := l.limits()
+func (a *activation) enforceLimits(running *process.Process) {
+	limits := a.limits()
 	memoryMax := uint64(cmp.Or(limits.Memory, math.MaxInt64))
 	used := running.Usage(memoryMax)
 	if used.Memory > memoryMax { // processes that come and go meanwhile can have their shares counted twice
 		used.Memory = min(used.Memory, running.Usage(memoryMax).Memory)
 	}
-	l.mu.Lock()
-	l.memory = used.Memory
-	l.mu.Unlock()
+	a.mu.Lock()
+	a.memory = used.Memory
+	a.mu.Unlock()
 	var cause aboveLimit
 	switch {
 	case limits.Processes > 0 && int64(used.Processes) > limits.Processes:
@@ -111,8 +111,8 @@ func (l *life) enforceLimits(running *process.Process) {
 		return
 	}
 	if running.Abort(cause) {
-		l.recent.addLine(l.slot, l.key, "stead: the program has ended: "+cause.Error())
-		l.config.Logger.Warn("a key's program is above its limit", "key", string(l.key), "reason", cause, "remedy", "stead keys limit raises it")
+		a.recent.addLine(a.slot, a.key, "stead: the program has ended: "+cause.Error())
+		a.config.Logger.Warn("a key's program is above its limit", "key", string(a.key), "reason", cause, "remedy", "stead keys limit raises it")
 	}
 }
 
@@ -122,18 +122,18 @@ func (k *Keeper) limitMemory() (hasPrograms bool) {
 	defer k.mu.Unlock()
 	k.memoryOfAll = 0
 	staying := uint64(0)
-	for _, l := range k.tokens {
-		if k.memoryOfAll += l.memory; l.stopping.Err() == nil {
-			staying += l.memory
+	for _, a := range k.tokens {
+		if k.memoryOfAll += a.memory; a.stopping.Err() == nil {
+			staying += a.memory
 		}
 	}
 	if k.config.MemoryMax == 0 || staying <= k.config.MemoryMax {
 		return len(k.tokens) > 0
 	}
-	for _, l := range idleFirst(slices.Collect(maps.Values(k.tokens))) {
-		if staying > k.config.MemoryMax && l.stopping.Err() == nil {
-			staying -= l.memory
-			l.stop()
+	for _, a := range idleFirst(slices.Collect(maps.Values(k.tokens))) {
+		if staying > k.config.MemoryMax && a.stopping.Err() == nil {
+			staying -= a.memory
+			a.stop()
 		}
 	}
 	return true

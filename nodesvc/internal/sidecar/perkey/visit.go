@@ -35,20 +35,20 @@ func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 	}
 	var waiting context.Context
 	for {
-		l, hasJoined, err := k.join(r)
+		a, hasJoined, err := k.join(r)
 		if err != nil {
 			return nil, err
 		}
-		if hasJoined && chans.IsClosed(l.ready) && waiting == nil {
-			return l.newVisit(r), nil
+		if hasJoined && chans.IsClosed(a.ready) && waiting == nil {
+			return a.newVisit(r), nil
 		}
 		if waiting == nil {
 			var cancel context.CancelFunc
 			waiting, cancel = k.config.Node.Patience(r.HTTP)
 			defer cancel()
 		}
-		if isReady, err := k.await(waiting, l, hasJoined); isReady {
-			return l.newVisit(r), nil
+		if isReady, err := k.await(waiting, a, hasJoined); isReady {
+			return a.newVisit(r), nil
 		} else if err != nil {
 			return nil, err
 		}
@@ -63,9 +63,9 @@ func (k *Keeper) errStarting() error {
 	return nodesvc.Starting{Within: within}
 }
 
-// await waits until a life that the request has joined is ready, or until a life has ended. Without one, it waits for a moment.
-func (k *Keeper) await(ctx context.Context, l *life, hasJoined bool) (isReady bool, err error) {
-	if l == nil {
+// await waits until an activation that the request has joined is ready, or until an activation has ended. Without one, it waits for a moment.
+func (k *Keeper) await(ctx context.Context, a *activation, hasJoined bool) (isReady bool, err error) {
+	if a == nil {
 		if !pause(ctx, time.Millisecond) {
 			return false, k.errStarting()
 		}
@@ -73,57 +73,57 @@ func (k *Keeper) await(ctx context.Context, l *life, hasJoined bool) (isReady bo
 	}
 	var ready chan struct{}
 	if hasJoined {
-		ready = l.ready
+		ready = a.ready
 	}
 	select {
 	case <-ready:
 		if ctx.Err() == nil { // otherwise the proxy may have stopped waiting
 			return true, nil
 		}
-	case <-l.ended:
+	case <-a.ended:
 		if hasJoined {
-			l.leave(false)
-			return false, l.err
+			a.leave(false)
+			return false, a.err
 		}
 		return false, nil
 	case <-ctx.Done():
 	}
 	if hasJoined {
-		l.leave(false)
+		a.leave(false)
 	}
 	return false, k.errStarting()
 }
 
-// join returns the life of a request's key, which it wakes if need be. Unless the request has joined it, it has to wait for its end.
-func (k *Keeper) join(r *gate.Request) (l *life, hasJoined bool, err error) {
+// join returns the activation of a request's key, which it wakes if need be. Unless the request has joined it, it has to wait for its end.
+func (k *Keeper) join(r *gate.Request) (a *activation, hasJoined bool, err error) {
 	k.mu.Lock()
-	l = k.lives[string(r.Key)]
+	a = k.activations[string(r.Key)]
 	k.mu.Unlock()
 	mayCreate := k.config.CreateOnRequest && !nodesvc.IsAlarmOrJob(r.HTTP)
-	if l == nil && !mayCreate {
+	if a == nil && !mayCreate {
 		if mayCreate, err = k.checkKnown(r); err != nil {
 			return nil, false, err
 		}
 	}
-	return k.joinLife(r.Key, r.Slot, mayCreate, r.HTTP.Header[api.HeaderJob] != nil)
+	return k.joinActivation(r.Key, r.Slot, mayCreate, r.HTTP.Header[api.HeaderJob] != nil)
 }
 
-func (k *Keeper) joinLife(key []byte, slot api.Slot, mayCreate, isJob bool) (l *life, hasJoined bool, err error) {
+func (k *Keeper) joinActivation(key []byte, slot api.Slot, mayCreate, isJob bool) (a *activation, hasJoined bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if l = k.lives[string(key)]; l == nil && k.awaited[string(key)] == 0 {
-		if l, err = k.wake(key, slot, mayCreate); err != nil {
+	if a = k.activations[string(key)]; a == nil && k.awaited[string(key)] == 0 {
+		if a, err = k.wake(key, slot, mayCreate); err != nil {
 			return nil, false, err
 		}
-		l.isOnlyForJob = true
+		a.isOnlyForJob = true
 	}
-	if hasJoined = l != nil && l.serves && l.stopping.Err() == nil; hasJoined {
-		l.visits++
-		l.isOnlyForJob = l.isOnlyForJob && isJob
-	} else if l != nil && l.isAudit {
-		l.stop()
+	if hasJoined = a != nil && a.serves && a.stopping.Err() == nil; hasJoined {
+		a.visits++
+		a.isOnlyForJob = a.isOnlyForJob && isJob
+	} else if a != nil && a.isAudit {
+		a.stop()
 	}
-	return l, hasJoined, nil
+	return a, hasJoined, nil
 }
 
 // checkKnown returns an error for a key that does not exist, once the replicas have confirmed that. With CreateOnRequest, an alarm may
@@ -150,19 +150,19 @@ func errUnknown() error {
 }
 
 // leave ends a visit that has joined.
-func (l *life) leave(wasSocket bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.lastUsed = time.Now(); wasSocket {
-		l.lastSocket = l.lastUsed
+func (a *activation) leave(wasSocket bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.lastUsed = time.Now(); wasSocket {
+		a.lastSocket = a.lastUsed
 	}
-	if l.visits--; l.visits == 0 {
+	if a.visits--; a.visits == 0 {
 		// Otherwise a job would wake as many programs as may be awake, in place of those that clients use. A start goes on.
-		if l.isOnlyForJob && l.idleTime() >= 0 {
-			l.stop()
+		if a.isOnlyForJob && a.idleTime() >= 0 {
+			a.stop()
 		}
 		select {
-		case l.unused <- struct{}{}:
+		case a.unused <- struct{}{}:
 		default:
 		}
 	}
@@ -170,39 +170,39 @@ func (l *life) leave(wasSocket bool) {
 
 // visit is a request, a stream or a socket that is in a key's program. It implements gate.Visit.
 type visit struct {
-	life    *life
-	request *gate.Request
-	held    context.Context // of the request; does not end with it
+	activation *activation
+	request    *gate.Request
+	held       context.Context // of the request; does not end with it
 
-	commits     uint64 // of the life, when it entered
+	commits     uint64 // of the activation, when it entered
 	status      int    // of the response; 0: there is none yet
 	isAnswering bool   // the directory counts it
 	work        *keydir.Work
 }
 
-func (l *life) newVisit(r *gate.Request) *visit {
-	r.Target, r.Ending = l.program.target, l.stopping.Done()
-	r.CatchUp = func() { _, _ = l.settle(false) } // the response gets the error
-	return &visit{life: l, request: r}
+func (a *activation) newVisit(r *gate.Request) *visit {
+	r.Target, r.Ending = a.program.target, a.stopping.Done()
+	r.CatchUp = func() { _, _ = a.settle(false) } // the response gets the error
+	return &visit{activation: a, request: r}
 }
 
 // Enter implements gate.Visit.
 func (v *visit) Enter(held context.Context) error {
-	l := v.life
+	a := v.activation
 	if !v.request.IsSafe() {
-		l.admitWrite()
-		l.recheck()
+		a.admitWrite()
+		a.recheck()
 	}
-	l.failIfOutdated()
-	if l.program.HasEnded() || l.failure.Load() != nil {
-		l.stop()
-		return l.errStarting() // the next life serves it
+	a.failIfOutdated()
+	if a.program.HasEnded() || a.failure.Load() != nil {
+		a.stop()
+		return a.errStarting() // the next activation serves it
 	}
-	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), l.commits.Load(), true
-	l.dir.AddRequests(1)
-	v.work = l.dir.Begin()
+	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), a.commits.Load(), true
+	a.dir.AddRequests(1)
+	v.work = a.dir.Begin()
 	if !v.request.IsSafe() {
-		l.writes.change(func() { l.writes.unanswered[v] = time.Now() })
+		a.writes.change(func() { a.writes.unanswered[v] = time.Now() })
 	}
 	return nil
 }
@@ -215,15 +215,15 @@ func (v *visit) Head(status int, _ http.Header) int {
 
 // Settle implements gate.Visit.
 func (v *visit) Settle([]byte) error {
-	l := v.life
-	if v.status == 0 && v.request.HTTP.Context().Err() == nil && l.program.IsEnding() {
-		l.program.awaitEnd(endDelay) // so that no cut takes half a file from a program that has crashed
+	a := v.activation
+	if v.status == 0 && v.request.HTTP.Context().Err() == nil && a.program.IsEnding() {
+		a.program.awaitEnd(endDelay) // so that no cut takes half a file from a program that has crashed
 	}
 	isReplicated, err := v.cut()
 	if err == nil && !isReplicated {
 		err = v.confirm()
 	}
-	if err == nil && v.status == 0 && l.program.WasTerminated() && v.request.IsSafe() {
+	if err == nil && v.status == 0 && a.program.WasTerminated() && v.request.IsSafe() {
 		return gate.Repeatable{Problem: api.NewProblem(api.CodeSlotMoving, "the key's program was stopped")}
 	}
 	if err == nil {
@@ -241,19 +241,19 @@ func (v *visit) Settle([]byte) error {
 
 // cut returns when what the program has written so far is replicated.
 func (v *visit) cut() (isReplicated bool, err error) {
-	l, w := v.life, &v.life.writes
+	a, w := v.activation, &v.activation.writes
 	if v.status != 0 {
 		defer v.endAnswering()
 	}
 	if v.request.IsSafe() && v.status != http.StatusSwitchingProtocols {
 		v.respond(false)
-		return l.settle(v.isAnswering)
+		return a.settle(v.isAnswering)
 	}
 	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
 	if isConfirmation {
-		l.awaitSave()
+		a.awaitSave()
 	} else if v.isAnswering {
-		l.noteWrite()
+		a.noteWrite()
 	}
 	v.respond(true)
 	w.change(func() {
@@ -262,7 +262,7 @@ func (v *visit) cut() (isReplicated bool, err error) {
 			w.confirmedAt = time.Now()
 		}
 	})
-	isReplicated, err = l.settle(v.isAnswering)
+	isReplicated, err = a.settle(v.isAnswering)
 	w.change(func() {
 		if w.acknowledging--; isConfirmation && v.Replicated() || v.status == http.StatusSwitchingProtocols { // a message may be saved next
 			w.unsavedAt = time.Time{}
@@ -282,9 +282,9 @@ func (v *visit) respond(mayWrite bool) {
 
 // confirm returns once the replicas have confirmed that what the program has read was current.
 func (v *visit) confirm() error {
-	err := v.life.config.Node.Read(v.held, v.life.key, v.life.dir.Check)
+	err := v.activation.config.Node.Read(v.held, v.activation.key, v.activation.dir.Check)
 	if err != nil && api.CodeOf(err) == "" {
-		v.life.fail(err, false)
+		v.activation.fail(err, false)
 	}
 	return err
 }
@@ -292,13 +292,13 @@ func (v *visit) confirm() error {
 func (v *visit) endAnswering() {
 	if v.isAnswering {
 		v.isAnswering = false
-		v.life.dir.AddRequests(-1)
-		v.life.writes.change(func() { delete(v.life.writes.unanswered, v) })
+		v.activation.dir.AddRequests(-1)
+		v.activation.writes.change(func() { delete(v.activation.writes.unanswered, v) })
 	}
 }
 
 // Replicated implements gate.Visit.
-func (v *visit) Replicated() bool { return v.life.commits.Load() != v.commits }
+func (v *visit) Replicated() bool { return v.activation.commits.Load() != v.commits }
 
 // Undone implements gate.Visit. Request.Ending covers that case.
 func (*visit) Undone() <-chan struct{} { return nil }
@@ -309,14 +309,14 @@ func (*visit) LastWrite() time.Time { return time.Time{} }
 // Leave implements gate.Visit.
 func (v *visit) Leave(outcome gate.Outcome) {
 	if outcome == gate.Failed && v.status == 0 && !v.request.IsSafe() && v.request.HTTP.Context().Err() != nil {
-		v.life.mu.Lock()
-		v.life.busyUntil = time.Now().Add(abandonedTime)
-		v.life.mu.Unlock()
+		v.activation.mu.Lock()
+		v.activation.busyUntil = time.Now().Add(abandonedTime)
+		v.activation.mu.Unlock()
 	}
 	if outcome != gate.NotSent {
-		v.life.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
+		v.activation.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
 	}
 	v.endAnswering()
 	v.work.End()
-	v.life.leave(v.status == http.StatusSwitchingProtocols)
+	v.activation.leave(v.status == http.StatusSwitchingProtocols)
 }

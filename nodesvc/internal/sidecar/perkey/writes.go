@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// writes is what a life knows of its unsafe requests.
+// writes is what an activation knows of its unsafe requests.
 type writes struct {
 	mu            sync.Mutex
 	unanswered    map[*visit]time.Time // since when each is in the program

@@ -13,24 +13,24 @@ import (
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
-// life is the time for which a key is awake, or something else is done with its directory.
-type life struct {
+// activation is the time for which a key is awake, or something else is done with its directory.
+type activation struct {
 	*Keeper
 	key    []byte
 	slot   api.Slot
 	serves bool // its job is to run the key's program
-	// isAudit says that its job is to keep the directory of a sleeping key open for an audit. It ends as soon as another life is wanted.
+	// isAudit says that its job is to keep the directory of a sleeping key open for an audit. It ends as soon as another activation is wanted.
 	isAudit bool
 
-	stopping context.Context // ends when the life is to end: no more requests enter
+	stopping context.Context // ends when the activation is to end: no more requests enter
 	stop     context.CancelFunc
 	hurried  context.Context // ends when the slot has gone, or the sidecar has no time left: the program is killed
 	hurry    context.CancelFunc
 	ready    chan struct{} // closed when requests may enter
-	ended    chan struct{} // closed when the key may have another life
+	ended    chan struct{} // closed when the key may have another activation
 	err      error         // for those who wait for it; written before ended is closed
 
-	// The life's goroutine sets these before ready is closed.
+	// The activation's goroutine sets these before ready is closed.
 	held    context.Context // keeps the slot; ends only when the sidecar has no time left
 	dir     *keydir.Directory
 	program *program      // nil: none was started
@@ -59,93 +59,93 @@ type life struct {
 	lastSocket    time.Time // when one was closed
 }
 
-// begin gives a key that has none a life. The Keeper is locked.
-func (k *Keeper) begin(key []byte, slot api.Slot, run func(*life) error) (*life, error) {
+// begin gives a key that has none an activation. The Keeper is locked.
+func (k *Keeper) begin(key []byte, slot api.Slot, run func(*activation) error) (*activation, error) {
 	if k.open.Err() != nil {
 		return nil, api.NewProblem(api.CodeDraining, "the node is leaving")
 	}
-	l := &life{Keeper: k, key: []byte(string(key)), slot: slot, ready: make(chan struct{}), ended: make(chan struct{}), unused: make(chan struct{}, 1)}
-	l.writes.unanswered = make(map[*visit]time.Time)
-	l.stopping, l.stop = context.WithCancel(k.open)
-	l.hurried, l.hurry = context.WithCancel(k.patient)
-	k.lives[string(key)] = l
+	a := &activation{Keeper: k, key: []byte(string(key)), slot: slot, ready: make(chan struct{}), ended: make(chan struct{}), unused: make(chan struct{}, 1)}
+	a.writes.unanswered = make(map[*visit]time.Time)
+	a.stopping, a.stop = context.WithCancel(k.open)
+	a.hurried, a.hurry = context.WithCancel(k.patient)
+	k.activations[string(key)] = a
 	k.running.Go(func() {
-		l.err = run(l)
-		l.stop()
-		l.hurry()
+		a.err = run(a)
+		a.stop()
+		a.hurry()
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		delete(k.lives, string(l.key))
-		close(l.ended)
+		delete(k.activations, string(a.key))
+		close(a.ended)
 	})
-	return l, nil
+	return a, nil
 }
 
 // idleTime returns for how long the program has had nothing to do. That is negative while it starts or works. The Keeper is locked.
-func (l *life) idleTime() time.Duration {
-	if l.visits > 0 || l.staysAwake || !chans.IsClosed(l.ready) {
+func (a *activation) idleTime() time.Duration {
+	if a.visits > 0 || a.staysAwake || !chans.IsClosed(a.ready) {
 		return -1
 	}
-	return min(time.Since(l.lastUsed), time.Since(l.busyUntil))
+	return min(time.Since(a.lastUsed), time.Since(a.busyUntil))
 }
 
-// holding returns a job that runs while the key's slot is on this node. A planned move has the life stop, and waits for it.
-func holding(job func(*life) error) func(*life) error {
-	return func(l *life) error {
-		node := l.config.Node
-		delay, err := node.DelayHandover(l.open, l.key)
+// holding returns a job that runs while the key's slot is on this node. A planned move has the activation stop, and waits for it.
+func holding(job func(*activation) error) func(*activation) error {
+	return func(a *activation) error {
+		node := a.config.Node
+		delay, err := node.DelayHandover(a.open, a.key)
 		if err != nil {
 			return err
 		}
 		defer delay.End()
-		hold, err := node.BeginHold(l.open, l.key)
+		hold, err := node.BeginHold(a.open, a.key)
 		if err != nil {
 			return err
 		}
 		defer hold.Release()
 		held, abandon := context.WithCancel(context.WithoutCancel(hold.Context()))
 		defer abandon()
-		defer context.AfterFunc(l.patient, abandon)()
-		l.held = held
+		defer context.AfterFunc(a.patient, abandon)()
+		a.held = held
 		moving := hold.Moving()
-		l.running.Go(func() { l.watchSlot(delay.Notice(), moving) })
-		return job(l)
+		a.running.Go(func() { a.watchSlot(delay.Notice(), moving) })
+		return job(a)
 	}
 }
 
-// watchSlot returns when moving is closed, which it is at the end of the life.
-func (l *life) watchSlot(notice, moving <-chan struct{}) {
+// watchSlot returns when moving is closed, which it is at the end of the activation.
+func (a *activation) watchSlot(notice, moving <-chan struct{}) {
 	select {
 	case <-notice:
-		if chans.IsClosed(l.ready) {
-			l.audits.Finish(l.stopping, keystate.Name{Slot: l.slot, Key: l.key})
+		if chans.IsClosed(a.ready) {
+			a.audits.Finish(a.stopping, keystate.Name{Slot: a.slot, Key: a.key})
 		}
-		l.stop()
+		a.stop()
 		<-moving
 	case <-moving:
-		l.stop()
+		a.stop()
 	}
-	if !l.config.Node.Owns(l.slot) { // otherwise the node stops, and keeps the slot
-		l.hurry()
+	if !a.config.Node.Owns(a.slot) { // otherwise the node stops, and keeps the slot
+		a.hurry()
 	}
 }
 
-// exclusive ends a key's life, and runs a job in the next one. Requests for the key wait meanwhile. When ctx ends, the job is told to stop.
-func (k *Keeper) exclusive(ctx context.Context, key []byte, job func(*life) error) error {
+// exclusive ends a key's activation, and runs a job in the next one. Requests for the key wait meanwhile. When ctx ends, the job is told to stop.
+func (k *Keeper) exclusive(ctx context.Context, key []byte, job func(*activation) error) error {
 	slot, err := k.slotOf(key)
 	if err != nil {
 		return err
 	}
-	l, err := k.replaceLife(ctx, key, slot, holding(job))
+	a, err := k.replaceActivation(ctx, key, slot, holding(job))
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, l.stop)()
-	<-l.ended
-	return l.err
+	defer context.AfterFunc(ctx, a.stop)()
+	<-a.ended
+	return a.err
 }
 
-func (k *Keeper) replaceLife(ctx context.Context, key []byte, slot api.Slot, run func(*life) error) (*life, error) {
+func (k *Keeper) replaceActivation(ctx context.Context, key []byte, slot api.Slot, run func(*activation) error) (*activation, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.awaited[string(key)]++ // requests do not wake the key in between
@@ -154,13 +154,13 @@ func (k *Keeper) replaceLife(ctx context.Context, key []byte, slot api.Slot, run
 			delete(k.awaited, string(key))
 		}
 	}()
-	for l := k.lives[string(key)]; l != nil; l = k.lives[string(key)] {
-		if l.serves || l.isAudit {
-			l.stop()
+	for a := k.activations[string(key)]; a != nil; a = k.activations[string(key)] {
+		if a.serves || a.isAudit {
+			a.stop()
 		}
 		k.mu.Unlock()
 		select {
-		case <-l.ended:
+		case <-a.ended:
 		case <-ctx.Done():
 		}
 		if k.mu.Lock(); ctx.Err() != nil {
@@ -171,10 +171,10 @@ func (k *Keeper) replaceLife(ctx context.Context, key []byte, slot api.Slot, run
 }
 
 // interrupting is exclusive for a job that does not wait for a long cut or wake of the key.
-func (k *Keeper) interrupting(ctx context.Context, key []byte, job func(*life) error) error {
+func (k *Keeper) interrupting(ctx context.Context, key []byte, job func(*activation) error) error {
 	k.mu.Lock()
-	if l := k.lives[string(key)]; l != nil {
-		l.isInterrupted = true
+	if a := k.activations[string(key)]; a != nil {
+		a.isInterrupted = true
 	}
 	k.mu.Unlock()
 	return k.exclusive(ctx, key, job)
@@ -185,8 +185,8 @@ func (k *Keeper) isUnwanted(key []byte) bool {
 	isSuspended := k.config.Node.CheckSuspended(key) != nil
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	l := k.lives[string(key)]
-	return l != nil && l.serves && (l.isInterrupted || l.hurried.Err() != nil || isSuspended && (l.alive != nil || !chans.IsClosed(l.ready)))
+	a := k.activations[string(key)]
+	return a != nil && a.serves && (a.isInterrupted || a.hurried.Err() != nil || isSuspended && (a.alive != nil || !chans.IsClosed(a.ready)))
 }
 
 func (k *Keeper) slotOf(key []byte) (api.Slot, error) {
