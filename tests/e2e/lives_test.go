@@ -54,7 +54,7 @@ func TestLives(t *testing.T) {
 	secret := c.want("acme/", "1|")
 	c.run("domains add first.test acme")
 	c.run("keys limit acme --rate 77/s")
-	c.run("keys pin acme n1")
+	c.run("keys pin acme --node n1")
 	first := restoreMomentNow()
 	c.run("keys delete acme --yes")
 	c.wantInControlPlane()

@@ -153,7 +153,7 @@ func agree(t *testing.T, text, pattern string, err error) {
 func TestEveryMessageIsDescribed(t *testing.T) {
 	doc := generate(t)
 	notMessages := []string{"KeyRule", "CodeInfo", "SnapshotInfo", "SnapshotSchedule", "Alarms", // of nodes, not of the control plane
-		"SlotCheck", "ReplicaDigest", "FilesCheck", "KeyList", "KeyChange", "Exec", "ExecEvent", "KeySettingsChange", "KeptFile", // the same
+		"SlotCheck", "ReplicaDigest", "FilesCheck", "KeyList", "KeyChange", "Exec", "ExecEvent", "KeySettingsChange", "KeyRollback", "KeptFile", // the same
 		"RestoreMoment", "ArchiveHistoryQuery", // a part of RestoreRequest, and the parameters of a query
 		"ErasureRound", "LatencyCount", "TrafficRates", "AlarmCounts", "JobCounts", "RestoreCounts", "ArchiveLocation", "SlotUse", "VariableChange"} // parts of others
 	for name, fields := range readSource(t, "../../api").fields {
