@@ -4,6 +4,7 @@ package sqlite
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"testing"
 	"time"
@@ -107,6 +108,39 @@ func TestOlderCopy(t *testing.T) {
 			c.wantReplicated("ann", 2)
 		}
 	}
+}
+
+// TestTemplateLooksLikeOlderCopy: both can have the same bytes and a new time, and only the change counter shows the age of a copy whose
+// state was never replicated. So the replicas' version is kept, unless the request has deleted the database first.
+func TestTemplateLooksLikeOlderCopy(t *testing.T) {
+	f := func(name string, isKept bool, replace func(template, path string, content []byte) error) {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, "{key}.db")
+			template, path := t.TempDir()+"/template.db", c.here.path("ann.db")
+			var older []byte
+			c.here.succeed("ann", func() {
+				addRow(t, path)
+				older, _ = os.ReadFile(path) // compared below
+				addRow(t, path)
+			})
+			addRow(t, template)
+			content, err := os.ReadFile(template)
+			if check(t, err); !bytes.Equal(content, older) {
+				t.Fatal("the template differs from the older copy")
+			}
+			if c.here.succeed("ann", func() { check(t, replace(template, path, content)) }); isKept {
+				c.here.wantKept(api.FileHealed, "ann.db", 2)
+			} else {
+				c.here.wantNoWarnings()
+			}
+			c.wantReplicated("ann", 1)
+		})
+	}
+	f("copied", true, func(_, path string, content []byte) error { return os.WriteFile(path, content, 0o600) })
+	f("renamed", true, func(template, path string, _ []byte) error { return os.Rename(template, path) })
+	f("after a deletion", false, func(template, path string, _ []byte) error {
+		return errors.Join(os.Remove(path), os.Rename(template, path))
+	})
 }
 
 // rot flips a bit of the row in a file that is in use, and has the sidecar forget the events of that.
