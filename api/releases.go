@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"io/fs"
 	"regexp"
 	"slices"
 	"strings"
@@ -176,7 +175,8 @@ func (n NewRelease) Validate() *Problem {
 }
 
 func isBadOwn(dir string) bool {
-	return !fs.ValidPath(dir) || dir == "." || len(dir) > 256 || !isArgument(dir)
+	isNoName := func(name string) bool { return name == "" || name == "." || name == ".." }
+	return slices.ContainsFunc(strings.Split(dir, "/"), isNoName) || len(dir) > 256 || !isArgument(dir)
 }
 
 func validateShare(share int) *Problem {

@@ -51,6 +51,7 @@ var fates = map[string]struct{ restore, rebuild fate }{
 
 	"parts.Programs": {container, container}, "parts.Programs.ProgramList": {container, container},
 	"parts.Programs.ProgramList.Programs": {taken, taken}, "parts.Programs.ProgramList.Revision": {renewed, renewed},
+	"parts.EndedLives": {taken, taken},
 }
 
 // fieldsOf returns the fields of a state as text, by their names in fates.
@@ -100,6 +101,7 @@ func usedCluster(t *testing.T) *history {
 	revised(func() { h.must(AddDomain{Host: "shop.acme.com", Key: "acme", Certificate: testCertificate}) })
 	revised(func() { h.must(StageRelease{api.NewRelease{Program: "notes", Share: 100, Command: []string{"notes"}}}) })
 	revised(func() { h.erase("gone", true) })
+	revised(func() { h.must(ChangeLife{LifeChange: api.LifeChange{Key: "unpaid", Ended: api.LifeUnnamed}}) })
 	revised(func() {
 		pinning := newTxn(h.state, h.state.Index+1, Header{})
 		if problem := pinning.state.parts.Placement.pin(pinning, api.Pin{Key: "large", Node: "n1"}); problem != nil {

@@ -23,12 +23,18 @@ type EndedLife struct {
 
 func (*endedLives) commands() commandTable { return commandTable{56: spec[ChangeLife](api.LivesLevel)} }
 
-func (*endedLives) check(*State) error                               { return nil }
-func (e *endedLives) restore(t *txn, from *State, _ GenerationStart) { e.rebuild(t, from) }
-func (e *endedLives) rebuild(_ *txn, lost *State)                    { *e = lost.parts.EndedLives }
-func (*endedLives) redact()                                          {}
+func (*endedLives) check(*State) error            { return nil }
+func (e *endedLives) rebuild(_ *txn, lost *State) { *e = lost.parts.EndedLives }
+func (*endedLives) redact()                       {}
 func (e *endedLives) needsArchiving(before *State) bool {
 	return !isShared(before.parts.EndedLives, *e)
+}
+
+// restore keeps the cluster's own list, because no deleted key comes back with a snapshot.
+func (e *endedLives) restore(t *txn, from *State, _ GenerationStart) {
+	if t.before.Cluster != from.Cluster {
+		e.rebuild(t, from)
+	}
 }
 
 // EndedLife returns what the cluster remembers of a life of an encoded key. It is zero if that is nothing.

@@ -97,7 +97,7 @@ func (g *keyChangeRoutes) deleteKey(w http.ResponseWriter, r *http.Request) erro
 			return response, err
 		}
 		deleted, err := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: asked.Key}, progress)
-		if err == nil && !deleted.Found && !entry.isRepeated && len(g.lives.hosts.table().HostsOf(api.EncodeKey(key))) == 0 {
+		if err == nil && !deleted.Found && !entry.isRepeated && !g.lives.hasLeftovers(key) {
 			err = keychange.Unknown()
 		}
 		if err == nil {

@@ -42,6 +42,12 @@ func (g *lifeRoutes) changeForNode(w http.ResponseWriter, r *http.Request) error
 	return writeJSON(w, http.StatusOK, api.ChangeResponse{Version: g.commands.replica.State().Version()})
 }
 
+// hasLeftovers reports whether a key has hosts, limits or a pin. A deletion that was broken off leaves them.
+func (g *lifeRoutes) hasLeftovers(key []byte) bool {
+	state := g.commands.replica.State()
+	return len(g.hosts.table().HostsOf(api.EncodeKey(key))) > 0 || state.LimitsOf(key).Own != api.Limits{} || state.IsPinned(key)
+}
+
 // change returns when proxies and nodes know the result. Below api.LivesLevel, the cluster remembers nothing of a life.
 func (g *lifeRoutes) change(r *http.Request, key []byte, command fsm.ChangeLife) (err error) {
 	command.Key = api.EncodeKey(key)

@@ -45,6 +45,9 @@ func (j jobRestorer) begin(ctx context.Context, job jobcall.Job, slot api.Slot, 
 
 // Select implements jobrunner.Restorer.
 func (j jobRestorer) Select(ctx context.Context, job jobcall.Job, slot api.Slot) (keys [][]byte, counts api.RestoreCounts, err error) {
+	if view := j.agent.Node.View(); job.Restore.Rollback != nil && len(job.Prefix) > 0 && view != nil && view.Slot(job.Prefix) != slot {
+		return nil, counts, nil // the rollback of one key does not need the archive of other slots
+	}
 	work, reading, err := j.begin(ctx, job, slot, func(r *jobReading) bool { return !r.isOfEpoch(slot) })
 	if err != nil {
 		return nil, counts, err

@@ -78,6 +78,10 @@ func TestLives(t *testing.T) {
 	c.run("archive restore acme --yes --undo")
 	c.wantInControlPlane("second.test")
 	c.want("acme/", "0||b|")
+
+	c.run("keys limit half --rate 77/s") // as a deletion leaves it that was broken off
+	c.run("keys delete half --yes")
+	c.wantInControlPlane("second.test")
 }
 
 // TestRestoreSparesNewKey: a customer signs up with the name of a deleted key while the operator reads the plan of its restore.

@@ -1,0 +1,85 @@
+package fsm
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+)
+
+func TestLives(t *testing.T) {
+	h := managed(t, 2)
+	change := func(ended, begun api.Life) {
+		h.must(ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: ended, Begun: begun}})
+	}
+	want := func(hosts int, isSuspended bool) {
+		t.Helper()
+		if has, _ := h.state.lifeOf("acme", ""); len(has.Hosts) != hosts || has.Suspended != 0 != isSuspended || has.Limits.Bytes > 0 != (hosts > 0) {
+			t.Fatalf("the key has %+v", has)
+		}
+	}
+	h.must(AddDomain{Host: "a.test", Key: "acme"})
+	h.must(AddDomain{Host: "b.test", Key: "acme"})
+	h.must(ChangeLimits{api.LimitChange{Key: "acme", Bytes: new(int64(1 << 20))}})
+	h.must(SuspendKey{api.KeySuspension{Key: "acme"}})
+	for range 2 { // each request may be repeated
+		change("1", "")
+		want(0, true)
+	}
+	change("", api.LifeCreated)
+	want(0, false)
+	h.must(AddDomain{Host: "b.test", Key: "other"})
+	change("2", "")
+	for range 2 {
+		change("", "1")
+		want(1, true)
+	}
+
+	change(api.LifeUnknown, "") // the first attempt's response was lost
+	change("", "1")
+	want(0, true)
+	h.must(ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: api.LifeUnknown}, IsErased: true})
+	if ended := h.state.parts.EndedLives; len(ended) != 1 || ended[0].Hosts != nil {
+		t.Errorf("after an erasure: %+v", ended)
+	}
+	change("", api.LifeCreated)
+	want(0, false)
+}
+
+func TestEndedLivesAreBounded(t *testing.T) {
+	h := managed(t, 2)
+	for i := range endedMax {
+		h.state.parts.EndedLives = append(h.state.parts.EndedLives, EndedLife{limitedKey: limitedKey{Key: fmt.Sprint(i)}, Life: "1"})
+	}
+	h.must(AddDomain{Host: "a.test", Key: "acme"})
+	h.must(ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: "1"}})
+	if ended := h.state.parts.EndedLives; len(ended) != endedMax-1 || ended[0].Key != "2" || h.state.EndedLife("acme", "1").Hosts == nil {
+		t.Errorf("%d lives are left, from %+v on", len(ended), ended[0])
+	}
+}
+
+// A rollback notes its end, however that comes. Its undo reinstates the release only when it has succeeded.
+func TestUndoOfRollback(t *testing.T) {
+	h := managed(t, 1)
+	r := onDisk("n1", 1, 'a', 1).Registration.WithKind(api.KindPerKey)
+	r.Meta[api.MetaDeploy] = "true"
+	h.must(Register{r})
+	h.must(EnableArchive{Settings: testArchive(firstArchive)})
+	release := func(number int) api.Release { return ProgramsOf(h.state).Programs[0].Release(number) }
+	for _, number := range []int{1, 2} {
+		h.must(StageRelease{api.NewRelease{Program: "p", Share: 100, Command: []string{"app"}}})
+		h.must(ChangeRelease{api.ReleaseChange{Program: "p", Release: number, Change: release(number).Change, Do: api.ActivateRelease}})
+	}
+	run := func(id api.JobID, isUndo bool, status api.JobStatus) {
+		h.must(CreateJob{NewJob: api.NewJob{Restore: &api.JobRestore{RestoreMoment: api.RestoreMoment{Undo: isUndo}, Rollback: &api.Rollback{Program: "p", Release: 2}}}})
+		h.must(JobProgress{ID: id, Stopped: true, Status: status})
+	}
+	run(1, false, api.JobPaused)
+	h.must(ChangeJob{ID: 1, Do: CancelJob})
+	if run(2, true, api.JobFailed); release(2).Status != api.ReleaseWithdrawn || release(2).Ended.IsZero() || release(2).Former != 1 {
+		t.Errorf("after an undo that has failed: %+v", release(2))
+	}
+	if run(3, true, api.JobDone); !release(2).IsForAll() || release(2).Jobs != nil {
+		t.Errorf("after the undo: %+v", release(2))
+	}
+}
