@@ -16,7 +16,11 @@ import (
 // TestMain runs all tests in their own namespaces. Started by a sidecar, it is the program of a key.
 func TestMain(m *testing.M) {
 	if os.Getenv(programVariable) != "" {
-		log.Fatal(runProgram(os.Getenv("DATA"), "127.0.0.1:"+os.Getenv("PORT")))
+		run := runProgram
+		if os.Getenv("OWNER") != "" {
+			run = runRelease
+		}
+		log.Fatal(run(os.Getenv("DATA"), "127.0.0.1:"+os.Getenv("PORT")))
 	}
 	if hosts.Isolated() {
 		os.Exit(m.Run())

@@ -47,5 +47,6 @@ func (c *counts) snapshot() Tally {
 	defer c.mu.Unlock()
 	now := c.tally
 	now.Faults, now.Answers, now.Exits = maps.Clone(now.Faults), maps.Clone(now.Answers), maps.Clone(now.Exits)
+	now.Operator = maps.Clone(now.Operator)
 	return now
 }

@@ -68,6 +68,20 @@
 // time. The request of an alarm stores a value under the key. Clients read the key just before the alarm is due, and then until they
 // find the value. A value that has another ETag later shows that the alarm was sent again.
 //
+// # Releases
+//
+// With per-key and the archive, an operator works on four further keys, to which clients write twice a second. In each round it deploys a
+// release, half of them as canaries, rolls back with or without data, for all keys or for one, and mostly undoes that. In between it pins
+// keys, or deletes one and creates it for a new owner. Each response is checked:
+//
+//   - It has neither the data nor the secret of another owner, and an owner's secret stays the same.
+//   - It has each acknowledged write, except those after the upgrade that a rollback with data removes, or after the rollback that an undo
+//     removes. A rollback for all keys removes no write of a pinned key.
+//   - Its release is not older than the data, unless the operator has asked to roll back the newer one without data.
+//
+// A new owner must have no host and no limit, and at the end each key must serve. A command that has failed may take effect for another
+// 20 s. A run with CHAOS_TIME=10m or more fails if one kind of command has never succeeded.
+//
 // # Checks
 //
 // At the end, every acknowledged alarm must have been sent, unless it was replaced or deleted, and none before its time. Each key is

@@ -28,6 +28,11 @@ func (e *experiment) checkFinalState(ctx context.Context) error {
 	if err := e.cluster.resumeKeys(ctx); err != nil {
 		return err
 	}
+	if e.operator != nil {
+		if err := e.operator.finish(ctx); err != nil {
+			return err
+		}
+	}
 	keys := e.recorder.Keys()
 	e.log.Printf("reading %d keys through both proxies", len(keys))
 	if err := e.readAll(ctx, keys); err != nil {

@@ -40,7 +40,8 @@ type experiment struct {
 	mover    *mover
 	load     *load
 	alarms   *alarmLoad
-	checked  int // number of keys that have been checked
+	operator *operator // nil unless the run has one
+	checked  int       // number of keys that have been checked
 
 	bucket bucket.Bucket // nil until the archive is read
 
@@ -115,6 +116,9 @@ func (e *experiment) begin() error {
 	e.observer = newObserver(e.cluster, e.counts)
 	e.mover, e.load = newMover(e.cluster, e.observer, e.counts), newLoad(e.cluster, e.recorder, e.counts)
 	e.alarms = newAlarmLoad(e)
+	if tally.hasOperator() {
+		e.operator = newOperator(e)
+	}
 	return nil
 }
 
@@ -153,6 +157,9 @@ func (e *experiment) runFaults(whole context.Context) error {
 	}
 	if e.config.Archive {
 		all.Go(func() { e.breakBucket(background) })
+	}
+	if e.operator != nil {
+		all.Go(func() { e.operator.run(background, fail) })
 	}
 	delayer := newDelayer(e)
 	all.Go(func() {

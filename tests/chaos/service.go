@@ -37,6 +37,9 @@ func (l *Cluster) sidecarCommand(name string) []string {
 	command = append(command, l.archiveFlags()...)
 	if l.config.Service == ServicePerKey {
 		program, _ := os.Executable() // otherwise the sidecar says that it has no command
+		if l.config.Archive {
+			command = append(command, "--allow-deploy")
+		}
 		return append(command, "--per-key", "--create-on-request", "--idle", "2s", "--append-only", "*.log", "--env", programVariable+"=1", "--", program)
 	}
 	command = append(command, "--sqlite", l.databasePath(name, "{key}"), "--upstream", serviceAddress+":"+servicePort)

@@ -24,6 +24,30 @@ const (
 	secondsShare  = 0.95
 )
 
+// What the operator counts. Saved tallies contain the names.
+const (
+	deploys          = "deploys"
+	canaries         = "canaries"
+	promotions       = "promotions"
+	codeRollbacks    = "rollbacks of code"
+	dataRollbacks    = "rollbacks with data"
+	keyRollbacks     = "rollbacks of one key"
+	codeUndos        = "undos of code"
+	dataUndos        = "undos with data"
+	pins             = "pins"
+	commandDeletions = "deletions by command"
+	nodeDeletions    = "deletions by a node"
+	namesReused      = "names used again"
+	writesChecked    = "writes checked"
+	writesUndone     = "writes rolled back"
+)
+
+// operatorCounts must all be above zero in a run that is planned for operatorTime or longer.
+var operatorCounts = []string{deploys, canaries, promotions, codeRollbacks, dataRollbacks, keyRollbacks, codeUndos, dataUndos, pins,
+	commandDeletions, nodeDeletions, namesReused, writesChecked, writesUndone}
+
+const operatorTime = 10 * time.Minute
+
 // share returns the part of an hour's minimum that a run of some length needs.
 func share(perHour int, length time.Duration) int {
 	return max(1, int(float64(perHour)*length.Hours()))
@@ -50,6 +74,8 @@ type Tally struct {
 	AlarmsRepeated int `json:"alarms_repeated"`
 
 	Archive ArchiveTally `json:"archive,omitzero"`
+	// Operator counts the operator's commands that have succeeded, and the writes of its tenants.
+	Operator map[string]int `json:"operator"`
 
 	Answers map[string]int `json:"answers"` // operations by outcome
 	Exits   map[string]int `json:"exits"`   // processes that exited unexpectedly
@@ -62,7 +88,8 @@ type Tally struct {
 
 // NewTally returns the tally of a new run.
 func NewTally(seed uint64, state string, service Service, replicas int) Tally {
-	return Tally{Seed: seed, State: state, Service: service, Replicas: replicas, Faults: map[FaultKind]int{}, Answers: map[string]int{}, Exits: map[string]int{}}
+	return Tally{Seed: seed, State: state, Service: service, Replicas: replicas, Faults: map[FaultKind]int{}, Answers: map[string]int{}, Exits: map[string]int{},
+		Operator: map[string]int{}}
 }
 
 // LoadTally reads the tally of an interrupted run. found is false if there is none.
@@ -72,6 +99,7 @@ func LoadTally(path string) (t Tally, found bool, err error) {
 		return t, false, nil
 	}
 	if err == nil {
+		t.Operator = map[string]int{} // the file may have none
 		err = json.Unmarshal(text, &t)
 	}
 	if err != nil {
@@ -91,6 +119,9 @@ func (t Tally) Save(path string) error {
 	}
 	return nil
 }
+
+// hasOperator reports whether an operator deploys releases and rolls them back.
+func (t Tally) hasOperator() bool { return t.Service == ServicePerKey && t.Archive.On }
 
 // isOver reports whether a run has had its planned time, and the faults of that time.
 func (t Tally) isOver(planned time.Duration) bool {
@@ -137,6 +168,11 @@ func (t Tally) TooLittle(planned time.Duration, moves bool) (reasons []string) {
 		few("moments with a value in the archive", t.Archive.Values, share(valuesPerHour, t.Elapsed))
 		few("keys in the rebuilt cluster", t.Archive.Rebuilt, share(alarmsPerHour/2, t.Elapsed))
 	}
+	if t.hasOperator() && planned >= operatorTime {
+		for _, name := range operatorCounts {
+			few(name, t.Operator[name], 1)
+		}
+	}
 	if moves {
 		few("moves of slots", t.Moves, share(movesPerHour, t.Elapsed))
 	}
@@ -163,6 +199,11 @@ func (t Tally) Table() string {
 		row("archive: moments that agree", fmt.Sprintf("%d, %d with a value", a.Pairs, a.Values))
 		row("archive: gaps by a full disk", fmt.Sprintf("%d, with %d moments that were refused", a.Gaps, a.Refused))
 		row("archive: keys rebuilt equal", a.Rebuilt)
+	}
+	if t.hasOperator() {
+		for _, name := range operatorCounts {
+			row(name, t.Operator[name])
+		}
 	}
 	for _, fault := range t.faultKinds() {
 		row("fault "+string(fault), t.Faults[fault])

@@ -43,6 +43,18 @@ func TestTooLittle(t *testing.T) {
 	f("0 kill", full(time.Minute, 0))
 }
 
+// TestTooLittleOfOperator checks that a long run needs each of the operator's counts.
+func TestTooLittleOfOperator(t *testing.T) {
+	tally := full(time.Hour, 40)
+	tally.Service, tally.Archive = ServicePerKey, ArchiveTally{On: true, Values: valuesPerHour, Rebuilt: alarmsPerHour}
+	for _, name := range operatorCounts[1:] {
+		tally.Operator[name] = 1
+	}
+	if got := tally.TooLittle(time.Hour, true); len(got) != 1 || !strings.Contains(got[0], "0 deploys") {
+		t.Errorf("%q, want only that there was no deploy", got)
+	}
+}
+
 // TestTooLittleAfterLongerRun checks that further time needs no further faults, but its share of all else.
 func TestTooLittleAfterLongerRun(t *testing.T) {
 	f := func(want string, change func(*Tally)) {
