@@ -41,6 +41,7 @@ type Domain struct {
 	Expires time.Time `json:"expires,omitzero"`
 	Problem string    `json:"problem,omitempty"` // what is wrong, and what to do
 	Retry   time.Time `json:"retry,omitzero"`    // when an order that has failed is repeated
+	Added   time.Time `json:"added,omitzero"`    // when it was last added
 }
 
 // DomainList is the response to GET /v1/domains.

@@ -62,7 +62,7 @@ type Release struct {
 	// Was is its status before its rollback, and Jobs are those that have restored its keys.
 	Was  ReleaseStatus `json:"was,omitempty"`
 	Jobs []JobID       `json:"jobs,omitempty"`
-	// Former was for all keys in its place when it was rolled back. Its jobs ran from Began to Ended. Below LivesLevel, all are zero.
+	// Former was its Program.Fallback when it was rolled back. Its jobs ran from Began to Ended. Below LivesLevel, all are zero.
 	Former int       `json:"former,omitempty"`
 	Began  time.Time `json:"began,omitzero"`
 	Ended  time.Time `json:"ended,omitzero"`
@@ -105,6 +105,14 @@ func (p Program) Last(matches func(Release) bool) Release {
 // Before returns the release that keys get in place of another one, which is zero if there is none.
 func (p Program) Before(number int) Release {
 	return p.Last(func(r Release) bool { return r.Number < number && r.IsForAll() })
+}
+
+// Fallback returns the oldest release that a rollback of another one allows: Before, unless that has failed to start for some keys.
+func (p Program) Fallback(number int) Release {
+	if sound := p.Last(func(r Release) bool { return r.Number < number && r.IsForAll() && len(r.Failures) == 0 }); sound.Number > 0 {
+		return sound
+	}
+	return p.Before(number)
 }
 
 // ProgramList is the response to GET /v1/programs.

@@ -49,8 +49,9 @@ func (d *RollbackDetails) Add(other RollbackDetails) {
 type KeyDecision struct {
 	Key  string `json:"key"` // as EncodeKey returns it
 	Life Life   `json:"life"`
-	From int    `json:"from"`         // the release that the key has run last
-	To   int    `json:"to,omitempty"` // the one that it starts next; 0: it stays
+	From int    `json:"from"`           // the release that the key has run last
+	To   int    `json:"to,omitempty"`   // the one that it starts next; 0: it stays
+	Else int    `json:"else,omitempty"` // an older one that it starts if To fails
 	// The data returns to just before Moment, and loses Writes. Zero: the data stays as it is.
 	Moment time.Time  `json:"moment,omitzero"`
 	Writes int        `json:"writes,omitempty"`

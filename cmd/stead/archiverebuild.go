@@ -96,6 +96,9 @@ func (f *archiveRebuildFlags) rebuild(s *clientCommand, url string) error {
 	} else if err != nil {
 		return err
 	}
+	if !options.Wanted.At.IsZero() {
+		warnOfLaterHosts(s, options.Wanted.At)
+	}
 	if len(result.Losses) == 0 || f.partial {
 		err = f.serve(s, options.Location, &result)
 	}

@@ -113,7 +113,7 @@ func effectsOf(plan *api.RestorePlan) (effects []string) {
 		effects = []string{"writes " + size + " of state"}
 	}
 	if plan.OtherLife {
-		effects = append(effects, "REPLACES ANOTHER KEY of that name: the key was deleted and created again since, perhaps for another owner")
+		effects = append(effects, "REPLACES ANOTHER KEY of that name: the key was deleted and created again since, perhaps for another owner; check its hosts afterwards")
 	}
 	if plan.Alarms > 0 {
 		effects = append(effects, fmt.Sprintf("brings back %s, paused", plural(plan.Alarms, "alarm")))

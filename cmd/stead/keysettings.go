@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -75,8 +76,8 @@ func (f *keySettingFlags) readFile() error {
 	defer file.Close()
 	var read api.KeySettingsChange
 	content, err := io.ReadAll(io.LimitReader(file, keySettingsFileMax))
-	if err != nil || api.DecodeStrict(bytes.TrimPrefix(content, []byte("\ufeff")), &read) != nil || read.Program == nil || read.Validate() != nil {
-		return usage("%s is not the output of stead keys settings", f.file)
+	if err != nil || !utf8.Valid(content) || api.DecodeStrict(bytes.TrimPrefix(content, []byte("\ufeff")), &read) != nil || read.Program == nil || read.Validate() != nil {
+		return usage("%s is not the output of stead keys settings, in UTF-8", f.file)
 	}
 	f.asked.Env, f.asked.Program, f.asked.AlwaysAwake, f.asked.Secret = append(read.Env, f.asked.Env...), read.Program, read.AlwaysAwake, read.Secret
 	return nil
@@ -118,6 +119,9 @@ func keysSetCommand(o *clientFlags) *cobra.Command {
 func (f *keySettingFlags) send(s *clientCommand, keys keyclient.Client, method string, args []string) error {
 	if len(f.asked.Env) > 0 && slices.ContainsFunc(args[1:], func(key string) bool { return strings.Contains(key, "=") }) { // the history has the keys
 		return usage("each variable needs its own --env; a key with = must come first")
+	}
+	if f.asked.Secret != "" && len(args) > 1 {
+		return usage("the settings have a secret, which only one key may get")
 	}
 	return s.changeKeys(keys, slotclient.Request{Method: method, Target: sidecar.KeySettingsPath, Body: f.asked}, args)
 }

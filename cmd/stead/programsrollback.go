@@ -99,9 +99,7 @@ func (f *rollbackFlags) changeCode(r *rollout, release api.Release) error {
 		do, question = api.ReinstateRelease, "Undo the rollback?"
 		t.add("reinstates", fmt.Sprintf("release %d of %s, as %s for %d%% of the keys", release.Number, r.name, release.Was, release.Share))
 	} else {
-		t.add("rolls back", fmt.Sprintf("release %d of %s, in favor of release %d", release.Number, r.name, r.program.Before(release.Number).Number))
-		t.add("returns", plural(count.Keys-count.Pinned, "key")+" to older code")
-		addKeys(&t, "leaves", int64(count.Pinned), " with a pin")
+		drawCodePlan(&t, r.program, release.Number, *count, census.Plan)
 	}
 	if t.add("undoes", "no write"); err != nil {
 		t.add("note", err)

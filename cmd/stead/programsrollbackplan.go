@@ -20,6 +20,17 @@ type codePlan struct {
 	Details api.RollbackDetails `json:"details"`
 }
 
+// drawCodePlan counts by the decisions, unless they name only some of the keys, or earlier nodes have sent none.
+func drawCodePlan(t *table, program api.Program, release int, count releasecall.Count, details api.RollbackDetails) {
+	before, fallback := program.Before(release).Number, program.Fallback(release).Number
+	if t.add("rolls back", fmt.Sprintf("release %d of %s, in favor of release %d", release, program.Name, before)); fallback != before {
+		t.add("falls back", fmt.Sprintf("on release %d, since release %d has failed to start for some keys", fallback, before))
+	}
+	changed := len(slices.DeleteFunc(slices.Clone(details.Keys), func(d api.KeyDecision) bool { return d.To == 0 }))
+	t.add("returns", plural(max(changed, count.Keys-count.Pinned), "key")+" to older code")
+	addKeys(t, "leaves", int64(max(len(details.Keys)-changed, count.Pinned)), " with a pin")
+}
+
 func drawRollbackPlan(t *table, plan api.JobPlan, isUndo, isAgreed bool) {
 	rollback, writes, keys := plan.Restore.Rollback, "", ""
 	if isAgreed || plan.Restore.Planned.IsZero() {
@@ -61,7 +72,11 @@ func drawVariables(t *table, details api.RollbackDetails) {
 func writeDecisions(to io.Writer, details api.RollbackDetails, limit int) {
 	t, shown := table{header: []string{"KEY", "RELEASE", "DATA", "UNDOES"}}, details.Keys[:min(limit, len(details.Keys))]
 	for _, d := range shown {
-		switch change := fmt.Sprintf("%d to %d", d.From, d.To); {
+		change := fmt.Sprintf("%d to %d", d.From, d.To)
+		if d.Else > 0 {
+			change += fmt.Sprint(", or else ", d.Else)
+		}
+		switch {
 		case d.Stays != "":
 			t.add(printableKey(d.Key), d.From, "stays: "+d.Stays.Text(), "-")
 		case d.Moment.IsZero():

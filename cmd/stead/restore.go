@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -131,7 +133,19 @@ func (f *restoreFlags) confirm(s *clientCommand, path string) error {
 		s.say("warning: erased after the backup, but there again: %s, such as %s. The restore erases them once more, with their new history; "+
 			"later backups then cannot bring them into this cluster. Export what you need first.", plural(len(again), "key"), printableKey(again[0].Key))
 	}
+	warnOfLaterHosts(s, manifest.Begun)
 	return confirm(s.command, "Restore it?", f.yes)
+}
+
+// warnOfLaterHosts is for a command that returns all keys to a moment, and leaves the hosts as they are.
+func warnOfLaterHosts(s *clientCommand, moment time.Time) {
+	list, _ := s.Domains(s.command.Context(), "") // the command fails too if no member responds
+	later := slices.DeleteFunc(list.Domains, func(d api.Domain) bool { return d.Key == "" || !d.Added.After(moment) })
+	if len(later) > 0 {
+		s.say("warning: added after that moment: %s, such as %s of key %s. If a key's name has got a new owner since, the new owner's host "+
+			"leads to the former one's data. Suspend such keys; stead domains -o json says when each host was added.",
+			plural(len(later), "host"), later[0].Host, printableKey(later[0].Key))
+	}
 }
 
 // restoreAdvice adds to the error of a restore what to run next.

@@ -13,7 +13,7 @@ func rollBack(t *txn, program api.Program, r *api.Release, status api.ReleaseSta
 		return wrongStatus(*r)
 	}
 	if r.Status, r.Was = status, cmp.Or(r.Was, r.Status); t.state.Level >= api.LivesLevel {
-		r.Former = program.Before(r.Number).Number
+		r.Former = program.Fallback(r.Number).Number
 	}
 	return cmp.Or(checkLatest(program, *r), checkHasFormer(program, *r))
 }

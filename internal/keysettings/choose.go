@@ -30,7 +30,7 @@ func (s Settings) upgradeTo(release int) (_ Step, earlier []Step) {
 // former returns the release that takes the place of another one after its rollback without data, or 0.
 func (s Settings) former(program api.Program, release int) int {
 	_, s.Steps = s.upgradeTo(release)
-	return max(s.Release(), cmp.Or(program.Release(release).Former, program.Before(release).Number))
+	return max(s.Release(), cmp.Or(program.Release(release).Former, program.Fallback(release).Number))
 }
 
 // wayBack returns a release, and then those to which rollbacks without data lead from it.

@@ -32,7 +32,7 @@ type cluster struct {
 // A command is what an operator, a node or a job asks of the control plane.
 type command struct {
 	do     string
-	number int // a release, or a share of the keys
+	number int // a release, a share of the keys, or how many fail
 }
 
 func newCluster() *cluster {
@@ -85,10 +85,10 @@ func (c *cluster) run(do string, number int) (state *fsm.State) {
 			return nil
 		}
 		return change(state, api.ActivateRelease, c.program.Newest+1, 0)
-	case "stop":
+	case "fail":
 		state = c.state
-		for tag := range api.ReleaseFailuresMax {
-			failure := api.ReleaseFailure{Program: programName, Release: number, Attempt: c.program.Release(number).Attempt, Tag: tag}
+		for tag := range number {
+			failure := api.ReleaseFailure{Program: programName, Release: c.program.Newest, Attempt: c.program.Release(c.program.Newest).Attempt, Tag: tag}
 			state, _ = apply(state, fsm.ReportRelease{ReleaseReport: api.ReleaseReport{Failure: &failure}})
 		}
 		return state
@@ -107,7 +107,7 @@ func (c *cluster) successor(state *fsm.State, do string, number int) *cluster {
 	next := &cluster{id: len(c.known), state: state, list: fsm.ProgramsOf(state), named: c.named, next: map[command]*cluster{}, known: c.known}
 	next.program, _ = next.list.Program(programName)
 	if do == "revert" {
-		next.named[number] = c.program.Before(number).Number
+		next.named[number] = c.program.Fallback(number).Number
 	}
 	releases := slices.Clone(next.program.Releases)
 	for i := range next.named {

@@ -42,7 +42,7 @@ var (
 var steps = []step{
 	{"deploy for %d %% of the keys", []int{100, 50, 5}, func(w *world, share int) bool { return w.command("deploy", share) }, false},
 	{"promote", once, (*world).promote, false},
-	{"other keys stop the rollout", once, func(w *world, _ int) bool { return w.command("stop", w.cluster.program.Newest) }, false},
+	{"failed start for %d other keys", []int{1, api.ReleaseFailuresMax}, func(w *world, count int) bool { return w.command("fail", count) }, false},
 	{"prune", once, (*world).prune, false},
 	{"write", once, (*world).write, true},
 	{"failed start", once, (*world).failStart, true},
@@ -337,8 +337,9 @@ func (w *world) checkRollback(p plan, before *world) {
 	w.require(is.Pin == was.Pin && is.Secret == was.Secret && is.Life == was.Life && slices.Equal(is.Env, was.Env), changedSetup)
 	is.Failed = nil
 	var to int
-	if choices := is.Choices(w.cluster.list, keyHash); len(choices) > 0 {
-		to = choices[0].Number
+	for _, release := range slices.Backward(is.Choices(w.cluster.list, keyHash)) {
+		to = release.Number
+		w.require(d.To == 0 || p.order.Undo || to >= min(d.From, cmp.Or(d.Else, d.To)), notAsPlanned)
 	}
 	w.require(d.To == 0 || to == d.To || p.order.Undo && p.order.WithData && to > 0, notAsPlanned)
 	w.require(d.To == 0 || to >= d.From || slices.Contains(d.Variables, "TOKEN") || !before.cluster.program.Release(d.From).CanRun() || p.order.Undo, hiddenValue)

@@ -92,7 +92,10 @@ func (s Settings) Decide(program api.Program, hash uint64, order Order, past Pas
 		e.Stays = api.StaysChanged
 	default:
 		e.To, e.Moment, e.Writes = to, e.change.Time, e.change.Writes
-		e.Variables = olderValues(program.Release(e.From), program.Release(to), s.Env)
+		if least := next.least(order.applyTo(program)); least < min(to, e.From) {
+			e.Else = least
+		}
+		e.Variables = slices.Concat(olderValues(program.Release(e.From), program.Release(to), s.Env), olderValues(program.Release(e.From), program.Release(e.Else), s.Env))
 		return e.Decision
 	}
 	return Decision{KeyDecision: e.KeyDecision}
@@ -111,7 +114,7 @@ func (o Order) applyTo(program api.Program) api.Program {
 	case o.WithData:
 		r.Status = api.ReleaseWithdrawn
 	default:
-		r.Status, r.Former = api.ReleaseReverted, program.Before(o.Release).Number
+		r.Status, r.Former = api.ReleaseReverted, program.Fallback(o.Release).Number
 	}
 	return program
 }

@@ -9,9 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// Rollbacks is the type of nodesvc.Config.Rollbacks.
-//
-// Deprecated: no node calls it.
+// Rollbacks is the type of nodesvc.Config.Rollbacks, which is deprecated. No node calls it.
 type Rollbacks interface {
 	Await(context.Context, api.Rollback) error
 	Upgrades(api.Slot, api.Rollback) ([]Upgrade, api.RestoreCounts, error)

@@ -55,7 +55,8 @@ func TestLives(t *testing.T) {
 	c.run("domains add first.test acme")
 	c.run("keys limit acme --rate 77/s")
 	c.run("keys pin acme --node n1")
-	first := restoreMomentNow()
+	first, saved := restoreMomentNow(), t.TempDir()
+	c.run("backup --out " + saved)
 	c.run("keys delete acme --yes")
 	c.wantInControlPlane()
 	c.run("archive restore acme --yes --at " + first)
@@ -68,6 +69,7 @@ func TestLives(t *testing.T) {
 	c.want("acme/add/b", "0||b|")
 	c.run("domains add second.test acme")
 	c.wantInControlPlane("second.test")
+	exits(t, c.Cluster, 2, "restore --replace "+saved, "second.test of key acme", "former one's data")
 
 	exits(t, c.Cluster, 2, "archive restore acme --at "+first, "REPLACES ANOTHER KEY", "--yes")
 	c.run("archive restore --all --dry-run --at "+first, "REPLACES", "exist again")
@@ -147,5 +149,6 @@ func TestMoveTenantWithSettings(t *testing.T) {
 	eu.run("keys create other --program notes")
 	eu.want("other/", "1|")
 	eu.refuses("keys set other --settings "+dir+"/acme.json", "another secret", "--force")
+	exits(t, eu.Cluster, 2, "keys create one two --settings "+dir+"/acme.json", "only one key")
 	exits(t, eu.Cluster, 2, "keys set other --settings "+dir+"/acme/words", "is not the output")
 }

@@ -134,6 +134,19 @@ func TestRollbackOfOneKey(t *testing.T) {
 	c.refuses("keys set ann --release 0", "--force")
 }
 
+// TestRollbackPastBrokenRelease: the release before the bad one has never started, but has not failed often enough to be stopped.
+func TestRollbackPastBrokenRelease(t *testing.T) {
+	t.Parallel()
+	c := startArchived(t, 1, "ann")
+	c.run("deploy notes --env FAULT=exit")
+	c.want("ann/", "1|1|a|")
+	wait.For(t, "the report of the failure", func() bool { return len(c.newest().Release.Failures) == 1 })
+	c.run("deploy notes --unset FAULT")
+	c.want("ann/", "3|3|a|")
+	c.run("programs rollback notes --yes", "falls back", "3 to 2, or else 1")
+	c.want("ann/", "1|3|a|")
+}
+
 // TestAlarmsOfUpgrades: what a release schedules at its start takes effect with its files, or not at all.
 func TestAlarmsOfUpgrades(t *testing.T) {
 	t.Parallel()

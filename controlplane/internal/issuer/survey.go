@@ -126,7 +126,7 @@ func (s *Survey) Describe(hosts ...*fsm.Domain) []api.Domain {
 	list := make([]api.Domain, len(hosts))
 	for n, host := range hosts {
 		certified := s.certified(host)
-		shown := api.Domain{Host: host.Host, Key: host.Key}
+		shown := api.Domain{Host: host.Host, Key: host.Key, Added: host.Added}
 		if shown.State, shown.Problem = s.judge(certified); certified.Order.Failure != "" && certified.Order.Retry.After(s.now) {
 			shown.Retry = certified.Order.Retry
 		}
