@@ -76,8 +76,10 @@ func (f *keySettingFlags) readFile() error {
 	defer file.Close()
 	var read api.KeySettingsChange
 	content, err := io.ReadAll(io.LimitReader(file, keySettingsFileMax))
-	if err != nil || !utf8.Valid(content) || api.DecodeStrict(bytes.TrimPrefix(content, []byte("\ufeff")), &read) != nil || read.Program == nil || read.Validate() != nil {
-		return usage("%s is not the output of stead keys settings, in UTF-8", f.file)
+	if err != nil || !utf8.Valid(content) || api.DecodeStrict(bytes.TrimPrefix(content, []byte("\ufeff")), &read) != nil || read.Program == nil {
+		return usage("%s is not the output of stead keys settings: JSON in UTF-8, with program and no unknown field", f.file)
+	} else if problem := read.Validate(); problem != nil {
+		return usage("%s: %v", f.file, problem)
 	}
 	f.asked.Env, f.asked.Program, f.asked.AlwaysAwake, f.asked.Secret = append(read.Env, f.asked.Env...), read.Program, read.AlwaysAwake, read.Secret
 	return nil
