@@ -28,6 +28,12 @@ func (n *Node) CopyKey(ctx context.Context, from, to []byte, replace bool) error
 // unless ctx is that of the alarm's request. Conditions and errors are those of [Node.CopyKey]; key_unknown means that the key had nothing.
 func (n *Node) DeleteKey(ctx context.Context, key []byte) error { return n.keys.Delete(ctx, key) }
 
+// DeleteOwnKey is DeleteKey without another node, and without a second attempt: the error is not_owner unless this node serves the key. It
+// is for a sidecar with a program for each key, whose cluster has no node from before api.KeyOperationsLevel.
+func (n *Node) DeleteOwnKey(ctx context.Context, key []byte) error {
+	return n.keys.DeleteHere(ctx, key)
+}
+
 // CreateKey has the node that serves a key call its Config.CreateKey. Errors are *api.Problem: precondition_failed if the key exists, and
 // outcome_unknown if it may have been created.
 func (n *Node) CreateKey(ctx context.Context, key []byte) error { return n.keys.Create(ctx, key) }

@@ -156,10 +156,7 @@ func (s *Sidecar) revealKey(w http.ResponseWriter, r *http.Request, key []byte) 
 }
 
 func (s *Sidecar) deleteKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
-	if err := s.node.Read(r.Context(), key, func() error { return nil }); err != nil { // another node redirects, as for all these routes
-		return "", err
-	}
-	return "deleted", s.node.DeleteKey(r.Context(), key)
+	return "deleted", s.node.DeleteOwnKey(r.Context(), key)
 }
 
 func (s *Sidecar) restartKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {

@@ -1,6 +1,7 @@
 package keyops
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -16,8 +17,25 @@ func (o *Operations) Delete(ctx context.Context, key []byte) error {
 		return err
 	}
 	deleted, err := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: api.EncodeKey(key), IsByAlarm: alarms.IsSending(ctx, key)}, nil)
+	return o.endLife(ctx, key, deleted, err)
+}
+
+// DeleteHere is Delete for a key that this node serves. It repeats nothing, and needs the control plane only for hosts and limits. The
+// caller knows that all nodes can read the records.
+func (o *Operations) DeleteHere(ctx context.Context, key []byte) error {
+	opened, service, problem := o.Open()
+	if problem != nil {
+		return problem
+	}
+	deletion := &keyDeletion{Operations: o, opened: opened, service: service, key: key}
+	err := deletion.attempt(ctx, false, new(Report))
+	return o.endLife(ctx, key, deletion.result, err)
+}
+
+// endLife completes a deletion that has not failed. Also a key without state may have hosts left.
+func (o *Operations) endLife(ctx context.Context, key []byte, deleted keychange.Deleted, err error) error {
 	if err == nil {
-		err = o.ChangeLife(ctx, key, deleted.Life, "")
+		err = o.ChangeLife(ctx, key, cmp.Or(deleted.Life, api.LifeUnknown), "")
 	}
 	if err == nil && !deleted.Found {
 		return keychange.Unknown()
@@ -38,17 +56,7 @@ func (o *Operations) serveDelete(w http.ResponseWriter, r *http.Request) error {
 	}
 	Respond(w, func(report *Report) (any, error) {
 		deletion := &keyDeletion{Operations: o, opened: opened, service: service, key: key}
-		deletion.result.Slot = o.Node.View().Slot(key)
-		if opened.Alarms != nil && !asked.IsByAlarm { // the alarm's handler could write to the key, or schedule another alarm
-			report.Begin("waiting for an alarm", 0)
-			release, err := opened.Alarms.Runner.HoldKey(r.Context(), deletion.result.Slot, key)
-			if err != nil {
-				return nil, err
-			}
-			defer release()
-		}
-		report.Begin("deleting", 0)
-		return &deletion.result, o.Around(r.Context(), key, true, deletion.run)
+		return &deletion.result, deletion.attempt(r.Context(), asked.IsByAlarm, report)
 	})
 	return nil
 }
@@ -60,6 +68,20 @@ type keyDeletion struct {
 	service Service
 	key     []byte
 	result  keychange.Deleted
+}
+
+func (d *keyDeletion) attempt(ctx context.Context, isByAlarm bool, report *Report) error {
+	d.result.Slot = d.Node.View().Slot(d.key)
+	if d.opened.Alarms != nil && !isByAlarm { // the alarm's handler could write to the key, or schedule another alarm
+		report.Begin("waiting for an alarm", 0)
+		release, err := d.opened.Alarms.Runner.HoldKey(ctx, d.result.Slot, d.key)
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
+	report.Begin("deleting", 0)
+	return d.Around(ctx, d.key, true, d.run)
 }
 
 // run deletes the alarms before the state: if the node ends in between, no alarm brings the state back.
