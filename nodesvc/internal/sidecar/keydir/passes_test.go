@@ -3,8 +3,10 @@
 package keydir
 
 import (
+	"encoding/binary"
 	"errors"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
@@ -194,5 +196,34 @@ func TestLargeFileComesAndGoes(t *testing.T) {
 	defer stored.Close()
 	if ids, err := stored.files.IDs(); err != nil || len(ids) != 2 {
 		t.Errorf("the store has the files %v (%v), want the index and one", ids, err)
+	}
+}
+
+// TestCutInFirstCommit: a cut finds a database whose first journal is still there, and so stores it without pages. Later cuts have nothing
+// to compare it with.
+func TestCutInFirstCommit(t *testing.T) {
+	for _, next := range []string{"", "PRAGMA journal_mode=WAL;" + insertRow, "copy"} {
+		t.Run(next, func(t *testing.T) {
+			p := newPair(t)
+			create := func(path string) { check(t, connect(t, path, "PRAGMA journal_mode=DELETE;"+insertRow).Close()) }
+			create(p.at("a.db"))
+			p.cut()
+			defer p.Begin().End()
+			check(t, os.Remove(p.at("a.db")))
+			create(p.at("a.db"))
+			journal := []byte("\xd9\xd5\x05\xf9\x20\xa1\x63\xd7")
+			for _, number := range []uint32{0, 1, 0, 512, pageSize} { // records, nonce, pages, sector size, page size
+				journal = binary.BigEndian.AppendUint32(journal, number)
+			}
+			p.write("a.db-journal", string(journal)+strings.Repeat("\x00", 512))
+			p.cut()
+			if check(t, os.Remove(p.at("a.db-journal"))); next == "copy" {
+				content, err := os.ReadFile(p.at("a.db"))
+				check(t, err, os.WriteFile(p.at("a.db"), content, 0o644))
+			} else if next != "" {
+				check(t, connect(t, p.at("a.db"), next).Close())
+			}
+			p.wantReplicated()
+		})
 	}
 }

@@ -25,7 +25,7 @@ var errUnwritten = errors.New("its bytes have changed, and nothing has written i
 // judgeSuspects returns a Refusal if no write explains how a database differs from the store, and sets the doubt of a version that may
 // be damage.
 func (s *survey) judgeSuspects(v *version, base entry, changes *dbfile.Changes) (err error) {
-	if !changes.IsSuspect() || base.kind != kindDatabase {
+	if !changes.IsSuspect() || base.kind != kindDatabase || base.size == 0 {
 		return nil
 	}
 	t := s.Witness.traceOf(v.path)
