@@ -14,14 +14,13 @@ var searchSteps = flag.Int("search-steps", 5, "length of the sequences that Test
 
 // TestSearch tries all sequences of steps on one key, with the real control plane. Before them, the key has run release 1.
 func TestSearch(t *testing.T) {
-	if found := searchUpTo(sound, *searchSteps); found.broken != "" {
-		t.Error(found)
-	} else {
-		t.Log(found)
+	found := searchAll(sound, *searchSteps)
+	if t.Log(found); found.broken != "" {
+		t.Error(searchUpTo(sound, len(found.trace)))
 	}
 }
 
-// A search goes depth first, and one step deeper each time. So the first trace that breaks a rule is a shortest one.
+// A search goes depth first.
 type search struct {
 	visited map[uint64]uint8 // the hashes of states that steps have followed, and how many steps were left
 	trace   []taken
@@ -36,12 +35,19 @@ type taken struct {
 	number int
 }
 
-func searchUpTo(m mutant, depth int) (s *search) {
-	began, first := time.Now(), newWorld(m)
-	for s = new(search); s.depth < depth && s.broken == ""; s.follow(&first, s.depth) {
-		s = &search{visited: make(map[uint64]uint8), depth: s.depth + 1}
-	}
+func searchAll(m mutant, depth int) *search {
+	began, first, s := time.Now(), newWorld(m), &search{visited: make(map[uint64]uint8), depth: depth}
+	s.follow(&first, depth)
 	s.elapsed = time.Since(began)
+	return s
+}
+
+// searchUpTo goes one step deeper each time, so its trace is a shortest one.
+func searchUpTo(m mutant, depth int) *search {
+	s := new(search)
+	for s.depth < depth && s.broken == "" {
+		s = searchAll(m, s.depth+1)
+	}
 	return s
 }
 

@@ -118,12 +118,17 @@ func (t tenant) hash() uint64 {
 	return maphash.Comparable(seed, all)
 }
 
+// hash does not tell a key that sleeps from one that is awake, unless a start would differ.
 func (w *world) hash() uint64 {
 	var aside uint64
+	running := w.running
+	if running > 0 && len(w.choices()) == 1 {
+		running = 0
+	}
 	if w.aside != nil {
 		aside = w.aside.hash()
 	}
-	return maphash.Comparable(seed, [5]uint64{uint64(w.cluster.id), w.archive.hash, aside, uint64(w.running), uint64(w.lost)})
+	return maphash.Comparable(seed, [5]uint64{uint64(w.cluster.id), w.archive.hash, aside, uint64(running), uint64(w.lost)})
 }
 
 // require notes a broken rule, unless the step has broken one before.

@@ -121,7 +121,7 @@ func (o Order) applyTo(program api.Program) api.Program {
 
 func (s Settings) changeCode(program api.Program, hash uint64, order Order) *effect {
 	switch to := s.target(order.applyTo(program), hash); {
-	case s.Pin > 0 && s.least(program) == order.Release && !order.Undo:
+	case s.Pin > 0 && (s.least(program) == order.Release || to == order.Release) && !order.Undo:
 		return stays(api.StaysPinned)
 	case to == s.target(program, hash) || to == s.Release() || s.Release() == 0:
 		return nil
