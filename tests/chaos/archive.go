@@ -129,7 +129,7 @@ func (e *experiment) enableArchive(ctx context.Context) error {
 // breakBucket injects the faults of the bucket until ctx ends.
 func (e *experiment) breakBucket(ctx context.Context) {
 	proxy, schedule := e.config.Bucket.Proxy, NewBucketSchedule(e.config.Seed, e.config.Time)
-	for ctx.Err() == nil {
+	for count := 0; ctx.Err() == nil && (count < len(bucketKinds) || !e.config.BucketRests); count++ {
 		fault, rest := schedule.Next()
 		e.log.Printf("beside the other faults: %s", fault)
 		choices := bucketResponses[fault.Kind]

@@ -31,8 +31,10 @@ type Config struct {
 	ExpectViolation bool
 	// Archive turns the archive on. The caller then sets Bucket, see StartBucket.
 	Archive bool
-	Bucket  *s3.Server
-	KeyFile string // of the archive
+	// BucketRests has each fault of the bucket occur only once.
+	BucketRests bool
+	Bucket      *s3.Server
+	KeyFile     string // of the archive
 }
 
 // hasAlarms reports whether clients schedule alarms.
@@ -82,6 +84,7 @@ func ReadConfig() (c Config, err error) {
 	c.BalancesLoad = variable("CHAOS_BALANCE", "count") == "load"
 	c.ExpectViolation = variable("CHAOS_EXPECT", "") == "violation"
 	c.Archive, c.KeyFile = variable("CHAOS_ARCHIVE", "0") != "0", filepath.Join(c.Dir, "archive.key")
+	c.BucketRests = os.Getenv("CHAOS_ARCHIVE") == "once"
 	if c.Archive && c.State != "managed" {
 		return c, fmt.Errorf("CHAOS_ARCHIVE needs state managed, not %s", c.State)
 	}

@@ -14,7 +14,8 @@
 //   - CHAOS_TIME (60s): least duration of load and faults; every fault occurs at least once.
 //   - CHAOS_SEED (by the clock, printed): fixes the faults.
 //   - CHAOS_SERVICE (kv): python: a service with SQLite databases, behind sidecars; it needs python3. per-key: a program for each key.
-//   - ARCHIVE, CHAOS_ARCHIVE: 1: turns the archive on, with a bucket that fails; it needs rclone.
+//   - ARCHIVE, CHAOS_ARCHIVE: 1: turns the archive on, with a bucket that fails; it needs rclone. once: the bucket has each fault only
+//     once. Otherwise the archive falls so far behind on two cores that few rollbacks with data end.
 //   - BALANCE, CHAOS_BALANCE (count): load: sets balance=load, and also pins keys and moves single slots.
 //   - CHAOS_REPLICAS (2): replicas of each slot.
 //   - CHAOS_FOLDER (bin/chaos/<time>): directory for data, logs, journal and counts. An interrupted run continues in its directory.
