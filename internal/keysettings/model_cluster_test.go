@@ -125,10 +125,14 @@ func (c *cluster) successor(state *fsm.State, do string, number int) *cluster {
 	return c.known[string(identity)]
 }
 
-// oldestNamed returns the oldest release that rollbacks without data allow on the data of another one.
-func (c *cluster) oldestNamed(release int) int {
-	if c.named[release] > 0 {
-		return c.oldestNamed(c.named[release])
+// oldestNamed returns the oldest release that rollbacks without data allow on the data of another one. Each leads to the release that it
+// has named, or to a newer one that has run on the data. ran has a bit for each of these.
+func (c *cluster) oldestNamed(release int, ran uint8) int {
+	oldest := release
+	for next := c.named[release]; next > 0 && next < release; next++ {
+		if next == c.named[release] || ran&(1<<next) != 0 {
+			oldest = min(oldest, c.oldestNamed(next, ran))
+		}
 	}
-	return release
+	return oldest
 }

@@ -14,15 +14,18 @@ var searchSteps = flag.Int("search-steps", 5, "length of the sequences that Test
 
 // TestSearch tries all sequences of steps on one key, with the real control plane. Before them, the key has run release 1.
 func TestSearch(t *testing.T) {
-	found := searchAll(sound, *searchSteps)
-	if t.Log(found); found.broken != "" {
-		t.Error(searchUpTo(sound, len(found.trace)))
-	}
+	violations := 0
+	t.Log(searchAll(sound, *searchSteps, func(found *search) bool {
+		t.Error(found)
+		violations++
+		return violations == 10
+	}))
 }
 
 // A search goes depth first.
 type search struct {
-	visited map[uint64]uint8 // the hashes of states that steps have followed, and how many steps were left
+	visited map[uint64]uint8   // the hashes of states that steps have followed, and how many steps were left
+	endsAt  func(*search) bool // is called at each violation
 	trace   []taken
 	checked int // steps
 	depth   int
@@ -35,8 +38,8 @@ type taken struct {
 	number int
 }
 
-func searchAll(m mutant, depth int) *search {
-	began, first, s := time.Now(), newWorld(m), &search{visited: make(map[uint64]uint8), depth: depth}
+func searchAll(m mutant, depth int, endsAt func(*search) bool) *search {
+	began, first, s := time.Now(), newWorld(m), &search{visited: make(map[uint64]uint8), depth: depth, endsAt: endsAt}
 	s.follow(&first, depth)
 	s.elapsed = time.Since(began)
 	return s
@@ -46,7 +49,7 @@ func searchAll(m mutant, depth int) *search {
 func searchUpTo(m mutant, depth int) *search {
 	s := new(search)
 	for s.depth < depth && s.broken == "" {
-		s = searchAll(m, s.depth+1)
+		s = searchAll(m, s.depth+1, func(*search) bool { return true })
 	}
 	return s
 }
@@ -60,9 +63,10 @@ func (s *search) follow(from *world, left int) bool {
 	} else {
 		s.visited[hash] = uint8(left)
 	}
+	w := new(world)
 	for _, step := range steps {
 		for _, number := range step.numbers {
-			if w := *from; step.do(&w, number) && s.visit(&w, left-1, taken{step.name, number}) {
+			if *w = *from; step.do(w, number) && s.visit(w, left-1, taken{step.name, number}) {
 				return true
 			}
 		}
@@ -73,25 +77,25 @@ func (s *search) follow(from *world, left int) bool {
 func (s *search) visit(w *world, left int, by ...taken) bool {
 	w.checkChoices()
 	s.checked, s.trace, s.broken = s.checked+1, append(s.trace, by...), w.broken
-	if s.broken != "" || s.follow(w, left) {
+	if s.broken != "" && s.endsAt(s) || s.broken == "" && s.follow(w, left) {
 		return true
 	}
-	s.trace = s.trace[:len(s.trace)-len(by)]
+	s.trace, s.broken = s.trace[:len(s.trace)-len(by)], ""
 	return false
 }
 
 // interrupt puts a step between the plan of a rollback with data, or of its undo, and the job. That counts as two steps, and ends a sequence.
 func (s *search) interrupt(from *world) bool {
+	w := new(world)
 	for _, order := range [...]keysettings.Order{{WithData: true}, {WithData: true, Undo: true}} {
 		for _, order.Release = range later {
 			p, isPossible := from.plan(order)
 			for i := 0; isPossible && i < len(steps); i++ {
 				for _, number := range steps[i].numbers {
-					w := *from
-					if !steps[i].ofKey || !steps[i].do(&w, number) || !w.carryOut(p) {
+					if *w = *from; !steps[i].ofKey || !steps[i].do(w, number) || !w.carryOut(p) {
 						continue
 					}
-					if s.visit(&w, 0, taken{"plan: " + commandOf(order) + " %d", order.Release}, taken{steps[i].name, number}, taken{name: "its job"}) {
+					if s.visit(w, 0, taken{"plan: " + commandOf(order) + " %d", order.Release}, taken{steps[i].name, number}, taken{name: "its job"}) {
 						return true
 					}
 				}

@@ -111,8 +111,8 @@ func (w *world) prune(int) (hasRemoved bool) {
 // checkChoices looks at all that the key may start, also after failed starts.
 func (w *world) checkChoices() {
 	for _, release := range w.choices() {
-		isNamed := w.key.Pin == 0 && release.Number >= w.cluster.oldestNamed(w.key.files.last)
-		isAllowed := w.key.allowed > 0 && release.Number >= w.cluster.oldestNamed(w.key.allowed)
+		isNamed := w.key.Pin == 0 && release.Number >= w.cluster.oldestNamed(w.key.files.last, w.key.files.ran)
+		isAllowed := w.key.allowed > 0 && release.Number >= w.cluster.oldestNamed(w.key.allowed, w.key.files.ran)
 		w.require(release.Number >= w.key.files.last || isNamed || isAllowed, olderCode)
 	}
 }
@@ -123,7 +123,7 @@ func (w *world) start(release api.Release) {
 	if release.Number != key.Release() {
 		request := "release:" + strconv.Itoa(w.now())
 		key.Settings, key.files.last = key.After(keysettings.Step{Release: release.Number, Request: request, Time: timeOf(w.now())}), release.Number
-		key.Secret = cmp.Or(key.Secret, "secret "+strconv.Itoa(w.now()))
+		key.Secret, key.files.ran = cmp.Or(key.Secret, "secret "+strconv.Itoa(w.now())), key.files.ran|1<<release.Number
 		w.change(request, key)
 	}
 	w.running = release.Number
@@ -227,9 +227,11 @@ func (w *world) restore(changes int) bool {
 }
 
 func (w *world) delete(int) bool {
-	exists := w.key.owner > 0
+	if w.key.owner == 0 {
+		return false
+	}
 	w.change("", tenant{})
-	return exists
+	return true
 }
 
 func (w *world) newTenant() tenant {
@@ -241,9 +243,11 @@ func (w *world) newTenant() tenant {
 }
 
 func (w *world) create(int) bool {
-	isNew := w.key.owner == 0
+	if w.key.owner > 0 {
+		return false
+	}
 	w.change("", w.newTenant())
-	return isNew
+	return true
 }
 
 func (w *world) undo(release int) bool {
@@ -276,6 +280,9 @@ func commandOf(order keysettings.Order) string {
 }
 
 func (w *world) plan(order keysettings.Order) (p plan, isPossible bool) {
+	if _, hasLeft := w.key.Left[order.Release]; order.Release > w.cluster.program.Newest || order.IsForKey && order.Undo && !hasLeft {
+		return p, false
+	}
 	release := w.cluster.program.Release(order.Release)
 	if !release.CanRun() || !order.IsForKey && (w.cluster.after(commandOf(order), order.Release) == nil || !order.Undo && len(release.Jobs) > 1) {
 		return p, false

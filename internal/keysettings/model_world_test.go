@@ -34,6 +34,7 @@ type tenant struct {
 type files struct {
 	owner  int    // of the life that has got them last
 	last   int    // the release that has run on them last
+	ran    uint8  // a bit for each release that has
 	writes uint32 // a bit for each change that was a client's write
 }
 
