@@ -132,9 +132,12 @@ func (e *Engine) loadDamaged(number api.Slot, found slotlog.LoadedSlot) (*slot, 
 	if err == nil && restoring > 0 {
 		err = e.options.Log.DropState(number)
 	}
+	if err != nil { // without the mark in the log, the next position of the alarms would say that the service lacks no record
+		return nil, err
+	}
 	s := newSlot(e, number, slotlog.LoadedSlot{Meta: meta, First: at + 1, Last: at})
 	s.applier.applied, s.applier.alarms, s.log.commit = at, AlarmsPosition{Service: service}, at
-	return s, cmp.Or(err, s.applier.advanceAlarms())
+	return s, s.applier.advanceAlarms()
 }
 
 // Damage returns the first damage that Open has found in a slot, or nil. The engine keeps no files.

@@ -132,3 +132,44 @@ func TestStateThatDoesNotFitItsLog(t *testing.T) {
 	f(map[api.Slot]seq{1: 3, 2: 3, 3: 3}, 2, 2)       // the service cannot read it
 	f(map[api.Slot]seq{1: 3, 2: 3, 3: 3, 4: 1}, 0, 4) // the log has lost the slot
 }
+
+// unmarkable is a log that is too damaged to mark a slot as damaged.
+type unmarkable struct{ slotlog.Store }
+
+func (unmarkable) Reset(_ api.Slot, _ slotlog.Meta, done func(error)) { done(sticky.ErrDamaged) }
+
+// positionedAlarms have the position of slot 3.
+type positionedAlarms struct {
+	noAlarms
+	at *AlarmsPosition
+}
+
+func (a positionedAlarms) Position(slot api.Slot) (AlarmsPosition, error) {
+	if slot != 3 {
+		return AlarmsPosition{}, nil
+	}
+	return *a.at, nil
+}
+
+func (a positionedAlarms) Advance(_ api.Slot, at AlarmsPosition) error {
+	*a.at = at
+	return nil
+}
+
+// A repair has dropped the state of a slot, and the next start ends at damage in the log. The start after that must not take the slot for
+// one whose records have all been alarms.
+func TestDamageWhileSlotIsMarked(t *testing.T) {
+	dir := t.TempDir()
+	writeLogs(t, dir, false)
+	config := Config{Bits: testBits, Service: unreadable{newMapService(), map[api.Slot]seq{1: 3}, 0}, ComparesLogs: func() bool { return true }}
+	config.Alarms = positionedAlarms{at: &AlarmsPosition{Applied: 3, Service: 2, Trimmed: 2, TrimmedService: 2}}
+	log, err := slotlog.OpenDisk(dir, slotlog.DiskOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.Log = unmarkable{log}
+	if _, err := Open(config); !errors.Is(err, sticky.ErrDamaged) || log.Close() != nil {
+		t.Fatalf("the start with the damaged log: %v", err)
+	}
+	expectDamaged(t, dir, config, 3)
+}
