@@ -331,7 +331,7 @@ func (w *world) install(d keysettings.Decision, order keysettings.Order) {
 		w.require(err == nil, notAsPlanned)
 	}
 	if order.IsForKey && !order.Undo {
-		key.allowed = min(cmp.Or(key.allowed, d.To), key.Left[order.Release].To)
+		key.allowed = min(cmp.Or(key.allowed, d.To), cmp.Or(d.Else, d.To), key.Left[order.Release].To)
 	}
 	w.change(order.Request, key)
 }
