@@ -187,8 +187,8 @@ conformance: ## the same requests through a proxy and by the client libraries, a
 model: ## the ownership protocol within large bounds: up to 25 million states each, 6 GB, about an hour
 	@GOMEMLIMIT=7GiB go test -count=1 -v -timeout 3h -run '^TestModelWithinLargeBounds$$' ./api/ownership -large
 
-model-releases: ## all sequences of eight deploys, rollbacks and other steps on one key, and the mutants: about 20 minutes
-	@go test -count=1 -v -timeout 3h -run '^Test(Search|Mutants)$$' ./internal/keysettings -search-steps 8
+model-releases: ## all sequences of eight deploys, rollbacks and other steps on one key, and the mutants: 13 GB, about half an hour
+	@GOMEMLIMIT=13GiB go test -count=1 -v -timeout 3h -run '^Test(Search|Mutants)$$' ./internal/keysettings -search-steps 8
 
 sim: ## a cluster in one process under seeded faults: SIM_SEEDS (20) scenes of three minutes, from SIM_SEED on
 	@SIM_SEEDS=$${SIM_SEEDS:-20} go test -count=1 -v -timeout 3h -run '^TestSimulation$$' ./tests/simulation

@@ -28,7 +28,8 @@ func drawCodePlan(t *table, program api.Program, release int, count releasecall.
 	}
 	changed := len(slices.DeleteFunc(slices.Clone(details.Keys), func(d api.KeyDecision) bool { return d.To == 0 }))
 	t.add("returns", plural(max(changed, count.Keys-count.Pinned), "key")+" to older code")
-	addKeys(t, "leaves", int64(max(len(details.Keys)-changed, count.Pinned)), " with a pin")
+	pinned := len(slices.DeleteFunc(slices.Clone(details.Keys), func(d api.KeyDecision) bool { return d.Stays != api.StaysPinned }))
+	addKeys(t, "leaves", int64(max(pinned, count.Pinned)), " with a pin")
 }
 
 func drawRollbackPlan(t *table, plan api.JobPlan, isUndo, isAgreed bool) {

@@ -18,7 +18,7 @@ func TestSearch(t *testing.T) {
 	t.Log(searchAll(sound, *searchSteps, func(found *search) bool {
 		t.Error(found)
 		violations++
-		return violations == 10
+		return violations == 100
 	}))
 }
 

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysettings"
@@ -222,7 +223,7 @@ func (w *world) restore(changes int) bool {
 		return false
 	}
 	w.require(w.key.owner == 0 || w.key.owner == r.before.owner || w.key.LifeID() != r.before.LifeID(), otherData)
-	w.change("", r.before)
+	w.change("restore", r.before)
 	return true
 }
 
@@ -339,9 +340,13 @@ func (w *world) install(d keysettings.Decision, order keysettings.Order) {
 // checkRollback compares the key with the plan, and with what it was before.
 func (w *world) checkRollback(p plan, before *world) {
 	d, was, is := p.decision, before.key, w.key
-	w.require(bits.OnesCount32(was.files.writes&^is.files.writes) <= d.Writes, uncounted)
+	lost := was.files.writes &^ is.files.writes
+	if moment := w.find(d.Before); d.Before != "" && before.hasRestoreAfter(moment) { // that counts as one write, whatever it has brought back
+		lost &= ^uint32(0) << moment.number
+	}
+	w.require(bits.OnesCount32(lost) <= d.Writes, uncounted)
 	w.require(is.files.owner == was.files.owner, otherData)
-	w.require(is.Pin == was.Pin && is.Secret == was.Secret && is.Life == was.Life && slices.Equal(is.Env, was.Env), changedSetup)
+	w.require(is.Pin == was.Pin && (is.Secret == was.Secret || was.Secret == "") && is.Life == was.Life && slices.Equal(is.Env, was.Env), changedSetup)
 	is.Failed = nil
 	var to int
 	for _, release := range slices.Backward(is.Choices(w.cluster.list, keyHash)) {
@@ -362,6 +367,16 @@ func (w *world) checkRollback(p plan, before *world) {
 	}
 }
 
+// hasRestoreAfter reports whether an operator or a job has restored the key after a change.
+func (w *world) hasRestoreAfter(change *record) bool {
+	for r := w.archive; r.number > change.number; r = r.previous {
+		if r.request != "" && !strings.HasPrefix(r.request, "release:") {
+			return true
+		}
+	}
+	return false
+}
+
 // checkWayBack undoes a rollback at once.
 func (w *world) checkWayBack(order keysettings.Order, was tenant) {
 	undone := *w
@@ -371,7 +386,7 @@ func (w *world) checkWayBack(order keysettings.Order, was tenant) {
 
 // awaitsUndo reports whether only writes have followed the key's restore by one of some rollbacks.
 func (w *world) awaitsUndo(order keysettings.Order) bool {
-	for r := w.archive; r != nil && r.before.owner == w.key.owner && r.request != "copy"; r = r.previous {
+	for r := w.archive; r != nil && r.before.owner == w.key.owner && r.request != "copy" && r.request != "restore"; r = r.previous {
 		if slices.Contains(order.Undone, r.request) {
 			return true
 		} else if r.before.files.writes != w.key.files.writes&^(^uint32(0)<<r.number) || r.before.files.last != w.key.files.last {

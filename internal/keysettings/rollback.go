@@ -86,7 +86,7 @@ func (s Settings) Decide(program api.Program, hash uint64, order Order, past Pas
 	case e.Stays != "":
 	case e.change.IsMissing:
 		e.Stays = api.StaysUnarchived
-	case to == 0 || to == order.Release && !order.Undo:
+	case to == 0 || !order.Undo && (to == order.Release || !order.WithData && to == e.From && to > order.Release):
 		e.Stays = api.StaysPruned
 	case !order.Planned.IsZero() && e.change.Last.After(order.Planned):
 		e.Stays = api.StaysChanged
@@ -123,6 +123,8 @@ func (s Settings) changeCode(program api.Program, hash uint64, order Order) *eff
 	switch to := s.target(order.applyTo(program), hash); {
 	case s.Pin > 0 && (s.least(program) == order.Release || to == order.Release) && !order.Undo:
 		return stays(api.StaysPinned)
+	case to == order.Release && !order.Undo:
+		return stays(api.StaysPruned)
 	case to == s.target(program, hash) || to == s.Release() || s.Release() == 0:
 		return nil
 	}
@@ -192,7 +194,7 @@ func (s Settings) undoData(order Order, past Past) (e *effect) {
 		case !found || change.IsMissing && isYounger:
 		case isYounger || !change.IsMissing && change.Life != s.LifeID():
 			e = stays(api.StaysOtherLife)
-		case !order.IsForKey && slices.ContainsFunc(s.Steps, func(s Step) bool { return s.Release >= order.Release && !s.Time.After(change.Time) }):
+		case slices.ContainsFunc(s.Steps, func(s Step) bool { return s.Release >= order.Release && !s.Time.After(change.Time) }):
 			return nil
 		case s.Pin > 0 && !order.IsForKey:
 			return stays(api.StaysPinned)
