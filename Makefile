@@ -14,7 +14,7 @@ STRESS_TIME ?= 10m
 TAGS := e2e,bench,chaos,stops
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 
-.PHONY: help run build check record-api lint lint-python lint-js test test-go watchdog stress test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model model-releases sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants damage damage-sample damage-mutants release image clean
+.PHONY: help run build check record-api lint lint-python lint-js test test-go watchdog stress test-packages test-js test-python packages e2e test-processes test-release test-programs test-state programs units kubernetes test-install conformance fuzz bench bench-alarms bench-jobs bench-usage bench-restore bench-peers bench-stream bench-request bench-proxy bench-proxy-latency model model-releases sim sim-mutants chaos chaos-mutants twin twin-mutants audit-mutants damage damage-sample damage-mutants release image clean
 
 help: ## print the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 21
@@ -139,19 +139,25 @@ api/js/node_modules: api/js/package-lock.json
 # Four at a time of those that call t.Parallel, for they mostly wait.
 GO_E2E = go test -json -tags e2e -count=1 $(WATCHED) -timeout 30m -p 1 -parallel 4
 # These run before the others. The first compiles a release and unpacks Debian, which can stall others for longer than a proxy repeats a
-# request. In the second, an earlier node has 15 s to hand over 2,700 slots: that takes both cores for 5 s.
-ALONE := '^Test(BinaryNeedsOnlyDebian|Upgrade)$$'
+# request. In the second, an earlier node has 15 s to hand over 2,700 slots: that takes both cores for 5 s. The third counts work
+# for each request, to which timers add if requests are slow.
+ALONE := BinaryNeedsOnlyDebian|Upgrade
+COUNTING := Budgets
+# Only test-install runs these, which take four minutes together.
+LONG_INSTALL := SetupLosesItsOnlyMember|SetupUpgrade
+NOT_BESIDE := '^Test($(ALONE)|$(LONG_INSTALL))$$'
 
 e2e: export STEAD_TEST_BINARY := $(CURDIR)/bin/e2e/stead
 e2e: watchdog ## the tests that run real binaries: the next four targets side by side, then damage-sample
 	@go build -ldflags=-w -o "$$STEAD_TEST_BINARY" ./cmd/stead
-	@set -o pipefail; $(GO_E2E) -run $(ALONE) ./tests/install | $(REPORT)
+	@set -o pipefail; $(GO_E2E) -run '^Test($(ALONE))$$' ./tests/install | $(REPORT)
+	@set -o pipefail; $(GO_E2E) -run '^Test$(COUNTING)$$' ./tests/e2e | $(REPORT)
 	@rm -f bin/test-errors; $(MAKE) --no-print-directory --keep-going --jobs 3 test-processes test-programs test-release test-state \
-		RELEASE_FLAGS='-skip $$(ALONE)' || { cat bin/test-errors; exit 1; }
+		RELEASE_FLAGS='-skip $$(NOT_BESIDE)' PROCESSES_FLAGS='-skip "^Test$(COUNTING)$$$$"' || { cat bin/test-errors; exit 1; }
 	@$(MAKE) --no-print-directory damage-sample
 
 test-processes: watchdog ## clusters of real processes: kill -9, restarts, real input, the examples of the docs
-	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
+	@set -o pipefail; $(GO_E2E) $(PROCESSES_FLAGS) ./tests/e2e | $(REPORT)
 
 test-release: watchdog ## units, kubernetes and test-install: root on Linux
 	@set -o pipefail; $(GO_E2E) $(RELEASE_FLAGS) ./tests/install ./tests/kubernetes ./tests/units | $(REPORT)
@@ -178,8 +184,8 @@ units: ## the units of docs/systemd under a systemd of their own, with each faul
 kubernetes: ## the Helm chart, whose pods run as processes: a part of e2e, about a minute; root on Linux, and Helm
 	@go test -tags e2e -count=1 -v -timeout 10m ./tests/kubernetes
 
-test-install: ## the packages on three Debian machines, the image, and the module: a part of e2e, about three minutes, root on Linux
-	@go test -tags e2e -count=1 -v -timeout 15m ./tests/install
+test-install: ## the packages on three Debian machines, the image, and the module: mostly a part of e2e, about ten minutes, root on Linux
+	@go test -tags e2e -count=1 -v -timeout 30m ./tests/install $(INSTALL_FLAGS)
 
 conformance: ## the same requests through a proxy and by the client libraries, also under faults: a part of e2e, about two minutes
 	@go test -tags e2e -count=1 -v -timeout 20m -run '^TestConformance' ./tests/e2e
@@ -294,6 +300,7 @@ bench-replication: TEST := TestReplication ## updates of one, two and three repl
 bench-sqlite: TEST := TestSQLite ## a Python service with SQLite files, alone and behind today's and released sidecars; with Litestream if it is installed
 bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
 bench-per-key: TEST := TestPerKey ## a program for each key, beside the program alone and the last release, with and without a sandbox: starts, requests, large files
+bench-upload: TEST := TestUpload ## uploads of 1 MB to 1 GB, alone and beside small requests: the program alone, Stead, the last release, and SeaweedFS if it is installed
 bench-sleeping: TEST := TestPerKeySleeping ## 1,000, 10,000 and 100,000 sleeping keys with a program for each
 bench-deploy: TEST := TestDeploy ## a start and a request with and without a release; deploys of 100 MB to 100,000 sleeping keys
 bench-greedy: TEST := TestGreedyTenant ## one program tries to take a node's memory, processes, CPU and /tmp, beside twenty that are served
@@ -313,6 +320,9 @@ bench-alarms: ## 100,000 alarms while nodes are killed, drained and added; the c
 
 bench-jobs: ## a migration of 100,000 SQLite tenants while nodes and the leader are killed, nodes drain and join, and tenants sign up
 	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestMigrationUnderFaults$$' ./tests/e2e -job-tenants 100000
+
+bench-usage: ## usage and logs of 200 tenants beside their clients' own counts, through kills, a drain, restores and a rollback: five minutes
+	@go test -tags e2e,bench -count=1 -v -timeout 30m -run '^TestUsageUnderLoad$$' ./tests/e2e
 
 bench-restore: ## 10,000 SQLite tenants that a job has damaged, restored by one command while a node and the leader are killed
 	@go test -tags e2e -count=1 -v -timeout 30m -run '^TestRestoreAllUnderFaults$$' ./tests/e2e -restore-tenants 10000

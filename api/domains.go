@@ -5,6 +5,9 @@ import "time"
 // DomainsLevel is the cluster level from which on hosts can be listed.
 const DomainsLevel = 12
 
+// OrdersLevel is the cluster level from which on a new leader resumes an order, and the ACME account can be replaced.
+const OrdersLevel = 13
+
 // ChangeKindDomain is the kind of a change that adds or removes hosts.
 const ChangeKindDomain = "domain"
 
@@ -42,11 +45,15 @@ type Domain struct {
 	Problem string    `json:"problem,omitempty"` // what is wrong, and what to do
 	Retry   time.Time `json:"retry,omitzero"`    // when an order that has failed is repeated
 	Added   time.Time `json:"added,omitzero"`    // when it was last added
+	// Redirect is the host to which its requests are redirected.
+	Redirect string `json:"redirect,omitempty"`
 }
 
 // DomainList is the response to GET /v1/domains.
 type DomainList struct {
 	Domains []Domain `json:"domains"` // by host
+	// Account is the URL of the cluster's account at the CA. The leader knows it once it has ordered, or looked it up for a listed host.
+	Account string `json:"account,omitempty"`
 }
 
 // DomainStatus is the response to GET /v1/domains/status. It names only hosts that have a certificate, which is public.
@@ -62,12 +69,14 @@ type DomainAdd struct {
 	// Certificate is the operator's own, followed by its chain, in PEM.
 	Certificate string `json:"certificate,omitempty"`
 	PrivateKey  string `json:"private_key,omitempty"` // of Certificate, in PEM
-	// Force adds the host although its requests have so far gone to any node, or to each client's own key.
+	// Force adds the host although its requests have so far gone to any node, or to each client's own key; with Redirect, to another key.
 	Force bool `json:"force,omitempty"`
 	// SkipDNSCheck orders certificates even if the leader does not reach the cluster under this name. It stays set.
 	SkipDNSCheck bool `json:"skip_dns_check,omitempty"`
 	// Renew orders a certificate now, also in place of the operator's own. The present one serves until then.
 	Renew bool `json:"renew,omitempty"`
+	// Redirect is a host to which the proxies redirect all requests. Without it, a listed host keeps its redirect, unless Key is set.
+	Redirect string `json:"redirect,omitempty"`
 }
 
 // DomainRemove is the body of POST /v1/domains/remove.
@@ -79,7 +88,7 @@ type DomainRemove struct {
 type DomainChanged struct {
 	Domain
 	Change ChangeID `json:"change,omitempty"`
-	Note   string   `json:"note,omitempty"` // names the proxies that are down
+	Note   string   `json:"note,omitempty"` // names the proxies that are down, and the hosts that redirect to a removed one
 }
 
 // ProxyDomains is what a proxy says about its table of hosts.
@@ -87,6 +96,8 @@ type ProxyDomains struct {
 	Revision Version `json:"revision"`        // of the table that it routes by
 	Seal     string  `json:"seal,omitempty"`  // identifies its seal key; empty: it serves no certificates of hosts
 	HTTPS    bool    `json:"https,omitempty"` // it has a port for TLS beside the plain one
+	// Redirects says that its version knows DomainRecord.Redirect.
+	Redirects bool `json:"redirects,omitempty"`
 }
 
 // DomainUpdate is the response to GET /v1/proxies/{id}/domains: what has changed in the table of hosts after a revision.
@@ -100,6 +111,8 @@ type DomainUpdate struct {
 	// IsWhole says that the table has no hosts except Changed and Unchanged.
 	IsWhole   bool     `json:"is_whole,omitempty"`
 	Unchanged []string `json:"unchanged,omitempty"` // only with IsWhole
+	// Account is the number of the ACME account for which proxies respond to challenges.
+	Account int `json:"account,omitempty"`
 }
 
 // DomainRecord is a listed host, as proxies get it.
@@ -109,6 +122,8 @@ type DomainRecord struct {
 	Certificate *SealedCertificate `json:"certificate,omitempty"`
 	// IsOrdered says that the leader orders its certificates, so that proxies respond to challenges. Otherwise the service may do that.
 	IsOrdered bool `json:"is_ordered,omitempty"`
+	// Redirect is the host to which its requests are redirected.
+	Redirect string `json:"redirect,omitempty"`
 }
 
 // SealedCertificate is a certificate whose private key is encrypted.

@@ -48,6 +48,7 @@ The control API, the proxies and the nodes return every error as a JSON object o
 | 'field' | the field of the request that is wrong |
 | 'oldest' | with 410: the oldest version or change in the history |
 | 'next' | what to do about it |
+| 'message' | with 'key_suspended': an operator's text for visitors |
 
 *Retry* says whether it is safe to send the same request again. These responses have 'Retry-After' in seconds. So do 502
 and 504 responses of a proxy, but there the request may have been applied: the client decides whether to repeat it.

@@ -39,6 +39,9 @@ const (
 	HeaderStarting = "Stead-Starting"
 	// HeaderSuspended in a node's response tells the proxy that the key is suspended or exceeds a limit: the status is no error of the node.
 	HeaderSuspended = "Stead-Suspended"
+	// HeaderRefusal in a node's response says that Stead has refused the request, not the service. Its value is a [Refusal], of which
+	// the proxy may make a page.
+	HeaderRefusal = "Stead-Refusal"
 	// HeaderMux is the version in a proxy's request to use the stead-mux protocol on a connection.
 	HeaderMux = "Stead-Mux"
 )

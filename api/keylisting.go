@@ -123,15 +123,29 @@ type KeyMinute struct {
 // KeyLog is the response to GET /v1/keys/logs.
 type KeyLog struct {
 	Lines []KeyLogLine `json:"lines"` // the oldest first
-	Node  NodeID       `json:"node"`  // that serves the key. Lines that the program wrote on other nodes are not there
+	Node  NodeID       `json:"node"`  // that serves the key
 	// Next is the value of after with which to get only later lines.
 	Next string `json:"next"`
-	// Dropped is how many lines between after and these the node no longer has.
+	// Dropped is how many lines between after and these exceed the limit.
 	Dropped int64 `json:"dropped,omitempty"`
 }
 
-// KeyLogLine is a line that a key's program has written to its standard output or error.
+// KeyLogLine is a line that a key's program has written to its standard output or error, or an event.
 type KeyLogLine struct {
-	Time time.Time `json:"time"`
-	Text string    `json:"text"`
+	Time    time.Time   `json:"time"`
+	Text    string      `json:"text"`
+	Release int         `json:"release,omitempty"` // 0: the sidecar's own command
+	Event   KeyLogEvent `json:"event,omitempty"`   // empty: the program has written the line
 }
+
+// KeyLogEvent says of what a line tells that Stead has written. The line's text begins with "stead: ", and has the reason.
+type KeyLogEvent string
+
+// The events in a key's log. They are stored: never change them.
+const (
+	KeyLogStarted  KeyLogEvent = "started"
+	KeyLogStopped  KeyLogEvent = "stopped"
+	KeyLogCrashed  KeyLogEvent = "crashed"
+	KeyLogUpgraded KeyLogEvent = "upgraded"
+	KeyLogDropped  KeyLogEvent = "dropped" // lines are missing here
+)

@@ -6,16 +6,19 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Bounds of limits.
 const (
-	LimitedKeysMax      = 10_000        // keys that have limits of their own, or that an operator has suspended
-	LimitedKeyBytesMax  = 2 << 20       // their total length, encoded as in Stead-Key
-	LimitCountMax       = 1_000_000_000 // requests in a rate or a concurrency
-	LimitProcessesMax   = 4096
-	LimitBytesMax       = 1 << 50
-	SuspensionReasonMax = MetaTextMax // bytes
+	LimitedKeysMax       = 10_000        // keys that have limits of their own, or that an operator has suspended
+	LimitedKeyBytesMax   = 2 << 20       // their total length, encoded as in Stead-Key
+	LimitCountMax        = 1_000_000_000 // requests in a rate or a concurrency
+	LimitProcessesMax    = 4096
+	LimitBytesMax        = 1 << 50
+	SuspensionReasonMax  = MetaTextMax // bytes
+	SuspensionMessageMax = MetaTextMax // bytes
 )
 
 // Unlimited and RateUnlimited exempt a key from a default limit.
@@ -177,6 +180,8 @@ func (l Limits) Clear(key []byte) LimitChange {
 type KeySuspension struct {
 	Key    string `json:"key"`              // encoded as in Stead-Key
 	Reason string `json:"reason,omitempty"` // for operators; at most 256 bytes
+	// Message is for visitors: one line of at most 256 bytes. Without it, a key that is suspended keeps its message; "" removes that.
+	Message *string `json:"message,omitempty"`
 }
 
 // Validate returns a problem that names the first invalid field, or nil.
@@ -186,6 +191,9 @@ func (s KeySuspension) Validate() *Problem {
 	}
 	if len(s.Reason) > SuspensionReasonMax || escapeUnprintable(s.Reason) != s.Reason {
 		return NewProblem(CodeInvalid, "it is not printable text of at most %d bytes", SuspensionReasonMax).InField("reason")
+	}
+	if m := s.Message; m != nil && (len(*m) > SuspensionMessageMax || !utf8.ValidString(*m) || strings.ContainsFunc(*m, unicode.IsControl)) {
+		return NewProblem(CodeInvalid, "it is not one line of text of at most %d bytes", SuspensionMessageMax).InField("message")
 	}
 	return nil
 }

@@ -261,6 +261,8 @@ type Node struct {
 	Moves    *Moves    `json:"moves,omitempty"`
 	// Unhealthy is why the node cannot serve, as its beats say; such a node is down after its ttl. Only the leader knows.
 	Unhealthy string `json:"unhealthy,omitempty"`
+	// Unreached says why the node does not respond to the leader, while a request about keys waits for it.
+	Unreached string `json:"unreached,omitempty"`
 	// Files is what the node said last about files of its service that are not replicated. Only sidecars with SQLite databases report
 	// that, and only the leader knows.
 	Files *FileReport `json:"files,omitempty"`
@@ -306,6 +308,8 @@ type Beat struct {
 	Moves *Moves `json:"moves,omitempty"`
 	// Restrictions is the revision of the suspended keys and suspects that the node has: 0 at first. Without it, the node gets none.
 	Restrictions *uint64 `json:"restrictions,omitempty"`
+	// Hosts is the revision of the listed hosts that the node has. Without it, the node gets none.
+	Hosts *Version `json:"hosts,omitempty"`
 	// Enforces says which limits of keys the node enforces. Earlier versions leave it out, and enforce none.
 	Enforces Enforcement `json:"enforces,omitempty"`
 	// Links is about the connections with other nodes.
@@ -368,6 +372,8 @@ type BeatResponse struct {
 	// Restrictions are the keys that are suspended or suspects, if the beat has named another revision of them.
 	Restrictions *Restrictions `json:"restrictions,omitempty"`
 	Archive      *ArchiveOrder `json:"archive,omitempty"` // nil: the cluster has no archive
+	Scheme       string        `json:"scheme,omitempty"`  // https if a proxy has named that, otherwise http; empty: not known
+	Hosts        *KeyHosts     `json:"hosts,omitempty"`   // if the beat has named another revision of them
 }
 
 // NodePatch is the body of PATCH /v1/nodes/{id}.

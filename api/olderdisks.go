@@ -7,6 +7,9 @@ const OlderDisksLevel = 10
 // and a node can report the slots that damaged files have cost it.
 const DiskFaultsLevel = 13
 
+// BlobsLevel is the cluster level from which on nodes keep large contents in files of their own, which earlier versions cannot read.
+const BlobsLevel = 13
+
 // MarkMax is the highest mark of a store, see [Registration].
 const MarkMax = 1<<53 - 1
 

@@ -237,16 +237,18 @@ var Codes = map[Code]CodeInfo{
 
 // Problem is the body of an error response (RFC 9457), and a Go error: servers create it, and package client returns it.
 type Problem struct {
-	Type       string        `json:"type"`             // "urn:stead:problem:" and the code
-	Title      string        `json:"title"`            // the meaning of the code
-	Status     int           `json:"status"`           // HTTP status
-	Code       Code          `json:"code"`             // what went wrong, for programs
-	Detail     string        `json:"detail,omitempty"` // what went wrong, for people
-	Field      string        `json:"field,omitempty"`  // the field of the request that is invalid
-	Oldest     string        `json:"oldest,omitempty"` // with CodeVersionGone and CodeChangeGone: the oldest one that is available
-	Boot       uint64        `json:"boot,omitempty"`   // with CodeStaleBoot, if the cluster accepts older disks: the start that has registered
-	Next       string        `json:"next,omitempty"`   // what to do about it, usually a command
-	RetryAfter time.Duration `json:"-"`                // from the header Retry-After
+	Type       string        `json:"type"`              // "urn:stead:problem:" and the code
+	Title      string        `json:"title"`             // the meaning of the code
+	Status     int           `json:"status"`            // HTTP status
+	Code       Code          `json:"code"`              // what went wrong, for programs
+	Detail     string        `json:"detail,omitempty"`  // what went wrong, for people
+	Field      string        `json:"field,omitempty"`   // the field of the request that is invalid
+	Oldest     string        `json:"oldest,omitempty"`  // with CodeVersionGone and CodeChangeGone: the oldest one that is available
+	Boot       uint64        `json:"boot,omitempty"`    // with CodeStaleBoot, if the cluster accepts older disks: the start that has registered
+	Next       string        `json:"next,omitempty"`    // what to do about it, usually a command
+	RetryAfter time.Duration `json:"-"`                 // from the header Retry-After
+	Message    string        `json:"message,omitempty"` // with CodeKeySuspended: an operator's text for visitors
+	IsLasting  bool          `json:"-"`                 // only an operator ends it
 }
 
 // NewProblem returns a problem with the detail that the format and its arguments give.

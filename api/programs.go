@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // ProgramsLevel is the cluster level from which on the programs of keys can have sandboxes, releases, and limits of memory and processes.
 const ProgramsLevel = 12
 
@@ -9,6 +11,40 @@ type ProgramReport struct {
 	Starts      uint64 `json:"starts"`       // of programs, since the sidecar has started
 	Crashes     uint64 `json:"crashes"`      // programs that have failed, or have not become ready
 	MemoryBytes uint64 `json:"memory_bytes"` // resident, without what files back
+	// Failed is missing if no key has failed to start.
+	Failed *FailedKeys `json:"failed,omitempty"`
+}
+
+// FailedKeysNamed is the maximum length of FailedKeys.Examples.
+const FailedKeysNamed = 5
+
+// FailedKeys are the keys of a node whose programs have failed at their last start.
+type FailedKeys struct {
+	Count    int         `json:"count"`
+	Examples []FailedKey `json:"examples,omitempty"` // only operators see them
+}
+
+// FailedKey is a key whose program has failed at its last start.
+type FailedKey struct {
+	Key    string `json:"key"` // as EncodeKey returns it
+	Reason string `json:"reason"`
+}
+
+// Limit cuts the examples to their limits, and makes their texts printable. f may be nil.
+func (f *FailedKeys) Limit() {
+	if f == nil {
+		return
+	}
+	f.Examples = f.Examples[:min(len(f.Examples), FailedKeysNamed)]
+	for i, e := range f.Examples {
+		f.Examples[i] = FailedKey{withoutMiddle(escapeUnprintable(e.Key), 3*KeyLengthMax), withoutMiddle(escapeUnprintable(e.Reason), FileTextMax)}
+	}
+}
+
+// KeyHosts has the listed hosts that a node uses in its own requests for the service.
+type KeyHosts struct {
+	Revision Version           `json:"revision"` // of the table of hosts
+	ByKey    map[string]string `json:"by_key"`   // one host for each percent-encoded key; "" stands for all other keys
 }
 
 // KeyList is the response to GET /.stead/keys.
@@ -34,11 +70,43 @@ type Exec struct {
 	Stdin   []byte   `json:"stdin,omitempty"`
 }
 
-// ExecEvent is a line of the response to that request. The last one has a status or a problem. Without it, the outcome is not known.
+// Times of a [Shell].
+const (
+	ShellBeat    = 5 * time.Second  // both sides send a line at least so often, if need be an empty object
+	ShellIdleMax = 15 * time.Minute // a command is killed after so long without input, unless its input has ended
+)
+
+// Shell is the first line of the body of POST /.stead/key/shell. Lines of [ShellInput] follow, while the response arrives.
+type Shell struct {
+	Command []string    `json:"command"`
+	Size    *WindowSize `json:"size,omitempty"` // of the command's terminal; without it, the command has pipes
+	Term    string      `json:"term,omitempty"` // the terminal's type
+}
+
+// ShellInput is a further line of that body. If the body ends before the command does, the command is killed.
+type ShellInput struct {
+	Stdin []byte      `json:"stdin,omitempty"`
+	EOF   bool        `json:"eof,omitempty"` // closes the pipe
+	Size  *WindowSize `json:"size,omitempty"`
+}
+
+// WindowSize is the size of a terminal, in characters.
+type WindowSize struct {
+	Rows    uint16 `json:"rows"`
+	Columns uint16 `json:"columns"`
+}
+
+// ExecEvent is a line of the response to an [Exec] or a [Shell]. The last one has a status or a problem. Without it, the outcome is not known.
 type ExecEvent struct {
 	Stdout  []byte   `json:"stdout,omitempty"`
 	Stderr  []byte   `json:"stderr,omitempty"`
 	Release int      `json:"release,omitempty"` // whose files and variables the command gets; it comes before any output
-	Status  *int     `json:"status,omitempty"`  // the command has ended, and what it has written is replicated
+	Started bool     `json:"started,omitempty"` // a Shell's command runs; it comes before any output
+	Status  *int     `json:"status,omitempty"`  // the command has ended; unless there is a problem too, what it has written is replicated
 	Problem *Problem `json:"problem,omitempty"`
+}
+
+// IsElsewhere reports whether the event's problem says that another node serves the key, or soon will.
+func (e ExecEvent) IsElsewhere() bool {
+	return e.Problem != nil && (e.Problem.Code == CodeNotOwner || e.Problem.Code == CodeSlotMoving || e.Problem.Code == CodeDraining)
 }

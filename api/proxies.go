@@ -22,6 +22,17 @@ type ProxyBeat struct {
 	Traffic *TrafficReport `json:"traffic,omitempty"`
 	// Domains is missing from proxies of earlier versions, which ignore listed hosts.
 	Domains *ProxyDomains `json:"domains,omitempty"`
+	// Scheme is https if clients can use TLS, to the proxy or to a trusted one in front of it, and otherwise http.
+	Scheme string `json:"scheme,omitempty"`
+	// Certificate is missing without TLS, and from proxies of earlier versions.
+	Certificate CertificateValidity `json:"certificate,omitzero"`
+}
+
+// CertificateValidity says how long a process can use its certificate of the cluster's CA.
+type CertificateValidity struct {
+	Begins  time.Time `json:"begins"`  // when it became valid
+	Ends    time.Time `json:"ends"`    // when it or one of its chain expires
+	Overdue time.Time `json:"overdue"` // after three quarters of its life, or 30 days before a CA of its chain expires
 }
 
 // StandbyAddress is a floating address that a proxy is configured with and does not have.
@@ -76,6 +87,8 @@ type Proxy struct {
 	FloatingStandby []StandbyAddress `json:"floating_standby,omitempty"`
 	// Domains is from its last beat.
 	Domains *ProxyDomains `json:"domains,omitempty"`
+	// Certificate is from its last beat.
+	Certificate CertificateValidity `json:"certificate,omitzero"`
 	// Troubles is from its last beat; empty if the proxy is down.
 	Troubles []NodeErrors `json:"troubles,omitempty"`
 }

@@ -85,6 +85,8 @@ type Restriction struct {
 	Reason   string    `json:"reason"`
 	// ByOperator says that an operator has suspended the key, until one resumes it. Until is then in the year 9999, and Node is empty.
 	ByOperator bool `json:"by_operator,omitempty"`
+	// Message is the operator's text for visitors.
+	Message string `json:"message,omitempty"`
 }
 
 // Restrictions is the response to GET /v1/keys/suspended.
@@ -117,7 +119,7 @@ func (r Restrictions) WithoutKeys() Restrictions {
 	for i := range r.Keys {
 		r.Keys[i].Key = ""
 		if r.Keys[i].ByOperator {
-			r.Keys[i].Reason = "" // it may name the key
+			r.Keys[i].Reason, r.Keys[i].Message = "", "" // they may name the key
 		}
 	}
 	return r

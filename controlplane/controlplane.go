@@ -20,6 +20,7 @@ import (
 	"github.com/stead-io/stead/controlplane/internal/issuer"
 	"github.com/stead-io/stead/controlplane/peers"
 	"github.com/stead-io/stead/controlplane/webhooks"
+	"github.com/stead-io/stead/internal/reach"
 )
 
 const (
@@ -41,6 +42,9 @@ type Member struct {
 	dns      *dns.Server // nil if this member does not answer DNS queries
 	http     *http.Client
 	issuer   issuer.Config
+	monitor  *reach.Monitor // of the nodes that requests about keys and jobs wait for
+
+	nameserver string // see Config.nameserverHost
 
 	closeResolver func() // stops looking up the names of members and nodes
 
@@ -138,10 +142,11 @@ func (m *Member) connectParts(hasState bool) error {
 		snapshotSaver:   newSnapshotSaver(config, local.State, logger),
 		name:            config.Name, webhooks: hooks,
 	}
+	m.monitor = reach.NewMonitor(func(string, error) {})
 	m.raft = &raftRunner{
 		config: config, identity: m.identity, local: local, listener: m.raftListener, fail: m.fail, failToApply: m.failToApply, logger: logger,
 		leadership: &leadership{
-			config: config, local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks, logger: logger,
+			config: config, local: local, proposer: proposer, members: members, roster: roster, webhooks: hooks, monitor: m.monitor, logger: logger,
 			issue: func(ctx context.Context) { issuer.Run(ctx, m.issuer, m.control, logger) },
 		},
 	}
@@ -196,6 +201,11 @@ func (m *Member) run(hasState bool) {
 		Directory: m.control.directory, Join: m.config.Join, Scheme: m.config.Security.Scheme(), HTTP: m.http, Logger: m.logger,
 		Settled: func() bool { return m.State().Cluster != "" },
 		Fatal:   m.fail,
+	}
+	if own := m.config.Security.TLS; own != nil {
+		renewals := &renewer{config: m.config, control: m.control, http: m.http, started: time.Now(), lastRan: own.Validity().Begins}
+		renewals.serve(ctx, m.server.HTTP())
+		m.goroutines.Go(func() { own.KeepRenewed(ctx, renewals.renewOwn) })
 	}
 	m.goroutines.Go(func() { gossip.Run(ctx) })
 	m.goroutines.Go(func() { m.server.Run(ctx) })
@@ -253,6 +263,7 @@ func (m *Member) Close(ctx context.Context) error {
 		return errors.Join(err, errors.New("parts of the member still wait for what has failed"))
 	}
 	m.closeListeners()
+	m.monitor.Close()
 	m.http.CloseIdleConnections()
 	m.closeResolver()
 	m.fail(nil)

@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/jobdriver"
 	"github.com/stead-io/stead/controlplane/webhooks"
+	"github.com/stead-io/stead/internal/reach"
 )
 
 // leadership starts a leader for each term that this member leads.
@@ -22,6 +23,7 @@ type leadership struct {
 	members  *memberSet
 	roster   *rosterHolder
 	webhooks *webhooks.Webhooks
+	monitor  *reach.Monitor
 	issue    func(context.Context) // gets certificates for listed hosts
 	logger   *slog.Logger
 }
@@ -70,11 +72,11 @@ func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica)
 
 	var reconciling sync.WaitGroup
 	reconciling.Go(func() { newMemberReconciler(replica, s.members).run(ctx) })
-	reconciling.Go(func() { jobdriver.Run(ctx, s.local, s.proposer, s.config.Security, s.logger) })
+	reconciling.Go(func() { jobdriver.Run(ctx, s.local, s.proposer, s.config.Security, s.monitor, s.logger) })
 	reconciling.Go(func() { s.issue(ctx) })
 	defer reconciling.Wait()
 	defer s.startWebhooks(ctx)() // before the first command is accepted: webhooks start at the current end of the log
-	l.probes = newProbes(s.config.Security, func() api.ClusterID { return s.local.State().Cluster }, l.probed)
+	l.probes = newProbes(s.config.Security, func() api.ClusterID { return s.local.State().Cluster }, l.probed, s.logger)
 	defer l.probes.stop()
 	defer l.connects.Wait()
 

@@ -2,6 +2,8 @@ package controlplane
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
 	"net/http"
 	"sync"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/liveness"
+	"github.com/stead-io/stead/internal/site"
 )
 
 // probes runs the health checks of static nodes, in one goroutine per node, while this member leads.
@@ -17,6 +20,7 @@ type probes struct {
 	security transport.Security
 	cluster  func() api.ClusterID
 	report   func(id api.NodeID, healthy bool)
+	logger   *slog.Logger
 	running  map[api.NodeID]probe
 	all      sync.WaitGroup
 }
@@ -26,8 +30,8 @@ type probe struct {
 	stop    context.CancelFunc
 }
 
-func newProbes(security transport.Security, cluster func() api.ClusterID, report func(api.NodeID, bool)) *probes {
-	return &probes{security: security, cluster: cluster, report: report, running: make(map[api.NodeID]probe)}
+func newProbes(security transport.Security, cluster func() api.ClusterID, report func(api.NodeID, bool), logger *slog.Logger) *probes {
+	return &probes{security: security, cluster: cluster, report: report, logger: logger, running: make(map[api.NodeID]probe)}
 }
 
 // probed records the result of a health check.
@@ -71,12 +75,15 @@ func (p *probes) probe(ctx context.Context, node api.Registration) {
 	}
 	via.DisableKeepAlives = true
 	client := &http.Client{Transport: via, CheckRedirect: transport.NoRedirect}
-	for {
-		healthy := p.healthy(ctx, client, node)
+	for wasHealthy := true; ; {
+		err := p.check(ctx, client, node)
 		if ctx.Err() != nil {
 			return
+		} else if err != nil && wasHealthy {
+			p.logger.Warn("a static node has failed its health check", "node", node.ID, "error", err)
 		}
-		p.report(node.ID, healthy)
+		wasHealthy = err == nil
+		p.report(node.ID, wasHealthy)
 		select {
 		case <-ctx.Done():
 			return
@@ -85,21 +92,24 @@ func (p *probes) probe(ctx context.Context, node api.Registration) {
 	}
 }
 
-func (p *probes) healthy(ctx context.Context, client *http.Client, node api.Registration) bool {
+func (p *probes) check(ctx context.Context, client *http.Client, node api.Registration) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(node.Check.Interval))
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, p.security.Scheme()+"://"+api.HostPort(node.Address)+node.Check.HTTP, nil)
 	if err != nil {
-		return false
+		return err
 	}
+	new(site.Site).Complete(request, api.Settings{}, nil)
 	request.Header.Set(api.HeaderCluster, string(p.cluster())) // another node may have the address by now: it refuses the request
 	request.Header.Set(api.HeaderNode, string(node.ID))
 	response, err := client.Do(request)
 	if err != nil {
-		return false
+		return err
 	}
-	_ = response.Body.Close()
-	return response.StatusCode/100 == 2
+	if _ = response.Body.Close(); response.StatusCode/100 != 2 {
+		return fmt.Errorf("it returned %d", response.StatusCode)
+	}
+	return nil
 }
 
 // stop stops all probes and waits for them.

@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -24,7 +25,7 @@ func TestProbesWithoutNameServer(t *testing.T) {
 	names := resolver.New(server.Resolver())
 	defer names.Close()
 	results := make(chan bool)
-	probes := newProbes(transport.Security{Resolver: names}, func() api.ClusterID { return "a cluster" }, func(_ api.NodeID, healthy bool) { results <- healthy })
+	probes := newProbes(transport.Security{Resolver: names}, func() api.ClusterID { return "a cluster" }, func(_ api.NodeID, healthy bool) { results <- healthy }, slog.New(slog.DiscardHandler))
 	registration := api.Registration{
 		ID: "n1", Address: strings.Replace(node.Listener.Addr().String(), "127.0.0.1", "n1.test", 1),
 		Check: &api.Check{HTTP: "/", Interval: api.Duration(wait.Limit)},
@@ -52,11 +53,11 @@ func TestProbesNameTheNode(t *testing.T) {
 		}
 	}))
 	defer node.Close()
-	probes := newProbes(transport.Security{}, func() api.ClusterID { return "a cluster" }, nil)
+	probes := newProbes(transport.Security{}, func() api.ClusterID { return "a cluster" }, nil, nil)
 	f := func(id api.NodeID, want bool) {
 		t.Helper()
 		registration := api.Registration{ID: id, Address: node.Listener.Addr().String(), Check: &api.Check{HTTP: "/", Interval: api.Duration(wait.Limit)}}
-		if got := probes.healthy(t.Context(), node.Client(), registration); got != want {
+		if got := probes.check(t.Context(), node.Client(), registration) == nil; got != want {
 			t.Errorf("node %s is healthy: %v", id, got)
 		}
 	}

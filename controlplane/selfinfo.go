@@ -15,7 +15,7 @@ func (m *Member) selfInfo(hasState bool) api.PeerInfo {
 		ID: m.identity.ID(), Name: m.config.Name, Boot: m.identity.Boot,
 		API:      m.config.Security.Scheme() + "://" + m.config.advertised(m.APIAddr()),
 		Raft:     firstNonEmpty(m.config.RaftAdvertise, m.RaftAddr()),
-		DNS:      m.nameserverHost(),
+		DNS:      m.nameserver,
 		HasState: hasState, Expect: m.config.Expect, Level: fsm.LevelSupported,
 		Bootstrap: settingsDigest(m.config.Settings),
 	}

@@ -5,13 +5,14 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/stead-io/stead/api/processmetrics"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/httpapi"
 )
 
 // listen opens the API for every client that can authenticate, and Raft for other members only.
 func (m *Member) listen() (err error) {
-	m.apiListener, err = m.config.Security.ListenFor(m.config.Listen, transport.ClientPolicy{Optional: m.config.Tokens != nil})
+	m.apiListener, err = m.config.Security.ListenFor(m.config.Listen, transport.ClientPolicy{Optional: m.config.Tokens != nil, Renewal: true})
 	if err != nil {
 		return err
 	}
@@ -30,13 +31,22 @@ func memberTransport(security transport.Security) *http.Transport {
 func (m *Member) apiConfig() httpapi.Config {
 	config := httpapi.Config{
 		Control: m.control, HTTP: m.http, Collectors: []prometheus.Collector{m.control.webhooks}, Logger: m.logger, Tokens: m.config.Tokens,
-		Replace: m.config.replaceTimes(), Security: m.config.Security, Issuer: m.issuer,
+		Replace: m.config.replaceTimes(), Security: m.config.Security, Monitor: m.monitor, Issuer: m.issuer,
 	}
 	if m.dns != nil {
 		config.Collectors = append(config.Collectors, m.dns.Collectors()...)
 	}
 	if certificate := m.config.Security.TLS; certificate != nil {
-		config.Identified, config.CertificateExpires = true, certificate.Expires
+		config.Identified = true
+		config.Collectors = append(config.Collectors, processmetrics.Certificate(certificate)...)
+		config.Collectors = append(config.Collectors, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "stead_control_renews_certificates", Help: "1 if this member has an intermediate with which it renews certificates.",
+		}, func() float64 {
+			if certificate.CanRenew() {
+				return 1
+			}
+			return 0
+		}))
 	}
 	return config
 }

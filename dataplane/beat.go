@@ -81,10 +81,14 @@ func (p *Proxy) beatOnce(ctx context.Context) error {
 		Nack:     p.routes.Nack(),
 		Leaving:  p.leaving.Load(),
 		Domains:  p.hosts.Report(),
+		Scheme:   p.clientScheme(),
 		Troubles: p.nodeErrors.recent(time.Now(), p.breakers.openNodes()),
 	}
 	if ring := p.routes.Ring(); ring != nil && p.hosts.Table() != nil {
 		beat.Version = ring.Version()
+	}
+	if certificate := p.initialConfig.Security.TLS; certificate != nil {
+		beat.Certificate = api.CertificateValidity(certificate.Validity())
 	}
 	p.floating.report(&beat)
 	began := time.Now()
@@ -98,6 +102,14 @@ func (p *Proxy) beatOnce(ctx context.Context) error {
 		p.traffic.Received()
 	}
 	return err
+}
+
+// clientScheme returns api.ProxyBeat.Scheme.
+func (p *Proxy) clientScheme() string {
+	if config := p.currentConfig(); p.ports.https != nil || config.SecurityClients.Encrypted() || len(config.SealKey) > 0 || len(config.Trail.TrustedProxies) > 0 {
+		return "https"
+	}
+	return "http"
 }
 
 // advertised returns the address at which clients reach the proxy. Its configuration may have an IPv4 address in brackets, so that

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api/tunnel"
 	"github.com/stead-io/stead/dataplane/accesslog"
 	"github.com/stead-io/stead/dataplane/inbound"
+	"github.com/stead-io/stead/dataplane/internal/errorpages"
 	"github.com/stead-io/stead/dataplane/tracing"
 )
 
@@ -110,6 +111,9 @@ type Config struct {
 	// RefuseAlarms refuses requests for the alarms of keys, which clients could otherwise schedule with any path and headers. It is for
 	// proxies behind a gateway that restricts paths.
 	RefuseAlarms bool
+	// ErrorPages is a directory with pages such as 404.html, or ErrorPagesBuiltin. A client that prefers HTML then gets a page if Stead
+	// refuses its request. Empty: all clients get JSON.
+	ErrorPages string
 	// BodyMax is the longest body, in bytes, that is forwarded; a request with a longer one fails with 413.
 	BodyMax int64
 	// BodiesHeld is how many bytes of bodies longer than upstream.ShortBodyMax are buffered at a time, for all clients
@@ -165,6 +169,8 @@ type Config struct {
 	Origin Origin
 	// Logger is for operators; it gets nothing per request above debug level. Nil: nothing is logged.
 	Logger *slog.Logger
+
+	pages *errorpages.Pages // of ErrorPages; nil: none
 }
 
 // NewConfig returns the defaults.
@@ -195,6 +201,12 @@ func NewConfig() Config {
 		Mux:                MuxDefault,
 		MuxConnections:     runtime.GOMAXPROCS(0),
 	}
+}
+
+// readFiles reads the files that the configuration names.
+func (c *Config) readFiles() (err error) {
+	c.pages, err = errorpages.Load(c.ErrorPages)
+	return err
 }
 
 // Validate returns the first error in the configuration.

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/dataplane/forwarded"
 	"github.com/stead-io/stead/dataplane/internal/hosttable"
@@ -38,6 +40,11 @@ func (p *Proxy) certificateOf(name string) (*tls.Certificate, error) {
 	return nil, nil
 }
 
+// certifiedNames returns the names in the certificate that a client gets for a name.
+func (p *Proxy) certifiedNames(name string) []string {
+	return transport.CertificatesByName(p.certificateOf, p.initialConfig.SecurityClients.Certificate).Names(name)
+}
+
 // findHost looks up the request's host, once: all attempts of a request have the same key.
 func (x *exchange) findHost() {
 	if x.hosts = x.proxy.hosts.Table(); x.hosts != nil {
@@ -50,7 +57,7 @@ func (x *exchange) respondForHost() bool {
 	if x.host == (hosttable.Match{}) {
 		return false
 	}
-	if !x.respondToChallenge() && !x.redirectToHTTPS() && !x.refuseOtherName() {
+	if !x.respondToChallenge() && !x.redirectToHTTPS() && !x.refuseOtherName() && !x.redirectToTarget() {
 		return false
 	}
 	x.record()
@@ -64,7 +71,7 @@ func (x *exchange) respondToChallenge() bool {
 	if !isChallenge || host == nil || !host.IsOrdered || x.proxy.seal == nil {
 		return false
 	}
-	if response := x.proxy.seal.ChallengeResponse(string(token)); response != "" {
+	if response := x.proxy.seal.ForAccount(x.hosts.Account).ChallengeResponse(string(token)); response != "" {
 		x.response.writeOwn(http.StatusOK, "application/octet-stream", 0, []byte(response))
 	} else {
 		x.respondWithProblem(api.NewProblem(api.CodeNotFound, "this is not the token of a challenge"))
@@ -88,14 +95,34 @@ func (x *exchange) redirectToHTTPS() bool {
 	return true
 }
 
-// refuseOtherName refuses a request on a connection with another host's certificate. A browser then opens a new one (RFC 9110, section 7.4).
-func (x *exchange) refuseOtherName() bool {
-	name := x.conn.ServerName()
-	if name == "" || wire.EqualFold(hosttable.Name(x.head.Host), name) {
+// redirectToTarget keeps scheme, port, path and query. Nothing that the client sends can change the target's host. Browsers would keep
+// the redirect permanently, and then loop if an operator reverses it.
+func (x *exchange) redirectToTarget() bool {
+	if x.host.Exact == nil || x.host.Exact.Redirect == "" {
 		return false
 	}
-	own, used := x.host.Certified(x.started), x.hosts.Find([]byte(name)).Certified(x.started)
-	if own == nil || own == used {
+	scheme, authority, target := "http", x.host.Exact.Redirect, x.head.Target
+	if x.conn.IsTLS() || forwarded.ClientUsesTLS(&x.head.Head, forwarded.Peer{Trusted: true}) {
+		scheme = "https"
+	}
+	_, port, _ := bytes.Cut(x.head.Host, []byte{':'})
+	if _, err := strconv.ParseUint(string(port), 10, 16); err == nil {
+		authority += ":" + string(port)
+	}
+	if !bytes.HasPrefix(target, []byte{'/'}) {
+		target = []byte{'/'}
+	}
+	x.response.added = fmt.Sprintf("Location: %s://%s%s\r\nCache-Control: private, max-age=3600\r\n", scheme, authority, target)
+	x.response.writeOwn(http.StatusPermanentRedirect, "text/plain", 0, nil)
+	return true
+}
+
+// refuseOtherName refuses a request on a connection whose certificate does not cover the host. A browser then opens a new one. A trusted
+// gateway would not, and is exempt (RFC 9110, section 7.4).
+func (x *exchange) refuseOtherName() bool {
+	name := x.conn.ServerName()
+	if name == "" || x.forwarding.peer.Trusted || wire.EqualFold(hosttable.Name(x.head.Host), name) ||
+		x.host.Certified(x.started) == nil || hosttable.Covers(x.conn.CertifiedNames(), x.head.Host) {
 		return false
 	}
 	x.respondWithProblem(api.NewProblem(api.CodeWrongHost, "this connection was opened for another host than the request names"))

@@ -173,6 +173,9 @@ func (p *Proxy) Refuse(conn *inbound.Conn) {
 func (x *exchange) respondWithProblem(problem *api.Problem) {
 	if x.response.callExpired() {
 		x.response.writeCallExpired(problem)
+	} else if page := x.choosePage(problem.Status, problem.Refusal()); page != "" {
+		x.response.problem = string(problem.Code)
+		x.response.writeOwn(problem.Status, pageType, problem.RetryAfter, []byte(page))
 	} else {
 		x.response.writeProblem(problem)
 	}
@@ -213,7 +216,7 @@ func (x *exchange) relay(response upstream.Response) {
 	x.extra = x.appendForReturn(x.appendExtra(x.extra[:0]), head)
 	via := x.proxy.forwarding.viaClient[x.responseVersion(head)]
 	if status != 101 {
-		x.response.relay(response, via, x.extra)
+		x.response.relay(x.withPage(response), via, x.extra)
 		if x.response.bodyError != nil && x.response.attempt.abandoned() {
 			x.response.fault = upstream.ErrNodeDown.Error()
 		} else if x.response.bodyError != nil {

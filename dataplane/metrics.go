@@ -143,11 +143,7 @@ func (m *metrics) registerConfig(p *Proxy) {
 }
 
 func (m *metrics) registerCertificates(p *Proxy) {
-	if certificate := p.initialConfig.Security.TLS; certificate != nil {
-		m.gauge("stead_certificate_expires_timestamp_seconds", "When this process's certificate expires.", func() float64 {
-			return float64(certificate.Expires().Unix())
-		})
-	}
+	m.registry.MustRegister(processmetrics.Certificate(p.initialConfig.Security.TLS)...)
 	if certificate := p.initialConfig.SecurityClients.Certificate; certificate != nil {
 		m.gauge("stead_proxy_client_certificate_expires_timestamp_seconds", "When the certificate for clients expires.", func() float64 {
 			return float64(certificate.Expires().Unix())

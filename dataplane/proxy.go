@@ -151,7 +151,8 @@ func open(config Config, members control) (*Proxy, error) {
 
 // start starts the parts of the proxy. It begins with those that can fail.
 func (p *Proxy) start() (err error) {
-	if p.seal, err = domains.NewSeal(p.initialConfig.SealKey); err != nil {
+	p.seal, err = domains.NewSeal(p.initialConfig.SealKey)
+	if err = errors.Join(err, p.initialConfig.readFiles()); err != nil {
 		return err
 	}
 	if p.ports, err = p.listen(); err != nil {

@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"sync"
@@ -71,7 +72,7 @@ func (p *Proxy) currentConfig() *Config {
 }
 
 // Reload applies the settings that can change while the proxy runs: Deadline, BodyMax, HeadMax, HeadTimeout,
-// IdleTimeout, StreamTimeout, LongRunningTimeout, LongRunningPaths, HealthPath, RefuseAlarms, RateMin, Connections,
+// IdleTimeout, StreamTimeout, LongRunningTimeout, LongRunningPaths, HealthPath, RefuseAlarms, ErrorPages, RateMin, Connections,
 // ConnectionsPerAddress, DrainDelay and, if it has a format, AccessLog. All others are ignored. A request in flight may see a mix of old and new
 // values. Clients beyond a lower limit stay connected. If the configuration is invalid, nothing is applied.
 func (p *Proxy) Reload(config Config) error {
@@ -84,10 +85,10 @@ func (p *Proxy) Reload(config Config) error {
 	next.Deadline, next.BodyMax, next.HeadTimeout = config.Deadline, config.BodyMax, config.HeadTimeout
 	next.HeadMax, next.IdleTimeout, next.StreamTimeout = config.HeadMax, config.IdleTimeout, config.StreamTimeout
 	next.LongRunningTimeout, next.LongRunningPaths = config.LongRunningTimeout, config.LongRunningPaths
-	next.HealthPath, next.RefuseAlarms = config.HealthPath, config.RefuseAlarms
+	next.HealthPath, next.RefuseAlarms, next.ErrorPages = config.HealthPath, config.RefuseAlarms, config.ErrorPages
 	next.Connections, next.ConnectionsPerAddress = config.Connections, config.ConnectionsPerAddress
 	next.RateMin, next.DrainDelay = config.RateMin, config.DrainDelay
-	if err := next.Validate(); err != nil {
+	if err := errors.Join(next.Validate(), next.readFiles()); err != nil {
 		return fmt.Errorf("cannot reload configuration: %w", err)
 	}
 	replaceLog, err := p.replaceLog(next.AccessLog)
@@ -129,7 +130,7 @@ func (p *Proxy) inbound(config *Config) inbound.Config {
 		HeadMax: config.HeadMax, BodyMax: config.BodyMax, HeadTimeout: config.HeadTimeout, IdleTimeout: config.IdleTimeout,
 		StreamTimeout: config.StreamTimeout, RateMin: config.RateMin, Connections: config.Connections,
 		ConnectionsPerAddress: config.ConnectionsPerAddress, AllowTrailer: p.allowedTrailer,
-		Handler: p, Logger: p.logger,
+		CertifiedNames: p.certifiedNames, Handler: p, Logger: p.logger,
 	}
 }
 

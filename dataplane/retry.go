@@ -217,15 +217,17 @@ func (s *retryState) retryMisdirected(response upstream.Response) *api.Problem {
 }
 
 // retryStarting has a request sent again that has waited in its node for the program of its key. The node has not passed it on, so its
-// deadline can begin again.
+// deadline can begin again. No attempt begins just before the last deadline: it could time out, as if it had been applied.
 func (s *retryState) retryStarting(response upstream.Response) *api.Problem {
 	milliseconds, _ := parseEpoch(steadField(&response.Head().Head, api.HeaderStarting)) // a number, like an epoch
 	s.closeRefused(response)
 	config, now := s.proxy.currentConfig(), time.Now()
-	if waited := now.Sub(s.started); waited.Milliseconds() < int64(milliseconds) && waited < config.LongRunningTimeout {
+	waited := now.Sub(s.started)
+	isRenewed := waited.Milliseconds() < int64(milliseconds) && waited < config.LongRunningTimeout
+	if isRenewed {
 		s.setDeadlines(config, now)
 	}
-	if s.bodyLost() || !s.wait(time.Millisecond, nil) {
+	if s.bodyLost() || !isRenewed && s.deadline.Sub(now) < config.Deadline/4 || !s.wait(time.Millisecond, nil) {
 		return api.NewProblem(api.CodeSlotMoving, "the key's program is still starting; the request was not passed on")
 	}
 	return s.reroute()

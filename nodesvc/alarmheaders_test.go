@@ -46,16 +46,17 @@ func TestAlarmHeaders(t *testing.T) {
 	}
 	want := http.Header{
 		"X": {"acme"}, "X-User": {"ann"}, "X-Forwarded-For": {"192.0.2.1"}, "Cookie": {"a=1; b=2"}, "Content-Type": {"text/plain"}, "X-Own": {"1"},
+		"X-Forwarded-Host": {"localhost"}, "X-Forwarded-Proto": {"https"},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("the service got %v, want %v", got, want)
 	}
 
-	own := api.Alarm{Name: "own", Path: "/", Headers: map[string]string{"X-Forwarded-Proto": "https"}}
+	own := api.Alarm{Name: "own", Path: "/", Headers: map[string]string{"X-Forwarded-Proto": "http"}}
 	if err := node.Schedule(t.Context(), []byte("acme"), own); err != nil {
 		t.Fatal(err)
 	}
-	if got := <-seen; got.Get("X-Forwarded-Proto") != "https" {
+	if got := <-seen; got.Get("X-Forwarded-Proto") != "http" {
 		t.Errorf("the service's own alarm has %v", got)
 	}
 }

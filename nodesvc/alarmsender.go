@@ -19,7 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/random"
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/health"
 	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
@@ -48,9 +48,20 @@ func BeginAlarm(r *http.Request) error {
 	return alarms.Begin(r.Context())
 }
 
+// CompleteRequest makes a request of the node's own, such as a health check, look like one from a proxy: it adds what the request lacks of
+// Host and X-Forwarded-For, -Proto and -Host. The key may be nil.
+func (n *Node) CompleteRequest(r *http.Request, key []byte) {
+	var settings api.Settings
+	if view := n.View(); view != nil {
+		settings = view.Settings
+	}
+	n.membership.site.Complete(r, settings, key)
+}
+
 // alarmSender makes requests of the alarms that are due, and passes them to the service.
 type alarmSender struct {
 	slots        *nodeSlots
+	site         *site.Site
 	health       *health.Service
 	restrictions *limits.Restrictions
 	responder    *responder
@@ -92,10 +103,11 @@ func (s *alarmSender) deliver(ctx context.Context, slot api.Slot, key []byte, al
 	if handler == nil || view == nil || s.health.FailureReason(time.Now()) != "" {
 		return nil, nil, alarms.ErrNotSent
 	}
-	r, err := alarmRequest(ctx, alarm, jobcall.HostOf(view.Settings, key))
+	r, err := alarmRequest(ctx, alarm)
 	if err != nil {
 		return nil, nil, err
 	}
+	s.site.Complete(r, view.Settings, key)
 	r.Header.Set(api.HeaderKey, api.EncodeKey(key))
 	r.Header.Set(api.HeaderSlot, strconv.Itoa(int(slot)))
 	maps.Copy(r.Header, own)
@@ -134,8 +146,8 @@ func (c *requestContext) isOwnRefusal(problem api.Problem, slots engine) bool {
 	}
 }
 
-// alarmRequest returns the request of an alarm. It is for host, unless the alarm names another one.
-func alarmRequest(ctx context.Context, alarm api.Alarm, host string) (*http.Request, error) {
+// alarmRequest returns the request of an alarm.
+func alarmRequest(ctx context.Context, alarm api.Alarm) (*http.Request, error) {
 	target, err := url.ParseRequestURI(alarm.Path)
 	if err != nil {
 		return nil, err
@@ -143,7 +155,7 @@ func alarmRequest(ctx context.Context, alarm api.Alarm, host string) (*http.Requ
 	body := alarm.Content()
 	r := (&http.Request{
 		Method: alarm.Method, URL: target, RequestURI: alarm.Path, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
-		Header: make(http.Header), Body: http.NoBody, ContentLength: int64(len(body)), Host: host, RemoteAddr: "127.0.0.1:0",
+		Header: make(http.Header), Body: http.NoBody, ContentLength: int64(len(body)), RemoteAddr: "127.0.0.1:0",
 	}).WithContext(ctx)
 	if len(body) > 0 {
 		r.Body = io.NopCloser(bytes.NewReader(body))

@@ -148,6 +148,9 @@ type Config struct {
 	// the slot (see Node.HoldSlot), and bring the rest in line with the store. isDeletion is false for a copy. Nil: the node calls change.
 	AroundKeyChange func(ctx context.Context, key []byte, isDeletion bool, change func(held context.Context) error) error
 
+	// AroundRestore is called when an operator restores a slot from a backup, and must call restore once. It may be nil.
+	AroundRestore func(ctx context.Context, slot api.Slot, restore func() error) error
+
 	// CheckCopy can refuse the image of another key, see [Keyed], before a copy or a restore gives it to a key. It is not called if the
 	// operator forces that, and may be nil.
 	CheckCopy func(image io.Reader, key []byte) error

@@ -74,6 +74,9 @@ func (w *epochWriter) WriteHeader(status int) {
 	}
 }
 
+// IsRedirected reports whether the client gets a redirect in place of the response, and sends its request again.
+func (w *epochWriter) IsRedirected() bool { return w.moved || public.IsRedirected(w.ResponseWriter) }
+
 // Write sets the epoch first if the handler has not called WriteHeader.
 func (w *epochWriter) Write(body []byte) (int, error) {
 	if w.finish(); w.moved {

@@ -29,6 +29,7 @@ func (n *Node) newLimits() {
 		}
 	}
 	n.restrictions = limits.NewRestrictions()
+	n.restrictions.HasAnnexes = n.config.Programs != nil
 	n.limiter = limits.NewLimiter(n.restrictions, sizeOf)
 	n.limits = &limits.Source{ID: n.config.ID, Restrictions: n.restrictions, Logger: n.logger}
 	n.limits.Control, _ = n.control.(limits.Control)

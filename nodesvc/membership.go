@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/nodesvc/archiving"
 	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
 	"github.com/stead-io/stead/nodesvc/internal/limits"
@@ -55,6 +56,7 @@ type membership struct {
 	erasures      chan struct{} // holds a token after a beat has learned of erasures
 	hasDomains    atomic.Bool   // see api.BeatResponse.Domains
 	hasKeyRecords atomic.Bool   // see allowKeyRecords
+	site          site.Site
 	moves         movesReport
 	alarms        keyalarms.Report
 	files         filesReport
@@ -157,6 +159,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	beat.Archive = m.archive.Report()
 	if view := m.slots.view(); view != nil {
 		beat.Slots = m.meter.Next(view.Table.Bits.Slots(), time.Now())
+		m.site.Ask(&beat, view.Settings)
 	}
 	beat.Mark = m.marks.next(m.mark())
 	beat.Store = m.withLostRing(m.store.next(time.Now()))
@@ -176,6 +179,7 @@ func (m *membership) beat(ctx context.Context, session api.SessionID) error {
 	m.level.Store(int64(response.Level))
 	m.hasDomains.Store(response.Domains)
 	m.hasKeyRecords.Store(response.KeyRecords)
+	m.site.Learn(response)
 	m.archive.Take(response.Archive)
 	if response.Erasures && len(m.erasures) < cap(m.erasures) { // only beats send
 		m.erasures <- struct{}{}

@@ -168,7 +168,7 @@ func (n *Node) newParts(buckets *archiving.Buckets) {
 	n.holder = &slotHolder{slots: n.slots, life: n.life}
 	n.alarms = n.newAlarms()
 	n.alarmSender = &alarmSender{
-		slots: n.slots, health: n.health, restrictions: n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
+		slots: n.slots, site: &n.membership.site, health: n.health, restrictions: n.restrictions, responder: n.responder, stats: &n.stats, logger: n.logger,
 	}
 	n.keys = n.newKeyOperations()
 	n.archive = n.newArchiveAgent(buckets)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
@@ -122,6 +123,9 @@ func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err err
 		return err
 	}
 	config.Log, config.Reserve = opened.log, reserve(o.config.DiskReserve, opened.log)
+	if service, ok := o.config.Service.(blobWriter); ok {
+		service.WriteBlobs(o.mayWriteBlobs, func(slot api.Slot, seq ownership.Seq) (string, int) { return slotlog.BlobOf(opened.log, slot, seq) })
+	}
 	handler := &peerHandler{membership: o.membership}
 	if opened.state != api.StateNone {
 		if opened.alarms, err = o.openAlarms(layout); err != nil {
@@ -173,8 +177,17 @@ func (o slotsOpener) openLog(layout storeLayout) (slotlog.Store, error) {
 	if o.dir.path == "" {
 		return slotlog.NewMemory(), nil
 	}
-	return slotlog.OpenDisk(o.dir.file(logName), slotlog.DiskOptions{Logger: o.logger, Slots: 1 << layout.SlotBits, MustExist: o.dir.hadLog})
+	return slotlog.OpenDisk(o.dir.file(logName), slotlog.DiskOptions{
+		Logger: o.logger, Slots: 1 << layout.SlotBits, MustExist: o.dir.hadLog, MayWriteBlobs: o.mayWriteBlobs,
+	})
 }
+
+// blobWriter is a service that can keep large contents in files, as a slotstore.Store does.
+type blobWriter interface {
+	WriteBlobs(isAllowed func() bool, ofRecord func(api.Slot, ownership.Seq) (path string, size int))
+}
+
+func (o slotsOpener) mayWriteBlobs() bool { return o.membership.level.Load() >= api.BlobsLevel }
 
 // reserve returns how many bytes of the log's disk must stay free. For a log in memory that is 0.
 func reserve(configured uint64, log slotlog.Store) uint64 {

@@ -115,7 +115,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	default:
 		err = api.NewProblem(api.CodeSlotMoving, "the slot is being handed over")
 	}
-	endpoint.ProblemOf(err).WriteTo(w)
+	writeProblem(w, endpoint.ProblemOf(err))
 }
 
 // SendAgain responds to a guarded request that has had no effect, and that this node can no longer serve although it still has the slot.
@@ -123,7 +123,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 func SendAgain(w http.ResponseWriter, r *http.Request, problem *api.Problem) {
 	c := refusedContext(r)
 	if c == nil || c.route.Key == nil || c.appended.Load() {
-		problem.WriteTo(w)
+		writeProblem(w, problem)
 		return
 	}
 	status := c.responder.slots.status(c.route.Slot)

@@ -28,13 +28,29 @@ func (s *responder) redirect(w http.ResponseWriter, r *http.Request, status repl
 		w.Header().Set(api.HeaderOwner, string(status.Owner))
 		problem.Detail += "; " + string(status.Owner) + " does"
 	}
-	problem.WriteTo(w)
+	writeRefusal(w, problem)
 }
 
 func (s *responder) refuse(w http.ResponseWriter, r *http.Request, problem *api.Problem) {
 	s.stats.refused.Add(1)
 	endpoint.RespondBeforeBody(w, r)
+	writeRefusal(w, problem)
+}
+
+// writeRefusal writes a problem of Stead, of which a proxy may make a page.
+func writeRefusal(w http.ResponseWriter, problem *api.Problem) {
+	w.Header().Set(api.HeaderRefusal, problem.Refusal().Encode())
 	problem.WriteTo(w)
+}
+
+// writeProblem writes a problem that may be the service's own, as most with a status below 500 are.
+func writeProblem(w http.ResponseWriter, problem *api.Problem) {
+	switch code := problem.Code; {
+	case problem.Status >= 500, problem.Status == http.StatusTooManyRequests, code == api.CodeKeyUnknown, code == api.CodeBadKey, code == api.CodeTooLarge:
+		writeRefusal(w, problem)
+	default:
+		problem.WriteTo(w)
+	}
 }
 
 func formatEpoch(epoch api.Epoch) string { return strconv.FormatUint(uint64(epoch), 10) }

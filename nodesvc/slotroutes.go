@@ -1,6 +1,7 @@
 package nodesvc
 
 import (
+	"context"
 	"encoding/hex"
 	"errors"
 	"io"
@@ -18,10 +19,11 @@ const stateType = "application/octet-stream"
 
 // slotRoutes serves the requests with which operators list, read, restore and check slots.
 type slotRoutes struct {
-	slots     *nodeSlots
-	life      *lifecycle
-	responder *responder
-	logger    *slog.Logger
+	aroundRestore func(context.Context, api.Slot, func() error) error // see Config
+	slots         *nodeSlots
+	life          *lifecycle
+	responder     *responder
+	logger        *slog.Logger
 }
 
 // slotRequest is an operator's request for one slot.
@@ -108,7 +110,13 @@ func (s *slotRoutes) restoreState(r slotRequest) error {
 		return api.NewProblem(api.CodeInvalid, "over must be true or false").InField("over")
 	}
 	in := &stallReader{Reader: r.Body, limits: http.NewResponseController(r.w)}
-	if err := r.engine.Restore(r.Context(), r.slot, in, over); err != nil {
+	restore := func() error { return r.engine.Restore(r.Context(), r.slot, in, over) }
+	if s.aroundRestore != nil {
+		err = s.aroundRestore(r.Context(), r.slot, restore)
+	} else {
+		err = restore()
+	}
+	if err != nil {
 		return err
 	}
 	s.logger.Warn("state restored", "slot", r.slot, "actor", api.Truncate(r.Header.Get(api.HeaderActor)))

@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 	"github.com/stead-io/stead/nodesvc/internal/jobrunner"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -79,6 +80,16 @@ func (n *Node) UpdateParts(ctx context.Context, key []byte, records iter.Seq2[[]
 		c.appended.Store(true)
 	}
 	return err
+}
+
+// UpdateAnnex is [Node.UpdateParts] for a key that is stored in a given slot, whatever its hash. It is for a sidecar with a program for
+// each key, which keeps usage and logs under reserved keys.
+func (n *Node) UpdateAnnex(ctx context.Context, slot api.Slot, annex []byte, records iter.Seq2[[]byte, error]) error {
+	opened, problem := n.slots.require()
+	if problem != nil {
+		return problem
+	}
+	return opened.engine.UpdateParts(keyops.WithRequestID(ctx), slot, annex, records)
 }
 
 // nothingAppended reports whether an error guarantees that nothing was appended: that is what makes a problem

@@ -53,6 +53,18 @@ type Config struct {
 	FailFast bool
 	// Logger logs when a watch fails and when it works again. Nil discards these lines.
 	Logger *slog.Logger
+	// Send, if not nil, is called to send each request to a member, with the client's transport.
+	Send func(via http.RoundTripper, request *http.Request) (*http.Response, error)
+}
+
+// hookedTransport sends requests with Config.Send.
+type hookedTransport struct {
+	*http.Transport
+	send func(http.RoundTripper, *http.Request) (*http.Response, error)
+}
+
+func (t hookedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	return t.send(t.Transport, r)
 }
 
 // Client is a client of one control plane. It is safe for concurrent use.
@@ -82,7 +94,9 @@ func New(config Config) (*Client, error) {
 		closeResolver()
 		return nil, err
 	}
-	c.closeResolver = closeResolver
+	if c.closeResolver = closeResolver; config.Send != nil {
+		c.http.Transport = hookedTransport{via, config.Send}
+	}
 	if !config.FailFast {
 		config.Security.Resolver.Prepare(c.members.addresses()...)
 	}

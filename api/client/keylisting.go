@@ -44,9 +44,33 @@ func (c *Client) Key(ctx context.Context, key []byte) (api.KeyDetail, error) {
 // KeyLog returns the last lines that a key's program has written, at most limit; 0 means api.KeyLogLinesMax. after is empty, or Next of
 // an earlier result.
 func (c *Client) KeyLog(ctx context.Context, key []byte, after string, limit int) (api.KeyLog, error) {
+	return c.KeyLogSince(ctx, key, time.Time{}, after, limit)
+}
+
+// KeyLogSince is KeyLog for the lines from a time on. Unless that is zero, a limit of 0 means all of them.
+func (c *Client) KeyLogSince(ctx context.Context, key []byte, since time.Time, after string, limit int) (api.KeyLog, error) {
 	values := pageValues(after, limit)
-	values.Set("key_hex", hex.EncodeToString(key))
+	if values.Set("key_hex", hex.EncodeToString(key)); !since.IsZero() {
+		values.Set("since", since.Format(time.RFC3339Nano))
+	}
 	return call[api.KeyLog](ctx, c, get("read the key's output", "/v1/keys/logs", values).slow(keyTimeout))
+}
+
+// UsageQuery selects a page of usage.
+type UsageQuery struct {
+	Key      []byte    // nil: all keys
+	From, To time.Time // the first and the last day
+	After    string    // Next of the page before
+}
+
+// Usage returns a page of what keys have used. If a slot does not respond, it fails.
+func (c *Client) Usage(ctx context.Context, query UsageQuery) (api.UsagePage, error) {
+	values := pageValues(query.After, 0)
+	values.Set("from", query.From.UTC().Format(time.DateOnly))
+	if values.Set("to", query.To.UTC().Format(time.DateOnly)); query.Key != nil {
+		values.Set("key_hex", hex.EncodeToString(query.Key))
+	}
+	return call[api.UsagePage](ctx, c, get("read the usage", "/v1/keys/usage", values).slow(keyPageTimeout))
 }
 
 func pageValues(after string, limit int) url.Values {

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/stead-io/stead/api/build"
+	"github.com/stead-io/stead/api/transport"
 )
 
 // NewRegistry returns a registry with the build that runs, and what Go and the operating system report about the process.
@@ -20,4 +21,19 @@ func NewRegistry() *prometheus.Registry {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
 	return registry
+}
+
+// Certificate returns the metrics of a process's certificate. There are none without TLS.
+func Certificate(certificate *transport.TLS) []prometheus.Collector {
+	if certificate == nil {
+		return nil
+	}
+	return []prometheus.Collector{
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "stead_certificate_expires_timestamp_seconds", Help: "When this process's certificate or its CA expires.",
+		}, func() float64 { return float64(certificate.Expires().Unix()) }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "stead_certificate_overdue_timestamp_seconds", Help: "When its renewal is overdue, or its CA has 30 days left.",
+		}, func() float64 { return float64(certificate.Validity().Overdue.Unix()) }),
+	}
 }

@@ -66,6 +66,14 @@ func (c *Certificate) ReplaceWith(other *Certificate) { c.loaded.Store(other.loa
 // Expires returns when the certificate expires.
 func (c *Certificate) Expires() time.Time { return c.loaded.Load().Get().Leaf.NotAfter }
 
+// Names returns the DNS names in the certificate that a client gets if it asks for a name.
+func (c *Certificate) Names(asked string) []string {
+	if found, _ := c.get(&tls.ClientHelloInfo{ServerName: asked}); found != nil && found.Leaf != nil {
+		return found.Leaf.DNSNames
+	}
+	return nil
+}
+
 // listen returns a listener with TLS 1.2 or later, and with HTTP/2 and HTTP/1.1.
 func (c *Certificate) listen(on net.Listener) net.Listener {
 	return tls.NewListener(on, &tls.Config{

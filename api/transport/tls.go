@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api/durable"
@@ -20,43 +22,77 @@ type Files struct{ Cert, Key, CA string }
 // TLS has this process's certificate and the cluster's CA. Their files can be replaced at any time; new connections then use the
 // new content.
 type TLS struct {
+	files  Files
+	logger *slog.Logger
 	loaded *durable.Reloading[keyMaterial]
+
+	renewable bool                   // the certificate may have expired when it is loaded
+	keptAt    string                 // the file for renewed certificates, if any
+	renewed   atomic.Pointer[[]byte] // the last renewed chain, in PEM format
 }
 
 // keyMaterial is the content of the files.
 type keyMaterial struct {
-	certificate *tls.Certificate // nil if there is only a CA
-	identity    Identity         // of the certificate
+	certificate *tls.Certificate    // nil if there is only a CA
+	chain       []*x509.Certificate // from the certificate to the CA
+	identity    Identity            // of the certificate
+	validity    Validity
 	authorities *x509.CertPool
+	renewed     atomic.Pointer[keyMaterial] // the same with a renewed certificate, if any
 }
 
 // LoadTLS loads the files. It logs when they are replaced, and when the new ones are invalid. A new certificate must have the
 // same identity.
 func LoadTLS(files Files, logger *slog.Logger) (*TLS, error) {
-	var own Identity
-	read := func() (*keyMaterial, error) {
-		fresh, err := readMaterial(files)
-		if err == nil && own != (Identity{}) && fresh.identity != own {
-			return nil, fmt.Errorf("the new certificate is for %s, not for %s", fresh.identity, own)
-		}
-		return fresh, err
+	return (&TLS{files: files, logger: logger}).load()
+}
+
+func (t *TLS) load() (_ *TLS, err error) {
+	paths := []string{t.files.CA}
+	if t.files.Cert != "" || t.files.Key != "" {
+		paths = append(paths, t.files.Cert, t.files.Key)
 	}
-	paths := []string{files.CA}
-	if files.Cert != "" || files.Key != "" {
-		paths = append(paths, files.Cert, files.Key)
-	}
-	loaded, err := durable.NewReloading(paths, read, func(err error) {
+	t.loaded, err = durable.NewReloading(paths, t.read, func(err error) {
 		if err != nil {
-			logger.Warn("the new TLS files are invalid; the previous ones stay in use", "error", err)
+			t.logger.Warn("the new TLS files are invalid; the previous ones stay in use", "error", err)
 			return
 		}
-		logger.Info("using the new TLS files")
+		t.logger.Info("using the new TLS files")
 	})
 	if err != nil {
 		return nil, err
 	}
-	own = loaded.Get().identity
-	return &TLS{loaded}, nil
+	return t, nil
+}
+
+// read reads the files. An expired certificate never replaces a valid one.
+func (t *TLS) read() (*keyMaterial, error) {
+	fresh, err := readMaterial(t.files)
+	if err != nil || fresh.certificate == nil {
+		return fresh, err
+	}
+	if chain := t.renewed.Load(); chain != nil {
+		renewed, _ := fresh.with(*chain) // nil if it is damaged, or of earlier files
+		fresh.renewed.Store(renewed)
+	}
+	isFirst, ends := t.loaded == nil, fresh.newest().validity.Ends
+	switch {
+	case !isFirst && fresh.identity != t.Identity():
+		return nil, fmt.Errorf("the new certificate is for %s, not for %s", fresh.identity, t.Identity())
+	case time.Now().After(ends) && (!t.renewable || !isFirst && time.Now().Before(t.Expires())):
+		return nil, fmt.Errorf("cannot use the certificate %s: it or its CA has expired at %s", t.files.Cert, ends.Format(time.RFC3339))
+	}
+	return fresh, nil
+}
+
+// current returns what new connections use.
+func (t *TLS) current() *keyMaterial { return t.loaded.Get().newest() }
+
+func (m *keyMaterial) newest() *keyMaterial {
+	if renewed := m.renewed.Load(); renewed != nil {
+		return renewed
+	}
+	return m
 }
 
 func readMaterial(files Files) (*keyMaterial, error) {
@@ -72,14 +108,22 @@ func readMaterial(files Files) (*keyMaterial, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot load the certificate %s: %w", files.Cert, err)
 	}
-	m.certificate = &pair
-	if m.identity, err = CertificateIdentity(pair.Leaf); err == nil {
-		err = m.verify(append([]*x509.Certificate{pair.Leaf}, intermediates(pair)...), x509.ExtKeyUsageClientAuth)
-	}
-	if err != nil {
+	if err := m.setCertificate(pair); err != nil {
 		return nil, fmt.Errorf("cannot use the certificate %s: %w", files.Cert, err)
 	}
 	return m, nil
+}
+
+// setCertificate verifies this process's certificate, which may have expired.
+func (m *keyMaterial) setCertificate(pair tls.Certificate) (err error) {
+	if m.identity, err = CertificateIdentity(pair.Leaf); err != nil {
+		return err
+	}
+	if m.chain, err = m.verifyExpired(chainOf(pair), x509.ExtKeyUsageClientAuth); err != nil {
+		return err
+	}
+	m.certificate, m.validity = &pair, validityOf(m.chain)
+	return nil
 }
 
 func readAuthorities(path string) (*x509.CertPool, error) {
@@ -94,8 +138,9 @@ func readAuthorities(path string) (*x509.CertPool, error) {
 	return authorities, nil
 }
 
-// intermediates returns the certificates between the CA and the process's certificate.
-func intermediates(pair tls.Certificate) (chain []*x509.Certificate) {
+// chainOf returns a certificate, followed by those between it and the CA.
+func chainOf(pair tls.Certificate) []*x509.Certificate {
+	chain := []*x509.Certificate{pair.Leaf}
 	for _, raw := range pair.Certificate[1:] {
 		if certificate, err := x509.ParseCertificate(raw); err == nil {
 			chain = append(chain, certificate)
@@ -104,28 +149,27 @@ func intermediates(pair tls.Certificate) (chain []*x509.Certificate) {
 	return chain
 }
 
-// verify checks a chain up to the CA. It does not check host names: the identity is in the subject, and addresses change.
-func (m *keyMaterial) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage) error {
+// verify checks a chain up to the CA, and returns it with the CA that lasts longest. It does not check host names: the identity is in
+// the subject, and addresses change.
+func (m *keyMaterial) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, at time.Time) ([]*x509.Certificate, error) {
 	intermediates := x509.NewCertPool()
 	for _, certificate := range chain[1:] {
 		intermediates.AddCert(certificate)
 	}
-	_, err := chain[0].Verify(x509.VerifyOptions{
-		Roots: m.authorities, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{usage},
+	chains, err := chain[0].Verify(x509.VerifyOptions{
+		Roots: m.authorities, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{usage}, CurrentTime: at,
 	})
-	return err
+	if err != nil {
+		return nil, err
+	}
+	return slices.MaxFunc(chains, func(a, b []*x509.Certificate) int { return a[len(a)-1].NotAfter.Compare(b[len(b)-1].NotAfter) }), nil
 }
 
 // Identity returns the identity in this process's certificate, or the zero value if it has none.
 func (t *TLS) Identity() Identity { return t.loaded.Get().identity }
 
-// Expires returns when this process's certificate expires, or the zero value if it has none.
-func (t *TLS) Expires() time.Time {
-	if m := t.loaded.Get(); m.certificate != nil {
-		return m.certificate.Leaf.NotAfter
-	}
-	return time.Time{}
-}
+// Expires returns when this process's certificate or one of its chain expires, or the zero value if it has none.
+func (t *TLS) Expires() time.Time { return t.Validity().Ends }
 
 // ClientPolicy says which clients a listener accepts. The zero value accepts every certificate of the cluster's CA.
 type ClientPolicy struct {
@@ -135,6 +179,8 @@ type ClientPolicy struct {
 	Internal bool
 	// Optional accepts clients without a certificate, too. They authenticate with a token.
 	Optional bool
+	// Renewal accepts [ProtocolRenewal], also with an expired certificate. The server must pass such connections to [TLS.ServeRenewal].
+	Renewal bool
 }
 
 var errOtherRole = errors.New("certificates with this role are not accepted here")
@@ -144,8 +190,8 @@ var errOtherRole = errors.New("certificates with this role are not accepted here
 func (t *TLS) serverConfig(clients ClientPolicy) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-			m := t.loaded.Get()
+		GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			m := t.current()
 			config := &tls.Config{
 				MinVersion:             tls.VersionTLS13,
 				Certificates:           []tls.Certificate{*m.certificate},
@@ -157,6 +203,9 @@ func (t *TLS) serverConfig(clients ClientPolicy) *tls.Config {
 			}
 			if clients.Optional {
 				config.ClientAuth = tls.VerifyClientCertIfGiven
+			}
+			if clients.Renewal && slices.Contains(hello.SupportedProtos, ProtocolRenewal) {
+				m.renewalConfig(config)
 			}
 			return config, nil
 		},
@@ -181,13 +230,13 @@ func (c ClientPolicy) verify(state tls.ConnectionState) error {
 
 // clientConfig returns the configuration of a connection to a process with the expected identity.
 func (t *TLS) clientConfig(expected Identity) *tls.Config {
-	m := t.loaded.Get()
+	m := t.current()
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		// This disables the check of the host name. VerifyConnection verifies the certificate instead.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(state tls.ConnectionState) error {
-			if err := m.verify(state.PeerCertificates, x509.ExtKeyUsageServerAuth); err != nil {
+			if _, err := m.verify(state.PeerCertificates, x509.ExtKeyUsageServerAuth, time.Now()); err != nil {
 				return err
 			}
 			peer, err := CertificateIdentity(state.PeerCertificates[0])

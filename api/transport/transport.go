@@ -42,6 +42,13 @@ type Security struct {
 	Certificate *Certificate
 	// Resolver looks up the names that Dial connects to. Nil means that each connection looks up its name.
 	Resolver *resolver.Resolver
+	// Dialer, if not nil, makes the connections of Dial, such as through a tunnel. It gets names as they are.
+	Dialer Dialer
+}
+
+// Dialer makes TCP connections. *net.Dialer implements it.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // WithResolver returns s with a Resolver, and a function that closes it. If s has one already, the function does nothing.
@@ -162,7 +169,7 @@ func onlyLoopback(addresses []net.IP) error {
 
 // Dial connects to host:port over TCP. With TLS, the peer must have the expected identity, and protocols are offered with ALPN.
 func (s Security) Dial(ctx context.Context, address string, expected Identity, protocols ...string) (net.Conn, error) {
-	if s.Resolver == nil || !resolver.HasName(address) {
+	if s.Resolver == nil || s.Dialer != nil || !resolver.HasName(address) {
 		return s.connect(ctx, address, expected, protocols)
 	}
 	return s.dialName(ctx, address, expected, protocols)
@@ -175,9 +182,13 @@ func (s Security) dialName(ctx context.Context, address string, expected Identit
 	})
 }
 
-func (s Security) connect(ctx context.Context, address string, expected Identity, protocols []string) (net.Conn, error) {
-	dialer := net.Dialer{Timeout: DialTimeout}
-	conn, err := dialer.DialContext(ctx, "tcp", address)
+func (s Security) connect(ctx context.Context, address string, expected Identity, protocols []string) (conn net.Conn, err error) {
+	if s.Dialer != nil {
+		conn, err = s.Dialer.DialContext(ctx, "tcp", address)
+	} else {
+		dialer := net.Dialer{Timeout: DialTimeout}
+		conn, err = dialer.DialContext(ctx, "tcp", address)
+	}
 	if err != nil || s.TLS == nil {
 		return conn, err
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net/http"
 	"sync"
 	"syscall"
@@ -109,18 +108,13 @@ func (o *clientFlags) backupConfig(s *clientCommand, parallel int, line *progres
 // nodesConfig returns the configuration for requests to nodes, with the operator's certificate. closeResolver stops looking up the
 // names of nodes. The first request that changes something puts the command into the history.
 func (o *clientFlags) nodesConfig(s *clientCommand) (config slotclient.Config, closeResolver func(), err error) {
-	warnings := slog.New(slog.NewTextHandler(s.command.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	loaded, err := o.tls.load(warnings)
+	security, err := o.security(warningsOf(s.command))
 	if err != nil {
 		return slotclient.Config{}, nil, err
 	}
-	security, closeResolver := transport.Security{TLS: loaded}.WithResolver()
-	actor := o.actor
-	if actor == "" {
-		actor = defaultActor()
-	}
+	security, closeResolver = security.WithResolver()
 	return slotclient.Config{
-		Cluster: s.Client, Scheme: security.Scheme(), Actor: actor, BeforeWrite: s.beginRecord,
+		Cluster: s.Client, Scheme: security.Scheme(), Actor: o.actorName(), BeforeWrite: s.beginRecord, Monitor: o.silent.Monitor,
 		Node: func(id api.NodeID) *http.Transport {
 			return security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
 		},

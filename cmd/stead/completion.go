@@ -33,16 +33,17 @@ func (o *clientFlags) complete(arguments int, list func(context.Context, *client
 			return nil, none
 		}
 		command.SetErr(io.Discard) // warnings would be in the middle of the line that is typed
-		if o.findCluster(command) != nil {
+		ctx, cancel := context.WithTimeout(client.WithConsistency(context.Background(), "stale"), completionTimeout)
+		defer cancel()
+		if o.findCluster(command) != nil || o.reach(ctx, command, true) != nil {
 			return nil, none
 		}
+		defer o.found.close()
 		c, err := o.connect(command, o.control...)
 		if err != nil {
 			return nil, none
 		}
 		defer c.Close()
-		ctx, cancel := context.WithTimeout(client.WithConsistency(context.Background(), "stale"), completionTimeout)
-		defer cancel()
 		return list(ctx, c), none
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"time"
@@ -87,12 +86,9 @@ func (o *clientFlags) serveConsole(s *clientCommand, listen string, open bool) e
 }
 
 func (o *clientFlags) consoleConfig(s *clientCommand) (config console.Config, err error) {
-	logger := slog.New(slog.NewTextHandler(s.command.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	config = console.Config{Actor: o.actor}
-	if config.Actor == "" {
-		config.Actor = defaultActor()
-	}
-	if config.Security.TLS, err = o.tls.load(logger); err != nil {
+	logger := warningsOf(s.command)
+	config = console.Config{Actor: o.actorName()}
+	if config.Security, err = o.security(logger); err != nil {
 		return config, err
 	}
 	if config.Token, err = o.token(logger); err != nil {

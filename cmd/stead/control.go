@@ -37,7 +37,7 @@ var controlFlagGroups = []flagGroup{
 	{"Flags for the network", "advertise raft-advertise node-cidr member-round-trip"},
 	{"Flags for nodes and members that join or fail", "plan-delay replace-after replace-last-after evict-share evict-window member-dead-after"},
 	{"Flags for certificates of hosts", "seal-key acme-email acme-url acme-ca acme-dns"},
-	{"Flags for DNS", "dns-listen dns-zone dns-mode dns-ttl insecure-dns"},
+	{"Flags for DNS", "dns-listen dns-advertise dns-zone dns-mode dns-ttl insecure-dns"},
 	{"Flags for snapshots and webhooks", "snapshot-dir snapshot-every snapshot-keep webhook webhook-key-file"},
 	{"Flags for the Raft log", "raft-snapshot-interval raft-snapshot-threshold raft-trailing-logs"},
 }
@@ -109,6 +109,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 func (f *controlFlags) addDNS(command *cobra.Command) {
 	flags, config := command.Flags(), &f.config.DNS
 	flags.StringVar(&config.Listen, "dns-listen", config.Listen, "`address` of the DNS server for the addresses of proxies, UDP and TCP; by default there is none")
+	flags.StringVar(&config.Advertise, "dns-advertise", "", "`host` at which resolvers reach --dns-listen, such as the public address behind NAT")
 	flags.StringVar(&config.Zone, "dns-zone", config.Zone, "`name` for which DNS returns the proxies")
 	flags.StringVar(&f.dnsMode, "dns-mode", string(config.Mode), "which proxies DNS returns: healthy or all")
 	flags.DurationVar(&config.TTL, "dns-ttl", config.TTL, "how long resolvers may cache a response")
@@ -172,7 +173,7 @@ func (f *controlFlags) complete(command *cobra.Command) (config controlplane.Con
 	if config.Logger, err = f.logger(command); err != nil {
 		return config, err
 	}
-	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleMember, Name: config.Name}); err != nil {
+	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleMember, Name: config.Name}, config.DataDir); err != nil {
 		return config, err
 	}
 	if f.tokenFile != "" {

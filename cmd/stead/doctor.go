@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 
@@ -22,7 +21,7 @@ func doctorCommand() *cobra.Command {
 		Use:   "doctor",
 		Short: "Find problems of a cluster, and say what to do about them",
 		Long: `Find problems of a cluster, and say what to do about them. The checks cover members, quorum, clocks, log,
-versions, disks, ports, ring, nodes, proxies, traffic, files, archive, alarms, warnings and history. They send requests to
+versions, disks, ports, TLS, ring, nodes, proxies, traffic, files, archive, alarms, warnings and history. They send requests to
 all processes from this machine, and change nothing; a node writes and deletes one object in the archive's bucket.
 They also work if a part of the control plane is down.
 
@@ -41,17 +40,17 @@ type doctorReport struct {
 }
 
 func (o *clientFlags) gatherAndCheck(s *clientCommand) error {
-	warnings := slog.New(slog.NewTextHandler(s.command.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	loaded, err := o.tls.load(warnings)
+	security, err := o.security(warningsOf(s.command))
 	if err != nil {
 		return err
 	}
 	config := doctor.Config{
 		Ask:     func(address string) (doctor.Asker, error) { return o.connect(s.command, address) },
-		Metrics: metricsOver(transport.Security{TLS: loaded}),
+		TLS:     security.TLS,
+		Metrics: metricsOver(security),
 		// To check whether a port is open, no certificate is needed.
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
-			return transport.Security{}.Dial(ctx, address, transport.Identity{})
+			return transport.Security{Dialer: security.Dialer}.Dial(ctx, address, transport.Identity{})
 		},
 	}
 	for _, member := range o.control {

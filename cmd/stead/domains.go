@@ -24,7 +24,9 @@ const domainsLong = `List the hosts that belong to keys or have certificates. Th
 const domainsAddLong = `Send all requests for a host to a key. The command ends when the proxies do so; a certificate follows if the members have
 --acme-email. Without KEY, the key rules decide, and the host only gets a certificate.
 
-Add a host again to replace its certificate with your own, or to repeat a failed order now.`
+Add a host again to replace its certificate with your own, or to repeat a failed order now.
+
+With --redirect, the proxies redirect its requests to another host, with path and query. Add it again with KEY to end that.`
 
 var domainColumns = []string{"HOST", "KEY", "STATE", "SOURCE", "EXPIRES", "PROBLEM"}
 
@@ -35,6 +37,9 @@ func domainsCommand() *cobra.Command {
 		list, err := s.Domains(s.command.Context(), "")
 		if err != nil {
 			return err
+		}
+		if list.Account != "" {
+			s.say("account at the CA: %s", list.Account)
 		}
 		return s.print(list, func(t *table) { *t = domainsTable(list.Domains...) })
 	})
@@ -47,6 +52,9 @@ func domainsTable(hosts ...api.Domain) table {
 	for _, host := range hosts {
 		if !host.Retry.IsZero() {
 			host.Problem += "; next order: " + formatTime(host.Retry)
+		}
+		if host.Redirect != "" {
+			host.Host += " -> " + host.Redirect
 		}
 		t.add(host.Host, printableKey(cmp.Or(host.Key, "-")), host.State, cmp.Or(host.Source, "-"), cmp.Or(formatTime(host.Expires), "-"), host.Problem)
 	}
@@ -64,14 +72,15 @@ func domainsAddCommand(o *clientFlags) *cobra.Command {
 	f := &domainsAddFlags{}
 	command := &cobra.Command{
 		Use: "add HOST [KEY]", Short: "Route a host to a key, and give it a certificate", Long: domainsAddLong, Args: cobra.RangeArgs(1, 2), RunE: o.run(f.run),
-		Example: "  stead domains add shop.acme.com acme\n  stead domains add '*.example.com' --cert fullchain.pem --cert-key privkey.pem",
+		Example: "  stead domains add shop.acme.com acme\n  stead domains add www.acme.com --redirect acme.com\n  stead domains add '*.example.com' --cert fullchain.pem --cert-key privkey.pem",
 	}
 	flags := command.Flags()
 	flags.StringVar(&f.cert, "cert", "", "PEM `file` with your own certificate, followed by its chain; you renew it")
 	flags.StringVar(&f.certKey, "cert-key", "", "PEM `file` with its private key, unless --cert has that too")
+	flags.StringVar(&f.Redirect, "redirect", "", "`host` to which all requests are redirected")
 	flags.BoolVar(&f.Renew, "renew", false, "order a certificate now, also in place of your own, which serves until then")
 	flags.BoolVar(&f.SkipDNSCheck, "skip-dns-check", false, "order certificates even if the members' resolver does not lead to the proxies")
-	flags.BoolVar(&f.Force, "force", false, "add the host although no-key=any or sticky has served it so far")
+	flags.BoolVar(&f.Force, "force", false, "add the host although no-key=any or sticky has served it so far, or redirect it although it leads to another key")
 	flags.BoolVar(&f.isHex, "hex", false, "the key is in hex")
 	return command
 }
@@ -80,6 +89,9 @@ func (f *domainsAddFlags) run(s *clientCommand, args []string) error {
 	keys, err := encodeKeyArguments(args[1:], f.isHex)
 	if err = cmp.Or(err, f.readCertificate()); err != nil {
 		return err
+	}
+	if s.command.Flags().Changed("redirect") && f.Redirect == "" {
+		return usage("--redirect needs a host; to end a redirect, add the host with its key, or remove it")
 	}
 	f.Host, f.Key = args[0], cmp.Or(keys...)
 	added, err := s.AddDomain(s.command.Context(), f.DomainAdd)
@@ -92,7 +104,9 @@ func (f *domainsAddFlags) run(s *clientCommand, args []string) error {
 	if strings.Count(f.Certificate, "BEGIN CERTIFICATE") == 1 {
 		s.say("%s has no chain: only clients that trust its issuer itself accept it", f.cert)
 	}
-	if key, err := api.DecodeKey(added.Key); err != nil {
+	if key, err := api.DecodeKey(added.Key); err != nil && added.Redirect != "" {
+		s.say("%s belongs to no key: it redirects until you remove it", added.Host)
+	} else if err != nil {
 		s.say("%s belongs to no key: the key rules decide for each request", added.Host)
 	} else if detail, err := s.Key(s.command.Context(), key); err == nil && !detail.HasState {
 		s.say("key %s has no state yet", printableKey(added.Key))
@@ -150,5 +164,9 @@ func keyOfHost(s *clientCommand, host string) (string, error) {
 	if err != nil || len(list.Domains) == 0 {
 		return "", err
 	}
-	return list.Domains[len(list.Domains)-1].Key, nil // a wildcard comes first
+	listed := list.Domains[len(list.Domains)-1] // a wildcard comes first
+	if listed.Redirect != "" {
+		s.say("proxies redirect this host to %s", listed.Redirect)
+	}
+	return listed.Key, nil
 }

@@ -20,6 +20,7 @@ These flags have another variable, or none:
   export --out               none
   keys create --always-awake --env --env-file --program --release --settings  none
   keys each --no-wait        STEAD_DETACH
+  keys exec --interactive --tty  none
   keys set --always-awake --env --env-file --force --program --release --settings --unset  none
   members add --timeout      STEAD_WAIT
   members replace --timeout  STEAD_WAIT

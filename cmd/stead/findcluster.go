@@ -28,42 +28,81 @@ const localTimeout = time.Second
 // readingCommands change nothing in a cluster, whatever their flags. All others count as changing, so a new command is safe by default.
 var readingCommands = []string{
 	"alarms", "alarms show", "archive export", "archive history", "archive status", "cluster", "cluster show", "doctor", "domains", "explain",
-	"export", "jobs", "jobs list", "jobs show", "keys", "keys erasures", "keys kept", "keys logs", "keys show", "keys sql", "keys suspended", "members",
-	"nodes", "nodes wait", "programs", "proxies", "ring", "ring diff", "ring history", "ring load", "ring locate", "ring show", "ring watch",
-	"slots", "slots show", "snapshot save", "top",
+	"export", "jobs", "jobs list", "jobs show", "keys", "keys erasures", "keys kept", "keys logs", "keys show", "keys sql", "keys suspended",
+	"keys usage", "members", "nodes", "nodes wait", "programs", "proxies", "ring", "ring diff", "ring history", "ring load", "ring locate", "ring show", "ring watch",
+	"setup snapshot", "slots", "slots show", "snapshot save", "top",
 }
 
-// findCluster takes the members and the certificate from a stead.toml, unless --control is set. People run stead dev in the same
-// directory, and a change that is meant for it must never reach their machines.
-func (o *clientFlags) findCluster(command *cobra.Command) error {
-	named := os.Getenv(clusterVariable)
-	if _, err := os.Lstat(spec.FileName); command.Flags().Changed("control") || named == "" && err != nil {
+// foundCluster is a cluster of stead setup that a command has found by itself.
+type foundCluster struct {
+	directory *setup.Directory // of a stead.toml
+	machine   *setup.Machine   // on which the command runs as root
+	ownTLS    bool             // flags name the certificate
+	setup.Access
+}
+
+// findCluster takes the members and the certificate from a stead.toml, or else from this machine, unless --control is set. People run
+// stead dev in the same directory, and a change that is meant for it must never reach their machines.
+func (o *clientFlags) findCluster(command *cobra.Command) (err error) {
+	if command.Flags().Changed("control") {
 		return nil
 	}
-	directory, err := setup.Open(cmp.Or(named, "."))
-	if err != nil {
-		return advisedError{err, "correct that, or name a cluster with --control"}
+	named, found := os.Getenv(clusterVariable), foundCluster{ownTLS: o.tls != tlsFlags{}}
+	var origin string
+	var files transport.Files
+	if _, err = os.Lstat(spec.FileName); named != "" || err == nil {
+		if found.directory, err = setup.Open(cmp.Or(named, ".")); err != nil {
+			return advisedError{err, "correct that, or name a cluster with --control"}
+		}
+		origin, _ = filepath.Abs(found.directory.Path(spec.FileName))
+		found.Control, files = found.directory.Control(), found.directory.Operator()
+	} else if found.machine, err = setup.ThisMachine(); err == nil {
+		origin, found.Control, files = "this machine", found.machine.Control(), found.machine.Operator()
+	} else {
+		return nil
 	}
-	file, _ := filepath.Abs(directory.Path(spec.FileName))
-	found := fmt.Sprintf("the cluster of %s at %s", file, directory.Control())
+	description := fmt.Sprintf("the cluster of %s at %s", origin, found.Control)
 	if named == "" {
 		switch local, address := localCluster(o.control[0]); {
 		case local == "":
 		case slices.Contains(readingCommands, strings.TrimPrefix(command.CommandPath(), "stead ")):
-			found += ", not " + local
+			description += ", not " + local
 		default:
 			return advisedError{
-				fmt.Errorf("this could change two clusters: %s, and %s", local, found),
-				fmt.Sprintf("for the first, set STEAD_CONTROL=%s; for the second, begin the command with %s=.", address, clusterVariable),
+				fmt.Errorf("this could change two clusters: %s, and %s", local, description),
+				fmt.Sprintf("for the first, set STEAD_CONTROL=%s; for the second, go to its %s, and begin the command with %s=.", address, spec.FileName, clusterVariable),
 			}
 		}
 	}
-	command.PrintErrln("using " + found)
-	o.control, o.isFromFile = strings.Split(directory.Control(), ","), true
-	if o.tls == (tlsFlags{}) {
-		o.tls.files = directory.Operator()
+	command.PrintErrln("using " + description)
+	if o.control, o.found = strings.Split(found.Control, ","), found; !found.ownTLS {
+		o.tls.files = files
 	}
 	return nil
+}
+
+// reach opens the way to a cluster that findCluster has found. If isQuiet is set, it asks no question.
+func (o *clientFlags) reach(ctx context.Context, command *cobra.Command, isQuiet bool) (err error) {
+	switch found := &o.found; {
+	case found.machine != nil && !found.ownTLS:
+		if err := transport.RenewFiles(ctx, o.tls.files, o.control); err != nil {
+			command.PrintErrf("warning: %v\n", err)
+		}
+	case found.directory != nil:
+		say := func(format string, args ...any) { command.PrintErrln(escapeControls(fmt.Sprintf(format, args...))) }
+		caller := setup.Caller{Name: defaultActor(), NeedsCertificate: !found.ownTLS, Say: say, IsQuiet: isQuiet}
+		if found.Access, err = found.directory.Reach(ctx, caller); err != nil {
+			return advisedError{err, "see that ssh reaches the machines, and that stead setup apply has ended well"}
+		}
+		o.control = strings.Split(found.Control, ",")
+	}
+	return nil
+}
+
+func (f foundCluster) close() {
+	if f.Gateway != nil {
+		f.Gateway.Close()
+	}
 }
 
 // localCluster describes a stead dev that responds or hangs at the default address, or that runs in this directory with other ports.

@@ -7,11 +7,13 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/cmd/stead/internal/keyclient"
+	"github.com/stead-io/stead/internal/site"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/internal/terminal"
 	"github.com/stead-io/stead/nodesvc/sidecar"
@@ -29,7 +31,10 @@ meanwhile, and its requests wait. The sidecars need --per-key and --allow-exec.
 
 The command can have {data}, {key} and {release}, and has the program's variables and confinement. It gets this command's input, up to
 16 MiB, unless that is a terminal. Its exit code is this command's, once its writes are replicated. If it is killed, for
-example by Ctrl-C, they are undone.`
+example by Ctrl-C, they are undone.
+
+With -i, it gets the input as it comes, without a limit. With -t, it also has a terminal. Either is killed after 15 minutes without
+input, and if the key is deleted, restored or restarted.`
 
 // keyChangeCommands returns the commands for keys that have programs of their own.
 func keyChangeCommands(o *clientFlags) []*cobra.Command {
@@ -39,6 +44,7 @@ func keyChangeCommands(o *clientFlags) []*cobra.Command {
 	f.add(create.Flags(), false)
 	create.Flags().BoolVar(&f.asked.Force, "force", false, "create keys even if a file of the template has the path of the template, or of another key's directory")
 	create.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
+		s.warnOfUnreachable(keys.Nodes.View().Settings, args)
 		request := slotclient.Request{Method: http.MethodPut, Target: sidecar.KeyPath}
 		switch hasSettings, err := f.read(create); {
 		case err != nil:
@@ -63,11 +69,30 @@ func keyChangeCommands(o *clientFlags) []*cobra.Command {
 		}
 		return s.changeKeys(keys, slotclient.Request{Method: http.MethodPost, Target: sidecar.KeyRestartPath}, args)
 	})
+	how := new(execFlags)
 	exec := &cobra.Command{
-		Use: "exec KEY -- COMMAND...", Short: "Run a command in a key's directory, with sidecars that have --per-key", Long: keysExecLong, RunE: o.withKeys(execInKey),
-		Example: "  stead keys exec acme -- pocketbase superuser upsert ann@example.com \"$PASSWORD\" --dir {data}",
+		Use: "exec KEY -- COMMAND...", Short: "Run a command in a key's directory, with sidecars that have --per-key", Long: keysExecLong, RunE: o.withKeys(how.run),
+		Example: "  stead keys exec acme -- pocketbase superuser upsert ann@example.com \"$PASSWORD\" --dir {data}\n  stead keys exec -it acme -- sh",
 	}
+	exec.Flags().BoolVarP(&how.interactive, "interactive", "i", false, "pass the input on while the command runs")
+	exec.Flags().BoolVarP(&how.tty, "tty", "t", false, "give the command a terminal; implies -i")
+	omitVariables(exec.Flags())
 	return []*cobra.Command{create, keysSetCommand(o), keysSettingsCommand(o), restart, exec}
+}
+
+// warnOfUnreachable does not refuse such keys, since a listed host can have any key.
+func (s *clientCommand) warnOfUnreachable(settings api.Settings, keys []string) {
+	for _, key := range keys {
+		if checkKeys(key) != nil || site.CanReach(settings, []byte(key)) {
+			continue
+		}
+		remedy := "choose another name"
+		if lower := strings.ToLower(key); site.CanReach(settings, []byte(lower)) {
+			remedy = fmt.Sprintf("host names become lower case, so use %q", lower)
+		}
+		s.say("warning: no key rule (%s) can produce the key %q, so clients cannot reach it; %s, or give it a host with stead domains add",
+			strings.Join(settings.Keys, ", "), key, remedy)
+	}
 }
 
 // withKeys returns the function of a command that sends requests about keys to their nodes.
@@ -122,28 +147,44 @@ func (s *clientCommand) changeKeys(client keyclient.Client, request slotclient.R
 	return errors.Join(append(failures, err, context.Cause(ctx))...)
 }
 
-func execInKey(s *clientCommand, keys keyclient.Client, args []string) error {
+// execFlags say how stead keys exec connects its command.
+type execFlags struct{ interactive, tty bool }
+
+func (f *execFlags) run(s *clientCommand, keys keyclient.Client, args []string) error {
 	if s.command.ArgsLenAtDash() != 1 || len(args) < 2 {
 		return usage("give a KEY, then --, then the command")
 	}
 	if err := checkKeys(args[0]); err != nil {
 		return err
 	}
-	request := api.Exec{Command: args[1:]}
 	s.record.cause = fmt.Sprintf("keys exec %s -- %s", args[0], args[1]) // the arguments may be passwords
-	if input := s.command.InOrStdin(); !isDevice(input) {
-		var err error
+	status, err := f.exec(s, keys, args[0], args[1:])
+	if status == 0 {
+		return err
+	}
+	if s.record.result = fmt.Sprint("exit code ", status); err != nil {
+		s.record.result += "; " + err.Error()
+		s.say("stead: %v", err)
+	}
+	return resultCode(status)
+}
+
+func (f *execFlags) exec(s *clientCommand, keys keyclient.Client, key string, argv []string) (status int, err error) {
+	input, stdout, stderr := s.command.InOrStdin(), terminal.ForData(s.stdout()), terminal.ForData(s.command.ErrOrStderr())
+	shell := keyclient.Shell{Command: argv, Stdin: input, Stdout: stdout, Stderr: stderr, Started: func() error { return nil }, Window: func() *api.WindowSize { return nil }}
+	request := api.Exec{Command: argv}
+	switch {
+	case f.tty:
+		return s.runInTerminal(keys, key, shell)
+	case f.interactive:
+		return keys.Shell(s.command.Context(), []byte(key), shell)
+	case !isDevice(input):
 		if request.Stdin, err = io.ReadAll(io.LimitReader(input, api.ExecStdinMax+1)); err != nil {
-			return fmt.Errorf("cannot read the input: %w", err)
+			return 0, fmt.Errorf("cannot read the input: %w", err)
 		}
 		if len(request.Stdin) > api.ExecStdinMax {
-			return usage("the input has more than %s", formatSize(api.ExecStdinMax))
+			return 0, usage("the input has more than %s; give -i", formatSize(api.ExecStdinMax))
 		}
 	}
-	status, err := keys.Exec(s.command.Context(), []byte(args[0]), request, terminal.ForData(s.stdout()), terminal.ForData(s.command.ErrOrStderr()))
-	if err == nil && status != 0 {
-		s.record.result = fmt.Sprint("exit code ", status)
-		return resultCode(status)
-	}
-	return err
+	return keys.Exec(s.command.Context(), []byte(key), request, stdout, stderr)
 }

@@ -220,24 +220,29 @@ func parseLimit(text string, most uint64, parse func(string) (uint64, error)) *i
 }
 
 func keysSuspendCommand(o *clientFlags) *cobra.Command {
-	var reason string
+	var reason, message string
 	var isHex bool
 	command := &cobra.Command{
 		Use: "suspend KEY", Short: "Refuse all requests of a key until it is resumed", Long: keysSuspendLong, Args: cobra.ExactArgs(1),
-		Example: "  stead keys suspend acme --reason 'unpaid since March'", ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  stead keys suspend acme --reason 'unpaid since March'\n  stead keys suspend acme --message 'Back at 10:00'", ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	command.RunE = o.run(func(s *clientCommand, args []string) error {
 		key, err := parseWholeKey(args[0], isHex)
 		if err != nil {
 			return err
 		}
-		changed, err := s.SuspendKey(s.command.Context(), api.KeySuspension{Key: api.EncodeKey(key), Reason: reason})
+		suspension := api.KeySuspension{Key: api.EncodeKey(key), Reason: reason}
+		if command.Flags().Changed("message") {
+			suspension.Message = &message
+		}
+		changed, err := s.SuspendKey(s.command.Context(), suspension)
 		if err != nil {
 			return err
 		}
 		return s.printChanged(changed, "")
 	})
 	command.Flags().StringVar(&reason, "reason", "", "`text` that other operators see; clients do not")
+	command.Flags().StringVar(&message, "message", "", "`text` that clients see, also on the error page; '' removes it")
 	command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
 	return command
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,7 +30,7 @@ func keysCommand() *cobra.Command {
 	}
 	o := newOperator(command)
 	addKeyList(command, o)
-	command.AddCommand(keysShowCommand(o), keysLogsCommand(o))
+	command.AddCommand(keysShowCommand(o), keysLogsCommand(o), keysUsageCommand(o))
 	suspended := &cobra.Command{Use: "suspended", Short: "List suspended keys and suspects", Long: suspendedLong, Args: cobra.NoArgs}
 	o.list(o.listsKeys(suspended), suspendedColumns, listSuspended)
 	command.AddCommand(keyChangeCommands(o)...)
@@ -57,12 +58,21 @@ func listSuspended(s *clientCommand, _ []string) error {
 		t.header = suspendedColumns
 		for _, key := range list.Keys {
 			if key.ByOperator {
-				t.add(t.key(key.Key), key.Status, "resumed", "-", "-", strings.TrimSuffix("by an operator: "+key.Reason, ": "))
+				t.add(t.key(key.Key), key.Status, "resumed", "-", "-", describeSuspension(key))
 			} else {
 				t.add(t.key(key.Key), key.Status, formatTime(key.Until), key.Offences, key.Node, key.Reason)
 			}
 		}
 	})
+}
+
+// describeSuspension returns what an operator has written.
+func describeSuspension(r api.Restriction) string {
+	text := strings.TrimSuffix("by an operator: "+r.Reason, ": ")
+	if r.Message != "" {
+		text += "; visitors see " + strconv.Quote(r.Message)
+	}
+	return text
 }
 
 func keysResumeCommand(o *clientFlags) *cobra.Command {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/moment"
 	"github.com/stead-io/stead/internal/terminal"
 )
 
@@ -18,8 +20,8 @@ const keysShowLong = `Show a key: its size and last write, its replicas, its lim
 
 const keysLogsLong = `Print the last lines that the program of a key has written, in a cluster whose nodes run "stead sidecar --per-key".
 
-The key's node keeps them in memory, also after the program has slept or crashed. They are gone after the node has restarted,
-and they do not move with the slot. The node's own log has the earlier ones.`
+The last 512 KiB outlast restarts, moves and failovers; a killed node may lose the last seconds. Lines that begin with "stead: "
+tell of starts, stops, crashes and upgrades. With --since, each line has its release after its time: r0 is the sidecar's command.`
 
 // followInterval is the time between two requests of keys logs --follow.
 const followInterval = 500 * time.Millisecond
@@ -82,7 +84,7 @@ func drawKey(t *table, detail api.KeyDetail) {
 	t.add("replicas", strings.Join(replicas, ", "))
 	t.add("limits", describeKeyLimits(detail.Limits))
 	if r := detail.Restriction; r != nil && r.ByOperator {
-		t.add(r.Status, strings.TrimSuffix("by an operator: "+r.Reason, ": "))
+		t.add(r.Status, describeSuspension(*r))
 	} else if r != nil {
 		t.add(r.Status, fmt.Sprintf("until %s: %s", formatTime(r.Until), r.Reason))
 	}
@@ -169,10 +171,11 @@ func keyMinutesTable(detail api.KeyDetail) table {
 func keysLogsCommand(o *clientFlags) *cobra.Command {
 	command := &cobra.Command{
 		Use: "logs KEY", Short: "Print the last output of a key's program", Long: keysLogsLong,
-		Example: "  stead keys logs acme\n  stead keys logs acme --limit 20 --follow",
+		Example: "  stead keys logs acme --since 2h\n  stead keys logs acme --limit 20 --follow",
 	}
 	parse := oneKeyCommand(command)
 	limit := command.Flags().Int("limit", api.KeyLogLinesMax, "begin with at most this `number` of lines")
+	since := command.Flags().String("since", "", "begin with all lines since this `time`, such as 2h or 2027-01-15T10:00:00Z")
 	follow := command.Flags().BoolP("follow", "f", false, "print new lines until Ctrl-C")
 	command.RunE = o.run(func(s *clientCommand, args []string) error {
 		key, err := parse(args)
@@ -182,13 +185,24 @@ func keysLogsCommand(o *clientFlags) *cobra.Command {
 		if *limit < 1 || *limit > api.KeyLogLinesMax {
 			return usage("--limit is from 1 to %d, not %d", api.KeyLogLinesMax, *limit)
 		}
+		var from time.Time
+		if *since != "" {
+			if from, err = moment.Parse(*since+" ago", time.Now()); err != nil {
+				from, err = moment.Parse(*since, time.Now())
+			}
+			if err != nil {
+				return usage("--since: %v", err)
+			} else if !command.Flags().Changed("limit") {
+				*limit = 0
+			}
+		}
 		ctx, rounds := s.command.Context(), 1
 		if *follow {
 			rounds = 0
 		}
 		var last api.KeyLog
 		return repeat(ctx, followInterval, rounds, func() error {
-			log, err := s.KeyLog(ctx, key, last.Next, *limit)
+			log, err := s.KeyLogSince(ctx, key, from, last.Next, *limit)
 			switch {
 			case err != nil && *follow && ctx.Err() != nil:
 				return nil
@@ -197,14 +211,15 @@ func keysLogsCommand(o *clientFlags) *cobra.Command {
 			case len(log.Lines) == 0 && last.Next != "":
 				return nil
 			}
-			last, *limit = log, api.KeyLogLinesMax
-			return s.printKeyLog(log)
+			last, *limit = log, 0
+			log.Lines = slices.DeleteFunc(log.Lines, func(line api.KeyLogLine) bool { return line.Time.Before(from) }) // of an earlier version
+			return s.printKeyLog(log, *since != "")
 		})
 	})
 	return command
 }
 
-func (s *clientCommand) printKeyLog(log api.KeyLog) error {
+func (s *clientCommand) printKeyLog(log api.KeyLog, withRelease bool) error {
 	if s.json {
 		return writeJSON(s.stdout(), log)
 	}
@@ -215,6 +230,9 @@ func (s *clientCommand) printKeyLog(log api.KeyLog) error {
 		s.say("%s left out: the program writes too fast", plural(int(log.Dropped), "line"))
 	}
 	for _, line := range log.Lines {
+		if withRelease {
+			line.Text = fmt.Sprintf("r%d %s", line.Release, line.Text)
+		}
 		if _, err := fmt.Fprintln(s.stdout(), formatTime(line.Time), escapeControls(line.Text)); err != nil {
 			return err
 		}

@@ -64,9 +64,10 @@ func (f *membershipFlags) complete(command *cobra.Command) (config nodesvc.Confi
 	if config.Logger, err = f.logger(command); err != nil {
 		return config, err
 	}
-	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleNode, Name: f.id}); err != nil {
+	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleNode, Name: f.id}, config.DataDir); err != nil {
 		return config, err
 	}
+	f.renewal = renewal{config.Security, config.Control}
 	if config.PublicCertificate, err = f.publicCertificate(config.Logger); err != nil {
 		return config, err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,8 @@ type clientFlags struct {
 	checkChange uint64
 	tls         tlsFlags
 	tokenFile   string
-	isFromFile  bool // control is from a stead.toml
+	found       foundCluster
+	silent      *silentPeers // nil unless a command runs
 }
 
 // newOperator adds the flags to a command and its subcommands.
@@ -107,6 +109,12 @@ func (o *clientFlags) run(do func(*clientCommand, []string) error) func(*cobra.C
 		if err := o.findCluster(command); err != nil {
 			return err
 		}
+		if err := o.reach(command.Context(), command, false); err != nil {
+			return err
+		}
+		defer o.found.close()
+		o.silent = newSilentPeers(command.ErrOrStderr())
+		defer o.silent.Close()
 		c, err := o.connect(command, o.control...)
 		if err != nil {
 			return usageError{err}
@@ -137,12 +145,8 @@ func (o *clientFlags) conditions(ctx context.Context) context.Context {
 
 // connect returns a client of control-plane members.
 func (o *clientFlags) connect(command *cobra.Command, members ...string) (*client.Client, error) {
-	actor := o.actor
-	if actor == "" {
-		actor = defaultActor()
-	}
-	warnings := slog.New(slog.NewTextHandler(command.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	security, err := o.tls.load(warnings)
+	warnings := warningsOf(command)
+	security, err := o.security(warnings)
 	if err != nil {
 		return nil, err
 	}
@@ -150,10 +154,28 @@ func (o *clientFlags) connect(command *cobra.Command, members ...string) (*clien
 	if err != nil {
 		return nil, err
 	}
-	return client.New(client.Config{
-		Members: members, Security: transport.Security{TLS: security}, Token: token,
-		Actor: actor, FailFast: true, Logger: warnings,
-	})
+	config := client.Config{Members: members, Security: security, Token: token, Actor: o.actorName(), FailFast: true, Logger: warnings}
+	if o.silent != nil {
+		config.Send = o.silent.watchMembers(config)
+	}
+	return client.New(config)
+}
+
+// security returns how the command connects to all processes of the cluster.
+func (o *clientFlags) security(logger *slog.Logger) (security transport.Security, err error) {
+	if o.found.Gateway != nil {
+		security.Dialer = o.found.Gateway
+	}
+	if security.TLS = o.found.TLS; security.TLS == nil {
+		security.TLS, err = o.tls.load(logger)
+	}
+	return security, err
+}
+
+func (o *clientFlags) actorName() string { return cmp.Or(o.actor, defaultActor()) }
+
+func warningsOf(command *cobra.Command) *slog.Logger {
+	return slog.New(slog.NewTextHandler(command.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
 
 // token returns the operator's token, from a file or from the environment.
@@ -173,8 +195,8 @@ func (o *clientFlags) unreachable(err error) error {
 		return advisedError{err, "use a certificate of the cluster's CA with --tls-cert, --tls-key and --tls-ca, or a token with --tls-ca"}
 	}
 	next := "start one with `stead dev`, or set its address with --control or STEAD_CONTROL"
-	if o.isFromFile {
-		next = "run `stead setup apply`, and see that this computer has a route to these addresses"
+	if o.found.directory != nil || o.found.machine != nil {
+		next = "run `stead setup apply`, which starts the members, or says what is wrong"
 	}
 	return advisedError{fmt.Errorf("no control plane at %s: %w", strings.Join(o.control, ", "), err), next}
 }

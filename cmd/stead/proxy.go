@@ -28,7 +28,7 @@ type proxyFlags struct {
 var reloaded = []string{"log-level", "stop-timeout", "deadline", "stream-timeout", "long-running-timeout",
 	"long-running-paths", "refuse-alarms", "idle-timeout", "drain-delay", "body-max", "head-max", "connections",
 	"head-timeout", "conns-per-ip", "rate-min", "client-tls-cert", "client-tls-key",
-	"health-path", "access-log", "access-log-file", "access-log-sample", "access-log-keys"}
+	"health-path", "error-pages", "access-log", "access-log-file", "access-log-sample", "access-log-keys"}
 
 var proxyFlagGroups = []flagGroup{
 	{"Usual flags", "id data-dir control listen admin-listen tls-dir config"},
@@ -36,7 +36,7 @@ var proxyFlagGroups = []flagGroup{
 	securityFlagGroup,
 	{"Flags for time limits", "deadline stream-timeout long-running-paths long-running-timeout head-timeout idle-timeout tunnel-idle-timeout"},
 	{"Flags for other limits", "body-max head-max connections conns-per-ip rate-min"},
-	{"Flags for forwarding", "keys on-move refuse-alarms mux request-id x-forwarded forwarded via"},
+	{"Flags for forwarding", "keys on-move error-pages refuse-alarms mux request-id x-forwarded forwarded via"},
 	{"Flags for balancers and DNS in front", "trusted-proxies proxy-protocol health-path advertise drain-delay"},
 	{"Flags for floating addresses", "vip vip-interface vip-command"},
 	{"Flags for the sticky cookie", "sticky-cookie sticky-domain sticky-max-age sticky-samesite sticky-secure"},
@@ -87,6 +87,7 @@ func (f *proxyFlags) add(command *cobra.Command) {
 	flags.StringSliceVar(&config.LongRunningPaths, "long-running-paths", nil, "`paths` whose responses may be quiet for long, such as long polls; /users/*/events includes everything below it")
 	flags.StringVar(&config.HealthPath, "health-path", config.HealthPath, "`path` at which the clients' port says whether the proxy is ready, for balancers that can check only this port, such as /readyz; it is no longer forwarded to nodes. By default there is none")
 	flags.BoolVar(&config.RefuseAlarms, "refuse-alarms", config.RefuseAlarms, "refuse requests of clients for alarms, below /.stead/: they could schedule requests that a gateway in front would reject")
+	flags.StringVar(&config.ErrorPages, "error-pages", "", "`directory` with 404.html, 503.html and so on, for browsers whose request Stead refuses; builtin: only the built-in pages. By default all clients get JSON")
 	flags.DurationVar(&config.IdleTimeout, "idle-timeout", config.IdleTimeout, "time without a request after which a client's connection is closed")
 	flags.StringVar(&f.onMove, "on-move", string(config.OnMove), "what to do with WebSockets whose slot moves: close or hold")
 	completeWords(command, "on-move", string(dataplane.OnMoveClose), string(dataplane.OnMoveHold))
@@ -141,9 +142,10 @@ func (f *proxyFlags) complete(command *cobra.Command) (config dataplane.Config, 
 	if config.Logger, err = f.logger(command); err != nil {
 		return config, err
 	}
-	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleProxy, Name: f.id}); err != nil {
+	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleProxy, Name: f.id}, config.DataDir); err != nil {
 		return config, err
 	}
+	f.renewal = renewal{config.Security, config.Control}
 	if err = f.trail.complete(&config); err != nil {
 		return config, err
 	}

@@ -13,11 +13,11 @@ import (
 func TestInsecureBeforeDirectory(t *testing.T) {
 	f := serverFlags{insecure: true, tls: tlsFlags{dir: "nowhere"}}
 	node := transport.Identity{Role: transport.RoleNode, Name: "n1"}
-	if security, err := f.security(slog.New(slog.DiscardHandler), node); err != nil || security.TLS != nil || !security.Insecure {
+	if security, err := f.security(slog.New(slog.DiscardHandler), node, ""); err != nil || security.TLS != nil || !security.Insecure {
 		t.Errorf("got %v, %v", security, err)
 	}
 	f.insecure = false
-	if _, err := f.security(slog.New(slog.DiscardHandler), node); err == nil {
+	if _, err := f.security(slog.New(slog.DiscardHandler), node, ""); err == nil {
 		t.Error("a process without its certificate starts")
 	}
 }

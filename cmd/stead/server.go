@@ -42,6 +42,7 @@ type serverFlags struct {
 	stopTimeout time.Duration
 	health      string // address for probes
 	dataDir     string // the process starts when the disk of this directory has space; "": it needs none
+	renewal     renewal
 	log         *slog.Logger
 	replaces    bool // this process replaces another one, which is still running
 	replaced    bool // another process serves, and this one only finishes its requests
@@ -81,11 +82,11 @@ func (f *serverFlags) addTokenFlag(command *cobra.Command) {
 }
 
 // security loads the certificate of the process with that identity.
-func (f *serverFlags) security(logger *slog.Logger, of transport.Identity) (transport.Security, error) {
+func (f *serverFlags) security(logger *slog.Logger, of transport.Identity, dataDir string) (transport.Security, error) {
 	if f.insecure && f.tls.files == (transport.Files{}) {
 		return transport.Security{Insecure: true}, nil // whether there is a --tls-dir or not
 	}
-	loaded, err := f.tls.loadFor(of, logger)
+	loaded, err := f.tls.loadFor(of, dataDir, logger)
 	if err == nil && loaded != nil && f.insecure {
 		err = usage("--insecure means without TLS, so it cannot be used with the --tls flags")
 	}
@@ -166,6 +167,10 @@ func serveWhile[C config, S service](command *cobra.Command, f *serverFlags, con
 	defer health.close()
 	starting := func() *api.Problem { return startingProblem(f.dataDir) }
 	health.ready.Store(&starting)
+	defer f.renewal.start()()
+	if !f.renewal.awaitValid(command.Context()) {
+		return nil
+	}
 	running, err := openWithSpace(command.Context(), f, func() (S, error) { return open(configuration) })
 	if errors.Is(err, errStopped) {
 		return nil

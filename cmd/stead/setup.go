@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,13 +18,15 @@ import (
 )
 
 const setupLong = `Set up a cluster on your machines, and change it later. The file stead.toml describes the cluster, and the directory
-stead-secrets beside it has its keys. In their directory, or if STEAD_CLUSTER names it, all commands find the cluster.`
+stead-secrets beside it has its keys. In their directory, or if STEAD_CLUSTER names it, all commands find the cluster, and
+reach it by ssh unless they have a route. They also work as root on each machine.`
 
-const setupApplyLong = `Make the machines equal to stead.toml, with your own ssh: install, add and remove machines, change settings, upgrade, and
-renew certificates in their last 120 days. The login must be root, or have sudo without a password.
+const setupApplyLong = `Make the machines equal to stead.toml, with your own ssh: install, add and remove machines, change settings, and
+upgrade. The login must be root, or have sudo without a password. Secrets that this directory lacks come from the machines.
 
-The command checks the machines, shows its plan, restarts one process at a time, and ends with stead doctor. It asks
-only before it removes a machine or replicas. After an interruption or a failure, run it again.`
+The command checks the machines, shows its plan, restarts one process at a time, and ends with a scratch key on each
+machine and stead doctor. It asks only before it removes a machine or replicas, or undoes an earlier apply. After an
+interruption or a failure, run it again.`
 
 const setupFilesLong = `Write the settings and certificates of each machine to a new directory, for tools such as Ansible. It contacts no
 machine, so it assumes that their kernels can confine programs. The files have secrets.`
@@ -36,7 +36,8 @@ func setupCommand() *cobra.Command {
 		Use: "setup", Short: "Set up a cluster on your machines over ssh, and change it", Long: setupLong,
 		RunE: func(command *cobra.Command, _ []string) error { return command.Help() },
 	}
-	command.AddCommand(setupInitCommand(), setupApplyCommand(), setupFilesCommand(), setupProbeCommand())
+	command.AddCommand(setupInitCommand(), setupApplyCommand(), setupFilesCommand())
+	command.AddCommand(setupHelperCommands()...)
 	return command
 }
 
@@ -48,13 +49,14 @@ func setupApplyCommand() *cobra.Command {
 		Example: "  stead setup apply --dry-run\n  stead setup apply",
 		RunE: func(command *cobra.Command, _ []string) error {
 			options.Stdout, options.Stderr = command.OutOrStdout(), command.ErrOrStderr()
-			options.Confirm = func() error { return confirm(command, "This plan removes something from the cluster. Follow it?", yes) }
+			options.Person, options.Confirm = defaultActor(), func(question string) error { return confirm(command, question, yes) }
 			return applySetup(command, options)
 		},
 	}
 	flags := command.Flags()
 	flags.BoolVar(&options.DryRun, "dry-run", false, "check and show the plan, but change nothing")
-	flags.BoolVar(&yes, "yes", false, "do not ask before machines or replicas are removed")
+	flags.BoolVar(&yes, "yes", false, "do not ask before machines or replicas are removed, or an earlier apply is undone")
+	flags.BoolVar(&options.Recover, "recover", false, "machines that the cluster needs are lost for good: continue with what the others and the archive have")
 	flags.BoolVar(&options.RenewCertificates, "renew-certificates", false, "renew all certificates within the cluster now")
 	flags.BoolVar(&options.NewCluster, "new-cluster", false, "all machines were lost: found an empty cluster, for stead archive rebuild or stead restore")
 	flags.DurationVar(&options.Timeout, "timeout", 10*time.Minute, "how long to wait for one thing, such as slots that move; at least 1s")
@@ -65,6 +67,9 @@ func applySetup(command *cobra.Command, options setup.Options) error {
 	if options.Timeout < time.Second {
 		return usage("--timeout %v is shorter than 1s", options.Timeout)
 	}
+	if options.Recover && options.NewCluster {
+		return usage("--recover needs a machine that is left, and --new-cluster is for when none is")
+	}
 	directory, err := openSetup()
 	if err != nil {
 		return err
@@ -73,18 +78,7 @@ func applySetup(command *cobra.Command, options setup.Options) error {
 		return err
 	}
 	options.Archive = archiveOf(directory.Sections[spec.Archive])
-	if err := directory.Apply(command.Context(), options); err != nil || options.DryRun {
-		return err
-	}
-	if !slices.ContainsFunc(strings.Split(directory.Control(), ","), acceptsConnections) {
-		command.PrintErrf("other commands need a route from this computer to %s, such as a VPN; there is none now\n", directory.Control())
-	}
-	return nil
-}
-
-func acceptsConnections(address string) bool {
-	connection, err := net.DialTimeout("tcp", address, probeTimeout)
-	return err == nil && connection.Close() == nil
+	return directory.Apply(command.Context(), options)
 }
 
 func setupFilesCommand() *cobra.Command {
@@ -99,7 +93,7 @@ func setupFilesCommand() *cobra.Command {
 			if err := checkCredentials(directory); err != nil {
 				command.PrintErrf("warning: nodes do not start before they have the bucket's credentials: %v\n", err)
 			}
-			return directory.WriteFiles(args[0], command.OutOrStdout())
+			return directory.WriteFiles(args[0], command.OutOrStdout(), command.ErrOrStderr())
 		},
 	}
 }
@@ -119,7 +113,7 @@ func openSetup() (*setup.Directory, error) {
 // checkCredentials checks the form of the bucket's credentials, if they are on this computer.
 func checkCredentials(directory *setup.Directory) error {
 	file := directory.Sections[spec.Node].Find("archive-credentials-file")
-	if !file.IsCopied {
+	if !file.IsCopied || !isFile(directory.Path(file.Get())) { // the machines may have them
 		return nil
 	}
 	return bucket.Options{CredentialsFile: directory.Path(file.Values[0])}.CheckCredentials()

@@ -79,6 +79,7 @@ func (f *setupInitFlags) run(command *cobra.Command, args []string) error {
 		return usage("the command to run must follow --, not %q", args[0])
 	}
 	f.spec.Command = args
+	f.setDefault(spec.Proxy, "error-pages", "builtin") // in the file, so that existing clusters stay as they are
 	if err := cmp.Or(f.readMachines(command.Context()), f.readSections(command.Flags()), f.readVariables(), f.readArchive(), checkSpec(&f.spec)); err != nil {
 		return usageError{err}
 	}
@@ -92,7 +93,7 @@ func (f *setupInitFlags) run(command *cobra.Command, args []string) error {
 	if err := setup.Init(".", &f.spec, f.secrets); err != nil {
 		return err
 	}
-	command.PrintErrf("keep a copy of %s elsewhere: without it, you cannot manage the cluster or read its archive\n", setup.SecretsDir)
+	command.PrintErrf("keep a copy of %s elsewhere: if the machines are lost, you cannot read the archive without it\n", setup.SecretsDir)
 	if strings.Contains(f.spec.Sections[spec.Control].Get("keys"), ".localhost") {
 		f.notes = append(f.notes, "clients cannot reach the machines as .localhost: put your domain into the setting keys")
 	}
@@ -100,6 +101,9 @@ func (f *setupInitFlags) run(command *cobra.Command, args []string) error {
 		if info, err := os.Stat(word); err == nil && !info.IsDir() && !strings.HasPrefix(word, "/") {
 			f.notes = append(f.notes, word+" is not copied: put it on the machines, write its absolute path, and with per-key list it in shared")
 		}
+	}
+	for _, named := range plan.NamedPaths(&f.spec) {
+		f.notes = append(f.notes, "apply lets programs read "+named+" if the machines have it; for files beside it, list their directory in shared")
 	}
 	for _, note := range f.notes {
 		command.PrintErrln(note)

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
 )
 
@@ -27,7 +28,7 @@ const (
 // upgrade, so its arguments must stay.
 func setupProbeCommand() *cobra.Command {
 	command := &cobra.Command{Use: "probe {member ADDRESS | proxy ADDRESS | node ID | replicas NUMBER | bucket URL}", Hidden: true, Args: cobra.ExactArgs(2)}
-	o, archive := newOperator(command), addBucketFlags(command.Flags())
+	o, location := newOperator(command), addBucketFlags(command.Flags())
 	command.RunE = o.run(func(s *clientCommand, args []string) error {
 		ctx, cancel := context.WithTimeout(client.WithConsistency(command.Context(), "linearizable"), probeTimeout)
 		defer cancel()
@@ -39,7 +40,7 @@ func setupProbeCommand() *cobra.Command {
 		case "replicas":
 			return s.probeReplicas(ctx, which)
 		case "bucket":
-			return archive.probe(command.Context(), which)
+			return location.probe(command.Context(), which, s.stdout())
 		}
 		return usage("cannot probe %q", args[0])
 	})
@@ -104,8 +105,8 @@ func (s *clientCommand) probeReplicas(ctx context.Context, replicas string) erro
 	return s.awaitSafe("", probeTimeout)
 }
 
-// probe lists the bucket.
-func (f *bucketFlags) probe(ctx context.Context, url string) error {
+// probe prints the ids of the archives in a bucket.
+func (f *bucketFlags) probe(ctx context.Context, url string, out io.Writer) error {
 	b, release, err := bucket.Open(api.ArchiveLocation{URL: url, Endpoint: f.endpoint, Region: f.region}, bucketOptions(f.secrets))
 	if err != nil {
 		return err
@@ -113,6 +114,11 @@ func (f *bucketFlags) probe(ctx context.Context, url string) error {
 	defer release()
 	ctx, cancel := context.WithTimeout(ctx, bucketProbeTimeout)
 	defer cancel()
-	_, err = b.Dirs(ctx)
+	dirs, err := b.Dirs(ctx)
+	for _, dir := range dirs {
+		if archive.IsID(dir) {
+			fmt.Fprintln(out, dir)
+		}
+	}
 	return err
 }

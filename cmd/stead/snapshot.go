@@ -56,18 +56,9 @@ func saveSnapshot(s *clientCommand, path string, replace bool) error {
 	if _, err := os.Lstat(path); path != "-" && err == nil && !replace {
 		return advisedError{fmt.Errorf("cannot save to %s: %w", path, fs.ErrExist), "to replace it, add --replace"}
 	}
-	body, err := s.Snapshot(s.command.Context())
+	content, facts, err := fetchSnapshot(s)
 	if err != nil {
 		return err
-	}
-	defer body.Close()
-	content, err := io.ReadAll(io.LimitReader(body, snapshotSizeMax))
-	if err != nil {
-		return fmt.Errorf("cannot save the snapshot: it is incomplete: %w", err)
-	}
-	facts, err := controlplane.ReadSnapshot(bytes.NewReader(content))
-	if err != nil {
-		return fmt.Errorf("cannot save the snapshot: %w", err)
 	}
 	if path == "-" {
 		_, err := terminal.ForData(s.stdout()).Write(content)
@@ -79,6 +70,21 @@ func saveSnapshot(s *clientCommand, path string, replace bool) error {
 	return s.print(facts, func(t *table) {
 		t.add("saved", path, fmt.Sprintf("ring %s", facts.Version), plural(int(facts.Bytes), "byte"), "sha256 "+facts.Digest)
 	})
+}
+
+func fetchSnapshot(s *clientCommand) (content []byte, facts api.SnapshotInfo, err error) {
+	body, err := s.Snapshot(s.command.Context())
+	if err != nil {
+		return nil, facts, err
+	}
+	defer body.Close()
+	if content, err = io.ReadAll(io.LimitReader(body, snapshotSizeMax)); err != nil {
+		return nil, facts, fmt.Errorf("cannot save the snapshot: it is incomplete: %w", err)
+	}
+	if facts, err = controlplane.ReadSnapshot(bytes.NewReader(content)); err != nil {
+		return nil, facts, fmt.Errorf("cannot save the snapshot: %w", err)
+	}
+	return content, facts, nil
 }
 
 func snapshotInspectCommand(o *clientFlags) *cobra.Command {

@@ -37,37 +37,41 @@ func (f *tlsFlags) scheme() string {
 
 // load reads the files for a command that connects, if the flags are set. The CA is enough.
 func (f *tlsFlags) load(logger *slog.Logger) (*transport.TLS, error) {
+	load := func(files transport.Files) (*transport.TLS, error) { return transport.LoadTLS(files, logger) }
 	if f.files != (transport.Files{}) || f.dir == "" {
-		return loadFiles(f.files, logger, true)
+		return loadFiles(f.files, true, load)
 	}
 	name, err := certificateOfPerson(f.dir)
 	if err != nil {
 		return nil, usageError{fmt.Errorf("cannot use --tls-dir %s: %w", f.dir, err)}
 	}
-	return loadFiles(filesIn(f.dir, name), logger, true)
+	return loadFiles(filesIn(f.dir, name), true, load)
 }
 
-// loadFor reads the files for a process that listens, if the flags are set.
-func (f *tlsFlags) loadFor(process transport.Identity, logger *slog.Logger) (*transport.TLS, error) {
+// loadFor reads the files for a process that listens, if the flags are set. Its renewed certificate is in dataDir.
+func (f *tlsFlags) loadFor(process transport.Identity, dataDir string, logger *slog.Logger) (*transport.TLS, error) {
+	load := func(files transport.Files) (*transport.TLS, error) {
+		return transport.LoadRenewable(files, dataDir, logger)
+	}
 	if f.files != (transport.Files{}) || f.dir == "" {
-		return loadFiles(f.files, logger, false)
+		return loadFiles(f.files, false, load)
 	}
 	own := filesIn(f.dir, pki.Request{Role: process.Role, Name: process.Name}.FileName())
 	shared := filesIn(f.dir, pki.Request{Role: process.Role, Name: transport.AnyName}.FileName())
 	if process.Role == transport.RoleProxy && !isFile(own.Cert) && isFile(shared.Cert) {
 		own = shared
 	}
-	return loadFiles(own, logger, false)
+	return loadFiles(own, false, load)
 }
 
-func loadFiles(files transport.Files, logger *slog.Logger, caAlone bool) (*transport.TLS, error) {
+func loadFiles(files transport.Files, caAlone bool, load func(transport.Files) (*transport.TLS, error)) (*transport.TLS, error) {
 	switch {
 	case files == (transport.Files{}):
 		return nil, nil
 	case files.CA == "" || (files.Cert == "") != (files.Key == "") || files.Cert == "" && !caAlone:
 		return nil, usage("--tls-cert, --tls-key and --tls-ca must be used together")
 	}
-	loaded, err := transport.LoadTLS(files, logger)
+	loaded, err := load(files)
 	if err != nil {
 		return nil, usageError{err}
 	}

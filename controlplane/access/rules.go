@@ -54,6 +54,8 @@ var Exceptions = map[string]Rule{
 	"GET /v1/keys/logs": {Roles: operators},
 	"GET /v1/keys/pins": {Roles: operators},
 
+	"GET /v1/keys/usage": {Roles: operators},
+
 	"POST /v1/proxies/{id}/addresses": {Self: transport.RoleProxy}, // operators could take an address from its holder
 
 	"GET /v1/keys/limits":             {Roles: operators},

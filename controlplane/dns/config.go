@@ -3,6 +3,7 @@ package dns
 import (
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -36,6 +37,8 @@ const (
 type Settings struct {
 	// Listen is the host:port for UDP and TCP; empty: no DNS. Port 0 picks one that is free for both.
 	Listen string
+	// Advertise is the IP address, or a name outside of the zone, at which resolvers reach this member. Empty: it follows from Listen.
+	Advertise string
 	// Zone is the DNS name of the proxies, with or without the final dot.
 	Zone string
 	// Mode says which proxies DNS responses contain.
@@ -61,10 +64,17 @@ func (s Settings) Validate() error {
 	if s.TTL < 0 || s.TTL > ttlMax || s.TTL%time.Second != 0 {
 		return fmt.Errorf("the DNS ttl must be whole seconds from 0 to %v, not %v", ttlMax, s.TTL)
 	}
+	if _, err := netip.ParseAddr(s.Advertise); s.Advertise != "" && (s.Listen == "" || err != nil && !s.isOutside(s.Advertise)) {
+		return fmt.Errorf("--dns-advertise needs --dns-listen, and an IP address or a name outside of the zone, without a port; it is %q", api.Truncate(s.Advertise))
+	}
 	if s.Listen == "" {
 		return nil
 	}
 	return s.Security.Check(s.Listen)
+}
+
+func (s Settings) isOutside(name string) bool {
+	return validateZone(name) == nil && !strings.HasSuffix("."+canonical(name), "."+canonical(s.Zone))
 }
 
 func validateZone(zone string) error {

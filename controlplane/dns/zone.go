@@ -3,6 +3,7 @@ package dns
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
@@ -103,7 +104,9 @@ func (z *zone) addServers(servers []Nameserver) (primary string) {
 			name = label(server.Name, func(name string) bool { return z.names[name+"."+below] != nil }) + "." + below
 			z.addAddress(name, ip.Unmap())
 		}
-		z.add(&mdns.NS{Hdr: mdns.RR_Header{Name: z.apex, Rrtype: mdns.TypeNS}, Ns: name})
+		if !slices.ContainsFunc(z.at(z.apex)[mdns.TypeNS], func(r mdns.RR) bool { return r.(*mdns.NS).Ns == name }) { // members may share a name
+			z.add(&mdns.NS{Hdr: mdns.RR_Header{Name: z.apex, Rrtype: mdns.TypeNS}, Ns: name})
+		}
 		if primary == "" {
 			primary = name
 		}

@@ -55,6 +55,7 @@ var checks = []check{
 	{"builds", checkBuilds},
 	{"disks", checkDisks},
 	{"ports", checkPorts},
+	{"tls", checkCertificates},
 	{"ring", checkRing},
 	{"copies", checkCopies},
 	{"stores", checkStores},

@@ -26,6 +26,8 @@ type Facts struct {
 	Builds    []Build // of proxies; those of members are in Members
 	Changes   []api.Change
 	Ports     []Port
+	// Certificates has one element for each member, node and proxy.
+	Certificates []Certificate
 	// Restrictions are the keys that are suspended or suspects.
 	Restrictions *api.Restrictions
 	// Erasures are those that are in progress.

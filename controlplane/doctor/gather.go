@@ -52,6 +52,8 @@ type Config struct {
 	Metrics func(ctx context.Context, cluster api.ClusterID, who transport.Identity, address string) ([]byte, error)
 	// Dial connects to an address. If it is nil, Gather does not check whether the advertised ports are open.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
+	// TLS has the CA for the certificates that processes show after Dial. If it is nil, Gather does not ask for them.
+	TLS *transport.TLS
 	// Here is the process that calls Gather, for the findings. By default it is "this machine".
 	Here string
 }
@@ -80,6 +82,7 @@ func Gather(ctx context.Context, config Config) *Facts {
 		asking.Go(func() { g.askNodes(ctx, facts) })
 	}
 	asking.Go(func() { g.askBucket(ctx, facts) })
+	asking.Go(func() { g.askCertificates(ctx, facts) })
 	if config.Dial != nil {
 		asking.Go(func() { g.dialAll(ctx, facts) })
 	}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -10,8 +11,9 @@ import (
 // keysNamed is how many suspended keys, and how many suspects, the findings name.
 const keysNamed = 5
 
-// checkKeys: no key is suspended, or suspected of making a service fail.
+// checkKeys: no key fails to start, is suspended, or is suspected of making a service fail.
 func checkKeys(f *Facts, r *report) {
+	checkStarts(f, r)
 	if f.Restrictions == nil {
 		r.ok("not known: the members are of an earlier version")
 		return
@@ -23,14 +25,11 @@ func checkKeys(f *Facts, r *report) {
 	}
 	suspended := f.Restrictions.AfterFailures().Of(api.KeySuspended)
 	for _, key := range suspended[:min(len(suspended), keysNamed)] {
-		name, argument := "a key", "KEY"
+		name := "a key"
 		if key.Key != "" {
 			name = "key " + key.Key
 		}
-		if key.Key != "" && !strings.Contains(key.Key, "%") && key.Key[0] != '-' && key.Key[0] != '~' {
-			argument = key.Key
-		}
-		r.warn("see the service's log on "+string(key.Node)+"; after the repair: stead keys resume "+argument,
+		r.warn("see the service's log on "+string(key.Node)+"; after the repair: stead keys resume "+keyArgument(key.Key),
 			"%s is suspended until %s (offence %d): it was in progress on node %s, and %s",
 			name, key.Until.Format(time.RFC3339), key.Offences, key.Node, key.Reason)
 	}
@@ -50,6 +49,30 @@ func checkKeys(f *Facts, r *report) {
 		return
 	}
 	r.ok("none is suspended")
+}
+
+// checkStarts warns of the keys whose last start has failed. Readers get only their number.
+func checkStarts(f *Facts, r *report) {
+	for _, node := range cmp.Or(f.Nodes, new(api.NodeList)).Nodes {
+		if node.Status == api.NodeDown || node.Load == nil || node.Load.Programs == nil || node.Load.Programs.Failed == nil {
+			continue
+		}
+		failed := node.Load.Programs.Failed
+		for _, key := range failed.Examples {
+			r.warn("see stead keys logs "+keyArgument(key.Key)+"; after the repair, a request starts it", "key %s cannot start on node %s: %s", key.Key, node.ID, key.Reason)
+		}
+		if failed.Count > len(failed.Examples) {
+			r.warn("the node's log names them", "%s cannot start on node %s", counted(int64(failed.Count), "key"), node.ID)
+		}
+	}
+}
+
+// keyArgument returns an encoded key as it can be typed, or a placeholder.
+func keyArgument(key string) string {
+	if key == "" || strings.Contains(key, "%") || key[0] == '-' || key[0] == '~' {
+		return "KEY"
+	}
+	return key
 }
 
 // namesOf lists the first keys, as far as they are known.

@@ -33,3 +33,13 @@ func TestCheckKeys(t *testing.T) {
 	f(api.KeySuspended, "", "a key"+suspended+"KEY")
 	f(api.KeySuspect, "acme", "the service on node n2 has failed, with 1 suspect: acme nothing: they run one at a time for a short while; to list them: stead keys suspended")
 }
+
+func TestCheckStarts(t *testing.T) {
+	facts, r := healthy(), &report{}
+	failed := &api.FailedKeys{Count: 7, Examples: []api.FailedKey{{Key: "acme", Reason: "exit status 3"}}}
+	facts.Nodes.Nodes[0].Load = &api.Load{Programs: &api.ProgramReport{Failed: failed}}
+	checkKeys(facts, r)
+	if got := r.lines(); len(got) != 2 || got[0].What != "key acme cannot start on node n1: exit status 3" || got[1].What != "7 keys cannot start on node n1" {
+		t.Error(got)
+	}
+}

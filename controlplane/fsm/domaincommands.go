@@ -18,6 +18,7 @@ type AddDomain struct {
 	Force        bool                 `json:"force,omitempty"`
 	SkipDNSCheck bool                 `json:"skip_dns_check,omitempty"`
 	Renew        bool                 `json:"renew,omitempty"`
+	Redirect     string               `json:"redirect,omitempty"` // from domains.ParseHost
 }
 
 func (c AddDomain) apply(t *txn) *api.Problem {
@@ -26,11 +27,20 @@ func (c AddDomain) apply(t *txn) *api.Problem {
 	}
 	table := &t.state.parts.Domains
 	listed := Domain{DomainRecord: api.DomainRecord{Host: c.Host}}
+	earlier := table.Find(c.Host)
+	if earlier != nil {
+		listed = *earlier
+	}
 	var problem *api.Problem
-	if earlier := table.Find(c.Host); earlier == nil {
-		listed.Key, problem = c.chooseKey(t.state.Settings, table)
-	} else if listed = *earlier; c.Key != "" && c.Key != listed.Key {
+	switch {
+	case c.Redirect != "":
+		listed.Redirect = c.Redirect
+		listed.Key, problem = c.chooseRedirectKey(t.state.Settings, table)
+	case earlier != nil && c.Key != "" && c.Key != listed.Key:
 		problem = hostTaken(earlier)
+	case earlier == nil, listed.Redirect != "" && c.Key != "":
+		listed.Redirect = ""
+		listed.Key, problem = c.chooseKey(t.state.Settings, table)
 	}
 	if problem != nil {
 		return problem
@@ -39,7 +49,7 @@ func (c AddDomain) apply(t *txn) *api.Problem {
 	if c.Certificate != nil {
 		listed.IsOrdered, listed.Order = false, DomainOrder{}
 	} else if c.Renew || !listed.Order.Limited {
-		listed.Order = DomainOrder{Asked: c.Renew || listed.Order.Asked || listed.Order.Attempts > 0, Challenge: listed.Order.Challenge}
+		listed.Order = DomainOrder{Asked: c.Renew || listed.Order.Asked || listed.Order.Attempts > 0, Challenge: listed.Order.Challenge, Placed: listed.Order.Placed}
 	}
 	table.put(t, listed, c.Certificate)
 	switch {
@@ -52,10 +62,13 @@ func (c AddDomain) apply(t *txn) *api.Problem {
 	}
 	change := t.addChange(api.ChangeKindDomain, "", api.ChangeDone)
 	change.Words, change.Key = "domains add", strings.TrimSpace(c.Host+" "+listed.Key)
+	if listed.Redirect != "" {
+		change.Detail = "a redirect"
+	}
 	return nil
 }
 
-// chooseKey returns the key of a new host. The host must not take requests away from another key.
+// chooseKey returns the key of a host that is new, or ends its redirect. The host must not take requests away from another key.
 func (c AddDomain) chooseKey(settings api.Settings, table *Domains) (string, *api.Problem) {
 	rules, problem := api.ParseKeyRules(settings.Keys)
 	if problem != nil {
@@ -139,6 +152,13 @@ type RecordOrder struct {
 	Certificate *domains.Certificate `json:"certificate,omitempty"`
 }
 
+func (c RecordOrder) fieldLevel() int {
+	if c.Order.Placed != (PlacedOrder{}) {
+		return api.OrdersLevel
+	}
+	return api.DomainsLevel
+}
+
 func (c RecordOrder) apply(t *txn) *api.Problem {
 	table := &t.state.parts.Domains
 	earlier := table.Find(c.Host)
@@ -147,6 +167,10 @@ func (c RecordOrder) apply(t *txn) *api.Problem {
 	}
 	listed := *earlier
 	listed.IsOrdered, listed.Order = true, c.Order
+	if c.Order.Placed.Account > table.Account {
+		table.Account = c.Order.Placed.Account
+		table.revise(t)
+	}
 	table.put(t, listed, c.Certificate)
 	return nil
 }

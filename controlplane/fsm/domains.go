@@ -20,6 +20,8 @@ type Domains struct {
 	LastRemoval uint64              `json:"last_removal,omitempty"`
 	Hosts       []*Domain           `json:"hosts,omitempty"`  // sorted
 	Chains      map[string][][]byte `json:"chains,omitempty"` // of the certificates, by digest
+	// Account is the number of the cluster's ACME account, see domains.Seal.ForAccount.
+	Account int `json:"account,omitempty"`
 }
 
 // Domain is a listed host. It is replaced, never changed.
@@ -42,6 +44,16 @@ type DomainOrder struct {
 	DNS       string `json:"dns,omitempty"`       // what is wrong with the host's DNS
 	Failure   string `json:"failure,omitempty"`   // why the last attempt has failed
 	Challenge string `json:"challenge,omitempty"` // the TXT record that the CA expects now
+	// Placed is empty below api.OrdersLevel.
+	Placed PlacedOrder `json:"placed,omitzero"`
+}
+
+// PlacedOrder says where a host's certificate is ordered. The rest of DomainOrder counts only for that CA and account.
+type PlacedOrder struct {
+	CA      string `json:"ca,omitempty"`      // URL of the ACME directory
+	Account int    `json:"account,omitempty"` // a higher number than the table's replaces the cluster's account
+	URL     string `json:"url,omitempty"`     // of the order that the next attempt resumes
+	Salt    string `json:"salt,omitempty"`    // of its certificate's key, see domains.Seal.Key
 }
 
 // DomainsOf returns the table of hosts, which must not be changed.
@@ -133,6 +145,7 @@ func (d *Domains) After(has api.Version) api.DomainUpdate {
 		has.Number = 0
 	}
 	update := api.DomainUpdate{Revision: d.Revision, IsWhole: has.Number == 0 || has.Number < d.LastRemoval, Chains: map[string][][]byte{}}
+	update.Account = d.Account
 	for _, listed := range d.Hosts {
 		switch {
 		case listed.Revised > has.Number:
@@ -150,7 +163,7 @@ func (d *Domains) After(has api.Version) api.DomainUpdate {
 // put adds or replaces a host. If certificate is not nil, the host gets it.
 func (d *Domains) put(t *txn, listed Domain, certificate *domains.Certificate) {
 	i, found := d.search(listed.Host)
-	isRevised := !found || certificate != nil || d.Hosts[i].IsOrdered != listed.IsOrdered
+	isRevised := !found || certificate != nil || d.Hosts[i].IsOrdered != listed.IsOrdered || d.Hosts[i].Redirect != listed.Redirect
 	if d.Hosts = slices.Clone(d.Hosts); found {
 		d.Hosts[i] = &listed
 	} else {

@@ -47,7 +47,8 @@ var fates = map[string]struct{ restore, rebuild fate }{
 	"parts.Archives": {container, container}, "parts.Archives.Current": {renewed, renewed}, "parts.Archives.Former": {merged, merged}, // checkInherited
 	"parts.Archives.Backup": {taken, taken},
 	"parts.Domains":         {container, container}, "parts.Domains.Hosts": {taken, taken}, "parts.Domains.Chains": {taken, taken},
-	"parts.Domains.Edited": {taken, taken}, "parts.Domains.Revision": {renewed, renewed}, "parts.Domains.LastRemoval": {renewed, renewed},
+	"parts.Domains.Account": {taken, taken},
+	"parts.Domains.Edited":  {taken, taken}, "parts.Domains.Revision": {renewed, renewed}, "parts.Domains.LastRemoval": {renewed, renewed},
 
 	"parts.Programs": {container, container}, "parts.Programs.ProgramList": {container, container},
 	"parts.Programs.ProgramList.Programs": {taken, taken}, "parts.Programs.ProgramList.Revision": {renewed, renewed},

@@ -22,6 +22,7 @@ type limitedKey struct {
 	Limits    api.Limits `json:"limits,omitzero"`
 	Suspended int64      `json:"suspended,omitempty"` // since when, in milliseconds; 0: it is not
 	Reason    string     `json:"reason,omitempty"`
+	Message   string     `json:"message,omitempty"`
 }
 
 func (*keyLimits) commands() commandTable {
@@ -145,6 +146,13 @@ type SuspendKey struct {
 	api.KeySuspension
 }
 
+func (c SuspendKey) fieldLevel() int {
+	if c.Message != nil {
+		return api.VisitorsLevel
+	}
+	return api.KeyOperationsLevel
+}
+
 func (c SuspendKey) apply(t *txn) *api.Problem {
 	if problem := c.Validate(); problem != nil {
 		return problem
@@ -152,6 +160,9 @@ func (c SuspendKey) apply(t *txn) *api.Problem {
 	before := t.state.parts.Limits.of(c.Key)
 	record := before
 	record.Suspended, record.Reason = cmp.Or(record.Suspended, max(t.state.Clock, 1)), cmp.Or(c.Reason, record.Reason)
+	if c.Message != nil {
+		record.Message = *c.Message
+	}
 	if record == before {
 		return nil
 	}
@@ -169,7 +180,7 @@ func (l *keyLimits) appendSuspended(list []api.Restriction) []api.Restriction {
 	for _, k := range l.Keys {
 		if k.Suspended != 0 {
 			list = append(list, api.Restriction{
-				Key: k.Key, Status: api.KeySuspended, ByOperator: true, Reason: k.Reason,
+				Key: k.Key, Status: api.KeySuspended, ByOperator: true, Reason: k.Reason, Message: k.Message,
 				Since: time.UnixMilli(k.Suspended).UTC(), Until: time.Date(9999, time.January, 1, 0, 0, 0, 0, time.UTC),
 			})
 		}
@@ -182,7 +193,7 @@ func (l *keyLimits) resume(which api.KeyResume) (resumed int) {
 	var keys []limitedKey
 	for _, k := range l.Keys {
 		if k.Suspended != 0 && (which.All || k.Key == which.Key) {
-			k.Suspended, k.Reason = 0, ""
+			k.Suspended, k.Reason, k.Message = 0, "", ""
 			resumed++
 		}
 		if k != (limitedKey{Key: k.Key}) {

@@ -91,3 +91,23 @@ func TestLimitsInSnapshots(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestAMessageEndsWithItsSuspension(t *testing.T) {
+	h := managed(t, 2)
+	f := func(message *string, want string) {
+		t.Helper()
+		h.must(SuspendKey{api.KeySuspension{Key: "a", Message: message}})
+		if list := h.state.Restrictions(h.state.Time()); list.Keys[0].Message != want || list.WithoutKeys().Keys[0].Message != "" {
+			t.Errorf("got %+v, want %q", list.Keys, want)
+		}
+	}
+	f(new("à 10\u00a0h"), "à 10\u00a0h")
+	f(nil, "à 10\u00a0h")
+	f(new(""), "")
+	f(new("soon"), "soon")
+	h.must(ResumeKeys{api.KeyResume{Key: "a"}})
+	f(nil, "")
+	for _, bad := range []string{"a\nb", strings.Repeat("a", api.SuspensionMessageMax+1)} {
+		h.refuse(api.CodeInvalid, SuspendKey{api.KeySuspension{Key: "a", Message: &bad}})
+	}
+}

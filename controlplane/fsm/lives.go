@@ -19,6 +19,8 @@ type EndedLife struct {
 	Life  api.Life `json:"life"`
 	Hosts []string `json:"hosts,omitempty"` // without their certificates
 	Pin   api.Pin  `json:"pin,omitzero"`    // the leader removes and restores it, since that needs a plan
+	// Redirects has the targets of those of Hosts that redirect.
+	Redirects map[string]string `json:"redirects,omitempty"`
 }
 
 func (*endedLives) commands() commandTable { return commandTable{56: spec[ChangeLife](api.LivesLevel)} }
@@ -49,7 +51,13 @@ func (s *State) EndedLife(key string, life api.Life) EndedLife {
 func (s *State) lifeOf(key string, life api.Life) (e EndedLife, hasAny bool) {
 	e = EndedLife{limitedKey: s.parts.Limits.of(key), Life: life}
 	for _, listed := range s.parts.Domains.HostsOf(key) {
-		e.Hosts = append(e.Hosts, listed.Host)
+		if e.Hosts = append(e.Hosts, listed.Host); listed.Redirect == "" {
+			continue
+		}
+		if e.Redirects == nil {
+			e.Redirects = make(map[string]string)
+		}
+		e.Redirects[listed.Host] = listed.Redirect
 	}
 	if i, found := s.parts.Placement.find(key); found {
 		e.Pin = s.parts.Placement.Pins[i].Pin
@@ -116,14 +124,14 @@ func (c ChangeLife) begin(t *txn) {
 		return e.Key == c.Key && e.Suspended == was.Suspended && (e.Life != api.LifeUnknown || c.Begun == api.LifeCreated)
 	}
 	if was.Suspended == 0 || slices.ContainsFunc(*all, isOfAnother) {
-		record.Suspended, record.Reason = had.Suspended, had.Reason
+		record.Suspended, record.Reason, record.Message = had.Suspended, had.Reason, had.Message
 	}
 	if record.Limits == (api.Limits{}) {
 		record.Limits = had.Limits
 	}
 	for _, host := range had.Hosts {
 		before := t.state.parts.Domains
-		if (AddDomain{Host: host, Key: c.Key, Force: true}).apply(t) != nil {
+		if (AddDomain{Host: host, Key: c.Key, Redirect: had.Redirects[host], Force: true}).apply(t) != nil {
 			t.state.parts.Domains, lost = before, lost+1
 		}
 	}

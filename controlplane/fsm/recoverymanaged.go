@@ -33,6 +33,19 @@ func (s Slot) claimedBy(id api.NodeID) bool {
 	return slices.ContainsFunc(s.Claim, func(r api.Replica) bool { return r.Node == id })
 }
 
+// SlotsClaimedByNoneOf returns the slots that recover, and that only other nodes or earlier stores had in sync, in ascending order.
+func (s *State) SlotsClaimedByNoneOf(nodes []api.NodeID) (slots []ring.Slot) {
+	isLeft := func(r api.Replica) bool {
+		return slices.Contains(nodes, r.Node) && s.Node(r.Node) != nil && s.Node(r.Node).Registration.StoreID == r.Store
+	}
+	for number, slot := range s.slots.all() {
+		if slot.Recovering() && len(slot.Claim) > 0 && !slices.ContainsFunc(slot.Claim, isLeft) {
+			slots = append(slots, number)
+		}
+	}
+	return slots
+}
+
 // knownEpoch returns the epoch of the configuration that claimOf returns.
 func (s Slot) knownEpoch() ring.Epoch {
 	if s.Recovering() {

@@ -20,6 +20,11 @@ type Removed struct {
 // removedNodes are the last nodes that were removed, the oldest first.
 type removedNodes []Removed
 
+// WasRemoved reports whether a node with the id is among those that an operator removed last. It may have been added again.
+func WasRemoved(s *State, id api.NodeID) bool {
+	return slices.ContainsFunc(s.removed, func(old Removed) bool { return old.Node == id })
+}
+
 // with returns a new list that ends with the given node and store.
 func (l removedNodes) with(r api.Registration) removedNodes {
 	list := append(l.without(r), Removed{Node: r.ID, Store: r.StoreID, Nonce: r.Nonce})

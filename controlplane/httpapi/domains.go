@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -54,7 +53,7 @@ func (g *domainRoutes) list(w http.ResponseWriter, r *http.Request) error {
 		above := domains.WildcardAbove(name)
 		hosts = slices.DeleteFunc(slices.Clone(hosts), func(listed *fsm.Domain) bool { return listed.Host != name && listed.Host != above })
 	}
-	return writeJSON(w, http.StatusOK, api.DomainList{Domains: g.survey().Describe(hosts...)})
+	return writeJSON(w, http.StatusOK, api.DomainList{Domains: g.survey().Describe(hosts...), Account: g.issuer.AccountURL()})
 }
 
 // showStatus answers GET /v1/domains/status.
@@ -86,6 +85,12 @@ func (g *domainRoutes) add(w http.ResponseWriter, r *http.Request) (err error) {
 		return problem
 	}
 	command := fsm.AddDomain{Host: host, Key: asked.Key, Force: asked.Force, SkipDNSCheck: asked.SkipDNSCheck, Renew: asked.Renew}
+	if asked.Redirect != "" {
+		command.Redirect, problem = domains.ParseTarget(asked.Redirect)
+		if problem = cmp.Or(problem, g.survey().CheckRedirects()); problem != nil {
+			return problem
+		}
+	}
 	if asked.Renew && (g.issuer.URL == "" || asked.Certificate != "") {
 		return api.NewProblem(api.CodeInvalid, "it needs --acme-email on the members, and no certificate").InField("renew")
 	}
@@ -103,8 +108,8 @@ func (g *domainRoutes) seal(host string, asked api.DomainAdd) (*domains.Certific
 		return nil, api.NewProblem(api.CodeUnsupported, "%s", why)
 	}
 	sealed, err := g.issuer.Seal.Seal(host, []byte(asked.Certificate), []byte(asked.PrivateKey))
-	if now := time.Now(); err == nil && (now.Before(sealed.NotBefore.Add(-time.Minute)) || now.After(sealed.NotAfter)) {
-		err = fmt.Errorf("it is valid only from %s to %s", sealed.NotBefore.Format(time.RFC3339), sealed.NotAfter.Format(time.RFC3339))
+	if err == nil {
+		err = domains.CheckPeriods(sealed.Whole(), time.Now())
 	}
 	if err != nil {
 		return nil, api.NewProblem(api.CodeInvalid, "%v", err).InField("certificate")
@@ -142,9 +147,14 @@ func (g *domainRoutes) change(w http.ResponseWriter, r *http.Request, host strin
 		}
 		response.Domain = g.survey().Describe(listed)[0]
 	}
+	var notes []string
 	if len(down) > 0 {
-		response.Note = "these proxies are down or cut off, and learn of it when they return: " + api.Truncate(strings.Join(down, ", "))
+		notes = append(notes, "these proxies are down or cut off, and learn of it when they return: "+api.Truncate(strings.Join(down, ", ")))
 	}
+	if sources := g.table().RedirectingTo(host); len(sources) > 0 && g.table().Find(host) == nil {
+		notes = append(notes, "these hosts still redirect to it: "+api.Truncate(strings.Join(sources, ", ")))
+	}
+	response.Note = strings.Join(notes, "; ")
 	return writeJSON(w, http.StatusOK, response)
 }
 

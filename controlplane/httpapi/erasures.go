@@ -64,7 +64,7 @@ func (g *erasureRoutes) eraseKey(w http.ResponseWriter, r *http.Request) error {
 	}
 	return respondWithProgress(w, r, func(progress func(api.KeyProgress)) (any, error) {
 		if !isKnown || earlier.Status == api.ErasureDeleting {
-			deleted, failure := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: command.Key}, progress)
+			deleted, failure := keychange.DeleteKey(ctx, nodes, keychange.Delete{Key: command.Key, IsErasure: true}, progress)
 			start := fsm.StartErasure{
 				ID: begun.Change, Key: command.Key, Position: api.LogPosition{Epoch: deleted.Epoch, Seq: uint64(deleted.Seq)},
 				Found: deleted.Found || begun.Replayed,

@@ -34,6 +34,7 @@ func (g *keyListRoutes) routes() []route {
 		{"GET", "/v1/keys", anyMember, g.list},
 		{"GET", "/v1/keys/show", onLeaderOrStale, g.show},
 		{"GET", "/v1/keys/logs", anyMember, g.logs},
+		{"GET", "/v1/keys/usage", anyMember, g.usage},
 	}
 }
 

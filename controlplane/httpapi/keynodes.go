@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/reach"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
@@ -17,10 +18,10 @@ type keyNodes struct {
 	client  *slotclient.Client
 }
 
-func newKeyNodes(replica Replica, security transport.Security) *keyNodes {
+func newKeyNodes(replica Replica, security transport.Security, monitor *reach.Monitor) *keyNodes {
 	n := &keyNodes{replica: replica}
 	n.client = slotclient.New(slotclient.Config{
-		Cluster: n, Scheme: security.Scheme(), Actor: "system",
+		Cluster: n, Scheme: security.Scheme(), Actor: "system", Monitor: monitor,
 		Node: func(id api.NodeID) *http.Transport {
 			return security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
 		},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -88,13 +89,19 @@ func (g *keyListRoutes) logs(w http.ResponseWriter, r *http.Request) error {
 	if problem != nil {
 		return problem
 	}
+	if _, err := time.Parse(time.RFC3339, values.Get("since")); values.Has("since") && err != nil {
+		return api.NewProblem(api.CodeInvalid, "it must be a time in RFC 3339").InField("since")
+	} else if values.Has("since") && !values.Has("limit") {
+		limit = math.MaxInt32 // the size of a log limits it
+	}
 	if kinds := g.replica.State().Kinds(); len(kinds) > 0 && !slices.ContainsFunc(kinds, api.Kind.RunsPrograms) {
 		return api.NewProblem(api.CodeUnsupported, "the nodes are of the kind %s: one process has all keys, so its output belongs to no key", kinds[0].Describe()).
 			WithNext("read the log of the key's node; stead keys show KEY names it")
 	}
 	var log api.KeyLog
 	err := g.askPrimary(r, key, func(get func(name, query string, result any) error) error {
-		return get(keylist.LogsName, fmt.Sprintf("&limit=%d&after=%s", limit, url.QueryEscape(values.Get("after"))), &log)
+		query := url.Values{"after": {values.Get("after")}, "since": {values.Get("since")}}
+		return get(keylist.LogsName, fmt.Sprintf("&limit=%d&%s", limit, query.Encode()), &log)
 	})
 	if err != nil {
 		return err

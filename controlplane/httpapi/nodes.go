@@ -2,12 +2,16 @@ package httpapi
 
 import (
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/internal/archivewatch"
+	"github.com/stead-io/stead/internal/reach"
+	"github.com/stead-io/stead/internal/site"
+	"github.com/stead-io/stead/internal/slotclient"
 )
 
 // nodeRoutes register nodes, take their beats, and show and change them.
@@ -18,6 +22,8 @@ type nodeRoutes struct {
 	informed *informedNodes
 	archive  *archiveRoutes
 	clocks   nodeClocks
+	monitor  *reach.Monitor
+	scheme   *site.Scheme
 }
 
 func (g *nodeRoutes) routes() []route {
@@ -125,6 +131,9 @@ func (g *nodeRoutes) show(node *fsm.Node, held map[uint16]int, seesKeys bool) ap
 		shown.LastBeat, shown.Load = &rounded, load
 	}
 	shown.Unhealthy = g.beats.Unhealthy(node, time.Now())
+	if err := g.monitor.Silence(slotclient.PeerName(shown.ID, shown.Address)); err != nil {
+		shown.Unreached = err.Error()
+	}
 	shown.Store, shown.DiskFull = g.beats.StoreOf(node), node.DiskFull
 	shown.ClockAhead = g.clocks.ahead(node.Registration.ID, time.Now())
 	shown.Moves = g.beats.MovesOf(node.Registration.ID, time.Now())
@@ -190,6 +199,9 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	if beat.Files != nil {
 		*beat.Files = beat.Files.Limited()
 	}
+	if beat.Load != nil && beat.Load.Programs != nil {
+		beat.Load.Programs.Failed.Limit()
+	}
 	if beat.Links != nil {
 		beat.Links.Lost = beat.Links.Lost[:min(len(beat.Links.Lost), api.LinksLostMax)]
 	}
@@ -207,10 +219,25 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	response := api.BeatResponse{Version: state.Version(), Level: state.Level, Restrictions: g.informed.exchange(state, id, beat)}
 	response.KeyRecords = state.HasKeyRecords()
 	response.Domains = len(fsm.DomainsOf(state).Hosts) > 0
+	response.Scheme, response.Hosts = g.scheme.Heard(), hostsFor(fsm.DomainsOf(state), beat.Hosts)
 	response.Archive = g.archive.exchange(state, id, beat)
 	response.Erasures = len(state.ErasureTasks(id)) > 0
 	if node := state.Node(id); node != nil {
 		response.Status = node.Status
 	}
 	return writeJSON(w, http.StatusOK, response)
+}
+
+// hostsFor returns the listed hosts for a node that has another revision of them, or nil.
+func hostsFor(table *fsm.Domains, has *api.Version) *api.KeyHosts {
+	if has == nil || *has == table.Revision {
+		return nil
+	}
+	hosts := &api.KeyHosts{Revision: table.Revision, ByKey: make(map[string]string)}
+	for _, listed := range table.Hosts {
+		if hosts.ByKey[listed.Key] == "" && !strings.HasPrefix(listed.Host, "*") {
+			hosts.ByKey[listed.Key] = listed.Host
+		}
+	}
+	return hosts
 }

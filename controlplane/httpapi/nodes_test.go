@@ -51,10 +51,11 @@ func TestErrorsOfNodes(t *testing.T) {
 	node := api.Node{
 		Unhealthy: "acme is stuck", Store: &api.StoreReport{Damaged: "cannot read acme"},
 		Moves: &api.Moves{Blocked: []api.MoveBlocked{{Slot: 7, Reason: "cannot send acme"}}},
+		Load:  &api.Load{Programs: &api.ProgramReport{Failed: &api.FailedKeys{Count: 1, Examples: []api.FailedKey{{Key: "acme"}}}}},
 	}
 	shown, _ := json.Marshal(nodeWithoutKeys(node))
 	own, _ := json.Marshal(node)
-	if strings.Contains(string(shown), "acme") || strings.Count(string(shown), api.Withheld) != 3 || strings.Count(string(own), "acme") != 3 {
+	if strings.Contains(string(shown), "acme") || strings.Count(string(shown), api.Withheld) != 3 || strings.Count(string(own), "acme") != 4 {
 		t.Errorf("readers get %s, and the leader keeps %s", shown, own)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/site"
 )
 
 // proxyRoutes take the beats and claims of proxies, and show the proxies and their traffic.
@@ -13,6 +14,7 @@ type proxyRoutes struct {
 	replica   Replica
 	beats     Beats
 	addresses AddressVoter
+	scheme    *site.Scheme
 }
 
 func (g *proxyRoutes) routes() []route {
@@ -52,6 +54,7 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	if problem := g.beats.ProxyBeat(id, beat, time.Now()); problem != nil {
 		return problem
 	}
+	g.scheme.Hear(beat.Scheme)
 	state := g.replica.State()
 	return writeJSON(w, http.StatusOK, api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision})
 }

@@ -19,6 +19,14 @@ func nodeWithoutKeys(node api.Node) api.Node {
 	if node.Unhealthy != "" {
 		node.Unhealthy = api.Withheld
 	}
+	if node.Unreached != "" {
+		node.Unreached = api.Withheld
+	}
+	if node.Load != nil && node.Load.Programs != nil && node.Load.Programs.Failed != nil {
+		node.Load = new(*node.Load)
+		node.Load.Programs = new(*node.Load.Programs)
+		node.Load.Programs.Failed = &api.FailedKeys{Count: node.Load.Programs.Failed.Count}
+	}
 	if node.Store != nil && node.Store.Damaged != "" {
 		node.Store = new(*node.Store)
 		node.Store.Damaged = api.Withheld

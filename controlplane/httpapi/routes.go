@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/internal/keysql"
+	"github.com/stead-io/stead/internal/site"
 )
 
 // handlerFunc is a handler that returns its error.
@@ -38,12 +39,12 @@ func (s *Server) attachGroups(config Config) {
 	control, logger := config.Control, config.Logger
 	commands := &commandWriter{replica: control, proposer: control, replace: config.Replace}
 	progress := &progressReporter{replica: control, beats: control, replace: config.Replace}
-	informed := &informedNodes{}
+	informed, scheme := &informedNodes{}, &site.Scheme{}
 
-	nodes := &nodeRoutes{replica: control, beats: control, commands: commands, informed: informed, archive: s.archive}
+	nodes := &nodeRoutes{replica: control, beats: control, commands: commands, informed: informed, archive: s.archive, monitor: config.Monitor, scheme: scheme}
 	history := &historyRoutes{replica: control, commands: commands, progress: progress}
 	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}
-	proxies := &proxyRoutes{replica: control, beats: control, addresses: control}
+	proxies := &proxyRoutes{replica: control, beats: control, addresses: control, scheme: scheme}
 	cluster := &clusterRoutes{replica: control, members: control, health: control, commands: commands, plans: plans, replace: config.Replace}
 	hosts := &domainRoutes{replica: control, beats: control, roster: control, commands: commands, issuer: config.Issuer}
 	lives := &lifeRoutes{commands: commands, hosts: hosts, informed: informed}

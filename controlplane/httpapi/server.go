@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/controlplane/console"
 	"github.com/stead-io/stead/controlplane/internal/issuer"
 	"github.com/stead-io/stead/controlplane/planner"
+	"github.com/stead-io/stead/internal/reach"
 )
 
 // Limits of the HTTP server.
@@ -37,13 +38,15 @@ type Config struct {
 	HTTP *http.Client
 	// Security protects the connections to nodes, which the member asks about keys.
 	Security transport.Security
+	// Monitor finds the nodes that do not respond to the member. It may be nil.
+	Monitor *reach.Monitor
 	// Collectors export the metrics of the member's other parts.
 	Collectors []prometheus.Collector
 	// Identified: clients have certificates, which the listener verifies. Tokens are accepted in addition. With neither, every
 	// client may do everything.
 	Identified bool
 	Tokens     *access.Tokens
-	// CertificateExpires returns when this member's certificate expires. Nil if it has none.
+	// CertificateExpires returns when this member's certificate expires, for a metric. Nil if it has none, or if Collectors export it.
 	CertificateExpires func() time.Time
 	// Replace says how long a node must be down before others get its slots.
 	Replace planner.ReplaceTimes
@@ -86,7 +89,7 @@ func New(config Config) *Server {
 		logger:  config.Logger,
 	}
 	s.roster = &rosterFollower{replica: control, roster: control, forward: s.forward, logger: config.Logger}
-	s.keyNodes = newKeyNodes(control, config.Security)
+	s.keyNodes = newKeyNodes(control, config.Security, config.Monitor)
 	s.archive = &archiveRoutes{replica: control, proposer: control, logger: config.Logger, drilled: make(chan struct{}, 1)}
 	s.pages = pageGuard{auth: s.auth, members: control}
 	s.metrics = newMetrics(control, s.ring, s.slots, config.CertificateExpires)

@@ -57,7 +57,8 @@ type Conn struct {
 	server *Server
 	plain  *socket.Socket // nil unless Conn is plain TCP
 
-	serverName string // see ServerName
+	serverName string   // see ServerName
+	certified  []string // see CertifiedNames
 
 	head       *wire.Request // nil between requests; see Head
 	buffer     *[]byte       // nil if there is no unread data and no request

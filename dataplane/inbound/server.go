@@ -50,8 +50,10 @@ type Config struct {
 	ConnectionsPerAddress int
 	// AllowTrailer reports whether a request may have a trailer of this name. Nil: all that HTTP allows.
 	AllowTrailer func(name []byte) bool
-	Handler      Handler
-	Logger       *slog.Logger
+	// CertifiedNames returns the names in the certificate that the listener presents for a server name. Nil: none are known.
+	CertifiedNames func(serverName string) []string
+	Handler        Handler
+	Logger         *slog.Logger
 }
 
 // idleGrace is how long idle connections remain open when the server drains. Requests that arrive during this time get

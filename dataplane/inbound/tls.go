@@ -20,6 +20,9 @@ func (c *Conn) IsTLS() bool {
 // ServerName returns the name that the client has asked for in its TLS handshake, or "".
 func (c *Conn) ServerName() string { return c.serverName }
 
+// CertifiedNames returns the names in the connection's certificate, even if that has been replaced since the handshake.
+func (c *Conn) CertifiedNames() []string { return c.certified }
+
 func (c *Conn) tlsConn() (*tls.Conn, bool) {
 	conn, ok := c.Conn.(*tls.Conn)
 	return conn, ok
@@ -41,5 +44,8 @@ func (s *Server) handshake(c *Conn, conn *tls.Conn) bool {
 	}
 	_ = conn.SetDeadline(time.Time{})
 	c.serverName = conn.ConnectionState().ServerName
+	if namesOf := s.initialConfig.CertifiedNames; namesOf != nil {
+		c.certified = namesOf(c.serverName)
+	}
 	return true
 }

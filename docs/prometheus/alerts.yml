@@ -228,11 +228,11 @@ groups:
           summary: Webhook {{ $labels.webhook }} does not accept events.
           description: Events are sent in order, and repeated until history no longer has them.
       - alert: SteadCertificateExpires
-        expr: stead_certificate_expires_timestamp_seconds - time() < 7 * 86400
+        expr: stead_certificate_expires_timestamp_seconds - time() < 7 * 86400 unless (stead_certificate_overdue_timestamp_seconds > time() and on (cluster) stead_control_renews_certificates == 1)
         labels: {severity: ticket}
         annotations:
           summary: The certificate of {{ $labels.instance }} expires within a week.
-          description: Replace its files; the running process reads them again.
+          description: It is not renewed on schedule. Replace its files; the running process reads them again.
       - alert: SteadDomainNotRenewed
         expr: max by (cluster, host) (last_over_time(stead_domain_unrenewed_expires_timestamp_seconds[2m]))
         for: 1h

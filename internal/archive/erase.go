@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/archive/bucket"
 )
 
@@ -71,7 +72,8 @@ func (a *archiver) erase(ctx context.Context) (did bool, err error) {
 	if err != nil || len(tasks) == 0 {
 		return false, err
 	}
-	if err := a.markErased(ctx, tasks); err != nil {
+	all := a.current().withAnnexes(tasks)
+	if err := a.markErased(ctx, all); err != nil {
 		return false, err
 	}
 	if err := a.round(ctx); err != nil { // bundles that repeat old records are gone then
@@ -79,7 +81,7 @@ func (a *archiver) erase(ctx context.Context) (did bool, err error) {
 	}
 	for _, r := range a.current().Runs {
 		c := a.current()
-		if _, err := a.rewrite(ctx, r, false, func(one []table) (bool, error) { return c.hasErased(ctx, one, tasks) }); err != nil {
+		if _, err := a.rewrite(ctx, r, false, func(one []table) (bool, error) { return c.hasErased(ctx, one, all) }); err != nil {
 			return false, err
 		}
 	}
@@ -128,6 +130,20 @@ func (a *archiver) dueErasures(ctx context.Context) (tasks []erasing, err error)
 		tasks = append(tasks, task)
 	}
 	return tasks, a.findUnknown(ctx, reader, tasks)
+}
+
+// withAnnexes returns the tasks, and one for each annex of their keys. A node deletes these just before the key.
+func (c *Catalog) withAnnexes(tasks []erasing) []erasing {
+	if !c.Cluster.Kind.RunsPrograms() {
+		return tasks
+	}
+	var all []erasing
+	for _, task := range tasks {
+		for _, task.key = range annexkey.With(task.key) {
+			all = append(all, task)
+		}
+	}
+	return all
 }
 
 // findUnknown marks the tasks whose keys neither the archive nor its parents have had. A parent that is gone or unusable has none.

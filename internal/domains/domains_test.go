@@ -55,7 +55,7 @@ func sealOf(t *testing.T, fill byte) *Seal {
 func TestSeal(t *testing.T) {
 	seal := sealOf(t, 1)
 	certificate, key := authority.SelfSigned(t, time.Hour, "shop.acme.com", "*.example.com")
-	other, otherKey := authority.SelfSigned(t, time.Hour, "other.test")
+	other, otherKey := authority.SelfSigned(t, time.Minute, "other.test")
 	f := func(host string, certificate, key []byte, want string) {
 		t.Helper()
 		if _, err := seal.Seal(host, certificate, key); !strings.Contains(fmt.Sprint(err), want) {
@@ -64,6 +64,10 @@ func TestSeal(t *testing.T) {
 	}
 	f("*.example.com", certificate, key, "<nil>")
 	f("a.example.com", slices.Concat(key, certificate), slices.Concat(key, certificate), "<nil>")
+	f("shop.acme.com", slices.Concat(bytes.TrimSpace(certificate), bytes.TrimSpace(other), key), slices.Concat(bytes.TrimSpace(other), key), "<nil>")
+	expired, _ := authority.SelfSigned(t, -100*24*time.Hour)
+	f("shop.acme.com", slices.Concat(certificate, expired), key, "valid only from")
+	f("shop.acme.com", slices.Concat(certificate[:200], other), key, "damaged")
 	f("*.acme.com", certificate, key, "not *.acme.com")
 	f("example.com", certificate, key, "not example.com")
 	f("shop.acme.com", certificate, otherKey, "does not match")
@@ -78,8 +82,8 @@ func TestSeal(t *testing.T) {
 	if text, _ := json.Marshal(sealed); bytes.Contains(text, bytes.Split(key, []byte("\n"))[1]) {
 		t.Error("the key is not encrypted")
 	}
-	if opened, err := seal.Open(*sealed); err != nil || len(opened.Certificate) != 2 {
-		t.Errorf("cannot open it: %v", err)
+	if opened, err := seal.Open(*sealed); err != nil || len(opened.Certificate) != 2 || !sealed.NotAfter.Before(opened.Leaf.NotAfter) {
+		t.Errorf("cannot open it, or it outlasts its chain: %v", err)
 	}
 	if _, err := sealOf(t, 2).Open(*sealed); err == nil {
 		t.Error("another seal key opens it")
@@ -91,6 +95,9 @@ func TestSealIsStable(t *testing.T) {
 	seal := sealOf(t, 1)
 	if got := seal.ID() + " " + seal.ChallengeResponse("a-_9") + seal.ChallengeResponse("a<b>c"); got != "c0b295573cfcac81 a-_9.9hkvazEDgmD0OjGodKNRYTLrsvsapH9PdESZgXVhmQw" {
 		t.Errorf("got %s", got)
+	}
+	if got := seal.ForAccount(1).ChallengeResponse("a"); got != "a.b9TQIO3sWZVw-IFiRXa3Hntv_nszu8ftDL5mofkgHOI" {
+		t.Errorf("the second account has %s", got)
 	}
 }
 

@@ -71,6 +71,19 @@ func ParseHost(typed string) (string, *api.Problem) {
 	return name, nil
 }
 
+// ParseTarget is ParseHost for the target of a redirect. It refuses the parts of a URL that a redirect would ignore.
+func ParseTarget(typed string) (string, *api.Problem) {
+	host, problem := ParseHost(typed)
+	if problem != nil {
+		return "", problem.InField("redirect")
+	}
+	typed = strings.TrimSuffix(strings.TrimSpace(typed), "/")
+	if match := authorityOf.FindStringSubmatch(typed); match[0] != typed || strings.Contains(match[1], ":") {
+		return "", api.NewProblem(api.CodeInvalid, "write only the host, %s: a redirect keeps the request's port, path and query", host).InField("redirect")
+	}
+	return host, nil
+}
+
 // IsWildcard reports whether a host stands for all names with one label in place of its "*".
 func IsWildcard(host string) bool { return strings.HasPrefix(host, "*.") }
 

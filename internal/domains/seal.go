@@ -7,7 +7,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/hkdf"
-	"crypto/rsa"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -30,10 +29,10 @@ const ChallengePath = "/.well-known/acme-challenge/"
 // Seal is what members and proxies derive from the seal key: the cipher for private keys, and the cluster's ACME account. So the
 // account needs no state, and each proxy can respond to any challenge.
 type Seal struct {
-	id         string
-	cipher     cipher.AEAD
-	account    *ecdsa.PrivateKey
-	thumbprint string // of account (RFC 7638)
+	id      string
+	cipher  cipher.AEAD
+	secret  []byte // from which further keys are derived
+	account *ecdsa.PrivateKey
 }
 
 // NewSeal returns nil if there is no key.
@@ -52,21 +51,31 @@ func NewSeal(key []byte) (*Seal, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Seal{id: hex.EncodeToString(derived[64:])}
+	s := &Seal{id: hex.EncodeToString(derived[64:]), secret: derived[32:64]}
 	if s.cipher, err = cipher.NewGCMWithRandomNonce(block); err != nil {
 		return nil, err
 	}
-	if s.account, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), derived[32:64]); err != nil {
+	if s.account, err = ecdsa.ParseRawPrivateKey(elliptic.P256(), s.secret); err != nil {
 		return nil, fmt.Errorf("cannot use this seal key, make another: %w", err) // one key in four billion
 	}
-	point, err := s.account.PublicKey.Bytes()
-	if err != nil {
-		return nil, err
-	}
-	encode := base64.RawURLEncoding.EncodeToString
-	sum := sha256.Sum256(fmt.Appendf(nil, `{"crv":"P-256","kty":"EC","x":"%s","y":"%s"}`, encode(point[1:33]), encode(point[33:])))
-	s.thumbprint = encode(sum[:])
 	return s, nil
+}
+
+// Key derives a private key from the seal key and a salt. It cannot be computed from only one of them.
+func (s *Seal) Key(salt string) *ecdsa.PrivateKey {
+	raw, _ := hkdf.Expand(sha256.New, s.secret, salt, 32) // fails only for other lengths
+	raw[0] = raw[0]>>1 | 1                                // neither zero nor beyond the order of the curve
+	key, _ := ecdsa.ParseRawPrivateKey(elliptic.P256(), raw)
+	return key
+}
+
+// ForAccount returns the seal with the account of a number. The first has 0; the next replaces one that the CA has deactivated.
+func (s *Seal) ForAccount(number int) *Seal {
+	next := *s
+	if number > 0 {
+		next.account = s.Key(fmt.Sprint("account ", number))
+	}
+	return &next
 }
 
 // ID identifies the seal key, and is no secret. It is "" for a nil Seal.
@@ -86,7 +95,10 @@ func (s *Seal) ChallengeResponse(token string) string {
 	if token == "" || len(token) > 256 || strings.Trim(token, alphabet) != "" {
 		return ""
 	}
-	return token + "." + s.thumbprint
+	point, _ := s.account.PublicKey.Bytes() // the key is valid
+	encode := base64.RawURLEncoding.EncodeToString
+	thumbprint := sha256.Sum256(fmt.Appendf(nil, `{"crv":"P-256","kty":"EC","x":"%s","y":"%s"}`, encode(point[1:33]), encode(point[33:]))) // RFC 7638
+	return token + "." + encode(thumbprint[:])
 }
 
 // Certificate is a sealed certificate with its chain. Tables store each chain once.
@@ -95,6 +107,9 @@ type Certificate struct {
 	Intermediates [][]byte `json:"intermediates,omitempty"`
 }
 
+// Whole returns the certificate, followed by its chain.
+func (c Certificate) Whole() [][]byte { return append([][]byte{c.Leaf}, c.Intermediates...) }
+
 // Seal checks that a certificate fits its key and a host, and encrypts the key. Both are in PEM; the chain follows the certificate.
 func (s *Seal) Seal(host string, certificate, key []byte) (*Certificate, error) {
 	if bytes.Contains(key, []byte("ENCRYPTED")) {
@@ -102,6 +117,10 @@ func (s *Seal) Seal(host string, certificate, key []byte) (*Certificate, error) 
 	}
 	if !bytes.Contains(key, []byte("PRIVATE KEY-")) {
 		return nil, errors.New("its private key is missing: name the file with --cert-key")
+	}
+	certificate, key = breakLines(certificate), breakLines(key)
+	if isDamaged(certificate) {
+		return nil, errors.New("a certificate in it is damaged")
 	}
 	pair, err := tls.X509KeyPair(certificate, key)
 	if err != nil {
@@ -116,37 +135,17 @@ func (s *Seal) Seal(host string, certificate, key []byte) (*Certificate, error) 
 		return nil, fmt.Errorf("it has %d bytes with its chain and key; the maximum is %d", size, api.CertificateBytesMax)
 	}
 	issuers, err := x509.ParseCertificates(chain)
-	if err != nil || bytes.Count(certificate, []byte("BEGIN CERTIFICATE-")) != len(pair.Certificate) {
-		return nil, errors.New("a certificate in its chain is damaged, or lacks the line break before it")
+	if err != nil {
+		return nil, errors.New("a certificate in its chain is damaged")
 	}
 	if err := checkServes(leaf, issuers, host); err != nil {
 		return nil, err
 	}
-	digest := sha256.Sum256(chain)
+	digest, period := sha256.Sum256(chain), PeriodOf(pair.Certificate)
 	return &Certificate{Intermediates: pair.Certificate[1:], SealedCertificate: api.SealedCertificate{
 		Leaf: leaf.Raw, Chain: hex.EncodeToString(digest[:16]), SealedKey: s.cipher.Seal(nil, nil, private, leaf.Raw), Seal: s.id,
-		NotBefore: leaf.NotBefore, NotAfter: leaf.NotAfter,
+		NotBefore: period.NotBefore, NotAfter: period.NotAfter,
 	}}, nil
-}
-
-// checkServes returns an error if clients would refuse a certificate for a host, whichever CAs they trust.
-func checkServes(leaf *x509.Certificate, issuers []*x509.Certificate, host string) error {
-	byRSA, isRSA := leaf.PublicKey.(*rsa.PublicKey)
-	byCurve, isCurve := leaf.PublicKey.(*ecdsa.PublicKey)
-	if isRSA && byRSA.N.BitLen() < 2048 || isCurve && byCurve.Params().BitSize < 256 {
-		return errors.New("its key is too short: RSA needs 2048 bits, and ECDSA 256")
-	}
-	hasSigned := func(c *x509.Certificate) bool {
-		return c.CheckSignature(leaf.SignatureAlgorithm, leaf.RawTBSCertificate, leaf.Signature) == nil
-	}
-	mayBeByRoot := len(issuers) == 0 && len(leaf.IssuingCertificateURL) == 0 // public CAs sign with an intermediate, and name it there
-	if !mayBeByRoot && !hasSigned(leaf) && !slices.ContainsFunc(issuers, hasSigned) {
-		return fmt.Errorf("the certificate of its issuer %q must follow it, as in fullchain.pem", api.Truncate(leaf.Issuer.CommonName))
-	}
-	self := x509.NewCertPool()
-	self.AddCert(leaf)
-	_, err := leaf.Verify(x509.VerifyOptions{DNSName: host, Roots: self, CurrentTime: leaf.NotBefore})
-	return err
 }
 
 // Open decrypts the key of a certificate.
@@ -159,5 +158,9 @@ func (s *Seal) Open(c Certificate) (*tls.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read a certificate's key: %w", err)
 	}
-	return &tls.Certificate{Certificate: append([][]byte{c.Leaf}, c.Intermediates...), PrivateKey: key}, nil
+	leaf, err := x509.ParseCertificate(c.Leaf)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read a certificate: %w", err)
+	}
+	return &tls.Certificate{Certificate: c.Whole(), PrivateKey: key, Leaf: leaf}, nil
 }

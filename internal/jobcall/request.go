@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/net/http/httpguts"
-
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/shardkey"
 )
@@ -48,22 +46,6 @@ func RequestFor(settings api.Settings, request api.JobRequest, key []byte) (api.
 			WithNext("write %s in the path, and leave the key out of headers and body", api.JobKeyPlaceholder)
 	}
 	return alarm, nil
-}
-
-// HostOf returns the host name that clients use for a key by the key rules, or localhost.
-func HostOf(settings api.Settings, key []byte) string {
-	rules, _ := api.ParseKeyRules(settings.Keys) // the control plane has checked them
-	for i, rule := range rules {
-		if rule.Source != api.KeyFromHost {
-			continue
-		}
-		host := string(key) + rule.Suffix
-		found, _, err := extract(rules[i:i+1], api.Alarm{Path: "/", Headers: map[string]string{"Host": host}})
-		if err == nil && bytes.Equal(found, key) && httpguts.ValidHostHeader(host) {
-			return host
-		}
-	}
-	return "localhost"
 }
 
 func extract(rules []api.KeyRule, alarm api.Alarm) (key []byte, rule int, err error) {

@@ -14,6 +14,8 @@ type Delete struct {
 	Key string `json:"key"` // encoded as in Stead-Key
 	// IsByAlarm says that the handler of one of the key's alarms asks, so the node must not wait for that alarm.
 	IsByAlarm bool `json:"by_alarm,omitempty"`
+	// IsErasure says that the key's usage goes too.
+	IsErasure bool `json:"erasure,omitempty"`
 }
 
 // Deleted is the result of a deletion. A key that has nothing is deleted like any other.

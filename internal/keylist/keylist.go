@@ -18,8 +18,21 @@ const (
 	ListName  = "list"  // POST with a Query; the response is a Result
 	ShowName  = "show"  // GET with a key; the response is an api.KeyDetail with what every node knows
 	FilesName = "files" // GET with a key; the response is an api.KeyDetail with what only sidecars know
-	LogsName  = "logs"  // GET with a key, after and limit; the response is an api.KeyLog
+	LogsName  = "logs"  // GET with a key, after, since and limit; the response is an api.KeyLog
+	UsageName = "usage" // POST with a UsageQuery; the response is a UsageResult
 )
+
+// UsageQuery asks a node for the usage in some slots, from one day to another.
+type UsageQuery struct {
+	Slots []api.Slot `json:"slots"`
+	Key   []byte     `json:"key,omitempty"` // nil: all keys
+	From  time.Time  `json:"from"`
+	To    time.Time  `json:"to"`
+	Now   time.Time  `json:"now"` // by the member's clock
+}
+
+// UsageResult has each api.KeyUsage of the slots that the node serves.
+type UsageResult map[api.Slot][]json.RawMessage
 
 // Query asks a node for the first keys of some slots.
 type Query struct {

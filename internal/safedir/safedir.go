@@ -157,6 +157,17 @@ func (d *Dir) OpenFile(name string, flags int, mode fs.FileMode) (*os.File, erro
 	return os.NewFile(uintptr(fd), name), nil
 }
 
+// ReadStart reads the beginning of a file that was just found regular, with three system calls, and returns how many bytes it has got. It
+// fails for a pipe or a directory that has taken the file's place.
+func (d *Dir) ReadStart(name string, dst []byte) (n int, err error) {
+	fd, err := d.openBelow(name, unix.O_RDONLY, 0)
+	if err == nil {
+		n, err = unix.Pread(fd, dst, 0)
+		_ = unix.Close(fd)
+	}
+	return max(n, 0), pathError("read", name, err)
+}
+
 // Lstat describes a path.
 func (d *Dir) Lstat(name string) (fs.FileInfo, error) {
 	info := &fileInfo{name: path.Base(name)}
@@ -186,6 +197,7 @@ func (d *Dir) List(name string) ([]fs.FileInfo, error) {
 func List(dir *os.File) (found []fs.FileInfo, err error) {
 	names, err := dir.Readdirnames(0)
 	slices.Sort(names)
+	found = make([]fs.FileInfo, 0, len(names))
 	for i, inside := 0, (&Dir{int(dir.Fd())}); err == nil && i < len(names); i++ {
 		var info fs.FileInfo
 		if info, err = inside.Lstat(names[i]); err == nil {

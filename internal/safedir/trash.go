@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -46,6 +47,12 @@ func (t *Trash) Discard(d *Dir, name string, owner []byte) error {
 		}
 	}
 	return d.RemoveAll(context.Background(), name)
+}
+
+// Holds reports whether a tree of an owner still takes room.
+func (t *Trash) Holds(owner []byte) bool {
+	entries, _ := os.ReadDir(t.path) // Run reports the error
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), prefixOf(owner)) })
 }
 
 // Run empties the trash until ctx ends, and reports each failure.

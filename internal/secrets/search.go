@@ -162,7 +162,7 @@ func (f *Finder) noteCertificate(der []byte) {
 		return
 	}
 	_, err = transport.CertificateIdentity(c)
-	isAuthority := c.MaxPathLenZero && len(c.Subject.Names) == 1 && c.NotAfter.Sub(c.NotBefore)%(24*time.Hour) == 5*time.Minute // pki's skew
+	isAuthority := (c.MaxPathLenZero || c.MaxPathLen == 1) && len(c.Subject.Names) == 1 && c.NotAfter.Sub(c.NotBefore)%(24*time.Hour) == 5*time.Minute // pki's skew
 	if public, is := c.PublicKey.(*ecdsa.PublicKey); is && (err == nil || isAuthority) {
 		point, _ := public.Bytes() // the parser has checked it
 		f.certified[string(point)] = true

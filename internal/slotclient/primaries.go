@@ -68,6 +68,8 @@ func (c *Client) AskPrimaries(ctx context.Context, rounds Rounds, ask func(*Batc
 		pace.ForEach(ctx, limit, batches, func(b *Batch) {
 			if b.err == nil {
 				b.err = cmp.Or(ask(b), errLeftOut)
+			} else if b.Node.ID != "" {
+				c.await(b.Node.ID, b.Node.Address)() // the rounds wait for a node that is down
 			}
 		})
 		slots = t.add(batches, context.Cause(ctx))

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/internal/reach"
 )
 
 const (
@@ -34,6 +35,8 @@ type Config struct {
 	Actor  string // the operator's name; nodes reject requests without one
 	// BeforeWrite, if not nil, is called before each request that changes something. If it fails, the request is not sent.
 	BeforeWrite func() error
+	// Monitor, if not nil, finds the nodes that do not respond to requests.
+	Monitor *reach.Monitor
 }
 
 // Client sends requests to nodes. Its methods can be called from several goroutines.
@@ -143,17 +146,23 @@ func (c *Client) BeginWrites() error {
 // Ask sends a request that changes nothing. Another node refuses it, if the node's address leads there by now. The
 // request fails if it takes long while the node is down.
 func (c *Client) Ask(request *http.Request, node api.NodeID) (*http.Response, error) {
+	end := c.await(node, request.URL.Host)
+	ctx, stop := c.watch(request.Context(), node)
+	response, err := c.send(request.WithContext(ctx), node)
+	if err != nil {
+		stop()
+		end()
+		return nil, fmt.Errorf("%w: cannot reach node %s: %w", ErrAgain, node, err)
+	}
+	response.Body = reach.OnClose(response.Body, func() { stop(); end() })
+	return response, nil
+}
+
+func (c *Client) send(request *http.Request, node api.NodeID) (*http.Response, error) {
 	request.Header.Set(api.HeaderActor, c.actorOf(request.Context()))
 	request.Header.Set(api.HeaderNode, string(node))
 	request.Header.Set(api.HeaderCluster, string(c.View().Table.Cluster))
-	ctx, stop := c.watch(request.Context(), node)
-	response, err := c.transport(node).RoundTrip(request.WithContext(ctx))
-	if err != nil {
-		stop()
-		return nil, fmt.Errorf("%w: cannot reach node %s: %w", ErrAgain, node, err)
-	}
-	response.Body = watchedBody{response.Body, stop}
-	return response, nil
+	return c.transport(node).RoundTrip(request)
 }
 
 func (c *Client) transport(node api.NodeID) *http.Transport {

@@ -3,7 +3,8 @@ package slotclient
 import (
 	"context"
 	"errors"
-	"io"
+	"fmt"
+	"net/http"
 	"sync"
 	"time"
 
@@ -45,13 +46,22 @@ func (c *Client) isDown(ctx context.Context, id api.NodeID) bool {
 	return node.Status == ring.StatusDown
 }
 
-// watchedBody is the body of a response. Its node is watched until it is closed.
-type watchedBody struct {
-	io.ReadCloser
-	stop func()
+// PeerName returns the name of a node in Config.Monitor.
+func PeerName(id api.NodeID, address string) string {
+	return fmt.Sprintf("node %s at %s", id, api.HostPort(address))
 }
 
-func (b watchedBody) Close() error {
-	defer b.stop()
-	return b.ReadCloser.Close()
+// await tells Config.Monitor of a request. Any response to a ping counts, so its path need not exist.
+func (c *Client) await(id api.NodeID, address string) (end func()) {
+	return c.config.Monitor.Begin(PeerName(id, address), func(ctx context.Context) error {
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.URL(ring.Node{Address: address}, api.NodeKeysPath+"ping"), nil)
+		if err != nil {
+			return err
+		}
+		response, err := c.send(request, id)
+		if err != nil {
+			return err
+		}
+		return response.Body.Close()
+	})
 }

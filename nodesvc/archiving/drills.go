@@ -35,6 +35,7 @@ type drills struct {
 	uploads uint64    // of the node before its last drill, if that has succeeded
 	catalog uint64    // the last one that lacked a slot
 	of      string    // the ID of the archive to which they refer
+	keyID   string    // with which the last drill has begun
 
 	mu     sync.Mutex
 	asked  []*askedDrill // the oldest first
@@ -147,6 +148,9 @@ func (d *drills) isDue(ctx context.Context, ordered *orderedArchive) bool {
 	if d.of != ordered.ID {
 		d.of, d.due, d.uploads, d.catalog = ordered.ID, time.Time{}, 0, 0
 	}
+	if d.uploads == 0 && d.keyID != ordered.KeyID { // the last drill may have failed only because a rotation began
+		d.due = time.Time{}
+	}
 	if time.Now().Before(d.due) || ordered.Catalog.Number == d.catalog || d.agent.Report().Uploads == d.uploads {
 		return false
 	}
@@ -187,7 +191,7 @@ func (d *drills) drill(ctx context.Context, asked *askedDrill) {
 	result := running.Progress()
 	result.Done = true
 	node.renewSlots()
-	d.of, d.due, d.uploads = ordered.ID, time.Now().Add(drillInterval), uploads
+	d.of, d.keyID, d.due, d.uploads = ordered.ID, ordered.KeyID, time.Now().Add(drillInterval), uploads
 	if result.Different > 0 || result.Problem != "" || result.Keys == 0 && result.Skipped > 0 {
 		d.due, d.uploads = time.Now().Add(drillRetryRounds*ordered.Round()), 0
 	}

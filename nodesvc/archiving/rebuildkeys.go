@@ -10,17 +10,25 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/internal/archive/archivefill"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/internal/keyops"
 )
 
 // fillKey gives a key its state, and then its alarms. It replaces what an earlier attempt has written.
 func (f *slotFill) fillKey(ctx context.Context, key []byte) error {
+	if f.isAnnex(key) && annexkey.Log.Has(key) { // the archive has no images of logs
+		return nil
+	}
 	at, changed, err := f.keyPoint(ctx, f.result.Slot, key, f.last)
 	if errors.Is(err, archive.ErrErased) || err == nil && f.isErased(key, at) {
 		return nil
 	}
+	f.mu.Lock()
+	f.listed[string(key)] = true
+	f.mu.Unlock()
 	hasState := false
 	if err == nil && !f.isWhole {
 		err = f.withImage(ctx, key, archive.State, at, func(image io.Reader) error {
@@ -31,7 +39,7 @@ func (f *slotFill) fillKey(ctx context.Context, key []byte) error {
 	if err == nil {
 		err = f.withImage(ctx, key, archive.Alarms, at, func(image io.Reader) error { return f.installAlarms(ctx, key, image) })
 	}
-	if err == nil {
+	if err == nil && !f.isAnnex(key) {
 		f.note(changed, hasState)
 	}
 	return err
@@ -39,10 +47,10 @@ func (f *slotFill) fillKey(ctx context.Context, key []byte) error {
 
 // isErased reports whether a key was erased after a point, and counts it then. A later archive of level 11 has only its own marks.
 func (f *slotFill) isErased(key []byte, at archive.Point) bool {
-	slot, record := f.result.Slot, f.erased.of(key)
+	slot, record := f.result.Slot, f.erased.of(annexkey.Owner(key))
 	is := record != nil && f.reader.Precedes(slot, at, record.Position) ||
 		slices.ContainsFunc(f.later, func(l *archive.Successor) bool { return !l.Newest.ErasedAt(slot, key).IsZero() })
-	if is {
+	if is && !f.isAnnex(key) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.result.Erased++
@@ -50,22 +58,42 @@ func (f *slotFill) isErased(key []byte, at archive.Point) bool {
 	return is
 }
 
+func (f *slotFill) isAnnex(key []byte) bool {
+	return f.agent.Restrictions.HasAnnexes && annexkey.Is(key)
+}
+
 // deleteErased deletes the keys of a slot that is archived as a whole, and were erased after a point.
 func (f *slotFill) deleteErased(ctx context.Context, at archive.Point) error {
+	return f.deleteKeys(ctx, func(key []byte) bool { return f.isErased(key, at) })
+}
+
+// deleteUnlisted deletes what an outdated replica has of keys that were erased or deleted since. The archive must have all of the slot.
+func (f *slotFill) deleteUnlisted(ctx context.Context) error {
+	if f.isWhole || slices.ContainsFunc(f.result.Losses, func(loss archivefill.Loss) bool { return loss.Key == "" }) {
+		return nil
+	}
+	return f.deleteKeys(ctx, func(key []byte) bool { return !f.listed[string(key)] })
+}
+
+func (f *slotFill) deleteKeys(ctx context.Context, isGone func(key []byte) bool) error {
 	service := f.agent.Service
 	if service == nil { // it cannot erase either
 		return nil
 	}
-	var erased [][]byte
+	var gone [][]byte
 	for state, err := range service.Keys(f.result.Slot) {
 		if err != nil {
 			return err
-		} else if f.isErased(state.Key, at) {
-			erased = append(erased, slices.Clone(state.Key))
+		} else if isGone(state.Key) {
+			gone = append(gone, slices.Clone(state.Key))
 		}
 	}
-	for _, key := range erased {
-		if err := f.installState(ctx, key, nil); err != nil {
+	for _, key := range gone {
+		err := f.installState(ctx, key, nil)
+		if err == nil {
+			err = f.installAlarms(ctx, key, nil)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -107,6 +135,9 @@ func (f *slotFill) installState(ctx context.Context, key []byte, image io.Reader
 		if _, err := service.Key(slot, key); errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
+	}
+	if f.isAnnex(key) { // it has no program, and its hash does not lead to its slot
+		return f.opened.Engine.UpdateParts(ctx, slot, key, f.whileClosed(service.Install(slot, key, image)))
 	}
 	// Without mayApply an error keeps its code. An unknown outcome does no harm here.
 	return f.agent.Keys.Around(ctx, key, image == nil, func(_, lasting context.Context, _ func()) error {

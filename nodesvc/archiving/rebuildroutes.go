@@ -138,6 +138,7 @@ func (s *rebuildSource) survey(ctx context.Context) (survey archivefill.Survey, 
 	for i := range catalog.Lines {
 		slot := api.Slot(i)
 		at, lacks, err := s.slotPoint(ctx, slot)
+		survey.Last = append(survey.Last, at.Seq)
 		if missing := errors.Join(lacks, err); missing != nil {
 			survey.Losses = append(survey.Losses, archivefill.Loss{Slot: &slot, Reason: missing.Error()})
 		}

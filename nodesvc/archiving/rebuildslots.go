@@ -59,7 +59,7 @@ func (f *slotFiller) fillAll(ctx context.Context, slots []api.Slot) error {
 		filling.SetLimit(fillSlotsMax)
 		fills := make([]*slotFill, len(slots))
 		for i, slot := range slots {
-			fill := &slotFill{slotFiller: f, result: archivefill.Filled{Slot: slot}}
+			fill := &slotFill{slotFiller: f, result: archivefill.Filled{Slot: slot}, listed: map[string]bool{}}
 			fills[i] = fill
 			filling.Go(func() error {
 				switch err := fill.run(ctx); {
@@ -99,6 +99,7 @@ type slotFill struct {
 	mu           sync.Mutex
 	result       archivefill.Filled
 	missesObject bool
+	listed       map[string]bool // the archive's keys, without erased ones
 }
 
 // run returns an error if the slot must be filled again. What the archive lacks is in the result.
@@ -115,6 +116,9 @@ func (f *slotFill) run(ctx context.Context) error {
 	if f.lose(nil, errors.Join(lacks, err)); err == nil {
 		f.last, f.isWhole = last, f.reader.IsWhole(slot, last)
 		if err := f.fillKeys(ctx); err != nil {
+			return err
+		}
+		if err := f.deleteUnlisted(ctx); err != nil {
 			return err
 		}
 	}

@@ -39,6 +39,7 @@ func (a *applier) apply() error {
 	if d.isStale(r) {
 		return a.store.skip(a.name.Slot, a.seq)
 	}
+	defer a.store.totals.note(a.name)
 	a.hasChanged = r.kind != changePart
 	switch r.kind {
 	case databaseChanged:
@@ -116,7 +117,7 @@ func (a *applier) stage(batch *slotstore.Batch, d database) error {
 	if old.pageSize != a.record.pageSize {
 		old = content{}
 	}
-	if err := batch.Ahead(func(ahead *slotstore.Batch) error { return a.patch(ahead, old, d.staged.id) }); err != nil {
+	if err := batch.AheadOf(a.record.raw, func(ahead *slotstore.Batch) error { return a.patch(ahead, old, d.staged.id) }); err != nil {
 		return err
 	}
 	batch.Set(databaseKey(a.name), d.append(nil))
@@ -127,11 +128,10 @@ func (a *applier) stage(batch *slotstore.Batch, d database) error {
 func (a *applier) patch(batch *slotstore.Batch, old content, id uint64) error {
 	buffers := scratches.Get().(*scratch)
 	defer scratches.Put(buffers)
-	patches, err := a.record.patches.open(buffers.patches, a.record.pageSize)
+	patches, err := a.record.patches.open(buffers, a.record.pageSize)
 	if err != nil {
 		return err
 	}
-	buffers.patches = patches.raw
 	page := buffers.page[:a.record.pageSize]
 	stored := a.store.Slot(a.name.Slot)
 	for {
@@ -143,7 +143,14 @@ func (a *applier) patch(batch *slotstore.Batch, old content, id uint64) error {
 		if old.id > 0 && number > old.pageCount {
 			target = old.id
 		}
+		if a.numbers != nil {
+			a.numbers = append(a.numbers, number)
+		}
 		if whole = whole || id != old.id; whole {
+			if page := patches.whole(len(page)); page != nil {
+				batch.Set(pageKey(target, number), page)
+				continue
+			}
 			if err := readPage(stored, old, number, page); err != nil {
 				return err
 			}
@@ -156,9 +163,6 @@ func (a *applier) patch(batch *slotstore.Batch, old content, id uint64) error {
 			batch.Set(pageKey(target, number), page)
 		} else {
 			batch.Append(pageKey(target, number), patch[:len(patch)-len(patches.rest)])
-		}
-		if a.numbers != nil {
-			a.numbers = append(a.numbers, number)
 		}
 	}
 }
@@ -184,7 +188,7 @@ func (a *applier) complete(d database) error {
 		defer a.store.Reclaim()
 	}
 	return a.update(func(batch *slotstore.Batch) error {
-		deletePages(batch, d.staged.content)
+		batch.DeleteCopies(pageKey(d.staged.id, 1), pageKey(d.staged.id+1, 0))
 		deletePagesAfter(batch, d.content, d.staged.pageCount)
 		d.content.pageCount = d.staged.pageCount
 		d.version, d.staged = nextNumber(batch), staged{}

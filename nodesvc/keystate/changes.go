@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/blob"
 	"github.com/stead-io/stead/nodesvc/slotstore"
 )
 
@@ -47,6 +48,7 @@ type recordWriter struct {
 	record  record
 	old     content // pages with which the new ones are compared
 	size    int     // of the pages that patches change
+	isWhole bool    // they have whole pages, see isInRun
 	buffers *scratch
 }
 
@@ -123,11 +125,13 @@ func (w *recordWriter) comparePage(number uint32) error {
 	if err := w.changes.ReadPage(number, page); err != nil {
 		return err
 	}
-	if w.size+len(page) > patchesMax {
+	isWhole := w.isInRun(number)
+	if w.size+len(page) > patchesMax || w.size > 0 && isWhole != w.isWhole {
 		if err := w.emitPart(); err != nil {
 			return err
 		}
 	}
+	w.isWhole = isWhole
 	err := slotstore.ErrAbsent
 	if number <= w.old.pageCount {
 		err = w.store.Read(pageKey(w.old.id, number), func(value []byte) error {
@@ -144,6 +148,13 @@ func (w *recordWriter) comparePage(number uint32) error {
 	return err
 }
 
+// isInRun reports whether a page is one of many new ones. These get records of their own, which have them as they are, so that the store
+// can share the log's file. The last page is left out: it changes when a file grows.
+func (w *recordWriter) isInRun(number uint32) bool {
+	added := (int64(w.record.pageCount) - int64(w.old.pageCount) - 1) * int64(w.record.pageSize)
+	return number > w.old.pageCount && number < w.record.pageCount && added >= blob.SizeMin
+}
+
 // addPatch adds the patch of a page, if it has changed. chain is how many bytes of patches the stored page has already.
 func (w *recordWriter) addPatch(number uint32, old []byte, chain int) error {
 	page := w.buffers.page[:w.record.pageSize]
@@ -153,12 +164,15 @@ func (w *recordWriter) addPatch(number uint32, old []byte, chain int) error {
 	if bytes.Equal(old, page) {
 		return nil
 	}
+	if w.size += len(page); w.isWhole {
+		w.buffers.patches = appendWhole(appendPageHead(w.buffers.patches, number, true), page)
+		return nil
+	}
 	head := len(w.buffers.patches)
 	w.buffers.patches = appendPatch(appendPageHead(w.buffers.patches, number, false), old, page)
 	if chain += len(w.buffers.patches) - head; chain > len(page)/chainShare {
 		appendPageHead(w.buffers.patches[:head], number, true)
 	}
-	w.size += len(page)
 	return nil
 }
 
@@ -179,7 +193,14 @@ func (w *recordWriter) emit(kind recordKind) error {
 	if kind == databaseChanged || kind == changePart {
 		r.patches = w.buffers.pack(w.buffers.patches)
 	}
-	if !w.yield(r.append(nil), nil) {
+	var raw []byte
+	if w.isWhole && w.size > 0 && len(r.patches) > w.size-w.size/packGain {
+		r.patches = nil
+		raw = appendUnpacked(r.append(nil), w.buffers.patches)
+	} else {
+		raw = r.append(nil)
+	}
+	if !w.yield(raw, nil) {
 		return errStopped
 	}
 	return nil

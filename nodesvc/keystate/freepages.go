@@ -64,24 +64,26 @@ func (c *freeCounts) set(counts slotCounts, d database, bytes int64) {
 	counts[d.content.id] = freeCount{d.version, bytes}
 }
 
-// sizeOf returns the size of a file, and how much of that is free pages of SQLite.
-func (k *keyScan) sizeOf(d database) (size, free int64, err error) {
+// usageOf returns the bytes of a file. The free ones are free pages of SQLite.
+func (k *keyScan) usageOf(d database) (usage, error) {
 	now := (&Database{database: d}).now()
-	if size = int64(now.pageSize) * int64(now.pageCount); now.pageCount < 2 {
-		return size, 0, nil
+	size := int64(now.pageSize) * int64(now.pageCount)
+	if now.pageCount < 2 {
+		return usage{used: size}, nil
 	}
 	if free, isKnown := k.free.get(k.counts, d); isKnown && !d.staged.moving {
-		return size, free, nil
+		return usage{size - free, free}, nil
 	}
 	buffers := scratches.Get().(*scratch)
 	defer scratches.Put(buffers)
 	file, page := newDatabase(k.view, d), buffers.page[:now.pageSize]
 	defer file.Close() // each read returns its error
 	if err := file.ReadPage(1, page); err != nil {
-		return 0, 0, err
+		return usage{}, err
 	}
-	if free = dbfile.FreeBytesOf(page, size); !d.staged.moving { // otherwise the pages are those of the next version
+	free := dbfile.FreeBytesOf(page, size)
+	if !d.staged.moving { // otherwise the pages are those of the next version
 		k.free.set(k.counts, d, free)
 	}
-	return size, free, nil
+	return usage{size - free, free}, nil
 }

@@ -7,14 +7,16 @@ import (
 	"iter"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/slotstore"
 )
 
 var _ nodesvc.Keyed = (*Store)(nil)
 
-// reservedPrefixes begin the keys of the values that describe other keys, and are not the state of a key themselves.
-var reservedPrefixes = []string{modePrefix}
+// reservedPrefixes begin the keys of the values that describe other keys, and are not the state of a key themselves. The
+// usage of a key is not among them: the archive needs its images.
+var reservedPrefixes = []string{modePrefix, string(annexkey.Log)}
 
 // reservedPrefix returns the one of reservedPrefixes with which a key begins, or "".
 func reservedPrefix(key []byte) string {
@@ -48,19 +50,29 @@ func (s *Store) Keys(slot api.Slot) iter.Seq2[nodesvc.KeyState, error] {
 	}
 }
 
-// Key implements nodesvc.Keyed.
+// Key implements nodesvc.Keyed. Of a key with many files, it reads those that have changed since its last call.
 func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err error) {
-	err = s.withKeyScan(slot, func(scan *keyScan) error {
-		pages, free, err := scan.pageBytes(key)
+	kept, changed := s.totals.lock(slot, key)
+	if kept != nil {
+		defer func() { s.totals.unlock(slot, key, kept, err != nil) }()
+	}
+	err = s.withKeyScan(slot, func(scan *keyScan) (err error) {
+		pages, files := usage{}, 0
+		if kept != nil && s.totals.has(slot, key, kept) {
+			err = kept.update(s, scan, key, changed)
+			pages = kept.sum
+		} else if pages, err = scan.pageBytes(key, func([]byte, usage) { files++ }); files >= totalFilesMin {
+			s.totals.begin(slot, key)
+		}
 		if err != nil {
 			return err
 		}
 		value, hasValue, err := scan.valueBytes(key)
-		if err == nil && pages == 0 && !hasValue {
+		if err == nil && pages.used == 0 && !hasValue {
 			return fs.ErrNotExist
 		}
 		stamp, stampErr := stampIn(scan.view.Reader, key)
-		state = nodesvc.KeyState{Key: key, Bytes: pages + value, FreeBytes: free, Written: s.stamps.written(key, stamp)}
+		state = nodesvc.KeyState{Key: key, Bytes: pages.used + value, FreeBytes: pages.free, Written: s.stamps.written(key, stamp)}
 		return errors.Join(err, stampErr)
 	})
 	return state, err
@@ -120,10 +132,11 @@ func (k *keyScan) withPages(hasValues bool, yield func(nodesvc.KeyState) bool) (
 			return hasPages, err
 		}
 		k.prefix = append(k.prefix[:0], entry.Key[:3+(int(entry.Key[1])<<8|int(entry.Key[2]))]...)
-		state := nodesvc.KeyState{Key: k.prefix[3:]}
-		if state.Bytes, state.FreeBytes, err = k.sumPages(); err != nil {
+		pages, err := k.sumPages(nil)
+		if err != nil {
 			return false, err
 		}
+		state := nodesvc.KeyState{Key: k.prefix[3:], Bytes: pages.used, FreeBytes: pages.free}
 		if state.Bytes == 0 {
 			continue // its pages are only staged
 		}
@@ -146,9 +159,9 @@ func (k *keyScan) withoutPages(hasPages bool, yield func(nodesvc.KeyState) bool)
 		if err != nil || !ok {
 			return err
 		}
-		key, pages := entry.Key[1:], int64(0)
+		key, pages := entry.Key[1:], usage{}
 		if hasPages {
-			if pages, _, err = k.pageBytes(key); err != nil {
+			if pages, err = k.pageBytes(key, nil); err != nil {
 				return err
 			}
 		}
@@ -156,7 +169,7 @@ func (k *keyScan) withoutPages(hasPages bool, yield func(nodesvc.KeyState) bool)
 		if err != nil {
 			return err
 		}
-		if pages == 0 && !yield(nodesvc.KeyState{Key: key, Bytes: int64(size)}) {
+		if pages.used == 0 && !yield(nodesvc.KeyState{Key: key, Bytes: int64(size)}) {
 			return errStopped
 		}
 	}
@@ -180,33 +193,35 @@ func (k *keyScan) unreservedValue() (slotstore.Entry, bool, error) {
 	}
 }
 
-// pageBytes returns the used and the free bytes of a key's databases and files.
-func (k *keyScan) pageBytes(key []byte) (used, free int64, err error) {
+// pageBytes returns the bytes of a key's databases and files. Unless each is nil, it gets those of each that has some.
+func (k *keyScan) pageBytes(key []byte, each func(file []byte, u usage)) (usage, error) {
 	k.prefix = append(append(k.prefix[:0], partDatabases, byte(len(key)>>8), byte(len(key))), key...)
 	if err := k.databases.Seek(k.prefix); err != nil {
-		return 0, 0, err
+		return usage{}, err
 	}
-	return k.sumPages()
+	return k.sumPages(each)
 }
 
-// sumPages moves the cursor of databases past those that begin with k.prefix, and returns their used and their free bytes.
-func (k *keyScan) sumPages() (used, free int64, err error) {
+// sumPages moves the cursor of databases past those that begin with k.prefix, and returns their bytes.
+func (k *keyScan) sumPages(each func(file []byte, u usage)) (sum usage, err error) {
 	for ; err == nil; err = k.databases.Next() {
 		entry, ok, err := k.databases.Entry()
 		if err != nil || !ok || !bytes.HasPrefix(entry.Key, k.prefix) {
-			return used, free, err
+			return sum, err
 		}
 		d, err := readDatabase(entry.Value)
 		if err != nil {
-			return 0, 0, err
+			return usage{}, err
 		}
-		size, unused, err := k.sizeOf(d)
+		u, err := k.usageOf(d)
 		if err != nil {
-			return 0, 0, err
+			return usage{}, err
 		}
-		used, free = used+size-unused, free+unused
+		if sum = sum.plus(u); each != nil && u != (usage{}) {
+			each(entry.Key[len(k.prefix):], u)
+		}
 	}
-	return 0, 0, err
+	return usage{}, err
 }
 
 // valueBytes returns the size of a key's value.

@@ -43,6 +43,7 @@ type Store struct {
 	committing [64]sync.Mutex
 	stamps     stamps
 	free       freeCounts
+	totals     totals
 	isScratch  bool // see OpenScratch
 
 	mu              sync.RWMutex
@@ -169,6 +170,7 @@ func (s *Store) Restore(slot api.Slot, r io.Reader) error { return s.RestoreAt(s
 // RestoreAt implements nodesvc.Durable.
 func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) error {
 	defer s.changed(Name{Slot: slot}, nil)
+	defer s.totals.replacing(slot, nil)()
 	defer s.free.forget(slot)
 	return s.Store.RestoreAt(slot, seq, r)
 }
@@ -176,6 +178,7 @@ func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) error {
 // Drop implements nodesvc.Service.
 func (s *Store) Drop(slot api.Slot) error {
 	defer s.changed(Name{Slot: slot}, nil)
+	defer s.totals.replacing(slot, nil)()
 	defer s.free.forget(slot)
 	return s.Store.Drop(slot)
 }

@@ -43,6 +43,15 @@ var format = slotstore.Format{
 	KeyMax:     1 + 2 + api.KeyLengthMax + FileLengthMax,
 	ValueMax:   valueStoredMax,
 	Valid:      isValid,
+	Owner:      ownerOf,
+}
+
+// ownerOf returns the id of a page's content, so that a file of package blob has pages of one file of one key.
+func ownerOf(key []byte) []byte {
+	if len(key) != pageKeySize || key[0] != partPages {
+		return nil
+	}
+	return key[:pageKeySize-4]
 }
 
 var errDatabase = errors.New("malformed description of a database")

@@ -79,23 +79,51 @@ func appendPatch(dst, old, new []byte) []byte {
 	return binary.AppendUvarint(dst, uint64(len(new)-done))
 }
 
-// open decompresses patches of pages of a size, into buffer if it is large enough.
-func (p patches) open(buffer []byte, pageSize int) (patchReader, error) {
+// appendWhole appends a patch that has all bytes of a page.
+func appendWhole(dst, page []byte) []byte {
+	return append(append(binary.AppendUvarint(append(dst, 0), uint64(len(page))), page...), 0)
+}
+
+// appendUnpacked appends an S2 block that has data as it is: one literal, with its length in four bytes.
+func appendUnpacked(dst, data []byte) []byte {
+	const tagLongLiteral = 63 << 2
+	dst = append(binary.AppendUvarint(dst, uint64(len(data))), tagLongLiteral)
+	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(data)-1)), data...)
+}
+
+// unpack decompresses an S2 block of a size. The result is a slice of the block if that is one literal, and otherwise in the buffers.
+func (s *scratch) unpack(block []byte, size int) (data []byte, err error) {
+	if _, at := binary.Uvarint(block); size > 1<<16 && len(block) > at+size {
+		head := block[at : len(block)-size]
+		var length [4]byte
+		if copy(length[:], head[min(1, len(head)):]); len(head) >= 4 && len(head) <= 5 && int(head[0]) == (58+len(head))<<2 &&
+			int(binary.LittleEndian.Uint32(length[:])) == size-1 {
+			return block[len(block)-size:], nil
+		}
+	}
+	if data, err = s2.Decode(s.patches[:cap(s.patches)], block); err == nil {
+		s.patches = data
+	}
+	return data, err
+}
+
+// open decompresses patches of pages of a size.
+func (p patches) open(buffers *scratch, pageSize int) (patchReader, error) {
 	size, err := s2.DecodedLen(p)
 	if err != nil || size > patchOverhead*max(patchesMax, pageSize) {
 		return patchReader{}, errors.Join(errPatches, err)
 	}
-	raw, err := s2.Decode(buffer[:cap(buffer)], p)
+	raw, err := buffers.unpack(p, size)
 	if err != nil {
 		return patchReader{}, errors.Join(errPatches, err)
 	}
-	return patchReader{raw: raw, rest: raw}, nil
+	return patchReader{rest: raw}, nil
 }
 
 // patchReader reads patches. Each call of next is followed by one of apply.
 type patchReader struct {
-	raw, rest []byte
-	last      uint32
+	rest []byte
+	last uint32
 }
 
 // next returns the number of the next page, or 0.
@@ -121,6 +149,18 @@ func appendPageHead(dst []byte, number uint32, whole bool) []byte {
 		return append(dst, 1)
 	}
 	return append(dst, 0)
+}
+
+// whole takes the place of apply if the patch is one of appendWhole, and returns the page. Otherwise it returns nil.
+func (r *patchReader) whole(pageSize int) (page []byte) {
+	if len(r.rest) <= pageSize || r.rest[0] != 0 {
+		return nil
+	}
+	length, size := binary.Uvarint(r.rest[1:])
+	if end := 1 + size + pageSize; size > 0 && length == uint64(pageSize) && end < len(r.rest) && r.rest[end] == 0 {
+		page, r.rest = r.rest[1+size:end], r.rest[end+1:]
+	}
+	return page
 }
 
 // apply changes a page.

@@ -26,6 +26,7 @@ import (
 // base is the version of the database for which the record was made, 0 if there was none. The page count is that of the whole
 // database after the change. The parts of a change take effect with changeComplete.
 type record struct {
+	raw   []byte // all of it, if it was decoded and is not a part of another
 	kind  recordKind
 	key   []byte
 	value []byte // a part of a value
@@ -88,7 +89,7 @@ func readRecord(raw []byte) (record, error) {
 	if form := in.byte(); form != recordForm && !in.short {
 		return record{}, fmt.Errorf("%w: form %d", errRecord, form)
 	}
-	r := record{kind: recordKind(in.byte())}
+	r := record{raw: raw, kind: recordKind(in.byte())}
 	r.key = in.bytes(in.length())
 	switch r.kind {
 	case valueSet, valueAppended:

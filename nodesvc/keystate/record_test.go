@@ -90,7 +90,7 @@ func FuzzRecord(f *testing.F) {
 		if r.pageSize == 0 {
 			return
 		}
-		patches, err := r.patches.open(nil, r.pageSize)
+		patches, err := r.patches.open(new(scratch), r.pageSize)
 		if err != nil {
 			return
 		}

@@ -46,24 +46,25 @@ func (s *Store) StagedKeys(slot api.Slot) (keys [][]byte, err error) {
 
 // eachPage calls do for the pages of a block.
 func eachPage(block []byte, do func(index, number uint32, page []byte) error) error {
-	if size, err := s2.DecodedLen(block); err != nil || size > blockSize+pageHeadSize+PageSizeMax {
+	size, err := s2.DecodedLen(block)
+	if err != nil || size > blockSize+pageHeadSize+PageSizeMax {
 		return errors.Join(errImage, err)
 	}
 	buffers := scratches.Get().(*scratch)
 	defer scratches.Put(buffers)
-	raw, err := s2.Decode(buffers.patches[:cap(buffers.patches)], block)
+	raw, err := buffers.unpack(block, size)
 	if err != nil {
 		return err
 	}
-	buffers.patches = raw
 	for in := (decoder{rest: raw}); len(in.rest) > 0; {
 		index, number, size := in.number(), in.number(), int(in.number())
 		if in.short || !isPageSize(size) || size > len(in.rest) || number == 0 {
 			return errImage
 		}
-		if err := do(index, number, in.bytes(size)); err != nil {
+		if err := do(index, number, in.rest[:size]); err != nil { // with its capacity, by which the store finds it in the record
 			return err
 		}
+		in.rest = in.rest[size:]
 	}
 	return nil
 }
@@ -92,7 +93,7 @@ func (s *Store) applyStaged(slot api.Slot, seq ownership.Seq, r record) error {
 		}
 		d.staged.parts++
 		batch.Set(databaseKey(name), d.append(nil))
-		return batch.Ahead(func(ahead *slotstore.Batch) error { return stagePages(ahead, d.staged, r.patches) })
+		return batch.AheadOf(r.raw, func(ahead *slotstore.Batch) error { return stagePages(ahead, d.staged, r.patches) })
 	})
 }
 
@@ -136,6 +137,7 @@ func (s *Store) applyReplacement(slot api.Slot, seq ownership.Seq, r record) err
 	_, err = s.Value(slot, r.key)
 	hadValue := !errors.Is(err, fs.ErrNotExist)
 	changed, hadFiles := make(map[string]bool), false
+	replaced := s.totals.replacing(slot, r.key)
 	err = s.Update(slot, seq, func(batch *slotstore.Batch) error {
 		if len(files) == 0 {
 			deleteImage(batch, image)
@@ -147,7 +149,7 @@ func (s *Store) applyReplacement(slot api.Slot, seq ownership.Seq, r record) err
 		setKey(batch, r.key, r.manifest, image.staged.id, changed)
 		return nil
 	})
-	if err != nil {
+	if replaced(); err != nil {
 		return err
 	}
 	if hadValue || hadFiles || len(files) == 0 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/nodesvc/slotstore"
 )
 
@@ -154,7 +155,7 @@ func valueIn(slot slotstore.Reader, key []byte) (value []byte, err error) {
 // EachValue calls do for the keys of a slot that have values, until it returns an error. do must not keep the key.
 func (s *Store) EachValue(slot api.Slot, do func(key, value []byte) error) error {
 	for entry, err := range s.Slot(slot).Range([]byte{partValues}, []byte{partValues + 1}) {
-		if err == nil && reservedPrefix(entry.Key[1:]) == "" {
+		if err == nil && reservedPrefix(entry.Key[1:]) == "" && !annexkey.Usage.Has(entry.Key[1:]) {
 			var value []byte
 			if value, err = unpackValue(entry.Value); err == nil {
 				err = do(entry.Key[1:], value)

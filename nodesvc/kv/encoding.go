@@ -40,6 +40,17 @@ var format = slotstore.Format{
 	KeyMax:     1 + 8 + 2 + KeyLengthMax + NameLengthMax,
 	ValueMax:   entryHeadSize + ContentTypeLengthMax + ValueSizeMax,
 	Valid:      isValid,
+
+	Owner:       ownerOf,
+	BlobSizeMin: 2 << 20, // a smaller value is stored without a sync
+}
+
+// ownerOf lets each large entry have a file of its own.
+func ownerOf(key []byte) []byte {
+	if len(key) == 0 || key[0] != partEntries {
+		return nil
+	}
+	return key
 }
 
 // isValid reports whether a slot may have a value. Without a key it is the header.

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/stead-io/stead/api/processmetrics"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/collector"
@@ -32,11 +33,7 @@ func newMetrics(node *nodesvc.Node, certificate *transport.TLS) *metrics {
 		}, []string{"method"}),
 	}
 	m.registry.MustRegister(m.requests, m.seconds)
-	if certificate != nil {
-		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "stead_certificate_expires_timestamp_seconds", Help: "When this process's certificate expires.",
-		}, func() float64 { return float64(certificate.Expires().Unix()) }))
-	}
+	m.registry.MustRegister(processmetrics.Certificate(certificate)...)
 	return m
 }
 

@@ -22,6 +22,8 @@ const (
 	windowTimeout = 100 * time.Millisecond
 )
 
+var bulkBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // bulkSender sends other nodes the records that may wait for the link: those that bring a replica up to date, and large ones.
 // All others are sent at once, by sendFromMemory.
 type bulkSender struct {
@@ -170,7 +172,10 @@ func (s *slot) sendInBulk(ctx context.Context, r *progress, required bool) (sent
 	if !ok {
 		return sent
 	}
-	body := next.Append.append(nil)
+	buffer := bulkBuffers.Get().(*[]byte)
+	defer bulkBuffers.Put(buffer)
+	*buffer = next.Append.append((*buffer)[:0])
+	body := *buffer
 	err := error(nil)
 	if !required {
 		err = e.copies.sendRate.Wait(ctx, len(body))

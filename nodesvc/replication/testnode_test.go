@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -153,7 +154,7 @@ func (n *testNode) SendBulk(ctx context.Context, to api.NodeID, kind uint8, body
 	n.bulkCalls.Add(1)
 	select {
 	case <-bulk:
-		return n.Send(to, kind, body)
+		return n.Send(to, kind, bytes.Clone(body))
 	case <-ctx.Done():
 		return ctx.Err()
 	}

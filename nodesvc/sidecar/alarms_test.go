@@ -26,6 +26,10 @@ type reservations struct {
 var alarmHeaders = []string{api.HeaderKey, api.HeaderSlot, api.HeaderAlarm, api.HeaderAlarmAttempt}
 
 func (s *reservations) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/expire" && r.Header.Get("X-Forwarded-Proto") != "https" || r.URL.Path == "/healthz" && r.Host != "localhost" {
+		w.WriteHeader(http.StatusBadRequest) // as a framework does in production
+		return
+	}
 	switch r.URL.Path {
 	case "/healthz":
 		w.WriteHeader(int(s.health.Load()))

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api/resolver"
@@ -29,7 +30,7 @@ const (
 var (
 	errNotChecked = errors.New("the service has not passed a health check yet")
 	errNoResponse = errors.New("no response to the health check")
-	errNoPath     = errors.New("the service has no such path: set --health to one that it has, or to '' to only check that it accepts connections")
+	errNoPath     = errors.New("the health check returned 404, so the service has no such path: set --health to one that it has, or to '' to only check that it accepts connections")
 )
 
 // healthChecker checks the service's health at intervals.
@@ -44,6 +45,10 @@ type healthChecker struct {
 	passed   chan struct{} // closed after the first success
 	// checked gets the result of each check, unless the service is being restarted. It may be nil.
 	checked func(began time.Time, err error)
+	// complete is nodesvc.Node.CompleteRequest.
+	complete func(r *http.Request, key []byte)
+	// usesDomain says that the service has refused its own address in Host, and accepted the host of clients.
+	usesDomain atomic.Bool
 
 	mu      sync.Mutex
 	problem error // nil: the service is healthy
@@ -113,23 +118,44 @@ func (c *healthChecker) check(ctx context.Context) error {
 		}
 		return connection.Close()
 	}
+	usesDomain := c.usesDomain.Load()
+	status, err := c.get(ctx, usesDomain)
+	if status/100 == 3 || status/100 == 4 { // the service may allow only some hosts
+		if status, other := c.get(ctx, !usesDomain); other == nil || status/100 == 5 {
+			c.usesDomain.Store(!usesDomain)
+			return other
+		}
+	}
+	return err
+}
+
+// get returns an error unless the status is 2xx.
+func (c *healthChecker) get(ctx context.Context, usesDomain bool) (status int, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+serviceHost(c.address)+c.path, nil)
 	if err != nil {
-		return err
+		return 0, err
 	}
+	c.setHeaders(request, usesDomain)
 	response, err := c.client.Do(request)
 	if err != nil {
-		return c.explain(ctx, err)
+		return 0, c.explain(ctx, err)
 	}
 	defer response.Body.Close()
 	_, _ = io.CopyN(io.Discard, response.Body, drainMax)
-	if response.StatusCode == http.StatusNotFound {
-		return errNoPath
+	if status = response.StatusCode; status == http.StatusNotFound {
+		err = errNoPath
+	} else if status/100 != 2 {
+		err = fmt.Errorf("the health check returned %d %s", status, http.StatusText(status))
 	}
-	if response.StatusCode < 200 || response.StatusCode > 299 {
-		return fmt.Errorf("the health check returned %s", response.Status)
+	return status, err
+}
+
+// setHeaders replaces all headers of a check.
+func (c *healthChecker) setHeaders(r *http.Request, usesDomain bool) {
+	if r.Host, r.Header = serviceHost(c.address), make(http.Header); usesDomain {
+		r.Host = ""
 	}
-	return nil
+	c.complete(r, nil)
 }
 
 // explain makes the error of a health check short enough for a heartbeat.

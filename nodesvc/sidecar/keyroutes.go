@@ -23,6 +23,7 @@ const (
 	KeyFilesPath    = KeyPath + "/files"
 	KeyRestartPath  = KeyPath + "/restart"
 	KeyExecPath     = KeyPath + "/exec"
+	KeyShellPath    = KeyPath + "/shell"
 	KeySettingsPath = KeyPath + "/settings"
 )
 
@@ -37,6 +38,7 @@ const (
 //	                                 with put_back=true, adds the files to it, and keeps those that they replace
 //	POST   /.stead/key/restart?key=K stops its program
 //	POST   /.stead/key/exec?key=K    runs a command in its directory
+//	POST   /.stead/key/shell?key=K   does so with input while it runs, or with a terminal
 //	PUT    /.stead/key/settings?key=K creates it with settings; PATCH changes them; GET returns them, with the secret
 func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 	mux := http.NewServeMux()
@@ -48,6 +50,7 @@ func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 		mux.Handle("DELETE "+KeyPath, s.forKey(s.deleteKey))
 		mux.Handle("POST "+KeyRestartPath, s.forKey(s.restartKey))
 		mux.Handle("POST "+KeyExecPath, s.forKey(s.execInKey))
+		mux.Handle("POST "+KeyShellPath, s.forKey(s.shellInKey))
 		mux.Handle("GET "+KeySettingsPath, s.forKey(s.revealKey))
 		mux.Handle("PUT "+KeySettingsPath, s.forKey(s.setKey))
 		mux.Handle("PATCH "+KeySettingsPath, s.forKey(s.setKey))

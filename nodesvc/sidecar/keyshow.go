@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keylist"
@@ -38,6 +39,7 @@ func (s *Sidecar) showRoutes(node http.Handler) http.Handler {
 	mux.Handle("GET "+api.NodeKeysPath+keylist.FilesName, s.node.KeyHandler(shower.showFiles))
 	if s.programs != nil {
 		mux.Handle("GET "+api.NodeKeysPath+keylist.LogsName, s.node.KeyHandler(shower.showOutput))
+		mux.Handle("POST "+api.NodeKeysPath+keylist.UsageName, s.node.KeyHandler(s.programs.Usage.ServeReport))
 	}
 	mux.Handle("/", node)
 	return mux
@@ -66,7 +68,7 @@ func (s keyShower) showFiles(w http.ResponseWriter, r *http.Request) error {
 		count := min(len(files), api.KeyFilesMax)
 		detail := api.KeyDetail{Files: files[:count], MoreFiles: len(files) - count}
 		if s.programs != nil && err == nil {
-			process := s.programs.Process(slot, key)
+			process := s.programs.Process(key)
 			process.Settings, err = s.releases.Describe(slot, key)
 			detail.Process = &process
 		}
@@ -107,8 +109,12 @@ func (s keyShower) showOutput(w http.ResponseWriter, r *http.Request) error {
 	if err != nil || limit < 1 {
 		return api.NewProblem(api.CodeInvalid, "it must be a number of lines").InField("limit")
 	}
+	since, _ := time.Parse(time.RFC3339, r.URL.Query().Get("since")) // the member has checked it
 	return s.read(w, r, func(slot api.Slot, key []byte) (any, error) {
-		log := s.programs.Output(slot, key, r.URL.Query().Get("after"), limit)
+		log, err := s.programs.Logs.Lines(slot, key, since, r.URL.Query().Get("after"), limit)
+		if err != nil {
+			return nil, err
+		}
 		log.Node = s.node.ID()
 		version, err := s.state.DirectoryVersion(slot, key)
 		if err == nil && version == 0 && len(log.Lines) == 0 {

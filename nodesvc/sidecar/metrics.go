@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/processmetrics"
 	"github.com/stead-io/stead/nodesvc/collector"
 	"github.com/stead-io/stead/nodesvc/memorystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
@@ -12,6 +13,7 @@ import (
 // registry returns the metrics of the node and of the sidecar.
 func (s *Sidecar) registry() *prometheus.Registry {
 	registry := collector.Registry(s.node)
+	registry.MustRegister(processmetrics.Certificate(s.config.Node.Security.TLS)...)
 	gauge(registry, "stead_sidecar_tunnels", "Open tunnels: connections that changed to another protocol.",
 		func() float64 { return float64(s.tunnels.open.Load()) })
 	counter(registry, "stead_sidecar_tunnels_total", "Connections that changed to another protocol, such as WebSocket.",

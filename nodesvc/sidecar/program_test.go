@@ -82,6 +82,10 @@ func programDoes(verb, name, body string, write func(name, content string) error
 	case "crash":
 		_, _ = syscall.Open(full, syscall.O_WRONLY|syscall.O_TRUNC, 0) // it stays open: a file that is closed is whole, and may be replicated
 		os.Exit(2)
+	case "up": // refuses what has not passed a proxy, and all requests while a file exists
+		if _, err := os.Stat(full); err == nil || r.Header.Get("X-Forwarded-Proto") != "https" {
+			w.WriteHeader(http.StatusForbidden)
+		}
 	case "env":
 		return os.Getenv(name), nil
 	case "stream":
@@ -89,8 +93,21 @@ func programDoes(verb, name, body string, write func(name, content string) error
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	case "download":
-		w.Header().Set("Content-Length", strconv.Itoa(1<<30))
-		_, _ = io.CopyN(w, rand.Reader, 1<<30)
+		size, err := strconv.Atoi(name)
+		if err != nil {
+			size = 1 << 30
+		}
+		w.Header().Set("Content-Length", strconv.Itoa(size))
+		_, _ = io.CopyN(w, rand.Reader, int64(size))
+	case "echo": // switches protocols
+		conn, buffered, err := http.NewResponseController(w).Hijack()
+		if err == nil {
+			_, _ = io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+			_, _ = io.Copy(conn, buffered.Reader)
+			_ = conn.Close()
+		}
+	case "spin": // for a second of CPU, in a process that ends. ulimit -t counts ticks, and so less on a busy machine
+		return "", exec.Command("sh", "-c", `while read -r stat </proc/$$/stat; set -- $stat; [ $((${14} + ${15})) -lt 100 ]; do :; done`).Run()
 	case "hang":
 		_ = os.WriteFile(full, nil, 0o644)
 		<-r.Context().Done()

@@ -69,6 +69,11 @@ func (s *Sidecar) openPrograms(localPort string) error {
 	return err
 }
 
+// aroundRestore implements nodesvc.Config.AroundRestore. The sidecar serves no request before the programs are open.
+func (s *Sidecar) aroundRestore(ctx context.Context, slot api.Slot, restore func() error) error {
+	return s.programs.AroundRestore(ctx, slot, restore)
+}
+
 // programReport may be called before the programs are open.
 func (s *Sidecar) programReport() api.ProgramReport {
 	if programs := s.reported.Load(); programs != nil {
@@ -97,4 +102,11 @@ func (s *Sidecar) programMetrics(registry *prometheus.Registry) {
 		func() float64 { replicated, _ := cuts(); return float64(replicated) })
 	counter(registry, "stead_sidecar_directory_undone_total", "Times that the program of a key was killed, and its last writes were undone.",
 		func() float64 { _, undone := cuts(); return float64(undone) })
+	counter(registry, "stead_sidecar_directory_evictions_total", "Times that the directory of a sleeping key was removed to free the disk.",
+		func() float64 {
+			if programs := s.reported.Load(); programs != nil {
+				return float64(programs.Evictions.Load())
+			}
+			return 0
+		})
 }

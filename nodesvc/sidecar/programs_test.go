@@ -154,6 +154,26 @@ func TestProgramFails(t *testing.T) {
 	}
 }
 
+// TestFailedStarts: the node names a key, with the status of its health check, until it starts or is deleted.
+func TestFailedStarts(t *testing.T) {
+	refuses := filepath.Join(t.TempDir(), "refuses")
+	p := openPerKey(t, func(c *Config) { c.HealthPath, c.PerKey.StartTimeout = "/up/"+refuses, time.Second }, "acme", "bob")
+	if err := os.WriteFile(refuses, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wait.For(t, "two failed starts, the first with its status", func() bool {
+		p.send("acme", "/", "")
+		p.send("bob", "/", "")
+		failed := p.sidecar.programReport().Failed
+		return failed != nil && failed.Count == 2 && failed.Examples[0].Key == "acme" && strings.Contains(failed.Examples[0].Reason, "returned 403")
+	})
+	p.want(p.operate("DELETE", KeyPath, "bob", ""), http.StatusOK, "deleted")
+	_ = os.Remove(refuses)
+	wait.For(t, "no failed start", func() bool {
+		return p.send("acme", "/", "").status == http.StatusOK && p.sidecar.programReport().Failed == nil
+	})
+}
+
 // TestProgramStartsSlowly: a request of a proxy is sent back before its deadline, and does not reach the program.
 func TestProgramStartsSlowly(t *testing.T) {
 	p := openPerKey(t, func(c *Config) { c.PerKey.CreateOnRequest = true })

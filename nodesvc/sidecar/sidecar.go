@@ -162,7 +162,7 @@ func (s *Sidecar) open() error {
 	if err != nil {
 		return errors.Join(err, s.closeState())
 	}
-	s.node = node
+	s.node, s.checker.complete = node, node.CompleteRequest
 	if s.state != nil {
 		s.state.StampWhen(func() bool { return node.Level() >= api.KeyOperationsLevel })
 	}
@@ -246,7 +246,8 @@ func (s *Sidecar) isProbe(r *http.Request) bool {
 // bareProbe returns a probe as the sidecar sends its own. It passes no guard, so it has nothing in which the service could find a key.
 func (s *Sidecar) bareProbe(r *http.Request) *http.Request {
 	probe := r.WithContext(r.Context()) // a copy
-	probe.RequestURI, probe.Host, probe.Header = s.config.HealthPath, "", make(http.Header)
+	probe.RequestURI = s.config.HealthPath
+	s.checker.setHeaders(probe, s.checker.usesDomain.Load())
 	return probe
 }
 

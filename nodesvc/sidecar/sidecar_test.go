@@ -176,6 +176,7 @@ func TestHealthPathIsMissing(t *testing.T) {
 	config := testConfig(newTestControl(), service.Listener.Addr().String())
 	config.HealthInterval = wait.Limit
 	checker := newHealthChecker(config, nil, http.DefaultTransport, slog.New(slog.NewTextHandler(&log, nil)))
+	checker.complete = func(*http.Request, []byte) {}
 	for range 3 {
 		checker.recordResult(checker.check(t.Context()), 0)
 	}

@@ -33,6 +33,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 		s.openWarnings(config)
 		s.checker.problem = nil // the programs of keys do not count for the node's health
 		config.Programs, config.CreateKey, config.CheckCopy = s.programReport, s.createProgramKey, keydir.CheckCopy
+		config.AroundRestore = s.aroundRestore
 		if err := s.openReleases(config); err != nil {
 			return errors.Join(err, s.closeState())
 		}

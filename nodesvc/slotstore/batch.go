@@ -6,6 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/ownership"
 )
 
 // Batch collects what a record changes in a slot.
@@ -17,6 +18,10 @@ type Batch struct {
 
 	store   *Store
 	slot    api.Slot
+	seq     ownership.Seq
+	record  []byte      // see AheadOf
+	slices  []Entry     // values that are slices of it, and not in the batch yet
+	linked  []*blobFile // for which the batch has pointers
 	batch   *pebble.Batch
 	deletes bool
 	err     error // the first one; Update returns it
@@ -24,6 +29,10 @@ type Batch struct {
 
 // Set stores a value, which consists of parts.
 func (b *Batch) Set(key []byte, parts ...[]byte) {
+	if len(parts) == 1 && offsetIn(b.record, parts[0]) >= 0 {
+		b.slices = append(b.slices, Entry{keyOf(b.slot, key), parts[0]})
+		return
+	}
 	size := 0
 	for _, part := range parts {
 		size += len(part)
@@ -47,6 +56,18 @@ func (b *Batch) Ahead(fill func(*Batch) error) error {
 	return b.store.writeSlot(b.slot, pebble.NoSync, fill)
 }
 
+// AheadOf is Ahead for all the data of the record that is applied. fill only calls Set, once for each key. If the values are slices of the
+// record, and the log has that in a file, the store uses the same file.
+func (b *Batch) AheadOf(record []byte, fill func(*Batch) error) error {
+	return b.Ahead(func(ahead *Batch) error {
+		ahead.seq, ahead.record = b.seq, record
+		if err := fill(ahead); err != nil {
+			return err
+		}
+		return b.store.blobs.share(ahead)
+	})
+}
+
 // Delete deletes a value, if there is one.
 func (b *Batch) Delete(key []byte) {
 	b.deletes = true
@@ -56,6 +77,13 @@ func (b *Batch) Delete(key []byte) {
 // DeleteRange deletes the stored values from from up to, not including, to. Those that the batch sets before may remain.
 func (b *Batch) DeleteRange(from, to []byte) {
 	b.keep(b.deleteRange(keyOf(b.slot, from), keyOf(b.slot, to)))
+}
+
+// DeleteCopies is DeleteRange for values that the slot also has elsewhere. It is no reason for a purge.
+func (b *Batch) DeleteCopies(from, to []byte) {
+	deletes := b.deletes
+	b.DeleteRange(from, to)
+	b.deletes = deletes
 }
 
 func (b *Batch) keep(err error) {

@@ -127,7 +127,7 @@ func (c *valueCache) commit(batch *pebble.Batch, write func() error) error {
 	return err
 }
 
-// begin removes what a batch changes, and returns the new values to keep.
+// begin removes what a batch changes, and returns the new values to keep. A pointer is no value.
 func (s *cacheShard) begin(batch *pebble.Batch) (renewed []Entry, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,7 +142,7 @@ func (s *cacheShard) begin(batch *pebble.Batch) (renewed []Entry, err error) {
 			continue
 		}
 		renewed = slices.DeleteFunc(renewed, func(e Entry) bool { return bytes.Equal(e.Key, key) })
-		if s.remove(key) && kind == pebble.InternalKeyKindSet && len(value) <= cachedValueMax {
+		if s.remove(key) && kind == pebble.InternalKeyKindSet && len(value) <= cachedValueMax && !bytes.HasPrefix(value, []byte(blobMark)) {
 			renewed = append(renewed, Entry{Key: bytes.Clone(key), Value: bytes.Clone(value)})
 		}
 	}

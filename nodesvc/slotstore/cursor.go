@@ -4,12 +4,16 @@ import (
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/stead-io/stead/nodesvc/internal/blob"
 )
 
 // Cursor reads values that follow each other, which is much less work than to look up each. One goroutine at a time may use it.
 type Cursor struct {
 	reader  Reader
 	entries *pebble.Iterator
+	reading *blob.Reading
+	buffer  []byte
 }
 
 // Cursor returns a Cursor for the keys from from up to, not including, to. It stands at no value.
@@ -18,11 +22,13 @@ func (r Reader) Cursor(from, to []byte) (_ *Cursor, err error) {
 	if err := r.store.Err(); err != nil {
 		return nil, err
 	}
+	reading := r.store.blobs.beginReading()
 	entries, err := r.from.NewIter(&pebble.IterOptions{LowerBound: keyOf(r.slot, from), UpperBound: keyOf(r.slot, to)})
 	if err != nil {
+		reading.End()
 		return nil, r.store.failRead(err)
 	}
-	return &Cursor{reader: r, entries: entries}, nil
+	return &Cursor{reader: r, entries: entries, reading: reading}, nil
 }
 
 // Seek goes to the first value whose key is at least key.
@@ -60,11 +66,8 @@ func (c *Cursor) Entry() (e Entry, ok bool, err error) {
 	if !c.entries.Valid() {
 		return Entry{}, false, nil
 	}
-	value, err := c.entries.ValueAndErr()
-	if err != nil {
-		return Entry{}, false, c.reader.store.failRead(err)
-	}
-	return Entry{Key: c.entries.Key()[slotPrefixSize:], Value: value}, true, nil
+	e, err = c.reader.store.entryAt(c.entries, &c.buffer)
+	return e, err == nil, err
 }
 
 // Peek is Entry without reading the value, of which it returns the size in bytes.
@@ -73,8 +76,17 @@ func (c *Cursor) Peek() (key []byte, size int, ok bool) {
 		return nil, 0, false
 	}
 	value := c.entries.LazyValue()
-	return c.entries.Key()[slotPrefixSize:], value.Len(), true
+	if size = value.Len(); size < largeValues.MinimumSize { // Pebble has read it with its key
+		if p, isPointer := c.reader.store.blobs.pointerIn(c.entries.Key(), c.entries.Value()); isPointer {
+			size += int(p.Size) - blob.PointerSize
+		}
+	}
+	return c.entries.Key()[slotPrefixSize:], size, true
 }
 
 // Close releases the cursor.
-func (c *Cursor) Close() error { return errors.Join(c.entries.Error(), c.entries.Close()) }
+func (c *Cursor) Close() error {
+	c.reading.End()
+	c.reading = nil
+	return errors.Join(c.entries.Error(), c.entries.Close())
+}

@@ -15,7 +15,8 @@ import (
 //	  deletions  "deleted" | slot u16 → time u64, in milliseconds since 1970; see Deletion
 //	of a slot    0x02 | slot u16 | …
 //	  header     0x00        → form u8 | flags u8 | applied u64 | the local part | the user's part
-//	  values     the user's key → the user's value
+//	  files      0x00 | name → bytes of values u32 | length u32 | first key | last key; see blobs.go
+//	  values     the user's key → the user's value, or a pointer to it
 //	  ends       nothing, and 0xff → nothing; Purge leaves them
 //
 // All records of a slot are one range of keys, because the slot comes first.

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/blob"
 	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/reclaim"
 	"github.com/stead-io/stead/nodesvc/sticky"
@@ -77,6 +78,9 @@ func openOnDisk(config Config) (*Store, error) {
 	}
 	s := newStore(config)
 	s.lock, s.durably = lock, pebble.Sync
+	if s.format.Owner != nil {
+		s.blobs = newBlobs(blob.Beside(fs, dir), s.format)
+	}
 	options := s.options(fs, logger)
 	options.Lock = lock
 	if err := s.open(dir, options); err != nil {
@@ -109,6 +113,7 @@ func (s *Store) open(path string, options *pebble.Options) (err error) {
 		s.db, err = pebble.Open(path, options)
 	} else {
 		schema := scrub.Schema{SlotPrefixes: []byte{slotRecords}, Slots: 1 << 16, LayoutKey: layoutKey, Layout: []byte(s.format.Layout)}
+		schema.Check = s.blobs.checker(s.format)
 		s.db, s.files, err = scrub.Open(path, options, schema, s.Error)
 	}
 	if err != nil {
@@ -120,8 +125,11 @@ func (s *Store) open(path string, options *pebble.Options) (err error) {
 		Compact: func(ctx context.Context) error { return db.Compact(ctx, []byte{0}, []byte{0xff}, false) },
 		Failure: s.Error, Name: "the store", GarbageShare: garbageShare, RewriteAge: largeValues.RewriteMinimumAge,
 	})
-	if err := errors.Join(s.checkLayout(), s.loadDeletions(), s.dropUnfinished()); err != nil {
-		s.reclaimer.Close()
+	if err = s.checkLayout(); err == nil {
+		err = errors.Join(s.loadDeletions(), s.loadBlobs(), s.dropUnfinished())
+	}
+	if err != nil {
+		s.stopWork()
 		return errors.Join(fmt.Errorf("cannot open store %s: %w", path, err), sticky.ClosePebble(db))
 	}
 	return nil
@@ -161,7 +169,7 @@ func (s *Store) checkLayout() error {
 	found, closer, err := s.db.Get(layoutKey)
 	if err == nil {
 		defer closer.Close()
-		if string(found) == s.format.Layout {
+		if string(found) == s.format.Layout || s.blobs != nil && string(found) == s.format.Layout+blobsLayout {
 			return nil
 		}
 		if refused := s.format.Refused[string(found)]; refused != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/scrub"
 )
 
-// Purge implements that method of nodesvc.Keyed. It rewrites the tables that have a part of the slot, and all files of large values
-// that have a deleted one. It waits for the views and cursors that are open, of any slot. Concurrent calls share their work.
+// Purge implements that method of nodesvc.Keyed. It rewrites the tables that have a part of the slot, and those files of large values
+// and of package blob that have a deleted one. It waits for the views and cursors that are open, of any slot. Concurrent calls share their work.
 //
 // The database's manifest may still name some deleted keys, without their values.
 func (s *Store) Purge(ctx context.Context, slot api.Slot) (err error) {
@@ -18,7 +18,10 @@ func (s *Store) Purge(ctx context.Context, slot api.Slot) (err error) {
 	}
 	defer s.recoverPanic(&err)
 	span := scrub.Span{Before: keyOf(slot, nil), After: keyOf(slot, []byte{partEnd})}
-	if err := s.purger.Purge(ctx, s.files, span); err != nil {
+	if err = s.purgeBlobs(ctx, slot); err == nil { // first, because their entries have keys
+		err = s.purger.Purge(ctx, s.files, span)
+	}
+	if err != nil {
 		return fmt.Errorf("cannot purge the store: %w", err)
 	}
 	return nil

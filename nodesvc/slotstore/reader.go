@@ -42,6 +42,7 @@ func (r Reader) Read(key []byte, use func(value []byte) error) (err error) {
 
 // readStored is Read with a key of the database, without the cache.
 func (r Reader) readStored(key []byte, use func(value []byte) error) error {
+	defer r.store.blobs.beginReading().End()
 	found, closer, err := r.from.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return ErrAbsent
@@ -51,6 +52,13 @@ func (r Reader) readStored(key []byte, use func(value []byte) error) error {
 	}
 	if source, ok := closer.(*pebble.Iterator); ok && source.Error() != nil { // Get returns no error if it cannot read a large value
 		return r.store.failRead(closer.Close())
+	}
+	if _, isPointer := r.store.blobs.pointerIn(key, found); isPointer {
+		buffer := buffers.Get().(*[]byte)
+		defer buffers.Put(buffer)
+		if found, err = r.store.blobs.resolve(key, found, buffer); err != nil {
+			return r.store.failRead(errors.Join(err, closer.Close()))
+		}
 	}
 	return errors.Join(use(found), closer.Close())
 }
@@ -85,6 +93,7 @@ func (r Reader) scan(from, to []byte, each func(Entry) bool) (err error) {
 	if err := r.store.Err(); err != nil {
 		return err
 	}
+	defer r.store.blobs.beginReading().End()
 	entries, err := r.from.NewIter(&pebble.IterOptions{LowerBound: keyOf(r.slot, from), UpperBound: keyOf(r.slot, to)})
 	if err != nil {
 		return r.store.failRead(err)
@@ -94,10 +103,23 @@ func (r Reader) scan(from, to []byte, each func(Entry) bool) (err error) {
 			err = r.store.failRead(closeErr)
 		}
 	}()
+	var buffer []byte
 	for ok := entries.First(); ok; ok = entries.Next() {
-		if value, err := entries.ValueAndErr(); err != nil || !each(Entry{Key: entries.Key()[slotPrefixSize:], Value: value}) {
-			return nil // the iterator keeps the error
+		if entry, err := r.store.entryAt(entries, &buffer); err != nil || !each(entry) {
+			return err
 		}
 	}
 	return nil
+}
+
+// entryAt returns the user's key and value at which an iterator stands. The value may be in the buffer.
+func (s *Store) entryAt(entries *pebble.Iterator, buffer *[]byte) (Entry, error) {
+	value, err := entries.ValueAndErr()
+	if err == nil {
+		value, err = s.blobs.resolve(entries.Key(), value, buffer)
+	}
+	if err != nil {
+		return Entry{}, s.failRead(err)
+	}
+	return Entry{Key: entries.Key()[slotPrefixSize:], Value: value}, nil
 }

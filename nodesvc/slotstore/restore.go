@@ -70,13 +70,14 @@ func (s *Store) importState(slot api.Slot, in *bufio.Reader) (slotHeader, error)
 			return slotHeader{}, errors.Join(err, batch.Close())
 		}
 		if key == nil {
-			return h, s.commit(batch, pebble.NoSync, nil)
+			return h, s.commitSlot(&Batch{slot: slot, batch: batch}, pebble.NoSync)
 		}
-		err = batch.Set(keyOf(slot, key), value, nil)
-		if err == nil && batch.Len() < s.restoreBatch {
+		if err := batch.Set(keyOf(slot, key), value, nil); err != nil {
+			return slotHeader{}, s.commit(batch, pebble.NoSync, err)
+		} else if batch.Len() < s.restoreBatch {
 			continue
 		}
-		if err := s.commit(batch, pebble.NoSync, err); err != nil {
+		if err := s.commitSlot(&Batch{slot: slot, batch: batch}, pebble.NoSync); err != nil {
 			return slotHeader{}, err
 		}
 		batch = s.db.NewBatch()

@@ -27,7 +27,7 @@ func (s *Store) Size(slot api.Slot) uint64 {
 	if err != nil {
 		return 0 // a move will report the error
 	}
-	return size
+	return size + s.blobs.sizeOf(slot)
 }
 
 // sizeOfFirst returns the size of a slot's first entries; all reports whether there are no more.

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/blob"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -24,7 +25,8 @@ const snapshotEndSize = 4 + 8
 // View is the state of a slot at one moment. It implements replication.View.
 type View struct {
 	Reader
-	state *pebble.Snapshot
+	state   *pebble.Snapshot
+	reading *blob.Reading
 }
 
 // View implements nodesvc.Viewer.
@@ -42,8 +44,9 @@ func (s *Store) OpenView(slot api.Slot) (_ *View, err error) {
 	if err := s.Err(); err != nil {
 		return nil, err
 	}
+	reading := s.blobs.beginReading()
 	state := s.db.NewSnapshot()
-	return &View{Reader: Reader{store: s, slot: slot, from: state}, state: state}, nil
+	return &View{Reader: Reader{store: s, slot: slot, from: state}, state: state, reading: reading}, nil
 }
 
 // Snapshot implements nodesvc.Service.
@@ -57,7 +60,11 @@ func (s *Store) Snapshot(slot api.Slot, w io.Writer) error {
 }
 
 // Close releases the view.
-func (v *View) Close() error { return v.state.Close() }
+func (v *View) Close() error {
+	v.reading.End()
+	v.reading = nil
+	return v.state.Close()
+}
 
 // WriteTo writes the state. Further calls write the same bytes.
 func (v *View) WriteTo(w io.Writer) (written int64, err error) {
@@ -92,13 +99,19 @@ func (v *View) write(out *bufio.Writer, records *pebble.Iterator) error {
 	}
 	_, _ = out.WriteString(v.store.format.Snapshot) // Flush returns the error
 	_, _ = out.Write(header)
-	count := uint64(0)
+	count, buffer := uint64(0), []byte(nil)
 	for ; more; more = records.Next() {
-		key, value := records.Key()[slotPrefixSize:], records.Value()
-		_, _ = out.Write(binary.BigEndian.AppendUint32(nil, uint32(len(key))))
-		_, _ = out.Write(key)
-		_, _ = out.Write(binary.BigEndian.AppendUint32(nil, uint32(len(value))))
-		if _, err := out.Write(value); err != nil {
+		if isBlobEntry(records.Key()) {
+			continue
+		}
+		entry, err := v.store.entryAt(records, &buffer)
+		if err != nil {
+			return err
+		}
+		_, _ = out.Write(binary.BigEndian.AppendUint32(nil, uint32(len(entry.Key))))
+		_, _ = out.Write(entry.Key)
+		_, _ = out.Write(binary.BigEndian.AppendUint32(nil, uint32(len(entry.Value))))
+		if _, err := out.Write(entry.Value); err != nil {
 			return err
 		}
 		count++

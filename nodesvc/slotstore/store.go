@@ -60,6 +60,11 @@ type Format struct {
 	KeyMax, ValueMax int // largest key and value, in bytes
 	// Valid reports whether a snapshot may have a value. Without a key it is the user's part of the header.
 	Valid func(key, value []byte) bool
+
+	// Owner returns the part of a key that says whose its value is, or nil. Values of one owner that a batch sets one after another go into
+	// a file of their own, if they have BlobSizeMin bytes together, and at least 256 KiB: see WriteBlobs. Owner may be nil.
+	Owner       func(key []byte) []byte
+	BlobSizeMin int
 }
 
 // Store keeps the state of slots. Its methods can be called from several goroutines, but only one at a time may change a slot.
@@ -72,6 +77,7 @@ type Store struct {
 	durably *pebble.WriteOptions // for writes that must survive a crash
 
 	cache        *valueCache
+	blobs        *blobs // may be nil
 	tables       tableWriter
 	restoreBatch int // bytes
 	reclaimer    *reclaim.Reclaimer
@@ -85,6 +91,7 @@ type Store struct {
 func (s *Store) Update(slot api.Slot, seq ownership.Seq, change func(*Batch) error) (err error) {
 	defer s.recoverPanic(&err)
 	return s.writeSlot(slot, pebble.NoSync, func(b *Batch) error {
+		b.seq = seq
 		h, err := s.header(slot)
 		if err != nil {
 			return err
@@ -155,12 +162,14 @@ func (s *Store) writeSlot(slot api.Slot, options *pebble.WriteOptions, fill func
 	err := fill(b)
 	err = errors.Join(err, b.err)
 	switch {
-	case err == nil && b.batch.Empty():
-		return b.batch.Close()
-	case err == nil && b.deletes:
-		return s.deleting(slot, func() error { return s.commit(b.batch, options, nil) })
-	default:
+	case err != nil:
 		return s.commit(b.batch, options, err)
+	case b.batch.Empty():
+		return b.batch.Close()
+	case b.deletes:
+		return s.deleting(slot, func() error { return s.commitSlot(b, options) })
+	default:
+		return s.commitSlot(b, options)
 	}
 }
 
@@ -217,11 +226,19 @@ func (s *Store) recoverPanic(err *error) {
 
 // Close closes the store. It does nothing if the store has failed: the next process that opens it recovers all durable writes.
 func (s *Store) Close() error {
-	s.reclaimer.Close()
+	s.stopWork()
 	if s.Err() != nil && !s.isScratch { // the process continues without a scratch store
 		return nil
 	}
 	return s.close()
+}
+
+// stopWork ends what the store does in the background.
+func (s *Store) stopWork() {
+	s.reclaimer.Close()
+	if s.blobs != nil {
+		s.blobs.Close()
+	}
 }
 
 // CloseFailed closes a store that has failed, which Close does not. A process that continues without the store needs it to end the

@@ -8,6 +8,9 @@ func (s *Store) VerifyFiles(ctx context.Context, part, parts int, pace func(byte
 		return nil
 	}
 	defer s.recoverPanic(&err)
+	if err := s.verifyBlobs(part, parts, pace); err != nil {
+		return err
+	}
 	return s.files.Verify(ctx, part, parts, pace)
 }
 

@@ -179,3 +179,17 @@ func TestResetOutsideOfRequests(t *testing.T) {
 	}
 	c.wantReplicated(keys[0], 2)
 }
+
+// TestFirstRequestDeletes: a directory that the sidecar has just made for a database is watched before the service can delete it.
+func TestFirstRequestDeletes(t *testing.T) {
+	c := newCluster(t, "{key}/db/main.db")
+	for i := range 30 {
+		key := fmt.Sprint("tenant", i)
+		c.move(key, false)
+		check(t, os.MkdirAll(c.here.path(key+"/db"), 0o700))
+		c.here.succeed(key, c.here.adding(key+"/db/main.db"))
+		c.move(key, true)
+		c.there.succeed(key, func() { check(t, os.Remove(c.there.path(key+"/db/main.db")), os.Remove(c.there.path(key+"/db"))) })
+	}
+	c.there.wantNoWarnings()
+}

@@ -310,6 +310,9 @@ func (d *database) create(content *keystate.Database, wrong pageSet) error {
 	if err = errors.Join(err, makeDirectory(filepath.Dir(d.path))); err != nil {
 		return err
 	}
+	if err := d.key.checkWatched(); err != nil { // a new directory gets its watch before the service can delete the file
+		return err
+	}
 	mark, err := d.moveFromStandby(content, wrong, mode)
 	if errors.Is(err, fs.ErrNotExist) {
 		mark, err = dbfile.Create(d.path, mode, content)

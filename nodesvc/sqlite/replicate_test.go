@@ -408,3 +408,33 @@ func TestConfirmBy(t *testing.T) {
 		}
 	}
 }
+
+// TestJobAfterUndo: an undo leaves a database alone that the request has not written, so a job that writes it at once loses nothing.
+func TestJobAfterUndo(t *testing.T) {
+	c := newCluster(t, "{key}/*.db")
+	check(t, os.Mkdir(c.here.path("ann"), 0o700))
+	c.here.succeed("ann", c.here.adding("ann/a.db"))
+	c.here.succeed("ann", c.here.adding("ann/b.db"))
+	visit := c.here.enter("ann")
+	addRow(t, c.here.path("ann/a.db"))
+	visit.files.takeTurn() // so that nothing is put back before the job has written
+	c.refuses.Store(api.NewProblem(api.CodeStateUnusable, "no"))
+	c.here.tree.Drain()
+	c.here.Replicator.mu.Lock()
+	visit.endAnswering()
+	c.here.Replicator.mu.Unlock()
+	if _, err := visit.files.serve(c.here.Lasting(t.Context()), busyWait); err == nil {
+		t.Error("the write was not refused")
+	}
+	c.refuses.Store(nil)
+	visit.Leave()
+	addRow(t, c.here.path("ann/b.db"))
+	visit.files.endTurn()
+	c.here.succeed("ann", func() {})
+	c.move("ann", true)
+	c.there.succeed("ann", func() {
+		if a, b := countRows(t, c.there.path("ann/a.db")), countRows(t, c.there.path("ann/b.db")); a != 1 || b != 2 {
+			t.Errorf("the request's database has %d rows, and the job's %d", a, b)
+		}
+	})
+}

@@ -182,12 +182,23 @@ func (k *keyFiles) failed(d *database, c *change, err error) error {
 	for _, other := range k.list() {
 		if other == d {
 			other.refusal = err
-		} else if other.refusal == nil {
+		} else if other.refusal == nil && (k.isAnswering() || other.mayHaveWrites()) { // otherwise what a job writes next is kept
 			other.refusal = errUndone()
 		}
 	}
 	k.undo(d, problem)
 	return errUndone()
+}
+
+// mayHaveWrites reports whether the file may differ from what was replicated.
+func (d *database) mayHaveWrites() bool {
+	if d.isUntouched() {
+		return false
+	} else if d.open() != nil {
+		return true
+	}
+	changes, err := d.file.Changes(0)
+	return err != nil || changes != nil || d.file.IsWriting() || d.eventsSoFar().all != d.covered.all
 }
 
 // undo fails the requests that may have written to the key, and has its files put back.

@@ -2,7 +2,14 @@
 package authority
 
 import (
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -50,4 +57,19 @@ func (a Authority) Security(role transport.Role, name string) transport.Security
 		a.t.Fatal(err)
 	}
 	return transport.Security{TLS: loaded}
+}
+
+// Redate replaces a certificate of the CA in dir with one that has another life.
+func Redate(t testing.TB, dir string, files transport.Files, begins time.Time, life time.Duration) {
+	t.Helper()
+	ca, errCA := tls.LoadX509KeyPair(filepath.Join(dir, pki.CAName), filepath.Join(dir, pki.CAKeyName))
+	old, err := tls.LoadX509KeyPair(files.Cert, files.Key)
+	if err = errors.Join(errCA, err); err != nil {
+		t.Fatal(err)
+	}
+	old.Leaf.NotBefore, old.Leaf.NotAfter = begins, begins.Add(life)
+	raw, err := x509.CreateCertificate(rand.Reader, old.Leaf, ca.Leaf, old.Leaf.PublicKey, ca.PrivateKey)
+	if err = errors.Join(err, os.WriteFile(files.Cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw}), 0o600)); err != nil {
+		t.Fatal(err)
+	}
 }

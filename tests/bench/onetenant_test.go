@@ -17,14 +17,14 @@ import (
 // roleOneTenant is a program for one tenant. Its arguments are address and directory.
 const roleOneTenant = "one tenant"
 
-// oneTenantMain writes a small file for POST, and reads it for GET. The parameter "do" names one of oneTenantDoes instead.
+// oneTenantMain reads a small file for GET, and writes it for other methods. The parameter "do" names one of oneTenantDoes instead.
 func oneTenantMain() {
 	path := filepath.Join(os.Args[2], "note")
 	log.Fatal(http.ListenAndServe(os.Args[1], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var err error
 		if what := r.URL.Query().Get("do"); what != "" {
 			err = oneTenantDoes(what, path, w, r.Body)
-		} else if r.Method == http.MethodPost {
+		} else if r.Method != http.MethodGet {
 			err = os.WriteFile(path, []byte(time.Now().String()), 0o600)
 		} else {
 			note, _ := os.ReadFile(path) // a new key has none
@@ -42,12 +42,17 @@ var keptOpen *os.File
 func oneTenantDoes(what, path string, w io.Writer, body io.Reader) (err error) {
 	const mebibyte = 1 << 20
 	switch what {
-	case "upload":
+	case "upload", "upload-synced":
 		file, err := os.Create(path + ".upload")
 		if err == nil {
 			_, err = io.Copy(file, body)
 		}
+		if what == "upload-synced" {
+			err = errors.Join(err, file.Sync())
+		}
 		return errors.Join(err, file.Close())
+	case "remove":
+		return os.Remove(path + ".upload")
 	case "open":
 		if keptOpen, err = os.Create(path + ".open"); err == nil {
 			_, err = keptOpen.Write(bytes.Repeat([]byte("x"), 48*mebibyte))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -41,6 +42,7 @@ func TestPerKeySleeping(t *testing.T) {
 			r.awaitQuietStores()
 			r.measureIdle(&empty)
 			if size > 0 {
+				r.measureUsage()
 				r.measureDirectories()
 				r.measureWaking()
 				r.measureFailOver(r.nodes[0])
@@ -91,6 +93,19 @@ func (r perKeyRun) change(method, path, key string) {
 	if err != nil {
 		r.t.Errorf("%s %s of %s: %v", method, path, key, err)
 	}
+}
+
+// measureUsage times the usage of all keys as CSV. The keys are new, so the nodes send 31 days of each, and the command prints one.
+func (r perKeyRun) measureUsage() {
+	command := exec.Command(cluster.Binary(r.t), "keys", "usage", "-o", "csv", "--from", time.Now().UTC().AddDate(0, 0, -30).Format(time.DateOnly))
+	command.Env = append(os.Environ(), r.Environment()...)
+	began := time.Now()
+	output, err := command.Output()
+	rows := strings.Count(string(output), "\n") - 1
+	if err != nil || rows < r.tenants {
+		r.t.Errorf("the usage has %d rows for %d keys: %v", rows, r.tenants, err)
+	}
+	r.note("a month's usage of both nodes as CSV: s / rows", "%.1f / %d", time.Since(began).Seconds(), rows)
 }
 
 // measureDirectories measures what a key without files takes on its node, beside the store.

@@ -32,6 +32,7 @@ const (
 // roles run instead of the tests.
 var roles = map[string]func(){
 	roleBackend: backendMain, roleLoad: loadMain, roleTenants: tenantsMain, roleOneTenant: oneTenantMain, roleNotes: notesMain,
+	roleCopier: copierMain,
 }
 
 func init() {

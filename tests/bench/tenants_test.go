@@ -122,8 +122,10 @@ func (r *tenantsRun) measureFill() {
 // measureIdle notes the means of both sidecars. A run without databases sets empty, and the others subtract it.
 func (r *tenantsRun) measureIdle(empty *tenantsMemory) {
 	used := measureFrom(r.t, []*cluster.Process{r.nodes[0].Process, r.nodes[1].Process})
+	written := writtenBy(r.t, r.nodes[0].PID())
 	time.Sleep(*tenantsIdle)
 	shares := used.shares(r.t)
+	r.note("idle: writes to disk, bytes/s", "%.0f", float64(writtenBy(r.t, r.nodes[0].PID())-written)/tenantsIdle.Seconds())
 	r.note("idle: CPU, % of a core", "%.1f", 100*(shares[0]+shares[1])/2)
 	var memory tenantsMemory
 	var descriptors float64

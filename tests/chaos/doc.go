@@ -56,7 +56,7 @@
 // that key must be suspended after three crashes at most. At the end, PRAGMA integrity_check must find nothing.
 //
 // program.go runs once for each key, with the same faults. It stores each value in a new file, often in a new subdirectory, renames
-// a file that names it, and reads from memory.
+// a file that names it, and reads from memory. Now and then it writes, overwrites in part, truncates or deletes 1 to 6 MiB of random bytes.
 //
 // # Load
 //

@@ -21,8 +21,10 @@ import (
 const programVariable = "CHAOS_PROGRAM"
 
 const (
-	ballastEvery = 70 // writes
-	ballastMax   = 1 << 20
+	// One in ballastEvery writes makes the ballast, and one in ballastChangeEvery changes it: a key is not used for long.
+	ballastEvery, ballastChangeEvery = 300, 10
+	// The ballast is so large that logs and stores keep it in files of their own.
+	ballastMin, ballastMax = 1 << 20, 6 << 20
 )
 
 // program stores one value in plain files, and knows nothing of Stead. It has the requests of `stead node` that the load sends.
@@ -109,10 +111,8 @@ func (p *program) put(value string, mayAddBallast bool) error {
 	file, tag := []string{id, id + "/value", id + "/deep/er/value"}[random.IntN(3)], `"`+id+`"`
 	err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(tag+"\n"+value), 0o644),
 		os.WriteFile("current.new", []byte(file), 0o644), appendLine("writes.log", value))
-	if err == nil && mayAddBallast && random.IntN(ballastEvery) == 0 {
-		ballast := make([]byte, random.IntN(ballastMax))
-		_, _ = rand.Read(ballast) // cannot fail
-		err = os.WriteFile("ballast", ballast, 0o644)
+	if err == nil && mayAddBallast {
+		err = changeBallast()
 	}
 	if err == nil {
 		err = os.Rename("current.new", "current")
@@ -121,6 +121,33 @@ func (p *program) put(value string, mayAddBallast bool) error {
 		p.replace(file, tag, value)
 	}
 	return err
+}
+
+// changeBallast may write a file that cannot be compressed. If there is one, it may overwrite a part, truncate it, or delete it.
+func changeBallast() error {
+	noise := func(size int64) []byte {
+		content := make([]byte, size)
+		_, _ = rand.Read(content) // cannot fail
+		return content
+	}
+	info, err := os.Stat("ballast")
+	switch choice := random.IntN(4); {
+	case err != nil && random.IntN(ballastEvery) > 0, err == nil && random.IntN(ballastChangeEvery) > 0:
+		return nil
+	case err != nil:
+		return os.WriteFile("ballast", noise(ballastMin+random.Int64N(1+random.Int64N(ballastMax-ballastMin))), 0o644) // most are small
+	case choice == 0 || info.Size() < ballastMin/4:
+		return os.Remove("ballast")
+	case choice == 1:
+		return os.Truncate("ballast", random.Int64N(info.Size()))
+	}
+	file, err := os.OpenFile("ballast", os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	offset := random.Int64N(info.Size())
+	_, err = file.WriteAt(noise(random.Int64N(info.Size()-offset)), offset)
+	return errors.Join(err, file.Close())
 }
 
 // replace deletes the file of the former value.

@@ -7,10 +7,11 @@ import (
 
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/cmd/stead/pki"
+	"github.com/stead-io/stead/tests/authority"
 )
 
-// certificateDays is how long the certificates of a test are valid.
-const certificateDays = 2
+// certificateDays is how long the certificates of a test are valid. The doctor warns of 30.
+const certificateDays = 60
 
 // Files is the certificate for a role and name in a cluster with TLS. It is issued by the first call.
 func (c *Cluster) Files(role transport.Role, name string) transport.Files {
@@ -60,12 +61,19 @@ func (c *Cluster) initPKI() {
 	}
 }
 
-// tlsArgs are the flags that give a process its certificate.
-func (c *Cluster) tlsArgs(role transport.Role, name string) []string {
+// TLSArgs are the flags that give a process its certificate.
+func (c *Cluster) TLSArgs(role transport.Role, name string) []string {
 	if !c.options.TLS {
 		return nil
 	}
+	_, isKnown := c.issued[transport.Identity{Role: role, Name: name}]
 	files := c.Files(role, name)
+	if life := c.options.CertificateLife; life > 0 && !isKnown {
+		authority.Redate(c.t, c.PKI(), files, time.Now(), life)
+		if role == transport.RoleMember {
+			c.Files(pki.RoleIntermediate, name)
+		}
+	}
 	return []string{"--tls-cert", files.Cert, "--tls-key", files.Key, "--tls-ca", files.CA}
 }
 

@@ -28,6 +28,8 @@ type Options struct {
 	DNS bool
 	// TLS gives every process a certificate, and the client an operator's.
 	TLS bool
+	// CertificateLife, with TLS, is the life of the certificates of members, nodes and proxies. Each member then has an intermediate.
+	CertificateLife time.Duration
 	// Token is what the client and the commands authenticate with.
 	Token string
 	// State is the cluster's state setting, none by default. Replicas is the number of replicas of each slot, 1 by
@@ -133,7 +135,7 @@ func (c *Cluster) memberArgs(i int) []string {
 	if c.options.DNS {
 		args = append(args, "--dns-listen", c.DNSAddrs[i])
 	}
-	args = append(args, c.tlsArgs(transport.RoleMember, name)...)
+	args = append(args, c.TLSArgs(transport.RoleMember, name)...)
 	return append(args, c.options.ControlArgs...)
 }
 
@@ -184,7 +186,7 @@ func (c *Cluster) AddNode(extra ...string) *Process {
 	name, address := fmt.Sprintf("n%d", i+1), FreeAddress(c.t)
 	args := []string{"node", "--id", name, "--listen", address,
 		"--data-dir", filepath.Join(c.dir, name), "--control", strings.Join(c.APIs, ",")}
-	args = append(args, c.tlsArgs(transport.RoleNode, name)...)
+	args = append(args, c.TLSArgs(transport.RoleNode, name)...)
 	args = append(append(args, c.options.NodeArgs...), extra...)
 	node := c.RunNode(c.t, name, c.binary, args...)
 	c.Nodes, c.NodeAddrs = append(c.Nodes, node), append(c.NodeAddrs, address)
@@ -222,7 +224,7 @@ func (c *Cluster) ProxyArgs(i int) []string {
 	name := fmt.Sprintf("p%d", i+1)
 	args := []string{"proxy", "--id", name, "--listen", c.ProxyAddrs[i], "--admin-listen", c.AdminAddrs[i],
 		"--data-dir", filepath.Join(c.dir, name), "--control", strings.Join(c.APIs, ",")}
-	return append(args, c.tlsArgs(transport.RoleProxy, name)...)
+	return append(args, c.TLSArgs(transport.RoleProxy, name)...)
 }
 
 // Await polls until reached returns true, and returns how long that took. Each call has a second.

@@ -15,14 +15,22 @@ const (
 // recentReleases must read all that today's binary writes, until the cluster's level is raised above that of their recorded files.
 var recentReleases = []string{level11Release, lastRelease}
 
-// goBack ends all processes, and starts a release on their directories. None of today's runs beside it, and could supply what it
-// cannot read. Its replicas must agree with each other and with the archive. goBack returns its binary.
+// goBack has a release take over. Its replicas must agree with each other and with the archive. goBack returns its binary.
 func goBack(t *testing.T, release string, end func(*cluster.Process), control, proxy server, nodes []*cluster.Process) string {
 	t.Helper()
 	released := cluster.BinaryOf(t, release)
+	switchTo(t, released, end, control, proxy, nodes)
+	run(t, released, "slots", "check", "--control", control.address)
+	run(t, released, "archive", "drill", "--all", "--control", control.address)
+	return released
+}
+
+// switchTo ends all processes, and starts a binary on their directories. No other runs beside it, and could supply what it cannot read.
+func switchTo(t *testing.T, binary string, end func(*cluster.Process), control, proxy server, nodes []*cluster.Process) {
+	t.Helper()
 	for _, p := range append(append([]*cluster.Process{proxy.Process}, nodes...), control.Process) {
 		end(p)
-		p.Upgrade(released)
+		p.Upgrade(binary)
 	}
 	control.Start()
 	awaitLeader(t, control.address)
@@ -34,9 +42,6 @@ func goBack(t *testing.T, release string, end func(*cluster.Process), control, p
 	awaitReplicas(t, control.address)
 	proxy.Start()
 	wait.For(t, "the proxy", func() bool { return send(t, "GET", "http://"+proxy.address+"/", nil).status != 0 })
-	run(t, released, "slots", "check", "--control", control.address)
-	run(t, released, "archive", "drill", "--all", "--control", control.address)
-	return released
 }
 
 // awaitReplicas waits until two nodes are in sync for every slot, and the wanted one is its primary.

@@ -50,6 +50,33 @@ func TestSidecars(t *testing.T) {
 	}
 }
 
+// TestLargeFiles adds large rows and files to a key of each release, before and after the level is raised.
+func TestLargeFiles(t *testing.T) {
+	t.Parallel()
+	for release, kind := range map[string]string{"67d8b19": "sqlite", level11Release: "files", lastRelease: "per-key"} {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			s := unpackSidecars(t, "testdata/"+release+"/sidecars/"+kind+"-stopped")
+			s.startAll()
+			addLarge := func() {
+				line := string(largeContent())
+				s.request("POST", "/closed-1/add", line)
+				s.want.Lines["closed-1"] += line + "\n"
+			}
+			addLarge()
+			checkNoBlobs(t, s.dir)
+			if release == lastRelease {
+				goBack(t, release, (*cluster.Process).Stop, s.control, s.proxy, s.running)
+				s.compare("after going back")
+				switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, s.control, s.proxy, s.running)
+			}
+			raiseLevel(t, s.control.address, s.dir, s.running, addLarge)
+			s.compare("with blobs")
+			s.checkNothingAside()
+		})
+	}
+}
+
 // TestNodesStartLate: the recorded nodes have been down for days. They keep their slots if they start some seconds after the members.
 func TestNodesStartLate(t *testing.T) {
 	t.Parallel()
@@ -248,7 +275,9 @@ func (s *sidecars) compare(when string) {
 		same(s.t, when+", alarm "+name, alarm.Shown, shown)
 	}
 	for key, lines := range s.want.Lines {
-		same(s.t, when+", key "+key, lines, string(s.request("GET", "/"+key+"/lines", "")))
+		if got := string(s.request("GET", "/"+key+"/lines", "")); got != lines {
+			s.t.Errorf("%s, key %s has %d bytes %.500q, want %d bytes %.500q", when, key, len(got), got, len(lines), lines)
+		}
 	}
 	if s.want.Deployed != nil {
 		s.compareDeployed(when)

@@ -142,25 +142,24 @@ func testCluster(t *testing.T, dir string, want expected) {
 	sameEntries(t, proxy.address, want)
 	restoreIntoNewCluster(t, dir, want)
 
+	want.Entries = append(want.Entries, putLarge(t, proxy.address, "/kv/large"))
+	checkNoBlobs(t, dir)
 	if slices.Contains(recentReleases, want.release) {
 		want.Entries = append(overwrite(t, proxy.address, want.Entries[:10]), want.Entries[10:]...)
 		want.Keyed = writeAfresh(t, proxy.address, want.Keyed, want.Entries[:10])
 		goBack(t, want.release, (*cluster.Process).Stop, member, proxy, nodes)
-		sameEntries(t, proxy.address, want)
+	} else {
+		raiseLevel(t, control, dir, nodes, func() { want.Entries[len(want.Entries)-1] = putLarge(t, proxy.address, "/kv/large") })
 	}
+	sameEntries(t, proxy.address, want)
 }
 
 // overwrite gives entries another value, and returns them as they are then.
 func overwrite(t *testing.T, proxy string, entries []entry) (now []entry) {
 	t.Helper()
 	for _, e := range entries {
-		e.Status, e.Type, e.Value = http.StatusOK, "text/plain", []byte("overwritten")
-		got := send(t, "PUT", "http://"+proxy+e.Path, e.Value, "Content-Type", e.Type)
-		if got.status != http.StatusCreated && got.status != http.StatusNoContent {
-			t.Fatalf("PUT %s: %d %s", e.Path, got.status, got.body)
-		}
-		e.ETag = got.header.Get("ETag")
-		now = append(now, e)
+		e.Type, e.Value = "text/plain", []byte("overwritten")
+		now = append(now, put(t, proxy, e))
 	}
 	return now
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,6 +25,7 @@ type shape struct {
 	Filler   int    // bytes in a further table, which make a database large at little cost
 	PageSize int    // 0 for the default
 	Closes   bool   // the service closes the database after each request
+	IsRandom bool   // the rows cannot be compressed
 }
 
 const (
@@ -47,6 +49,11 @@ func (s shape) row(key string, number, revision int) []byte {
 		revision--
 	}
 	text := fmt.Appendf(nil, "%s of %s, row %d, %s", rowStart, key, number, revisionText(revision))
+	if s.IsRandom {
+		rest := make([]byte, rowSize-len(text))
+		_, _ = rand.NewChaCha8(sha256.Sum256(text)).Read(rest) // it never fails
+		return append(text, rest...)
+	}
 	return append(text, bytes.Repeat(fmt.Appendf(nil, "%x", sha256.Sum256(text)), rowSize/64)...)[:rowSize]
 }
 

@@ -30,9 +30,10 @@ type target struct {
 	key    string // whose file it is, if any
 	copies []fileCopy
 
-	path    string // from the damage on
-	content []byte // just before it
-	err     error  // why the damage could not be done
+	path    string   // from the damage on
+	links   []string // the base names of its hard links
+	content []byte   // just before it
+	err     error    // why the damage could not be done
 }
 
 type fileCopy struct {
@@ -81,6 +82,18 @@ func (g *target) choose(d damage, random *rand.Rand) (content []byte, err error)
 	return content, nil
 }
 
+func (g *target) findLinks() {
+	chosen, err := os.Stat(g.path)
+	if err != nil || !g.kind.is(bulky) {
+		return
+	}
+	for _, name := range walk(g.root) {
+		if info, err := os.Stat(filepath.Join(g.root, name)); err == nil && os.SameFile(info, chosen) {
+			g.links = append(g.links, filepath.Base(name))
+		}
+	}
+}
+
 // places returns where the damage hits: in a row near the middle, at the aim, or else anywhere near the middle.
 func (g *target) places(random *rand.Rand) (places []int) {
 	middle := len(bytes.TrimRight(g.content, "\x00")) * (40 + random.IntN(30)) / 100 // zeros at the end are reserved room
@@ -113,6 +126,7 @@ type vandal struct {
 func (v *vandal) harm(targets []*target, d damage) {
 	for _, g := range targets { // all first, because they may share a directory
 		g.content, g.err = g.choose(d, v.random)
+		g.findLinks()
 	}
 	var removed []string
 	for _, g := range targets {

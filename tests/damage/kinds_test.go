@@ -29,6 +29,7 @@ const (
 	replayed                      // it is read only at a start, and replaced while the process runs or starts
 	derived                       // if its end is missing, the store is as before some writes, which the replication log then supplies
 	flushed                       // a timer may move its content into tables, after which only the newest file of its kind counts
+	bulky                         // only a large write makes one. The store's file is often a hard link to the log's
 )
 
 // kind is a kind of file.
@@ -56,12 +57,14 @@ func (k *kind) directoryName() string {
 const (
 	smallRows   = 100
 	largeRows   = 1500     // above what a wake reads at once, and below the size at which a sidecar switches to a write-ahead log
+	bulkyRows   = 2500     // above the size from which each log and store makes a file for a write
 	hugeSize    = 65 << 20 // above the size up to which a sidecar verifies a file before its first use
 	standbySize = 33 << 20 // above the size from which followers have a standby file
 	manyFiles   = 300
 	manyKeys    = 100
 
-	keyDir = `stead/keys/\d+/KEY/`
+	keyDir    = `stead/keys/\d+/KEY/`
+	largeFile = `blobs/[0-9a-f]{32}` // Stead's own; the kinds that end with -blob are Pebble's
 )
 
 var kinds = slices.Concat(
@@ -82,6 +85,9 @@ var kinds = slices.Concat(
 		{name: "release", modes: []mode{perKey}, path: `stead/releases/\w+/files/` + releaseName, traits: code | immutable, word: "release", aim: rowStart},
 		{name: "release-sum", modes: []mode{perKey}, path: `stead/releases/\w+/sum`, traits: immutable | disposable, word: "release"},
 		{name: "log-end", modes: nodeModes, path: `stead/log/log/\d+\.log`, traits: replayed | lastWrite | flushed, aim: noteText(lastNote)},
+		{name: "log-large", modes: nodeModes, path: "stead/log/log/" + largeFile, traits: immutable | bulky},
+		{name: "store-large", modes: []mode{perKey, sqlite, files}, path: "stead/state/" + largeFile, traits: immutable | bulky},
+		{name: "store-large", modes: []mode{kv}, path: "stead/kv/" + largeFile, traits: immutable | bulky},
 		{name: "identity", modes: nodeModes, path: `stead/store\.json`},
 		{name: "identity-copy", modes: nodeModes, path: `stead/log/store\.json`, traits: disposable},
 		{name: "alarms-used", modes: nodeModes, path: `stead/log/alarms\.used/\d+`, traits: disposable | empty},

@@ -224,6 +224,8 @@ func (r *nodeTrial) check() {
 			}
 			return len(r.findings) > 0 || r.victim.failures > 0
 		})
+	} else if g := r.targets[0]; g.kind.is(bulky) { // an obsolete one stays until the next sweep
+		wait.Within(beatsMax, func() bool { _, err := os.Lstat(g.path); return err != nil })
 	}
 }
 

@@ -122,6 +122,9 @@ func (r *nodeTrial) addTenants() {
 func (c cell) shapes() []shape {
 	// The store keeps such large pages in files of their own.
 	database, plain := shape{Journal: "wal", Rows: smallRows, PageSize: 32 << 10}, shape{Rows: smallRows}
+	if c.kind.is(bulky) {
+		database, plain = shape{Journal: "wal", Rows: bulkyRows, IsRandom: true}, shape{Rows: bulkyRows, IsRandom: true}
+	}
 	switch {
 	case c.kind.is(directory) && c.mode == sqlite:
 		return slices.Repeat([]shape{c.kind.shape}, manyKeys)

@@ -143,6 +143,9 @@ func (r *trial) isNamed(g *target) bool {
 	if r.damage == removal && regexp.MustCompile(regexp.QuoteMeta(strings.TrimPrefix(g.directory(), r.disk.Dir))+`/?[^\w/.]`).MatchString(said) {
 		return true
 	}
+	if slices.ContainsFunc(g.links, func(link string) bool { return strings.Contains(said, link) }) {
+		return true
+	}
 	if g.kind.is(immutable) && strings.HasPrefix(name, "0") {
 		name = strings.TrimSuffix(name, filepath.Ext(name)) // Pebble names a file by its number
 	}

@@ -207,7 +207,10 @@ func findInConsole(t *testing.T, c *cluster.Cluster, slow string) {
 }
 
 // pictures returns a function that keeps pictures of a page, if a flag says where: light, dark, and on a phone.
-func pictures(t *testing.T, page *browser.Page) func(name string) {
+func pictures(t *testing.T, page *browser.Page) func(name string) { return tallPictures(t, page, 900) }
+
+// tallPictures is like pictures, in a window of this height.
+func tallPictures(t *testing.T, page *browser.Page, height int) func(name string) {
 	dir := *consoleScreenshots
 	if dir == "" {
 		return func(string) {}
@@ -217,12 +220,13 @@ func pictures(t *testing.T, page *browser.Page) func(name string) {
 	}
 	return func(name string) {
 		t.Helper()
-		page.Screenshot(filepath.Join(dir, name+".png"))
-		page.Dark(true)
-		page.Screenshot(filepath.Join(dir, name+"-dark.png"))
-		page.Dark(false)
-		page.Size(390, 844)
-		page.Screenshot(filepath.Join(dir, name+"-phone.png"))
+		for suffix, width := range map[string]int{"": 1280, "-phone": 390} {
+			page.Size(width, height)
+			page.Screenshot(filepath.Join(dir, name+suffix+".png"))
+			page.Dark(true)
+			page.Screenshot(filepath.Join(dir, name+suffix+"-dark.png"))
+			page.Dark(false)
+		}
 		page.Size(1280, 900)
 	}
 }

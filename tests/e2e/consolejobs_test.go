@@ -29,7 +29,8 @@ func TestConsoleOfJobs(t *testing.T) {
 	followJobsInConsole(t, c, page)
 	eraseInConsole(t, c, page)
 
-	page.Go(address(transport.RoleReader))
+	reader := address(transport.RoleReader)
+	page.Go(reader)
 	page.Await("bob (reader)")
 	without := func(texts ...string) {
 		t.Helper()
@@ -40,6 +41,8 @@ func TestConsoleOfJobs(t *testing.T) {
 	}
 	page.Click("Keys")
 	without("Only operators see keys", "Your role is reader.", "Pending erasures", "n2 (down")
+	page.Go(reader + "#/keys/show?key=initech")
+	without("Only operators see keys, their usage and their logs")
 	page.Click("Jobs")
 	page.Click("Job 1")
 	without("3 of 3 keys", "Only operators see keys and responses")

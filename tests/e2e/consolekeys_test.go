@@ -152,6 +152,9 @@ func limitKeyInConsole(t *testing.T, c *cluster.Cluster, page *browser.Page) {
 func copyAndDeleteInConsole(t *testing.T, c *cluster.Cluster, page *browser.Page) {
 	page.Await("report", "every 3,600 s")
 	pictures(t, page)("key-detail")
+	if text := page.Text(); strings.Contains(text, "Usage") || strings.Contains(text, "Log\n") {
+		t.Errorf("without --per-key, the page speaks of usage or a log:\n%s", text)
+	}
 	const target = "tenant-00"
 	page.Click("Copy …")
 	page.Type("To the key", target)

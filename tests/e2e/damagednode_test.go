@@ -78,17 +78,19 @@ func TestDamageOnOnlyReplica(t *testing.T) {
 	awaitDoctor(t, c, "warn", "stores", "damaged files have cost node n1 its replicas of 1 slot")
 	awaitDoctor(t, c, "warn", "stores", filepath.Join(dir, "log", "log"))
 	awaitDoctorsWords(t, c, "damaged files have cost n1 their only replica")
-	served := 0
+	slotOf, lost := (&cachingCluster{Cluster: c, t: t}).slotOf, map[string][]byte{}
 	for key, value := range values {
-		switch got, err := try(t.Context(), http.MethodGet, kvURL(c.ProxyAddrs[0], []byte(key)), nil); {
-		case err == nil && bytes.Equal(got.body, value) && key != "order7":
-			served++
-		case err != nil || got.status != http.StatusServiceUnavailable || !bytes.Contains(got.body, []byte("stead doctor")):
+		got, err := try(t.Context(), http.MethodGet, kvURL(c.ProxyAddrs[0], []byte(key)), nil)
+		isRight := err == nil && bytes.Equal(got.body, value)
+		if slotOf(key).Slot == slotOf("order7").Slot { // the hash key is random, so other keys may share the slot
+			lost[key], isRight = value, err == nil && got.status == http.StatusServiceUnavailable && bytes.Contains(got.body, []byte("stead doctor"))
+		}
+		if !isRight {
 			t.Errorf("%s: %d %s, %v", key, got.status, got.body, err)
 		}
 	}
-	if kept, _ := filepath.Glob(filepath.Join(dir, "log", "log", "damaged", "first", "*.log")); served < 55 || len(kept) == 0 {
-		t.Errorf("%d keys are served, and the kept files are %v", served, kept)
+	if kept, _ := filepath.Glob(filepath.Join(dir, "log", "log", "damaged", "first", "*.log")); len(kept) == 0 {
+		t.Error("no damaged file is kept")
 	}
 	node.Kill()
 	node.Start()
@@ -97,7 +99,9 @@ func TestDamageOnOnlyReplica(t *testing.T) {
 		return !diagnose(t, c).says("warn", "stores", "have cost") && diagnose(t, c).says("warn", "stores", "has repaired")
 	})
 	c.Settle()
-	must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], []byte("order7")), values["order7"])
+	for key, value := range lost {
+		must(t, http.MethodPut, kvURL(c.ProxyAddrs[0], []byte(key)), value)
+	}
 	awaitValues(c, values)
 	awaitWhole(c, dir)
 

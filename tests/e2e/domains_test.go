@@ -130,7 +130,7 @@ func TestDomains(t *testing.T) {
 
 func bringCertificates(c *cluster.Cluster, v hostClient) {
 	t := v.t
-	shop, key := authority.SelfSigned(t, time.Hour, "shop.acme.com")
+	shop, key := authority.SelfSigned(t, time.Hour, "shop.acme.com", "www.acme.com")
 	all, allKey := authority.SelfSigned(t, 1000*time.Hour, "*.example.com")
 	v.roots.AppendCertsFromPEM(slices.Concat(shop, all))
 	steadPrints(t, c, false, "valid only from", "domains", "add", "a.b", "--cert", secretFile(t, slices.Concat(authority.SelfSigned(t, -time.Hour, "a.b"))))
@@ -142,6 +142,13 @@ func bringCertificates(c *cluster.Cluster, v hostClient) {
 	v.serverName = "other.example.com"
 	v.expect("GET", "https://acme.example.com/kv/acme", "200 hello")
 	v.expect("GET", "https://shop.acme.com/kv/acme", " 421 ")
+	gateway := hostClient{t: t, https: cluster.FreeAddress(t), roots: v.roots, serverName: v.serverName}
+	c.AddProxy("--https-listen", gateway.https, sealKeyFlag(t), "--trusted-proxies", "127.0.0.0/8")
+	gateway.await("https://shop.acme.com/kv/acme", "200 hello")
+	stead(t, c, "domains", "add", "www.acme.com", "acme", "--cert", secretFile(t, slices.Concat(shop, key)))
+	v.serverName = "www.acme.com"
+	v.expect("GET", "https://shop.acme.com/kv/acme", "HTTP/2.0 200 hello")
+	stead(t, c, "domains", "remove", "www.acme.com")
 	if found := diagnose(t, c); !found.says("warn", "domains", "the certificate of shop.acme.com is expiring") {
 		t.Errorf("the doctor finds %+v", found)
 	}

@@ -53,7 +53,7 @@ func startFaultsCluster(t *testing.T) *faultsCluster {
 	}
 	c := &faultsCluster{T: t, network: network, dir: t.TempDir(), processes: make(map[string]*cluster.Process),
 		scraped: map[string][]string{"7400": faultMembers, "7500": faultNodes, "7501": faultSidecars, "8081": faultProxies}}
-	if err := pki.Init(c.pki(), "test", 30, time.Now()); err != nil {
+	if err := pki.Init(c.pki(), "test", 60, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range faultMembers {
@@ -132,7 +132,7 @@ func (c *faultsCluster) files(role transport.Role, name string) transport.Files 
 // issue makes a certificate, for a host unless that is "".
 func (c *faultsCluster) issue(role transport.Role, name, host string) transport.Files {
 	c.Helper()
-	request := pki.Request{Role: role, Name: name, Days: 30}
+	request := pki.Request{Role: role, Name: name, Days: 60}
 	if host != "" {
 		request.Hosts = []string{host}
 	}

@@ -16,8 +16,9 @@ import (
 // startArchived returns a cluster with an archive, in which some keys have the word a from release 1.
 func startArchived(t *testing.T, nodes int, keys ...string) *releaseCluster {
 	a := newTestArchive(t)
-	c := startReleases(t, cluster.Options{NodeArgs: a.nodeArgs()}, nodes)
-	a.enable(t, c.Cluster, "--every", "100ms")
+	c := startReleases(t, cluster.Options{NodeArgs: append(a.nodeArgs(), "--ttl", "20s")}, nodes) // a stall is no failure
+	id := a.enable(t, c.Cluster, "--every", "100ms").ID
+	c.archived = func() string { return a.decryptAll(t, id) }
 	c.run(firstRelease)
 	c.run("keys create --program notes " + strings.Join(keys, " "))
 	for _, key := range keys {

@@ -21,7 +21,7 @@ import (
 // notRunFirstPages is to README and the tutorial what notRun is to the other pages.
 var notRunFirstPages = map[string][]string{
 	"README.md": {"needs machines"},
-	"docs/tutorial.md": slices.Concat(slices.Repeat([]string{"TestTutorialPerKey runs it"}, 8),
+	"docs/tutorial.md": slices.Concat(slices.Repeat([]string{"TestTutorialPerKey runs it"}, 9),
 		slices.Repeat([]string{"TestTutorialSQLite runs it"}, 2), slices.Repeat([]string{"TestTutorial runs it"}, 12)),
 }
 

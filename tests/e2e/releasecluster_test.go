@@ -26,6 +26,7 @@ type releaseCluster struct {
 	t        *testing.T
 	options  cluster.Options
 	sidecars []*cluster.Process
+	archived func() string // returns all that the archive has
 }
 
 func startReleases(t *testing.T, options cluster.Options, nodes int) *releaseCluster {

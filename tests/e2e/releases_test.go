@@ -322,6 +322,7 @@ func TestRebuildWithReleases(t *testing.T) {
 	lost.want("bob/", "1|")
 	lost.run("deploy notes")
 	lost.want("ann/add/b", "2|2|a b|")
+	lost.run("keys restart ann") // stores her usage
 	lost.run("backup --out " + saved)
 	a.awaitUploads(t, lost.Cluster)
 	awaitArchivedRelease(t, a, 2)
@@ -337,6 +338,9 @@ func TestRebuildWithReleases(t *testing.T) {
 		c.awaitProcess("bob", isAwake)
 		c.want("bob/", "1|1|")
 		c.want("ann/", "2|2|a b|pro|"+secret)
+		if used := c.usage()["ann"]; used.Requests != 3 {
+			t.Errorf("the usage is %+v, want 3 requests", used)
+		}
 		return c
 	}
 	c := succeed(func(c *releaseCluster) { a.rebuild(t, c.Cluster, nil, 0) })

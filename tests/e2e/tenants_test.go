@@ -54,7 +54,7 @@ func TestProgramFillsTheDisk(t *testing.T) {
 	t.Parallel()
 	c := newEvalCluster(t)
 	cluster.SmallDisk(t, c.Dir("n1"), "256m")
-	args := c.sidecarArgs("{port}", []string{"--exclude", "cache"})
+	args := c.sidecarArgs("{port}", []string{"--exclude", "cache", "--allow-exec"})
 	args = slices.Insert(args, slices.Index(args, "--")+1, "sh", "-c", `cd "$DATA"; if [ -e start ]; then . ./start; fi; exec "$@"`, "sh")
 	c.sidecar = cluster.Run(t, "n1", cluster.Binary(t), args...)
 	defer c.sidecar.Stop() // with its programs, which keep the disk busy
@@ -70,6 +70,11 @@ func TestProgramFillsTheDisk(t *testing.T) {
 	for key, begin := range map[string]func(key string){
 		"running": func(key string) {
 			c.eval(key, fmt.Sprintf(`threading.Timer(0.1, lambda: os.system(%q)).start()`, fill))
+		},
+		"operated": func(key string) {
+			if output, err := steadTry(t, c.Cluster, "keys", "exec", key, "--", "sh", "-c", fill+"; sleep 1000"); err == nil || !strings.Contains(output, "nearly full") {
+				t.Errorf("the command has ended with %v: %s", err, output)
+			}
 		},
 		"hanging": atStart(fill + "; sleep 1000"),
 		"failing": atStart("fallocate -l $(($(stat -f -c '%a * %S' .) - 100000)) cache; exit 1"),

@@ -77,6 +77,10 @@ type writers struct {
 }
 
 func startWriters(t *testing.T, machines ...int) writers {
+	return startWriting(t, askNotes, machines...)
+}
+
+func startWriting(t *testing.T, ask func(machine int, tenant, query string) (string, error), machines ...int) writers {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	w := writers{stop: func() { cancel(); running.Wait() }, written: map[string]*int{}}
@@ -86,7 +90,7 @@ func startWriters(t *testing.T, machines ...int) writers {
 		w.written[tenant] = count
 		running.Go(func() {
 			for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-				if got, err := askNotes(machines[i%len(machines)], tenant, strconv.Itoa(*count)); got != "saved" {
+				if got, err := ask(machines[i%len(machines)], tenant, strconv.Itoa(*count)); got != "saved" {
 					t.Errorf("%s write %d of %s: %s %v", time.Now().Format(time.TimeOnly), *count, tenant, got, err)
 					return
 				}

@@ -77,7 +77,7 @@ func (l *laptop) boot(t *testing.T, number int) machine {
 	makeDirs(t, m.root, filepath.Join(own, "changes"), filepath.Join(own, "work"))
 	mount(t, "overlay", m.root, "overlay", fmt.Sprintf("lowerdir=%s,upperdir=%[2]s/changes,workdir=%[2]s/work", l.debian, own))
 	writeFile(t, filepath.Join(m.root, "etc/ssh/laptop"), readFile(t, filepath.Join(l.dir, "key.pub")))
-	writeFile(t, filepath.Join(m.root, "etc/ssh/sshd_config.d/test.conf"), "AuthorizedKeysFile /etc/ssh/laptop\nPort 22\nPort 2222\n")
+	writeFile(t, filepath.Join(m.root, "etc/ssh/sshd_config.d/test.conf"), "AuthorizedKeysFile /etc/ssh/laptop\nPort 22\nPort 2222\nDisableForwarding yes\n")
 	writeFile(t, filepath.Join(m.root, "etc/hosts"), fmt.Sprintf("127.0.0.1 localhost machine%d\n", number))
 	writeFile(t, filepath.Join(m.root, "etc/hostname"), fmt.Sprintf("machine%d\n", number))
 	writeFile(t, filepath.Join(m.root, "etc/resolv.conf"), "")

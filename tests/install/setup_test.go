@@ -22,7 +22,7 @@ const (
 	notesCommand  = "busybox httpd -f -p 127.0.0.1:{port} -h /opt/notes"
 )
 
-// TestSetup follows docs/operating/install.md, from three empty machines to a response by HTTPS.
+// TestSetup follows docs/operating/install.md, from three empty machines to a response by HTTPS, on a laptop that reaches only ssh and the web.
 func TestSetup(t *testing.T) {
 	debian := debianRoot(t)
 	if !hosts.Isolated() {
@@ -36,6 +36,8 @@ func TestSetup(t *testing.T) {
 		return
 	}
 	l := startMachines(t, debian)
+	openRoute := allowOnlySSHAndWeb(t)
+	l.machines[0].run(t, "systemd-run --unit other --service-type forking busybox httpd -p 127.0.0.1:8081")
 	l.fetch(t, todaysPackage)
 	for _, m := range l.machines {
 		m.installNotes(t)
@@ -71,6 +73,17 @@ func TestSetup(t *testing.T) {
 		l.refuses(t, "stead setup apply --dry-run", "m2 lacks Linux 5.14 or user namespaces")
 	})
 	t.Run("deploy", l.deploys)
+	t.Run("by ssh", l.managesBySSH)
+	t.Run("a colleague", l.servesColleague)
+	l.machines[2].run(t, `stead keys create dave
+		stead ring history --limit 1 | grep root@m3
+		if setpriv --reuid stead ls /etc/stead/root; then exit 1; fi
+		systemctl start stead-snapshot && stead snapshot inspect "$(ls /var/lib/stead/snapshots/* | tail -n 1)"`)
+	if *distance > 0 {
+		t.Run("at a distance", l.measureDistance)
+	}
+	openRoute()
+	l.run(t, `rm -r .cache/stead/ssh-* && PATH= "$(command -v stead)" keys show dave`)
 	t.Run("beside stead dev", l.keepsClustersApart)
 	if *mishaps {
 		t.Run("after a leak", l.replacesLeakedSecrets)
@@ -83,7 +96,7 @@ func (m machine) hidesKeysFromServices(t *testing.T) {
 		reads() { nsenter --target "$(pid stead-program@m1)" --mount setpriv --reuid stead --regid stead --init-groups sh -c ': <"$0"' "$1"; }
 		reads /etc/stead/tls/node-m1-key.pem
 		for root in '' /proc/$(pid stead-control)/root /proc/$(pid stead-proxy)/root; do
-			for file in /etc/stead/tls/member-m1-key.pem /etc/stead/tls/proxy-m1-key.pem /etc/stead/private/seal.key /var/lib/stead/control/raft.db; do
+			for file in /etc/stead/tls/member-m1-key.pem /etc/stead/tls/intermediate-m1-key.pem /etc/stead/tls/proxy-m1-key.pem /etc/stead/private/seal.key /var/lib/stead/control/raft.db; do
 				test -s $root$file
 				if reads $root$file; then exit 1; fi
 			done

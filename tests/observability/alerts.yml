@@ -464,6 +464,10 @@ tests:
     interval: 1m
     input_series:
       - {series: 'stead_certificate_expires_timestamp_seconds{cluster="a",instance="n1"}', values: '90000x99'}
+      - {series: 'stead_certificate_overdue_timestamp_seconds{cluster="a",instance="n1"}', values: '60x99'}
+      - {series: 'stead_certificate_expires_timestamp_seconds{cluster="a",instance="n2"}', values: '90000x99'}
+      - {series: 'stead_certificate_overdue_timestamp_seconds{cluster="a",instance="n2"}', values: '80000x99'}
+      - {series: 'stead_control_renews_certificates{cluster="a",instance="c1"}', values: '1x99'}
     promql_expr_test:
       - expr: count without (alertstate) (ALERTS{alertname="SteadCertificateExpires", alertstate="firing"})
         eval_time: 1h

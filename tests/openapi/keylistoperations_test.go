@@ -32,12 +32,28 @@ var keyListOperations = []operation{
 		requests: []apiRequest{{path: "/v1/keys/show?key=acme", status: 200}, {status: 400}},
 	},
 	{
-		endpoint: "GET /v1/keys/logs", id: "readKeyLog", tag: keysTag, query: []string{"key", "key_hex", "lines", "next_lines"},
-		summary:   "Return the last lines that a key's program has written on its node. The sidecars need --per-key.",
+		endpoint: "GET /v1/keys/logs", id: "readKeyLog", tag: keysTag, query: []string{"key", "key_hex", "lines", "next_lines", "lines_since"},
+		summary:   "Return the last lines that a key's program has written, with its starts and stops. The sidecars need --per-key.",
 		responses: responses{200: jsonOf(api.KeyLog{})}, codes: []api.Code{api.CodeBadKey, api.CodeKeyUnknown, api.CodeOwnerDown, api.CodeUnsupported},
 		node:     nodeResponses{keylist.LogsName: api.KeyLog{Lines: []api.KeyLogLine{{Time: time.Now(), Text: "ready"}}, Node: "n1", Next: "1-1"}},
 		requests: []apiRequest{{path: "/v1/keys/logs?key=acme", status: 200}, {path: "/v1/keys/logs?key=acme&limit=1001", status: 400}},
 	},
+	{
+		endpoint: "GET /v1/keys/usage", id: "readUsage", tag: keysTag, query: []string{"key", "key_hex", "month", "first_day", "last_day", "next_keys"},
+		summary:   "Return what a key, or without one each key, has used on each day. The sidecars need --per-key.",
+		responses: responses{200: jsonOf(api.UsagePage{})}, codes: []api.Code{api.CodeBadKey, api.CodeOwnerDown, api.CodeUnsupported},
+		node:     nodeResponses{keylist.UsageName: http.HandlerFunc(reportUsage)},
+		requests: []apiRequest{{path: "/v1/keys/usage?key=acme&from=2027-01-01&to=2027-01-01", status: 200}, {path: "/v1/keys/usage?month=1", status: 400}},
+	},
+}
+
+func reportUsage(w http.ResponseWriter, r *http.Request) {
+	var query keylist.UsageQuery
+	_ = json.NewDecoder(r.Body).Decode(&query)
+	counts, seconds := []int64{1}, []float64{0.5}
+	_ = json.NewEncoder(w).Encode(map[api.Slot][]api.KeyUsage{query.Slots[0]: {{
+		Key: "acme", Requests: counts, BytesIn: counts, BytesOut: counts, AwakeSeconds: seconds, CPUSeconds: seconds, StoredBytes: counts,
+	}}})
 }
 
 func listTwoKeys(w http.ResponseWriter, r *http.Request) {

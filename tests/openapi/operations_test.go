@@ -104,8 +104,13 @@ var parameters = map[string]parameter{
 	"host":       {Description: "Only this host, and the wildcard above it.", Schema: &schema{Type: "string"}},
 	"revision":   {Name: "after", Description: "The revision that the proxy has.", Schema: &schema{Type: "string", Pattern: `^[0-9]+-[0-9]+$`}},
 	"next_keys":  {Name: "after", Description: "The field next of the previous page.", Schema: &schema{Type: "string"}},
-	"lines":      {Name: "limit", Description: "Maximum number of lines; all by default.", Schema: integerRange(1, api.KeyLogLinesMax)},
+	"lines":      {Name: "limit", Description: "Maximum number of lines; 1,000 by default, and with since all.", Schema: integerRange(1, api.KeyLogLinesMax)},
 	"next_lines": {Name: "after", Description: "Only later lines than those of an earlier response: its field next.", Schema: &schema{Type: "string"}},
+
+	"lines_since": {Name: "since", Description: "Only lines from this time on, in RFC 3339.", Schema: &schema{Type: "string"}},
+	"month":       {Description: "The month, such as 2027-01; this one by default.", Schema: &schema{Type: "string"}},
+	"first_day":   {Name: "from", Description: "The first day in UTC, such as 2027-01-15, in place of month.", Schema: &schema{Type: "string"}},
+	"last_day":    {Name: "to", Description: "The last day; today by default.", Schema: &schema{Type: "string"}},
 
 	"changes_since": {Name: "since", Description: "Only changes from this time on, in RFC 3339.", Schema: &schema{Type: "string"}},
 	"changes_until": {Name: "until", Description: "Only changes up to this time, in RFC 3339.", Schema: &schema{Type: "string"}},

@@ -45,7 +45,10 @@ func (r *archiveRun) fill(ctx context.Context) (Rebuilt, error) {
 	r.expected = nil
 	table := r.nodes.View().Table
 	name := fmt.Sprintf("rebuild-%s-%d.json", table.Cluster, table.Version.Generation)
-	f := &archiveFill{archiveRun: r, name: name, total: table.Bits.Slots()}
+	if r.only == nil {
+		r.only = r.nodes.AllSlots()
+	}
+	f := &archiveFill{archiveRun: r, name: name, total: len(r.only)}
 	f.readProgress()
 	before := len(f.filled)
 	for idle, advanced := 0, time.Now(); ; {
@@ -81,7 +84,7 @@ func (f *archiveFill) round(ctx context.Context) (isComplete bool, err error) {
 		return false, err
 	}
 	f.failure = nil
-	rounds := slotclient.Rounds{Slots: f.nodes.AllSlots(), AllAtOnce: true, EvenIfDown: true}
+	rounds := slotclient.Rounds{Slots: slices.Clone(f.only), AllAtOnce: true, EvenIfDown: true}
 	missing := f.nodes.AskPrimaries(ctx, rounds, func(b *slotclient.Batch) error {
 		left, err := f.unfilled(ctx, b.Node, b.Slots)
 		switch {

@@ -74,7 +74,8 @@ type archiveRun struct {
 	options  ArchiveOptions
 	source   archivefill.Request
 	survey   archivefill.Survey
-	isWarned bool // that the archive's cluster still runs
+	only     []api.Slot // the slots to fill; nil: all
+	isWarned bool       // that the archive's cluster still runs
 }
 
 // FromArchive makes an empty cluster the successor of an archive's, and has the nodes fill their slots. It checks all that it can before
@@ -84,7 +85,7 @@ func FromArchive(ctx context.Context, config Config, options ArchiveOptions) (Re
 	if err != nil {
 		return Rebuilt{}, err
 	}
-	r := &archiveRun{restoreRun: &restoreRun{copier: newCopier(config, "", view), lost: make(map[api.Slot]bool)}, options: options}
+	r := newArchiveRun(config, view, options)
 	defer r.close()
 	var rebuilt Rebuilt
 	if err = r.begin(ctx); err == nil {
@@ -100,6 +101,10 @@ func FromArchive(ctx context.Context, config Config, options ArchiveOptions) (Re
 		return rebuilt, fmt.Errorf("%w: %w", ErrIncomplete, err)
 	}
 	return rebuilt, fmt.Errorf("cannot rebuild; nothing was changed: %w", err)
+}
+
+func newArchiveRun(config Config, view *ring.View, options ArchiveOptions) *archiveRun {
+	return &archiveRun{restoreRun: &restoreRun{copier: newCopier(config, "", view), lost: make(map[api.Slot]bool)}, options: options}
 }
 
 // begin closes the cluster and gives it the lost one's settings, unless an earlier run has.

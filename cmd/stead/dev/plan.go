@@ -150,7 +150,7 @@ func arguments(config Config, s processSpec, members string) []string {
 		}
 		args = append([]string{"node"}, args...)
 	case roleProxy:
-		args = []string{"proxy", "--id", s.id, "--listen", s.address, "--admin-listen", s.admin, "--control", members}
+		args = []string{"proxy", "--id", s.id, "--listen", s.address, "--admin-listen", s.admin, "--control", members, "--error-pages", "builtin"}
 	}
 	return append(args, common...)
 }

@@ -102,7 +102,7 @@ func TestPlan(t *testing.T) {
 	}
 	f(1, "control --name c2 --listen ADDRESS --raft-listen ADMIN --dns-listen DNS --join MEMBERS --expect 3 --state managed --replicas 2 --data-dir /data/c2 --log-level warn")
 	f(3, "node --id n1 --listen ADDRESS --public-listen 127.0.0.1:0 --control MEMBERS --data-dir /data/n1 --log-level warn")
-	f(5, "proxy --id p2 --listen ADDRESS --admin-listen ADMIN --control MEMBERS --data-dir /data/p2 --log-level warn")
+	f(5, "proxy --id p2 --listen ADDRESS --admin-listen ADMIN --control MEMBERS --error-pages builtin --data-dir /data/p2 --log-level warn")
 
 	config.Keys, config.NoKey, config.Service = []string{"json:/a,b", "query:q"}, "any", Service{Command: []string{"app", "{data}"}}
 	if specs, err = plan(config, reserved); err != nil {

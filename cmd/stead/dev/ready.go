@@ -165,6 +165,9 @@ func (r readiness) checkService(ctx context.Context, s processSpec) error {
 	}
 	url := "http://" + s.service + path
 	status, err := r.get(ctx, url)
+	if status/100 == 3 || status/100 == 4 { // the sidecar adds the headers of a proxy
+		status, err = r.get(ctx, "http://"+s.address+path)
+	}
 	if err == nil && status/100 != 2 {
 		err = fmt.Errorf("GET %s returns status %d, not 2xx (without --health, the service only has to accept connections)", url, status)
 	}

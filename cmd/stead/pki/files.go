@@ -24,54 +24,55 @@ const (
 	blockKey         = "PRIVATE KEY"
 )
 
-// load reads the CA in a directory.
-func load(dir string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
-	raw, err := readPEM(filepath.Join(dir, CAName), blockCertificate)
+func readAuthority(path string) (*x509.Certificate, error) {
+	raw, _, err := readPEM(path, blockCertificate)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	certificate, err := x509.ParseCertificate(raw)
 	if err != nil {
-		return nil, nil, fmt.Errorf("cannot read the CA: %w", err)
+		return nil, fmt.Errorf("cannot read the CA: %w", err)
 	}
 	if !certificate.IsCA {
-		return nil, nil, fmt.Errorf("%s is not the certificate of a CA, but of %s", filepath.Join(dir, CAName), certificate.Subject)
+		return nil, fmt.Errorf("%s is not the certificate of a CA, but of %s", path, certificate.Subject)
 	}
-	if raw, err = readPEM(filepath.Join(dir, CAKeyName), blockKey); err != nil {
-		return nil, nil, err
+	return certificate, nil
+}
+
+func readKey(path string) (*ecdsa.PrivateKey, error) {
+	raw, _, err := readPEM(path, blockKey)
+	if err != nil {
+		return nil, err
 	}
 	parsed, err := x509.ParsePKCS8PrivateKey(raw)
 	key, known := parsed.(*ecdsa.PrivateKey)
 	if err != nil || !known {
-		return nil, nil, fmt.Errorf("cannot use the CA's key %s: stead pki init has not created it", filepath.Join(dir, CAKeyName))
+		return nil, fmt.Errorf("cannot use the CA's key %s: stead pki init has not created it", path)
 	}
-	return certificate, key, nil
+	return key, nil
 }
 
-func readPEM(path, kind string) ([]byte, error) {
+// readPEM returns the content of a file's first block, and the text after it.
+func readPEM(path, kind string) (raw, rest []byte, err error) {
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no CA: %w", err)
+		return nil, nil, fmt.Errorf("there is no CA: %w", err)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if content, err = textfile.Decode(content); err != nil {
-		return nil, fmt.Errorf("cannot read %s: %w", path, err)
+		return nil, nil, fmt.Errorf("cannot read %s: %w", path, err)
 	}
-	block, _ := pem.Decode(content)
+	block, rest := pem.Decode(content)
 	if block == nil || block.Type != kind {
-		return nil, fmt.Errorf("%s has no %s in PEM format", path, kind)
+		return nil, nil, fmt.Errorf("%s has no %s in PEM format", path, kind)
 	}
-	return block.Bytes, nil
+	return block.Bytes, rest, nil
 }
 
 // write writes a certificate and its key to a directory. It writes the key first, so that no certificate is without a key.
-func write(dir, certificateName string, certificate []byte, keyName string, key *ecdsa.PrivateKey) error {
-	raw, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return fmt.Errorf("cannot encode the key: %w", err)
-	}
+func write(dir, certificateName string, certificate []byte, keyName string, key []byte) error {
 	if err := os.MkdirAll(dir, dirMode); err != nil {
 		return fmt.Errorf("cannot make the directory: %w", err)
 	}
@@ -80,18 +81,18 @@ func write(dir, certificateName string, certificate []byte, keyName string, key 
 			return fmt.Errorf("cannot write %s: %w", filepath.Join(dir, name), fs.ErrExist)
 		}
 	}
-	if err := writePEM(filepath.Join(dir, keyName), blockKey, raw); err != nil {
+	if err := create(filepath.Join(dir, keyName), key); err != nil {
 		return err
 	}
-	return writePEM(filepath.Join(dir, certificateName), blockCertificate, certificate)
+	return create(filepath.Join(dir, certificateName), certificate)
 }
 
-func writePEM(path, kind string, raw []byte) error {
+func create(path string, content []byte) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)
 	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
-	err = pem.Encode(file, &pem.Block{Type: kind, Bytes: raw})
+	_, err = file.Write(content)
 	if err == nil {
 		err = file.Sync()
 	}
@@ -101,23 +102,29 @@ func writePEM(path, kind string, raw []byte) error {
 // checkOut returns an error if a directory has the certificate of another CA.
 func checkOut(out string, authority *x509.Certificate) error {
 	path := filepath.Join(out, CAName)
-	present, err := readPEM(path, blockCertificate)
+	present, err := readAuthority(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
 		return err
-	case !bytes.Equal(present, authority.Raw):
+	case !bytes.Equal(present.RawSubjectPublicKeyInfo, authority.RawSubjectPublicKeyInfo):
 		return fmt.Errorf("%s is the certificate of another CA", path)
 	}
 	return nil
 }
 
-// copyAuthority writes the CA's certificate to a directory, if it is not there yet.
+// copyAuthority writes the CA's certificate to a directory, if it is not there yet, or only from before AllowIntermediates.
 func copyAuthority(out string, authority *x509.Certificate) error {
-	err := writePEM(filepath.Join(out, CAName), blockCertificate, authority.Raw)
-	if errors.Is(err, fs.ErrExist) {
-		return checkOut(out, authority)
+	path := filepath.Join(out, CAName)
+	if err := create(path, encode(blockCertificate, authority.Raw)); !errors.Is(err, fs.ErrExist) {
+		return err
 	}
-	return err
+	if err := checkOut(out, authority); err != nil {
+		return err
+	}
+	if present, err := readAuthority(path); err != nil || !present.MaxPathLenZero || authority.MaxPathLenZero {
+		return err
+	}
+	return replaceRoot(out, authority.Raw)
 }

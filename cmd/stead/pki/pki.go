@@ -1,7 +1,7 @@
 // Package pki creates a CA for a cluster, and certificates for its members, proxies, nodes, operators and readers. Package
 // transport verifies them; it accepts certificates with the same subject from any CA.
 //
-// Existing files are never overwritten, and only the owner can read keys.
+// Existing files are never overwritten, except as [AllowIntermediates] says, and only the owner can read keys.
 package pki
 
 import (
@@ -10,7 +10,6 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"math/big"
@@ -62,13 +61,17 @@ func Init(dir, name string, days int, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	template.IsCA, template.BasicConstraintsValid, template.MaxPathLenZero = true, true, true
+	template.IsCA, template.BasicConstraintsValid, template.MaxPathLen = true, true, 1
 	template.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return fmt.Errorf("cannot make the CA: %w", err)
 	}
-	return write(dir, CAName, certificate, CAKeyName, key)
+	private, err := encodeKey(key)
+	if err != nil {
+		return err
+	}
+	return write(dir, CAName, encode(blockCertificate, certificate), CAKeyName, private)
 }
 
 // Request describes a certificate.
@@ -91,19 +94,19 @@ func (r Request) FileName() string {
 type Issued struct{ Cert, Key, CA string }
 
 // Issue creates a certificate with the CA in dir. It writes the certificate, its key and a copy of the CA's certificate to out, which
-// can be the same directory.
+// can be the same directory. If dir lacks the root's key, an intermediate there signs, and follows the certificate in its file.
 func Issue(dir, out string, request Request, now time.Time) (Issued, error) {
 	if err := request.validate(); err != nil {
 		return Issued{}, err
 	}
-	authority, authorityKey, err := load(dir)
+	ca, err := load(dir)
 	if err != nil {
 		return Issued{}, err
 	}
-	if err := checkOut(out, authority); err != nil {
+	if err := checkOut(out, ca.root); err != nil {
 		return Issued{}, err
 	}
-	certificate, key, err := sign(request, authority, authorityKey, now)
+	certificate, key, err := ca.sign(request, now)
 	if err != nil {
 		return Issued{}, err
 	}
@@ -113,7 +116,7 @@ func Issue(dir, out string, request Request, now time.Time) (Issued, error) {
 	}
 	return Issued{
 		Cert: filepath.Join(out, base+".pem"), Key: filepath.Join(out, base+KeySuffix), CA: filepath.Join(out, CAName),
-	}, copyAuthority(out, authority)
+	}, copyAuthority(out, ca.root)
 }
 
 // IssuePEM is like Issue, but returns the certificate and its key instead of writing them.
@@ -121,23 +124,19 @@ func IssuePEM(dir string, request Request, now time.Time) (certificate, key []by
 	if err := request.validate(); err != nil {
 		return nil, nil, err
 	}
-	authority, authorityKey, err := load(dir)
+	ca, err := load(dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	certificate, private, err := sign(request, authority, authorityKey, now)
-	if err != nil {
-		return nil, nil, err
-	}
-	if key, err = x509.MarshalPKCS8PrivateKey(private); err != nil {
-		return nil, nil, fmt.Errorf("cannot encode the key: %w", err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: blockCertificate, Bytes: certificate}), pem.EncodeToMemory(&pem.Block{Type: blockKey, Bytes: key}), nil
+	return ca.sign(request, now)
 }
 
-// sign makes a key and its certificate.
-func sign(request Request, authority *x509.Certificate, authorityKey *ecdsa.PrivateKey, now time.Time) ([]byte, *ecdsa.PrivateKey, error) {
-	template, err := leaf(request, authority, now)
+// sign makes a key and its certificate, in PEM format.
+func (a authority) sign(request Request, now time.Time) (chain, private []byte, err error) {
+	if request.Role == RoleIntermediate && a.signer.MaxPathLenZero {
+		return nil, nil, errors.New("this CA cannot sign an intermediate: that needs ca-key.pem, and a ca.pem that permits intermediates")
+	}
+	template, err := request.template(a.signer, now)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -145,11 +144,23 @@ func sign(request Request, authority *x509.Certificate, authorityKey *ecdsa.Priv
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot make a key: %w", err)
 	}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, authority, key.Public(), authorityKey)
+	certificate, err := x509.CreateCertificate(rand.Reader, template, a.signer, key.Public(), a.key)
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot make the certificate: %w", err)
 	}
-	return certificate, key, nil
+	if chain = encode(blockCertificate, certificate); a.signer != a.root {
+		chain = append(chain, encode(blockCertificate, a.signer.Raw)...)
+	}
+	private, err = encodeKey(key)
+	return chain, private, err
+}
+
+func encodeKey(key *ecdsa.PrivateKey) ([]byte, error) {
+	raw, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return nil, fmt.Errorf("cannot encode the key: %w", err)
+	}
+	return encode(blockKey, raw), nil
 }
 
 // validate returns an error if no process could use such a certificate.
@@ -162,12 +173,15 @@ func (r Request) validate() error {
 			return fmt.Errorf("host %q is neither an IP address nor a name; it must not have a port", api.Truncate(host))
 		}
 	}
+	if r.Role == RoleIntermediate {
+		return nil
+	}
 	return checkDays(r.Days)
 }
 
 func checkName(role transport.Role, name string) error {
 	switch role {
-	case transport.RoleMember:
+	case transport.RoleMember, RoleIntermediate:
 		return api.ValidateMemberName(name)
 	case transport.RoleNode:
 		return api.NodeID(name).Validate()
@@ -216,10 +230,10 @@ func newTemplate(subject pkix.Name, now time.Time, days int) (*x509.Certificate,
 	}, nil
 }
 
-// leaf returns the template of a certificate. Members, proxies and nodes can use it as client and as server, others only as client.
-func leaf(request Request, authority *x509.Certificate, now time.Time) (*x509.Certificate, error) {
-	subject := pkix.Name{Organization: []string{request.Role.Organization()}, CommonName: request.Name}
-	template, err := newTemplate(subject, now, request.Days)
+// template returns the template of a certificate. Members, proxies and nodes can use it as client and as server, others only as client.
+func (r Request) template(authority *x509.Certificate, now time.Time) (*x509.Certificate, error) {
+	subject := pkix.Name{Organization: []string{r.Role.Organization()}, CommonName: r.Name}
+	template, err := newTemplate(subject, now, r.Days)
 	if err != nil {
 		return nil, err
 	}
@@ -230,13 +244,18 @@ func leaf(request Request, authority *x509.Certificate, now time.Time) (*x509.Ce
 		template.NotAfter = authority.NotAfter
 	}
 	template.BasicConstraintsValid = true
+	if r.Role == RoleIntermediate {
+		template.NotBefore, template.NotAfter = authority.NotBefore, authority.NotAfter
+		template.IsCA, template.MaxPathLenZero, template.KeyUsage = true, true, x509.KeyUsageCertSign
+		return template, nil
+	}
 	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
-	switch request.Role {
+	switch r.Role {
 	case transport.RoleMember, transport.RoleProxy, transport.RoleNode:
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
-	for _, host := range request.Hosts {
+	for _, host := range r.Hosts {
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
 		} else {

@@ -2,6 +2,7 @@ package pki
 
 import (
 	"bytes"
+	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -45,7 +46,7 @@ func TestCAOfEditors(t *testing.T) {
 	if err := os.WriteFile(path, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := load(dir); err != nil {
+	if _, err := load(dir); err != nil {
 		t.Error(err)
 	}
 }
@@ -56,7 +57,7 @@ func TestIssuedCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	authority := parse(t, filepath.Join(dir, CAName))
-	if !authority.IsCA || !authority.MaxPathLenZero || authority.KeyUsage&x509.KeyUsageCertSign == 0 {
+	if !authority.IsCA || authority.MaxPathLen != 1 || authority.KeyUsage&x509.KeyUsageCertSign == 0 {
 		t.Errorf("the CA is none: %+v", authority)
 	}
 	f := func(role transport.Role, serves bool) {
@@ -196,4 +197,43 @@ func TestLeafIsNoCA(t *testing.T) {
 	if _, err := Issue(dir, t.TempDir(), Request{Role: transport.RoleNode, Name: "n2", Days: 1}, now); err == nil {
 		t.Error("a node's certificate signed another")
 	}
+}
+
+// TestIntermediate starts with a root as the releases up to level 12 made it.
+func TestIntermediate(t *testing.T) {
+	dir, machine, ann, now := t.TempDir(), t.TempDir(), t.TempDir(), time.Now()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(nil, Init(dir, "ca", 9, now))
+	ca, _ := load(dir)
+	ca.root.MaxPathLen, ca.root.MaxPathLenZero = 0, true
+	old, _ := x509.CreateCertificate(rand.Reader, ca.root, ca.root, ca.root.PublicKey, ca.key)
+	must(nil, replaceRoot(dir, old))
+	before, err := Issue(dir, ann, Request{Role: transport.RoleOperator, Name: "ann", Days: 1}, now)
+	must(nil, err)
+	request := Request{Role: RoleIntermediate, Name: "c1"}
+	if _, err := Issue(dir, machine, request, now); err == nil {
+		t.Error("an intermediate that its root does not permit")
+	}
+	for _, want := range []bool{true, false} {
+		if replaced, err := AllowIntermediates(dir); replaced != want || err != nil {
+			t.Fatalf("replaced: %v, %v", replaced, err)
+		}
+	}
+	issued, err := Issue(dir, machine, request, now)
+	must(nil, err)
+	if c := parse(t, issued.Cert); !c.MaxPathLenZero || !c.NotAfter.Equal(ca.root.NotAfter) {
+		t.Errorf("the intermediate: %+v", c)
+	}
+	if _, err := Issue(machine, t.TempDir(), request, now); err == nil {
+		t.Error("an intermediate signed another")
+	}
+	after, err := Issue(machine, ann, Request{Role: transport.RoleOperator, Name: "ann@laptop", Days: 1}, now)
+	must(nil, err)
+	must(transport.LoadTLS(transport.Files(before), slog.New(slog.DiscardHandler)))
+	must(transport.LoadTLS(transport.Files(after), slog.New(slog.DiscardHandler)))
 }

@@ -33,7 +33,7 @@ type verdict struct {
 }
 
 // check tries what the CA will try. It uses up none of the CA's limits.
-func (i *issuer) check(ctx context.Context, host *fsm.Domain) verdict {
+func (i *issuer) check(ctx context.Context, host *fsm.Domain, account int) verdict {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	switch {
@@ -42,11 +42,11 @@ func (i *issuer) check(ctx context.Context, host *fsm.Domain) verdict {
 	case domains.IsWildcard(host.Host):
 		return i.checkAlias(ctx, "_acme-challenge"+host.Host[1:])
 	default:
-		return i.checkAddresses(ctx, host.Host)
+		return i.checkAddresses(ctx, host.Host, account)
 	}
 }
 
-func (i *issuer) checkAddresses(ctx context.Context, host string) verdict {
+func (i *issuer) checkAddresses(ctx context.Context, host string, account int) verdict {
 	addresses, err := i.resolver.LookupNetIP(ctx, "ip", host+".")
 	if isNotFound(err) {
 		return verdict{host + " has no address in DNS: add a CNAME or A record that leads to the proxies", true}
@@ -57,7 +57,7 @@ func (i *issuer) checkAddresses(ctx context.Context, host string) verdict {
 	verdicts := make([]verdict, min(len(addresses), addressesMax))
 	var asking sync.WaitGroup
 	for n := range verdicts {
-		asking.Go(func() { verdicts[n] = i.ask(ctx, host, addresses[n].Unmap()) })
+		asking.Go(func() { verdicts[n] = i.ask(ctx, host, addresses[n].Unmap(), account) })
 	}
 	asking.Wait()
 	if n := slices.IndexFunc(verdicts, func(v verdict) bool { return v.isCertain }); n >= 0 {
@@ -70,7 +70,7 @@ func (i *issuer) checkAddresses(ctx context.Context, host string) verdict {
 }
 
 // ask sends a challenge to one address. A customer chooses the address, so it follows no redirect and quotes no response.
-func (i *issuer) ask(ctx context.Context, host string, address netip.Addr) verdict {
+func (i *issuer) ask(ctx context.Context, host string, address netip.Addr, account int) verdict {
 	leadsTo := func(what string) string { return fmt.Sprintf("%s leads to %s, which %s", host, address, what) }
 	foreign := verdict{leadsTo("is not a proxy of this cluster: change or remove that DNS record"), true}
 	token := random.Hex(16)
@@ -84,7 +84,7 @@ func (i *issuer) ask(ctx context.Context, host string, address netip.Addr) verdi
 		return verdict{problem: leadsTo("does not respond on port 80")}
 	}
 	defer response.Body.Close()
-	expected := i.Seal.ChallengeResponse(token)
+	expected := i.Seal.ForAccount(account).ChallengeResponse(token)
 	switch body, _ := io.ReadAll(io.LimitReader(response.Body, int64(len(expected))+1)); {
 	case string(body) == expected:
 		return verdict{}

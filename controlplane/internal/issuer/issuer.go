@@ -1,8 +1,9 @@
 // Package issuer gets and renews the certificates of listed hosts by ACME (RFC 8555), and says what state they are in. It runs on the
-// leader. This file decides whose turn it is; visit.go decides whether to order, check.go looks at a host's DNS, and order.go talks to the CA.
+// leader. This file decides whose turn it is; visit.go decides whether to order, check.go looks at a host's DNS, limits.go keeps
+// the CA's limits, and order.go and account.go talk to the CA.
 //
 // The invariant: each order, with the earliest time for the next, is in the replicated state before the CA hears of it. So neither
-// elections nor crashes make the cluster order more often.
+// elections nor crashes make the cluster order more often. Its URL and its key are there before the CA issues, so any leader resumes it.
 package issuer
 
 import (
@@ -15,6 +16,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -29,6 +31,8 @@ const (
 	roundInterval = time.Second
 	// adviceInterval is how often the CA is asked whether a certificate must be renewed early, unless it names a time (RFC 9773).
 	adviceInterval = 6 * time.Hour
+	// shortLife is the life below which a certificate is renewed at half of it.
+	shortLife = 10 * 24 * time.Hour
 )
 
 // Config says how a member gets certificates.
@@ -40,6 +44,13 @@ type Config struct {
 	// Zone is the members' DNS zone, if wildcards are ordered. ZoneDelay is the time until all resolvers have a change in it.
 	Zone      string
 	ZoneDelay time.Duration
+	Memory    *Memory // Run needs one
+}
+
+// Memory is what the issuer and the surveys of one member share.
+type Memory struct {
+	accountURL atomic.Value                              // string
+	periods    atomic.Pointer[map[string]domains.Period] // of the table's chains, by digest
 }
 
 // Cluster is what the issuer needs of the leader.
@@ -64,13 +75,20 @@ type issuer struct {
 	ended  chan struct{} // a visit has ended
 
 	mu          sync.Mutex
-	visiting    map[string]bool
+	visiting    map[string]string // the registered domain of each host
 	rests       map[string]rest
-	pausedUntil time.Time // the CA is away, or limits the rate
+	pausedUntil time.Time // the CA is away
+	account     int       // the number for which rests hold
+	nextLookup  time.Time // see lookUpAccount
 }
 
 // rest is a time without visits to a host. It ends early if an operator adds the host again.
-type rest struct{ added, until time.Time }
+type rest struct {
+	added, until time.Time
+	// Below api.OrdersLevel, only placed has the order to resume. It holds while the host has the revision.
+	placed  fsm.PlacedOrder
+	revised uint64
+}
 
 // Run orders and renews certificates until the context ends.
 func Run(ctx context.Context, config Config, cluster Cluster, logger *slog.Logger) {
@@ -78,6 +96,7 @@ func Run(ctx context.Context, config Config, cluster Cluster, logger *slog.Logge
 		return
 	}
 	i := newIssuer(config, cluster, logger)
+	defer config.Memory.accountURL.Store("")
 	defer i.ca.close()
 	defer i.visits.Wait()
 	for ctx.Err() == nil {
@@ -95,8 +114,8 @@ func Run(ctx context.Context, config Config, cluster Cluster, logger *slog.Logge
 
 func newIssuer(config Config, cluster Cluster, logger *slog.Logger) *issuer {
 	return &issuer{
-		Config: config, cluster: cluster, ca: newAuthority(config), logger: logger, now: time.Now, resolver: net.DefaultResolver, httpPort: 80,
-		ended: make(chan struct{}, 1), visiting: make(map[string]bool), rests: make(map[string]rest),
+		Config: config, cluster: cluster, ca: newAuthority(config, logger), logger: logger, now: time.Now, resolver: net.DefaultResolver, httpPort: 80,
+		ended: make(chan struct{}, 1), visiting: make(map[string]string), rests: make(map[string]rest),
 	}
 }
 
@@ -108,6 +127,14 @@ func (i *issuer) startVisits(ctx context.Context) (waiting int) {
 	if survey.Unserved() != "" || survey.now.Before(i.pausedUntil) {
 		return 0
 	}
+	if i.account != survey.table.Account {
+		if len(i.visiting) > 0 { // they have the former account
+			return 0
+		}
+		i.account, i.rests, i.nextLookup = survey.table.Account, make(map[string]rest), time.Time{}
+		i.Memory.accountURL.Store("")
+	}
+	i.lookUpAccount(ctx, survey)
 	if len(i.rests) > len(survey.table.Hosts) {
 		maps.DeleteFunc(i.rests, func(host string, _ rest) bool { return survey.table.Find(host) == nil })
 	}
@@ -115,31 +142,49 @@ func (i *issuer) startVisits(ctx context.Context) (waiting int) {
 	slices.SortFunc(due, func(a, b *fsm.Domain) int {
 		return cmp.Or(cmp.Compare(survey.rank(a), survey.rank(b)), b.Added.Compare(a.Added))
 	})
-	for ; len(due) > 0 && len(i.visiting) < visitsMax; due = due[1:] {
-		v := &visit{issuer: i, host: due[0], order: due[0].Order}
-		i.visiting[v.host.Host] = true
-		i.visits.Go(func() { i.endVisit(v.host, v.run(ctx)) })
+	for _, host := range due {
+		if !i.hasRoom(survey, host) {
+			waiting++
+			continue
+		}
+		v := &visit{issuer: i, host: host, order: host.Order}
+		if last := i.rests[host.Host]; host.Order.Placed.CA == "" && last.revised == host.Revised {
+			v.order.Placed = last.placed
+		}
+		v.order.Placed.CA, v.order.Placed.Account = i.URL, i.account
+		i.visiting[host.Host] = registeredDomain(host.Host)
+		i.visits.Go(func() { i.endVisit(v, v.run(ctx)) })
 	}
-	return len(due)
+	return waiting
+}
+
+// hasRoom reports whether a visit can begin. A domain gets half of the room, and its wildcard goes before the hosts that it will serve.
+func (i *issuer) hasRoom(survey *Survey, host *fsm.Domain) bool {
+	above := survey.table.Find(domains.WildcardAbove(host.Host))
+	if len(i.visiting) >= visitsMax || host.Certificate == nil && above != nil && i.visiting[above.Host] != "" && above.Order.DNS == "" {
+		return false
+	}
+	domain := registeredDomain(host.Host)
+	return len(slices.DeleteFunc(slices.Collect(maps.Values(i.visiting)), func(other string) bool { return other != domain })) < visitsMax/2
 }
 
 func (i *issuer) isDue(survey *Survey, host *fsm.Domain) bool {
 	last, isKnown := i.rests[host.Host]
 	if !isKnown && !i.needsOrder(host, survey.now) { // a new leader does not ask for advice about all certificates at once
-		last = rest{host.Added, earlier(survey.now.Add(shareOf(adviceInterval, host)), renewalOf(host))}
+		last = rest{added: host.Added, until: earlier(survey.now.Add(shareOf(adviceInterval, host)), renewalOf(host))}
 		i.rests[host.Host] = last
 	}
 	isResting := last.added.Equal(host.Added) && survey.now.Before(last.until)
 	isRenewal := host.Certificate != nil && host.Certificate.CA != ""
 	// Any proxy may get the challenge, but one that lags must not delay a renewal.
-	return !isResting && !i.visiting[host.Host] && survey.orders(host) && (isRenewal || !survey.isArriving(host))
+	return !isResting && i.visiting[host.Host] == "" && survey.orders(host) && (isRenewal || !survey.isArriving(host)) && survey.limiting(host) == nil
 }
 
-func (i *issuer) endVisit(host *fsm.Domain, next time.Time) {
+func (i *issuer) endVisit(v *visit, next time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	delete(i.visiting, host.Host)
-	i.rests[host.Host] = rest{host.Added, next}
+	delete(i.visiting, v.host.Host)
+	i.rests[v.host.Host] = rest{v.host.Added, next, v.order.Placed, v.host.Revised}
 	select {
 	case i.ended <- struct{}{}:
 	default:
@@ -158,13 +203,17 @@ func (i *issuer) pause(duration time.Duration) {
 // needsOrder reports whether a host needs another certificate.
 func (c Config) needsOrder(host *fsm.Domain, now time.Time) bool {
 	has := host.Certificate
-	return has == nil || host.Order.Asked || has.Seal != c.Seal.ID() || host.Order.Attempts > 0 || !now.Before(renewalOf(host))
+	return has == nil || host.Order.Asked || has.Seal != c.Seal.ID() || has.CA != "" && has.CA != c.URL || host.Order.Attempts > 0 || !now.Before(renewalOf(host))
 }
 
-// renewalOf returns when a host's certificate is renewed: with a third of its life left, as Let's Encrypt recommends.
+// renewalOf returns when a host's certificate is renewed: with a third of its life left, or half of a short one, as Let's Encrypt recommends.
 func renewalOf(host *fsm.Domain) time.Time {
 	life := host.Certificate.NotAfter.Sub(host.Certificate.NotBefore)
-	return host.Certificate.NotAfter.Add(-life/3 + shareOf(life/100, host))
+	left := life / 3
+	if life < shortLife {
+		left = life / 2
+	}
+	return host.Certificate.NotAfter.Add(-left + shareOf(life/100, host))
 }
 
 // shareOf spreads the hosts evenly over a duration.

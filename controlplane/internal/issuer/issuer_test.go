@@ -3,14 +3,17 @@ package issuer
 import (
 	"context"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"net/http"
+	"path"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/domains"
 	"github.com/stead-io/stead/tests/acme"
 	testauthority "github.com/stead-io/stead/tests/authority"
 )
@@ -93,23 +96,51 @@ func TestLeaderBehindNAT(t *testing.T) {
 	s.expect(shop, api.DomainValid, "", 1)
 }
 
-func TestRateLimit(t *testing.T) {
+// TestLimits: whom a limit holds up, also after an election, and only at its CA.
+func TestLimits(t *testing.T) {
+	const sibling, other = "www.acme.test", "other.test"
+	f := func(detail, advice string, held ...string) {
+		t.Run(detail, func(t *testing.T) {
+			s := newScene(t)
+			s.refuseOrders(http.StatusTooManyRequests, "rateLimited", detail, fmt.Sprint((30 * time.Hour).Seconds()))
+			s.add(shop, "127.0.0.1")
+			s.pass(1, 0)
+			s.Intercept(nil)
+			s.elect()
+			for _, host := range []string{shop, sibling, other} {
+				s.add(host, "127.0.0.1")
+			}
+			s.pass(29, time.Hour)
+			for _, host := range append(held, shop) {
+				s.expect(host, api.DomainFailed, limitText+detail+advice, int64(3-len(held)))
+			}
+			orders := int64(4)
+			if len(held) == 1 {
+				s.config.URL, orders = s.config.URL+"?another", 5
+				s.elect()
+			} else {
+				s.Advance(time.Hour)
+			}
+			s.pass(1, 0)
+			s.expect(shop, api.DomainValid, "", orders)
+		})
+	}
+	f(`too many certificates (50) already issued for "acme.test"`, "; one wildcard serves many hosts: stead domains add '*.acme.test'", sibling)
+	f("too many certificates (5) already issued for this exact set of identifiers", "")
+	f("too many new orders (300) from this account", "", sibling, other)
+}
+
+func TestADomainLeavesRoomForOthers(t *testing.T) {
 	s := newScene(t)
-	s.refuseOrders(http.StatusTooManyRequests, "rateLimited", fmt.Sprint((30 * time.Hour).Seconds()))
-	s.add(shop, "127.0.0.1")
-	s.pass(1, 0)
-	s.Intercept(nil)
-	s.add("other.test", "127.0.0.1")
-	s.pass(1, 0)
-	s.expect("other.test", api.DomainPending, "", 1)
-	s.pass(1, limitPause)
-	s.expect("other.test", api.DomainValid, "", 2)
-	s.elect()
-	s.add(shop, "127.0.0.1")
-	s.pass(29, time.Hour)
-	s.expect(shop, api.DomainFailed, "the CA limits the rate: not now", 2)
-	s.pass(1, time.Hour)
-	s.expect(shop, api.DomainValid, "", 3)
+	s.add("other.co.uk")
+	for n := range 2 * visitsMax {
+		s.Advance(time.Second)
+		s.add(fmt.Sprint("h", n, ".acme.co.uk"))
+	}
+	s.issuer.startVisits(t.Context())
+	if s.issuer.visits.Wait(); !fsm.DomainsOf(s.State()).Find("other.co.uk").IsOrdered {
+		t.Error("it has to wait")
+	}
 }
 
 func TestCAIsAwayForARenewal(t *testing.T) {
@@ -120,7 +151,7 @@ func TestCAIsAwayForARenewal(t *testing.T) {
 	if status, unrenewed := s.survey().Status(); len(unrenewed) != 1 || !strings.Contains(status.Findings[0].What, shop) {
 		t.Errorf("the doctor finds %v", status.Findings)
 	}
-	s.refuseOrders(http.StatusServiceUnavailable, "serverInternal", "60")
+	s.refuseOrders(http.StatusServiceUnavailable, "serverInternal", "not now", "60")
 	s.pass(1, 30*day)
 	s.expect(shop, api.DomainExpired, "the CA is out of order", 2)
 	s.Intercept(nil)
@@ -128,7 +159,7 @@ func TestCAIsAwayForARenewal(t *testing.T) {
 	s.expect(shop, api.DomainValid, "", 3)
 }
 
-// TestLeaderEndsDuringARenewal: at the last step, the CA counts the old certificate as replaced.
+// TestLeaderEndsDuringARenewal: the next leader resumes the order.
 func TestLeaderEndsDuringARenewal(t *testing.T) {
 	s := issued(t)
 	for _, step := range []string{acme.OrderPath, acme.FinalizePath, acme.CertificatePath} {
@@ -139,11 +170,11 @@ func TestLeaderEndsDuringARenewal(t *testing.T) {
 			}
 			return term.Err() != nil
 		})
+		orders := s.Orders.Load()
 		s.Advance(62 * day)
 		s.issuer.startVisits(term)
 		s.issuer.visits.Wait()
 		s.Intercept(nil)
-		orders := s.Orders.Load()
 		s.elect()
 		s.pass(1, time.Minute)
 		if left := s.expect(shop, api.DomainValid, "", orders+1).Expires.Sub(s.Now()); left < 89*day {
@@ -152,15 +183,70 @@ func TestLeaderEndsDuringARenewal(t *testing.T) {
 	}
 }
 
-// TestAnotherCA: it may be a staging server, so only an operator replaces valid certificates.
+// TestAFailedStepIsRepeated: below api.OrdersLevel, the leader remembers the order.
+func TestAFailedStepIsRepeated(t *testing.T) {
+	s := issued(t)
+	for _, s.state.Level = range []int{api.DomainsLevel, api.OrdersLevel} {
+		for _, status := range []int{http.StatusServiceUnavailable, http.StatusTooManyRequests, http.StatusNotFound} {
+			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+				if strings.HasPrefix(r.URL.Path, acme.CertificatePath) {
+					w.WriteHeader(status)
+				}
+				return strings.HasPrefix(r.URL.Path, acme.CertificatePath)
+			})
+			orders := s.Orders.Load()
+			s.pass(1, 62*day)
+			s.expect(shop, api.DomainExpiring, "", orders+1)
+			s.Intercept(nil)
+			s.add(shop, "127.0.0.1")
+			s.pass(1, time.Minute)
+			s.expect(shop, api.DomainValid, "", orders+1)
+		}
+	}
+}
+
 func TestAnotherCA(t *testing.T) {
 	s := issued(t)
 	s.config.URL += "?production"
 	s.elect()
+	s.expect(shop, api.DomainPending, "from another CA", 1)
 	s.pass(3, time.Minute)
-	s.expect(shop, api.DomainValid, "from another CA", 1)
+	s.expect(shop, api.DomainValid, "", 2)
+}
+
+func TestDeactivatedAccount(t *testing.T) {
+	s := issued(t)
+	s.elect()
+	s.pass(1, 0)
+	first := s.config.AccountURL()
+	s.Store.GetAccountByID(path.Base(first)).Status = "deactivated"
+	s.add("other.test", "127.0.0.1")
+	s.pass(3, time.Hour)
+	s.expect("other.test", api.DomainFailed, "run: stead domains add 'other.test' --renew", 1)
 	_, _ = s.Propose(t.Context(), fsm.By("ann"), fsm.AddDomain{Host: shop, Renew: true})
-	s.pass(3, time.Minute)
+	s.pass(2, time.Minute)
+	s.expect("other.test", api.DomainValid, "", 3)
+	if second := s.config.AccountURL(); second == first || second == "" {
+		t.Errorf("the account after %s is %q", first, second)
+	}
+}
+
+// TestShortChain stores a certificate as members of level 12 did, with the period of the leaf. Its chain has six days left.
+func TestShortChain(t *testing.T) {
+	s := issued(t)
+	host := fsm.DomainsOf(s.State()).Find(shop)
+	text, _ := testauthority.SelfSigned(t, 6*day)
+	block, _ := pem.Decode(text)
+	stored := &domains.Certificate{SealedCertificate: *host.Certificate, Intermediates: [][]byte{block.Bytes}}
+	stored.Chain = "short"
+	_, _ = s.Propose(t.Context(), fsm.By("system"), fsm.RecordOrder{Host: shop, Revised: host.Revised, Certificate: stored})
+	s.Advance(7 * day)
+	s.expect(shop, api.DomainExpired, "of its chain is valid only", 1)
+	s.Advance(-7 * day)
+	s.elect()
+	s.pass(1, 3*day-time.Hour)
+	s.expect(shop, api.DomainValid, "", 1)
+	s.pass(1, 3*time.Hour)
 	s.expect(shop, api.DomainValid, "", 2)
 }
 
@@ -190,5 +276,15 @@ func TestOneProxyWithoutTheSealKey(t *testing.T) {
 	got := s.config.Survey(s.State(), proxies, s.Now()).Describe(fsm.DomainsOf(s.State()).Hosts...)[0]
 	if got.State != api.DomainFailed || !strings.Contains(got.Problem, "proxy p2") {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestAProxyThatIgnoresRedirects(t *testing.T) {
+	s := issued(t)
+	_, _ = s.Propose(t.Context(), fsm.By("ann"), fsm.AddDomain{Host: shop, Redirect: "acme.test", Force: true})
+	survey := s.config.Survey(s.State(), []api.Proxy{{ID: "p2", Status: api.ProxyUp, Domains: &api.ProxyDomains{}}}, s.Now())
+	status, _ := survey.Status()
+	if survey.CheckRedirects() == nil || !strings.Contains(fmt.Sprint(status.Findings), "proxy p2 runs a version that ignores redirects") {
+		t.Errorf("got %+v", status)
 	}
 }

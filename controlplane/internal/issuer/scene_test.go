@@ -38,13 +38,14 @@ type scene struct {
 
 func newScene(t *testing.T) *scene {
 	seal, _ := domains.NewSeal(make([]byte, domains.SealKeyBytes))
+	s := &scene{t: t, state: fsm.New()}
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.Host, "foreign") {
-			fmt.Fprint(w, seal.ChallengeResponse(strings.TrimPrefix(r.URL.Path, domains.ChallengePath)))
+			fmt.Fprint(w, seal.ForAccount(fsm.DomainsOf(s.State()).Account).ChallengeResponse(strings.TrimPrefix(r.URL.Path, domains.ChallengePath)))
 		}
 	}))
 	t.Cleanup(proxy.Close)
-	s := &scene{t: t, port: netip.MustParseAddrPort(proxy.Listener.Addr().String()).Port(), state: fsm.New()}
+	s.port, s.state.Level = netip.MustParseAddrPort(proxy.Listener.Addr().String()).Port(), api.OrdersLevel
 	s.state.Cluster, s.state.Settings = "c", api.Settings{Keys: []string{"header:Key"}, NoKey: api.NoKeyReject}
 	s.CA = acme.Start(t, cluster.FreeAddress(t), int(s.port))
 	s.config = Config{Seal: seal, URL: s.URL, Email: "ops@acme.test", Roots: s.Server}
@@ -54,6 +55,7 @@ func newScene(t *testing.T) *scene {
 
 // elect replaces the issuer by one that knows only the replicated state.
 func (s *scene) elect() {
+	s.config.Memory = new(Memory)
 	s.issuer = newIssuer(s.config, s, slog.New(slog.DiscardHandler))
 	s.issuer.now, s.issuer.resolver, s.issuer.httpPort, s.issuer.ca.pollInterval = s.Now, s.Resolver, s.port, 20*time.Millisecond
 	s.t.Cleanup(s.issuer.ca.close)
@@ -72,6 +74,9 @@ func (s *scene) Proxies(time.Time) []api.Proxy {
 func (s *scene) Propose(_ context.Context, origin fsm.Origin, command fsm.Command) (result fsm.Result, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if fsm.LevelOf(origin, command) > s.state.Level {
+		s.t.Errorf("level %d does not allow %+v", s.state.Level, command)
+	}
 	entry, err := fsm.Encode(fsm.At(s.Now(), origin), command)
 	if err == nil {
 		s.state, result, err = fsm.Apply(s.state, s.state.Index+1, entry)
@@ -117,7 +122,7 @@ func (s *scene) expect(host string, state api.DomainState, problem string, order
 }
 
 // refuseOrders has the CA respond to orders with a problem.
-func (s *scene) refuseOrders(status int, kind, retryAfter string) {
+func (s *scene) refuseOrders(status int, kind, detail, retryAfter string) {
 	s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 		if r.URL.Path != acme.OrderPath {
 			return false
@@ -126,7 +131,7 @@ func (s *scene) refuseOrders(status int, kind, retryAfter string) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.Header().Set("Retry-After", retryAfter)
 		w.WriteHeader(status)
-		fmt.Fprintf(w, `{"type": "urn:ietf:params:acme:error:%s", "detail": "not now"}`, kind)
+		fmt.Fprintf(w, `{"type": "urn:ietf:params:acme:error:%s", "detail": %q}`, kind, detail)
 		return true
 	})
 }

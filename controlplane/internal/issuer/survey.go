@@ -21,7 +21,8 @@ const ProxySilenceMax = 3 * time.Second
 // Survey is the state of all hosts at one moment.
 type Survey struct {
 	config  Config
-	table   *fsm.Domains
+	table   *fsm.Domains           // see current
+	limits  map[string]*fsm.Domain // by scope, see noteLimit
 	rules   []api.KeyRule
 	proxies []api.Proxy // that are up
 	now     time.Time
@@ -33,7 +34,44 @@ func (c Config) Survey(state *fsm.State, proxies []api.Proxy, now time.Time) *Su
 	up := slices.DeleteFunc(slices.Clone(proxies), func(p api.Proxy) bool {
 		return p.Status == api.ProxyDown && (p.Domains == nil || time.Duration(p.LastBeat) > ProxySilenceMax)
 	})
-	return &Survey{config: c, table: fsm.DomainsOf(state), rules: rules, proxies: up, now: now}
+	s := &Survey{config: c, table: new(*fsm.DomainsOf(state)), limits: make(map[string]*fsm.Domain), rules: rules, proxies: up, now: now}
+	s.table.Hosts = slices.Clone(s.table.Hosts)
+	periods := cmp.Or(c.Memory, new(Memory)).periodsOf(s.table.Chains)
+	for n, host := range s.table.Hosts {
+		s.table.Hosts[n] = s.current(host, periods)
+		s.noteLimit(s.table.Hosts[n])
+	}
+	return s
+}
+
+// periodsOf parses only the chains that the last survey did not have.
+func (m *Memory) periodsOf(chains map[string][][]byte) map[string]domains.Period {
+	known, periods := *cmp.Or(m.periods.Load(), new(map[string]domains.Period)), make(map[string]domains.Period, len(chains))
+	for digest, chain := range chains {
+		if periods[digest] = known[digest]; known[digest].NotAfter.IsZero() {
+			periods[digest] = domains.PeriodOf(chain)
+		}
+	}
+	m.periods.Store(&periods)
+	return periods
+}
+
+// current returns a host whose certificate ends with its chain, and without the order, failures and limits of another CA or account.
+func (s *Survey) current(host *fsm.Domain, periods map[string]domains.Period) *fsm.Domain {
+	has, order := host.Certificate, host.Order
+	if has != nil {
+		has = periods[has.Chain].Narrow(has)
+	}
+	if placed := order.Placed; placed.CA != "" && placed.CA != s.config.URL {
+		order = fsm.DomainOrder{Asked: order.Asked}
+	} else if placed.Account != s.table.Account {
+		order = fsm.DomainOrder{Asked: order.Asked, Attempts: min(order.Attempts, 1)} // see replaceAccount
+	}
+	if has != host.Certificate || order != host.Order {
+		host = new(*host)
+		host.Certificate, host.Order = has, order
+	}
+	return host
 }
 
 // CheckProxies returns why the proxies would not route a new host.
@@ -43,6 +81,14 @@ func (s *Survey) CheckProxies() *api.Problem {
 	}
 	if n := slices.IndexFunc(s.proxies, func(p api.Proxy) bool { return p.Domains == nil }); n >= 0 {
 		return api.NewProblem(api.CodeUnsupported, "proxy %s runs a version that ignores listed hosts", s.proxies[n].ID).WithNext("upgrade all proxies")
+	}
+	return nil
+}
+
+// CheckRedirects returns a problem if a proxy would serve a host that redirects.
+func (s *Survey) CheckRedirects() *api.Problem {
+	if n := slices.IndexFunc(s.proxies, func(p api.Proxy) bool { return p.Domains != nil && !p.Domains.Redirects }); n >= 0 {
+		return api.NewProblem(api.CodeUnsupported, "proxy %s runs a version that ignores redirects", s.proxies[n].ID).WithNext("upgrade all proxies")
 	}
 	return nil
 }
@@ -93,10 +139,10 @@ func (s *Survey) orders(host *fsm.Domain) bool {
 	}
 }
 
-// rank is lower for more urgent hosts: renewals come first, and hosts that have failed last.
+// rank is lower for more urgent hosts: renewals and wildcards come first, and hosts that have failed last.
 func (s *Survey) rank(host *fsm.Domain) int {
 	switch {
-	case s.isValid(host) && s.config.needsOrder(host, s.now) && host.Order.DNS == "":
+	case (s.isValid(host) || domains.IsWildcard(host.Host)) && s.config.needsOrder(host, s.now) && host.Order.DNS == "":
 		return 0
 	case host.Order == fsm.DomainOrder{} && host.Certificate == nil:
 		return 1
@@ -125,19 +171,20 @@ func (s *Survey) certified(host *fsm.Domain) *fsm.Domain {
 func (s *Survey) Describe(hosts ...*fsm.Domain) []api.Domain {
 	list := make([]api.Domain, len(hosts))
 	for n, host := range hosts {
-		certified := s.certified(host)
-		shown := api.Domain{Host: host.Host, Key: host.Key, Added: host.Added}
+		host = cmp.Or(s.table.Find(host.Host), host)
+		certified := s.withLimit(s.certified(host))
+		shown := api.Domain{Host: host.Host, Key: host.Key, Added: host.Added, Redirect: host.Redirect}
 		if shown.State, shown.Problem = s.judge(certified); certified.Order.Failure != "" && certified.Order.Retry.After(s.now) {
 			shown.Retry = certified.Order.Retry
 		}
-		if has := certified.Certificate; certified != host {
+		if has := certified.Certificate; certified.Host != host.Host {
 			shown.Expires, shown.Source = has.NotAfter, certified.Host
 		} else if has != nil && has.CA == "" {
 			shown.Expires, shown.Source = has.NotAfter, "own"
 		} else if has != nil {
 			shown.Expires, shown.Source = has.NotAfter, "acme"
 		}
-		if other := domains.KeyByRules(s.rules, host.Host); other != "" && host.Key != "" && other != host.Key {
+		if other := domains.KeyByRules(s.rules, host.Host); other != "" && host.Key != "" && other != host.Key && host.Redirect == "" {
 			shown.State, shown.Problem = api.DomainFailed, "a key rule gives this host another key, so its requests are refused: remove it"
 		}
 		list[n] = shown
@@ -158,7 +205,9 @@ func (s *Survey) judge(host *fsm.Domain) (api.DomainState, string) {
 	}
 	switch left := has.NotAfter.Sub(s.now); {
 	case left <= 0:
-		return api.DomainExpired, advice
+		return api.DomainExpired, s.blameChain(has) + advice
+	case s.now.Add(domains.ClockSkewMax).Before(has.NotBefore):
+		return api.DomainFailed, s.blameChain(has) + "it is not valid yet by the leader's clock"
 	case tried != "" && s.config.needsOrder(host, s.now), left < min(has.NotAfter.Sub(has.NotBefore)/4, overdueMax):
 		return api.DomainExpiring, advice
 	case s.Unopened(has.Seal) != "":
@@ -166,10 +215,18 @@ func (s *Survey) judge(host *fsm.Domain) (api.DomainState, string) {
 	case s.isArriving(host), host.Order.Asked && s.orders(host):
 		return api.DomainPending, ""
 	case s.orders(host) && has.CA != s.config.URL:
-		return api.DomainValid, "it is from another CA than --acme-url; to replace it now, add the host with --renew"
+		return api.DomainPending, "a certificate from another CA than --acme-url serves until then"
 	default:
 		return api.DomainValid, ""
 	}
+}
+
+// blameChain begins a problem with the certificate of a chain that is not valid now, if there is one.
+func (s *Survey) blameChain(has *api.SealedCertificate) string {
+	if err := domains.CheckPeriods(s.table.Chains[has.Chain], s.now); err != nil {
+		return err.Error() + "; "
+	}
+	return ""
 }
 
 // isArriving reports whether a proxy lacks the host's last change.
@@ -220,6 +277,9 @@ func (s *Survey) Status() (status api.DomainStatus, unrenewed []api.Domain) {
 	}
 	if failed := status.States[api.DomainFailed]; failed > 0 {
 		warn("see: stead domains", "hosts that have failed: %d", failed)
+	}
+	if problem := s.CheckRedirects(); problem != nil && slices.ContainsFunc(s.table.Hosts, func(host *fsm.Domain) bool { return host.Redirect != "" }) {
+		warn(problem.Next, "%s", problem.Detail)
 	}
 	for _, proxy := range s.proxies {
 		switch has := proxy.Domains; {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/domains"
 )
@@ -44,7 +45,7 @@ func (v *visit) run(ctx context.Context) time.Time {
 	if now.Before(v.order.Retry) && !v.order.Doubtful {
 		return v.order.Retry
 	}
-	found := v.check(ctx, v.host)
+	found := v.check(ctx, v.host, v.order.Placed.Account)
 	v.order.DNS = shorten(found.problem)
 	// The leader may be the only one who cannot reach the host, for example behind NAT. Its doubts never cost a valid certificate.
 	isWorthTrying := !found.isCertain || v.host.Certificate != nil && now.Before(v.host.Certificate.NotAfter)
@@ -52,7 +53,7 @@ func (v *visit) run(ctx context.Context) time.Time {
 		v.attempt(ctx)
 		return v.now().Add(checkIntervalMin)
 	}
-	if v.order != v.host.Order {
+	if v.order.DNS != v.host.Order.DNS {
 		_ = v.record(ctx, nil) // or else the next visit does
 	}
 	return now.Add(min(max(now.Sub(v.host.Added)/10, checkIntervalMin), checkIntervalMax))
@@ -65,16 +66,17 @@ func (v *visit) attempt(ctx context.Context) {
 		backoff = min(backoff, max(has.NotAfter.Sub(v.now())/4, 15*time.Minute))
 	}
 	v.order.Attempts++
-	v.order.Retry, v.order.Doubtful = v.now().Add(min(backoff, time.Hour)).UTC(), false // holds if this leader ends
+	v.order.Retry, v.order.Doubtful, v.order.Limited = v.now().Add(min(backoff, time.Hour)).UTC(), false, false // holds if this leader ends
 	if v.record(ctx, nil) != nil {
 		return
 	}
-	certificate, failed := v.ca.order(ctx, v.host, v.publish)
+	former := v.order.Placed
+	certificate, failed := v.ca.order(ctx, v)
 	switch {
 	case failed == nil:
-		v.order = v.afterSuccess(certificate)
+		v.order = v.afterSuccess(certificate, v.order.Placed == former)
 		v.logger.Info("a certificate is issued", "host", v.host.Host, "expires", certificate.NotAfter)
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, failed.isDeactivated && v.replaceAccount(ctx, failed):
 		return
 	default:
 		v.backOff(failed, backoff)
@@ -84,23 +86,31 @@ func (v *visit) attempt(ctx context.Context) {
 	}
 }
 
-// afterSuccess ends an order. If a clock is wrong, the new certificate is due at once, and the backoff must go on.
-func (v *visit) afterSuccess(certificate *domains.Certificate) fsm.DomainOrder {
+// afterSuccess ends an order. If a clock is wrong, the new certificate is due at once, and the backoff must go on. That of a
+// resumed order may really be old.
+func (v *visit) afterSuccess(certificate *domains.Certificate, isResumed bool) fsm.DomainOrder {
 	renewed := *v.host
-	if renewed.Certificate = &certificate.SealedCertificate; v.now().Before(renewalOf(&renewed)) {
+	if renewed.Certificate = &certificate.SealedCertificate; isResumed || v.now().Before(renewalOf(&renewed)) {
 		return fsm.DomainOrder{}
 	}
 	return fsm.DomainOrder{Retry: v.now().Add(backoffs[len(backoffs)-1]).UTC(), Failure: "the new certificate is old already: check the leader's clock"}
 }
 
 func (v *visit) backOff(failed *failure, backoff time.Duration) {
-	if failed.pause > 0 { // it is not the host's fault
+	isHostsFault := failed.pause == 0 && !failed.isLimit && !failed.isDeactivated
+	if !isHostsFault {
 		v.pause(failed.pause)
 		v.order.Attempts = max(v.host.Order.Attempts, min(v.order.Attempts, slices.Index(backoffs, time.Hour)))
 		backoff = max(min(backoff, time.Hour), failed.retryAfter)
 	}
-	v.order.Retry, v.order.Doubtful = v.now().Add(backoff).UTC(), v.order.DNS != "" && failed.pause == 0
-	v.order.Failure, v.order.Challenge, v.order.Limited = shorten(failed.text), "", failed.retryAfter > 0
+	if failed.isLimit && failed.retryAfter > 0 { // other hosts wait for this time too
+		backoff = max(failed.retryAfter, backoffs[0])
+	}
+	v.order.Retry, v.order.Doubtful = v.now().Add(backoff).UTC(), v.order.DNS != "" && isHostsFault
+	v.order.Failure, v.order.Limited = shorten(failed.text), failed.isLimit || failed.retryAfter > 0
+	if v.order.Placed.URL == "" { // otherwise the CA may still ask for the record
+		v.order.Challenge = ""
+	}
 	v.logger.Warn("cannot get a certificate", "host", v.host.Host, "error", v.order.Failure, "retry", v.order.Retry)
 }
 
@@ -126,7 +136,11 @@ func (v *visit) record(ctx context.Context, certificate *domains.Certificate) er
 	if ctx.Err() != nil { // a check may have failed only for that reason
 		return ctx.Err()
 	}
-	_, err := v.cluster.Propose(ctx, fsm.By("system"), fsm.RecordOrder{Host: v.host.Host, Revised: v.host.Revised, Order: v.order, Certificate: certificate})
+	command := fsm.RecordOrder{Host: v.host.Host, Revised: v.host.Revised, Order: v.order, Certificate: certificate}
+	if v.cluster.State().Level < api.OrdersLevel || v.order == (fsm.DomainOrder{Placed: fsm.PlacedOrder{CA: v.URL, Account: v.order.Placed.Account}}) {
+		command.Order.Placed = fsm.PlacedOrder{} // only this leader resumes the order, or there is none
+	}
+	_, err := v.cluster.Propose(ctx, fsm.By("system"), command)
 	return err
 }
 

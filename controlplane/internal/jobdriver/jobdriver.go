@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/internal/reach"
 	"github.com/stead-io/stead/internal/slotclient"
 )
 
@@ -51,10 +52,10 @@ type cluster struct {
 }
 
 // Run drives the jobs that are active, until ctx ends.
-func Run(ctx context.Context, replica Replica, proposer Proposer, security transport.Security, logger *slog.Logger) {
+func Run(ctx context.Context, replica Replica, proposer Proposer, security transport.Security, monitor *reach.Monitor, logger *slog.Logger) {
 	rings := &rings{replica: replica}
 	nodes := slotclient.New(slotclient.Config{
-		Cluster: rings, Scheme: security.Scheme(), Actor: "system",
+		Cluster: rings, Scheme: security.Scheme(), Actor: "system", Monitor: monitor,
 		Node: func(id api.NodeID) *http.Transport {
 			via := security.Transport(transport.Identity{Role: transport.RoleNode, Name: string(id)})
 			via.MaxIdleConnsPerHost, via.IdleConnTimeout = 2*batchesPerNodeMax, idleInterval

@@ -13,11 +13,16 @@ import (
 	"github.com/stead-io/stead/api/durable"
 )
 
-// The file is the line "stead-hosts/1 <SHA-256 of the rest, in hex>", followed by an api.DomainUpdate in JSON.
+// The file is the line "stead-hosts/1 <SHA-256 of the rest, in hex>", followed by a savedTable in JSON.
 const (
 	fileName   = "hosts"
 	fileHeader = "stead-hosts/1 %x"
 )
+
+type savedTable struct {
+	api.DomainUpdate
+	HasRedirects bool `json:"has_redirects"` // false: an earlier version has dropped them
+}
 
 func load(dir string) (update api.DomainUpdate, err error) {
 	content, err := os.ReadFile(filepath.Join(dir, fileName))
@@ -28,8 +33,11 @@ func load(dir string) (update api.DomainUpdate, err error) {
 	if string(header) != fmt.Sprintf(fileHeader, sha256.Sum256(body)) {
 		return update, errors.New("it is damaged")
 	}
-	err = json.Unmarshal(body, &update)
-	return update, err
+	var saved savedTable
+	if err = json.Unmarshal(body, &saved); !saved.HasRedirects {
+		saved.Revision.Number = 0 // the members send all hosts again
+	}
+	return saved.DomainUpdate, err
 }
 
 func store(dir string, update api.DomainUpdate) error {
@@ -37,7 +45,7 @@ func store(dir string, update api.DomainUpdate) error {
 	if update.Revision == (api.Version{}) { // a cluster that has never listed a host needs no file
 		return os.RemoveAll(path)
 	}
-	body, err := json.Marshal(update)
+	body, err := json.Marshal(savedTable{update, true})
 	if err != nil {
 		return err
 	}

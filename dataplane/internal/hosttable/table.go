@@ -7,10 +7,12 @@ import (
 	"crypto/tls"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/internal/domains"
 )
 
@@ -19,6 +21,8 @@ type Table struct {
 	cluster  api.ClusterID
 	revision api.Version
 	hosts    map[string]*Host
+	// Account is the number of the cluster's ACME account.
+	Account int
 }
 
 // Host is a listed host.
@@ -63,6 +67,15 @@ func Name(host []byte) []byte {
 	return bytes.TrimSuffix(host, []byte{'.'})
 }
 
+// Covers reports whether a certificate for some names is valid for a Host header. It allocates nothing.
+func Covers(names []string, sent []byte) bool {
+	host := Name(sent)
+	label, parent, _ := bytes.Cut(host, []byte{'.'})
+	return slices.ContainsFunc(names, func(name string) bool {
+		return wire.EqualFold(host, name) || domains.IsWildcard(name) && len(label) > 0 && wire.EqualFold(parent, name[len("*."):])
+	})
+}
+
 // Key returns the key of the name, or nil if the key rules decide.
 func (m Match) Key() []byte {
 	switch {
@@ -96,7 +109,7 @@ func (m Match) Certified(now time.Time) (expired *Host) {
 
 // with returns the table after an update.
 func (t *Table) with(update api.DomainUpdate, seal *domains.Seal) (*Table, error) {
-	next := &Table{cluster: update.Cluster, revision: update.Revision, hosts: make(map[string]*Host, len(t.hosts))}
+	next := &Table{cluster: update.Cluster, revision: update.Revision, hosts: make(map[string]*Host, len(t.hosts)), Account: update.Account}
 	if !update.IsWhole {
 		maps.Copy(next.hosts, t.hosts)
 	}
@@ -105,10 +118,15 @@ func (t *Table) with(update api.DomainUpdate, seal *domains.Seal) (*Table, error
 			return nil, fmt.Errorf("revision %s has a host that this proxy has missed", update.Revision)
 		}
 	}
+	periods := make(map[string]domains.Period, len(update.Chains))
+	for digest, chain := range update.Chains {
+		periods[digest] = domains.PeriodOf(chain)
+	}
 	for _, record := range update.Changed {
-		host := &Host{DomainRecord: record}
+		host := &Host{DomainRecord: new(*record)}
 		host.ShardKey, _ = api.DecodeKey(record.Key) // the members have checked it, unless it is empty
 		if sealed := record.Certificate; sealed != nil {
+			host.Certificate = periods[sealed.Chain].Narrow(sealed)
 			if host.chain = update.Chains[sealed.Chain]; seal != nil && sealed.Seal == seal.ID() {
 				host.Open = sync.OnceValues(func() (*tls.Certificate, error) {
 					return seal.Open(domains.Certificate{SealedCertificate: *sealed, Intermediates: host.chain})
@@ -122,7 +140,7 @@ func (t *Table) with(update api.DomainUpdate, seal *domains.Seal) (*Table, error
 
 // whole returns the update that makes this table from any other.
 func (t *Table) whole() api.DomainUpdate {
-	update := api.DomainUpdate{Cluster: t.cluster, Revision: t.revision, IsWhole: true, Chains: map[string][][]byte{}}
+	update := api.DomainUpdate{Cluster: t.cluster, Revision: t.revision, IsWhole: true, Chains: map[string][][]byte{}, Account: t.Account}
 	for _, host := range t.hosts {
 		if update.Changed = append(update.Changed, host.DomainRecord); host.chain != nil {
 			update.Chains[host.Certificate.Chain] = host.chain

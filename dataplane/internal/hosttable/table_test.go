@@ -56,6 +56,7 @@ func TestFind(t *testing.T) {
 		{Host: "*.a.test", Key: "all", Certificate: until(time.Hour)}, {Host: "own.a.test", Key: "own", Certificate: until(time.Hour)},
 		{Host: "old.a.test", Key: "old", Certificate: until(-time.Hour)}, {Host: "b.test", Key: "b", Certificate: &api.SealedCertificate{Seal: "other"}},
 	}}, seal)
+	names := []string{"B.test", "*.a.test"}
 	f := func(sent, key, certified string) {
 		t.Helper()
 		name, got := []byte(sent), ""
@@ -65,8 +66,11 @@ func TestFind(t *testing.T) {
 		if found := table.Find(name).Key(); string(found) != key || got != certified {
 			t.Errorf("%s has key %q and the certificate of %q", sent, found, got)
 		}
-		if testing.AllocsPerRun(10, func() { table.Find(name) }) > 0 {
+		if testing.AllocsPerRun(10, func() { table.Find(name); Covers(names, name) }) > 0 {
 			t.Errorf("%s allocates", sent)
+		}
+		if Covers(names, name) != (key != "") {
+			t.Errorf("%s: the certificate covers other names than the table", sent)
 		}
 	}
 	f("OWN.a.Test.:8443", "own", "own.a.test")

@@ -56,6 +56,7 @@ proxies:
     port: 80
     annotations: {}
   tlsSecret: ""           # Secret of type kubernetes.io/tls, to serve clients by HTTPS
+  errorPages: ""          # ConfigMap with 404.html and so on; for only the built-in pages, use args: [--error-pages=builtin]
 
 # Secrets with which the nodes take part in the archive. `stead archive enable` then says where it is.
 archive:

@@ -40,6 +40,8 @@ type Survey struct {
 	Faults []string `json:"faults,omitempty"`
 	// Until is the time up to which every slot is known to have its changes. It is zero if the archive does not say.
 	Until time.Time `json:"until,omitzero"`
+	// Last has the number of each slot's last record, or 0. Nodes of 7ad4e89d leave it out.
+	Last []uint64 `json:"last,omitempty"`
 	// Later has the snapshots of the archives that continue this one. They know of later erasures.
 	Later [][]byte `json:"later,omitempty"`
 	// Uploads names the last objects of the archive and of those. Other names in a later survey show that their cluster lives.

@@ -3,8 +3,10 @@ package bucket
 import (
 	"cmp"
 	"context"
+	"encoding/xml"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -56,15 +58,21 @@ func Lifecycle(ctx context.Context, b Bucket, dir string) string {
 	if expiry := Expiry(b); !isS3 || expiry != "" {
 		return expiry
 	}
-	rules, err := server.client.GetBucketLifecycle(ctx, server.bucket)
-	if err != nil {
+	var body []byte
+	var steps struct { // minio-go keeps only the last transition of a rule
+		Rule []struct {
+			Classes []string `xml:"Transition>StorageClass"`
+		}
+	}
+	rules, err := server.client.GetBucketLifecycle(context.WithValue(ctx, bodyKey{}, &body), server.bucket)
+	if err != nil || xml.Unmarshal(body, &steps) != nil || len(steps.Rule) != len(rules.Rules) {
 		return ""
 	}
-	for _, rule := range rules.Rules {
+	for i, rule := range rules.Rules {
 		filter := rule.RuleFilter
 		prefix, own := cmp.Or(rule.Prefix, filter.Prefix, filter.And.Prefix), server.path+dir
 		applies := strings.HasPrefix(own, prefix) || dir != "" && strings.HasPrefix(prefix, own)
-		removes := !rule.Expiration.IsDaysNull() || !rule.Expiration.IsDateNull() || isCold(rule.Transition.StorageClass)
+		removes := !rule.Expiration.IsDaysNull() || !rule.Expiration.IsDateNull() || slices.ContainsFunc(steps.Rule[i].Classes, isCold)
 		if rule.Status == "Enabled" && applies && removes && filter.Tag.IsEmpty() && len(filter.And.Tags) == 0 {
 			return fmt.Sprintf("rule %.100q", rule.ID)
 		}

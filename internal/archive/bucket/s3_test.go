@@ -204,6 +204,7 @@ func TestOddResponses(t *testing.T) {
 		return "<LifecycleConfiguration><Rule><ID>r</ID><Status>Enabled</Status>" + text + "</Rule></LifecycleConfiguration>"
 	}
 	f(rule, 200, "", rules("<Transition><Days>30</Days><StorageClass>GLACIER</StorageClass></Transition>"), nil, `<rule "r">`)
+	f(rule, 200, "", rules("<Transition><StorageClass>GLACIER</StorageClass></Transition><Transition><StorageClass>STANDARD_IA</StorageClass></Transition>"), nil, `<rule "r">`)
 	f(rule, 200, "", rules("<Filter><Prefix>logs/</Prefix></Filter><Expiration><Days>1</Days></Expiration>"), nil, "<>")
 	f(rule, 200, "", rules("<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>"), nil, "<>")
 	f(afterRead(remove), 403, "", "<Error><Code>RetentionPolicyNotMet</Code></Error>", nil, "a lock or retention policy")

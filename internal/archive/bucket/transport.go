@@ -42,6 +42,9 @@ type transport struct {
 	expiry   atomic.Pointer[string] // may be nil
 }
 
+// bodyKey is the key of a *[]byte in a context. It gets the body of the last response.
+type bodyKey struct{}
+
 // wholeBody is the body of a response that has arrived completely.
 type wholeBody struct {
 	io.Reader
@@ -81,6 +84,9 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	t.counter.bytesRead.Add(uint64(len(data)))
 	if err != nil {
 		return nil, err
+	}
+	if kept, isWanted := request.Context().Value(bodyKey{}).(*[]byte); isWanted {
+		*kept = data
 	}
 	response.Body = wholeBody{bytes.NewReader(data), data}
 	return response, nil

@@ -11,13 +11,18 @@ import (
 const (
 	// growthMin is how many bytes of records a key has at least before it gets another image.
 	growthMin = 1 << 20
+	// growthFactor is how many times its size the records of a key exceed before it gets another image. Those of a new key have about its
+	// size, and an image would repeat them.
+	growthFactor = 2
 	// growthKeysMax is for how many keys records are counted. Beyond that, those with few are forgotten.
 	growthKeysMax = 1 << 16
+	// idleLooks is after how many rounds without records a key counts as idle.
+	idleLooks = 100
 	// wholeImagesPerKeep is how often a slot that is written gets an image within the retention, at least: its records expire only so.
 	wholeImagesPerKeep = 8
 )
 
-// growth counts the records of keys since their last images, so that a restore need not replay much more than the key's size.
+// growth counts the records of keys since their last images, so that a restore need not replay much more than twice the key's size.
 type growth struct {
 	session *session
 	keys    map[subject]*grown
@@ -27,6 +32,14 @@ type growth struct {
 type grown struct {
 	bytes int64
 	since time.Time
+	// looks is how often requestImages has seen these bytes. Only the first look reads the key's size.
+	looks int
+}
+
+// dueImage is an image that growth has asked for, and the bytes of the records that are its reason.
+type dueImage struct {
+	subject
+	bytes int64
 }
 
 func newGrowth(s *session) growth {
@@ -43,23 +56,29 @@ func (g *growth) add(slot api.Slot, records []archive.Record, now time.Time) {
 		if g.session.keysOf(r.Part) == nil {
 			key = nil
 		}
-		counted := g.keys[subject{slot, r.Part, string(key)}]
-		if counted == nil {
-			g.makeRoom()
-			counted = &grown{since: now}
-			g.keys[subject{slot, r.Part, string(key)}] = counted
-		}
-		counted.bytes += int64(recordOverhead + len(r.Data))
+		g.count(subject{slot, r.Part, string(key)}, int64(recordOverhead+len(r.Data)), now)
 	}
 }
 
-// makeRoom forgets at least a quarter of the keys if the table is full, those with the fewest bytes first. It keeps whole slots.
+func (g *growth) count(of subject, bytes int64, now time.Time) {
+	counted := g.keys[of]
+	if counted == nil {
+		g.makeRoom()
+		counted = &grown{since: now}
+		g.keys[of] = counted
+	}
+	counted.bytes, counted.looks = counted.bytes+bytes, 0
+}
+
+// makeRoom forgets at least a quarter of the keys if the table is full, idle ones and those with the fewest bytes first. It keeps whole slots.
 func (g *growth) makeRoom() {
 	if len(g.keys) < growthKeysMax+g.session.Slots {
 		return
 	}
 	for least := int64(4 * recordOverhead); len(g.keys) > growthKeysMax*3/4+g.session.Slots; least *= 2 {
-		maps.DeleteFunc(g.keys, func(of subject, counted *grown) bool { return of.key != "" && counted.bytes < least })
+		maps.DeleteFunc(g.keys, func(of subject, counted *grown) bool {
+			return of.key != "" && (counted.bytes < least || counted.looks > idleLooks)
+		})
 	}
 }
 
@@ -73,20 +92,28 @@ func (g *growth) requestImages(now time.Time) {
 		return
 	}
 	g.looked = now
-	var due []subject
+	for _, image := range s.images.takeDeclined() {
+		g.count(image.subject, image.bytes, now)
+	}
+	var due []dueImage
 	ageMax := time.Duration(s.order.Load().Keep) / wholeImagesPerKeep
 	for of, counted := range g.keys {
-		if of.key == "" && now.Sub(counted.since) >= ageMax || counted.bytes > growthMin && counted.bytes > g.sizeOf(of) {
-			due = append(due, of)
+		if counted.looks++; of.key == "" && now.Sub(counted.since) >= ageMax || counted.looks == 1 && s.hasOutgrown(of, counted.bytes) {
+			due = append(due, dueImage{of, counted.bytes})
 			delete(g.keys, of)
 		}
 	}
 	s.images.add(nil, due)
 }
 
-func (g *growth) sizeOf(of subject) int64 {
-	if keys := g.session.keysOf(of.part); keys != nil {
+// hasOutgrown reports whether so many bytes of records are worth an image.
+func (s *session) hasOutgrown(of subject, bytes int64) bool {
+	return bytes > growthMin && bytes > growthFactor*s.sizeOf(of)
+}
+
+func (s *session) sizeOf(of subject) int64 {
+	if keys := s.keysOf(of.part); keys != nil {
 		return keys.Size(of.slot, []byte(of.key))
 	}
-	return max(g.session.Log.SlotSize(of.slot), g.session.images.slotSizes[of.slot].Load())
+	return max(s.Log.SlotSize(of.slot), s.images.slotSizes[of.slot].Load())
 }

@@ -41,6 +41,8 @@ func TestMain(m *testing.M) {
 type values struct {
 	mu  sync.Mutex
 	all map[string][]byte
+
+	isStaging atomic.Bool // keys have no size until the next View
 }
 
 func (v *values) Apply(_ api.Slot, record []byte) (any, error) {
@@ -54,7 +56,15 @@ func (v *values) Apply(_ api.Slot, record []byte) (any, error) {
 func (v *values) Snapshot(api.Slot, io.Writer) error { return nil }
 func (v *values) Restore(api.Slot, io.Reader) error  { return nil }
 func (v *values) Drop(api.Slot) error                { return nil }
-func (v *values) Size(api.Slot, []byte) int64        { return 0 }
+
+func (v *values) Size(_ api.Slot, key []byte) int64 {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.isStaging.Load() {
+		return 0
+	}
+	return int64(len(v.all[string(key)]))
+}
 
 func (v *values) Keys(slot api.Slot) iter.Seq2[[]byte, error] {
 	v.mu.Lock()
@@ -72,6 +82,7 @@ func (v *values) Keys(slot api.Slot) iter.Seq2[[]byte, error] {
 func (v *values) View(_ api.Slot, key []byte) (replication.View, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	v.isStaging.Store(false)
 	if value, exists := v.all[string(key)]; exists {
 		return io.NopCloser(bytes.NewReader(value)).(replication.View), nil
 	}
@@ -84,9 +95,31 @@ type site struct {
 	key      archive.Key
 	requests atomic.Int64 // of nodes
 	uploads  atomic.Uint64
-	isAway   atomic.Bool // for nodes
-	isLosing atomic.Bool // uploads succeed, but are not stored
+	uploaded atomic.Int64 // bytes
+	isAway   atomic.Bool  // for nodes
+	isLosing atomic.Bool  // uploads succeed, but are not stored
 	catalog  atomic.Pointer[api.ArchiveCatalog]
+	merged   atomic.Int64 // bytes that the archiver has read and written
+}
+
+// local is the bucket as the archiver sees it.
+type local struct{ *site }
+
+func (l local) Put(ctx context.Context, name string, data []byte) error {
+	l.merged.Add(int64(len(data)))
+	return l.Memory.Put(ctx, name, data)
+}
+
+func (l local) Get(ctx context.Context, name string) ([]byte, error) {
+	data, err := l.Memory.Get(ctx, name)
+	l.merged.Add(int64(len(data)))
+	return data, err
+}
+
+func (l local) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	data, err := l.Memory.GetRange(ctx, name, offset, length)
+	l.merged.Add(int64(len(data)))
+	return data, err
 }
 
 // remote is the bucket as nodes see it.
@@ -97,6 +130,7 @@ func (r remote) Put(ctx context.Context, name string, data []byte) error {
 		return errors.New("the bucket is away")
 	}
 	defer r.uploads.Add(1)
+	r.uploaded.Add(int64(len(data)))
 	if r.isLosing.Load() {
 		return nil
 	}
@@ -131,7 +165,7 @@ func withSite(t *testing.T, test func(*testing.T, *site)) {
 		s := &site{key: archive.NewKey()}
 		s.catalog.Store(new(api.ArchiveCatalog))
 		go archive.RunArchiver(t.Context(), archive.ArchiverConfig{
-			Archive: archive.Open(&s.Memory, s.key, testID), Control: s, Order: s.order, Report: func(_, _ error) {},
+			Archive: archive.Open(local{s}, s.key, testID), Control: s, Order: s.order, Report: func(_, _ error) {},
 			Cluster: func() archive.Cluster { return archive.Cluster{Settings: api.Settings{SlotBits: testBits}} },
 			Logger:  slog.New(slog.DiscardHandler),
 		})
@@ -183,9 +217,10 @@ func (s *site) expect(t *testing.T, lines int, reason, key, value string) *archi
 // testNode is the only replica of all slots.
 type testNode struct {
 	*Shipper
-	t      *testing.T
-	engine *replication.Engine
-	stop   func()
+	t       *testing.T
+	engine  *replication.Engine
+	service *values
+	stop    func()
 }
 
 // start starts a node without state, in an epoch. It gets its first order after half a second.
@@ -206,7 +241,7 @@ func (s *site) start(t *testing.T, epoch api.Epoch, hold int64) *testNode {
 	}
 	engine.ApplyConfigs(feed)
 	config := Config{Log: engine.Archiving(), Slots: 1 << testBits, State: service, Alarms: new(values), Logger: slog.New(slog.DiscardHandler)}
-	n := &testNode{Shipper: New(config), t: t, engine: engine}
+	n := &testNode{Shipper: New(config), t: t, engine: engine, service: service}
 	ctx, cancel := context.WithCancel(t.Context())
 	var beating sync.WaitGroup
 	beating.Go(func() {

@@ -18,6 +18,9 @@ import (
 // keyWaitMax is how long an image waits for an update of its key, before other slots get their turn.
 const keyWaitMax = 5 * time.Second
 
+// errNotDue says that a key has grown with its records after all: they were those of a large change that was not complete yet.
+var errNotDue = errors.New("the key needs no image")
+
 // imageUploader takes images and uploads them, in bundles of their own.
 type imageUploader struct {
 	*session
@@ -25,9 +28,10 @@ type imageUploader struct {
 	queuedKeys atomic.Int64   // whose images are yet to be taken
 	slotSizes  []atomic.Int64 // of the last images of whole slots
 
-	queue  sync.Mutex
-	bases  []*base
-	others []subject
+	queue    sync.Mutex
+	bases    []*base
+	others   []dueImage
+	declined []dueImage // whose records count on
 
 	// Only its goroutine uses these.
 	bundle    archive.Bundle
@@ -43,7 +47,7 @@ func newImageUploader(s *session) *imageUploader {
 }
 
 // add queues the bases of lines, and single images.
-func (u *imageUploader) add(bases []*base, others []subject) {
+func (u *imageUploader) add(bases []*base, others []dueImage) {
 	if len(bases)+len(others) == 0 {
 		return
 	}
@@ -55,6 +59,13 @@ func (u *imageUploader) add(bases []*base, others []subject) {
 	defer u.queue.Unlock()
 	u.bases, u.others = append(u.bases, bases...), append(u.others, others...)
 	signal(u.added)
+}
+
+func (u *imageUploader) takeDeclined() (declined []dueImage) {
+	u.queue.Lock()
+	defer u.queue.Unlock()
+	declined, u.declined = u.declined, nil
+	return declined
 }
 
 func (u *imageUploader) run() {
@@ -79,7 +90,7 @@ func (u *imageUploader) run() {
 }
 
 // work uploads images, and returns the bases that it has to continue later.
-func (u *imageUploader) work(bases []*base, others []subject) (postponed []*base) {
+func (u *imageUploader) work(bases []*base, others []dueImage) (postponed []*base) {
 	var failure error
 	for _, b := range bases {
 		u.queuedKeys.Add(-int64(len(b.left))) // one that is postponed does not keep other lines from beginning
@@ -94,7 +105,11 @@ func (u *imageUploader) work(bases []*base, others []subject) (postponed []*base
 		}
 	}
 	for _, of := range others {
-		if err := u.take(of, nil); err != nil { // the key's records still restore it
+		if err := u.take(of, nil); err == errNotDue || api.CodeOf(err) == api.CodeSlotMoving {
+			u.queue.Lock()
+			u.declined = append(u.declined, of)
+			u.queue.Unlock()
+		} else if err != nil { // the key's records still restore it
 			u.Logger.Debug("cannot take an image", "slot", of.slot, "error", err)
 		}
 		u.queuedKeys.Add(-1)
@@ -109,7 +124,7 @@ func (u *imageUploader) work(bases []*base, others []subject) (postponed []*base
 
 func (u *imageUploader) continueBase(b *base) error {
 	for ; len(b.left) > 0 && !b.isAbandoned.Load(); b.left = b.left[1:] {
-		if err := u.take(b.left[0], b); err != nil {
+		if err := u.take(dueImage{subject: b.left[0]}, b); err != nil {
 			return err
 		}
 	}
@@ -121,7 +136,7 @@ func (u *imageUploader) continueBase(b *base) error {
 }
 
 // take adds an image to the bundle, which it uploads whenever that is full. b is the base to which it belongs, or nil.
-func (u *imageUploader) take(of subject, b *base) error {
+func (u *imageUploader) take(of dueImage, b *base) error {
 	if err := u.ctx.Err(); err != nil {
 		return err
 	}
@@ -135,6 +150,10 @@ func (u *imageUploader) take(of subject, b *base) error {
 		return nil
 	} else if err != nil {
 		return err
+	}
+	if b == nil && of.key != "" && !u.hasOutgrown(of.subject, of.bytes) {
+		_ = view.Close() // it has read nothing
+		return errNotDue
 	}
 	image := &spool{ctx: u.ctx, log: u.Log}
 	defer image.close()

@@ -3,6 +3,7 @@ package shipper
 import (
 	"errors"
 	"io/fs"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
@@ -148,10 +149,55 @@ func TestNewLines(t *testing.T) {
 	})
 }
 
+func noise(size int) string {
+	raw := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(raw)
+	return string(raw)
+}
+
+// TestBudgets: a new key goes to the bucket once, and the rounds after a small write cost the same beside ten times the bytes.
+func TestBudgets(t *testing.T) {
+	for _, size := range []int{growthMin * 5 / 4, growthMin * 50 / 4} {
+		withSite(t, func(t *testing.T, s *site) {
+			n, large := s.running(t, largeHold), noise(size)
+			n.put("large", large)
+			time.Sleep(4 * testRound)
+			if uploaded := s.uploaded.Swap(0); s.expect(t, 1, reasonFirst, "large", large).HasImage || uploaded > int64(size)*11/10 {
+				t.Errorf("the node has uploaded %d bytes for %d", uploaded, size)
+			}
+			s.merged.Store(0)
+			n.put("small", "1")
+			time.Sleep(2 * testRound)
+			if uploaded, merged := s.uploaded.Load(), s.merged.Load(); uploaded > 1<<10 || merged > 16<<10 {
+				t.Errorf("after a small write beside %d bytes, the node has uploaded %d, and the archiver has moved %d", size, uploaded, merged)
+			}
+		})
+	}
+}
+
+// TestLargeChangeGetsNoImage: its key has the size only after the last record, which the image waits for. Its records still count.
+func TestLargeChangeGetsNoImage(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		n, large := s.running(t, largeHold), noise(4*growthMin)
+		n.service.isStaging.Store(true)
+		n.put("large", large)
+		time.Sleep(3 * testRound)
+		if s.expect(t, 1, reasonFirst, "large", large).HasImage {
+			t.Error("the key has an image")
+		}
+		n.put("large", large)
+		time.Sleep(3 * testRound)
+		if !s.expect(t, 1, reasonFirst, "large", large).HasImage {
+			t.Error("the key has no image, although its records have twice its size")
+		}
+	})
+}
+
 func TestKeyGetsAnotherImage(t *testing.T) {
 	withSite(t, func(t *testing.T, s *site) {
 		n, large := s.running(t, largeHold), strings.Repeat("0123456789", archive.BundleSizeMax/9)
 		n.put("large", large)
+		n.put("large", large) // with their heads, two records have more than twice its size
 		n.put("small", "1")
 		time.Sleep(2 * testRound)
 		if stream := s.expect(t, 1, reasonFirst, "large", large); !stream.HasImage || stream.RecordCount != 0 {
@@ -160,7 +206,7 @@ func TestKeyGetsAnotherImage(t *testing.T) {
 		if s.expect(t, 1, reasonFirst, "small", "1").HasImage {
 			t.Error("the small key has an image")
 		}
-		if _, at, err := n.Image(t.Context(), 0, []byte("none"), archive.State); !errors.Is(err, fs.ErrNotExist) || at.Seq != 3 {
+		if _, at, err := n.Image(t.Context(), 0, []byte("none"), archive.State); !errors.Is(err, fs.ErrNotExist) || at.Seq != 4 {
 			t.Errorf("the image of no key: %+v, %v", at, err)
 		}
 	})

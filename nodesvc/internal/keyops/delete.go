@@ -56,7 +56,7 @@ func (o *Operations) serveDelete(w http.ResponseWriter, r *http.Request) error {
 	}
 	Respond(w, func(report *Report) (any, error) {
 		deletion := &keyDeletion{Operations: o, opened: opened, service: service, key: key}
-		return &deletion.result, deletion.attempt(r.Context(), asked.IsByAlarm, report)
+		return &deletion.result, deletion.attempt(context.WithValue(r.Context(), erasureKey{}, asked.IsErasure), asked.IsByAlarm, report)
 	})
 	return nil
 }

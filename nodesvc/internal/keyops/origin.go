@@ -9,6 +9,7 @@ import (
 type (
 	requestIDKey struct{}
 	deletionKey  struct{}
+	erasureKey   struct{}
 )
 
 // WithRequestID returns a context whose updates have only these ids in the archive. They must have no writes of requests.
@@ -20,6 +21,9 @@ func WithRequestID(ctx context.Context, ids ...string) context.Context {
 func AsDeletion(ctx context.Context) context.Context {
 	return context.WithValue(ctx, deletionKey{}, true)
 }
+
+// IsErasure reports whether Config.AroundKeyChange is called for an erasure.
+func IsErasure(ctx context.Context) bool { return ctx.Value(erasureKey{}) == true }
 
 // OriginOf returns what WithRequestID and AsDeletion have said about the updates of a context.
 func OriginOf(ctx context.Context) (origin replication.Origin, hasIDs bool) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/keytable"
 )
@@ -15,6 +16,8 @@ import (
 type Restrictions struct {
 	current atomic.Pointer[restrictionList] // never nil
 	streams streams
+	// HasAnnexes says that keys have usage and logs. It is set before the first use.
+	HasAnnexes bool
 }
 
 type restrictionList struct {
@@ -56,9 +59,9 @@ func (r *Restrictions) Rebuild() *api.ArchiveRebuild { return r.current.Load().r
 // Programs returns the releases. The caller must not change them.
 func (r *Restrictions) Programs() api.ProgramList { return r.current.Load().programs }
 
-// IsReserved reports whether a key holds files of a release. Lists, jobs and copies leave such keys out.
+// IsReserved reports whether a key holds files of a release, or is an annex. Lists, jobs and copies leave such keys out.
 func (r *Restrictions) IsReserved(key []byte) bool {
-	return releasecall.IsPieceKey(key) && r.Programs().Revision > 0
+	return releasecall.IsPieceKey(key) && r.Programs().Revision > 0 || r.HasAnnexes && annexkey.Is(key)
 }
 
 // Revision returns what a heartbeat says about the list.
@@ -127,7 +130,7 @@ func (r *Restrictions) CheckSuspended(key []byte) *api.Problem {
 	}
 	if restriction.ByOperator {
 		problem := api.NewProblem(api.CodeKeySuspended, "an operator has suspended this key")
-		problem.RetryAfter = operatorRetryAfter
+		problem.RetryAfter, problem.Message, problem.IsLasting = operatorRetryAfter, restriction.Message, true
 		return problem
 	}
 	left := time.Until(restriction.Until)

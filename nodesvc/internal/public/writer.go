@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/internal/linktoken"
 	"github.com/stead-io/stead/nodesvc/directlink"
+	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
 // clientWriter makes a node's response one for a client: without the fields for proxies, and readable for the page that has sent the
@@ -153,6 +154,15 @@ func (w *clientWriter) returnLocation(header http.Header) {
 		header.Set("Location", base.ResolveReference(location).String())
 	}
 }
+
+// IsRedirected reports whether a writer, or one that it wraps, has sent the client a redirect in place of the response that has begun.
+func IsRedirected(w http.ResponseWriter) bool {
+	writer, found := endpoint.UnwrapTo[interface{ IsRedirected() bool }](w)
+	return found && writer.IsRedirected()
+}
+
+// IsRedirected reports whether the client is sent back to the proxy.
+func (w *clientWriter) IsRedirected() bool { return w.back }
 
 // Write implements http.ResponseWriter.
 func (w *clientWriter) Write(body []byte) (int, error) {

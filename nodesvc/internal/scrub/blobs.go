@@ -57,6 +57,26 @@ func readBlobs(ctx context.Context, readable objstorage.Readable) error {
 	return err
 }
 
+// findMissingBlobs looks for the files of large values that the manifest names. Pebble misses only tables when it opens a database, and
+// panics when a compaction reads such a file.
+func (in *inspection) findMissingBlobs(options *pebble.Options) {
+	if in.damage != nil || in.manifest == "" {
+		return
+	}
+	listed := *in
+	listed.records = map[string][][]byte{in.manifest: in.records[in.manifest]}
+	db, err := listed.openSound(options)
+	if err != nil {
+		return // the real opening says why
+	}
+	defer sticky.ClosePebble(db) //nolint:errcheck // it was only read
+	for blobs := range db.DebugCurrentVersion().BlobFiles.All() {
+		if name := (file{uint64(blobs.Physical.FileNum), blobSuffix}).name(); !in.has(name) {
+			in.found(name, errMissing)
+		}
+	}
+}
+
 // checkBlobs returns an error if a file of large values, which was opened with err, is missing or has a damaged footer. It closes the
 // file then. The error hides its cause: if Pebble knew that, it would panic, also in a compaction.
 func checkBlobs(path string, file vfs.File, err error) error {
@@ -70,7 +90,7 @@ func checkBlobs(path string, file vfs.File, err error) error {
 		}
 		_ = file.Close()
 	}
-	if errors.Is(classify(path, err), sticky.ErrDamaged) {
+	if errors.Is(Classify(path, err), sticky.ErrDamaged) {
 		return damaged(path, errors.New(err.Error()))
 	}
 	return err

@@ -113,6 +113,7 @@ func (in *inspection) readManifest(name string) (firstLog uint32, err error) {
 	if err != nil {
 		return 0, err
 	}
+	file.synced = last(receipts).size
 	end, _ := file.read(0)
 	for _, record := range file.records {
 		firstLog = max(firstLog, minUnflushed(record))
@@ -152,6 +153,7 @@ func (in *inspection) readLog(name string, number uint32, isNewest bool) error {
 		return err
 	}
 	synced := last(receipts)
+	file.synced = synced.size
 	end, stop := file.read(0)
 	for stop < synced.size && !in.isCut { // a sync may have come in the middle of the last record
 		in.found(name, fmt.Errorf("it lacks a record at byte %d that was synced", end))

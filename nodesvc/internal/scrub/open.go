@@ -43,6 +43,8 @@ type Schema struct {
 	// NamesSlots says that the user calls Writing. Otherwise a repair loses all writes after the first one that it cannot read.
 	NamesSlots bool
 	MustExist  bool
+	// Check returns an error unless the files are sound to which a value points. A repair calls it in the order of the keys. It may be nil.
+	Check func(key, value []byte) error
 	// Lose records in a repaired database that slots may lack any of their writes. It may be nil.
 	Lose func(db *pebble.DB, slots []api.Slot) error
 	// Doubt records that the last writes may be lost although they were synced. It may be nil.
@@ -89,6 +91,7 @@ func (d *Database) open(options *pebble.Options, known error) error {
 	if err != nil {
 		return err
 	}
+	in.findMissingBlobs(options)
 	if text, err := readFile(d.fs, d.path(receiptsDir, suspectName)); !errors.Is(err, fs.ErrNotExist) {
 		known = fmt.Errorf("%w: %s", sticky.ErrDamaged, strings.TrimPrefix(string(text), sticky.ErrDamaged.Error()+": "))
 	}
@@ -150,19 +153,6 @@ func (d *Database) create(in *inspection, format pebble.FormatMajorVersion) erro
 
 // settle completes the opening of a database.
 func (d *Database) settle() error {
-	blobs, err := d.blobFiles()
-	if err != nil {
-		return err
-	}
-	for _, blob := range blobs { // Pebble misses only tables, and panics when it reads such a file
-		if d.exists(blob.name()) {
-			continue
-		}
-		if now, _ := d.blobFiles(); slices.Contains(now, blob) { // a compaction may have deleted it
-			damage := damaged(d.path(blob.name()), errMissing)
-			return errors.Join(damage, d.note(suspectName, damage.Error())) // a compaction may read it before the database is closed
-		}
-	}
 	names, _ := d.fs.List(d.path(receiptsDir))
 	for _, name := range names {
 		if name == unsureName && d.schema.Doubt != nil {
@@ -206,9 +196,10 @@ func (d *Database) exists(names ...string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-func (d *Database) syncDir(names ...string) error { return syncDir(d.fs, d.path(names...)) }
+func (d *Database) syncDir(names ...string) error { return SyncDir(d.fs, d.path(names...)) }
 
-func syncDir(files vfs.FS, path string) error {
+// SyncDir makes durable which files a directory has.
+func SyncDir(files vfs.FS, path string) error {
 	dir, err := files.OpenDir(path)
 	if err != nil {
 		return err

@@ -31,17 +31,25 @@ type pacedFS struct {
 
 // Open implements vfs.FS.
 func (p *pacedFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
-	file, err := p.FS.Open(name, options...)
+	file, err := OpenUncached(p.FS, name, options...)
 	if err != nil {
 		return nil, err
 	}
-	dropCache(file)
 	return pacedFile{file, func(bytes int) error {
 		if p.err == nil {
 			p.err = p.pace(bytes)
 		}
 		return p.err
 	}}, nil
+}
+
+// OpenUncached opens a file whose reads reach the disk.
+func OpenUncached(files FS, path string, options ...vfs.OpenOption) (File, error) {
+	file, err := files.Open(path, options...)
+	if err == nil {
+		dropCache(file)
+	}
+	return file, err
 }
 
 // read reads every block of a file. Pebble's readers verify the checksums.

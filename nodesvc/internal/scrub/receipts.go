@@ -203,7 +203,7 @@ func (f *trackedFile) synced(err error) error {
 	f.buffer = f.last.append(f.buffer[:0])
 	_, _ = f.receipts.Write(f.buffer)
 	if isFirst || f.last.isClosed {
-		_ = errors.Join(f.receipts.Sync(), syncDir(f.fs.FS, f.fs.PathJoin(f.fs.dir, receiptsDir)))
+		_ = errors.Join(f.receipts.Sync(), SyncDir(f.fs.FS, f.fs.PathJoin(f.fs.dir, receiptsDir)))
 	}
 	return nil
 }

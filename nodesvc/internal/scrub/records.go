@@ -30,6 +30,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 type recordFile struct {
 	content []byte
 	number  uint32 // of a write-ahead log; 0: the file is a manifest
+	synced  int    // bytes that are known to have reached the disk
 
 	records  [][]byte // that read has found
 	isMended bool     // read has corrected a bit
@@ -48,7 +49,7 @@ func (f *recordFile) read(at int) (end, stop int) {
 		if f.isClosed = parts == nil && f.isEnd(chunk); f.isClosed {
 			return at + reusedHeaderSize, at + reusedHeaderSize
 		}
-		if !f.isOwn(chunk) && !f.mend(chunk) {
+		if !f.isOwn(chunk) && !f.mend(at) {
 			return end, at
 		}
 		header, position := f.headerSize(chunk), (chunk[chunkHeaderSize-1]-1)%chunkTypes+1
@@ -118,8 +119,9 @@ func (f *recordFile) isOwn(data []byte) bool {
 	return f.hasOwnHeader(data) && isSound(data, f.headerSize(data))
 }
 
-// mend corrects a chunk in which one bit has flipped, and reports whether it has. The checksum says which bit that is.
-func (f *recordFile) mend(chunk []byte) bool {
+// mend corrects the chunk at an offset if one bit has flipped in it, and reports whether it has. The checksum says which bit that is.
+func (f *recordFile) mend(at int) bool {
+	chunk := f.restOfBlock(at)
 	if len(chunk) < chunkHeaderSize {
 		return false
 	}
@@ -143,10 +145,17 @@ func (f *recordFile) mend(chunk []byte) bool {
 	difference, effect := checksumDifference(chunk[:size]), uint32(1)
 	for bit := 8*size - 1; bit >= 8*chunkHeaderSize; bit-- {
 		if effect = effect>>1 ^ crc32.Castagnoli&-(effect&1); effect == difference {
-			return try(bit)
+			return !f.isTorn(at, at+bit/8, at+size) && try(bit)
 		}
 	}
 	return false
+}
+
+// isTorn reports whether a power cut explains a wrong byte of a chunk: its last sector was not written, and happens to differ in one bit.
+func (f *recordFile) isTorn(begin, wrong, end int) bool {
+	sector := (end - 1) / sectorSize * sectorSize
+	return end > f.synced && begin < sector && sector <= wrong && !f.hasOwnHeader(f.restOfBlock(end)) &&
+		len(bytes.TrimRight(f.content[sector:end], "\x00")) <= 2
 }
 
 // judgeRest looks at what follows the chunk at an offset. hasChunks says that the file was written beyond it. wasSynced says that a chunk

@@ -40,6 +40,20 @@ func TestEachFlippedBitIsMended(t *testing.T) {
 	}
 }
 
+// TestTornSectorIsNoFlippedBit: a record's last byte is 1, and alone in a sector that a power cut has left empty.
+func TestTornSectorIsNoFlippedBit(t *testing.T) {
+	f := func(synced int, want bool) {
+		t.Helper()
+		file := recordFile{content: logOf(t, bytes.Repeat([]byte{1}, sectorSize+1-syncedHeaderSize)), number: 7, synced: synced}
+		clear(file.content[sectorSize:])
+		if file.read(0); file.isMended != want || len(file.records) > 0 != want {
+			t.Errorf("with %d synced bytes: %d records, mended: %t", synced, len(file.records), file.isMended)
+		}
+	}
+	f(0, false)
+	f(sectorSize+1, true)
+}
+
 func TestEarlierUseOfFileIsNoRecord(t *testing.T) {
 	file := recordFile{content: logOf(t, []byte("old"), []byte("older")), number: 5} // it differs in one bit
 	end, stop := file.read(0)

@@ -98,12 +98,12 @@ func (in *inspection) copySlots(to *pebble.DB, options *pebble.Options) error {
 	defer sticky.ClosePebble(from) //nolint:errcheck // it was only read
 	for first := range byte(0xff) {
 		if !slices.Contains(in.schema.SlotPrefixes, first) {
-			_, err = copySpan(from, to, []byte{first}, []byte{first + 1})
+			_, err = in.copySpan(from, to, []byte{first}, []byte{first + 1})
 		}
 		for slot := 0; err == nil && slices.Contains(in.schema.SlotPrefixes, first) && slot < in.schema.Slots; slot++ {
 			start := uint32(first)<<16 + uint32(slot)
 			var isWhole bool
-			isWhole, err = copySpan(from, to, binary.BigEndian.AppendUint32(nil, start)[1:], binary.BigEndian.AppendUint32(nil, start+1)[1:])
+			isWhole, err = in.copySpan(from, to, binary.BigEndian.AppendUint32(nil, start)[1:], binary.BigEndian.AppendUint32(nil, start+1)[1:])
 			if !isWhole {
 				in.lost[api.Slot(slot)] = true
 			}
@@ -116,18 +116,23 @@ func (in *inspection) copySlots(to *pebble.DB, options *pebble.Options) error {
 }
 
 // copySpan copies all keys from start up to end, or none if damage is in the way.
-func copySpan(from, to *pebble.DB, start, end []byte) (isWhole bool, err error) {
+func (in *inspection) copySpan(from, to *pebble.DB, start, end []byte) (isWhole bool, err error) {
 	batch, isWritten := to.NewBatch(), false
 	defer batch.Close()
-	var failure error
+	var failure, unsound error
 	unread := readSpan(from, start, end, func(key, value []byte) bool {
+		if in.schema.Check != nil {
+			if unsound = in.schema.Check(key, value); unsound != nil {
+				return false
+			}
+		}
 		if failure = batch.Set(key, value, nil); failure == nil && batch.Len() >= copyBatchSize {
 			failure, isWritten = batch.Commit(pebble.NoSync), true
 			batch.Reset()
 		}
 		return failure == nil
 	})
-	switch {
+	switch unread = errors.Join(unread, unsound); {
 	case failure != nil:
 		return false, failure
 	case unread == nil:
@@ -179,7 +184,7 @@ func (in *inspection) openSound(options *pebble.Options) (*pebble.DB, error) {
 		}
 	}
 	options = options.Clone()
-	options.FS, options.ReadOnly, options.DisableConsistencyCheck = view, true, true
+	options.FS, options.Lock, options.ReadOnly, options.DisableConsistencyCheck = view, nil, true, true
 	ignored := sticky.New()
 	options.EventListener = Listener(ignored, "")
 	options.Logger = sticky.PebbleLogger{Logger: slog.New(slog.DiscardHandler), Failure: ignored}

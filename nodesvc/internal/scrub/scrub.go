@@ -182,11 +182,11 @@ func (d *Database) verify(ctx context.Context, f file, pace func(int) error) err
 	if files, unknown := d.files(); unknown != nil || !slices.Contains(files, f) { // a compaction may have deleted it
 		return unknown
 	}
-	return classify(path, err)
+	return Classify(path, err)
 }
 
-// classify returns the error for a file in use that could not be read.
-func classify(path string, err error) error {
+// Classify returns the error for a file in use that could not be read.
+func Classify(path string, err error) error {
 	if errors.Is(ReadError(err), sticky.ErrDamaged) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) {
 		return damaged(path, err)
 	}

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -27,7 +26,7 @@ func (b *bulkFrame) nextPiece(size int) frame {
 // assembler puts the pieces of bulk frames together.
 type assembler struct {
 	kind uint8
-	body bytes.Buffer
+	body []byte
 	rest int // bytes that have yet to arrive; 0: no frame is incomplete
 }
 
@@ -44,12 +43,13 @@ func (a *assembler) add(piece frame) (whole []byte, complete bool, err error) {
 	if begins && len(data)+rest > FrameMax {
 		return nil, false, fmt.Errorf("%w: %d bytes in pieces", errBadFrame, len(data)+rest)
 	}
-	a.kind, a.rest = piece.kind, rest
-	a.body.Write(data)
+	if begins {
+		a.body = make([]byte, 0, len(data)+rest)
+	}
+	a.kind, a.rest, a.body = piece.kind, rest, append(a.body, data...)
 	if rest > 0 {
 		return nil, false, nil
 	}
-	whole = a.body.Bytes()
-	a.body = bytes.Buffer{}
+	whole, a.body = a.body, nil
 	return whole, true, nil
 }

@@ -73,6 +73,9 @@ func (d *diskStore) VerifyFiles(ctx context.Context, part, parts int, pace func(
 		return err
 	}
 	names, err := d.fs.List(d.join(statesDir))
+	if err == nil {
+		err = d.disk.verifyBlobs(part, parts, pace)
+	}
 	for _, name := range names {
 		if slot, notSlot := strconv.Atoi(name); err == nil && notSlot == nil && slot%parts == part {
 			err = scrub.ReadError(d.verifyState(api.Slot(slot), pace))

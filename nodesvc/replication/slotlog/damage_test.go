@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -278,9 +279,12 @@ func TestDamagedTableOrManifest(t *testing.T) {
 func TestCrashDuringRepair(t *testing.T) {
 	k := newKilledLog(t, nil)
 	k.zero(".log", 90, 8)
+	var mu sync.Mutex // Pebble removes files in a goroutine of its own, which renames their receipts
 	var moments []killedLog
 	k.outcome(errorfs.Wrap(k.MemFS, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpRename && strings.Contains(op.Path, "/log/") && !strings.Contains(op.Path, "copying/") {
+			mu.Lock()
+			defer mu.Unlock()
 			moments = append(moments, k.clone())
 		}
 		return nil

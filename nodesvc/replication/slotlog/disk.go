@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
+	"github.com/stead-io/stead/nodesvc/internal/blob"
 	"github.com/stead-io/stead/nodesvc/internal/scrub"
 	"github.com/stead-io/stead/nodesvc/reclaim"
 	"github.com/stead-io/stead/nodesvc/sticky"
@@ -59,6 +60,8 @@ type DiskOptions struct {
 	// tell which slots have lost records, it marks so many as damaged.
 	Slots     int
 	MustExist bool
+	// MayWriteBlobs reports whether large records may go into files of their own. Earlier versions cannot open the log afterwards. Nil: never.
+	MayWriteBlobs func() bool
 }
 
 // disk is a backend that uses Pebble.
@@ -70,6 +73,7 @@ type disk struct {
 	files     *scrub.Database
 	reclaimer *reclaim.Reclaimer
 	purger    *scrub.Purger
+	blobs     *recordBlobs
 	mark      *Mark
 	metas     map[api.Slot]string // as they were last written; only commit uses it
 	unsynced  []api.Slot          // that commit has changed since its last sync
@@ -79,6 +83,7 @@ type disk struct {
 type diskStore struct {
 	*writeQueue
 	*stateDir
+	disk  *disk
 	mark  *Mark
 	files *scrub.Database
 }
@@ -103,7 +108,8 @@ func OpenDisk(path string, options DiskOptions) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot open log %s: %w", path, err)
 	}
-	return &diskStore{writeQueue: newWriteQueue(backend, trimSize, failed), stateDir: files, mark: backend.mark, files: backend.files}, nil
+	queue := newWriteQueue(backend, backend.blobs, trimSize, failed)
+	return &diskStore{writeQueue: queue, stateDir: files, disk: backend, mark: backend.mark, files: backend.files}, nil
 }
 
 func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, error) {
@@ -112,15 +118,20 @@ func openDisk(path string, options DiskOptions, failed *sticky.Error) (*disk, er
 	}
 	opening := pebbleOptions(options, failed)
 	purger := scrub.NewPurger(opening, largeRecords)
-	db, files, err := scrub.Open(path, opening, schemaOf(options), failed)
+	blobs, schema := &recordBlobs{Dir: blob.Beside(options.FS, path), isAllowed: options.MayWriteBlobs, turn: make(chan struct{}, 1)}, schemaOf(options)
+	schema.Check = blobs.check
+	db, files, err := scrub.Open(path, opening, schema, failed)
 	if err != nil {
 		return nil, err
 	}
-	d := &disk{Error: failed, db: db, files: files, purger: purger, metas: make(map[api.Slot]string)}
+	d := &disk{Error: failed, db: db, files: files, purger: purger, blobs: blobs, metas: make(map[api.Slot]string)}
 	if err := d.checkLayout(); err != nil {
 		return nil, errors.Join(err, sticky.ClosePebble(db))
 	}
-	if d.mark, err = loadMark(d); err != nil {
+	if d.mark, err = loadMark(d); err == nil {
+		err = d.startSweeps()
+	}
+	if err != nil {
 		return nil, errors.Join(sticky.OpenError(err), sticky.ClosePebble(db))
 	}
 	d.reclaimer = reclaim.New(reclaim.Config{
@@ -159,7 +170,7 @@ func (d *disk) checkLayout() error {
 	found, closer, err := d.db.Get(layoutKey)
 	if err == nil {
 		defer closer.Close()
-		if string(found) != storeLayout {
+		if string(found) != storeLayout && string(found) != blobsLayout {
 			return fmt.Errorf("%w: %q, not %q", ErrLayout, found, storeLayout)
 		}
 		return nil
@@ -203,7 +214,7 @@ func (d *disk) commit(writes []*write) (err error) {
 		d.unsynced = nil
 		d.files.Writing(nil)
 	}
-	if removes {
+	if d.blobs.committed(writes); removes {
 		d.reclaimer.Deleted()
 	}
 	return batch.Close()
@@ -233,6 +244,12 @@ func (d *disk) put(batch *pebble.Batch, w *write) error {
 	for i := range w.entries {
 		entry := &w.entries[i]
 		total += uint64(len(entry.Record))
+		if w.pointers != nil && w.pointers[i].Size > 0 {
+			entry = &Entry{Seq: entry.Seq, Epoch: entry.Epoch, Kind: entry.Kind | flagBlob, Digest: entry.Digest, Record: w.pointers[i].Append(nil)}
+			if err := batch.Set(layoutKey, []byte(blobsLayout), nil); err != nil {
+				return err
+			}
+		}
 		if err := putEntry(batch, w.slot, entry, total, w.inPieces); err != nil {
 			return err
 		}
@@ -282,6 +299,7 @@ func (d *disk) pieceSize() int { return pieceSize }
 
 func (d *disk) close() error {
 	d.reclaimer.Close()
+	d.blobs.Close()
 	if err := sticky.ClosePebble(d.db); err != nil {
 		return fmt.Errorf("cannot close log: %w", err)
 	}

@@ -115,6 +115,7 @@ func readAt(records *pebble.Iterator) (slot api.Slot, r storedRecord, err error)
 
 func (d *disk) read(slot api.Slot, from, last ownership.Seq, sizeMax int) (entries []Entry, err error) {
 	defer d.recoverPanic(&err)
+	defer d.blobs.BeginReading().End()
 	size := 0
 	err = d.iterate(recordKey(slot, from), recordKey(slot, last+1), func(records *pebble.Iterator) error {
 		for valid := records.First(); valid; valid = records.Next() {
@@ -129,7 +130,7 @@ func (d *disk) read(slot api.Slot, from, last ownership.Seq, sizeMax int) (entri
 			if size += stored.size(); stored.Seq != next || len(entries) > 0 && size > sizeMax {
 				return nil
 			}
-			if stored.Record, err = wholeRecord(records, stored); err != nil {
+			if stored.Record, err = d.wholeRecord(records, stored); err != nil {
 				return err
 			}
 			entries = append(entries, stored.Entry)
@@ -143,7 +144,10 @@ func (d *disk) read(slot api.Slot, from, last ownership.Seq, sizeMax int) (entri
 }
 
 // wholeRecord returns all bytes of a record at an iterator's position, and moves that to the record's last piece.
-func wholeRecord(records *pebble.Iterator, stored storedRecord) ([]byte, error) {
+func (d *disk) wholeRecord(records *pebble.Iterator, stored storedRecord) ([]byte, error) {
+	if stored.pointer.Size > 0 {
+		return d.blobs.Read(nil, stored.pointer)
+	}
 	if stored.inPieces == 0 {
 		return bytes.Clone(stored.Record), nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc/internal/blob"
 )
 
 // storeLayout is the version of the layout on disk. The name of a field ends with its size in bits. Numbers are big-endian.
@@ -15,7 +16,7 @@ import (
 //	0 "c" slot16     → adopted64 commit64: Meta.Commit. It counts only with the meta of that epoch, because earlier versions leave it
 //	                   as it is
 //	1 slot16 seq64   → record: epoch64 kind8 digest64 total64, then the service's bytes. If kind has flagPieces: pieces32, the
-//	                   number of bytes that are in pieces, then those after them
+//	                   number of bytes that are in pieces, then those after them. If kind has flagBlob: a blob.Pointer instead
 //	1 slot16 seq64 number16
 //	                 → a piece of the record's bytes. A crash can leave pieces of a record that was not completed: they count
 //	                   for nothing
@@ -27,6 +28,9 @@ import (
 //
 // total is how many bytes the slot's records have since the last reset, up to and including this one.
 const storeLayout = "1"
+
+// blobsLayout replaces storeLayout with the first record in a file, so that earlier versions refuse the log.
+const blobsLayout = "1 with blobs"
 
 // The first byte of a key.
 const (
@@ -49,8 +53,11 @@ const (
 	epochStartSize = 8 + 8
 )
 
-// flagPieces is set in the kind of a record of which a part is in pieces.
-const flagPieces = 0x80
+// Flags in the kind of a record.
+const (
+	flagPieces = 0x80 // a part of it is in pieces
+	flagBlob   = 0x40 // it is in a file
+)
 
 // Flags of a meta.
 const (
@@ -125,9 +132,10 @@ type storedRecord struct {
 	Entry           // Record has the bytes after those in pieces
 	total    uint64 // bytes of the slot's records since the last reset, up to this one
 	inPieces int
+	pointer  blob.Pointer // unless it is zero, Record is empty
 }
 
-func (r *storedRecord) size() int { return r.inPieces + len(r.Record) }
+func (r *storedRecord) size() int { return r.inPieces + len(r.Record) + int(r.pointer.Size) }
 
 // readRecord decodes a record, which shares the memory of value.
 func readRecord(seq ownership.Seq, value []byte) (r storedRecord, err error) {
@@ -138,11 +146,17 @@ func readRecord(seq ownership.Seq, value []byte) (r storedRecord, err error) {
 		Entry: Entry{
 			Seq:    seq,
 			Epoch:  api.Epoch(binary.BigEndian.Uint64(value)),
-			Kind:   value[8] &^ flagPieces,
+			Kind:   value[8] &^ (flagPieces | flagBlob),
 			Digest: binary.BigEndian.Uint64(value[9:]),
 			Record: value[recordHeadSize:],
 		},
 		total: binary.BigEndian.Uint64(value[17:]),
+	}
+	if value[8]&flagBlob != 0 {
+		if len(r.Record) != blob.PointerSize {
+			return r, errMalformed
+		}
+		r.pointer, r.Record = blob.ReadPointer(r.Record), nil
 	}
 	if value[8]&flagPieces == 0 {
 		return r, nil

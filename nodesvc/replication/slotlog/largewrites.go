@@ -1,9 +1,13 @@
 package slotlog
 
-import "github.com/stead-io/stead/api"
+import (
+	"slices"
 
-// largeWrites holds the writes that append a large record. Its bytes are written in pieces, one with each batch, so that the
-// writes of other slots need not wait for all of them. Later writes of the same slot wait until the record is complete.
+	"github.com/stead-io/stead/api"
+)
+
+// largeWrites holds the writes that append a large record. The writes of other slots need not wait for all of its bytes: these go into a
+// file meanwhile, or else in pieces, one with each batch. Later writes of the same slot wait until the record is complete.
 type largeWrites struct {
 	pieceSize int // bytes; 0: the backend writes every record at once
 	inOrder   []*largeWrite
@@ -22,29 +26,35 @@ type piece struct {
 	data   []byte
 }
 
-// isLarge reports whether a write is done in pieces.
+// isLarge reports whether a write has files, or is done in pieces.
 func (l *largeWrites) isLarge(w *write) bool {
-	return l.pieceSize > 0 && len(w.entries) == 1 && len(w.entries[0].Record) > 2*l.pieceSize
+	return w.hasBlobs || l.pieceSize > 0 && len(w.entries) == 1 && len(w.entries[0].Record) > 2*l.pieceSize
 }
 
 func (l *largeWrites) isEmpty() bool { return len(l.inOrder) == 0 }
+
+// firstReady returns the position of the first write that does not wait for its files, or -1.
+func (l *largeWrites) firstReady() int {
+	return slices.IndexFunc(l.inOrder, func(w *largeWrite) bool { return !w.hasBlobs || w.pointers != nil })
+}
 
 // next returns the writes of the next batch: those that were queued, except for large ones and those behind them. Every other
 // batch also has the next piece of the first large one: what waited for a piece need not wait for the next one too.
 func (l *largeWrites) next(queued []*write) (batch []*write) {
 	batch = l.withoutLarge(queued)
-	if l.isEmpty() {
+	ready := l.firstReady()
+	if ready < 0 {
 		return batch
 	}
 	l.hadPiece = !l.hadPiece || len(batch) == 0
 	if !l.hadPiece {
 		return batch
 	}
-	first := l.inOrder[0]
+	first := l.inOrder[ready]
 	if w := first.nextPiece(l.pieceSize); w != nil {
 		return append(batch, w)
 	}
-	l.inOrder = l.inOrder[1:]
+	l.inOrder = slices.Delete(l.inOrder, ready, ready+1)
 	delete(l.bySlot, first.slot)
 	return append(append(batch, first.write), l.withoutLarge(first.behind)...)
 }
@@ -70,7 +80,7 @@ func (l *largeWrites) withoutLarge(queued []*write) []*write {
 // nextPiece returns a write of the next piece, or nil if the rest is written with the entry.
 func (w *largeWrite) nextPiece(size int) *write {
 	record := w.entries[0].Record
-	if len(record)-w.inPieces <= size {
+	if w.hasBlobs || len(record)-w.inPieces <= size {
 		return nil
 	}
 	next := piece{number: w.inPieces / size, data: record[w.inPieces : w.inPieces+size]}

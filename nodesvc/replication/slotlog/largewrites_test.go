@@ -36,7 +36,7 @@ func (b *piecesBackend) commit(writes []*write) error {
 // Writes of other slots overtake a large record, those of its own slot wait for it.
 func TestSmallWritesOvertakeLargeRecord(t *testing.T) {
 	backend := &piecesBackend{memory: &memory{slots: map[api.Slot]*memoryLog{}}, start: make(chan struct{})}
-	store := newWriteQueue(backend, 0, sticky.New())
+	store := newWriteQueue(backend, nil, 0, sticky.New())
 	done := make(chan string, 10)
 	add := func(slot api.Slot, seq ownership.Seq, size int) {
 		store.Append(slot, []Entry{{Seq: seq, Record: make([]byte, size)}}, nil, func(error) { done <- fmt.Sprint(slot, "/", seq) })

@@ -26,7 +26,7 @@ type memoryStore struct{ *writeQueue }
 
 // NewMemory returns an empty store in memory.
 func NewMemory() Store {
-	return memoryStore{newWriteQueue(&memory{slots: map[api.Slot]*memoryLog{}}, 0, sticky.New())}
+	return memoryStore{newWriteQueue(&memory{slots: map[api.Slot]*memoryLog{}}, nil, 0, sticky.New())}
 }
 
 func (m *memory) load() (map[api.Slot]LoadedSlot, map[api.Slot]counts, error) { return nil, nil, nil }

@@ -48,7 +48,7 @@ func (memoryStore) Purge(context.Context, api.Slot) error { return nil }
 func (d *diskStore) Purge(ctx context.Context, slot api.Slot) (err error) {
 	spools, err := d.fs.List(d.join(spoolDir))
 	if err == nil {
-		err = d.backend.(*disk).purge(ctx, slot)
+		err = d.disk.purge(ctx, slot)
 	}
 	if err == nil {
 		err = d.awaitSpools(ctx, spools)
@@ -62,6 +62,9 @@ func (d *diskStore) Purge(ctx context.Context, slot api.Slot) (err error) {
 // purge takes the keys of pieces for the ends of the span: readers ignore those, also in earlier versions.
 func (d *disk) purge(ctx context.Context, slot api.Slot) (err error) {
 	defer d.recoverPanic(&err)
+	if err := d.blobs.Sweep(ctx, d.sweep); err != nil {
+		return err
+	}
 	return d.purger.Purge(ctx, d.files, scrub.Span{Before: pieceKey(slot, 0, 0), After: pieceKey(slot, math.MaxUint64, 0)})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc/internal/blob"
 	"github.com/stead-io/stead/nodesvc/sticky"
 )
 
@@ -50,16 +51,21 @@ type write struct {
 
 	piece    *piece // of record from
 	inPieces int    // bytes of the only entry's record that were written as pieces
+
+	hasBlobs bool           // its large records go into files
+	pointers []blob.Pointer // to these, by entry; nil: they are not written yet. The queue's lock guards it until then
 }
 
-// size is how many bytes the write has, without those that were written as pieces.
+// size is how many bytes the write has, without those that were written as pieces or files.
 func (w *write) size() int {
 	size := writeSize - w.inPieces
 	if w.piece != nil {
 		size += len(w.piece.data)
 	}
 	for i := range w.entries {
-		size += writeSize + len(w.entries[i].Record)
+		if size += writeSize; !w.hasBlobs || !isBlob(w.entries[i]) {
+			size += len(w.entries[i].Record)
+		}
 	}
 	return size
 }
@@ -69,6 +75,7 @@ func (w *write) size() int {
 type writeQueue struct {
 	*sticky.Error
 	backend  backend
+	blobs    *recordBlobs  // may be nil
 	trimSize uint64        // bytes of trimmed records that are removed at once
 	ended    chan struct{} // closed when writeLoop has ended
 
@@ -84,9 +91,9 @@ type writeQueue struct {
 	large largeWrites // only writeLoop uses it
 }
 
-func newWriteQueue(backend backend, trimSize uint64, failed *sticky.Error) *writeQueue {
+func newWriteQueue(backend backend, blobs *recordBlobs, trimSize uint64, failed *sticky.Error) *writeQueue {
 	q := &writeQueue{
-		Error: failed, backend: backend, trimSize: trimSize, ended: make(chan struct{}), slots: map[api.Slot]*logIndex{},
+		Error: failed, backend: backend, blobs: blobs, trimSize: trimSize, ended: make(chan struct{}), slots: map[api.Slot]*logIndex{},
 		large: largeWrites{pieceSize: backend.pieceSize(), bySlot: map[api.Slot]*largeWrite{}},
 	}
 	q.space.L, q.filled.L, q.advanced.L = &q.mu, &q.mu, &q.mu

@@ -190,7 +190,7 @@ func TestOutOfOrder(t *testing.T) {
 // A write waits while the queue is full. A single record may be larger than the queue.
 func TestQueueLimit(t *testing.T) {
 	backend := &blockedBackend{memory: &memory{slots: map[api.Slot]*memoryLog{}}, unblock: make(chan struct{}), commits: make(chan struct{}, 100)}
-	store := newWriteQueue(backend, 0, sticky.New())
+	store := newWriteQueue(backend, nil, 0, sticky.New())
 	large := func(seq ownership.Seq) []Entry {
 		return []Entry{{Seq: seq, Record: make([]byte, queueSizeMax)}}
 	}

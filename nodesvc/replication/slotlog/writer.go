@@ -2,8 +2,11 @@ package slotlog
 
 import (
 	"errors"
+	"fmt"
 	"runtime"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/blob"
 )
 
 // closeTimeout is how long Close waits for writeLoop after the store has failed: the write that failed may hang.
@@ -12,8 +15,9 @@ const closeTimeout = 5 * time.Second
 // enqueue queues a write, once there is space. change updates the slot's index, and completes the write from it. If change fails,
 // the store fails. The write is queued anyway, so that its done function is called in order.
 func (q *writeQueue) enqueue(w *write, change func(*logIndex, *write) error) {
+	w.hasBlobs = q.blobs != nil && q.blobs.wants(w)
 	size := w.size()
-	if q.large.isLarge(w) {
+	if q.large.isLarge(w) && !w.hasBlobs {
 		size = writeSize // no other write waits for its record
 	}
 	q.mu.Lock()
@@ -41,6 +45,22 @@ func (q *writeQueue) enqueue(w *write, change func(*logIndex, *write) error) {
 	index.queued++
 	q.queue = append(q.queue, w)
 	q.size += size
+	q.filled.Signal()
+	if w.hasBlobs {
+		go q.writeBlobs(w) // writeLoop waits for it
+	}
+}
+
+// writeBlobs writes the files of a write, while writeLoop does the writes of other slots.
+func (q *writeQueue) writeBlobs(w *write) {
+	pointers, err := q.blobs.write(w)
+	if err != nil {
+		q.Set(fmt.Errorf("cannot write log of slot %d: %w", w.slot, err))
+		pointers = []blob.Pointer{} // commit returns the error
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	w.pointers = pointers
 	q.filled.Signal()
 }
 
@@ -73,16 +93,23 @@ func (q *writeQueue) writeLoop() {
 func (q *writeQueue) nextBatch() []*write {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for len(q.queue) == 0 && q.large.isEmpty() && !q.closed {
-		q.filled.Wait()
+	for {
+		for len(q.queue) == 0 && q.large.firstReady() < 0 {
+			if q.closed && q.large.isEmpty() {
+				return nil
+			}
+			q.filled.Wait()
+		}
+		q.mu.Unlock()
+		runtime.Gosched() // other goroutines may be about to write: one sync then serves them too
+		q.mu.Lock()
+		queued := q.queue
+		q.queue, q.size = nil, 0
+		q.space.Broadcast()
+		if writes := q.large.next(queued); len(writes) > 0 {
+			return writes
+		}
 	}
-	q.mu.Unlock()
-	runtime.Gosched() // other goroutines may be about to write: one sync then serves them too
-	q.mu.Lock()
-	writes := q.queue
-	q.queue, q.size = nil, 0
-	q.space.Broadcast()
-	return q.large.next(writes)
 }
 
 // commit checks for a failure also after the write: Pebble may have reported one in the background, of this write.

@@ -67,6 +67,17 @@ def write_mapped(d: Database) -> None:
     mappings[path][d.n * 1000:d.n * 1000 + 100] = data(d, 100)
 
 
+def write_large(d: Database) -> str:
+    """Logs and stores keep such bytes in files of their own."""
+    os.makedirs(root_of(d), exist_ok=True)
+    return write(root_of(d) + "/large", data(d, d.pick(MIB, 2 * MIB + 1, 6 * MIB)))
+
+
+def large(d: Database) -> str:
+    path = root_of(d) + "/large"
+    return path if os.path.exists(path) else write_large(d)
+
+
 def link_unnamed(d: Database) -> None:
     """Writes a file before it has a name, and after."""
     path = vacant(place(d))
@@ -141,6 +152,10 @@ FILE_HABITS = {
     "file-kept": habit(lambda d: os.pwrite(kept(d, "open")[1], data(d), d.n * 50)),
     "file-mapped": habit(write_mapped),
     "file-and-row": habit(lambda d: (write(place(d), data(d)), d.write())),
+    "large-write": habit(write_large),
+    "large-overwrite": habit(lambda d: write(large(d), data(d, d.pick(50, 300_000, 700_000, MIB)), "r+b", d.n * 997 % MIB)),
+    "large-truncate": habit(lambda d: os.truncate(large(d), os.path.getsize(large(d)) * d.pick(1, 4, 9) // 10)),
+    "large-delete": habit(lambda d: vacant(root_of(d) + "/large")),
     "directory-empty": habit(lambda d: os.makedirs(f"{root_of(d)}/empty/{d.n % 3}", 0o750, exist_ok=True)),
     "directory-rename": habit(lambda d: move_directory(d, *[f"{root_of(d)}/{name}" for name in d.pick("ad", "da")])),
     "directory-move-in": habit(move_in),

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/internal/releasecall"
@@ -82,7 +83,7 @@ func (s *sources) keys(ctx context.Context, slot api.Slot) (keys [][]byte, err e
 			if err != nil {
 				return err
 			}
-			if !releasecall.IsPieceKey(key) || !r.Catalog().Cluster.Kind.RunsPrograms() {
+			if !releasecall.IsPieceKey(key) && !annexkey.Is(key) || !r.Catalog().Cluster.Kind.RunsPrograms() {
 				keys = append(keys, key)
 			}
 		}

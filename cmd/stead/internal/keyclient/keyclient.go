@@ -2,6 +2,7 @@
 package keyclient
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -111,19 +112,27 @@ func (c Client) Exec(ctx context.Context, key []byte, command api.Exec, stdout, 
 func readEvents(body io.Reader, stdout, stderr io.Writer) (status int, err error) {
 	for events := json.NewDecoder(body); ; {
 		var event api.ExecEvent
-		switch err := events.Decode(&event); {
-		case err != nil:
+		if err := events.Decode(&event); err != nil {
 			return 0, fmt.Errorf("%w: %v", errUnknown, err)
-		case event.Problem != nil:
-			return 0, event.Problem
-		case event.Status != nil:
-			return *event.Status, nil
-		case event.Release > 0:
-			event.Stderr = fmt.Appendf(nil, "using release %d\n", event.Release)
 		}
-		_, outErr := stdout.Write(event.Stdout)
-		if _, err := stderr.Write(event.Stderr); errors.Join(outErr, err) != nil {
-			return 0, errors.Join(outErr, err)
+		if status, isLast, err := show(event, stdout, stderr); isLast {
+			return status, err
 		}
 	}
+}
+
+// show writes the output of an event, or returns the command's result.
+func show(event api.ExecEvent, stdout, stderr io.Writer) (status int, isLast bool, err error) {
+	switch status = *cmp.Or(event.Status, new(0)); {
+	case event.Problem != nil:
+		return status, true, event.Problem
+	case event.Status != nil:
+		return status, true, nil
+	case event.Release > 0:
+		event.Stderr = fmt.Appendf(nil, "using release %d\n", event.Release)
+	}
+	_, outErr := stdout.Write(event.Stdout)
+	_, err = stderr.Write(event.Stderr)
+	err = errors.Join(outErr, err)
+	return 0, err != nil, err
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
-	"github.com/stead-io/stead/internal/archive"
 )
 
 const (
@@ -26,12 +25,14 @@ const (
 // Options configure Apply.
 type Options struct {
 	Archive           api.ArchiveEnable // the file's section of that name
+	Person            string            // who applies
 	DryRun            bool
-	RenewCertificates bool          // also those that are far from their end
-	NewCluster        bool          // found a cluster although there was one
-	Timeout           time.Duration // for each script, with its repetitions
-	Confirm           func() error  // is called before a plan that removes something
-	Stdout, Stderr    io.Writer     // for the plan and the doctor's report; for progress
+	RenewCertificates bool                        // also those that are far from their end
+	NewCluster        bool                        // found a cluster although there was one
+	Recover           bool                        // give up machines that the cluster cannot do without
+	Timeout           time.Duration               // for each script, with its repetitions
+	Confirm           func(question string) error // is called before a plan that removes or undoes something
+	Stdout, Stderr    io.Writer                   // for the plan and the doctor's report; for progress
 }
 
 type applier struct {
@@ -44,90 +45,84 @@ type applier struct {
 // Apply makes the machines equal to the file, whose settings must have been checked. It can be repeated after any failure.
 func (d *Directory) Apply(ctx context.Context, options Options) error {
 	a := &applier{Directory: d, Options: options, sessions: map[string]*session{}}
-	if err := a.readInput(); err != nil {
-		return err
-	}
-	lock, err := durable.LockDir(d.secret(""))
-	if errors.Is(err, durable.ErrLocked) {
-		return errors.New("another stead setup apply runs in this directory")
-	} else if err != nil {
-		return err
+	if d.hasSecrets() { // the machines have locks too
+		lock, err := durable.LockDir(d.secret(""))
+		if errors.Is(err, durable.ErrLocked) {
+			return errors.New("another stead setup apply runs in this directory")
+		} else if err != nil {
+			return err
+		}
+		defer func() { _ = lock.Unlock() }() // it ends with the process, too
 	}
 	defer func() {
 		for _, s := range a.sessions {
 			s.close()
 		}
-		_ = lock.Unlock() // it ends with the process, too
 	}()
 	a.say("checking the machines")
-	if err := a.connect(ctx); err != nil {
+	if err := a.survey(ctx); err != nil {
 		return err
 	}
-	if err := a.readPackages(); err != nil {
-		return err
-	}
-	done, err := a.converge(ctx)
-	if err == nil && done.IsPartial && !a.DryRun {
-		if err = a.askMachines(ctx); err == nil {
-			done, err = a.converge(ctx)
+	for stage := plan.Stage(0); ; {
+		done, err := a.converge(ctx, stage)
+		switch {
+		case err != nil || a.DryRun:
+			return err
+		case done.Stage == plan.StageLast:
+			return a.finish(ctx, done)
+		}
+		if stage, err = done.Stage, a.askMachines(ctx); err != nil {
+			return err
 		}
 	}
-	if err != nil || a.DryRun {
-		return err
-	}
-	return a.finish(ctx, done)
-}
-
-func (a *applier) readInput() (err error) {
-	a.input = plan.Input{
-		Archive: a.Archive, WasFounded: a.record.Founded, ClusterID: a.record.Cluster,
-		Rebuilds: a.NewCluster || a.record.Rebuilds, Renews: a.RenewCertificates, Now: time.Now(),
-		Facts: map[string]*plan.Facts{}, Packages: map[string]plan.Package{},
-		Leaving: slices.DeleteFunc(slices.Clone(a.record.Machines), func(m spec.Machine) bool { return spec.Includes(a.Machines, m.Name) }),
-	}
-	if a.input.Layout, err = a.layout(a.all()); err != nil || a.Archive.URL == "" {
-		return err
-	}
-	key, err := archive.LoadKey(a.secret(archiveKeyName))
-	a.input.ArchiveKeyIDs = key.IDs()
-	return err
 }
 
 func (a *applier) all() []spec.Machine { return slices.Concat(a.Machines, a.input.Leaving) }
 
-// converge makes a plan, shows it, and follows it.
-func (a *applier) converge(ctx context.Context) (p plan.Plan, err error) {
+// converge makes the plan that follows a stage, shows it, and follows it.
+func (a *applier) converge(ctx context.Context, after plan.Stage) (p plan.Plan, err error) {
 	if a.input.Cluster, err = a.askCluster(ctx); err != nil {
 		return p, err
 	}
+	a.input.Applied, a.input.FormerMembers = a.record.Settings, a.record.Members
 	if p, err = plan.Make(a.input); err != nil {
 		return p, err
+	} else if p.Stage <= after {
+		return p, errors.New("the members do not keep responding: see journalctl -u stead-control on their machines")
 	}
 	if _, err := io.WriteString(a.Stdout, p.String()); err != nil || a.DryRun {
 		return p, err
 	}
-	if p.Removes {
-		if err := a.Confirm(); err != nil {
+	if question := p.Question(); question != "" {
+		if err := a.Confirm(question); err != nil {
 			return p, err
 		}
 	}
-	a.record.Machines, a.record.Founded = a.all(), a.record.Founded || a.input.Cluster != nil
-	a.record.Rebuilds = a.input.Rebuilds
-	for _, m := range p.Members { // until the end, commands try both the old and the new members
-		if !slices.ContainsFunc(a.record.Members, func(old spec.Machine) bool { return old.Address == m.Address }) {
-			a.record.Members = append(a.record.Members, m)
-		}
-	}
-	if err := errors.Join(a.saveRecord(), a.renewOperator(a.RenewCertificates)); err != nil {
+	if err := a.begin(ctx, p); err != nil {
 		return p, err
 	}
 	for i, step := range p.Steps {
 		a.say("[%d/%d] %s", i+1, len(p.Steps), step.Title)
 		if err := a.follow(ctx, step); err != nil {
-			return p, fmt.Errorf("stopped at step %d (%s): %w\nstead setup apply continues from here", i+1, step.Title, err)
+			return p, fmt.Errorf("stopped at step %d (%s): %w\nthe same command continues from here", i+1, step.Title, err)
 		}
 	}
 	return p, nil
+}
+
+// begin records what a plan is about to do.
+func (a *applier) begin(ctx context.Context, p plan.Plan) error {
+	r := &a.record
+	r.Machines, r.Founded, r.Rebuilds, r.Settings = a.all(), r.Founded || a.input.Cluster != nil, a.input.Rebuilds, p.Settings
+	for _, m := range p.Members { // until the end, commands try both the old and the new members
+		if p.Stage == plan.StageLast && !slices.ContainsFunc(r.Members, func(old spec.Machine) bool { return old.Address == m.Address }) {
+			r.Members = append(r.Members, m)
+		}
+	}
+	if err := a.saveRecord(ctx); err != nil || !a.hasRootKey() {
+		return err
+	}
+	return a.renewOperator(a.RenewCertificates)
 }
 
 func (a *applier) follow(ctx context.Context, step plan.Step) error {
@@ -143,7 +138,7 @@ func (a *applier) follow(ctx context.Context, step plan.Step) error {
 		return nil
 	}
 	a.record.Founded = true
-	return a.saveRecord()
+	return a.saveRecord(ctx)
 }
 
 // run runs a script on a machine until it no longer asks to be repeated.
@@ -167,18 +162,30 @@ func (a *applier) run(ctx context.Context, machine, script string, input []byte)
 	}
 }
 
-// finish forgets the machines that have left, and runs the doctor. Its warnings are no failure: one machine always has some.
+// finish forgets the machines that have left, tries a tenant, and runs the doctor. Settings count as applied only if the tenant responds,
+// so taking back one that has failed needs no confirmation.
 func (a *applier) finish(ctx context.Context, done plan.Plan) error {
-	if done.IsPartial {
-		return errors.New("the members do not keep responding: see journalctl -u stead-control on their machines")
-	}
 	a.record.Machines, a.record.Members, a.record.Rebuilds = a.Machines, done.Members, false
 	if err := a.recordCluster(ctx, done.Members); err != nil {
 		return err
 	}
-	if err := a.saveRecord(); err != nil {
+	if err := a.saveRecord(ctx); err != nil {
 		return err
 	}
+	for _, trial := range done.Trials {
+		if err := a.follow(ctx, trial); err != nil {
+			return fmt.Errorf("all steps are done, but this has failed: %s: %w", trial.Title, err)
+		}
+	}
+	a.record.Settings = a.record.Settings.Completed()
+	if err := a.saveRecord(ctx); err != nil {
+		return err
+	}
+	return a.runDoctor(ctx, done)
+}
+
+// runDoctor takes warnings for no failure: one machine always has some.
+func (a *applier) runDoctor(ctx context.Context, done plan.Plan) error {
 	for begun := time.Now(); ; time.Sleep(retryInterval) {
 		report, err := a.run(ctx, done.Members[0].Name, plan.Ask(done.Members, "stead", "doctor"), nil)
 		switch {

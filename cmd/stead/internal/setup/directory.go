@@ -1,18 +1,15 @@
-// Package setup makes machines equal to a stead.toml, through the user's ssh. It owns the I/O: the directory of that file with its
-// secrets, and the sessions on the machines. Package spec reads the file, and package plan decides what to do.
+// Package setup makes machines equal to a stead.toml, and lets commands reach their cluster, both through the user's ssh. It owns the I/O:
+// the directory of that file with its secrets, the sessions on the machines, and what a machine keeps about its cluster. Package spec
+// reads the file, and package plan decides what to do.
 package setup
 
 import (
-	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
-	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
@@ -35,17 +32,9 @@ const FileSizeMax = 1 << 20
 // Directory is a directory with a stead.toml.
 type Directory struct {
 	*spec.Spec
-	path   string
-	record record
-}
-
-// record is what apply remembers, because the file no longer has it after an edit.
-type record struct {
-	Founded  bool           `json:"founded"`
-	Cluster  api.ClusterID  `json:"cluster,omitempty"`
-	Rebuilds bool           `json:"rebuilds,omitempty"` // an apply with --new-cluster has not ended
-	Machines []spec.Machine `json:"machines"`           // that may have something of the cluster
-	Members  []spec.Machine `json:"members"`
+	path     string
+	record   record
+	borrowed map[string]string // the machines' copies of files that SecretsDir lacks, by their paths here
 }
 
 // Open reads a directory, or that of a stead.toml. The caller checks the settings if it needs them.
@@ -59,10 +48,7 @@ func Open(path string) (*Directory, error) {
 		return nil, err
 	}
 	if content, err = ReadFile(d.secret(recordName), FileSizeMax); err == nil {
-		err = json.Unmarshal(content, &d.record)
-	}
-	for _, m := range d.record.Machines {
-		err = cmp.Or(err, m.Validate())
+		d.record, err = parseRecord(content)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("cannot read %s: %w", d.secret(recordName), err)
@@ -97,12 +83,10 @@ func (d *Directory) members() []spec.Machine {
 	return d.Founders()
 }
 
-func (d *Directory) saveRecord() error {
-	content, err := json.MarshalIndent(d.record, "", "  ")
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(d.secret(recordName), append(content, '\n'))
+// hasSecrets reports whether there is a SecretsDir. A colleague's clone has none.
+func (d *Directory) hasSecrets() bool {
+	_, err := os.Stat(d.secret(""))
+	return err == nil
 }
 
 // ReadFile reads a regular file of limited size.

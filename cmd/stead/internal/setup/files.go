@@ -12,13 +12,22 @@ import (
 )
 
 // WriteFiles writes the files of each machine below a new or empty directory, and prints what remains to do.
-func (d *Directory) WriteFiles(target string, out io.Writer) error {
-	layout, err := d.layout(d.Machines)
+func (d *Directory) WriteFiles(target string, out, warnings io.Writer) error {
+	layout, err := d.layout()
+	if err == nil {
+		err = d.certify(layout, d.Machines, d.issue)
+	}
 	if err != nil {
 		return err
 	}
 	if err := makePrivateDirectory(target); err != nil {
 		return err
+	}
+	for _, named := range plan.NamedPaths(d.Spec) {
+		fmt.Fprintf(warnings, "warning: if %s is a file or directory, programs need it in the setting shared\n", named)
+	}
+	if _, withheld := layout.UnlistedVariables(); len(withheld) > 0 {
+		fmt.Fprintf(warnings, "warning: programs get these variables only if the setting env lists them: %s\n", strings.Join(withheld, ", "))
 	}
 	text := "On each machine, install the package, copy the files to /, and run:\n  chgrp -R stead /etc/stead && systemctl daemon-reload\n"
 	for _, m := range d.Machines {

@@ -2,27 +2,25 @@ package setup
 
 import (
 	"cmp"
-	"crypto/tls"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/api/textfile"
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 	"github.com/stead-io/stead/cmd/stead/pki"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/internal/secrets"
 )
-
-// operator is the certificate of the commands that run in the directory.
-var operator = pki.Request{Role: transport.RoleOperator, Name: "admin", Days: pki.DaysLeafDefault}
 
 // Init writes stead.toml and new secrets to a directory. given has further files for SecretsDir. It overwrites nothing.
 func Init(path string, s *spec.Spec, given map[string]string) error {
@@ -80,38 +78,51 @@ func SecretFiles(path string) (files []string) {
 	return files
 }
 
-// Operator returns the files with which commands connect to the cluster.
-func (d *Directory) Operator() transport.Files {
-	name := d.secret(operator.FileName())
-	return transport.Files{Cert: name + ".pem", Key: name + pki.KeySuffix, CA: d.secret(pki.CAName)}
+// borrow takes the secrets that this directory lacks from a machine of the cluster, which has all except the root's key.
+func (a *applier) borrow(ctx context.Context) error {
+	there := map[string]string{
+		a.secret(pki.CAName): plan.CAPath, a.secret(sealKeyName): plan.SealKeyPath,
+		a.secret(archiveKeyName): plan.ArchiveKeyPath, a.secret(VariablesName): plan.VariablesPath,
+	}
+	for name, section := range a.Sections {
+		for _, setting := range section {
+			if path := a.Path(setting.Get()); setting.IsCopied && filepath.Dir(path) == a.secret("") {
+				there[path] = plan.CopyPath(name, setting.Name)
+			}
+		}
+	}
+	a.borrowed = map[string]string{}
+	for _, m := range a.Machines {
+		maps.DeleteFunc(there, func(here, _ string) bool { _, err := a.read(here); return !errors.Is(err, fs.ErrNotExist) })
+		ca, _ := a.read(a.secret(pki.CAName))
+		if kept, isKept := a.input.Facts[m.Name].Kept(plan.CAPath); len(there) == 0 || !isKept || ca != nil && !plan.IsSameCA(string(ca), kept) {
+			continue
+		}
+		output, err := a.run(ctx, m.Name, plan.Call(append([]string{"contents"}, slices.Collect(maps.Values(there))...)...), nil)
+		if err != nil {
+			return fmt.Errorf("cannot read the secrets on %s: %w", m.Name, err)
+		}
+		contents := plan.ParseContents(output)
+		for here, path := range there {
+			if content, has := contents[path]; has {
+				a.borrowed[here] = content
+			}
+		}
+	}
+	return nil
 }
 
-func (d *Directory) renewOperator(always bool) error {
-	files := d.Operator()
-	if pair, err := tls.LoadX509KeyPair(files.Cert, files.Key); !always && err == nil && time.Until(pair.Leaf.NotAfter) > plan.RenewBefore {
-		return nil
+// read returns a secret, or a file that a setting names.
+func (d *Directory) read(path string) ([]byte, error) {
+	if content, isBorrowed := d.borrowed[path]; isBorrowed {
+		return []byte(content), nil
 	}
-	issued, err := d.issue(d.secret(""), operator)
-	for _, file := range issued {
-		err = cmp.Or(err, durable.WriteFile(file.Path, []byte(file.Content)))
-	}
-	return err
+	return ReadFile(path, FileSizeMax)
 }
 
-// issue returns a new key and its certificate, in that order, as files of a directory.
-func (d *Directory) issue(directory string, request pki.Request) ([]plan.File, error) {
-	certificate, key, err := pki.IssuePEM(d.secret(""), request, time.Now())
-	if err != nil {
-		return nil, err
-	}
-	name := directory + "/" + request.FileName()
-	return []plan.File{{Path: name + pki.KeySuffix, Content: string(key)}, {Path: name + ".pem", Content: string(certificate)}}, nil
-}
-
-// layout reads the secrets and the files that settings name, and issues certificates for machines. It never makes a secret again:
-// the cluster could not use it.
-func (d *Directory) layout(machines []spec.Machine) (*plan.Layout, error) {
-	l := &plan.Layout{Spec: d.Spec, Copies: map[string]string{}, Certificates: map[string][]plan.File{}}
+// layout reads the secrets and the files that settings name. It never makes a secret again: the cluster could not use it.
+func (d *Directory) layout() (*plan.Layout, error) {
+	l := &plan.Layout{Spec: d.Spec, Copies: map[string]string{}}
 	err := cmp.Or(d.readSecret(pki.CAName, &l.CA), d.readSecret(sealKeyName, &l.SealKey))
 	if len(d.Sections[spec.Archive]) > 0 {
 		err = cmp.Or(err, d.readSecret(archiveKeyName, &l.ArchiveKey))
@@ -119,23 +130,11 @@ func (d *Directory) layout(machines []spec.Machine) (*plan.Layout, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w; restore %s from your copy, or see docs/operating/security.md", err, SecretsDir)
 	}
-	if err := cmp.Or(d.readVariables(l), d.readCopies(l)); err != nil {
-		return nil, err
-	}
-	for _, m := range machines {
-		for _, role := range []transport.Role{transport.RoleMember, transport.RoleNode, transport.RoleProxy} {
-			files, err := d.issue(plan.TLSDir, pki.Request{Role: role, Name: m.Name, Hosts: []string{m.Address}, Days: pki.DaysLeafDefault})
-			if err != nil {
-				return nil, err
-			}
-			l.Certificates[m.Name] = append(l.Certificates[m.Name], files...)
-		}
-	}
-	return l, nil
+	return l, cmp.Or(d.readVariables(l), d.readCopies(l))
 }
 
 func (d *Directory) readSecret(name string, text *string) error {
-	content, err := ReadFile(d.secret(name), FileSizeMax)
+	content, err := d.read(d.secret(name))
 	if err == nil {
 		content, err = textfile.Decode(content)
 	}
@@ -149,9 +148,13 @@ func (d *Directory) readVariables(l *plan.Layout) error {
 	if err := d.readSecret(VariablesName, &l.Variables); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	variables, err := plan.ParseVariables(l.Variables)
+	if _, isBorrowed := d.borrowed[d.secret(VariablesName)]; err != nil && !isBorrowed {
+		return fmt.Errorf("%s: %w", d.secret(VariablesName), err)
+	}
 	passed := d.Sections[spec.Node].Find("env")
 	for _, name := range passed.Values {
-		if !strings.Contains(name, "=") && !strings.Contains("\n"+l.Variables, "\n"+name+"=") {
+		if _, isSet := variables[name]; !isSet && !strings.Contains(name, "=") {
 			return spec.Mistake(passed.Line, "env: %s has no line %s=VALUE", d.secret(VariablesName), name)
 		}
 	}
@@ -164,12 +167,21 @@ func (d *Directory) readCopies(l *plan.Layout) error {
 			if !setting.IsCopied {
 				continue
 			}
-			content, err := ReadFile(d.Path(setting.Values[0]), FileSizeMax)
+			content, err := d.read(d.Path(setting.Get()))
 			if err != nil {
 				return spec.Mistake(setting.Line, "%s: %w", setting.Name, err)
 			}
-			l.Copies[setting.Values[0]] = string(content)
+			l.Copies[setting.Get()] = string(content)
 		}
 	}
 	return nil
+}
+
+// modified returns when one of the directory's files was last written, or zero.
+func (d *Directory) modified(name string) time.Time {
+	info, err := os.Stat(d.Path(name))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
 }

@@ -29,13 +29,16 @@ func initialized(t *testing.T) *Directory {
 func TestCertificatesAreRenewedNearTheirEnd(t *testing.T) {
 	d := initialized(t)
 	layout := func() *plan.Layout {
-		l, err := d.layout(d.Machines)
+		l, err := d.layout()
+		if err == nil {
+			err = d.certify(l, d.Machines, d.issue)
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		return l
 	}
-	facts := "time 0\nhas systemd\nidentity m1\ndata control\n"
+	facts := "time 0\nhas systemd\nidentity m1 at 127.0.0.1\ndata control\n"
 	files, _ := layout().Files(d.Machines[0], d.Machines)
 	for _, file := range files {
 		facts += fmt.Sprintf("file %s  %s\n", plan.Digest([]byte(file.Content)), file.Path)

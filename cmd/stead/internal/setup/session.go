@@ -2,15 +2,12 @@ package setup
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	_ "embed"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
-	"os/exec"
 	"strconv"
 	"strings"
 	"time"
@@ -22,26 +19,15 @@ import (
 //go:embed session.sh
 var sessionScript string
 
-// loginCommand runs the first line of its input as root. It means the same in all login shells.
-const loginCommand = `sh -c 'read -r s; s=$(echo $s | base64 -d); [ $(id -u) = 0 ] && exec sh -c "$s"; exec sudo -n sh -c "$s"'`
-
 const (
-	lockWaitMax  = 2 * time.Minute // for the last script of an interrupted apply
-	closeWait    = 5 * time.Second
-	responseMax  = 16 << 20 // bytes
-	exitSSHFails = 255
+	lockWaitMax = 2 * time.Minute // for the last script of an interrupted apply
+	responseMax = 16 << 20        // bytes
 )
 
-// errUnreachable means that ssh itself has failed.
-var errUnreachable = errors.New("ssh has failed")
-
-// session is a root shell on a machine, through one ssh process. It holds the machine's lock.
+// session is a shell that runs the scripts of an apply. It holds the machine's lock.
 type session struct {
-	ssh       *exec.Cmd
-	requests  io.WriteCloser
-	output    io.ReadCloser
+	*shell
 	responses *bufio.Scanner // of output
-	stderr    bytes.Buffer   // valid after close
 	said      string         // by the last script, to stderr
 }
 
@@ -65,40 +51,15 @@ func gist(err error) string {
 	return strings.TrimPrefix(text[strings.LastIndexByte(text, '\n')+1:], "stead: ")
 }
 
-// sshArguments end with the destination.
-func sshArguments(m spec.Machine, options ...string) []string {
-	user, host, port := m.Login()
-	if port != "" {
-		options = append(options, "-p", port)
-	}
-	return append(options, "--", user+host)
-}
-
-// HostOf returns the host name for which a login stands in the user's ssh configuration, or "". It contacts no machine.
-func HostOf(ctx context.Context, m spec.Machine) string {
-	settings, _ := exec.CommandContext(ctx, "ssh", sshArguments(m, "-G")...).Output()
-	_, rest, _ := strings.Cut("\n"+string(settings), "\nhostname ")
-	host, _, _ := strings.Cut(rest, "\n")
-	return host
-}
-
-// openSession starts ssh. The first script shows whether that has worked.
-func openSession(m spec.Machine, lockWait time.Duration) (s *session, err error) {
-	args := sshArguments(m, "-T", "-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=15", "-o", "RemoteCommand=none")
-	s = &session{ssh: exec.Command("ssh", append(args, loginCommand)...)}
-	s.ssh.Stderr, s.ssh.WaitDelay = &s.stderr, time.Second // a ControlMaster may keep stderr open
-	if s.requests, err = s.ssh.StdinPipe(); err != nil {
+// openSession starts ssh. The first script shows whether that has worked. The history has the actor's name for the scripts' commands.
+func openSession(m spec.Machine, actor string, lockWait time.Duration) (*session, error) {
+	script := fmt.Sprintf("lock_wait=%.0f actor=%s%s", lockWait.Seconds(), plan.Call(actor), sessionScript)
+	started, err := startShell(m, script, "-o", "ConnectTimeout=8", "-o", "ServerAliveInterval=15")
+	if err != nil {
 		return nil, err
 	}
-	if s.output, err = s.ssh.StdoutPipe(); err != nil {
-		return nil, err
-	}
-	if err := s.ssh.Start(); err != nil {
-		return nil, fmt.Errorf("cannot run ssh: %w", err)
-	}
-	s.responses = bufio.NewScanner(s.output)
+	s := &session{shell: started, responses: bufio.NewScanner(started.output)}
 	s.responses.Buffer(nil, responseMax)
-	fmt.Fprintln(s.requests, encode(fmt.Sprintf("lock_wait=%.0f\n%s", lockWait.Seconds(), sessionScript)))
 	return s, nil
 }
 
@@ -107,7 +68,7 @@ func (s *session) run(ctx context.Context, script string, input []byte) (string,
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
 	}
-	defer context.AfterFunc(ctx, func() { _, _, _ = s.ssh.Process.Kill(), s.requests.Close(), s.output.Close() })()
+	defer context.AfterFunc(ctx, s.kill)()
 	fmt.Fprintln(s.requests, len(input), encode(plan.Library+script))
 	_, _ = s.requests.Write(input) // if ssh has ended, no response follows
 	for s.responses.Scan() {
@@ -127,23 +88,5 @@ func (s *session) run(ctx context.Context, script string, input []byte) (string,
 		return string(stdout), nil
 	}
 	s.close()
-	switch said := strings.TrimSpace(strings.ReplaceAll(s.stderr.String(), "\r", "")); {
-	case ctx.Err() != nil:
-		return "", context.Cause(ctx)
-	case s.ssh.ProcessState.ExitCode() == exitSSHFails:
-		return "", fmt.Errorf("%w: %s", errUnreachable, said)
-	case s.ssh.ProcessState.ExitCode() != plan.ExitAgain && strings.Contains(said, "sudo"):
-		return "", fmt.Errorf("the user must be root, or have sudo without a password: %s", said)
-	default:
-		return "", errors.New(cmp.Or(said, "the shell has ended"))
-	}
+	return "", s.failure(ctx)
 }
-
-// close may be called again.
-func (s *session) close() {
-	_ = s.requests.Close()
-	defer time.AfterFunc(closeWait, func() { _ = s.ssh.Process.Kill() }).Stop()
-	_ = s.ssh.Wait() // run has reported what matters
-}
-
-func encode(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }

@@ -1,4 +1,4 @@
-# The other end of a session, as root. $lock_wait is set before this text. A request is a line "SIZE SCRIPT" and SIZE bytes of input; a
+# The other end of a session, as root. $lock_wait and $actor are set before this text. A request is a line "SIZE SCRIPT" and SIZE bytes of input; a
 # response is a line "stead-setup:CODE:STDOUT:STDERR". Texts are in base64. A request that is cut off does not run.
 export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C
 for name in $(env | grep -oE '^(STEAD|AWS)_\w+'); do unset "$name"; done
@@ -13,7 +13,7 @@ home=/var/lib/stead-setup
 trap 'rm -rf $home' EXIT
 trap exit HUP PIPE TERM
 rm -rf $home && mkdir $home && cd $home || exit
-export STEAD_TLS_DIR=$home
+export STEAD_TLS_DIR=$home STEAD_ACTOR="$actor"
 umask 022
 while read -r size script; do
 	head -c "$size" >input && [ "$(wc -c <input)" = "$size" ] && printf %s "$script" | base64 -d >script || exit

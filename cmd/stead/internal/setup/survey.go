@@ -10,66 +10,102 @@ import (
 	"strings"
 	"time"
 
-	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
-	"github.com/stead-io/stead/cmd/stead/pki"
+	"github.com/stead-io/stead/internal/archive"
 )
 
-// visitor is the certificate with which scripts speak to the cluster, so that this computer needs no route to it. A machine has the
-// certificate only during a session.
-var visitor = pki.Request{Role: transport.RoleOperator, Name: "setup", Days: 2}
-
-// connect opens the sessions one after another, because ssh may ask questions. The order is that of the names, so that two applies
-// cannot wait for each other's locks.
-func (a *applier) connect(ctx context.Context) error {
-	files, err := a.issue(".", visitor)
-	if err != nil {
+// survey learns all that a plan follows from, except what the cluster says. The machines know more than the directory: which others
+// have left the file, what was applied last, and the secrets that a clone lacks.
+func (a *applier) survey(ctx context.Context) (err error) {
+	a.input = plan.Input{
+		Layout: &plan.Layout{Spec: a.Spec}, Archive: a.Archive, Renews: a.RenewCertificates, Recovers: a.Recover,
+		Person: a.Person, Now: time.Now(), Modified: a.modified, Facts: map[string]*plan.Facts{}, Packages: map[string]plan.Package{},
+	}
+	if err := a.connectAll(ctx); err != nil {
 		return err
 	}
-	greeting := plan.Put(append(files, plan.File{Path: "./" + pki.CAName, Content: a.input.CA})) + "chmod 600 ./*.pem\n"
-	for _, m := range slices.SortedFunc(slices.Values(a.all()), func(a, b spec.Machine) int { return cmp.Compare(a.Name, b.Name) }) {
-		isLeaving := !spec.Includes(a.Machines, m.Name)
-		if isLeaving && slices.ContainsFunc(a.Machines, func(next spec.Machine) bool { return next.Address == m.Address || next.SSH == m.SSH }) {
-			continue // another machine has taken its place
+	if err := a.borrow(ctx); err != nil {
+		return err
+	}
+	if a.input.Layout, err = a.layout(); err != nil {
+		return err
+	}
+	for _, m := range a.Machines {
+		if err := a.input.CheckOwner(m, a.input.Facts[m.Name]); err != nil {
+			return fmt.Errorf("cannot use %s: %w", m.SSH, err)
 		}
-		s, err := openSession(m, min(lockWaitMax, a.Timeout/2))
-		if err != nil {
-			return err
-		}
-		a.sessions[m.Name] = s
-		if _, err = a.run(ctx, m.Name, "", nil); err == nil { // the login must not count when clocks are compared
-			err = a.admit(ctx, m, greeting)
-		}
-		switch {
-		case isLeaving && (errors.Is(err, errUnreachable) || errors.As(err, new(strangerError))):
-			a.say("%s is left as it is: %v", m.Name, err)
-			s.close()
-			delete(a.sessions, m.Name)
-		case errors.Is(err, errUnreachable):
+	}
+	a.adoptRecord()
+	a.input.WasFounded, a.input.ClusterID, a.input.Rebuilds = a.record.Founded, a.record.Cluster, a.NewCluster || a.record.Rebuilds
+	a.input.Leaving = slices.DeleteFunc(slices.Clone(a.record.Machines), func(m spec.Machine) bool { return spec.Includes(a.Machines, m.Name) })
+	if err := a.connectLeaving(ctx); err != nil {
+		return err
+	}
+	if err := cmp.Or(a.readArchiveKey(), a.readPackages(), a.updateCA()); err != nil {
+		return err
+	}
+	return a.handOutCertificates(ctx)
+}
+
+// connectAll opens the sessions one after another, because ssh may ask questions. The order is that of the names, so that two applies
+// cannot wait for each other's locks.
+func (a *applier) connectAll(ctx context.Context) error {
+	for _, m := range slices.SortedFunc(slices.Values(a.Machines), func(a, b spec.Machine) int { return cmp.Compare(a.Name, b.Name) }) {
+		if err := a.connect(ctx, m); errors.Is(err, errUnreachable) {
 			return fmt.Errorf("cannot reach %s at %s: %w\nif the machine is lost, take it out of %s", m.Name, m.SSH, err, spec.FileName)
-		case err != nil:
+		} else if err != nil {
 			return fmt.Errorf("cannot use %s: %w", m.SSH, err)
 		}
 	}
 	return nil
 }
 
-// strangerError means that a login leads to a machine of someone else.
-type strangerError struct{ error }
+// connectLeaving leaves out machines that are gone, and logins that lead to a machine of someone else by now.
+func (a *applier) connectLeaving(ctx context.Context) error {
+	for _, m := range a.input.Leaving {
+		if slices.ContainsFunc(a.Machines, func(next spec.Machine) bool { return next.Address == m.Address || next.SSH == m.SSH }) {
+			continue // another machine has taken its place
+		}
+		err := a.connect(ctx, m)
+		if err == nil {
+			err = a.input.CheckOwner(m, a.input.Facts[m.Name])
+		} else if !errors.Is(err, errUnreachable) {
+			return fmt.Errorf("cannot use %s: %w", m.SSH, err)
+		}
+		if err != nil {
+			a.say("%s is left as it is: %v", m.Name, err)
+			a.sessions[m.Name].close()
+			delete(a.sessions, m.Name)
+			delete(a.input.Facts, m.Name)
+		}
+	}
+	return nil
+}
 
-// admit gives a machine the visitor's certificate, unless it is a stranger.
-func (a *applier) admit(ctx context.Context, m spec.Machine, greeting string) error {
-	facts, err := a.askMachine(ctx, m)
+func (a *applier) connect(ctx context.Context, m spec.Machine) error {
+	defer time.AfterFunc(noticeAfter, func() { a.say("waiting for %s at %s", m.Name, m.SSH) }).Stop()
+	s, err := openSession(m, a.Person, min(lockWaitMax, a.Timeout/2))
 	if err != nil {
 		return err
 	}
-	if err := a.input.CheckOwner(m, facts); err != nil {
-		return strangerError{err}
+	a.sessions[m.Name] = s
+	if _, err = a.run(ctx, m.Name, "", nil); err == nil { // the login must not count when clocks are compared
+		a.input.Facts[m.Name], err = a.askMachine(ctx, m)
 	}
-	a.input.Facts[m.Name] = facts
-	_, err = a.run(ctx, m.Name, greeting, nil)
 	return err
+}
+
+func (a *applier) readArchiveKey() error {
+	if a.Archive.URL == "" {
+		return nil
+	}
+	key, err := archive.ParseKey(a.input.ArchiveKey)
+	if err != nil {
+		return fmt.Errorf("cannot read %s: %w", a.secret(archiveKeyName), err)
+	}
+	a.input.ArchiveKeyIDs = key.IDs()
+	return nil
 }
 
 func (a *applier) askMachine(ctx context.Context, m spec.Machine) (*plan.Facts, error) {

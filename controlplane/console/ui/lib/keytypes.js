@@ -6,16 +6,17 @@
  * @typedef {{ keys: KeySummary[], next?: string, total?: { keys: number, bytes: number }, missing?: MissingSlots[] }} KeyPage
  *
  * @typedef {{ key?: string, status: string, since: string, until: string, offences?: number, node: string, reason: string,
- *   by_operator?: boolean }} Restriction
+ *   by_operator?: boolean, message?: string }} Restriction
  * @typedef {{ name: string, at?: string, method?: string, path: string, status: string, error?: string, every?: number, cron?: string,
  *   time_zone?: string }} KeyAlarm
  * @typedef {KeySummary & { has_state: boolean, files: { name: string, kind: string, bytes: number }[], more_files?: number,
  *   replicas: { node: string, status: string, primary: boolean, in_sync: boolean }[], alarms: KeyAlarm[], more_alarms?: boolean,
- *   domains?: { host: string, state: string, expires?: string, problem?: string }[],
+ *   domains?: { host: string, redirect?: string, state: string, expires?: string, problem?: string }[],
  *   process?: { awake: boolean, pid?: number, started?: string, memory_bytes?: number, crashes: number,
  *     settings?: { program?: string, release?: number, next?: number, pinned?: number, env?: string[], always_awake?: boolean } },
  *   minutes: { start: string, requests: number, refused: number }[] }} KeyDetail
- * @typedef {{ lines: { time: string, text: string }[], node: string }} KeyLog
+ * @typedef {{ time: string, text: string, release?: number, event?: string }} KeyLogLine
+ * @typedef {Record<'requests' | 'bytes_in' | 'bytes_out' | 'awake_seconds' | 'cpu_seconds' | 'stored_bytes', number[]>} KeyUsage  by day
  *
  * @typedef {{ rate?: string, concurrency?: number, bytes?: number, memory?: number, processes?: number }} Limits
  *   "none" and -1: no limit, whatever the default

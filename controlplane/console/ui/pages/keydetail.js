@@ -1,9 +1,9 @@
-// One key: its size, traffic, limits, replicas, files, alarms, program and history, and what an operator can do with it.
+// One key: its size, traffic, limits, replicas, files, alarms, program, usage, log and history, and what an operator can do with it.
 
-import { ask, get } from '../lib/api.js'
+import { get } from '../lib/api.js'
 import { keyPieces } from '../lib/escapes.js'
 import { clock } from '../lib/format.js'
-import { keyOf, keyQuery } from '../lib/keys.js'
+import { keyOf } from '../lib/keys.js'
 import { Reading } from '../lib/reading.js'
 import { h } from '../lib/view.js'
 import { propose } from '../parts/dialog.js'
@@ -11,15 +11,15 @@ import { erasures } from '../parts/erasures.js'
 import { copy, deletion, detailOf, erasure } from '../parts/keychanges.js'
 import { keyHistory } from '../parts/keyhistory.js'
 import { limit, limitList, limitsOf, suspend } from '../parts/keylimits.js'
-import { alarmSection, fileSection, hostSection, keyFigures, logLines, processSection, replicaSection, section } from '../parts/keysections.js'
+import { keyLog } from '../parts/keylog.js'
+import { alarmSection, fileSection, hostSection, keyFigures, processSection, replicaSection, section } from '../parts/keysections.js'
+import { keyUsage } from '../parts/keyusage.js'
 import { onlyOperators, problemNote } from '../parts/problem.js'
 import { resume } from '../parts/suspended.js'
 import { keyName, keyTitle, nameLengthMax, userText, wholeKey } from '../parts/usertext.js'
 
 /** @typedef {import('../lib/keytypes.js').KeyDetail} KeyDetail */
 /** @typedef {import('../lib/keytypes.js').Restriction} Restriction */
-
-const linesShown = 50
 
 /**
  * The members know limits and suspensions. So the page has these also if the key's node is down, or its service does not know its keys.
@@ -30,14 +30,14 @@ export function keyDetail(app, _, query) {
   if (!key) return { title: 'No such key', view: () => [h('h1', { tabindex: -1 }, 'No such key'), h('p', null, 'The address names no key.')] }
   /** @type {Reading<{ found: KeyDetail | null }>} */
   const detail = new Reading(() => app.update())
-  /** @type {Reading<import('../lib/keytypes.js').KeyLog>} */
-  const log = new Reading(() => app.update())
   /** @type {import('../lib/keytypes.js').LimitList | undefined} */
   let limits
   /** @type {Restriction | undefined} */
   let restriction
   const pending = erasures(app, key)
   const history = keyHistory(app, key)
+  const usage = keyUsage(app, key)
+  const log = keyLog(app, key)
   return {
     title: `Key ${keyTitle(key)}`,
     polls: true,
@@ -49,14 +49,18 @@ export function keyDetail(app, _, query) {
       limits = list
       restriction = keys.find((/** @type {Restriction} */ one) => one.key === key)
     },
-    close() { detail.stop(); log.stop(); history.close() },
-    view: () => [h('h1', { tabindex: -1 }, 'Key ', keyName(key)), app.operator ? describe(detail.value?.found) : onlyOperators(app, 'keys')],
+    close() { detail.stop(); usage.close(); log.close(); history.close() },
+    view: () => [h('h1', { tabindex: -1 }, 'Key ', keyName(key)), app.operator ? describe(detail.value?.found) : onlyOperators(app, 'keys, their usage and their logs')],
   }
 
   async function readFromNode() {
     await detail.renew(async signal => ({ found: await detailOf(key, signal) }))
-    if (detail.value || detail.problem) history.refresh(String(detail.value?.found?.has_state))
-    if (detail.value?.found?.process) await log.renew(signal => ask('keys/logs', { ...Object.fromEntries(keyQuery(key)), limit: linesShown }, signal))
+    if (!detail.value && !detail.problem) return
+    const found = detail.value?.found
+    history.refresh(String(found?.has_state))
+    if (found?.has_state && !found.process) return // the cluster has no --per-key
+    usage.refresh(String(found?.has_state))
+    if (found?.process || usage.isCounted() || log.hasBegun()) log.refresh()
   }
 
   /** @param {KeyDetail | null | undefined} found  undefined: the node has not said */
@@ -72,19 +76,21 @@ export function keyDetail(app, _, query) {
         pending.view()),
       buttons(found),
       found && keyFigures(found, now),
+      usage.view(),
+      log.view(),
       h('div', { key: 'columns', class: 'columns' }, limits && section('Limits', limitList(limits)), found && replicaSection(found)),
       found && [hostSection(found), fileSection(found), alarmSection(found, now), processSection(found, now)],
       history.view(),
-      found?.process && section('Output', problemNote(app, log.problem), log.value && logLines(key, log.value)),
     ]
   }
 
   /** @param {Restriction} restriction */
-  function restrictionNote({ status, by_operator, since, until, reason }) {
+  function restrictionNote({ status, by_operator, since, until, reason, message }) {
     const at = (/** @type {string} */ time) => clock(new Date(time), app.live.now())
     const what = by_operator ? `An operator has suspended this key at ${at(since)}`
       : status === 'suspended' ? `This key is suspended until ${at(until)}` : `This key is a suspect until ${at(until)}`
-    return h('p', { class: `note ${status === 'suspended' ? 'bad' : 'warn'}` }, what, reason ? [': ', userText(reason)] : '.')
+    return h('p', { class: `note ${status === 'suspended' ? 'bad' : 'warn'}` }, what, reason ? [': ', userText(reason)] : '.',
+      message ? [' — visitors see: ', userText(message)] : '')
   }
 
   /** @param {KeyDetail | null | undefined} found */

@@ -1,11 +1,12 @@
 // The sections of a key's page.
 
-import { clock, count, counted, duration, size, timeOfDay } from '../lib/format.js'
+import { clock, count, counted, duration, size } from '../lib/format.js'
 import { keyArguments } from '../lib/keys.js'
 import { h } from '../lib/view.js'
 import { facts } from './facts.js'
 import { nodeLink, slotLink } from './links.js'
 import { mark } from './mark.js'
+import { problemNote } from './problem.js'
 import { table } from './table.js'
 import { figure } from './traffic.js'
 import { userText } from './usertext.js'
@@ -22,6 +23,15 @@ const moods = { up: 'good', suspect: 'warn', down: 'bad', waiting: 'off', late: 
  * @param {...import('../lib/view.js').Content} content
  */
 export const section = (title, ...content) => h('section', { key: title }, h('h2', null, title), content)
+
+/**
+ * Why a section lacks what the key's node has, if it does. The top of the page has the details about a node that is down.
+ * @param {import('../app.js').App} app
+ * @param {import('../lib/api.js').Problem | null} problem
+ * @param {string} what
+ */
+export const missingNote = (app, problem, what) =>
+  problem?.code === 'owner_down' ? h('p', { class: 'note warn' }, `The key's node does not respond. Its ${what} appears here when it does.`) : problemNote(app, problem)
 
 /**
  * @param {KeyDetail} detail
@@ -43,7 +53,7 @@ const certificateMoods = { valid: 'good', waiting: 'warn', expiring: 'warn', fai
 export const hostSection = ({ domains }) => domains && section('Hosts',
   table({
     label: 'Hosts', rows: domains, key: ({ host }) => host, columns: [
-      { name: 'Host', cell: ({ host }) => host },
+      { name: 'Host', cell: ({ host, redirect }) => redirect ? `${host} → ${redirect}` : host },
       { name: 'Certificate', cell: ({ state }) => mark(certificateMoods[state] ?? 'off', state) },
       { name: 'Expires', cell: ({ expires }) => expires?.slice(0, 10) ?? '–' },
       { name: 'Problem', cell: ({ problem }) => userText(problem ?? '') },
@@ -111,14 +121,3 @@ export const processSection = ({ process }, now) => process && section('Process'
   ['Memory', process.memory_bytes && size(process.memory_bytes)],
   ['Has failed', process.crashes && mark('warn', counted(process.crashes, 'time'))],
 ]))
-
-/**
- * The newest line is first, so that it is in view without scrolling.
- * @param {string} key
- * @param {import('../lib/keytypes.js').KeyLog} log
- */
-export const logLines = (key, { lines, node }) => lines?.length ? [
-  h('ol', { class: 'log', tabindex: 0, 'aria-label': 'Output, the newest line first' }, lines.toReversed().map(({ time, text }) =>
-    h('li', null, h('time', { datetime: time, title: time }, timeOfDay(new Date(time))), userText(text)))),
-  h('p', { class: 'quiet' }, 'The last lines on ', nodeLink(node), ', the newest first. For more: ', h('code', null, `stead keys logs ${keyArguments(key)}`)),
-] : h('p', { class: 'quiet' }, 'The program has written nothing on ', nodeLink(node), '.')

@@ -24,9 +24,10 @@ export function figures(now, course = []) {
  * @param {string} value
  * @param {number[]} course
  * @param {string | false} [remark]
+ * @param {(course: number[]) => import('../lib/view.js').Content} [plot]
  */
-export function figure(name, value, course, remark) {
-  return h('div', null, h('dt', null, name), h('dd', null, value, remark && h('small', null, remark)), course.length > 0 && line(course))
+export function figure(name, value, course, remark, plot = line) {
+  return h('div', null, h('dt', null, name), h('dd', null, value, remark && h('small', null, remark)), course.length > 0 && plot(course))
 }
 
 const [width, height] = [100, 24]

@@ -79,6 +79,9 @@ spec:
             {{- if not .Values.tls.enabled }}
             - --insecure
             {{- end }}
+            {{- if .Values.proxies.errorPages }}
+            - --error-pages=/etc/stead/pages
+            {{- end }}
             {{- range .Values.proxies.args }}
             - {{ . | quote }}
             {{- end }}
@@ -106,10 +109,17 @@ spec:
             {{- if .Values.proxies.tlsSecret }}
             - {name: clients, mountPath: /etc/stead/clients, readOnly: true}
             {{- end }}
+            {{- if .Values.proxies.errorPages }}
+            - {name: pages, mountPath: /etc/stead/pages, readOnly: true}
+            {{- end }}
       volumes:
         - {name: data, emptyDir: {}}
         {{- include "stead.tlsVolume" (list . "tls" "proxy" "${POD_NAME}" "proxy") | nindent 8 }}
         {{- with .Values.proxies.tlsSecret }}
         - name: clients
           secret: {secretName: {{ . }}, defaultMode: 0440}
+        {{- end }}
+        {{- with .Values.proxies.errorPages }}
+        - name: pages
+          configMap: {name: {{ . | quote }}}
         {{- end }}

@@ -43,12 +43,18 @@ type Request struct {
 	Hold *nodesvc.Hold
 
 	// A keeper that runs a service for each key sets these in Begin. Target is where the service listens. Ending is closed when it is to
-	// stop, which ends sockets, event streams and polls as a move does. CatchUp returns when what the service has written is replicated:
-	// an upload waits for it now and then, so that its response has little left to wait for.
-	Target  upstream.Target
-	Ending  <-chan struct{}
-	CatchUp func()
+	// stop, which ends sockets, event streams and polls as a move does. Pace gets each part of the body before the service
+	// does, and may hold it back. It may be called at the same time as the methods of the Visit, and after them.
+	Target upstream.Target
+	Ending <-chan struct{}
+	Pace   func(part []byte)
+	// Meter may be set in Begin too.
+	Meter Meter
 }
+
+// A Meter counts a request when the service's response begins to leave, and the bytes of both bodies or of a socket. So it does not count
+// an attempt that is repeated. The gate calls it before Visit.Leave, and from several goroutines.
+type Meter interface{ Count(requests, in, out int64) }
 
 // IsSafe reports whether the request's method changes nothing (RFC 9110, section 9.2.1), so that it may be sent again.
 func (r *Request) IsSafe() bool { return wire.IsSafeMethod(r.HTTP.Method) }

@@ -20,6 +20,7 @@ type passage struct {
 
 	visits  []visit
 	outcome Outcome
+	upload  *upload                // nil: the body is not watched
 	delay   *nodesvc.HandoverDelay // nil: the request cannot become a socket with a grace
 
 	forwarded context.Context // of the request to the service
@@ -200,6 +201,18 @@ func (p *passage) afterPartial(failed int, err error) error {
 		}
 	}
 	return err
+}
+
+// count tells the Meter of bytes for the client, and of those that have come from the client since the last call.
+func (p *passage) count(requests, out int) {
+	if p.Meter == nil {
+		return
+	}
+	var in int64
+	if p.upload != nil {
+		in = p.upload.uncounted.Swap(0)
+	}
+	p.Meter.Count(int64(requests), in, int64(out))
 }
 
 // leave ends the visits, and releases the slot. Calls after the first do nothing.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/public"
 )
 
 const (
@@ -170,17 +171,27 @@ func (r *Response) release(flush bool) error {
 	return http.NewResponseController(r.client).Flush()
 }
 
-// send passes on what was delayed. The keepers have settled.
-func (r *Response) send() error {
+// begin passes on the header, unless the client has it, and counts what is delayed. The keepers have settled.
+func (r *Response) begin() {
+	requests := 0
 	if r.state != released {
+		isOwn := r.state == broken
 		for _, response := range r.interims {
 			r.sendInterim(response)
 		}
 		maps.Copy(r.client.Header(), r.header)
 		r.state = released
 		r.client.WriteHeader(r.status)
+		if requests = 1; r.passage.Meter != nil && (isOwn || public.IsRedirected(r.client)) {
+			r.passage.Meter = nil
+		}
 	}
-	if len(r.body) == 0 {
+	r.passage.count(requests, len(r.body))
+}
+
+// send passes on what was delayed. The keepers have settled.
+func (r *Response) send() error {
+	if r.begin(); len(r.body) == 0 {
 		return nil
 	}
 	_, err := r.client.Write(r.body)
@@ -210,6 +221,10 @@ func (r *Response) finish(complete bool) error {
 		r.interims = nil
 	default:
 		p.outcome = Responded
+	}
+	if p.Meter != nil { // it counts only until the visit has left
+		r.begin()
+		p.Meter = nil
 	}
 	p.leave()
 	if err := r.send(); !errors.Is(err, nodesvc.ErrDirectTransfer) {

@@ -45,6 +45,7 @@ func (r *Response) Switch(service net.Conn, early []byte) (*Socket, bool) {
 	}
 	r.state = switched
 	p.begin(true)
+	p.count(1, 0)
 	return s, true
 }
 
@@ -65,12 +66,22 @@ func (s *Socket) Read(data []byte) (int, error) {
 		return 0, err
 	}
 	if s.err = s.passage.settle(); s.err == nil {
+		s.passage.count(0, n)
 		return n, err
 	}
 	if s.Refused != nil {
 		s.Refused()
 	}
 	return 0, s.err
+}
+
+// Write implements net.Conn.
+func (s *Socket) Write(data []byte) (int, error) {
+	n, err := s.Conn.Write(data)
+	if meter := s.passage.Meter; meter != nil {
+		meter.Count(0, int64(n), 0)
+	}
+	return n, err
 }
 
 // CloseWrite ends the stream to the service, which may still send.

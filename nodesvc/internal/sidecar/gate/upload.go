@@ -9,38 +9,34 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// uploadStep is how many bytes of a body the service gets between two calls of Request.CatchUp.
-const uploadStep = 16 << 20
-
 var errUploadCut = api.NewProblem(api.CodeOutcomeUnknown, "the key's program had to stop before the whole body had arrived")
 
 // upload is the body of a request to a service that may have to stop. Other keys of its slot may wait for that.
 type upload struct {
 	io.ReadCloser
-	catchUp    func()
-	unpaced    int   // bytes since its last call
+	pace       func(part []byte)
 	left       int64 // bytes; negative: that is not known
 	hasArrived atomic.Bool
+	uncounted  atomic.Int64 // bytes
 }
 
 // Read implements io.Reader.
 func (u *upload) Read(to []byte) (int, error) {
-	if u.unpaced >= uploadStep {
-		u.unpaced = 0
-		u.catchUp()
-	}
 	n, err := u.ReadCloser.Read(to)
-	u.unpaced += n
 	if u.left -= int64(n); u.left == 0 || err != nil {
 		u.hasArrived.Store(true)
+	}
+	if n > 0 {
+		u.uncounted.Add(int64(n))
+		u.pace(to[:n])
 	}
 	return n, err
 }
 
 // watchUpload has a request end lastBytesTime after Ending, unless its body has arrived by then. The caller stops the timer.
 func (p *passage) watchUpload(r *http.Request) *time.Timer {
-	body := &upload{ReadCloser: r.Body, catchUp: p.CatchUp, left: r.ContentLength}
-	r.Body = body
+	body := &upload{ReadCloser: r.Body, pace: p.Pace, left: r.ContentLength}
+	r.Body, p.upload = body, body
 	return time.AfterFunc(pollWatchDelay, func() {
 		p.after(p.Ending, nil, func() {
 			p.afterLastBytes(func() {

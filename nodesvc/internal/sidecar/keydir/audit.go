@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -52,6 +51,7 @@ type auditStep struct {
 	files     *keystate.Directory
 	cut       func() error
 	isRunning bool
+	glance    glance
 	left      int64 // bytes
 	isProven  bool  // the difference is one of a database, whose capture has looked since
 }
@@ -93,7 +93,7 @@ func (d *Directory) Audit(cut func() error, isRunning bool) (isDone bool, err er
 	isDone = true
 	isAudited, err := d.host.config.Audits.Step(d.auditName(), func(round *audit.Round) (bool, error) {
 		if round.Progress == nil {
-			round.Progress = &walk{paths: append(slices.Collect(maps.Keys(d.index.entries)), ".")}
+			round.Progress = &walk{paths: append(d.index.pathsByDirectory(), ".")}
 		}
 		s := auditStep{Directory: d, walk: round.Progress.(*walk), round: round, cut: cut, isRunning: isRunning, left: audit.StepSize}
 		err := s.run()
@@ -111,6 +111,7 @@ func (s *auditStep) run() (err error) {
 		return err
 	}
 	defer s.files.Close()
+	defer func() { s.glance.dir.Close() }()
 	if err := s.Check(); err != nil {
 		return errors.Join(audit.ErrLater, s.cut())
 	}
@@ -138,6 +139,9 @@ func (s *auditStep) run() (err error) {
 
 // compare compares the next part of a path with the store, and reports whether it was the last one.
 func (s *auditStep) compare(name string) (isDone bool, err error) {
+	if s.isAsAudited(name) {
+		return true, nil
+	}
 	s.left -= pathCost
 	wanted, isStored := s.index.entries[name]
 	base, suffix := splitBeside(name)

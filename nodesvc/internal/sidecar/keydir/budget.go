@@ -91,6 +91,23 @@ func (c *cut) allow(growth int64) error {
 	return c.failed
 }
 
+// checkRoom asks Config.MayPlace before a wake writes the files that are missing.
+func (p *placement) checkRoom(paths []string) error {
+	bytes, linked := uint64(0), make(map[uint64]bool)
+	for _, name := range paths {
+		if _, isRight := p.stamps.files[name]; isRight {
+			continue
+		}
+		if e := p.stored.index.entries[name]; e.kind.hasContent() && !linked[e.links] {
+			bytes, linked[e.links] = bytes+uint64(e.size)+pageSize, e.links != 0
+		}
+	}
+	if bytes == 0 || !p.isWake || p.host.config.MayPlace == nil {
+		return nil
+	}
+	return p.host.config.MayPlace(bytes)
+}
+
 // wantedWriter fails when its placement is interrupted.
 type wantedWriter struct {
 	io.Writer

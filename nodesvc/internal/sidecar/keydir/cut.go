@@ -15,8 +15,9 @@ const (
 	freezeAfter = 5
 	// slowPass is how long a pass, except the first, may take to find something, before the program is stopped at once.
 	slowPass = 100 * time.Millisecond
-	// waitPause is the time between two passes while a file is half written.
-	waitPause = 500 * time.Microsecond
+	// waitPause is the time between two passes while a file is half written. After a long pass it is longer, up to waitPauseMax.
+	waitPause    = 500 * time.Microsecond
+	waitPauseMax = 50 * time.Millisecond
 	// deletionPause is that time while a deletion may be going on.
 	deletionPause = 10 * time.Millisecond
 	// A cut gives up after passesMax passes, but not before timeMax.
@@ -25,7 +26,7 @@ const (
 	// attemptsMax is how often a path is read before its error counts: the program may have replaced it meanwhile.
 	attemptsMax = 3
 	// stagedMax is how many bytes of a large cut are replicated at once.
-	stagedMax = 16 << 20
+	stagedMax = 4 << 20
 )
 
 // Errors of a cut that has replicated nothing.
@@ -45,6 +46,8 @@ type Program interface {
 	IsEnding() bool
 	// WasTerminated reports whether it was told to end.
 	WasTerminated() bool
+	// MayMap reports whether it may have a shared mapping of the file with an inode and a path.
+	MayMap(inode uint64, name string) bool
 }
 
 // Cut says how a directory is replicated.
@@ -56,11 +59,13 @@ type Cut struct {
 	// IsFirst says that the program has just become ready. What it has open for writing now, it keeps open.
 	IsFirst bool
 	// WritingSince is when the oldest unsafe request began that has no response yet. It is zero if there is none, or if the cut is for
-	// the response to another one. See writer.go.
+	// an upload's response, or a socket. See writer.go.
 	WritingSince time.Time
-	// IsAwaited says that a response waits for the cut.
-	IsAwaited bool
-	Origin    Origin
+	// IsAwaited says that a response waits for the cut, and IsForWrite that it is one to an unsafe request.
+	IsAwaited, IsForWrite bool
+	// Waits is called while the cut waits for the program to finish a file. It may be nil.
+	Waits  func()
+	Origin Origin
 	// Witness knows the requests of a service that has all directories. Nil: the directory does, see Directory.Begin.
 	Witness *Witness
 	// MayGrow returns an error unless the key can have so many bytes more than the store has. It may be nil.
@@ -91,15 +96,16 @@ type cut struct {
 	began  time.Time
 	growth int64 // bytes that Cut.MayGrow has allowed
 
-	taken    map[string]mark     // all marks so far
-	next     map[string]*version // what the cut has found
-	claims   map[keystate.FileID]string
-	lastID   keystate.FileID
-	attempts map[string]int  // that have failed
-	anchor   string          // the database that is to be read last, see pass
-	readLast string          // the path that was read last, if it is a database and that has succeeded
-	inUse    map[string]bool // databases that have gone while the program had them open
-	damage   error           // the Refusal of a file that no further pass can mend
+	taken        map[string]mark     // all marks so far
+	next         map[string]*version // what the cut has found
+	claims       map[keystate.FileID]string
+	lastID       keystate.FileID
+	attempts     map[string]int  // that have failed
+	anchor       string          // the database that is to be read last, see pass
+	readLast     string          // the path that was read last, if it is a database and that has succeeded
+	inUse        map[string]bool // databases that have gone while the program had them open
+	damage       error           // the Refusal of a file that no further pass can mend
+	stagesAtOnce bool            // see stageGrown
 
 	// Of the present pass.
 	passBegan            time.Time
@@ -115,10 +121,13 @@ type version struct {
 	doubt    string // why its difference from those pages may be no write
 	// accept is called when the store has this version. It may be nil.
 	accept func()
+	// stageLate is nil once the commit has its pages, see growing.go.
+	stageLate func() (isSame bool)
 
 	hashes        []uint64 // of a plain file
 	isOverwritten bool     // and it lacks some of its former bytes
 	lags          bool     // only its end was read
+	isUpload      bool     // and nothing but its upload can have overwritten the rest
 	accessed      int64    // its time of access
 	restsAt       stamp    // zero: it does not rest
 	database      databaseVersion
@@ -188,7 +197,7 @@ func (c *cut) capture() error {
 		switch {
 		case c.checkWanted() != nil:
 			return c.failed
-		case !c.isChanged && !c.isWaiting && !c.catchUp():
+		case !c.isChanged && !c.isWaiting && !c.catchUp() && c.stageGrown():
 			if isDeleting, err := c.isDeleting(); err != nil {
 				return err
 			} else if !isDeleting {
@@ -200,8 +209,10 @@ func (c *cut) capture() error {
 		case passes > passesMax && time.Since(c.began) > timeMax:
 			return ErrRestless
 		case c.isWaiting:
-			freeze(false)
-			time.Sleep(waitPause)
+			if freeze(false); c.Waits != nil {
+				c.Waits()
+			}
+			time.Sleep(min(max(waitPause, 4*(time.Since(c.passBegan)-waitPause)), waitPauseMax))
 		default:
 			restless++
 			freeze(isFrozen || restless >= freezeAfter || restless > 1 && time.Since(c.passBegan) > slowPass)
@@ -287,6 +298,7 @@ func (c *cut) replicate() (isChanged bool, err error) {
 		isWritten = isWritten || name != "." && m&markChanged != 0
 	}
 	c.noteHabits()
+	defer c.noteGrowing()
 	for name, v := range c.next {
 		if v.accept != nil {
 			v.accept()

@@ -63,6 +63,8 @@ type Directory struct {
 	series     series
 	witness    *Witness
 	start      *Work // until Ready
+	// recall returns what the last listing of all files has said of one, or nil. It is nil unless that was made while no program ran.
+	recall func(name string) fs.FileInfo
 
 	isUnaudited atomic.Bool // a round has not ended
 	events
@@ -97,6 +99,9 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 		opaque: make(map[string]bool), appended: make(map[string]bool), slow: make(map[string]bool),
 		rested: make(map[string]stamp), events: newEvents(p.stored.index.version), witness: NewWitness(h.watches.Drain),
 		unverified: p.unverified, onlyGrows: make(map[string]bool), own: make(map[string]bool), kept: make(map[entry]bool),
+	}
+	if listed := p.unchanged; !p.isWake && !h.isShared() {
+		d.recall = func(name string) fs.FileInfo { return listed[name] }
 	}
 	d.start = d.witness.Begin()
 	for _, name := range p.missed {
@@ -201,6 +206,7 @@ func (d *Directory) Recheck() (isDue bool) {
 
 // Fill replaces all files by those that are in another directory of the same file system, which is gone afterwards. No program runs.
 func (d *Directory) Fill(from string) error {
+	d.recall = nil
 	d.unwatchAll()
 	d.root.Close()
 	err := errors.Join(d.host.config.Trash.Discard(safedir.Trusted, d.path, d.key), safedir.Trusted.Rename(from, safedir.Trusted, d.path))

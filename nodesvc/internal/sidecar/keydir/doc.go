@@ -8,7 +8,8 @@
 //
 // In the store, an index has an entry for each path (index.go), and package keystate has the pages. Plain files are compared by the
 // hashes of their pages (plain.go), SQLite databases are read by package dbfile (database.go). An audit then reads all again
-// (audit.go).
+// (audit.go). An upload is read only at its end while events allow that (upload.go), and staged once
+// in a cut (growing.go). The directory of a long sleeper goes once it is proven equal to the store (cold.go).
 //
 // The store wins a difference that no write explains. A wake verifies the files (verify.go). A cut asks what the program was doing
 // (witness.go) before it replicates a deletion (deletion.go) or a suspect change (suspect.go). The invariants:

@@ -24,6 +24,7 @@ const (
 	markWritten
 	markNamed     // a file or directory has come to the path, or left it
 	markJournaled // SQLite has kept a log or journal beside it
+	markShared    // it was written, and perhaps not by an upload
 	markLost      // events are missing, here and below
 
 	markChanged = markAttributes | markWritten | markNamed | markLost
@@ -44,6 +45,7 @@ type events struct {
 	requests   int    // that wait for their responses
 	unanswered string // the last path that has changed while there were none
 	changedAt  time.Time
+	flow       flow
 }
 
 func newEvents(version uint64) events {
@@ -126,6 +128,9 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 		name = base
 	} else if suffix != "" && isChange {
 		d.marks[base] |= markJournaled
+	}
+	if op == dirwatch.Written && !d.flow.isAlone() {
+		m |= markShared
 	}
 	d.marks[name] |= m
 	notify(d.changed)

@@ -54,6 +54,8 @@ type Config struct {
 	Trash      *safedir.Trash // for what a program has left. It may be nil
 	// IsUnwanted reports whether an operator waits for the end of a key's long cut or wake. It may be nil.
 	IsUnwanted func(key []byte) bool
+	// MayPlace returns an error unless a wake may write so many bytes. It may be nil.
+	MayPlace func(bytes uint64) error
 	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
 	Warn   func(api.FileWarning)
 	Logger *slog.Logger // nil: the default one

@@ -19,6 +19,9 @@ import (
 //	others   entries in any order, then zeros
 const pageSize = 4096
 
+// usualEntrySize is for a guess at how many entries the pages have.
+const usualEntrySize = 64
+
 // Forms of an index. They differ only in who may use the directory.
 const (
 	formPlain     = 1
@@ -64,7 +67,7 @@ func readIndex(stored *keystate.Directory) (*index, error) {
 	if err := file.ReadPage(1, page); err != nil || page[0] != formPlain && page[0] != formSandboxed {
 		return nil, errors.Join(errIndex, err)
 	}
-	x.version = file.Version()
+	x.version, x.entries = file.Version(), make(map[string]listed, min(FilesMax, int(file.PageCount()-1)*pageSize/usualEntrySize))
 	x.head = head{page[0], binary.BigEndian.Uint64(page[1:]), keystate.FileID(binary.BigEndian.Uint64(page[9:])), Origin(page[17:])}
 	for number := uint32(2); number <= file.PageCount(); number++ {
 		if err := file.ReadPage(number, page); err != nil {

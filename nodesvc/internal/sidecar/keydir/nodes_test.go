@@ -44,9 +44,10 @@ type pair struct {
 // idle is a program that cannot be stopped.
 type idle struct{}
 
-func (idle) Signal(syscall.Signal) {}
-func (idle) IsEnding() bool        { return false }
-func (idle) WasTerminated() bool   { return false }
+func (idle) Signal(syscall.Signal)      {}
+func (idle) IsEnding() bool             { return false }
+func (idle) WasTerminated() bool        { return false }
+func (idle) MayMap(uint64, string) bool { return false }
 
 func newPair(t *testing.T, change ...func(*Config)) *pair {
 	store, err := keystate.Open("", slog.New(slog.DiscardHandler))

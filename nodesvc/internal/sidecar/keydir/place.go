@@ -54,13 +54,14 @@ type placement struct {
 	root      *safedir.Dir // at data; nil: there is no directory
 	began     time.Time
 	stored    *Stored
+	scan      *keystate.FileScan // of stored; nil: it was not needed yet
 	leftovers Leftovers
 
 	before     map[string]stamped
 	stamps     *stamps           // of the files that are right
 	linked     map[uint64]string // a file that is right, for each group of hard links
 	linkStamps map[uint64]stamp  // of files with hard links, by inode: removing one name changes the stamp of the others
-	examined   map[string]stamp  // of the files that are right, when that was found
+	examined   map[string]stamp  // of the files that are right and not in unchanged, when that was found
 	excluded   []string
 	asideCount int // of files that it has set aside
 	asideBytes int64
@@ -68,8 +69,9 @@ type placement struct {
 	copies     *copies                // nil: it has set nothing aside
 	removed    map[string]bool        // files that had bytes
 	isChanged  bool
-	isWake     bool // a program is about to use the files
-	isRemoval  bool // the files go, so no audit follows
+	isWake     bool            // a program is about to use the files
+	isRemoval  bool            // the files go, so no audit follows
+	cancelled  <-chan struct{} // once it is closed, no file compares as equal
 
 	verified   int64 // bytes, see mayDefer
 	unverified map[string]bool
@@ -81,22 +83,26 @@ func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*pl
 	if err != nil {
 		return nil, err
 	}
-	base := h.baseOf(slot, key)
+	base, count := h.baseOf(slot, key), len(stored.index.entries)
 	p := &placement{
 		host: h, key: key, base: base, data: filepath.Join(base, dataName), stored: stored, leftovers: leftovers,
 		stamps: readStamps(filepath.Join(base, stampsName), key, h.boot), linked: make(map[uint64]string), linkStamps: make(map[uint64]stamp),
 		examined: make(map[string]stamp), removed: make(map[string]bool), unverified: make(map[string]bool),
-		name: keystate.Name{Slot: slot, Key: key}, began: time.Now(), unchanged: make(map[string]fs.FileInfo),
+		name: keystate.Name{Slot: slot, Key: key}, began: time.Now(), unchanged: make(map[string]fs.FileInfo, count),
 	}
 	if h.isShared() {
 		p.data = h.config.Locate(key)
 	}
-	p.before, p.stamps.files = p.stamps.files, map[string]stamped{".": {tag: stored.index.tag, isExact: true}}
+	p.before, p.stamps.files = p.stamps.files, make(map[string]stamped, count+1)
+	p.stamps.files["."] = stamped{tag: stored.index.tag, isExact: true}
 	p.root, _ = safedir.Trusted.Sub(p.data) // removeWrong finds out why
 	return p, nil
 }
 
 func (p *placement) close() {
+	if p.scan != nil {
+		_ = p.scan.Close() // each read has returned its error
+	}
 	p.stored.Close()
 	p.root.Close()
 }
@@ -193,6 +199,9 @@ func (p *placement) run() error {
 // createMissing saves the stamp of each file at once. So after a crash, the next placement knows that no program has written it.
 func (p *placement) createMissing(paths []string) error {
 	defer p.stamps.close()
+	if err := p.checkRoom(paths); err != nil {
+		return err
+	}
 	p.reportMissing(paths)
 	for _, name := range paths {
 		if _, isRight := p.stamps.files[name]; isRight {
@@ -327,7 +336,7 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 	isRight := isCurrent && before.isExact && p.mayTrust(wanted, before)
 	standing, loss := before.standing, api.FileWarning{Kind: api.FileSetAside, Reason: p.leftovers.Reason, Remedy: remedyCheck}
 	if !isRight && (isCurrent || !isKnown && !p.leftovers.Discard && now.size <= wanted.size+comparedMax) {
-		isRight, standing = p.isEqual(wanted), audit.Audited
+		isRight, standing = p.isSmallAndEqual(info, wanted) || p.isEqual(wanted), audit.Audited
 		if isKnown = isRight; !isRight && isCurrent && !p.isComparable(name, suffixes) {
 			loss.Reason = "it does not compare as equal, and it or a file beside it is a link, is no regular file, or lacks permissions"
 		} else if !isRight && isCurrent && before.isExact { // otherwise a write in the tick of the clock that the stamp has
@@ -389,8 +398,10 @@ func (p *placement) keep(info fs.FileInfo, wanted entry, standing audit.Standing
 	if wanted.kind == kindDatabase && !p.tidyDatabase(wanted.path, info) {
 		return false
 	}
-	if p.examined[wanted.path] = stampOf(info); wanted.kind == kindPlain && wanted.links == 0 && !p.host.isShared() {
+	if wanted.kind == kindPlain && wanted.links == 0 && !p.host.isShared() {
 		p.unchanged[wanted.path] = info
+	} else {
+		p.examined[wanted.path] = stampOf(info)
 	}
 	if p.stamps.files[wanted.path] = (stamped{tag: wanted.tag, isExact: true, standing: standing}); links != 0 {
 		p.linked[links] = wanted.path

@@ -77,9 +77,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 	if err := s.judgePlain(changes, base, m); err != nil {
 		return err
 	}
-	if earlier != nil && v.repeats(earlier) {
-		v.tag = earlier.tag
-	} else if err := s.setContent(v, base, changes); err != nil {
+	if err := s.stagePlain(changes, earlier, base); err != nil {
 		return err
 	}
 	v.accept = func() { s.acceptPlain(v, changes.skipped > 0) }
@@ -105,7 +103,7 @@ func (d *Directory) acceptPlain(v *version, lacksHashes bool) {
 		d.onlyGrows[v.path] = false
 	}
 	if w := d.writers[v.path]; w != nil {
-		w.habit = max(w.habit, appends)
+		w.habit, w.isShared = max(w.habit, appends), w.isShared && (v.lags || lacksHashes)
 	}
 }
 
@@ -123,6 +121,10 @@ type plainChanges struct {
 	seed    maphash.Seed
 	skipped int // pages at its beginning that were not read, and have no hashes
 	numbers []uint32
+
+	next   uint32 // the page after that of the last ReadPage
+	ahead  []byte // of the file, from that page on
+	buffer []byte
 }
 
 // comparePlain reads a file, and sets the hashes of its version.
@@ -135,7 +137,7 @@ func (s *survey) comparePlain(file *os.File, v *version, base entry, m mark) (*p
 		c.skipped = int(base.size / pageSize)
 	} else if stored, err = s.hashesOf(base); err != nil {
 		return nil, err
-	} else if v.lags = s.mayLag(v, base, m); v.lags {
+	} else if v.lags = s.mayLag(file, v, base, m); v.lags {
 		v.hashes = slices.Clone(stored[:base.size/pageSize])
 	} else {
 		s.prepareRest(file, v, m)
@@ -225,7 +227,18 @@ func (c *plainChanges) ReadPage(number uint32, dst []byte) error {
 	at := int64(number-1) * pageSize
 	page := dst[:min(pageSize, c.version.size-at)]
 	clear(dst[len(page):])
-	err := readAt(c.file, page, at)
+	var err error
+	if number != c.next || c.version.size-at < readSize {
+		c.ahead, err = nil, readAt(c.file, page, at)
+	} else {
+		if len(c.ahead) == 0 {
+			c.buffer = slices.Grow(c.buffer, readSize)
+			c.ahead = c.buffer[:readSize]
+			err = readAt(c.file, c.ahead, at)
+		}
+		c.ahead = c.ahead[copy(page, c.ahead):]
+	}
+	c.next = number + 1
 	c.version.hashes[int(number)-1-c.skipped] = maphash.Bytes(c.seed, page)
 	return err
 }

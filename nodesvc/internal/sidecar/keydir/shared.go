@@ -34,6 +34,9 @@ func (Service) IsEnding() bool { return false }
 // WasTerminated implements Program.
 func (Service) WasTerminated() bool { return false }
 
+// MayMap implements Program.
+func (Service) MayMap(uint64, string) bool { return true }
+
 func (h *Host) isShared() bool { return h.config.Locate != nil }
 
 // WasPlaced reports whether the node has had the key's directory equal to the store, at some time.

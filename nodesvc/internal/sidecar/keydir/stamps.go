@@ -23,6 +23,8 @@ const (
 	stampsName = "stamps"
 	// outdatedMax is how many more records than files there may be besides as many again, before the file is written afresh.
 	outdatedMax = 1000
+	// usualRecordSize is for a guess at how many files the records have, and back.
+	usualRecordSize = 80
 )
 
 // exactStandings are the standings of exact stamps, by their saved values. Only earlier versions write 4.
@@ -65,8 +67,8 @@ func appendField(dst []byte, field string) []byte {
 
 // readStamps reads stamps, up to the first record that is incomplete.
 func readStamps(path string, key []byte, boot string) *stamps {
-	s := &stamps{path: path, header: appendField(appendField(nil, string(key)), boot), files: make(map[string]stamped)}
 	raw, _ := os.ReadFile(path) // without stamps, files are compared
+	s := &stamps{path: path, header: appendField(appendField(nil, string(key)), boot), files: make(map[string]stamped, len(raw)/usualRecordSize)}
 	_, raw = cutField(raw)
 	savedBoot, raw := cutField(raw)
 	for {
@@ -154,7 +156,7 @@ func (s *stamps) write(records []byte) {
 // save writes the file afresh.
 func (s *stamps) save() error {
 	s.close()
-	raw := s.header[:len(s.header):len(s.header)]
+	raw := append(make([]byte, 0, len(s.header)+len(s.files)*usualRecordSize), s.header...)
 	for name, one := range s.files {
 		raw = one.append(raw, name)
 	}

@@ -39,6 +39,15 @@ func (c *cut) read(marks map[string]mark) error {
 		cut: c, seen: make(map[string]sighting), listed: make(map[string]bool),
 		inodes: make(map[uint64]int), former: make(map[uint64]string), links: make(map[uint64]uint64),
 	}
+	if c.Program != nil {
+		c.recall = nil
+	}
+	if marks["."]&markNamed != 0 { // all will be listed
+		s.seen, s.inodes = make(map[string]sighting, len(c.index.entries)+1), make(map[uint64]int, len(c.index.entries))
+		if seen := s.seen; c.Program == nil && !c.host.isShared() {
+			c.recall = func(name string) fs.FileInfo { return seen[name].info }
+		}
+	}
 	for _, name := range parentsFirst(marks) {
 		if err := s.see(name, marks[name]); err != nil {
 			return err

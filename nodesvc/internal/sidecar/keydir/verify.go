@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 )
 
@@ -51,6 +52,25 @@ func (p *placement) isEqual(wanted entry) bool {
 	return wanted.kind.hasContent() && p.hasBytes(wanted)
 }
 
+// isSmallAndEqual is a short way to find that a small plain file is equal. If it reports false, isEqual decides.
+func (p *placement) isSmallAndEqual(info fs.FileInfo, wanted entry) bool {
+	if wanted.kind != kindPlain || wanted.size >= readSize || info.Size() != wanted.size {
+		return false
+	}
+	is, shouldBe := buffers.Get().(*[readSize]byte), buffers.Get().(*[readSize]byte)
+	defer buffers.Put(is)
+	defer buffers.Put(shouldBe)
+	n, err := p.root.ReadStart(wanted.path, is[:wanted.size+1])
+	if err == nil && p.scan == nil {
+		p.scan, err = p.stored.files.Scan()
+	}
+	stored := shouldBe[:0]
+	if err == nil && wanted.size > 0 {
+		stored, err = p.scan.Read(wanted.id, stored)
+	}
+	return err == nil && int64(n) == wanted.size && bytes.HasPrefix(stored, is[:n])
+}
+
 // isComparable reports whether a difference in a file, with those beside it, says something about the disk. A program can arrange them so
 // that they cannot be read, or change by another name.
 func (p *placement) isComparable(name string, suffixes []string) bool {
@@ -72,7 +92,7 @@ func (p *placement) hasBytes(wanted entry) bool {
 	}
 	defer file.Close()
 	rest := bufio.NewReaderSize(file, int(min(wanted.size+1, readSize)))
-	if writeContent(&comparer{from: rest, hasHeader: wanted.kind == kindDatabase}, p.stored.files, wanted) != nil {
+	if writeContent(&comparer{from: rest, hasHeader: wanted.kind == kindDatabase, cancelled: p.cancelled}, p.stored.files, wanted) != nil {
 		return false
 	}
 	_, err = rest.ReadByte()
@@ -84,12 +104,13 @@ type comparer struct {
 	from      io.Reader
 	buffer    []byte
 	hasHeader bool // the next write is the first page of a database
+	cancelled <-chan struct{}
 }
 
 func (c *comparer) Write(data []byte) (int, error) {
 	c.buffer = slices.Grow(c.buffer[:0], len(data))[:len(data)]
 	_, err := io.ReadFull(c.from, c.buffer)
-	if err != nil || !bytes.Equal(c.buffer, data) && (!c.hasHeader || !audit.AreEqual(1, c.buffer, data)) {
+	if err != nil || chans.IsClosed(c.cancelled) || !bytes.Equal(c.buffer, data) && (!c.hasHeader || !audit.AreEqual(1, c.buffer, data)) {
 		return 0, errors.New("the file differs")
 	}
 	c.hasHeader = false

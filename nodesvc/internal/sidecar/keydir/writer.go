@@ -13,6 +13,7 @@ import (
 // It lags: it was begun during a request that has no response yet, it has only grown since, and the cut changes no other file. The cut then
 // reads its end alone. A failover can leave such a file without an overwrite of its beginning, but no client has seen that: the cut for a
 // write's response reads all of it, and so does that for any response unless the file's time of access proves that it was never read.
+// upload.go says when it may lag beside other writes.
 const (
 	// restAfter is how long a stamp must be unchanged: longer than a tick of the clock, and than a write that has set it takes to begin.
 	restAfter = 50 * time.Millisecond
@@ -28,6 +29,8 @@ type writer struct {
 	since      time.Time // when a cut began to wait for its close
 	isLasting  bool      // the program keeps it open, so no cut waits for its close
 	isExamined bool      // for the header of a database
+	isShared   bool      // something other than an upload may have overwritten it since it was last read as a whole
+	hasBody    bool      // of an upload, and no mapping
 	habit      habit
 	begunAt    time.Time // when a cut saw that it had begun the file afresh; zero: it has not
 	accessed   int64     // the file's time of access then; 0: its file system keeps none
@@ -70,14 +73,21 @@ func (c *cut) prepareRest(file *os.File, v *version, m mark) {
 	}
 }
 
-func (c *cut) mayLag(v *version, base entry, m mark) bool {
+func (c *cut) mayLag(file *os.File, v *version, base entry, m mark) bool {
 	w := c.writers[v.path]
+	if w != nil && m&(markShared|markRead) != 0 {
+		w.isShared = true
+	}
 	isUnconfirmed := w != nil && !c.WritingSince.IsZero() && w.begunAt.After(c.WritingSince)
 	isUnseen := isUnconfirmed && (!c.IsAwaited || w.accessed != 0 && w.accessed == v.accessed)
-	return isUnseen && w.habit == appends && m&(markClosed|markLost) == 0 && base.size >= lagSizeMin && c.continues(v, base)
+	if !isUnseen || w.habit != appends || m&(markClosed|markLost) != 0 || base.size < lagSizeMin || !c.continues(v, base) {
+		return false
+	}
+	v.isUpload = c.isUpload(file, v, w)
+	return v.isUpload || !c.IsForWrite
 }
 
-// catchUp has the next pass read the files that lag as a whole, if the cut has other changes. It reports whether there are such files.
+// catchUp has the next pass read the files that lag as a whole, if the cut has other changes and they are no uploads. It reports whether there are such files.
 func (c *cut) catchUp() (isNeeded bool) {
 	hasOthers := false
 	for name, v := range c.next {
@@ -85,7 +95,7 @@ func (c *cut) catchUp() (isNeeded bool) {
 		hasOthers = hasOthers || v.entry != stored.entry && (isStored || v.kind != kindNone) && (!v.lags || v.isOverwritten)
 	}
 	for name, v := range c.next {
-		if v.lags && hasOthers {
+		if v.lags && (!v.isUpload || v.isOverwritten) && hasOthers {
 			c.addMark(name, markPolled)
 			c.WritingSince, isNeeded = time.Time{}, true
 		}

@@ -3,11 +3,14 @@ package perkey
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylog"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -20,15 +23,18 @@ type activation struct {
 	slot   api.Slot
 	serves bool // its job is to run the key's program
 	// isAudit says that its job is to keep the directory of a sleeping key open for an audit. It ends as soon as another activation is wanted.
-	isAudit bool
+	isAudit    bool
+	isEviction bool // after this audit the directory goes. Any other audit ends it too
 
-	stopping context.Context // ends when the activation is to end: no more requests enter
-	stop     context.CancelFunc
-	hurried  context.Context // ends when the slot has gone, or the sidecar has no time left: the program is killed
-	hurry    context.CancelFunc
-	ready    chan struct{} // closed when requests may enter
-	ended    chan struct{} // closed when the key may have another activation
-	err      error         // for those who wait for it; written before ended is closed
+	stopping   context.Context // ends when the activation is to end: no more requests enter
+	stop       context.CancelFunc
+	hurried    context.Context // ends when the slot has gone, or the sidecar has no time left: the program is killed
+	hurry      context.CancelFunc
+	stopReason atomic.Pointer[string] // see stopFor
+	ready      chan struct{}          // closed when requests may enter
+	ended      chan struct{}          // closed when the key may have another activation
+	hasShell   chan struct{}          // closed if its job is a Command with IsShell
+	err        error                  // for those who wait for it; written before ended is closed
 
 	// The activation's goroutine sets these before ready is closed.
 	held    context.Context // keeps the slot; ends only when the sidecar has no time left
@@ -36,11 +42,16 @@ type activation struct {
 	program *program      // nil: none was started
 	run     *releases.Run // nil: its job starts no process
 	recipe  recipe
+	meter   *keyusage.Meter // nil in an audit
+	log     keylog.Log
+	crash   error // of the program; nil: it has not failed
 
 	cutting sync.Mutex
 	cutter
-	writes writes
-	lull   lull
+	writes  writes
+	turns   turns
+	lull    lull
+	sleptAt time.Time // of a directory that an audit has opened
 
 	// The Keeper's lock guards these.
 	alive         *process.Process // of the program; nil: none runs
@@ -65,7 +76,7 @@ func (k *Keeper) begin(key []byte, slot api.Slot, run func(*activation) error) (
 		return nil, api.NewProblem(api.CodeDraining, "the node is leaving")
 	}
 	a := &activation{Keeper: k, key: []byte(string(key)), slot: slot, ready: make(chan struct{}), ended: make(chan struct{}), unused: make(chan struct{}, 1)}
-	a.writes.unanswered = make(map[*visit]time.Time)
+	a.writes.unanswered, a.hasShell = make(map[*visit]time.Time), make(chan struct{})
 	a.stopping, a.stop = context.WithCancel(k.open)
 	a.hurried, a.hurry = context.WithCancel(k.patient)
 	k.activations[string(key)] = a
@@ -120,10 +131,10 @@ func (a *activation) watchSlot(notice, moving <-chan struct{}) {
 		if chans.IsClosed(a.ready) {
 			a.audits.Finish(a.stopping, keystate.Name{Slot: a.slot, Key: a.key})
 		}
-		a.stop()
+		a.stopFor("the key moves to another node")
 		<-moving
 	case <-moving:
-		a.stop()
+		a.stopFor("the key moves to another node")
 	}
 	if !a.config.Node.Owns(a.slot) { // otherwise the node stops, and keeps the slot
 		a.hurry()
@@ -136,7 +147,7 @@ func (k *Keeper) exclusive(ctx context.Context, key []byte, job func(*activation
 	if err != nil {
 		return err
 	}
-	a, err := k.replaceActivation(ctx, key, slot, holding(job))
+	a, err := k.replaceActivation(ctx, key, slot, recorded(job))
 	if err != nil {
 		return err
 	}
@@ -156,12 +167,19 @@ func (k *Keeper) replaceActivation(ctx context.Context, key []byte, slot api.Slo
 	}()
 	for a := k.activations[string(key)]; a != nil; a = k.activations[string(key)] {
 		if a.serves || a.isAudit {
-			a.stop()
+			a.stopFor("an operator changes or restarts the key, or runs a command")
+		}
+		hasShell := a.hasShell
+		if a.stopping.Err() != nil {
+			hasShell = nil
 		}
 		k.mu.Unlock()
 		select {
 		case <-a.ended:
 		case <-ctx.Done():
+		case <-hasShell:
+			k.mu.Lock()
+			return nil, errShell
 		}
 		if k.mu.Lock(); ctx.Err() != nil {
 			return nil, api.NewProblem(api.CodeOwnerTimeout, "the key is still in use; nothing was changed")
@@ -170,13 +188,14 @@ func (k *Keeper) replaceActivation(ctx context.Context, key []byte, slot api.Slo
 	return k.begin(key, slot, run)
 }
 
-// interrupting is exclusive for a job that does not wait for a long cut or wake of the key.
+// interrupting is exclusive for a job that does not wait for a long cut or wake of the key, and ends its shell.
 func (k *Keeper) interrupting(ctx context.Context, key []byte, job func(*activation) error) error {
 	k.mu.Lock()
 	if a := k.activations[string(key)]; a != nil {
 		a.isInterrupted = true
 	}
 	k.mu.Unlock()
+	k.endShell(key)
 	return k.exclusive(ctx, key, job)
 }
 

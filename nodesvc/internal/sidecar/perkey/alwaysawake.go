@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -29,7 +30,7 @@ type wakeList struct {
 func newWaker(k *Keeper) *waker {
 	w := &waker{Keeper: k}
 	k.config.Store.OnValue(func(c keystate.ValueChange) {
-		if !keystate.IsModeKey(c.Key) {
+		if !keystate.IsModeKey(c.Key) && !annexkey.Is(c.Key) {
 			w.changed.Store(c.Slot, true)
 		}
 	})
@@ -76,7 +77,7 @@ func (w *waker) wakeAll() {
 				continue
 			} else if room <= 0 {
 				left++
-			} else if a, err := w.wake(key, slot, false); err == nil { // it refuses a key that is suspended or backs off
+			} else if a, err := w.wake(key, slot, false, "because the key is always awake"); err == nil { // it refuses a key that is suspended or backs off
 				a.staysAwake = true
 				room--
 			}

@@ -30,6 +30,9 @@ func (k audited) Audit(held context.Context, name keystate.Name) (err error) {
 			a.isAudit = true
 		}
 	}
+	if a != nil && a.isEviction {
+		a.stop()
+	}
 	mayStep := a != nil && (a.isAudit || chans.IsClosed(a.ready))
 	if k.mu.Unlock(); !mayStep {
 		return errors.Join(audit.ErrLater, err)
@@ -82,7 +85,8 @@ func (a *activation) auditAsleep(held context.Context) (err error) {
 		}
 	}()
 	if began := time.Now(); a.dir == nil {
-		if version, err := a.config.Store.DirectoryVersion(a.slot, a.key); err != nil || version == 0 {
+		a.sleptAt = a.dirs.SleptAt(a.slot, a.key) // zero: the directory has gone since it was listed
+		if version, err := a.config.Store.DirectoryVersion(a.slot, a.key); err != nil || version == 0 || a.sleptAt.IsZero() {
 			a.audits.Forget(keystate.Name{Slot: a.slot, Key: a.key})
 			return err
 		}
@@ -110,6 +114,9 @@ func (a *activation) keepOpen() error {
 		a.undo(false)
 	} else if a.dir != nil {
 		a.dir.Sleep()
+	}
+	if a.dir != nil {
+		a.dirs.SetSleptAt(a.slot, a.key, a.sleptAt) // an audit is no use of the key
 	}
 	return nil
 }

@@ -87,7 +87,10 @@ func (a *activation) cutWhileRunning(isAnswering, isFirst bool) {
 		a.last = outcome{err: keydir.ErrEnded}
 	default:
 		unanswered := a.dir.Unanswered()
-		a.last = a.cut(keydir.Cut{Program: a.program, IsFirst: isFirst, WritingSince: a.writes.since(), IsAwaited: a.awaiting.Load() > 0})
+		since, isForWrite := a.writes.since()
+		a.last = a.cut(keydir.Cut{
+			Program: a.program, IsFirst: isFirst, WritingSince: since, IsForWrite: isForWrite, IsAwaited: a.awaiting.Load() > 0, Waits: a.turns.release,
+		})
 		if a.last.isReplicated && unanswered != "" && !isFirst {
 			a.noteUnanswered(unanswered)
 		}

@@ -14,6 +14,7 @@ var errChanging = errors.New("the key's program is starting or stopping")
 // Erase removes the directory of a key that was deleted. If the key's program runs, it has started from the store since, and its
 // directory stays. It returns when the key has nothing in the trash.
 func (k *Keeper) Erase(ctx context.Context, slot api.Slot, key []byte) error {
+	k.Usage.Forget(key) // a former primary may still have some
 	if err := k.eraseDirectory(ctx, slot, key); err != nil {
 		return err
 	}

@@ -1,25 +1,35 @@
 package perkey
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"io"
+	"fmt"
+	"os"
 	"os/exec"
+	"syscall"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
 // Command is what an operator runs in a key's directory. Its words can have {data}, {key}, {release} and {secret}.
 type Command struct {
-	Argv           []string
-	Stdin          io.Reader
-	Stdout, Stderr io.Writer
-	UsesRelease    func(number int) // is called before the command starts, if the key has a release
+	Argv, Env             []string
+	Stdin, Stdout, Stderr *os.File // if Stdin is a terminal, it becomes the command's controlling one
+	// IsShell says that the command may wait for its operator. So other jobs for the key do not wait for it: they end it, or fail.
+	IsShell     bool
+	UsesRelease func(number int) // is called before the command starts, if the key has a release
+	Started     func()           // is called after that; it must not block
 }
+
+var errShell = api.NewProblem(api.CodeConflict, "an operator has a shell in the key; nothing was changed").
+	WithNext("wait for its end, or end it and undo its writes with: stead keys restart KEY")
 
 // Exec upgrades a key if that is due. It then stops the key's program, runs a command in its directory, and replicates the result. It returns
 // the command's exit status. If the command is killed, for example because ctx ends or the slot moves, what it has written is undone.
+// After a signal, the status is that of a shell: 128 and the signal's number.
 func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status int, err error) {
 	if !k.config.AllowExec {
 		return 0, api.NewProblem(api.CodeForbidden, "node %s runs no commands", k.config.Node.ID()).WithNext("start the sidecars with --allow-exec")
@@ -33,13 +43,25 @@ func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status 
 		}
 	}
 	err = k.exclusive(ctx, key, func(a *activation) (err error) {
-		status, err = a.exec(command)
+		status, err = a.exec(ctx, command)
 		return err
 	})
 	return status, err
 }
 
-func (a *activation) exec(command Command) (status int, err error) {
+// endShell has a key's shell killed, if it has one.
+func (k *Keeper) endShell(key []byte) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if a := k.activations[string(key)]; a != nil && chans.IsClosed(a.hasShell) {
+		a.stopFor("the key is being restarted, replaced or deleted")
+	}
+}
+
+func (a *activation) exec(ctx context.Context, command Command) (status int, err error) {
+	if command.IsShell {
+		close(a.hasShell)
+	}
 	if err := a.place(false); err != nil {
 		return 0, err
 	}
@@ -52,20 +74,29 @@ func (a *activation) exec(command Command) (status int, err error) {
 	}
 	err = a.launch(0, func(child *exec.Cmd) {
 		child.Dir, child.Stdin, child.Stdout, child.Stderr = a.pathsOf(&program{}).data, command.Stdin, command.Stdout, command.Stderr
+		child.Env = append(child.Env, command.Env...)
 	})
 	if err != nil {
 		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), a.finish(true))
 	}
+	command.Started()
 	select {
 	case <-a.program.Ended():
-		if exit, isExit := errors.AsType[process.ExitError](a.program.Exit()); isExit {
-			status = exit.ExitCode()
-		}
-		if status < 0 {
+		exit, _ := errors.AsType[process.ExitError](a.program.Exit())
+		if cause := a.program.Cause(); cause != nil {
+			a.fail(cause, true)
+		} else if status = exit.ExitCode(); status < 0 {
 			a.fail(a.program.Exit(), true)
+			return 128 + int(syscall.WaitStatus(exit).Signal()), problemOf(a.finish(true))
 		}
 	case <-a.stopping.Done():
-		a.fail(errors.New("the command was killed, because the key's slot moves, the node stops, or the operator has gone"), true)
+		cause := *cmp.Or(a.stopReason.Load(), new("the node stops"))
+		if err := context.Cause(ctx); errors.Is(err, context.Canceled) {
+			cause = "the operator has gone"
+		} else if err != nil {
+			cause = err.Error()
+		}
+		a.fail(fmt.Errorf("the command was killed: %v", cause), true)
 	}
 	if err := a.finish(true); err != nil {
 		return 0, problemOf(err)

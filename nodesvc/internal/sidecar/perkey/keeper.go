@@ -17,6 +17,8 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylog"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 )
@@ -29,16 +31,21 @@ const (
 
 // Keeper runs the programs of keys, and replicates their directories.
 type Keeper struct {
-	config    Config
-	dirs      *keydir.Host
-	audits    *audit.Queue
-	family    *process.Family
-	trash     *safedir.Trash
-	recent    recentOutput
-	lateSaves lateSaves
-	starting  chan struct{} // has one for each program that is starting
+	Usage *keyusage.Book
+	Logs  *keylog.Book
+
+	config       Config
+	dirs         *keydir.Host
+	audits       *audit.Queue
+	family       *process.Family
+	trash        *safedir.Trash
+	recent       recentCounts
+	lateSaves    lateSaves
+	failedStarts failedStarts
+	starting     chan struct{} // has one for each program that is starting
 
 	runs, starts, crashes, cuts, undone atomic.Uint64
+	Evictions                           atomic.Uint64             // directories that EvictCold has removed
 	lastKilled                          atomic.Pointer[time.Time] // when a program has last outlasted its time after SIGTERM
 
 	open       context.Context // ends with Close; activations stop then
@@ -68,7 +75,7 @@ func Open(config Config) (*Keeper, error) {
 	k := &Keeper{
 		config: config, starting: make(chan struct{}, runtime.GOMAXPROCS(0)), measuring: make(chan struct{}, 1),
 		activations: make(map[string]*activation), tokens: make(map[string]*activation), ports: make(map[int]bool), backoffs: make(map[string]backoff),
-		awaited: make(map[string]int), recent: recentOutput{bySlot: make(map[api.Slot]map[string]*recent)},
+		awaited: make(map[string]int), recent: recentCounts{byKey: make(map[string]*recent)},
 		lateSaves: lateSaves{routine: make(map[string]bool)}, trash: safedir.NewTrash(filepath.Join(config.DataDir, trashDir)),
 	}
 	var err error
@@ -83,7 +90,7 @@ func Open(config Config) (*Keeper, error) {
 	dirs := keydir.Config{
 		Root: filepath.Join(config.DataDir, keydir.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
 		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
-		Trash: k.trash, IsUnwanted: k.isUnwanted,
+		Trash: k.trash, IsUnwanted: k.isUnwanted, MayPlace: k.mayPlace,
 	}
 	if config.Sandbox {
 		dirs.Alias = process.SandboxData
@@ -96,10 +103,16 @@ func Open(config Config) (*Keeper, error) {
 			"template", config.Template)
 	}
 	k.recent.forgetWith(config.Store)
+	k.failedStarts.byKey = make(map[string]failedStart)
+	config.Store.OnDelete(k.failedStarts.forget)
 	k.patient, k.abandon = context.WithCancel(context.Background())
 	k.open, k.close = context.WithCancel(k.patient)
+	k.Usage, k.Logs = keyusage.NewBook(config.Node, config.Store), keylog.NewBook(config.Node, config.Store)
+	k.running.Go(func() { k.Usage.Run(k.open) })
+	k.running.Go(func() { k.Logs.Run(k.open) })
 	k.running.Go(k.measure)
 	k.running.Go(k.sweep)
+	k.running.Go(k.watchSleepers)
 	k.running.Go(func() {
 		k.trash.Run(k.open, func(err error) { config.Logger.Error("cannot empty the trash; the node tries again", "error", err) })
 	})
@@ -149,9 +162,10 @@ func (k *Keeper) CheckStops(since time.Time) error {
 
 // Report returns the numbers of the node's programs.
 func (k *Keeper) Report() api.ProgramReport {
+	failed := k.failedStarts.report(k.config.Node.Owns)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll}
+	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll, Failed: failed}
 	for _, a := range k.activations {
 		if a.serves {
 			report.Awake++

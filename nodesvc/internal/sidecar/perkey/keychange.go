@@ -19,6 +19,7 @@ func (k *Keeper) CheckKey(key []byte) error {
 // store. Requests wait meanwhile, and the next one starts the program on what the store has then. The context of replace holds the slot.
 // replace must not return while a record of it may still be applied.
 func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion bool, replace func(held context.Context) error) error {
+	k.endShell(key)
 	alone := k.exclusive
 	if isDeletion {
 		alone = k.interrupting
@@ -28,6 +29,9 @@ func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion boo
 		defer cancel()
 		defer context.AfterFunc(a.stopping, cancel)()
 		before, err := k.config.Store.DirectoryVersion(a.slot, key)
+		if err == nil && isDeletion {
+			err = a.deleteAnnexes(ctx, held)
+		}
 		if err != nil {
 			return err
 		}

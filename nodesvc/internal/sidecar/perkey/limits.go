@@ -21,7 +21,7 @@ const (
 )
 
 // wake gives a sleeping key an activation that runs its program. The Keeper is locked.
-func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool) (*activation, error) {
+func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool, reason string) (*activation, error) {
 	if problem := k.config.Node.CheckSuspended(key); problem != nil { // since the guard has looked
 		return nil, problem
 	}
@@ -36,7 +36,7 @@ func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool) (*activation, e
 		if leaving != nil {
 			<-leaving.ended
 		}
-		return holding(func(a *activation) error { return a.serve(mayCreate) })(a)
+		return recorded(func(a *activation) error { return a.serve(mayCreate, reason) })(a)
 	})
 	if err == nil {
 		a.serves = true
@@ -63,7 +63,7 @@ func (k *Keeper) makeRoom() (*activation, error) {
 		}
 		i = 0
 	}
-	awake[i].stop()
+	awake[i].stopFor("it was idle, and another key needs the room")
 	awake[i].hasSuccessor = true
 	return awake[i], nil
 }
@@ -98,7 +98,10 @@ func (b backoff) problem() *api.Problem {
 // crashed has the key back off, and returns the error for its requests. ranFor is 0 if the program has not become ready.
 func (a *activation) crashed(cause error, ranFor time.Duration) error {
 	a.crashes.Add(1)
-	a.recent.addCrash(a.slot, a.key)
+	a.crash = cause
+	if a.recent.addCrash(a.slot, a.key); ranFor == 0 {
+		a.noteFailedStart(cause)
+	}
 	a.mu.Lock()
 	b := backoff{crashes: a.backoffs[string(a.key)].crashes + 1}
 	if ranFor > soundAfter {

@@ -61,7 +61,8 @@ func (o *output) copy(keep func(line string)) {
 
 // logLine keeps a line of the key's program, and logs it unless the key has written too many, also by earlier programs.
 func (a *activation) logLine(line string) {
-	switch count := a.recent.addLine(a.slot, a.key, line); {
+	a.log.Add(api.KeyLogLine{Release: a.run.Release.Number, Text: line})
+	switch count := a.recent.addLine(a.slot, a.key); {
 	case count <= linesPerWindow:
 		a.config.Logger.Info("output", "key", string(a.key), "line", line)
 	case count == linesPerWindow+1:

@@ -16,6 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
@@ -184,6 +185,7 @@ func (a *activation) endProgram() {
 	}
 	if p.Kill(); p.output != nil {
 		p.output.close()
+		a.meter.Watch(nil)
 	}
 	a.release(p)
 }
@@ -215,6 +217,8 @@ func (k *Keeper) Local(next http.Handler) http.Handler {
 func (r recipe) checkKey(key []byte) error {
 	if releasecall.IsPieceKey(key) {
 		return releasecall.ErrReserved
+	} else if annexkey.Is(key) {
+		return api.NewProblem(api.CodeBadKey, "the key is reserved for usage and logs")
 	}
 	isPlain := func(c rune) bool {
 		return c == '-' || c == '_' || c == '.' || c == '@' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'

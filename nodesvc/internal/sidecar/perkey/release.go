@@ -34,7 +34,7 @@ func (r recipe) mentions(placeholder string) bool {
 func (a *activation) chooseRelease(command []string) (err error) {
 	use := releases.Use{Slot: a.slot, Key: a.key, Held: a.held}
 	if command == nil {
-		use.Stop = a.stop
+		use.Stop = func() { a.stopFor("the key gets another release") }
 	}
 	if a.run, err = a.config.Releases.Begin(a.stopping, use); err != nil {
 		a.dir.Sleep()
@@ -60,7 +60,7 @@ func (a *activation) chooseRelease(command []string) (err error) {
 // fallBack has the key's next activation start its former release, after another one has failed to start and its writes were undone. If
 // they were replicated after all, that activation finds the other release in the settings.
 func (a *activation) fallBack(cause error, isToBlame bool) {
-	if !isToBlame {
+	if a.crash = cause; !isToBlame {
 		a.run.Postpone(cause)
 		return
 	}
@@ -84,7 +84,7 @@ func (k *Keeper) Start(ctx context.Context, key []byte) error {
 		if a, hasJoined, err = k.joinActivation(key, slot, false, true); err != nil {
 			break
 		}
-		if isReady, err = k.await(ctx, a, hasJoined); isReady {
+		if isReady, err = k.await(ctx, a, hasJoined, false); isReady {
 			a.leave(false)
 		}
 	}

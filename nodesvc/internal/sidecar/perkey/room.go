@@ -52,6 +52,21 @@ func (a *activation) mayGrow(bytes int64) error {
 	return nil
 }
 
+// mayPlace is keydir.Config.MayPlace. A wake must not take the disk into its reserve, where all keys' writes are refused. If it is there
+// already, keys may still wake for reads, in half of it.
+func (k *Keeper) mayPlace(bytes uint64) error {
+	free, size, err := durable.DiskSpace(k.config.DataDir)
+	kept := k.config.Reserve(size)
+	if free < kept {
+		kept /= 2
+	}
+	if err == nil && bytes+kept > free {
+		return fmt.Errorf("its files need %s, and the disk has %s, of which the node keeps %s free: %w",
+			humanize.IBytes(bytes), humanize.IBytes(free), humanize.IBytes(kept), syscall.ENOSPC)
+	}
+	return nil
+}
+
 // room is an amount of a disk.
 type room struct {
 	bytes, files int64
@@ -89,7 +104,8 @@ func (used room) tooLarge() tooLarge {
 	return tooLarge{api.NewProblem(api.CodeStorageFull, "the node's disk is nearly full, and the key has %s", what)}
 }
 
-// guardDisk kills the program that fills the disk, before the node has to refuse the writes of all keys. That counts as a crash.
+// guardDisk kills the program or the operator's command that fills the disk, before the node has to refuse the writes of all keys. For a
+// program that counts as a crash.
 func (k *Keeper) guardDisk() {
 	allowed, isShort := k.allowance()
 	if !isShort {
@@ -102,7 +118,7 @@ func (k *Keeper) guardDisk() {
 	programs := make(map[*activation]*program)
 	k.mu.Lock()
 	for _, a := range k.tokens {
-		if a.serves && a.alive != nil {
+		if a.alive != nil {
 			programs[a] = a.program
 		}
 	}

@@ -23,20 +23,23 @@ const (
 )
 
 // serve is the job of running the key's program.
-func (a *activation) serve(mayCreate bool) error {
+func (a *activation) serve(mayCreate bool, reason string) error {
 	began := time.Now()
 	if err := a.config.recipe().checkKey(a.key); err != nil {
 		return err
 	}
 	if err := a.place(mayCreate); err != nil {
-		return err
+		return a.cannotLaunch(err)
 	}
 	if err := a.chooseRelease(nil); err != nil && a.stopping.Err() != nil {
 		return nil // its requests wait for the next activation
 	} else if err != nil {
-		return err
+		return a.cannotLaunch(err)
 	}
 	defer a.run.End()
+	former := a.run.Former()
+	a.note(api.KeyLogStarted, "the program starts on node %s, %s", a.config.Node.ID(), reason)
+	defer a.noteEnd()
 	err := a.start()
 	if err == nil {
 		err = a.firstCut()
@@ -44,11 +47,15 @@ func (a *activation) serve(mayCreate bool) error {
 	if err != nil {
 		return a.abortStart(err)
 	}
+	if former != a.run.Release.Number {
+		a.note(api.KeyLogUpgraded, "the key has gone from release %d to release %d", former, a.run.Release.Number)
+	}
 	a.mu.Lock()
 	a.lastUsed, a.staysAwake = time.Now(), a.run.AlwaysAwake && (a.staysAwake || a.roomToStay() > 0)
 	a.mu.Unlock()
 	a.dir.Ready()
 	a.run.Ready()
+	a.failedStarts.forget(a.slot, a.key)
 	close(a.ready)
 	a.config.Logger.Debug("a key is awake", "key", string(a.key), "pid", a.program.PID(), "after", time.Since(began))
 	a.watch()
@@ -211,7 +218,7 @@ func (a *activation) failIfOutdated() {
 func (a *activation) stopIfSuspended() <-chan struct{} {
 	changed := a.config.Node.RestrictionsChanged()
 	if a.config.Node.CheckSuspended(a.key) != nil {
-		a.stop()
+		a.stopFor("the key is suspended")
 	}
 	return changed
 }
@@ -222,7 +229,7 @@ func (a *activation) stopIfIdle() time.Duration {
 	defer a.mu.Unlock()
 	left := a.config.Idle - a.idleTime()
 	if left <= 0 {
-		a.stop()
+		a.stopFor("it was idle")
 	}
 	return left
 }

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/stead-io/stead/internal/jobcall"
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
@@ -38,6 +38,9 @@ var (
 	errStranger = errors.New("another process listens on its port")
 	errDaemon   = errors.New("it has ended with status 0 before it was ready; it must stay in the foreground")
 )
+
+// badStatus is the error of a health check that has got a response.
+type badStatus struct{ error }
 
 // start starts the key's program, and returns when it is ready.
 func (a *activation) start() error {
@@ -74,6 +77,7 @@ func (a *activation) startOnce() error {
 		return err
 	}
 	a.starts.Add(1)
+	a.meter.Watch(a.program.CPUTime)
 	a.program.output = output
 	return a.awaitReady()
 }
@@ -107,8 +111,12 @@ func (a *activation) awaitReady() error {
 	p, began := a.program, time.Now()
 	ctx, cancel := context.WithTimeout(a.stopping, a.config.StartTimeout)
 	defer cancel()
+	var last error
 	for {
 		err := a.probe(ctx)
+		if errors.As(err, new(badStatus)) || !errors.As(last, new(badStatus)) {
+			last = err // a status says more than that the last check has run out of time
+		}
 		switch {
 		case err == nil || errors.Is(err, errStranger):
 			return err
@@ -121,7 +129,7 @@ func (a *activation) awaitReady() error {
 		case a.stopping.Err() != nil:
 			return context.Canceled
 		case ctx.Err() != nil:
-			return fmt.Errorf("it was not ready at %s within --start-timeout (%v): %v", p.target.Address, a.config.StartTimeout, err)
+			return fmt.Errorf("it was not ready at %s within --start-timeout (%v): %v", p.target.Address, a.config.StartTimeout, last)
 		case time.Since(began) < probeFirstFor:
 			time.Sleep(probeFirst)
 		default:
@@ -156,14 +164,15 @@ func (a *activation) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	request.Host = jobcall.HostOf(a.config.Node.View().Settings, a.key)
+	request.Host, request.Header = "", http.Header{api.HeaderKey: {api.EncodeKey(a.key)}}
+	a.config.Node.CompleteRequest(request, a.key)
 	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return err
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, 64<<10)
 	if _ = response.Body.Close(); response.StatusCode/100 != 2 {
-		return fmt.Errorf("GET %s returned %s", a.recipe.healthPath, response.Status)
+		return badStatus{fmt.Errorf("GET %s for the host %s returned %d %s", a.recipe.healthPath, request.Host, response.StatusCode, http.StatusText(response.StatusCode))}
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (k *Keeper) followResolver() {
 	defer k.mu.Unlock()
 	for _, a := range k.tokens {
 		if a.serves && a.alive != nil && a.resolver != now && chans.IsClosed(a.ready) {
-			a.stop()
+			a.stopFor("the machine has another resolv.conf")
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (a *activation) enforceLimits(running *process.Process) {
 		return
 	}
 	if running.Abort(cause) {
-		a.recent.addLine(a.slot, a.key, "stead: the program has ended: "+cause.Error())
+		a.note(api.KeyLogCrashed, "the program has ended: %v", cause)
 		a.config.Logger.Warn("a key's program is above its limit", "key", string(a.key), "reason", cause, "remedy", "stead keys limit raises it")
 	}
 }
@@ -133,7 +133,7 @@ func (k *Keeper) limitMemory() (hasPrograms bool) {
 	for _, a := range idleFirst(slices.Collect(maps.Values(k.tokens))) {
 		if staying > k.config.MemoryMax && a.stopping.Err() == nil {
 			staying -= a.memory
-			a.stop()
+			a.stopFor("it was idle, and the node lacks memory")
 		}
 	}
 	return true

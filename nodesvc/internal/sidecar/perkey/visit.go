@@ -47,8 +47,10 @@ func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 			waiting, cancel = k.config.Node.Patience(r.HTTP)
 			defer cancel()
 		}
-		if isReady, err := k.await(waiting, a, hasJoined); isReady {
+		if isReady, err := k.await(waiting, a, hasJoined, r.HTTP.Header[api.HeaderAlarm] == nil); isReady {
 			return a.newVisit(r), nil
+		} else if errors.Is(err, errShell) { // this code costs the alarm no attempt
+			return nil, api.NewProblem(api.CodeServiceUnhealthy, "%s", errShell.Detail)
 		} else if err != nil {
 			return nil, err
 		}
@@ -64,18 +66,22 @@ func (k *Keeper) errStarting() error {
 }
 
 // await waits until an activation that the request has joined is ready, or until an activation has ended. Without one, it waits for a moment.
-func (k *Keeper) await(ctx context.Context, a *activation, hasJoined bool) (isReady bool, err error) {
+func (k *Keeper) await(ctx context.Context, a *activation, hasJoined, waitsForShell bool) (isReady bool, err error) {
 	if a == nil {
 		if !pause(ctx, time.Millisecond) {
 			return false, k.errStarting()
 		}
 		return false, nil
 	}
-	var ready chan struct{}
+	var ready, hasShell chan struct{}
 	if hasJoined {
 		ready = a.ready
+	} else if !waitsForShell {
+		hasShell = a.hasShell
 	}
 	select {
+	case <-hasShell:
+		return false, errShell
 	case <-ready:
 		if ctx.Err() == nil { // otherwise the proxy may have stopped waiting
 			return true, nil
@@ -112,7 +118,11 @@ func (k *Keeper) joinActivation(key []byte, slot api.Slot, mayCreate, isJob bool
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if a = k.activations[string(key)]; a == nil && k.awaited[string(key)] == 0 {
-		if a, err = k.wake(key, slot, mayCreate); err != nil {
+		reason := "for a request or an alarm"
+		if isJob {
+			reason = "for a job or an upgrade"
+		}
+		if a, err = k.wake(key, slot, mayCreate, reason); err != nil {
 			return nil, false, err
 		}
 		a.isOnlyForJob = true
@@ -159,7 +169,7 @@ func (a *activation) leave(wasSocket bool) {
 	if a.visits--; a.visits == 0 {
 		// Otherwise a job would wake as many programs as may be awake, in place of those that clients use. A start goes on.
 		if a.isOnlyForJob && a.idleTime() >= 0 {
-			a.stop()
+			a.stopFor("the job is done")
 		}
 		select {
 		case a.unused <- struct{}{}:
@@ -178,12 +188,16 @@ type visit struct {
 	status      int    // of the response; 0: there is none yet
 	isAnswering bool   // the directory counts it
 	work        *keydir.Work
+	body        body
 }
 
 func (a *activation) newVisit(r *gate.Request) *visit {
-	r.Target, r.Ending = a.program.target, a.stopping.Done()
-	r.CatchUp = func() { _, _ = a.settle(false) } // the response gets the error
-	return &visit{activation: a, request: r}
+	v := &visit{activation: a, request: r}
+	r.Target, r.Ending, r.Pace = a.program.target, a.stopping.Done(), v.pace
+	if !nodesvc.IsAlarmOrJob(r.HTTP) {
+		r.Meter = a.meter
+	}
+	return v
 }
 
 // Enter implements gate.Visit.
@@ -191,6 +205,7 @@ func (v *visit) Enter(held context.Context) error {
 	a := v.activation
 	if !v.request.IsSafe() {
 		a.admitWrite()
+		v.enterWrite()
 		a.recheck()
 	}
 	a.failIfOutdated()
@@ -256,15 +271,19 @@ func (v *visit) cut() (isReplicated bool, err error) {
 		a.noteWrite()
 	}
 	v.respond(true)
+	waiting := &w.acknowledging
+	if v.status == http.StatusSwitchingProtocols || v.isUpload() {
+		waiting = &w.overlapping
+	}
 	w.change(func() {
-		if w.acknowledging++; isConfirmation {
+		if *waiting++; isConfirmation {
 			delete(w.unanswered, v)
 			w.confirmedAt = time.Now()
 		}
 	})
 	isReplicated, err = a.settle(v.isAnswering)
 	w.change(func() {
-		if w.acknowledging--; isConfirmation && v.Replicated() || v.status == http.StatusSwitchingProtocols { // a message may be saved next
+		if *waiting--; isConfirmation && v.Replicated() || v.status == http.StatusSwitchingProtocols { // a message may be saved next
 			w.unsavedAt = time.Time{}
 		} else if isConfirmation {
 			w.unsavedAt = time.Now()
@@ -317,6 +336,7 @@ func (v *visit) Leave(outcome gate.Outcome) {
 		v.activation.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
 	}
 	v.endAnswering()
+	v.leaveWrite()
 	v.work.End()
 	v.activation.leave(v.status == http.StatusSwitchingProtocols)
 }

@@ -9,7 +9,8 @@ import (
 type writes struct {
 	mu            sync.Mutex
 	unanswered    map[*visit]time.Time // since when each is in the program
-	acknowledging int                  // responses to them, and sockets, that wait for a cut
+	acknowledging int                  // responses to them that wait for a cut
+	overlapping   int                  // the same for uploads and sockets, which do not take turns with an upload
 	confirmedAt   time.Time            // of the last successful response
 	unsavedAt     time.Time            // of one that has changed no file, if none has changed since
 }
@@ -20,14 +21,14 @@ func (w *writes) change(do func()) {
 	do()
 }
 
-// since returns keydir.Cut.WritingSince.
-func (w *writes) since() (first time.Time) {
+// since returns WritingSince and IsForWrite of a keydir.Cut.
+func (w *writes) since() (first time.Time, isForWrite bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, began := range w.unanswered {
-		if w.acknowledging == 0 && (first.IsZero() || began.Before(first)) {
+		if w.overlapping == 0 && (first.IsZero() || began.Before(first)) {
 			first = began
 		}
 	}
-	return first
+	return first, w.acknowledging > 0
 }

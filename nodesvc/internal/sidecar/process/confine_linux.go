@@ -10,6 +10,7 @@ import (
 
 	"github.com/landlock-lsm/go-landlock/landlock"
 	ll "github.com/landlock-lsm/go-landlock/landlock/syscall"
+	"golang.org/x/term"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process/reaper"
 )
@@ -46,6 +47,9 @@ func (i Isolation) confine(child *exec.Cmd) (rules *os.File, err error) {
 		config.HandledAccessFS = 0
 	} else {
 		list = i.fileRules()
+		if input, isFile := child.Stdin.(*os.File); isFile && term.IsTerminal(int(input.Fd())) { // for others, /dev/tty is the sidecar's
+			list = append(list, landlock.RWFiles("/dev/tty", input.Name()).WithIoctlDev())
+		}
 	}
 	if i.Listen != 0 {
 		list = append(list, landlock.BindTCP(uint16(i.Listen)))

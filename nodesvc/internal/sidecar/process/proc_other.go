@@ -8,6 +8,7 @@ import (
 	"net"
 	"os/exec"
 	"syscall"
+	"time"
 )
 
 var errLinux = errors.New("a program for each key needs Linux")
@@ -31,8 +32,14 @@ func (*Process) Listens(int) bool { return true }
 // Usage returns nothing.
 func (*Process) Usage(uint64) Usage { return Usage{} }
 
+// MayMap returns true.
+func (*Process) MayMap(uint64, string) bool { return true }
+
 // DialSocket returns an error.
 func DialSocket(context.Context, string) (net.Conn, error) { return nil, errLinux }
+
+// CPUTime returns 0.
+func (*Process) CPUTime() time.Duration { return 0 }
 
 func killMarked(string) int { return 0 }
 

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+	"time"
 
 	"github.com/stead-io/stead/internal/timerslack"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
@@ -26,6 +27,7 @@ type tree struct {
 	isSandbox bool          // the reaper is the first process of one
 	socket    *os.File      // to the reaper
 	gone      chan struct{} // closed after the reaper's end
+	cpuTime   time.Duration // of all members; written before gone is closed
 }
 
 func checkReaper() error {
@@ -70,7 +72,8 @@ func startTree(child *exec.Cmd, isolation Isolation, mark string) (*Process, err
 			p.err = ExitError(status)
 		}
 		close(p.ended)
-		if _ = child.Wait(); !child.ProcessState.Success() {
+		_ = child.Wait()
+		if t.cpuTime = child.ProcessState.UserTime() + child.ProcessState.SystemTime(); !child.ProcessState.Success() {
 			t.signalGroup(syscall.SIGKILL)
 			killMarked(mark)
 		}

@@ -1,6 +1,9 @@
 package process
 
 import (
+	"errors"
+	"fmt"
+	"os"
 	"strconv"
 	"strings"
 
@@ -45,6 +48,23 @@ func (p *Process) Usage(limit uint64) Usage {
 		p.measured.Store(last)
 	}
 	return last.exact
+}
+
+// MayMap reports whether a member has a shared mapping of a file, or does not say. Some file systems show another inode there.
+func (p *Process) MayMap(inode uint64, name string) bool {
+	for _, pid := range p.members.list() {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
+		if errors.Is(err, os.ErrPermission) {
+			return true
+		}
+		for line := range strings.Lines(string(text)) {
+			fields := strings.Fields(line) // addresses, permissions, offset, device, inode, path
+			if len(fields) > 5 && strings.HasSuffix(fields[1], "s") && (fields[4] == fmt.Sprint(inode) || strings.HasSuffix(line, "/"+name+"\n")) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // sharesMemoryWithParent reports whether a process is between vfork and exec. It then has all of its parent's memory as its own share.

@@ -17,6 +17,9 @@ import (
 // IsUpgrading reports whether the stored settings do not name the release yet. r may be nil.
 func (r *Run) IsUpgrading() bool { return r != nil && r.Release.Number != r.settings.Release() }
 
+// Former returns the release of the key's data, which changes with Upgrade.
+func (r *Run) Former() int { return r.settings.Release() }
+
 // Upgrade calls commit, which replicates the directory and the key's new value in one record. That value has the alarms of the start
 // until they are stored, so they take effect if the files do. After an error the run is still upgrading, and must end.
 func (r *Run) Upgrade(commit func(held context.Context, value []byte) error) error {

@@ -1,8 +1,8 @@
 """A program that migrates its data to its release before it listens: python3 versioned.py PORT
 
-/KEY/add/WORD stores a word, and /KEY/error fails. Each response has the release, the data, and some variables. If the variable
-WITNESS names a file, a release that finds the data of a newer one says so there. FAULT=exit or hang has it damage its data
-instead, for the keys that begin with FAULTY. With ALARMS, a migration replaces the alarm of the former release by its own.
+/KEY/add/WORD stores a word, /KEY/say/WORD prints it, and /KEY/error fails. Each response has the release, the data, and some variables.
+If the variable WITNESS names a file, a release that finds the data of a newer one says so there. FAULT=exit or hang has it damage its
+data instead, for the keys that begin with FAULTY. With ALARMS, a migration replaces the alarm of the former release by its own.
 """
 import json, os, socket, sys, time
 
@@ -48,8 +48,10 @@ while True:
     try:
         with server.accept()[0] as connection, connection.makefile() as request:
             path = (request.readline().split() + ["", ""])[1]
-            while request.readline().strip():
-                pass
+            fields = dict(line.lower().split(":", 1) for line in iter(lambda: request.readline().strip(), ""))
+            if "/say/" in path:
+                request.read(int(fields.get("content-length", 0)))
+                print("said", os.path.basename(path), flush=True)
             if "/add/" in path:
                 write("words", (read("words") + " " + os.path.basename(path)).strip())
             body = "|".join([str(release), read("schema"), read("words"), os.environ.get("PLAN", ""), os.environ.get("SECRET", "")])

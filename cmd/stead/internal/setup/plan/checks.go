@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -28,14 +27,14 @@ func (l *Layout) CheckOwner(m spec.Machine, f *Facts) error {
 		return f.digests[path] != "" && !f.hasFile(File{Path: path, Content: content})
 	}
 	switch is := f.get("identity"); {
-	case differs(caPath, l.CA):
-		return fmt.Errorf("%s belongs to another cluster, or these are not its secrets: %s differs", m.Name, caPath)
-	case differs(sealKeyPath, l.SealKey):
-		return fmt.Errorf("%s has another seal.key, which the certificates of domains need: copy it back from %s", m.Name, sealKeyPath)
+	case differs(CAPath, l.CA) && !IsSameCA(f.contents[CAPath], l.CA):
+		return fmt.Errorf("%s belongs to another cluster, or these are not its secrets: %s differs", m.Name, CAPath)
+	case differs(SealKeyPath, l.SealKey):
+		return fmt.Errorf("%s has another seal.key, which the certificates of domains need: copy it back from %s", m.Name, SealKeyPath)
 	case is == "" && f.get("data")+f.get("active") != "":
-		return fmt.Errorf("%s has data in /var/lib/stead or units of Stead that stead setup has not made", m.Name)
-	case is != "" && is != identity(m):
-		return fmt.Errorf("%s was set up as %s: to change a name or an address, remove the machine, apply, and add it again", identity(m), is)
+		return fmt.Errorf("%s has data in /var/lib/stead or units of Stead that stead setup has not made, and cannot take over: see docs/operating/install.md", m.Name)
+	case is != "" && !strings.HasPrefix(is, m.Name+" "):
+		return fmt.Errorf("%s was set up as %s: to change a name, remove the machine, apply, and add it again", identity(m), is)
 	}
 	return nil
 }
@@ -63,41 +62,46 @@ func (p *planner) checkMachine(m spec.Machine) error {
 		check(!f.kernelIs("5.14") || !f.has("has", "namespaces") && !isForbidden, "lacks Linux 5.14 or user namespaces: to do without, set sandbox = false")
 		check(!f.has("has", "bwrap") && !f.has("has", "apt-get"), "lacks bubblewrap: install it, or set sandbox = false")
 	}
-	check(!f.canConfine() && (node.IsOn("confine") || node.Has("allow-port") || node.IsOn("more-ports")),
-		"lacks Linux 6.12 with Landlock, which confine, allow-port and more-ports need")
-	had := f.digests[variablesPath]
-	check(p.Variables == "" && had != "" && had != Digest(nil), "has variables in %s: copy it to stead-secrets, or write only a comment there", variablesPath)
+	confines := p.resolve(m).confines
+	check(!f.canConfine() && confines, "lacks Linux 6.12 with Landlock, which allow-port, more-ports and confine need: to do without, set confine = false")
+	had := f.digests[VariablesPath]
+	check(p.Variables == "" && had != "" && had != Digest(nil), "has variables in %s: copy it to stead-secrets, or write only a comment there", VariablesPath)
+	if _, withheld := p.UnlistedVariables(); len(withheld) > 0 {
+		p.note("programs get these variables only if the setting env lists them: %s", strings.Join(withheld, ", "))
+	}
 	if !m.HasPrivateAddress() {
 		p.note("without private IP addresses, the inner ports are open on all interfaces, guarded by TLS")
 	}
-	for _, port := range p.portsOf(m) {
-		check(f.has("port", port), "has another program on port %s", port)
+	for _, address := range p.addressesOf(m) {
+		host, port, _ := net.SplitHostPort(address)
+		isTaken := f.has("port", port) || f.has("loopback-port", port) && host != m.Address
+		check(isTaken, "has another program on port %s; below [proxy] and [node], listen or admin-listen can name other ports", port)
 	}
-	if node.IsOn("per-key") && !node.Has("confine") && !f.canConfine() {
-		p.note("%s lacks Linux 6.12 with Landlock, so its programs are not confined: they can connect to each other", m.Name)
+	if node.IsOn("per-key") && !node.Has("confine") && !confines {
+		p.note("the programs on %s are not confined, and can connect to each other; from Linux 6.12 on, you can set confine = true", m.Name)
 	}
 	return errors.Join(problems...)
 }
 
-func (p *planner) portsOf(m spec.Machine) []string {
-	ports := []string{strconv.Itoa(portNode), strconv.Itoa(portProxyAdmin)}
+// addressesOf returns those on which a machine's processes listen.
+func (p *planner) addressesOf(m spec.Machine) []string {
+	addresses := []string{listen(m, PortNode), listen(m, p.adminPort(spec.Proxy))}
 	if len(p.Command) > 0 {
-		ports = append(ports, strconv.Itoa(portNodeAdmin), strconv.Itoa(portService))
+		addresses = append(addresses, listen(m, p.adminPort(spec.Node)), fmt.Sprint(":", portService))
 	}
 	if spec.Includes(p.Members, m.Name) {
-		ports = append(ports, strconv.Itoa(PortControl), strconv.Itoa(portRaft))
+		addresses = append(addresses, listen(m, PortControl), listen(m, portRaft))
 	}
 	for _, listener := range p.listeners() {
-		_, port, _ := net.SplitHostPort(listener.Values[0])
-		ports = append(ports, port)
+		addresses = append(addresses, listener.Get())
 	}
-	return ports
+	return addresses
 }
 
 // checkIdentity notices a single member that has started without its disk, and has founded an empty cluster.
 func (p *planner) checkIdentity() error {
 	if is := p.Cluster.Cluster.Cluster; p.ClusterID != "" && is != p.ClusterID && !p.Rebuilds {
-		return fmt.Errorf("the members run cluster %s, not %s: is /var/lib/stead mounted? If that cluster is lost, add --new-cluster", is, p.ClusterID)
+		return fmt.Errorf("the members run cluster %s, not %s: is /var/lib/stead mounted? If that cluster is lost, add --recover, or --new-cluster if no node is left", is, p.ClusterID)
 	}
 	return nil
 }
@@ -137,7 +141,7 @@ func (p *planner) checkArchive() error {
 	case wanted.URL != is.URL:
 		return fmt.Errorf("the cluster archives to %s, but %s does not say so; to end that archive, first run: stead archive disable", is.URL, spec.FileName)
 	case !slices.Contains(p.ArchiveKeyIDs, is.KeyID) || is.OldKeyID != "" && !slices.Contains(p.ArchiveKeyIDs, is.OldKeyID):
-		return fmt.Errorf("archive.key lacks a key that the archive needs: copy it back from %s on a machine", archiveKeyPath)
+		return fmt.Errorf("archive.key lacks a key that the archive needs: copy it back from %s on a machine", ArchiveKeyPath)
 	case wanted.Keep != 0 && wanted.Keep < is.Keep:
 		keep := p.Sections[spec.Archive].Find("keep")
 		return spec.Mistake(keep.Line, "a shorter keep deletes history; if you mean it, first run: stead archive enable %s --keep %s", is.URL, keep.Values[0])
@@ -155,16 +159,16 @@ func (p *planner) checkProcesses() error {
 		names = append(names, member.Name)
 	}
 	for _, name := range names {
-		switch f := p.Facts[name]; {
+		switch f, waiting := p.Facts[name], p.Cluster.Slots[api.SlotStranded]+p.Cluster.Slots[api.SlotRecovering]; {
 		case !spec.Includes(p.Machines, name) && !spec.Includes(p.Leaving, name):
-			return fmt.Errorf("the cluster has a node or member %s, which was never applied from this directory: add its machine to %s, "+
+			return fmt.Errorf("the cluster has a node or member %s, which was never applied: add its machine to %s, "+
 				"or remove it with stead nodes and stead members", name, spec.FileName)
 		case p.Cluster.isUp(name) && !f.hasNode(name) || p.Cluster.isAlive(name) && !f.HasMember():
 			return fmt.Errorf("%s still runs in the cluster, but ssh does not lead to it: repair its login, or switch it off; "+
 				"a machine that replaces it needs another name", name)
-		case p.hasLostNode(name) && p.Cluster.Slots[api.SlotStranded] > 0:
-			return fmt.Errorf("%s is down, and may have the last replica of %d slots: bring it back, or see docs/operating/nodes.md",
-				name, p.Cluster.Slots[api.SlotStranded])
+		case p.hasLostNode(name) && waiting > 0:
+			return fmt.Errorf("%s is down, and may have the last replica of %d slots: bring such nodes back; %s",
+				name, waiting, recoverAdvice)
 		}
 	}
 	return nil

@@ -17,9 +17,10 @@ import (
 
 // Facts are what a machine has said about itself: the lines "NAME VALUE" of the function facts in machine.sh.
 type Facts struct {
-	lines   map[string][]string
-	digests map[string]string // of files, by path
-	skew    time.Duration     // how far its clock is at least from this computer's
+	lines    map[string][]string
+	digests  map[string]string // of files, by path
+	contents map[string]string // of a few files, by path
+	skew     time.Duration     // how far its clock is at least from this computer's
 }
 
 // FactsScript returns the script whose output ParseFacts reads.
@@ -32,8 +33,11 @@ func (l *Layout) FactsScript() string {
 	for _, needed := range slices.Concat(node.Find("shared").Values, node.Find("template").Values) {
 		script += Call("needs_path", needed)
 	}
+	for _, named := range NamedPaths(l.Spec) {
+		script += Call("names_path", named)
+	}
 	for _, other := range l.Machines {
-		for _, port := range []int{PortControl, portRaft, portNode} {
+		for _, port := range []int{PortControl, portRaft, PortNode} {
 			script += Call("needs_route", other.Address, strconv.Itoa(port))
 		}
 	}
@@ -42,7 +46,7 @@ func (l *Layout) FactsScript() string {
 
 // ParseFacts reads the output of a script that ran between two times.
 func ParseFacts(output string, sent, received time.Time) *Facts {
-	f := &Facts{lines: map[string][]string{}, digests: map[string]string{}}
+	f := &Facts{lines: map[string][]string{}, digests: map[string]string{}, contents: ParseContents(output)}
 	for line := range strings.Lines(output) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
 		f.lines[name] = append(f.lines[name], value)
@@ -53,6 +57,39 @@ func ParseFacts(output string, sent, received time.Time) *Facts {
 	seconds, _ := strconv.ParseInt(f.get("time"), 10, 64)
 	f.skew = max(0, time.Unix(seconds, 0).Sub(received), sent.Sub(time.Unix(seconds+1, 0)))
 	return f
+}
+
+// ParseContents returns the files that the function contents in machine.sh has printed, by path.
+func ParseContents(output string) map[string]string {
+	contents := map[string]string{}
+	for line := range strings.Lines(output) {
+		if words := append(strings.Fields(line), ""); words[0] == "content" && len(words) > 2 {
+			content, _ := base64.StdEncoding.DecodeString(words[2])
+			contents[words[1]] = string(content)
+		}
+	}
+	return contents
+}
+
+// Kept returns the CA, the record or the variables of a machine that belongs to a cluster.
+func (f *Facts) Kept(path string) (content string, isKept bool) {
+	content, isKept = f.contents[path]
+	return content, isKept && f.get("identity") != ""
+}
+
+// CanIssue reports whether the machine has an intermediate.
+func (f *Facts) CanIssue(m spec.Machine) bool {
+	return f != nil && f.digests[TLSDir+"/intermediate-"+m.Name+".pem"] != ""
+}
+
+// hasMoved reports whether the machine was set up with another address.
+func (f *Facts) hasMoved(m spec.Machine) bool {
+	return f.get("identity") != "" && f.get("identity") != identity(m)
+}
+
+// stop counts a unit as stopped.
+func (f *Facts) stop(unit string) {
+	f.lines["active"] = slices.DeleteFunc(f.lines["active"], func(active string) bool { return active == unit })
 }
 
 func (f *Facts) get(name string) string      { return strings.Join(f.lines[name], ", ") }

@@ -15,7 +15,7 @@ import (
 const (
 	PortControl    = 7400
 	portRaft       = 7401
-	portNode       = 7500
+	PortNode       = 7500
 	portNodeAdmin  = 7501
 	portService    = 7502 // on loopback, of a service that runs once
 	portProxyAdmin = 8081
@@ -26,14 +26,20 @@ const (
 	TLSDir         = "/etc/stead/tls"
 	privateDir     = "/etc/stead/private" // hidden from the node
 	copiesDir      = "/etc/stead/copies"  // of files that the settings of nodes name
-	caPath         = TLSDir + "/ca.pem"
-	sealKeyPath    = privateDir + "/seal.key"
-	archiveKeyPath = "/etc/stead/archive.key"
-	identityPath   = "/etc/stead/setup/machine"
+	RootDir        = "/etc/stead/root"    // only root reads it
+	RecordPath     = RootDir + "/applied.json"
+	CAPath         = TLSDir + "/ca.pem"
+	SealKeyPath    = privateDir + "/seal.key"
+	ArchiveKeyPath = "/etc/stead/archive.key"
+	IdentityPath   = "/etc/stead/setup/machine"
 	foundingPath   = "/etc/stead/founding.env"
-	variablesPath  = "/etc/stead/service.env"
+	VariablesPath  = "/etc/stead/service.env"
 	proxyConfPath  = "/etc/stead/proxy.conf"
 )
+
+// HelperPath is the PATH in which stead has the hidden commands of stead setup, even after a return to a release without them. machine.sh
+// has the same first directory.
+const HelperPath = "/usr/local/lib/stead:/usr/local/bin:/usr/bin"
 
 const (
 	controlUnit = "stead-control"
@@ -75,7 +81,7 @@ type Layout struct {
 
 // Files returns all files of a machine in a cluster with these members, and the units that it runs.
 func (l *Layout) Files(m spec.Machine, members []spec.Machine) (files []File, units []string) {
-	files = slices.Concat(l.identityFiles(m), l.nodeFiles(m, members, true), l.proxyFiles(m, members))
+	files = slices.Concat(l.identityFiles(m), l.nodeFiles(m, members, resolved{confines: true}), l.proxyFiles(m, members))
 	if spec.Includes(members, m.Name) {
 		return slices.Concat(files, l.Certificates[m.Name], l.memberFiles(m, members)), []string{controlUnit, l.nodeUnit(m), proxyUnit}
 	}
@@ -84,13 +90,13 @@ func (l *Layout) Files(m spec.Machine, members []spec.Machine) (files []File, un
 
 // identityFiles say that a machine belongs to this cluster.
 func (l *Layout) identityFiles(m spec.Machine) []File {
-	return []File{{caPath, l.CA, atOnce}, {sealKeyPath, l.SealKey, atOnce}, {identityPath, identity(m) + "\n", atOnce}}
+	return []File{{CAPath, l.CA, atOnce}, {SealKeyPath, l.SealKey, atOnce}, {IdentityPath, identity(m) + "\n", atOnce}}
 }
 
 func identity(m spec.Machine) string { return m.Name + " at " + m.Address }
 
 func (l *Layout) memberFiles(m spec.Machine, join []spec.Machine) []File {
-	settings, files := l.section(spec.Control, privateDir, restart)
+	settings, files := l.section(spec.Control, restart)
 	founding, settings := split(settings, slices.Concat(fixedSettings, changingSettings)...)
 	if settings.Has("dns-listen") { // DNS has no TLS
 		settings = with(settings, "insecure-dns", "true")
@@ -98,27 +104,27 @@ func (l *Layout) memberFiles(m spec.Machine, join []spec.Machine) []File {
 	first, _ := environment(with(founding, "state", string(l.State()), "replicas", strconv.Itoa(l.Replicas(0)),
 		"join", Addresses(join), "expect", strconv.Itoa(len(join))))
 	variables, args := environment(with(settings, "name", m.Name, "listen", listen(m, PortControl), "advertise", m.At(PortControl),
-		"raft-listen", listen(m, portRaft), "raft-advertise", m.At(portRaft), "tls-dir", TLSDir, "seal-key", sealKeyPath))
+		"raft-listen", listen(m, portRaft), "raft-advertise", m.At(portRaft), "tls-dir", TLSDir, "seal-key", SealKeyPath))
 	unit := "EnvironmentFile=" + foundingPath + "\n" + execStart(controlUnit) + execWords(args) + "\n" + writable(settings.Get("snapshot-dir"))
 	if settings.Has("dns-listen") {
 		unit += "AmbientCapabilities=CAP_NET_BIND_SERVICE\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\n"
 	}
 	return append(files, File{foundingPath, notice + first, atOnce}, File{"/etc/stead/control.env", notice + variables, restart}, dropIn(controlUnit, unit),
-		keysGroup(controlUnit, "member-"+m.Name))
+		keysGroup(controlUnit, "member-"+m.Name, "intermediate-"+m.Name))
 }
 
 // proxyFiles has as much as possible in the configuration file: the proxy's successor reads that again, but inherits the variables.
 func (l *Layout) proxyFiles(m spec.Machine, members []spec.Machine) []File {
-	settings, files := l.section(spec.Proxy, privateDir, replace)
-	_, settings = split(settings, "listen", "https-listen")
+	settings, files := l.section(spec.Proxy, replace)
+	_, settings = split(settings, "listen", "https-listen", "admin-listen")
 	listeners := l.listeners()
 	_, port, _ := net.SplitHostPort(listeners.Get("listen"))
 	listeners = slices.DeleteFunc(listeners, func(s spec.Setting) bool { return s.Values[0] == "" })
 	hasHTTPS, hasCertificate := listeners.Has("https-listen"), settings.Has("client-tls-cert")
 	if hasHTTPS || hasCertificate {
-		settings = with(settings, "seal-key", sealKeyPath)
+		settings = with(settings, "seal-key", SealKeyPath)
 	}
-	variables, _ := environment(with(listeners, "id", m.Name, "admin-listen", listen(m, portProxyAdmin), "config", proxyConfPath, "tls-dir", TLSDir))
+	variables, _ := environment(with(listeners, "id", m.Name, "admin-listen", listen(m, l.adminPort(spec.Proxy)), "config", proxyConfPath, "tls-dir", TLSDir))
 	settings = with(settings, "control", Addresses(members), "advertise", net.JoinHostPort(m.Address, port), "refuse-alarms", "true",
 		"insecure-clients", strconv.FormatBool(hasHTTPS || !hasCertificate))
 	if l.Sections[spec.Control].Has("dns-listen") {
@@ -139,16 +145,34 @@ func (l *Layout) listeners() spec.Section {
 }
 
 // section returns a section as the machines need it, and the copies of the files that it names.
-func (l *Layout) section(name, directory string, effect Effect) (settings spec.Section, files []File) {
+func (l *Layout) section(name string, effect Effect) (settings spec.Section, files []File) {
 	for _, setting := range l.Sections[name] {
 		if setting.IsCopied {
-			file := File{directory + "/" + name + "-" + setting.Name, l.Copies[setting.Values[0]], effect}
+			file := File{CopyPath(name, setting.Name), l.Copies[setting.Values[0]], effect}
 			setting.Values, files = []string{file.Path}, append(files, file)
 		}
 		settings = append(settings, setting)
 	}
 	slices.SortFunc(settings, func(a, b spec.Setting) int { return cmp.Compare(a.Name, b.Name) }) // moving a line restarts nothing
 	return settings, files
+}
+
+// CopyPath returns where the machines have the file that a setting names.
+func CopyPath(section, setting string) string {
+	if section == spec.Node {
+		return copiesDir + "/" + section + "-" + setting
+	}
+	return privateDir + "/" + section + "-" + setting
+}
+
+// adminPort returns that of the nodes or the proxies.
+func (l *Layout) adminPort(section string) int {
+	if port, err := strconv.Atoi(strings.TrimPrefix(l.Sections[section].Get("admin-listen"), ":")); err == nil {
+		return port
+	} else if section == spec.Node {
+		return portNodeAdmin
+	}
+	return portProxyAdmin
 }
 
 // with adds defaults, as pairs of name and value.

@@ -3,12 +3,15 @@
 set -eu
 state=/etc/stead/setup
 again=75
+helper=/usr/local/lib/stead/stead
 
 fail() { printf '%s\n' "$*" >&2 && exit 1; }
 has() { command -v "$1" >/dev/null; }
 units() { systemctl list-units --plain --no-legend "$@" 'stead-*.service' | sed 's/\.service .*//'; }
 data() { ls /var/lib/stead | grep -xE 'control|proxy|(node|program|service|sidecar)-.*'; }
 binary() { stat --format '%n %s %Y' "$(command -v stead)"; }
+
+contents() { for file; do [ ! -f "$file" ] || echo "content $file $(base64 -w0 "$file")"; done; }
 
 # facts prints lines "NAME VALUE", and changes nothing. So do the functions needs_*.
 facts() (
@@ -30,11 +33,18 @@ facts() (
 	ls $state/pending | sed 's/^/pending /'
 	find /etc/stead/ /etc/systemd/system/stead-* -type f -exec sha256sum {} + | sed 's/^/file /'
 	for file in /etc/stead/tls/*.pem; do
-		case $file in *-key.pem) ;; *) echo "${file##*/} $(grep -v ^- "$file" | tr -d '\n')" ;; esac
+		case $file in *-key.pem) ;; *) echo "${file##*/} $(sed -n '/^-----END/q; /^-/!p' "$file" | tr -d '\n')" ;; esac
 	done
+	contents /etc/stead/tls/ca.pem /etc/stead/root/applied.json /etc/stead/service.env
+	stat --format 'variables-written %Y' /etc/stead/service.env
+	sed -n 's/^STEAD_CONFINE="\(.*\)"$/confine \1/p' /etc/stead/program.env
+	systemctl --quiet is-active stead-snapshot.timer && echo 'has timer'
+	ls /var/lib/stead/snapshots | sed -n 's/.*\.snapshot$/snapshot &/p'
+	[ -e /var/lib/stead/snapshots/recovery.json ] && echo 'has recovery'
 	own=$(id -u stead) # 0A is a port that listens
 	grep -h ' 0A ' /proc/net/tcp /proc/net/tcp6 | while read -r _ socket _ _ _ _ _ user _; do
-		[ "$user" = "$own" ] || echo "port $((0x${socket##*:}))"
+		case $socket in ??????7F:* | 00000000000000000000000001000000:*) name=loopback-port ;; *) name=port ;; esac
+		[ "$user" = "$own" ] || echo "$name $((0x${socket##*:}))"
 	done
 )
 
@@ -49,6 +59,8 @@ needs_path() {
 	case $(readlink -e -- "$1") in '' | /home/* | /root/* | /tmp/* | /var/tmp/*) printf 'missing %s\n' "${2:-$1}" ;; esac
 }
 
+names_path() { if [ -f "$1" ] || [ -d "$1" ]; then needs_path "$1" && printf 'named %s\n' "$1"; fi; }
+
 needs_program() {
 	found=$(cd / && command -v -- "$1") && [ -f "$found" ] && [ -x "$found" ] || found=
 	needs_path "$found" "$1"
@@ -59,6 +71,12 @@ connect() { timeout 5 bash -c ': <"/dev/tcp/$0/$1"' "$@"; }
 # A refused connection shows a route to a port on which nothing listens yet. The caller waits.
 needs_route() {
 	{ said=$(connect "$@" 2>&1) || case $said in *refused*) ;; *) echo "unreachable $1:$2" ;; esac } &
+}
+
+absent() {
+	for port in "$2" "$3"; do
+		! connect "$1" "$port" 2>/dev/null || fail "$1:$port accepts connections, so that machine is not lost: repair its login, or switch it off"
+	done
 }
 
 mark() {
@@ -83,6 +101,8 @@ put() {
 	mkdir -p "${1%/*}"
 	(umask 077 && printf %s "$2" | base64 -d >"$1.new")
 	case $1 in
+	/etc/stead/root/*) chmod 700 /etc/stead/root ;;
+	/etc/stead/tls/intermediate-*-key.pem) add_group stead-keys && chgrp stead-keys "$1.new" && chmod 640 "$1.new" ;;
 	/etc/stead/tls/member-*-key.pem) guard_key stead-control "$1.new" ;;
 	/etc/stead/tls/proxy-*-key.pem) guard_key stead-proxy "$1.new" ;;
 	/etc/stead/*) chgrp stead "$1.new" && chmod 640 "$1.new" ;;
@@ -92,6 +112,25 @@ put() {
 	esac || exit
 	sync "$1.new"
 	mv "$1.new" "$1"
+}
+
+# issue signs with the machine's intermediate.
+issue() {
+	rm -rf issued
+	stead pki issue --dir /etc/stead/tls --out issued "$@" >/dev/null
+	contents issued/*
+}
+
+# A machine that returns to a release without the commands that setup runs on it keeps the later binary for these.
+is_helper() { "$1" setup tunnel --help 2>&1 | grep -q 'setup tunnel'; }
+keep_helper() { if is_helper stead; then mkdir -p ${helper%/*} && { ln -f "$(command -v stead)" $helper || cp "$(command -v stead)" $helper; }; fi; }
+helper() { PATH=${helper%/*}:$PATH stead "$@"; }
+
+has_helper() { [ -e $helper ] || is_helper stead; }
+needs_helper() { has_helper || fail "this release of Stead cannot: name a later one as the package, or see docs/operating/backup.md"; }
+
+if_supported() {
+	if has_helper; then helper setup "$@"; else echo "this release of Stead has no setup $1: that is left out" >&2; fi
 }
 
 check_input() { [ "$(sha256sum <input)" = "$1  -" ] || fail 'the package was damaged on its way'; }
@@ -127,6 +166,7 @@ install_binary() {
 installed() {
 	echo "$1" >$state/package
 	binary >$state/binary
+	if is_helper stead; then rm -f $helper; fi
 }
 
 restart() {
@@ -164,6 +204,27 @@ retry() { "$@" || exit $again; }
 listens() { retry connect "$@"; }
 probe() { retry stead setup probe "$@"; }
 
+# A node that has gone down meanwhile may need its restart to come back.
+may_restart() { stead nodes --consistency linearizable | grep -q "^$1 .* down " || probe replicas "$2"; }
+
+try_bucket() { stead setup probe bucket "$@"; }
+
+try_empty_bucket() {
+	found=$(try_bucket "$@")
+	[ -z "$found" ] || fail "$1 has the archive of a cluster. If that is lost: stead setup apply --new-cluster, then stead archive rebuild. For another cluster, change the url"
+}
+
+# A second recovery would begin a second archive, whose parent is empty.
+recover_member() {
+	systemctl stop stead-control
+	[ ! -e $state/pending/stead-control.recovered ] || return 0
+	(cd / && umask 077 && setpriv --reuid stead --regid "$(stat --format %g /var/lib/stead/control)" --clear-groups \
+		stead control recover --name "$1" --data-dir /var/lib/stead/control --yes)
+	mark stead-control.recovered
+}
+
+new_generation() { stead snapshot save now.snapshot --replace && stead snapshot restore now.snapshot --yes; }
+
 # cluster prints the parts of type Cluster.
 cluster() {
 	for command in 'cluster show' nodes members 'archive status'; do
@@ -181,18 +242,20 @@ remove_member() {
 
 # retire leaves a machine that can join a cluster again. Its identity goes last, so that an interrupted call is repeated.
 retire() {
+	[ ! -e /etc/systemd/system/stead-snapshot.timer ] || stop stead-snapshot.timer
 	stop $(units --all)
 	aside=/var/lib/stead/removed-$(date -u +%Y%m%dT%H%M%SZ)
-	for name in $(data); do
+	for name in $(data) $(ls /var/lib/stead | grep -x snapshots); do
 		mkdir -p "$aside"
 		mv "/var/lib/stead/$name" "$aside"
 	done
 	read -r name _ <$state/machine
 	cd /etc/stead
-	for role in member node proxy; do rm -f "tls/$role-$name.pem" "tls/$role-$name-key.pem"; done
+	for role in member intermediate node proxy; do rm -f "tls/$role-$name.pem" "tls/$role-$name-key.pem"; done
 	rm -f tls/ca.pem private/seal.key private/control-* private/proxy-* copies/node-* archive.key proxy.conf \
 		control.env founding.env node.env program.env proxy.env service.env /etc/systemd/system/stead-*.service.d/10-setup.conf \
 		/etc/systemd/system/stead-*.service.d/20-keys.conf
+	rm -rf root /etc/systemd/system/stead-snapshot.*
 	systemctl daemon-reload
 	rm $state/machine
 }

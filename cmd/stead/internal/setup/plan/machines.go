@@ -30,38 +30,10 @@ func (p *planner) prepare(m spec.Machine) {
 		}
 		marks := []string{mark(controlUnit, restart), mark(proxyUnit, replace), mark(p.nodeUnit(m), restart)}
 		f.lines["pending"] = append(f.lines["pending"], marks...)
-		script = Call("check_input", wanted.Digest) + Call(append([]string{"mark"}, marks...)...) + script + Call("installed", wanted.Digest)
+		script = Call("check_input", wanted.Digest) + Call(append([]string{"mark"}, marks...)...) + Call("keep_helper") + script + Call("installed", wanted.Digest)
 		p.add(m, title, script).Input = wanted.Content
 	}
 	p.certify(m)
-}
-
-// renewCertificates renews those of machines that are set up. Processes read them again by themselves.
-func (p *planner) renewCertificates() {
-	for _, m := range p.all() {
-		if f := p.Facts[m.Name]; f != nil && f.get("identity") != "" {
-			p.certify(m)
-		}
-	}
-}
-
-func (p *planner) certify(m spec.Machine) {
-	f, fresh := p.Facts[m.Name], p.Certificates[m.Name]
-	if !spec.Includes(p.Members, m.Name) && !f.HasMember() {
-		fresh = withoutMember(fresh)
-	}
-	files := p.identityFiles(m)
-	if p.Renews || f.has("pending", "certificates") || slices.ContainsFunc(fresh, func(file File) bool { return !f.isValidAt(file, p.Now.Add(RenewBefore)) }) {
-		files = append(files, fresh...)
-	}
-	if files = f.write(files); len(files) > 0 {
-		p.add(m, "write new certificates", Call("mark", "certificates")+Put(files)+Call("unmark", "certificates"))
-	}
-}
-
-// withoutMember leaves out the member's certificate, with which a machine could take over the cluster.
-func withoutMember(certificates []File) []File {
-	return slices.DeleteFunc(slices.Clone(certificates), func(file File) bool { return strings.HasPrefix(path.Base(file.Path), "member-") })
 }
 
 // write returns the files that the machine lacks, and counts them as written.
@@ -111,7 +83,9 @@ func (p *planner) update(m spec.Machine, wanted process) bool {
 	case !f.has("active", unit):
 		title, wanted.before = "start the "+wanted.role, nil
 	case needs(restart):
-		title = "restart the " + wanted.role + " for " + reason
+		if title = "restart the " + wanted.role + " for " + reason; unit == proxyUnit {
+			p.note("a proxy refuses connections for about a second while it restarts")
+		}
 	case needs(replace):
 		title, effect = "replace the "+wanted.role+" without a pause for "+reason, replace
 	case len(files) > 0:
@@ -131,7 +105,7 @@ func (p *planner) update(m spec.Machine, wanted process) bool {
 // updateProxies begins with the proxies that do not run: if a setting has stopped one, it must not stop another.
 func (p *planner) updateProxies() {
 	for _, m := range failedFirst(p.Machines, func(name string) bool { return p.Facts[name].has("active", proxyUnit) }) {
-		ready := Call("runs", proxyUnit) + p.ask("probe", "proxy", m.At(portProxyAdmin))
+		ready := Call("runs", proxyUnit) + p.ask("probe", "proxy", m.At(p.adminPort(spec.Proxy)))
 		p.update(m, process{role: "proxy", unit: proxyUnit, files: p.proxyFiles(m, p.Members), ready: []string{ready}})
 	}
 }

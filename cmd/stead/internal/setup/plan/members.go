@@ -19,8 +19,8 @@ func (p *planner) found() {
 // reviveMembers repairs what may keep members from responding: expired certificates, wrong settings, stopped units. It leaves members
 // alone that run and have worked.
 func (p *planner) reviveMembers(started []spec.Machine) {
-	p.IsPartial, p.voters = true, started
-	p.note("the cluster does not respond, so the rest of the plan follows when it does; if most members are lost, see docs/operating/backup.md")
+	p.Stage, p.voters = StageMembers, started
+	p.note("the cluster does not respond, so the rest of the plan follows when it does")
 	p.renewCertificates()
 	join := started
 	if p.WasFounded && !p.Rebuilds { // a member with an emptied directory must not found a second cluster
@@ -52,7 +52,11 @@ func (p *planner) updateMembers() {
 }
 
 func (p *planner) memberServes(name string) bool {
-	return p.Cluster.isAlive(name) && p.Facts[name].has("active", controlUnit)
+	return p.Cluster.isAlive(name) && p.Facts[name].has("active", controlUnit) && !p.hasMoved(name)
+}
+
+func (p *planner) hasMoved(name string) bool {
+	return slices.ContainsFunc(p.Machines, func(m spec.Machine) bool { return m.Name == name && p.Facts[name].hasMoved(m) })
 }
 
 // updateMember restarts a member that serves only while the others are ready.
@@ -60,7 +64,7 @@ func (p *planner) updateMember(m spec.Machine, join []spec.Machine) {
 	ready := Call("runs", controlUnit) + p.ask("probe", "member", m.At(PortControl))
 	wanted := process{role: "member", unit: controlUnit, files: p.memberFiles(m, join), ready: []string{ready}}
 	for _, other := range p.voters {
-		if other.Name != m.Name && p.memberServes(m.Name) {
+		if other.Name != m.Name && p.memberServes(m.Name) { // those that have moved were first
 			wanted.before = append(wanted.before, p.ask("probe", "member", other.At(PortControl)))
 		}
 	}

@@ -9,8 +9,10 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
+// nodeServes does not count a node that still sends heartbeats from a machine with another address.
 func (p *planner) nodeServes(name string) bool {
-	return p.Cluster.isUp(name) && p.Facts[name].has("active", p.nodeUnit(spec.Machine{Name: name}))
+	m := p.Machines[slices.IndexFunc(p.Machines, func(m spec.Machine) bool { return m.Name == name })]
+	return p.Cluster.isUp(name) && p.Facts[name].has("active", p.nodeUnit(m)) && p.Cluster.node(name).Address == m.At(PortNode)
 }
 
 // hasLostNode reports whether a node is down and will not return: its machine is leaving, or was installed again.
@@ -34,7 +36,7 @@ func (p *planner) removeLost() {
 func (p *planner) node(m spec.Machine) process {
 	unit := p.nodeUnit(m)
 	return process{
-		role: "node", unit: unit, files: p.nodeFiles(m, p.Members, p.Facts[m.Name].canConfine()),
+		role: "node", unit: unit, files: p.nodeFiles(m, p.Members, p.resolve(m)),
 		ready: []string{Call("runs", unit) + p.ask("probe", "node", m.Name)},
 	}
 }
@@ -71,7 +73,7 @@ func (p *planner) notePlacement(m spec.Machine) {
 
 func (p *planner) restartNode(m spec.Machine) {
 	wanted := p.node(m)
-	wanted.before = []string{p.awaitReplicas()}
+	wanted.before = []string{p.ask("may_restart", m.Name, strconv.Itoa(p.replicas))}
 	if p.update(m, wanted) && p.replicas <= max(1, p.Cluster.Settings.MinInSync, p.Sections[spec.Control].Number("min-in-sync")) {
 		p.note("slots have no spare replica, so their requests wait or fail while their node restarts")
 	}
@@ -90,7 +92,7 @@ func (p *planner) remove(m spec.Machine) {
 		p.removeMember(m, "remove the member")
 	}
 	if p.Facts[m.Name] == nil {
-		p.note("%s is gone; if it returns, erase it: it has data and valid certificates", m.Name)
+		p.note("%s is gone; if it returns, erase it: it has data and valid certificates. If it was stolen, see docs/operating/security.md", m.Name)
 	} else if p.Facts[m.Name].get("identity") != "" {
 		p.add(m, "remove settings and certificates; the data stays in /var/lib/stead/removed-*", Call("retire"))
 	}

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -44,9 +45,14 @@ type Input struct {
 	Facts         map[string]*Facts  // by machine; nil for one that is leaving and gone. Make changes them
 	Cluster       *Cluster           // nil if no member responds
 	WasFounded    bool
-	ClusterID     api.ClusterID // at the last apply; empty: any
-	Rebuilds      bool          // found a cluster in place of a lost one
-	Renews        bool          // renew all certificates
+	ClusterID     api.ClusterID               // at the last apply; empty: any
+	Rebuilds      bool                        // found a cluster in place of a lost one
+	Recovers      bool                        // give up machines that the cluster cannot do without
+	Renews        bool                        // renew all certificates
+	FormerMembers []spec.Machine              // at the last apply
+	Applied       Settings                    // empty if there is no record of them
+	Modified      func(file string) time.Time // when a file beside stead.toml was written
+	Person        string                      // who applies
 	Now           time.Time
 }
 
@@ -60,13 +66,46 @@ type Step struct {
 	Founds  bool     // the cluster exists afterwards
 }
 
+// Stage says how far a plan gets. Unless it is the last one, the plan for a later stage follows.
+type Stage int
+
+// Stages, in their order.
+const (
+	StageMembers Stage = iota + 1 // the members respond
+	StageNodes                    // no slot waits for a lost node
+	StageLast
+)
+
 // Plan says what to do.
 type Plan struct {
-	Steps     []Step
-	Notes     []string
-	Members   []spec.Machine // afterwards
-	Removes   bool           // the cluster loses a node, a member or replicas
-	IsPartial bool           // it only brings the members back; another plan must follow
+	Steps    []Step
+	Trials   []Step   // that must succeed afterwards
+	Changes  []string // of settings
+	Notes    []string
+	Settings Settings       // while the plan is followed
+	Members  []spec.Machine // afterwards
+	Removes  bool           // the cluster loses a node, a member or replicas
+	Undoes   bool           // a setting returns to an earlier value
+	Exposes  bool           // programs get variables that an earlier release has kept from them
+	Stage    Stage
+}
+
+// Question returns what the operator must confirm, if anything.
+func (p Plan) Question() string {
+	var risks []string
+	if p.Undoes {
+		risks = append(risks, "undoes an earlier apply (are your files outdated?)")
+	}
+	if p.Exposes {
+		risks = append(risks, "gives tenants further variables")
+	}
+	if p.Removes {
+		risks = append(risks, "removes something from the cluster")
+	}
+	if len(risks) == 0 {
+		return ""
+	}
+	return "This plan " + strings.Join(risks, ", and ") + ". Follow it?"
 }
 
 // String returns the plan as people read it.
@@ -74,6 +113,9 @@ func (p Plan) String() string {
 	text := "plan:\n"
 	if len(p.Steps) == 0 {
 		text = "nothing to change\n"
+	}
+	if len(p.Changes) > 0 {
+		text = "settings:\n  " + strings.Join(p.Changes, "\n  ") + "\n" + text
 	}
 	for i, step := range p.Steps {
 		text += fmt.Sprintf("%4d  %s\n", i+1, step.Title)
@@ -95,35 +137,52 @@ type planner struct {
 // Make returns the plan, or why nothing may be changed.
 func Make(in Input) (Plan, error) {
 	p := &planner{Input: in, prepared: map[string]bool{}}
+	p.Stage = StageLast
 	p.chooseMembers()
 	var problems []error
 	for _, m := range p.Machines {
 		problems = append(problems, p.checkMachine(m))
 	}
-	if p.Cluster != nil {
+	givesUp := p.Cluster != nil && p.Recovers && p.needsGivingUp()
+	if p.Cluster != nil && !givesUp {
 		problems = append(problems, p.checkIdentity(), p.checkSettings(), p.checkProcesses())
 	}
 	if err := errors.Join(problems...); err != nil {
 		return Plan{}, err
 	}
+	p.listChanges()
+	p.updateCA()
+	err := p.addSteps(givesUp)
+	return p.Plan, err
+}
+
+func (p *planner) addSteps(givesUp bool) error {
 	started := filter(p.all(), func(name string) bool { return p.Facts[name].HasMember() })
+	hasLostMembers := len(p.survivors()) > 0 && (len(started) == 0 || p.lacksMajority(started) && !p.Rebuilds)
 	switch {
 	case p.Cluster != nil:
 		p.voters, p.replicas = filter(p.all(), p.Cluster.votes), p.Cluster.Settings.Replicas
+		if givesUp {
+			return p.giveUp()
+		}
 		p.checkBucket()
+	case hasLostMembers && p.Recovers:
+		return p.recoverMembers(started)
+	case hasLostMembers && len(started) == 0:
+		return errors.New("the machines have the data of nodes, but of no member: bring the members back; " + recoverAdvice)
 	case len(started) > 0:
-		p.reviveMembers(started)
-		return p.Plan, nil
-	case len(filter(p.all(), func(name string) bool { return p.Facts[name].hasNode(name) })) > 0:
-		return Plan{}, errors.New("the machines have the data of nodes, but of no member: see docs/operating/backup.md")
+		if p.reviveMembers(started); hasLostMembers {
+			p.note("too few machines have a member to elect a leader: bring the others back; %s", recoverAdvice)
+		}
+		return nil
 	case p.WasFounded && !p.Rebuilds:
-		return Plan{}, errors.New("this cluster was founded, but no machine that responds has its data; if it is lost, --new-cluster founds an empty one")
+		return errors.New("this cluster was founded, but no machine that responds has its data; if it is lost, --new-cluster founds an empty one")
 	default:
 		p.checkBucket()
 		p.found()
 	}
 	p.converge()
-	return p.Plan, nil
+	return nil
 }
 
 // converge has the order of docs/operating/upgrades.md. New nodes come before restarts and removals, so that they serve meanwhile.
@@ -138,6 +197,7 @@ func (p *planner) converge() {
 	if lacksNodes { // restarts wait for all replicas
 		p.changeSettings()
 	}
+	p.refill()
 	if !p.Rebuilds { // a rebuilt cluster has another id, which proxies would refuse
 		p.updateProxies()
 	}
@@ -157,10 +217,10 @@ func (p *planner) converge() {
 		p.note("proxies and archive stay off: run stead archive rebuild or stead restore, and then stead setup apply")
 	} else {
 		p.enableArchive()
+		p.keepSnapshots()
+		p.listTrials()
 	}
-	if len(p.Steps) > 0 && p.Sections[spec.Node].IsOn("per-key") {
-		p.note("the command is not tried here: it first runs at a key's next request")
-	}
+	p.noteFailures()
 	if len(p.Steps) > 0 || p.Cluster.Slots[api.SlotDegraded] > 0 {
 		p.order("wait until all slots have their replicas", p.awaitReplicas())
 	}
@@ -173,9 +233,6 @@ func (p *planner) chooseMembers() {
 		if len(p.Members) < len(p.Founders()) && !spec.Includes(p.Members, m.Name) {
 			p.Members = append(p.Members, m)
 		}
-	}
-	if len(p.Machines) == 2 {
-		p.note("two machines keep the data if one fails, but failover needs three")
 	}
 }
 

@@ -33,9 +33,10 @@ func applied(count int) *Input {
 	for _, m := range in.Machines {
 		files, units := in.Files(m, in.Machines)
 		f := emptyFacts("data control\ndata node-" + m.Name + "\nidentity " + identity(m))
-		f.write(files)
+		f.write(append(files, snapshotFiles...))
+		f.lines["has"] = append(f.lines["has"], "timer")
 		f.lines["active"], in.Facts[m.Name] = units, f
-		c.NodeList.Nodes = append(c.NodeList.Nodes, api.Node{Registration: api.Registration{ID: api.NodeID(m.Name)}.WithKind(api.KindKV), Status: api.NodeUp})
+		c.NodeList.Nodes = append(c.NodeList.Nodes, api.Node{Registration: api.Registration{ID: api.NodeID(m.Name), Address: m.At(PortNode)}.WithKind(api.KindKV), Status: api.NodeUp})
 		c.MemberList.Members = append(c.MemberList.Members, api.Member{Name: m.Name, Voter: true, Alive: true})
 	}
 	return in
@@ -55,24 +56,31 @@ func (in *Input) kill(name string) {
 	in.Cluster.node(name).Status, in.Cluster.member(name).Alive, in.Facts[name] = api.NodeDown, false, nil
 }
 
+// expectPlan checks that a plan has some texts, in their order.
+func expectPlan(t *testing.T, in *Input, wanted ...string) Plan {
+	t.Helper()
+	p, err := Make(*in)
+	rest, found := p.String(), false
+	for _, want := range wanted {
+		if _, rest, found = strings.Cut(rest, want); err != nil || !found {
+			t.Errorf("%q is not in its place: %v\n%s", want, err, p)
+			break
+		}
+	}
+	return p
+}
+
 func TestOrderOfSteps(t *testing.T) {
 	f := func(machines int, change func(*Input), wanted ...string) {
 		t.Helper()
 		in := applied(machines)
 		change(in)
-		p, err := Make(*in)
-		rest, found := p.String(), false
-		for _, want := range wanted {
-			if _, rest, found = strings.Cut(rest, want); err != nil || !found {
-				t.Errorf("%q is not in its place: %v\n%s", want, err, p)
-				return
-			}
-		}
+		expectPlan(t, in, wanted...)
 	}
 	f(3, func(*Input) {}, "nothing to change")
 	f(3, func(in *Input) { in.Machines[0], in.Machines[2] = in.Machines[2], in.Machines[0] }, "nothing to change")
 	f(3, func(in *Input) { in.Cluster.Settings.Replicas = 3 }, "nothing to change")
-	f(3, func(in *Input) { in.add(4) }, "1  m4: write new", "2  m4: start the node", "3  m4: start the proxy", "4  wait")
+	f(3, func(in *Input) { in.add(4) }, "1  m4: write new", "2  m4: start the node", "3  m4: start the proxy", "4  m4: save a snapshot", "5  wait")
 	f(1, func(in *Input) { in.add(2); in.add(3) }, "m3: give the member a vote", "m3: start the node", "replicas=2", "m1: replace the proxy", "m1: restart the node")
 	f(1, func(in *Input) { in.add(2); in.dropFirst() }, "m2: give the member a vote", "m2: start the node", "m1: move all", "m1: remove the member")
 	f(3, func(in *Input) { in.Cluster.Settings.Replicas = 3; in.dropFirst(); in.kill("m1") }, "replicas=2", "m2: restart the node")
@@ -93,6 +101,45 @@ func TestOrderOfSteps(t *testing.T) {
 	f(3, func(in *Input) { in.Cluster.Kinds = []api.Kind{api.KindPlain} }, "set kind=kv")
 	f(3, func(in *Input) { in.Machines[0].Zone, in.Cluster.Settings.NoKey = "b", api.NoKeyAny }, "m1 keeps its zone", "no-key stays any")
 	f(3, func(in *Input) { in.Cluster = nil }, "1  wait until the members have a leader")
+	f(3, func(in *Input) { in.Machines[1].Address = "10.0.0.9" }, "m2: write new", "m2: restart the member", "m2: restart the node", "m1: restart the node")
+	f(1, func(in *Input) { in.Machines[0].Address, in.Cluster = "10.0.0.9", nil }, "m1: restart the member", "wait until the members")
+	f(1, func(in *Input) { in.Facts["m1"].lines["loopback-port"] = []string{"8081"} }, "nothing to change")
+	f(1, func(in *Input) {
+		in.Facts["m1"].lines["port"] = []string{"8081"}
+		in.set(spec.Proxy, "admin-listen", ":8082")
+	}, "m1: restart the proxy for proxy.env")
+}
+
+func TestRecovery(t *testing.T) {
+	f := func(machines, lost int, change func(*Input), wanted ...string) {
+		t.Helper()
+		in := applied(machines)
+		in.Recovers, in.FormerMembers, in.ClusterID, in.Cluster.Cluster.Cluster = true, in.Founders(), "c", "c"
+		for _, m := range in.Machines[:lost] {
+			in.kill(m.Name)
+		}
+		in.Leaving, in.Machines = in.Machines[:lost], in.Machines[lost:]
+		change(in)
+		expectPlan(t, in, wanted...)
+	}
+	withoutMember := func(in *Input) {
+		in.Facts["m2"].lines["data"] = []string{"node-m2"}
+		in.Facts["m2"].lines["snapshot"] = []string{"c-20270102T000000Z.snapshot", "c-20270101T000000Z.snapshot", "d-20270103T000000Z.snapshot"}
+	}
+	slots := func(health api.SlotHealth) func(*Input) {
+		return func(in *Input) { in.Cluster.Slots = map[api.SlotHealth]int{health: 1} }
+	}
+	f(3, 0, func(*Input) {}, "nothing to change")
+	f(3, 1, func(*Input) {}, "1  m1: remove the lost node")
+	f(3, 1, func(in *Input) { in.Cluster = nil }, "1  wait until the members have a leader")
+	f(3, 2, func(in *Input) { in.Cluster = nil }, "m1 is off", "m2 is off", "m3: continue with this member alone", "m3: start the member")
+	f(3, 2, func(in *Input) { in.Cluster, in.Recovers = nil, false }, "run stead setup apply --recover")
+	f(3, 2, slots(api.SlotRecovering), "m3: restart the node", "m3: give up all nodes except m3")
+	f(3, 1, slots(api.SlotStranded), "3  have the nodes report", "give up all nodes except m2, m3")
+	f(2, 1, func(in *Input) { withoutMember(in); in.Cluster = nil }, "m2: stop the node", "m2: found the cluster")
+	f(3, 1, func(in *Input) { withoutMember(in); in.ClusterID, in.Cluster.Cluster.Cluster = "c", "empty" },
+		"m2: stop the node", "m3: stop the node", "m2: restore the snapshot of 2027-01-02", "m2: start the node", "give up")
+	f(3, 0, func(in *Input) { in.Recovers, in.Facts["m3"].lines["has"] = false, []string{"systemd", "recovery"} }, "1  m3: fill the lost slots")
 }
 
 func TestRefusals(t *testing.T) {
@@ -112,8 +159,9 @@ func TestRefusals(t *testing.T) {
 		in.set(spec.Node, "sandbox", "true")
 		in.Facts["m2"].lines["has"] = []string{"systemd", "apparmor"}
 	}, "m2 has AppArmor, which forbids sandboxes; to allow them, run there as root:\n  apt-get")
+	f(func(in *Input) { in.Facts["m1"].lines["loopback-port"] = []string{"80"} }, "m1 has another program on port 80")
 	f(func(in *Input) { in.ClusterID = "earlier" }, "is /var/lib/stead mounted")
-	f(func(in *Input) { in.Facts["m1"].digests[variablesPath] = "00" }, "m1 has variables")
+	f(func(in *Input) { in.Facts["m1"].digests[VariablesPath] = "00" }, "m1 has variables")
 	f(func(in *Input) { in.Machines = in.Machines[1:] }, "m1, which was never applied")
 	f(func(in *Input) { in.dropFirst(); in.Facts["m1"] = nil }, "m1 still runs")
 	f(func(in *Input) { in.Facts["m1"] = emptyFacts("") }, "m1 still runs")
@@ -122,6 +170,11 @@ func TestRefusals(t *testing.T) {
 		in.kill("m1")
 		in.Cluster.Slots = map[api.SlotHealth]int{api.SlotStranded: 3}
 	}, "last replica of 3 slots")
+	f(func(in *Input) {
+		in.dropFirst()
+		in.kill("m1")
+		in.Cluster.Slots = map[api.SlotHealth]int{api.SlotRecovering: 3}
+	}, "apply --recover")
 	f(func(in *Input) { in.Facts["m1"] = ParseFacts("time 100", time.Unix(0, 0), time.Unix(10, 0)) }, "clock that is 1m30s")
 	f(func(in *Input) { in.Cluster, in.Machines = nil, nil; in.add(4) }, "--new-cluster")
 	f(func(in *Input) { in.Facts["m2"].lines["version"] = []string{"stead 99.0.0 go1"} }, "m2 has a later stead")
@@ -139,9 +192,10 @@ func TestCheckOwner(t *testing.T) {
 	}
 	f("", "<nil>")
 	f("data control", "has not made")
-	f("file 00  "+caPath, "another cluster")
-	f("file 00  "+sealKeyPath, "another seal.key")
+	f("file 00  "+CAPath, "another cluster")
+	f("file 00  "+SealKeyPath, "another seal.key")
 	f("identity m2 at 10.0.0.1", "was set up as m2")
+	f("identity m1 at 10.0.0.2", "<nil>")
 }
 
 func TestShellsReadWordsAsText(t *testing.T) {

@@ -59,12 +59,16 @@ func (p *planner) archiveDiffers() bool {
 		cmp.Or(wanted.Keep, is.Keep) != is.Keep || cmp.Or(wanted.Every, is.Every) != is.Every
 }
 
-// checkBucket tries a new bucket or new credentials from a machine, before any process gets them.
+// checkBucket tries a new bucket or new credentials from a machine, before any process gets them. It also keeps an empty cluster from taking
+// the place of a lost one unnoticed.
 func (p *planner) checkBucket() {
 	m, node := p.Members[0], p.Sections[spec.Node]
-	_, copies := p.section(spec.Node, copiesDir, atOnce)
+	_, copies := p.section(spec.Node, atOnce)
 	areNew := slices.ContainsFunc(copies, func(file File) bool { return !p.Facts[m.Name].hasFile(file) })
-	if !strings.HasPrefix(p.Archive.URL, "s3:") || !p.archiveDiffers() && !areNew {
+	function := "try_bucket"
+	if p.Cluster == nil && !p.Rebuilds && p.Archive.URL != "" {
+		function = "try_empty_bucket"
+	} else if !strings.HasPrefix(p.Archive.URL, "s3:") || !p.archiveDiffers() && !areNew {
 		return
 	}
 	p.prepare(m)
@@ -72,7 +76,7 @@ func (p *planner) checkBucket() {
 	if node.Find("archive-credentials-file").IsCopied {
 		file, content = "input", p.Copies[file]
 	}
-	p.add(m, "try the bucket", Call("stead", "setup", "probe", "bucket", p.Archive.URL, "--endpoint="+p.Archive.Endpoint, "--region="+p.Archive.Region,
+	p.add(m, "try the bucket", Call(function, p.Archive.URL, "--endpoint="+p.Archive.Endpoint, "--region="+p.Archive.Region,
 		"--archive-credentials-file="+file, "--archive-metadata-credentials="+strconv.FormatBool(node.IsOn("archive-metadata-credentials")),
 	)).Input = []byte(content)
 }

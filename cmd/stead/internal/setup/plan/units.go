@@ -46,10 +46,14 @@ func keysDropIn(unit, lines string) File {
 	return File{"/etc/systemd/system/" + unit + ".service.d/20-keys.conf", notice + "[Service]\n" + lines, restart}
 }
 
-// keysGroup gives a process and its private key a group that the node and its programs lack. Linux then also keeps these from the process's
+// keysGroup gives a process and its private keys a group that the node and its programs lack. Linux then also keeps these from the process's
 // memory, and from its files in /proc.
-func keysGroup(unit, owner string) File {
-	return keysDropIn(unit, "Group=stead-keys\nSupplementaryGroups=stead\nExecStartPre=+chgrp stead-keys "+TLSDir+"/"+owner+"-key.pem\n")
+func keysGroup(unit string, owners ...string) File {
+	lines := "Group=stead-keys\nSupplementaryGroups=stead\n"
+	for _, owner := range owners {
+		lines += "ExecStartPre=+find " + TLSDir + " -name " + owner + "-key.pem -exec chgrp stead-keys {} +\n"
+	}
+	return keysDropIn(unit, lines)
 }
 
 // writable returns the line that lets a process write a directory, if there is one.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -21,7 +22,7 @@ type Command struct {
 
 // reserved are the flags that the setup sets itself, or that would open or break the cluster. "" stands for all sections.
 var reserved = map[string]string{
-	"":      "id name data-dir control advertise admin-listen insecure tls-dir tls-cert tls-key tls-ca seal-key stop-timeout log-format",
+	"":      "id name data-dir control advertise insecure tls-dir tls-cert tls-key tls-ca seal-key stop-timeout log-format",
 	Control: "listen raft-listen raft-advertise join expect",
 	Node:    "listen replace archive-key-file",
 	Proxy:   "config insecure-clients",
@@ -93,6 +94,7 @@ func (s *Setting) set(flags *pflag.FlagSet, section string) error {
 			return errors.New("its values cannot have commas or double quotes")
 		case section == Proxy && (strings.Contains(value, "\n") || strings.Contains(value, `"`) && strings.Contains(value, "'")):
 			return errors.New("a proxy's setting has one line, and at most one kind of quotes")
+		case s.Name == "error-pages" && value == "builtin":
 		case isRelative && (what == "directory" || s.Name == "shared" || s.Name == "access-log-file"):
 			return fmt.Errorf("%q must be an absolute path on the machines", api.Truncate(value))
 		case isRelative && what == "file":
@@ -109,6 +111,12 @@ func (s *Spec) checkTogether() error {
 		isSecret := slices.Contains([]string{"client-tls-key", "token-file", "webhook-key-file"}, setting.Name)
 		if isSecret && node.IsOn("per-key") && path.IsAbs(setting.Values[0]) && !strings.HasPrefix(path.Clean(setting.Values[0]), "/etc/stead/") {
 			return Mistake(setting.Line, "tenants' programs could read %s: name a file on this computer, or one in /etc/stead/private", setting.Name)
+		}
+	}
+	for _, setting := range []Setting{node.Find("admin-listen"), s.Sections[Proxy].Find("admin-listen")} {
+		port, isPort := strings.CutPrefix(setting.Get(), ":")
+		if number, err := strconv.ParseUint(port, 10, 16); setting.Name != "" && (!isPort || err != nil || number == 0) {
+			return Mistake(setting.Line, `admin-listen is only a port, such as ":8082": stead setup decides the address`)
 		}
 	}
 	switch kind, replicas := s.Kind(), s.Replicas(0); {

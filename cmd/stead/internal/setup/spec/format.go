@@ -23,7 +23,7 @@ var sectionComments = map[string]string{
 	Archive: "The url and flags of stead archive enable.",
 }
 
-const confineComment = `# From Linux 6.12 on, programs are confined, unless confine = false. They can then connect only to:
+const confineComment = `# On new machines with Linux 6.12 or later, programs are confined, unless confine = false. They can then connect only to:
 # allow-port = [443]
 `
 

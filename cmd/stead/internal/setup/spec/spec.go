@@ -51,6 +51,9 @@ type Setting struct {
 	IsCopied bool   // the value names a file beside stead.toml, of which the machines get a copy
 }
 
+// Get returns the values, separated by commas.
+func (s Setting) Get() string { return strings.Join(s.Values, ",") }
+
 // Section has the flags of one command.
 type Section []Setting
 
@@ -66,7 +69,7 @@ func (s Section) Find(name string) Setting {
 func (s Section) Has(name string) bool { return s.Find(name).Name != "" }
 
 // Get returns the values of a setting, separated by commas.
-func (s Section) Get(name string) string { return strings.Join(s.Find(name).Values, ",") }
+func (s Section) Get(name string) string { return s.Find(name).Get() }
 
 // IsOn reports whether a setting is true.
 func (s Section) IsOn(name string) bool { return s.Get(name) == "true" }

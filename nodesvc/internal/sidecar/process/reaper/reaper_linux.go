@@ -41,7 +41,7 @@ func run(path string, argv []string) {
 		tell(-int32(errno))
 		return
 	}
-	ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP) // these may reach all processes of a service
+	setAction(actionIgnore, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP) // these may reach all processes of a service
 	tell(int32(program))
 	go killAfterSidecar()
 	for err != syscall.ECHILD {
@@ -82,8 +82,14 @@ func start(path string, argv []string) (pid int, err error) {
 		port, _ := strconv.Atoi(argv[2])
 		guardListening(port)
 	}
+	// Only an operator's shell has a terminal as its input. It gets a session of its own, which that terminal controls.
+	_, _, errno := syscall.RawSyscall(syscall.SYS_IOCTL, 0, syscall.TCGETS, uintptr(unsafe.Pointer(new(syscall.Termios))))
+	hasTerminal := errno == 0
+	if hasTerminal { // a sidecar that a script has started in the background ignores Ctrl-C, and the shell would inherit that
+		setAction(actionDefault, syscall.SIGINT)
+	}
 	return syscall.ForkExec(path, argv, &syscall.ProcAttr{
-		Env: os.Environ(), Files: files, Sys: &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL},
+		Env: os.Environ(), Files: files, Sys: &syscall.SysProcAttr{Setpgid: !hasTerminal, Setsid: hasTerminal, Setctty: hasTerminal, Pdeathsig: syscall.SIGKILL},
 	})
 }
 
@@ -112,10 +118,12 @@ func tell(number int32) {
 	_ = syscall.Sendto(Descriptor, (*[NumberSize]byte)(unsafe.Pointer(&number))[:], syscall.MSG_NOSIGNAL, nil) // the sidecar may be gone
 }
 
-// ignore does without os/signal, which is initialized late.
-func ignore(signals ...syscall.Signal) {
-	const ignored, maskSize = 1, 8
-	action := [4]uint64{ignored}
+const actionDefault, actionIgnore = 0, 1
+
+// setAction does without os/signal, which is initialized late.
+func setAction(handler uint64, signals ...syscall.Signal) {
+	const maskSize = 8
+	action := [4]uint64{handler}
 	for _, signal := range signals {
 		_, _, _ = syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(signal), uintptr(unsafe.Pointer(&action)), 0, maskSize, 0, 0)
 	}

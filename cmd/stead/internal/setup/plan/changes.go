@@ -1,0 +1,181 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+// VariablesFile is the file beside stead.toml that has the service's variables.
+const VariablesFile = "stead-secrets/service.env"
+
+const (
+	formerMax    = 50 // values of one setting
+	digestLength = 16
+	digestMark   = "#" // begins a value that stands for a secret or a file's content
+)
+
+// Settings has what was applied, by the names that a plan shows. It includes defaults that depend on the machines.
+type Settings map[string]Applied
+
+// Applied is the history of one setting.
+type Applied struct {
+	Value  string    `json:"value"` // empty: it is not set
+	By     string    `json:"by,omitempty"`
+	Time   time.Time `json:"time"`
+	Trying bool      `json:"trying,omitempty"` // no apply with this value has ended well
+	Former []string  `json:"former,omitempty"` // digests of earlier values
+}
+
+// Completed returns the settings after an apply that has ended well.
+func (s Settings) Completed() Settings {
+	s = maps.Clone(s)
+	for name, applied := range s {
+		applied.Trying = false
+		s[name] = applied
+	}
+	return s
+}
+
+// wish is a setting as the directory has it.
+type wish struct {
+	value string
+	file  string // beside stead.toml, that has the value; empty: none
+}
+
+func (p *planner) wishes() map[string]wish {
+	wishes := map[string]wish{}
+	if len(p.Command) > 0 {
+		wishes["[node] command"] = wish{fmt.Sprintf("%q", p.Command), spec.FileName}
+	}
+	for name, section := range p.Sections {
+		for _, s := range section {
+			w := wish{cmp.Or(s.Get(), `""`), spec.FileName}
+			if s.IsCopied {
+				w = wish{p.digest(p.Copies[s.Get()]), s.Get()}
+			}
+			wishes["["+name+"] "+s.Name] = w
+		}
+	}
+	for _, m := range p.Machines {
+		wishes["machine "+m.Name] = wish{strings.TrimSpace(m.Address + " " + m.Zone), spec.FileName}
+		wishes[packageFor(p.Facts[m.Name])] = wish{value: p.digest(p.Packages[m.Name].Digest)}
+		if p.Sections[spec.Node].IsOn("per-key") {
+			resolved := p.resolve(m)
+			wishes[confineOn(m.Name)] = wish{value: strconv.FormatBool(resolved.confines)}
+			wishes["shared on "+m.Name] = wish{value: strings.Join(resolved.shared, ",")}
+		}
+	}
+	if p.ArchiveKey != "" {
+		wishes["archive.key"] = wish{p.digest(p.ArchiveKey), "stead-secrets/archive.key"}
+	}
+	maps.Copy(wishes, p.variableWishes(p.Variables))
+	return wishes
+}
+
+func confineOn(machine string) string { return "confine on " + machine }
+
+func packageFor(f *Facts) string { return "package for " + f.Architecture() }
+
+func (p *planner) variableWishes(text string) map[string]wish {
+	wishes := map[string]wish{}
+	variables, _ := ParseVariables(text)
+	for name, value := range variables {
+		wishes["variable "+name] = wish{p.digest(value), VariablesFile}
+	}
+	return wishes
+}
+
+func (p *planner) digest(text string) string {
+	return digestMark + Digest([]byte(text))[:digestLength]
+}
+
+// baseline stands for the record of a cluster that has none: a new one, or one of an earlier release. Of that, the machines have only the
+// package and the variables.
+func (p *planner) baseline(wishes map[string]wish) Settings {
+	settings := Settings{}
+	for name, w := range wishes {
+		settings[name] = Applied{Value: w.value, By: p.Person, Time: p.Now, Trying: true}
+	}
+	for _, m := range p.Machines {
+		if f := p.Facts[m.Name]; f.get("installed") != "" {
+			settings[packageFor(f)] = Applied{Value: p.digest(f.get("installed")), Time: p.Now}
+		}
+	}
+	for _, m := range p.Machines {
+		if text, isKept := p.Facts[m.Name].Kept(VariablesPath); isKept {
+			maps.DeleteFunc(settings, func(name string, _ Applied) bool { return wishes[name].file == VariablesFile })
+			written, _ := strconv.ParseInt(p.Facts[m.Name].get("variables-written"), 10, 64)
+			for name, w := range p.variableWishes(text) {
+				settings[name] = Applied{Value: w.value, Time: time.Unix(written, 0)}
+			}
+			if passed, _ := p.UnlistedVariables(); len(passed) > 0 {
+				p.Exposes = true
+				p.note("from now on, every tenant's program gets these variables, unless you delete them: %s", strings.Join(passed, ", "))
+			}
+			break
+		}
+	}
+	return settings
+}
+
+// listChanges names each setting that differs from the last apply's, and finds those with which an outdated file would undo something.
+func (p *planner) listChanges() {
+	wishes := p.wishes()
+	if p.Settings = maps.Clone(p.Applied); len(p.Settings) == 0 {
+		p.Settings = p.baseline(wishes)
+	}
+	names := slices.Concat(slices.Collect(maps.Keys(wishes)), slices.Collect(maps.Keys(p.Settings)))
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		was, w := p.Settings[name], wishes[name]
+		if was.Value == w.value {
+			continue
+		}
+		text := name + ": " + describeChange(was.Value, w.value)
+		if p.undoes(name, was, w) {
+			p.Undoes = true
+			text += fmt.Sprintf("; UNDOES what %s applied at %s", cmp.Or(was.By, "someone"), was.Time.UTC().Format(time.RFC3339))
+		}
+		former := slices.DeleteFunc(slices.Clone(was.Former), func(digest string) bool { return digest == p.digest(was.Value) })
+		if !was.Trying {
+			former = append(former[max(0, len(former)-formerMax+1):], p.digest(was.Value))
+		}
+		p.Changes, p.Settings[name] = append(p.Changes, text), Applied{w.value, p.Person, p.Now, true, former}
+	}
+}
+
+// undoes reports whether a setting returns to an earlier value, or comes from a file that was written before its present value was applied.
+// People may take back their own change that has failed. A default follows other settings, and a machine's removal is confirmed anyway.
+func (p *planner) undoes(name string, was Applied, w wish) bool {
+	switch kind, _, _ := strings.Cut(name, " "); {
+	case was.Time.IsZero() || was.Trying && was.By == p.Person || kind == "confine" || kind == "shared":
+		return false
+	case w.value == "" && (kind == "machine" || kind == "package"):
+		return false
+	case w.value == "" && kind == "variable":
+		w.file = VariablesFile
+	case w.value == "":
+		w.file = spec.FileName
+	}
+	return slices.Contains(was.Former, p.digest(w.value)) || w.file != "" && p.Modified(w.file).Before(was.Time)
+}
+
+func describeChange(from, to string) string {
+	isHidden := strings.HasPrefix(from, digestMark) || strings.HasPrefix(to, digestMark)
+	switch {
+	case to == "":
+		return "is removed"
+	case isHidden && from == "":
+		return "is added"
+	case isHidden:
+		return "changes"
+	}
+	return cmp.Or(api.Truncate(from), "not set") + " becomes " + api.Truncate(to)
+}

@@ -1,0 +1,182 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+// Snapshots of the control plane, which each machine keeps. A file's name is the cluster's id, and the time in this layout.
+const (
+	SnapshotsDir   = "/var/lib/stead/snapshots"
+	SnapshotSuffix = "-20060102T150405Z.snapshot"
+)
+
+const (
+	recoverAdvice = "if they are lost for good, run stead setup apply --recover"
+	recoveredMark = "stead-control.recovered" // machine.sh has the same name
+)
+
+const snapshotUnits = "/etc/systemd/system/stead-snapshot"
+
+var snapshotFiles = []File{
+	{Path: snapshotUnits + ".service", Content: notice + "[Unit]\nDescription=Save a snapshot of Stead's control plane\n\n" +
+		"[Service]\nType=oneshot\nExecStart=env PATH=" + HelperPath + " stead setup snapshot\nTimeoutStartSec=120\n"},
+	{Path: snapshotUnits + ".timer", Content: notice + "[Timer]\nOnActiveSec=5min\nOnUnitActiveSec=5min\nAccuracySec=10s\n\n[Install]\nWantedBy=timers.target\n"},
+}
+
+func (p *planner) keepSnapshots() {
+	for _, m := range p.Machines {
+		if files := p.Facts[m.Name].write(snapshotFiles); len(files) > 0 || !p.Facts[m.Name].has("has", "timer") {
+			p.add(m, "save a snapshot of the control plane every five minutes", Put(files)+Call("restart", "stead-snapshot.timer"))
+		}
+	}
+}
+
+// noteFailures says what the loss of a machine costs, if that is more than a failover.
+func (p *planner) noteFailures() {
+	loss := "its keys lose what the archive lacks"
+	if p.Archive.URL == "" {
+		loss = "its keys are lost too, unless you have a backup"
+	}
+	switch {
+	case p.State() == api.StateManaged && p.Replicas(p.replicas) == 1:
+		p.note("each key is on one machine: if that is lost, %s", loss)
+	case len(p.Machines) == 2 && len(p.Members) == 1:
+		p.note("failover needs three machines: while %s is down, no write succeeds; if it is lost, stead setup apply --recover continues with the other", p.Members[0].Name)
+	}
+}
+
+func (p *planner) survivors() []spec.Machine {
+	return filter(p.all(), func(name string) bool { return p.Facts[name].hasNode(name) })
+}
+
+// lacksMajority reports whether too few machines have a member to elect a leader.
+func (p *planner) lacksMajority(started []spec.Machine) bool {
+	return 2*len(started) <= len(p.FormerMembers)
+}
+
+// recoverMembers makes a control plane that responds: of the member that is left, or else a new one, which giveUp fills.
+func (p *planner) recoverMembers(started []spec.Machine) error {
+	p.Stage, p.Removes = StageMembers, true
+	p.note("further plans follow: they give up the lost nodes, and fill the slots that only those had from the archive, if there is one")
+	p.checkAbsent()
+	switch len(started) {
+	case 0:
+		if _, _, err := p.newestSnapshot(); err != nil {
+			return err
+		}
+		p.stopNodes()
+		p.found()
+	case 1:
+		m := started[0]
+		p.voters = started
+		p.add(m, "continue with this member alone", Call("recover_member", m.Name))
+		p.Facts[m.Name].stop(controlUnit)
+		p.updateMember(m, started)
+	default:
+		return errors.New("several members are left, but no majority: see docs/operating/backup.md")
+	}
+	return nil
+}
+
+// checkAbsent stops the plan if a machine that counts as lost still runs: there would be two clusters.
+func (p *planner) checkAbsent() {
+	for _, lost := range filter(p.Leaving, func(name string) bool { return p.Facts[name] == nil }) {
+		if !slices.ContainsFunc(p.Machines, func(m spec.Machine) bool { return m.Address == lost.Address }) {
+			p.add(p.Machines[0], "check that "+lost.Name+" is off", Call("absent", lost.Address, strconv.Itoa(PortControl), strconv.Itoa(PortNode)))
+			p.note("%s must never run again with its disk", lost.Name)
+		}
+	}
+}
+
+// stopNodes keeps the surviving nodes from a member that does not know them yet.
+func (p *planner) stopNodes() {
+	for _, m := range p.survivors() {
+		if f := p.Facts[m.Name]; f.has("active", p.nodeUnit(m)) {
+			p.add(m, "stop the node", Call("mark", mark(proxyUnit, restart))+Call("stop", p.nodeUnit(m)))
+			f.stop(p.nodeUnit(m))
+		}
+	}
+}
+
+func (p *planner) newestSnapshot() (holder spec.Machine, file string, err error) {
+	for _, m := range p.survivors() {
+		for _, name := range p.Facts[m.Name].lines["snapshot"] {
+			if strings.HasPrefix(name, string(p.ClusterID)+"-") && name > file {
+				holder, file = m, name
+			}
+		}
+	}
+	if file == "" {
+		return holder, "", errors.New("no machine with a node's data has a snapshot of this cluster: see docs/operating/backup.md")
+	}
+	return holder, path.Join(SnapshotsDir, file), nil
+}
+
+// needsGivingUp reports whether the cluster waits for lost nodes, or is the empty one of recoverMembers.
+func (p *planner) needsGivingUp() bool {
+	return p.checkIdentity() != nil || p.Cluster.Slots[api.SlotRecovering] > 0 ||
+		len(filter(p.all(), p.hasLostNode)) > 0 && (p.Cluster.Slots[api.SlotStranded] > 0 || len(p.recoveryKeepers()) > 0)
+}
+
+// recoveryKeepers returns the machine that has the list of slots to fill, if a recovery has begun.
+func (p *planner) recoveryKeepers() []spec.Machine {
+	return filter(p.all(), func(name string) bool { return p.Facts[name] != nil && p.Facts[name].has("has", "recovery") })
+}
+
+// giveUp removes the lost nodes within a new generation, in which the survivors say what they have, and the archive no longer changes.
+func (p *planner) giveUp() error {
+	p.Stage, p.Removes = StageNodes, true
+	survivors := p.survivors()
+	if len(survivors) == 0 {
+		return errors.New("no machine has a node's data: see docs/operating/archive/rebuild.md")
+	}
+	p.checkAbsent()
+	keeper := append(p.recoveryKeepers(), survivors...)[0]
+	p.prepare(keeper)
+	p.add(keeper, "check that this release can recover", Call("needs_helper"))
+	if p.checkIdentity() != nil {
+		holder, file, err := p.newestSnapshot()
+		if err != nil {
+			return err
+		}
+		p.stopNodes()
+		taken, _ := time.Parse(SnapshotSuffix, strings.TrimPrefix(path.Base(file), string(p.ClusterID)))
+		p.add(holder, "restore the snapshot of "+taken.Format(time.RFC3339), p.ask("stead", "snapshot", "restore", file, "--force", "--yes"))
+		p.note("changes of hosts, limits, releases and settings after that snapshot are lost; the keys' data is as the nodes have it")
+	} else if p.Cluster.Slots[api.SlotRecovering] == 0 && len(p.recoveryKeepers()) == 0 {
+		p.order("have the nodes report their slots", p.ask("new_generation"))
+	}
+	words := []string{"helper", "setup", "recover", "give-up"}
+	for _, m := range survivors {
+		words = append(words, m.Name)
+		node := p.node(m)
+		node.files = slices.DeleteFunc(node.files, func(file File) bool { return file.Path == ArchiveKeyPath }) // ours is not checked yet
+		p.update(m, node)
+	}
+	p.add(keeper, fmt.Sprintf("give up all nodes except %s", strings.Join(words[4:], ", ")), p.ask(words...)).Warns = true
+	if p.Archive.URL == "" {
+		p.note("slots of which no survivor has anything begin empty")
+	} else {
+		p.note("slots that only lost nodes had are filled from the archive; no key is served until then")
+	}
+	return nil
+}
+
+// refill ends a recovery.
+func (p *planner) refill() {
+	for _, m := range filter(p.Machines, func(name string) bool { return p.Facts[name].has("pending", recoveredMark) }) {
+		p.add(m, "end the member's recovery", Call("unmark", recoveredMark))
+	}
+	for _, m := range p.recoveryKeepers() {
+		p.add(m, "fill the lost slots from the archive", p.ask("helper", "setup", "recover", "fill")).Warns = true
+	}
+}

@@ -1,0 +1,41 @@
+package plan
+
+import (
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
+)
+
+// listTrials has each machine try a key on its own node through its own proxy, and save a snapshot.
+func (p *planner) listTrials() {
+	for _, m := range p.Machines {
+		words := []string{"if_supported", "try", m.Name}
+		for _, listener := range p.listeners() {
+			host, port, err := net.SplitHostPort(listener.Get())
+			if host == "" || net.ParseIP(host).IsUnspecified() {
+				host = "127.0.0.1"
+			}
+			if err == nil {
+				words = append(words, net.JoinHostPort(host, port))
+			}
+			if p.needsProxyHeader(host) {
+				words = append(words, "--proxy-protocol")
+			}
+		}
+		p.Trials = append(p.Trials,
+			Step{Title: m.Name + ": save a snapshot", Machine: m.Name, Scripts: []string{Ask(p.Members, "if_supported", "snapshot")}},
+			Step{Title: m.Name + ": try a scratch key", Machine: m.Name, Scripts: []string{Ask(p.Members, words...)}, Warns: true})
+	}
+}
+
+// needsProxyHeader reports whether the proxy takes a connection from its own address for a balancer's.
+func (p *planner) needsProxyHeader(host string) bool {
+	proxy := p.Sections[spec.Proxy]
+	own, _ := netip.ParseAddr(host)
+	return proxy.IsOn("proxy-protocol") && slices.ContainsFunc(proxy.Find("trusted-proxies").Values, func(text string) bool {
+		trusted, err := netip.ParsePrefix(text)
+		return text == host || err == nil && trusted.Contains(own)
+	})
+}

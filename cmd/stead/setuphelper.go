@@ -1,0 +1,81 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/cmd/stead/backup"
+	"github.com/stead-io/stead/cmd/stead/internal/setup"
+	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
+)
+
+// setupHelperCommands run as root on the machines of stead setup. Later versions call them, so their arguments must stay.
+func setupHelperCommands() []*cobra.Command {
+	tunnel := &cobra.Command{
+		Use: "tunnel CALLER", Hidden: true, Args: cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			return setup.ServeGateway(struct {
+				io.ReadCloser
+				io.Writer
+			}{os.Stdin, os.Stdout}, args[0])
+		},
+	}
+	snapshot := &cobra.Command{Use: "snapshot", Hidden: true, Args: cobra.NoArgs}
+	snapshot.RunE = newOperator(snapshot).run(keepSnapshot)
+	recovery := &cobra.Command{Use: "recover {give-up SURVIVOR... | fill}", Hidden: true, Args: cobra.MinimumNArgs(1)}
+	o := newOperator(recovery)
+	recovery.RunE = o.run(o.recoverNodes)
+	return []*cobra.Command{setupProbeCommand(), setupTryCommand(), tunnel, snapshot, recovery}
+}
+
+func keepSnapshot(s *clientCommand, _ []string) error {
+	machine, err := setup.ThisMachine()
+	if err != nil {
+		return err
+	}
+	content, facts, err := fetchSnapshot(s)
+	if err != nil {
+		return err
+	}
+	return machine.KeepSnapshot(content, facts)
+}
+
+func (o *clientFlags) recoverNodes(s *clientCommand, args []string) error {
+	config, closeResolver, err := o.backupConfig(s, backup.ParallelDefault, newProgressLine(io.Discard))
+	if err != nil {
+		return err
+	}
+	defer closeResolver()
+	config.RecordDir = plan.SnapshotsDir
+	var filled backup.Rebuilt
+	switch {
+	case args[0] == "give-up" && len(args) > 1:
+		var survivors []api.NodeID
+		for _, id := range args[1:] {
+			survivors = append(survivors, api.NodeID(id))
+		}
+		err = backup.GiveUp(s.command.Context(), config, s.Client, survivors)
+	case args[0] == "fill":
+		filled, err = backup.Refill(s.command.Context(), config, backup.ArchiveOptions{Control: s.Client})
+	default:
+		return usage("cannot recover by %q", args)
+	}
+	if refusal, isRefused := errors.AsType[*backup.Refusal](err); isRefused {
+		return advisedError{err, refusal.Next}
+	} else if err != nil || filled.Slots == 0 {
+		return err
+	}
+	s.say("filled %s with %s; at worst: %s", plural(filled.Slots, "slot"), plural(int(filled.Keys), "key"), describeWorst(filled.Until, filled.LastChange))
+	for _, loss := range filled.Losses[:min(len(filled.Losses), lossesShown)] {
+		s.say("lacking: %s %s", loss.Key, escapeControls(loss.Reason))
+	}
+	if len(filled.Losses) > 0 {
+		return fmt.Errorf("the keys are served, but archive %s lacks %s; keep it", filled.Archive.ID, plural(len(filled.Losses), "part"))
+	}
+	return nil
+}

@@ -1,0 +1,238 @@
+// Package annex writes and reads the annexes of keys, see package annexkey. It collects what is new of each key in memory, and appends it
+// to the key's annex in batches. Packages keyusage and keylog say what a batch holds, and when one is due.
+//
+// The invariants:
+//
+//   - A batch is stored at most once, also if the outcome of a write was not known.
+//   - No request waits for a write, and the end of a key's activation waits for writeTimeout at most.
+//   - Without entries, a Writer does nothing.
+package annex
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/annexkey"
+	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+const (
+	// tick is the time between two looks for batches that are due.
+	tick, tickWhileOff = time.Second, 10 * time.Second
+	// writeTimeout is how long a write waits for the replicas.
+	writeTimeout = 3 * time.Second
+	writesAtOnce = 64
+	// waitingMax is how many bytes of sleeping keys wait for a write that is refused. Each entry counts as entryCost more.
+	waitingMax = 32 << 20
+	entryCost  = 512
+)
+
+// Node is the part of a nodesvc.Node that a Writer needs.
+type Node interface {
+	Level() int
+	Owns(api.Slot) bool
+	UpdateAnnex(ctx context.Context, slot api.Slot, annex []byte, records iter.Seq2[[]byte, error]) error
+}
+
+// Config configures a Writer. The data of an annex is that of its batches, one after another.
+type Config struct {
+	Node  Node
+	Store *keystate.Store
+	Kind  annexkey.Kind
+	// Fold returns the data that replaces an annex of many batches, or of more than SizeMax bytes.
+	Fold    func(data []byte) []byte
+	SizeMax int
+	// Keep returns the data of an annex whose slot was restored from a backup.
+	Keep func(slot api.Slot, key, before, restored []byte) []byte
+}
+
+// Buffer has what is new of a key. The lock of its Entry guards it.
+type Buffer interface {
+	// IsDue reports whether it is time for a batch. One goroutine calls it, about once in each tick while the key is awake.
+	IsDue(now time.Time) bool
+	// Data returns what the next batch would have, and Clear forgets that.
+	Data() []byte
+	Clear()
+	// Size returns about how many bytes of memory it takes.
+	Size() int
+}
+
+// Writer writes one kind of annex.
+type Writer[B Buffer] struct {
+	Config
+	newBuffer func() B
+	added     chan struct{} // has one after an entry was added
+
+	mu        sync.Mutex
+	entries   map[string]*Entry[B] // by key
+	restoring map[api.Slot]int
+}
+
+// NewWriter returns a Writer. The caller calls Run.
+func NewWriter[B Buffer](config Config, newBuffer func() B) *Writer[B] {
+	return &Writer[B]{
+		Config: config, newBuffer: newBuffer, added: make(chan struct{}, 1), entries: make(map[string]*Entry[B]), restoring: make(map[api.Slot]int),
+	}
+}
+
+// IsOn reports whether the cluster stores annexes. Nodes of earlier versions would take them for keys.
+func (w *Writer[B]) IsOn() bool { return w.Node.Level() >= api.AnnexLevel }
+
+// Open returns the entry of a key that is to be used. held keeps its slot on this node until Entry.Close.
+func (w *Writer[B]) Open(held context.Context, slot api.Slot, key []byte) *Entry[B] {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	e := w.entries[string(key)]
+	if e == nil {
+		e = &Entry[B]{Buffer: w.newBuffer(), writer: w, slot: slot, key: key, name: w.Kind.Of(key), writing: make(chan struct{}, 1)}
+		w.entries[string(key)] = e
+	}
+	e.held = held
+	select {
+	case w.added <- struct{}{}:
+	default:
+	}
+	return e
+}
+
+// Run writes the batches that are due, and repeats those that have failed, until ctx ends.
+func (w *Writer[B]) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	places := make(chan struct{}, writesAtOnce)
+	for delay := tick; pace.Sleep(ctx, delay) == nil; {
+		isOn := w.IsOn()
+		if delay = tick; !isOn {
+			delay = tickWhileOff
+		}
+		entries := w.sweep()
+		for _, e := range entries {
+			w.mu.Lock()
+			held := e.held
+			w.mu.Unlock()
+			if (held == nil || e.isDue()) && isOn && len(e.writing) == 0 {
+				places <- struct{}{}
+				running.Go(func() { e.flush(cmp.Or(held, ctx)); <-places })
+			}
+		}
+		if len(entries) == 0 {
+			select {
+			case <-w.added:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// sweep returns the entries. Of the closed ones, it forgets those that are stored, that another node serves, or that take too much room.
+func (w *Writer[B]) sweep() []*Entry[B] {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	entries := slices.SortedFunc(maps.Values(w.entries), func(a, b *Entry[B]) int { return b.closed.Compare(a.closed) })
+	room := waitingMax
+	return slices.DeleteFunc(entries, func(e *Entry[B]) bool {
+		if e.held != nil {
+			return false
+		}
+		if size := e.size(); size > 0 && size+entryCost <= room && w.Node.Owns(e.slot) {
+			room -= size + entryCost
+			return false
+		}
+		delete(w.entries, string(e.key))
+		return true
+	})
+}
+
+// Forget discards what is not stored yet of a key, unless the key is in use.
+func (w *Writer[B]) Forget(key []byte) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if e := w.entries[string(key)]; e != nil && e.held == nil {
+		delete(w.entries, string(key))
+		e.discard()
+	}
+}
+
+// Read returns the data of a key's annex, with what is not stored yet.
+func (w *Writer[B]) Read(slot api.Slot, key []byte) ([]byte, error) {
+	w.mu.Lock()
+	e := w.entries[string(key)]
+	if w.mu.Unlock(); e == nil {
+		stored, err := load(w.Store, slot, w.Kind.Of(key))
+		return stored.data, err
+	}
+	e.Lock()
+	defer e.Unlock()
+	stored, err := load(w.Store, slot, e.name)
+	if e.batch != nil && e.batch.isNew(stored.last) {
+		stored.data = append(stored.data, e.batch.data...)
+	}
+	return append(stored.data, e.Buffer.Data()...), err
+}
+
+// DeleteIf deletes a key's annex if a function, which gets its data, says so.
+func (w *Writer[B]) DeleteIf(ctx context.Context, slot api.Slot, key []byte, isUnwanted func(data []byte) bool) error {
+	name := w.Kind.Of(key)
+	return w.Node.UpdateAnnex(ctx, slot, name, func(yield func([]byte, error) bool) {
+		if stored, err := load(w.Store, slot, name); err != nil {
+			yield(nil, err)
+		} else if isUnwanted(stored.data) {
+			w.Store.DeleteAnnex(slot, name)(yield)
+		}
+	})
+}
+
+// AroundRestore calls restore, which replaces all of a slot by a backup. It then gives the annexes from before what Keep returns.
+func (w *Writer[B]) AroundRestore(ctx context.Context, slot api.Slot, restore func() error) error {
+	defer w.pause(slot)()
+	before, end, err := w.Store.ViewValues(slot, []byte(w.Kind))
+	if err != nil {
+		return err
+	}
+	defer end()
+	failure := restore()
+	if failure != nil && api.CodeOf(failure) != api.CodeOutcomeUnknown {
+		return failure
+	}
+	err = before(func(name, value []byte) error {
+		return w.Node.UpdateAnnex(ctx, slot, name, func(yield func([]byte, error) bool) {
+			live := decode(value)
+			restored, err := load(w.Store, slot, name)
+			if data := w.Keep(slot, annexkey.Owner(name), live.data, restored.data); err != nil || !bytes.Equal(data, restored.data) {
+				yield(keystate.ValueRecord(name, appendFrame(nil, live.last, data)), err)
+			}
+		})
+	})
+	if err != nil {
+		err = api.NewProblem(api.CodeStateUnusable, "the slot is restored, but the usage or logs of some keys are those of the backup: %v", err)
+	}
+	return cmp.Or(failure, err)
+}
+
+// pause keeps batches out of a slot, and waits for those that are on their way.
+func (w *Writer[B]) pause(slot api.Slot) (resume func()) {
+	w.mu.Lock()
+	w.restoring[slot]++
+	entries := slices.Collect(maps.Values(w.entries))
+	w.mu.Unlock()
+	for _, e := range entries {
+		if e.slot == slot {
+			e.writing <- struct{}{}
+			e.tail = nil
+			<-e.writing
+		}
+	}
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.restoring[slot]--
+	}
+}

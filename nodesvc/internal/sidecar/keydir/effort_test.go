@@ -1,0 +1,71 @@
+//go:build linux && (amd64 || arm64)
+
+package keydir
+
+import (
+	"fmt"
+	"os"
+	"testing"
+	"time"
+)
+
+// keySize is how many small files a key has, and the bytes of a large one.
+type keySize struct{ files, bytes int }
+
+// TestBudgets has work follow the change: beside ten times the files or bytes, only what must look at each file may cost more. The store
+// is in memory, so the counts are those of the key's directory, and the bytes of the records.
+func TestBudgets(t *testing.T) {
+	traced(t, func(effortOf func(func()) effort) {
+		keys := make(map[keySize]*pair)
+		for _, size := range []keySize{{250, 200 << 10}, {2500, 200 << 10}, {250, 2000 << 10}} {
+			keys[size] = newOldKey(t, size)
+		}
+		for size, p := range keys {
+			f := func(what string, budget effort, work func()) {
+				t.Helper()
+				sent := p.sent
+				got := effortOf(work)
+				got.bytes += p.sent - sent
+				if t.Logf("%+v: %s: %+v", size, what, got); got.calls > budget.calls || got.bytes > budget.bytes {
+					t.Errorf("%+v: %s costs %+v, and its budget is %+v", size, what, got, budget)
+				}
+			}
+			small := effort{calls: 150, bytes: 8 << 10}
+			p.write("0/note", "changed")
+			f("a small write", small, func() { p.cut() })
+			f("its audit", effort{300 + size.files*11/10, 8 << 10}, func() { check(t, p.audit()) })
+			check(t, os.Remove(p.at("0/0")))
+			f("a deletion", small, func() { p.cut() })
+			check(t, p.audit())
+
+			// Each file is listed twice, and has a stamp that is read and written. A wake opens, reads and closes those that it verifies.
+			verified := min(size.files, eagerMax/costMin)
+			f("a sleep and a wake", effort{500 + 2*size.files + 3*verified + size.bytes/readSize, 16<<10 + 160*size.files + size.bytes}, func() {
+				_, err := p.Cut(Cut{Replicate: p.replicate})
+				for p.NoteWrite(); err == nil && p.here.config.Audits.Waits(p.auditName()); {
+					_, err = p.Audit(p.tryCut, false)
+				}
+				check(t, err)
+				p.Sleep()
+				p.wake()
+			})
+		}
+	})
+}
+
+// newOldKey returns a key with audited files. The small ones were written long ago.
+func newOldKey(t *testing.T, size keySize) *pair {
+	p, then := newPair(t), time.Now().Add(-2*oldAfter)
+	p.write("0/large", noise(size.bytes))
+	p.write("0/note", "first")
+	for i := range size.files {
+		name := fmt.Sprint(i%3, "/", i)
+		p.write(name, "x"[min(1, i%10):]) // empty ones take as many calls, and keep the test short
+		check(t, os.Chtimes(p.at(name), then, then))
+	}
+	p.cut()
+	check(t, p.audit())
+	p.sleep()
+	p.wake()
+	return p
+}

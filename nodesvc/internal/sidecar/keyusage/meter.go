@@ -1,0 +1,187 @@
+// Package keyusage counts what each key uses on each day, stores that in the key's annex, and reports it. A Meter counts while the key has
+// an activation. The size of a sleeping key is that of its last row, so it needs no writes.
+package keyusage
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"sync/atomic"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/annexkey"
+	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/annex"
+	"github.com/stead-io/stead/nodesvc/keystate"
+)
+
+const (
+	// interval is the time between two batches of a key that is awake. It is half of what a kill may lose.
+	interval = 30 * time.Second
+	// sizeMax is when an annex is folded at the latest, in bytes. All its days take less than half of that.
+	sizeMax = 64 << 10
+)
+
+// Node is the part of a nodesvc.Node that a Book needs.
+type Node interface {
+	annex.Node
+	ReadSlot(ctx context.Context, slot api.Slot, read func() error) error
+}
+
+// Book has the usage of the keys of a node.
+type Book struct {
+	*annex.Writer[*tally]
+	node Node
+}
+
+// NewBook returns a Book. The caller calls Run.
+func NewBook(node Node, store *keystate.Store) *Book {
+	return &Book{node: node, Writer: annex.NewWriter(annex.Config{
+		Node: node, Store: store, Kind: annexkey.Usage, SizeMax: sizeMax,
+		Fold: func(data []byte) []byte { return encode(sum(data).newest()) },
+		Keep: func(slot api.Slot, key, before, restored []byte) []byte {
+			kept := sum(before).atLeast(sum(restored))
+			if state, err := stateOf(store, slot, key); err == nil && len(kept) > 0 && state.Bytes != kept[len(kept)-1].stored {
+				kept = kept.add(row{day: dayOf(time.Now()), stored: state.Bytes})
+			}
+			return encode(kept)
+		},
+	}, func() *tally { return new(tally) })}
+}
+
+// stateOf returns the zero state for a key that has none.
+func stateOf(store *keystate.Store, slot api.Slot, key []byte) (nodesvc.KeyState, error) {
+	state, err := store.Key(slot, key)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return state, err
+}
+
+// tally has the rows of a key that are not stored yet. It implements annex.Buffer.
+type tally struct {
+	rows  []row
+	meter *Meter // nil: the key has no activation
+	due   time.Time
+}
+
+func (t *tally) IsDue(now time.Time) bool {
+	isDue := !now.Before(t.due)
+	if t.meter != nil && (isDue || dayOf(now) != dayOf(t.meter.readAt)) {
+		t.meter.read(now)
+	}
+	if isDue {
+		t.due = now.Add(interval)
+	}
+	return isDue && len(t.rows) > 0
+}
+
+func (t *tally) Data() []byte {
+	if t.meter != nil {
+		t.meter.read(time.Now())
+	}
+	return encode(t.rows)
+}
+
+func (t *tally) Clear()    { t.rows = nil }
+func (t *tally) Size() int { return 64 * len(t.rows) }
+
+// Meter counts for one activation of a key.
+type Meter struct {
+	traffic [bytesOut + 1]atomic.Int64 // since the last reading
+	book    *Book
+	entry   *annex.Entry[*tally]
+	state   func() (nodesvc.KeyState, error)
+
+	// The entry's lock guards these.
+	last    nodesvc.KeyState // at the last reading
+	hasRows bool
+	readAt  time.Time
+	cpuTime func() time.Duration // nil: no program runs
+	cpuRead time.Duration        // of that time
+}
+
+// Meter returns the Meter of a key. held keeps its slot on this node until Close.
+func (b *Book) Meter(held context.Context, slot api.Slot, key []byte) *Meter {
+	m := &Meter{book: b, entry: b.Open(held, slot, key), readAt: time.Now()}
+	m.state = func() (nodesvc.KeyState, error) { return stateOf(b.Store, slot, key) }
+	m.last, _ = m.state() // after an error, the store has failed
+	m.entry.Lock()
+	defer m.entry.Unlock()
+	m.entry.Buffer.meter, m.entry.Buffer.due = m, m.readAt.Add(interval)
+	return m
+}
+
+// Count implements gate.Meter.
+func (m *Meter) Count(count, in, out int64) {
+	for counter, more := range [...]int64{requests: count, bytesIn: in, bytesOut: out} {
+		if more > 0 {
+			m.traffic[counter].Add(more)
+		}
+	}
+}
+
+// Watch says that the key's program runs from now on, and how to ask for all the CPU time that it has used. Nil says that it has ended.
+func (m *Meter) Watch(cpuTime func() time.Duration) {
+	m.entry.Lock()
+	defer m.entry.Unlock()
+	m.read(time.Now())
+	m.cpuTime, m.cpuRead = cpuTime, 0
+}
+
+// read adds what is new to the tally, for the day of the last reading. The entry is locked.
+func (m *Meter) read(now time.Time) {
+	next := row{day: dayOf(m.readAt)}
+	for counter := range m.traffic {
+		next.used[counter] = m.traffic[counter].Swap(0)
+	}
+	passed := now.Sub(m.readAt).Truncate(time.Millisecond)
+	if m.readAt = now; m.cpuTime != nil && passed > 0 {
+		next.used[awakeMillis] = passed.Milliseconds()
+	}
+	if m.cpuTime != nil {
+		total := max(m.cpuRead, m.cpuTime().Truncate(time.Millisecond))
+		next.used[cpuMillis], m.cpuRead = (total - m.cpuRead).Milliseconds(), total
+	}
+	state, err := m.state()
+	if err != nil {
+		state = m.last
+	}
+	if next.used == [counters]int64{} && state.Bytes == m.last.Bytes && state.Written.Equal(m.last.Written) {
+		return
+	}
+	t := m.entry.Buffer
+	if !m.hasRows && m.last.Bytes > 0 {
+		t.rows = append(t.rows, found(m.last))
+	}
+	next.stored, m.last, m.hasRows = state.Bytes, state, true
+	if n := len(t.rows) - 1; n >= 0 && t.rows[n].day == next.day && !t.rows[n].isFound {
+		t.rows[n] = rows(t.rows[n:]).add(next)[0]
+	} else {
+		t.rows = append(t.rows, next)
+	}
+}
+
+// Mute has the Meter store nothing more.
+func (m *Meter) Mute() {
+	m.entry.Lock()
+	defer m.entry.Unlock()
+	m.entry.Buffer.meter = nil
+}
+
+// Delete deletes all usage of the key.
+func (m *Meter) Delete(ctx context.Context) error { return m.entry.Delete(ctx) }
+
+// Close stores what is new.
+func (m *Meter) Close() {
+	m.entry.Lock()
+	if t := m.entry.Buffer; t.meter == m {
+		m.read(time.Now())
+		if t.meter = nil; !m.book.IsOn() {
+			t.Clear()
+		}
+	}
+	m.entry.Unlock()
+	m.entry.Close()
+}

@@ -1,0 +1,76 @@
+package perkey
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
+)
+
+// recorded returns a job that has the key's usage and log. It stores both before the slot may move.
+func recorded(job func(*activation) error) func(*activation) error {
+	return holding(func(a *activation) error {
+		a.meter, a.log = a.Usage.Meter(a.held, a.slot, a.key), a.Logs.Log(a.held, a.slot, a.key)
+		// All keys are suspended during a rebuild, which installs the usage itself.
+		if releasecall.IsPieceKey(a.key) || a.config.Node.CheckSuspended(nil) != nil {
+			a.meter.Mute()
+		}
+		defer func() {
+			var closing sync.WaitGroup
+			closing.Go(a.log.Close)
+			a.meter.Close()
+			closing.Wait()
+		}()
+		return job(a)
+	})
+}
+
+// deleteAnnexes deletes the key's log, and for an erasure its usage. They go before the key, because the archive erases up to its deletion.
+func (a *activation) deleteAnnexes(asked, held context.Context) error {
+	if err := a.log.Delete(held); err != nil || !keyops.IsErasure(asked) {
+		return err
+	}
+	a.meter.Mute()
+	return a.meter.Delete(held)
+}
+
+// AroundRestore calls restore, which replaces a slot by a backup, and keeps the usage and the logs of its keys.
+func (k *Keeper) AroundRestore(ctx context.Context, slot api.Slot, restore func() error) error {
+	return k.Usage.AroundRestore(ctx, slot, func() error { return k.Logs.AroundRestore(ctx, slot, restore) })
+}
+
+// note adds an event to the key's log. The activation has its run.
+func (a *activation) note(event api.KeyLogEvent, format string, args ...any) {
+	a.log.Add(api.KeyLogLine{Release: a.run.Release.Number, Event: event, Text: fmt.Sprintf("stead: %.1000s", fmt.Sprintf(format, args...))})
+}
+
+// stopFor has the activation end, and gives the key's log a reason unless it was to end already.
+func (a *activation) stopFor(reason string) {
+	if a.stopping.Err() == nil {
+		a.stopReason.CompareAndSwap(nil, &reason)
+	}
+	a.stop()
+}
+
+// noteEnd says why the program has ended. That follows its last output.
+func (a *activation) noteEnd() {
+	if errors.As(a.crash, new(aboveLimit)) { // enforceLimits has said so
+		return
+	} else if a.crash != nil {
+		a.note(api.KeyLogCrashed, "the program has failed: %v", a.crash)
+		return
+	}
+	reason := *cmp.Or(a.stopReason.Load(), new("it has ended with status 0"))
+	if failed := a.failure.Load(); failed != nil && !errors.Is(failed.error, context.Canceled) {
+		reason = "its last writes are undone: " + failed.Error()
+	} else if chans.IsClosed(a.config.Leaving) {
+		reason = "its node stops"
+	}
+	a.note(api.KeyLogStopped, "the program has stopped: %s", reason)
+}

@@ -1,0 +1,114 @@
+package perkey
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/api/durable"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+)
+
+const (
+	// A key's directory goes after coldAfter of sleep. While less than one part in freeShare of the disk is free, it goes after
+	// coldAfterMin, which keeps a key that is in use from being removed and placed in turns.
+	coldAfter    = 7 * 24 * time.Hour
+	coldAfterMin = time.Hour
+	freeShare    = 5
+	// The keeper measures the disk every diskInterval, and lists the directories every coldInterval. While the disk is full it lists them
+	// sooner, but work that frees nothing takes at most one part in wasteShare of the time.
+	diskInterval = time.Minute
+	coldInterval = 6 * time.Hour
+	wasteShare   = 1000
+	// evictRestShare: the keeper rests so many times as long as a removal has taken.
+	evictRestShare = 3
+	trashPause     = 10 * time.Millisecond
+)
+
+type sleeper struct {
+	slot  api.Slot
+	key   []byte
+	since time.Time
+}
+
+func (k *Keeper) watchSleepers() {
+	for wasted, last := time.Duration(0), (time.Time{}); pause(k.open, diskInterval); {
+		if passed := time.Since(last); passed > coldInterval || passed > min(wasteShare*wasted, coldAfterMin) && k.isDiskFull() {
+			wasted, last = k.EvictCold(time.Now()), time.Now()
+		}
+	}
+}
+
+func (k *Keeper) isDiskFull() bool {
+	free, size, err := durable.DiskSpace(k.config.DataDir)
+	return err == nil && free < size/freeShare
+}
+
+// EvictCold removes the directories of the keys that have slept long enough at a time, the longest sleepers first. It returns how long
+// it has worked without removing one.
+func (k *Keeper) EvictCold(now time.Time) (wasted time.Duration) {
+	began, sleepers := time.Now(), k.sleepers(now)
+	wasted = time.Since(began)
+	for _, s := range sleepers {
+		isFull := k.isDiskFull()
+		if !isFull && now.Sub(s.since) < coldAfter || k.open.Err() != nil {
+			break
+		}
+		if began = time.Now(); !k.evict(s, now) {
+			wasted += time.Since(began)
+		}
+		pause(k.open, min(evictRestShare*time.Since(began), diskInterval))
+		for isFull && k.trash.Holds(s.key) && time.Since(began) < diskInterval && pause(k.open, trashPause) { // the next measurement must see the room
+		}
+	}
+	return wasted
+}
+
+// sleepers returns the keys whose directories have been unused for coldAfterMin, the one that was used longest ago first.
+func (k *Keeper) sleepers(now time.Time) (found []sleeper) {
+	slots, _ := k.dirs.Slots() // the sweep reports the error
+	for _, slot := range slices.DeleteFunc(slots, func(slot api.Slot) bool { return !k.config.Node.Owns(slot) }) {
+		keys, _ := k.dirs.Keys(slot) // the next look tries again
+		for _, key := range keys {
+			if since := k.dirs.SleptAt(slot, key); since.Sub(now) > coldAfterMin { // the clock was set back
+				k.dirs.SetSleptAt(slot, key, now)
+			} else if !since.IsZero() && now.Sub(since) >= coldAfterMin {
+				found = append(found, sleeper{slot, key, since})
+			}
+		}
+	}
+	slices.SortFunc(found, func(a, b sleeper) int { return a.since.Compare(b.since) })
+	return found
+}
+
+// evict reports whether it has removed a directory. A request or job for the key cancels it, and waits for its end.
+func (k *Keeper) evict(s sleeper, now time.Time) (isRemoved bool) {
+	job := holding(func(a *activation) error {
+		if !k.dirs.SleptAt(s.slot, s.key).Equal(s.since) {
+			return nil
+		}
+		if err := k.config.Node.Read(a.stopping, s.key, func() error { return nil }); err != nil { // the replicas may lack what the store has
+			return err
+		}
+		err := k.dirs.Evict(a.stopping, s.slot, s.key)
+		if isRemoved = err == nil; isRemoved {
+			k.Evictions.Add(1)
+		} else if a.stopping.Err() == nil && !errors.Is(err, keydir.ErrUnaudited) {
+			k.dirs.SetSleptAt(s.slot, s.key, now) // or each look would read it again
+			k.config.Logger.Warn("the directory of a sleeping key stays on the disk", "key", string(s.key), "reason", err,
+				"remedy", "stead slots check makes it equal to the store")
+		}
+		return err
+	})
+	var a *activation
+	if k.mu.Lock(); k.activations[string(s.key)] == nil && k.awaited[string(s.key)] == 0 {
+		if a, _ = k.begin(s.key, s.slot, job); a != nil {
+			a.isAudit, a.isEviction = true, true
+		}
+	}
+	if k.mu.Unlock(); a != nil {
+		<-a.ended
+	}
+	return isRemoved
+}

@@ -1,0 +1,260 @@
+package perkey
+
+import (
+	"sync"
+	"time"
+)
+
+// An unsafe request is an upload once uploadMin bytes of its body have passed. The rest is paced in two ways:
+//
+//   - It gets at most two steps ahead of the replicas, so that no response has much to wait for.
+//   - It takes turns with the key's other writes. A cut can then tell from events that these have left the growing file alone, and need
+//     not read it again for each (see upload.go in keydir).
+const (
+	uploadMin = 1 << 20
+	// Bytes between two cuts. While the file lags, the body flows during a cut.
+	uploadStep  = 16 << 20
+	laggingStep = 8 << 20
+
+	// admitTime is for how long further writes join a turn.
+	admitTime = 10 * time.Millisecond
+	// A turn of writes holds the bodies for holdMin at most, plus the time in which a cut reads them. While the writes wait
+	// for their cut, it goes on up to holdMax.
+	holdMin       = 250 * time.Millisecond
+	holdMax       = 2 * time.Second
+	readPerSecond = 1 << 30
+	// The program counts as done with the bytes that it has got if it has changed no file for one of these times.
+	quietMin  = time.Millisecond
+	quietLong = 20 * time.Millisecond
+)
+
+// turns has the bodies of a key's uploads take turns with its other writes.
+type turns struct {
+	mu        sync.Mutex
+	uploads   int
+	passed    int64         // bytes that the program has got of them
+	unwritten int64         // of these, that its files usually lack
+	writes    int           // in the program
+	turn      *turn         // of these; nil: bodies flow
+	nextTurn  time.Time     // at the earliest
+	released  chan struct{} // is closed by release; nil: no body waits for that
+}
+
+type turn struct {
+	began        time.Time
+	quiet, ended chan struct{}
+	limit        *time.Timer
+	hasHeld      bool // a body
+}
+
+func (t *turns) readTime() time.Duration {
+	return min(time.Duration(t.passed/(readPerSecond/1000))*time.Millisecond, holdMax-holdMin)
+}
+
+// beginWrite returns when an unsafe request may enter the program.
+func (a *activation) beginWrite() {
+	t := &a.turns
+	t.mu.Lock()
+	for t.uploads > 0 && (time.Now().Before(t.nextTurn) || t.turn != nil && time.Since(t.turn.began) > admitTime) {
+		current, next := t.turn, t.nextTurn
+		t.mu.Unlock()
+		if time.Sleep(time.Until(next)); current != nil {
+			<-current.ended
+		}
+		t.mu.Lock()
+	}
+	isFirst := t.uploads > 0 && t.writes == 0 // beside a write that has outlasted its turn, another turn would prove nothing
+	if t.writes++; isFirst {
+		a.beginTurn()
+	}
+	current := t.turn
+	t.mu.Unlock()
+	if isFirst {
+		a.awaitQuiet()
+		close(current.quiet)
+	} else if current != nil {
+		<-current.quiet
+	}
+}
+
+// beginTurn is called with the lock.
+func (a *activation) beginTurn() *turn {
+	own := &turn{began: time.Now(), quiet: make(chan struct{}), ended: make(chan struct{})}
+	a.turns.turn, own.limit = own, time.AfterFunc(holdMin+a.turns.readTime(), func() { a.limit(own) })
+	return own
+}
+
+// limit ends a turn whose time is over, unless a write only waits for its cut.
+func (a *activation) limit(over *turn) {
+	_, isForWrite := a.writes.since()
+	a.turns.change(func() {
+		if isForWrite && a.turns.turn == over && time.Since(over.began) < holdMax {
+			over.limit.Reset(admitTime)
+		} else {
+			a.turns.end(over)
+		}
+	})
+}
+
+func (t *turns) change(do func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	do()
+}
+
+// release lets the bodies flow. A cut that waits for the end of a file would otherwise hold it up, and then replicate half of it.
+func (t *turns) release() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.end(t.turn); t.released != nil {
+		close(t.released)
+		t.released = nil
+	}
+}
+
+// endWrite is called with the lock.
+func (t *turns) endWrite() {
+	if t.writes--; t.writes == 0 {
+		t.end(t.turn)
+	}
+}
+
+// end ends a turn, unless it is nil or has ended. A body that has waited then has half as long for itself.
+func (t *turns) end(ending *turn) {
+	if ending == nil || t.turn != ending {
+		return
+	}
+	if t.turn = nil; ending.hasHeld {
+		t.nextTurn = time.Now().Add(time.Since(ending.began) / 2)
+	}
+	ending.limit.Stop()
+	close(ending.ended)
+}
+
+// awaitQuiet gives the program some time to write the bytes that it has got: a moment if the files lack no more of them than usual.
+func (a *activation) awaitQuiet() {
+	t := &a.turns
+	for began := time.Now(); ; {
+		time.Sleep(quietMin)
+		grown, quiet := a.dir.GrownSize(), time.Since(a.dir.ChangedAt())
+		t.mu.Lock()
+		unwritten, long := t.passed-grown, quietLong+t.readTime()/10
+		waited := time.Since(began)
+		isDone := quiet >= quietMin && (grown == 0 || unwritten <= t.unwritten) || min(quiet, waited) >= long || waited > holdMin/2
+		if isDone && grown > 0 {
+			t.unwritten = max(unwritten, t.unwritten*3/4)
+		}
+		if t.mu.Unlock(); isDone {
+			return
+		}
+	}
+}
+
+// body is the part of an unsafe request in the turns.
+type body struct {
+	// turns.mu guards these.
+	isInside, isUpload bool
+	fed                int64 // its part of turns.passed
+
+	passed, unpaced int64         // bytes: all, and since the last step
+	cut             chan struct{} // is closed after the cut of the last step
+}
+
+// enterWrite has an unsafe request wait for its turn.
+func (v *visit) enterWrite() {
+	a := v.activation
+	a.beginWrite()
+	a.dir.AddWrites(0, 1)
+	a.turns.change(func() { v.body.isInside = true })
+}
+
+// leaveWrite ends what enterWrite has begun, if it has.
+func (v *visit) leaveWrite() {
+	a, b := v.activation, &v.body
+	a.turns.change(func() {
+		if b.isInside && b.isUpload {
+			a.dir.AddWrites(-1, 0)
+			a.turns.uploads, a.turns.passed, a.turns.unwritten = a.turns.uploads-1, a.turns.passed-b.fed, 0
+		} else if b.isInside {
+			a.dir.AddWrites(0, -1)
+			a.turns.endWrite()
+		}
+		b.isInside = false
+	})
+}
+
+func (v *visit) isUpload() (is bool) {
+	v.activation.turns.change(func() { is = v.body.isUpload })
+	return is
+}
+
+// pace implements gate.Request.Pace.
+func (v *visit) pace(part []byte) {
+	a, b, t := v.activation, &v.body, &v.activation.turns
+	if b.passed += int64(len(part)); b.passed < uploadMin {
+		return
+	}
+	v.keepUp(len(part))
+	t.mu.Lock()
+	if b.isInside && !b.isUpload {
+		b.isUpload = true
+		a.dir.AddWrites(1, -1)
+		t.uploads++
+		t.endWrite()
+	}
+	if current := t.turn; current != nil {
+		current.hasHeld = true
+		t.mu.Unlock()
+		<-current.ended
+		t.mu.Lock()
+	}
+	if b.isInside {
+		t.passed, b.fed = t.passed+b.passed-b.fed, b.passed
+	}
+	t.mu.Unlock()
+	a.dir.Feed(part)
+}
+
+// keepUp has the replicas keep up with a body. The response gets the errors of its cuts.
+func (v *visit) keepUp(bytes int) {
+	a, b := v.activation, &v.body
+	b.unpaced += int64(bytes)
+	mayFlow := b.unpaced >= laggingStep && a.dir.IsGrowing()
+	if !mayFlow && b.unpaced < uploadStep {
+		return
+	}
+	if b.unpaced = 0; b.cut != nil && !a.turns.awaitCut(b.cut) {
+		return
+	}
+	if !mayFlow {
+		a.awaitQuiet()
+	}
+	before, done := a.begun.Load(), make(chan struct{})
+	go func() { // it ends with the cut, for which the response waits too
+		defer close(done)
+		a.cutting.Lock()
+		defer a.cutting.Unlock()
+		if a.begun.Load() == before && !a.isClosed {
+			a.cutWhileRunning(false, false)
+		}
+	}()
+	if b.cut = done; !mayFlow {
+		a.turns.awaitCut(done)
+	}
+}
+
+// awaitCut reports whether a cut has ended. It returns earlier if a cut waits for a file, which the body may have to finish.
+func (t *turns) awaitCut(done <-chan struct{}) bool {
+	t.mu.Lock()
+	if t.released == nil {
+		t.released = make(chan struct{})
+	}
+	released := t.released
+	t.mu.Unlock()
+	select {
+	case <-done:
+		return true
+	case <-released:
+		return false
+	}
+}

@@ -1,0 +1,63 @@
+package compat
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/wait"
+)
+
+// largeContent returns new bytes that do not compress, and are enough for a blob in every kind of store.
+func largeContent() []byte {
+	content := make([]byte, 3<<20)
+	_, _ = rand.Read(content) // it never fails
+	return content
+}
+
+func putLarge(t *testing.T, proxy, path string) entry {
+	t.Helper()
+	return put(t, proxy, entry{Path: path, Type: "image/jpeg", Value: largeContent()})
+}
+
+// put stores an entry, and returns it as clients must see it then.
+func put(t *testing.T, proxy string, e entry) entry {
+	t.Helper()
+	got := send(t, "PUT", "http://"+proxy+e.Path, e.Value, "Content-Type", e.Type)
+	if got.status != http.StatusCreated && got.status != http.StatusNoContent {
+		t.Fatalf("PUT %s: %d %s", e.Path, got.status, got.body)
+	}
+	e.Status, e.ETag = http.StatusOK, got.header.Get("ETag")
+	return e
+}
+
+// blobDirs returns the directories of blobs beside the databases of some nodes.
+func blobDirs(dir, nodes string) []string {
+	ofStores, _ := filepath.Glob(filepath.Join(dir, nodes, "*", "blobs")) // the patterns are valid
+	ofLogs, _ := filepath.Glob(filepath.Join(dir, nodes, "log", "*", "blobs"))
+	return append(ofStores, ofLogs...)
+}
+
+func checkNoBlobs(t *testing.T, dir string) {
+	t.Helper()
+	if found := blobDirs(dir, "*"); len(found) > 0 {
+		t.Errorf("below level %d, nodes have made %q", api.BlobsLevel, found)
+	}
+}
+
+// raiseLevel allows blobs, and writes until each node has learned that: its log and its store have some. The replicas must agree then.
+func raiseLevel(t *testing.T, control, dir string, nodes []*cluster.Process, writeLarge func()) {
+	t.Helper()
+	checkNoBlobs(t, dir)
+	stead(t, "cluster", "set", fmt.Sprint("level=", api.BlobsLevel), "--control", control)
+	wait.For(t, "blobs in the log and the store of each node", func() bool {
+		writeLarge()
+		return !slices.ContainsFunc(nodes, func(node *cluster.Process) bool { return len(blobDirs(dir, node.Name)) < 2 })
+	})
+	stead(t, "slots", "check", "--control", control)
+}
