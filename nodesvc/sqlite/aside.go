@@ -18,12 +18,13 @@ import (
 
 // Why the writes in a file are not replicated.
 const (
-	reasonInTheWay  = "it was in the way: the service wrote it while this node did not have the key's current database"
-	reasonElsewhere = "the service wrote it, and another node serves its key"
-	reasonStopped   = "the service wrote it when the sidecar could no longer replicate"
-	reasonUnnamed   = "a write to it is undone, and it also differs from the replicas in pages that this write may not have changed"
-	reasonForeign   = "it was in the way: it was there before the sidecar started, and the cluster does not have it"
-	reasonLeftOver  = "it is from before the sidecar's start, and may be only outdated"
+	reasonInTheWay    = "it was in the way: the service wrote it while this node did not have the key's current database"
+	reasonElsewhere   = "the service wrote it, and another node serves its key"
+	reasonStopped     = "the service wrote it when the sidecar could no longer replicate"
+	reasonUnnamed     = "a write to it is undone, and it also differs from the replicas in pages that this write may not have changed"
+	reasonForeign     = "it was in the way: it was there before the sidecar started, and the cluster does not have it"
+	reasonOverwritten = "it differs from the replicas in pages that its log has not named, by a write or as an older copy"
+	reasonLeftOver    = "it is from before the sidecar's start, and may be only outdated"
 )
 
 // What to do about it.
@@ -63,6 +64,8 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 	switch {
 	case hasDiffered && errors.Is(d.refusal, dbfile.ErrDamaged):
 		return d.loss(api.FileDamaged, difference.Error()+", and the sidecar has seen no write there", "check the disk; if that is sound, "+remedyMissed), nil
+	case errors.Is(d.refusal, dbfile.ErrOverwritten) && !e.standing.MayRot():
+		return d.loss(api.FileSetAside, reasonOverwritten, remedyMissed), nil
 	case errors.Is(d.refusal, dbfile.ErrDamaged):
 		return d.loss(api.FileDamaged, d.refusal.Error(), remedyDamage), nil
 	case errors.Is(err, dbfile.ErrDamaged) || errors.Is(err, dbfile.ErrUnsupported):

@@ -103,6 +103,22 @@ func TestUnsoundFileLoses(t *testing.T) {
 	c.wantReplicated("ann", 1)
 }
 
+// TestMissedWriteIsNoDamage: the close of its descriptor shows it before an audit does, as when the service restarts. The operator must
+// not be told just to delete the copy.
+func TestMissedWriteIsNoDamage(t *testing.T) {
+	c := newAnn(t, 5)
+	db := connect(t, c.here.path("ann.db"))
+	defer db.Close()
+	c.here.succeed("ann", func() { execute(t, db, "PRAGMA journal_mode=WAL; PRAGMA user_version=1") })
+	file, err := os.OpenFile(c.here.path("ann.db"), os.O_RDWR, 0)
+	check(t, err)
+	c.here.succeed("ann", func() {
+		_, err = file.WriteAt([]byte("unseen"), 1<<20+100) // in the padding
+	})
+	check(t, err, file.Close())
+	c.here.wantKept(api.FileSetAside, "ann.db", 1)
+}
+
 // TestUndoneFileLoses: after an undo, a difference may be what was undone.
 func TestUndoneFileLoses(t *testing.T) {
 	c := newAnn(t, 5)

@@ -37,6 +37,9 @@ var (
 	ErrUnsupported = errors.New("cannot follow this database")
 	// ErrDamaged says that a file does not have SQLite's format.
 	ErrDamaged = errors.New("the file does not read as SQLite's")
+	// ErrOverwritten is the ErrDamaged of a sound file that was written beside its log. It is an older copy, or has a write that had passed
+	// for a checkpoint until its writer closed the file.
+	ErrOverwritten = fmt.Errorf("%w: pages were written that its log has not named", ErrDamaged)
 	// ErrEncrypted is the ErrDamaged of a file that does not even begin like a database.
 	ErrEncrypted = fmt.Errorf("%w: it is no SQLite database, or an encrypted one; encrypt the disk instead", ErrDamaged)
 )

@@ -21,6 +21,7 @@ type signs struct {
 	isSuspect bool
 	isBlind   bool // SQLite may have written them
 	isCopy    bool // the file has an earlier time or content than the accepted state, or was overwritten beside a log with commits
+	isOlder   bool // one of the first two
 	isLapse   bool // its change counter has gone back, and no program has overwritten it
 	isMapped  bool // its time has changed without an event, so a program has written it
 	isAudited bool // an audit has found the difference, and keeps what the replicas have
@@ -30,7 +31,7 @@ type signs struct {
 func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
 	old, isForeign := &f.accepted, f.pending.extent == extentForeign
 	if f.pending.hasCopiedLog {
-		return signs{isSuspect: true, isCopy: true}
+		return signs{isSuspect: true, isCopy: true, isOlder: true}
 	}
 	isOther := old.Inode != s.stat.Ino && !old.isDistrusted
 	if !isOther && !h.wal && old.counter != 0 && h.counter > old.counter { // each commit without a log raises it
@@ -40,10 +41,11 @@ func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
 	mayHaveCommits := max(events.commit, f.openUntil) > old.moment || s.journal != nil // no journal has the free pages that its writer fills
 	isBlind := f.pending.isBlind && (isOther || mayHaveCommits) || s.stat.Nlink > 1
 	isKnown := (!isBlind || isOther) && !mayHaveCommits && slices.Contains(f.activity.sums, sum) // SQLite can build the same file twice
-	isCopy := isForeign && old.Written != 0 && (isKnown || s.stat.Mtim.Nano() < old.Written || !isBlind && s.log != nil)
+	isOlder := isKnown || s.stat.Mtim.Nano() < old.Written
+	isCopy := isForeign && old.Written != 0 && (isOlder || !isBlind && s.log != nil)
 	isBack := h.counter < old.counter
 	return signs{
-		isSuspect: !isBlind || isForeign || isBack, isBlind: isBlind, isCopy: isCopy,
+		isSuspect: !isBlind || isForeign || isBack, isBlind: isBlind, isCopy: isCopy, isOlder: isOlder,
 		isLapse: isBack && !isForeign && !f.activity.IsBeingWritten(), isAudited: old.isDistrusted,
 		isMapped: events.write <= old.moment && old.Written != 0 && s.stat.Mtim.Nano() != old.Written,
 	}
@@ -91,6 +93,8 @@ func (c *Changes) Judge(stored Content, isRequested bool) (doubt string, err err
 		return "", err
 	case flipped == 1 && !s.isBlind && !s.isMapped:
 		return "", fmt.Errorf("%w: one bit of page %d has changed, and no commit explains that", ErrDamaged, number)
+	case s.isCopy && !isRequested && !s.isOlder && !s.isLapse:
+		return "", ErrOverwritten
 	case s.isLapse || s.isCopy && !isRequested:
 		return "", fmt.Errorf("%w: it seems to be an older copy, and no request has put it there", ErrDamaged)
 	case s.isAudited:
