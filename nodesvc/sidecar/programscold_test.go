@@ -72,6 +72,14 @@ func (p perKey) wantNothingSetAside() {
 	}
 }
 
+// TestNewKeysLeaveNoAudits: otherwise they cost work while they sleep, and the writes of other keys wait behind them.
+func TestNewKeysLeaveNoAudits(t *testing.T) {
+	p := openPerKey(t, func(*Config) {}, "acme", "bob")
+	if report := p.sidecar.auditor.Report(); report != (api.AuditReport{}) {
+		t.Errorf("%+v", report)
+	}
+}
+
 // TestLongSleep: a directory goes after a week, which no audit prolongs, and only a wake brings it back.
 func TestLongSleep(t *testing.T) {
 	p, now := openOnSmallDisk(t, "acme", "bob", "carl"), time.Now()

@@ -69,8 +69,9 @@ func (a *activation) auditEnded() (isDone bool, err error) {
 func (a *activation) auditBeforeSleep() {
 	a.dir.Tidy()
 	a.dir.NoteWrite() // the cuts may have missed every event
-	for deadline := time.Now().Add(audit.HurryMax); time.Now().Before(deadline); {
-		if isDone, err := a.auditEnded(); err != nil || isDone && !a.audits.Waits(keystate.Name{Slot: a.slot, Key: a.key}) {
+	for deadline := time.Now().Add(audit.HurryMax); ; {
+		isDone, err := a.auditEnded()
+		if err != nil || isDone && !a.audits.Waits(keystate.Name{Slot: a.slot, Key: a.key}) || time.Now().After(deadline) {
 			return
 		}
 	}

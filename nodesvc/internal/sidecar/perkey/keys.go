@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
 
@@ -37,6 +38,12 @@ func (a *activation) replaceFiles(from string, what keydir.Import, how keydir.Cu
 		a.fail(err, true)
 		a.undo(true)
 		return problemOf(err)
+	}
+	a.cutting.Lock()
+	defer a.cutting.Unlock()
+	if a.auditBeforeSleep(); a.failure.Load() != nil { // in the background, many new keys would hold up the audits of all others for hours
+		a.undo(false)
+		return api.NewProblem(api.CodeStateUnusable, "the key's new files are stored, but have changed on this node's disk meanwhile: %v", a.failure.Load())
 	}
 	a.dir.Sleep()
 	a.forget()
