@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/history"
 )
@@ -157,22 +159,31 @@ func (l *alarmLoad) look(ctx context.Context, a *alarm, proxy string) (seen, kno
 // check waits until every alarm that was acknowledged has been sent, and makes sure that no deleted one was.
 func (l *alarmLoad) check(ctx context.Context) error {
 	l.log.Printf("checking %d alarms", len(l.all))
-	for _, a := range l.all {
-		if !a.known {
-			continue
+	checks, ctx := errgroup.WithContext(ctx)
+	checks.SetLimit(workers)
+	for i, a := range l.all {
+		if i%1000 == 999 && ctx.Err() == nil {
+			l.log.Printf("checking alarm %d", i+1)
 		}
-		err := await(ctx, "the alarm of "+a.key, func(ctx context.Context) bool {
-			seen, known := l.look(ctx, a, l.load.proxies[0])
-			return seen || known && a.want == ""
-		})
-		if err != nil {
-			return fmt.Errorf("%w: an alarm is lost: due at %v, accepted by %s: %w", ErrViolation, a.due.Format(time.TimeOnly), a.by, err)
-		}
-		select {
-		case invalid := <-l.load.invalid:
-			return fmt.Errorf("%w: %s", ErrViolation, invalid)
-		default:
+		if a.known {
+			checks.Go(func() error { return l.checkOne(ctx, a) })
 		}
 	}
-	return nil
+	return checks.Wait()
+}
+
+func (l *alarmLoad) checkOne(ctx context.Context, a *alarm) error {
+	err := await(ctx, "the alarm of "+a.key, func(ctx context.Context) bool {
+		seen, known := l.look(ctx, a, l.load.proxies[0])
+		return seen || known && a.want == ""
+	})
+	if err != nil {
+		return fmt.Errorf("%w: an alarm is lost: due at %v, accepted by %s: %w", ErrViolation, a.due.Format(time.TimeOnly), a.by, err)
+	}
+	select {
+	case invalid := <-l.load.invalid:
+		return fmt.Errorf("%w: %s", ErrViolation, invalid)
+	default:
+		return nil
+	}
 }
