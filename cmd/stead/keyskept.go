@@ -86,6 +86,9 @@ func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []s
 	var plan table
 	drawKept(&plan, files)
 	_ = plan.write(s.command.ErrOrStderr()) // the question would fail in the same way
+	if len(names) == 0 && slices.ContainsFunc(kept, func(file api.KeptFile) bool { return file.Version == api.KeptUnusable }) {
+		fmt.Fprintln(s.command.ErrOrStderr(), "Copies that are empty or partial are left out; stead keys kept lists them.")
+	}
 	what := fmt.Sprintf("%s of key %s", plural(len(files), "file"), printableKey(api.EncodeKey(key)))
 	if err := confirm(s.command, "Put "+what+" back? Later changes to them are undone, and kept.", yes); err != nil {
 		return err

@@ -56,6 +56,13 @@ func (a *Auditor) ReportVanished(loser Loser, reason string) {
 	_ = a.keep(loser, warning, 0) // it warns also after an error
 }
 
+// ReportLost is ReportVanished for a file that the replicas have lost too.
+func (a *Auditor) ReportLost(loser Loser, reason string) {
+	loser.Size = -1
+	const remedy = "an empty copy stands for a file that the node could not keep: take it from the archive or a backup, then delete the copy"
+	_ = a.keep(loser, api.FileWarning{Kind: api.FileHealed, Reason: reason, Remedy: remedy}, 0) // it warns also after an error
+}
+
 // HasRoom reports whether the node keeps less than it may, in all and from a key's directory. name is the Name of a Loser for that.
 func (a *Auditor) HasRoom(name string) bool {
 	all, own := filewarnings.StoredBytes(a.config.Aside, name+"/")

@@ -33,7 +33,6 @@ type series struct {
 	waitedAt  time.Time // since when cuts wait for their end
 	overrunAt time.Time // when one was last replicated that had not ended
 	strays    int       // cuts that have deleted files outside of requests
-	early     earlyLosses
 }
 
 // deletion is the stored files that a cut, or the removal of their directory, takes from the replicas.
@@ -65,9 +64,7 @@ func (c *cut) findDeletion() deletion {
 	var files []entry
 	for name, v := range c.next {
 		old := c.index.entries[name].entry
-		heir, isClaimed := c.claims[old.id]
-		isRenamed := isClaimed && heir != name && !c.next[heir].isOverwritten // otherwise a new file may only have got its inode
-		if !old.kind.hasContent() || isRenamed || heir == name && v.tag == old.tag {
+		if !old.kind.hasContent() || c.isRenamed(old) || c.claims[old.id] == name && v.tag == old.tag {
 			continue
 		}
 		if !v.kind.hasContent() || c.Witness.traceOf(name).removal != inRequest {
@@ -77,11 +74,18 @@ func (c *cut) findDeletion() deletion {
 	return c.Witness.judgeDeletion(files, c.own)
 }
 
+// isRenamed reports whether a stored file is at another path now.
+func (c *cut) isRenamed(old entry) bool {
+	path, isClaimed := c.claims[old.id]
+	return isClaimed && path != old.path && !c.next[path].isOverwritten // otherwise a new file may only have got its inode
+}
+
 // isDeleting reports whether the cut has to wait, because a deletion may be going on. The error may be errPostponed.
 func (c *cut) isDeleting() (bool, error) {
 	s, d, now := &c.series, &c.deletion, time.Now()
 	if now.Sub(s.lastAt) > seriesGap {
 		*s = series{}
+		c.early.forget(seriesGap)
 	}
 	if c.host.isShared() {
 		c.Witness.drain()
@@ -147,7 +151,7 @@ func (c *cut) noteHabits() {
 func (c *cut) checkDeletion() error {
 	isFoiled := c.mayBeFoiledRemoval()
 	if !c.IsInPlace() || isFoiled && c.deletion.isDoubtful && c.deletion.isMany {
-		if c.keepEarly(); !c.host.isShared() {
+		if c.keepEarly(nil); !c.host.isShared() {
 			c.host.config.Audits.ReportVanished(c.host.loserAt(c.path, ".", 0), ErrReplaced.Error())
 		}
 		return &Refusal{".", ErrReplaced, "change only what is in it"}

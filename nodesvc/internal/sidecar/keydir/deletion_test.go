@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -100,6 +101,34 @@ func TestRemovalOfTheDirectory(t *testing.T) {
 	f("beside reads, for long", 200*time.Millisecond, 0, read)
 	f("beside writes", 20*time.Millisecond, 1, write)
 	f("beside writes, for long", 200*time.Millisecond, 3*fewMax, write)
+}
+
+// TestRemovalThatRequestsExplain: each file goes during a request, and only the end shows that it was rm.
+func TestRemovalThatRequestsExplain(t *testing.T) {
+	withFiles(t, func(t *testing.T, p *pair, names []string) {
+		check(t, p.request(true, func() { p.write("large", noise(earlyBytesMax+1)) }))
+		for range 2 * fewMax { // the program's own deletions must not use up the room
+			check(t, p.request(true, func() { p.write("cache", noise(earlyBytesMax/fewMax)) }))
+			check(t, p.request(true, func() { check(t, os.Remove(p.at("cache"))) }))
+		}
+		for i, name := range append(names, "large") {
+			check(t, p.request(true, func() {
+				if check(t, os.Remove(p.at(name))); i == 1 { // it begins two files again, of which one has gone in the request before
+					p.write(names[0], "new")
+					p.write(names[1], "new")
+				}
+			}))
+		}
+		check(t, os.RemoveAll(p.Path()))
+		if err := p.tryCut(); !errors.Is(err, ErrReplaced) {
+			t.Fatalf("the cut ends with %v", err)
+		}
+		if !slices.ContainsFunc(p.warnings, func(w api.FileWarning) bool { return w.Path == p.at("large") && strings.Contains(w.Remedy, "archive") }) {
+			t.Errorf("the large file is not named: %+v", p.warnings)
+		}
+		p.warnings = slices.DeleteFunc(p.warnings, func(w api.FileWarning) bool { return !strings.HasPrefix(w.Path, p.at("uploads")) })
+		p.wantKept(api.FileHealed, "upload", names...)
+	})
 }
 
 // TestFoiledRemoval: rm leaves the directory, because a request has made a file in it.

@@ -61,6 +61,7 @@ type Directory struct {
 	kept       map[entry]bool  // by cuts that have failed
 	grown      int64           // bytes, see checkGrowth
 	series     series
+	early      earlyLosses
 	witness    *Witness
 	start      *Work // until Ready
 	// recall returns what the last listing of all files has said of one, or nil. It is nil unless that was made while no program ran.

@@ -14,7 +14,8 @@
 // The store wins a difference that no write explains. A wake verifies the files (verify.go). A cut asks what the program was doing
 // (witness.go) before it replicates a deletion (deletion.go) or a suspect change (suspect.go). The invariants:
 //
-//   - If a change may be damage, what the replicas had is kept before they take it, and the operator is told (doubt.go).
+//   - If a change may be damage, what the replicas had is kept before they take it, and the operator is told (doubt.go). If that shows
+//     only afterwards, as with a slow rm -r, the small files are still kept, and the others are named (early.go).
 //   - All files of a cut take effect together, or none does.
 //   - Bytes that the replicas do not have are deleted only if the caller says that no client relies on them. Otherwise they are set
 //     aside, and the operator is told.

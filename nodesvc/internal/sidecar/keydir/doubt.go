@@ -1,7 +1,6 @@
 package keydir
 
 import (
-	"bytes"
 	"maps"
 	"path/filepath"
 	"strings"
@@ -10,11 +9,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
-const (
-	remedyDoubt = "if that was not the program's doing, check the disk and what else uses the directory"
-	// earlyMax is how many bytes of the first files of a series of deletions stay in memory.
-	earlyMax = 256 << 10
-)
+const remedyDoubt = "if that was not the program's doing, check the disk and what else uses the directory"
 
 // refuseDamaged returns the Refusal of a file with a difference that no write explains. The next placement sets the file aside.
 func (c *cut) refuseDamaged(name string, reason error) error {
@@ -39,7 +34,15 @@ func (c *cut) keepDoubted() error {
 			doubts[base] = v.doubt
 		}
 	}
-	if len(doubts)+len(c.deletion.files) == 0 {
+	explained := c.begunAgain()
+	for _, e := range c.deletion.files {
+		if c.deletion.isDoubtful {
+			doubts[e] = reasonDeleted
+		} else {
+			explained = append(explained, e)
+		}
+	}
+	if len(doubts)+len(explained) == 0 {
 		return nil
 	}
 	files, err := c.host.config.Store.Directory(c.slot, c.key)
@@ -47,15 +50,8 @@ func (c *cut) keepDoubted() error {
 		return err
 	}
 	defer files.Close()
-	for _, e := range c.deletion.files {
-		if c.deletion.isDoubtful {
-			doubts[e] = reasonDeleted
-		} else {
-			c.series.early.add(files, e)
-		}
-	}
-	if c.deletion.isDoubtful && c.deletion.isMany && c.host.hasRoom(c.path) {
-		c.keepEarly()
+	if c.early.add(files, explained); c.deletion.isDoubtful && c.deletion.isMany {
+		c.keepEarly(doubts)
 	}
 	maps.DeleteFunc(doubts, func(e entry, _ string) bool { return c.kept[e] })
 	c.host.keep(c.path, files, doubts)
@@ -67,9 +63,7 @@ func (c *cut) keepDoubted() error {
 
 // keep keeps stored files of the directory at a path, each for its reason.
 func (h *Host) keep(dir string, files *keystate.Directory, reasons map[entry]string) {
-	if len(reasons) > 0 && !h.hasRoom(dir) {
-		h.config.Logger.Warn("changes that may be damage are replicated without a copy, because too much is set aside; delete the copies",
-			"path", dir, "files", len(reasons))
+	if !h.mayKeep(dir, len(reasons)) {
 		return
 	}
 	for e, reason := range reasons {
@@ -81,7 +75,15 @@ func (h *Host) keep(dir string, files *keystate.Directory, reasons map[entry]str
 	}
 }
 
-func (h *Host) hasRoom(dir string) bool { return h.config.Audits.HasRoom(h.loserAt(dir, ".", 0).Name) }
+// mayKeep reports whether there is room for copies of so many files of a directory, and logs if there is not.
+func (h *Host) mayKeep(dir string, count int) bool {
+	if count == 0 || h.config.Audits.HasRoom(h.loserAt(dir, ".", 0).Name) {
+		return true
+	}
+	h.config.Logger.Warn("changes that may be damage are replicated without a copy, because too much is set aside; delete the copies",
+		"path", dir, "files", count)
+	return false
+}
 
 func (h *Host) loserAt(dir, name string, size int64) audit.Loser {
 	full := filepath.Join(dir, name)
@@ -101,38 +103,3 @@ func (h *Host) KeepDeleted(key []byte, s *Stored, witness *Witness) {
 		h.keep(h.config.Locate(key), s.files, reasons)
 	}
 }
-
-// earlyLosses are the first files of a series of deletions. Requests seemed to explain them, and the series may yet show otherwise.
-type earlyLosses struct {
-	files map[string]inMemory
-	size  int64
-}
-
-func (l *earlyLosses) add(files *keystate.Directory, e entry) {
-	var content bytes.Buffer
-	if len(l.files) >= fewMax || l.size+e.size > earlyMax || e.size == 0 || writeContent(&content, files, e) != nil {
-		return
-	}
-	if l.files == nil {
-		l.files = make(map[string]inMemory)
-	}
-	l.files[e.path], l.size = content.Bytes(), l.size+e.size
-}
-
-func (c *cut) keepEarly() {
-	for name, content := range c.series.early.files {
-		if _, isStored := c.index.entries[name]; !isStored {
-			loser := c.host.loserAt(c.path, name, int64(len(content)))
-			loser.Before = content
-			c.host.config.Audits.Keep(loser, "it was deleted just before other files that no request has deleted", remedyDoubt)
-		}
-	}
-	c.series.early = earlyLosses{}
-}
-
-// inMemory is a file as one page. It implements dbfile.Content.
-type inMemory []byte
-
-func (m inMemory) PageSize() int                       { return len(m) }
-func (m inMemory) PageCount() uint32                   { return 1 }
-func (m inMemory) ReadPage(_ uint32, dst []byte) error { copy(dst, m); return nil }
