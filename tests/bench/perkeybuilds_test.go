@@ -21,11 +21,11 @@ import (
 
 var (
 	perKeyRelease = flag.String("per-key-release", "7ad4e89", "the commit beside which programs are measured")
+	perKeyTurns   = flag.Int("per-key-turns", 20, "turns of starts and of small requests")
 	perKeyUpload  = flag.Int64("per-key-upload", 1e9, "bytes of the upload")
 )
 
 const (
-	perKeyTurns = 20
 	perKeyBatch = 100 // requests in a turn
 	// helpedKeys is how many keys are awake on a node while the memory of their helpers is measured, which share some of it.
 	helpedKeys = 20
@@ -67,9 +67,9 @@ func TestPerKey(t *testing.T) {
 }
 
 func (p *perKeyTable) compareSmall() {
-	p.compare("start and first response", perKeyTurns, 1, func(s *perKeySide) { s.sleep() }, func(s *perKeySide) error { s.wake(); return nil })
-	p.compare("read of a small file", perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodGet, s.url) })
-	p.compare("write of a small file", perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodPost, s.url) })
+	p.compare("start and first response", *perKeyTurns, 1, func(s *perKeySide) { s.sleep() }, func(s *perKeySide) error { s.wake(); return nil })
+	p.compare("read of a small file", *perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodGet, s.url) })
+	p.compare("write of a small file", *perKeyTurns, perKeyBatch, nil, func(s *perKeySide) error { return s.run.request(http.MethodPost, s.url) })
 }
 
 func compareLargeFiles(sides []*perKeySide) {
