@@ -214,8 +214,10 @@ func (w *wal) liveHeader() (header indexHeader, err error) {
 		}
 		return nil
 	})
-	// A connection has the old index open for a moment before it locks and empties it.
-	isOld := header.salt() == w.frames.Salt && header.frames() < w.frames.Frames && !w.isJoined && lockedBy(w.index.File, exclusive, lockInUse) != shared
+	// A connection has the old index open for a moment before it locks and empties it. An index gets its log's salt only with
+	// the first commit, so it lacks that if its writer was killed just before.
+	isOfLog := header.salt() == w.frames.Salt || header.frames() == 0 && !w.header.isValid()
+	isOld := isOfLog && header.frames() < w.frames.Frames && !w.isJoined && lockedBy(w.index.File, exclusive, lockInUse) != shared
 	if err == ErrBusy || isOld {
 		return indexHeader{}, nil
 	}

@@ -225,9 +225,25 @@ func (r *trial) killThere(n *run) {
 		r.checkCommits(n)
 	}
 	r.other.kill()
+	r.lookBesideNewcomer(n)
 	r.check(n, r.rest(), r.look())
 	r.writer.run(r.path, 0, "update t set mark = hex(randomblob(3)) where id = 30 or id between 20 and 23")
 	r.check(n, r.look())
+}
+
+// lookBesideNewcomer rests and looks while the files are open without a lock, as by a connection that has just begun.
+func (r *trial) lookBesideNewcomer(n *run) {
+	if _, hasOneFile := r.capture.(*oneFile); !hasOneFile {
+		return
+	}
+	for _, suffix := range []string{"-shm", ""} {
+		file, err := os.Open(r.path + suffix)
+		if err != nil {
+			return // there is no index
+		}
+		defer file.Close()
+	}
+	r.check(n, r.rest(), r.look())
 }
 
 // checkCommits fails unless the store has all commits that have returned, and no part of another one.
