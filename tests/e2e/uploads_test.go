@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -183,6 +184,33 @@ func TestOverwriteDuringUpload(t *testing.T) {
 		if got := c.send("GET", "/"+name, nil); !strings.HasPrefix(got, fmt.Sprintf("%x ", "title")) {
 			t.Errorf("the overwrite of the %s file is lost: %s", name, got)
 		}
+	}
+}
+
+// TestRemovalDuringUpload: a request that waits for its body does not explain that many other files go.
+func TestRemovalDuringUpload(t *testing.T) {
+	t.Parallel()
+	const count = 40
+	c := startUploads(t, "")
+	for i := range count {
+		c.send("PUT", fmt.Sprint("/photo", i), []byte("a photo"))
+	}
+	u := c.begin("/video", 3*mebibyte)
+	u.pass(2 * mebibyte)
+	c.awaitWritten(u, "video")
+	photos, _ := filepath.Glob(c.dirs[0] + "/keys/*/*/data/photo*")
+	c.nodes[0].Pause() // so that it sees one deletion, however slow this machine is
+	for _, path := range photos {
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.nodes[0].Signal(syscall.SIGCONT)
+	u.end()
+	c.send("PUT", "/note", []byte("after"))
+	stead(t, c.Cluster, "keys", "put-back", "acme", "--yes")
+	for i := range count {
+		c.want(fmt.Sprint("/photo", i), []byte("a photo"))
 	}
 }
 

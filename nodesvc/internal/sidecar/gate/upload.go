@@ -14,7 +14,7 @@ var errUploadCut = api.NewProblem(api.CodeOutcomeUnknown, "the key's program had
 // upload is the body of a request to a service that may have to stop. Other keys of its slot may wait for that.
 type upload struct {
 	io.ReadCloser
-	pace       func(part []byte)
+	pace       func(part []byte, isLast bool)
 	left       int64 // bytes; negative: that is not known
 	hasArrived atomic.Bool
 	uncounted  atomic.Int64 // bytes
@@ -26,10 +26,8 @@ func (u *upload) Read(to []byte) (int, error) {
 	if u.left -= int64(n); u.left == 0 || err != nil {
 		u.hasArrived.Store(true)
 	}
-	if n > 0 {
-		u.uncounted.Add(int64(n))
-		u.pace(to[:n])
-	}
+	u.uncounted.Add(int64(n))
+	u.pace(to[:n], u.hasArrived.Load())
 	return n, err
 }
 

@@ -49,7 +49,7 @@ func (w *Witness) judgeDeletion(files []entry, own map[string]bool) deletion {
 	d := deletion{files: files, isMany: len(files) > fewMax*max(1, w.requests())}
 	for _, e := range files {
 		t := w.traceOf(e.path)
-		d.isStray = d.isStray || t.removal != inRequest
+		d.isStray = d.isStray || t.removal != inRequest || t.isBesideUploads
 		isMissed := t.removal == nearWork && t.isReused // the next request has made it again
 		d.isDoubtful = d.isDoubtful || d.isStray && d.isMany || (t.removal == whileIdle || isMissed) && e.size > 0 && !own[e.path]
 		if t.removedAt.After(d.lastAt) {

@@ -158,6 +158,10 @@ func (d *Directory) Ready() { d.start.End() }
 // Begin says that the program gets a request, or is told to stop.
 func (d *Directory) Begin() *Work { return d.witness.Begin() }
 
+// SetArriving says that a request begins or ceases to wait for the rest of a large body. That can take minutes, so meanwhile the request
+// does not explain the deletion of many files.
+func (d *Directory) SetArriving(is bool) { d.witness.setArriving(is) }
+
 // Path returns the path of the directory.
 func (d *Directory) Path() string { return d.path }
 

@@ -27,6 +27,7 @@ type Witness struct {
 
 	mu       sync.Mutex
 	working  int // requests without a response
+	arriving int // those of them that wait for the rest of a large body
 	trailing int // requests that may write after their response has begun
 	workedAt time.Time
 	traces   map[string]trace // of the paths whose changes no cut has replicated
@@ -37,6 +38,7 @@ type trace struct {
 	removal, write, close cause
 	removedAt, at         time.Time
 	isReused              bool // a request has written it since
+	isBesideUploads       bool // it has gone while all requests were waiting for their bodies
 }
 
 // NewWitness returns a Witness. drain returns when Note has been called for all that has happened so far.
@@ -89,6 +91,17 @@ func (w *Work) countIn(counter *int) {
 	}
 }
 
+func (w *Witness) setArriving(is bool) {
+	w.drain()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if is {
+		w.arriving++
+	} else {
+		w.arriving--
+	}
+}
+
 // Note records an event of a path in the key's directory.
 func (w *Witness) Note(name string, op dirwatch.Op) {
 	if op == dirwatch.Opened || op == dirwatch.Attributes {
@@ -106,6 +119,7 @@ func (w *Witness) Note(name string, op dirwatch.Op) {
 	switch t.at = now; {
 	case op == dirwatch.Removed || op == dirwatch.DirectoryMoved || op == dirwatch.Overflow:
 		t.removal, t.removedAt = max(t.removal, why), now
+		t.isBesideUploads = w.arriving > 0 && w.working <= w.arriving
 	case op == dirwatch.Closed:
 		t.close = max(t.close, why)
 	case why == inRequest:
@@ -127,7 +141,7 @@ func (w *Witness) traceOf(name string) trace {
 		name = path.Dir(name)
 		above := w.traces[name]
 		if t.write, t.isReused = max(t.write, above.write), t.isReused || above.isReused; t.removedAt.IsZero() {
-			t.removal, t.removedAt = above.removal, above.removedAt
+			t.removal, t.removedAt, t.isBesideUploads = above.removal, above.removedAt, above.isBesideUploads
 		}
 	}
 	return t

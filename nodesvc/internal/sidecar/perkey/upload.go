@@ -154,6 +154,7 @@ func (a *activation) awaitQuiet() {
 type body struct {
 	// turns.mu guards these.
 	isInside, isUpload bool
+	isArriving         bool  // it is an upload, and the program lacks its end
 	fed                int64 // its part of turns.passed
 
 	passed, unpaced int64         // bytes: all, and since the last step
@@ -180,7 +181,16 @@ func (v *visit) leaveWrite() {
 			a.turns.endWrite()
 		}
 		b.isInside = false
+		v.setArriving(false)
 	})
+}
+
+// setArriving is called with the lock of the turns.
+func (v *visit) setArriving(is bool) {
+	if v.body.isArriving != is {
+		v.body.isArriving = is
+		v.activation.dir.SetArriving(is)
+	}
 }
 
 func (v *visit) isUpload() (is bool) {
@@ -189,9 +199,12 @@ func (v *visit) isUpload() (is bool) {
 }
 
 // pace implements gate.Request.Pace.
-func (v *visit) pace(part []byte) {
+func (v *visit) pace(part []byte, isLast bool) {
 	a, b, t := v.activation, &v.body, &v.activation.turns
 	if b.passed += int64(len(part)); b.passed < uploadMin {
+		return
+	}
+	if t.change(func() { v.setArriving(b.isInside && !isLast) }); len(part) == 0 {
 		return
 	}
 	v.keepUp(len(part))
