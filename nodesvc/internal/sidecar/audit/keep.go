@@ -96,6 +96,7 @@ func (a *Auditor) keep(loser Loser, warning api.FileWarning, room int64) (err er
 	if err != nil {
 		return err
 	}
+	filewarnings.SetOrigin(file, loser.Path)
 	written, err := loser.writeTo(file, room)
 	a.kept.Add(max(written, filewarnings.StoredBytesMin))
 	if err = errors.Join(err, file.Sync(), file.Close()); err == nil && written == loser.Size {

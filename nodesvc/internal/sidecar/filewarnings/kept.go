@@ -28,6 +28,8 @@ func (l *List) Kept(owner Owner) (kept []api.KeptFile, err error) {
 		file := api.KeptFile{Name: entry.Name(), File: origins[entry.Name()], Version: api.KeptOfDisk}
 		if path, err := url.PathUnescape(parts[2]); err == nil && len(parts[2]) <= asideNameMax {
 			file.File = owner.Root + path
+		} else if file.File == "" && parts[4] == endingStored {
+			file.File = originOf(filepath.Join(l.config.Aside, entry.Name()))
 		}
 		if mayHave, _ := owner.hasName(parts[2]); !mayHave || file.File != "" && !owner.has(file.File) {
 			continue
