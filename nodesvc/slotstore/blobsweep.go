@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -104,10 +106,11 @@ func (s *Store) free(ctx context.Context, due map[*blobFile][]blob.Pointer) erro
 		}
 		return cmp.Or(err, batch.Set(probeKey, nil, nil))
 	})
-	for f, pointers := range due {
+	// Removals come first, because a reduction needs room, and waits for it on a full disk.
+	for _, f := range slices.SortedFunc(maps.Keys(due), func(a, b *blobFile) int { return len(due[a]) - len(due[b]) }) {
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			break
-		} else if pointers != nil {
+		} else if pointers := due[f]; pointers != nil {
 			err = s.reduce(f, pointers)
 		} else if err = s.blobs.Remove(f.name); err == nil {
 			s.blobs.forget(f)
