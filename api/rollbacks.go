@@ -75,7 +75,7 @@ const (
 func (r StayReason) Text() string {
 	return map[StayReason]string{
 		StaysPinned:     "it is pinned",
-		StaysNew:        "it has no data from before the release",
+		StaysNew:        "it has run no earlier release",
 		StaysOtherLife:  "it was created again, or its data was replaced, since the rollback",
 		StaysChanged:    "it has changed since the plan",
 		StaysUnarchived: "the archive does not have that moment of the key",
