@@ -100,6 +100,11 @@ func (c ChangeLife) end(t *txn) {
 	key, _ := api.DecodeKey(c.Key)
 	_ = ChangeLimits{ended.Limits.Clear(key)}.apply(t) // it needs no room
 	if c.IsErased {
+		if record := t.state.parts.Limits.of(c.Key); record.Reason != "" || record.Message != "" { // they may be about the tenant
+			record.Reason, record.Message = "", ""
+			_ = t.state.parts.Limits.put(record) // it needs no room
+			t.editKeys()
+		}
 		ended = EndedLife{limitedKey: limitedKey{Key: c.Key, Suspended: ended.Suspended}, Life: api.LifeUnknown}
 		hasAny = ended.Suspended != 0
 	}

@@ -21,7 +21,7 @@ func TestLives(t *testing.T) {
 	h.must(AddDomain{Host: "a.test", Key: "acme"})
 	h.must(AddDomain{Host: "b.test", Key: "acme"})
 	h.must(ChangeLimits{api.LimitChange{Key: "acme", Bytes: new(int64(1 << 20))}})
-	h.must(SuspendKey{api.KeySuspension{Key: "acme"}})
+	h.must(SuspendKey{api.KeySuspension{Key: "acme", Reason: "unpaid", Message: new("Carl has not paid")}})
 	for range 2 { // each request may be repeated
 		change("1", "")
 		want(0, true)
@@ -41,6 +41,9 @@ func TestLives(t *testing.T) {
 	h.must(ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: api.LifeUnknown}, IsErased: true})
 	if ended := h.state.parts.EndedLives; len(ended) != 1 || ended[0].Hosts != nil {
 		t.Errorf("after an erasure: %+v", ended)
+	}
+	if left := h.state.parts.Limits.of("acme"); left.Suspended == 0 || left.Reason+left.Message != "" {
+		t.Errorf("the suspension after an erasure: %+v", left)
 	}
 	change("", api.LifeCreated)
 	want(0, false)
