@@ -77,6 +77,8 @@ func TestShellKeepsAllOrNothing(t *testing.T) {
 	s.send(api.ShellInput{Stdin: []byte{3}})
 	s.await(`"status":130,"problem"`)
 
+	begin("ln -s /etc/hostname link").await("all writes of the command are undone")
+
 	begin("yes") // its client reads no more
 	p.succeed("bob", "/", "")
 	p.want(p.operate("POST", KeyExecPath, "acme", `{"command":["true"]}`), http.StatusOK, "has a shell")
@@ -104,6 +106,14 @@ func TestShellKeepsAllOrNothing(t *testing.T) {
 	s = begin("cat")
 	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
 	s.await("restarted, replaced or deleted")
+}
+
+func TestBackspaceRemovesWholeCharacter(t *testing.T) {
+	p := openPerKey(t, func(c *Config) { c.PerKey.AllowExec = true }, "acme")
+	s := p.shell(new(api.WindowSize), `echo ready; read word; test "$word" = u`)
+	s.await("ready")
+	s.send(api.ShellInput{Stdin: []byte("ü\x7fu\n")})
+	s.await(`{"status":0}`)
 }
 
 // TestShellOfBackgroundSidecar: a script that starts a sidecar with & has it ignore SIGINT. Ctrl-C must work all the same.

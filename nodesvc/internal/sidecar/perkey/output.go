@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"time"
+	"unicode/utf8"
 
 	"github.com/stead-io/stead/api"
 )
@@ -47,16 +48,27 @@ func newOutput(keep func(line string)) (*output, error) {
 
 func (o *output) copy(keep func(line string)) {
 	defer close(o.done)
-	for lines := bufio.NewReaderSize(o, lineMax); ; {
-		line, _, err := lines.ReadLine()
-		if err != nil {
-			return
-		}
-		keep(string(line))
+	lines := bufio.NewScanner(o)
+	for lines.Split(splitLines); lines.Scan(); {
+		line := lines.Text()
+		keep(line)
 		o.mu.Lock()
-		o.last = append(o.last[max(0, len(o.last)+1-linesKept):], string(line))
+		o.last = append(o.last[max(0, len(o.last)+1-linesKept):], line)
 		o.mu.Unlock()
 	}
+}
+
+// splitLines is bufio.ScanLines, except that it cuts a long line between two characters.
+func splitLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	advance, line, err = bufio.ScanLines(data, atEOF)
+	if len(line) <= lineMax && (advance > 0 || len(data) <= lineMax+len("\r")) {
+		return advance, line, err
+	}
+	end := lineMax
+	for end > lineMax-utf8.UTFMax && !utf8.RuneStart(data[end]) {
+		end--
+	}
+	return end, data[:end], nil
 }
 
 // logLine keeps a line of the key's program, and logs it unless the key has written too many, also by earlier programs.

@@ -1,6 +1,7 @@
 package perkey
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,4 +25,27 @@ func TestLastOutputWithSlowLog(t *testing.T) {
 	if o.close(); last != "out of memory" {
 		t.Errorf("the last line is %.20q", last)
 	}
+}
+
+func TestLongLines(t *testing.T) {
+	f := func(text string, want ...string) {
+		t.Helper()
+		var got []string
+		o, err := newOutput(func(line string) { got = append(got, line) })
+		if err == nil {
+			_, err = o.writer.WriteString(text)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.writer.Close()
+		if o.close(); !slices.Equal(got, want) {
+			t.Errorf("got %d lines, want %d: %.20q", len(got), len(want), got)
+		}
+	}
+	full := strings.Repeat("x", lineMax)
+	f("a\n\nb", "a", "", "b")
+	f(full+"\n"+full+"\r\n", full, full)
+	f(full+full+"y", full, full, "y")
+	f(full[1:]+"€\n", full[1:], "€")
 }

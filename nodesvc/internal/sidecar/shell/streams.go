@@ -50,7 +50,7 @@ func (s *streams) openTerminal(size api.WindowSize) error {
 	s.ours[0] = os.NewFile(uintptr(descriptor), blocking.Name())
 	s.ours[1] = s.ours[0]
 	s.resize(size)
-	return err
+	return errors.Join(err, useUTF8(tty))
 }
 
 func (s *streams) resize(size api.WindowSize) {
