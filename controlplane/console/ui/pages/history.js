@@ -40,7 +40,7 @@ export function history(app, name, query) {
     view: () => [
       h('h1', { tabindex: -1 }, 'History'),
       newest && [
-        h('div', { class: 'filter' },
+        h('div', { key: 'history filter', class: 'filter' },
           field('Only changes with', match, text => select({ match: text }), { placeholder: 'node, name or cause' }),
           choice('by', people, actors, by => select({ people: by })),
           field('on', date, text => select({ date: text }), { type: 'date', max: isoDate(app.live.now()) }),

@@ -31,7 +31,7 @@ export function key(app, _, query) {
     },
     view: () => [
       h('h1', { tabindex: -1 }, 'Where is a key?'),
-      h('form', { class: 'filter', onsubmit: look },
+      h('form', { key: 'key filter', class: 'filter', onsubmit: look },
         h('label', null, 'Key ', field('key', asked)),
         h('button', null, 'Find')),
       !asked && !hex && !target && about(),

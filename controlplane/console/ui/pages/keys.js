@@ -51,7 +51,7 @@ export function keys(app, _, query) {
       h('h1', { tabindex: -1 }, 'Keys'),
       h('div', null, pending.view()),
       !app.operator ? onlyOperators(app, 'keys') : [
-        h('form', { class: 'filter', onsubmit: (/** @type {SubmitEvent} */ event) => { event.preventDefault(); read() } },
+        h('form', { key: 'keys filter', class: 'filter', onsubmit: (/** @type {SubmitEvent} */ event) => { event.preventDefault(); read() } },
           field('Only those that begin with', prefix, typed, { autocapitalize: 'off' }),
           h('button', null, 'Read again')),
         h('p', { role: 'status' }, isOutdated() ? 'Asking the nodes …' : list.value && summary(list.value)),

@@ -77,7 +77,7 @@ export function moves(app) {
     return [
       h('section', null, h('h2', null, 'Stop or repair a node'),
         h('p', null, 'Drain it to move its slots away first. Begin its maintenance if it will soon be back. Each button first shows what would happen.'),
-        h('div', { class: 'filter' },
+        h('div', { key: 'moves filter', class: 'filter' },
           choice('Node', node.id, nodes.map(({ id }) => [id, id]), id => { wanted = id; app.update() }),
           mark(...nodeState(node)), nodeButtons(app, node)),
         nodes.length === nodesRead && h('p', null, 'There are more nodes: ', h('a', { href: '#/nodes' }, 'find one'), ', and use the buttons on its page.')),

@@ -46,7 +46,7 @@ export function nodes(app) {
       const state = node => nodeState(node, traffic.get(node.id))
       return [
         h('h1', { tabindex: -1 }, 'Nodes ', h('small', null, count(total))),
-        h('div', { class: 'filter' },
+        h('div', { key: 'nodes filter', class: 'filter' },
           field('Only those with', match, text => select({ match: text }), { placeholder: 'name, zone or address' }),
           choice('that are', status, statuses, chosen => select({ status: chosen }))),
         list.length > 0 && table({

@@ -48,7 +48,7 @@ export function ring(app, _, query) {
         heading,
         evenness(groups),
         legend(groups),
-        h('div', { class: 'filter' },
+        h('div', { key: 'ring filter', class: 'filter' },
           field('Only nodes with', match, text => { match = text; app.update() }, { placeholder: 'name' }),
           field('Slot', chosen < 0 ? '' : chosen, text => choose(text ? Number(text) : -1), { type: 'number', min: 0, max: slots.all.length - 1 })),
         h('div', { role: 'status' }, slots.all[chosen] && detail(slots.all[chosen])),

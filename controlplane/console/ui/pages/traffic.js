@@ -28,7 +28,7 @@ export function traffic(app) {
     async refresh() { found = await get('traffic', { window: span, busiest: rowsShown }) },
     view: () => [
       h('h1', { tabindex: -1 }, 'Traffic'),
-      h('div', { class: 'filter' },
+      h('div', { key: 'traffic filter', class: 'filter' },
         choice('In the last', span, windows, chosen => { span = chosen; app.refresh() }),
         found && found.rate > 0 && seconds(found.measured) < seconds(found.window) && h('span', { class: 'quiet' }, `Measured for ${duration(seconds(found.measured))} so far.`)),
       found && [
