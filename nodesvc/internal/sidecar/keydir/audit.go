@@ -119,6 +119,9 @@ func (s *auditStep) run() (err error) {
 		last := len(s.paths) - 1
 		name := s.paths[last]
 		isDone, err := s.compare(name)
+		if err := s.host.checkStore(); err != nil {
+			return err
+		}
 		if difference, differs := errors.AsType[*audit.Difference](err); differs {
 			s.left = 0 // a cut may follow, after which s.files is outdated
 			isDone, err = s.judge(name, difference)

@@ -29,9 +29,9 @@ func (h *Host) checkWanted(key []byte, began time.Time) error {
 	return nil
 }
 
-// checkWanted returns an error if the cut has failed, or is interrupted.
+// checkWanted returns an error if the cut or the store has failed, or the cut is interrupted.
 func (c *cut) checkWanted() error {
-	c.failed = cmp.Or(c.failed, c.host.checkWanted(c.key, c.began))
+	c.failed = cmp.Or(c.failed, c.host.checkStore(), c.host.checkWanted(c.key, c.began))
 	return c.failed
 }
 

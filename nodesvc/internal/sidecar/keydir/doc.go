@@ -16,6 +16,7 @@
 //
 //   - If a change may be damage, what the replicas had is kept before they take it, and the operator is told (doubt.go). If that shows
 //     only afterwards, as with a slow rm -r, the small files are still kept, and the others are named (early.go).
+//   - A store that has failed wins nothing, and no file is blamed for its errors.
 //   - All files of a cut take effect together, or none does.
 //   - Bytes that the replicas do not have are deleted only if the caller says that no client relies on them. Otherwise they are set
 //     aside, and the operator is told.

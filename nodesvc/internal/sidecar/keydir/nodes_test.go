@@ -49,10 +49,13 @@ func (idle) IsEnding() bool             { return false }
 func (idle) WasTerminated() bool        { return false }
 func (idle) MayMap(uint64, string) bool { return false }
 
-func newPair(t *testing.T, change ...func(*Config)) *pair {
-	store, err := keystate.Open("", slog.New(slog.DiscardHandler))
+func newPair(t *testing.T, change ...func(*Config)) *pair { return newPairOn(t, "", change...) }
+
+// newPairOn has the store in a directory, or without one in memory.
+func newPairOn(t *testing.T, dir string, change ...func(*Config)) *pair {
+	store, err := keystate.Open(dir, slog.New(slog.DiscardHandler))
 	check(t, err)
-	t.Cleanup(func() { check(t, store.Close()) })
+	t.Cleanup(func() { check(t, store.Close(), store.CloseFailed()) })
 	p := &pair{t: t, store: store, program: idle{}}
 	for _, host := range []**Host{&p.here, &p.there} {
 		config := Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Warn: func(w api.FileWarning) { p.warnings = append(p.warnings, w) }}

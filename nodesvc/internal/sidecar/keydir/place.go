@@ -337,6 +337,9 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 	standing, loss := before.standing, api.FileWarning{Kind: api.FileSetAside, Reason: p.leftovers.Reason, Remedy: remedyCheck}
 	if !isRight && (isCurrent || !isKnown && !p.leftovers.Discard && now.size <= wanted.size+comparedMax) {
 		isRight, standing = p.isSmallAndEqual(info, wanted) || p.isEqual(wanted), audit.Audited
+		if err := p.host.checkStore(); err != nil {
+			return err
+		}
 		if isKnown = isRight; !isRight && isCurrent && !p.isComparable(name, suffixes) {
 			loss.Reason = "it does not compare as equal, and it or a file beside it is a link, is no regular file, or lacks permissions"
 		} else if !isRight && isCurrent && before.isExact { // otherwise a write in the tick of the clock that the stamp has

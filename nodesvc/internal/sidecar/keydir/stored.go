@@ -17,6 +17,17 @@ import (
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
+// errStoreFailed wraps no cause, because that could pass for an error of one of the key's files. The node logs it.
+var errStoreFailed = errors.New("the node's store has failed")
+
+// checkStore is called before a file is blamed for an error or a difference. A read of the store that fails, fails the store.
+func (h *Host) checkStore() error {
+	if h.config.Store.Err() != nil {
+		return errStoreFailed
+	}
+	return nil
+}
+
 // Stored is a key's directory as the store has it at one moment.
 type Stored struct {
 	files *keystate.Directory
