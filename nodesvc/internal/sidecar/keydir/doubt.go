@@ -66,11 +66,13 @@ func (h *Host) keep(dir string, files *keystate.Directory, reasons map[entry]str
 	if !h.mayKeep(dir, len(reasons)) {
 		return
 	}
+	batch := h.config.Audits.NewBatch()
+	defer batch.Flush()
 	for e, reason := range reasons {
 		loser := h.loserAt(dir, e.path, e.size)
 		before, done := pagesOf(files, e)
 		loser.Before, loser.IsWhole = before, true
-		h.config.Audits.Keep(loser, reason, remedyDoubt)
+		batch.Keep(loser, reason, remedyDoubt)
 		done()
 	}
 }

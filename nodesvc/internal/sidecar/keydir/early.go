@@ -78,6 +78,8 @@ func (c *cut) keepEarly(doubts map[entry]string) {
 	if c.early = (earlyLosses{}); !c.host.mayKeep(c.path, len(lost)) {
 		return
 	}
+	batch := c.host.config.Audits.NewBatch()
+	defer batch.Flush()
 	for _, l := range lost {
 		if later := c.index.entries[l.path].entry; seen[l.path] || doubts[later] != "" && later.size >= l.size {
 			continue
@@ -85,10 +87,10 @@ func (c *cut) keepEarly(doubts map[entry]string) {
 		seen[l.path] = true
 		loser := c.host.loserAt(c.path, l.path, l.size)
 		if int64(len(l.content)) < l.size {
-			c.host.config.Audits.ReportLost(loser, reasonEarly)
+			batch.ReportLost(loser, reasonEarly)
 		} else {
 			loser.Before = l.content
-			c.host.config.Audits.Keep(loser, reasonEarly, remedyDoubt)
+			batch.Keep(loser, reasonEarly, remedyDoubt)
 		}
 	}
 }
