@@ -60,12 +60,15 @@ func (c *tenantsCluster) progress(format string, args ...any) {
 	fmt.Printf("%d per node, %3.0f s: %s\n", c.tenants/2, time.Since(c.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// await polls until missing returns 0.
+// await polls until missing returns 0, for as long as that number keeps falling.
 func (c *tenantsCluster) await(what string, interval time.Duration, missing func() int) {
 	c.t.Helper()
-	began, reported := time.Now(), time.Now()
+	least, advanced, reported := 0, time.Now(), time.Now()
 	for left := missing(); left != 0; left = missing() {
-		if time.Since(began) > tenantsStepMax || c.t.Failed() {
+		if least == 0 || left < least {
+			least, advanced = left, time.Now()
+		}
+		if time.Since(advanced) > tenantsStepMax || c.t.Failed() {
 			c.t.Fatalf("gave up at %d %s", left, what)
 		}
 		if time.Since(reported) > progressInterval {
