@@ -49,6 +49,29 @@ func TestMemoryIsBounded(t *testing.T) {
 	f("row", "SELECT "+strings.Repeat("CAST(zeroblob(16e6) AS TEXT), ", 12)+"1", "more than 64 MiB")
 }
 
+// With the race detector, a nice helper on a busy machine needs minutes to reach these limits.
+func TestTooLarge(t *testing.T) {
+	_, content := written(t, schema)
+	r := newRunner(t)
+	f := func(message string, statements ...string) {
+		t.Helper()
+		for _, sql := range statements {
+			result, err := r.Run(t.Context(), queryOf(content, sql))
+			if api.CodeOf(err) != api.CodeQueryTooLarge || !strings.Contains(err.Error(), message) || result.Rows != nil {
+				t.Errorf("%s: %.100s, %v; want %q", sql, result.Rows, err, message)
+			}
+		}
+	}
+	f("256 MiB of memory", "SELECT randomblob(1e9)", "SELECT zeroblob(1e9)", "SELECT length(printf('%.*c', 9e8, 'x'))",
+		endless+"SELECT n, zeroblob(1e6) || n FROM c ORDER BY n % 7")
+	f("more than 16 MiB", "SELECT zeroblob(17e6)")
+	f("more than 64 MiB", endless+"SELECT zeroblob(1e6) FROM c")
+	f("more than 1000000 rows", endless+"SELECT n FROM c CROSS JOIN notes")
+	if result, err := r.Run(t.Context(), queryOf(content, "SELECT count(*) FROM notes")); err != nil || string(result.Rows) != "[[1500]]" {
+		t.Errorf("afterwards: %s, %v", result.Rows, err)
+	}
+}
+
 func TestLargeValues(t *testing.T) {
 	_, content := written(t, "CREATE TABLE t (a)")
 	const count = 700_000

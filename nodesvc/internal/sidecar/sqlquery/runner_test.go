@@ -143,11 +143,6 @@ func TestRefusals(t *testing.T) {
 	f(api.CodeQueryFailed, "no such collation sequence: klingon", "SELECT a FROM sorted ORDER BY a")
 	f(api.CodeQueryFailed, "no such module: vec0", "SELECT * FROM module")
 	f(api.CodeQueryFailed, "integer overflow", "SELECT iif(id < 1500, body, abs(-9223372036854775807 - 1 + id - id)) FROM notes ORDER BY id")
-	f(api.CodeQueryTooLarge, "256 MiB of memory", "SELECT randomblob(1e9)", "SELECT zeroblob(1e9)", "SELECT length(printf('%.*c', 9e8, 'x'))",
-		endless+"SELECT n, zeroblob(1e6) || n FROM c ORDER BY n % 7")
-	f(api.CodeQueryTooLarge, "more than 16 MiB", "SELECT zeroblob(17e6)")
-	f(api.CodeQueryTooLarge, "more than 64 MiB", endless+"SELECT zeroblob(1e6) FROM c")
-	f(api.CodeQueryTooLarge, "more than 1000000 rows", endless+"SELECT n FROM c CROSS JOIN notes")
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
 		t.Errorf("statements have made files: %v", left)
 	}
