@@ -30,7 +30,7 @@ var damageMutants = []damageMutant{
 	{mutant{"deletes-databases-at-once", "nodesvc/sqlite/deletion.go", "w, rest := d.wave, time.Duration(0)", "w, rest := (*wave)(nil), time.Duration(0)"},
 		"failed", "sqlite/(idle|busy)/all-databases/rm-rf"},
 	// A node that cannot tell damage from a write does not keep what the replicas had.
-	{mutant{"keeps-nothing", "nodesvc/internal/sidecar/audit/keep.go", "reason, remedy string) {\n", "reason, remedy string) {\n\tif true {\n\t\treturn\n\t}\n"},
+	{mutant{"keeps-nothing", "nodesvc/internal/sidecar/audit/keep.go", "\ta := b.auditor\n", "\ta := b.auditor\n\tif true {\n\t\treturn\n\t}\n"},
 		"failed", "(sqlite/idle/db-wal-closed|files/idle/plain)/delete"},
 	// A node leaves its write-ahead logs to Pebble, which takes a bad record for a torn tail.
 	{mutant{"takes-damage-for-a-tail", "nodesvc/internal/scrub/inspect.go", "if err == nil && !in.isCut {", "if false && err == nil && !in.isCut {"},
