@@ -109,8 +109,10 @@ func (l *laptop) applyOnce(t *testing.T, flags []string, killed map[string]bool)
 	return true
 }
 
-// isApplied waits, because slots that still move can count as degraded, or as missing in the archive.
+// plansNothing has to be awaited, because slots that still move can count as degraded, or as missing in the archive.
+const plansNothing = `plan=$(stead setup apply --dry-run) && echo "$plan" && echo "$plan" | grep -q 'nothing to change'`
+
 func (l *laptop) isApplied(t *testing.T) {
 	t.Helper()
-	l.await(t, `plan=$(stead setup apply --dry-run) && echo "$plan" && echo "$plan" | grep -q 'nothing to change'`)
+	l.await(t, plansNothing)
 }

@@ -60,9 +60,9 @@ func (l *laptop) servesColleague(t *testing.T) {
 	l.run(t, "mkdir clone && cp stead.toml "+todaysPackage+" clone && echo SECRET=first >stead-secrets/service.env && cp stead-secrets/service.env first.env")
 	l.apply(t, "a variable")
 	t.Log(l.run(t, asBob+`stead keys create carol
-		stead ring history --limit 1 | grep 'keys create carol.* bob@'
-		stead setup apply --dry-run | grep 'nothing to change'
-		sed -i 's/^\[proxy\]/&\ndeadline = "20s"/' stead.toml
+		stead ring history --limit 1 | grep 'keys create carol.* bob@'`))
+	l.await(t, asBob+plansNothing)
+	t.Log(l.run(t, asBob+`sed -i 's/^\[proxy\]/&\ndeadline = "20s"/' stead.toml
 		stead setup apply --renew-certificates | grep -F '[proxy] deadline: not set becomes 20s'
 		test ! -e stead-secrets`))
 	l.refuses(t, "stead setup apply", "[proxy] deadline: is removed; UNDOES what bob@", "add --yes")
