@@ -13,7 +13,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 )
 
-// Whoever meets damage in the store leaves the key's file alone, and does not blame it.
+// Work that meets damage in the store leaves the key's file alone, and does not blame it.
 func TestBrokenStoreWinsNothing(t *testing.T) {
 	for name, use := range map[string]func(*pair) error{
 		"cut": func(p *pair) error {
