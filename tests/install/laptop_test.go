@@ -109,10 +109,8 @@ func (l *laptop) applyOnce(t *testing.T, flags []string, killed map[string]bool)
 	return true
 }
 
-// plansNothing has to be awaited, because slots that still move can count as degraded, or as missing in the archive.
-const plansNothing = `plan=$(stead setup apply --dry-run) && echo "$plan" && echo "$plan" | grep -q 'nothing to change'`
-
+// isApplied waits, because slots that still move can count as degraded, or as missing in the archive.
 func (l *laptop) isApplied(t *testing.T) {
 	t.Helper()
-	l.await(t, plansNothing)
+	l.await(t, `plan=$(stead setup apply --dry-run) && echo "$plan" && echo "$plan" | grep -q 'nothing to change'`)
 }

@@ -59,10 +59,13 @@ func (l *laptop) servesColleague(t *testing.T) {
 	const asBob = "cd clone && export USER=bob\n"
 	l.run(t, "mkdir clone && cp stead.toml "+todaysPackage+" clone && echo SECRET=first >stead-secrets/service.env && cp stead-secrets/service.env first.env")
 	l.apply(t, "a variable")
+	// Slots that move back after the restarts can count as degraded, which would add a step to the plan.
+	l.run(t, `timeout 300 sh -c 'until stead slots >slots && ! grep -q "^SLOT " slots; do sleep 1; done'`)
 	t.Log(l.run(t, asBob+`stead keys create carol
-		stead ring history --limit 1 | grep 'keys create carol.* bob@'`))
-	l.await(t, asBob+plansNothing)
-	t.Log(l.run(t, asBob+`sed -i 's/^\[proxy\]/&\ndeadline = "20s"/' stead.toml
+		stead ring history --limit 1 | grep 'keys create carol.* bob@'
+		plan=$(stead setup apply --dry-run)
+		echo "$plan" | grep 'nothing to change'
+		sed -i 's/^\[proxy\]/&\ndeadline = "20s"/' stead.toml
 		stead setup apply --renew-certificates | grep -F '[proxy] deadline: not set becomes 20s'
 		test ! -e stead-secrets`))
 	l.refuses(t, "stead setup apply", "[proxy] deadline: is removed; UNDOES what bob@", "add --yes")
