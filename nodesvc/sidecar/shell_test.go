@@ -11,6 +11,7 @@ import (
 	"os/signal"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
@@ -106,6 +107,27 @@ func TestShellKeepsAllOrNothing(t *testing.T) {
 	s = begin("cat")
 	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
 	s.await("restarted, replaced or deleted")
+}
+
+// TestShellInLog: a key's log explains why its program has not run, and has neither arguments nor output of the command.
+func TestShellInLog(t *testing.T) {
+	p := openPerKey(t, func(c *Config) {
+		c.PerKey.AllowExec, c.Node.ControlPlane = true, annexControl{c.Node.ControlPlane.(*takingControl)}
+	}, "acme")
+	f := func(script, end string) {
+		t.Helper()
+		p.shell(nil, script).await(`"status"`)
+		got, err := p.sidecar.programs.Logs.Lines(p.slot("acme"), []byte("acme"), time.Time{}, "", 2)
+		if err != nil || len(got.Lines) != 2 {
+			t.Fatal(got, err)
+		}
+		first, last := got.Lines[0].Text, got.Lines[1].Text
+		if !strings.Contains(first, `runs "sh"`) || !strings.Contains(last, end) || strings.Contains(first+last, "password") {
+			t.Errorf("the log ends with %q and %q", first, last)
+		}
+	}
+	f("echo password; exit 4", "has ended with status 4")
+	f("echo password; kill -9 $$", "has failed")
 }
 
 func TestBackspaceRemovesWholeCharacter(t *testing.T) {

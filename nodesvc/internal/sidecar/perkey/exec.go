@@ -80,6 +80,8 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	if err != nil {
 		return 0, errors.Join(api.NewProblem(api.CodeInvalid, "%v", err), a.finish(true))
 	}
+	a.note(api.KeyLogStarted, "an operator runs %q on node %s", command.Argv[0], a.config.Node.ID()) // the other words may be secrets
+	defer func() { a.noteExit(status, err) }()
 	command.Started()
 	select {
 	case <-a.program.Ended():
@@ -106,4 +108,13 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 	}
 	a.forget()
 	return status, nil
+}
+
+// noteExit says how an operator's command has ended.
+func (a *activation) noteExit(status int, err error) {
+	if err != nil {
+		a.note(api.KeyLogStopped, "the operator's command has failed: %v", err)
+		return
+	}
+	a.note(api.KeyLogStopped, "the operator's command has ended with status %d", status)
 }
