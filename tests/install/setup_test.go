@@ -43,7 +43,7 @@ func TestSetup(t *testing.T) {
 		m.installNotes(t)
 		m.run(t, "echo 10.0.0.2 shop.acme.com >>/etc/hosts")
 	}
-	script := strings.NewReplacer("--archive s3://bucket/prod", startBucket(t)+" "+l.startCA(t)+" --allow-deploy --package "+todaysPackage,
+	script := strings.NewReplacer("--archive s3://bucket/prod", startBucket(t)+" "+l.startCA(t)+" --allow-deploy --allow-exec --package "+todaysPackage,
 		"pocketbase serve --http 127.0.0.1:{port} --dir {data}", notesCommand).Replace(section(t, "operating/install.md", "A new cluster")[0])
 	begun := time.Now()
 	first, rest, _ := strings.Cut(script, "stead setup apply\n")
@@ -74,6 +74,8 @@ func TestSetup(t *testing.T) {
 	})
 	t.Run("deploy", l.deploys)
 	t.Run("by ssh", l.managesBySSH)
+	t.Run("a shell", l.opensShell)
+	t.Run("own pages", l.servesOwnPages)
 	t.Run("a colleague", l.servesColleague)
 	l.machines[2].run(t, `stead keys create dave
 		stead ring history --limit 1 | grep root@m3
