@@ -5,7 +5,9 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"fmt"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -96,9 +98,18 @@ func TestStopWithFullDisk(t *testing.T) {
 	node := c.AddNode("--data-dir", dir, "--stop-timeout", "3s")
 	c.Settle()
 	acked := writeWhile(t, c, "before", 2*time.Second, nil)
+	// Small values fit into the space that the log has allocated in advance. A large one needs a new file at once.
+	large := make([]byte, 512<<10)
+	rand.Read(large)
 	for attempt := 1; ; attempt++ {
 		cluster.FillDisk(t, dir)
-		writeWhile(t, c, fmt.Sprint("full", attempt), 2*time.Second, new(int))
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		got, err := try(ctx, "PUT", kvURL(c.ProxyAddrs[0], []byte("large")), large)
+		cancel()
+		if err == nil && got.status < http.StatusBadRequest {
+			acked["large"] = large // the node has just deleted a file
+		}
+		maps.Copy(acked, writeWhile(t, c, fmt.Sprint("full", attempt), time.Second, new(int)))
 		if strings.Contains(node.Output(), "the disk is full") {
 			break
 		}
