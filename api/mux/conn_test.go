@@ -146,6 +146,10 @@ func fetch(transport *Transport, to upstream.Target, r *upstream.Request) (strin
 	if err != nil {
 		return "", err
 	}
+	return readBody(response)
+}
+
+func readBody(response upstream.Response) (string, error) {
 	defer response.Close()
 	var body strings.Builder
 	for {
@@ -284,15 +288,24 @@ func TestRetry(t *testing.T) {
 func TestViolations(t *testing.T) {
 	f := func(name string, data func(id uint64) []byte) {
 		t.Run(name, func(t *testing.T) {
+			ended := make(chan error, 1)
 			n := startNode(t, limits, func(p *peer) {
 				if f, ok := p.nextHead(); ok {
 					p.send(data(f.Stream))
-					_, _ = io.Copy(io.Discard, p.Conn)
+					_, err := io.Copy(io.Discard, p.Conn)
+					ended <- err
 				}
 			})
 			transport, to, _ := connect(t, n)
-			if got, err := fetch(transport, to, put()); err == nil {
-				t.Errorf("got %q", got)
+			response, err := transport.Send(to, put())
+			// The body waits until then: a client that reads it widens the window.
+			if errors.Is(<-ended, os.ErrDeadlineExceeded) {
+				t.Error("the connection stays open")
+			}
+			if err == nil {
+				if got, err := readBody(response); err == nil {
+					t.Errorf("got %q", got)
+				}
 			}
 		})
 	}
