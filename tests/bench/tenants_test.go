@@ -121,12 +121,19 @@ func (r *tenantsRun) measureFill() {
 
 // measureIdle notes the means of both sidecars. A run without databases sets empty, and the others subtract it.
 func (r *tenantsRun) measureIdle(empty *tenantsMemory) {
-	used := measureFrom(r.t, []*cluster.Process{r.nodes[0].Process, r.nodes[1].Process})
-	written := writtenBy(r.t, r.nodes[0].PID())
-	time.Sleep(*tenantsIdle)
-	shares := used.shares(r.t)
-	r.note("idle: writes to disk, bytes/s", "%.0f", float64(writtenBy(r.t, r.nodes[0].PID())-written)/tenantsIdle.Seconds())
-	r.note("idle: CPU, % of a core", "%.1f", 100*(shares[0]+shares[1])/2)
+	const parts = 10 // their median leaves out work that happens once
+	var rates, percents [parts]float64
+	var rate, percent float64
+	for i := range parts {
+		used := measureFrom(r.t, []*cluster.Process{r.nodes[0].Process, r.nodes[1].Process})
+		written := writtenBy(r.t, r.nodes[0].PID())
+		time.Sleep(*tenantsIdle / parts)
+		shares := used.shares(r.t)
+		rates[i], percents[i] = float64(writtenBy(r.t, r.nodes[0].PID())-written)*parts/tenantsIdle.Seconds(), 100*(shares[0]+shares[1])/2
+		rate, percent = rate+rates[i]/parts, percent+percents[i]/parts
+	}
+	r.note("idle: writes to disk, bytes/s: mean / median", "%.0f / %.0f", rate, quantile(rates[:], 0.5))
+	r.note("idle: CPU, % of a core: mean / median", "%.1f / %.1f", percent, quantile(percents[:], 0.5))
 	var memory tenantsMemory
 	var descriptors float64
 	for _, n := range r.nodes {
