@@ -9,7 +9,7 @@ import (
 // fillName is the file that fills a disk.
 const fillName = "fill"
 
-// FillDisk leaves no free space on the disk at a directory.
+// FillDisk leaves no free space on the disk that SmallDisk has mounted at a directory.
 func FillDisk(t testing.TB, dir string) {
 	t.Helper()
 	file, err := os.OpenFile(filepath.Join(dir, fillName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o600)
@@ -17,7 +17,9 @@ func FillDisk(t testing.TB, dir string) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	allocateFree(file)
+	if err := allocateFree(file); err != nil {
+		t.Fatalf("cannot fill %s: %v", dir, err)
+	}
 	page := make([]byte, 4096)
 	for err == nil {
 		_, err = file.Write(page)

@@ -1,7 +1,10 @@
 package cluster
 
 import (
+	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 )
@@ -23,11 +26,27 @@ func SmallDisk(t testing.TB, dir string, size string) {
 	})
 }
 
-// allocateFree gives an empty file the free space of its disk. That is much faster than to write it, so a process that checks the disk
-// at intervals is still taken by surprise on a busy machine.
-func allocateFree(file *os.File) {
+// allocateFree gives an empty file the free space of a small disk, except 1 MiB. The disk is larger meanwhile, and loses its space in
+// one step. So a process that checks it at intervals is taken by surprise on a busy machine too.
+func allocateFree(file *os.File) error {
 	var disk syscall.Statfs_t
-	if syscall.Fstatfs(int(file.Fd()), &disk) == nil {
-		_ = syscall.Fallocate(int(file.Fd()), 0, 0, int64(disk.Bavail)*int64(disk.Bsize)-1<<20) // the caller writes the rest
+	if err := syscall.Fstatfs(int(file.Fd()), &disk); err != nil {
+		return err
+	}
+	resize := func(blocks uint64) error {
+		return syscall.Mount("", filepath.Dir(file.Name()), "", syscall.MS_REMOUNT, fmt.Sprint("nr_blocks=", blocks))
+	}
+	size := int64(disk.Bavail)*int64(disk.Bsize) - 1<<20
+	if size <= 0 {
+		return nil
+	}
+	if err := errors.Join(resize(2*disk.Blocks), syscall.Fallocate(int(file.Fd()), 0, 0, size)); err != nil {
+		return err
+	}
+	for { // a disk cannot shrink below what it holds, and others may have written to it
+		err := resize(disk.Blocks)
+		if size -= 1 << 20; err == nil || file.Truncate(size) != nil {
+			return err
+		}
 	}
 }

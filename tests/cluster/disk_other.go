@@ -13,4 +13,4 @@ func SmallDisk(t testing.TB, _, _ string) {
 	t.Skip("small disks are mounted on Linux only")
 }
 
-func allocateFree(*os.File) {}
+func allocateFree(*os.File) error { return nil }
