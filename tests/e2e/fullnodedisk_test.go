@@ -41,15 +41,12 @@ func TestFullNodeDisk(t *testing.T) {
 		t.Error("no write was refused with 507")
 	}
 	cluster.FreeDisk(t, dir)
-	c.Await("writes to succeed again", func(ctx context.Context) bool {
-		for i := range 50 {
+	for i := range 50 {
+		c.Await("writes to succeed again", func(ctx context.Context) bool {
 			got, err := try(ctx, "PUT", kvURL(c.ProxyAddrs[0], fmt.Appendf(nil, "after-%d", i)), []byte("x"))
-			if err != nil || got.status >= http.StatusBadRequest {
-				return false
-			}
-		}
-		return true
-	})
+			return err == nil && got.status < http.StatusBadRequest
+		})
+	}
 	awaitValues(c, acked)
 	if err := syscall.Kill(pid, 0); err != nil {
 		t.Errorf("the node has ended: %s", small.Output())
