@@ -80,7 +80,8 @@ func probe(ctx context.Context, target string) (longest time.Duration) {
 // versions that clients see only rise.
 func TestRestoreOverANewerState(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3})
+	// The leader must outlast a busy machine: an election during a restore makes its result ambiguous.
+	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3, ControlArgs: []string{"--member-round-trip", "200ms"}})
 	early := put(t, c, "early", 100)
 	file := filepath.Join(t.TempDir(), "stead.snapshot")
 	stead(t, c, "snapshot", "save", file)
