@@ -125,12 +125,15 @@ func TestControlPlaneDown(t *testing.T) {
 	readAll("proxy restarted without a control plane")
 	c.Nodes[0].Kill()
 	c.Nodes[0].Start()
-	for i := range 50 {
-		c.Await("the node to start from its disk", func(ctx context.Context) bool {
-			got, err := try(ctx, "GET", kvURL(c.ProxyAddrs[1], keyNumber(i)), nil)
-			return err == nil && got.status == http.StatusOK
-		})
-	}
+	c.Await("the node to start from its disk", func(context.Context) bool {
+		for i := range 50 { // together, these may need more than the second that Await gives
+			got, err := try(t.Context(), "GET", kvURL(c.ProxyAddrs[1], keyNumber(i)), nil)
+			if err != nil || got.status != http.StatusOK {
+				return false
+			}
+		}
+		return true
+	})
 	readAll("node restarted without a control plane")
 	for _, member := range c.Members {
 		member.Start()

@@ -41,12 +41,15 @@ func TestFullNodeDisk(t *testing.T) {
 		t.Error("no write was refused with 507")
 	}
 	cluster.FreeDisk(t, dir)
-	for i := range 50 {
-		c.Await("writes to succeed again", func(ctx context.Context) bool {
-			got, err := try(ctx, "PUT", kvURL(c.ProxyAddrs[0], fmt.Appendf(nil, "after-%d", i)), []byte("x"))
-			return err == nil && got.status < http.StatusBadRequest
-		})
-	}
+	c.Await("writes to succeed again", func(context.Context) bool {
+		for i := range 50 { // together, these may need more than the second that Await gives
+			got, err := try(t.Context(), "PUT", kvURL(c.ProxyAddrs[0], fmt.Appendf(nil, "after-%d", i)), []byte("x"))
+			if err != nil || got.status >= http.StatusBadRequest {
+				return false
+			}
+		}
+		return true
+	})
 	awaitValues(c, acked)
 	if err := syscall.Kill(pid, 0); err != nil {
 		t.Errorf("the node has ended: %s", small.Output())
