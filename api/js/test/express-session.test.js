@@ -73,10 +73,14 @@ test('a session is stored again if the copy was outdated, and never lost silentl
 })
 
 test('sessions end', async (t) => {
+  let now = Date.now()
+  t.mock.method(Date, 'now', () => now)
   const sidecar = await new Sidecar().listen()
   const send = await start(t, sidecar, { cookie: { maxAge: 50 }, rolling: true })
   await send()
-  await new Promise((resolve) => { setTimeout(resolve, 60) })
+  now += 40
+  assert.equal((await send()).text, '2')
+  now += 60
   assert.equal((await send()).text, '1')
   assert.equal(Object.keys(JSON.parse(sidecar.text)['express-session']).length, 1)
 })
