@@ -167,12 +167,12 @@ func dialsOf(timeout time.Duration) (dials uint64) {
 	return dials + 1
 }
 
-// openBreaker opens the breaker of a node.
-func openBreaker(t *testing.T, proxy *Proxy, node ring.Node) {
+// openBreaker opens the breaker of a node. It allows no probe until probeInterval after lastFailure.
+func openBreaker(t *testing.T, proxy *Proxy, node ring.Node, lastFailure time.Time) {
 	t.Helper()
-	to, now := upstream.Target{Node: node.ID, Address: node.Address}, time.Now()
+	to := upstream.Target{Node: node.ID, Address: node.Address}
 	for i := range breakerFailuresMin {
-		proxy.breakers.recordFailure(to, now.Add(-breakerTimeout+breakerTimeout*time.Duration(i)/(breakerFailuresMin-1)))
+		proxy.breakers.recordFailure(to, lastFailure.Add(-breakerTimeout+breakerTimeout*time.Duration(i)/(breakerFailuresMin-1)))
 	}
 	if len(proxy.breakers.openNodes()) == 0 {
 		t.Fatal("the breaker is not open")
@@ -180,11 +180,12 @@ func openBreaker(t *testing.T, proxy *Proxy, node ring.Node) {
 }
 
 // TestBreakerClosedByRing checks that a breaker is closed when the ring has reported the node as down and then as up.
-func TestBreakerClosedByRing(t *testing.T) { // not parallel: after probeInterval, a request would be let through
+func TestBreakerClosedByRing(t *testing.T) {
+	t.Parallel()
 	node := startNode(t, resp(okResponse))
 	n1 := up("n1", node.address())
 	proxy, fake := start(t, ringOf(t, 1, 1, n1))
-	openBreaker(t, proxy, n1)
+	openBreaker(t, proxy, n1, time.Now().Add(never)) // so no probe can close it
 	refused(t, proxy, getA, 503, "owner_down")
 	down := n1
 	down.Status = ring.StatusDown
@@ -216,7 +217,7 @@ func TestWithoutKeyAvoidsFailedNode(t *testing.T) {
 	proxy, _ := start(t, viewOf(t, 1, func(table *ring.Table) {
 		*table = *ringOf(t, 1, 1, n1, n2).Table
 	}, func(settings *api.Settings) { settings.NoKey = api.NoKeyAny }))
-	openBreaker(t, proxy, n1)
+	openBreaker(t, proxy, n1, time.Now())
 	for range 10 {
 		served(t, proxy, "GET / HTTP/1.1\r\nHost: h\r\n\r\n", "ok")
 	}
