@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func userTimeoutOf(t *testing.T, conn net.Conn) (timeout time.Duration) {
@@ -52,6 +53,7 @@ func TestUploadUserTimeout(t *testing.T) {
 	for err == nil {
 		_, err = response.Next()
 	}
+	wait.For(t, "the upload to end", response.(*connection).upload.Sent) // or Close discards the connection
 	response.Close()
 	if got := userTimeoutOf(t, conn); got != upstream.UserTimeout(usual) {
 		t.Errorf("after the upload TCP_USER_TIMEOUT is %v", got)
