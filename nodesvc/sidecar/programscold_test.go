@@ -3,10 +3,10 @@
 package sidecar
 
 import (
-	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -18,13 +18,39 @@ import (
 	"github.com/stead-io/stead/tests/wait"
 )
 
-const day = 24 * time.Hour
+const (
+	day           = 24 * time.Hour
+	smallDiskSize = 400 << 20
+)
 
 // openOnSmallDisk has a disk whose use does not depend on the machine.
 func openOnSmallDisk(t *testing.T, keys ...string) perKey {
 	dir := t.TempDir()
-	cluster.SmallDisk(t, dir, "400m")
+	cluster.SmallDisk(t, dir, strconv.Itoa(smallDiskSize))
 	return openPerKey(t, func(c *Config) { c.Node.DataDir, c.Node.DiskReserve, c.PerKey.Exclude = dir, 1<<20, []string{"cache"} }, keys...)
+}
+
+// fillUntil writes a file until its disk has so many bytes left. It measures after each piece, because the store takes space meanwhile.
+func fillUntil(t *testing.T, path string, left uint64) {
+	t.Helper()
+	file, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	piece := make([]byte, 1<<20)
+	for {
+		free, _, err := durable.DiskSpace(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if free <= left {
+			return
+		}
+		if _, err := file.Write(piece); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // putToSleep writes a page, and returns the key's directory when it is audited and has slept since a time.
@@ -135,18 +161,10 @@ func TestFullDiskEvicts(t *testing.T) {
 	}
 	p.putToSleep("carl", "text", now)
 	p.wantLeft(now, "acme bob carl")
-	exceedBy := func(name string, bytes uint64) {
-		free, size, err := durable.DiskSpace(dir)
-		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, name), make([]byte, free-size/5+bytes), 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	exceedBy("some", 32<<20)
+	const tooLittle = smallDiskSize/5 - 32<<20
+	fillUntil(t, dir+"/some", tooLittle)
 	p.wantLeft(now, "acme carl")
-	exceedBy("more", 32<<20)
+	fillUntil(t, dir+"/more", tooLittle)
 	p.wantLeft(now, "carl")
 	if p.succeed("bob", "/read/page", "") != page {
 		t.Error("the page differs")
@@ -164,10 +182,7 @@ func TestWakeLeavesReserve(t *testing.T) {
 	p.putToSleep("acme", page, time.Now().Add(-8*day))
 	p.wantLeft(time.Now(), "bob")
 	wait.For(t, "the trash to be empty", func() bool { left, _ := filepath.Glob(dir + "/trash/*"); return len(left) == 0 })
-	free, _, err := durable.DiskSpace(dir)
-	if filler := make([]byte, free-8<<20); errors.Join(err, os.WriteFile(dir+"/filler", filler, 0o600)) != nil {
-		t.Fatal("cannot fill the disk")
-	}
+	fillUntil(t, dir+"/filler", 8<<20)
 	p.want(p.send("acme", "/read/page", ""), http.StatusInsufficientStorage, string(api.CodeStorageFull))
 	p.succeed("bob", "/write/page", "text")
 	if err := os.Remove(dir + "/filler"); err != nil || p.succeed("acme", "/read/page", "") != page {
