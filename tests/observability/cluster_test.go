@@ -152,7 +152,7 @@ func startCluster(t *testing.T) []process {
 func startMembers(t *testing.T, ca authority.Authority, config controlplane.Config) *controlplane.Member {
 	t.Helper()
 	var members []*controlplane.Member
-	config.Expect = 2
+	config.Expect, config.MemberRoundTrip = 2, 300*time.Millisecond // the leader stays through a pause of less than 3 s
 	for i := range config.Expect {
 		config.Name, config.DataDir = fmt.Sprint("c", i+1), t.TempDir()
 		config.Security = ca.Security(transport.RoleMember, config.Name)
@@ -219,9 +219,10 @@ func loseNode(t *testing.T, ca authority.Authority, member string) {
 		}
 		return node.Slots > 0
 	})
-	if _, err := control.Beat(t.Context(), "n3", api.Beat{Session: registered.Session, Leaving: true}); err != nil {
-		t.Fatal(err)
-	}
+	wait.NoError(t, func() error { // a beat has a short time limit
+		_, err := control.Beat(t.Context(), "n3", api.Beat{Session: registered.Session, Leaving: true})
+		return err
+	})
 }
 
 // awaitMetric waits until a member exports a series that begins with a text.
