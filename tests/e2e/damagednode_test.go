@@ -96,7 +96,9 @@ func TestDamageOnOnlyReplica(t *testing.T) {
 	node.Start()
 	c.Await("the node to accept the loss", func(context.Context) bool {
 		_, _ = steadTry(t, c, "slots", "force", "--diverged", "--node", "n1", "--yes") // it fails while the node counts as down
-		return !diagnose(t, c).says("warn", "stores", "have cost") && diagnose(t, c).says("warn", "stores", "has repaired")
+
+		found := diagnose(t, c) // only once: the doctor says neither of a node that is down, and the node may return in between
+		return !found.says("warn", "stores", "have cost") && found.says("warn", "stores", "has repaired")
 	})
 	c.Settle()
 	for key, value := range lost {
