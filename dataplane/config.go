@@ -153,7 +153,8 @@ type Config struct {
 	// FirstWait is how long Open waits for the control plane's ring at most.
 	FirstWait time.Duration
 	// DrainDelay is how long the proxy keeps accepting clients after it has announced that it stops. If clients find
-	// proxies by DNS, it should be twice the TTL: until then, some still get this proxy's address.
+	// proxies by DNS, it should be twice the TTL: until then, some still get this proxy's address. Idle connections
+	// then stay open for as long again, up to 5 s.
 	DrainDelay time.Duration
 	// Trail configures the headers about clients, proxies and request ids.
 	Trail ForwardingConfig

@@ -320,7 +320,7 @@ func (p *Proxy) drain(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, p.abort)
 	defer stop()
 	defer p.tunnels.closeBeforeDeadline(ctx)()
-	return p.server.Drain(ctx)
+	return p.server.DrainWithGrace(ctx, p.currentConfig().DrainDelay) // after a delay, new clients go to other proxies
 }
 
 // delayDrain waits for DrainDelay, because clients may still get the proxy's address from a DNS cache.

@@ -324,6 +324,29 @@ func TestDrainDelay(t *testing.T) {
 	closing.Wait()
 }
 
+// TestDrainDelayKeepsIdleClient checks that an idle connection stays open for another DrainDelay, but does not make the stop fail.
+func TestDrainDelayKeepsIdleClient(t *testing.T) {
+	t.Parallel()
+	f := func(delay, stopTimeout, wantOpen time.Duration) {
+		t.Helper()
+		proxy, _ := start(t, ringOf(t, 1, 1), patient, func(c *Config) { c.DrainDelay = delay })
+		idle := dial(t, proxy)
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), stopTimeout)
+		defer cancel()
+		closed := make(chan error, 1)
+		go func() { closed <- proxy.Close(ctx) }()
+		if _, err := idle.Read(make([]byte, 1)); !errors.Is(err, io.EOF) || time.Since(began) < wantOpen {
+			t.Errorf("delay %v: %v after %v", delay, err, time.Since(began))
+		}
+		if err := <-closed; err != nil {
+			t.Errorf("delay %v: %v", delay, err)
+		}
+	}
+	f(time.Second, never, 2*time.Second)
+	f(5*time.Second, 10*time.Second, 7*time.Second)
+}
+
 // TestForcedDrain checks that requests that do not end in time are aborted.
 func TestForcedDrain(t *testing.T) {
 	t.Parallel()

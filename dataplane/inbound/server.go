@@ -60,9 +60,9 @@ type Config struct {
 // a response that closes the connection.
 const idleGrace = 250 * time.Millisecond
 
-// idleGraceShared is idleGrace if another process has taken over the listener. It is longer, because nothing waits for
+// idleGraceMax is idleGrace if other processes serve the new clients. It is longer, because none of these waits for
 // this server to end, and a client may send a request just as its connection is closed.
-const idleGraceShared = 5 * time.Second
+const idleGraceMax = 5 * time.Second
 
 // Server serves the connections of its listeners.
 type Server struct {
@@ -136,16 +136,22 @@ func (s *Server) Reload(config Config) { s.reloadedConfig.Store(&config) }
 
 // Drain accepts the connections that the kernel has established, and closes the listener. It closes each connection
 // after its next response and waits until none is left. When the context ends, it closes the remaining ones.
-func (s *Server) Drain(ctx context.Context) error {
+func (s *Server) Drain(ctx context.Context) error { return s.DrainWithGrace(ctx, idleGrace) }
+
+// DrainWithGrace is Drain, but keeps idle connections open for longer: at most 5 s, and half of the time that the context has left.
+func (s *Server) DrainWithGrace(ctx context.Context, grace time.Duration) error {
 	for _, listener := range s.listeners {
 		drainAcceptQueue(ctx, listener.Listener)
 	}
-	return s.drain(ctx, idleGrace)
+	if deadline, ok := ctx.Deadline(); ok {
+		grace = min(grace, time.Until(deadline)/2)
+	}
+	return s.drain(ctx, max(idleGrace, min(grace, idleGraceMax)))
 }
 
 // DrainShared is Drain if another process listens on the same socket, and accepts the connections that the kernel has
 // established.
-func (s *Server) DrainShared(ctx context.Context) error { return s.drain(ctx, idleGraceShared) }
+func (s *Server) DrainShared(ctx context.Context) error { return s.drain(ctx, idleGraceMax) }
 
 func (s *Server) drain(ctx context.Context, grace time.Duration) error {
 	var err error
