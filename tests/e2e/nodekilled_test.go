@@ -123,7 +123,12 @@ func TestNodeKilledUnderLoad(t *testing.T) {
 	pause(time.Second)
 	c.Nodes[0].Pause() // requests that it gets from now on are in flight when it is killed
 	paused := time.Now()
-	pause(3 * killedInterval)
+	for range 3 {
+		pause(killedInterval)
+		for _, admin := range c.AdminAddrs { // on a busy machine, a proxy may not have run during that time
+			must(t, http.MethodGet, "http://"+admin+"/readyz", nil)
+		}
+	}
 	c.Nodes[0].Kill()
 	killed := time.Now()
 	c.Await("others to be promoted", func(ctx context.Context) bool {
