@@ -96,7 +96,7 @@ func replaceOwnService(t *testing.T, service ...string) {
 		return
 	}
 	values := append(service, "control.replicas=1", "nodes.replicas=2", "proxies.replicas=1", "tls.enabled=false", "cluster.keys[0]=path:/notes/{key}",
-		"service.image=example.com/notes:1", "cluster.slots=256")
+		"service.image=example.com/notes:1")
 	k := newKubernetes(t, mustRender(t, values...))
 	var err error
 	if k.app, err = filepath.Abs("../../examples/notes-python"); err != nil {
