@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -231,6 +232,26 @@ func TestProgramLimits(t *testing.T) {
 	if list, err := c.Client.Limits(t.Context(), nil); err != nil || list.Default != (api.Limits{}) {
 		t.Error(list, err)
 	}
+}
+
+// TestCrashReportedLate: a client learns of a crash also if the reaper takes long to report it, as on a busy machine.
+func TestCrashReportedLate(t *testing.T) {
+	c := startEval(t, "{port}", "--idle", "10m")
+	stead(t, c.Cluster, "keys", "limit", "--default", "--memory", "64MiB")
+	for _, crash := range []struct{ key, code, want string }{
+		{"exits", `os._exit(1)`, "the key's program has ended"},
+		{"grows", `kept.append(b"x" * (100 << 20)), time.sleep(600)`, "above its limit --memory 64 MiB"},
+	} {
+		reaper, err := strconv.Atoi(c.eval(crash.key, "os.getppid()"))
+		if err != nil || syscall.Kill(reaper, syscall.SIGSTOP) != nil {
+			t.Fatal("cannot pause the reaper", err)
+		}
+		resume := time.AfterFunc(2*time.Second, func() { _ = syscall.Kill(reaper, syscall.SIGCONT) })
+		c.want(crash.key, crash.code, crash.want)
+		c.await(crash.key, "len(kept)", "0")
+		resume.Stop()
+	}
+	wait.For(t, "a warning of each crash", func() bool { return strings.Count(c.sidecar.Output(), "a key's program has failed") == 2 })
 }
 
 // TestLateSaves: the doctor names the file, and with --wait-for-saves the response has it replicated, also if other writes postpone it.

@@ -83,7 +83,7 @@ func (a *activation) cutWhileRunning(isAnswering, isFirst bool) {
 	case failed != nil:
 		a.last = outcome{err: failed.error}
 		return
-	case a.program.HasEnded() && !a.program.hasEndedWell():
+	case a.program.Cause() != nil || a.program.HasEnded() && !a.program.hasEndedWell():
 		a.last = outcome{err: keydir.ErrEnded}
 	default:
 		unanswered := a.dir.Unanswered()

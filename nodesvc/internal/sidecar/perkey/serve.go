@@ -60,6 +60,9 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	a.config.Logger.Debug("a key is awake", "key", string(a.key), "pid", a.program.PID(), "after", time.Since(began))
 	a.watch()
 	a.finishRequests()
+	if failed := a.failure.Load(); failed != nil && errors.Is(failed.error, errCrashed) {
+		a.program.awaitEnd(endTimeout) // a cut can notice the crash before the reaper reports it
+	}
 	hasCrashed := a.program.HasEnded() && !a.program.hasEndedWell() && (a.failure.Load() == nil || errors.Is(a.failure.Load().error, errCrashed))
 	if hasCrashed {
 		a.fail(a.program.crashError(), false)
