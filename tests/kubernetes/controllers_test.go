@@ -44,10 +44,11 @@ type kubernetes struct {
 	names        *nameserver.Server
 	api          *kubeapi.Server
 
-	mu    sync.Mutex
-	chart *rendered
-	hosts []string // that no pod has had
-	pods  map[string]*pod
+	mu     sync.Mutex
+	chart  *rendered
+	hosts  []string // that no pod has had
+	pods   map[string]*pod
+	placed []*pod // also those that were replaced
 }
 
 // newKubernetes starts an empty cluster for a chart.
@@ -65,9 +66,12 @@ func newKubernetes(t *testing.T, chart *rendered) *kubernetes {
 	k.names = nameserver.StartAt(t, netip.AddrPortFrom(netip.MustParseAddr(k.address), dnsPort))
 	k.api = kubeapi.Start(t, net.JoinHostPort(k.address, apiPort), k.allows)
 	t.Cleanup(func() {
-		for _, p := range k.pods {
+		for _, p := range k.placed {
 			if p.process != nil {
 				_ = p.process.Process.Kill()
+			}
+			if t.Failed() {
+				t.Logf("--- last lines of %s on %s ---\n%s", p.name, p.host, &p.log)
 			}
 		}
 	})
@@ -97,7 +101,7 @@ func (k *kubernetes) place(name string, template corev1.PodTemplateSpec) (*pod, 
 	}
 	p := &pod{cluster: k, name: name, host: k.hosts[0], template: template}
 	k.hosts = k.hosts[1:]
-	k.pods[name] = p
+	k.pods[name], k.placed = p, append(k.placed, p)
 	return p, nil
 }
 
