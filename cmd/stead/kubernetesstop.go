@@ -104,10 +104,11 @@ func podNumber(pod string) (int, error) {
 	return number, nil
 }
 
-// awaitRestart waits until the node can stop without risk. A node that is down does not wait: others wait for it.
+// awaitRestart waits until the node can stop without risk. A node that is down does not wait: others wait for it. One that is
+// suspect does: it still serves its slots, and may only have missed heartbeats while a member restarted.
 func (n *nodeStop) awaitRestart(ctx context.Context) error {
 	known, err := n.Node(ctx, n.id)
-	if api.CodeOf(err) == api.CodeNodeUnknown || err == nil && known.Status != api.NodeUp {
+	if api.CodeOf(err) == api.CodeNodeUnknown || err == nil && known.Status == api.NodeDown {
 		return nil
 	}
 	return n.awaitSafe("", min(restartWaitMax, n.timeout))

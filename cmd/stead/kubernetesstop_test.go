@@ -31,6 +31,7 @@ func (f fixedSet) StatefulSet(context.Context, string) (set kubernetes.StatefulS
 
 // TestStopNode: a node leaves for good only if its StatefulSet no longer has its pod.
 func TestStopNode(t *testing.T) {
+	status := api.NodeUp
 	f := func(set fixedSet, id api.NodeID, want string) {
 		t.Helper()
 		var sent []string
@@ -44,7 +45,7 @@ func TestStopNode(t *testing.T) {
 			})
 		}
 		ago := api.Duration(0)
-		node := api.Node{Registration: api.Registration{ID: id}, Status: api.NodeUp, LastBeat: &ago, Draining: true}
+		node := api.Node{Registration: api.Registration{ID: id}, Status: status, LastBeat: &ago, Draining: true}
 		feed := fakeFeed(34)
 		feed.Slots = nil
 		mux.HandleFunc("POST /v1/nodes/{id}/drain", func(w http.ResponseWriter, _ *http.Request) {
@@ -85,6 +86,10 @@ func TestStopNode(t *testing.T) {
 	f(fixedSet{replicas: 1}, "shop-node-0", "")
 	f(fixedSet{err: kubernetes.ErrNotFound}, "shop-node-2", "")
 	f(fixedSet{err: errors.New("forbidden")}, "shop-node-9", "wait")
+	status = api.NodeSuspect
+	f(fixedSet{replicas: 3}, "shop-node-2", "wait")
+	status = api.NodeDown
+	f(fixedSet{replicas: 3}, "shop-node-2", "")
 	if err := (&nodeStop{id: "n"}).run(t.Context()); err == nil || !errors.As(err, new(usageError)) {
 		t.Errorf("an id without a number: %v", err)
 	}
