@@ -111,21 +111,34 @@ func (k *kubernetes) create(ctx context.Context, name, service string, template 
 	if err != nil {
 		return nil, err
 	}
-	publish := func() {
-		k.names.Set(fmt.Sprintf("%s.%s.%s.svc.%s", name, service, kubeapi.Namespace, domain), p.address())
-	}
 	early := service != "" && k.current().services[service].Spec.PublishNotReadyAddresses
 	if early {
-		publish()
+		k.publish(p, service)
 	}
 	if err := p.start(ctx); err != nil {
 		return nil, err
 	}
 	err = p.awaitReady(ctx)
 	if service != "" && !early {
-		publish()
+		k.publish(p, service)
 	}
 	return p, err
+}
+
+// publish gives a pod its DNS name, and adds its address to those of its headless Service.
+func (k *kubernetes) publish(p *pod, service string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	p.service = service
+	var addresses []string
+	for _, other := range k.pods {
+		if other.service == service {
+			addresses = append(addresses, other.address())
+		}
+	}
+	name := fmt.Sprintf("%s.%s.svc.%s", service, kubeapi.Namespace, domain)
+	k.names.Set(name, addresses...)
+	k.names.Set(p.name+"."+name, p.address())
 }
 
 // install does what the controllers do with a new chart: they start everything at once.

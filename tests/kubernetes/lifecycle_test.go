@@ -3,12 +3,12 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -120,23 +120,35 @@ func replaceOwnService(t *testing.T, service ...string) {
 		running, ctx := errgroup.WithContext(ctx)
 		chart := mustRender(t, append(values, "control.replicas=3")...)
 		running.Go(func() error { return k.upgrade(ctx, chart) })
-		for _, member := range []string{"stead-control-1", "stead-control-2"} {
-			output, err := k.exec(ctx, "members", "add", member)
-			for isKilled(err) && ctx.Err() == nil { // the pod in which it runs is replaced, too: people run it again
-				time.Sleep(time.Second)
-				output, err = k.exec(ctx, "members", "add", member)
-			}
-			if err != nil {
-				return fmt.Errorf("stead members add: %w: %s", err, output)
-			}
-		}
+		running.Go(func() error { return k.addMembers(ctx) })
 		return running.Wait()
 	})
 }
 
-func isKilled(err error) bool {
-	var ended *exec.ExitError
-	return errors.As(err, &ended) && !ended.Exited()
+// TestFirstMemberIsAway: nodes that began with one member reach those that were added, also before their own pods are replaced.
+func TestFirstMemberIsAway(t *testing.T) {
+	needHelm(t)
+	cluster.Binary(t)
+	if !hosts.IsolateTest(t) {
+		return
+	}
+	values := []string{"control.replicas=1", "nodes.replicas=2", "proxies.replicas=1", "tls.enabled=false", "cluster.slots=256"}
+	k := newKubernetes(t, mustRender(t, values...))
+	ctx, cancel := context.WithTimeout(t.Context(), sceneTimeout)
+	defer cancel()
+	if err := k.install(ctx); err != nil {
+		t.Fatal(err)
+	}
+	members := mustRender(t, append(values, "control.replicas=3")...).statefulSets["stead-control"]
+	var running errgroup.Group
+	running.Go(func() error { return k.createNumbers(ctx, members, 1, 3) })
+	if err := errors.Join(k.addMembers(ctx), running.Wait(), k.podNamed("stead-control-0").delete(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	p := k.podNamed("stead-control-1")
+	if output, err := p.running.exec(ctx, p.process.Process, "stead", "nodes", "wait", "stead-node-0", "--timeout", "30s"); err != nil {
+		t.Errorf("stead nodes wait: %v: %s", err, output)
+	}
 }
 
 // TestNextWaits: a pod is ready long before its node has copies of all slots. The next one waits for that before it ends. Here the
@@ -180,10 +192,29 @@ func mustRender(t *testing.T, values ...string) *rendered {
 	return chart
 }
 
-// exec runs a command as people do: kubectl exec stead-control-0 -- stead ...
-func (k *kubernetes) exec(ctx context.Context, args ...string) (string, error) {
-	p := k.podNamed("stead-control-0")
-	return p.running.exec(ctx, p.process.Process, append([]string{"stead"}, args...)...)
+// exec runs a command as people do: kubectl exec stead-control-0 -- stead ... If the pod is replaced meanwhile, they run it again.
+func (k *kubernetes) exec(ctx context.Context, args ...string) (output string, err error) {
+	timedOut := wait.Poll(ctx, func() error {
+		p := k.podNamed("stead-control-0")
+		if !p.ready.Load() {
+			return fmt.Errorf("%s is not ready", p.name)
+		}
+		if output, err = p.running.exec(ctx, p.process.Process, append([]string{"stead"}, args...)...); p.stopping.Load() {
+			return err
+		}
+		return nil
+	})
+	return output, cmp.Or(timedOut, err)
+}
+
+// addMembers gives the second and the third member a vote.
+func (k *kubernetes) addMembers(ctx context.Context) error {
+	for _, member := range []string{"stead-control-1", "stead-control-2"} {
+		if output, err := k.exec(ctx, "members", "add", member); err != nil {
+			return fmt.Errorf("stead members add: %w: %s", err, output)
+		}
+	}
+	return nil
 }
 
 // awaitProxies waits until a number of proxies have the current ring. They are ready with any ring, also one without nodes.

@@ -28,6 +28,7 @@ type pod struct {
 	name     string
 	host     string
 	template corev1.PodTemplateSpec
+	service  string // that has published its address; kubernetes.mu guards it
 
 	running  container
 	process  *exec.Cmd

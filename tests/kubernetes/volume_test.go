@@ -69,7 +69,7 @@ type tail struct {
 	end []byte
 }
 
-const tailMax = 8 << 10
+const tailMax = 16 << 10
 
 func (l *tail) Write(p []byte) (int, error) {
 	l.mu.Lock()

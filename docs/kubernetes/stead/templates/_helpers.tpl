@@ -51,6 +51,15 @@ $(POD_NAME).{{ include "stead.name" (index . 0) }}-{{ index . 1 }}.{{ (index . 0
 {{- end -}}
 {{- end }}
 
+{{/* Where nodes and proxies find the members. Those that begin with one member also get its Service, which leads to members that are
+added later. Otherwise they would count as down while the first member's pod is replaced. */}}
+{{- define "stead.control" -}}
+{{ include "stead.members" . }}
+{{- if eq (int .Values.control.replicas) 1 -}}
+,{{ include "stead.name" . }}-control.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:7400
+{{- end -}}
+{{- end }}
+
 {{/* What all pods have in common. */}}
 {{- define "stead.pod" -}}
 {{- $root := index . 0 -}}

@@ -185,7 +185,7 @@ spec:
             {{- include "stead.podNameVariable" . | nindent 12 }}
             # These are also for the preStop hook.
             - {name: STEAD_ID, value: $(POD_NAME)}
-            - {name: STEAD_CONTROL, value: "{{ include "stead.members" . }}"}
+            - {name: STEAD_CONTROL, value: "{{ include "stead.control" . }}"}
             - name: STEAD_ZONE # empty before Kubernetes 1.35
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}

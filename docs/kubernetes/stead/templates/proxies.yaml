@@ -90,7 +90,7 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
-            - {name: STEAD_CONTROL, value: "{{ include "stead.members" . }}"}
+            - {name: STEAD_CONTROL, value: "{{ include "stead.control" . }}"}
             {{- include "stead.tlsVariables" (list . "proxy" "/etc/stead/tls") | nindent 12 }}
           ports:
             - {name: clients, containerPort: 8080}
