@@ -31,7 +31,7 @@ func TestConsoleOfJobs(t *testing.T) {
 
 	reader := address(transport.RoleReader)
 	page.Go(reader)
-	page.Await("bob (reader)")
+	page.Await("bob (reader)", " warning") // until then, the doctor's line ends with … as buttons do
 	without := func(texts ...string) {
 		t.Helper()
 		page.Await(texts...)

@@ -225,6 +225,12 @@ func testErase(t *testing.T, mode string) {
 	if mode == "per-key" {
 		erased.setAside(mode, former, slot)
 		erased.mustHave(former, nil, "data/set-aside", "data/keys")
+	} else if mode == "sqlite" { // a node removes a former key's database after some seconds, unless it is open
+		database, err := os.Open(filepath.Join(c.dirs[former], "app", erased.key+".db"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer database.Close()
 	}
 
 	stead(t, c.Cluster, "nodes", "drain", string(former))
@@ -233,7 +239,7 @@ func testErase(t *testing.T, mode string) {
 	if mode == "sqlite" {
 		erased.setAside(mode, down, slot)
 		erased.mustHave(down, nil, "data/set-aside")
-		erased.mustHave(former, nil, "app/"+erased.key+".db") // its service has the file open
+		erased.mustHave(former, nil, "app/"+erased.key+".db")
 		erased.mustHave(primary, nil, "app/"+erased.key+".db", "app/files")
 	}
 	c.nodes[down].Kill()
