@@ -78,7 +78,7 @@ GO_TEST = go test -json -tags stops -p 4 -count=1 -vet=off $(WATCHED) -timeout 3
 # If no test of a package begins or ends for this long, those that run have failed. Some tests with processes first compile a release.
 HANG_TIME = 5m
 stress test-processes test-programs test-state: HANG_TIME = 10m
-e2e test-release: HANG_TIME = 15m
+test-release: HANG_TIME = 15m
 WATCHED = -exec "'$(CURDIR)/bin/watchdog' $(HANG_TIME)"
 
 ifdef RACE
@@ -138,23 +138,15 @@ api/js/node_modules: api/js/package-lock.json
 
 # Four at a time of those that call t.Parallel, for they mostly wait.
 GO_E2E = go test -json -tags e2e -count=1 $(WATCHED) -timeout 30m -p 1 -parallel 4
-# These run before the others. The first compiles a release and unpacks Debian, which can stall others for longer than a proxy repeats a
-# request. In the second, an earlier node has 15 s to hand over 2,700 slots: that takes both cores for 5 s. The third counts work
-# for each request, to which timers add if requests are slow.
-ALONE := BinaryNeedsOnlyDebian|Upgrade
-COUNTING := Budgets
 # Only test-install runs these, which take four minutes together.
 LONG_INSTALL := SetupLosesItsOnlyMember|SetupUpgrade
-NOT_BESIDE := '^Test($(ALONE)|$(LONG_INSTALL))$$'
 
+# One target at a time: test-processes alone keeps two cores busy. Beside it, other clusters miss heartbeats and deadlines.
 e2e: export STEAD_TEST_BINARY := $(CURDIR)/bin/e2e/stead
-e2e: watchdog ## the tests that run real binaries: the next four targets side by side, then damage-sample
+e2e: watchdog ## the tests that run real binaries: the next four targets, then damage-sample
 	@go build -ldflags=-w -o "$$STEAD_TEST_BINARY" ./cmd/stead
-	@set -o pipefail; $(GO_E2E) -run '^Test($(ALONE))$$' ./tests/install | $(REPORT)
-	@set -o pipefail; $(GO_E2E) -run '^Test$(COUNTING)$$' ./tests/e2e | $(REPORT)
-	@rm -f bin/test-errors; $(MAKE) --no-print-directory --keep-going --jobs 3 test-processes test-programs test-release test-state \
-		RELEASE_FLAGS='-skip $$(NOT_BESIDE)' PROCESSES_FLAGS='-skip "^Test$(COUNTING)$$$$"' || { cat bin/test-errors; exit 1; }
-	@$(MAKE) --no-print-directory damage-sample
+	@rm -f bin/test-errors; $(MAKE) --no-print-directory --keep-going --jobs 1 test-processes test-release test-state test-programs damage-sample \
+		RELEASE_FLAGS='-skip "^Test($(LONG_INSTALL))$$$$"' || { cat bin/test-errors; exit 1; }
 
 test-processes: watchdog ## clusters of real processes: kill -9, restarts, real input, the examples of the docs
 	@set -o pipefail; $(GO_E2E) $(PROCESSES_FLAGS) ./tests/e2e | $(REPORT)
@@ -162,8 +154,7 @@ test-processes: watchdog ## clusters of real processes: kill -9, restarts, real 
 test-release: watchdog ## units, kubernetes and test-install: root on Linux
 	@set -o pipefail; $(GO_E2E) $(RELEASE_FLAGS) ./tests/install ./tests/kubernetes ./tests/units | $(REPORT)
 
-# It waits for test-release if both are asked for: three long parts at once would overload two cores.
-test-state: watchdog | $(filter test-release,$(MAKECMDGOALS)) ## today's binary on the files of each release, and a service beside its twin
+test-state: watchdog ## today's binary on the files of each release, and a service beside its twin
 	@set -o pipefail; $(GO_TEST) $(if $(RACE),-race) $(STATE_TESTS) | $(REPORT)
 
 test-programs: watchdog ## Fossil and DokuWiki behind sidecars
