@@ -149,7 +149,7 @@ e2e: watchdog ## the tests that run real binaries: the next four targets, then d
 		RELEASE_FLAGS='-skip "^Test($(LONG_INSTALL))$$$$"' || { cat bin/test-errors; exit 1; }
 
 test-processes: watchdog ## clusters of real processes: kill -9, restarts, real input, the examples of the docs
-	@set -o pipefail; $(GO_E2E) $(PROCESSES_FLAGS) ./tests/e2e | $(REPORT)
+	@set -o pipefail; $(GO_E2E) ./tests/e2e | $(REPORT)
 
 test-release: watchdog ## units, kubernetes and test-install: root on Linux
 	@set -o pipefail; $(GO_E2E) $(RELEASE_FLAGS) ./tests/install ./tests/kubernetes ./tests/units | $(REPORT)
