@@ -87,6 +87,15 @@ func (p *program) awaitEnd(limit time.Duration) {
 	}
 }
 
+// awaitStatus waits until the reaper has reported a program that is known to be ending.
+func (a *activation) awaitStatus() {
+	select {
+	case <-a.program.Ended():
+	case <-a.hurried.Done():
+	case <-time.After(endTimeout):
+	}
+}
+
 func (k *Keeper) newRun() string {
 	_ = safedir.Trusted.Mkdir(filepath.Join(k.config.DataDir, runDir), 0o700) // it may have vanished
 	return filepath.Join(k.config.DataDir, runDir, strconv.FormatUint(k.runs.Add(1), 10))

@@ -61,7 +61,7 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	a.watch()
 	a.finishRequests()
 	if failed := a.failure.Load(); failed != nil && errors.Is(failed.error, errCrashed) {
-		a.program.awaitEnd(endTimeout) // a cut can notice the crash before the reaper reports it
+		a.awaitStatus() // a cut can notice the crash before the reaper reports it
 	}
 	hasCrashed := a.program.HasEnded() && !a.program.hasEndedWell() && (a.failure.Load() == nil || errors.Is(a.failure.Load().error, errCrashed))
 	if hasCrashed {

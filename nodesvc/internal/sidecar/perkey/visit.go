@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// endDelay is how far apart the end of a program and that of its connections are mostly noticed.
+	// endDelay is the usual time between the end of a program and the end of its connections, in either order.
 	endDelay = 100 * time.Millisecond
 	// endTimeout is how long to wait for the status of a program that is known to be ending. Its reaper may wait long for a busy CPU.
 	endTimeout = 5 * time.Second
@@ -234,7 +234,7 @@ func (v *visit) Head(status int, _ http.Header) int {
 func (v *visit) Settle([]byte) error {
 	a := v.activation
 	if v.status == 0 && v.request.HTTP.Context().Err() == nil && a.program.IsEnding() {
-		a.program.awaitEnd(endTimeout) // so that no cut takes half a file from a program that has crashed
+		a.awaitStatus() // so that no cut takes half a file from a program that has crashed
 	}
 	isReplicated, err := v.cut()
 	if err == nil && !isReplicated {
