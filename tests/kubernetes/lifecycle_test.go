@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -196,15 +197,20 @@ func mustRender(t *testing.T, values ...string) *rendered {
 func (k *kubernetes) exec(ctx context.Context, args ...string) (output string, err error) {
 	timedOut := wait.Poll(ctx, func() error {
 		p := k.podNamed("stead-control-0")
-		if !p.ready.Load() {
+		if !p.ready.Load() || p.stopping.Load() {
 			return fmt.Errorf("%s is not ready", p.name)
 		}
-		if output, err = p.running.exec(ctx, p.process.Process, append([]string{"stead"}, args...)...); p.stopping.Load() {
+		if output, err = p.running.exec(ctx, p.process.Process, append([]string{"stead"}, args...)...); isKilled(err) {
 			return err
 		}
 		return nil
 	})
 	return output, cmp.Or(timedOut, err)
+}
+
+func isKilled(err error) bool {
+	var ended *exec.ExitError
+	return errors.As(err, &ended) && !ended.Exited()
 }
 
 // addMembers gives the second and the third member a vote.
