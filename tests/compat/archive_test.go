@@ -8,12 +8,14 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestArchiveOfRelease restores from the archive and the backup of a release, before and after a rotation of its key.
 func TestArchiveOfRelease(t *testing.T) {
 	t.Parallel()
-	for _, release := range recentReleases {
+	for _, release := range tier.Size(shortReleases, recentReleases) {
 		t.Run(release, func(t *testing.T) { testArchive(t, "testdata/"+release+"/sidecars/sqlite-stopped") })
 	}
 }
@@ -23,7 +25,9 @@ func testArchive(t *testing.T, name string) {
 	s := unpackSidecars(t, name)
 	s.startAll()
 	s.want.Alarms = nil // restores pause them
-	s.stead("cluster", "set", "level=12")
+	if get(t, s.control.address, "/v1/cluster")["level"].(float64) < 12 {
+		s.stead("cluster", "set", "level=12")
+	}
 	recorded, moment := maps.Clone(s.want.Lines), time.Now().Format(time.RFC3339Nano)
 	restores := func(when string, args ...string) {
 		t.Helper()
@@ -52,6 +56,9 @@ func testArchive(t *testing.T, name string) {
 // rebuild starts a cluster with empty directories, and fills it from the recorded archive.
 func (s *sidecars) rebuild() {
 	s.want.Alarms = nil
+	if s.want.Tenants != nil {
+		s.want.Tenants.Log = nil // a rebuild begins without logs
+	}
 	s.control = startControl(s.t, s.t.TempDir(), append(s.sealFlags(), "--state", "managed")...)
 	s.start("m1")
 	s.start("m2")

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -47,6 +48,17 @@ func checkNoBlobs(t *testing.T, dir string) {
 	t.Helper()
 	if found := blobDirs(dir, "*"); len(found) > 0 {
 		t.Errorf("below level %d, nodes have made %q", api.BlobsLevel, found)
+	}
+}
+
+// checkRecordedBlobs checks that a release has left blobs beside each of some databases.
+func checkRecordedBlobs(t *testing.T, dir string, databases ...string) {
+	t.Helper()
+	for _, database := range databases {
+		blobs, err := os.ReadDir(filepath.Join(dir, database, "blobs"))
+		if len(blobs) == 0 {
+			t.Errorf("%s has no blobs: %v", database, err)
+		}
 	}
 }
 

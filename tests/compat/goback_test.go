@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
@@ -9,11 +10,19 @@ import (
 
 const (
 	level11Release = "6ef90dd"
-	lastRelease    = "7ad4e89"
+	level12Release = "7ad4e89"
+	level13Release = "88799e3"
+	lastRelease    = level13Release
 )
 
 // recentReleases must read all that today's binary writes, until the cluster's level is raised above that of their recorded files.
-var recentReleases = []string{level11Release, lastRelease}
+var recentReleases = []string{level11Release, level12Release, level13Release}
+
+// shortReleases are the only ones that get all tests under -short. The binaries of the others are not built then.
+var shortReleases = []string{lastRelease}
+
+// releasesFrom returns a recent release and all later ones.
+func releasesFrom(first string) []string { return recentReleases[slices.Index(recentReleases, first):] }
 
 // goBack has a release take over. Its replicas must agree with each other and with the archive. goBack returns its binary.
 func goBack(t *testing.T, release string, end func(*cluster.Process), control, proxy server, nodes []*cluster.Process) string {

@@ -42,7 +42,7 @@ func unpack(t *testing.T, archive string) string {
 			return dir
 		}
 		if err == nil {
-			err = extract(filepath.Join(dir, filepath.FromSlash(header.Name)), header, entries)
+			err = extract(dir, header, entries)
 		}
 		if err != nil {
 			t.Fatalf("%s: %v", archive, err)
@@ -50,12 +50,16 @@ func unpack(t *testing.T, archive string) string {
 	}
 }
 
-func extract(path string, header *tar.Header, content io.Reader) error {
+func extract(dir string, header *tar.Header, content io.Reader) error {
+	path := filepath.Join(dir, filepath.FromSlash(header.Name))
 	if header.Typeflag == tar.TypeDir {
 		return os.MkdirAll(path, 0o700)
 	}
 	if header.Typeflag == tar.TypeSymlink {
 		return os.Symlink(header.Linkname, path)
+	}
+	if header.Typeflag == tar.TypeLink { // a blob that a log and a store share
+		return os.Link(filepath.Join(dir, filepath.FromSlash(header.Linkname)), path)
 	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, header.FileInfo().Mode().Perm())
 	if err != nil {

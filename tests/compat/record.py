@@ -11,6 +11,7 @@ import http.client
 import http.server
 import json
 import pathlib
+import string
 import subprocess
 import sys
 import tarfile
@@ -32,6 +33,10 @@ ARCHIVE = "file:///proc/self/cwd/archive"
 
 TIMEOUT = 30.0  # seconds
 
+# Large contents repeat this text, so that the recorded files compress well. Its length is odd, so that neighbouring pages differ.
+PATTERN = string.ascii_letters + string.digits + " .,"
+BLOB_REPEATS = (2 << 20) // len(PATTERN) + 1  # the key-value store makes a blob of 2 MiB or more
+
 NO_HEADERS: dict[str, str] = {}
 Write = tuple[str, str, dict[str, str], bytes]  # method, name below /kv/, headers, body
 
@@ -41,6 +46,7 @@ WRITES: list[Write] = [
     ("PUT", "%00%FF%2F%20", {"Content-Type": "application/octet-stream"}, bytes(range(256))),
     ("PUT", "k" * 200, {"Content-Type": "text/plain"}, b"a long key"),
     ("PUT", "long", NO_HEADERS, b"0123456789abcdef" * 1024),
+    ("PUT", "very-long", NO_HEADERS, PATTERN.encode() * BLOB_REPEATS),
     ("PUT", "replaced", NO_HEADERS, b"first"),
     ("PUT", "replaced", {"Content-Type": "application/json"}, b'{"second": true}'),
     ("PUT", "deleted", NO_HEADERS, b"soon gone"),
@@ -53,6 +59,8 @@ WRITES: list[Write] = [
     ("PUT", "late", {"Idempotency-Key": "create-late"}, b"in the log only"),
     ("PUT", "key-7", {"Idempotency-Key": "replace-7"}, b"another value"),
 ]
+# This write comes last, so that the logs still have its blob.
+LAST_WRITE: Write = ("PUT", "very-long-and-late", NO_HEADERS, PATTERN.encode() * BLOB_REPEATS)
 
 
 class Cluster:
@@ -80,7 +88,7 @@ class Cluster:
     def start_node(self, name: str) -> None:
         """Starts a node of the key-value store. Its ttl is long, so that nothing changes until the test starts it again."""
         self.start(name, "node", "--id", name, "--listen", NODES[name], "--control", CONTROL, "--zone", f"zone-{name}",
-                   "--ttl", "10m", "--stop-timeout", "2s", "--archive-key-file", "archive.key")
+                   "--ttl", "10m", "--stop-timeout", "2s", "--archive-key-file", "archive.key", "--log-bytes", str(4 << 30))
 
     def stop(self, name: str) -> None:
         """Stops a process as an operator does."""
@@ -133,6 +141,14 @@ def get(address: str, path: str) -> Any:
     return json.loads(body)
 
 
+def send(method: str, path: str, body: str = "") -> str:
+    """Sends a request that must succeed through the proxy."""
+    response, said = request(PROXY, method, path, {}, body.encode())
+    if response.status not in (200, 201):
+        raise RuntimeError(f"{method} {path}: {response.status} {said!r}")
+    return said.decode()
+
+
 def wait_for(what: str, reached: Callable[[], bool]) -> None:
     """Polls until a condition holds."""
     deadline = time.monotonic() + TIMEOUT
@@ -182,6 +198,8 @@ def read(names: set[str]) -> list[dict[str, Any]]:
         entry = {"path": f"/kv/{name}", "status": response.status}
         if response.status == 200:
             entry |= {"type": response.getheader("Content-Type", ""), "etag": response.getheader("ETag", ""), "value": encoded(value)}
+        if value == PATTERN.encode() * BLOB_REPEATS:
+            entry |= {"value": encoded(PATTERN.encode()), "repeats": BLOB_REPEATS}
         key = urllib.parse.urlencode({"key": urllib.parse.unquote_to_bytes(name)})
         entries.append(entry | {"route": get(PROXY_ADMIN, f"/v1/route?{key}")})
     return entries
@@ -231,6 +249,7 @@ def record(cluster: Cluster) -> dict[str, Any]:
     cluster.run("nodes", "maintenance", "n1", "--end")
     wait_for("the slots to settle", cluster.settled)
 
+    write([LAST_WRITE])
     cluster.run("snapshot", "save", str(cluster.root / "snapshot"))
     cluster.run("backup", "--out", str(cluster.root / "backup"))
     seen = {
@@ -241,7 +260,7 @@ def record(cluster: Cluster) -> dict[str, Any]:
         "versions": get(CONTROL, "/v1/ring/versions?limit=1000")["versions"],
         "webhook": {"url": f"http://{WEBHOOK}/events", "last": Webhook.last},
         "snapshot": json.loads(cluster.run("snapshot", "inspect", str(cluster.root / "snapshot"), "-o", "json")),
-        "entries": read({name for _, name, _, _ in WRITES}),
+        "entries": read({name for _, name, _, _ in (*WRITES, LAST_WRITE)}),
         "keyed": keyed,
     }
     # The control plane ends first, so that it marks no node as down.

@@ -1,5 +1,6 @@
 """What record_sidecars.py adds to a cluster of kind "deployed": releases, settings of keys, hosts, an erasure and a rotated archive key."""
 
+import hashlib
 import json
 import pathlib
 import secrets
@@ -7,7 +8,7 @@ import shutil
 import subprocess
 from typing import Any
 
-from record import CONTROL, PROXY, Cluster, get, request
+from record import CONTROL, PROXY, Cluster, get, request, send
 
 PROGRAM = pathlib.Path(__file__).resolve().parent / "testdata" / "program.py"
 SEAL_FLAGS = ["--seal-key", "seal.key"]
@@ -68,6 +69,13 @@ def write(cluster: Cluster) -> None:
     cluster.run("keys", "delete", "erased", "--erase", "--yes")
     keygen = [str(cluster.binary), "archive", "keygen", "archive.key", "--add", "-o", "json"]
     cluster.run("archive", "rotate", json.loads(subprocess.check_output(keygen, cwd=cluster.root))["key_id"])
+
+
+def write_noise(cluster: Cluster) -> str:
+    """Writes a file that a sidecar cannot compress, so that its log and its store share a blob. Returns the digest of the key's lines."""
+    cluster.run("keys", "create", "noise", "--program", "notes", "--release", "1")
+    lines = send("POST", "/noise/add", secrets.token_hex(132 << 10))
+    return hashlib.sha256(lines.encode()).hexdigest()
 
 
 def seen(cluster: Cluster) -> dict[str, Any]:

@@ -16,7 +16,8 @@ import urllib.parse
 from typing import Any
 
 import record_deployed
-from record import CONTROL, NODES, PROXY, PROXY_ADMIN, RAFT, Cluster, get, request, wait_for
+import record_tenants
+from record import CONTROL, NODES, PATTERN, PROXY, PROXY_ADMIN, RAFT, Cluster, get, send, wait_for
 
 SERVICE = pathlib.Path(__file__).resolve().parent / "testdata" / "service.py"
 SIDECARS = {"s1": NODES["n1"], "s2": NODES["n2"]}
@@ -24,6 +25,7 @@ SIDECARS = {"s1": NODES["n1"], "s2": NODES["n2"]}
 CLUSTERS = [("sqlite", "stopped"), ("memory", "stopped"), ("per-key", "stopped"),
             *[(kind, end) for kind in ("files", "deployed") for end in ("stopped", "killed")]]
 KEYS = [urllib.parse.quote(key) for key in (*[f"{habit}-{i}" for habit in ("open", "closed") for i in range(2)], "grüß dich", "k" * 200)]
+LARGE_REPEATS = (264 << 10) // len(PATTERN)  # a sidecar makes a blob of 256 KiB or more
 ALARMS: dict[str, tuple[str, dict[str, Any]]] = {  # by name: the key, and the alarm without its path
     "waiting": ("open-0", {"in": 9 * 365 * 86400, "body": "in nine years", "headers": {"Content-Type": "text/plain"}}),
     "paused": ("closed-0", {"body": "from the paused alarm"}),
@@ -48,14 +50,6 @@ def start_sidecar(cluster: Cluster, name: str, kind: str) -> None:
         flags = [*state[kind], "--upstream", f"127.0.0.1:{port}", *service, str(port), str(directory), kind]
     cluster.start(name, "sidecar", "--id", name, "--listen", SIDECARS[name], "--control", CONTROL, "--ttl", "10m", "--health", "",
                   "--archive-key-file", "archive.key", *flags)
-
-
-def send(method: str, path: str, body: str = "") -> str:
-    """Sends a request that must succeed through the proxy."""
-    response, said = request(PROXY, method, path, {}, body.encode())
-    if response.status not in (200, 201):
-        raise RuntimeError(f"{method} {path}: {response.status} {said!r}")
-    return said.decode()
 
 
 def write(cluster: Cluster) -> None:
@@ -88,14 +82,19 @@ def record(cluster: Cluster, kind: str, end: str) -> dict[str, Any]:
     cluster.enable_archive()
     write(cluster)
     keys, paths = KEYS, ["/v1/keys/limits", "/v1/jobs/1", "/v1/archive/history?key=open-1"]
+    seen: dict[str, Any] = {"kind": kind, "end": end}
     if deploys:
         record_deployed.write(cluster)
+        seen["tenants"] = record_tenants.record(cluster)
         keys, paths = [*keys, *record_deployed.KEYS], [*paths, "/v1/jobs/2", "/v1/keys/erased"]
+    if kind != "memory":  # such state is compressed first, and is then too small for a blob
+        send("POST", "/large/add", PATTERN * LARGE_REPEATS)
+        seen["large"] = {"text": PATTERN, "repeats": LARGE_REPEATS}
+    if deploys and end == "killed":  # only once, because it takes most of a megabyte
+        seen["noise"] = record_deployed.write_noise(cluster)
     cluster.run("archive", "drill", "--all")
     cluster.run("backup", "--out", str(cluster.root / "backup"))
-    seen = {
-        "kind": kind,
-        "end": end,
+    seen |= {
         "lines": {key: send("GET", f"/{key}/lines") for key in keys},
         "alarms": {name: {"key": key, "shown": get(PROXY, f"/.stead/alarms/{name}?key={key}")} for name, (key, _) in ALARMS.items()},
         "control": {path: get(CONTROL, path) for path in paths},

@@ -11,11 +11,13 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestSandboxAfterRelease moves the keys of a release without sandboxes into sandboxes, while s2 still runs that release.
 func TestSandboxAfterRelease(t *testing.T) {
+	tier.Long(t)
 	if _, err := exec.LookPath("bwrap"); err != nil {
 		t.Skip("bubblewrap is not installed")
 	}

@@ -3,6 +3,8 @@
 package compat
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"maps"
 	"net"
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -29,6 +32,12 @@ type sidecarsSeen struct {
 	} // by name
 	Control  map[string]object // responses of the control API, by path
 	Deployed *deployedSeen     // nil for the other kinds
+	Tenants  *tenantsSeen      // nil also below level 13
+	Large    *struct {
+		Text    string
+		Repeats int
+	} // the line of the key "large", which is in blobs; nil below level 13, and for state in memory
+	Noise string // SHA-256 of the lines of the key "noise", whose blob the logs and stores share; empty if there is no such key
 }
 
 // TestSidecars starts today's sidecars on the directories that those of each release left, and then a recent release again.
@@ -42,49 +51,71 @@ func TestSidecars(t *testing.T) {
 		t.Run(strings.TrimPrefix(name, "testdata/"), func(t *testing.T) {
 			t.Parallel()
 			s := unpackSidecars(t, name)
-			s.test()
-			if release := strings.Split(name, "/")[1]; slices.Contains(recentReleases, release) {
-				s.testGoingBack(release)
+			s.testStart()
+			if testing.Short() && s.release != lastRelease {
+				return
+			}
+			s.testUse()
+			if slices.Contains(recentReleases, s.release) {
+				s.testGoingBack()
 			}
 		})
 	}
 }
 
-// TestLargeFiles adds large rows and files to a key of each release, before and after the level is raised.
+// TestLargeFiles adds large rows and files to a key of each release without blobs, before and after the level is raised.
 func TestLargeFiles(t *testing.T) {
 	t.Parallel()
-	for release, kind := range map[string]string{"67d8b19": "sqlite", level11Release: "files", lastRelease: "per-key"} {
+	for release, kind := range map[string]string{"67d8b19": "sqlite", level11Release: "files", level12Release: "per-key"} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			s := unpackSidecars(t, "testdata/"+release+"/sidecars/"+kind+"-stopped")
 			s.startAll()
-			addLarge := func() {
-				line := string(largeContent())
-				s.request("POST", "/closed-1/add", line)
-				s.want.Lines["closed-1"] += line + "\n"
-			}
-			addLarge()
+			s.addLarge()
 			checkNoBlobs(t, s.dir)
-			if release == lastRelease {
+			if release == level12Release && !testing.Short() {
 				goBack(t, release, (*cluster.Process).Stop, s.control, s.proxy, s.running)
 				s.compare("after going back")
 				switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, s.control, s.proxy, s.running)
 			}
-			raiseLevel(t, s.control.address, s.dir, s.running, addLarge)
+			raiseLevel(t, s.control.address, s.dir, s.running, s.addLarge)
 			s.compare("with blobs")
 			s.checkNothingAside()
 		})
 	}
 }
 
+// TestBlobsGoBack has each release with blobs read those that today's binary writes.
+func TestBlobsGoBack(t *testing.T) {
+	t.Parallel()
+	forReleases(t, tier.Size(shortReleases, releasesFrom(level13Release)), "per-key-stopped", func(t *testing.T, s *sidecars) {
+		s.startAll()
+		s.addLarge()
+		goBack(t, s.release, (*cluster.Process).Stop, s.control, s.proxy, s.running)
+		s.compare("after going back")
+		s.checkNothingAside()
+	})
+}
+
 // TestNodesStartLate: the recorded nodes have been down for days. They keep their slots if they start some seconds after the members.
 func TestNodesStartLate(t *testing.T) {
 	t.Parallel()
-	s := unpackSidecars(t, "testdata/"+lastRelease+"/sidecars/sqlite-stopped")
-	control := startControl(t, filepath.Join(s.dir, "c1"))
-	lastChange := func() object { return get(t, control.address, "/v1/ring/changes")["changes"].([]any)[0].(object) }
-	if recorded := lastChange()["id"]; wait.Within(6*time.Second, func() bool { return lastChange()["id"] != recorded }) {
-		t.Errorf("before the nodes could start: %v", lastChange())
+	forReleases(t, tier.Size(shortReleases, releasesFrom(level12Release)), "sqlite-stopped", func(t *testing.T, s *sidecars) {
+		control := startControl(t, filepath.Join(s.dir, "c1"))
+		lastChange := func() object { return get(t, control.address, "/v1/ring/changes")["changes"].([]any)[0].(object) }
+		if recorded := lastChange()["id"]; wait.Within(6*time.Second, func() bool { return lastChange()["id"] != recorded }) {
+			t.Errorf("before the nodes could start: %v", lastChange())
+		}
+	})
+}
+
+// forReleases runs a subtest on one recorded cluster of each release.
+func forReleases(t *testing.T, releases []string, name string, test func(*testing.T, *sidecars)) {
+	for _, release := range releases {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			test(t, unpackSidecars(t, "testdata/"+release+"/sidecars/"+name))
+		})
 	}
 }
 
@@ -94,6 +125,7 @@ func unpackSidecars(t *testing.T, name string) *sidecars {
 		t.Fatal(err)
 	}
 	s := &sidecars{t: t, dir: unpack(t, name+".tar.gz"), service: []string{"--", cluster.Python(t), "-S", service}}
+	s.release = strings.Split(name, "/")[1]
 	s.archiveFlags = archiveFlags(t, s.dir)
 	text, err := os.ReadFile(name + ".json")
 	if err == nil {
@@ -102,13 +134,25 @@ func unpackSidecars(t *testing.T, name string) *sidecars {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if large := s.want.Large; large != nil {
+		s.want.Lines["large"] = strings.Repeat(large.Text, large.Repeats) + "\n"
+		checkRecordedBlobs(t, s.dir, "s1/state", "s2/state")
+	}
+	if s.want.Noise != "" {
+		checkRecordedBlobs(t, s.dir, "s1/log/log", "s2/log/log")
+	}
+	if s.want.Tenants != nil {
+		s.recordedAside = s.filesAside()
+	}
 	return s
 }
 
 // sidecars is a cluster on recorded directories.
 type sidecars struct {
 	t              *testing.T
+	release        string
 	dir            string
+	recordedAside  []string // the files that the release has kept
 	service        []string // the end of a sidecar's command line, without the service's arguments
 	archiveFlags   []string
 	control, proxy server
@@ -117,7 +161,8 @@ type sidecars struct {
 	want           sidecarsSeen
 }
 
-func (s *sidecars) test() {
+// testStart compares the cluster with what clients saw of the release.
+func (s *sidecars) testStart() {
 	var flags []string
 	if s.want.End == "stopped" { // otherwise the member's state is in its log
 		flags = frequentSnapshots
@@ -127,7 +172,14 @@ func (s *sidecars) test() {
 	for path, shown := range s.want.Control {
 		same(s.t, path, shown, get(s.t, s.control.address, path))
 	}
+	s.compareKept("after the start")
+	if s.want.Large != nil {
+		s.stead("slots", "check") // it reads the blobs of logs and followers, too
+	}
+}
 
+// testUse writes, stops each sidecar in turn, and restores the recorded backup.
+func (s *sidecars) testUse() {
 	recorded := maps.Clone(s.want.Lines)
 	s.addLines("today")
 	if s.archiveFlags != nil {
@@ -148,7 +200,7 @@ func (s *sidecars) test() {
 }
 
 // testGoingBack writes with today's binary, and has the release continue.
-func (s *sidecars) testGoingBack(release string) {
+func (s *sidecars) testGoingBack() {
 	backup := filepath.Join(s.t.TempDir(), "backup")
 	s.addLines("before going back")
 	s.stead("keys", "limit", "closed-1", "--rate", "1000/s")
@@ -157,8 +209,9 @@ func (s *sidecars) testGoingBack(release string) {
 	s.addLines("after the backup")
 
 	end := map[string]func(*cluster.Process){"stopped": (*cluster.Process).Stop, "killed": (*cluster.Process).Kill}[s.want.End]
-	released := goBack(s.t, release, end, s.control, s.proxy, s.running)
+	released := goBack(s.t, s.release, end, s.control, s.proxy, s.running)
 	s.compare("after going back")
+	s.compareKept("after going back")
 	limits, _ := get(s.t, s.control.address, "/v1/keys/limits")["keys"].([]any)
 	same(s.t, "the number of limits", 2, len(limits))
 	job := "/v1/jobs/2"
@@ -226,9 +279,9 @@ func (s *sidecars) serviceFlags(id string) []string {
 	return slices.Concat(state[s.want.Kind], []string{"--upstream", upstream}, s.service, []string{port, directory, s.want.Kind})
 }
 
-func (s *sidecars) stead(args ...string) {
+func (s *sidecars) stead(args ...string) []byte {
 	s.t.Helper()
-	stead(s.t, append(args, "--control", s.control.address)...)
+	return stead(s.t, append(args, "--control", s.control.address)...)
 }
 
 // addLines adds a line to every key.
@@ -239,10 +292,24 @@ func (s *sidecars) addLines(line string) {
 	}
 }
 
+// addLarge adds a line that is enough for a blob to one key.
+func (s *sidecars) addLarge() {
+	line := string(largeContent())
+	s.request("POST", "/closed-1/add", line)
+	s.want.Lines["closed-1"] += line + "\n"
+}
+
+func (s *sidecars) filesAside() []string {
+	files, _ := filepath.Glob(s.dir + "/s?/set-aside/*") // the pattern is valid
+	return files
+}
+
+// checkNothingAside checks that the nodes have set no file aside since the recording.
 func (s *sidecars) checkNothingAside() {
 	s.t.Helper()
-	if aside, _ := filepath.Glob(s.dir + "/s?/set-aside/*"); s.want.End == "stopped" && len(aside) > 0 {
-		s.t.Errorf("after an orderly stop, files were set aside: %q", aside)
+	aside := s.filesAside()
+	if s.want.End == "stopped" && !slices.Equal(aside, s.recordedAside) {
+		s.t.Errorf("after an orderly stop, files were set aside: %q, want %q", aside, s.recordedAside)
 	}
 }
 
@@ -279,8 +346,15 @@ func (s *sidecars) compare(when string) {
 			s.t.Errorf("%s, key %s has %d bytes %.500q, want %d bytes %.500q", when, key, len(got), got, len(lines), lines)
 		}
 	}
+	if s.want.Noise != "" {
+		sum := sha256.Sum256(s.request("GET", "/noise/lines", ""))
+		same(s.t, when+", digest of noise", s.want.Noise, hex.EncodeToString(sum[:]))
+	}
 	if s.want.Deployed != nil {
 		s.compareDeployed(when)
+	}
+	if s.want.Tenants != nil {
+		s.compareTenants(when)
 	}
 }
 

@@ -15,7 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -40,17 +42,19 @@ type expected struct {
 	Entries  []entry
 	Keyed    []keyedWrite
 
-	release string
+	release  string
+	goesBack bool // the release takes over at the end
 }
 
 // entry is what the key-value store has at a path.
 type entry struct {
-	Path   string
-	Status int
-	Type   string
-	ETag   string
-	Value  []byte
-	Route  struct {
+	Path    string
+	Status  int
+	Type    string
+	ETag    string
+	Value   []byte
+	Repeats int // if not 0, the recorded Value stands for so many copies of itself
+	Route   struct {
 		KeyHex   string `json:"key_hex"`
 		Slot     int
 		Epoch    int
@@ -80,8 +84,12 @@ func TestStoredFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := expected{release: filepath.Base(release)}
+		want.goesBack = slices.Contains(tier.Size(shortReleases, recentReleases), want.release)
 		if err := json.Unmarshal(text, &want); err != nil {
 			t.Fatal(err)
+		}
+		for i, e := range want.Entries {
+			want.Entries[i].Value = bytes.Repeat(e.Value, max(1, e.Repeats))
 		}
 		t.Run(want.release, func(t *testing.T) { // one at a time: all releases have recorded the same addresses
 			f := func(what string, test func(t *testing.T, dir string, want expected)) {
@@ -99,6 +107,9 @@ func TestStoredFiles(t *testing.T) {
 
 // testCluster starts a whole cluster, at other addresses than before.
 func testCluster(t *testing.T, dir string, want expected) {
+	if want.hasBlobs() {
+		checkRecordedBlobs(t, dir, "n1/kv", "n1/log/log", "n2/kv", "n2/log/log")
+	}
 	events := receiveEvents(t, want.Webhook.URL)
 	archive := archiveFlags(t, dir)
 	webhook := []string{"--webhook", want.Webhook.URL, "--webhook-key-file", filepath.Join(dir, "webhook.key")}
@@ -136,6 +147,9 @@ func testCluster(t *testing.T, dir string, want expected) {
 		awaitReplicas(t, control) // a drill leaves out slots that move
 		stead(t, "archive", "drill", "--all", "--control", control)
 	}
+	if want.hasBlobs() {
+		stead(t, "slots", "check", "--control", control) // it reads the blobs of logs and followers, too
+	}
 
 	overwrite(t, proxy.address, want.Entries[:10])
 	stead(t, "restore", filepath.Join(dir, "backup"), "--over", "--yes", "--control", control)
@@ -143,11 +157,15 @@ func testCluster(t *testing.T, dir string, want expected) {
 	restoreIntoNewCluster(t, dir, want)
 
 	want.Entries = append(want.Entries, putLarge(t, proxy.address, "/kv/large"))
-	checkNoBlobs(t, dir)
+	if !want.hasBlobs() {
+		checkNoBlobs(t, dir)
+	}
 	if slices.Contains(recentReleases, want.release) {
 		want.Entries = append(overwrite(t, proxy.address, want.Entries[:10]), want.Entries[10:]...)
 		want.Keyed = writeAfresh(t, proxy.address, want.Keyed, want.Entries[:10])
-		goBack(t, want.release, (*cluster.Process).Stop, member, proxy, nodes)
+		if want.goesBack {
+			goBack(t, want.release, (*cluster.Process).Stop, member, proxy, nodes)
+		}
 	} else {
 		raiseLevel(t, control, dir, nodes, func() { want.Entries[len(want.Entries)-1] = putLarge(t, proxy.address, "/kv/large") })
 	}
@@ -187,6 +205,8 @@ func restoreIntoNewCluster(t *testing.T, dir string, want expected) {
 	stead(t, "restore", filepath.Join(dir, "backup"), "--new-cluster", "--snapshot", filepath.Join(dir, "snapshot"), "--yes", "--control", control)
 	sameEntries(t, startProxy(t, t.TempDir(), control).address, want)
 }
+
+func (e expected) hasBlobs() bool { return e.Cluster["level"].(float64) >= api.BlobsLevel }
 
 // missedEvents are the ids of the events that the webhook had not taken yet, oldest first.
 func (e expected) missedEvents() (ids []string) {

@@ -10,12 +10,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // Commits whose binaries run together with today's.
 const (
 	previousRelease = "834d1e1" // the last one of FSM level 1; members are upgraded from it
-	lastRelease     = "7ad4e89"
+	lastRelease     = "88799e3"
+	level12Release  = "7ad4e89"
 	level11Release  = "6ef90dd"
 	fixedReplicas   = "b3fa09f" // the last one in which the number of replicas could not change
 )
@@ -26,6 +28,7 @@ func previousBinary(t *testing.T) string { t.Helper(); return cluster.BinaryOf(t
 // TestRollingUpgrade: under load, members of the previous release are replaced by new ones, one after the other.
 // Nothing acknowledged is lost, and the level can be raised only when all are new.
 func TestRollingUpgrade(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	old := previousBinary(t)
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 1, Nodes: 1, Binary: old})
@@ -64,11 +67,15 @@ func TestRollingUpgrade(t *testing.T) {
 // TestUpgradeAndBack: under load, each process of a release is replaced by today's, and then by that release's again, which finds
 // what a kill has left. The level stays as it is. Nothing acknowledged is lost.
 func TestUpgradeAndBack(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	for _, release := range []string{level11Release, lastRelease} {
+	for _, release := range []string{level11Release, level12Release} {
 		t.Run(release, func(t *testing.T) { testUpgradeAndBack(t, release) })
 	}
 }
+
+// TestUpgradeFromLastRelease is TestUpgradeAndBack for the last release.
+func TestUpgradeFromLastRelease(t *testing.T) { testUpgradeAndBack(t, lastRelease) }
 
 func testUpgradeAndBack(t *testing.T, release string) {
 	t.Parallel()

@@ -19,7 +19,7 @@ import (
 // It returns nil in the process that has only started the test's namespaces.
 func startForLosses(t *testing.T, count int, flags func() string) *laptop {
 	debian := debianRoot(t)
-	released(t)
+	cluster.Binary(t)
 	if !hosts.IsolateTest(t) {
 		return nil
 	}
@@ -160,13 +160,20 @@ func TestSetupLosesItsOnlyMember(t *testing.T) {
 
 // TestSetupUpgrade goes from the last release's package and its own stead setup to today's, back, and forward again, all under load.
 func TestSetupUpgrade(t *testing.T) {
-	const lastRelease = "7ad4e89d"
+	const lastRelease = "88799e3"
+	testSetupUpgrade(t, lastRelease, 13)
+}
+
+// TestSetupUpgradeFromLevel12 does the same with a release whose cluster must keep a lower level until the end.
+func TestSetupUpgradeFromLevel12(t *testing.T) { testSetupUpgrade(t, "7ad4e89", 12) }
+
+func testSetupUpgrade(t *testing.T, release string, level int) {
 	debian := debianRoot(t)
 	if !hosts.Isolated() {
 		packages := t.TempDir()
-		copyFile(t, cluster.BinaryOf(t, lastRelease), filepath.Join(packages, "earlier"))
-		pack(t, cluster.BinaryOf(t, lastRelease), filepath.Join(cluster.SourceOf(t, lastRelease, "docs/systemd"), "docs/systemd"), "0.0.9", filepath.Join(packages, earlierPackage))
-		pack(t, released(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
+		copyFile(t, cluster.BinaryOf(t, release), filepath.Join(packages, "earlier"))
+		pack(t, cluster.BinaryOf(t, release), filepath.Join(cluster.SourceOf(t, release, "docs/systemd"), "docs/systemd"), "0.0.9", filepath.Join(packages, earlierPackage))
+		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
 		t.Setenv(packagesVariable, packages)
 	}
 	if !hosts.IsolateTest(t) {
@@ -190,7 +197,7 @@ func TestSetupUpgrade(t *testing.T) {
 	l.refuses(t, "stead setup apply", "package for amd64: changes; UNDOES")
 	l.apply(t, "going back", "--yes")
 	l.machines[0].run(t, "cmp /proc/$(systemctl show --value -p MainPID stead-program@m1)/exe /usr/bin/stead && dpkg-query --show stead | grep 0.0.9")
-	l.run(t, "stead cluster show | grep -E '^level +12'")
+	l.run(t, fmt.Sprintf("stead cluster show | grep -E '^level +%d'", level))
 	l.edit(t, earlierPackage, todaysPackage)
 	l.apply(t, "upgrading again", "--yes")
 	l.run(t, "stead cluster set level=13")
@@ -200,8 +207,8 @@ func TestSetupUpgrade(t *testing.T) {
 	first.check(t, 1)
 }
 
-// askAnyProxy turns to the next machine if one refuses the connection, as clients do with the addresses of a name. The first upgrade restarts
-// each proxy, because it gets another group.
+// askAnyProxy turns to the next machine if one refuses the connection, as clients do with the addresses of a name. An upgrade from 7ad4e89
+// restarts each proxy, because it gets another group.
 func askAnyProxy(machine int, tenant, query string) (got string, err error) {
 	if got, err = askNotes(machine, tenant, query); errors.Is(err, syscall.ECONNREFUSED) {
 		return askNotes((machine+1)%machinesCount+1, tenant, query)

@@ -1,6 +1,7 @@
 """The program in the recorded releases: python3 program.py PORT DIRECTORY
 
-POST /{key}/add adds the body as a line. Every response begins with the key, the release and the variables, and then has all lines.
+POST /{key}/add adds the body as a line, and prints its start. Every response begins with the key, the release and the variables, and
+then has all lines.
 """
 
 import os
@@ -20,6 +21,7 @@ class Program(BaseHTTPRequestHandler):
         if self.path.endswith("/add"):
             with lines.open("ab") as file:
                 file.write(body + b"\n")
+            print("added a line", body.decode()[:40], flush=True)
         variables = [f"{name}={os.getenv(name, '')}" for name in ("STEAD_RELEASE", "GREETING", "PLAN", "SECRET")]
         about = " ".join([self.headers.get("Stead-Key", ""), pathlib.Path("version").read_text(), *variables])
         response = about.encode() + b"\n" + (lines.read_bytes() if lines.exists() else b"")
