@@ -52,7 +52,7 @@ func TestRedirects(t *testing.T) {
 func TestMessagesAndRedirectsNeedTheirLevel(t *testing.T) {
 	f := func(with, without Command) {
 		t.Helper()
-		if LevelOf(Origin{}, with) <= releasedLevel || LevelOf(Origin{}, without) > releasedLevel {
+		if LevelOf(Origin{}, with) < api.VisitorsLevel || LevelOf(Origin{}, without) >= api.VisitorsLevel {
 			t.Errorf("%T needs the wrong level", with)
 		}
 	}
