@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 const pageSize = 1024
@@ -99,7 +101,7 @@ func TestDamageIsFound(t *testing.T) {
 		use(t, path, len(entries))
 	}
 	pages := len(whole) / pageSize
-	for range 3000 {
+	for range tier.Size(300, 3000) {
 		f("bit", func(content []byte) []byte {
 			content[random.IntN(len(content))] ^= 1 << random.IntN(8)
 			return content
@@ -108,6 +110,12 @@ func TestDamageIsFound(t *testing.T) {
 	for page := range pages {
 		at := page * pageSize
 		f("head", func(content []byte) []byte { content[at+random.IntN(64)] ^= 1 << random.IntN(8); return content })
+		f("count", func(content []byte) []byte {
+			if count := order.Uint16(content[at+10:]); count > 1 {
+				order.PutUint16(content[at+10:], count-1)
+			}
+			return content
+		})
 		f("zeros", func(content []byte) []byte { clear(content[at : at+pageSize]); return content })
 		f("copy", func(content []byte) []byte {
 			copy(content[at:at+pageSize], whole[random.IntN(pages)*pageSize:])
@@ -122,7 +130,7 @@ func TestDamageIsFound(t *testing.T) {
 		f("cut", func(content []byte) []byte { return content[:at+random.IntN(pageSize)] })
 	}
 	t.Log(found)
-	for _, kind := range []string{"bit", "head", "zeros", "copy", "noise", "cut"} {
+	for _, kind := range []string{"bit", "head", "count", "zeros", "copy", "noise", "cut"} {
 		if found[kind] == 0 {
 			t.Errorf("no damage of the kind %q was found", kind)
 		}

@@ -187,6 +187,9 @@ func (p page) element(i int) (e element, err error) {
 	if key < uint64(p.contentStart()) || keySize == 0 || end > uint64(len(p.data)) {
 		return e, p.damaged("has an invalid element")
 	}
+	if i == 0 && key != uint64(p.contentStart()) { // bbolt writes the first key right after the last element
+		return e, p.damaged("has lost elements")
+	}
 	e.key, e.value = p.data[key:value], p.data[value:end]
 	return e, nil
 }
