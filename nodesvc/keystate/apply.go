@@ -49,7 +49,7 @@ func (a *applier) apply() error {
 	case changeComplete:
 		return a.complete(d)
 	default:
-		defer a.store.Reclaim()
+		defer a.reclaim(d.content.size() + d.staged.size())
 		return a.update(func(batch *slotstore.Batch) error {
 			deletePages(batch, d.content)
 			deletePages(batch, d.staged.content)
@@ -172,7 +172,7 @@ func (a *applier) patch(batch *slotstore.Batch, old content, id uint64) error {
 // applied again, and moves all of them again.
 func (a *applier) complete(d database) error {
 	if d.content.pageSize != d.staged.pageSize {
-		defer a.store.Reclaim()
+		defer a.reclaim(d.content.size())
 		return a.update(func(batch *slotstore.Batch) error {
 			deletePages(batch, d.content)
 			d = database{version: nextNumber(batch), content: d.staged.content}
@@ -185,7 +185,8 @@ func (a *applier) complete(d database) error {
 		return err
 	}
 	if moved >= moveBatch || d.staged.pageCount < d.content.pageCount {
-		defer a.store.Reclaim()
+		cutOff := max(0, d.content.size()-d.staged.size())
+		defer a.reclaim(int64(moved) + cutOff)
 	}
 	return a.update(func(batch *slotstore.Batch) error {
 		batch.DeleteCopies(pageKey(d.staged.id, 1), pageKey(d.staged.id+1, 0))

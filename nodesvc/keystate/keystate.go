@@ -18,6 +18,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
@@ -45,6 +46,8 @@ type Store struct {
 	free       freeCounts
 	totals     totals
 	isScratch  bool // see OpenScratch
+
+	unreclaimed atomic.Int64 // deleted bytes, see isReclaimDue
 
 	mu              sync.RWMutex
 	observers       []func(name Name, numbers []uint32)    // see OnApply

@@ -34,16 +34,15 @@ func (p *pageReader) read(number uint32, dst []byte) error {
 	if err := p.follow(number, step); err != nil {
 		return err
 	}
-	found, ok, err := p.cursor.Entry()
-	switch {
-	case err != nil:
-		return err
-	case !ok || numberOfPage(found.Key) != number:
+	if key, _, ok := p.cursor.Peek(); !ok || numberOfPage(key) != number {
 		clear(dst)
 		return nil
-	default:
-		return joinPage(found.Value, dst)
 	}
+	found, _, err := p.cursor.Entry()
+	if err != nil {
+		return err
+	}
+	return joinPage(found.Value, dst)
 }
 
 // follow moves the cursor to a page, or if there is none, to the one after it.
@@ -61,11 +60,11 @@ func (p *pageReader) follow(number uint32, step int64) (err error) {
 		}
 		return p.cursor.SeekBefore(pageKey(id, number+1))
 	}
-	now, ok, err := p.cursor.Entry()
-	if err != nil || !ok {
-		return err
+	key, _, ok := p.cursor.Peek()
+	if !ok {
+		return nil
 	}
-	switch at := numberOfPage(now.Key); {
+	switch at := numberOfPage(key); {
 	case step > 0 && at < number:
 		return p.cursor.Next()
 	case step < 0 && at > number:
