@@ -3,6 +3,7 @@ package keydir
 import (
 	"bytes"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -257,10 +258,12 @@ func (s *auditStep) comparePlain(wanted entry, info fs.FileInfo) (isDone bool, e
 		return false, err
 	}
 	defer content.Close()
+	part := span{s.file.offset, s.file.offset + audit.StepSize}
+	var sparse io.ReaderAt = sparseFile{file, holesIn(file, part, wanted.size)}
 	is, shouldBe := make([]byte, content.PageSize()), make([]byte, content.PageSize())
 	for ; s.file.offset < wanted.size && s.left > -pathCost; s.file.offset, s.left = s.file.offset+int64(len(is)), s.left-int64(len(is)) {
 		size := min(int64(len(is)), wanted.size-s.file.offset)
-		if err := errors.Join(readAt(file, is[:size], s.file.offset), content.ReadPage(uint32(s.file.offset/int64(len(is)))+1, shouldBe)); err != nil {
+		if err := errors.Join(readAt(sparse, is[:size], s.file.offset), content.ReadPage(uint32(s.file.offset/int64(len(is)))+1, shouldBe)); err != nil {
 			return false, err
 		}
 		if !bytes.Equal(is[:size], shouldBe[:size]) {

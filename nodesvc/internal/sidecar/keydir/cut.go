@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -117,8 +118,9 @@ type cut struct {
 type version struct {
 	entry    // of kind none: nothing
 	stamp    stamp
-	basePath string // of the stored entry whose pages it changes
-	doubt    string // why its difference from those pages may be no write
+	standing audit.Standing // unaudited, unless the file has only moved
+	basePath string         // of the stored entry whose pages it changes
+	doubt    string         // why its difference from those pages may be no write
 	// accept is called when the store has this version. It may be nil.
 	accept func()
 	// stageLate is nil once the commit has its pages, see growing.go.
@@ -306,7 +308,7 @@ func (c *cut) replicate() (isChanged bool, err error) {
 		if v.kind == kindNone {
 			delete(c.stamps.files, name)
 		} else {
-			isWritten = c.stamps.set(name, stamped{stamp: v.stamp, tag: v.tag}) && v.kind.hasContent() || isWritten
+			isWritten = c.stamps.set(name, stamped{stamp: v.stamp, tag: v.tag, standing: v.standing}) && v.kind.hasContent() || isWritten
 		}
 	}
 	if c.stamps.flush(); isWritten {

@@ -195,6 +195,7 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 			return false, nil
 		}
 	}
+	stopReadahead(file) // see holes
 	header := make([]byte, dbfile.HeaderSize)
 	if err := readAt(file, header, 0); err != nil {
 		return false, err

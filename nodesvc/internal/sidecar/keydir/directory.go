@@ -75,7 +75,12 @@ type Directory struct {
 func (h *Host) Place(slot api.Slot, key []byte) (*Directory, error) {
 	return h.open(slot, key, func(p *placement) error {
 		p.isWake = true
-		return p.run()
+		p.isRewake = h.wasComparedLately(key)
+		if err := p.run(); err != nil {
+			return err
+		}
+		p.noteComparison()
+		return nil
 	})
 }
 

@@ -31,6 +31,9 @@ func (s *survey) stagePlain(changes *plainChanges, earlier *version, base entry)
 		defer file.Close()
 		compared := slices.Clone(v.hashes)
 		changes.file = file
+		if len(changes.holes) > 0 {
+			stopReadahead(file)
+		}
 		if _, err := s.commit.Set(v.id, changes); err != nil {
 			return false
 		}

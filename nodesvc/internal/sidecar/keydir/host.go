@@ -63,15 +63,16 @@ type Config struct {
 
 // Host has what the directories of a node share.
 type Host struct {
-	config  Config
-	watches *dirwatch.Set
-	seed    maphash.Seed
-	boot    string
-	running sync.WaitGroup
-	gone    map[api.Slot]bool // at the last Sweep
-	opened  sync.Map          // key → its *Directory
-	marks   sync.Map          // key → map[string]dbfile.Mark: where the logs were that a service has kept open while the key sleeps
-	copies  sync.Map          // key → *copies
+	config   Config
+	watches  *dirwatch.Set
+	seed     maphash.Seed
+	boot     string
+	running  sync.WaitGroup
+	gone     map[api.Slot]bool // at the last Sweep
+	opened   sync.Map          // key → its *Directory
+	marks    sync.Map          // key → map[string]dbfile.Mark: where the logs were that a service has kept open while the key sleeps
+	copies   sync.Map          // key → *copies
+	compared sync.Map          // key → time.Time, see rewake.go
 
 	watchesMax     int         // of a key that has a program; 0: there is no limit
 	stampsMappings func() bool // whether files can rest, see writer.go

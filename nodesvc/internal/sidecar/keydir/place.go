@@ -70,10 +70,12 @@ type placement struct {
 	removed    map[string]bool        // files that had bytes
 	isChanged  bool
 	isWake     bool            // a program is about to use the files
+	isRewake   bool            // and its key was compared as a whole lately
 	isRemoval  bool            // the files go, so no audit follows
 	cancelled  <-chan struct{} // once it is closed, no file compares as equal
 
 	verified   int64 // bytes, see mayDefer
+	sampled    int64 // bytes, see passesSample
 	unverified map[string]bool
 	missed     []string // databases that may have a write which the capture has missed
 }
@@ -117,6 +119,7 @@ func (p *placement) checkWanted() error {
 
 // Clean removes from a key's directory whatever differs from the store.
 func (h *Host) Clean(slot api.Slot, key []byte, leftovers Leftovers) error {
+	h.forgetComparison(key) // a damaged file may have ended the program
 	p, err := h.newPlacement(slot, key, leftovers)
 	if err != nil {
 		return err
@@ -158,6 +161,7 @@ func (p *placement) removeIf(isSafe bool) error {
 			return err
 		}
 	}
+	p.host.forgetComparison(p.key)
 	return p.host.config.Trash.Discard(safedir.Trusted, p.base, p.key)
 }
 
@@ -371,10 +375,15 @@ func (p *placement) examineFile(name string, info fs.FileInfo, wanted entry) err
 
 // mayTrust reports whether a file whose stamp fits need not be compared.
 func (p *placement) mayTrust(wanted entry, known stamped) bool {
-	if p.isWake {
-		return p.mayDefer(wanted, known)
+	isAudited := known.standing == audit.Audited
+	switch {
+	case !p.isWake:
+		return isAudited || !p.isRemoval || p.leftovers.Discard
+	case p.mayDefer(wanted, known):
+		return true
+	default:
+		return p.isRewake && isAudited && p.passesSample(wanted)
 	}
-	return known.standing == audit.Audited || !p.isRemoval || p.leftovers.Discard
 }
 
 // judgeDifference reports whether a file wins that differs although its stamp fits. Otherwise it says in loss why it does not.

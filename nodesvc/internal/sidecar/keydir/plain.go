@@ -56,6 +56,10 @@ func (s *survey) readPlain(name string, found sighting) error {
 	if s.rests(name, stampOf(info), m) {
 		return s.followResting(name, file)
 	}
+	if s.hasOnlyMoved(name, file, info) {
+		s.addMoved(name, info)
+		return nil
+	}
 	if !isTouched {
 		if isOpen, err := hasWriter(file); err != nil || !isOpen && s.isAsStored(file, before, m) {
 			return err
@@ -116,7 +120,7 @@ func (v *version) repeats(earlier *version) bool {
 
 // plainChanges are the pages in which a file differs from the store. It implements keystate.Changes.
 type plainChanges struct {
-	file    *os.File
+	sparseFile
 	version *version
 	seed    maphash.Seed
 	skipped int // pages at its beginning that were not read, and have no hashes
@@ -129,7 +133,7 @@ type plainChanges struct {
 
 // comparePlain reads a file, and sets the hashes of its version.
 func (s *survey) comparePlain(file *os.File, v *version, base entry, m mark) (*plainChanges, error) {
-	c := &plainChanges{file: file, version: v, seed: s.host.seed, numbers: []uint32{}}
+	c := &plainChanges{sparseFile: sparseFile{file: file}, version: v, seed: s.host.seed, numbers: []uint32{}}
 	isAppendOnly := s.host.config.AppendOnly.have(v.path) && s.continues(v, base)
 	var stored []uint64
 	var err error
@@ -145,9 +149,11 @@ func (s *survey) comparePlain(file *os.File, v *version, base entry, m mark) (*p
 	v.isOverwritten = v.size < base.size || base.kind == kindDatabase
 	buffer := buffers.Get().(*[readSize]byte)
 	defer buffers.Put(buffer)
-	for at := int64(c.skipped+len(v.hashes)) * pageSize; at < v.size; {
+	first := int64(c.skipped+len(v.hashes)) * pageSize
+	c.holes = holesIn(file, span{first, v.size}, v.size)
+	for at := first; at < v.size; {
 		chunk := buffer[:min(readSize, v.size-at)]
-		if err := cmp.Or(s.checkWanted(), readAt(file, chunk, at)); err != nil {
+		if err := cmp.Or(s.checkWanted(), readAt(c, chunk, at)); err != nil {
 			return nil, err
 		}
 		for page := range slices.Chunk(chunk, pageSize) {
@@ -176,7 +182,7 @@ func (c *cut) continues(v *version, base entry) bool {
 }
 
 // readAt fills a buffer, with zeros if the file has shrunk. An event follows then.
-func readAt(file *os.File, buffer []byte, at int64) error {
+func readAt(file io.ReaderAt, buffer []byte, at int64) error {
 	n, err := file.ReadAt(buffer, at)
 	if clear(buffer[n:]); err == io.EOF {
 		return nil
@@ -229,12 +235,12 @@ func (c *plainChanges) ReadPage(number uint32, dst []byte) error {
 	clear(dst[len(page):])
 	var err error
 	if number != c.next || c.version.size-at < readSize {
-		c.ahead, err = nil, readAt(c.file, page, at)
+		c.ahead, err = nil, readAt(c, page, at)
 	} else {
 		if len(c.ahead) == 0 {
 			c.buffer = slices.Grow(c.buffer, readSize)
 			c.ahead = c.buffer[:readSize]
-			err = readAt(c.file, c.ahead, at)
+			err = readAt(c, c.ahead, at)
 		}
 		c.ahead = c.ahead[copy(page, c.ahead):]
 	}

@@ -69,3 +69,31 @@ func stampsMappings(dir string) bool {
 	info, statErr := file.Stat()
 	return err == nil && statErr == nil && info.ModTime().Nanosecond() != 0 // it is no longer 1970, and times are fine
 }
+
+// reportsHoles reports whether a file system is known to count all writes as data, also those that are not on the disk yet. One that
+// missed some would have zeros replicated in their place.
+func reportsHoles(file *os.File) bool {
+	var system unix.Statfs_t
+	if unix.Fstatfs(int(file.Fd()), &system) != nil {
+		return false
+	}
+	return system.Type == unix.EXT4_SUPER_MAGIC || system.Type == unix.XFS_SUPER_MAGIC || system.Type == unix.TMPFS_MAGIC
+}
+
+// firstHole returns the first hole in a part of a file. After an error there is none, so the rest is read.
+func firstHole(file *os.File, part span) (hole span, exists bool) {
+	from, err := unix.Seek(int(file.Fd()), part.from, unix.SEEK_HOLE)
+	if err != nil || from >= part.to {
+		return span{}, false
+	}
+	to, err := unix.Seek(int(file.Fd()), from, unix.SEEK_DATA)
+	if err == unix.ENXIO { // no data follows
+		return span{from, part.to}, true
+	}
+	return span{from, min(to, part.to)}, err == nil && to > from
+}
+
+// stopReadahead keeps the reads of this descriptor from bringing more of the file into the page cache.
+func stopReadahead(file *os.File) {
+	_ = unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_RANDOM) // otherwise later cuts read more
+}

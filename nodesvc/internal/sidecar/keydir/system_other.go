@@ -19,3 +19,7 @@ func isLocked(*os.File) bool           { return false }
 func hasWriter(*os.File) (bool, error) { return true, nil }
 func syncData(*os.File) error          { return nil }
 func stampsMappings(string) bool       { return false }
+
+func reportsHoles(*os.File) bool            { return false }
+func firstHole(*os.File, span) (span, bool) { return span{}, false }
+func stopReadahead(*os.File)                {}

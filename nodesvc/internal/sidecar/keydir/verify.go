@@ -14,7 +14,7 @@ import (
 )
 
 // A wake compares each file with the store, whatever its stamp says. Only once it has read eagerMax bytes, it leaves old plain files
-// to the cut that follows their first use: see isAsStored. Each file counts as costMin at least.
+// to the cut that follows their first use: see isAsStored. Each file counts as costMin at least. A repeated wake does less: see rewake.go.
 const (
 	eagerMax = 64 << 20
 	costMin  = 32 << 10
@@ -85,18 +85,24 @@ func (p *placement) isComparable(name string, suffixes []string) bool {
 }
 
 // hasBytes is isEqual for a file that has no log or journal beside it.
-func (p *placement) hasBytes(wanted entry) bool {
+func (p *placement) hasBytes(wanted entry) bool { return p.hasBeginning(wanted, wanted.size) }
+
+// hasBeginning reports whether such a file has the size of an entry, and so many of its first bytes.
+func (p *placement) hasBeginning(wanted entry, size int64) bool {
 	file, err := p.root.Open(wanted.path)
 	if err != nil {
 		return false
 	}
 	defer file.Close()
-	rest := bufio.NewReaderSize(file, int(min(wanted.size+1, readSize)))
-	if writeContent(&comparer{from: rest, hasHeader: wanted.kind == kindDatabase, cancelled: p.cancelled}, p.stored.files, wanted) != nil {
+	content := io.NewSectionReader(sparseFile{file, holesIn(file, span{0, size}, wanted.size)}, 0, size)
+	buffered := bufio.NewReaderSize(content, int(min(size, readSize)))
+	beginning := wanted
+	beginning.size = size
+	if writeContent(&comparer{from: buffered, hasHeader: wanted.kind == kindDatabase, cancelled: p.cancelled}, p.stored.files, beginning) != nil {
 		return false
 	}
-	_, err = rest.ReadByte()
-	return err == io.EOF
+	info, err := file.Stat()
+	return err == nil && info.Size() == wanted.size
 }
 
 // comparer is a writer that fails unless it gets what it reads.

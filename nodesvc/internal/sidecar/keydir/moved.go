@@ -1,0 +1,55 @@
+package keydir
+
+import (
+	"io/fs"
+	"os"
+	"time"
+)
+
+// When a directory is renamed, Linux changes neither the inodes nor the times of its files. So a cut moves their entries, and reads none
+// of them. A file that is renamed itself gets a new time of change, which could hide a write, so that one is read.
+
+// hasOnlyMoved reports whether a file has the bytes that the store has at its former path.
+func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool {
+	now := stampOf(info)
+	former, hasMoved := s.former[now.inode]
+	if !hasMoved || s.next[name] != nil || s.host.isShared() || namesOf(info) > 1 {
+		return false
+	}
+	known := s.stamps.files[former]
+	base := s.baseOf(name, now.inode)
+	if base.path != former || base.kind != kindPlain || known.tag != base.tag || known.stamp != now {
+		return false
+	}
+	marks := s.seen[name].mark | s.taken[name] | s.taken[former]
+	if marks&(markChanged|markClosed) != 0 || s.writers[former] != nil || s.appended[former] {
+		return false
+	}
+	// The marks have all writes from before the cut. A later one changes the stamp, unless that is from the same tick of the clock.
+	if s.began.Sub(time.Unix(0, now.changed)) <= restAfter || !s.host.stampsMappings() {
+		return false
+	}
+	isOpen, _ := hasWriter(file) // true after an error
+	return !isOpen
+}
+
+// addMoved adds such a file to the cut. It stays as audited and as verified as it was.
+func (s *survey) addMoved(name string, info fs.FileInfo) {
+	before := s.entryAt(name)
+	v, base := s.claim(name, info)
+	v.kind = kindPlain
+	v.size = base.size
+	v.stamp = stampOf(info)
+	v.standing = s.stamps.files[base.path].standing
+	isUnverified := s.unverified[base.path]
+	v.accept = func() {
+		delete(s.appended, name)
+		delete(s.rested, name)
+		delete(s.unverified, name)
+		if isUnverified {
+			s.unverified[name] = true
+		}
+	}
+	delete(s.writers, name)
+	s.set(v, before, s.seen[name].mark)
+}
