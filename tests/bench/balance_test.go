@@ -123,7 +123,7 @@ type balancedCluster struct {
 
 func startBalanced(t *testing.T, nodes int, balance api.Balance) *balancedCluster {
 	c := &balancedCluster{
-		Cluster: cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: nodes, State: api.StateManaged, Replicas: 2}),
+		Cluster: cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, Nodes: nodes, State: api.StateManaged, Replicas: 2}),
 		t:       t, balance: balance, http: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: balanceInFlight}},
 	}
 	c.Await("all slots to settle", func(ctx context.Context) bool {

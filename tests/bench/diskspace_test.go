@@ -35,7 +35,7 @@ var spaceTimes = []time.Duration{10 * time.Second, 30 * time.Second, time.Minute
 
 // TestDiskSpace measures how much disk the nodes use while the same keys are written again and again, and after they are deleted.
 func TestDiskSpace(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, Binary: *spaceStead})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, Binary: *spaceStead})
 	store := newKV(c.ProxyAddrs[0])
 	var table figures
 	table.add("after", "disk of all nodes, MB", "of it the logs", "written to disk, MB", "CPU of the nodes, s")

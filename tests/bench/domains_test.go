@@ -36,7 +36,7 @@ func TestDomains(t *testing.T) {
 		t.Fatal(err)
 	}
 	before, at := cluster.BinaryOf(t, *domainsBefore), startBackends(t, backendCount)
-	c := cluster.Start(t, cluster.Options{Members: 1, ControlArgs: []string{"--plan-delay", "100ms", "--keys", "header:" + benchKeyHeader, "--seal-key", seal}})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, ControlArgs: []string{"--plan-delay", "100ms", "--keys", "header:" + benchKeyHeader, "--seal-key", seal}})
 	for i, address := range at.plain {
 		c.Static(fmt.Sprint("b", i), address)
 	}

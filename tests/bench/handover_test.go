@@ -100,7 +100,7 @@ func addChange(table *figures, build string, replicas, rate int, change string, 
 }
 
 func measureHandover(t *testing.T, build string, replicas, rate int, rounds map[string][]ringChange) {
-	c := cluster.Start(t, cluster.Options{Members: *handoverMembers, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: replicas,
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: *handoverMembers, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: replicas,
 		Binary: build, ControlArgs: []string{"--slots", fmt.Sprint(*handoverSlots), "--plan-delay", "100ms"}})
 	stores, all := []*kv{newKV(c.ProxyAddrs[0])}, values{count: handoverKeys}
 	all.each(t, handoverKeys, func(i int) error { return stores[0].put(t.Context(), keyOf(i), []byte("first")) })

@@ -16,7 +16,7 @@ const historyVersions = 10_000
 // TestHistoryMemory measures the memory of members that keep a long history. Its versions come from slots that move back
 // and forth between nodes.
 func TestHistoryMemory(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Members: 3, Nodes: 3, State: api.StateManaged, ControlArgs: []string{"--plan-delay", "100ms"}})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Nodes: 3, State: api.StateManaged, ControlArgs: []string{"--plan-delay", "100ms"}})
 	move := func(verb func(context.Context, api.NodeID) (api.ChangeResponse, error), nodes int) {
 		t.Helper()
 		if _, err := verb(t.Context(), "n1"); err != nil {

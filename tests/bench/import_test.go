@@ -33,7 +33,8 @@ func TestImport(t *testing.T) {
 	script("make", old, fmt.Sprint(*importDatabases), fmt.Sprint(*importKilobytes))
 
 	c := cluster.Start(t, cluster.Options{
-		Members: 1, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--keys", "path:/notes/{key}", "--plan-delay", "100ms"},
+		RealTimers: true,
+		Members:    1, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--keys", "path:/notes/{key}", "--plan-delay", "100ms"},
 	})
 	var nodes []*cluster.Process
 	for i := range 3 {

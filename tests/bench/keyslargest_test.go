@@ -37,7 +37,7 @@ const (
 // measureLargestKeys measures stead keys on two sidecars with two replicas. It fills them by restoring slots that it has generated, in
 // which each key has the time of its last write. The last ten keys are the largest.
 func measureLargestKeys(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Members: 1, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--plan-delay", "1s"}})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--plan-delay", "1s"}})
 	template, _ := tenantTemplate(t)
 	var nodes []*cluster.Process
 	for _, id := range []string{"n1", "n2"} {

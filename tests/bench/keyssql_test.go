@@ -86,7 +86,8 @@ for n in range(int(sys.argv[2])):
 func startNotesSidecars(t *testing.T) *cluster.Cluster {
 	served := t.TempDir()
 	c := cluster.Start(t, cluster.Options{
-		Members: 1, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--keys", "path:/notes/{key}", "--plan-delay", "100ms"},
+		RealTimers: true,
+		Members:    1, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--keys", "path:/notes/{key}", "--plan-delay", "100ms"},
 	})
 	for i := range 3 {
 		id, upstream := fmt.Sprint("n", i+1), cluster.FreeAddress(t)

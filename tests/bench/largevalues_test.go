@@ -32,7 +32,7 @@ const (
 // TestLargeValues measures what clients of small values notice while values of 16 MiB are written, and whether slots lose
 // replicas.
 func TestLargeValues(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, Binary: *largeStead})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, Binary: *largeStead})
 	stores := []*kv{newKV(c.ProxyAddrs[0])}
 	for i := range distantKeys {
 		if err := stores[0].put(t.Context(), keyOf(i), []byte("first")); err != nil {

@@ -28,7 +28,7 @@ const (
 // is acknowledged. The arguments are flags for each node.
 func growStead(nodeArgs ...string) func(testing.TB, values) moved {
 	return func(t testing.TB, all values) (m moved) {
-		c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: *replicas, NodeArgs: nodeArgs})
+		c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: *replicas, NodeArgs: nodeArgs})
 		proxy := newKV(c.ProxyAddrs[0])
 		defer proxy.http.CloseIdleConnections()
 		m.load = all.load(t, func(i int, value []byte) error { return proxy.put(t.Context(), keyOf(i), value) })

@@ -33,7 +33,7 @@ const (
 // them. The nodes are caches (on_down: reset), whose slots may go to others. On a machine that is too slow for the load, running nodes
 // may miss beats; the benchmark prints the longest gap.
 func TestTenThousandNodes(t *testing.T) {
-	c := cluster.Start(t, cluster.Options{Members: 3, ControlArgs: []string{"--slots", "16384"}})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, ControlArgs: []string{"--slots", "16384"}})
 	var table figures
 	table.add("phase", "seconds", "leader CPU", "follower CPU", "follower CPU", "load's CPU", "leader MiB", "requests/s")
 	phase := func(name string, use *usage, requests int64) {

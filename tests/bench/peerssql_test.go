@@ -124,7 +124,7 @@ func notesAt(t *testing.T, address string, processes []*cluster.Process) system 
 }
 
 func startSteadNotes(t *testing.T, binary string) system {
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
 		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--plan-delay", "1s"}})
 	processes, metrics := slices.Concat(c.Members, c.Proxies), slices.Clone(c.AdminAddrs)
 	for _, id := range []string{"n1", "n2"} {

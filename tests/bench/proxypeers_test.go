@@ -82,7 +82,7 @@ func startStead(t testing.TB, build string, nodes []string, more ...string) (*cl
 
 // startControl runs the control plane for a proxy.
 func startControl(t testing.TB) *cluster.Cluster {
-	return cluster.Start(t, cluster.Options{Members: 1, ControlArgs: []string{"--plan-delay", "100ms", "--keys", "header:" + benchKeyHeader}})
+	return cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, ControlArgs: []string{"--plan-delay", "100ms", "--keys", "header:" + benchKeyHeader}})
 }
 
 // startSteadProxy runs a proxy once the nodes hold all slots.

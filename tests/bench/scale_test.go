@@ -40,7 +40,7 @@ func TestScale(t *testing.T) {
 }
 
 func measureScale(t *testing.T, size scale, table *figures) {
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: size.nodes, State: api.StateManaged, Replicas: 2,
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, Nodes: size.nodes, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--slots", fmt.Sprint(size.slots), "--plan-delay", "100ms"}})
 	proxy := newKV(c.ProxyAddrs[0])
 	defer proxy.http.CloseIdleConnections()

@@ -45,7 +45,7 @@ func startTwoNodes(t *testing.T, binary string, perNode int, start func(*testing
 	c := &tenantsCluster{t: t, tenants: 2 * perNode, began: time.Now()}
 	c.client = &http.Client{Timeout: cluster.Timeout, Transport: &http.Transport{MaxIdleConnsPerHost: tenantsClients}}
 	t.Cleanup(c.client.CloseIdleConnections)
-	c.Cluster = cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
+	c.Cluster = cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, Binary: binary,
 		ControlArgs: []string{"--keys", "path:/tenants/{key}", "--plan-delay", "1s"}})
 	for _, id := range []string{"n1", "n2"} {
 		node := start(t, c.Cluster, id)

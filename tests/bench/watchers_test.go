@@ -37,7 +37,7 @@ const (
 // from the request, at the 99th percentile of 1,000 watchers.
 func TestWatchers(t *testing.T) {
 	needDescriptors(t, 2*watcherCounts[len(watcherCounts)-1])
-	c := cluster.Start(t, cluster.Options{Members: 3, ControlArgs: []string{"--plan-delay", "500ms"}})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, ControlArgs: []string{"--plan-delay", "500ms"}})
 	registerStatic(t, c, *ringNodes)
 	var table figures
 	table.add("watchers", "form", "bytes", "p50 from request", "p99 from request", "max", "p50 from response", "p99 from response", "members' CPU", "load's CPU")

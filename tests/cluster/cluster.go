@@ -40,6 +40,9 @@ type Options struct {
 	Binary string
 	// Dir has the data directories. By default, it is a temporary one.
 	Dir string
+	// RealTimers gives members and nodes the default timers for elections and failover, instead of patient ones. It is for tests of those
+	// timers, and for benchmarks.
+	RealTimers bool
 }
 
 // operatorName is the name in the certificate of the client and the commands.
@@ -85,7 +88,7 @@ func Start(t testing.TB, options Options) *Cluster {
 		if options.MemberDisk != "" {
 			SmallDisk(t, c.MemberDir(i), options.MemberDisk)
 		}
-		c.Members = append(c.Members, Run(t, fmt.Sprintf("c%d", i+1), c.binary, c.memberArgs(i)...))
+		c.Members = append(c.Members, c.runMember(fmt.Sprintf("c%d", i+1), c.binary, c.memberArgs(i)...))
 	}
 	c.Connect()
 	c.Await("a leader", func(ctx context.Context) bool {
@@ -150,7 +153,7 @@ func (c *Cluster) AddMember(name string, extra ...string) *Process {
 	address := FreeAddress(c.t)
 	args := append([]string{"control", "--name", name, "--data-dir", filepath.Join(c.dir, name),
 		"--listen", address, "--raft-listen", "127.0.0.1:0", "--join", c.APIs[0]}, append(c.stateArgs(), c.options.ControlArgs...)...)
-	member := Run(c.t, name, Binary(c.t), append(args, extra...)...)
+	member := c.runMember(name, Binary(c.t), append(args, extra...)...)
 	c.Members, c.APIs = append(c.Members, member), append(c.APIs, address)
 	return member
 }
@@ -196,7 +199,7 @@ func (c *Cluster) AddNode(extra ...string) *Process {
 // RunNode is Run for a node that the test configures itself, such as a sidecar. See Adopt.
 func (c *Cluster) RunNode(t testing.TB, id, path string, args ...string) *Process {
 	t.Helper()
-	return c.Adopt(Run(t, id, path, args...))
+	return c.Adopt(c.runNode(t, id, path, args...))
 }
 
 // Adopt makes Settle wait for a process whose name is the id of its node. It replaces an earlier process of that name.

@@ -23,9 +23,7 @@ func BinaryOf(t testing.TB, commit string) string {
 		return binary
 	}
 	incomplete := fmt.Sprintf("%s.%d", binary, os.Getpid()) // tests of other packages use the binary, too
-	build := exec.Command("go", "build", "-buildvcs=false", withoutDWARF, "-o", incomplete, "./cmd/stead")
-	build.Dir = SourceOf(t, commit)
-	if output, err := build.CombinedOutput(); err != nil {
+	if output, err := buildCommand(SourceOf(t, commit), incomplete).CombinedOutput(); err != nil {
 		t.Fatalf("cannot build %s: %v\n%s", commit, err, output)
 	}
 	if err := os.Rename(incomplete, binary); err != nil {

@@ -34,6 +34,7 @@ type Process struct {
 	dir  string // "" for the test's working directory
 	path string
 	args []string
+	env  []string            // added to the environment of the test
 	user *syscall.Credential // nil: that of the test
 	cmd  *exec.Cmd
 	done chan struct{} // closed when it has exited
@@ -44,65 +45,6 @@ type Process struct {
 	MayDiffer bool
 	// Supervised says that the process may end by itself, because the test calls Exited.
 	Supervised bool
-}
-
-var build struct {
-	once sync.Once
-	path string
-	err  error
-}
-
-// binaryVariable names the build for a test program that this one starts.
-const binaryVariable = "STEAD_TEST_BINARY"
-
-// withoutDWARF halves the time of linking. Stack traces and profiles still have names and lines.
-const withoutDWARF = "-ldflags=-w"
-
-// Binary builds stead, once for each test program, and returns its path.
-func Binary(t testing.TB) string {
-	t.Helper()
-	if path := os.Getenv(binaryVariable); path != "" {
-		return path
-	}
-	build.once.Do(func() {
-		dir, err := os.MkdirTemp("", "stead-e2e-")
-		if err != nil {
-			build.err = err
-			return
-		}
-		build.path = filepath.Join(dir, "stead")
-		command := exec.Command("go", "build", withoutDWARF, "-o", build.path, "./cmd/stead")
-		command.Dir = Root(t)
-		if output, err := command.CombinedOutput(); err != nil {
-			build.err = fmt.Errorf("%w: %s", err, output)
-			return
-		}
-		build.err = os.Setenv(binaryVariable, build.path)
-	})
-	if build.err != nil {
-		t.Fatalf("cannot build stead: %v", build.err)
-	}
-	return build.path
-}
-
-// RemoveBinary removes the build. A TestMain calls it at the end.
-func RemoveBinary() {
-	if build.path != "" {
-		_ = os.RemoveAll(filepath.Dir(build.path))
-	}
-}
-
-// Root returns the repository's directory. It searches from the working directory, because a program built with -trimpath does not know
-// where its source is.
-func Root(t testing.TB) string {
-	t.Helper()
-	for dir, _ := os.Getwd(); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			return dir
-		}
-	}
-	t.Fatal("the working directory is not in the repository")
-	return ""
 }
 
 // Run starts a process that ends with the test.
@@ -143,6 +85,7 @@ func (p *Process) Start(args ...string) {
 	p.mayEnd.Store(false)
 	p.cmd = exec.Command(p.path, p.args...)
 	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = p.dir, &p.out, &p.out
+	p.cmd.Env = append(p.cmd.Environ(), p.env...)
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: p.user}
 	if err := p.cmd.Start(); err != nil {
 		p.t.Fatalf("cannot start %s: %v", p.Name, err)

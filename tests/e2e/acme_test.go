@@ -17,11 +17,13 @@ import (
 	"github.com/stead-io/stead/tests/acme"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestACME gets certificates from Pebble, in a network namespace with the real ports. The leader is killed during an order.
 func TestACME(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	cluster.Binary(t) // the isolated run uses it, too
 	if !hosts.IsolateTest(t) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -73,6 +74,7 @@ func TestReservations(t *testing.T) {
 // TestReservationsMove: slots move while their service schedules alarms in its requests, each of which ends a reservation at once. No
 // request fails, and no reservation stays.
 func TestReservationsMove(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{
 		Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2,

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -87,6 +88,7 @@ func (a *alarmReceiver) schedule(ctx context.Context, proxy string, n int, at ti
 // TestAlarmsUnderFaults schedules alarms over four nodes, which are killed, drained and joined while the alarms are due. Each alarm is
 // received, none before its time.
 func TestAlarmsUnderFaults(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	total := *alarmsCount
 	service := &alarmReceiver{due: make([]time.Time, total), received: make([][]time.Time, total)}

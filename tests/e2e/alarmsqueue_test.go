@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // slowQueues is the service of all nodes. It takes longer for an alarm than requests may wait for a handover.
@@ -47,6 +48,7 @@ func (q *slowQueues) of(key string) []string {
 
 // TestQueuesMove drains a node whose keys have queues of slow alarms. The service gets each alarm once, in order, and one at a time.
 func TestQueuesMove(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const keys, length = 20, 15
 	service := &slowQueues{events: make(map[string][]string)}

@@ -15,11 +15,13 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestArchiveOfDev: `stead dev --archive` uploads to its data directory, and a later start continues that archive, with the flag or without.
 func TestArchiveOfDev(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	dir, id := filepath.Join(t.TempDir(), "a 100% odd name"), ""
 	own := url.URL{Scheme: "file", Path: filepath.Join(dir, "archive")}

@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/tests/browser"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestArchiveInConsole looks at the archive's panel, and restores a key from its page.
 func TestArchiveInConsole(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	a := newTestArchive(t)
 	c := restoringCluster{startArchiveCluster(t, a, 1), t}

@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/s3"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -112,6 +113,7 @@ func TestArchiveNamesNodesThatCannotUpload(t *testing.T) {
 }
 
 func TestArchiveFaultsErasureAndDrop(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	a := newTestArchive(t)
 	c := startArchiveCluster(t, a, 2)

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -96,6 +97,7 @@ func TestErasedKeysStayErased(t *testing.T) {
 
 // TestRebuildChecksItsSource: the lost cluster turns out to live, and then to have a node that does not upload.
 func TestRebuildChecksItsSource(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	a := newTestArchive(t)
 	old := restoringCluster{startArchiveCluster(t, a, 2), t}
@@ -133,6 +135,7 @@ func TestRebuildChecksItsSource(t *testing.T) {
 
 // TestArchiveRotation: the nodes get the new key without a restart. Afterwards it alone restores the past, and the old one reads nothing.
 func TestArchiveRotation(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	a := newTestArchive(t)
 	c := restoringCluster{startArchiveCluster(t, a, 2), t}
@@ -176,6 +179,7 @@ func TestArchiveRotation(t *testing.T) {
 
 // TestDoctorLooksAtTheBucket: an idle cluster sends no request to it. A drop that finds nothing there does not claim to have deleted it.
 func TestDoctorLooksAtTheBucket(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	a := newTestArchive(t)
 	c := restoringCluster{startArchiveCluster(t, a, 1), t}

@@ -25,6 +25,7 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/history"
 	"github.com/stead-io/stead/tests/s3"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -205,6 +206,7 @@ func TestArchiveRebuildsDatabases(t *testing.T) {
 
 // TestArchiveRebuildsValues returns the key-value store to its last state and to an earlier one, also from an archive with damage.
 func TestArchiveRebuildsValues(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	a := newLostArchive(t, nil)
 	var between time.Time

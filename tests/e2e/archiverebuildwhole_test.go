@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/s3"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -87,6 +88,7 @@ func openJournal(t *testing.T, c *cluster.Cluster, config nodesvc.Config) (node 
 // TestArchiveRebuildsWholeSlots rebuilds a service that is no Replayer. The new archive is refused at first, and the progress is lost,
 // so each slot is filled twice.
 func TestArchiveRebuildsWholeSlots(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	server := s3.Start(t)
 	a, want := newLostArchive(t, server), ""

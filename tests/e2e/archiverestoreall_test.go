@@ -16,6 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -97,9 +98,10 @@ func (c restoringCluster) checkRestoredAlarms(key string) {
 // TestRestoreAllUnderFaults: a job damages SQLite tenants, and one command restores them while a node and the leader are killed. The
 // command is killed too. The other tenants are served meanwhile, and keep what they get.
 func TestRestoreAllUnderFaults(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	total, a := *restoreTenants, newTestArchive(t)
-	c := startTenants(t, cluster.Options{Members: 3, NodeArgs: a.nodeArgs()}, 3)
+	c := startTenants(t, cluster.Options{RealTimers: true, Members: 3, NodeArgs: a.nodeArgs()}, 3)
 	c.fill(total)
 	stead(t, c.Cluster, "archive", "enable", a.url, "--every", fmt.Sprint(min(time.Second, time.Duration(total)*time.Second/3000)))
 	bystanders := make([]string, 30)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -130,6 +131,7 @@ func (c *auditedCluster) wantArchived(key string) {
 
 // TestDeposedFileLoses: after a failover, what the former primary had missed is set aside, and does not come back with its key.
 func TestDeposedFileLoses(t *testing.T) {
+	tier.Long(t)
 	inEachMode(t, func(c *auditedCluster) {
 		t, key, first := c.t, c.keysOfFirst(1)[0], c.nodes[0].sidecar
 		c.miss(key)

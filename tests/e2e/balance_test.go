@@ -13,11 +13,13 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestBalance sends all requests to keys of one node. The leader spreads them, and no request fails.
 func TestBalance(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startManaged(t, 2, 3, 256)
 	keys := keysOf(t, c, "n1", 24)

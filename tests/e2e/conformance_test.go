@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/conformance"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // conformanceKeys has each kind of key rule.
@@ -224,6 +225,7 @@ func testNoKey(t *testing.T, c *cluster.Cluster, clients []*conformance.Client) 
 
 // TestConformanceTLS: with a certificate for clients, a program can use the service. With another one it is refused.
 func TestConformanceTLS(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 2, TLS: true})
 	for _, program := range conformance.Programs {

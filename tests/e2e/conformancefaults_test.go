@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/conformance"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // The load of each client program.
@@ -30,8 +31,9 @@ const (
 // TestConformanceUnderFaults: while nodes leave, fail and restart, no request of any client fails, and no acknowledged write is lost. The
 // libraries have no proxies to fall back to.
 func TestConformanceUnderFaults(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	s := &conformanceFaults{t: t, Cluster: startManaged(t, 2, 3, 256), dirs: make(map[string]string)}
+	s := &conformanceFaults{t: t, Cluster: startWithRealTimers(t, 2, 3, 256), dirs: make(map[string]string)}
 	for _, program := range conformance.Programs {
 		s.dirs[program.Name] = t.TempDir()
 	}

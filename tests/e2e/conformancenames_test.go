@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/tests/conformance"
 	"github.com/stead-io/stead/tests/hosts"
 	"github.com/stead-io/stead/tests/nameserver"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // Names of nodes and members. The name server stops answering queries for lostName, after the proxy has asked for it.
@@ -30,6 +31,7 @@ const lookupTime = 10 * time.Second
 // TestConformanceNames: a name that cannot be looked up delays no request to other nodes. Requests to its node take the way through a proxy,
 // which still knows the address. Later, names that were known stay known.
 func TestConformanceNames(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	cluster.Binary(t) // the isolated run uses it, too
 	if !hosts.IsolateTest(t) {

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var consoleScreenshots = flag.String("console-screenshots", "", "directory for pictures of the console's pages")
@@ -124,6 +125,7 @@ func TestConsole(t *testing.T) {
 
 // TestConsoleOfReader: people who may only read see the same, without buttons that they could not use.
 func TestConsoleOfReader(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Nodes: 2, TLS: true})
 	open := func(role transport.Role) *browser.Page {
@@ -158,6 +160,7 @@ func consoleOf(t *testing.T, c *cluster.Cluster, flags ...string) string {
 // TestConsoleOfEmptyCluster: each page says why it has nothing to show. When a member fails, `stead console` uses the others, and the
 // overview names it. When most members have failed, it does not say that the rest is well.
 func TestConsoleOfEmptyCluster(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 3})
 	page := browser.Open(t, consoleOf(t, c))

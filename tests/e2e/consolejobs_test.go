@@ -10,10 +10,12 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestConsoleOfJobs follows jobs and an erasure through `stead console`, as an operator and then as a reader.
 func TestConsoleOfJobs(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 2, State: api.StateManaged, Replicas: 2, TLS: true})
 	address := func(role transport.Role) string {

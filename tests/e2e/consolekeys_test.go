@@ -18,12 +18,14 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 const markupKey = `<img src=x onerror="alert(1)">`
 
 // TestConsoleOfKeys uses the pages of keys as an operator does.
 func TestConsoleOfKeys(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2})
 	member := recordKeyRequests(t, c.APIs[0])

@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // oddLines is a program that writes lines which could harm a page. Then it runs testdata/versioned.
@@ -27,6 +28,7 @@ exec /usr/bin/python3 -S "$0" "$1"`
 
 // TestConsoleOfUsage looks at the page of a key with a program: its usage, log, suspension and hosts.
 func TestConsoleOfUsage(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const key = "<img src=x>"
 	c := startReleases(t, cluster.Options{}, 1)

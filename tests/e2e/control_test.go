@@ -94,7 +94,7 @@ func same(t *testing.T, before, after any) {
 // from disk, and all follow the control plane when it is back.
 func TestControlPlaneDown(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 2})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 2, Nodes: 2})
 	for i := range 50 {
 		if got := must(t, "PUT", kvURL(c.ProxyAddrs[i%2], keyNumber(i)), []byte("value")); got.status != http.StatusCreated {
 			t.Fatalf("PUT %d: %d %s", i, got.status, got.body)

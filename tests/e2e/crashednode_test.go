@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -20,6 +21,7 @@ import (
 // has passed: those of which it was the primary, and those of which it was a follower. When the node is back, it gets its slots
 // again.
 func TestCrashedNode(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, ttl := range []time.Duration{cluster.Timeout, api.TTLDefault} {
 		t.Run(fmt.Sprint("ttl ", ttl), func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // putOrders writes one key after the other, each with a value that can be found in files.
@@ -122,6 +123,7 @@ func TestDamageOnOnlyReplica(t *testing.T) {
 
 // TestDamageAfterPowerCut: the damaged node returns first, and is alone in sync. It waits for the other replica, and gets its slots back.
 func TestDamageAfterPowerCut(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	f := func(name string, damage func(t *testing.T, dir string, values map[string][]byte)) {
 		t.Run(name, func(t *testing.T) {

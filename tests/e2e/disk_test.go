@@ -13,13 +13,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestLeaderDiskFull: the disk of the leader fills up. Another member takes over, nothing acknowledged is lost, the
 // full member reports that it is not ready, and follows again once there is space.
 func TestLeaderDiskFull(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3, MemberDisk: "16m"})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, MemberDisk: "16m"})
 	full := c.Leader()
 	registered := map[api.NodeID]bool{}
 	register := func(count int) {
@@ -63,8 +64,9 @@ func TestLeaderDiskFull(t *testing.T) {
 // TestAllDisksFull: with no space on any member nothing is acknowledged, and no member needs a restart when there is
 // space again.
 func TestAllDisksFull(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3, MemberDisk: "16m"})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, MemberDisk: "16m"})
 	c.Static("before", "127.0.0.1:2001")
 	for i := range c.Members {
 		cluster.FillDisk(t, c.MemberDir(i))

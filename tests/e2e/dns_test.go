@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 func port(address string) string {
@@ -153,9 +154,10 @@ func beatFor(t *testing.T, c *cluster.Cluster, id, address string) {
 // TestDNSFollowsTheFleet: the DNS responses of every member follow proxies that are killed, drained and started, also
 // after the leader was lost. Without a majority they stay as they were.
 func TestDNSFollowsTheFleet(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const drainDelay = 5 * time.Second
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 4, Nodes: 1, DNS: true})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 4, Nodes: 1, DNS: true})
 	awaitResponses(c, c.DNSAddrs, "127.0.0.11 127.0.0.12 127.0.0.13 127.0.0.14")
 
 	c.Proxies[0].Kill()

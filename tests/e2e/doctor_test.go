@@ -49,7 +49,7 @@ func (d diagnosis) says(level, check, text string) bool {
 // doctor names each with what to do.
 func TestDoctor(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 2, Nodes: 3})
 	well := diagnose(t, c)
 	for _, finding := range well.Findings {
 		if finding.Level != "ok" && finding.Check != "disks" { // the disk of this machine may be full

@@ -11,12 +11,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestDrainWhileANodeIsDown: one of five nodes was killed, and another one is drained under load. The drain ends long before
 // the control plane replaces the dead node, and every slot then has two copies on the other nodes. When the dead node is back,
 // it gets its share again.
 func TestDrainWhileANodeIsDown(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startManaged(t, 2, 5, 256)
 	load := startSteadyLoad(t, c, sendWithRetry, keysOf(t, c, "n1", restartKeys), restartInterval)

@@ -16,7 +16,7 @@ import (
 // member responds in the end, whichever leads by then.
 func TestLeaderStallsUnderRequests(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3})
 	c.Static("n1", cluster.FreeAddress(t))
 	for round := range 2 {
 		c.AwaitMembers()

@@ -13,10 +13,12 @@ import (
 
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestFailingNodeIsNamed: one node responds with 500 at once. The other one works, and takes much longer for that.
 func TestFailingNodeIsNamed(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1})
 	for id, handler := range map[string]http.HandlerFunc{

@@ -18,12 +18,14 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestFaultsAreNamed kills, freezes and cuts off a process of each kind. Each time, an alert, a line of `stead doctor` and a log line of another
 // process must name the process, and no alert may name a healthy one, nor a proxy that was stopped as intended.
 func TestFaultsAreNamed(t *testing.T) {
+	tier.Long(t)
 	cluster.Binary(t) // the isolated run uses it, too
 	if !hosts.IsolateTest(t) {
 		return

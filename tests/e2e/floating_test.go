@@ -12,11 +12,13 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/floating"
 	"github.com/stead-io/stead/tests/hosts"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestFloatingAddresses: two proxies have one floating address each. When one of them stops, hangs or is killed, the other one has both.
 // No address is ever on two hosts.
 func TestFloatingAddresses(t *testing.T) {
+	tier.Long(t)
 	cluster.Binary(t) // the isolated run uses it, too
 	if !hosts.IsolateTest(t) {
 		return

@@ -11,13 +11,16 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestFrozenNode stops a node for 600 of every 800 ms. It stays up, and its requests succeed. Only the traffic shows what is wrong:
 // `stead doctor`, `stead top` and the console name the node.
 func TestFrozenNode(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	c := startManaged(t, 2, 3, 256)
+	c := startWithRealTimers(t, 2, 3, 256)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var running sync.WaitGroup

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestFullNodeDisk: the disk of a node fills up during writes. The node keeps running and refuses writes, reads are served, and when
@@ -91,6 +92,7 @@ func writeWhile(t *testing.T, c *cluster.Cluster, prefix string, duration time.D
 
 // TestStopWithFullDisk: a node whose writes wait for disk space stops in time, and has everything when it runs again.
 func TestStopWithFullDisk(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, ControlArgs: planAtOnce})
 	dir := filepath.Join(t.TempDir(), "disk")

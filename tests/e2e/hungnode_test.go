@@ -21,7 +21,7 @@ const hungWaitMax = 5 * time.Second
 // replicas that take over, and soon. Other writes may fail, but must not wait longer.
 func TestHungNode(t *testing.T) {
 	t.Parallel()
-	c := startManaged(t, 2, 3, 256)
+	c := startWithRealTimers(t, 2, 3, 256)
 	c.AddProxy("--mux=off")
 	c.AwaitProxy(len(c.Proxies) - 1)
 	kinds := []string{"reads", "writes with a key", "writes without a key"}

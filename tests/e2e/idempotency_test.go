@@ -16,15 +16,17 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestWritesThroughKilledLeaders: 200 writes while leaders are killed with -9. Each succeeds and is applied once: a
 // rebalance applied twice would appear twice in the history, a weight set twice would return no change. No version is
 // lost or repeated.
 func TestWritesThroughKilledLeaders(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const writers, rounds = 8, 25
-	c := cluster.Start(t, cluster.Options{Members: 3})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3})
 	for i := range writers {
 		c.Static(fmt.Sprintf("n%d", i), fmt.Sprintf("127.0.0.1:%d", 2001+i))
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 const (
@@ -27,6 +28,7 @@ const (
 // TestIdleConnections: ten thousand clients that keep their connections after a request cost a proxy little memory,
 // and it keeps serving them.
 func TestIdleConnections(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Max < idleDescriptors {

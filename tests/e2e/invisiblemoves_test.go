@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // onceClient does not repeat a request that fails, as net/http does with some.
@@ -39,6 +40,7 @@ func sendOnce(method, target string, value []byte) (resp, error) {
 // TestMovesAreInvisible: a node joins and another is drained, under load on the slots of the latter. No request fails,
 // and every acknowledged write is there. `make bench-handover` measures how long requests take then.
 func TestMovesAreInvisible(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const slots, keys, interval = 256, 16, 50 * time.Millisecond
 	for _, replicas := range []int{1, 2, 3} {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -29,9 +30,10 @@ const (
 // TestMigrationUnderFaults migrates SQLite tenants while a node and the leader are killed, a node is drained, another one joins, and new
 // tenants sign up. The command outlasts all that, and no tenant is missed.
 func TestMigrationUnderFaults(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	total, began := *jobTenants, time.Now()
-	c := startTenants(t, cluster.Options{Members: 3}, 3)
+	c := startTenants(t, cluster.Options{RealTimers: true, Members: 3}, 3)
 	c.fill(total)
 	logTime(t, fmt.Sprintf("start and sign-up of %d tenants", total), time.Since(began))
 

@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -133,6 +134,7 @@ func checkReadersChangeNoKeys(t *testing.T, c *cluster.Cluster) {
 // TestCopiesSurviveFaults copies and deletes keys of several records while a node is killed, slots move and the leader is killed. No
 // other client writes, so every call must succeed.
 func TestCopiesSurviveFaults(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{
 		Members: 3, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, ControlArgs: []string{"--slots", "256"},

@@ -21,6 +21,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestProxiesAgree: two proxies and the control plane route 2,000 keys to the same nodes, binary and non-ASCII keys
@@ -85,6 +86,7 @@ func TestOtherKeyRulesRefuseToStart(t *testing.T) {
 // TestPathsBelowAKey: everything below a key goes to its slot. A proxy of the previous release would read the rule in
 // another way, so it stops.
 func TestPathsBelowAKey(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	old := previousBinary(t)
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 2, ControlArgs: []string{"--keys", "path:/tenants/{key}/"}})
@@ -110,6 +112,7 @@ func TestPathsBelowAKey(t *testing.T) {
 // TestGoSources: every file under GOROOT/src is written through one proxy, with its path as the key, and read back
 // through the other one, while Raft leaders are killed and restarted.
 func TestGoSources(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3})
 	output, err := exec.Command("go", "env", "GOROOT").Output()

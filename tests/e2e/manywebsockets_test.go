@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 const (
@@ -86,6 +87,7 @@ func openRoomClients(t *testing.T, c *cluster.Cluster) []*roomClient {
 // TestManyWebSockets: a node joins and takes a ninth of the slots from under a thousand WebSockets. Those of slots
 // that stay receive every message, those of slots that move are closed with 1012.
 func TestManyWebSockets(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{
 		Members: 1, Proxies: 2, State: api.StateHooks,

@@ -125,7 +125,7 @@ func stages(ctx context.Context, c *cluster.Cluster) map[string]api.Member {
 // leader. No acknowledged registration or write is lost, and the history has no gap.
 func TestMemberReplacedUnderLoad(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 1, Nodes: 2, ControlArgs: []string{
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 1, Nodes: 2, ControlArgs: []string{
 		"--raft-snapshot-interval", "500ms", "--raft-snapshot-threshold", "40", "--raft-trailing-logs", "10"}})
 	l := startTraffic(t, c)
 	c.Await("every member to have a snapshot in place of old log entries", func(context.Context) bool {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -76,6 +77,7 @@ func (s *lateSaver) call(r *http.Request, method, body string) string {
 // TestMoveGrace: hundreds of rooms leave a node together, although their clients reconnect at once. What the service saves after their
 // sockets have closed reaches the next node, and so do the polls that wait for it.
 func TestMoveGrace(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	t.Run("drain", func(t *testing.T) {
 		testMoveGrace(t, func(c *cluster.Cluster, _ *cluster.Process) { moveAll(c, t, "r1") })

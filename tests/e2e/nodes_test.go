@@ -104,7 +104,7 @@ func TestJoinUnderLoad(t *testing.T) {
 // again when it is back.
 func TestCacheKilled(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 1, Nodes: 3, ControlArgs: planAtOnce, NodeArgs: []string{"--store=memory", "--on-down=reset"}})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 1, Nodes: 3, ControlArgs: planAtOnce, NodeArgs: []string{"--store=memory", "--on-down=reset"}})
 	for i, node := range c.Nodes {
 		id := api.NodeID(fmt.Sprintf("n%d", i+1))
 		key := keyOn(t, c, id)
@@ -144,7 +144,7 @@ func keyOn(t *testing.T, c *cluster.Cluster, id api.NodeID) []byte {
 // Retry-After, and the data is there when it is back.
 func TestStoreKilled(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 1, Nodes: 2})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 1, Nodes: 2})
 	key := keyOn(t, c, "n1")
 	value := bytes.Repeat([]byte("state "), 1000)
 	if got := must(t, "PUT", kvURL(c.ProxyAddrs[0], key), value); got.status != http.StatusCreated {

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestNotesExample runs the service of docs/services/sqlite.md with the command there. Its notes survive kill -9 of the service's process.
@@ -32,7 +33,7 @@ func TestNotesExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	arguments := strings.Fields(strings.NewReplacer("'", "", "notes.py", file).Replace(command))
-	dev(t, func(stdout *bufio.Reader, _ string) {
+	dev(t, func(stdout *bufio.Reader, logs string) {
 		summary := readSummary(t, stdout)
 		post := func(note, want string) (node string) {
 			t.Helper()
@@ -48,11 +49,12 @@ func TestNotesExample(t *testing.T) {
 				if err := syscall.Kill(node.Service.PID, syscall.SIGKILL); err != nil {
 					t.Fatal(err)
 				}
-				for syscall.Kill(node.Service.PID, 0) == nil { // it may still receive the next request
-					time.Sleep(time.Millisecond)
-				}
 			}
 		}
+		wait.For(t, "the sidecar to notice", func() bool { // it would blame a request that it is just sending
+			logged, _ := os.ReadFile(logs)
+			return strings.Contains(string(logged), "signal: killed")
+		})
 		if next := post("call Bob", "['buy milk', 'call Bob']"); next == owner {
 			t.Errorf("%s still serves ann", owner)
 		}

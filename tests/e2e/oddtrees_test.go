@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -37,6 +38,7 @@ type oddCluster struct {
 
 // TestOddTrees: whatever a tenant leaves, each operation ends, nothing outside of its key changes, and its neighbour is served.
 func TestOddTrees(t *testing.T) {
+	tier.Long(t)
 	c, seed := startOdd(t), cmp.Or(*oddSeed, 1)
 	if *oddSeed == 0 && *oddTime > 0 {
 		seed = rand.Uint64N(1e9) + 1

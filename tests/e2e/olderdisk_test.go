@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestOlderDiskReturnsFirst: after all nodes were killed, n1 starts first, from a copy of its directory that is older than its last
@@ -47,8 +48,9 @@ func TestOlderDiskReturnsFirst(t *testing.T) {
 // TestFewerReplicasDuringPowerCut: three replicas become two while n1 is without power, and then the others lose it too. They return with
 // older disks. The slots wait for n1, which has all writes, although enough replicas were in sync without it.
 func TestFewerReplicasDuringPowerCut(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 3,
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 3,
 		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
 	keys, n1, n2, n3 := keysOf(t, c, "", 24), c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	storeInAll(t, c, keys, "old")

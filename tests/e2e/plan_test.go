@@ -145,7 +145,7 @@ func TestPlanApplyDiffRollback(t *testing.T) {
 // maintenance is replaced, and another node serves its keys.
 func TestMaintenance(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, NodeArgs: []string{"--store=memory", "--on-down=reset"}})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, Nodes: 3, NodeArgs: []string{"--store=memory", "--on-down=reset"}})
 	before, err := c.Client.Ring(t.Context())
 	if err != nil {
 		t.Fatal(err)

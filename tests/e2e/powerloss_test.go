@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -69,6 +70,7 @@ func (u *unsyncedTenant) isWholeIn(files string) bool {
 // TestLossOfPower: a service need not sync its databases. The only replica loses power under load, so that its files lack commits or are
 // damaged. Afterwards they are sound, and have every acknowledged row.
 func TestLossOfPower(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("sqlite3"); err != nil {
 		t.Skip("sqlite3 is not installed")

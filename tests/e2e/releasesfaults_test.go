@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/pace"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -32,9 +33,10 @@ var (
 // TestReleasesUnderFaults kills a node and the leader during each step of a rollout, while clients write. No program may find the data of a
 // newer release. A key must have exactly those acknowledged writes whose releases were not rolled back.
 func TestReleasesUnderFaults(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	a, witness := newTestArchive(t), filepath.Join(t.TempDir(), "witness")
-	c := startReleases(t, cluster.Options{Members: 3, NodeArgs: append(a.nodeArgs(), "--env", "WITNESS="+witness)}, 3)
+	c := startReleases(t, cluster.Options{RealTimers: true, Members: 3, NodeArgs: append(a.nodeArgs(), "--env", "WITNESS="+witness)}, 3)
 	a.enable(t, c.Cluster, "--every", "100ms")
 	c.run(firstRelease)
 	w, current := startReleaseWriters(c), 1

@@ -20,6 +20,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/tests/authority"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -31,6 +32,7 @@ var (
 // TestRenewal: no request fails while short certificates renew themselves, and members are off for longer than those last. The
 // machine c4 was removed, and does not renew. At the end the whole cluster is off for that long, and comes back.
 func TestRenewal(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{
 		Members: 4, Nodes: 2, Proxies: 1, TLS: true, CertificateLife: *renewalLife, State: api.StateManaged, Replicas: 2,

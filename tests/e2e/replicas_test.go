@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/history"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -32,6 +33,7 @@ func TestReplicasChange(t *testing.T) {
 
 // TestReplicasChangeWithEarlierProcesses does the same while half of the nodes and proxies are of an earlier version.
 func TestReplicasChangeWithEarlierProcesses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	earlier := cluster.BinaryOf(t, fixedReplicas)
 	c := startManaged(t, 2, 4, 256)

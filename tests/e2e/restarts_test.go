@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // The load of these tests, of which no request may fail.
@@ -57,7 +58,7 @@ func readyAt(address string) func(context.Context) bool {
 // TestOwnersOutliveControlPlane: while the control plane is down, no read or write fails.
 func TestOwnersOutliveControlPlane(t *testing.T) {
 	t.Parallel()
-	c := startManaged(t, 2, 3, 256)
+	c := startWithRealTimers(t, 2, 3, 256)
 	load := startSteadyLoad(t, c, sendWithRetry, keysOf(t, c, "", restartKeys), restartInterval)
 	for _, member := range c.Members {
 		member.Kill()
@@ -74,6 +75,7 @@ func TestOwnersOutliveControlPlane(t *testing.T) {
 
 // TestWipedWhileMoving: a node loses its disk while another is drained. Every acknowledged write can be read.
 func TestWipedWhileMoving(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startManaged(t, 2, 4, 256)
 	keys := keysOf(t, c, "", 200)

@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // steadFails runs a command that must fail, and returns its output.
@@ -81,7 +82,7 @@ func probe(ctx context.Context, target string) (longest time.Duration) {
 func TestRestoreOverANewerState(t *testing.T) {
 	t.Parallel()
 	// The leader must outlast a busy machine: an election during a restore makes its result ambiguous.
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3, ControlArgs: []string{"--member-round-trip", "200ms"}})
+	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3})
 	early := put(t, c, "early", 100)
 	file := filepath.Join(t.TempDir(), "stead.snapshot")
 	stead(t, c, "snapshot", "save", file)
@@ -177,6 +178,7 @@ func TestRestoreOverANewerState(t *testing.T) {
 // TestRestoreIntoAFreshCluster: the whole control plane is lost. A new one restores the newest snapshot that the old
 // one saved on schedule, and the nodes join it with their data.
 func TestRestoreIntoAFreshCluster(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	saved := t.TempDir()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 2,

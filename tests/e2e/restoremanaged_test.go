@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // rearrange moves every slot of n1 to other nodes and others back to it. It returns the keys written in between.
@@ -41,6 +42,7 @@ func awaitReportOf(t *testing.T, c *cluster.Cluster, id string, key []byte) {
 // TestRestoreOfReplicatedSlots: slots moved after the snapshot was taken, and one node is down when it is restored. No
 // node serves a slot until that node has reported what it holds; then every write is there.
 func TestRestoreOfReplicatedSlots(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	f := func(name string, crash func(c *cluster.Cluster), back func(c *cluster.Cluster)) {
 		t.Run(name, func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -179,11 +180,12 @@ func TestAlarmsOfUpgrades(t *testing.T) {
 	want("due paused, of2 waiting")
 }
 
-// TestUpgradeWithReleases: a cluster of the last release has a canary, a pin and a finished rollback. It is upgraded while clients write, and
+// TestUpgradeWithReleases: a cluster of level 12 has a canary, a pin and a finished rollback. It is upgraded while clients write, and
 // the rollback is undone afterwards.
 func TestUpgradeWithReleases(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	a, released := newTestArchive(t), cluster.BinaryOf(t, lastRelease)
+	a, released := newTestArchive(t), cluster.BinaryOf(t, level12Release)
 	c := startReleases(t, cluster.Options{Members: 3, Binary: released, NodeArgs: a.nodeArgs()}, 3)
 	old := func(command string) {
 		run := exec.CommandContext(t.Context(), released, strings.Fields(command)...)

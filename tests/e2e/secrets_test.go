@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -107,6 +108,7 @@ func TestSecretsStayOutOfReleases(t *testing.T) {
 
 // TestEarlierSecretsStayOutOfReleases: the secrets of an earlier release have no checksum, and its command sends them to the nodes.
 func TestEarlierSecretsStayOutOfReleases(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	earlier, stead := cluster.BinaryOf(t, beforeChecksums), cluster.Binary(t)
 	p := newProject(startReleases(t, cluster.Options{}, 1), earlier)

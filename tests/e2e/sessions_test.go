@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // installPackages installs the npm packages of an example, with api/js as it is now.
@@ -103,6 +104,7 @@ func (v *visitor) visit(url string) error {
 
 // TestSessionsSurvive: an Express app has its sessions in memory. A node joins and another is killed while visitors use them: no session is lost.
 func TestSessionsSurvive(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	app := filepath.Join(installPackages(t, "sessions-express"), "app.js")
 	c := cluster.Start(t, cluster.Options{

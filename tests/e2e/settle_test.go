@@ -13,7 +13,7 @@ import (
 // TestSettle: after the barrier, one look finds the slots where the running nodes can have them.
 func TestSettle(t *testing.T) {
 	t.Parallel()
-	c := startManaged(t, 2, 2, 256)
+	c := startWithRealTimers(t, 2, 2, 256)
 	f := func(primaries ...api.NodeID) {
 		t.Helper()
 		c.Settle()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // partsCluster has two sidecars with testdata/tenantparts.py, so each has all keys.
@@ -236,6 +237,7 @@ func (c *partsCluster) checkDeletion(isWarm bool) string {
 
 // TestKilledDuringACopy: the target has all of its former state or all of the source's, whichever node is killed.
 func TestKilledDuringACopy(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startParts(t, "dbs files", "--sqlite DIR/{key}/*.db --files DIR/{key}/files/")
 	source := c.key("source", "n1")

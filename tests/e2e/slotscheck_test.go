@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var fewSlotsAtOnce = []string{"--slots", "256", "--plan-delay", "100ms"}
@@ -21,6 +22,7 @@ var fewSlotsAtOnce = []string{"--slots", "256", "--plan-delay", "100ms"}
 // TestFlippedBits: stead slots check finds damage under a running node, and so does the background check. The node repairs itself.
 // When its disk keeps failing it ends with 78, and other nodes copy its slots from the sound replicas.
 func TestFlippedBits(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, Nodes: 3, State: api.StateManaged, Replicas: 2, ControlArgs: fewSlotsAtOnce})
 	values := map[string][]byte{}
@@ -100,6 +102,7 @@ func awaitGone(t *testing.T, c *cluster.Cluster, node api.NodeID) {
 
 // TestFullServiceDisk: the disk of a service's databases fills up. Other replicas serve its slots at once, and then other nodes get them.
 func TestFullServiceDisk(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2, ControlArgs: fewSlotsAtOnce})
 	dir, upstream := filepath.Join(t.TempDir(), "disk"), cluster.FreeAddress(t)

@@ -13,10 +13,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestSmallDiskGetsWhatFits: a node joins whose disk is too small for its share. It gets less, and the other node cannot be drained.
 func TestSmallDiskGetsWhatFits(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 1, ControlArgs: []string{"--slots", "256"}})
 	startSQLiteNode(t, c, "n1", true)

@@ -22,6 +22,7 @@ import (
 	"github.com/stead-io/stead/tests/chaos"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/history"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -109,6 +110,7 @@ func (n *sqliteNode) killService(t *testing.T, c *cluster.Cluster) {
 // write, and no value that was read is gone later. At the end, all databases are whole and all replicas equal, and a
 // cluster that is rebuilt from the archive has the same values.
 func TestSQLiteUnderFaults(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	seed := *faultsSeed
 	if seed == 0 {
@@ -116,7 +118,7 @@ func TestSQLiteUnderFaults(t *testing.T) {
 	}
 	t.Logf("-faults-seed %d", seed)
 	a := newLostArchive(t, nil)
-	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2,
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, Proxies: 1, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
 	nodes := []*sqliteNode{
 		startSQLiteNode(t, c, "n1", true, a.flags...), startSQLiteNode(t, c, "n2", true, a.flags...), startSQLiteNode(t, c, "n3", false, a.flags...),

@@ -10,11 +10,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestRoomsSurvive: a chat room is in the memory of a Node.js service. It moves to another node when its own is drained, and is taken over
 // by a replica when that one is killed. Clients reconnect, and find every message that was sent to all.
 func TestRoomsSurvive(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	app := filepath.Join(installPackages(t, "rooms-node"), "rooms.js")
 	for name, flags := range map[string][]string{"cold replicas": nil, "warm replicas": {"--warm-replicas"}} {

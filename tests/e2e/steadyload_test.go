@@ -150,8 +150,20 @@ func (s *steadyLoad) checkNoFailures(t *testing.T, requestsMin int) {
 // startManaged starts a cluster with managed state, three members and two proxies.
 func startManaged(t *testing.T, replicas, nodes, slots int) *cluster.Cluster {
 	t.Helper()
-	return cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: nodes, State: api.StateManaged, Replicas: replicas,
-		ControlArgs: []string{"--slots", fmt.Sprint(slots), "--plan-delay", "100ms"}})
+	return cluster.Start(t, managedOptions(replicas, nodes, slots))
+}
+
+// startWithRealTimers is startManaged for a test of elections, or of a node's ttl.
+func startWithRealTimers(t *testing.T, replicas, nodes, slots int) *cluster.Cluster {
+	t.Helper()
+	options := managedOptions(replicas, nodes, slots)
+	options.RealTimers = true
+	return cluster.Start(t, options)
+}
+
+func managedOptions(replicas, nodes, slots int) cluster.Options {
+	return cluster.Options{Members: 3, Proxies: 2, Nodes: nodes, State: api.StateManaged, Replicas: replicas,
+		ControlArgs: []string{"--slots", fmt.Sprint(slots), "--plan-delay", "100ms"}}
 }
 
 // latest makes a read see all earlier changes. Otherwise any member answers for the ring and the slots, also one that lags.

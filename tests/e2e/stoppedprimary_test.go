@@ -27,7 +27,7 @@ const queued = 8
 // first one continues, with requests in its sockets, it must acknowledge none of the writes and return no stale value.
 func TestStoppedPrimaryIsFenced(t *testing.T) {
 	t.Parallel()
-	c := startManaged(t, 2, 3, 256)
+	c := startWithRealTimers(t, 2, 3, 256)
 	for round := range 2 {
 		checkStoppedPrimary(t, c, keyNumber(round), round)
 	}

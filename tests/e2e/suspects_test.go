@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/browser"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // fragileCluster has sidecars with testdata/fragile.py.
@@ -177,6 +178,7 @@ func TestCrashAmongOtherKeys(t *testing.T) {
 
 // TestKeyThatFreezes: the next node refuses the key.
 func TestKeyThatFreezes(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	f := startFragile(t, replicated, 2, "--memory-state", "--command-stop-timeout", "100ms")
 	first := f.nodeOf("bad")

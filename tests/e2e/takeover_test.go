@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // probeInterval is how long a client waits before it repeats a request that failed.
@@ -69,8 +70,9 @@ func takeover(t *testing.T, c *cluster.Cluster, victim int, leaderToo bool) time
 // TestTakeover: kill -9 of a node with two replicas of 1,024 slots, first alone, then with the leader of the control
 // plane. Every slot that it served is served again by another node.
 func TestTakeover(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
-	c := startManaged(t, 2, 3, 1024)
+	c := startWithRealTimers(t, 2, 3, 1024)
 	logTime(t, "node killed to every slot served again", takeover(t, c, 0, false))
 	logTime(t, "node and leader killed to every slot served again", takeover(t, c, 1, true))
 }

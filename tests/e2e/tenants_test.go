@@ -14,11 +14,13 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestTenantsShareNothingUnbounded: a program gets only its own port, a part of the inotify quotas, no keyring, and no capability.
 func TestTenantsShareNothingUnbounded(t *testing.T) {
+	tier.Long(t)
 	c := startEval(t, "{port}", "--sandbox", "--confine", "--shared", "CODE")
 	text, _ := os.ReadFile("/proc/sys/fs/inotify/max_user_watches")
 	quota, _ := strconv.Atoi(strings.TrimSpace(string(text)))

@@ -13,10 +13,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestTotalLoss: all machines are lost, and the backup is all that is left. It comes back in both ways that the docs describe.
 func TestTotalLoss(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	backup := backUpAndLose(t)
 	t.Run("new cluster", func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 const (
@@ -48,6 +49,7 @@ func followTutorialWithDev(t *testing.T) {
 
 // TestTutorial runs the last section in one shell: three machines, a node that is killed, one that joins, a backup and a restore.
 func TestTutorial(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	var ports []string
 	for _, shown := range strings.Fields("7400 7401 7500 8001 8002 8003 8004 8080 8081") {

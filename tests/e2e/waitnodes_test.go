@@ -11,11 +11,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestRestartsDrivenByWait restarts one node after another under load. Only `stead nodes wait` says when the next one may
 // stop, also right after a node was killed, when the control plane still believes that it is up.
 func TestRestartsDrivenByWait(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := startManaged(t, 2, 3, 256)
 	load := startSteadyLoad(t, c, sendWithRetry, keysOf(t, c, "", restartKeys), restartInterval)

@@ -12,10 +12,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestWarmPackages: services with the packages for Node.js and Python have the state in memory when their node takes over, again and again.
 func TestWarmPackages(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, command := range [][]string{{"node", "warmwords.mjs"}, {"python3", "warmwords.py"}} {
 		t.Run(command[0], func(t *testing.T) {

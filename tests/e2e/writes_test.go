@@ -18,7 +18,7 @@ import (
 // acknowledged write can be read through each proxy.
 func TestAcknowledgedWritesSurvive(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Options{Members: 3, Proxies: 2, Nodes: 3})
+	c := cluster.Start(t, cluster.Options{RealTimers: true, Members: 3, Proxies: 2, Nodes: 3})
 	ctx, stop := context.WithCancel(t.Context())
 	var mu sync.Mutex
 	var acknowledged [][]byte

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
 )
 
@@ -22,7 +23,7 @@ const oddText = "it's \"a\" $HOME ${USER} $$ %h %% `id` \\n \\ # ; ü\ttab\nline
 // TestSetupChanges changes a cluster under load by stead setup apply alone. No request to a machine that stays fails, and no write is lost.
 func TestSetupChanges(t *testing.T) {
 	debian := debianRoot(t)
-	released(t)
+	cluster.Binary(t)
 	if !hosts.IsolateTest(t) {
 		return
 	}

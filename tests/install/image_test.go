@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -30,7 +31,7 @@ func TestImage(t *testing.T) {
 	if _, err := exec.LookPath("crun"); err != nil {
 		t.Skipf("crun is not installed: %v", err)
 	}
-	released(t)
+	cluster.Binary(t)
 	if !hosts.IsolateTest(t) {
 		return
 	}
@@ -40,7 +41,7 @@ func TestImage(t *testing.T) {
 	dir := t.TempDir()
 	stead := func(args ...string) string {
 		t.Helper()
-		command := exec.Command(released(t), args...)
+		command := exec.Command(cluster.Binary(t), args...)
 		command.Dir = dir
 		command.Env = append(os.Environ(), "STEAD_CONTROL=10.0.0.1:7400", "STEAD_TLS_DIR=ann")
 		return output(t, command)
@@ -85,7 +86,7 @@ func buildImage(t *testing.T) (i image) {
 	i.root = filepath.Join(t.TempDir(), "root")
 	context := t.TempDir()
 	makeDirs(t, i.root, filepath.Join(context, "linux-"+runtime.GOARCH), filepath.Join(context, "data"))
-	for name, source := range map[string]string{"stead": released(t), "LICENSE": "../../LICENSE"} {
+	for name, source := range map[string]string{"stead": cluster.Binary(t), "LICENSE": "../../LICENSE"} {
 		copyFile(t, source, filepath.Join(context, "linux-"+runtime.GOARCH, name))
 	}
 	for line := range strings.Lines(readFile(t, "../../.ci/release/Containerfile")) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -23,7 +24,7 @@ func TestInstall(t *testing.T) {
 	debian := debianRoot(t)
 	if !hosts.Isolated() {
 		packages := t.TempDir()
-		pack(t, released(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
+		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
 		t.Setenv(packagesVariable, packages)
 	}
 	if !hosts.IsolateTest(t) {
@@ -74,7 +75,7 @@ func (l *laptop) install(t *testing.T) (typed int) {
 func (l *laptop) awaitCluster(t *testing.T) {
 	t.Helper()
 	hasBegun := func() bool {
-		members := exec.Command(released(t), "members", "--control", "10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400", "--tls-dir", "ann")
+		members := exec.Command(cluster.Binary(t), "members", "--control", "10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400", "--tls-dir", "ann")
 		members.Dir = l.dir
 		return members.Run() == nil
 	}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
 )
 
@@ -45,7 +46,7 @@ func startMachines(t *testing.T, debian string) *laptop {
 	l := &laptop{dir: filepath.Join(dir, "laptop"), debian: debian}
 	makeDirs(t, l.dir)
 	l.environment = []string{"HOME=" + l.dir,
-		"PATH=" + strings.Join([]string{absolute(t, "testdata/bin"), filepath.Dir(released(t)), os.Getenv("PATH")}, ":")}
+		"PATH=" + strings.Join([]string{absolute(t, "testdata/bin"), filepath.Dir(cluster.Binary(t)), os.Getenv("PATH")}, ":")}
 	l.run(t, "ssh-keygen -q -t ed25519 -N '' -f key")
 	writeFile(t, filepath.Join(l.dir, "known_hosts"), "* "+readFile(t, filepath.Join(debian, "etc/ssh/ssh_host_ed25519_key.pub")))
 	writeFile(t, filepath.Join(l.dir, "ssh_config"), fmt.Sprintf(sshConfiguration, l.dir))

@@ -29,7 +29,7 @@ func TestModule(t *testing.T) {
 	proxy := serveModule(t)
 	proxies := "file://" + proxy + ",file://" + filepath.Join(goEnv(t, "GOMODCACHE"), "cache/download")
 	// With the flags of a release, dependencies are compiled only once.
-	environment := append(os.Environ(), "GOBIN="+dir, "GOSUMDB=off", "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS=-trimpath -tags=grpcnotrace -modcacherw",
+	environment := append(os.Environ(), "GOBIN="+dir, "GOSUMDB=off", "GOWORK=off", "CGO_ENABLED=0", "GOFLAGS="+os.Getenv("GOFLAGS")+" -modcacherw",
 		"GOPROXY="+proxies, "GODEBUG=goindex=0") // the index would remember the files of the version
 	run := func(in string, args ...string) string {
 		t.Helper()

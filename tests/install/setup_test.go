@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/hosts"
 	"github.com/stead-io/stead/tests/s3"
 )
@@ -27,7 +28,7 @@ func TestSetup(t *testing.T) {
 	debian := debianRoot(t)
 	if !hosts.Isolated() {
 		packages := t.TempDir()
-		pack(t, released(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
+		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.0", filepath.Join(packages, todaysPackage))
 		const pebble = "github.com/letsencrypt/pebble/v2/cmd/pebble"
 		output(t, exec.Command("go", "build", "-o", packages, pebble, pebble+"-challtestsrv"))
 		t.Setenv(packagesVariable, packages)

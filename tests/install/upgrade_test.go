@@ -35,7 +35,7 @@ func TestUpgrade(t *testing.T) {
 		}
 		writeFile(t, filepath.Join(units, "archive.conf"), "") // today's recipe packs it
 		pack(t, cluster.BinaryOf(t, earlierCommit), units, "0.0.9", filepath.Join(packages, earlierPackage))
-		pack(t, released(t), "../../docs/systemd", "0.1.1", filepath.Join(packages, upgradePackage))
+		pack(t, cluster.Binary(t), "../../docs/systemd", "0.1.1", filepath.Join(packages, upgradePackage))
 		t.Setenv(packagesVariable, packages)
 	}
 	if !hosts.IsolateTest(t) {
