@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api/transport"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestConsoleIsServed: a member serves the pages, and leads browsers to them.
@@ -44,6 +45,7 @@ func TestConsoleIsServed(t *testing.T) {
 
 // TestOtherSitesGetNoKeys: a member takes requests about keys and jobs from its own pages and from programs, but not from other pages.
 func TestOtherSitesGetNoKeys(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	member := newLone(t, nil)
 	var sent sync.WaitGroup // a request that passes may wait half a minute for a node

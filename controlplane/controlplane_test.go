@@ -20,6 +20,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -293,6 +294,7 @@ func TestWipedMemberIsRefused(t *testing.T) {
 // TestDamagedMemberIsRefused: without its log, a member could elect a leader that lacks entries which it had acknowledged.
 // Without its identity, it is unknown which member the log belongs to.
 func TestDamagedMemberIsRefused(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t)
 	c.stop(0)
@@ -383,6 +385,7 @@ func TestTransferByName(t *testing.T) {
 }
 
 func TestMemberWithoutAMajority(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t)
 	c.stop(1)

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -69,6 +70,7 @@ func TestMembersSendTheSameEvents(t *testing.T) {
 }
 
 func TestWebhookAcrossAChangeOfLeader(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	var mu sync.Mutex
 	var received []api.Event

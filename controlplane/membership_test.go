@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -143,6 +144,7 @@ func (c *cluster) openWith(config Config) *Member {
 // TestWipedMemberIsReplaced: a member with an empty directory can only have its old name if an operator requested the
 // replacement, before or after the member was started.
 func TestWipedMemberIsReplaced(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	for _, order := range []string{"requested first", "started first"} {
 		t.Run(order, func(t *testing.T) {
@@ -188,6 +190,7 @@ func TestWipedMemberIsReplaced(t *testing.T) {
 
 // TestRemovalKeepsAMajority: a removal is refused if the remaining members would have no live majority.
 func TestRemovalKeepsAMajority(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t)
 	i := c.find(false)
@@ -246,6 +249,7 @@ func TestNewcomerGetsASnapshot(t *testing.T) {
 
 // TestDeadMemberIsRemovedAutomatically: with MemberDeadAfter, the leader removes the fourth member after it has died.
 func TestDeadMemberIsRemovedAutomatically(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) { config.MemberDeadAfter = memberDeadAfterMin }}
 	c.open()
@@ -267,6 +271,7 @@ func TestDeadMemberIsRemovedAutomatically(t *testing.T) {
 // TestMembersOfTwoClusters: a member that is restarted with the --join of another cluster stays in its own cluster. Neither
 // cluster lists the other's members, or concludes from their messages that one of its own was removed.
 func TestMembersOfTwoClusters(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t)
 	config := c.config(0)

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api/transport"
 	"github.com/stead-io/stead/controlplane/access"
 	"github.com/stead-io/stead/tests/authority"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -119,6 +120,7 @@ func TestOverview(t *testing.T) {
 
 // TestOverviewWithAuthentication: members that are up are not reported as silent, also if they cannot authenticate to each other.
 func TestOverviewWithAuthentication(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const token = "ann-0123456789abcdef"
 	path := filepath.Join(t.TempDir(), "tokens")

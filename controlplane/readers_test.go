@@ -14,11 +14,13 @@ import (
 	"github.com/stead-io/stead/controlplane/access"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/controlplane/httpapi"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestReadersSeeNoKeys: after a key has got into all that members keep, no response to a reader has it.
 func TestReadersSeeNoKeys(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const key, operator, reader = "secret-customer", "Bearer ann-0123456789abcdef", "Bearer bob-0123456789abcdef"
 	path := filepath.Join(t.TempDir(), "tokens")

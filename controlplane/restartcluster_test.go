@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestRestartedMemberDoesNotNameItsEarlierCluster restarts a member that was stopped while the snapshot of another cluster
 // was restored. Until it knows that, its state is that of the earlier cluster.
 func TestRestartedMemberDoesNotNameItsEarlierCluster(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := &cluster{t: t, dir: t.TempDir(), edit: func(config *Config) {
 		config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 200*time.Millisecond, 10, 5

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -66,6 +67,7 @@ func (c *cluster) hasRoster(want string) bool {
 // TestRosterOnEveryMember: followers learn of every change. A new leader lists all proxies of the previous one. Without a
 // leader, members keep the last roster.
 func TestRosterOnEveryMember(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t)
 	index := c.leading().State().Index

@@ -23,6 +23,7 @@ import (
 	"github.com/stead-io/stead/api/random"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/tests/fakelog"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -112,6 +113,7 @@ func TestRestore(t *testing.T) {
 // TestRestoreWithoutAMajority: a leader without a majority does not restore a snapshot. When the other members are back, all
 // have the same state, restored or not.
 func TestRestoreWithoutAMajority(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	c := newCluster(t)
 	c.send("POST", "/v1/nodes", registration("n1", 9001), nil)

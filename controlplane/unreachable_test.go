@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -74,6 +75,7 @@ func (g *gate) close() {
 // TestUnreachableLeaderHandsOver: a firewall closes the API of the leader, which still reaches the other members. They could not forward
 // a beat or a write to it, so it lets another one lead.
 func TestUnreachableLeaderHandsOver(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	gate := newGate(t)
 	c := &cluster{t: t, dir: t.TempDir()}

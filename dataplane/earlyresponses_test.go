@@ -77,8 +77,8 @@ func TestEarlyResponses(t *testing.T) {
 	f := func(want string, node []ring.Node, path string, edit func(*Config)) {
 		t.Helper()
 		cert := newServerCert(t)
-		proxy, _ := start(t, ringOf(t, 1, 1, node...), edit)
-		secured, _ := start(t, ringOf(t, 1, 1, node...), edit, cert.security(t))
+		proxy, _ := start(t, ringOf(t, 1, 1, node...), patient, edit)
+		secured, _ := start(t, ringOf(t, 1, 1, node...), patient, edit, cert.security(t))
 		for name, conn := range map[string]net.Conn{"without TLS": dial(t, proxy), "with TLS": cert.dial(t, secured)} {
 			if _, err := fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n%s", path, length, strings.Repeat("x", length)); err != nil {
 				t.Errorf("%s, %s: cannot send the request: %v", want, name, err)

@@ -8,12 +8,14 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestH2CNodePauses: a node may stop reading its connection for longer than the kernel waits for one that has vanished. Other requests
 // then have another connection.
 func TestH2CNodePauses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const deadline = 2 * time.Second // the kernel's limit is three quarters of it
 	paused := make(chan struct{})

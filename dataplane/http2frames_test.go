@@ -15,6 +15,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -265,6 +266,7 @@ func TestConnectionsPerAddressSlowClients(t *testing.T) {
 // TestHTTP2RapidReset checks that the connection of a client that resets requests faster than they end is closed. Here,
 // they wait for a node that cannot be reached.
 func TestHTTP2RapidReset(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	address, _ := closedPort(t)
 	cert := newServerCert(t)

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -63,6 +64,7 @@ func TestHTTP2InterimsOfResetStreams(t *testing.T) {
 // TestHTTP2SilentClient checks that StreamTimeout does not end a request whose client sends nothing while the node
 // still responds.
 func TestHTTP2SilentClient(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const words = 12 // in more than StreamTimeout
 	address := startH2C(t, func(w http.ResponseWriter, r *http.Request) {
@@ -84,6 +86,7 @@ func TestHTTP2SilentClient(t *testing.T) {
 
 // TestHTTP2SlowStream checks that a client may send slowly after the response has begun, as in a bidirectional gRPC call.
 func TestHTTP2SlowStream(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const words = 12
 	address := startH2C(t, func(w http.ResponseWriter, r *http.Request) {

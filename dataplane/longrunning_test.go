@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -53,6 +54,7 @@ func serveQuietly(w http.ResponseWriter, r *http.Request) {
 // TestLongRunning checks that long-running requests outlive the ordinary deadlines, and that others do not, over each
 // protocol towards nodes.
 func TestLongRunning(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	nodes := map[string]func(t *testing.T) (address string, edit func(*Config)){
 		"HTTP/1.1": func(t *testing.T) (string, func(*Config)) { return startMuxed(t, serveQuietly), func(*Config) {} },
@@ -150,6 +152,7 @@ func TestLongRunningMoves(t *testing.T) {
 
 // TestQuietGRPC checks calls over HTTP/2 that are quiet in both directions, and one that has a time limit.
 func TestQuietGRPC(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

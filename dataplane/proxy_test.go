@@ -19,6 +19,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/api/routing"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -326,6 +327,7 @@ func TestDrainDelay(t *testing.T) {
 
 // TestDrainDelayKeepsIdleClient checks that an idle connection stays open for another DrainDelay, but does not make the stop fail.
 func TestDrainDelayKeepsIdleClient(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	f := func(delay, stopTimeout, wantOpen time.Duration) {
 		t.Helper()

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -23,6 +24,7 @@ const slowClients = 300
 // TestManySlowClients checks that hundreds of clients that send heads or bodies slowly, or do not read their responses,
 // do not delay another client, and are disconnected.
 func TestManySlowClients(t *testing.T) {
+	tier.Long(t)
 	large := strings.Repeat("y", 512<<10)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -195,6 +196,7 @@ func TestSlowHead(t *testing.T) {
 // TestSlowBody checks that a body that makes progress may take longer than each of the time limits. The pauses are so
 // much shorter than the limits that a slow machine does not reach them.
 func TestSlowBody(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const limit, pieces = 5 * time.Second, 30
 	node := startNode(t, resp(okResponse))

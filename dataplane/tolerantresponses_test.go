@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -70,6 +71,7 @@ func toleratedResponses(f func(tolerated)) {
 // TestToleratedResponses checks what clients get for faulty responses that are delivered, and that the connection to the
 // node is used again only if the response has a certain end.
 func TestToleratedResponses(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	cert := newServerCert(t)
 	toleratedResponses(func(r tolerated) {

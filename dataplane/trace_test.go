@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -117,6 +118,7 @@ func TestSampling(t *testing.T) {
 // TestSpansOfRefusals checks that a request to which the proxy itself responds has a span, and one for each attempt to
 // send it to a node.
 func TestSpansOfRefusals(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	broken := startNode(t, func(net.Conn, int, received) bool { return false })
 	cut := startNode(t, func(conn net.Conn, _ int, _ received) bool {

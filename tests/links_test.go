@@ -16,7 +16,8 @@ const ownURL = "https://" + module + "blob/main/"
 
 // sourceSuffixes are those of the files whose comments and messages may name pages.
 var sourceSuffixes = []string{
-	".go", ".py", ".js", ".mjs", ".ts", ".html", ".json", ".toml", ".yaml", ".yml", ".tpl", ".txt", ".service", ".conf", ".env", "Makefile",
+	".go", ".py", ".js", ".mjs", ".ts", ".html", ".json", ".toml", ".yaml", ".yml", ".tpl", ".txt", ".service", ".conf", ".env",
+	".mk", "Makefile",
 }
 
 var (

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // transportOf returns a Transport for a ring in which n1 has all slots, and n2 is up.
@@ -120,6 +121,7 @@ func TestTransportFollowsRedirects(t *testing.T) {
 
 // A request does not wait without an end for a slot that no node serves.
 func TestTransportGivesUpMovingSlot(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	refuse := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(api.HeaderEpoch, "5")

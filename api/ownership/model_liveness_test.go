@@ -3,6 +3,8 @@ package ownership_test
 import (
 	"slices"
 	"testing"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // disturbances are steps that may never happen: a slot must get served without any of them.
@@ -109,7 +111,7 @@ func (m *model) exhausted(at *slot) bool { return at.lost || at.epoch == m.epoch
 // TestSlotsGetServed: if messages arrive, the control plane notices failures, and crashed nodes restart, then every slot is
 // served at some time and has its wanted replicas. If crashed nodes do not restart, the other nodes serve it.
 func TestSlotsGetServed(t *testing.T) {
-	for _, within := range livenessBounds {
+	for _, within := range tier.Size(livenessBounds[:1], livenessBounds) {
 		t.Run(within.name, func(t *testing.T) {
 			model := &model{bounds: within}
 			g := model.graph()

@@ -161,7 +161,7 @@ var (
 // an invariant is. steps is the length of the shortest trace.
 func TestMutantsAreFound(t *testing.T) {
 	f := func(name string, broken mutant, within bounds, want string, steps int) {
-		if raceEnabled && steps > 7 {
+		if testing.Short() && steps > 7 {
 			return
 		}
 		t.Run(name, func(t *testing.T) {

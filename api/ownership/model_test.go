@@ -61,8 +61,8 @@ func TestModel(t *testing.T) {
 	var taken [actionCount]int
 	var accepted [proposalEnd]int
 	for _, within := range small {
-		if raceEnabled {
-			within.statesLimit, within.statesMin = 10_000, 10_000
+		if testing.Short() {
+			within.statesLimit, within.statesMin = 5_000, 5_000
 		}
 		t.Run(within.name, func(t *testing.T) {
 			found := searchSound(t, within, nil)
@@ -74,7 +74,7 @@ func TestModel(t *testing.T) {
 			}
 		})
 	}
-	if raceEnabled {
+	if testing.Short() {
 		return
 	}
 	for action, count := range taken {

@@ -11,11 +11,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestVersionSequences changes a table at random and transfers each version in every form.
 func TestVersionSequences(t *testing.T) {
-	const sequences, steps = 1000, 4
+	const steps = 4
+	sequences := tier.Size(100, 1000)
 	for seed := range uint64(sequences) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		table := ring.NewTable("0123456789abcdef0123456789abcdef", 8, 1+random.IntN(3))

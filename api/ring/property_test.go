@@ -8,13 +8,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestAssignSequences compares Assign, over random sequences of changes, with the slow reference implementation in
 // reference_test.go. The rings are small, because there the rules about nodes, zones and pinned nodes conflict most often.
 func TestAssignSequences(t *testing.T) {
 	detours := 0
-	for seed := range uint64(2000) {
+	for seed := range uint64(tier.Size(300, 2000)) {
 		detours += runSequence(t, seed)
 	}
 	if detours == 0 {

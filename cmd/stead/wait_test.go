@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/client"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestBeatLog: a node is alive once it has sent two heartbeats since the command started. One may have been in flight when
@@ -95,6 +96,7 @@ func beating(id api.NodeID, after, killed time.Duration) api.Node {
 }
 
 func TestWaitIsSafe(t *testing.T) {
+	tier.Long(t)
 	const never = time.Hour
 	settled := func(time.Duration) api.Cluster {
 		return api.Cluster{Slots: map[api.SlotHealth]int{api.SlotSettled: 200, api.SlotMoving: 56}}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/logs"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -98,6 +99,7 @@ func TestUnreachableMemberIsLoggedOnce(t *testing.T) {
 
 // TestLogsOfAStoppedMember: what Raft really logs about a member that stops and comes back is two lines on the leader.
 func TestLogsOfAStoppedMember(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	g := newGroup(t)
 	g.roundTrip = patientRoundTrip

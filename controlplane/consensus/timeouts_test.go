@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -39,6 +40,7 @@ func TestTimeout(t *testing.T) {
 // TestDistantMembersKeepTheirLeader: members that are 300 ms apart stay with their leader while no heartbeat arrives for a
 // second. With the shortest timeouts they would elect another one.
 func TestDistantMembersKeepTheirLeader(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	g := newGroup(t)
 	g.roundTrip = 300 * time.Millisecond

@@ -9,11 +9,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestRandomHistories applies random commands. Ring versions, states and snapshots must never change afterwards.
 func TestRandomHistories(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(tier.Size(4, 20)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		h := newHistory(t)
 		digests := map[uint64]ring.Digest{h.state.Number: h.state.Table().Digest()}

@@ -10,12 +10,13 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestManagedClusterConverges applies random changes to nodes. When all nodes are up again, and the primaries have taken all
 // steps that ownership.Next returns, every slot must have its wanted replicas, and no change may be pending or running.
 func TestManagedClusterConverges(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range uint64(tier.Size(2, 6)) {
 		random := rand.New(rand.NewPCG(seed, 3))
 		w := newManaged(t, 1+int(seed)%3, 5, "a", "b", "c")
 		for range 40 {

@@ -10,6 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // place applies an operator's plan, which must not be blocked.
@@ -186,7 +187,7 @@ func TestCancelledPin(t *testing.T) {
 
 // TestExceptionsConverge is TestManagedClusterConverges with pins, moves by hand and rounds of balancing.
 func TestExceptionsConverge(t *testing.T) {
-	for seed := range uint64(9) {
+	for seed := range uint64(tier.Size(2, 9)) {
 		random := rand.New(rand.NewPCG(seed, 4))
 		w := newManaged(t, 1+int(seed)%3, 5, "a", "b", "c")
 		for range 40 {

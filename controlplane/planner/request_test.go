@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // toPlan returns the pending changes that a plan made now would include.
@@ -72,7 +73,7 @@ func (w *world) applyProposal(proposal Proposal) *fsm.Change {
 
 // TestProposalIsExact applies random plans and rollbacks to random states.
 func TestProposalIsExact(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range uint64(tier.Size(8, 40)) {
 		random := rand.New(rand.NewPCG(seed, 7))
 		w := newWorld(t)
 		applied := 0

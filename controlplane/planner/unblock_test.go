@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 const unblockAfter = 10 * time.Second
@@ -151,7 +152,7 @@ func TestMaintenanceKeepsPlaces(t *testing.T) {
 // to leave its node, or the changes say for which nodes they wait and what an operator can do.
 func TestNoMoveWaitsInSilence(t *testing.T) {
 	ended, waiting := 0, 0
-	for seed := range uint64(60) {
+	for seed := range uint64(tier.Size(20, 60)) {
 		random := rand.New(rand.NewPCG(seed, 5))
 		w := newManaged(t, 1+int(seed)%3, 5, "a", "b")
 		for range 1 + random.IntN(5) {

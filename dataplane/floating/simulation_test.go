@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/leases"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var (
@@ -328,7 +329,7 @@ func TestHandovers(t *testing.T) {
 // has one.
 func TestNeverTwoHolders(t *testing.T) {
 	addresses := []netip.Prefix{testAddress[0], netip.MustParsePrefix("10.0.0.101/24"), netip.MustParsePrefix("fd00::100/64")}
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+tier.Size(2, *seeds); seed++ {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSimulation(t, seed)
 			s.note("seed %d", seed)

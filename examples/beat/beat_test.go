@@ -18,6 +18,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -103,9 +104,7 @@ func (c *control) event(format string, args ...any) {
 
 // TestPrograms runs each program with one member that is unreachable and one that refuses some beats.
 func TestPrograms(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs Python and Node.js")
-	}
+	tier.Long(t)
 	const registered = "register n1 at 127.0.0.1:8000"
 	want := []string{
 		registered, "beat", "beat", "refuse: unknown_session",

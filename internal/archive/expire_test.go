@@ -4,11 +4,14 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestThirtyDays: with a retention of 30 days, the archive stops growing, and has every moment of the retention. When writes end, it
 // shrinks to one image of each key, and sends no request.
 func TestThirtyDays(t *testing.T) {
+	tier.Long(t)
 	const keep = 30 * day
 	inWorld(t, 2*time.Minute, keep, func(w *world) {
 		w.startArchiver()
@@ -70,7 +73,7 @@ func (w *world) catalogSize() (size int64) {
 // TestFailingBucket: any request of the archiver may fail, also after it has taken effect, and bundles are late or repeated.
 func TestFailingBucket(t *testing.T) {
 	const keep = 8 * time.Hour
-	for seed := range uint64(3) {
+	for seed := range uint64(tier.Size(1, 3)) {
 		inWorld(t, 5*time.Second, keep, func(w *world) {
 			w.random = rand.New(rand.NewPCG(seed, 3))
 			w.startArchiver()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keysettings"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // A mutant is a way to break the rules. Mutants exist only in the model, as wrappers around the functions under test.
@@ -36,6 +37,7 @@ const (
 const mutantStepsMax = 6
 
 func TestMutants(t *testing.T) {
+	tier.Long(t)
 	for m, rule := range map[mutant]string{
 		fallsTwoReleasesBack: olderCode, forgetsNamedRelease: unnamed, hidesPin: unnamed, hidesVariables: hiddenValue, unpinsWithoutForce: olderCode,
 		undoIgnoresPin: changedSetup, undoIgnoresLife: otherData, undoPlansLastJob: unplanned, undoTrustsEmptyArchive: unnamed,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/keysettings"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var searchSteps = flag.Int("search-steps", 5, "length of the sequences that TestSearch tries; make model-releases has 8")
@@ -15,7 +16,7 @@ var searchSteps = flag.Int("search-steps", 5, "length of the sequences that Test
 // TestSearch tries all sequences of steps on one key, with the real control plane. Before them, the key has run release 1.
 func TestSearch(t *testing.T) {
 	violations := 0
-	t.Log(searchAll(sound, *searchSteps, func(found *search) bool {
+	t.Log(searchAll(sound, tier.Size(3, *searchSteps), func(found *search) bool {
 		t.Error(found)
 		violations++
 		return violations == 100

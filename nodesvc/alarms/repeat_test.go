@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 func TestCronRounds(t *testing.T) {
@@ -47,7 +48,8 @@ func TestCronRounds(t *testing.T) {
 
 // TestCronWhenClocksAreSet compares random expressions with a walk through all minutes around a change of the clocks.
 func TestCronWhenClocksAreSet(t *testing.T) {
-	const seed, expressions, margin = 1, 30, 48 * time.Hour
+	const seed, margin = 1, 48 * time.Hour
+	expressions := tier.Size(1, 30)
 	random := rand.New(rand.NewPCG(seed, 0))
 	f := func(zone string, days ...string) {
 		t.Helper()

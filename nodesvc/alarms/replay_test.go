@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // image returns the image of a key, or nil.
@@ -69,7 +70,7 @@ func TestImageAndRecordsOfOneKeyGiveItsLiveImage(t *testing.T) {
 	random, l, scratch := rand.New(rand.NewPCG(3, 6)), &log{t: t, to: openTest(t, ""), slot: 5}, openTest(t, "")
 	defer func() { closeTest(t, l.to); closeTest(t, scratch) }()
 	images, since := make(map[string][]byte), make(map[string][]Logged)
-	for step := range 1500 {
+	for step := range tier.Size(200, 1500) {
 		key := fmt.Sprint("k", random.IntN(4))
 		next := l.randomRecord(random, []byte(key))
 		_, _ = l.apply(next)

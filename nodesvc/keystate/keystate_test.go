@@ -14,6 +14,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var (
@@ -152,7 +153,7 @@ func expect(t testing.TB, s *Store, name Name, want *file) {
 
 // Databases grow, shrink, change, get other pages and are deleted. All replicas have the same state, also one that is restored.
 func TestReplicasAgree(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range uint64(tier.Size(1, 6)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		primary, follower := openTest(t), openTest(t)
 		files := map[string]*file{}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/slotstore"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var testName = Name{Slot: testSlot, Key: []byte("acme"), File: "notes"}
@@ -249,6 +250,9 @@ func TestReplayAfterCrash(t *testing.T) {
 	t.Logf("%d records, %d writes, %d crashes", len(records), writes, len(images))
 	moving, replayed := 0, make(map[string]bool)
 	for i, image := range images {
+		if i%tier.Size(8, 1) != 0 {
+			continue
+		}
 		s := openHere(image)
 		applied, err := s.Applied(testSlot)
 		if err != nil {
@@ -280,7 +284,7 @@ func TestReplayAfterCrash(t *testing.T) {
 		mustClose(t, s)
 	}
 	t.Logf("%d different states, %d with pages on their way", len(replayed), moving)
-	if moving == 0 {
+	if moving == 0 && !testing.Short() {
 		t.Error("no crash while pages were moved into place")
 	}
 }

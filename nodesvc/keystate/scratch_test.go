@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // history makes random changes to the keys of one slot, and keeps what an archive would have.
@@ -146,7 +147,7 @@ func (h *history) checkReplay(key string) {
 }
 
 func TestImageAndRecordsOfOneKeyGiveItsLiveImage(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range uint64(tier.Size(1, 4)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			h := &history{T: t, random: rand.New(rand.NewPCG(seed, 36)), live: openTest(t), images: map[string][]byte{}, records: map[string][][]byte{}}
 			h.live.StampWhen(func() bool { return true })

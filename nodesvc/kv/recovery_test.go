@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/slotstore"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // crash returns the file system as it is after a power failure: with all synced data, and a random part of the rest.
@@ -35,7 +36,7 @@ func TestReplayAfterCrash(t *testing.T) {
 	defer mustClose(t, reference)
 	mustApply(t, reference, 7, records...)
 	want := digestOf(t, reference, 7)
-	for seed := range uint64(4) {
+	for seed := range uint64(tier.Size(1, 4)) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		fs := vfs.NewCrashableMem()
 		s := openWithTables(t, fs)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -23,7 +24,7 @@ func TestAlarmsAfterCrashes(t *testing.T) {
 	f := func(name string, service func(*machine) Service) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for seed := range uint64(crashSeeds) {
+			for seed := range uint64(tier.Size(1, crashSeeds)) {
 				m := newMachine(seed)
 				for life := 0; life < crashesPerSeed && !t.Failed(); life++ {
 					runUntilKilled(t, m, service(m), fmt.Sprintf("seed %d, process %d", seed, life))

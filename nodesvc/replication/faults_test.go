@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -36,12 +37,12 @@ func TestRandomFaults(t *testing.T) {
 	for _, replicas := range []int{2, 3} {
 		t.Run(fmt.Sprint("replicas=", replicas), func(t *testing.T) {
 			t.Parallel()
-			testRandomFaults(t, replicas, rand.New(rand.NewPCG(seed, 1)))
+			testRandomFaults(t, replicas, tier.Size(time.Second, faultsDuration), rand.New(rand.NewPCG(seed, 1)))
 		})
 	}
 }
 
-func testRandomFaults(t *testing.T, replicas int, random *rand.Rand) {
+func testRandomFaults(t *testing.T, replicas int, duration time.Duration, random *rand.Rand) {
 	tc := newTestCluster(t, replicas)
 	defer tc.stopAll()
 	startNodes(tc, faultsNodes)
@@ -59,7 +60,7 @@ func testRandomFaults(t *testing.T, replicas int, random *rand.Rand) {
 		}
 	}
 	for began := time.Now(); ctx.Err() == nil && tc.noneFailed(); {
-		if time.Since(began) > faultsDuration && busy.Load() == faultsSlots*keys {
+		if time.Since(began) > duration && busy.Load() == faultsSlots*keys {
 			cancel()
 		}
 		injectFault(tc, random, replicas)

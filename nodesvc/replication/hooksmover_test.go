@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -29,6 +30,7 @@ func newHooksCluster(t *testing.T) (tc *testCluster, n1, n2 *testNode) {
 
 // A slot moves between three nodes while requests change its state. No change is lost.
 func TestHooksMoveUnderLoad(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	tc := newTestCluster(t, 1)
 	tc.withoutLog = true

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -77,6 +78,7 @@ func (s *reservations) next(t *testing.T) string {
 
 // TestAlarms: services with each kind of state schedule requests for a key. While they are unhealthy, no attempt is made.
 func TestAlarms(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	f := func(kind string, state api.State, configure func(*Config)) {
 		t.Run(kind, func(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -259,6 +260,7 @@ func TestFilesLostWithTheirRoot(t *testing.T) {
 
 // TestFilesSetAsideEarly: a request that continues after its writes were set aside fails, too, and so does its row.
 func TestFilesSetAsideEarly(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	f := openWithFiles(t)
 	own, away := f.newKey(), f.newKey()

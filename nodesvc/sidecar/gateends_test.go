@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var eachKeeper = []keepers{{name: "sqlite", sqlite: true}, {name: "memory", memory: true}, {name: "hooks", hooks: true}}
@@ -45,6 +46,7 @@ func (g *gated) waiting(t *testing.T, key, fields, first string) (rest func() st
 
 // What does not end by itself ends with its slot. A poll is redirected, so that its client notices nothing.
 func TestWaitingRequestsEndWithTheirSlot(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	forEachKeeper(t, func(t *testing.T, g *gated) {
 		f := func(fields, first, want string) {
@@ -65,6 +67,7 @@ func TestWaitingRequestsEndWithTheirSlot(t *testing.T) {
 
 // A sidecar that stops with its slots ends a poll, and stops without an error.
 func TestStopEndsPolls(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	forEachKeeper(t, func(t *testing.T, g *gated) {
 		rest := g.waiting(t, g.newKey(), "", "")
@@ -131,6 +134,7 @@ func TestStateAtHealthPath(t *testing.T) {
 
 // A sidecar that stops with its slots still replicates what the service saves after its sockets have closed.
 func TestStopWaitsForTheLastSave(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	g := openGated(t, keepers{memory: true})
 	key, saved := g.newKey(), make(chan int, 1)

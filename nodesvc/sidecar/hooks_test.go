@@ -48,7 +48,7 @@ func startPythonService(t *testing.T) (address string) {
 	t.Helper()
 	address = cluster.FreeAddress(t)
 	_, port, _ := strings.Cut(address, ":")
-	child := exec.Command("python3", "../../examples/hooks/app.py", port, t.TempDir())
+	child := exec.Command(cluster.Python(t), "../../examples/hooks/app.py", port, t.TempDir())
 	if err := child.Start(); err != nil {
 		t.Skip("python3 is not installed")
 	}

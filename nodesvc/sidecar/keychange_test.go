@@ -16,6 +16,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // deleteKey deletes a key as the node does, and reports whether it had state.
@@ -57,6 +58,7 @@ func (g *gated) begin(t *testing.T, key, head string, respond func(net.Conn)) ne
 }
 
 func TestADeletionComesAfterTheLastWrites(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	const noContent = "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n"
 	run := func(name string, test func(t *testing.T, g *gated, key string)) {
@@ -118,6 +120,7 @@ func TestADeletionComesAfterTheLastWrites(t *testing.T) {
 }
 
 func TestPagesOfABrokenCopyAreDeleted(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	g := openGated(t, keepers{sqlite: true})
 	source, target, state := g.newKey(), g.newKey(), g.sidecar.state

@@ -20,6 +20,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 	"github.com/stead-io/stead/tests/solo"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -31,6 +32,7 @@ const role = "STEAD_TEST_ROLE"
 // TestMain runs the tests, or a role. Tests that start processes do not call t.Parallel: until a child has started its program, it keeps
 // the files and ports open that another test closes.
 func TestMain(m *testing.M) {
+	dbfile.SmallMax = 128 << 10 // so that a large database is cheap
 	RunHelper()
 	switch os.Getenv(role) {
 	case "program":

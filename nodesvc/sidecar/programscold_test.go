@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -192,6 +193,7 @@ func TestWakeLeavesReserve(t *testing.T) {
 
 // TestRequestsDuringEviction: requests and checks meet evictions at any step.
 func TestRequestsDuringEviction(t *testing.T) {
+	tier.Long(t)
 	p := openPerKey(t, nil, "acme")
 	page := strings.Repeat("x", 1<<20)
 	for round := range 10 {

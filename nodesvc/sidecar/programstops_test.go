@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -42,6 +43,7 @@ func (p perKey) hang(key string) net.Conn {
 
 // TestDownloadHoldsUpNoStop: a client that does not read keeps no program from its SIGTERM.
 func TestDownloadHoldsUpNoStop(t *testing.T) {
+	tier.Long(t)
 	p := openPerKey(t, func(c *Config) { c.StopTimeout = time.Hour }, "acme")
 	if _, err := p.begin("acme", "/download").Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
@@ -54,6 +56,7 @@ func TestDownloadHoldsUpNoStop(t *testing.T) {
 
 // TestUploadHoldsUpNoStop: nor does a client that does not send. It learns that the program may have kept a part.
 func TestUploadHoldsUpNoStop(t *testing.T) {
+	tier.Long(t)
 	p := openPerKey(t, func(c *Config) { c.StopTimeout = time.Hour }, "acme")
 	conn, err := net.Dial("tcp", p.sidecar.Addr())
 	if err != nil {
@@ -77,6 +80,7 @@ func TestUploadHoldsUpNoStop(t *testing.T) {
 
 // TestRequestHoldsUpNoStop: when the sidecar stops, its time is for the program, and not for a request that does not end.
 func TestRequestHoldsUpNoStop(t *testing.T) {
+	tier.Long(t)
 	p := openPerKey(t, func(c *Config) { c.StopTimeout = time.Hour }, "acme")
 	dir := p.succeed("acme", "/env/DATA", "")
 	p.hang("acme")

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -86,6 +87,7 @@ func TestMissedWriteSurvivesRest(t *testing.T) {
 
 // TestUnsoundFileLoses also if the node has served its key all the time.
 func TestUnsoundFileLoses(t *testing.T) {
+	tier.Long(t)
 	c := newAnn(t, 5)
 	db := connect(t, c.here.path("ann.db"))
 	defer db.Close()
@@ -155,6 +157,7 @@ func TestFileIsAuditedBeforeItGoes(t *testing.T) {
 
 // TestRotInLargeFile: the store wins, also if the service writes before the audit has got that far.
 func TestRotInLargeFile(t *testing.T) {
+	tier.Long(t)
 	c := newAnn(t, 100)
 	c.here.succeed("ann", func() {
 		db := connect(t, c.here.path("ann.db"))

@@ -4,6 +4,11 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	dbfile.SmallMax = 128 << 10 // so that a large database is cheap
+	goleak.VerifyTestMain(m)
+}

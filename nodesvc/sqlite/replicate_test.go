@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -345,6 +346,7 @@ func TestOrphan(t *testing.T) {
 
 // TestJobFailsNoRequest: a job that goes on writing to a key that has moved away is named, and other keys are served.
 func TestJobFailsNoRequest(t *testing.T) {
+	tier.Long(t)
 	c := newCluster(t, "{key}.db")
 	c.here.succeed("ann", c.here.adding("ann.db"))
 	job, err := os.Open(c.here.path("ann.db"))

@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestStandby: a node that holds a replica has a file of a large database before it says that it is prepared, and only moves it when it
 // takes over. The file that the first node has served becomes its standby.
 func TestStandby(t *testing.T) {
+	tier.Long(t)
 	c := newCluster(t, "{key}.db")
 	slot, standby := c.view.Slot([]byte("acme")), standbyDir+"/acme.db"
 	c.here.succeed("acme", func() {

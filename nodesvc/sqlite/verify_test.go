@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -46,6 +47,7 @@ func flipInPlace(t *testing.T, path string) {
 
 // TestOlderStandby is found by its stamp, before a request reads it.
 func TestOlderStandby(t *testing.T) {
+	tier.Long(t)
 	c, standby := newStandby(t)
 	older, err := os.ReadFile(standby)
 	c.here.succeed("ann", c.here.adding("ann.db"))

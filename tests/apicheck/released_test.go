@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var record = flag.String("record", "", "record the API of the work tree in this directory as released")
@@ -33,6 +35,7 @@ const header = `// Package released is the exported API as of commit %s, for Tes
 
 // TestReleasedAPI fails if a program that was written against a released API may no longer compile.
 func TestReleasedAPI(t *testing.T) {
+	tier.Long(t)
 	if *record != "" {
 		recordAPI(t, *record)
 		return

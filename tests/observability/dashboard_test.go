@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 const (
@@ -123,6 +125,7 @@ func TestAlertsAreComplete(t *testing.T) {
 
 // TestAlertsFire plays each alert.
 func TestAlertsFire(t *testing.T) {
+	tier.Long(t)
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Skip("promtool of Prometheus is not installed")

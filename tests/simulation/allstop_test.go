@@ -8,11 +8,13 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestAllNodesStop: all nodes stop at once while nothing is written, and one of them returns. It serves every slot of which it has a
 // copy, and no other. When the others are back, nothing is lost.
 func TestAllNodesStop(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(4) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, scenario{Seed: 100 + seed, Replicas: 2 + int(seed%2), Length: shortLength})

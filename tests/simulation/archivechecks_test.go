@@ -21,8 +21,8 @@ func TestArchive(t *testing.T) {
 		{Seed: 24, Replicas: 2, Archive: archiveLossy},
 	}
 	length := 15 * time.Second
-	if raceDetector {
-		scenarios, length = scenarios[:1], raceDetectorLength
+	if testing.Short() {
+		scenarios, length = scenarios[:1], sampleLength
 	}
 	for _, scenario := range scenarios {
 		scenario.Length = length

@@ -12,12 +12,14 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestRepairGoesBeforeArchive: while the bucket is away, a slot moves twice, so its first node has the only copy of a record. Then the slot
 // lacks a replica, and needs that node. The node takes a copy after some seconds, and the archive reports the gap. Only if repairs wait, as
 // with archiveKept, is there none.
 func TestRepairGoesBeforeArchive(t *testing.T) {
+	tier.Long(t)
 	for mode, renewed := range map[archiveMode]int{archiveLossy: 1, archiveKept: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, scenario{Seed: 400, Replicas: 1, Length: shortLength, Archive: mode})

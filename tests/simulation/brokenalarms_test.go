@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/alarms"
 	"github.com/stead-io/stead/nodesvc/replication"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // alarmsRule is a rule of alarms that a scenario can break.
@@ -58,6 +59,7 @@ func (e unconfirmedEngine) Read(ctx context.Context, slot api.Slot, read func() 
 
 // TestBrokenAlarms checks that a run fails if a rule of alarms is broken.
 func TestBrokenAlarms(t *testing.T) {
+	tier.Long(t)
 	f := func(broken alarmsRule, run func(*cluster), want string) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // snapshotDisk returns a copy of the disk with all that was synced.
@@ -138,6 +139,7 @@ func runWithOlderDisk(t *testing.T, scenario scenario) *cluster {
 
 // TestOlderDiskReturnsFirst: no write is lost. If nodes report no marks, the control plane trusts the older disk, and the run fails.
 func TestOlderDiskReturnsFirst(t *testing.T) {
+	tier.Long(t)
 	for seed := range uint64(2) {
 		synctest.Test(t, func(t *testing.T) {
 			for _, violation := range runWithOlderDisk(t, scenario{Seed: 200 + seed, Replicas: 2 + int(seed), Length: shortLength}).checker.violations {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestReplayTranscript replays the transcript that SIM_REPLAY names, and reports its violations.
@@ -31,6 +33,7 @@ func TestReplayTranscript(t *testing.T) {
 // TestTranscriptsReplay checks that a run's transcript leads to the same states, and that a transcript with a lost
 // write or a missing entry fails.
 func TestTranscriptsReplay(t *testing.T) {
+	tier.Long(t)
 	var lines []string
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, scenario{Seed: 8, Replicas: 2, Length: 5 * time.Second})

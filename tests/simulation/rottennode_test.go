@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // startsMax is how many processes a node may need for one damaged file: one that finds it, and one that repairs it.
@@ -18,6 +19,7 @@ const startsMax = 2
 
 // TestRot damages a file of one node after another at each moment, under load.
 func TestRot(t *testing.T) {
+	tier.Long(t)
 	scenario := scenario{Seed: 500, Replicas: 2, Length: shortLength}
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, scenario)

@@ -41,6 +41,7 @@ package simulation
 import (
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,6 +49,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 func TestMain(m *testing.M) {
@@ -55,33 +58,36 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// shortScenarios run with every test.
+// shortScenarios run unless -short or SIM_SEEDS selects others.
 var shortScenarios = []scenario{
 	{Seed: 1, Replicas: 1, Restores: true}, {Seed: 2, Replicas: 2, Restores: true}, {Seed: 3, Replicas: 3},
 	{Seed: 4, Replicas: 2, Memory: true}, {Seed: 5, Replicas: 3, Memory: true},
 }
 
 const (
-	shortLength        = 25 * time.Second
-	raceDetectorLength = 5 * time.Second
-	longLength         = 3 * time.Minute
+	shortLength  = 25 * time.Second
+	sampleLength = 3 * time.Second // under -short: too little for the checks of activity
+	longLength   = 3 * time.Minute
 )
 
 func TestSimulation(t *testing.T) {
 	var sum counts
 	all := scenarios(t)
+	if testing.Short() {
+		all = []scenario{{Seed: 2, Replicas: 2, Length: sampleLength}}
+	}
 	for _, scenario := range all {
 		t.Run(scenario.String(), func(t *testing.T) { sum.add(runScenario(t, scenario)) })
 	}
 	n := len(all)
 	isTooLittle := sum.Crashes < n || sum.Elections < 2*n || n >= len(shortScenarios) && min(sum.Restores, sum.Resizes, sum.Placed, sum.AlarmsRepeated) == 0
-	if !raceDetector && isTooLittle {
+	if !testing.Short() && isTooLittle {
 		t.Errorf("too little happened: %d crashes, %d elections, %d restores, %d changes of the number of replicas, %d alarms sent again",
 			sum.Crashes, sum.Elections, sum.Restores, sum.Resizes, sum.AlarmsRepeated)
 	}
 }
 
-// scenarios returns the scenarios of every test, or SIM_SEEDS others, the first with seed SIM_SEED.
+// scenarios returns shortScenarios, or SIM_SEEDS others, the first with seed SIM_SEED.
 func scenarios(t *testing.T) []scenario {
 	count, _ := strconv.Atoi(os.Getenv("SIM_SEEDS"))
 	if count == 0 {
@@ -105,14 +111,10 @@ func scenarios(t *testing.T) []scenario {
 	return all
 }
 
-// defaultScenarios returns the scenarios of every test: fewer and shorter ones with the race detector.
 func defaultScenarios() []scenario {
-	scenarios, length := shortScenarios, shortLength
-	if raceDetector {
-		scenarios, length = shortScenarios[1:4:4], raceDetectorLength
-	}
+	scenarios := slices.Clone(shortScenarios)
 	for i := range scenarios {
-		scenarios[i].Length = length
+		scenarios[i].Length = shortLength
 	}
 	return scenarios
 }
@@ -129,7 +131,7 @@ func runScenario(t *testing.T, scenario scenario) counts {
 	for _, violation := range c.checker.violations {
 		t.Error(violation)
 	}
-	if !t.Failed() && !raceDetector {
+	if !t.Failed() && scenario.Length > sampleLength {
 		c.checker.counts.checkActivity(t, scenario)
 	}
 	if t.Failed() {
@@ -141,6 +143,7 @@ func runScenario(t *testing.T, scenario scenario) counts {
 
 // TestForgetfulDisks checks that a run fails if disks lose what they reported as durable.
 func TestForgetfulDisks(t *testing.T) {
+	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, scenario{Seed: 7, Replicas: 1, Length: shortLength, Forgetful: true})
 		c.run()

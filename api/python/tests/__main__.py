@@ -1,5 +1,6 @@
 """Runs the tests, and says which were left out. With --complete, that is a failure."""
 
+import io
 import signal
 import sys
 import unittest
@@ -25,8 +26,13 @@ class WatchedResult(unittest.TextTestResult):
 
 signal.signal(signal.SIGALRM, end_test)
 signal.alarm(HANG_SECONDS)
-runner = unittest.TextTestRunner(resultclass=WatchedResult)
+details = io.StringIO()
+runner = unittest.TextTestRunner(resultclass=WatchedResult, stream=details, verbosity=0)
 result = unittest.main(module=None, argv=[sys.argv[0], "discover"], testRunner=runner, exit=False).result
+if not result.wasSuccessful():
+    print(details.getvalue(), file=sys.stderr)
 for test, reason in result.skipped:
     print(f"left out: {reason} for {sys.executable} ({test.id()})", file=sys.stderr)
+failed = len(result.failures) + len(result.errors)
+print(f"Python: {result.testsRun} ran, {failed} failed, {len(result.skipped)} skipped", file=sys.stderr)
 sys.exit(not result.wasSuccessful() or not result.testsRun or "--complete" in sys.argv and bool(result.skipped))

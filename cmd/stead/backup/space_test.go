@@ -13,6 +13,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/slotclient"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 func (f *fakeNode) Nodes(context.Context) (api.NodeList, error) {
@@ -32,6 +33,7 @@ func withRoom(room, used uint64) func(int) api.StoreReport {
 
 // TestRestoreOnSmallDisk: the backup has 70 bytes, which a sidecar stores twice.
 func TestRestoreOnSmallDisk(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	f := func(name string, options Options, store func(int) api.StoreReport, want string) {
 		t.Run(name, func(t *testing.T) {

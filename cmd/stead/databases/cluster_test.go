@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc/sidecar"
 	"github.com/stead-io/stead/nodesvc/sqlite"
+	"github.com/stead-io/stead/tests/cluster"
 )
 
 // fakeCluster is one node that stores the databases it gets. It lists them all in slot 0.
@@ -137,11 +138,8 @@ db.close()
 // startService returns when a service has run the statements. The function that it returns kills the service, or stops it.
 func startService(t *testing.T, path, statements string) (end func(kill bool)) {
 	t.Helper()
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
 	must(t, os.MkdirAll(filepath.Dir(path), 0o700))
-	command := exec.Command("python3", "-c", service, path, statements)
+	command := exec.Command(cluster.Python(t), "-c", service, path, statements)
 	command.Stderr = os.Stderr
 	stdin, err := command.StdinPipe()
 	must(t, err)

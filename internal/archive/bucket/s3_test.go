@@ -15,6 +15,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive/bucket"
 	"github.com/stead-io/stead/tests/s3"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 func open(t *testing.T, location api.ArchiveLocation, options bucket.Options) bucket.Bucket {
@@ -58,6 +59,7 @@ func everyOther(fault s3.Fault) func(s3.Request) s3.Fault {
 }
 
 func TestLastingFaultsAreNamed(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	server := s3.Start(t)
 	options := bucket.Options{CredentialsFile: server.CredentialsFile, Counter: new(bucket.Counter)}
@@ -157,6 +159,7 @@ func TestUnknownCAIsNamed(t *testing.T) {
 
 // TestOddResponses has responses that rclone never sends.
 func TestOddResponses(t *testing.T) {
+	tier.Long(t)
 	credentials := filepath.Join(t.TempDir(), "credentials")
 	must(t, os.WriteFile(credentials, []byte("AWS_ACCESS_KEY_ID=a\nAWS_SECRET_ACCESS_KEY=b"), 0o600))
 	f := func(call func(bucket.Bucket) error, status int, header, body string, sentinel error, want string) {

@@ -176,7 +176,7 @@ func (c *Changes) read(s *snapshot, numbers []uint32) (sum uint64, isNamed bool,
 			continue
 		}
 		c.numbers, c.hashes, isNamed = append(c.numbers, number), append(c.hashes, hash), isNamed && f.pending.has(number)
-		if len(c.numbers)*len(page) <= SmallMax {
+		if int64(len(c.numbers)*len(page)) <= SmallMax {
 			c.pages = append(c.pages, page...)
 		} else {
 			c.pages, c.snapshot = nil, s

@@ -11,10 +11,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestHabits: whatever a service does, every commit is found, and it is undone on demand.
 func TestHabits(t *testing.T) {
+	tier.Long(t)
 	const insert = "INSERT INTO t VALUES (randomblob(5000))"
 	const spill = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 300) INSERT INTO t SELECT randomblob(1000) FROM n"
 	habits := map[string][]string{

@@ -9,14 +9,18 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // Connections write at the same time as their changes are read, and the log is copied back.
 func TestConcurrentWriters(t *testing.T) {
-	for _, name := range []string{
+	names := []string{
 		"plain WAL", "close WAL", "vacuum WAL", "checkpoint WAL", "large WAL", "truncate TRUNCATE", "plain DELETE", "close DELETE",
 		"plain WAL enlarged", "close WAL enlarged", "checkpoint WAL enlarged", "restart WAL enlarged", "plain DELETE enlarged",
-	} {
+	}
+	for _, name := range tier.Size(names[:1], names) {
 		t.Run(name, func(t *testing.T) {
 			kind := strings.Fields(name)[0]
 			path := filepath.Join(t.TempDir(), "x.db")
@@ -64,7 +68,7 @@ func TestConcurrentWriters(t *testing.T) {
 
 func runWriters(t *testing.T, path string, d time.Duration, kind string) <-chan string {
 	ended := make(chan string, 1)
-	command := exec.Command("python3", "testdata/writers.py", path, fmt.Sprint(d.Seconds()), kind)
+	command := exec.Command(cluster.Python(t), "testdata/writers.py", path, fmt.Sprint(d.Seconds()), kind)
 	go func() {
 		output, err := command.CombinedOutput()
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // subject is a followed database whose replicas are current.
@@ -123,6 +124,7 @@ func replace(old, new string) func([]byte) []byte {
 
 // TestCommitDoesNotExplainDamage: a write to another table does not take a page along that does not fit into the database.
 func TestCommitDoesNotExplainDamage(t *testing.T) {
+	tier.Long(t)
 	damages := map[string]func([]byte) []byte{
 		"leaf":        zeroPageWith("row 20="),
 		"overflow":    zeroPageWith("in the chain"),
@@ -156,6 +158,7 @@ func TestLogNamesAllWrites(t *testing.T) {
 
 // TestAuditedBit: a single bit is no write that the capture has missed.
 func TestAuditedBit(t *testing.T) {
+	tier.Long(t)
 	for _, journal := range journals {
 		for verdict, row := range map[string]string{"damage": "row 20=9000", "write": "row 20=2345"} {
 			s := newSubject(t, journal, false)
@@ -184,6 +187,7 @@ func TestWriteOfOneBit(t *testing.T) {
 
 // TestOlderCopy loses, unless a request may have put it there.
 func TestOlderCopy(t *testing.T) {
+	tier.Long(t)
 	for _, journal := range journals {
 		for isRequested, verdict := range map[bool]string{false: "damage", true: "doubt"} {
 			t.Run(fmt.Sprint(journal, ", ", isRequested), func(t *testing.T) {
@@ -258,6 +262,7 @@ func TestDamagedIndex(t *testing.T) {
 
 // TestOlderLogIsNoCommit: a log from a backup appears beside a database that no connection has open.
 func TestOlderLogIsNoCommit(t *testing.T) {
+	tier.Long(t)
 	f := func(name, verdict string, isRequested bool, bring func(s *subject, log, index []byte) error) {
 		t.Run(name, func(t *testing.T) {
 			s := newSubject(t, "wal", false)

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestPutUndoesWhatIsInTheDatabase: what was committed and not accepted is undone, also if a checkpoint has copied it into the database and
@@ -81,6 +83,7 @@ func TestPutBesideTransactions(t *testing.T) {
 
 // TestPutManyPagesBesideReader fills more than one block of the index.
 func TestPutManyPagesBesideReader(t *testing.T) {
+	tier.Long(t)
 	path, c := newLogged(t, "PRAGMA page_size=512")
 	c.do("INSERT INTO t VALUES (randomblob(5000000))")
 	f := open(t, path)

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var seedFlag = flag.Uint64("seed", 0, "of TestRandomTransactions; 0 is a random one")
@@ -26,7 +28,7 @@ func TestRandomTransactions(t *testing.T) {
 			}
 			t.Logf("seed %d", seed)
 			r := newRandomRun(t, seed, kind)
-			for range 150 {
+			for range tier.Size(15, 150) {
 				r.step()
 			}
 			r.check()

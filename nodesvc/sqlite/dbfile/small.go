@@ -1,6 +1,6 @@
-//go:build !stops
-
 package dbfile
 
 // SmallMax is the size up to which reading all pages of a database is cheap, in bytes: it takes about a millisecond.
-const SmallMax = 4 << 20
+//
+// Only a TestMain changes it, because thousands of cases each need a larger database.
+var SmallMax int64 = 4 << 20

@@ -7,10 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestCheckStructure accepts all that SQLite writes, and finds garbage in any page of a b-tree.
 func TestCheckStructure(t *testing.T) {
+	tier.Long(t)
 	for _, pragma := range []string{"page_size=512", "page_size=65536", "auto_vacuum=FULL", "auto_vacuum=INCREMENTAL", "encoding='UTF-16be'"} {
 		path, c := newDatabase(t, "PRAGMA synchronous=OFF", "PRAGMA "+pragma)
 		for _, sql := range []string{

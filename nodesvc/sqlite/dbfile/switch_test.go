@@ -7,10 +7,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestPreferLog: a database gets a log only if that pays, and if the service can use one.
 func TestPreferLog(t *testing.T) {
+	tier.Long(t)
 	f := func(name, options, pragma string, isLarge bool, closesEvery int, want string) {
 		t.Run(name, func(t *testing.T) {
 			path, c := newDatabase(t)

@@ -11,14 +11,25 @@ import (
 )
 
 func main() {
-	complete := flag.Bool("complete", false, "fail if a test is left out")
-	errorFile := flag.String("errors", "", "file to which the error is appended too, for a run that has several reports")
+	var with options
+	flag.BoolVar(&with.complete, "complete", false, "fail if a test is left out")
+	flag.BoolVar(&with.short, "short", false, "the tests ran with -short, so long tests do not count as left out")
+	timesFile := flag.String("times", "", "file that gets a line for each test that has run: its seconds, package and name")
 	flag.Parse()
-	if err := run(os.Stdin, os.Stdout, *complete); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		if file, openErr := os.OpenFile(*errorFile, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644); openErr == nil {
-			fmt.Fprintln(file, err)
+	if *timesFile != "" {
+		file, err := os.OpenFile(*timesFile, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+		if err != nil {
+			exit(err)
 		}
-		os.Exit(1)
+		defer file.Close()
+		with.times = file
 	}
+	if err := run(os.Stdin, os.Stdout, with); err != nil {
+		exit(err)
+	}
+}
+
+func exit(err error) {
+	fmt.Fprintln(os.Stderr, err)
+	os.Exit(1)
 }

@@ -11,9 +11,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 const (
+	module = "github.com/stead-io/stead/"
 	// lineMax is far more than an event has: go test splits long output.
 	lineMax = 1 << 20
 	// examplesMax is how many tests are named for each reason to leave them out.
@@ -31,27 +34,38 @@ var (
 // event is a line of `go test -json`; see `go doc test2json`.
 type event struct {
 	Action, Package, Test, Output string
+	Elapsed                       float64 // seconds
 }
 
 // outcome is what a package's tests have done so far.
 type outcome struct {
 	output   []event
-	actions  map[string]string // by test: "pass", "fail" or "skip". A test that has not ended has none.
-	hasEnded map[string]bool   // by test: its last line is printed
-	runs     map[string]bool   // by test: it has begun, and does not wait for its turn
+	actions  map[string]string  // by test: "pass", "fail" or "skip". A test that has not ended has none.
+	hasEnded map[string]bool    // by test: its last line is printed
+	runs     map[string]bool    // by test: it has begun, and does not wait for its turn
+	inner    map[string]float64 // by test: the seconds of its subtests
+}
+
+// options are the flags.
+type options struct {
+	complete bool
+	short    bool
+	times    io.Writer
 }
 
 type report struct {
+	options
 	out      io.Writer
 	running  map[string]*outcome // by package
-	counts   map[string]int      // of tests, by action
+	counts   map[string]int      // of tests, by action, or "long" for those that -short has skipped
 	leftOut  map[string][]string // tests, by reason
 	failures []string            // tests, or packages that have failed outside of their tests
 	messages []string            // of failed tests: the logs of their processes bury them
+	cached   int                 // packages whose results are from the test cache
 }
 
-func run(events io.Reader, out io.Writer, complete bool) error {
-	r := report{out: out, running: map[string]*outcome{}, counts: map[string]int{}, leftOut: map[string][]string{}}
+func run(events io.Reader, out io.Writer, with options) error {
+	r := report{options: with, out: out, running: map[string]*outcome{}, counts: map[string]int{}, leftOut: map[string][]string{}}
 	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, lineMax)
 	for lines.Scan() {
@@ -72,7 +86,7 @@ func run(events io.Reader, out io.Writer, complete bool) error {
 		return fmt.Errorf("failed: %.2000s", strings.Join(r.failures, " "))
 	case r.counts["pass"] == 0:
 		return errors.New("no test has run")
-	case complete && len(r.leftOut) > 0:
+	case r.complete && len(r.leftOut) > 0:
 		return errors.New("no test may be left out")
 	}
 	return nil
@@ -84,7 +98,9 @@ func (r *report) add(e event) {
 		return
 	}
 	if r.running[e.Package] == nil {
-		r.running[e.Package] = &outcome{actions: map[string]string{}, hasEnded: map[string]bool{}, runs: map[string]bool{}}
+		r.running[e.Package] = &outcome{
+			actions: map[string]string{}, hasEnded: map[string]bool{}, runs: map[string]bool{}, inner: map[string]float64{},
+		}
 	}
 	switch o := r.running[e.Package]; e.Action {
 	case "run", "cont", "pause":
@@ -101,6 +117,26 @@ func (r *report) add(e event) {
 			r.endPackage(e.Package, e.Action)
 		} else if e.Action != "pass" || o.actions[e.Test] == "" { // a test that runs again in a process of its own ends twice
 			o.actions[e.Test] = e.Action
+			r.noteTime(e, o)
+		}
+	}
+}
+
+// noteTime writes how long a test took. The time that go test prints leaves out parallel subtests.
+func (r *report) noteTime(end event, o *outcome) {
+	seconds := max(end.Elapsed, o.inner[end.Test])
+	o.inner[o.parentOf(end.Test)] += seconds
+	if r.times != nil && end.Action != "skip" {
+		fmt.Fprintf(r.times, "%.2f %s %s\n", seconds, strings.TrimPrefix(end.Package, module), end.Test)
+	}
+}
+
+// parentOf returns the test that has started a subtest, or ".". The subtest's own name may have slashes.
+func (o *outcome) parentOf(test string) string {
+	for {
+		test = path.Dir(test)
+		if _, exists := o.runs[test]; exists || test == "." {
+			return test
 		}
 	}
 }
@@ -116,6 +152,10 @@ func (r *report) endPackage(name, action string) {
 	}
 	failedBefore := len(r.failures)
 	for _, test := range slices.Sorted(maps.Keys(o.actions)) {
+		if r.short && o.isLong(test) {
+			r.counts["long"]++
+			continue
+		}
 		r.counts[o.actions[test]]++
 		switch o.actions[test] {
 		case "fail":
@@ -132,12 +172,40 @@ func (r *report) endPackage(name, action string) {
 		r.counts["fail"]++
 		r.failures = append(r.failures, name)
 	}
+	if action == "fail" {
+		r.printFailed(o)
+	} else {
+		r.printPassed(o)
+	}
+}
+
+// printFailed prints the output of a package that has failed, except that of its good tests.
+func (r *report) printFailed(o *outcome) {
 	for _, e := range o.output {
 		isBad := o.actions[e.Test] == "" || o.actions[e.Test] == "fail"
-		if action == "fail" && isBad && !strings.HasPrefix(e.Output, "=== ") || e.Test == "" && strings.HasPrefix(e.Output, "ok ") {
+		if isBad && !strings.HasPrefix(e.Output, "=== ") {
 			fmt.Fprint(r.out, e.Output)
 		}
 	}
+}
+
+// printPassed prints the last line of a package whose tests have run just now.
+func (r *report) printPassed(o *outcome) {
+	for _, e := range o.output {
+		if e.Test != "" || !strings.HasPrefix(e.Output, "ok ") {
+			continue
+		}
+		if strings.Contains(e.Output, "(cached)") {
+			r.cached++
+		} else {
+			fmt.Fprint(r.out, e.Output)
+		}
+	}
+}
+
+// isLong reports whether tier.Long has skipped a test.
+func (o *outcome) isLong(test string) bool {
+	return o.actions[test] == "skip" && slices.Contains(o.lastMessages(test, 1), tier.LongReason)
 }
 
 // lastMessages returns the first lines of the last messages of a test. It leaves out logs, whose headings begin with dashes.
@@ -160,5 +228,11 @@ func (r *report) printSummary() {
 		}
 		fmt.Fprintf(r.out, "left out: %s (%s)\n", reason, names)
 	}
-	fmt.Fprintf(r.out, "Go tests: %d passed, %d failed, %d left out\n", r.counts["pass"], r.counts["fail"], r.counts["skip"])
+	if r.cached > 0 {
+		fmt.Fprintf(r.out, "packages that have not changed since they passed: %d\n", r.cached)
+	}
+	if r.counts["long"] > 0 {
+		fmt.Fprintf(r.out, "long tests, which `make test-all` runs: %d\n", r.counts["long"])
+	}
+	fmt.Fprintf(r.out, "Go: %d passed, %d failed, %d skipped\n", r.counts["pass"], r.counts["fail"], r.counts["skip"])
 }

@@ -90,6 +90,11 @@ func run() error {
 }
 
 func build(packages []goPackage, dir string) ([]*program, error) {
+	if *race {
+		if err := os.Setenv("CGO_ENABLED", "1"); err != nil {
+			return nil, err
+		}
+	}
 	programs := make([]*program, len(packages))
 	var group errgroup.Group
 	group.SetLimit(runtime.NumCPU())
@@ -97,7 +102,7 @@ func build(packages []goPackage, dir string) ([]*program, error) {
 		programs[i] = &program{goPackage: p, path: filepath.Join(dir, fmt.Sprint(i), filepath.Base(p.Dir)+".test")}
 		group.Go(func() error {
 			log.Printf("building %s (%d of %d)", p.ImportPath, i+1, len(packages))
-			_, err := output(".", "go", "test", "-c", "-vet=off", "-ldflags=-w", "-tags", *tags, fmt.Sprint("-race=", *race), "-o", programs[i].path, p.ImportPath)
+			_, err := output(".", "go", "test", "-c", "-vet=off", "-tags", *tags, fmt.Sprint("-race=", *race), "-o", programs[i].path, p.ImportPath)
 			if err != nil {
 				return err
 			}

@@ -18,6 +18,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
+	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 func noise(size int) string {
@@ -28,6 +30,7 @@ func noise(size int) string {
 
 // TestCutSendsOnlyChanges: what a cut sends does not grow with the file, nor with the number of files.
 func TestCutSendsOnlyChanges(t *testing.T) {
+	tier.Long(t)
 	p := newPair(t, func(c *Config) { c.AppendOnly = Patterns{"*.log"} })
 	for i := range 1500 { // more than one record has
 		p.write(fmt.Sprint("many/", i), noise(3000))
@@ -96,12 +99,9 @@ for name in "ab": threading.Thread(target=work, args=[name]).start()
 
 // TestCutIsOneMoment: while a program writes without a pause, no cut has a row without its upload, or a file that is half rewritten.
 func TestCutIsOneMoment(t *testing.T) {
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("python3 is not installed")
-	}
 	for _, mode := range []string{"WAL", "DELETE"} {
 		t.Run(mode, func(t *testing.T) {
-			p, child := newPair(t), exec.Command("python3", "-c", busyProgram, mode)
+			p, child := newPair(t), exec.Command(cluster.Python(t), "-c", busyProgram, mode)
 			child.Dir, child.Stderr = p.Path(), os.Stderr
 			input, _ := child.StdinPipe()
 			output, _ := child.StdoutPipe()
@@ -113,7 +113,7 @@ func TestCutIsOneMoment(t *testing.T) {
 			p.program = program
 			p.cut()
 			_, _ = fmt.Fprintln(input)
-			for rows := 0; rows < 300; {
+			for rows := 0; rows < tier.Size(30, 300); {
 				p.cut()
 				rows += checkUploads(t, p.elsewhere())
 				p.warnings = nil

@@ -7,6 +7,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // keySize is how many small files a key has, and the bytes of a large one.
@@ -15,6 +17,7 @@ type keySize struct{ files, bytes int }
 // TestBudgets has work follow the change: beside ten times the files or bytes, only what must look at each file may cost more. The store
 // is in memory, so the counts are those of the key's directory, and the bytes of the records.
 func TestBudgets(t *testing.T) {
+	tier.Long(t)
 	traced(t, func(effortOf func(func()) effort) {
 		keys := make(map[keySize]*pair)
 		for _, size := range []keySize{{250, 200 << 10}, {2500, 200 << 10}, {250, 2000 << 10}} {

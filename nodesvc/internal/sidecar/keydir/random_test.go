@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 var seeds = flag.Int("seeds", 3, "how many sequences TestRandomChanges runs")
@@ -127,7 +128,7 @@ func (h *habits) unmap() {
 
 // TestRandomChanges: after any changes and a cut, another node has the same directory. Cuts fail in between, and the key sleeps.
 func TestRandomChanges(t *testing.T) {
-	for seed := range uint64(*seeds) {
+	for seed := range uint64(tier.Size(1, *seeds)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := &habits{pair: newPair(t), random: rand.New(rand.NewPCG(seed, 1))}
 			h.isImpatient = true
@@ -136,7 +137,7 @@ func TestRandomChanges(t *testing.T) {
 					t.Log(strings.Join(h.done[max(0, len(h.done)-25):], "\n"))
 				}
 			}()
-			for range 100 {
+			for range tier.Size(30, 100) {
 				for range 1 + h.random.IntN(5) {
 					h.step()
 				}

@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -91,6 +92,7 @@ func writeSound(p *pair, name string) {
 
 // TestWakeVerifies every file, audited or not. A bit flips.
 func TestWakeVerifies(t *testing.T) {
+	tier.Long(t)
 	for _, name := range []string{"small", "large", "wal.db", "delete.db"} {
 		for _, how := range []string{"audited", "unaudited", "shared"} {
 			t.Run(name+" "+how, func(t *testing.T) {

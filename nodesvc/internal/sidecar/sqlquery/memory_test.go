@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // peakOf returns the most memory that a process has had resident, in MiB.
@@ -24,6 +25,7 @@ func peakOf(t *testing.T, pid int) (size int) {
 }
 
 func TestMemoryIsBounded(t *testing.T) {
+	tier.Long(t)
 	_, content := written(t, "CREATE TABLE t (a)")
 	run := func(t *testing.T, sql, want string) {
 		h, err := startHelper(t.Context())
@@ -51,6 +53,7 @@ func TestMemoryIsBounded(t *testing.T) {
 
 // With the race detector, a nice helper on a busy machine needs minutes to reach these limits.
 func TestTooLarge(t *testing.T) {
+	tier.Long(t)
 	_, content := written(t, schema)
 	r := newRunner(t)
 	f := func(message string, statements ...string) {
@@ -73,6 +76,7 @@ func TestTooLarge(t *testing.T) {
 }
 
 func TestLargeValues(t *testing.T) {
+	tier.Long(t)
 	_, content := written(t, "CREATE TABLE t (a)")
 	const count = 700_000
 	result, err := newRunner(t).Run(t.Context(), queryOf(content, fmt.Sprintf(

@@ -20,6 +20,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -76,6 +77,7 @@ func queryOf(content []byte, sql string) Query {
 }
 
 func TestAgreesWithTheCommand(t *testing.T) {
+	tier.Long(t)
 	r := newRunner(t)
 	for i, size := range []int{512, 1024, 2048, 4096, 8192, 16384, 32768, 65536} {
 		settings := fmt.Sprintf("PRAGMA page_size = %d; PRAGMA encoding = '%s'; PRAGMA journal_mode = %s;",
@@ -179,6 +181,7 @@ func (w watchedReader) ReadAt(dst []byte, offset int64) (int, error) {
 }
 
 func TestEndsTheHelper(t *testing.T) {
+	tier.Long(t)
 	_, content := written(t, "CREATE TABLE t (a)")
 	r := newRunner(t)
 	f := func(ctx context.Context, query Query, onRead func(*helper), isWanted func(error) bool) {
@@ -206,6 +209,7 @@ func TestEndsTheHelper(t *testing.T) {
 }
 
 func TestDamagedDatabases(t *testing.T) {
+	tier.Long(t)
 	_, content := written(t, "PRAGMA page_size = 1024;"+schema)
 	r, random, failures := newRunner(t), rand.New(rand.NewPCG(1, 2)), 0
 	for round := range 30 {

@@ -1,4 +1,4 @@
-//go:build linux && stops
+//go:build linux
 
 package stops
 
@@ -209,7 +209,7 @@ func (c *directory) stored(name string) []byte {
 	check(c.t, err)
 	defer stored.Close()
 	var all bytes.Buffer
-	all.Grow(2 * dbfile.SmallMax)
+	all.Grow(2 * int(dbfile.SmallMax))
 	check(c.t, stored.WriteArchive(&all))
 	for archive := tar.NewReader(&all); ; {
 		header, err := archive.Next()

@@ -1,5 +1,5 @@
 // Package stops stops real SQLite after each of its system calls, and checks what packages dbfile, keydir and audit make of that moment.
-// It has only tests, with the build tag stops. Random stress rarely finds such moments.
+// It has only tests. Random stress rarely finds such moments.
 //
 // A writer runs a short scenario on a database that is too large to be compared after each checkpoint. The capture sees nothing of it,
 // except after one system call. There it looks, audits, or rests the file; or the writer is killed. Whenever the capture answers, the store

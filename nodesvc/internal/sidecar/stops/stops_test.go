@@ -1,4 +1,4 @@
-//go:build linux && stops
+//go:build linux
 
 package stops
 
@@ -17,9 +17,11 @@ import (
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 func TestMain(m *testing.M) {
+	dbfile.SmallMax = 128 << 10        // so that a large database is cheap
 	_ = flag.Set("test.parallel", "6") // a trial often waits for its writer
 	debug.SetGCPercent(800)            // each try copies megabytes, and keeps little
 	os.Exit(m.Run())
@@ -66,19 +68,21 @@ type trial struct {
 
 // TestStops tries every stop of every scenario, with each capture and what it can do there.
 func TestStops(t *testing.T) {
-	t.Run("system", func(t *testing.T) { testStops(t, buildWriter(t)) })
+	tried := tier.Size(map[string]string{"savepoint": scenarios["savepoint"]}, scenarios)
+	t.Run("system", func(t *testing.T) { testStops(t, tried, buildWriter(t)) })
 	t.Run("newest", func(t *testing.T) {
+		tier.Long(t)
 		dir := os.Getenv("NEWEST_SQLITE")
 		if dir == "" {
 			t.Skip("NEWEST_SQLITE names no directory with the newest SQLite")
 		}
 		_, err := os.Stat(dir + "/lib/libsqlite3.so") // or the compiler would take the system's
 		check(t, err)
-		testStops(t, buildWriter(t, "-I"+dir+"/include", "-L"+dir+"/lib", "-Wl,-rpath,"+dir+"/lib"))
+		testStops(t, tried, buildWriter(t, "-I"+dir+"/include", "-L"+dir+"/lib", "-Wl,-rpath,"+dir+"/lib"))
 	})
 }
 
-func testStops(t *testing.T, program string) {
+func testStops(t *testing.T, scenarios map[string]string, program string) {
 	f := func(name string, open func(*testing.T) capture, actions ...func(*trial, *run)) {
 		for scenario, words := range scenarios {
 			t.Run(name+"/"+scenario, func(t *testing.T) {

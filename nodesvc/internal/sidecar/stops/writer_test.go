@@ -1,4 +1,4 @@
-//go:build linux && stops
+//go:build linux
 
 package stops
 
