@@ -19,7 +19,7 @@ const (
 
 // drainAcceptQueue rejects new connections, and waits until the server has accepted those that the kernel has already
 // established. Without it, closing the listener would reset these connections, although clients may have sent a
-// request. Clients that try to connect now find the port closed when their kernel tries again, after a second.
+// request. Clients that try to connect now find the port closed, at the latest when their kernel tries again after a second.
 //
 // It returns after queueDrainMax at the latest, or when the context ends. If the system cannot reject connections, it
 // returns at once.

@@ -1,6 +1,7 @@
 package inbound
 
 import (
+	"math"
 	"net"
 
 	"golang.org/x/net/bpf"
@@ -23,8 +24,24 @@ var dropSYNs = []bpf.Instruction{
 	bpf.RetConstant{Val: 0},
 }
 
-// rejectSYNs makes the kernel ignore new connections to a listener. Handshakes in progress continue.
+// rejectSYNs keeps new connections from a listener. Handshakes in progress continue.
 func rejectSYNs(listener *net.TCPListener) error {
+	if filterSYNs(listener) == nil {
+		return nil
+	}
+	return leaveInterfaces(listener)
+}
+
+// leaveInterfaces binds a listener to an interface that does not exist, so the kernel refuses new connections. From Linux 5.7 on, that
+// needs no privilege.
+func leaveInterfaces(listener *net.TCPListener) error {
+	return control(listener, func(socket int) error {
+		return unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_BINDTOIFINDEX, math.MaxInt32)
+	})
+}
+
+// filterSYNs makes the kernel ignore new connections. Recent kernels let only a privileged process filter a TCP socket.
+func filterSYNs(listener *net.TCPListener) error {
 	instructions, err := bpf.Assemble(dropSYNs)
 	if err != nil {
 		return err

@@ -1,7 +1,9 @@
 package inbound
 
 import (
+	"errors"
 	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -52,6 +54,36 @@ func TestDrainAcceptQueue(t *testing.T) {
 	}
 	if n, err := conn.Read(make([]byte, 1)); n != 1 {
 		t.Errorf("cannot read what the client sent: %v", err)
+	}
+}
+
+// TestLeaveInterfaces checks the way of an unprivileged proxy, also if the test runs as root.
+func TestLeaveInterfaces(t *testing.T) {
+	listener, err := (transport.Security{}).Listen("127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	early, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer early.Close()
+	socket, _ := transport.TCPListener(listener)
+	if err := leaveInterfaces(socket); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := net.Dial("tcp", listener.Addr().String()); !errors.Is(err, syscall.ECONNREFUSED) {
+		t.Errorf("a later client is not refused: %v", err)
+	}
+	conn, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	_, writeErr := early.Write([]byte("x"))
+	if n, err := conn.Read(make([]byte, 1)); n != 1 {
+		t.Errorf("cannot read what the client sent: %v", errors.Join(writeErr, err))
 	}
 }
 
