@@ -22,7 +22,7 @@ func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool
 		return false
 	}
 	marks := s.seen[name].mark | s.taken[name] | s.taken[former]
-	if marks&(markChanged|markClosed) != 0 || s.writers[former] != nil || s.appended[former] {
+	if marks&(markChanged|markClosed|markMapped) != 0 || s.writers[former] != nil || s.appended[former] {
 		return false
 	}
 	// The marks have all writes from before the cut. A later one changes the stamp, unless that is from the same tick of the clock.

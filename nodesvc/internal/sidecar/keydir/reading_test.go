@@ -140,6 +140,26 @@ func TestChangesBesideRenamedDirectory(t *testing.T) {
 	})
 }
 
+// TestMappingEndsDuringRename: a write to a page that is dirty already leaves the stamp, and the only event comes too late for the pass.
+func TestMappingEndsDuringRename(t *testing.T) {
+	for _, renamed := range []string{"a", "z"} { // a pass reads paths in their order
+		p := newPair(t)
+		p.isImpatient = true
+		check(t, os.Mkdir(p.at("m"), 0o755))
+		file := p.keepOpen("m/data", pageSize)
+		mapping, err := unix.Mmap(int(file.Fd()), 0, pageSize, unix.PROT_WRITE, unix.MAP_SHARED)
+		check(t, err, file.Close())
+		mapping[0] = 1
+		p.cut()
+		p.awaitAge("m/data")
+		mapping[0] = 2
+		check(t, unix.Munmap(mapping))
+		p.takeMarks()
+		check(t, os.Rename(p.at("m"), p.at(renamed)))
+		p.wantReplicated()
+	}
+}
+
 // TestRepeatedWake: a large key is compared as a whole once a day. Rot at its beginning is found at once.
 func TestRepeatedWake(t *testing.T) {
 	p := newPair(t)

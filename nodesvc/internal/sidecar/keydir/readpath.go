@@ -49,6 +49,9 @@ func (s *survey) readPath(name string, found sighting) error {
 		delete(s.watches, name)
 	}
 	s.loseDatabase(name)
+	if s.writers[name] != nil { // its file may turn up at another path
+		s.taken[name] |= markMapped
+	}
 	delete(s.writers, name)
 	delete(s.rested, name)
 	delete(s.opaque, name)
