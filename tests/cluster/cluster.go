@@ -199,7 +199,7 @@ func (c *Cluster) AddNode(extra ...string) *Process {
 // RunNode is Run for a node that the test configures itself, such as a sidecar. See Adopt.
 func (c *Cluster) RunNode(t testing.TB, id, path string, args ...string) *Process {
 	t.Helper()
-	return c.Adopt(c.runNode(t, id, path, args...))
+	return c.Adopt(c.Run(t, id, path, args...))
 }
 
 // Adopt makes Settle wait for a process whose name is the id of its node. It replaces an earlier process of that name.

@@ -19,11 +19,21 @@ func (c *Cluster) runMember(name, path string, args ...string) *Process {
 	return member.run()
 }
 
-func (c *Cluster) runNode(t testing.TB, id, path string, args ...string) *Process {
+// Run starts a node with the cluster's timers. Settle does not wait for it: see RunNode.
+func (c *Cluster) Run(t testing.TB, id, path string, args ...string) *Process {
 	t.Helper()
-	node := &Process{Name: id, t: t, path: path, args: args}
+	return c.withTTL(&Process{Name: id, t: t, path: path, args: args}).run()
+}
+
+// RunUnprivileged is Cluster.Run with the user and the directory of the function RunUnprivileged.
+func (c *Cluster) RunUnprivileged(t testing.TB, own, id, path string, args ...string) *Process {
+	t.Helper()
+	return c.withTTL(unprivileged(t, own, id, path, args)).run()
+}
+
+func (c *Cluster) withTTL(node *Process) *Process {
 	if !c.options.RealTimers {
 		node.env = []string{patientTTL}
 	}
-	return node.run()
+	return node
 }

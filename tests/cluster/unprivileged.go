@@ -13,6 +13,11 @@ const nobody = 65534
 // RunUnprivileged is Run as the user nobody, if the test runs as root. The process owns the directory own, which is made.
 func RunUnprivileged(t testing.TB, own, name, path string, args ...string) *Process {
 	t.Helper()
+	return unprivileged(t, own, name, path, args).run()
+}
+
+func unprivileged(t testing.TB, own, name, path string, args []string) *Process {
+	t.Helper()
 	p := &Process{Name: name, t: t, dir: "/", path: path, args: args}
 	err := os.MkdirAll(own, 0o700)
 	if err == nil && os.Geteuid() == 0 {
@@ -22,7 +27,7 @@ func RunUnprivileged(t testing.TB, own, name, path string, args ...string) *Proc
 		t.Fatal(err)
 	}
 	Expose(t, filepath.Dir(own), path)
-	return p.run()
+	return p
 }
 
 // Give makes files those of the user of RunUnprivileged.

@@ -79,7 +79,7 @@ func TestArchiveNamesNodesThatCannotUpload(t *testing.T) {
 		if running[id] != nil {
 			running[id].Kill()
 		}
-		running[id] = cluster.Run(t, id, cluster.Binary(t), args...)
+		running[id] = c.Run(t, id, cluster.Binary(t), args...)
 	}
 	location := server.Location("prod")
 	enable := fmt.Sprintf("archive enable %s --endpoint %s --every %s", location.URL, location.Endpoint, archiveEvery)

@@ -56,7 +56,7 @@ func TestDirectReturn(t *testing.T) {
 	}))
 	defer service.Close()
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1})
-	cluster.Run(t, "sidecar", cluster.Binary(t), "sidecar", "--id", "web", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
+	c.Run(t, "sidecar", cluster.Binary(t), "sidecar", "--id", "web", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
 		"--upstream", service.Listener.Addr().String(), "--health", "", "--public-listen", "127.0.0.1:0", "--data-dir", t.TempDir())
 	stead(t, c, "cluster", "set", "direct=64KiB")
 	proxy := "http://" + c.ProxyAddrs[0]

@@ -167,7 +167,7 @@ func TestSuspensionWithoutState(t *testing.T) {
 	t.Cleanup(service.Close)
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms"}})
 	address := cluster.FreeAddress(t)
-	sidecar := cluster.Run(t, "n1", cluster.Binary(t), "sidecar", "--id", "n1", "--listen", address, "--control", c.APIs[0],
+	sidecar := c.Run(t, "n1", cluster.Binary(t), "sidecar", "--id", "n1", "--listen", address, "--control", c.APIs[0],
 		"--data-dir", t.TempDir(), "--upstream", service.Listener.Addr().String(), "--on-down", "wait")
 	proxy, node := "http://"+c.ProxyAddrs[0], "http://"+address
 	c.Await("the service", func(context.Context) bool { return limitResult(t, "GET", proxy, "", "X-Shard-Key", "acme") == "200" })

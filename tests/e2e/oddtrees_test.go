@@ -80,7 +80,7 @@ func startOdd(t *testing.T) *oddCluster {
 	cluster.Give(t, c.outside+"/file")
 	for _, id := range []string{"n1", "n2"} {
 		args := c.sidecarArgs("{socket}", []string{"--sandbox", "--shared", "CODE", "--archive-key-file", key, "--id", id, "--data-dir", c.Dir(id)})
-		c.nodes = append(c.nodes, cluster.RunUnprivileged(t, c.Dir(id), id, cluster.Binary(t), args...))
+		c.nodes = append(c.nodes, c.RunUnprivileged(t, c.Dir(id), id, cluster.Binary(t), args...))
 	}
 	for _, node := range c.nodes {
 		stead(t, c.Cluster, "nodes", "wait", node.Name)

@@ -79,7 +79,7 @@ func TestLossOfPower(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Members: 1, Proxies: 1, State: api.StateManaged,
 		ControlArgs: append([]string{"--keys", "path:/{key}"}, planAtOnce...)})
 	files := filepath.Join(disk.Dir, "files")
-	sidecar := cluster.Run(t, "n1", "sh", disk.Booted(cluster.Binary(t),
+	sidecar := c.Run(t, "n1", "sh", disk.Booted(cluster.Binary(t),
 		"sidecar", "--id", "n1", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--health", "",
 		"--data-dir", filepath.Join(disk.Dir, "stead"), "--sqlite", filepath.Join(files, "{key}.db"), "--upstream", upstream,
 		"--", "python3", "testdata/unsynced.py", port(upstream), files)...)

@@ -37,7 +37,7 @@ func startEval(t *testing.T, listen string, flags ...string) *evalCluster {
 	t.Parallel()
 	c := newEvalCluster(t)
 	c.write("token", "a-secret-of-the-node-0123456789abcdef")
-	c.sidecar = cluster.RunUnprivileged(t, c.Dir("n1"), "n1", cluster.Binary(t), c.sidecarArgs(listen, flags)...)
+	c.sidecar = c.RunUnprivileged(t, c.Dir("n1"), "n1", cluster.Binary(t), c.sidecarArgs(listen, flags)...)
 	c.await("acme", "1", "1")
 	return c
 }
@@ -296,7 +296,7 @@ func TestLateSaves(t *testing.T) {
 func TestRestoreAsNamesSource(t *testing.T) {
 	t.Parallel()
 	archive, c := newTestArchive(t), newEvalCluster(t)
-	c.sidecar = cluster.Run(t, "n1", cluster.Binary(t), c.sidecarArgs("{port}", archive.nodeArgs())...)
+	c.sidecar = c.Run(t, "n1", cluster.Binary(t), c.sidecarArgs("{port}", archive.nodeArgs())...)
 	c.await("acme", "1", "1")
 	archive.enable(t, c.Cluster)
 	c.eval("acme", `open(os.environ["DATA"] + "/config", "w").write(os.environ["DATA"])`)

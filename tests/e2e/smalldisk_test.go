@@ -39,7 +39,7 @@ func TestSmallDiskGetsWhatFits(t *testing.T) {
 	cluster.SmallDisk(t, dir, "32m")
 	args := []string{"sidecar", "--id", "n2", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", t.TempDir(),
 		"--sqlite", filepath.Join(dir, "{key}.db"), "--upstream", upstream, "--"}
-	small := cluster.Run(t, "n2", cluster.Binary(t), slices.Concat(args, strings.Fields(*faultsService), []string{"127.0.0.1", port(upstream), dir})...)
+	small := c.Run(t, "n2", cluster.Binary(t), slices.Concat(args, strings.Fields(*faultsService), []string{"127.0.0.1", port(upstream), dir})...)
 	defer small.Stop() // before the disk is unmounted
 	c.Await("n2 to have its slots", func(ctx context.Context) bool {
 		changes, err := c.Client.Changes(ctx, 0, 1)

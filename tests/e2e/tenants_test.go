@@ -58,7 +58,7 @@ func TestProgramFillsTheDisk(t *testing.T) {
 	cluster.SmallDisk(t, c.Dir("n1"), "256m")
 	args := c.sidecarArgs("{port}", []string{"--exclude", "cache", "--allow-exec"})
 	args = slices.Insert(args, slices.Index(args, "--")+1, "sh", "-c", `cd "$DATA"; if [ -e start ]; then . ./start; fi; exec "$@"`, "sh")
-	c.sidecar = cluster.Run(t, "n1", cluster.Binary(t), args...)
+	c.sidecar = c.Run(t, "n1", cluster.Binary(t), args...)
 	defer c.sidecar.Stop() // with its programs, which keep the disk busy
 	c.await("bob", `kept.append(os.mkdir("cache", 0))`, "None")
 	const fill = "cp /dev/zero cache"

@@ -45,7 +45,7 @@ func startSite(t *testing.T, setup setup) *site {
 	}
 	files := t.TempDir()
 	endOrphans(t)
-	s.Cluster = cluster.Start(t, cluster.Options{Members: 1, State: api.StateManaged, Replicas: 2, Binary: s.binary,
+	s.Cluster = cluster.Start(t, cluster.Options{RealTimers: true, Members: 1, State: api.StateManaged, Replicas: 2, Binary: s.binary,
 		ControlArgs: append([]string{"--slots", "256", "--plan-delay", "100ms"}, setup.control...)})
 	s.AddProxy(setup.proxy...)
 	s.url = "http://" + s.ProxyAddrs[0]
@@ -73,9 +73,9 @@ func (s *site) startNode(id, data string, flags []string) {
 	}
 	var node *cluster.Process
 	if slices.Contains(flags, "--sandbox") { // PostgreSQL and Jupyter refuse to run as root
-		node = cluster.RunUnprivileged(s.t, s.Dir(id), id, s.binary, args...)
+		node = s.RunUnprivileged(s.t, s.Dir(id), id, s.binary, args...)
 	} else {
-		node = cluster.Run(s.t, id, s.binary, args...)
+		node = s.Run(s.t, id, s.binary, args...)
 	}
 	s.t.Cleanup(func() { kill(node) })
 	s.nodes = append(s.nodes, s.Adopt(node))
