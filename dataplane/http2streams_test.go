@@ -41,6 +41,7 @@ func TestHTTP2NoWindow(t *testing.T) {
 // TestHTTP2InterimsOfResetStreams checks, with the race detector, that the header of an interim response is not changed
 // while net/http still writes it, even if the client resets the stream.
 func TestHTTP2InterimsOfResetStreams(t *testing.T) {
+	tier.Long(t)
 	t.Parallel()
 	hints := "HTTP/1.1 103 Early Hints\r\n" + strings.Repeat("Link: <"+strings.Repeat("x", 100)+">\r\n", 100) + "\r\n"
 	node, cert := startNode(t, resp(strings.Repeat(hints, 8)+okResponse)), newServerCert(t)

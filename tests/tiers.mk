@@ -33,7 +33,8 @@ UNRACED := ./nodesvc/internal/sidecar/stops ./tests/simulation ./api/ownership .
 	./tests ./tests/apicheck ./tests/internal/report ./internal/keysettings
 
 # The packages whose tests take longest begin first.
-SLOWEST := ./controlplane ./nodesvc/sidecar ./dataplane ./cmd/stead ./nodesvc ./nodesvc/sqlite ./nodesvc/sqlite/dbfile
+SLOWEST := ./controlplane ./tests/simulation ./nodesvc/internal/sidecar/stops ./nodesvc/sidecar ./dataplane ./cmd/stead ./nodesvc/sqlite \
+	./nodesvc/sqlite/dbfile ./nodesvc/internal/sidecar/keydir ./tests/observability
 # These have no build tag, but run clusters of real processes.
 STATE_TESTS := ./tests/compat ./tests/twin
 LISTED = $(patsubst github.com/stead-io/stead/%,./%,$(shell go list -e $(SLOWEST) ./...))

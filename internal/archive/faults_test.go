@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // complaints reads the latest state of all keys. It fails if one is wrong and the reader has not said so.
@@ -181,6 +182,7 @@ func TestForeignObjects(t *testing.T) {
 
 // TestDamagedRun: the archiver names a damaged file, asks for new lines, and is sound again when the old ones have expired.
 func TestDamagedRun(t *testing.T) {
+	tier.Long(t)
 	inWorld(t, time.Minute, 2*day, func(w *world) {
 		w.startArchiver()
 		w.write("key1", "r", "+a")

@@ -11,10 +11,12 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive/bucket"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // TestTables compares scans of runs that have several files and repeat each other with a sorted list.
 func TestTables(t *testing.T) {
+	tier.Long(t)
 	source := rand.NewChaCha8([32]byte{1})
 	random, a := rand.New(source), Open(new(bucket.Memory), NewKey(), testID)
 	var all []item

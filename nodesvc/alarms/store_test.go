@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/replication"
 	"github.com/stead-io/stead/nodesvc/slotstore"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 const testSlots = 16
@@ -227,6 +228,7 @@ func TestPause(t *testing.T) {
 }
 
 func TestLimit(t *testing.T) {
+	tier.Long(t)
 	s := openTest(t, "")
 	defer closeTest(t, s)
 	l, key := &log{t: t, to: s}, []byte("k")

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // An entry is created, read, replaced and deleted.
@@ -202,6 +203,7 @@ func TestIncompleteBody(t *testing.T) {
 
 // Values may have up to ValueSizeMax bytes, with or without a Content-Length.
 func TestLargeValues(t *testing.T) {
+	tier.Long(t)
 	onBothStores(t, func(t *testing.T, server *Server) {
 		isOnDisk := strings.HasSuffix(t.Name(), "/disk")
 		value := make([]byte, ValueSizeMax+1)

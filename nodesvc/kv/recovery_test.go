@@ -74,6 +74,7 @@ func TestReplayAfterCrash(t *testing.T) {
 
 // After a crash during RestoreAt the slot is empty, or has its previous state. After RestoreAt it has the new one.
 func TestCrashDuringRestore(t *testing.T) {
+	tier.Long(t)
 	source := mustMemory(t)
 	defer mustClose(t, source)
 	for i := range 12 {

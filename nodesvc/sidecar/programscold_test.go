@@ -178,6 +178,7 @@ func TestFullDiskEvicts(t *testing.T) {
 
 // TestWakeLeavesReserve: a key whose files no longer fit does not wake, so that others can still write.
 func TestWakeLeavesReserve(t *testing.T) {
+	tier.Long(t)
 	p, page := openOnSmallDisk(t, "acme", "bob"), strings.Repeat("x", 16<<20)
 	dir := p.sidecar.config.Node.DataDir
 	p.putToSleep("acme", page, time.Now().Add(-8*day))

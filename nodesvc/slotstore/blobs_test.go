@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/internal/blob"
 	"github.com/stead-io/stead/nodesvc/sticky"
+	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -184,6 +185,7 @@ func TestPurgeOfBlobs(t *testing.T) {
 
 // A read, a check or a start finds a damaged file. The repair loses only its slot, and keeps that slot's other files.
 func TestDamagedBlob(t *testing.T) {
+	tier.Long(t)
 	overwrite := func(fs vfs.FS, path, content string) {
 		file, _ := fs.Create(path, vfs.WriteCategoryUnspecified)
 		_, _ = file.Write([]byte(content))

@@ -67,6 +67,7 @@ func TestStandbyIsNotComparedAtTakeover(t *testing.T) {
 
 // TestWriteWhileFileBecomesStandby: a record that is applied while the former primary examines its file is in the standby afterwards.
 func TestWriteWhileFileBecomesStandby(t *testing.T) {
+	tier.Long(t)
 	c := newCluster(t, "{key}.db")
 	c.here.succeed("acme", func() {
 		db := connect(t, c.here.path("acme.db"))

@@ -66,6 +66,7 @@ func TestOlderStandby(t *testing.T) {
 
 // TestWriteWaitsForVerification: after a takeover it does not build on a bit that has flipped in the standby.
 func TestWriteWaitsForVerification(t *testing.T) {
+	tier.Long(t)
 	c, standby := newStandby(t)
 	flipInPlace(t, standby)
 	c.there.auditor.Close()
@@ -78,6 +79,7 @@ func TestWriteWaitsForVerification(t *testing.T) {
 
 // TestCheckAuditsStandby: a sound one passes while writes arrive, and a damaged one is written again.
 func TestCheckAuditsStandby(t *testing.T) {
+	tier.Long(t)
 	c, standby := newStandby(t)
 	verify := func() { check(t, c.there.store.VerifyFiles(t.Context(), 0, 1, func(int) error { return nil })) }
 	c.here.succeed("ann", c.here.adding("ann.db"))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/tier"
 )
 
 // fixture is a list in a temporary directory. Its clock is that of a synctest bubble.
@@ -140,6 +141,7 @@ func TestTemporaryFileIsOnlyLogged(t *testing.T) {
 }
 
 func TestManyFilesDoNotHideOthers(t *testing.T) {
+	tier.Long(t)
 	withList(t, func(f *fixture) {
 		const many = 3 * rememberedMax
 		for i := range many {
