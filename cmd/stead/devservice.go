@@ -35,6 +35,7 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 		return err
 	} else if settings != nil && len(args) > 0 {
 		config.Service.PerKey = f.perKey.arguments()
+		config.Service.FoundingFlags = []string{"--keep-deleted=" + keepDeletedNew}
 	}
 	if len(args) == 0 {
 		for _, name := range serviceFlags {

@@ -10,6 +10,9 @@ import (
 	"github.com/stead-io/stead/nodesvc/sidecar"
 )
 
+// keepDeletedNew is --keep-deleted in new clusters. It is not the flag's default, because an upgrade must not delay a cluster's purges.
+const keepDeletedNew = "1h"
+
 // perKeyFlags are the flags of `stead sidecar` and `stead dev` for a program that runs once for each key.
 type perKeyFlags struct {
 	isOn      bool
@@ -34,6 +37,7 @@ func (f *perKeyFlags) add(flags *pflag.FlagSet) {
 	own.StringVar(&f.memoryMax, "memory-max", "", "with --per-key, `size` of the memory of all programs above which idle ones are stopped, such as 8GiB; by default there is no limit")
 	own.DurationVar(&s.StartTimeout, "start-timeout", s.StartTimeout, "with --per-key, time limit for a program to become ready")
 	own.DurationVar(&s.SaveWait, "wait-for-saves", 0, "with --per-key, delay the response to a write until the program has had no write and changed no file for this `time`, for a program that saves after it responds; at most 2s")
+	own.DurationVar(&s.KeepDeleted, "keep-deleted", s.KeepDeleted, "with --per-key, `time` for which deleted files can be put back, from 1m to 12h; above 1m, their bytes are purged within a day, not within minutes. stead dev and stead setup give new clusters "+keepDeletedNew)
 	own.BoolVar(&s.Sandbox, "sandbox", false, "with --per-key, give each program its own files and processes, with its directory at /data; needs bubblewrap")
 	own.BoolVar(&s.Confine, "confine", false, "with --per-key, keep each program from the files, ports and processes of others; needs Linux 6.12")
 	own.StringArrayVar(&s.Shared, "shared", nil, "with --sandbox or --confine, a `path` that programs may read besides /usr, /etc and /opt, such as that of their code; can be repeated")
@@ -68,6 +72,9 @@ func (f *perKeyFlags) read() (_ *sidecar.PerKey, err error) {
 		if settings.MemoryMax, err = humanize.ParseBytes(f.memoryMax); err != nil {
 			return nil, usage("--memory-max %s is no size such as 8GiB", f.memoryMax)
 		}
+	}
+	if settings.KeepDeleted == 0 { // Validate takes that for the default
+		return nil, usage("--keep-deleted 0s is not between 1m and 12h")
 	}
 	if err := settings.Validate(); err != nil {
 		return nil, usageError{err}

@@ -147,6 +147,9 @@ func (f *setupInitFlags) readSections(flags *pflag.FlagSet) error {
 			f.spec.Sections[section] = append(f.spec.Sections[section], spec.Setting{Name: name, Values: values})
 		}
 	}
+	if f.spec.Sections[spec.Node].IsOn("per-key") {
+		f.setDefault(spec.Node, "keep-deleted", keepDeletedNew)
+	}
 	return nil
 }
 

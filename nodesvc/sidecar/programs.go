@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"os"
@@ -58,8 +59,10 @@ func (s *Sidecar) openPrograms(localPort string) error {
 	if err != nil {
 		return err
 	}
+	settings := *s.config.PerKey
+	settings.KeepDeleted = cmp.Or(settings.KeepDeleted, perkey.KeepDeletedMin)
 	s.programs, err = perkey.Open(perkey.Config{
-		Settings: *s.config.PerKey, Command: s.config.Command, HealthPath: s.config.HealthPath,
+		Settings: settings, Command: s.config.Command, HealthPath: s.config.HealthPath,
 		StopTimeout: s.config.StopTimeout, MoveGrace: s.config.MoveGrace, Leaving: s.stopping,
 		DataDir: dataDir, Aside: filepath.Join(dataDir, asideDir), Node: s.node, Store: s.state, Releases: s.releases, LocalPort: localPort,
 		Auditor: s.auditor, Warn: s.warnings.Warn, Forget: s.forwarder.transport.Forget, Logger: s.logger,

@@ -118,6 +118,9 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 	if err := checkMembers(config); err != nil {
 		return nil, err
 	}
+	if config.Service.PerKey, err = withFoundingFlags(config); err != nil {
+		return nil, err
+	}
 	if config.keyFile, err = prepareArchive(config); err != nil {
 		return nil, err
 	}
@@ -143,7 +146,7 @@ func Open(ctx context.Context, config Config) (*Cluster, error) {
 // checkMembers rejects the data directory of a cluster with another number of members. With fewer, the cluster might
 // never have a majority; and it does not know additional ones.
 func checkMembers(config Config) error {
-	founded, err := filepath.Glob(filepath.Join(config.DataDir, "c*", "member.json"))
+	founded, err := foundedMembers(config.DataDir)
 	if err != nil || len(founded) == 0 || len(founded) == config.Members {
 		return err
 	}

@@ -34,6 +34,8 @@ type Service struct {
 	// PerKey are the flags of sidecars that run Command for each key, and replace its placeholders themselves, except {id}. Nil: they run
 	// it once.
 	PerKey []string
+	// FoundingFlags are defaults for PerKey that only a new cluster gets. It keeps them at later starts. They have no spaces.
+	FoundingFlags []string
 	// SQLite is the pattern of the service's databases. A relative one is below {data}.
 	SQLite string
 	// Files is the pattern of the directories with other files of keys. A relative one is below {data}.

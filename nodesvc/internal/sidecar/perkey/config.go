@@ -24,6 +24,8 @@ const (
 	StartTimeoutDefault = time.Minute
 	StartTimeoutMax     = time.Hour
 	SaveWaitMax         = 2 * time.Second
+	KeepDeletedMin      = time.Minute // also the default
+	KeepDeletedMax      = 12 * time.Hour
 	envMax              = 1000 // variables
 )
 
@@ -54,6 +56,9 @@ type Settings struct {
 	StartTimeout time.Duration
 	// SaveWait is how long the program must have had no write, and changed no file, before the response to an unsafe request is released.
 	SaveWait time.Duration
+	// KeepDeleted is how long the store keeps a file that its program has deleted. With more than a minute, the bytes of such files are
+	// purged daily, and not within minutes. 0: a minute.
+	KeepDeleted time.Duration
 
 	// Sandbox gives each program its own files and processes, with its directory at /data. It needs bwrap.
 	Sandbox bool
@@ -69,7 +74,7 @@ type Settings struct {
 
 // NewSettings returns Settings with every default filled in.
 func NewSettings() Settings {
-	return Settings{Idle: IdleDefault, AwakeMax: AwakeMaxDefault, StartTimeout: StartTimeoutDefault}
+	return Settings{Idle: IdleDefault, AwakeMax: AwakeMaxDefault, StartTimeout: StartTimeoutDefault, KeepDeleted: KeepDeletedMin}
 }
 
 // Validate returns an error for the first invalid field.
@@ -82,6 +87,7 @@ func (s Settings) Validate() error {
 			return fmt.Errorf("the variable %q is not NAME=VALUE", name)
 		}
 	}
+	isKeepInRange := KeepDeletedMin <= s.KeepDeleted && s.KeepDeleted <= KeepDeletedMax
 	switch {
 	case len(s.Env) > envMax:
 		return fmt.Errorf("there are %d variables, and there can be %d", len(s.Env), envMax)
@@ -93,6 +99,8 @@ func (s Settings) Validate() error {
 		return fmt.Errorf("start timeout %v is not between 0s and %v", s.StartTimeout, StartTimeoutMax)
 	case s.SaveWait < 0 || s.SaveWait > SaveWaitMax:
 		return fmt.Errorf("the wait for saves, %v, is not between 0s and %v", s.SaveWait, SaveWaitMax)
+	case s.KeepDeleted != 0 && !isKeepInRange:
+		return fmt.Errorf("--keep-deleted %v is not between 1m and 12h", s.KeepDeleted)
 	case !s.Confine && !s.Sandbox && len(s.Shared) > 0:
 		return errors.New("--shared needs --sandbox or --confine; without them, programs read everything that the sidecar does")
 	case !s.Confine && len(s.AllowPorts) > 0:
