@@ -29,10 +29,10 @@ func reservedPrefix(key []byte) string {
 }
 
 // Keys implements nodesvc.Keyed. A key's bytes are those of its databases, files and value, without compression. The free
-// pages of SQLite are its free bytes.
+// pages of SQLite and the deleted files that the store still has are its free bytes.
 func (s *Store) Keys(slot api.Slot) iter.Seq2[nodesvc.KeyState, error] {
 	return func(yield func(nodesvc.KeyState, error) bool) {
-		err := s.withKeyScan(slot, func(scan *keyScan) error {
+		err := s.withKeyScan(slot, nil, func(scan *keyScan) error {
 			stamps, err := newStampScan(scan.view.Reader)
 			if err != nil {
 				return err
@@ -52,14 +52,14 @@ func (s *Store) Keys(slot api.Slot) iter.Seq2[nodesvc.KeyState, error] {
 
 // Key implements nodesvc.Keyed. Of a key with many files, it reads those that have changed since its last call.
 func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err error) {
-	kept, changed := s.totals.lock(slot, key)
+	kept := s.totals.lock(slot, key)
 	if kept != nil {
 		defer func() { s.totals.unlock(slot, key, kept, err != nil) }()
 	}
-	err = s.withKeyScan(slot, func(scan *keyScan) (err error) {
+	err = s.withKeyScan(slot, kept, func(scan *keyScan) (err error) {
 		pages, files := usage{}, 0
 		if kept != nil && s.totals.has(slot, key, kept) {
-			err = kept.update(s, scan, key, changed)
+			err = kept.update(s, scan, key)
 			pages = kept.sum
 		} else if pages, err = scan.pageBytes(key, func([]byte, usage) { files++ }); files >= totalFilesMin {
 			s.totals.begin(slot, key)
@@ -85,16 +85,21 @@ type keyScan struct {
 	prefix            []byte // of the key whose databases were read last
 	free              *freeCounts
 	counts            slotCounts
+	changed           map[string]bool // the files of a total that have to be read again
 }
 
-func (s *Store) withKeyScan(slot api.Slot, use func(*keyScan) error) error {
+// withKeyScan scans a slot as it is between two commits: in the middle of one, the DeletedList does not fit its files. kept may be nil.
+func (s *Store) withKeyScan(slot api.Slot, kept *total, use func(*keyScan) error) error {
 	counts := s.free.of(slot)
+	unlock := s.lockCommits(slot)
+	changed := s.totals.takeNotes(kept)
 	view, err := s.OpenView(slot)
+	unlock()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	scan := keyScan{view: view, free: &s.free, counts: counts}
+	scan := keyScan{view: view, free: &s.free, counts: counts, changed: changed}
 	if scan.databases, err = view.Cursor([]byte{partDatabases}, []byte{partDatabases + 1}); err != nil {
 		return err
 	}
@@ -213,7 +218,7 @@ func (k *keyScan) sumPages(each func(file []byte, u usage)) (sum usage, err erro
 		if err != nil {
 			return usage{}, err
 		}
-		u, err := k.usageOf(d)
+		u, err := k.usageOfFile(string(entry.Key[len(k.prefix):]), d)
 		if err != nil {
 			return usage{}, err
 		}

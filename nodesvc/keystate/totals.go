@@ -57,18 +57,27 @@ func (t *totals) begin(slot api.Slot, key []byte) {
 	}
 }
 
-// lock returns the total of a key, or nil, and the files to read again. The caller calls unlock for a total.
-func (t *totals) lock(slot api.Slot, key []byte) (kept *total, changed map[string]bool) {
+// lock returns the total of a key, or nil. The caller calls unlock for a total.
+func (t *totals) lock(slot api.Slot, key []byte) *total {
 	t.mu.Lock()
-	kept = t.slots[slot][string(key)]
-	if t.mu.Unlock(); kept == nil {
-		return nil, nil
+	kept := t.slots[slot][string(key)]
+	t.mu.Unlock()
+	if kept != nil {
+		kept.reading.Lock()
 	}
-	kept.reading.Lock()
+	return kept
+}
+
+// takeNotes returns the files of a locked total that have to be read again. The total may be nil.
+func (t *totals) takeNotes(kept *total) map[string]bool {
+	if kept == nil {
+		return nil
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	changed, kept.changed = kept.changed, nil
-	return kept, changed
+	changed := kept.changed
+	kept.changed = nil
+	return changed
 }
 
 // has reports whether a total has got all notes so far.
@@ -148,18 +157,18 @@ func (t *totals) remove(slot api.Slot, key string) {
 }
 
 // update brings a total up to the view of a scan.
-func (t *total) update(s *Store, scan *keyScan, key []byte, changed map[string]bool) (err error) {
+func (t *total) update(s *Store, scan *keyScan, key []byte) (err error) {
 	if t.files == nil {
 		t.files = make(map[string]usage)
 		t.sum, err = scan.pageBytes(key, func(file []byte, u usage) { t.files[string(file)] = u })
 		return err
 	}
-	for file := range changed {
+	for file := range scan.changed {
 		d, err := s.database(scan.view.Reader, Name{Key: key, File: file})
 		if err != nil {
 			return err
 		}
-		now, err := scan.usageOf(d)
+		now, err := scan.usageOfFile(file, d)
 		if err != nil {
 			return err
 		}

@@ -73,6 +73,21 @@ func (s *Store) Stamped(slot api.Slot, key []byte, records iter.Seq2[[]byte, err
 	}
 }
 
+// Unstamped is Stamped for records that are no write of their key, so that the time of its last write stays.
+func (s *Store) Unstamped(slot api.Slot, records iter.Seq2[[]byte, error]) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		stale := staleCheck{store: s, slot: slot}
+		for raw, err := range records {
+			if err == nil {
+				err = stale.check(raw)
+			}
+			if !yield(raw, err) {
+				return
+			}
+		}
+	}
+}
+
 // TakesEffect reports whether a record changes what can be read of a key's state.
 func TakesEffect(raw []byte) bool {
 	switch recordKind(raw[1]) {
