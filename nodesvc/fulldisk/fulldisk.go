@@ -4,6 +4,7 @@ package fulldisk
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"time"
 )
@@ -41,3 +42,11 @@ func Reserve(configured, size uint64) uint64 {
 	)
 	return cmp.Or(configured, min(max(reserveMin, size/reservePart), size/reservePartMax))
 }
+
+type freeingKey struct{}
+
+// Freeing returns the context for an update that frees space. Such an update may use the reserve of the replicas' disks.
+func Freeing(ctx context.Context) context.Context { return context.WithValue(ctx, freeingKey{}, true) }
+
+// IsFreeing reports whether a context is from Freeing.
+func IsFreeing(ctx context.Context) bool { return ctx.Value(freeingKey{}) != nil }
