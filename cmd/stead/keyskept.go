@@ -21,28 +21,34 @@ const keysKeptLong = `List the versions of a key's files that the nodes have set
   disk      what a node's disk had, before the replicas' version was put in its place
   unusable  only a part of a file, or a file whose path is not known any more; it cannot be put back
 
-If a node cannot be asked, it lists the files of the others, and the exit code is 1.`
+If a node cannot be asked, it lists the files of the others, and the exit code is 1.
+
+With --deleted, it lists instead what was deleted in the directory of a key's program. The replicas keep those files for the time of the
+sidecars' --keep-deleted.`
 
 const keysPutBackLong = `Put files that the nodes have set aside back into a key, on all replicas. A NAME is one that "stead keys kept" lists, or a path that
 "stead doctor" prints. Without names, it takes all copies of the version "replicas", unless a file has several or they are from
 different times. If two nodes have a copy with the same name, write NODE:NAME.
 
 The key's other files stay. Its node keeps each file that is replaced, so the command can be undone in the same way. A database must pass
-SQLite's integrity check. The key's program is stopped meanwhile, and its requests wait.`
+SQLite's integrity check. The key's program is stopped meanwhile, and its requests wait.
+
+With --deleted, it puts deleted files back instead, with their modes and times. Give their names, or paths of files or directories in the
+key. Without any, it takes the last deleted version of every path, also of those that the program has deleted on purpose.`
 
 // keptGapMax is the longest time between two copies that count as those of one fault.
 const keptGapMax = 30 * time.Second
 
 func keysKeptCommands(o *clientFlags) []*cobra.Command {
 	var yes, isHex bool
+	var deleted deletedFlags
 	kept := &cobra.Command{Use: "kept KEY", Short: "List the files of a key that nodes have set aside", Long: keysKeptLong, Args: cobra.ExactArgs(1)}
 	kept.RunE = o.withKeys(func(s *clientCommand, keys keyclient.Client, args []string) error {
 		key, err := parseWholeKey(args[0], isHex)
 		if err != nil {
 			return err
 		}
-		files, failures := databases.Kept(s.command.Context(), keys.Nodes, key)
-		return errors.Join(failures, s.print(map[string]any{"files": append([]api.KeptFile{}, files...)}, func(t *table) { drawKept(t, files) }))
+		return listKept(s, keys, key, deleted)
 	})
 	putBack := &cobra.Command{
 		Use: "put-back KEY [NAME...]", Short: "Put files that nodes have set aside back into a key", Long: keysPutBackLong, Args: cobra.MinimumNArgs(1),
@@ -52,13 +58,50 @@ func keysKeptCommands(o *clientFlags) []*cobra.Command {
 		if err != nil {
 			return err
 		}
+		areDeleted, err := deleted.applies(args[1:])
+		if err != nil {
+			return err
+		}
+		if areDeleted {
+			return deleted.putBack(s, keys, key, args[1:], yes)
+		}
 		return putBackFiles(s, keys, key, args[1:], yes)
 	})
 	putBack.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	for _, command := range []*cobra.Command{kept, putBack} {
 		command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
+		deleted.add(command)
 	}
 	return []*cobra.Command{kept, putBack}
+}
+
+func listKept(s *clientCommand, keys keyclient.Client, key []byte, deleted deletedFlags) error {
+	areDeleted, err := deleted.applies(nil)
+	if err != nil {
+		return err
+	}
+	var files []api.KeptFile
+	var failures error
+	if areDeleted {
+		files, err = deleted.list(s.command.Context(), keys, key)
+	} else {
+		files, failures = databases.Kept(s.command.Context(), keys.Nodes, key)
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(failures, s.print(map[string]any{"files": append([]api.KeptFile{}, files...)}, func(t *table) { drawKept(t, files) }))
+}
+
+// drawPlan shows the files that a question is about.
+func drawPlan(s *clientCommand, files []api.KeptFile) {
+	var plan table
+	drawKept(&plan, files)
+	_ = plan.write(s.command.ErrOrStderr()) // the question would fail in the same way
+}
+
+func filesOfKey(files []api.KeptFile, key []byte) string {
+	return fmt.Sprintf("%s of key %s", plural(len(files), "file"), printableKey(api.EncodeKey(key)))
 }
 
 func drawKept(t *table, files []api.KeptFile) {
@@ -81,15 +124,13 @@ func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []s
 	kept, failures := databases.Kept(s.command.Context(), keys.Nodes, key)
 	files, err := chooseKept(kept, names)
 	if err != nil || failures != nil && len(names) == 0 { // a node that has not responded may have another version
-		return advisedError{errors.Join(err, failures), "list the copies with stead keys kept KEY, and name those that you want"}
+		return advisedError{errors.Join(err, failures), "list the copies with stead keys kept KEY, and name those that you want; for deleted files, add --deleted"}
 	}
-	var plan table
-	drawKept(&plan, files)
-	_ = plan.write(s.command.ErrOrStderr()) // the question would fail in the same way
+	drawPlan(s, files)
 	if len(names) == 0 && slices.ContainsFunc(kept, func(file api.KeptFile) bool { return file.Version == api.KeptUnusable }) {
 		fmt.Fprintln(s.command.ErrOrStderr(), "Copies that are empty or partial are left out; stead keys kept lists them.")
 	}
-	what := fmt.Sprintf("%s of key %s", plural(len(files), "file"), printableKey(api.EncodeKey(key)))
+	what := filesOfKey(files, key)
 	if err := confirm(s.command, "Put "+what+" back? Later changes to them are undone, and kept.", yes); err != nil {
 		return err
 	}

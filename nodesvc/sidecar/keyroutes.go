@@ -21,6 +21,7 @@ const (
 	KeysPath        = nodesvc.InternalPrefix + "keys"
 	KeyPath         = nodesvc.InternalPrefix + "key"
 	KeyFilesPath    = KeyPath + "/files"
+	KeyDeletedPath  = KeyPath + "/deleted"
 	KeyRestartPath  = KeyPath + "/restart"
 	KeyExecPath     = KeyPath + "/exec"
 	KeyShellPath    = KeyPath + "/shell"
@@ -36,6 +37,7 @@ const (
 //	GET    /.stead/key/files?key=K   its directory, as a tar archive
 //	PUT    /.stead/key/files?key=K   creates it from an archive; with replace=true, also if it exists; with dry_run=true, only checks;
 //	                                 with put_back=true, adds the files to it, and keeps those that they replace
+//	GET    /.stead/key/deleted?key=K its deleted files that can return; POST with a list of their names puts them back
 //	POST   /.stead/key/restart?key=K stops its program
 //	POST   /.stead/key/exec?key=K    runs a command in its directory
 //	POST   /.stead/key/shell?key=K   does so with input while it runs, or with a terminal
@@ -48,6 +50,8 @@ func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 	if s.programs != nil {
 		mux.Handle("PUT "+KeyPath, s.forKey(s.createKey))
 		mux.Handle("DELETE "+KeyPath, s.forKey(s.deleteKey))
+		mux.Handle("GET "+KeyDeletedPath, s.forKey(s.listDeleted))
+		mux.Handle("POST "+KeyDeletedPath, s.forKey(s.undelete))
 		mux.Handle("POST "+KeyRestartPath, s.forKey(s.restartKey))
 		mux.Handle("POST "+KeyExecPath, s.forKey(s.execInKey))
 		mux.Handle("POST "+KeyShellPath, s.forKey(s.shellInKey))

@@ -40,9 +40,8 @@ type wave struct {
 
 // deletion is a database that has left its path.
 type deletion struct {
-	name     keystate.Name
-	answered uint64 // see eventCounts
-	isInUse  bool   // a request for its key was in the service that had entered during the wave
+	name    keystate.Name
+	isInUse bool // a request for its key was in the service that had entered during the wave
 }
 
 // noteDeletion adds a database that the store has to the wave. The Replicator is locked.
@@ -52,10 +51,10 @@ func (d *database) noteDeletion() {
 		r.wave = &wave{began: now, deleted: make(map[string]deletion)}
 	}
 	w := r.wave
-	if k.changing > 0 && !w.strayedAt.IsZero() && now.Sub(w.began) > waveWait { // a job must not hold up the keys of others; a copy is kept
+	if k.changing > 0 && !w.strayedAt.IsZero() && now.Sub(w.began) > waveWait { // a job must not hold up the keys of others
 		w = &wave{began: now, strayedAt: now, deleted: make(map[string]deletion)}
 	}
-	d.wave, w.deleted[d.path] = w, deletion{d.name, d.events.answered + 1, k.answering > 0 && k.lastEntered.After(w.began)}
+	d.wave, w.deleted[d.path] = w, deletion{d.name, k.answering > 0 && k.lastEntered.After(w.began)}
 	if k.changing == 0 {
 		w.strayedAt = now
 	}
@@ -114,27 +113,29 @@ func (d *database) awaitWave() (*wave, error) {
 }
 
 // judgeDeletion decides about a database that has left its path, whether or not another file has taken its place. The error is
-// errVanished if it has to be put back. If the service may have deleted it or not, the replicas' version is kept.
+// errVanished if it has to be put back. Otherwise the deletion is the service's own.
 func (d *database) judgeDeletion() error {
 	r := d.replicator
 	w, err := d.awaitWave()
+	if err != nil {
+		return err
+	}
 	isStray := w != nil && !w.strayedAt.IsZero()
 	if isStray {
 		w.checked.Do(func() { r.check(w) })
 	}
-	switch stamp, missing := dbfile.StampOf(d.path); {
-	case err != nil:
-		return err
-	case d.key.currentPhase() == keyUnplaced:
+	if d.key.currentPhase() == keyUnplaced {
 		return errVanished
-	case !isStray:
-		return nil
-	case missing == nil && stamp.Size == 0 || d.key.checkOrphans() != nil: // the service still uses it
-		return errVanished
-	case missing == nil && d.eventsSoFar().answered <= w.deleted[d.path].answered: // no request has made that file
+	}
+	if !isStray {
 		return nil
 	}
-	return d.keepStored(nil, "it was deleted without a request that explains that, by the service or by something else")
+	stamp, err := dbfile.StampOf(d.path)
+	isOpenedAgain := err == nil && stamp.Size == 0
+	if isOpenedAgain || d.key.checkOrphans() != nil { // the service still uses it
+		return errVanished
+	}
+	return nil
 }
 
 // check looks at the directory after a wave with strays. If every database is gone and a request has made one again, that has kept rm

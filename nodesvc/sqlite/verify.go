@@ -137,7 +137,7 @@ func (d *database) judge(changes *dbfile.Changes) error {
 	return d.keepStored(changes, doubt)
 }
 
-// keepStored keeps what the replicas have, once for each version, before they take changes that may be damage. nil stands for a deletion.
+// keepStored keeps what the replicas have, once for each version, before they take changes that may be damage.
 func (d *database) keepStored(changes *dbfile.Changes, reason string) error {
 	content, done, err := d.stored()
 	defer done()
@@ -146,9 +146,8 @@ func (d *database) keepStored(changes *dbfile.Changes, reason string) error {
 	}
 	r := d.replicator
 	loser := audit.Loser{Path: d.path, Name: strings.TrimPrefix(d.path, r.matcher.root), Size: dbfile.SizeOf(content), Before: content}
-	if d.keptVersion = content.Version(); changes != nil {
-		loser.After = overlay{changes, content}
-	}
+	loser.After = overlay{changes, content}
+	d.keptVersion = content.Version()
 	r.audits.Keep(loser, reason+"; the replicas of key "+api.Truncate(string(d.name.Key))+" take that change", "find out what has done that")
 	return nil
 }

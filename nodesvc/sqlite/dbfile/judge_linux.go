@@ -24,6 +24,7 @@ type signs struct {
 	isOlder   bool // one of the first two
 	isLapse   bool // its change counter has gone back, and no program has overwritten it
 	isMapped  bool // its time has changed without an event, so a program has written it
+	isForeign bool // events show that a program has written it without SQLite
 	isAudited bool // an audit has found the difference, and keeps what the replicas have
 }
 
@@ -47,7 +48,8 @@ func (f *File) signsOf(s *snapshot, h header, sum uint64) signs {
 	return signs{
 		isSuspect: !isBlind || isForeign || isBack, isBlind: isBlind, isCopy: isCopy, isOlder: isOlder,
 		isLapse: isBack && !isForeign && !f.activity.IsBeingWritten(), isAudited: old.isDistrusted,
-		isMapped: events.write <= old.moment && old.Written != 0 && s.stat.Mtim.Nano() != old.Written,
+		isForeign: events.foreign > old.moment,
+		isMapped:  events.write <= old.moment && old.Written != 0 && s.stat.Mtim.Nano() != old.Written,
 	}
 }
 
@@ -72,6 +74,9 @@ func (f *File) Recheck() bool {
 
 // IsSuspect reports whether Judge has to be called before the changes are replicated. It is false after SQLite's usual commits.
 func (c *Changes) IsSuspect() bool { return c.signs.isSuspect }
+
+// IsForeign reports whether a program has written a suspect database without SQLite, as by copying a backup over it.
+func (c *Changes) IsForeign() bool { return c.signs.isForeign }
 
 // Judge compares suspect changes with what the replicas have. isRequested says that a request may have replaced the database on purpose.
 // The error wraps ErrDamaged if the changes are no write: the store wins. If they may be one or not, doubt says why: the caller keeps what

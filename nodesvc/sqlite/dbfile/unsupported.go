@@ -87,6 +87,7 @@ func (*Changes) IsSame() bool                          { return false }
 func (*Changes) MayBeOld() bool                        { return false }
 func (*Changes) Check() error                          { return errLinux }
 func (*Changes) Sum() uint64                           { return 0 }
+func (*Changes) IsForeign() bool                       { return false }
 func (*Changes) IsSuspect() bool                       { return false }
 func (*Changes) Judge(Content, bool) (string, error)   { return "", errLinux }
 func (*File) Recheck() bool                            { return false }

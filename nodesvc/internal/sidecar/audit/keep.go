@@ -9,7 +9,7 @@ import (
 const (
 	// keptMax is how many bytes of the store's versions a node keeps. Of a file that does not fit, it keeps the pages that have changed.
 	keptMax = 1 << 30
-	// keptOfKeyMax keeps a program that deletes files on a timer from taking the room of all other keys.
+	// keptOfKeyMax keeps one key from taking the room of all others.
 	keptOfKeyMax = keptMax / 4
 	// batchMax is how many copies are open, and are synced at once.
 	batchMax = 32
@@ -22,7 +22,7 @@ type Loser struct {
 	Size   int64          // negative: the store had no such file
 	Before dbfile.Content // nil: the store had no pages
 	After  dbfile.Content // nil: it is not known
-	// IsWhole has Keep exceed its limit. It is for the files of one deletion, whose room on the disk has just become free: see HasRoom.
+	// IsWhole has Keep exceed its limit. It is for the files of one fault, after HasRoom has allowed them.
 	IsWhole bool
 }
 
@@ -47,13 +47,6 @@ func (b *Batch) Keep(loser Loser, reason, remedy string) {
 		room = loser.Size
 	}
 	b.add(a.writeCopy(loser, api.FileWarning{Kind: api.FileHealed, Reason: reason, Remedy: remedy + "; " + remedyPutBack}, room))
-}
-
-// ReportLost is Auditor.ReportVanished for a file that the replicas have lost too.
-func (b *Batch) ReportLost(loser Loser, reason string) {
-	loser.Size = -1
-	const remedy = "an empty copy stands for a file that the node could not keep: take it from the archive or a backup, then delete the copy"
-	b.add(b.auditor.writeCopy(loser, api.FileWarning{Kind: api.FileHealed, Reason: reason, Remedy: remedy}, 0))
 }
 
 func (b *Batch) add(c *keptCopy) {

@@ -26,6 +26,8 @@ const (
 	Unwatched
 	// Opened is reported by a Set only. From then on, the file may change through a memory mapping.
 	Opened
+	// Unlinked is reported by a Set only, just before the Removed of a name that was deleted and not renamed.
+	Unlinked
 )
 
 // Event is something that has happened to a file.

@@ -70,6 +70,9 @@ func (s *Set) dispatch(id int32, event uint32, name string) {
 	case event&unix.IN_IGNORED != 0:
 		delete(s.watches, id)
 	case w != nil && name != "" && (event&unix.IN_OPEN == 0 || event&unix.IN_ISDIR == 0):
+		if event&unix.IN_DELETE != 0 {
+			w.handle(name, Unlinked)
+		}
 		w.handle(name, opOf(event))
 	}
 }

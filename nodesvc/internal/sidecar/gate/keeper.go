@@ -44,11 +44,11 @@ type Request struct {
 
 	// A keeper that runs a service for each key sets these in Begin. Target is where the service listens. Ending is closed when it is to
 	// stop, which ends sockets, event streams and polls as a move does. Pace gets each part of the body before the service
-	// does, and may hold it back. The last part may be empty, and be repeated. Pace may be called at the same time as the methods of the
+	// does, and may hold it back. A part may be empty. Pace may be called at the same time as the methods of the
 	// Visit, and after them.
 	Target upstream.Target
 	Ending <-chan struct{}
-	Pace   func(part []byte, isLast bool)
+	Pace   func(part []byte)
 	// Meter may be set in Begin too.
 	Meter Meter
 }

@@ -14,7 +14,7 @@ var errUploadCut = api.NewProblem(api.CodeOutcomeUnknown, "the key's program had
 // upload is the body of a request to a service that may have to stop. Other keys of its slot may wait for that.
 type upload struct {
 	io.ReadCloser
-	pace       func(part []byte, isLast bool)
+	pace       func(part []byte)
 	left       int64 // bytes; negative: that is not known
 	hasArrived atomic.Bool
 	uncounted  atomic.Int64 // bytes
@@ -27,7 +27,7 @@ func (u *upload) Read(to []byte) (int, error) {
 		u.hasArrived.Store(true)
 	}
 	u.uncounted.Add(int64(n))
-	u.pace(to[:n], u.hasArrived.Load())
+	u.pace(to[:n])
 	return n, err
 }
 

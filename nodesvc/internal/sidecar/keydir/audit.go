@@ -189,7 +189,7 @@ func (s *auditStep) compareFile(wanted entry, info fs.FileInfo) (isDone bool, er
 	name := wanted.path
 	known, now := s.stamps.files[name], stampFor(s.root, wanted, info)
 	switch {
-	case s.appended[name] && s.isRunning: // no cut has looked for overwrites yet
+	case s.notes[name].isAppended && s.isRunning: // no cut has looked for overwrites yet
 		return true, nil
 	case info.Mode().Perm() != wanted.mode:
 		return false, &audit.Difference{What: "its permissions differ from those of the replicas"}
@@ -289,7 +289,7 @@ func (s *auditStep) judge(name string, difference *audit.Difference) (isDone boo
 		return true, s.lose(name, difference)
 	}
 	if s.writers[name] != nil { // it may change without events, so each cut reads all of it unless it rests
-		if info, err := s.root.Lstat(name); err != nil || stampOf(info) != s.rested[name] {
+		if info, err := s.root.Lstat(name); err != nil || stampOf(info) != s.notes[name].restsAt {
 			return true, s.cut()
 		}
 	}
@@ -310,7 +310,7 @@ func (s *auditStep) judge(name string, difference *audit.Difference) (isDone boo
 	}
 	known, standing := s.stamps.files[name], audit.Unaudited
 	if f.isBegun && f.stamp == known.stamp {
-		if standing = known.standing; wanted.kind == kindPlain && s.rested[name] != known.stamp && !s.appended[name] {
+		if standing = known.standing; wanted.kind == kindPlain && s.notes[name].restsAt != known.stamp && !s.notes[name].isAppended {
 			standing = audit.Audited // no write has a stamp or a descriptor
 		}
 	}

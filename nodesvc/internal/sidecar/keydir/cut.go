@@ -19,7 +19,7 @@ const (
 	// waitPause is the time between two passes while a file is half written. After a long pass it is longer, up to waitPauseMax.
 	waitPause    = 500 * time.Microsecond
 	waitPauseMax = 50 * time.Millisecond
-	// deletionPause is that time while a deletion may be going on.
+	// deletionPause is that time while the Witness says that a deletion may be going on.
 	deletionPause = 10 * time.Millisecond
 	// A cut gives up after passesMax passes, but not before timeMax.
 	passesMax = 50
@@ -49,6 +49,8 @@ type Program interface {
 	WasTerminated() bool
 	// MayMap reports whether it may have a shared mapping of the file with an inode and a path.
 	MayMap(inode uint64, name string) bool
+	// MayWriteMapped is MayMap for a mapping that can be written.
+	MayWriteMapped(inode uint64, name string) bool
 }
 
 // Cut says how a directory is replicated.
@@ -67,8 +69,8 @@ type Cut struct {
 	// Waits is called while the cut waits for the program to finish a file. It may be nil.
 	Waits  func()
 	Origin Origin
-	// Witness knows the requests of a service that has all directories. Nil: the directory does, see Directory.Begin.
-	Witness *Witness
+	// Witness is nil, unless one service has all directories.
+	Witness Witness
 	// MayGrow returns an error unless the key can have so many bytes more than the store has. It may be nil.
 	MayGrow func(bytes int64) error
 	// Value becomes that of the key with the same record, unless it is nil.
@@ -110,7 +112,6 @@ type cut struct {
 
 	// Of the present pass.
 	passBegan            time.Time
-	deletion             deletion
 	isChanged, isWaiting bool
 }
 
@@ -132,6 +133,7 @@ type version struct {
 	isUpload      bool     // and nothing but its upload can have overwritten the rest
 	accessed      int64    // its time of access
 	restsAt       stamp    // zero: it does not rest
+	restsBriefly  bool     // only until the end of the cut
 	database      databaseVersion
 }
 
@@ -161,8 +163,6 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 	}
 	if errors.Is(err, keystate.ErrStale) {
 		err = ErrOutdated
-	} else if err == errPostponed {
-		err = nil
 	}
 	return isChanged, err
 }
@@ -172,7 +172,6 @@ func (d *Directory) newCut(how Cut) *cut {
 		Cut: how, Directory: d, taken: make(map[string]mark), next: make(map[string]*version), claims: make(map[keystate.FileID]string),
 		lastID: d.index.lastID, attempts: make(map[string]int), inUse: make(map[string]bool), began: time.Now(),
 	}
-	c.Witness = cmp.Or(c.Witness, d.witness)
 	c.commit = d.host.config.Store.NewCommit(d.slot, d.key, c.stage)
 	return c
 }
@@ -200,10 +199,8 @@ func (c *cut) capture() error {
 		case c.checkWanted() != nil:
 			return c.failed
 		case !c.isChanged && !c.isWaiting && !c.catchUp() && c.stageGrown():
-			if isDeleting, err := c.isDeleting(); err != nil {
-				return err
-			} else if !isDeleting {
-				return cmp.Or(c.checkDeletion(), c.checkLinks())
+			if !c.isDeleting() {
+				return cmp.Or(c.checkPlace(), c.checkLinks())
 			}
 			freeze(false)
 			time.Sleep(deletionPause)
@@ -233,6 +230,7 @@ func (c *cut) pass(isFirst bool) error {
 	}
 	for name, m := range marks {
 		c.taken[name] |= m
+		marks[name] &^= markUnlinked | markUnrequested // they are about the stored file, so no pass may hand them on
 		if isFirst && c.databaseAt(name) != nil {
 			c.anchor = name
 		}
@@ -293,17 +291,20 @@ func (c *cut) replicate() (isChanged bool, err error) {
 		if err := c.send(draft); err != nil {
 			return false, err
 		}
-		c.stamps.set(".", stamped{tag: c.index.tag})
+		c.stamps.set(".", stamped{stamp: c.stamps.files["."].stamp, tag: c.index.tag})
 	}
 	isWritten := isChanged
 	for name, m := range c.taken {
 		isWritten = isWritten || name != "." && m&markChanged != 0
 	}
-	c.noteHabits()
+	c.noteJobs()
 	defer c.noteGrowing()
 	for name, v := range c.next {
 		if v.accept != nil {
 			v.accept()
+		}
+		if !v.kind.hasContent() {
+			delete(c.notes, name)
 		}
 		if v.kind == kindNone {
 			delete(c.stamps.files, name)
@@ -318,34 +319,31 @@ func (c *cut) replicate() (isChanged bool, err error) {
 	return isChanged, nil
 }
 
-// draft returns the change of the index, and has the pages deleted that no path has any more.
+// draft returns the change of the index.
 func (c *cut) draft() (*draft, error) {
 	c.noteParents()
-	draft, count := c.index.newDraft(c.form(), c.lastID, c.Origin), len(c.index.entries)
-	for name, v := range c.next {
-		old, existed := c.index.entries[name]
-		if v.entry == old.entry || v.kind == kindNone && !existed {
-			continue
-		}
-		if draft.set(v.entry); v.kind == kindNone {
-			count--
-		} else if !existed {
-			count++
-		}
-		if _, isClaimed := c.claims[old.id]; old.kind.hasContent() && !isClaimed {
-			delete(c.hashes, old.id)
-			if _, err := c.commit.Set(old.id, nil); err != nil {
-				return nil, err
-			}
+	change := c.index.newDraft(c.form(), c.lastID, c.Origin)
+	for _, v := range c.next {
+		if c.differs(v) {
+			change.set(v.entry)
 		}
 	}
-	if err := c.deleteTransient(); err != nil {
+	if err := c.dropPages(change); err != nil {
 		return nil, err
 	}
-	if count > max(FilesMax, len(c.index.entries)) {
+	if change.hasTooMany() {
 		return nil, errTooMany()
 	}
-	return draft, draft.check()
+	return change, change.check()
+}
+
+// differs reports whether the index has something else at the path of a version.
+func (c *cut) differs(v *version) bool {
+	old, existed := c.index.entries[v.path]
+	if !existed {
+		return v.kind != kindNone
+	}
+	return v.entry != old.entry
 }
 
 // form returns that of the index after the cut. Only an import takes a directory out of the sandbox.
@@ -354,19 +352,6 @@ func (c *cut) form() byte {
 		return formSandboxed
 	}
 	return formPlain
-}
-
-// deleteTransient has the staged pages deleted of files that came and went during the cut.
-func (c *cut) deleteTransient() error {
-	for id := c.index.lastID + 1; id <= c.lastID; id++ {
-		if _, isClaimed := c.claims[id]; isClaimed {
-			continue
-		}
-		if _, err := c.commit.Set(id, nil); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func (c *cut) send(draft *draft) error {
@@ -378,13 +363,10 @@ func (c *cut) send(draft *draft) error {
 			break
 		}
 	}
-	if _, err := c.commit.Set(keystate.Index, draft); err != nil {
-		return err
-	}
 	if c.Value != nil {
 		c.commit.SetValue(c.Value)
 	}
-	record, err := c.commit.Finish(c.index.version)
+	record, err := draft.finish(c.commit)
 	if err == nil {
 		err = c.Check()
 	}

@@ -66,6 +66,7 @@ func TestCutSendsOnlyChanges(t *testing.T) {
 	p.wantReplicated()
 	check(t, os.RemoveAll(p.at("more")))
 	p.wantReplicated()
+	p.expire(0)
 	stored, err := p.here.Stored(1, key)
 	check(t, err)
 	defer stored.Close()
@@ -278,7 +279,7 @@ func TestAppendOnlyIsOverwritten(t *testing.T) {
 	p.write("a.log", noise(20_000))
 	p.cut()
 	p.sleep()
-	if len(p.warnings) != 2 || !strings.Contains(p.warnings[0].Remedy, "--append-only") || p.warnings[1].KeptAt == "" {
+	if len(p.warnings) != 1 || !strings.Contains(p.warnings[0].Remedy, "--append-only") {
 		t.Fatalf("%+v", p.warnings)
 	}
 	p.warnings = nil

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/stead-io/stead/internal/safedir"
@@ -173,7 +172,7 @@ func (c *cut) closeSomeDatabases() {
 func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 	db, inode := s.databaseAt(name), stampOf(found.info).inode
 	if found.mark&markNamed != 0 {
-		delete(s.opaque, name)
+		s.notes.change(name, func(n *fileNote) { n.isOpaque = false })
 	}
 	if db != nil && found.mark&(markNamed|markLost) == 0 && s.stampAt(name).inode == inode && db.inode == inode && found.info.Size() > 0 {
 		return true, nil
@@ -182,7 +181,7 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 	w := s.writers[name]
 	isKeptOpen := w != nil && w.isLasting && w.habit == overwrites && !w.isExamined && found.info.Size() >= dbfile.HeaderSize
 	hasSigns := wasOne || found.mark&markJournaled != 0 || s.hasJournal(name, found)
-	if s.opaque[name] || !hasSigns && !isKeptOpen {
+	if s.notes[name].isOpaque || !hasSigns && !isKeptOpen {
 		return false, nil
 	}
 	file, _, err := s.open(name, found.info)
@@ -262,13 +261,13 @@ func (s *survey) readDatabase(name string, found sighting) (isDatabase bool, err
 	}
 	changes, err := db.file.Changes(s.host.changesWait())
 	if err != nil {
-		return s.judge(db, found, err)
+		return s.onUnreadable(db, found, err)
 	}
 	isSame := earlier != nil && earlier.database.of == db && (changes == earlier.database.changes || changes != nil && changes.Equal(earlier.database.changes))
 	v := earlier
 	if !isSame {
 		if v, err = s.newDatabaseVersion(db, found.info, changes); err != nil {
-			return s.judge(db, found, err)
+			return s.onUnreadable(db, found, err)
 		}
 	}
 	if v.mode = found.info.Mode().Perm(); found.mark&markAttributes != 0 {
@@ -315,13 +314,13 @@ func (s *survey) newDatabaseVersion(db *database, info fs.FileInfo, changes *dbf
 	return v, nil
 }
 
-// judge decides what becomes of a database that cannot be read now. Its results are those of readDatabase.
-func (s *survey) judge(db *database, found sighting, err error) (isDatabase bool, _ error) {
+// onUnreadable decides what becomes of a database that cannot be read now. Its results are those of readDatabase.
+func (s *survey) onUnreadable(db *database, found sighting, err error) (isDatabase bool, _ error) {
 	if earlier := s.next[db.name]; earlier != nil {
 		earlier.database = databaseVersion{}
 	}
 	isRecent := s.Program != nil && time.Since(time.Unix(0, stampOf(found.info).changed)).Abs() < patience
-	isDamaged, stored := errors.Is(err, dbfile.ErrDamaged), s.stamps.files[db.name]
+	isDamaged := errors.Is(err, dbfile.ErrDamaged)
 	switch {
 	case s.failed != nil || s.damage != nil:
 		return true, err
@@ -329,14 +328,11 @@ func (s *survey) judge(db *database, found sighting, err error) (isDatabase bool
 		s.addMark(db.name, found.mark&^(markNamed|markLost)|markPolled)
 		s.isChanged = true
 		return true, nil
-	case errors.Is(err, dbfile.ErrBusy) || isDamaged && isRecent: // it may be in the middle of a copy
+	case errors.Is(err, dbfile.ErrBusy), isDamaged && isRecent: // it may be in the middle of a copy
 		s.wait(db.name, found.mark&^(markNamed|markLost))
 		return true, nil
-	case isDamaged && s.index.entries[db.name].kind == kindDatabase && (stored.inode == stampOf(found.info).inode || s.Witness.traceOf(db.name).write == whileIdle):
-		return true, s.refuseDamaged(db.name, errors.New(strings.ReplaceAll(err.Error(), db.pathInDir(), db.name)))
-	case isDamaged || errors.Is(err, dbfile.ErrUnsupported):
-		s.opaque[db.name] = true
-		return false, nil
+	case isDamaged, errors.Is(err, dbfile.ErrUnsupported):
+		return false, s.judgeUnsound(db, found, err)
 	}
 	return true, err
 }

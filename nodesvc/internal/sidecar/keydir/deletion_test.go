@@ -3,9 +3,10 @@
 package keydir
 
 import (
+	"bytes"
 	"errors"
-	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,226 +16,227 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// withFiles runs a test in a bubble, with a pair whose program is idle, and the names of its files.
-func withFiles(t *testing.T, test func(t *testing.T, p *pair, names []string)) {
-	synctest.Test(t, func(t *testing.T) {
-		p, names := newPair(t), []string{}
-		p.here.watches.Stop() // the bubble's time stands still while a goroutine waits for events
-		p.there.watches.Stop()
-		for i := range 3 * fewMax {
-			names = append(names, fmt.Sprint("uploads/", i))
-			p.write(names[i], "upload")
-		}
-		p.cut()
-		p.Ready()
-		test(t, p, names)
-	})
+// newSite returns a pair with each kind of path, which are replicated.
+func newSite(t *testing.T) *pair {
+	p := newPair(t)
+	p.write("uploads/photo", noise(100_000))
+	p.write("uploads/empty", "")
+	p.write("run", "script")
+	check(t, os.Chmod(p.at("run"), 0o750), os.Mkdir(p.at("spool"), 0o700), os.Symlink("uploads/photo", p.at("link")))
+	check(t, connect(t, p.at("a.db"), "PRAGMA journal_mode=WAL;"+strings.Repeat(insertRow, 9)+"DELETE FROM t WHERE rowid > 1").Close())
+	p.wantReplicated()
+	return p
 }
 
-// request has the program do something in a request, and returns the error of the response's cut.
-func (p *pair) request(mayWrite bool, do func()) error {
-	work := p.Begin()
-	defer work.End()
-	do()
-	work.Respond(mayWrite)
-	_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, IsAwaited: true})
-	return err
+// empty is rm -rf data/*.
+func (p *pair) empty() {
+	names, _ := filepath.Glob(p.at("*"))
+	for _, name := range names {
+		check(p.t, os.RemoveAll(name))
+	}
 }
 
-func (p *pair) wantStoredFiles(want int) {
+// wantDeleted returns the names of the deleted files, which must have some paths.
+func (p *pair) wantDeleted(want ...string) (names []string) {
 	p.t.Helper()
-	if got := p.index.inside["uploads"]; got != want {
-		p.t.Fatalf("the replicas have %d files, want %d", got, want)
+	stored, err := p.here.Stored(1, key)
+	check(p.t, err)
+	defer stored.Close()
+	deleted, err := stored.Deleted()
+	check(p.t, err)
+	var paths []string
+	for _, f := range deleted {
+		paths = append(paths, f.path)
+		names = append(names, f.Name())
+	}
+	if !slices.Equal(paths, want) {
+		p.t.Fatalf("the deleted files are %q, want %q", paths, want)
+	}
+	return names
+}
+
+func (p *pair) expire(keep time.Duration) {
+	p.t.Helper()
+	for hasMore := true; hasMore; {
+		var err error
+		hasMore, err = p.Expire(Expiry{Now: time.Now(), Keep: keep}, p.replicate)
+		check(p.t, err)
 	}
 }
 
-// TestWriteAfterAnOlderCopy: the request's write would give the file a new time.
-func TestWriteAfterAnOlderCopy(t *testing.T) {
-	withFiles(t, func(t *testing.T, p *pair, names []string) {
-		if time.Sleep(time.Second); p.Recheck() {
-			t.Fatal("a cut is due without a change")
-		}
-		p.write(names[0], "former")
-		if check(t, os.Chtimes(p.at(names[0]), time.Time{}, time.Unix(1e9, 0))); !p.Recheck() {
-			t.Fatal("no cut is due before the request")
-		}
-		time.Sleep(time.Millisecond)
-		if p.cut(); len(p.warnings) != 1 || p.Recheck() {
-			t.Errorf("after the cut: %+v", p.warnings)
-		}
-	})
+func (p *pair) bytes() (used, free int64) {
+	state, err := p.store.Key(1, key)
+	check(p.t, err)
+	return state.Bytes, state.FreeBytes
 }
 
-// TestRemovalOfTheDirectory: however slow rm is and whatever requests come, each file stays with the replicas, or is kept.
+var sitePaths = []string{"a.db", "link", "run", "spool", "uploads", "uploads/empty", "uploads/photo"}
+
+// TestDeletedFilesReturn: as they were, and neither their deletion nor their return copies a page.
+func TestDeletedFilesReturn(t *testing.T) {
+	p := newSite(t)
+	want := describe(t, p.Path())
+	before, _ := p.bytes()
+	sent := p.sent
+	p.empty()
+	p.wantReplicated()
+	p.sleep()
+	check(t, p.here.Undelete(1, key, p.wantDeleted(sitePaths...), p.replicate))
+	p.wantAwake(want)
+	p.wantDeleted()
+	if after, _ := p.bytes(); after != before || p.sent-sent > 4000 {
+		t.Errorf("the key had %d bytes and has %d; %d were sent", before, after, p.sent-sent)
+	}
+}
+
+func TestDeletedFilesExpire(t *testing.T) {
+	p := newSite(t)
+	p.empty()
+	p.cut()
+	retaining, retained := p.bytes()
+	p.expire(time.Hour)
+	names := p.wantDeleted(sitePaths...)
+	if keys, err := p.store.KeysWithDeletedFiles(1); len(keys) != 1 || retained < 100_000 {
+		t.Fatalf("%q have deleted files, with %d bytes: %v", keys, retained, err)
+	}
+	p.expire(0)
+	keys, err := p.store.KeysWithDeletedFiles(1)
+	check(t, err)
+	if used, free := p.bytes(); used != retaining || free != 0 || len(keys) > 0 {
+		t.Errorf("the key had %d bytes, and has %d and %d free ones; %q have deleted files", retaining, used, free, keys)
+	}
+	p.write("later", "text")
+	p.wantReplicated()
+	p.sleep()
+	if err := p.here.Undelete(1, key, names, p.replicate); api.CodeOf(err) != api.CodePrecondition {
+		t.Errorf("got %v", err)
+	}
+}
+
+// TestOnlyDeletedFilesAreRetained: a new file that gets the path or the inode of one leaves its pages alone.
+func TestOnlyDeletedFilesAreRetained(t *testing.T) {
+	p := newSite(t)
+	photo := p.read("uploads/photo")
+	p.write("saved", "first")
+	p.write("temporary", "second")
+	p.cut()
+	check(t, os.Rename(p.at("temporary"), p.at("saved")), os.Rename(p.at("spool"), p.at("queue")), os.Remove(p.at("run")))
+	p.write("run", "another")
+	check(t, os.Remove(p.at("uploads/photo")))
+	p.write("uploads/next", "next")
+	p.refusal = api.NewProblem(api.CodeTooFewInSync, "")
+	_ = p.tryCut()
+	p.refusal = nil
+	p.wantReplicated()
+	p.sleep()
+	check(t, p.here.Undelete(1, key, p.wantDeleted("run", "uploads/photo"), p.replicate))
+	p.wake()
+	if p.read("run") != "script" || p.read("uploads/photo") != photo || p.read("uploads/next") != "next" {
+		t.Error("the files have other bytes")
+	}
+	p.wantKept(api.FileSetAside, "another", "run")
+}
+
+func TestCopyDoesNotShowDeletedFiles(t *testing.T) {
+	p := newSite(t)
+	p.empty()
+	p.cut()
+	view, err := p.store.ViewKey(1, key)
+	check(t, err)
+	var image bytes.Buffer
+	_, err = view.WriteTo(&image)
+	check(t, err, view.Close())
+	for record, err := range p.store.Install(1, []byte("other"), &image) {
+		check(t, err, p.replicate([][]byte{record}))
+	}
+	copied, err := p.here.Stored(1, []byte("other"))
+	check(t, err)
+	defer copied.Close()
+	if deleted, err := copied.Deleted(); len(deleted) > 0 || err != nil {
+		t.Errorf("the copy shows %v: %v", deleted, err)
+	}
+}
+
+// TestRemovalOfTheDirectory: cuts have replicated what a slow rm has taken, before it takes the directory.
 func TestRemovalOfTheDirectory(t *testing.T) {
-	f := func(what string, pause time.Duration, lostMax int, cut func(p *pair) error) {
-		t.Run(what, func(t *testing.T) {
-			withFiles(t, func(t *testing.T, p *pair, names []string) {
-				var err error
-				go func() {
-					for _, name := range names {
-						time.Sleep(pause)
-						check(t, os.Remove(p.at(name)))
-					}
-					check(t, os.RemoveAll(p.Path()))
-				}()
-				for began := time.Now(); err == nil && time.Since(began) < time.Minute; time.Sleep(pause / 3) {
-					err = cut(p)
-				}
-				if !errors.Is(err, ErrReplaced) {
-					t.Fatalf("the cuts end with %v", err)
-				}
-				p.warnings = slices.DeleteFunc(p.warnings, func(w api.FileWarning) bool { return w.Reason == ErrReplaced.Error() })
-				lost := len(names) - p.index.inside["uploads"]
-				if p.wantKept(api.FileHealed, "upload", names[:lost]...); lost > lostMax {
-					t.Errorf("the replicas have lost %d files", lost)
-				}
-			})
-		})
+	p := newSite(t)
+	check(t, os.Remove(p.at("uploads/empty")))
+	p.cut()
+	lostAt := time.Now().Add(ReturnWindow)
+	want := describe(t, p.Path())
+	p.empty()
+	p.write("run", "afresh")
+	p.cut()
+	want["/run"] = describe(t, p.Path())["/run"]
+	check(t, os.RemoveAll(p.Path()))
+	if err := p.tryCut(); !errors.Is(err, ErrReplaced) {
+		t.Fatalf("the cut ends with %v", err)
 	}
-	read := func(p *pair) error { return p.request(false, func() {}) }
-	write := func(p *pair) error {
-		return p.request(true, func() { _ = os.WriteFile(p.at("new"), []byte(noise(9)), 0o600) })
+	p.wantKept(api.FileDamaged, "", "")
+	p.Close()
+	check(t, p.here.Clean(1, key, Leftovers{}))
+	_, err := p.here.UndeleteLast(1, key, lostAt, p.replicate)
+	check(t, err)
+	p.wantKept(api.FileHealed, "script", "run")
+	p.wantAwake(want)
+}
+
+// TestGuard: once it has gone, no deletion is replicated, and the removal goes on in a tree that the key no longer uses.
+func TestGuard(t *testing.T) {
+	for _, isAwake := range []bool{true, false} {
+		p := newSite(t)
+		want := describe(t, p.Path())
+		info, err := os.Stat(p.guard)
+		check(t, err)
+		if info.ModTime().Year() > 1970 || p.guard > p.Path() {
+			t.Errorf("%s is from %v", p.guard, info.ModTime())
+		}
+		remover, err := os.OpenRoot(p.Path())
+		check(t, err)
+		if isAwake {
+			check(t, os.Remove(p.guard), remover.Remove("run"))
+			p.wantStoreWins(p.tryCut())
+		} else {
+			p.sleep()
+			check(t, os.Remove(p.guard), remover.Remove("run"))
+			p.wake()
+		}
+		check(t, remover.RemoveAll("uploads"), remover.Close())
+		p.wantKept(api.FileDamaged, "", "")
+		p.sleep()
+		p.wantAwake(want)
 	}
-	f("in the background", time.Second, 0, (*pair).tryCut)
-	f("beside reads", 20*time.Millisecond, 0, read)
-	f("beside reads, for long", 200*time.Millisecond, 0, read)
-	f("beside writes", 20*time.Millisecond, 1, write)
-	f("beside writes, for long", 200*time.Millisecond, 3*fewMax, write)
 }
 
-// TestRemovalThatRequestsExplain: each file goes during a request, and only the end shows that it was rm.
-func TestRemovalThatRequestsExplain(t *testing.T) {
-	withFiles(t, func(t *testing.T, p *pair, names []string) {
-		check(t, p.request(true, func() { p.write("large", noise(earlyBytesMax+1)) }))
-		for range 2 * fewMax { // the program's own deletions must not use up the room
-			check(t, p.request(true, func() { p.write("cache", noise(earlyBytesMax/fewMax)) }))
-			check(t, p.request(true, func() { check(t, os.Remove(p.at("cache"))) }))
-		}
-		for i, name := range append(names, "large") {
-			check(t, p.request(true, func() {
-				if check(t, os.Remove(p.at(name))); i == 1 { // it begins two files again, of which one has gone in the request before
-					p.write(names[0], "new")
-					p.write(names[1], "new")
-				}
-			}))
-		}
-		check(t, os.RemoveAll(p.Path()))
-		if err := p.tryCut(); !errors.Is(err, ErrReplaced) {
-			t.Fatalf("the cut ends with %v", err)
-		}
-		if !slices.ContainsFunc(p.warnings, func(w api.FileWarning) bool { return w.Path == p.at("large") && strings.Contains(w.Remedy, "archive") }) {
-			t.Errorf("the large file is not named: %+v", p.warnings)
-		}
-		p.warnings = slices.DeleteFunc(p.warnings, func(w api.FileWarning) bool { return !strings.HasPrefix(w.Path, p.at("uploads")) })
-		p.wantKept(api.FileHealed, "upload", names...)
-	})
+// TestDirectoryOfEarlierVersion has no guard. It gets one, and stays.
+func TestDirectoryOfEarlierVersion(t *testing.T) {
+	p := newSite(t)
+	p.sleep()
+	p.stamps.files["."] = stamped{tag: p.index.tag, isExact: true}
+	check(t, p.stamps.save(), os.Remove(p.guard))
+	before := p.stamps.files["run"]
+	p.wake()
+	if p.guard == "" || !p.IsGuarded() || p.stamps.files["run"] != before {
+		t.Error("there is no guard, or the files were written again")
+	}
+	p.wantReplicated()
 }
 
-// TestFoiledRemoval: rm leaves the directory, because a request has made a file in it.
-func TestFoiledRemoval(t *testing.T) {
-	withFiles(t, func(t *testing.T, p *pair, names []string) {
-		check(t, os.RemoveAll(p.at("uploads")))
-		if err := p.request(true, func() { p.write(names[0], "again") }); !errors.Is(err, ErrReplaced) {
-			t.Errorf("the cut ends with %v", err)
-		}
-		p.wantStoredFiles(len(names))
-	})
-}
-
-// TestRemovalDuringRequest: rm cannot remove the directory, because the request has made a file.
-func TestRemovalDuringRequest(t *testing.T) {
-	withFiles(t, func(t *testing.T, p *pair, names []string) {
-		check(t, p.request(true, func() {
-			check(t, os.RemoveAll(p.at("uploads")))
-			p.write("uploads/new", "another")
-		}))
-		p.wantKept(api.FileHealed, "upload", names...)
-	})
-}
-
-// TestOlderFileIsMovedIn: as rsync does it, by way of a temporary file.
-func TestOlderFileIsMovedIn(t *testing.T) {
-	withFiles(t, func(t *testing.T, p *pair, names []string) {
-		time.Sleep(time.Second)
-		p.write("temporary", "former")
-		check(t, os.Chtimes(p.at("temporary"), time.Time{}, time.Unix(1e9, 0)), os.Rename(p.at("temporary"), p.at(names[0])))
+// TestOwnRestore: a job copies a backup over its closed database, which may differ in a single bit.
+func TestOwnRestore(t *testing.T) {
+	for _, mode := range []string{"WAL", "DELETE"} {
+		p := newPair(t)
+		check(t, connect(t, p.at("a.db"), "PRAGMA journal_mode="+mode+"; CREATE TABLE t (pad); INSERT INTO t VALUES ('sound')").Close())
 		p.cut()
-		p.wantKept(api.FileHealed, "upload", names[0])
-	})
-}
-
-// TestProgramDeletes: a request does not wait for a few deletions, and may delete all files. Nothing is kept.
-func TestProgramDeletes(t *testing.T) {
-	withFiles(t, func(t *testing.T, p *pair, names []string) {
-		began := time.Now()
-		for _, name := range names[:fewMax+2] {
-			check(t, p.request(true, func() { check(t, os.Remove(p.at(name))) }))
-		}
-		if waited := time.Since(began); waited > 0 {
-			t.Errorf("the requests have waited for %v", waited)
-		}
-		check(t, p.request(true, func() { check(t, os.RemoveAll(p.at("uploads"))) }))
-		time.Sleep(time.Second)
-		p.write("lock of a timer", "pid")
+		backup := p.read("a.db")
+		check(t, connect(t, p.at("a.db"), "UPDATE t SET pad = 'round'").Close())
 		p.cut()
-		time.Sleep(time.Second)
-		check(t, os.Remove(p.at("lock of a timer")))
-		p.cut()
-		p.wantStoredFiles(0)
+		p.write("a.db", backup)
 		p.wantReplicated()
-	})
-}
-
-// TestLongDeletionInRequest: it delays other responses for a limited time.
-func TestLongDeletionInRequest(t *testing.T) {
-	withFiles(t, func(t *testing.T, p *pair, names []string) {
-		work, ended := p.Begin(), make(chan struct{})
-		go func() {
-			defer close(ended)
-			for i, name := range names {
-				if check(t, os.Remove(p.at(name))); i > fewMax {
-					time.Sleep(quietAwaited - deletionPause)
-				}
-			}
-		}()
-		synctest.Wait()
-		began := time.Now()
-		if check(t, p.request(false, func() {})); time.Since(began) < delayMax || time.Since(began) > delayMax+quietAwaited {
-			t.Errorf("the response has waited for %v", time.Since(began))
+		if content, err := os.ReadFile(p.elsewhere() + "/a.db"); !bytes.Contains(content, []byte("sound")) {
+			t.Errorf("%s: the replicas lack the backup: %v", mode, err)
 		}
-		<-ended
-		work.End()
-		p.wantReplicated()
-	})
-}
-
-// TestDoubtfulDeletion: what goes under an idle program is deleted on the replicas, and kept once.
-func TestDoubtfulDeletion(t *testing.T) {
-	for _, count := range []int{1, 3 * fewMax} {
-		withFiles(t, func(t *testing.T, p *pair, names []string) {
-			for _, name := range names[:count] {
-				check(t, os.Remove(p.at(name)))
-			}
-			p.refusal = api.NewProblem(api.CodeTooFewInSync, "")
-			if err := p.request(false, func() {}); err == nil {
-				t.Error("the replicas have not refused")
-			}
-			p.refusal = nil
-			check(t, p.request(false, func() {}))
-			p.wantStoredFiles(len(names) - count)
-			p.wantKept(api.FileHealed, "upload", names[:count]...)
-		})
 	}
-}
-
-// TestFileIsMadeAgain: it has gone between two requests, and the second one begins it afresh.
-func TestFileIsMadeAgain(t *testing.T) {
-	withFiles(t, func(t *testing.T, p *pair, names []string) {
-		check(t, p.request(true, func() {}), os.Remove(p.at(names[0])))
-		check(t, p.request(true, func() { p.write(names[0], "afresh") }))
-		p.wantKept(api.FileHealed, "upload", names[0])
-	})
 }
 
 // TestOpenDatabaseIsDeleted: its next commits would be acknowledged, and be in no file.
@@ -245,12 +247,25 @@ func TestOpenDatabaseIsDeleted(t *testing.T) {
 		p.isImpatient = true
 		p.cut()
 		p.cut() // without a journal, the first one finds that the program keeps the file open
-		p.Ready()
+		p.isImpatient = false
 		check(t, os.Remove(p.at("a.db")))
-		err := p.tryCut() // a later cut would not know that it was open
+		var err error
+		synctest.Test(t, func(*testing.T) { err = p.tryCut() }) // it waits for the close
 		_ = db.Close()
-		if p.wantStoreWins(err); countRows(t, p.at("a.db")) != 1 {
+		p.wantStoreWins(err)
+		if countRows(t, p.at("a.db")) != 1 {
 			t.Errorf("%s: the database is not put back", mode)
 		}
 	}
+}
+
+func TestDatabaseIsClosedAfterItsDeletion(t *testing.T) {
+	p := newPair(t)
+	db := connect(t, p.at("a.db"), insertRow)
+	p.cut()
+	check(t, os.Remove(p.at("a.db")))
+	_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, Waits: func() { _ = db.Close() }})
+	check(t, err)
+	p.wantDeleted("a.db")
+	p.wantReplicated()
 }

@@ -34,7 +34,7 @@ func (r *Refusal) Unwrap() error { return r.Reason }
 
 const remedyExclude = "change that, or leave it out with --exclude"
 
-// Directory is the directory of a key while a program may use it. Cut, Audit, Fill, MayChange, MayCommit, Recheck, Tidy and Close are
+// Directory is the directory of a key while a program may use it. Cut, Audit, Expire, Fill, MayChange, MayCommit, Recheck, Tidy and Close are
 // called one at a time; the other methods, at any time.
 type Directory struct {
 	host     *Host
@@ -43,27 +43,18 @@ type Directory struct {
 	path     string
 	root     *safedir.Dir
 	rootInfo fs.FileInfo
+	guard    string // its path; empty: there is none
 	restores uint64 // of the slot, before the directory was placed
 
-	index    *index
-	stamps   *stamps
-	hashes   map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
-	watches  map[string]*dirwatch.Watch
-	writers  map[string]*writer // of the plain files that are open for writing
-	rested   map[string]stamp   // see writer.go
-	opaque   map[string]bool    // files that look like databases, and have to be replicated byte by byte
-	appended map[string]bool    // files of which only the end was read
-	slow     map[string]bool    // files that the log has named for their cost
+	index   *index
+	stamps  *stamps
+	hashes  map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
+	watches map[string]*dirwatch.Watch
+	writers map[string]*writer // of the plain files that are open for writing
+	notes   fileNotes
 
-	unverified map[string]bool // see mayDefer
-	onlyGrows  map[string]bool // false: a cut has seen the file overwritten
-	own        map[string]bool // files that the program has made while it was idle
-	kept       map[entry]bool  // by cuts that have failed
-	grown      int64           // bytes, see checkGrowth
-	series     series
-	early      earlyLosses
-	witness    *Witness
-	start      *Work // until Ready
+	grown     int64     // bytes, see checkGrowth
+	deletedAt time.Time // when a cut has last retained files
 	// recall returns what the last listing of all files has said of one, or nil. It is nil unless that was made while no program ran.
 	recall func(name string) fs.FileInfo
 
@@ -91,7 +82,7 @@ func (h *Host) PlaceUnverified(slot api.Slot, key []byte) (*Directory, error) {
 
 func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (_ *Directory, err error) {
 	restores := h.restoresOf(slot)
-	p, err := h.newPlacement(slot, key, Leftovers{})
+	p, err := h.newGuarded(slot, key)
 	if err != nil {
 		return nil, err
 	}
@@ -102,14 +93,14 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 	d := &Directory{
 		host: h, slot: slot, key: key, path: p.data, restores: restores, index: p.stored.index, stamps: p.stamps,
 		hashes: make(map[keystate.FileID][]uint64), watches: make(map[string]*dirwatch.Watch), writers: make(map[string]*writer),
-		opaque: make(map[string]bool), appended: make(map[string]bool), slow: make(map[string]bool),
-		rested: make(map[string]stamp), events: newEvents(p.stored.index.version), witness: NewWitness(h.watches.Drain),
-		unverified: p.unverified, onlyGrows: make(map[string]bool), own: make(map[string]bool), kept: make(map[entry]bool),
+		notes: make(fileNotes, len(p.unverified)), guard: p.guard, events: newEvents(p.stored.index.version),
+	}
+	for name := range p.unverified {
+		d.notes[name] = fileNote{isUnverified: true}
 	}
 	if listed := p.unchanged; !p.isWake && !h.isShared() {
 		d.recall = func(name string) fs.FileInfo { return listed[name] }
 	}
-	d.start = d.witness.Begin()
 	for _, name := range p.missed {
 		d.addMark(name, markLost)
 	}
@@ -157,16 +148,6 @@ func (d *Directory) watchAll() (err error) {
 	return nil
 }
 
-// Ready says that the program has started. From now on, only what is between Begin and Work.End explains a change.
-func (d *Directory) Ready() { d.start.End() }
-
-// Begin says that the program gets a request, or is told to stop.
-func (d *Directory) Begin() *Work { return d.witness.Begin() }
-
-// SetArriving says that a request begins or ceases to wait for the rest of a large body. That can take minutes, so meanwhile the request
-// does not explain the deletion of many files.
-func (d *Directory) SetArriving(is bool) { d.witness.setArriving(is) }
-
 // Path returns the path of the directory.
 func (d *Directory) Path() string { return d.path }
 
@@ -196,7 +177,8 @@ func (d *Directory) MayChange() bool {
 	d.mu.Lock()
 	isMarked := len(d.marks) > 0
 	d.mu.Unlock()
-	return isMarked || len(d.writers) > 0 || d.MayCommit()
+	mayVanish := time.Since(d.deletedAt) < ReturnWindow // the removal of the directory itself has no event
+	return isMarked || mayVanish || len(d.writers) > 0 || d.MayCommit()
 }
 
 // MayCommit reports whether the last cut has found a transaction that can commit without another event.
@@ -204,10 +186,9 @@ func (d *Directory) MayCommit() bool {
 	return slices.ContainsFunc(d.openDatabases(), (*database).isWriting)
 }
 
-// Recheck reports whether a cut should precede a request that may write, because its write would hide damage: a file has changed while
-// the program was idle, or see dbfile.File.Recheck.
+// Recheck reports whether a cut should precede a request that may write, because its write would hide damage:
+// see dbfile.File.Recheck.
 func (d *Directory) Recheck() (isDue bool) {
-	isDue = d.witness.HasIdleWrite()
 	for _, db := range d.openDatabases() {
 		isDue = db.file.Recheck() || isDue
 	}

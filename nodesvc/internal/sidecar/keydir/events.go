@@ -22,10 +22,12 @@ const (
 	markClosed                      // by a writer
 	markAttributes                  // its mode or times have changed
 	markWritten
-	markNamed     // a file or directory has come to the path, or left it
-	markJournaled // SQLite has kept a log or journal beside it
-	markShared    // it was written, and perhaps not by an upload
-	markLost      // events are missing, here and below
+	markNamed       // a file or directory has come to the path, or left it
+	markJournaled   // SQLite has kept a log or journal beside it
+	markShared      // it was written, and perhaps not by an upload
+	markLost        // events are missing, here and below
+	markUnlinked    // it was deleted under a key's own program
+	markUnrequested // and no request was waiting then
 
 	markChanged = markAttributes | markWritten | markNamed | markLost
 )
@@ -105,6 +107,7 @@ func (d *Directory) watch(name string) (*os.File, error) {
 var marksOfOps = [...]mark{
 	dirwatch.Opened: markOpened | markRead, dirwatch.Closed: markClosed | markPolled, dirwatch.Attributes: markAttributes,
 	dirwatch.Written: markWritten, dirwatch.Created: markNamed, dirwatch.Removed: markNamed, dirwatch.Overflow: markLost,
+	dirwatch.Unlinked: markUnlinked,
 }
 
 // note records an event.
@@ -117,9 +120,12 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 	if excluded := d.host.config.Exclude; excluded.have(name) && excluded.have(base) { // a log has commits of its database
 		return
 	}
-	d.witness.Note(name, op)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if op == dirwatch.Unlinked {
+		d.noteUnlinked(name)
+		return
+	}
 	isChange := m&markChanged != 0
 	if d.databases[base] != nil {
 		if m, isChange = d.noteDatabase(d.databases[base], suffix, op); m == 0 {
@@ -139,6 +145,19 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 			d.unanswered = name
 		}
 		notify(d.written)
+	}
+}
+
+// noteUnlinked records the deletion of a path, unless SQLite has only ended a log or journal. The Directory is locked.
+func (d *Directory) noteUnlinked(name string) {
+	base, suffix := splitBeside(name)
+	isOfDatabase := suffix != "" && d.databases[base] != nil
+	if isOfDatabase || d.host.isShared() {
+		return
+	}
+	d.marks[name] |= markUnlinked | markNamed
+	if d.requests == 0 {
+		d.marks[name] |= markUnrequested
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -63,19 +64,21 @@ type Config struct {
 
 // Host has what the directories of a node share.
 type Host struct {
-	config   Config
-	watches  *dirwatch.Set
-	seed     maphash.Seed
-	boot     string
-	running  sync.WaitGroup
-	gone     map[api.Slot]bool // at the last Sweep
-	opened   sync.Map          // key → its *Directory
-	marks    sync.Map          // key → map[string]dbfile.Mark: where the logs were that a service has kept open while the key sleeps
-	copies   sync.Map          // key → *copies
-	compared sync.Map          // key → time.Time, see rewake.go
+	config    Config
+	watches   *dirwatch.Set
+	seed      maphash.Seed
+	zerosHash uint64 // of a page
+	boot      string
+	running   sync.WaitGroup
+	gone      map[api.Slot]bool // at the last Sweep
+	opened    sync.Map          // key → its *Directory
+	marks     sync.Map          // key → map[string]dbfile.Mark: where the logs were that a service has kept open while the key sleeps
+	copies    sync.Map          // key → *copies
+	compared  sync.Map          // key → time.Time, see rewake.go
 
-	watchesMax     int         // of a key that has a program; 0: there is no limit
-	stampsMappings func() bool // whether files can rest, see writer.go
+	guardNumber    atomic.Uint64 // of the last guard that was listed first
+	watchesMax     int           // of a key that has a program; 0: there is no limit
+	stampsMappings func() bool   // whether files can rest, see writer.go
 
 	mu       sync.Mutex
 	logged   map[*dbfile.File]bool // whose logs were written, and are not followed yet
@@ -97,6 +100,7 @@ func Open(config Config) (*Host, error) {
 		return nil, fmt.Errorf("cannot keep directories in %s: %w", checked, err)
 	}
 	h := &Host{config: config, seed: maphash.MakeSeed(), logged: make(map[*dbfile.File]bool), restores: make(map[api.Slot]uint64)}
+	h.zerosHash = maphash.Bytes(h.seed, make([]byte, pageSize))
 	h.stampsMappings = sync.OnceValue(func() bool { return stampsMappings(checked) })
 	if h.watches, err = dirwatch.NewSet(); err != nil {
 		return nil, err
@@ -200,15 +204,6 @@ func (h *Host) Keys(slot api.Slot) (keys [][]byte, err error) {
 		return nil, nil
 	}
 	return keys, err
-}
-
-// makeDirectories makes a key's directory, and the one for its stamps.
-func (h *Host) makeDirectories(base, data string) error {
-	mode := fs.FileMode(0o700)
-	if h.isShared() { // a web server beside the service may have to read it
-		mode = 0o755
-	}
-	return errors.Join(makeOwn(base), os.MkdirAll(data, mode))
 }
 
 // makeOwn makes a directory of the sidecar, with those above it.

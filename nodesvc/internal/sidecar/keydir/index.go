@@ -1,10 +1,12 @@
 package keydir
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"maps"
 	"math/rand/v2"
 	"path"
@@ -46,6 +48,7 @@ type index struct {
 	pages   [][]byte // from page 2 on, without their zeros
 	entries map[string]listed
 	inside  map[string]int // how many entries each directory has that is not empty
+	deleted *deletedList   // nil: it was not needed yet
 }
 
 // listed is an entry with its place in index.pages.
@@ -110,6 +113,7 @@ type draft struct {
 	count   int // of pages with entries
 	roomAt  int // earlier pages were found full
 	entries map[string]listed
+	deleted *deletedList // nil: it stays
 }
 
 func (x *index) newDraft(form byte, lastID keystate.FileID, origin Origin) *draft {
@@ -146,6 +150,20 @@ func (d *draft) set(e entry) {
 	}
 	d.pages[d.roomAt], d.entries[e.path] = slices.Concat(d.page(d.roomAt), raw), listed{e, d.roomAt}
 	d.count = max(d.count, d.roomAt+1)
+}
+
+// hasTooMany reports whether the change adds paths beyond FilesMax.
+func (d *draft) hasTooMany() bool {
+	count := len(d.base.entries)
+	for name, e := range d.entries {
+		_, existed := d.base.entries[name]
+		if e.kind == kindNone {
+			count--
+		} else if !existed {
+			count++
+		}
+	}
+	return count > max(FilesMax, len(d.base.entries))
 }
 
 // check returns an error if readIndex would, after this change. No node could serve the key then.
@@ -189,9 +207,12 @@ func (d *draft) PageSize() int { return pageSize }
 func (d *draft) PageCount() uint32 { return uint32(1 + d.count) }
 
 // Numbers implements keystate.Changes.
-func (d *draft) Numbers() []uint32 {
+func (d *draft) Numbers() []uint32 { return numbersWithHead(maps.Keys(d.pages)) }
+
+// numbersWithHead returns the numbers of the first page, and of some of those after it, which count from 0.
+func numbersWithHead(pages iter.Seq[int]) []uint32 {
 	numbers := []uint32{1}
-	for _, page := range slices.Sorted(maps.Keys(d.pages)) {
+	for _, page := range slices.Sorted(pages) {
 		numbers = append(numbers, uint32(page+2))
 	}
 	return numbers
@@ -209,10 +230,29 @@ func (d *draft) ReadPage(number uint32, dst []byte) error {
 	return nil
 }
 
+// finish adds the change to a commit, and returns the commit's record.
+func (d *draft) finish(commit *keystate.Commit) ([]byte, error) {
+	if d.deleted != nil {
+		var list keystate.Changes // nil deletes it
+		if d.deleted.sum.count > 0 {
+			list = d.deleted
+		}
+		if _, err := commit.Set(keystate.DeletedList, list); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := commit.Set(keystate.Index, d); err != nil {
+		return nil, err
+	}
+	return commit.Finish(d.base.version)
+}
+
 // accept makes the change in the index, after the store has made it.
 func (d *draft) accept(version uint64) {
 	x := d.base
-	x.head, x.version = d.head, version
+	x.head = d.head
+	x.version = version
+	x.deleted = cmp.Or(d.deleted, x.deleted)
 	x.pages = append(x.pages, make([][]byte, d.count-len(x.pages))...)
 	for number, page := range d.pages {
 		x.pages[number] = page

@@ -22,7 +22,7 @@ func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool
 		return false
 	}
 	marks := s.seen[name].mark | s.taken[name] | s.taken[former]
-	if marks&(markChanged|markClosed|markMapped) != 0 || s.writers[former] != nil || s.appended[former] {
+	if marks&(markChanged|markClosed|markMapped) != 0 || s.writers[former] != nil || s.notes[former].isAppended {
 		return false
 	}
 	// The marks have all writes from before the cut. A later one changes the stamp, unless that is from the same tick of the clock.
@@ -41,14 +41,9 @@ func (s *survey) addMoved(name string, info fs.FileInfo) {
 	v.size = base.size
 	v.stamp = stampOf(info)
 	v.standing = s.stamps.files[base.path].standing
-	isUnverified := s.unverified[base.path]
+	isUnverified := s.notes[base.path].isUnverified
 	v.accept = func() {
-		delete(s.appended, name)
-		delete(s.rested, name)
-		delete(s.unverified, name)
-		if isUnverified {
-			s.unverified[name] = true
-		}
+		s.notes.change(name, func(n *fileNote) { *n = fileNote{isUnverified: isUnverified} })
 	}
 	delete(s.writers, name)
 	s.set(v, before, s.seen[name].mark)

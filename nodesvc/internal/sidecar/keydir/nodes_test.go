@@ -38,6 +38,7 @@ type pair struct {
 	sent        int   // bytes of records
 	refusal     error // of the replicas
 	program     Program
+	witness     Witness
 	isImpatient bool // cuts wait for no file to be closed
 }
 
@@ -48,6 +49,8 @@ func (idle) Signal(syscall.Signal)      {}
 func (idle) IsEnding() bool             { return false }
 func (idle) WasTerminated() bool        { return false }
 func (idle) MayMap(uint64, string) bool { return false }
+
+func (idle) MayWriteMapped(uint64, string) bool { return false }
 
 func newPair(t *testing.T, change ...func(*Config)) *pair { return newPairOn(t, "", change...) }
 
@@ -96,7 +99,7 @@ func (p *pair) replicate(records [][]byte) (err error) {
 }
 
 func (p *pair) tryCut() error {
-	_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, IsFirst: p.isImpatient})
+	_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, IsFirst: p.isImpatient, Witness: p.witness})
 	return err
 }
 

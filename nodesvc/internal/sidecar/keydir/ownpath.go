@@ -90,7 +90,7 @@ func CheckCopy(image io.Reader, key []byte) error {
 			}
 			clear(x.entries)
 			return err
-		case id == keystate.Index:
+		case names[id] == "": // the first page of the index, or a deleted file
 			return nil
 		case number == 1:
 			f.begin(names[id])

@@ -208,7 +208,6 @@ func TestCutInFirstCommit(t *testing.T) {
 			create := func(path string) { check(t, connect(t, path, "PRAGMA journal_mode=DELETE;"+insertRow).Close()) }
 			create(p.at("a.db"))
 			p.cut()
-			defer p.Begin().End()
 			check(t, os.Remove(p.at("a.db")))
 			create(p.at("a.db"))
 			journal := []byte("\xd9\xd5\x05\xf9\x20\xa1\x63\xd7")

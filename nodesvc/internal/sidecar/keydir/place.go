@@ -46,16 +46,18 @@ type Leftovers struct {
 
 // placement makes a directory equal to the store. No process uses the directory meanwhile.
 type placement struct {
-	host      *Host
-	key       []byte
-	name      keystate.Name
-	base      string
-	data      string
-	root      *safedir.Dir // at data; nil: there is no directory
-	began     time.Time
-	stored    *Stored
-	scan      *keystate.FileScan // of stored; nil: it was not needed yet
-	leftovers Leftovers
+	host         *Host
+	key          []byte
+	name         keystate.Name
+	base         string
+	data         string
+	root         *safedir.Dir // at data; nil: there is no directory
+	guard        string       // its path; empty: there is none
+	hasLostGuard bool
+	began        time.Time
+	stored       *Stored
+	scan         *keystate.FileScan // of stored; nil: it was not needed yet
+	leftovers    Leftovers
 
 	before     map[string]stamped
 	stamps     *stamps           // of the files that are right
@@ -98,6 +100,9 @@ func (h *Host) newPlacement(slot api.Slot, key []byte, leftovers Leftovers) (*pl
 	p.before, p.stamps.files = p.stamps.files, make(map[string]stamped, count+1)
 	p.stamps.files["."] = stamped{tag: stored.index.tag, isExact: true}
 	p.root, _ = safedir.Trusted.Sub(p.data) // removeWrong finds out why
+	if !h.isShared() {
+		p.readGuard()
+	}
 	return p, nil
 }
 
@@ -125,6 +130,9 @@ func (h *Host) Clean(slot api.Slot, key []byte, leftovers Leftovers) error {
 		return err
 	}
 	defer p.close()
+	if p.hasLostGuard {
+		return p.removeAll()
+	}
 	if err := p.removeWrong(); err != nil || !p.stored.Exists() {
 		return errors.Join(err, p.removeIf(err == nil))
 	}
@@ -144,10 +152,18 @@ func (h *Host) Remove(slot api.Slot, key []byte, leftovers Leftovers) error {
 		return err
 	}
 	defer p.close()
-	h.config.Audits.Forget(p.name)
 	h.marks.Delete(string(key))
-	if p.isRemoval = true; h.isShared() || !leftovers.Discard {
+	return p.removeAll()
+}
+
+func (p *placement) removeAll() (err error) {
+	p.host.config.Audits.Forget(p.name)
+	p.isRemoval = true
+	if p.host.isShared() || !p.leftovers.Discard {
 		err = p.removeWrong()
+	}
+	if p.hasLostGuard {
+		err = ignoreMissing(err)
 	}
 	return errors.Join(err, p.removeIf(err == nil))
 }
@@ -177,7 +193,7 @@ func (p *placement) run() error {
 	if err := p.removeWrong(); err != nil {
 		return err
 	}
-	err := p.host.makeDirectories(p.base, p.data)
+	err := p.makeDirectories()
 	if p.root.Close(); err == nil {
 		p.root, err = safedir.Trusted.Sub(p.data)
 	}

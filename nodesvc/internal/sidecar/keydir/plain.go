@@ -41,7 +41,7 @@ func (c *cut) open(name string, seen fs.FileInfo) (*os.File, fs.FileInfo, error)
 func (s *survey) readPlain(name string, found sighting) error {
 	before, m := s.entryAt(name), found.mark
 	isTouched := m&^(markOpened|markRead|markJournaled) != 0 || before.kind != kindPlain || stampOf(found.info) != s.stampAt(name) ||
-		before.links != s.links[stampOf(found.info).inode] || s.Program == nil && s.appended[name]
+		before.links != s.links[stampOf(found.info).inode] || s.Program == nil && s.notes[name].isAppended
 	if !isTouched && m&markOpened == 0 || s.rests(name, stampOf(found.info), m) && s.writers[name] != nil && m&markClosed == 0 {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (s *survey) readPlain(name string, found sighting) error {
 	if err := s.stagePlain(changes, earlier, base); err != nil {
 		return err
 	}
-	v.accept = func() { s.acceptPlain(v, changes.skipped > 0) }
+	v.accept = func() { s.acceptPlain(v, base, changes.skipped > 0) }
 	wasChanged := s.isChanged
 	if s.set(v, before, m); (v.lags || s.host.isShared()) && s.writers[name] != nil && !v.isOverwritten && m&markNamed == 0 {
 		s.isChanged = wasChanged // it only grows, and its writer is not paused for that
@@ -92,22 +92,54 @@ func (s *survey) readPlain(name string, found sighting) error {
 	return nil
 }
 
-// acceptPlain notes that the store has a version. lacksHashes says that it has only those of its end.
-func (d *Directory) acceptPlain(v *version, lacksHashes bool) {
-	if d.hashes[v.id] = v.hashes; lacksHashes {
+// isAsStored reports whether a file that the program has only opened can go unread, or has the stored bytes. A response that has them
+// waits for this. It reads small files each time, and once those that the wake has left unverified.
+func (s *survey) isAsStored(file *os.File, stored entry, m mark) bool {
+	note := s.notes[stored.path]
+	isDue := stored.size <= readSize || note.isUnverified
+	if m&markRead == 0 || !isDue || note.isAppended || s.next[stored.path] != nil {
+		return true
+	}
+	changes, err := s.comparePlain(file, &version{entry: stored}, stored, markChanged|markClosed)
+	if err != nil || len(changes.numbers) > 0 {
+		return false
+	}
+	s.notes.change(stored.path, func(n *fileNote) { n.isUnverified = false })
+	return true
+}
+
+// acceptPlain notes that the store has a version in place of base. lacksHashes says that the version has only those of its end.
+func (d *Directory) acceptPlain(v *version, base entry, lacksHashes bool) {
+	d.hashes[v.id] = v.hashes
+	if lacksHashes {
 		delete(d.hashes, v.id)
 	}
-	if delete(d.appended, v.path); lacksHashes || v.lags {
-		d.appended[v.path] = true
-	}
-	if delete(d.rested, v.path); v.restsAt == v.stamp {
-		d.rested[v.path] = v.stamp
-	}
-	if delete(d.unverified, v.path); v.isOverwritten {
-		d.onlyGrows[v.path] = false
-	}
+	isAppended := lacksHashes || v.lags
+	d.notes.change(v.path, func(n *fileNote) {
+		n.isAppended = isAppended
+		n.isUnverified = false
+		n.restsAt = stamp{}
+		if !v.restsBriefly {
+			n.restsAt = v.restsAt
+		}
+		if d.host.isShared() {
+			n.habit = max(n.habit, v.habitSince(base))
+		}
+	})
 	if w := d.writers[v.path]; w != nil {
-		w.habit, w.isShared = max(w.habit, appends), w.isShared && (v.lags || lacksHashes)
+		w.habit = max(w.habit, appends)
+		w.isShared = w.isShared && isAppended
+	}
+}
+
+func (v *version) habitSince(base entry) habit {
+	switch {
+	case v.isOverwritten:
+		return overwrites
+	case base.path == v.path && base.size > 0 && v.size > base.size:
+		return appends
+	default:
+		return unseen
 	}
 }
 
@@ -147,31 +179,49 @@ func (s *survey) comparePlain(file *os.File, v *version, base entry, m mark) (*p
 		s.prepareRest(file, v, m)
 	}
 	v.isOverwritten = v.size < base.size || base.kind == kindDatabase
-	buffer := buffers.Get().(*[readSize]byte)
-	defer buffers.Put(buffer)
-	first := int64(c.skipped+len(v.hashes)) * pageSize
-	c.holes = holesIn(file, span{first, v.size}, v.size)
-	for at := first; at < v.size; {
-		chunk := buffer[:min(readSize, v.size-at)]
-		if err := cmp.Or(s.checkWanted(), readAt(c, chunk, at)); err != nil {
-			return nil, err
-		}
-		for page := range slices.Chunk(chunk, pageSize) {
-			i, hash := int(at/pageSize), maphash.Bytes(c.seed, page)
-			if v.hashes = append(v.hashes, hash); i >= len(stored) || stored[i] != hash {
-				c.numbers = append(c.numbers, uint32(i+1))
-				v.isOverwritten = v.isOverwritten || i < len(stored) && stored[i] != maphash.Bytes(c.seed, page[:min(int64(len(page)), base.size-at)])
-			}
-			at += int64(len(page))
-		}
+	if err := s.hashPages(c, stored, base.size); err != nil {
+		return nil, err
 	}
-	if isAppendOnly && v.isOverwritten && s.appended[v.path] {
+	if isAppendOnly && v.isOverwritten && s.notes[v.path].isAppended {
 		s.host.config.Warn(api.FileWarning{
 			Kind: api.FileUnwatched, Path: s.path + "/" + v.path, Remedy: "remove it from --append-only",
 			Reason: "it is declared as append-only, and was overwritten; such writes are replicated only when its program has stopped",
 		})
 	}
 	return c, nil
+}
+
+// hashPages reads the pages that have no hashes yet, and compares them with those of a stored file.
+func (s *survey) hashPages(c *plainChanges, stored []uint64, storedSize int64) error {
+	v := c.version
+	buffer := buffers.Get().(*[readSize]byte)
+	defer buffers.Put(buffer)
+	at := int64(c.skipped+len(v.hashes)) * pageSize
+	c.holes = holesIn(c.file, span{from: at, to: v.size}, v.size)
+	for at < v.size {
+		chunk := buffer[:min(readSize, v.size-at)]
+		if err := cmp.Or(s.checkWanted(), readAt(c, chunk, at)); err != nil {
+			return err
+		}
+		isHole := len(chunk) == readSize && c.holes.cover(at, len(chunk))
+		for page := range slices.Chunk(chunk, pageSize) {
+			hash := s.host.zerosHash
+			if !isHole {
+				hash = maphash.Bytes(c.seed, page)
+			}
+			v.hashes = append(v.hashes, hash)
+			i := int(at / pageSize)
+			if i >= len(stored) {
+				c.numbers = append(c.numbers, uint32(i+1))
+			} else if stored[i] != hash {
+				c.numbers = append(c.numbers, uint32(i+1))
+				formerPart := page[:min(int64(len(page)), storedSize-at)]
+				v.isOverwritten = v.isOverwritten || stored[i] != maphash.Bytes(c.seed, formerPart)
+			}
+			at += int64(len(page))
+		}
+	}
+	return nil
 }
 
 // continues reports whether a file is the one that the store has at its path, and has not shrunk. The inode alone does not tell: a new

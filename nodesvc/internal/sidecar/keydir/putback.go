@@ -7,12 +7,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
-	"strings"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -47,7 +44,7 @@ func (d *Directory) putBack(source *safedir.Dir, name string, files *keystate.Di
 		if isEqual, err := hasContent(source, name, files, stored.entry); isEqual || err != nil {
 			return err
 		}
-		if err := d.keepReplaced(files, stored.entry); err != nil {
+		if err := d.host.keepReplaced(d.path, files, stored.entry); err != nil {
 			return err
 		}
 		if mode = stored.mode; stored.kind == kindDatabase {
@@ -64,20 +61,6 @@ func (d *Directory) putBack(source *safedir.Dir, name string, files *keystate.Di
 		return err
 	}
 	return errors.Join(copyFrom(target, source, name), target.Close())
-}
-
-func (d *Directory) keepReplaced(files *keystate.Directory, e entry) error {
-	full := path.Join(d.path, e.path)
-	loser := audit.Loser{Path: full, Name: strings.TrimPrefix(full, d.host.config.Root+"/"), Size: e.size}
-	if e.size > 0 {
-		content, err := files.File(e.id)
-		if err != nil {
-			return err
-		}
-		defer content.Close()
-		loser.Before = content
-	}
-	return d.host.config.Audits.KeepReplaced(loser)
 }
 
 // hasContent reports whether a file has the bytes of a stored one.

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -126,6 +128,24 @@ func (h *habits) unmap() {
 	h.mappings = nil
 }
 
+// wantNoStrayPages has all deleted files expire. They have not counted among the key's bytes, and leave no pages behind.
+func (h *habits) wantNoStrayPages() {
+	h.cut()
+	before, _ := h.pair.bytes()
+	h.expire(0)
+	stored, err := h.here.Stored(1, key)
+	check(h.t, err)
+	defer stored.Close()
+	ids, err := stored.files.IDs()
+	check(h.t, err)
+	for _, e := range stored.index.entries {
+		ids = slices.DeleteFunc(ids, func(id keystate.FileID) bool { return id == e.id && e.kind.hasContent() })
+	}
+	if after, _ := h.pair.bytes(); after != before || len(ids) != 1 {
+		h.t.Fatalf("the key had %d bytes, and has %d; besides its paths, the store has the files %v", before, after, ids)
+	}
+}
+
 // TestRandomChanges: after any changes and a cut, another node has the same directory. Cuts fail in between, and the key sleeps.
 func TestRandomChanges(t *testing.T) {
 	for seed := range uint64(tier.Size(1, *seeds)) {
@@ -153,6 +173,9 @@ func TestRandomChanges(t *testing.T) {
 					h.sleep()
 					h.wake()
 					h.wantReplicated()
+				case 2:
+					h.done = append(h.done, "expiry")
+					h.wantNoStrayPages()
 				default:
 					h.done = append(h.done, "cut")
 					h.wantReplicated()

@@ -182,3 +182,29 @@ func TestRepeatedWake(t *testing.T) {
 	f("sound", func() { p.here.compared.Store(string(key), time.Now().Add(-wholeEvery)) })
 	f("sound", func() { check(t, p.here.Clean(1, key, Leftovers{})) }) // as after a crash of the program
 }
+
+// TestOnePassForWriteInPlace: neither the cut's last pass nor the next cut reads the file again, and no later write is missed.
+func TestOnePassForWriteInPlace(t *testing.T) {
+	p := newPair(t)
+	p.isImpatient = true
+	file := p.keepOpen("table", 0)
+	_, err := file.WriteString(strings.Repeat("x", restEarlySizeMin))
+	check(t, err)
+	p.awaitRest("table")
+	for at := range int64(3) {
+		_, err := file.WriteAt([]byte("row"), at*pageSize)
+		check(t, err)
+		wantReads(t, "two cuts", restEarlySizeMin+2*readSize, func() {
+			p.cut()
+			p.cut()
+		})
+	}
+	_, mapping := mapFile(t, p.at("table"), pageSize)
+	for range 3 {
+		mapping[0]++
+		if p.cut() == 0 {
+			t.Fatal("the cut has missed a write to a mapping")
+		}
+	}
+	p.wantReplicated()
+}

@@ -26,6 +26,9 @@ func (s *survey) readPath(name string, found sighting) error {
 	switch {
 	case name == ".":
 		return nil
+	case found.info == nil && s.awaitsClose(name):
+		s.wait(name, found.mark)
+		return nil
 	case found.info == nil || isBeside || found.info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) != 0:
 	case len(name) > PathMax:
 		return &Refusal{name, fmt.Errorf("its path has more than %d bytes", PathMax), remedyExclude}
@@ -53,8 +56,10 @@ func (s *survey) readPath(name string, found sighting) error {
 		s.taken[name] |= markMapped
 	}
 	delete(s.writers, name)
-	delete(s.rested, name)
-	delete(s.opaque, name)
+	s.notes.change(name, func(n *fileNote) {
+		n.restsAt = stamp{}
+		n.isOpaque = false
+	})
 	s.release(name)
 	s.set(v, s.entryAt(name), found.mark)
 	return nil
@@ -164,7 +169,9 @@ func (c *cut) release(name string) {
 func (s *survey) claim(name string, info fs.FileInfo) (v *version, base entry) {
 	inode := stampOf(info).inode
 	v = &version{entry: entry{path: name, mode: info.Mode().Perm(), modified: info.ModTime().UnixNano()}}
-	if earlier := s.next[name]; earlier != nil && earlier.stamp.inode == inode && s.claims[earlier.id] == name {
+	earlier := s.next[name]
+	isClaimed := earlier != nil && earlier.stamp.inode == inode && s.claims[earlier.id] == name
+	if isClaimed && !s.isUnlinked(earlier.basePath) {
 		v.id, base = earlier.id, s.index.entries[earlier.basePath].entry
 	} else {
 		s.release(name)
@@ -183,7 +190,7 @@ func (s *survey) claim(name string, info fs.FileInfo) (v *version, base entry) {
 }
 
 // baseOf returns the stored entry whose pages a file gets, or none. A file keeps its pages when it is renamed, and otherwise gets those
-// of the file that it replaces, unless that one was renamed.
+// of the file that it replaces, unless that one was renamed or deleted.
 func (s *survey) baseOf(name string, inode uint64) entry {
 	own, candidates := s.stamps.files[name].inode, []string{name}
 	switch {
@@ -195,7 +202,7 @@ func (s *survey) baseOf(name string, inode uint64) entry {
 	}
 	for _, candidate := range candidates {
 		stored := s.index.entries[candidate].entry
-		if _, isClaimed := s.claims[stored.id]; stored.kind.hasContent() && !isClaimed {
+		if _, isClaimed := s.claims[stored.id]; stored.kind.hasContent() && !isClaimed && !s.isUnlinked(candidate) {
 			return stored
 		}
 	}

@@ -37,6 +37,9 @@ func (Service) WasTerminated() bool { return false }
 // MayMap implements Program.
 func (Service) MayMap(uint64, string) bool { return true }
 
+// MayWriteMapped implements Program.
+func (Service) MayWriteMapped(uint64, string) bool { return true }
+
 func (h *Host) isShared() bool { return h.config.Locate != nil }
 
 // WasPlaced reports whether the node has had the key's directory equal to the store, at some time.
@@ -73,12 +76,6 @@ func (h *Host) Resume(slot api.Slot, key []byte) (*Directory, error) {
 
 // Touch has the next cut read a path that was written before the directory was watched.
 func (d *Directory) Touch(name string) { d.note(".", name, dirwatch.Written) }
-
-// IsInPlace reports whether the directory is still at its path.
-func (d *Directory) IsInPlace() bool {
-	now, err := safedir.Trusted.Lstat(d.path)
-	return err == nil && safedir.SameFile(now, d.rootInfo)
-}
 
 // Version returns the version of the key's index in the store, as of the last cut. It is 0 if the store has no directory.
 func (d *Directory) Version() uint64 { return d.index.version }

@@ -30,6 +30,9 @@ func (h *Host) checkStore() error {
 
 // Stored is a key's directory as the store has it at one moment.
 type Stored struct {
+	store *keystate.Store
+	slot  api.Slot
+	key   []byte
 	files *keystate.Directory
 	index *index
 }
@@ -49,7 +52,16 @@ func StoredIn(store *keystate.Store, slot api.Slot, key []byte) (*Stored, error)
 	if err != nil {
 		return nil, errors.Join(err, files.Close())
 	}
-	return &Stored{files, index}, nil
+	return &Stored{store, slot, key, files, index}, nil
+}
+
+// storedWith is StoredIn for a caller that has the index already.
+func storedWith(store *keystate.Store, slot api.Slot, key []byte, known *index) (*Stored, error) {
+	files, err := store.Directory(slot, key)
+	if err != nil {
+		return nil, err
+	}
+	return &Stored{store, slot, key, files, known}, nil
 }
 
 // Exists reports whether the key has a directory.
@@ -110,9 +122,9 @@ func writeContent(w io.Writer, files *keystate.Directory, e entry) error {
 }
 
 // Deletion returns the record that deletes the directory, which exists.
-func (h *Host) Deletion(slot api.Slot, key []byte, s *Stored) ([]byte, error) {
+func (s *Stored) Deletion() ([]byte, error) {
 	ids, err := s.files.IDs()
-	commit := h.config.Store.NewCommit(slot, key, nil)
+	commit := s.store.NewCommit(s.slot, s.key, nil)
 	for i := 0; err == nil && i < len(ids); i++ {
 		_, err = commit.Set(ids[i], nil)
 	}

@@ -57,8 +57,13 @@ func (c *cut) read(marks map[string]mark) error {
 		return err
 	}
 	for name, found := range s.seen {
-		if inode := c.stamps.files[name].inode; inode != 0 && (found.info == nil || stampOf(found.info).inode != inode) {
+		inode := c.stamps.files[name].inode
+		hasLeft := found.info == nil || stampOf(found.info).inode != inode
+		if inode != 0 && hasLeft {
 			s.former[inode] = name
+		}
+		if hasLeft && marks["."]&markLost != 0 && !c.host.isShared() && c.Program != nil { // no event tells a deletion from a rename
+			c.taken[name] |= markUnlinked
 		}
 	}
 	if err := s.checkGrowth(); err != nil {

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -96,4 +97,18 @@ func firstHole(file *os.File, part span) (hole span, exists bool) {
 // stopReadahead keeps the reads of this descriptor from bringing more of the file into the page cache.
 func stopReadahead(file *os.File) {
 	_ = unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_RANDOM) // otherwise later cuts read more
+}
+
+// outwaitStamp returns true once the writes that have set a file's stamp have ended, and the next one would set another. It waits for a
+// tick of the kernel's clock, which takes 10 ms at most. It moves the file's offset.
+func outwaitStamp(file *os.File, s stamp) bool {
+	for range 24 {
+		var now unix.Timespec
+		if unix.ClockGettime(unix.CLOCK_REALTIME_COARSE, &now) == nil && now.Nano() > s.changed {
+			_, _ = unix.Seek(int(file.Fd()), 0, unix.SEEK_DATA) // it waits for the lock that a write holds; on XFS, each read does
+			return true
+		}
+		time.Sleep(500 * time.Microsecond)
+	}
+	return false
 }

@@ -23,3 +23,5 @@ func stampsMappings(string) bool       { return false }
 func reportsHoles(*os.File) bool            { return false }
 func firstHole(*os.File, span) (span, bool) { return span{}, false }
 func stopReadahead(*os.File)                {}
+
+func outwaitStamp(*os.File, stamp) bool { return false }

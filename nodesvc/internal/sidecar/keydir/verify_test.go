@@ -16,6 +16,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/verdict"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
 )
@@ -159,7 +160,7 @@ func TestOldFileIsVerifiedAtItsUse(t *testing.T) {
 	p.sleep()
 	p.rot("large", "sound", "round")
 	p.wake()
-	if p.cut(); !p.unverified["large"] {
+	if p.cut(); !p.notes["large"].isUnverified {
 		t.Fatal("the wake has read the file")
 	}
 	p.read("large")
@@ -174,7 +175,6 @@ func TestUnwrittenDifferenceLoses(t *testing.T) {
 			p := newPair(t)
 			writeSound(p, name)
 			p.cut()
-			p.Ready()
 			p.awaitAge(name)
 			p.wantStoreWins(find(p))
 			if !strings.Contains(p.read(name), "sound") {
@@ -189,6 +189,7 @@ func TestUnwrittenDifferenceLoses(t *testing.T) {
 	f("it is opened for writing", "large", func(p *pair) error {
 		p.rot("large", "sound", "round")
 		p.awaitAge("large")
+		p.witness = always(verdict.WhileIdle)
 		file, err := os.OpenFile(p.at("large"), os.O_RDWR, 0)
 		return errors.Join(err, file.Close(), p.tryCut())
 	})
@@ -208,7 +209,6 @@ func TestDatabaseWithoutJournal(t *testing.T) {
 	_, err := db.Exec("DELETE FROM t WHERE rowid > 5; VACUUM; DELETE FROM t WHERE rowid > 2")
 	check(t, err)
 	p.wantReplicated()
-	p.Ready()
 	check(t, os.Truncate(p.at("a.db"), 2*pageSize))
 	err = p.tryCut()
 	check(t, db.Close())
@@ -217,23 +217,37 @@ func TestDatabaseWithoutJournal(t *testing.T) {
 	}
 }
 
-// TestDoubtfulWriteIsKept: the replicas take a change that may be damage, and the node keeps what they had.
+// always is a Witness that gives each change the same cause.
+type always verdict.Cause
+
+func (a always) TraceOf(string) Trace {
+	return Trace{Removal: verdict.Cause(a), Write: verdict.Cause(a), Close: verdict.Cause(a)}
+}
+func (always) IsDeleting([]string) bool { return false }
+func (always) Forget(time.Time)         {}
+
+// TestDoubtfulWriteIsKept: the replicas take a change that may be damage. The node keeps what they had only for a shared service.
 func TestDoubtfulWriteIsKept(t *testing.T) {
 	before := strings.Repeat("a line\n", 1000) + "sound" + strings.Repeat("a line\n", 1000)
 	f := func(what string, isKept, isRequested bool, change func(p *pair)) {
 		t.Run(what, func(t *testing.T) {
-			p := newPair(t)
-			p.write("file", before)
-			if p.cut(); !isRequested {
-				p.Ready()
+			own, shared := newPair(t), newSharedPair(t)
+			for _, p := range []*pair{own, shared} {
+				p.write("file", before)
+				p.cut()
+				if p == shared && !isRequested {
+					p.witness = always(verdict.WhileIdle)
+				}
+				change(p)
+				p.cut()
+				if p == shared && isKept {
+					p.wantKept(api.FileHealed, before, "file")
+				}
+				p.wantReplicated()
 			}
-			change(p)
-			if p.cut(); isKept {
-				p.wantKept(api.FileHealed, before, "file")
-			}
-			p.wantReplicated()
 		})
 	}
+	f("deleted", false, false, func(p *pair) { check(t, os.Remove(p.at("file"))) })
 	f("cut short", true, false, func(p *pair) { check(t, os.Truncate(p.at("file"), 5000)) })
 	f("cut short by a request", false, true, func(p *pair) { check(t, os.Truncate(p.at("file"), 5000)) })
 	f("saved by a timer", false, false, func(p *pair) { p.write("file", "shorter") })

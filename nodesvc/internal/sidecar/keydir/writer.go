@@ -20,7 +20,9 @@ const (
 	// Smaller files are read as a whole.
 	restSizeMin = 256 << 10
 	lagSizeMin  = 1 << 20
-	// slowSize is the size above which the operator is told of a file that is overwritten while it stays open.
+	// restEarlySizeMin is the size from which a second pass over a file costs more than the wait for the next tick of the clock.
+	restEarlySizeMin = 4 << 20
+	// slowSize is the size above which the log names a file that is overwritten while it stays open.
 	slowSize = 64 << 20
 )
 
@@ -47,7 +49,7 @@ const (
 
 // rests reports whether the cut has the content of a file that has a stamp.
 func (c *cut) rests(name string, now stamp, m mark) bool {
-	at := c.rested[name]
+	at := c.notes[name].restsAt
 	if v := c.next[name]; v != nil {
 		at = v.restsAt
 	}
@@ -67,8 +69,20 @@ func (c *cut) followResting(name string, file *os.File) error {
 
 // prepareRest sets the stamp at which a file rests once it is read, unless the file was just written and closed.
 func (c *cut) prepareRest(file *os.File, v *version, m mark) {
-	mayReturn := c.Program != nil && (c.writers[v.path] != nil || c.IsFirst || m&markChanged == 0)
-	if mayReturn && v.size >= restSizeMin && time.Since(time.Unix(0, v.stamp.changed)) > restAfter && c.host.stampsMappings() && syncData(file) == nil {
+	w := c.writers[v.path]
+	mayReturn := w != nil || c.IsFirst || m&markChanged == 0
+	if c.Program == nil || !mayReturn || v.size < restSizeMin || !c.host.stampsMappings() {
+		return
+	}
+	if time.Since(time.Unix(0, v.stamp.changed)) <= restAfter {
+		isWorthTheWait := w != nil && w.isLasting && v.size >= restEarlySizeMin
+		if !isWorthTheWait || !outwaitStamp(file, v.stamp) {
+			return
+		}
+		// A write to a mapping may have set the stamp, and reach its page only after the sync. No event would follow.
+		v.restsBriefly = c.Program.MayWriteMapped(v.stamp.inode, v.path)
+	}
+	if syncData(file) == nil {
 		v.restsAt = v.stamp
 	}
 }
@@ -90,9 +104,11 @@ func (c *cut) mayLag(file *os.File, v *version, base entry, m mark) bool {
 // catchUp has the next pass read the files that lag as a whole, if the cut has other changes and they are no uploads. It reports whether there are such files.
 func (c *cut) catchUp() (isNeeded bool) {
 	hasOthers := false
-	for name, v := range c.next {
-		stored, isStored := c.index.entries[name]
-		hasOthers = hasOthers || v.entry != stored.entry && (isStored || v.kind != kindNone) && (!v.lags || v.isOverwritten)
+	for _, v := range c.next {
+		onlyGrows := v.lags && !v.isOverwritten
+		if c.differs(v) && !onlyGrows {
+			hasOthers = true
+		}
 	}
 	for name, v := range c.next {
 		if v.lags && (!v.isUpload || v.isOverwritten) && hasOthers {
@@ -133,15 +149,15 @@ func (s *survey) isHalfWritten(changes *plainChanges, base entry, m mark) (bool,
 		return true, nil
 	}
 	if int64(len(v.hashes))*pageSize > slowSize && w.habit != unseen && w.isLasting && !v.lags && v.stamp != s.stampAt(v.path) {
-		s.warnOfCost(v)
+		s.logCost(v)
 	}
 	return false, nil
 }
 
-func (s *survey) warnOfCost(v *version) {
-	if !s.slow[v.path] {
-		s.slow[v.path] = true
-		s.host.config.Logger.Warn("a large file stays open for writing, so it is read as a whole after each change, while responses wait",
+func (s *survey) logCost(v *version) {
+	if !s.notes[v.path].isSlow {
+		s.notes.change(v.path, func(n *fileNote) { n.isSlow = true })
+		s.host.config.Logger.Info("a large file stays open for writing, so it is read as a whole after each change, while responses wait",
 			"key", string(s.key), "path", s.path+"/"+v.path, "size", v.size,
 			"remedy", "keep the data in SQLite or in smaller files; with --per-key, name a file that only grows in --append-only")
 	}

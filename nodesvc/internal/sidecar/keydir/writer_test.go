@@ -28,7 +28,7 @@ func (p *pair) awaitRest(name string) {
 	if !p.here.stampsMappings() {
 		p.t.Skip("the file system of temporary files does not stamp writes to mappings")
 	}
-	wait.For(p.t, name+" to rest", func() bool { p.cut(); return p.rested[name] != stamp{} })
+	wait.For(p.t, name+" to rest", func() bool { p.cut(); return p.notes[name].restsAt != stamp{} })
 }
 
 // TestRestingFile: an open file is not read again until it changes, also if that is by a page that was written through its mapping before.
@@ -60,7 +60,8 @@ func TestAuditOfRestingFile(t *testing.T) {
 	info, statErr := file.Stat()
 	check(t, err, statErr)
 	p.takeMarks()
-	p.rested["data"], p.writers["data"].isLasting = stampOf(info), true
+	p.notes["data"] = fileNote{restsAt: stampOf(info)}
+	p.writers["data"].isLasting = true
 	if check(t, p.audit()); len(p.warnings) != 1 || p.warnings[0].Kind != api.FileHealed {
 		t.Fatalf("%+v", p.warnings)
 	}

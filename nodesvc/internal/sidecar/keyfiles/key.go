@@ -16,7 +16,7 @@ import (
 type key struct {
 	*Keeper
 	name, path string
-	witness    *keydir.Witness
+	witness    *witness
 
 	turn     sync.Mutex        // for work on the directory
 	dir      *keydir.Directory // nil: the key is asleep
@@ -56,7 +56,7 @@ func (k *Keeper) use(name string) *key {
 func (k *Keeper) add(name string) *key {
 	if k.keys[name] == nil {
 		k.keys[name] = &key{Keeper: k, name: name, path: k.config.Pattern.path(name), visits: make(map[*visit]bool)}
-		k.keys[name].witness = keydir.NewWitness(func() { k.tree.Drain() })
+		k.keys[name].witness = newWitness(func() { k.tree.Drain() })
 	}
 	return k.keys[name]
 }
@@ -161,14 +161,13 @@ func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 		return err
 	}
 	defer stored.Close()
-	record, err := k.dirs.Deletion(k.slot(), []byte(k.name), stored)
+	record, err := stored.Deletion()
 	if err != nil {
 		return err
 	}
 	if k.awaitQuiet(ownWaitMax); !k.hasRoot() {
 		return keydir.ErrOutdated
 	}
-	k.dirs.KeepDeleted([]byte(k.name), stored, k.witness)
 	k.witness.Forget(time.Now())
 	if err := replicate([][]byte{record}); err != nil {
 		return err

@@ -34,7 +34,7 @@ type visit struct {
 	key       *key // nil: the request has none, or has not entered
 	held      context.Context
 	undone    chan struct{}
-	work      *keydir.Work
+	work      *work
 	hasHead   bool // the final response has begun
 	hadOthers bool // it has waited for some
 

@@ -144,7 +144,11 @@ func (a *activation) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 }
 
 func (a *activation) update(held context.Context, records iter.Seq2[[]byte, error]) error {
-	return a.config.Node.UpdateParts(held, a.key, a.config.Store.Stamped(a.slot, a.key, records))
+	err := a.config.Node.UpdateParts(held, a.key, a.config.Store.Stamped(a.slot, a.key, records))
+	if api.CodeOf(err) == api.CodeStorageFull {
+		a.isReplicaFull.Store(true)
+	}
+	return err
 }
 
 // undo removes what the program has written since the last cut. The program has ended, and no cut runs. isUnused says that no client has
@@ -153,6 +157,9 @@ func (a *activation) undo(isUnused bool) {
 	failed := a.failure.Load()
 	leftovers := keydir.Leftovers{Discard: isUnused || failed.isTold && a.dir.Unanswered() == "", Reason: "its last writes were undone: " + failed.Error()}
 	leftovers.AreTooLarge = errors.As(failed.error, new(tooLarge)) || a.hasLeftTooMuch()
+	if a.serves && !isUnused {
+		a.noteLoss()
+	}
 	a.dir.Close()
 	a.isClosed = true
 	a.undone.Add(1)
@@ -165,6 +172,9 @@ func (a *activation) undo(isUnused bool) {
 		a.config.Logger.Info("a key's program was stopped, and its last writes are undone", "key", string(a.key), "error", failed.error)
 	}
 	a.clean(leftovers)
+	if a.serves {
+		_ = a.returnVanished() // the next wake or sweep tries again
+	}
 }
 
 func (a *activation) clean(leftovers keydir.Leftovers) {

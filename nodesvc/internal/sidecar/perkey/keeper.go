@@ -34,15 +34,17 @@ type Keeper struct {
 	Usage *keyusage.Book
 	Logs  *keylog.Book
 
-	config       Config
-	dirs         *keydir.Host
-	audits       *audit.Queue
-	family       *process.Family
-	trash        *safedir.Trash
-	recent       recentCounts
-	lateSaves    lateSaves
-	failedStarts failedStarts
-	starting     chan struct{} // has one for each program that is starting
+	config        Config
+	dirs          *keydir.Host
+	audits        *audit.Queue
+	family        *process.Family
+	trash         *safedir.Trash
+	recent        recentCounts
+	lateSaves     lateSaves
+	failedStarts  failedStarts
+	losses        sync.Map      // key → loss
+	isReplicaFull atomic.Bool   // a write was refused for that since watchDeleted has last looked
+	starting      chan struct{} // has one for each program that is starting
 
 	runs, starts, crashes, cuts, undone atomic.Uint64
 	Evictions                           atomic.Uint64             // directories that EvictCold has removed
@@ -113,6 +115,7 @@ func Open(config Config) (*Keeper, error) {
 	k.running.Go(k.measure)
 	k.running.Go(k.sweep)
 	k.running.Go(k.watchSleepers)
+	k.running.Go(k.watchDeleted)
 	k.running.Go(func() {
 		k.trash.Run(k.open, func(err error) { config.Logger.Error("cannot empty the trash; the node tries again", "error", err) })
 	})

@@ -53,7 +53,6 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	a.mu.Lock()
 	a.lastUsed, a.staysAwake = time.Now(), a.run.AlwaysAwake && (a.staysAwake || a.roomToStay() > 0)
 	a.mu.Unlock()
-	a.dir.Ready()
 	a.run.Ready()
 	a.failedStarts.forget(a.slot, a.key)
 	close(a.ready)
@@ -69,7 +68,6 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 		a.crashed(a.program.Exit(), time.Since(began))
 	} else if a.failure.Load() == nil {
 		_, _ = a.settle(false) // so that a program that dies of the signal leaves no half file among its earlier writes
-		defer a.dir.Begin().End()
 		if a.terminate(); a.program.Cause() != nil {
 			a.lastKilled.Store(new(time.Now()))
 			a.fail(a.program.crashError(), false)
@@ -119,6 +117,10 @@ func (a *activation) place(mayCreate bool) (err error) {
 			return err
 		}
 	}
+	if err := a.returnVanished(); err != nil {
+		return problemOf(err)
+	}
+	a.losses.Delete(string(a.key))
 	if a.dir, err = a.dirs.Place(a.slot, a.key); errors.Is(err, keydir.ErrInterrupted) {
 		return a.errStarting()
 	} else if err != nil {

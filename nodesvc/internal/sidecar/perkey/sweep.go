@@ -21,10 +21,15 @@ func (k *Keeper) sweep() {
 }
 
 func (k *Keeper) removeDirectory(slot api.Slot, key []byte) error {
+	return k.whileAsleep(slot, key, func(a *activation) error { return k.dirs.Remove(slot, a.key, keydir.Leftovers{}) })
+}
+
+// whileAsleep runs a job in an activation of its own, unless the key has one. Requests for the key wait meanwhile.
+func (k *Keeper) whileAsleep(slot api.Slot, key []byte, job func(*activation) error) error {
 	var a *activation
 	k.mu.Lock()
 	if k.activations[string(key)] == nil {
-		a, _ = k.begin(key, slot, func(a *activation) error { return k.dirs.Remove(slot, a.key, keydir.Leftovers{}) })
+		a, _ = k.begin(key, slot, job)
 	}
 	k.mu.Unlock()
 	if a == nil {

@@ -154,7 +154,6 @@ func (a *activation) awaitQuiet() {
 type body struct {
 	// turns.mu guards these.
 	isInside, isUpload bool
-	isArriving         bool  // it is an upload, and the program lacks its end
 	fed                int64 // its part of turns.passed
 
 	passed, unpaced int64         // bytes: all, and since the last step
@@ -181,16 +180,7 @@ func (v *visit) leaveWrite() {
 			a.turns.endWrite()
 		}
 		b.isInside = false
-		v.setArriving(false)
 	})
-}
-
-// setArriving is called with the lock of the turns.
-func (v *visit) setArriving(is bool) {
-	if v.body.isArriving != is {
-		v.body.isArriving = is
-		v.activation.dir.SetArriving(is)
-	}
 }
 
 func (v *visit) isUpload() (is bool) {
@@ -199,12 +189,10 @@ func (v *visit) isUpload() (is bool) {
 }
 
 // pace implements gate.Request.Pace.
-func (v *visit) pace(part []byte, isLast bool) {
+func (v *visit) pace(part []byte) {
 	a, b, t := v.activation, &v.body, &v.activation.turns
-	if b.passed += int64(len(part)); b.passed < uploadMin {
-		return
-	}
-	if t.change(func() { v.setArriving(b.isInside && !isLast) }); len(part) == 0 {
+	b.passed += int64(len(part))
+	if b.passed < uploadMin || len(part) == 0 {
 		return
 	}
 	v.keepUp(len(part))

@@ -10,7 +10,6 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 )
 
 const (
@@ -189,7 +188,6 @@ type visit struct {
 	commits     uint64 // of the activation, when it entered
 	status      int    // of the response; 0: there is none yet
 	isAnswering bool   // the directory counts it
-	work        *keydir.Work
 	body        body
 }
 
@@ -217,7 +215,6 @@ func (v *visit) Enter(held context.Context) error {
 	}
 	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), a.commits.Load(), true
 	a.dir.AddRequests(1)
-	v.work = a.dir.Begin()
 	if !v.request.IsSafe() {
 		a.writes.change(func() { a.writes.unanswered[v] = time.Now() })
 	}
@@ -263,7 +260,6 @@ func (v *visit) cut() (isReplicated bool, err error) {
 		defer v.endAnswering()
 	}
 	if v.request.IsSafe() && v.status != http.StatusSwitchingProtocols {
-		v.respond(false)
 		return a.settle(v.isAnswering)
 	}
 	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
@@ -272,7 +268,6 @@ func (v *visit) cut() (isReplicated bool, err error) {
 	} else if v.isAnswering {
 		a.noteWrite()
 	}
-	v.respond(true)
 	waiting := &w.acknowledging
 	if v.status == http.StatusSwitchingProtocols || v.isUpload() {
 		waiting = &w.overlapping
@@ -292,13 +287,6 @@ func (v *visit) cut() (isReplicated bool, err error) {
 		}
 	})
 	return isReplicated, err
-}
-
-// respond says that the program has begun its final response, if it has.
-func (v *visit) respond(mayWrite bool) {
-	if v.status >= http.StatusOK || v.status == http.StatusSwitchingProtocols {
-		v.work.Respond(mayWrite)
-	}
 }
 
 // confirm returns once the replicas have confirmed that what the program has read was current.
@@ -339,6 +327,5 @@ func (v *visit) Leave(outcome gate.Outcome) {
 	}
 	v.endAnswering()
 	v.leaveWrite()
-	v.work.End()
 	v.activation.leave(v.status == http.StatusSwitchingProtocols)
 }

@@ -35,6 +35,9 @@ func (*Process) Usage(uint64) Usage { return Usage{} }
 // MayMap returns true.
 func (*Process) MayMap(uint64, string) bool { return true }
 
+// MayWriteMapped returns true.
+func (*Process) MayWriteMapped(uint64, string) bool { return true }
+
 // DialSocket returns an error.
 func DialSocket(context.Context, string) (net.Conn, error) { return nil, errLinux }
 

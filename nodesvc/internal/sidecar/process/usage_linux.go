@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"strconv"
 	"strings"
 
@@ -50,8 +51,15 @@ func (p *Process) Usage(limit uint64) Usage {
 	return last.exact
 }
 
-// MayMap reports whether a member has a shared mapping of a file, or does not say. Some file systems show another inode there.
-func (p *Process) MayMap(inode uint64, name string) bool {
+// MayMap reports whether a member has a shared mapping of a file, or does not say.
+func (p *Process) MayMap(inode uint64, name string) bool { return p.mayMap(inode, name, "???s") }
+
+// MayWriteMapped is MayMap for a mapping that can be written.
+func (p *Process) MayWriteMapped(inode uint64, name string) bool {
+	return p.mayMap(inode, name, "?w?s")
+}
+
+func (p *Process) mayMap(inode uint64, name, permissions string) bool {
 	for _, pid := range p.members.list() {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
 		if errors.Is(err, os.ErrPermission) {
@@ -59,7 +67,13 @@ func (p *Process) MayMap(inode uint64, name string) bool {
 		}
 		for line := range strings.Lines(string(text)) {
 			fields := strings.Fields(line) // addresses, permissions, offset, device, inode, path
-			if len(fields) > 5 && strings.HasSuffix(fields[1], "s") && (fields[4] == fmt.Sprint(inode) || strings.HasSuffix(line, "/"+name+"\n")) {
+			if len(fields) < 6 {
+				continue
+			}
+			if isMatch, _ := path.Match(permissions, fields[1]); !isMatch {
+				continue
+			}
+			if fields[4] == fmt.Sprint(inode) || strings.HasSuffix(line, "/"+name+"\n") { // some file systems show another inode
 				return true
 			}
 		}

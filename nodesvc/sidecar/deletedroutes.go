@@ -1,0 +1,53 @@
+package sidecar
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+)
+
+const (
+	// KeptDeleted is the version of the files at KeyDeletedPath. They are in the replicated store, and not in set-aside/.
+	KeptDeleted api.KeptVersion = "deleted"
+	// DeletedPrefix begins their names.
+	DeletedPrefix = keydir.DeletedPrefix
+
+	// undeleteRequestMax has room for the names of all paths that a key can have.
+	undeleteRequestMax = 8 << 20
+)
+
+// listDeleted responds with api.KeptFiles, the oldest first.
+func (s *Sidecar) listDeleted(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	stored, err := s.programs.Export(r.Context(), key)
+	if err != nil {
+		return "", err
+	}
+	defer stored.Close()
+	deleted, err := stored.Deleted()
+	if err != nil {
+		return "", err
+	}
+	files := make([]api.KeptFile, len(deleted))
+	for i, f := range deleted {
+		files[i] = f.Kept()
+		files[i].Node = s.node.ID()
+		files[i].Version = KeptDeleted
+	}
+	writeJSON(w, files)
+	return "", nil
+}
+
+func (s *Sidecar) undelete(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, undeleteRequestMax))
+	if err != nil {
+		return "", api.NewProblem(api.CodeTooLarge, "cannot read the request: %v", err)
+	}
+	var names []string
+	if err := json.Unmarshal(body, &names); err != nil || len(names) == 0 {
+		return "", api.NewProblem(api.CodeInvalid, "the body must be a JSON list with the names of deleted files")
+	}
+	return "put back", s.programs.Undelete(r.Context(), key, names)
+}
