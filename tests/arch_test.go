@@ -73,7 +73,7 @@ var importRules = []importRule{
 var purePackages = []string{
 	"api", "api/ring", "api/ownership", "dataplane/forwarded", "api/shardkey", "api/explain", "api/wire",
 	"controlplane/fsm", "controlplane/planner", "controlplane/liveness", "controlplane/membership", "controlplane/traffic", "cmd/stead/simulate",
-	"internal/balance", "cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan",
+	"internal/balance", "cmd/stead/internal/setup/spec", "cmd/stead/internal/setup/plan", "nodesvc/internal/sidecar/keydir/verdict",
 }
 
 // impureImports may not be imported by pure packages.

@@ -18,13 +18,14 @@ var pathCalls = regexp.MustCompile(`^(os|unix|syscall)\.(Open|OpenFile|OpenRoot|
 
 // ownPaths are the functions that use only the machine's own paths, which no tenant can change.
 var ownPaths = map[string][]string{
-	"internal/dirtar": nil,
-	"nodesvc/internal/sidecar/keydir": {
-		"Open", "Slots", "Keys", "makeDirectories", "makeOwn", "stampsMappings", // the directories above those of keys
-		"readStamps", "keyIn", "write", "save", // the stamps beside a key's directory
-	},
-	"nodesvc/internal/sidecar/perkey":   {"templatePaths"},  // the operator's path, not what is below it
-	"nodesvc/internal/sidecar/releases": {"place", "sweep"}, // the directories above a release, and its sum
+	"internal/dirtar":                          nil,
+	"nodesvc/internal/sidecar/keydir":          {"Open"}, // a setting of the kernel
+	"nodesvc/internal/sidecar/keydir/diraudit": nil,
+	"nodesvc/internal/sidecar/keydir/disk":     {"StampsMappings", "ReadStamps", "KeyIn", "write", "Save", "BornAt"}, // stamps, and a path from safedir
+	"nodesvc/internal/sidecar/keydir/place":    {"makeDirectories"},                                                  // the key's directory itself
+	"nodesvc/internal/sidecar/keydir/site":     {"Open", "Slots", "Keys", "MakeOwn"},                                 // the directories above those of keys
+	"nodesvc/internal/sidecar/perkey":          {"templatePaths"},                                                    // the operator's path, not what is below it
+	"nodesvc/internal/sidecar/releases":        {"place", "sweep"},                                                   // the directories above a release, and its sum
 }
 
 // TestOnlySafedirLeadsToTenantsFiles: a path in a key's directory may be a link, a pipe or too long by the time that it is used.

@@ -6,14 +6,14 @@ import (
 	"net/http"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 )
 
 const (
 	// KeptDeleted is the version of the files at KeyDeletedPath. They are in the replicated store, and not in set-aside/.
 	KeptDeleted api.KeptVersion = "deleted"
 	// DeletedPrefix begins their names.
-	DeletedPrefix = keydir.DeletedPrefix
+	DeletedPrefix = dirstore.DeletedPrefix
 
 	// undeleteRequestMax has room for the names of all paths that a key can have.
 	undeleteRequestMax = 8 << 20

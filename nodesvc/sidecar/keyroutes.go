@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 )
 
 // Paths for operators of a cluster that runs a program for each key. Clients cannot use them, see nodesvc.OperatorHandler.
@@ -68,7 +69,7 @@ func (s *Sidecar) keyRoutes(node http.Handler) http.Handler {
 // directoryKeeper keeps a directory for each key.
 type directoryKeeper interface {
 	Import(ctx context.Context, key []byte, what keydir.Import) (keydir.Imported, error)
-	Export(ctx context.Context, key []byte) (*keydir.Stored, error)
+	Export(ctx context.Context, key []byte) (*dirstore.Stored, error)
 }
 
 func (s *Sidecar) directories() directoryKeeper {
@@ -194,7 +195,7 @@ func (s *Sidecar) importKey(_ http.ResponseWriter, r *http.Request, key []byte) 
 		if err != nil || len(digest) != sha256.Size {
 			return "", api.NewProblem(api.CodeInvalid, "%s is the SHA-256 of the archive, in hex", HeaderDigest)
 		}
-		what.Digest = (*keydir.Origin)(digest)
+		what.Digest = (*dirstore.Origin)(digest)
 	}
 	result, err := s.directories().Import(r.Context(), key, what)
 	return string(result), err

@@ -10,7 +10,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keylist"
 	"github.com/stead-io/stead/nodesvc"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -100,7 +100,7 @@ func (s keyShower) filesOf(slot api.Slot, key []byte) (files []api.KeyFile, err 
 		}
 		files = append(files, api.KeyFile{Name: name, Kind: "database", Bytes: info.Size})
 	}
-	inDirectory, err := keydir.List(s.state, slot, key)
+	inDirectory, err := dirstore.List(s.state, slot, key)
 	return append(files, inDirectory...), err
 }
 

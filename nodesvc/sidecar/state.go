@@ -11,7 +11,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -32,7 +32,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	if s.config.PerKey != nil {
 		s.openWarnings(config)
 		s.checker.problem = nil // the programs of keys do not count for the node's health
-		config.Programs, config.CreateKey, config.CheckCopy = s.programReport, s.createProgramKey, keydir.CheckCopy
+		config.Programs, config.CreateKey, config.CheckCopy = s.programReport, s.createProgramKey, site.CheckCopy
 		config.AroundRestore = s.aroundRestore
 		if err := s.openReleases(config); err != nil {
 			return errors.Join(err, s.closeState())

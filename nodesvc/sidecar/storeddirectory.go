@@ -4,13 +4,13 @@ import (
 	"io"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
 // WriteDirectory writes the directory that a store has of a key, as the tar archive that a GET of KeyFilesPath returns.
 func WriteDirectory(w io.Writer, store *keystate.Store, slot api.Slot, key []byte) error {
-	stored, err := keydir.StoredIn(store, slot, key)
+	stored, err := dirstore.Open(store, slot, key)
 	if err != nil {
 		return err
 	}

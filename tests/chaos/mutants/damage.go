@@ -9,7 +9,7 @@ type damageMutant struct {
 
 var damageMutants = []damageMutant{
 	// With --per-key, a wake trusts a file whose size and times are as before.
-	{mutant{"trusts-sleeping-files", "nodesvc/internal/sidecar/keydir/place.go", "before.isExact && p.mayTrust(wanted, before)", "before.isExact && (true || p.mayTrust(wanted, before))"},
+	{mutant{"trusts-sleeping-files", "nodesvc/internal/sidecar/keydir/place/examine.go", "before.IsExact && p.mayTrust(wanted, before)", "before.IsExact && (true || p.mayTrust(wanted, before))"},
 		"failed", "per-key/asleep/(plain|db-wal)-large/flip"},
 	// With --sqlite, a database that no program had open counts as verified.
 	{mutant{"trusts-closed-databases", "nodesvc/sqlite/verify.go", "if isSmall && d.compareAll() == nil {", "if true || isSmall && d.compareAll() == nil {"},
@@ -23,15 +23,15 @@ var damageMutants = []damageMutant{
 	// A member starts with an older copy of its log.
 	{mutant{"trusts-older-raft-logs", "controlplane/consensus/receipt.go", "	if raw == nil {", "	if true || raw == nil {"},
 		"failed", "member/stopped/raft-log/older"},
-	// The deletion of many files is replicated while it goes on.
-	{mutant{"deletes-files-at-once", "nodesvc/internal/sidecar/keydir/deletion.go", "len(d.files) == 0 || !c.IsInPlace() {", "true || len(d.files) == 0 || !c.IsInPlace() {"},
+	// The files that rm -r has taken do not return when their directory has gone.
+	{mutant{"retains-no-files", "nodesvc/internal/sidecar/keydir/verdict/verdict.go", "return Retain", "return Replicate"},
 		"failed", "per-key/(idle|busy)/plain-among-many/rm-rf"},
-	// So is that of many databases.
+	// The deletion of many databases is replicated while it goes on.
 	{mutant{"deletes-databases-at-once", "nodesvc/sqlite/deletion.go", "w, rest := d.wave, time.Duration(0)", "w, rest := (*wave)(nil), time.Duration(0)"},
 		"failed", "sqlite/(idle|busy)/all-databases/rm-rf"},
 	// A node that cannot tell damage from a write does not keep what the replicas had.
 	{mutant{"keeps-nothing", "nodesvc/internal/sidecar/audit/keep.go", "\ta := b.auditor\n", "\ta := b.auditor\n\tif true {\n\t\treturn\n\t}\n"},
-		"failed", "(sqlite/idle/db-wal-closed|files/idle/plain)/delete"},
+		"failed", "files/idle/plain/(truncate|older)"},
 	// A node leaves its write-ahead logs to Pebble, which takes a bad record for a torn tail.
 	{mutant{"takes-damage-for-a-tail", "nodesvc/internal/scrub/inspect.go", "if err == nil && !in.isCut {", "if false && err == nil && !in.isCut {"},
 		"failed", "kv/power-cut/log-wal/flip"},

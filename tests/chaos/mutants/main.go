@@ -62,7 +62,7 @@ var twinMutants = []mutant{
 	// A sidecar does not see what a request writes to the databases of other keys.
 	{"skips-other-keys", "nodesvc/sqlite/events.go", "k.changed(effect == dbfile.Write)", "if len(k.visits) > 0 || len(d.replicator.visited) == 0 {\n\t\tk.changed(effect == dbfile.Write)\n\t}"},
 	// A sidecar with --per-key lists a new subdirectory, but does not see what happens in it afterwards.
-	{"misses-subdirectories", "nodesvc/internal/sidecar/keydir/events.go", "name, m := path.Join(dir, entry), marksOfOps[op]", "name, m := path.Join(dir, entry), marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
+	{"misses-subdirectories", "nodesvc/internal/sidecar/keydir/events.go", "m := marksOfOps[op]", "m := marksOfOps[op]\n\tif path.Dir(dir) != \".\" {\n\t\treturn\n\t}"},
 }
 
 // simMutants break the hold of the archive. TestArchive of the simulation must fail with each.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
 // TestAsideIsBounded: of a program that crashes again and again, the first copy and the newest stay. Small ones all do.
@@ -30,5 +32,5 @@ func TestAsideIsBounded(t *testing.T) {
 		}
 	}
 	f(100, 0, 1, 2, 3)
-	f(asideBytesMax, 0, 3)
+	f(place.AsideBytesMax, 0, 3)
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
 // TestAuditHeals what a cut has missed, and keeps what the store had.
@@ -54,10 +56,10 @@ func TestFileIsAuditedBeforeItGoes(t *testing.T) {
 	p.write("file", "after!")
 	p.takeMarks()
 	info, err := os.Stat(p.at("file"))
-	p.stamps.set("file", stamped{stamp: stampOf(info), tag: p.stamps.files["file"].tag})
+	p.stamps.Set("file", disk.Stamped{Stamp: disk.StampOf(info), Tag: p.stamps.Files["file"].Tag})
 	p.Sleep()
-	check(t, err, p.here.Remove(1, key, Leftovers{}))
-	if len(p.warnings) != 1 || p.warnings[0].Remedy != remedyMissed {
+	check(t, err, p.here.Remove(1, key, place.Leftovers{}))
+	if len(p.warnings) != 1 || !strings.HasPrefix(p.warnings[0].Remedy, "it may have an acknowledged write") {
 		t.Errorf("%+v", p.warnings)
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ownership"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // Work that meets damage in the store leaves the key's file alone, and does not blame it.
@@ -28,7 +30,7 @@ func TestBrokenStoreWinsNothing(t *testing.T) {
 		},
 		"removal": func(p *pair) error {
 			p.Sleep()
-			return p.here.Remove(1, key, Leftovers{})
+			return p.here.Remove(1, key, place.Leftovers{})
 		},
 	} {
 		for how, damage := range map[string]func(string) error{"deleted": os.Remove, "cut short": func(path string) error { return os.Truncate(path, 100) }} {
@@ -44,7 +46,7 @@ func TestBrokenStoreWinsNothing(t *testing.T) {
 				for _, path := range blobs {
 					check(t, err, damage(path))
 				}
-				if err := use(p); !errors.Is(err, errStoreFailed) || errors.As(err, new(*Refusal)) {
+				if err := use(p); !errors.Is(err, site.ErrStoreFailed) || errors.As(err, new(*site.Refusal)) {
 					t.Errorf("the error is %v", err)
 				}
 				if len(p.warnings) > 0 || !strings.HasPrefix(p.read("file"), content) {

@@ -12,11 +12,14 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // newSleeper returns an audited directory with each kind of path, whose key sleeps.
-func newSleeper(t *testing.T, change ...func(*Config)) *pair {
-	p := newPair(t, append(change, func(c *Config) { c.Exclude = Patterns{"cache/"} })...)
+func newSleeper(t *testing.T, change ...func(*site.Config)) *pair {
+	p := newPair(t, append(change, func(c *site.Config) { c.Exclude = site.Patterns{"cache/"} })...)
 	p.write("a/plain", noise(300_000))
 	p.write("empty", "")
 	p.write("first", "linked")
@@ -58,11 +61,11 @@ func TestEvictNeedsProof(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newSleeper(t)
 			change(p)
-			before, stamps := describe(t, p.Path()), readStamps(p.stamps.path, key, p.here.boot).files
-			if err := p.evict(); err == nil || errors.Is(err, ErrUnaudited) != (name == "unaudited" || name == "rebooted") {
+			before, stamps := describe(t, p.Path()), disk.ReadStamps(p.stamps.Path, key, p.here.Boot).Files
+			if err := p.evict(); err == nil || errors.Is(err, place.ErrUnaudited) != (name == "unaudited" || name == "rebooted") {
 				t.Fatalf("got %v", err)
 			}
-			if !maps.Equal(before, describe(t, p.Path())) || !maps.Equal(stamps, readStamps(p.stamps.path, key, p.here.boot).files) {
+			if !maps.Equal(before, describe(t, p.Path())) || !maps.Equal(stamps, disk.ReadStamps(p.stamps.Path, key, p.here.Boot).Files) {
 				t.Error("the directory has changed")
 			}
 		})
@@ -75,7 +78,7 @@ func TestEvictNeedsProof(t *testing.T) {
 	f("commit in a log", func(p *pair) { connect(p.t, p.at("wal.db"), insertRow) })
 	f("vanished", func(p *pair) { check(p.t, os.Remove(p.at("a/plain"))) })
 	f("store lacks it", func(p *pair) { check(p.t, p.store.Drop(1)) })
-	f("rebooted", func(p *pair) { p.here.boot = "another" })
+	f("rebooted", func(p *pair) { p.here.Boot = "another" })
 	f("unaudited", func(p *pair) {
 		p.wake()
 		p.write("late", "bytes")
@@ -96,9 +99,9 @@ func TestEvictIsCancelled(t *testing.T) {
 
 // TestCrashDuringEviction: a tree that goes file by file may be left with its stamps and any of its files.
 func TestCrashDuringEviction(t *testing.T) {
-	for _, gone := range [][]string{nil, {"data/a/plain", "data/wal.db", "data/first"}, {"data"}, {stampsName, "data/a"}} {
+	for _, gone := range [][]string{nil, {"data/a/plain", "data/wal.db", "data/first"}, {"data"}, {disk.StampsName, "data/a"}} {
 		trash := t.TempDir()
-		p := newSleeper(t, func(c *Config) { c.Trash = safedir.NewTrash(trash) })
+		p := newSleeper(t, func(c *site.Config) { c.Trash = safedir.NewTrash(trash) })
 		want, base := describe(t, p.Path()), filepath.Dir(p.Path())
 		check(t, p.evict())
 		trees, _ := filepath.Glob(trash + "/*")

@@ -3,11 +3,13 @@ package keydir
 import (
 	"cmp"
 	"errors"
-	"iter"
 	"syscall"
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -68,24 +70,13 @@ type Cut struct {
 	IsAwaited, IsForWrite bool
 	// Waits is called while the cut waits for the program to finish a file. It may be nil.
 	Waits  func()
-	Origin Origin
+	Origin dirstore.Origin
 	// Witness is nil, unless one service has all directories.
 	Witness Witness
 	// MayGrow returns an error unless the key can have so many bytes more than the store has. It may be nil.
 	MayGrow func(bytes int64) error
 	// Value becomes that of the key with the same record, unless it is nil.
 	Value []byte
-}
-
-// Each yields records as nodesvc.Node.UpdateParts takes them.
-func Each(records [][]byte) iter.Seq2[[]byte, error] {
-	return func(yield func([]byte, error) bool) {
-		for _, record := range records {
-			if !yield(record, nil) {
-				return
-			}
-		}
-	}
 }
 
 // cut is a Cut in progress.
@@ -117,23 +108,23 @@ type cut struct {
 
 // version is what a cut has found at a path.
 type version struct {
-	entry    // of kind none: nothing
-	stamp    stamp
-	standing audit.Standing // unaudited, unless the file has only moved
-	basePath string         // of the stored entry whose pages it changes
-	doubt    string         // why its difference from those pages may be no write
+	dirstore.Entry // of kind none: nothing
+	stamp          disk.Stamp
+	standing       audit.Standing // unaudited, unless the file has only moved
+	basePath       string         // of the stored entry whose pages it changes
+	doubt          string         // why its difference from those pages may be no write
 	// accept is called when the store has this version. It may be nil.
 	accept func()
 	// stageLate is nil once the commit has its pages, see growing.go.
 	stageLate func() (isSame bool)
 
-	hashes        []uint64 // of a plain file
-	isOverwritten bool     // and it lacks some of its former bytes
-	lags          bool     // only its end was read
-	isUpload      bool     // and nothing but its upload can have overwritten the rest
-	accessed      int64    // its time of access
-	restsAt       stamp    // zero: it does not rest
-	restsBriefly  bool     // only until the end of the cut
+	hashes        []uint64   // of a plain file
+	isOverwritten bool       // and it lacks some of its former bytes
+	lags          bool       // only its end was read
+	isUpload      bool       // and nothing but its upload can have overwritten the rest
+	accessed      int64      // its time of access
+	restsAt       disk.Stamp // zero: it does not rest
+	restsBriefly  bool       // only until the end of the cut
 	database      databaseVersion
 }
 
@@ -162,7 +153,7 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 		}
 	}
 	if errors.Is(err, keystate.ErrStale) {
-		err = ErrOutdated
+		err = site.ErrOutdated
 	}
 	return isChanged, err
 }
@@ -170,9 +161,9 @@ func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 func (d *Directory) newCut(how Cut) *cut {
 	c := &cut{
 		Cut: how, Directory: d, taken: make(map[string]mark), next: make(map[string]*version), claims: make(map[keystate.FileID]string),
-		lastID: d.index.lastID, attempts: make(map[string]int), inUse: make(map[string]bool), began: time.Now(),
+		lastID: d.index.LastID, attempts: make(map[string]int), inUse: make(map[string]bool), began: time.Now(),
 	}
-	c.commit = d.host.config.Store.NewCommit(d.slot, d.key, c.stage)
+	c.commit = d.host.Config.Store.NewCommit(d.slot, d.key, c.stage)
 	return c
 }
 
@@ -190,8 +181,11 @@ func (c *cut) capture() error {
 		}
 	}
 	defer freeze(false)
-	for passes, restless := 0, 0; ; passes++ {
-		c.isChanged, c.isWaiting, c.passBegan = false, false, time.Now()
+	restless := 0
+	for passes := 0; ; passes++ {
+		c.isChanged = false
+		c.isWaiting = false
+		c.passBegan = time.Now()
 		if err := c.pass(passes == 0); err != nil {
 			return err
 		}
@@ -208,13 +202,15 @@ func (c *cut) capture() error {
 		case passes > passesMax && time.Since(c.began) > timeMax:
 			return ErrRestless
 		case c.isWaiting:
-			if freeze(false); c.Waits != nil {
+			freeze(false)
+			if c.Waits != nil {
 				c.Waits()
 			}
 			time.Sleep(min(max(waitPause, 4*(time.Since(c.passBegan)-waitPause)), waitPauseMax))
 		default:
 			restless++
-			freeze(isFrozen || restless >= freezeAfter || restless > 1 && time.Since(c.passBegan) > slowPass)
+			isSlow := restless > 1 && time.Since(c.passBegan) > slowPass
+			freeze(isFrozen || restless >= freezeAfter || isSlow)
 		}
 	}
 }
@@ -243,7 +239,9 @@ func (c *cut) pass(isFirst bool) error {
 			marks[db.name] |= markPolled
 		}
 	}
-	anchor, wasReadLast, postponed := c.anchor, c.anchor == c.readLast, mark(0)
+	anchor := c.anchor
+	wasReadLast := c.anchor == c.readLast
+	postponed := mark(0)
 	if marks[anchor]&markChanged == 0 && c.databaseAt(anchor) != nil {
 		postponed = marks[anchor]
 		delete(marks, anchor)
@@ -256,129 +254,4 @@ func (c *cut) pass(isFirst bool) error {
 		return nil
 	}
 	return c.read(map[string]mark{anchor: postponed})
-}
-
-// stage sends records that have no effect without the last one.
-func (c *cut) stage(record []byte) error {
-	c.staged, c.size = append(c.staged, record), c.size+len(record)
-	if c.size < stagedMax {
-		return c.failed
-	}
-	return c.sendStaged()
-}
-
-func (c *cut) sendStaged() error {
-	if len(c.staged) > 0 && c.checkWanted() == nil {
-		c.failed = c.Replicate(c.staged)
-		c.staged, c.size = nil, 0
-	}
-	return c.failed
-}
-
-// replicate replicates what the cut has found, if it differs from the store.
-func (c *cut) replicate() (isChanged bool, err error) {
-	if c.grown += max(0, c.growthOf(nil)); c.growth > 0 {
-		c.grown = 0
-	}
-	draft, err := c.draft()
-	if err == nil {
-		err = c.keepDoubted()
-	}
-	if err != nil {
-		return false, err
-	}
-	if isChanged = len(draft.entries) > 0 || c.index.version == 0 && !c.host.isShared() || c.Origin != (Origin{}) || c.Value != nil; isChanged {
-		if err := c.send(draft); err != nil {
-			return false, err
-		}
-		c.stamps.set(".", stamped{stamp: c.stamps.files["."].stamp, tag: c.index.tag})
-	}
-	isWritten := isChanged
-	for name, m := range c.taken {
-		isWritten = isWritten || name != "." && m&markChanged != 0
-	}
-	c.noteJobs()
-	defer c.noteGrowing()
-	for name, v := range c.next {
-		if v.accept != nil {
-			v.accept()
-		}
-		if !v.kind.hasContent() {
-			delete(c.notes, name)
-		}
-		if v.kind == kindNone {
-			delete(c.stamps.files, name)
-		} else {
-			isWritten = c.stamps.set(name, stamped{stamp: v.stamp, tag: v.tag, standing: v.standing}) && v.kind.hasContent() || isWritten
-		}
-	}
-	if c.stamps.flush(); isWritten {
-		c.NoteWrite()
-	}
-	c.closeSomeDatabases()
-	return isChanged, nil
-}
-
-// draft returns the change of the index.
-func (c *cut) draft() (*draft, error) {
-	c.noteParents()
-	change := c.index.newDraft(c.form(), c.lastID, c.Origin)
-	for _, v := range c.next {
-		if c.differs(v) {
-			change.set(v.entry)
-		}
-	}
-	if err := c.dropPages(change); err != nil {
-		return nil, err
-	}
-	if change.hasTooMany() {
-		return nil, errTooMany()
-	}
-	return change, change.check()
-}
-
-// differs reports whether the index has something else at the path of a version.
-func (c *cut) differs(v *version) bool {
-	old, existed := c.index.entries[v.path]
-	if !existed {
-		return v.kind != kindNone
-	}
-	return v.entry != old.entry
-}
-
-// form returns that of the index after the cut. Only an import takes a directory out of the sandbox.
-func (c *cut) form() byte {
-	if c.host.config.Alias != "" || c.IsSandboxed() && c.Origin == (Origin{}) {
-		return formSandboxed
-	}
-	return formPlain
-}
-
-func (c *cut) send(draft *draft) error {
-	for _, v := range c.next {
-		if v.isOverwritten && c.Program != nil {
-			if !c.Program.WasTerminated() && c.Program.IsEnding() {
-				return ErrEnded
-			}
-			break
-		}
-	}
-	if c.Value != nil {
-		c.commit.SetValue(c.Value)
-	}
-	record, err := draft.finish(c.commit)
-	if err == nil {
-		err = c.Check()
-	}
-	if err != nil {
-		return err
-	}
-	c.setVersion(versionPending)
-	defer func() { c.setVersion(c.index.version) }()
-	if err := c.Replicate(append(c.staged, record)); err != nil {
-		return err
-	}
-	version, _ := c.host.config.Store.DirectoryVersion(c.slot, c.key) // after an error, Check fails
-	draft.accept(version)
-	return nil
 }

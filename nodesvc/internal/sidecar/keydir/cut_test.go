@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
@@ -31,7 +33,7 @@ func noise(size int) string {
 // TestCutSendsOnlyChanges: what a cut sends does not grow with the file, nor with the number of files.
 func TestCutSendsOnlyChanges(t *testing.T) {
 	tier.Long(t)
-	p := newPair(t, func(c *Config) { c.AppendOnly = Patterns{"*.log"} })
+	p := newPair(t, func(c *site.Config) { c.AppendOnly = site.Patterns{"*.log"} })
 	for i := range 1500 { // more than one record has
 		p.write(fmt.Sprint("many/", i), noise(3000))
 	}
@@ -70,7 +72,7 @@ func TestCutSendsOnlyChanges(t *testing.T) {
 	stored, err := p.here.Stored(1, key)
 	check(t, err)
 	defer stored.Close()
-	if ids, err := stored.files.IDs(); err != nil || len(ids) != 3 {
+	if ids, err := stored.Files.IDs(); err != nil || len(ids) != 3 {
 		t.Errorf("the store has the files %v (%v), want the index and two", ids, err)
 	}
 }
@@ -143,12 +145,12 @@ func checkUploads(t *testing.T, dir string) (rows int) {
 func TestRefusals(t *testing.T) {
 	f := func(name, reason string, create func(p *pair, path string) error) {
 		t.Run(name, func(t *testing.T) {
-			p := newPair(t, func(c *Config) { c.Exclude = Patterns{"cache/"} })
+			p := newPair(t, func(c *site.Config) { c.Exclude = site.Patterns{"cache/"} })
 			p.write("cache/file", "")
 			check(t, create(p, p.at("cache/it")))
 			p.cut()
 			check(t, create(p, p.at("it")))
-			refusal, isRefusal := errors.AsType[*Refusal](p.tryCut())
+			refusal, isRefusal := errors.AsType[*site.Refusal](p.tryCut())
 			if !isRefusal || !strings.HasPrefix(refusal.Path, "it") || !strings.Contains(refusal.Error(), reason) || refusal.Remedy == "" {
 				t.Errorf("got %v, want %q", refusal, reason)
 			}
@@ -171,7 +173,7 @@ func TestNoLinkIsFollowed(t *testing.T) {
 	check(t, connect(t, p.at("app.db"), "PRAGMA journal_mode=WAL;"+insertRow).Close())
 	p.cut()
 	check(t, os.Symlink(other+"-wal", p.at("app.db-wal")), syscall.Mkfifo(p.at("app.db-journal"), 0o600))
-	if err := p.tryCut(); !errors.As(err, new(*Refusal)) || countRows(t, p.elsewhere()+"/app.db") != 1 {
+	if err := p.tryCut(); !errors.As(err, new(*site.Refusal)) || countRows(t, p.elsewhere()+"/app.db") != 1 {
 		t.Error(err)
 	}
 }
@@ -215,7 +217,7 @@ func TestDamagedDatabase(t *testing.T) {
 	check(t, err)
 	_, err = file.WriteAt([]byte(noise(5000)), 0)
 	check(t, err, file.Close())
-	if err := p.tryCut(); !errors.As(err, new(*Refusal)) || !strings.Contains(err.Error(), "app.db") || strings.Contains(err.Error(), "/proc") {
+	if err := p.tryCut(); !errors.As(err, new(*site.Refusal)) || !strings.Contains(err.Error(), "app.db") || strings.Contains(err.Error(), "/proc") {
 		t.Error(err)
 	}
 }
@@ -224,7 +226,7 @@ func TestDamagedDatabase(t *testing.T) {
 func TestPlace(t *testing.T) {
 	f := func(name string, kind api.FileWarningKind, keepsCache bool, change func(p *pair)) {
 		t.Run(name, func(t *testing.T) {
-			p := newPair(t, func(c *Config) { c.Exclude = Patterns{"*.cache"} })
+			p := newPair(t, func(c *site.Config) { c.Exclude = site.Patterns{"*.cache"} })
 			p.write("dir/page", "first")
 			p.write("a.cache", "")
 			check(t, connect(t, p.at("app.db"), insertRow).Close())
@@ -257,7 +259,7 @@ func TestPlace(t *testing.T) {
 		p.write("dir/page", "other")
 		p.write("new/file", "other")
 		p.Close()
-		check(p.t, p.here.Clean(1, key, Leftovers{Discard: true}))
+		check(p.t, p.here.Clean(1, key, place.Leftovers{Discard: true}))
 	})
 	f("changed elsewhere", "", false, func(p *pair) {
 		p.Close()
@@ -265,7 +267,7 @@ func TestPlace(t *testing.T) {
 		check(p.t, err, os.WriteFile(d.Path()+"/dir/page", []byte("newer"), 0o600), connect(p.t, d.Path()+"/app.db", insertRow).Close())
 		_, err = d.Cut(Cut{Replicate: p.replicate})
 		d.Sleep()
-		if check(p.t, err); !errors.Is(p.Check(), ErrOutdated) {
+		if check(p.t, err); !errors.Is(p.Check(), site.ErrOutdated) {
 			p.t.Error("the first node has not noticed")
 		}
 	})
@@ -273,7 +275,7 @@ func TestPlace(t *testing.T) {
 
 // TestAppendOnlyIsOverwritten: a false declaration is found out when the program has stopped, and loses nothing then.
 func TestAppendOnlyIsOverwritten(t *testing.T) {
-	p := newPair(t, func(c *Config) { c.AppendOnly = Patterns{"*.log"} })
+	p := newPair(t, func(c *site.Config) { c.AppendOnly = site.Patterns{"*.log"} })
 	p.write("a.log", noise(20_000))
 	p.cut()
 	p.write("a.log", noise(20_000))
@@ -309,7 +311,7 @@ func TestFileStaysOpen(t *testing.T) {
 // TestLargeFileStaysOpen: it is replicated although it is overwritten in place, and the log says once what it costs. It keeps its hole.
 func TestLargeFileStaysOpen(t *testing.T) {
 	var log strings.Builder
-	p := newPair(t, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+	p := newPair(t, func(c *site.Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 	file, err := os.Create(p.at("table"))
 	check(t, err, file.Truncate(slowSize+1))
 	defer file.Close()
@@ -327,13 +329,4 @@ func TestLargeFileStaysOpen(t *testing.T) {
 	if blocks := info.Sys().(*syscall.Stat_t).Blocks; blocks*512 > slowSize/8 {
 		t.Errorf("the copy takes %d blocks", blocks)
 	}
-}
-
-func FuzzReadEntry(f *testing.F) {
-	f.Add(entry{path: "a/b", kind: kindPlain, id: 1, target: "c"}.append(nil)[2:])
-	f.Fuzz(func(t *testing.T, raw []byte) {
-		if e, err := readEntry(raw); err == nil && (!filepath.IsLocal(e.path) || len(e.append(nil)) != len(raw)+2) {
-			t.Errorf("%+v", e)
-		}
-	})
 }

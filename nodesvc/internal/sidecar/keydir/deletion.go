@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/verdict"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -13,17 +15,17 @@ import (
 // checkPlace returns a Refusal if the directory or its guard is gone. A cut calls it after its last read, so none of its deletions
 // is that of a removal which has taken the guard first.
 func (d *Directory) checkPlace() error {
-	var refusal *Refusal
+	var refusal *site.Refusal
 	switch {
 	case !d.IsInPlace():
-		refusal = &Refusal{Path: ".", Reason: ErrReplaced, Remedy: "change only what is in it"}
+		refusal = &site.Refusal{Path: ".", Reason: ErrReplaced, Remedy: "change only what is in it"}
 	case !d.IsGuarded():
-		refusal = &Refusal{Path: ".", Reason: ErrUnguarded, Remedy: "keep cleanup jobs out of the node's data directory"}
+		refusal = &site.Refusal{Path: ".", Reason: site.ErrUnguarded, Remedy: "keep cleanup jobs out of the node's data directory"}
 	default:
 		return nil
 	}
-	if !d.host.isShared() {
-		d.host.config.Audits.ReportVanished(d.host.loserAt(d.path, ".", 0), refusal.Reason.Error())
+	if !d.host.IsShared() {
+		d.host.Config.Audits.ReportVanished(d.host.LoserAt(d.path, ".", 0), refusal.Reason.Error())
 	}
 	return refusal
 }
@@ -46,12 +48,12 @@ func (c *cut) isUnlinked(name string) bool {
 }
 
 // deletionFacts returns the facts about a stored path that has gone.
-func (c *cut) deletionFacts(old entry, isOpen bool) verdict.Facts {
-	facts := verdict.Facts{Change: verdict.Deleted, IsShared: c.host.isShared(), Cause: c.traceOf(old.path).Removal}
-	if c.taken[old.path]&markUnrequested != 0 && !c.IsFirst {
+func (c *cut) deletionFacts(old dirstore.Entry, isOpen bool) verdict.Facts {
+	facts := verdict.Facts{Change: verdict.Deleted, IsShared: c.host.IsShared(), Cause: c.traceOf(old.Path).Removal}
+	if c.taken[old.Path]&markUnrequested != 0 && !c.IsFirst {
 		facts.Cause = verdict.WhileIdle
 	}
-	if old.kind == kindDatabase {
+	if old.Kind == dirstore.KindDatabase {
 		facts.Content = verdict.Database
 	}
 	facts.Use = useIf(isOpen)
@@ -64,47 +66,47 @@ func (c *cut) awaitsClose(name string) bool {
 	if db == nil || db.file == nil || !c.isUnlinked(name) || time.Since(c.began) > patience {
 		return false
 	}
-	facts := c.deletionFacts(c.index.entries[name].entry, db.file.IsOpenElsewhere())
+	facts := c.deletionFacts(c.index.Entries[name].Entry, db.file.IsOpenElsewhere())
 	return verdict.Decide(facts) == verdict.StoreWins
 }
 
 // isDeleted reports whether the cut deletes a stored path. It does not if the file was renamed or overwritten.
-func (c *cut) isDeleted(old entry) bool {
-	now := c.kindAt(old.path)
-	if !old.kind.hasContent() {
-		return old.kind != kindNone && now != old.kind && c.isUnlinked(old.path)
+func (c *cut) isDeleted(old dirstore.Entry) bool {
+	now := c.kindAt(old.Path)
+	if !old.Kind.HasContent() {
+		return old.Kind != dirstore.KindNone && now != old.Kind && c.isUnlinked(old.Path)
 	}
-	_, isClaimed := c.claims[old.id]
-	base, suffix := splitBeside(old.path)
-	isMerged := suffix != "" && c.kindAt(base) == kindDatabase
-	isOverwritten := now.hasContent() && !c.isUnlinked(old.path)
+	_, isClaimed := c.claims[old.ID]
+	base, suffix := dirstore.SplitBeside(old.Path)
+	isMerged := suffix != "" && c.kindAt(base) == dirstore.KindDatabase
+	isOverwritten := now.HasContent() && !c.isUnlinked(old.Path)
 	return !isClaimed && !isMerged && !isOverwritten
 }
 
 // judgeDeletion reports whether a deleted path is retained. The error is a Refusal.
-func (c *cut) judgeDeletion(old entry) (isRetained bool, err error) {
-	isMadeAgain := c.kindAt(old.path).hasContent()
-	facts := c.deletionFacts(old, c.inUse[old.path] && !isMadeAgain)
-	if c.writers[old.path+"-wal"] != nil && !isMadeAgain {
+func (c *cut) judgeDeletion(old dirstore.Entry) (isRetained bool, err error) {
+	isMadeAgain := c.kindAt(old.Path).HasContent()
+	facts := c.deletionFacts(old, c.inUse[old.Path] && !isMadeAgain)
+	if c.writers[old.Path+"-wal"] != nil && !isMadeAgain {
 		facts.Use = verdict.Logging
 	}
 	action := verdict.Decide(facts)
 	if action == verdict.StoreWins {
 		const reason = "it was deleted while the program had it open"
-		c.host.config.Audits.ReportVanished(c.host.loserAt(c.path, old.path, 0), reason)
-		return false, c.refuseDamaged(old.path, errors.New(reason))
+		c.host.Config.Audits.ReportVanished(c.host.LoserAt(c.path, old.Path, 0), reason)
+		return false, c.refuseDamaged(old.Path, errors.New(reason))
 	}
 	return action == verdict.Retain, nil
 }
 
 // dropPages deals with the pages that no path has after the cut. Those of deleted files are retained, and the others go.
-func (c *cut) dropPages(change *draft) (err error) {
-	var retained []entry
+func (c *cut) dropPages(change *dirstore.Draft) (err error) {
+	var retained []dirstore.Entry
 	for name, v := range c.next {
 		if !c.differs(v) {
 			continue
 		}
-		old := c.index.entries[name].entry
+		old := c.index.Entries[name].Entry
 		isRetained := false
 		if c.isDeleted(old) {
 			if isRetained, err = c.judgeDeletion(old); err != nil {
@@ -113,12 +115,12 @@ func (c *cut) dropPages(change *draft) (err error) {
 		}
 		if isRetained {
 			retained = append(retained, old)
-			delete(c.hashes, old.id)
-		} else if err := c.deleteUnclaimed(old.id); err != nil {
+			delete(c.hashes, old.ID)
+		} else if err := c.deleteUnclaimed(old.ID); err != nil {
 			return err
 		}
 	}
-	for id := c.index.lastID + 1; id <= c.lastID; id++ { // files that came and went during the cut may have staged pages
+	for id := c.index.LastID + 1; id <= c.lastID; id++ { // files that came and went during the cut may have staged pages
 		if err := c.deleteUnclaimed(id); err != nil {
 			return err
 		}
@@ -135,31 +137,31 @@ func (c *cut) deleteUnclaimed(id keystate.FileID) error {
 	return err
 }
 
-func (c *cut) retain(change *draft, deleted []entry) error {
+func (c *cut) retain(change *dirstore.Draft, deleted []dirstore.Entry) error {
 	if len(deleted) == 0 {
 		return nil
 	}
-	stored, err := storedWith(c.host.config.Store, c.slot, c.key, c.index)
+	stored, err := dirstore.OpenWith(c.host.Config.Store, c.slot, c.key, c.index)
 	if err != nil {
 		return err
 	}
 	defer stored.Close()
 	c.deletedAt = time.Now()
-	return stored.retain(change, deleted, c.deletedAt)
+	return stored.Retain(change, deleted, c.deletedAt)
 }
 
 // Expire is Stored.Expire for a key that is awake. If its error leaves the outcome open, Check finds it out.
-func (d *Directory) Expire(expiry Expiry, replicate Replicate) (hasMore bool, err error) {
+func (d *Directory) Expire(expiry dirstore.Expiry, replicate dirstore.Replicate) (hasMore bool, err error) {
 	if err := d.Check(); err != nil {
 		return false, err
 	}
-	stored, err := storedWith(d.host.config.Store, d.slot, d.key, d.index)
+	stored, err := dirstore.OpenWith(d.host.Config.Store, d.slot, d.key, d.index)
 	if err != nil {
 		return false, err
 	}
 	defer stored.Close()
 	d.setVersion(versionPending)
-	defer func() { d.setVersion(d.index.version) }()
+	defer func() { d.setVersion(d.index.Version) }()
 	return stored.Expire(expiry, replicate)
 }
 

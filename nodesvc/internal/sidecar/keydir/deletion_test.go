@@ -14,6 +14,10 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // newSite returns a pair with each kind of path, which are replicated.
@@ -46,7 +50,7 @@ func (p *pair) wantDeleted(want ...string) (names []string) {
 	check(p.t, err)
 	var paths []string
 	for _, f := range deleted {
-		paths = append(paths, f.path)
+		paths = append(paths, f.Path)
 		names = append(names, f.Name())
 	}
 	if !slices.Equal(paths, want) {
@@ -59,7 +63,7 @@ func (p *pair) expire(keep time.Duration) {
 	p.t.Helper()
 	for hasMore := true; hasMore; {
 		var err error
-		hasMore, err = p.Expire(Expiry{Now: time.Now(), Keep: keep}, p.replicate)
+		hasMore, err = p.Expire(dirstore.Expiry{Now: time.Now(), Keep: keep}, p.replicate)
 		check(p.t, err)
 	}
 }
@@ -162,7 +166,7 @@ func TestRemovalOfTheDirectory(t *testing.T) {
 	p := newSite(t)
 	check(t, os.Remove(p.at("uploads/empty")))
 	p.cut()
-	lostAt := time.Now().Add(ReturnWindow)
+	lostAt := time.Now().Add(site.ReturnWindow)
 	want := describe(t, p.Path())
 	p.empty()
 	p.write("run", "afresh")
@@ -174,7 +178,7 @@ func TestRemovalOfTheDirectory(t *testing.T) {
 	}
 	p.wantKept(api.FileDamaged, "", "")
 	p.Close()
-	check(t, p.here.Clean(1, key, Leftovers{}))
+	check(t, p.here.Clean(1, key, place.Leftovers{}))
 	_, err := p.here.UndeleteLast(1, key, lostAt, p.replicate)
 	check(t, err)
 	p.wantKept(api.FileHealed, "script", "run")
@@ -212,11 +216,11 @@ func TestGuard(t *testing.T) {
 func TestDirectoryOfEarlierVersion(t *testing.T) {
 	p := newSite(t)
 	p.sleep()
-	p.stamps.files["."] = stamped{tag: p.index.tag, isExact: true}
-	check(t, p.stamps.save(), os.Remove(p.guard))
-	before := p.stamps.files["run"]
+	p.stamps.Files["."] = disk.Stamped{Tag: p.index.Tag, IsExact: true}
+	check(t, p.stamps.Save(), os.Remove(p.guard))
+	before := p.stamps.Files["run"]
 	p.wake()
-	if p.guard == "" || !p.IsGuarded() || p.stamps.files["run"] != before {
+	if p.guard == "" || !p.IsGuarded() || p.stamps.Files["run"] != before {
 		t.Error("there is no guard, or the files were written again")
 	}
 	p.wantReplicated()

@@ -1,8 +1,6 @@
 package keydir
 
 import (
-	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 	"sync/atomic"
@@ -12,25 +10,13 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
-
-// ErrOutdated says that the store has another state of the key than the one from which the directory has changed.
-var ErrOutdated = errors.New("the state of the key was changed elsewhere")
-
-// Refusal is the error for a path that cannot be replicated.
-type Refusal struct {
-	Path   string // below the key's directory
-	Reason error
-	Remedy string
-}
-
-func (r *Refusal) Error() string {
-	return fmt.Sprintf("%s cannot be replicated: %s; %s", r.Path, safedir.WithoutDescriptors(r.Reason.Error()), r.Remedy)
-}
-
-func (r *Refusal) Unwrap() error { return r.Reason }
 
 const remedyExclude = "change that, or leave it out with --exclude"
 
@@ -46,8 +32,8 @@ type Directory struct {
 	guard    string // its path; empty: there is none
 	restores uint64 // of the slot, before the directory was placed
 
-	index   *index
-	stamps  *stamps
+	index   *dirstore.Index
+	stamps  *disk.Stamps
 	hashes  map[keystate.FileID][]uint64 // of the stored pages of plain files, as far as they were needed
 	watches map[string]*dirwatch.Watch
 	writers map[string]*writer // of the plain files that are open for writing
@@ -64,46 +50,22 @@ type Directory struct {
 
 // Place makes a key's directory equal to the store, and begins to watch it. It is empty if the store has none. The caller calls Close.
 func (h *Host) Place(slot api.Slot, key []byte) (*Directory, error) {
-	return h.open(slot, key, func(p *placement) error {
-		p.isWake = true
-		p.isRewake = h.wasComparedLately(key)
-		if err := p.run(); err != nil {
-			return err
-		}
-		p.noteComparison()
-		return nil
-	})
+	return h.open(slot, key, h.ForProgram)
 }
 
 // PlaceUnverified is Place for a caller that gives the files to no program. It trusts their stamps.
 func (h *Host) PlaceUnverified(slot api.Slot, key []byte) (*Directory, error) {
-	return h.open(slot, key, (*placement).run)
+	return h.open(slot, key, h.ForAudit)
 }
 
-func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (_ *Directory, err error) {
+func (h *Host) open(slot api.Slot, key []byte, prepare func(api.Slot, []byte) (*place.Placed, error)) (*Directory, error) {
 	restores := h.restoresOf(slot)
-	p, err := h.newGuarded(slot, key)
+	placed, err := prepare(slot, key)
 	if err != nil {
 		return nil, err
 	}
-	defer p.close()
-	if err := prepare(p); err != nil {
-		return nil, err
-	}
-	d := &Directory{
-		host: h, slot: slot, key: key, path: p.data, restores: restores, index: p.stored.index, stamps: p.stamps,
-		hashes: make(map[keystate.FileID][]uint64), watches: make(map[string]*dirwatch.Watch), writers: make(map[string]*writer),
-		notes: make(fileNotes, len(p.unverified)), guard: p.guard, events: newEvents(p.stored.index.version),
-	}
-	for name := range p.unverified {
-		d.notes[name] = fileNote{isUnverified: true}
-	}
-	if listed := p.unchanged; !p.isWake && !h.isShared() {
-		d.recall = func(name string) fs.FileInfo { return listed[name] }
-	}
-	for _, name := range p.missed {
-		d.addMark(name, markLost)
-	}
+	d := h.newDirectory(slot, key, placed)
+	d.restores = restores
 	if d.root, err = safedir.Trusted.Sub(d.path); err != nil {
 		return nil, err
 	}
@@ -111,15 +73,42 @@ func (h *Host) open(slot api.Slot, key []byte, prepare func(*placement) error) (
 		d.Close()
 		return nil, err
 	}
-	if h.isShared() { // the service may have written before the watch began
+	if h.IsShared() { // the service may have written before the watch began
 		d.addMark(".", markNamed)
 	}
-	if standing := d.stamps.standing(); standing != audit.Audited {
-		h.config.Audits.Found(d.auditName(), standing)
+	if standing := d.stamps.Standing(); standing != audit.Audited {
+		h.Config.Audits.Found(d.auditName(), standing)
 		d.isUnaudited.Store(true)
 	}
 	h.opened.Store(string(key), d)
 	return d, nil
+}
+
+func (h *Host) newDirectory(slot api.Slot, key []byte, placed *place.Placed) *Directory {
+	d := &Directory{
+		host:    h,
+		slot:    slot,
+		key:     key,
+		path:    h.DataOf(slot, key),
+		guard:   placed.Guard,
+		index:   placed.Index,
+		stamps:  placed.Stamps,
+		hashes:  make(map[keystate.FileID][]uint64),
+		watches: make(map[string]*dirwatch.Watch),
+		writers: make(map[string]*writer),
+		notes:   make(fileNotes, len(placed.Unverified)),
+		events:  newEvents(placed.Index.Version),
+	}
+	for name := range placed.Unverified {
+		d.notes[name] = fileNote{isUnverified: true}
+	}
+	if listed := placed.Listed; listed != nil {
+		d.recall = func(name string) fs.FileInfo { return listed[name] }
+	}
+	for _, name := range placed.Missed {
+		d.addMark(name, markLost)
+	}
+	return d
 }
 
 func (d *Directory) watchAll() (err error) {
@@ -128,19 +117,19 @@ func (d *Directory) watchAll() (err error) {
 	}
 	kept, _ := d.host.marks.LoadAndDelete(string(d.key))
 	marks, _ := kept.(map[string]dbfile.Mark)
-	for name, placed := range d.stamps.files {
-		switch kind := d.index.entries[name].kind; {
-		case kind == kindDatabase:
-			isUnwritten := placed.stamp == databaseStamp(d.root, name)
-			if db := d.addDatabase(name, placed.stamp, isUnwritten && placed.isExact); isUnwritten && marks[name].Stamp == placed.ofDatabase() {
+	for name, placed := range d.stamps.Files {
+		switch kind := d.index.Entries[name].Kind; {
+		case kind == dirstore.KindDatabase:
+			isUnwritten := placed.Stamp == disk.DatabaseStamp(d.root, name)
+			if db := d.addDatabase(name, placed.Stamp, isUnwritten && placed.IsExact); isUnwritten && marks[name].Stamp == placed.OfDatabase() {
 				db.known = marks[name]
 			}
-		case kind == kindDirectory || name == ".":
+		case kind == dirstore.KindDirectory || name == ".":
 			dir, err := d.watch(name)
-			if err != nil && d.host.isShared() {
+			if err != nil && d.host.IsShared() {
 				continue // the first cut finds out why
 			} else if err != nil {
-				return &Refusal{name, err, remedyExclude}
+				return &site.Refusal{Path: name, Reason: err, Remedy: remedyExclude}
 			}
 			_ = dir.Close()
 		}
@@ -152,14 +141,14 @@ func (d *Directory) watchAll() (err error) {
 func (d *Directory) Path() string { return d.path }
 
 // IsSandboxed reports whether the directory was written in a sandbox. No cut runs.
-func (d *Directory) IsSandboxed() bool { return d.index.form == formSandboxed }
+func (d *Directory) IsSandboxed() bool { return d.index.Form == dirstore.FormSandboxed }
 
 // Check returns ErrOutdated unless the store has what the directory was placed with, or its last cut.
 func (d *Directory) Check() error {
 	d.mu.Lock()
 	before := d.version
 	d.mu.Unlock()
-	version, err := d.host.config.Store.DirectoryVersion(d.slot, d.key)
+	version, err := d.host.Config.Store.DirectoryVersion(d.slot, d.key)
 	if err != nil {
 		return err
 	}
@@ -167,7 +156,7 @@ func (d *Directory) Check() error {
 	isOwn := before == versionPending || before != d.version || before == version
 	d.mu.Unlock()
 	if !isOwn || d.host.restoresOf(d.slot) != d.restores {
-		return ErrOutdated
+		return site.ErrOutdated
 	}
 	return nil
 }
@@ -177,7 +166,7 @@ func (d *Directory) MayChange() bool {
 	d.mu.Lock()
 	isMarked := len(d.marks) > 0
 	d.mu.Unlock()
-	mayVanish := time.Since(d.deletedAt) < ReturnWindow // the removal of the directory itself has no event
+	mayVanish := time.Since(d.deletedAt) < site.ReturnWindow // the removal of the directory itself has no event
 	return isMarked || mayVanish || len(d.writers) > 0 || d.MayCommit()
 }
 
@@ -195,22 +184,6 @@ func (d *Directory) Recheck() (isDue bool) {
 	return isDue
 }
 
-// Fill replaces all files by those that are in another directory of the same file system, which is gone afterwards. No program runs.
-func (d *Directory) Fill(from string) error {
-	d.recall = nil
-	d.unwatchAll()
-	d.root.Close()
-	err := errors.Join(d.host.config.Trash.Discard(safedir.Trusted, d.path, d.key), safedir.Trusted.Rename(from, safedir.Trusted, d.path))
-	if err != nil {
-		return err
-	}
-	if d.root, err = safedir.Trusted.Sub(d.path); err == nil {
-		d.rootInfo, err = d.root.Lstat(".")
-	}
-	d.note(".", "", dirwatch.Overflow)
-	return err
-}
-
 func (d *Directory) unwatchAll() {
 	for _, watch := range d.watches {
 		d.host.watches.Remove(watch)
@@ -221,61 +194,13 @@ func (d *Directory) unwatchAll() {
 	}
 }
 
-// forkWait is how long a database may seem open after its program has ended: a child of this process has our descriptors until its exec.
-// If the log stayed, the next placement would miss its commits without checksums, and set the database aside.
-const forkWait = 250 * time.Millisecond
-
-// Tidy leaves each database as one file, unless it has hard links or a process has it open; then its stamp is not exact. The last cut has
-// replicated the directory.
-func (d *Directory) Tidy() {
-	began := time.Now()
-	for _, db := range d.allDatabases() {
-		known := d.stamps.files[db.name]
-		if info, err := d.root.Lstat(db.name); err != nil || isAlone(d.root, db.name) || namesOf(info) > 1 || db.file == nil && d.openDatabase(db, info) != nil {
-			continue
-		}
-		for db.file.Tidy() == nil && !d.host.isShared() && databaseStamp(d.root, db.name).logSize > 0 && time.Since(began) < forkWait {
-			time.Sleep(forkWait / 100)
-		}
-		if d.closeDatabase(db); db.activity.IsUnchanged() && stampOfDatabase(db.known.Stamp) != known.stamp {
-			d.stamps.set(db.name, stamped{stamp: stampOfDatabase(db.known.Stamp), tag: known.tag})
-			d.stamps.flush()
-			d.NoteWrite()
-		}
-	}
-}
-
-// Sleep is Close for a directory whose program has ended, and that the last cut has replicated.
-func (d *Directory) Sleep() {
-	d.Tidy()
-	databases, marks := d.allDatabases(), make(map[string]dbfile.Mark)
-	d.Close()
-	for name, known := range d.stamps.files {
-		known.isExact = !d.host.isShared() || time.Since(time.Unix(0, known.changed)).Abs() > restAfter // a write now may leave the stamp
-		if d.host.isShared() && d.writers[name] != nil {                                                // it may be mapped
-			known.size = sizeUnread
-		}
-		d.stamps.files[name] = known
-	}
-	for _, db := range databases {
-		known := d.stamps.files[db.name]
-		if known.isExact = isAlone(d.root, db.name); !db.activity.IsUnchanged() { // also if a transaction was open
-			known.size = sizeUnread
-		} else if !known.isExact && d.host.isShared() {
-			marks[db.name] = db.known
-		}
-		d.stamps.files[db.name] = known
-	}
-	if len(marks) > 0 {
-		d.host.marks.Store(string(d.key), marks)
-	}
-	_ = d.stamps.save() // otherwise files are compared
-}
-
 // Close ends the watch. The caller then calls Host.Clean, unless nothing has changed since the last cut.
 func (d *Directory) Close() {
 	d.host.opened.CompareAndDelete(string(d.key), d)
 	d.unwatchAll()
-	d.stamps.close()
+	d.stamps.Close()
 	d.root.Close()
 }
+
+// Version returns the version of the key's index in the store, as of the last cut. It is 0 if the store has no directory.
+func (d *Directory) Version() uint64 { return d.index.Version }

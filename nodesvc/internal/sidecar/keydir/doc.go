@@ -1,24 +1,40 @@
-// Package keydir keeps the directory of a key equal to its replicated state. It knows nothing of requests, and starts no process.
+// Package keydir keeps the directory of a key equal to its replicated state. It starts no process, and its callers decide when it works.
 //
-// While no program runs, Place makes the directory equal to the store (place.go). While one does, events mark the paths that it touches
-// (events.go), and a cut replicates them (cut.go): it reads what is marked, and again what has changed meanwhile, until it has the
-// directory as it was at one moment. A kill -9 could have left that state, so the program can start from it.
+// # One write, from the program to the follower
 //
-// The program is one for the key, or a service that has the directories of all keys (shared.go).
+// A request wakes the key. Host.Place has package place make the directory equal to the store, and begins to watch it. The program then
+// appends a line to the file "notes", and responds.
 //
-// In the store, an index has an entry for each path (index.go), and package keystate has the pages. Plain files are compared by the
-// hashes of their pages (plain.go), SQLite databases are read by package dbfile (database.go). An audit then reads all again
-// (audit.go). An upload is read only at its end while events allow that (upload.go), and staged once
-// in a cut (growing.go). The directory of a long sleeper goes once it is proven equal to the store (cold.go).
+//  1. Linux queues an event inside the system call. The event marks the path (events.go).
+//  2. The sidecar holds the response back, and calls Directory.Cut (cut.go).
+//  3. A pass takes the marks, and looks at what is at their paths (survey.go, readpath.go). It compares the hashes of a plain file's pages
+//     with those of the store (plain.go, pages.go). For an SQLite database, package dbfile finds the pages (readdatabase.go).
+//  4. The pass collects the facts about the change, and verdict.Decide says what happens (judge.go, deletion.go). Here it is replicated.
+//  5. Further passes follow until one finds nothing new. The cut then has the directory as it was at one moment. A kill -9 could have left
+//     that state, so the program can start from it.
+//  6. The cut checks that the directory and its guard are still there. It makes one record of the last page of "notes" and its new entry
+//     in the index (commit.go, package dirstore).
+//  7. Cut.Replicate returns when the follower has the record on its disk, and the response leaves. The follower applies the record to its
+//     store. It writes no file until it has to serve the key.
+//  8. Later, package diraudit reads "notes" again, and compares it with the store (audit.go).
 //
-// The store wins a difference that no write explains. A wake verifies the files (verify.go). A cut asks what the program was doing
-// (witness.go) before it replicates a deletion (deletion.go) or a suspect change (suspect.go). The invariants:
+// # The parts
 //
-//   - If a change may be damage, what the replicas had is kept before they take it, and the operator is told (doubt.go). If that shows
-//     only afterwards, as with a slow rm -r, the small files are still kept, and the others are named (early.go).
-//   - A store that has failed wins nothing, and no file is blamed for its errors.
+//	keydir    captures what a running program changes
+//	place     places a directory that no program uses
+//	diraudit  audits what was captured
+//	verdict   decides between a file and the store
+//	site      has what these share on a node: settings, paths and kept copies
+//	dirstore  is the directory in the store: its index and its deleted files
+//	disk      has what the file system says about files
+//
+// To read less, a cut knows of files that stay open (writer.go), uploads (upload.go, growing.go) and renamed directories (moved.go).
+// With --files, one service has the directories of all keys (service.go, witness.go, oddities.go).
+//
+// # Invariants
+//
+//   - While a key's program runs, every change in its directory is its own. The store wins only on proof.
 //   - All files of a cut take effect together, or none does.
-//   - Bytes that the replicas do not have are deleted only if the caller says that no client relies on them. Otherwise they are set
-//     aside, and the operator is told.
+//   - A store that has failed wins nothing, and no file is blamed for its errors.
 //   - The directory is untrusted input. Only package safedir leads into it, and its size is checked before it is read (budget.go).
 package keydir

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -42,10 +44,10 @@ func TestBudgets(t *testing.T) {
 			check(t, p.audit())
 
 			// Each file is listed twice, and has a stamp that is read and written. A wake opens, reads and closes those that it verifies.
-			verified := min(size.files, eagerMax/costMin)
-			f("a sleep and a wake", effort{500 + 2*size.files + 3*verified + size.bytes/readSize, 16<<10 + 160*size.files + size.bytes}, func() {
+			verified := min(size.files, place.EagerMax/place.CostMin)
+			f("a sleep and a wake", effort{500 + 2*size.files + 3*verified + size.bytes/disk.ReadSize, 16<<10 + 160*size.files + size.bytes}, func() {
 				_, err := p.Cut(Cut{Replicate: p.replicate})
-				for p.NoteWrite(); err == nil && p.here.config.Audits.Waits(p.auditName()); {
+				for p.NoteWrite(); err == nil && p.here.Config.Audits.Waits(p.auditName()); {
 					_, err = p.Audit(p.tryCut, false)
 				}
 				check(t, err)
@@ -58,7 +60,7 @@ func TestBudgets(t *testing.T) {
 
 // newOldKey returns a key with audited files. The small ones were written long ago.
 func newOldKey(t *testing.T, size keySize) *pair {
-	p, then := newPair(t), time.Now().Add(-2*oldAfter)
+	p, then := newPair(t), time.Now().Add(-2*place.OldAfter)
 	p.write("0/large", noise(size.bytes))
 	p.write("0/note", "first")
 	for i := range size.files {

@@ -4,10 +4,12 @@ import (
 	"math"
 	"os"
 	"path"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
@@ -112,12 +114,13 @@ var marksOfOps = [...]mark{
 
 // note records an event.
 func (d *Directory) note(dir, entry string, op dirwatch.Op) {
-	name, m := path.Join(dir, entry), marksOfOps[op]
+	name := path.Join(dir, entry)
+	m := marksOfOps[op]
 	if op == dirwatch.Overflow {
 		name = "."
 	}
-	base, suffix := splitBeside(name)
-	if excluded := d.host.config.Exclude; excluded.have(name) && excluded.have(base) { // a log has commits of its database
+	base, suffix := dirstore.SplitBeside(name)
+	if excluded := d.host.Config.Exclude; excluded.Have(name) && excluded.Have(base) { // a log has commits of its database
 		return
 	}
 	d.mu.Lock()
@@ -128,7 +131,8 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 	}
 	isChange := m&markChanged != 0
 	if d.databases[base] != nil {
-		if m, isChange = d.noteDatabase(d.databases[base], suffix, op); m == 0 {
+		m, isChange = d.noteDatabase(d.databases[base], suffix, op)
+		if m == 0 {
 			return
 		}
 		name = base
@@ -141,7 +145,8 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 	d.marks[name] |= m
 	notify(d.changed)
 	if isChange {
-		if d.changedAt = time.Now(); d.requests == 0 {
+		d.changedAt = time.Now()
+		if d.requests == 0 {
 			d.unanswered = name
 		}
 		notify(d.written)
@@ -150,9 +155,9 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 
 // noteUnlinked records the deletion of a path, unless SQLite has only ended a log or journal. The Directory is locked.
 func (d *Directory) noteUnlinked(name string) {
-	base, suffix := splitBeside(name)
+	base, suffix := dirstore.SplitBeside(name)
 	isOfDatabase := suffix != "" && d.databases[base] != nil
-	if isOfDatabase || d.host.isShared() {
+	if isOfDatabase || d.host.IsShared() {
 		return
 	}
 	d.marks[name] |= markUnlinked | markNamed
@@ -194,7 +199,8 @@ func (d *Directory) takeMarks() (marks map[string]mark) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.marks) > 0 {
-		marks, d.marks = d.marks, make(map[string]mark)
+		marks = d.marks
+		d.marks = make(map[string]mark)
 	}
 	return marks
 }
@@ -211,7 +217,8 @@ func (d *Directory) forgetOpen(name string) {
 	d.host.watches.Drain()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.marks[name] &^= markOpened | markRead; d.marks[name] == 0 {
+	d.marks[name] &^= markOpened | markRead
+	if d.marks[name] == 0 {
 		delete(d.marks, name)
 	}
 }
@@ -220,7 +227,8 @@ func (d *Directory) forgetOpen(name string) {
 func (d *Directory) swapUnanswered(is string) (was string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	was, d.unanswered = d.unanswered, is
+	was = d.unanswered
+	d.unanswered = is
 	return was
 }
 
@@ -228,4 +236,18 @@ func (d *Directory) setVersion(version uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.version = version
+}
+
+// isMarked reports whether the next cut reads a path for one of some marks, or may.
+func (d *Directory) isMarked(name string, with mark) bool {
+	d.host.watches.Drain()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for marked, m := range d.marks {
+		isRelated := marked == name || marked == "." || strings.HasPrefix(name, marked+"/") || d.index.Entries[name].Links != 0
+		if isRelated && m&with != 0 {
+			return true
+		}
+	}
+	return false
 }

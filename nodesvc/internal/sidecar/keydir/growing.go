@@ -3,6 +3,9 @@ package keydir
 import (
 	"math/rand/v2"
 	"slices"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 )
 
 // lateSizeMin is by how many bytes a file has grown at least whose pages a cut stages only after its last pass. Each further pass would
@@ -10,31 +13,33 @@ import (
 const lateSizeMin = 256 << 10
 
 // stagePlain has the commit change the pages of a plain file, now or after the last pass.
-func (s *survey) stagePlain(changes *plainChanges, earlier *version, base entry) error {
+func (s *survey) stagePlain(changes *plainChanges, earlier *version, base dirstore.Entry) error {
 	v := changes.version
 	switch {
 	case earlier != nil && v.repeats(earlier) && (earlier.stageLate == nil || !s.stagesAtOnce):
-		if v.tag = earlier.tag; earlier.stageLate == nil {
+		v.Tag = earlier.Tag
+		if earlier.stageLate == nil {
 			return nil
 		}
-	case s.stagesAtOnce || s.Program == nil || s.writers[v.path] == nil || v.isOverwritten || v.size-base.size < lateSizeMin:
+	case s.stagesAtOnce || s.Program == nil || s.writers[v.Path] == nil || v.isOverwritten || v.Size-base.Size < lateSizeMin:
 		return s.setContent(v, base, changes)
 	default:
-		v.tag = rand.Uint64()
+		v.Tag = rand.Uint64()
 	}
-	seen, err := changes.file.Stat()
+	seen, err := changes.File.Stat()
 	v.stageLate = func() (isSame bool) {
-		file, _, err := s.open(v.path, seen)
-		if s.addMark(v.path, markOpened); err != nil { // open has cleared that
+		file, _, err := s.open(v.Path, seen)
+		s.addMark(v.Path, markOpened) // open has cleared that
+		if err != nil {
 			return false
 		}
 		defer file.Close()
 		compared := slices.Clone(v.hashes)
-		changes.file = file
-		if len(changes.holes) > 0 {
-			stopReadahead(file)
+		changes.File = file
+		if len(changes.Holes) > 0 {
+			disk.StopReadahead(file)
 		}
-		if _, err := s.commit.Set(v.id, changes); err != nil {
+		if _, err := s.commit.Set(v.ID, changes); err != nil {
 			return false
 		}
 		v.stageLate = nil
@@ -50,7 +55,9 @@ func (c *cut) stageGrown() (isSame bool) {
 	for name, v := range c.next {
 		if v.stageLate != nil && !v.stageLate() {
 			c.addMark(name, markPolled)
-			v.restsAt, c.stagesAtOnce, isSame = stamp{}, true, false
+			v.restsAt = disk.Stamp{}
+			c.stagesAtOnce = true
+			isSame = false
 		}
 	}
 	return isSame

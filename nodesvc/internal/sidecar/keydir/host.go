@@ -2,26 +2,21 @@ package keydir
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
-	"errors"
-	"fmt"
 	"hash/maphash"
-	"io/fs"
-	"log/slog"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -31,54 +26,20 @@ const (
 	// database to follow it is followPause.
 	watchPause  = 10 * time.Millisecond
 	followPause = 200 * time.Microsecond
-	// nameMax is how many bytes of a key are in the name of its directory.
-	nameMax = 100
 )
 
-// RootName is the last name in Config.Root, if each key has a program.
-const RootName = "keys"
-
-// Config configures a Host.
-type Config struct {
-	Root  string // has the directories of all keys, as SLOT/KEY/data; absolute
-	Aside string // directory for files whose bytes the replicas do not have
-	// Alias is the path at which each program finds its directory, if it runs in a sandbox.
-	Alias string
-	// Locate returns the path of a key's directory if one service has all of them, see shared.go. Root then has only their stamps.
-	Locate func(key []byte) string
-	// Scratch is a directory on the mount of these paths, for files that are not whole yet.
-	Scratch    string
-	Store      *keystate.Store
-	Audits     *audit.Queue   // its keeper calls Directory.Audit and Host.Files
-	Exclude    Patterns       // of files that are not replicated
-	AppendOnly Patterns       // of files of which only the end is read
-	Trash      *safedir.Trash // for what a program has left. It may be nil
-	// IsUnwanted reports whether an operator waits for the end of a key's long cut or wake. It may be nil.
-	IsUnwanted func(key []byte) bool
-	// MayPlace returns an error unless a wake may write so many bytes. It may be nil.
-	MayPlace func(bytes uint64) error
-	// Warn tells the operator of a file whose bytes are not replicated. It must not wait.
-	Warn   func(api.FileWarning)
-	Logger *slog.Logger // nil: the default one
-}
-
-// Host has what the directories of a node share.
+// Host has what the open directories of a node share.
 type Host struct {
-	config    Config
-	watches   *dirwatch.Set
-	seed      maphash.Seed
-	zerosHash uint64 // of a page
-	boot      string
-	running   sync.WaitGroup
-	gone      map[api.Slot]bool // at the last Sweep
-	opened    sync.Map          // key → its *Directory
-	marks     sync.Map          // key → map[string]dbfile.Mark: where the logs were that a service has kept open while the key sleeps
-	copies    sync.Map          // key → *copies
-	compared  sync.Map          // key → time.Time, see rewake.go
+	*place.Placer
+	watches *dirwatch.Set
+	running sync.WaitGroup
+	opened  sync.Map // key → its *Directory
+	marks   sync.Map // key → map[string]dbfile.Mark: where the logs were that a service has kept open while the key sleeps
 
-	guardNumber    atomic.Uint64 // of the last guard that was listed first
-	watchesMax     int           // of a key that has a program; 0: there is no limit
-	stampsMappings func() bool   // whether files can rest, see writer.go
+	seed           maphash.Seed
+	zerosHash      uint64      // of a page
+	watchesMax     int         // of a key that has a program; 0: there is no limit
+	stampsMappings func() bool // whether files can rest, see writer.go
 
 	mu       sync.Mutex
 	logged   map[*dbfile.File]bool // whose logs were written, and are not followed yet
@@ -86,34 +47,50 @@ type Host struct {
 }
 
 // Open returns a Host.
-func Open(config Config) (*Host, error) {
-	config.Logger = cmp.Or(config.Logger, slog.Default())
-	if err := os.MkdirAll(config.Root, 0o700); err != nil {
-		return nil, err
-	}
-	checked := cmp.Or(config.Scratch, config.Root)
-	root, err := os.Open(checked)
+func Open(config site.Config) (*Host, error) {
+	opened, err := site.Open(config)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(dbfile.CheckFileSystem(root), root.Close()); err != nil {
-		return nil, fmt.Errorf("cannot keep directories in %s: %w", checked, err)
+	h := &Host{
+		Placer:   &place.Placer{Site: opened},
+		seed:     maphash.MakeSeed(),
+		logged:   make(map[*dbfile.File]bool),
+		restores: make(map[api.Slot]uint64),
 	}
-	h := &Host{config: config, seed: maphash.MakeSeed(), logged: make(map[*dbfile.File]bool), restores: make(map[api.Slot]uint64)}
-	h.zerosHash = maphash.Bytes(h.seed, make([]byte, pageSize))
-	h.stampsMappings = sync.OnceValue(func() bool { return stampsMappings(checked) })
+	h.zerosHash = maphash.Bytes(h.seed, make([]byte, dirstore.PageSize))
+	h.stampsMappings = sync.OnceValue(func() bool { return disk.StampsMappings(cmp.Or(config.Scratch, config.Root)) })
 	if h.watches, err = dirwatch.NewSet(); err != nil {
 		return nil, err
 	}
-	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // if there is none, no stamp is trusted
-	h.boot = string(boot)
-	if quota, err := os.ReadFile("/proc/sys/fs/inotify/max_user_watches"); err == nil && !h.isShared() {
+	if quota, err := os.ReadFile("/proc/sys/fs/inotify/max_user_watches"); err == nil && !h.IsShared() {
 		h.watchesMax, _ = strconv.Atoi(strings.TrimSpace(string(quota)))
 		h.watchesMax /= 2
 	}
 	config.Store.OnApply(h.applied)
 	h.running.Go(h.watch)
 	return h, nil
+}
+
+// Remove removes a key's directory from this node. The store keeps what it has.
+func (h *Host) Remove(slot api.Slot, key []byte, leftovers place.Leftovers) error {
+	h.marks.Delete(string(key))
+	return h.Placer.Remove(slot, key, leftovers)
+}
+
+// Erase is Remove that keeps nothing, and is durable.
+func (h *Host) Erase(slot api.Slot, key []byte) error {
+	data := h.DataOf(slot, key)
+	if _, err := safedir.Trusted.Lstat(data); err != nil && h.IsShared() {
+		return disk.IgnoreMissing(err)
+	}
+	if err := h.Remove(slot, key, place.Leftovers{Discard: true}); err != nil {
+		return err
+	}
+	if !h.IsShared() {
+		data = filepath.Dir(data)
+	}
+	return disk.IgnoreMissing(dbfile.Sync(filepath.Dir(data)))
 }
 
 func (h *Host) applied(name keystate.Name, _ []uint32) {
@@ -154,57 +131,3 @@ func (h *Host) Close() {
 	h.running.Wait()
 	_ = h.watches.Close() // nothing is lost by an error
 }
-
-// baseOf returns the directory that has a key's directory and its stamps.
-func (h *Host) baseOf(slot api.Slot, key []byte) string {
-	return filepath.Join(h.config.Root, strconv.Itoa(int(slot)), directoryName(key))
-}
-
-// directoryName returns a name with only letters, digits and "-._%~", which need no quotes anywhere.
-func directoryName(key []byte) string {
-	name := strings.NewReplacer("+", "%20", "~", "%7E").Replace(url.QueryEscape(string(key)))
-	if rest, isHidden := strings.CutPrefix(name, "."); isHidden {
-		name = "%2E" + rest
-	}
-	if len(name) > nameMax {
-		sum := sha256.Sum256(key)
-		name = name[:nameMax] + "~" + hex.EncodeToString(sum[:16])
-	}
-	return name
-}
-
-// Slots returns the slots of which the node has directories.
-func (h *Host) Slots() (slots []api.Slot, err error) {
-	entries, err := os.ReadDir(h.config.Root)
-	for _, entry := range entries {
-		if slot, err := strconv.ParseUint(entry.Name(), 10, 32); err == nil {
-			slots = append(slots, api.Slot(slot))
-		}
-	}
-	return slots, err
-}
-
-// Keys returns the keys of a slot of which the node has directories. If there are none, the slot leaves Slots.
-func (h *Host) Keys(slot api.Slot) (keys [][]byte, err error) {
-	dir := filepath.Join(h.config.Root, strconv.Itoa(int(slot)))
-	entries, err := os.ReadDir(dir)
-	for _, entry := range entries {
-		key, _ := url.QueryUnescape(entry.Name())
-		if strings.Contains(entry.Name(), "~") {
-			key = keyIn(filepath.Join(dir, entry.Name(), stampsName))
-		}
-		if key != "" && h.baseOf(slot, []byte(key)) == filepath.Join(dir, entry.Name()) {
-			keys = append(keys, []byte(key))
-		}
-	}
-	if len(entries) == 0 {
-		_ = os.Remove(dir) // fails if a key has just come
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	return keys, err
-}
-
-// makeOwn makes a directory of the sidecar, with those above it.
-func makeOwn(path string) error { return os.MkdirAll(path, 0o700) }

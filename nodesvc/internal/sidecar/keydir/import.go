@@ -1,7 +1,6 @@
 package keydir
 
 import (
-	"context"
 	"crypto/sha256"
 	"errors"
 	"io"
@@ -10,39 +9,20 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/dirtar"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 )
 
 // ErrExists is the problem for a key that has a directory, and should have none.
 var ErrExists = api.NewProblem(api.CodePrecondition, "the key exists")
 
-// Reader is the part of a nodesvc.Node that confirms reads.
-type Reader interface {
-	Read(ctx context.Context, key []byte, read func() error) error
-}
-
-// Confirmed is Stored, once the replicas have confirmed that the store is current.
-func (h *Host) Confirmed(ctx context.Context, node Reader, slot api.Slot, key []byte) (stored *Stored, err error) {
-	err = node.Read(ctx, key, func() (err error) {
-		if stored != nil {
-			stored.Close() // read is called again
-		}
-		stored, err = h.Stored(slot, key)
-		return err
-	})
-	if err != nil && stored != nil {
-		stored.Close()
-		stored = nil
-	}
-	return stored, err
-}
-
 // Import is a key's directory as a tar archive.
 type Import struct {
 	Archive io.Reader
-	Digest  *Origin // that the archive must have; nil: any
-	Replace bool    // a directory that exists. Otherwise that is ErrExists
-	PutBack bool    // the files are added to the directory: see Directory.PutBack
-	DryRun  bool    // only the key is checked
+	Digest  *dirstore.Origin // that the archive must have; nil: any
+	Replace bool             // a directory that exists. Otherwise that is ErrExists
+	PutBack bool             // the files are added to the directory: see Directory.PutBack
+	DryRun  bool             // only the key is checked
 }
 
 // Imported says what an import has done.
@@ -56,13 +36,13 @@ const (
 )
 
 // Check returns what the import would do to a stored directory.
-func (i Import) Check(stored *Stored) (Imported, error) {
+func (i Import) Check(stored *dirstore.Stored) (Imported, error) {
 	switch {
 	case i.PutBack:
 		return Replaced, nil
 	case !stored.Exists():
 		return Created, nil
-	case i.Digest != nil && *i.Digest != (Origin{}) && stored.Origin() == *i.Digest:
+	case i.Digest != nil && *i.Digest != (dirstore.Origin{}) && stored.Origin() == *i.Digest:
 		return Equal, nil
 	case i.Replace:
 		return Replaced, nil
@@ -72,7 +52,7 @@ func (i Import) Check(stored *Stored) (Imported, error) {
 }
 
 // Unpack makes a directory with the files of the archive. The caller removes it, also after an error.
-func (i Import) Unpack(dir string) (Origin, error) {
+func (i Import) Unpack(dir string) (dirstore.Origin, error) {
 	digest := sha256.New()
 	archive := io.TeeReader(i.Archive, digest)
 	err := safedir.Trusted.Mkdir(dir, 0o700)
@@ -82,22 +62,22 @@ func (i Import) Unpack(dir string) (Origin, error) {
 	if err == nil {
 		_, err = io.Copy(io.Discard, archive)
 	}
-	switch origin := Origin(digest.Sum(nil)); {
+	switch origin := dirstore.Origin(digest.Sum(nil)); {
 	case IsFull(err):
-		return Origin{}, ErrFull
+		return dirstore.Origin{}, ErrFull
 	case err != nil:
-		return Origin{}, api.NewProblem(api.CodeInvalid, "%v", err)
+		return dirstore.Origin{}, api.NewProblem(api.CodeInvalid, "%v", err)
 	case i.Digest != nil && origin != *i.Digest:
-		return Origin{}, api.NewProblem(api.CodeInvalid, "the files have changed while they were read; stop the program that uses them")
+		return dirstore.Origin{}, api.NewProblem(api.CodeInvalid, "the files have changed while they were read; stop the program that uses them")
 	default:
 		return origin, nil
 	}
 }
 
 // Fill gives a directory the files that Unpack has made, and returns the origin for the cut that replicates them.
-func (i Import) Fill(d *Directory, from string, origin Origin) (Origin, error) {
+func (i Import) Fill(d *Directory, from string, origin dirstore.Origin) (dirstore.Origin, error) {
 	if i.PutBack {
-		return Origin{}, d.PutBack(from)
+		return dirstore.Origin{}, d.PutBack(from)
 	}
 	return origin, d.Fill(from)
 }
@@ -107,3 +87,19 @@ var ErrFull = api.NewProblem(api.CodeStorageFull, "the disk of the key's directo
 
 // IsFull reports whether an error says that a disk has no room.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+// Fill replaces all files by those that are in another directory of the same file system, which is gone afterwards. No program runs.
+func (d *Directory) Fill(from string) error {
+	d.recall = nil
+	d.unwatchAll()
+	d.root.Close()
+	err := errors.Join(d.host.Config.Trash.Discard(safedir.Trusted, d.path, d.key), safedir.Trusted.Rename(from, safedir.Trusted, d.path))
+	if err != nil {
+		return err
+	}
+	if d.root, err = safedir.Trusted.Sub(d.path); err == nil {
+		d.rootInfo, err = d.root.Lstat(".")
+	}
+	d.note(".", "", dirwatch.Overflow)
+	return err
+}

@@ -5,15 +5,16 @@ package keydir
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // newSharedPair returns a pair in which one service has all directories.
 func newSharedPair(t *testing.T) *pair {
-	p := newPair(t, func(c *Config) {
+	p := newPair(t, func(c *site.Config) {
 		root := t.TempDir()
 		c.Scratch, c.Locate = t.TempDir(), func(key []byte) string { return filepath.Join(root, string(key)) }
 	})
@@ -88,27 +89,6 @@ func TestMappingOutlastsSleep(t *testing.T) {
 	p.cut()
 	if content, err := os.ReadFile(p.elsewhere() + "/state"); string(content) != "third" {
 		t.Errorf("the replicas have %q, %v", content, err)
-	}
-}
-
-// TestCommitDuringPlacement: the stamp of a database must not cover a commit that came after its examination.
-func TestCommitDuringPlacement(t *testing.T) {
-	for _, mode := range []string{"WAL", "DELETE"} {
-		t.Run(mode, func(t *testing.T) {
-			p := newSharedPair(t)
-			path := p.at("app.db")
-			check(t, connect(t, path, "PRAGMA journal_mode="+mode+";"+insertRow).Close())
-			p.cut()
-			p.Sleep()
-			_, err := p.here.open(1, key, func(placing *placement) error { // the steps of run
-				check(t, placing.removeWrong())
-				connect(t, path, insertRow)
-				return placing.finish(placing.stored.index.entries["app.db"].entry)
-			})
-			if err == nil || !strings.Contains(err.Error(), "has written app.db meanwhile") {
-				t.Errorf("the placement ends with %v", err)
-			}
-		})
 	}
 }
 

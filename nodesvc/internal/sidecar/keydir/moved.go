@@ -4,6 +4,9 @@ import (
 	"io/fs"
 	"os"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 )
 
 // When a directory is renamed, Linux changes neither the inodes nor the times of its files. So a cut moves their entries, and reads none
@@ -11,14 +14,14 @@ import (
 
 // hasOnlyMoved reports whether a file has the bytes that the store has at its former path.
 func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool {
-	now := stampOf(info)
-	former, hasMoved := s.former[now.inode]
-	if !hasMoved || s.next[name] != nil || s.host.isShared() || namesOf(info) > 1 {
+	now := disk.StampOf(info)
+	former, hasMoved := s.former[now.Inode]
+	if !hasMoved || s.next[name] != nil || s.host.IsShared() || disk.NamesOf(info) > 1 {
 		return false
 	}
-	known := s.stamps.files[former]
-	base := s.baseOf(name, now.inode)
-	if base.path != former || base.kind != kindPlain || known.tag != base.tag || known.stamp != now {
+	known := s.stamps.Files[former]
+	base := s.baseOf(name, now.Inode)
+	if base.Path != former || base.Kind != dirstore.KindPlain || known.Tag != base.Tag || known.Stamp != now {
 		return false
 	}
 	marks := s.seen[name].mark | s.taken[name] | s.taken[former]
@@ -26,10 +29,10 @@ func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool
 		return false
 	}
 	// The marks have all writes from before the cut. A later one changes the stamp, unless that is from the same tick of the clock.
-	if s.began.Sub(time.Unix(0, now.changed)) <= restAfter || !s.host.stampsMappings() {
+	if s.began.Sub(time.Unix(0, now.Changed)) <= restAfter || !s.host.stampsMappings() {
 		return false
 	}
-	isOpen, _ := hasWriter(file) // true after an error
+	isOpen, _ := disk.HasWriter(file) // true after an error
 	return !isOpen
 }
 
@@ -37,11 +40,11 @@ func (s *survey) hasOnlyMoved(name string, file *os.File, info fs.FileInfo) bool
 func (s *survey) addMoved(name string, info fs.FileInfo) {
 	before := s.entryAt(name)
 	v, base := s.claim(name, info)
-	v.kind = kindPlain
-	v.size = base.size
-	v.stamp = stampOf(info)
-	v.standing = s.stamps.files[base.path].standing
-	isUnverified := s.notes[base.path].isUnverified
+	v.Kind = dirstore.KindPlain
+	v.Size = base.Size
+	v.stamp = disk.StampOf(info)
+	v.standing = s.stamps.Files[base.Path].Standing
+	isUnverified := s.notes[base.Path].isUnverified
 	v.accept = func() {
 		s.notes.change(name, func(n *fileNote) { *n = fileNote{isUnverified: isUnverified} })
 	}

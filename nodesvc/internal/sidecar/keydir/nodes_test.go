@@ -21,6 +21,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 	"github.com/stead-io/stead/tests/wait"
@@ -52,16 +54,16 @@ func (idle) MayMap(uint64, string) bool { return false }
 
 func (idle) MayWriteMapped(uint64, string) bool { return false }
 
-func newPair(t *testing.T, change ...func(*Config)) *pair { return newPairOn(t, "", change...) }
+func newPair(t *testing.T, change ...func(*site.Config)) *pair { return newPairOn(t, "", change...) }
 
 // newPairOn has the store in a directory, or without one in memory.
-func newPairOn(t *testing.T, dir string, change ...func(*Config)) *pair {
+func newPairOn(t *testing.T, dir string, change ...func(*site.Config)) *pair {
 	store, err := keystate.Open(dir, slog.New(slog.DiscardHandler))
 	check(t, err)
 	t.Cleanup(func() { check(t, store.Close(), store.CloseFailed()) })
 	p := &pair{t: t, store: store, program: idle{}}
 	for _, host := range []**Host{&p.here, &p.there} {
-		config := Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Warn: func(w api.FileWarning) { p.warnings = append(p.warnings, w) }}
+		config := site.Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Warn: func(w api.FileWarning) { p.warnings = append(p.warnings, w) }}
 		config.Audits = audit.New(audit.Config{Aside: config.Aside, Warn: config.Warn, Logger: slog.New(slog.DiscardHandler)}).For(nil)
 		for _, change := range change {
 			change(&config)
@@ -145,7 +147,7 @@ func (p *pair) wantReplicated() {
 // audit takes the steps of all rounds.
 func (p *pair) audit() (err error) {
 	wait.For(p.t, "the audit to end", func() bool {
-		for err = nil; err == nil && p.here.config.Audits.Waits(p.auditName()); {
+		for err = nil; err == nil && p.here.Config.Audits.Waits(p.auditName()); {
 			_, err = p.Audit(p.tryCut, true)
 		}
 		return !errors.Is(err, audit.ErrLater)
@@ -171,10 +173,10 @@ func describe(t *testing.T, root string) map[string]string {
 			found[name] += fmt.Sprint(" rows ", countRows(t, full))
 		} else if info.Mode().IsRegular() {
 			content, _ := os.ReadFile(full)
-			if firsts[stampOf(info).inode] == "" {
-				firsts[stampOf(info).inode] = name
+			if firsts[disk.StampOf(info).Inode] == "" {
+				firsts[disk.StampOf(info).Inode] = name
 			}
-			found[name] += fmt.Sprintf(" %d %.6x %d %s", len(content), sha256.Sum256(content), info.ModTime().UnixNano(), firsts[stampOf(info).inode])
+			found[name] += fmt.Sprintf(" %d %.6x %d %s", len(content), sha256.Sum256(content), info.ModTime().UnixNano(), firsts[disk.StampOf(info).Inode])
 		}
 		return nil
 	}))

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/verdict"
 )
 
@@ -17,21 +19,21 @@ const (
 )
 
 // oddityOf says why a change that has overwritten stored bytes looks like damage, or returns "".
-func (s *survey) oddityOf(changes *plainChanges, base entry, isInPlace bool) string {
+func (s *survey) oddityOf(changes *plainChanges, base dirstore.Entry, isInPlace bool) string {
 	v := changes.version
-	trace := s.traceOf(v.path)
+	trace := s.traceOf(v.Path)
 	isUnrequested := trace.Write != verdict.InRequest
 	isBuiltUpon := trace.Write == verdict.WhileIdle && trace.IsReused
 	switch {
-	case !s.host.isShared(), s.notes[v.path].isOfJob:
+	case !s.host.IsShared(), s.notes[v.Path].isOfJob:
 		return ""
-	case isUnrequested && v.size < base.size && (isBuiltUpon || s.isBeginning(changes, base)):
+	case isUnrequested && v.Size < base.Size && (isBuiltUpon || s.isBeginning(changes, base)):
 		return "it was cut short outside of a request, by the program or by something else"
-	case isUnrequested && v.modified < base.modified:
+	case isUnrequested && v.Modified < base.Modified:
 		return "an older file was put in its place outside of a request"
-	case isInPlace && s.notes[v.path].isUnverified:
+	case isInPlace && s.notes[v.Path].isUnverified:
 		return "it was overwritten before it was verified"
-	case isInPlace && v.size > base.size && s.hasRottenBeginning(changes, base):
+	case isInPlace && v.Size > base.Size && s.hasRottenBeginning(changes, base):
 		return "the program has appended to it, and one of its earlier bits or sectors has changed, too"
 	default:
 		return ""
@@ -39,7 +41,7 @@ func (s *survey) oddityOf(changes *plainChanges, base entry, isInPlace bool) str
 }
 
 // isBeginning reports whether a file that has shrunk has only stored bytes.
-func (s *survey) isBeginning(changes *plainChanges, base entry) bool {
+func (s *survey) isBeginning(changes *plainChanges, base dirstore.Entry) bool {
 	if len(changes.numbers) != 1 {
 		return len(changes.numbers) == 0
 	}
@@ -49,9 +51,9 @@ func (s *survey) isBeginning(changes *plainChanges, base entry) bool {
 
 // hasRottenBeginning reports whether the stored part of a file that has grown differs as after a fault of a disk: in one bit, or by
 // zeros in place of whole sectors. Once a file was overwritten, that counts as its program's habit.
-func (s *survey) hasRottenBeginning(changes *plainChanges, base entry) bool {
-	habit := s.notes[base.path].habit
-	hasSeveralPages := len(changes.numbers) > 1 && int64(changes.numbers[1])*pageSize <= base.size
+func (s *survey) hasRottenBeginning(changes *plainChanges, base dirstore.Entry) bool {
+	habit := s.notes[base.Path].habit
+	hasSeveralPages := len(changes.numbers) > 1 && int64(changes.numbers[1])*dirstore.PageSize <= base.Size
 	if habit == overwrites || hasSeveralPages {
 		return false
 	}
@@ -70,14 +72,15 @@ func (s *survey) hasRottenBeginning(changes *plainChanges, base entry) bool {
 }
 
 // bothPages returns the part of a page that both the file and the store have, from each. They are nil after an error.
-func (s *survey) bothPages(changes *plainChanges, base entry, number uint32) (is, was []byte) {
-	stored, done := s.storedPages(base)
+func (s *survey) bothPages(changes *plainChanges, base dirstore.Entry, number uint32) (is, was []byte) {
+	stored, done := s.host.StoredPages(s.slot, s.key, base)
 	defer done()
-	is, was = make([]byte, pageSize), make([]byte, pageSize)
-	at := int64(number-1) * pageSize
-	if stored == nil || stored.ReadPage(number, was) != nil || readAt(changes.file, is, at) != nil {
+	is = make([]byte, dirstore.PageSize)
+	was = make([]byte, dirstore.PageSize)
+	at := int64(number-1) * dirstore.PageSize
+	if stored == nil || stored.ReadPage(number, was) != nil || disk.ReadAt(changes.File, is, at) != nil {
 		return nil, nil
 	}
-	size := min(pageSize, min(base.size, changes.version.size)-at)
+	size := min(dirstore.PageSize, min(base.Size, changes.version.Size)-at)
 	return is[:size], was[:size]
 }

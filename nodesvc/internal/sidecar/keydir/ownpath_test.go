@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/internal/dirtar"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // TestOwnPath: a copy and a template are refused if a file names the directory of another key, wherever its pages end.
@@ -18,14 +20,14 @@ func TestOwnPath(t *testing.T) {
 		t.Helper()
 		p := newPair(t)
 		p.write("a", "other")
-		p.write("conf/settings", strings.Repeat(" ", 8*pageSize-12)+text)
+		p.write("conf/settings", strings.Repeat(" ", 8*dirstore.PageSize-12)+text)
 		p.cut()
 		var image, archive bytes.Buffer
 		view, err := p.store.ViewKey(1, key)
 		check(t, err)
 		_, err = view.WriteTo(&image)
 		check(t, err, view.Close(), dirtar.Write(&archive, p.Path()))
-		copyErr, templateErr := CheckCopy(&image, []byte("bob")), CheckTemplate(&archive, []byte("bob"), "/srv/seed")
+		copyErr, templateErr := site.CheckCopy(&image, []byte("bob")), site.CheckTemplate(&archive, []byte("bob"), "/srv/seed")
 		names := func(err error) bool { return strings.Contains(fmt.Sprint(err), `"conf/settings"`) }
 		if names(copyErr) != isCopyRefused || names(templateErr) != isTemplateRefused || (copyErr != nil) != isCopyRefused {
 			t.Errorf("%s: %v; %v", text, copyErr, templateErr)
@@ -43,14 +45,14 @@ func TestOwnPath(t *testing.T) {
 // TestLinksInSandbox: absolute links lead into the directory, with and without a sandbox, and only an import leaves that.
 func TestLinksInSandbox(t *testing.T) {
 	p := newPair(t)
-	p.here.config.Alias = "/data"
+	p.here.Config.Alias = "/data"
 	check(t, os.Symlink("/data/page", p.at("new")), os.Symlink(p.at("page"), p.at("former")))
 	p.cut()
 	if check(t, p.audit()); len(p.warnings) > 0 {
 		t.Fatal(p.warnings)
 	}
 	f := func(alias string) {
-		p.there.config.Alias = alias
+		p.there.Config.Alias = alias
 		dir := p.elsewhere()
 		for _, name := range []string{"/new", "/former"} {
 			if target, _ := os.Readlink(dir + name); target != alias+"/page" && target != dir+"/page" || (target == "/data/page") != (alias != "") {
@@ -60,10 +62,10 @@ func TestLinksInSandbox(t *testing.T) {
 	}
 	f("/data")
 	f("")
-	p.here.config.Alias = ""
-	for _, origin := range []Origin{{}, {1}} {
+	p.here.Config.Alias = ""
+	for _, origin := range []dirstore.Origin{{}, {1}} {
 		check(t, os.RemoveAll(p.at("new")))
-		if _, err := p.Cut(Cut{Replicate: p.replicate, Origin: origin}); err != nil || p.IsSandboxed() != (origin == Origin{}) {
+		if _, err := p.Cut(Cut{Replicate: p.replicate, Origin: origin}); err != nil || p.IsSandboxed() != (origin == dirstore.Origin{}) {
 			t.Errorf("origin %x: %v, sandboxed %v", origin[0], err, p.IsSandboxed())
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // cutAround makes a cut, and calls between after its first pass.
@@ -110,7 +112,7 @@ func TestNamedLikeSuffix(t *testing.T) {
 
 // TestLinkReplacesDirectory: what the link leads to is not stored below the link.
 func TestLinkReplacesDirectory(t *testing.T) {
-	p := newPair(t, func(c *Config) { c.Exclude = Patterns{"current/cache"} })
+	p := newPair(t, func(c *site.Config) { c.Exclude = site.Patterns{"current/cache"} })
 	p.write("current/deep/page", "first")
 	p.cut()
 	check(t, os.WriteFile(p.elsewhere()+"/current/cache", nil, 0o600))
@@ -122,7 +124,7 @@ func TestLinkReplacesDirectory(t *testing.T) {
 
 // TestAppendOnlyIsReplaced: a new file is read from its beginning, although it may have the inode of the old one.
 func TestAppendOnlyIsReplaced(t *testing.T) {
-	p := newPair(t, func(c *Config) { c.AppendOnly = Patterns{"*.log"} })
+	p := newPair(t, func(c *site.Config) { c.AppendOnly = site.Patterns{"*.log"} })
 	p.write("a.log", noise(20_000))
 	p.cut()
 	outside := t.TempDir() + "/a.log" // so that the inode is the same on every file system
@@ -132,7 +134,7 @@ func TestAppendOnlyIsReplaced(t *testing.T) {
 
 // TestLogIsExcluded: a database keeps its commits, whatever the patterns say about the files beside it.
 func TestLogIsExcluded(t *testing.T) {
-	p := newPair(t, func(c *Config) { c.Exclude = Patterns{"*-wal", "*-shm", "*-journal"} })
+	p := newPair(t, func(c *site.Config) { c.Exclude = site.Patterns{"*-wal", "*-shm", "*-journal"} })
 	db := connect(t, p.at("app.db"), "PRAGMA journal_mode=WAL;"+insertRow)
 	p.wantReplicated()
 	_, err := db.Exec(insertRow)
@@ -164,7 +166,7 @@ func TestUnreadableDirectory(t *testing.T) {
 	p.cut()
 	check(t, os.Chmod(p.at("dir"), 0o300))
 	defer os.Chmod(p.at("dir"), 0o700)
-	if err := p.tryCut(); !errors.As(err, new(*Refusal)) {
+	if err := p.tryCut(); !errors.As(err, new(*site.Refusal)) {
 		t.Error(err)
 	}
 	p.elsewhere()
@@ -175,10 +177,10 @@ func TestMalformedIndexIsNotSent(t *testing.T) {
 	p := newPair(t)
 	p.write("dir/file", "")
 	p.cut()
-	for _, e := range []entry{{path: "dir"}, {path: "dir/", kind: kindDirectory}, {path: "none/dir", kind: kindDirectory}} {
+	for _, e := range []dirstore.Entry{{Path: "dir"}, {Path: "dir/", Kind: dirstore.KindDirectory}, {Path: "none/dir", Kind: dirstore.KindDirectory}} {
 		c := p.newCut(Cut{Replicate: p.replicate})
-		c.next[e.path] = &version{entry: e}
-		if _, err := c.replicate(); !errors.Is(err, errIndex) {
+		c.next[e.Path] = &version{Entry: e}
+		if _, err := c.replicate(); !errors.Is(err, dirstore.ErrIndex) {
 			t.Errorf("%+v: %v", e, err)
 		}
 	}
@@ -194,7 +196,7 @@ func TestLargeFileComesAndGoes(t *testing.T) {
 	stored, err := p.here.Stored(1, key)
 	check(t, err)
 	defer stored.Close()
-	if ids, err := stored.files.IDs(); err != nil || len(ids) != 2 {
+	if ids, err := stored.Files.IDs(); err != nil || len(ids) != 2 {
 		t.Errorf("the store has the files %v (%v), want the index and one", ids, err)
 	}
 }
@@ -211,7 +213,7 @@ func TestCutInFirstCommit(t *testing.T) {
 			check(t, os.Remove(p.at("a.db")))
 			create(p.at("a.db"))
 			journal := []byte("\xd9\xd5\x05\xf9\x20\xa1\x63\xd7")
-			for _, number := range []uint32{0, 1, 0, 512, pageSize} { // records, nonce, pages, sector size, page size
+			for _, number := range []uint32{0, 1, 0, 512, dirstore.PageSize} { // records, nonce, pages, sector size, page size
 				journal = binary.BigEndian.AppendUint32(journal, number)
 			}
 			p.write("a.db-journal", string(journal)+strings.Repeat("\x00", 512))

@@ -6,35 +6,22 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 )
-
-// TestInterruptedPlacement: the files that it has made are no writes of a program, also if the key has changed since.
-func TestInterruptedPlacement(t *testing.T) {
-	p := newPair(t)
-	p.write("a", "before")
-	p.cut()
-	placement, err := p.there.newPlacement(1, key, Leftovers{})
-	check(t, err, os.MkdirAll(placement.data, 0o700))
-	placement.root, err = safedir.Open(placement.data)
-	check(t, err)
-	check(t, placement.createMissing([]string{"a"}))
-	placement.close()
-	p.write("a", "after!")
-	p.wantReplicated()
-}
 
 // TestTidySavesStamps: after a crash in the audit that follows, its checkpoint is no write of a program.
 func TestTidySavesStamps(t *testing.T) {
 	p := newPairWithLog(t)
 	p.Tidy()
-	saved := readStamps(p.stamps.path, key, p.here.boot).files["a.db"].stamp
-	if now := databaseStamp(safedir.Trusted, p.at("a.db")); !isAlone(safedir.Trusted, p.at("a.db")) || saved != now {
+	saved := disk.ReadStamps(p.stamps.Path, key, p.here.Boot).Files["a.db"].Stamp
+	if now := disk.DatabaseStamp(safedir.Trusted, p.at("a.db")); !disk.IsAlone(safedir.Trusted, p.at("a.db")) || saved != now {
 		t.Errorf("%+v is saved, and the file has %+v", saved, now)
 	}
 }
@@ -82,7 +69,9 @@ func TestLinkBesideDatabaseIsNoDamage(t *testing.T) {
 	p.sleep()
 	p.wake()
 	check(t, os.Remove(p.at("a.db-shm")))
-	isBlamed := func(w api.FileWarning) bool { return w.Kind == api.FileDamaged || w.Remedy != remedyCheck }
+	isBlamed := func(w api.FileWarning) bool {
+		return w.Kind == api.FileDamaged || !strings.HasPrefix(w.Remedy, "it usually has only")
+	}
 	if rows := countRows(t, p.at("a.db")); rows != 1 || slices.ContainsFunc(p.warnings, isBlamed) {
 		t.Errorf("%d rows, warnings: %v", rows, p.warnings)
 	}
@@ -97,7 +86,7 @@ func TestTidyOutwaitsFork(t *testing.T) {
 		time.AfterFunc(forkWait/2, func() { _ = inherited.Close() })
 		p.Tidy()
 	})
-	if !isAlone(safedir.Trusted, p.at("a.db")) {
+	if !disk.IsAlone(safedir.Trusted, p.at("a.db")) {
 		t.Error("the log is left")
 	}
 }
@@ -116,8 +105,8 @@ func TestInterruptedTransactionSleeps(t *testing.T) {
 		p.write("a.db", string(file))
 		p.cut()
 		p.Sleep()
-		saved := readStamps(p.stamps.path, key, p.here.boot).files["a.db"].stamp
-		if now := databaseStamp(safedir.Trusted, p.at("a.db")); isAlone(safedir.Trusted, p.at("a.db")) || saved != now {
+		saved := disk.ReadStamps(p.stamps.Path, key, p.here.Boot).Files["a.db"].Stamp
+		if now := disk.DatabaseStamp(safedir.Trusted, p.at("a.db")); disk.IsAlone(safedir.Trusted, p.at("a.db")) || saved != now {
 			t.Errorf("%+v is saved, and the file has %+v", saved, now)
 		}
 	}

@@ -10,13 +10,15 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
 // PutBack copies the regular files of another directory into this one, which is replicated, and keeps those that they replace. The next
 // cut replicates them.
 func (d *Directory) PutBack(from string) error {
-	files, err := d.host.config.Store.Directory(d.slot, d.key)
+	files, err := d.host.Config.Store.Directory(d.slot, d.key)
 	if err != nil {
 		return err
 	}
@@ -27,10 +29,10 @@ func (d *Directory) PutBack(from string) error {
 	}
 	defer source.Close()
 	return source.Walk(".", func(name string, found fs.FileInfo) error {
-		switch stored, isStored := d.index.entries[name]; {
-		case found.IsDir() && (!isStored || stored.kind == kindDirectory):
+		switch stored, isStored := d.index.Entries[name]; {
+		case found.IsDir() && (!isStored || stored.Kind == dirstore.KindDirectory):
 			return d.root.MkdirAll(name, 0o755)
-		case !found.Mode().IsRegular() || isStored && !stored.kind.hasContent() || d.host.config.Exclude.have(name):
+		case !found.Mode().IsRegular(), isStored && !stored.Kind.HasContent(), d.host.Config.Exclude.Have(name):
 			return api.NewProblem(api.CodeInvalid, "cannot put %q back: the key has another kind of file there, or it is excluded", name)
 		default:
 			return d.putBack(source, name, files)
@@ -39,20 +41,22 @@ func (d *Directory) PutBack(from string) error {
 }
 
 func (d *Directory) putBack(source *safedir.Dir, name string, files *keystate.Directory) error {
-	mode, suffixes := fs.FileMode(0o644), []string{""}
-	if stored, isStored := d.index.entries[name]; isStored {
-		if isEqual, err := hasContent(source, name, files, stored.entry); isEqual || err != nil {
+	mode := fs.FileMode(0o644)
+	suffixes := []string{""}
+	if stored, isStored := d.index.Entries[name]; isStored {
+		if isEqual, err := hasContent(source, name, files, stored.Entry); isEqual || err != nil {
 			return err
 		}
-		if err := d.host.keepReplaced(d.path, files, stored.entry); err != nil {
+		if err := d.host.KeepReplaced(d.path, files, stored.Entry); err != nil {
 			return err
 		}
-		if mode = stored.mode; stored.kind == kindDatabase {
+		mode = stored.Mode
+		if stored.Kind == dirstore.KindDatabase {
 			suffixes = append(suffixes, "-wal", "-shm", "-journal")
 		}
 	}
 	for _, suffix := range suffixes {
-		if err := ignoreMissing(d.root.Remove(name + suffix)); err != nil {
+		if err := disk.IgnoreMissing(d.root.Remove(name + suffix)); err != nil {
 			return err
 		}
 	}
@@ -64,9 +68,10 @@ func (d *Directory) putBack(source *safedir.Dir, name string, files *keystate.Di
 }
 
 // hasContent reports whether a file has the bytes of a stored one.
-func hasContent(source *safedir.Dir, name string, files *keystate.Directory, e entry) (bool, error) {
-	is, shouldBe := sha256.New(), sha256.New()
-	err := errors.Join(copyFrom(is, source, name), writeContent(shouldBe, files, e))
+func hasContent(source *safedir.Dir, name string, files *keystate.Directory, e dirstore.Entry) (bool, error) {
+	is := sha256.New()
+	shouldBe := sha256.New()
+	err := errors.Join(copyFrom(is, source, name), dirstore.WriteContent(shouldBe, files, e))
 	return bytes.Equal(is.Sum(nil), shouldBe.Sum(nil)), err
 }
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/tests/tier"
 )
@@ -39,7 +40,7 @@ func (h *habits) name() string {
 }
 
 func (h *habits) bytes() []byte {
-	data := make([]byte, []int{0, 1, 100, pageSize, pageSize + 1, 5 * pageSize, 70_000}[h.random.IntN(7)])
+	data := make([]byte, []int{0, 1, 100, dirstore.PageSize, dirstore.PageSize + 1, 5 * dirstore.PageSize, 70_000}[h.random.IntN(7)])
 	for i := 0; i < len(data); i += 1 + h.random.IntN(500) {
 		data[i] = byte(h.random.Uint32())
 	}
@@ -114,8 +115,8 @@ func (h *habits) step() {
 // mapFile maps a file of its own, which no other habit shortens.
 func (h *habits) mapFile(name string) {
 	h.withFile(fmt.Sprint(name, ".mapped", len(h.done)), os.O_CREATE, func(f *os.File) {
-		check(h.t, f.Truncate(3*pageSize))
-		mapping, err := unix.Mmap(int(f.Fd()), 0, 3*pageSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+		check(h.t, f.Truncate(3*dirstore.PageSize))
+		mapping, err := unix.Mmap(int(f.Fd()), 0, 3*dirstore.PageSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
 		check(h.t, err)
 		h.mappings = append(h.mappings, mapping)
 	})
@@ -136,10 +137,10 @@ func (h *habits) wantNoStrayPages() {
 	stored, err := h.here.Stored(1, key)
 	check(h.t, err)
 	defer stored.Close()
-	ids, err := stored.files.IDs()
+	ids, err := stored.Files.IDs()
 	check(h.t, err)
-	for _, e := range stored.index.entries {
-		ids = slices.DeleteFunc(ids, func(id keystate.FileID) bool { return id == e.id && e.kind.hasContent() })
+	for _, e := range stored.Index.Entries {
+		ids = slices.DeleteFunc(ids, func(id keystate.FileID) bool { return id == e.ID && e.Kind.HasContent() })
 	}
 	if after, _ := h.pair.bytes(); after != before || len(ids) != 1 {
 		h.t.Fatalf("the key had %d bytes, and has %d; besides its paths, the store has the files %v", before, after, ids)

@@ -14,6 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/tests/tier"
 )
 
@@ -40,7 +43,7 @@ func TestReservedSpaceIsNotRead(t *testing.T) {
 	p := newPair(t)
 	p.isImpatient = true
 	file := p.keepOpen("segment", 0)
-	if !reportsHoles(file) {
+	if !disk.ReportsHoles(file) {
 		t.Skip("the file system of temporary files is not trusted with holes")
 	}
 	check(t, unix.Fallocate(int(file.Fd()), 0, 0, size))
@@ -123,7 +126,7 @@ func TestChangesBesideRenamedDirectory(t *testing.T) {
 		p.isImpatient = true
 		file, err := os.OpenFile(p.at("holiday/3"), os.O_RDWR, 0)
 		check(p.t, err)
-		mapping, err := unix.Mmap(int(file.Fd()), 0, pageSize, unix.PROT_WRITE, unix.MAP_SHARED)
+		mapping, err := unix.Mmap(int(file.Fd()), 0, dirstore.PageSize, unix.PROT_WRITE, unix.MAP_SHARED)
 		check(p.t, err, file.Close())
 		p.t.Cleanup(func() { _ = unix.Munmap(mapping) })
 		p.cut()
@@ -146,8 +149,8 @@ func TestMappingEndsDuringRename(t *testing.T) {
 		p := newPair(t)
 		p.isImpatient = true
 		check(t, os.Mkdir(p.at("m"), 0o755))
-		file := p.keepOpen("m/data", pageSize)
-		mapping, err := unix.Mmap(int(file.Fd()), 0, pageSize, unix.PROT_WRITE, unix.MAP_SHARED)
+		file := p.keepOpen("m/data", dirstore.PageSize)
+		mapping, err := unix.Mmap(int(file.Fd()), 0, dirstore.PageSize, unix.PROT_WRITE, unix.MAP_SHARED)
 		check(t, err, file.Close())
 		mapping[0] = 1
 		p.cut()
@@ -163,7 +166,7 @@ func TestMappingEndsDuringRename(t *testing.T) {
 // TestRepeatedWake: a large key is compared as a whole once a day. Rot at its beginning is found at once.
 func TestRepeatedWake(t *testing.T) {
 	p := newPair(t)
-	p.write("large", "first"+string(make([]byte, rewakeSize+1<<20))+"sound")
+	p.write("large", "first"+string(make([]byte, place.RewakeSize+1<<20))+"sound")
 	p.cut()
 	check(t, p.audit())
 	f := func(text string, meanwhile func()) {
@@ -171,7 +174,7 @@ func TestRepeatedWake(t *testing.T) {
 		p.sleep()
 		p.wake()
 		p.sleep()
-		wantReads(t, "a repeated wake", rewakeSize+2*readSize, p.wake)
+		wantReads(t, "a repeated wake", place.RewakeSize+2*disk.ReadSize, p.wake)
 		p.sleep()
 		p.rot("large", text, "round")
 		meanwhile()
@@ -179,8 +182,7 @@ func TestRepeatedWake(t *testing.T) {
 		p.wantKept(api.FileDamaged, "round", "large")
 	}
 	f("first", func() {})
-	f("sound", func() { p.here.compared.Store(string(key), time.Now().Add(-wholeEvery)) })
-	f("sound", func() { check(t, p.here.Clean(1, key, Leftovers{})) }) // as after a crash of the program
+	f("sound", func() { check(t, p.here.Clean(1, key, place.Leftovers{})) }) // as after a crash of the program
 }
 
 // TestOnePassForWriteInPlace: neither the cut's last pass nor the next cut reads the file again, and no later write is missed.
@@ -192,14 +194,14 @@ func TestOnePassForWriteInPlace(t *testing.T) {
 	check(t, err)
 	p.awaitRest("table")
 	for at := range int64(3) {
-		_, err := file.WriteAt([]byte("row"), at*pageSize)
+		_, err := file.WriteAt([]byte("row"), at*dirstore.PageSize)
 		check(t, err)
-		wantReads(t, "two cuts", restEarlySizeMin+2*readSize, func() {
+		wantReads(t, "two cuts", restEarlySizeMin+2*disk.ReadSize, func() {
 			p.cut()
 			p.cut()
 		})
 	}
-	_, mapping := mapFile(t, p.at("table"), pageSize)
+	_, mapping := mapFile(t, p.at("table"), dirstore.PageSize)
 	for range 3 {
 		mapping[0]++
 		if p.cut() == 0 {

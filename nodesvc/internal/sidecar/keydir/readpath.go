@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"path"
 	"strings"
 	"time"
 
 	"github.com/stead-io/stead/internal/dirtar"
-	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -20,9 +21,9 @@ const patience = time.Second
 
 // readPath adds to the cut what is at a path.
 func (s *survey) readPath(name string, found sighting) error {
-	base, suffix := splitBeside(name)
+	base, suffix := dirstore.SplitBeside(name)
 	isBeside := suffix != "" && s.databaseAt(base) != nil && found.info != nil && found.info.Mode().IsRegular()
-	v := &version{entry: entry{path: name}}
+	v := &version{Entry: dirstore.Entry{Path: name}}
 	switch {
 	case name == ".":
 		return nil
@@ -30,24 +31,26 @@ func (s *survey) readPath(name string, found sighting) error {
 		s.wait(name, found.mark)
 		return nil
 	case found.info == nil || isBeside || found.info.Mode()&(fs.ModeSocket|fs.ModeNamedPipe) != 0:
-	case len(name) > PathMax:
-		return &Refusal{name, fmt.Errorf("its path has more than %d bytes", PathMax), remedyExclude}
+	case len(name) > dirstore.PathMax:
+		return &site.Refusal{Path: name, Reason: fmt.Errorf("its path has more than %d bytes", dirstore.PathMax), Remedy: remedyExclude}
 	case found.info.Mode().IsRegular():
 		return s.readFile(name, found)
 	case found.info.IsDir() && found.info.Mode()&0o500 != 0o500:
-		return &Refusal{name, errors.New("it is a directory that its owner cannot read or enter"), remedyExclude}
+		return &site.Refusal{Path: name, Reason: errors.New("it is a directory that its owner cannot read or enter"), Remedy: remedyExclude}
 	case found.info.IsDir():
-		v.kind, v.mode, v.modified = kindDirectory, dirtar.KeptMode(found.info.Mode()), found.info.ModTime().UnixNano()
+		v.Kind = dirstore.KindDirectory
+		v.Mode = dirtar.KeptMode(found.info.Mode())
+		v.Modified = found.info.ModTime().UnixNano()
 	case found.info.Mode()&fs.ModeSymlink != 0:
 		var err error
-		if v.target, err = s.readLink(name); err != nil {
+		if v.Target, err = s.readLink(name); err != nil {
 			return err
 		}
-		v.kind = kindLink
+		v.Kind = dirstore.KindLink
 	default:
-		return &Refusal{name, errors.New("it is a device"), remedyExclude}
+		return &site.Refusal{Path: name, Reason: errors.New("it is a device"), Remedy: remedyExclude}
 	}
-	if v.kind != kindDirectory {
+	if v.Kind != dirstore.KindDirectory {
 		s.host.watches.Remove(s.watches[name])
 		delete(s.watches, name)
 	}
@@ -57,7 +60,7 @@ func (s *survey) readPath(name string, found sighting) error {
 	}
 	delete(s.writers, name)
 	s.notes.change(name, func(n *fileNote) {
-		n.restsAt = stamp{}
+		n.restsAt = disk.Stamp{}
 		n.isOpaque = false
 	})
 	s.release(name)
@@ -67,10 +70,12 @@ func (s *survey) readPath(name string, found sighting) error {
 
 // set replaces what the cut has at a path. The pass counts as one that has found a change also if the path has only had events of one:
 // it may have changed and changed back.
-func (c *cut) set(v *version, before entry, m mark) {
-	c.isChanged = c.isChanged || m&markChanged != 0 || v.entry != before && (v.kind != kindNone || before.kind != kindNone)
-	c.next[v.path] = v
-	c.taken[v.path] |= markPolled
+func (c *cut) set(v *version, before dirstore.Entry, m mark) {
+	exists := v.Kind != dirstore.KindNone || before.Kind != dirstore.KindNone
+	differs := exists && v.Entry != before
+	c.isChanged = c.isChanged || m&markChanged != 0 || differs
+	c.next[v.Path] = v
+	c.taken[v.Path] |= markPolled
 }
 
 // readLink returns the target of a symbolic link as it is stored.
@@ -79,48 +84,34 @@ func (c *cut) readLink(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if len(target) > PathMax {
-		return "", &Refusal{name, fmt.Errorf("its target has more than %d bytes", PathMax), remedyExclude}
+	if len(target) > dirstore.PathMax {
+		return "", &site.Refusal{Path: name, Reason: fmt.Errorf("its target has more than %d bytes", dirstore.PathMax), Remedy: remedyExclude}
 	}
-	return c.host.storedTarget(c.path, target), nil
+	return c.host.StoredTarget(c.path, target), nil
 }
 
 // checkLinks returns a Refusal if the cut has a symbolic link lead to outside. One link can change where all others lead.
 func (c *cut) checkLinks() error {
 	hasChanged := false
 	for name, v := range c.next {
-		hasChanged = hasChanged || v.target != c.index.entries[name].target
+		hasChanged = hasChanged || v.Target != c.index.Entries[name].Target
 	}
 	if !hasChanged {
 		return nil
 	}
-	before, now := func(name string) entry { return c.index.entries[name].entry }, c.entryAt
+	before := func(name string) dirstore.Entry { return c.index.Entries[name].Entry }
+	now := c.entryAt
 	for name := range c.eachPath {
 		if err := c.checkWanted(); err != nil {
 			return err
-		} else if target := now(name).target; target != "" && leadsOutside(c.path, name, now) && !leadsOutside(c.path, name, before) {
-			target = strings.Replace(target, rootMark, cmp.Or(c.host.config.Alias, c.path), 1)
-			return &Refusal{name, fmt.Errorf("it is a symbolic link to %s, outside of the key's directory", target), remedyExclude}
+		}
+		target := now(name).Target
+		if target != "" && dirstore.LeadsOutside(c.path, name, now) && !dirstore.LeadsOutside(c.path, name, before) {
+			target = strings.Replace(target, dirstore.RootMark, cmp.Or(c.host.Config.Alias, c.path), 1)
+			return &site.Refusal{Path: name, Reason: fmt.Errorf("it is a symbolic link to %s, outside of the key's directory", target), Remedy: remedyExclude}
 		}
 	}
 	return nil
-}
-
-// leadsOutside is safedir.LeadsOutside for entries.
-func leadsOutside(dir, name string, entryAt func(string) entry) bool {
-	return safedir.LeadsOutside(dir, name, func(name string) string { return strings.Replace(entryAt(name).target, rootMark, dir, 1) })
-}
-
-func isBelow(name, dir string) bool { return strings.HasPrefix(name+"/", dir+"/") }
-
-// storedTarget returns the target of a link with rootMark in place of the path of its key's directory.
-func (h *Host) storedTarget(dir, target string) string {
-	for _, root := range [...]string{dir, h.config.Alias} {
-		if root != "" && isBelow(target, root) {
-			return rootMark + target[len(root):]
-		}
-	}
-	return target
 }
 
 func (s *survey) readFile(name string, found sighting) error {
@@ -140,12 +131,12 @@ func (s *survey) readFile(name string, found sighting) error {
 
 // hasLinkOutside reports whether a file has a name by which writes have no events. The program gets a moment to remove that name.
 func (s *survey) hasLinkOutside(name string, found sighting) (bool, error) {
-	now := stampOf(found.info)
+	now := disk.StampOf(found.info)
 	switch {
-	case s.Program == nil || namesOf(found.info) <= s.inodes[now.inode]:
+	case s.Program == nil || disk.NamesOf(found.info) <= s.inodes[now.Inode]:
 		return false, nil
-	case time.Since(time.Unix(0, now.changed)).Abs() > patience:
-		return true, &Refusal{name, errors.New("it has a hard link outside of the key's directory"), "copy files instead of linking them"}
+	case time.Since(time.Unix(0, now.Changed)).Abs() > patience:
+		return true, &site.Refusal{Path: name, Reason: errors.New("it has a hard link outside of the key's directory"), Remedy: "copy files instead of linking them"}
 	}
 	s.wait(name, found.mark)
 	return true, nil
@@ -159,40 +150,45 @@ func (c *cut) wait(name string, m mark) {
 
 // release frees the id that a path has in the cut.
 func (c *cut) release(name string) {
-	if v := c.next[name]; v != nil && v.id != keystate.Index && c.claims[v.id] == name {
-		delete(c.claims, v.id)
-		c.commit.Unset(v.id)
+	if v := c.next[name]; v != nil && v.ID != keystate.Index && c.claims[v.ID] == name {
+		delete(c.claims, v.ID)
+		c.commit.Unset(v.ID)
 	}
 }
 
 // claim returns a new version of a file, with an id, and the stored entry that has this id, if there is one.
-func (s *survey) claim(name string, info fs.FileInfo) (v *version, base entry) {
-	inode := stampOf(info).inode
-	v = &version{entry: entry{path: name, mode: info.Mode().Perm(), modified: info.ModTime().UnixNano()}}
+func (s *survey) claim(name string, info fs.FileInfo) (v *version, base dirstore.Entry) {
+	inode := disk.StampOf(info).Inode
+	v = &version{Entry: dirstore.Entry{Path: name, Mode: info.Mode().Perm(), Modified: info.ModTime().UnixNano()}}
 	earlier := s.next[name]
-	isClaimed := earlier != nil && earlier.stamp.inode == inode && s.claims[earlier.id] == name
+	isClaimed := earlier != nil && earlier.stamp.Inode == inode && s.claims[earlier.ID] == name
 	if isClaimed && !s.isUnlinked(earlier.basePath) {
-		v.id, base = earlier.id, s.index.entries[earlier.basePath].entry
+		v.ID = earlier.ID
+		base = s.index.Entries[earlier.basePath].Entry
 	} else {
 		s.release(name)
-		if base = s.baseOf(name, inode); base.kind == kindNone {
+		base = s.baseOf(name, inode)
+		if base.Kind == dirstore.KindNone {
 			s.lastID++
-			v.id = s.lastID
+			v.ID = s.lastID
 		} else {
-			v.id = base.id
+			v.ID = base.ID
 		}
 	}
-	v.tag, v.basePath, v.links = base.tag, base.path, s.links[inode]
-	s.claims[v.id] = name
+	v.Tag = base.Tag
+	v.basePath = base.Path
+	v.Links = s.links[inode]
+	s.claims[v.ID] = name
 	s.taken[name] |= markPolled
-	s.next[name] = &version{entry: entry{path: name, id: v.id}, basePath: base.path, stamp: stamp{inode: inode}} // until it is read
+	s.next[name] = &version{Entry: dirstore.Entry{Path: name, ID: v.ID}, basePath: base.Path, stamp: disk.Stamp{Inode: inode}} // until it is read
 	return v, base
 }
 
 // baseOf returns the stored entry whose pages a file gets, or none. A file keeps its pages when it is renamed, and otherwise gets those
 // of the file that it replaces, unless that one was renamed or deleted.
-func (s *survey) baseOf(name string, inode uint64) entry {
-	own, candidates := s.stamps.files[name].inode, []string{name}
+func (s *survey) baseOf(name string, inode uint64) dirstore.Entry {
+	own := s.stamps.Files[name].Inode
+	candidates := []string{name}
 	switch {
 	case own == inode:
 	case s.inodes[own] > 0:
@@ -201,37 +197,19 @@ func (s *survey) baseOf(name string, inode uint64) entry {
 		candidates = []string{s.former[inode], name}
 	}
 	for _, candidate := range candidates {
-		stored := s.index.entries[candidate].entry
-		if _, isClaimed := s.claims[stored.id]; stored.kind.hasContent() && !isClaimed && !s.isUnlinked(candidate) {
+		stored := s.index.Entries[candidate].Entry
+		if _, isClaimed := s.claims[stored.ID]; stored.Kind.HasContent() && !isClaimed && !s.isUnlinked(candidate) {
 			return stored
 		}
 	}
-	return entry{}
+	return dirstore.Entry{}
 }
 
 // setContent has the commit change the pages of a version, and gives it a new tag if they differ from those of base.
-func (c *cut) setContent(v *version, base entry, changes keystate.Changes) error {
-	differs, err := c.commit.Set(v.id, changes)
-	if differs || v.size != base.size || v.kind != base.kind {
-		v.tag = rand.Uint64()
+func (c *cut) setContent(v *version, base dirstore.Entry, changes keystate.Changes) error {
+	differs, err := c.commit.Set(v.ID, changes)
+	if differs || v.Size != base.Size || v.Kind != base.Kind {
+		v.Tag = rand.Uint64()
 	}
 	return err
-}
-
-// noteParents adds the times of the directories whose entries the cut changes. These times have no events.
-func (c *cut) noteParents() {
-	parents := make(map[string]bool)
-	for name, v := range c.next {
-		if v.stamp.inode != c.stamps.files[name].inode || v.kind != c.index.entries[name].kind {
-			parents[path.Dir(name)] = true
-		}
-	}
-	for name := range parents {
-		if e := c.entryAt(name); e.kind == kindDirectory {
-			if info, err := c.root.Lstat(name); err == nil {
-				e.modified = info.ModTime().UnixNano()
-				c.next[name] = &version{entry: e}
-			}
-		}
-	}
 }

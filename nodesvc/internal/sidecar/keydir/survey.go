@@ -12,6 +12,9 @@ import (
 	"syscall"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // sighting is what a pass has found at a path, before it reads any content.
@@ -43,8 +46,9 @@ func (c *cut) read(marks map[string]mark) error {
 		c.recall = nil
 	}
 	if marks["."]&markNamed != 0 { // all will be listed
-		s.seen, s.inodes = make(map[string]sighting, len(c.index.entries)+1), make(map[uint64]int, len(c.index.entries))
-		if seen := s.seen; c.Program == nil && !c.host.isShared() {
+		s.seen = make(map[string]sighting, len(c.index.Entries)+1)
+		s.inodes = make(map[uint64]int, len(c.index.Entries))
+		if seen := s.seen; c.Program == nil && !c.host.IsShared() {
 			c.recall = func(name string) fs.FileInfo { return seen[name].info }
 		}
 	}
@@ -57,12 +61,12 @@ func (c *cut) read(marks map[string]mark) error {
 		return err
 	}
 	for name, found := range s.seen {
-		inode := c.stamps.files[name].inode
-		hasLeft := found.info == nil || stampOf(found.info).inode != inode
+		inode := c.stamps.Files[name].Inode
+		hasLeft := found.info == nil || disk.StampOf(found.info).Inode != inode
 		if inode != 0 && hasLeft {
 			s.former[inode] = name
 		}
-		if hasLeft && marks["."]&markLost != 0 && !c.host.isShared() && c.Program != nil { // no event tells a deletion from a rename
+		if hasLeft && marks["."]&markLost != 0 && !c.host.IsShared() && c.Program != nil { // no event tells a deletion from a rename
 			c.taken[name] |= markUnlinked
 		}
 	}
@@ -89,7 +93,7 @@ func parentsFirst(marks map[string]mark) []string {
 
 // retried returns the error of reading a path, unless the next pass is to try again.
 func (s *survey) retried(name string, m mark, err error) error {
-	var refusal *Refusal
+	var refusal *site.Refusal
 	switch {
 	case s.checkWanted() != nil || err == nil:
 		return s.failed
@@ -105,7 +109,7 @@ func (s *survey) retried(name string, m mark, err error) error {
 	case errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE):
 		return fmt.Errorf("%w: cannot read %s: %w", ErrRestless, name, err)
 	default:
-		return &Refusal{name, err, remedyExclude}
+		return &site.Refusal{Path: name, Reason: err, Remedy: remedyExclude}
 	}
 	s.addMark(name, m|markPolled)
 	s.isChanged = true
@@ -113,18 +117,18 @@ func (s *survey) retried(name string, m mark, err error) error {
 }
 
 // kindAt returns what the cut has at a path so far.
-func (c *cut) kindAt(name string) kind {
+func (c *cut) kindAt(name string) dirstore.Kind {
 	if name == "." {
-		return kindDirectory
+		return dirstore.KindDirectory
 	}
-	return c.entryAt(name).kind
+	return c.entryAt(name).Kind
 }
 
-func (c *cut) entryAt(name string) entry {
+func (c *cut) entryAt(name string) dirstore.Entry {
 	if v := c.next[name]; v != nil {
-		return v.entry
+		return v.Entry
 	}
-	return c.index.entries[name].entry
+	return c.index.Entries[name].Entry
 }
 
 // isDirectory is false below a directory that has gone, although a symbolic link in its place may lead to the same names.
@@ -132,7 +136,10 @@ func (s *survey) isDirectory(name string) bool {
 	if found, isSeen := s.seen[name]; isSeen {
 		return found.info != nil && found.info.IsDir()
 	}
-	return name == "." || s.kindAt(name) == kindDirectory && s.isDirectory(path.Dir(name))
+	if name == "." {
+		return true
+	}
+	return s.kindAt(name) == dirstore.KindDirectory && s.isDirectory(path.Dir(name))
 }
 
 func (s *survey) see(name string, m mark) error { return s.seeAs(name, m, nil) }
@@ -140,13 +147,15 @@ func (s *survey) see(name string, m mark) error { return s.seeAs(name, m, nil) }
 // seeAs is see for a path that a listing has just described, unless info is nil.
 func (s *survey) seeAs(name string, m mark, info fs.FileInfo) error {
 	found, isSeen := s.seen[name]
-	if found.mark |= m; isSeen || s.host.config.Exclude.have(name) {
+	found.mark |= m
+	if isSeen || s.host.Config.Exclude.Have(name) {
 		if isSeen {
 			s.seen[name] = found
 		}
 		return nil
 	}
-	if found.info = info; info == nil && (name == "." || s.isDirectory(path.Dir(name))) {
+	found.info = info
+	if info == nil && (name == "." || s.isDirectory(path.Dir(name))) {
 		info, err := s.root.Lstat(name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
 			return s.retried(name, m, err)
@@ -157,15 +166,16 @@ func (s *survey) seeAs(name string, m mark, info fs.FileInfo) error {
 		return err
 	}
 	s.seen[name] = found
-	isDirectory, wasDirectory := s.isDirectory(name), s.kindAt(name) == kindDirectory
-	if isDirectory && len(name) <= PathMax && (m&(markNamed|markLost) != 0 || s.watches[name] == nil) {
+	isDirectory := s.isDirectory(name)
+	wasDirectory := s.kindAt(name) == dirstore.KindDirectory
+	if isDirectory && len(name) <= dirstore.PathMax && (m&(markNamed|markLost) != 0 || s.watches[name] == nil) {
 		return s.list(name, m, wasDirectory)
 	}
 	if !isDirectory && wasDirectory {
 		s.listed[name] = true
 	}
 	if found.info != nil && found.info.Mode().IsRegular() {
-		s.inodes[stampOf(found.info).inode]++
+		s.inodes[disk.StampOf(found.info).Inode]++
 	}
 	return nil
 }
@@ -185,7 +195,8 @@ func (s *survey) list(name string, m mark, wasDirectory bool) error {
 		s.listed[name] = true
 	}
 	for _, info := range entries {
-		child, inherited := path.Join(name, info.Name()), m&markLost
+		child := path.Join(name, info.Name())
+		inherited := m & markLost
 		if info.IsDir() {
 			inherited |= markNamed
 		} else if s.Program != nil {
@@ -194,7 +205,7 @@ func (s *survey) list(name string, m mark, wasDirectory bool) error {
 		if err := s.seeAs(child, inherited, info); err != nil {
 			return err
 		}
-		if base, suffix := splitBeside(child); suffix != "" && s.seen[base].info != nil {
+		if base, suffix := dirstore.SplitBeside(child); suffix != "" && s.seen[base].info != nil {
 			s.seen[base] = sighting{s.seen[base].info, s.seen[base].mark | markJournaled}
 		}
 	}
@@ -203,13 +214,13 @@ func (s *survey) list(name string, m mark, wasDirectory bool) error {
 
 // eachPath yields the paths that the cut has so far, and some that it has not.
 func (c *cut) eachPath(yield func(string) bool) {
-	for name := range c.index.entries {
+	for name := range c.index.Entries {
 		if !yield(name) {
 			return
 		}
 	}
 	for name := range c.next {
-		if _, isStored := c.index.entries[name]; !isStored && !yield(name) {
+		if _, isStored := c.index.Entries[name]; !isStored && !yield(name) {
 			return
 		}
 	}
@@ -222,7 +233,7 @@ func (s *survey) seeVanished() error {
 	}
 	paths := maps.Keys(s.next)
 	for dir := range s.listed {
-		if s.index.inside[dir] > 0 {
+		if s.index.Inside[dir] > 0 {
 			paths = s.eachPath
 		}
 	}
@@ -230,8 +241,10 @@ func (s *survey) seeVanished() error {
 	for name := range paths {
 		_, isSeen := s.seen[name]
 		for dir := name; !isSeen && dir != "."; {
-			if dir = path.Dir(dir); s.listed[dir] {
-				missing, isSeen = append(missing, name), true
+			dir = path.Dir(dir)
+			if s.listed[dir] {
+				missing = append(missing, name)
+				isSeen = true
 			}
 		}
 	}
@@ -248,20 +261,21 @@ func (s *survey) seeVanished() error {
 
 // seeLinks adds the other names of files that have hard links: an event has only the name by which a file was opened.
 func (s *survey) seeLinks() error {
-	wanted, left := make(map[uint64]mark), make(map[uint64]mark) // left: the file has lost a name, by which it may have been written
+	wanted := make(map[uint64]mark)
+	left := make(map[uint64]mark) // the file has lost a name, by which it may have been written
 	for name, found := range s.seen {
-		if inode := s.stampAt(name).inode; s.entryAt(name).links != 0 && (found.info == nil || stampOf(found.info).inode != inode) {
+		if inode := s.stampAt(name).Inode; s.entryAt(name).Links != 0 && (found.info == nil || disk.StampOf(found.info).Inode != inode) {
 			left[inode] |= found.mark | markPolled
 		}
-		if found.info != nil && found.info.Mode().IsRegular() && namesOf(found.info) > 1 {
-			wanted[stampOf(found.info).inode] |= found.mark
+		if found.info != nil && found.info.Mode().IsRegular() && disk.NamesOf(found.info) > 1 {
+			wanted[disk.StampOf(found.info).Inode] |= found.mark
 		}
 	}
 	if len(wanted)+len(left) == 0 {
 		return nil
 	}
 	for _, name := range slices.Collect(s.eachPath) {
-		inode := s.stampAt(name).inode
+		inode := s.stampAt(name).Inode
 		m, isWanted := wanted[inode]
 		if !isWanted && left[inode] == 0 {
 			continue
@@ -269,8 +283,10 @@ func (s *survey) seeLinks() error {
 		if err := s.see(name, (m|left[inode])&^markNamed); err != nil {
 			return err
 		}
-		if info := s.seen[name].info; isWanted || info != nil && stampOf(info).inode == inode && namesOf(info) > 1 {
-			s.links[inode] = max(s.links[inode], s.entryAt(name).links)
+		info := s.seen[name].info
+		isStillLinked := info != nil && disk.StampOf(info).Inode == inode && disk.NamesOf(info) > 1
+		if isWanted || isStillLinked {
+			s.links[inode] = max(s.links[inode], s.entryAt(name).Links)
 		}
 	}
 	for inode := range wanted {
@@ -279,9 +295,9 @@ func (s *survey) seeLinks() error {
 	return nil
 }
 
-func (c *cut) stampAt(name string) stamp {
+func (c *cut) stampAt(name string) disk.Stamp {
 	if v := c.next[name]; v != nil {
 		return v.stamp
 	}
-	return c.stamps.files[name].stamp
+	return c.stamps.Files[name].Stamp
 }

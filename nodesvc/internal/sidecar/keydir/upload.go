@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 )
 
 // A file may also lag in a cut that has other changes, or that answers another write, if nothing but its upload can have overwritten it:
@@ -48,7 +49,9 @@ func (d *Directory) AddWrites(uploads, others int) {
 		d.host.watches.Drain()
 		d.mu.Lock()
 	}
-	if d.flow.uploads, d.flow.writes = d.flow.uploads+uploads, d.flow.writes+others; d.flow.uploads == 0 {
+	d.flow.uploads += uploads
+	d.flow.writes += others
+	if d.flow.uploads == 0 {
 		d.flow.samples = nil
 	}
 }
@@ -58,8 +61,11 @@ func (d *Directory) Feed(part []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f := &d.flow
-	if f.fedAt, f.unsampled = time.Now(), f.unsampled+len(part); f.unsampled >= sampleStep && len(part) >= sampleSize {
-		f.unsampled, f.samples = 0, append(f.samples[max(0, len(f.samples)+1-samplesMax):], bytes.Clone(part[:sampleSize]))
+	f.fedAt = time.Now()
+	f.unsampled += len(part)
+	if f.unsampled >= sampleStep && len(part) >= sampleSize {
+		f.unsampled = 0
+		f.samples = append(f.samples[max(0, len(f.samples)+1-samplesMax):], bytes.Clone(part[:sampleSize]))
 	}
 }
 
@@ -67,7 +73,7 @@ func (d *Directory) Feed(part []byte) {
 func (c *cut) noteGrowing() {
 	var growing []string
 	for name, w := range c.writers {
-		if w.habit == appends && !c.WritingSince.IsZero() && w.begunAt.After(c.WritingSince) && c.index.entries[name].size >= lagSizeMin {
+		if w.habit == appends && !c.WritingSince.IsZero() && w.begunAt.After(c.WritingSince) && c.index.Entries[name].Size >= lagSizeMin {
 			growing = append(growing, name)
 		}
 	}
@@ -102,7 +108,7 @@ func (d *Directory) GrownSize() (size int64) {
 
 // isUpload reports whether only its upload can have overwritten a file that may lag.
 func (c *cut) isUpload(file *os.File, v *version, w *writer) bool {
-	if c.Program == nil || w.isShared || v.links != 0 || w.accessed == 0 || w.accessed != v.accessed {
+	if c.Program == nil || w.isShared || v.Links != 0 || w.accessed == 0 || w.accessed != v.accessed {
 		return false
 	}
 	c.mu.Lock()
@@ -110,8 +116,9 @@ func (c *cut) isUpload(file *os.File, v *version, w *writer) bool {
 	c.mu.Unlock()
 	if !w.hasBody && len(samples) > 0 {
 		end := make([]byte, lagSizeMin)
-		w.hasBody = readAt(file, end, v.size-lagSizeMin) == nil && slices.ContainsFunc(samples, func(sample []byte) bool { return bytes.Contains(end, sample) }) &&
-			!c.Program.MayMap(v.stamp.inode, v.path) // a later mapping changes its time of access
+		isInEnd := func(sample []byte) bool { return bytes.Contains(end, sample) }
+		w.hasBody = disk.ReadAt(file, end, v.Size-lagSizeMin) == nil && slices.ContainsFunc(samples, isInEnd) &&
+			!c.Program.MayMap(v.stamp.Inode, v.Path) // a later mapping changes its time of access
 	}
 	return w.hasBody && len(samples) > 0
 }

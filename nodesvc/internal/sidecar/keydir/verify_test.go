@@ -16,6 +16,10 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/verdict"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
@@ -25,7 +29,7 @@ import (
 func (p *pair) awaitAge(name string) {
 	info, err := os.Stat(p.at(name))
 	check(p.t, err)
-	wait.For(p.t, name+" to age", func() bool { return time.Since(time.Unix(0, stampOf(info).changed)) > 2*restAfter })
+	wait.For(p.t, name+" to age", func() bool { return time.Since(time.Unix(0, disk.StampOf(info).Changed)) > 2*restAfter })
 }
 
 func (p *pair) read(name string) string {
@@ -45,10 +49,10 @@ func (p *pair) rot(name, text, by string) {
 	check(p.t, err, os.WriteFile(unwatched, bytes.Replace(content, []byte(text), []byte(by), 1), 0))
 	check(p.t, os.Chtimes(unwatched, before.ModTime(), before.ModTime()), os.Remove(unwatched))
 	after, err := os.Stat(p.at(name))
-	known := p.stamps.files[name]
-	known.stamp = stampFor(safedir.Trusted, entry{path: p.at(name), kind: p.index.entries[name].kind}, after)
-	p.stamps.files[name] = known
-	check(p.t, err, p.stamps.save())
+	known := p.stamps.Files[name]
+	known.Stamp = disk.StampFor(safedir.Trusted, dirstore.Entry{Path: p.at(name), Kind: p.index.Entries[name].Kind}, after)
+	p.stamps.Files[name] = known
+	check(p.t, err, p.stamps.Save())
 }
 
 // wantKept wants one warning of a kind for each of some files, whose copy has a text.
@@ -70,10 +74,10 @@ func (p *pair) wantKept(kind api.FileWarningKind, text string, names ...string) 
 // wantStoreWins wants a Refusal, and then does what its caller would.
 func (p *pair) wantStoreWins(err error) {
 	p.t.Helper()
-	if !errors.As(err, new(*Refusal)) && !errors.As(err, new(*audit.Difference)) {
+	if !errors.As(err, new(*site.Refusal)) && !errors.As(err, new(*audit.Difference)) {
 		p.t.Fatalf("the store has not won: %v", err)
 	}
-	leftovers := Leftovers{Discard: errors.As(err, new(*Refusal)) && p.Unanswered() == ""}
+	leftovers := place.Leftovers{Discard: errors.As(err, new(*site.Refusal)) && p.Unanswered() == ""}
 	p.Close()
 	check(p.t, p.here.Clean(1, key, leftovers))
 	p.wake()
@@ -108,7 +112,7 @@ func TestWakeVerifies(t *testing.T) {
 				p.awaitAge(name)
 				p.sleep()
 				p.rot(name, "sound", "round")
-				if _, err := p.here.Resume(1, key); how == "shared" && !errors.Is(err, ErrOutdated) {
+				if _, err := p.here.Resume(1, key); how == "shared" && !errors.Is(err, site.ErrOutdated) {
 					t.Fatalf("the service goes on with the file: %v", err)
 				}
 				if p.wake(); !strings.Contains(p.read(name), "sound") || len(p.warnings) != 1 {
@@ -154,7 +158,7 @@ func TestOldFileIsVerifiedAtItsUse(t *testing.T) {
 	p := newPair(t)
 	p.write("a", "")
 	p.write("large", noise(1<<20)+"sound")
-	check(t, os.Truncate(p.at("a"), eagerMax), os.Chtimes(p.at("large"), time.Time{}, time.Now().Add(-2*oldAfter)))
+	check(t, os.Truncate(p.at("a"), place.EagerMax), os.Chtimes(p.at("large"), time.Time{}, time.Now().Add(-2*place.OldAfter)))
 	p.cut()
 	check(t, p.audit())
 	p.sleep()
@@ -209,7 +213,7 @@ func TestDatabaseWithoutJournal(t *testing.T) {
 	_, err := db.Exec("DELETE FROM t WHERE rowid > 5; VACUUM; DELETE FROM t WHERE rowid > 2")
 	check(t, err)
 	p.wantReplicated()
-	check(t, os.Truncate(p.at("a.db"), 2*pageSize))
+	check(t, os.Truncate(p.at("a.db"), 2*dirstore.PageSize))
 	err = p.tryCut()
 	check(t, db.Close())
 	if p.wantStoreWins(err); countRows(t, p.at("a.db")) != 2 {
@@ -272,7 +276,7 @@ func TestLockedDatabaseWithoutJournal(t *testing.T) {
 	for range 3 {
 		_, err := db.Exec(insertRow)
 		check(t, err)
-		if p.cut(); p.index.entries["a.db"].kind != kindPlain {
+		if p.cut(); p.index.Entries["a.db"].Kind != dirstore.KindPlain {
 			t.Fatal("it counts as a database")
 		}
 	}

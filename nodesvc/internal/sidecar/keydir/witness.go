@@ -36,14 +36,14 @@ func (c *cut) isDeleting() bool {
 	}
 	var names []string
 	for name, v := range c.next {
-		old := c.index.entries[name].entry
-		if !old.kind.hasContent() || c.notes[name].isOfJob {
+		old := c.index.Entries[name].Entry
+		if !old.Kind.HasContent() || c.notes[name].isOfJob {
 			continue
 		}
-		holder, isClaimed := c.claims[old.id]
+		holder, isClaimed := c.claims[old.ID]
 		isRenamed := isClaimed && holder != name && !c.next[holder].isOverwritten // otherwise a new file may only have got its inode
-		isMadeAgain := v.tag != old.tag && c.traceOf(name).Removal != verdict.InRequest
-		if !isRenamed && (isMadeAgain || !v.kind.hasContent()) {
+		isMadeAgain := v.Tag != old.Tag && c.traceOf(name).Removal != verdict.InRequest
+		if !isRenamed && (isMadeAgain || !v.Kind.HasContent()) {
 			names = append(names, name)
 		}
 	}
@@ -56,7 +56,7 @@ func (c *cut) noteJobs() {
 		return
 	}
 	for name := range c.next {
-		_, existed := c.stamps.files[name]
+		_, existed := c.stamps.Files[name]
 		trace := c.traceOf(name)
 		if trace.IsReused {
 			c.notes.change(name, func(n *fileNote) { n.isOfJob = false })

@@ -3,6 +3,9 @@ package keydir
 import (
 	"os"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 )
 
 // A file that is open for writing may be mapped, and change without an event. So each pass reads all of it, with two exceptions.
@@ -48,7 +51,7 @@ const (
 )
 
 // rests reports whether the cut has the content of a file that has a stamp.
-func (c *cut) rests(name string, now stamp, m mark) bool {
+func (c *cut) rests(name string, now disk.Stamp, m mark) bool {
 	at := c.notes[name].restsAt
 	if v := c.next[name]; v != nil {
 		at = v.restsAt
@@ -58,7 +61,7 @@ func (c *cut) rests(name string, now stamp, m mark) bool {
 
 // followResting has passes look at a file that rests for as long as it is open.
 func (c *cut) followResting(name string, file *os.File) error {
-	isOpen, err := hasWriter(file)
+	isOpen, err := disk.HasWriter(file)
 	if !isOpen {
 		delete(c.writers, name)
 	} else if c.writers[name] == nil {
@@ -69,32 +72,33 @@ func (c *cut) followResting(name string, file *os.File) error {
 
 // prepareRest sets the stamp at which a file rests once it is read, unless the file was just written and closed.
 func (c *cut) prepareRest(file *os.File, v *version, m mark) {
-	w := c.writers[v.path]
+	w := c.writers[v.Path]
 	mayReturn := w != nil || c.IsFirst || m&markChanged == 0
-	if c.Program == nil || !mayReturn || v.size < restSizeMin || !c.host.stampsMappings() {
+	if c.Program == nil || !mayReturn || v.Size < restSizeMin || !c.host.stampsMappings() {
 		return
 	}
-	if time.Since(time.Unix(0, v.stamp.changed)) <= restAfter {
-		isWorthTheWait := w != nil && w.isLasting && v.size >= restEarlySizeMin
-		if !isWorthTheWait || !outwaitStamp(file, v.stamp) {
+	if time.Since(time.Unix(0, v.stamp.Changed)) <= restAfter {
+		isWorthTheWait := w != nil && w.isLasting && v.Size >= restEarlySizeMin
+		if !isWorthTheWait || !disk.OutwaitStamp(file, v.stamp) {
 			return
 		}
 		// A write to a mapping may have set the stamp, and reach its page only after the sync. No event would follow.
-		v.restsBriefly = c.Program.MayWriteMapped(v.stamp.inode, v.path)
+		v.restsBriefly = c.Program.MayWriteMapped(v.stamp.Inode, v.Path)
 	}
-	if syncData(file) == nil {
+	if disk.SyncData(file) == nil {
 		v.restsAt = v.stamp
 	}
 }
 
-func (c *cut) mayLag(file *os.File, v *version, base entry, m mark) bool {
-	w := c.writers[v.path]
+func (c *cut) mayLag(file *os.File, v *version, base dirstore.Entry, m mark) bool {
+	w := c.writers[v.Path]
 	if w != nil && m&(markShared|markRead) != 0 {
 		w.isShared = true
 	}
 	isUnconfirmed := w != nil && !c.WritingSince.IsZero() && w.begunAt.After(c.WritingSince)
-	isUnseen := isUnconfirmed && (!c.IsAwaited || w.accessed != 0 && w.accessed == v.accessed)
-	if !isUnseen || w.habit != appends || m&(markClosed|markLost) != 0 || base.size < lagSizeMin || !c.continues(v, base) {
+	isUnread := w != nil && w.accessed != 0 && w.accessed == v.accessed
+	isUnseen := isUnconfirmed && (!c.IsAwaited || isUnread)
+	if !isUnseen || w.habit != appends || m&(markClosed|markLost) != 0 || base.Size < lagSizeMin || !c.continues(v, base) {
 		return false
 	}
 	v.isUpload = c.isUpload(file, v, w)
@@ -113,7 +117,8 @@ func (c *cut) catchUp() (isNeeded bool) {
 	for name, v := range c.next {
 		if v.lags && (!v.isUpload || v.isOverwritten) && hasOthers {
 			c.addMark(name, markPolled)
-			c.WritingSince, isNeeded = time.Time{}, true
+			c.WritingSince = time.Time{}
+			isNeeded = true
 		}
 	}
 	return isNeeded
@@ -121,18 +126,22 @@ func (c *cut) catchUp() (isNeeded bool) {
 
 // isHalfWritten reports whether the cut has to wait for a file that it has just compared: the file lacks some of its former bytes, and
 // is still open. If it has no writer now, every write so far has its event.
-func (s *survey) isHalfWritten(changes *plainChanges, base entry, m mark) (bool, error) {
+func (s *survey) isHalfWritten(changes *plainChanges, base dirstore.Entry, m mark) (bool, error) {
 	v := changes.version
-	isOpen, err := hasWriter(changes.file)
+	isOpen, err := disk.HasWriter(changes.File)
 	if err != nil || !isOpen {
-		delete(s.writers, v.path)
+		delete(s.writers, v.Path)
 		return false, err
 	}
-	w := s.writers[v.path]
-	if w == nil || m&markNamed != 0 || m&markClosed != 0 && v.size < base.size { // otherwise a second descriptor may have been closed
+	w := s.writers[v.Path]
+	isOpenedAgain := m&markClosed != 0 && v.Size < base.Size // otherwise a second descriptor may have been closed
+	if w == nil || m&markNamed != 0 || isOpenedAgain {
 		w = &writer{}
-		if s.writers[v.path] = w; changes.skipped == 0 && len(changes.numbers) == len(v.hashes) || v.size < base.size/2 {
-			if w.begunAt = time.Now(); stampsReads(changes.file) {
+		s.writers[v.Path] = w
+		isAllNew := changes.skipped == 0 && len(changes.numbers) == len(v.hashes)
+		if isAllNew || v.Size < base.Size/2 {
+			w.begunAt = time.Now()
+			if disk.StampsReads(changes.File) {
 				w.accessed = v.accessed
 			}
 		}
@@ -140,25 +149,27 @@ func (s *survey) isHalfWritten(changes *plainChanges, base entry, m mark) (bool,
 	if v.isOverwritten && w.since.IsZero() {
 		w.since = time.Now()
 	}
-	if s.IsFirst || v.isOverwritten && w.habit == appends {
+	breaksHabit := v.isOverwritten && w.habit == appends
+	if s.IsFirst || breaksHabit {
 		w.habit = overwrites
 	}
-	w.isLasting = w.isLasting || s.IsFirst || s.Program == nil || v.isOverwritten && time.Since(w.since) > patience
+	isOverdue := v.isOverwritten && time.Since(w.since) > patience
+	w.isLasting = w.isLasting || s.IsFirst || s.Program == nil || isOverdue
 	if v.isOverwritten && !w.isLasting {
-		s.wait(v.path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
+		s.wait(v.Path, m&^markNamed) // otherwise the next pass takes it for a new writer, and waits afresh
 		return true, nil
 	}
-	if int64(len(v.hashes))*pageSize > slowSize && w.habit != unseen && w.isLasting && !v.lags && v.stamp != s.stampAt(v.path) {
+	if int64(len(v.hashes))*dirstore.PageSize > slowSize && w.habit != unseen && w.isLasting && !v.lags && v.stamp != s.stampAt(v.Path) {
 		s.logCost(v)
 	}
 	return false, nil
 }
 
 func (s *survey) logCost(v *version) {
-	if !s.notes[v.path].isSlow {
-		s.notes.change(v.path, func(n *fileNote) { n.isSlow = true })
-		s.host.config.Logger.Info("a large file stays open for writing, so it is read as a whole after each change, while responses wait",
-			"key", string(s.key), "path", s.path+"/"+v.path, "size", v.size,
+	if !s.notes[v.Path].isSlow {
+		s.notes.change(v.Path, func(n *fileNote) { n.isSlow = true })
+		s.host.Config.Logger.Info("a large file stays open for writing, so it is read as a whole after each change, while responses wait",
+			"key", string(s.key), "path", s.path+"/"+v.Path, "size", v.Size,
 			"remedy", "keep the data in SQLite or in smaller files; with --per-key, name a file that only grows in --append-only")
 	}
 }

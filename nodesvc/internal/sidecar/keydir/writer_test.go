@@ -12,6 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 	"github.com/stead-io/stead/tests/wait"
 )
 
@@ -28,7 +30,7 @@ func (p *pair) awaitRest(name string) {
 	if !p.here.stampsMappings() {
 		p.t.Skip("the file system of temporary files does not stamp writes to mappings")
 	}
-	wait.For(p.t, name+" to rest", func() bool { p.cut(); return p.notes[name].restsAt != stamp{} })
+	wait.For(p.t, name+" to rest", func() bool { p.cut(); return p.notes[name].restsAt != disk.Stamp{} })
 }
 
 // TestRestingFile: an open file is not read again until it changes, also if that is by a page that was written through its mapping before.
@@ -60,7 +62,7 @@ func TestAuditOfRestingFile(t *testing.T) {
 	info, statErr := file.Stat()
 	check(t, err, statErr)
 	p.takeMarks()
-	p.notes["data"] = fileNote{restsAt: stampOf(info)}
+	p.notes["data"] = fileNote{restsAt: disk.StampOf(info)}
 	p.writers["data"].isLasting = true
 	if check(t, p.audit()); len(p.warnings) != 1 || p.warnings[0].Kind != api.FileHealed {
 		t.Fatalf("%+v", p.warnings)
@@ -107,7 +109,7 @@ func TestLaggingFile(t *testing.T) {
 	probe, err := os.Open(t.TempDir())
 	check(t, err)
 	defer probe.Close()
-	f("for a GET that has not read it", true, !stampsReads(probe), age)
+	f("for a GET that has not read it", true, !disk.StampsReads(probe), age)
 	f("for a GET that has read it", true, true, func(p *pair) { age(p); read(p) })
 	f("for a GET, on a disk with noatime", true, true, func(p *pair) { p.writers["upload"].accessed = 0 })
 	f("in the background, after a read", true, false, read)
@@ -118,7 +120,7 @@ func TestLaggingFile(t *testing.T) {
 // TestSecondDescriptor: its close does not make cuts wait for that of the first one.
 func TestSecondDescriptor(t *testing.T) {
 	p := newPair(t)
-	p.keepOpen("log", pageSize)
+	p.keepOpen("log", dirstore.PageSize)
 	p.isImpatient = true
 	p.cut()
 	p.isImpatient = false

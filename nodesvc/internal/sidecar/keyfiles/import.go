@@ -11,6 +11,8 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
 // Import gives a key the files of an archive. Requests of the key that are in the service then fail.
@@ -54,13 +56,13 @@ func (k *Keeper) checkImport(ctx context.Context, name []byte, what keydir.Impor
 	}
 	defer stored.Close()
 	result, err := what.Check(stored)
-	if digest := sha256.New(); err != nil && what.Digest != nil && stored.WriteArchive(digest) == nil && keydir.Origin(digest.Sum(nil)) == *what.Digest {
+	if digest := sha256.New(); err != nil && what.Digest != nil && stored.WriteArchive(digest) == nil && dirstore.Origin(digest.Sum(nil)) == *what.Digest {
 		return keydir.Equal, nil
 	}
 	return result, err
 }
 
-func (k *key) replaceFiles(held context.Context, from string, what keydir.Import, origin keydir.Origin) error {
+func (k *key) replaceFiles(held context.Context, from string, what keydir.Import, origin dirstore.Origin) error {
 	err := k.place(func() error {
 		if k.dir == nil {
 			return keydir.ErrReplaced
@@ -74,13 +76,13 @@ func (k *key) replaceFiles(held context.Context, from string, what keydir.Import
 	})
 	if err != nil { // the next request puts back what the store has
 		k.closeDirectory()
-		err = errors.Join(err, k.place(func() error { return k.dirs.Remove(k.slot(), []byte(k.name), keydir.Leftovers{Discard: true}) }))
+		err = errors.Join(err, k.place(func() error { return k.dirs.Remove(k.slot(), []byte(k.name), place.Leftovers{Discard: true}) }))
 	}
 	return k.problemOf(err)
 }
 
 // Export returns a key's files as they are now. The caller closes them.
-func (k *Keeper) Export(ctx context.Context, name []byte) (*keydir.Stored, error) {
+func (k *Keeper) Export(ctx context.Context, name []byte) (*dirstore.Stored, error) {
 	stored, err := k.confirmed(ctx, name)
 	if err == nil && !stored.Exists() {
 		stored.Close()
@@ -89,7 +91,7 @@ func (k *Keeper) Export(ctx context.Context, name []byte) (*keydir.Stored, error
 	return stored, err
 }
 
-func (k *Keeper) confirmed(ctx context.Context, name []byte) (*keydir.Stored, error) {
+func (k *Keeper) confirmed(ctx context.Context, name []byte) (*dirstore.Stored, error) {
 	view := k.node.View()
 	if view == nil {
 		return nil, api.NewProblem(api.CodeNoRing, "the node has not received a ring yet")

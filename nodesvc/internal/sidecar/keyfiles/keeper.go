@@ -18,10 +18,11 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
-// stampsDir is a subdirectory of the sidecar's data directory, see keydir.Config.Root.
+// stampsDir is a subdirectory of the sidecar's data directory, see site.Config.Root.
 const stampsDir = "files.stamps"
 
 const (
@@ -100,7 +101,7 @@ func Open(config Config) (_ *Keeper, err error) {
 		return nil, fmt.Errorf("cannot keep files in %s: %w", config.Pattern.root, err)
 	}
 	k.audits = config.Auditor.For(audited{k})
-	k.dirs, err = keydir.Open(keydir.Config{
+	k.dirs, err = keydir.Open(site.Config{
 		Root: filepath.Join(config.DataDir, stampsDir), Aside: config.Aside, Store: config.Store, Audits: k.audits, Warn: config.Warn,
 		Scratch: config.Pattern.scratch(), Locate: func(key []byte) string { return config.Pattern.path(string(key)) }, Logger: config.Logger,
 	})
@@ -125,7 +126,7 @@ func (k *Keeper) Start(node *nodesvc.Node) {
 	k.running.Go(k.watch)
 	k.running.Go(func() { k.every(roundInterval, k.startRounds) })
 	k.running.Go(func() { k.every(placeInterval, (&placer{Keeper: k, epochs: make(map[api.Slot]api.Epoch)}).run) })
-	k.running.Go(func() { k.every(keydir.SweepInterval, k.sweep) })
+	k.running.Go(func() { k.every(site.SweepInterval, k.sweep) })
 }
 
 // every calls do at intervals, until Close.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // key is a key that is in use, changed or awake.
@@ -118,7 +119,7 @@ func (k *key) wake(replicate func([][]byte) error, isNeeded bool) error {
 		}
 		stored = 0
 	case err == nil && info.IsDir() && (isPlaced || stored == 0):
-		if err := k.setDirectory(k.dirs.Resume(slot, name)); !errors.Is(err, keydir.ErrOutdated) {
+		if err := k.setDirectory(k.dirs.Resume(slot, name)); !errors.Is(err, site.ErrOutdated) {
 			return err
 		}
 	}
@@ -166,7 +167,7 @@ func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 		return err
 	}
 	if k.awaitQuiet(ownWaitMax); !k.hasRoot() {
-		return keydir.ErrOutdated
+		return site.ErrOutdated
 	}
 	k.witness.Forget(time.Now())
 	if err := replicate([][]byte{record}); err != nil {

@@ -10,6 +10,9 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 const (
@@ -44,7 +47,7 @@ func (k *key) work() (err error) {
 	}
 	k.turn.Lock()
 	defer k.turn.Unlock()
-	if api.CodeOf(holdErr) == api.CodeNotOwner && keydir.HasLeft(k.node, k.slot()) {
+	if api.CodeOf(holdErr) == api.CodeNotOwner && site.HasLeft(k.node, k.slot()) {
 		return k.round(k.divert)
 	}
 	return k.round(func(change) error { return holdErr })
@@ -56,9 +59,9 @@ func (k *key) serve(held context.Context) error {
 		before := k.placings
 		for range attemptsMax {
 			if err = k.wake(k.replicateFunc(held), false); err == nil && k.dir != nil {
-				err = k.cut(held, keydir.Origin{})
+				err = k.cut(held, dirstore.Origin{})
 			}
-			if !errors.Is(err, keydir.ErrReplaced) && !errors.Is(err, keydir.ErrOutdated) {
+			if !errors.Is(err, keydir.ErrReplaced) && !errors.Is(err, site.ErrOutdated) {
 				break
 			}
 		}
@@ -81,7 +84,7 @@ func (k *key) round(run func(change) error) error {
 	if !k.isOtherFile() {
 		err = run(c)
 	}
-	if refusal, isRefusal := errors.AsType[*keydir.Refusal](err); isRefusal && k.dir != nil {
+	if refusal, isRefusal := errors.AsType[*site.Refusal](err); isRefusal && k.dir != nil {
 		err = k.refuse(refusal)
 	}
 	isLost := api.CodeOf(err) == api.CodeStateUnusable // nothing is left to do
@@ -118,8 +121,8 @@ func (k *key) isOtherFile() bool {
 	return true
 }
 
-func (k *key) cut(held context.Context, origin keydir.Origin) error {
-	var sender keydir.Sender
+func (k *key) cut(held context.Context, origin dirstore.Origin) error {
+	var sender dirstore.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
 	how := keydir.Cut{Replicate: k.replicateBy(held, &sender), Program: keydir.Service{}, Origin: origin, Witness: k.witness}
 	if _, err := k.dir.Cut(how); err != nil {
@@ -136,11 +139,11 @@ func (k *key) cut(held context.Context, origin keydir.Origin) error {
 
 // replicateFunc returns a function that replicates records of the key, unless its files have vanished with the root.
 func (k *key) replicateFunc(held context.Context) func([][]byte) error {
-	return k.replicateBy(held, new(keydir.Sender))
+	return k.replicateBy(held, new(dirstore.Sender))
 }
 
 // replicateBy is replicateFunc for records that may be only staged.
-func (k *key) replicateBy(held context.Context, sender *keydir.Sender) func([][]byte) error {
+func (k *key) replicateBy(held context.Context, sender *dirstore.Sender) func([][]byte) error {
 	update := func(records iter.Seq2[[]byte, error]) error {
 		ctx, cancel := k.lasting(held)
 		defer cancel()
@@ -151,7 +154,7 @@ func (k *key) replicateBy(held context.Context, sender *keydir.Sender) func([][]
 		k.mu.Lock()
 		if k.root != k.rootsLost {
 			k.mu.Unlock()
-			return keydir.ErrOutdated
+			return site.ErrOutdated
 		}
 		k.commits++
 		k.lastWrite = time.Now()
@@ -161,7 +164,7 @@ func (k *key) replicateBy(held context.Context, sender *keydir.Sender) func([][]
 }
 
 // refuse sets aside what the replicas do not have of a directory that cannot be replicated.
-func (k *key) refuse(refusal *keydir.Refusal) error {
+func (k *key) refuse(refusal *site.Refusal) error {
 	problem := k.problemOf(refusal)
 	k.config.Logger.Warn("a file cannot be replicated, so its key's last writes to files are set aside", "key", k.name,
 		"path", filepath.Join(k.path, refusal.Path), "reason", refusal.Reason)
@@ -198,7 +201,7 @@ func (k *key) errSetAside(why string) error {
 // clean removes what differs from the store. Bytes that the replicas do not have are set aside.
 func (k *key) clean(reason string) error {
 	k.closeDirectory()
-	return k.place(func() error { return k.dirs.Clean(k.slot(), []byte(k.name), keydir.Leftovers{Reason: reason}) })
+	return k.place(func() error { return k.dirs.Clean(k.slot(), []byte(k.name), place.Leftovers{Reason: reason}) })
 }
 
 // finish is the last round.
@@ -216,7 +219,7 @@ func (k *key) finish() {
 
 // warnOfDelay tells the operator of writes that have waited for long, or that can be neither replicated nor set aside.
 func (k *key) warnOfDelay(c change, cause error) {
-	if refusal, isRefusal := errors.AsType[*keydir.Refusal](cause); isRefusal {
+	if refusal, isRefusal := errors.AsType[*site.Refusal](cause); isRefusal {
 		k.warn(filepath.Join(k.path, refusal.Path), refusal.Reason.Error(), refusal.Remedy)
 	} else if c.hasWrites && time.Since(c.since) > delayMax {
 		k.warn(k.path, "it has writes that are not replicated yet: "+cause.Error(), "the sidecar tries again; keep this node running until this warning has ended")
@@ -240,7 +243,7 @@ func (k *key) resolve() {
 
 // problemOf returns what a client is told of a round's error. The writes are not undone, so none says that the request had no effect.
 func (k *key) problemOf(err error) error {
-	refusal, isRefusal := errors.AsType[*keydir.Refusal](err)
+	refusal, isRefusal := errors.AsType[*site.Refusal](err)
 	switch {
 	case err == nil || api.CodeOf(err) == api.CodeStateUnusable:
 		return err

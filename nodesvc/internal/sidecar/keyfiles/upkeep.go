@@ -8,7 +8,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 const (
@@ -137,7 +138,7 @@ func (p *placer) examineFound() {
 			return
 		case p.node.Owns(slot):
 			p.placeKey(name)
-		case !keydir.HasLeft(p.node, slot):
+		case !site.HasLeft(p.node, slot):
 			continue
 		case !p.dirs.WasPlaced(slot, []byte(name)):
 			p.config.Warn(api.FileWarning{
@@ -161,11 +162,11 @@ func (k *Keeper) sweep() {
 		defer key.release()
 		key.turn.Lock()
 		defer key.turn.Unlock()
-		if k.open.Err() != nil || !keydir.HasLeft(k.node, slot) {
+		if k.open.Err() != nil || !site.HasLeft(k.node, slot) {
 			return nil
 		}
 		key.closeDirectory()
-		return key.place(func() error { return k.dirs.Remove(slot, name, keydir.Leftovers{Reason: reasonElsewhere}) })
+		return key.place(func() error { return k.dirs.Remove(slot, name, place.Leftovers{Reason: reasonElsewhere}) })
 	})
 	if err != nil {
 		k.config.Logger.Warn("cannot remove the files of keys that other nodes serve", "error", err)

@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // Options implements gate.Keeper.
@@ -73,10 +74,10 @@ func (v *visit) Enter(held context.Context) error {
 // admit has the directory in place for a request. The caller has the turn.
 func (k *key) admit(held context.Context) error {
 	err := k.wake(k.replicateFunc(held), true)
-	if errors.Is(err, keydir.ErrOutdated) {
+	if errors.Is(err, site.ErrOutdated) {
 		err = k.wake(k.replicateFunc(held), true)
 	}
-	_, isRefusal := errors.AsType[*keydir.Refusal](err)
+	_, isRefusal := errors.AsType[*site.Refusal](err)
 	switch {
 	case err == nil:
 		if err := k.tree.Check(k.path + "/x"); err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite"
 )
@@ -60,7 +60,7 @@ func (d Databases) open(slot api.Slot, key []byte, name string) (_ *snapshot, er
 	if err != nil {
 		return nil, err
 	}
-	directory, err := keydir.OpenStored(d.Store, slot, key)
+	directory, err := dirstore.Open(d.Store, slot, key)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ type keyDatabases struct {
 	Databases
 	key       keystate.Name // without a File
 	files     []string      // those that match the pattern
-	directory *keydir.Stored
+	directory *dirstore.Stored
 }
 
 func (k keyDatabases) choose(name string) (*keystate.Database, int64, error) {
@@ -153,7 +153,7 @@ func (k keyDatabases) named(name string) (*keystate.Database, int64, error) {
 		return nil, 0, fs.ErrNotExist
 	}
 	pages, size, err := k.directory.Database(path)
-	if errors.Is(err, keydir.ErrUnsettled) {
+	if errors.Is(err, dirstore.ErrUnsettled) {
 		err = api.NewProblem(api.CodeQueryFailed, "cannot read %q: %v", name, err).WithNext("have the key's program open the database")
 	}
 	return pages, size, err
@@ -172,7 +172,7 @@ func list(names []string) string {
 
 // snapshot is a database at one moment, as a file would have it.
 type snapshot struct {
-	directory *keydir.Stored
+	directory *dirstore.Stored
 	pages     *keystate.Database
 	size      int64
 }

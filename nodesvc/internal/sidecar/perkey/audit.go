@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -52,7 +53,7 @@ func (k audited) Audit(held context.Context, name keystate.Name) (err error) {
 // audit takes a step. If the store wins a difference, the activation fails. activation.cutting is locked.
 func (a *activation) audit(cut func() error, isRunning bool) (isDone bool, err error) {
 	isDone, err = a.dir.Audit(cut, isRunning)
-	_, isRefusal := errors.AsType[*keydir.Refusal](err)
+	_, isRefusal := errors.AsType[*site.Refusal](err)
 	if _, differs := errors.AsType[*audit.Difference](err); differs || isRefusal {
 		a.fail(err, false)
 		return false, audit.ErrLater // the round goes on when the files are put back

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
 const (
@@ -94,7 +94,7 @@ func (k *Keeper) evict(s sleeper, now time.Time) (isRemoved bool) {
 		err := k.dirs.Evict(a.stopping, s.slot, s.key)
 		if isRemoved = err == nil; isRemoved {
 			k.Evictions.Add(1)
-		} else if a.stopping.Err() == nil && !errors.Is(err, keydir.ErrUnaudited) {
+		} else if a.stopping.Err() == nil && !errors.Is(err, place.ErrUnaudited) {
 			k.dirs.SetSleptAt(s.slot, s.key, now) // or each look would read it again
 			k.config.Logger.Warn("the directory of a sleeping key stays on the disk", "key", string(s.key), "reason", err,
 				"remedy", "stead slots check makes it equal to the store")

@@ -12,7 +12,7 @@ import (
 	"github.com/stead-io/stead/api/upstream"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
@@ -79,7 +79,7 @@ func NewSettings() Settings {
 
 // Validate returns an error for the first invalid field.
 func (s Settings) Validate() error {
-	if err := errors.Join(keydir.Patterns(s.Exclude).Validate(), keydir.Patterns(s.AppendOnly).Validate()); err != nil {
+	if err := errors.Join(site.Patterns(s.Exclude).Validate(), site.Patterns(s.AppendOnly).Validate()); err != nil {
 		return err
 	}
 	for _, variable := range s.Env {

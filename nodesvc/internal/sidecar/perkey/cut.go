@@ -14,6 +14,9 @@ import (
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 var errCrashed = errors.New("the key's program has ended")
@@ -128,7 +131,7 @@ func (a *activation) cut(how keydir.Cut) (o outcome) {
 
 func (a *activation) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 	update := func(records iter.Seq2[[]byte, error]) error { return a.update(held, records) }
-	var sender keydir.Sender
+	var sender dirstore.Sender
 	defer sender.Close()              // only a cut that has failed leaves an update open
 	if a.program != nil && a.serves { // no limit holds for what an operator brings
 		how.MayGrow = a.mayGrow
@@ -155,7 +158,7 @@ func (a *activation) update(held context.Context, records iter.Seq2[[]byte, erro
 // used the program.
 func (a *activation) undo(isUnused bool) {
 	failed := a.failure.Load()
-	leftovers := keydir.Leftovers{Discard: isUnused || failed.isTold && a.dir.Unanswered() == "", Reason: "its last writes were undone: " + failed.Error()}
+	leftovers := place.Leftovers{Discard: isUnused || failed.isTold && a.dir.Unanswered() == "", Reason: "its last writes were undone: " + failed.Error()}
 	leftovers.AreTooLarge = errors.As(failed.error, new(tooLarge)) || a.hasLeftTooMuch()
 	if a.serves && !isUnused {
 		a.noteLoss()
@@ -163,7 +166,7 @@ func (a *activation) undo(isUnused bool) {
 	a.dir.Close()
 	a.isClosed = true
 	a.undone.Add(1)
-	if refusal, isRefusal := errors.AsType[*keydir.Refusal](failed.error); isRefusal {
+	if refusal, isRefusal := errors.AsType[*site.Refusal](failed.error); isRefusal {
 		a.config.Logger.Warn("a file cannot be replicated, so its key's last writes are undone", "key", string(a.key),
 			"path", filepath.Join(a.dir.Path(), refusal.Path), "reason", refusal.Reason, "remedy", refusal.Remedy)
 	} else if leftovers.AreTooLarge {
@@ -177,7 +180,7 @@ func (a *activation) undo(isUnused bool) {
 	}
 }
 
-func (a *activation) clean(leftovers keydir.Leftovers) {
+func (a *activation) clean(leftovers place.Leftovers) {
 	if err := a.dirs.Clean(a.slot, a.key, leftovers); err != nil && !(leftovers.AreTooLarge && keydir.IsFull(err)) { // the trash is still full
 		a.config.Logger.Error("cannot undo the writes to a directory; its key's next request tries again", "key", string(a.key), "error", err)
 	} else if a.run.IsUpgrading() {
@@ -188,7 +191,7 @@ func (a *activation) clean(leftovers keydir.Leftovers) {
 // problemOf returns what a client is told of an error after which a key's writes are undone.
 func problemOf(err error) *api.Problem {
 	problem, isProblem := errors.AsType[*api.Problem](err)
-	_, isRefusal := errors.AsType[*keydir.Refusal](err)
+	_, isRefusal := errors.AsType[*site.Refusal](err)
 	excess, isTooLarge := errors.AsType[tooLarge](err)
 	switch {
 	case isTooLarge:

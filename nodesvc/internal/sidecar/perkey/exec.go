@@ -11,7 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
@@ -101,7 +101,7 @@ func (a *activation) exec(ctx context.Context, command Command) (status int, err
 		}
 		a.fail(fmt.Errorf("the command was killed: %v", cause), true)
 	}
-	if err := a.finish(true); errors.As(err, new(*keydir.Refusal)) {
+	if err := a.finish(true); errors.As(err, new(*site.Refusal)) {
 		return 0, problemOf(fmt.Errorf("all writes of the command are undone, because %w", err))
 	} else if err != nil {
 		return 0, problemOf(err)

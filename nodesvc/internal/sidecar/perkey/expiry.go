@@ -9,7 +9,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 type slotDeleted struct {
 	epoch   api.Epoch
 	applied ownership.Seq
-	sums    map[string]keydir.DeletedSum // by key
+	sums    map[string]dirstore.DeletedSum // by key
 }
 
 // expirer deletes the pages of deleted files when their time is over. It finds them in the store, so also after a failover.
@@ -35,7 +35,7 @@ func (k *Keeper) watchDeleted() {
 	e := expirer{k, make(map[api.Slot]slotDeleted)}
 	for last := time.Now(); pause(k.open, shortInterval); {
 		k.sweepLosses()
-		expiry := keydir.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
+		expiry := dirstore.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
 		if k.isReplicaFull.Swap(false) || k.isDiskShort() {
 			expiry.Keep = 0
 		} else if time.Since(last) < expiryInterval {
@@ -48,7 +48,7 @@ func (k *Keeper) watchDeleted() {
 
 // ExpireDeleted deletes the pages of the deleted files whose time is over at a time.
 func (k *Keeper) ExpireDeleted(now time.Time) {
-	expirer{k, make(map[api.Slot]slotDeleted)}.sweep(keydir.Expiry{Now: now, Keep: k.config.KeepDeleted})
+	expirer{k, make(map[api.Slot]slotDeleted)}.sweep(dirstore.Expiry{Now: now, Keep: k.config.KeepDeleted})
 }
 
 // isDiskShort reports whether the disk is close to its reserve, in which writes are refused. Freed space takes a while to return.
@@ -57,7 +57,7 @@ func (k *Keeper) isDiskShort() bool {
 	return err == nil && free < k.config.Reserve(size)+size/greedShare
 }
 
-func (e expirer) sweep(expiry keydir.Expiry) {
+func (e expirer) sweep(expiry dirstore.Expiry) {
 	view := e.config.Node.View()
 	if view == nil {
 		return
@@ -70,7 +70,7 @@ func (e expirer) sweep(expiry keydir.Expiry) {
 	}
 }
 
-func (e expirer) sweepSlot(slot api.Slot, expiry keydir.Expiry) error {
+func (e expirer) sweepSlot(slot api.Slot, expiry dirstore.Expiry) error {
 	epoch, isServed := e.config.Node.Epoch(slot)
 	if !isServed {
 		delete(e.slots, slot)
@@ -88,7 +88,7 @@ func (e expirer) sweepSlot(slot api.Slot, expiry keydir.Expiry) error {
 	return failures
 }
 
-func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]keydir.DeletedSum, error) {
+func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]dirstore.DeletedSum, error) {
 	store := e.config.Store
 	applied, err := store.Applied(slot)
 	if err != nil {
@@ -101,9 +101,9 @@ func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]keydir.Delet
 	if err != nil {
 		return nil, err
 	}
-	sums := make(map[string]keydir.DeletedSum, len(keys))
+	sums := make(map[string]dirstore.DeletedSum, len(keys))
 	for _, key := range keys {
-		if sums[string(key)], err = keydir.SumDeleted(store, slot, key); err != nil {
+		if sums[string(key)], err = dirstore.SumDeleted(store, slot, key); err != nil {
 			return nil, err
 		}
 	}
@@ -112,7 +112,7 @@ func (e expirer) sumsOf(slot api.Slot, epoch api.Epoch) (map[string]keydir.Delet
 }
 
 // expire makes one commit. It neither wakes a key nor stops its program, and leaves a key to the next sweep that is busy otherwise.
-func (e expirer) expire(slot api.Slot, key []byte, expiry keydir.Expiry) (hasMore bool, err error) {
+func (e expirer) expire(slot api.Slot, key []byte, expiry dirstore.Expiry) (hasMore bool, err error) {
 	e.mu.Lock()
 	a := e.activations[string(key)]
 	e.mu.Unlock()
@@ -131,7 +131,7 @@ func (e expirer) expire(slot api.Slot, key []byte, expiry keydir.Expiry) (hasMor
 	return hasMore, err
 }
 
-func (a *activation) expireAwake(expiry keydir.Expiry) (hasMore bool, err error) {
+func (a *activation) expireAwake(expiry dirstore.Expiry) (hasMore bool, err error) {
 	if !chans.IsClosed(a.ready) {
 		return false, nil
 	}
@@ -144,5 +144,5 @@ func (a *activation) expireAwake(expiry keydir.Expiry) (hasMore bool, err error)
 }
 
 func (a *activation) replicateExpiry(records [][]byte) error {
-	return a.config.Node.UpdateParts(fulldisk.Freeing(a.held), a.key, a.config.Store.Unstamped(a.slot, keydir.Each(records)))
+	return a.config.Node.UpdateParts(fulldisk.Freeing(a.held), a.key, a.config.Store.Unstamped(a.slot, dirstore.Each(records)))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylog"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
@@ -89,8 +90,8 @@ func Open(config Config) (*Keeper, error) {
 		return nil, err
 	}
 	k.audits = config.Auditor.For(audited{k})
-	dirs := keydir.Config{
-		Root: filepath.Join(config.DataDir, keydir.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
+	dirs := site.Config{
+		Root: filepath.Join(config.DataDir, site.RootName), Aside: config.Aside, Store: config.Store, Audits: k.audits,
 		Exclude: config.Exclude, AppendOnly: config.AppendOnly, Warn: config.Warn, Logger: config.Logger,
 		Trash: k.trash, IsUnwanted: k.isUnwanted, MayPlace: k.mayPlace,
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/stead-io/stead/internal/releasecall"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
 // CheckKey returns a problem if a key cannot have a program, unless it holds files of a release, which a rebuild writes.
@@ -40,7 +40,7 @@ func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion boo
 			return err
 		}
 		a.forget()
-		if err := k.dirs.Remove(a.slot, key, keydir.Leftovers{Discard: true}); err != nil { // no program starts on them
+		if err := k.dirs.Remove(a.slot, key, place.Leftovers{Discard: true}); err != nil { // no program starts on them
 			k.config.Logger.Error("cannot remove the former files of a key that was copied or deleted", "key", string(key), "error", err)
 		}
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 )
 
 // checkNew returns what an import would do to a key.
@@ -85,7 +86,7 @@ func (k *Keeper) Import(ctx context.Context, key []byte, what keydir.Import) (re
 }
 
 // Export returns a key's directory as it is now. The caller closes it.
-func (k *Keeper) Export(ctx context.Context, key []byte) (*keydir.Stored, error) {
+func (k *Keeper) Export(ctx context.Context, key []byte) (*dirstore.Stored, error) {
 	stored, err := k.confirmed(ctx, key)
 	if err == nil && !stored.Exists() {
 		stored.Close()
@@ -94,7 +95,7 @@ func (k *Keeper) Export(ctx context.Context, key []byte) (*keydir.Stored, error)
 	return stored, err
 }
 
-func (k *Keeper) confirmed(ctx context.Context, key []byte) (*keydir.Stored, error) {
+func (k *Keeper) confirmed(ctx context.Context, key []byte) (*dirstore.Stored, error) {
 	slot, err := k.slotOf(key)
 	if err != nil {
 		return nil, err

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 const (
@@ -84,7 +84,7 @@ type backoff struct {
 }
 
 func (b backoff) problem() *api.Problem {
-	if errors.As(b.cause, new(*keydir.Refusal)) {
+	if errors.As(b.cause, new(*site.Refusal)) {
 		return problemOf(b.cause)
 	}
 	reason := "the node's log says why"

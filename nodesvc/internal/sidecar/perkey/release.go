@@ -6,7 +6,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 )
 
@@ -70,7 +70,7 @@ func (a *activation) fallBack(cause error, isToBlame bool) {
 
 // discardUpgrade removes the directory of a key whose upgrade was undone, so that not even an excluded file of that release is left.
 func (a *activation) discardUpgrade() {
-	if err := a.dirs.Remove(a.slot, a.key, keydir.Leftovers{}); err != nil {
+	if err := a.dirs.Remove(a.slot, a.key, place.Leftovers{}); err != nil {
 		a.config.Logger.Warn("cannot remove the files of a release that has not started", "key", string(a.key), "error", err)
 	}
 }

@@ -52,7 +52,7 @@ func (a *activation) mayGrow(bytes int64) error {
 	return nil
 }
 
-// mayPlace is keydir.Config.MayPlace. A wake must not take the disk into its reserve, where all keys' writes are refused. If it is there
+// mayPlace is site.Config.MayPlace. A wake must not take the disk into its reserve, where all keys' writes are refused. If it is there
 // already, keys may still wake for reads, in half of it.
 func (k *Keeper) mayPlace(bytes uint64) error {
 	free, size, err := durable.DiskSpace(k.config.DataDir)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 const (
@@ -121,7 +123,7 @@ func (a *activation) place(mayCreate bool) (err error) {
 		return problemOf(err)
 	}
 	a.losses.Delete(string(a.key))
-	if a.dir, err = a.dirs.Place(a.slot, a.key); errors.Is(err, keydir.ErrInterrupted) {
+	if a.dir, err = a.dirs.Place(a.slot, a.key); errors.Is(err, site.ErrInterrupted) {
 		return a.errStarting()
 	} else if err != nil {
 		a.config.Logger.Error("cannot put a key's directory in place", "key", string(a.key), "error", err)
@@ -145,10 +147,10 @@ func (a *activation) abortStart(cause error) error {
 	}
 	a.failure.Store(&failure{cause, true})
 	_ = a.finish(true)
-	_, isRefusal := errors.AsType[*keydir.Refusal](cause)
+	_, isRefusal := errors.AsType[*site.Refusal](cause)
 	lacksRoom := errors.As(cause, new(tooLarge)) // on this node; another one may run the release
 	switch {
-	case isInterrupted || errors.Is(cause, keydir.ErrOutdated) || a.run.WasDamaged():
+	case isInterrupted || errors.Is(cause, site.ErrOutdated) || a.run.WasDamaged():
 		return nil // they wait for the next activation
 	case a.run.CanFallBack:
 		a.fallBack(cause, isRefusal || errors.Is(cause, errCrashed) && !lacksRoom)
@@ -293,7 +295,7 @@ func (a *activation) finish(isUnused bool) error {
 	a.dir.Sleep()
 	if a.isClosed = true; a.hasLeftTooMuch() {
 		a.config.Logger.Warn("a key takes too much room, so its excluded files are deleted", "key", string(a.key))
-		a.clean(keydir.Leftovers{AreTooLarge: true})
+		a.clean(place.Leftovers{AreTooLarge: true})
 	}
 	return nil
 }

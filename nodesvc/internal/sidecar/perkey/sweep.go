@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 func (k *Keeper) sweep() {
-	for discovered := make(map[api.Slot]bool); pause(k.open, keydir.SweepInterval); {
+	for discovered := make(map[api.Slot]bool); pause(k.open, site.SweepInterval); {
 		k.discover(discovered)
 		k.mu.Lock()
 		maps.DeleteFunc(k.backoffs, func(_ string, b backoff) bool { return time.Since(b.until) > backoffMax })
@@ -21,7 +22,7 @@ func (k *Keeper) sweep() {
 }
 
 func (k *Keeper) removeDirectory(slot api.Slot, key []byte) error {
-	return k.whileAsleep(slot, key, func(a *activation) error { return k.dirs.Remove(slot, a.key, keydir.Leftovers{}) })
+	return k.whileAsleep(slot, key, func(a *activation) error { return k.dirs.Remove(slot, a.key, place.Leftovers{}) })
 }
 
 // whileAsleep runs a job in an activation of its own, unless the key has one. Requests for the key wait meanwhile.

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/internal/secrets"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
@@ -67,7 +68,7 @@ func (a *activation) createFromTemplate(force bool, value []byte) error {
 			err = secrets.NewFinder().Write(io.Discard, from)
 		}
 		if err == nil && !force {
-			err = a.readArchive(from, func(archive io.Reader) error { return keydir.CheckTemplate(archive, a.key, a.templatePaths()...) })
+			err = a.readArchive(from, func(archive io.Reader) error { return site.CheckTemplate(archive, a.key, a.templatePaths()...) })
 		}
 	}
 	if problem, isProblem := errors.AsType[*api.Problem](err); isProblem {

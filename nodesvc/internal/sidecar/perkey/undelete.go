@@ -7,7 +7,8 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
-	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
 // namedMax is how many of the files that have returned are named in a line of a log.
@@ -24,7 +25,9 @@ func (k *Keeper) Undelete(ctx context.Context, key []byte, names []string) error
 	})
 }
 
-func (a *activation) replicate(records [][]byte) error { return a.update(a.held, keydir.Each(records)) }
+func (a *activation) replicate(records [][]byte) error {
+	return a.update(a.held, dirstore.Each(records))
+}
 
 // loss says that a key's program has failed, and that its directory is gone or may be about to go: a program often fails before rm -r
 // has taken all its files.
@@ -64,7 +67,7 @@ func (a *activation) returnVanished() error {
 	l.isProven = true
 	a.losses.Store(string(a.key), l)
 	paths, err := a.dirs.UndeleteLast(a.slot, a.key, l.at, func(records [][]byte) error {
-		return a.update(fulldisk.Freeing(a.held), keydir.Each(records)) // it takes no room, and the key's reads wait for it
+		return a.update(fulldisk.Freeing(a.held), dirstore.Each(records)) // it takes no room, and the key's reads wait for it
 	})
 	if err != nil && api.CodeOf(err) != api.CodeTooLarge {
 		return err
@@ -85,7 +88,7 @@ func (k *Keeper) sweepLosses() {
 		if isServed {
 			_ = k.whileAsleep(l.slot, []byte(key.(string)), holding((*activation).returnVanished)) // the next sweep tries again
 		}
-		hasStayed := !l.isProven && time.Since(l.at) > keydir.ReturnWindow
+		hasStayed := !l.isProven && time.Since(l.at) > site.ReturnWindow
 		if hasStayed || !isServed {
 			k.losses.CompareAndDelete(key, l)
 		}

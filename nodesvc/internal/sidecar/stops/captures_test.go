@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -140,7 +141,7 @@ func newDirectory(t *testing.T, isShared bool) capture {
 	store, err := keystate.Open("", logger)
 	check(t, err)
 	c := &directory{t: t, store: store, isShared: isShared, audits: audit.New(audit.Config{Aside: t.TempDir(), Warn: warn, Logger: logger}).For(nil)}
-	config := keydir.Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Audits: c.audits, Warn: warn}
+	config := site.Config{Root: t.TempDir(), Aside: t.TempDir(), Store: store, Audits: c.audits, Warn: warn}
 	if root := t.TempDir(); isShared {
 		config.Scratch, config.Locate = root, func([]byte) string { return root + "/acme" }
 	}

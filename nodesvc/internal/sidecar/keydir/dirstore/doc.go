@@ -1,0 +1,7 @@
+// Package dirstore reads and changes a key's directory in the replicated store. It knows nothing of the files on the disk.
+//
+// An index has an entry for each path (index.go, entry.go), and package keystate has the pages. A deleted file moves to a second list
+// (deletedlist.go), until it expires (retention.go) or returns (undeletion.go).
+//
+// The invariant: the pages of a file belong to one entry, in the index or in that list. One record changes all three.
+package dirstore

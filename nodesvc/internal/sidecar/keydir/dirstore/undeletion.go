@@ -1,0 +1,103 @@
+package dirstore
+
+import (
+	"cmp"
+	"path"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
+)
+
+// Undeletion gives deleted files their entries in the index again. No page is copied.
+type Undeletion struct {
+	Returned []DeletedFile
+	Blocked  []DeletedFile // their paths are taken
+	Replaced []Entry       // files that make way, and lose their pages
+
+	stored     *Stored
+	mayReplace bool
+	next       map[string]Entry
+}
+
+// PlanUndeletion returns what happens if some of Deleted return, each with a path of its own. mayReplace lets them replace files.
+func (s *Stored) PlanUndeletion(files []DeletedFile, mayReplace bool) *Undeletion {
+	u := &Undeletion{stored: s, mayReplace: mayReplace, next: make(map[string]Entry)}
+	byPath := func(a, b DeletedFile) int { return cmp.Compare(a.Path, b.Path) }
+	for _, f := range slices.SortedFunc(slices.Values(files), byPath) { // a directory before its files, and a database before its log
+		u.add(f)
+	}
+	return u
+}
+
+func (u *Undeletion) at(name string) Entry {
+	if e, isChanged := u.next[name]; isChanged {
+		return e
+	}
+	return u.stored.Index.Entries[name].Entry
+}
+
+func (u *Undeletion) add(f DeletedFile) {
+	base, suffix := SplitBeside(f.Path)
+	switch {
+	case suffix != "" && u.at(base).Kind == KindDatabase: // SQLite would apply a log that is not the database's
+	case f.Kind == KindDirectory && u.at(f.Path).Kind == KindDirectory:
+		u.Returned = append(u.Returned, f)
+	case !u.isFree(f.Path):
+		u.Blocked = append(u.Blocked, f)
+	default:
+		u.Returned = append(u.Returned, f)
+		u.makeWay(f)
+		f.Links = 0 // its other names may have changed since
+		u.next[f.Path] = f.Entry
+	}
+}
+
+func (u *Undeletion) isFree(name string) bool {
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if above := u.at(dir).Kind; above != KindNone && above != KindDirectory {
+			return false
+		}
+	}
+	present := u.at(name).Kind
+	isReplaceable := u.mayReplace && present != KindDirectory
+	return present == KindNone || isReplaceable
+}
+
+// makeWay makes the directories above a file, and removes the files that it replaces.
+func (u *Undeletion) makeWay(f DeletedFile) {
+	for dir := path.Dir(f.Path); dir != "." && u.at(dir).Kind == KindNone; dir = path.Dir(dir) {
+		u.next[dir] = Entry{Path: dir, Kind: KindDirectory, Mode: 0o755, Modified: f.At.UnixNano()}
+	}
+	suffixes := []string{""}
+	if f.Kind == KindDatabase {
+		suffixes = dbfile.Suffixes[:]
+	}
+	for _, suffix := range suffixes {
+		if present := u.at(f.Path + suffix); present.Kind.HasContent() {
+			u.Replaced = append(u.Replaced, present)
+			u.next[present.Path] = Entry{Path: present.Path}
+		}
+	}
+}
+
+// Apply makes the change on all replicas. The caller has kept the files that it replaces.
+func (u *Undeletion) Apply(replicate Replicate) error {
+	if len(u.Returned) == 0 {
+		return nil
+	}
+	x := u.stored.Index
+	d := x.NewDraft(x.Form, x.LastID, Origin{})
+	for _, e := range u.next {
+		d.Set(e)
+	}
+	if d.HasTooMany() {
+		return api.NewProblem(api.CodeTooLarge, "the key would have more than %d files", FilesMax)
+	}
+	if err := d.Check(); err != nil {
+		return err
+	}
+	d.deleted = x.deleted.fork()
+	d.deleted.remove(u.Returned)
+	return u.stored.commit(d, u.Replaced, replicate)
+}

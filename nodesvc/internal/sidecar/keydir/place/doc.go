@@ -1,0 +1,9 @@
+// Package place makes a key's directory equal to the store while no program uses it, and removes it. It replicates nothing.
+//
+// A placement removes each path that is wrong (examine.go), and then creates those that are missing (create.go). Before a program starts,
+// it compares the files with the store whatever their stamps say (verify.go, rewake.go), and makes the guard (guard.go). The directory of
+// a long sleeper goes once it is proven equal to the store (cold.go).
+//
+// The invariant: bytes that the replicas do not have are deleted only if the caller says that no client relies on them. Otherwise they are
+// set aside, and the operator is told (aside.go).
+package place
