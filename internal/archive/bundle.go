@@ -122,6 +122,10 @@ func (a *Archive) getBundle(ctx context.Context, name string) (*Bundle, error) {
 	if err != nil {
 		return nil, err
 	}
+	return a.bundleOf(name, raw)
+}
+
+func (a *Archive) bundleOf(name string, raw []byte) (*Bundle, error) {
 	b, ok := decodeBundle(raw)
 	if !ok {
 		return nil, &ObjectError{a.path(name), ErrDamaged}

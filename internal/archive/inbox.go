@@ -90,7 +90,7 @@ func (a *Archive) usableWaiting(ctx context.Context, c *Catalog) (*Bundle, error
 
 // readBatch reads the first of some bundles, and returns the others. It also reads those that they name as their previous ones, and that
 // neither the listing nor the catalog has: a listing can miss an object that is stored meanwhile, and a bucket can lose one.
-func (a *Archive) readBatch(ctx context.Context, c *Catalog, listed inbox, objects []bucket.Object) (b batch, rest []bucket.Object, err error) {
+func (s *bundleSource) readBatch(ctx context.Context, c *Catalog, listed inbox, objects []bucket.Object) (b batch, rest []bucket.Object, err error) {
 	b.unusable = make(map[string]*ObjectError)
 	for size := 0; len(objects) > 0 && (size < batchSizeMax || !listed[objects[0].Name]); {
 		var unlisted []bucket.Object
@@ -102,7 +102,7 @@ func (a *Archive) readBatch(ctx context.Context, c *Catalog, listed inbox, objec
 		var reading errgroup.Group
 		reading.SetLimit(requestsMax)
 		for i := range count {
-			reading.Go(func() error { bundles[i], failures[i] = a.getBundle(ctx, objects[i].Name); return nil })
+			reading.Go(func() error { bundles[i], failures[i] = s.get(ctx, objects[i]); return nil })
 		}
 		_ = reading.Wait()
 		for i, object := range objects[:count] {

@@ -12,12 +12,13 @@ import (
 	"github.com/stead-io/stead/internal/archive/bucket"
 )
 
-// readAttempts is how often a read begins again because the archiver has deleted what it had listed.
+// readAttempts is how often a read lists the objects, if the archiver has deleted what it had listed.
 const readAttempts = 5
 
 // ReadOptions say what a Reader is for.
 type ReadOptions struct {
-	// Wants reports whether a key will be read; that of a Whole line is empty. Nil: all are, in the order of their slots.
+	// Wants reports whether a key will be read; that of a Whole line is empty. Nil: all are, in the order of their slots. Several
+	// goroutines call it at once.
 	Wants func(slot api.Slot, key []byte) bool
 	// Scratch takes what the archiver has not merged yet, sorted and encrypted. The caller empties it afterwards. Nil: memory does.
 	Scratch bucket.Bucket
@@ -38,7 +39,8 @@ type Reader struct {
 // Read returns a Reader.
 func (a *Archive) Read(ctx context.Context, options ReadOptions) (*Reader, error) {
 	options.Scratch = cmp.Or(options.Scratch, bucket.Bucket(new(bucket.Memory)))
-	return retryMissing(func() (*Reader, error) { return a.read(ctx, options) })
+	bundles := a.bundles(options.Wants)
+	return retryMissing(func() (*Reader, error) { return a.read(ctx, options, bundles) })
 }
 
 func retryMissing[T any](listAndRead func() (T, error)) (result T, err error) {
@@ -51,7 +53,7 @@ func retryMissing[T any](listAndRead func() (T, error)) (result T, err error) {
 }
 
 // read lists the bundles before it reads the catalog: a bundle that the listing lacks is then in the catalog.
-func (a *Archive) read(ctx context.Context, options ReadOptions) (*Reader, error) {
+func (a *Archive) read(ctx context.Context, options ReadOptions, bundles *bundleSource) (*Reader, error) {
 	objects, err := a.list(ctx, dirIn)
 	if err != nil {
 		return nil, err
@@ -67,7 +69,7 @@ func (a *Archive) read(ctx context.Context, options ReadOptions) (*Reader, error
 	if err := r.openRuns(ctx, a); err != nil {
 		return nil, err
 	}
-	unmerged := unmergedReader{Reader: r, archive: a, options: options, isListed: inboxOf(objects)}
+	unmerged := unmergedReader{Reader: r, archive: a, bundles: bundles, options: options, isListed: inboxOf(objects)}
 	r.hasLost = c.lostBundle()
 	if err = unmerged.take(ctx, c.unmerged(objects)); r.hasLost != nil {
 		r.catalog.Uploaded.Until = time.Time{} // the nodes had uploaded more than the bucket has
@@ -79,6 +81,7 @@ func (a *Archive) read(ctx context.Context, options ReadOptions) (*Reader, error
 type unmergedReader struct {
 	*Reader
 	archive  *Archive
+	bundles  *bundleSource
 	options  ReadOptions
 	isListed inbox
 }
@@ -90,7 +93,7 @@ func (r unmergedReader) take(ctx context.Context, objects []bucket.Object) error
 	waiting, err := r.archive.waiting(ctx, r.catalog)
 	for err == nil && len(objects) > 0 {
 		var b batch
-		if b, objects, err = r.archive.readBatch(ctx, r.catalog, r.isListed, objects); err != nil {
+		if b, objects, err = r.bundles.readBatch(ctx, r.catalog, r.isListed, objects); err != nil {
 			return err
 		}
 		if err := r.noteUnusable(b.unusable); err != nil {

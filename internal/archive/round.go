@@ -135,7 +135,7 @@ func (a *archiver) takeBatch(ctx context.Context, next *Catalog, listed inbox, o
 	if len(objects) == 0 {
 		return nil, nil
 	}
-	b, rest, err := a.Archive.readBatch(ctx, next, listed, objects)
+	b, rest, err := a.Archive.bundles(nil).readBatch(ctx, next, listed, objects)
 	if err != nil {
 		return nil, err
 	}

@@ -71,6 +71,7 @@ var (
 type sealer struct {
 	name   string
 	salt   []byte
+	aes    cipher.Block
 	cipher cipher.AEAD
 }
 
@@ -82,7 +83,7 @@ func newSealer(key Key, name string, salt []byte) sealer {
 	}
 	block, _ := aes.NewCipher(key.derive(salt, "object "+name, keySize)) // the size is right
 	gcm, _ := cipher.NewGCM(block)
-	return sealer{name: name, salt: salt, cipher: gcm}
+	return sealer{name: name, salt: salt, aes: block, cipher: gcm}
 }
 
 func (s sealer) header(key Key) []byte {
@@ -122,7 +123,20 @@ func nonceOf(offset int64) []byte {
 
 // appendBlock appends a block to all that the object has so far.
 func (s sealer) appendBlock(object, plain []byte) []byte {
-	return s.cipher.Seal(object, nonceOf(int64(len(object))), compressor().EncodeAll(plain, nil), nil)
+	return s.appendFrames(object, compressor().EncodeAll(plain, nil))
+}
+
+// appendFrames is appendBlock for what is compressed already.
+func (s sealer) appendFrames(object, frames []byte) []byte {
+	return s.cipher.Seal(object, nonceOf(int64(len(object))), frames, nil)
+}
+
+// decryptStart decrypts the first bytes of a block, and does not authenticate them. GCM encrypts in counter mode, from the count 2 on.
+func (s sealer) decryptStart(offset int64, sealed []byte) []byte {
+	counter := binary.BigEndian.AppendUint32(nonceOf(offset), 2)
+	start := make([]byte, len(sealed))
+	cipher.NewCTR(s.aes, counter).XORKeyStream(start, sealed)
+	return start
 }
 
 func (s sealer) openBlock(offset int64, sealed []byte) ([]byte, error) {

@@ -35,7 +35,7 @@ func (a *Archive) Upload(ctx context.Context, b *Bundle) error {
 	u.time, linked.Previous = max(u.time+1, microsOf(time.Now())), u.stored
 	name := fmt.Sprintf("%s%016x-%s", dirIn, u.time, u.process)
 	u.mu.Unlock()
-	if err := a.put(ctx, name, linked.encode()); err != nil {
+	if err := a.putBundle(ctx, name, &linked); err != nil {
 		return err
 	}
 	u.mu.Lock()
