@@ -78,6 +78,7 @@ type disk struct {
 	metas     map[api.Slot]string // as they were last written; only commit uses it
 	unsynced  []api.Slot          // that commit has changed since its last sync
 	buffer    [512]byte           // in which commit encodes them
+	removed   removedBytes        // by commit
 }
 
 type diskStore struct {
@@ -196,12 +197,11 @@ func (d *disk) checkLayout() error {
 func (d *disk) commit(writes []*write) (err error) {
 	defer d.recoverPanic(&err)
 	batch := d.db.NewBatchWithSize(batchSize(writes))
-	sync, removes := pebble.NoSync, false
+	sync := pebble.NoSync
 	for _, w := range writes {
 		if !w.lazy {
 			sync = pebble.Sync
 		}
-		removes = removes || w.from < w.to
 		if err := d.put(batch, w); err != nil {
 			return fmt.Errorf("cannot write log of slot %d: %w", w.slot, err)
 		}
@@ -214,7 +214,8 @@ func (d *disk) commit(writes []*write) (err error) {
 		d.unsynced = nil
 		d.files.Writing(nil)
 	}
-	if d.blobs.committed(writes); removes {
+	d.blobs.committed(writes)
+	if d.removed.add(writes) {
 		d.reclaimer.Deleted()
 	}
 	return batch.Close()

@@ -42,6 +42,7 @@ type counts struct{ before, total uint64 }
 type write struct {
 	slot     api.Slot
 	from, to ownership.Seq
+	trimmed  uint64 // about how many bytes these records have, if a trim removes them
 	entries  []Entry
 	before   uint64 // bytes of the slot's records before entries
 	meta     *Meta
@@ -156,7 +157,12 @@ func (q *writeQueue) Reset(slot api.Slot, meta Meta, done func(error)) {
 func (q *writeQueue) Trim(slot api.Slot, upTo ownership.Seq) {
 	q.enqueue(&write{slot: slot, lazy: true}, func(index *logIndex, w *write) error {
 		upTo = min(upTo, index.last)
-		if upTo > index.first && index.trim(upTo) >= q.trimSize {
+		if upTo <= index.first {
+			return nil
+		}
+		size := index.trim(upTo)
+		if size >= q.trimSize {
+			w.trimmed = size
 			w.from, w.to = index.removed.seq+1, upTo
 			index.setRemoved()
 		}

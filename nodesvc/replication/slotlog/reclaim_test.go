@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -46,4 +47,26 @@ func TestTrimmedRecordsFreeDisk(t *testing.T) {
 	}
 	f(1000)
 	f(16 << 10)
+}
+
+// A small trim now and then writes no table.
+func TestBudgetOfSmallTrims(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, _ := openAndLoad(t, vfs.NewMem())
+		defer mustClose(t, store)
+		const slots = 8
+		for slot := range api.Slot(slots) {
+			store.Append(slot, []Entry{{Seq: 1, Record: make([]byte, 300<<10)}, {Seq: 2, Record: []byte("last")}}, nil, nil)
+		}
+		time.Sleep(time.Minute)
+		db := store.(*diskStore).disk.db
+		before := db.Metrics().Flush.Count
+		for slot := range api.Slot(slots) {
+			store.Trim(slot, 2)
+			time.Sleep(time.Minute)
+		}
+		if flushes := db.Metrics().Flush.Count - before; flushes > 0 {
+			t.Errorf("%d trims have caused %d flushes", slots, flushes)
+		}
+	})
 }

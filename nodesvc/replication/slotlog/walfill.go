@@ -15,7 +15,9 @@ const (
 	unsyncedMax = 32 << 10  // bytes since the last sync; with more, to write everything twice would cost more than it saves
 )
 
-var zeros [fillMax]byte
+// zeros are written a page at a time. Linux caches a larger write in larger units, and each later sync of a small record counts as a write
+// of its whole unit.
+var zeros [4 << 10]byte
 
 // fillingFS is a file system that does so for write-ahead logs.
 type fillingFS struct{ vfs.FS }
@@ -62,12 +64,22 @@ func (f *filledFile) Write(p []byte) (int, error) {
 // SyncData implements vfs.File. It at most doubles the size of the file.
 func (f *filledFile) SyncData() error {
 	if f.written > f.size && f.written-f.synced <= unsyncedMax {
-		n, err := f.WriteAt(zeros[:min(f.written, fillMax)], f.written)
-		if err != nil {
+		if err := f.fillTo(f.written + min(f.written, fillMax)); err != nil {
 			return err
 		}
-		f.size = f.written + int64(n)
 	}
 	f.synced = f.written
 	return f.File.SyncData()
+}
+
+// fillTo writes zeros from the end of the log until the file has a size.
+func (f *filledFile) fillTo(size int64) error {
+	const step = int64(len(zeros))
+	for at := f.written; at < size; at += step {
+		if _, err := f.WriteAt(zeros[:min(step, size-at)], at); err != nil {
+			return err
+		}
+	}
+	f.size = size
+	return nil
 }
