@@ -171,6 +171,9 @@ type Config struct {
 	// PurgeDelay is how soon after a deletion the node begins to remove the bytes from the files of a [Keyed] service, and from its own. It
 	// waits longer if it would spend more than a twentieth of its time on that. 0: PurgeDelayDefault.
 	PurgeDelay time.Duration
+	// LongPurgeDelay takes the place of PurgeDelay for what the service deletes with slotstore.Batch.PurgeLater, unless the disk runs short.
+	// 0: PurgeDelay applies to all deletions.
+	LongPurgeDelay time.Duration
 
 	// Archive has the key and the credentials with which a node with a Service uploads its changes.
 	Archive ArchiveConfig

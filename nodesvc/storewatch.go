@@ -160,6 +160,13 @@ func (c Config) isServiceFull() bool {
 	return isFull
 }
 
+// isDiskShort reports whether the disk of the data directory has less than a tenth free besides its reserve. It says so before the disk is
+// full, because a purge needs room for the tables that it rewrites.
+func (c Config) isDiskShort() bool {
+	free, size, err := durable.DiskSpace(c.DataDir)
+	return err == nil && free < fulldisk.Reserve(c.DiskReserve, size)+size/10
+}
+
 // roomIn returns how many bytes the disk of a directory has free besides its reserve. The directory need not exist yet. If there is no
 // disk to measure, the room has no limit.
 func roomIn(dir string, configured uint64) (bytes uint64, isFull bool) {

@@ -71,7 +71,10 @@ func (s staged) continues(r record) bool {
 }
 
 func (a *applier) update(change func(*slotstore.Batch) error) error {
-	return a.store.Update(a.name.Slot, a.seq, change)
+	return a.store.Update(a.name.Slot, a.seq, func(batch *slotstore.Batch) error {
+		a.deferPurge(batch)
+		return change(batch)
+	})
 }
 
 // change applies a change that is in one record.
@@ -103,6 +106,7 @@ func (a *applier) stage(batch *slotstore.Batch, d database) error {
 	if a.record.part == 0 {
 		if d.staged.parts > 0 {
 			err := batch.Ahead(func(ahead *slotstore.Batch) error {
+				a.deferPurge(ahead)
 				deleteStaged(ahead, d)
 				return nil
 			})

@@ -30,6 +30,22 @@ func TestSmallDeletionsAddUp(t *testing.T) {
 	f(testName, 1, true)
 }
 
+func TestOnlyDeletedFilesMayWaitForTheirPurge(t *testing.T) {
+	s := openTest(t)
+	f := func(what string, change files, want bool) {
+		t.Helper()
+		mustCommit(t, s, change)
+		if got := s.Deletions(); len(got) != 1 || got[0].MayWait != want {
+			t.Errorf("after %s: %+v", what, got)
+		}
+	}
+	before, after := twoStates()
+	mustCommit(t, s, before)
+	f("files have shrunk and gone", after, true)
+	f("the index has shrunk", files{Index: before[Index]}, true)
+	f("the directory has gone", files{Index: nil, 1: nil}, false)
+}
+
 func TestPagesOfBlobsAreReadOnce(t *testing.T) {
 	const pages = 200
 	var reads atomic.Int64

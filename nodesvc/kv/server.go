@@ -76,7 +76,7 @@ func (s *Server) open(config Config) (err error) {
 		return err
 	}
 	node := config.Node
-	node.Kind, node.Service, node.Healthy = api.KindKV, s.store, s.store.Probe
+	node.Kind, node.Service, node.Healthy = api.KindKV, s.store, s.store.ProbeSparingly
 	if node.Advertise == "" {
 		node.Advertise = s.listener.Addr().String()
 	}

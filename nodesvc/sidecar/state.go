@@ -12,6 +12,7 @@ import (
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -34,6 +35,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 		s.checker.problem = nil // the programs of keys do not count for the node's health
 		config.Programs, config.CreateKey, config.CheckCopy = s.programReport, s.createProgramKey, keydir.CheckCopy
 		config.AroundRestore = s.aroundRestore
+		config.LongPurgeDelay = longPurgeDelay(s.config.PerKey.KeepDeleted)
 		if err := s.openReleases(config); err != nil {
 			return errors.Join(err, s.closeState())
 		}
@@ -49,8 +51,17 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	config.EraseFiles, config.PurgeFiles = s.eraseFiles, s.purgeFiles
 	s.changes = newKeyChanges(s)
 	config.AroundKeyChange = s.changes.around
-	config.Healthy = func(ctx context.Context) error { return errors.Join(s.checker.healthy(ctx), state.Probe(ctx)) }
+	config.Healthy = func(ctx context.Context) error { return errors.Join(s.checker.healthy(ctx), state.ProbeSparingly(ctx)) }
 	return nil
+}
+
+// longPurgeDelay returns how long the purge of a file waits after the store has stopped keeping it.
+func longPurgeDelay(keepDeleted time.Duration) time.Duration {
+	const afterDeletion = 23 * time.Hour // leaves an hour of the promised day for the purge itself
+	if keepDeleted <= perkey.KeepDeletedMin {
+		return 0
+	}
+	return afterDeletion - keepDeleted
 }
 
 // openKeepers opens the local port and the gate. The node is open.

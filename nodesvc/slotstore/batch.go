@@ -25,6 +25,8 @@ type Batch struct {
 	batch   *pebble.Batch
 	deletes bool
 	err     error // the first one; Update returns it
+
+	mayPurgeLater bool
 }
 
 // Set stores a value, which consists of parts.
@@ -85,6 +87,9 @@ func (b *Batch) DeleteCopies(from, to []byte) {
 	b.DeleteRange(from, to)
 	b.deletes = deletes
 }
+
+// PurgeLater says that the purge of what the batch deletes may wait: see Deletion.MayWait.
+func (b *Batch) PurgeLater() { b.mayPurgeLater = true }
 
 func (b *Batch) keep(err error) {
 	if b.err == nil {

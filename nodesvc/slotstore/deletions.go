@@ -15,8 +15,12 @@ import (
 type Deletion struct {
 	Slot  api.Slot
 	Since time.Time // of the first one
-	count uint64
-	asked time.Time // when Deletions returned it
+	// MayWait says that all were in batches with PurgeLater.
+	MayWait bool
+
+	count  uint64
+	urgent uint64    // those among count that may not wait
+	asked  time.Time // when Deletions returned it
 }
 
 // deletions are the slots that wait for a purge. Each has an entry in the store, so that a restart does not forget it.
@@ -29,6 +33,20 @@ func deletionKey(slot api.Slot) []byte {
 	return binary.BigEndian.AppendUint16(append([]byte{storeRecords}, deletionName...), uint16(slot))
 }
 
+// encode negates the time of a deletion that may wait. Earlier releases take that for long ago, and purge the slot at once.
+func (d Deletion) encode() []byte {
+	millis := d.Since.UnixMilli()
+	if d.MayWait {
+		millis = -millis
+	}
+	return binary.BigEndian.AppendUint64(nil, uint64(millis))
+}
+
+func decodeDeletion(slot api.Slot, value []byte) Deletion {
+	millis := int64(binary.BigEndian.Uint64(value))
+	return Deletion{Slot: slot, Since: time.UnixMilli(max(millis, -millis)), MayWait: millis < 0}
+}
+
 func (s *Store) loadDeletions() error {
 	s.deletions.slots = make(map[api.Slot]Deletion)
 	first := deletionKey(0)
@@ -39,7 +57,7 @@ func (s *Store) loadDeletions() error {
 	for ok := entries.First(); ok; ok = entries.Next() {
 		if key, value := entries.Key(), entries.Value(); len(key) == len(first) && len(value) == 8 {
 			slot := api.Slot(binary.BigEndian.Uint16(key[len(key)-2:]))
-			s.deletions.slots[slot] = Deletion{Slot: slot, Since: time.UnixMilli(int64(binary.BigEndian.Uint64(value)))}
+			s.deletions.slots[slot] = decodeDeletion(slot, value)
 		}
 	}
 	return errors.Join(entries.Error(), entries.Close())
@@ -47,25 +65,33 @@ func (s *Store) loadDeletions() error {
 
 // deleting calls write, which deletes values of a slot. The slot is noted before, so that a crash cannot leave the deletion without the
 // note, and after, so that a purge in between does not count.
-func (s *Store) deleting(slot api.Slot, write func() error) error {
-	if err := s.noteDeletion(slot); err != nil {
+func (s *Store) deleting(slot api.Slot, mayWait bool, write func() error) error {
+	if err := s.noteDeletion(slot, mayWait); err != nil {
 		return err
 	}
 	if err := write(); err != nil {
 		return err
 	}
-	return s.noteDeletion(slot)
+	return s.noteDeletion(slot, mayWait)
 }
 
-func (s *Store) noteDeletion(slot api.Slot) error {
+func (s *Store) noteDeletion(slot api.Slot, mayWait bool) error {
 	s.deletions.mu.Lock()
 	defer s.deletions.mu.Unlock()
 	d, isNoted := s.deletions.slots[slot]
-	if d.count++; isNoted {
+	d.count++
+	if !mayWait {
+		d.urgent++
+	}
+	switch {
+	case !isNoted:
+		d.Slot, d.Since, d.MayWait = slot, time.Now(), mayWait
+	case d.MayWait && !mayWait:
+		d.MayWait = false
+	default: // the stored entry is still right
 		s.deletions.slots[slot] = d
 		return nil
 	}
-	d.Slot, d.Since = slot, time.Now()
 	return s.storeDeletion(d)
 }
 
@@ -73,7 +99,7 @@ func (s *Store) noteDeletion(slot api.Slot) error {
 func (s *Store) storeDeletion(d Deletion) error {
 	s.deletions.slots[d.Slot] = d
 	return s.write(pebble.NoSync, func(batch *pebble.Batch) error {
-		return batch.Set(deletionKey(d.Slot), binary.BigEndian.AppendUint64(nil, uint64(d.Since.UnixMilli())), nil)
+		return batch.Set(deletionKey(d.Slot), d.encode(), nil)
 	})
 }
 
@@ -96,6 +122,7 @@ func (s *Store) Purged(purged Deletion) (err error) {
 	defer s.deletions.mu.Unlock()
 	if now, isNoted := s.deletions.slots[purged.Slot]; isNoted && now.count != purged.count {
 		now.Since = purged.asked
+		now.MayWait = now.urgent == purged.urgent
 		return s.storeDeletion(now)
 	}
 	delete(s.deletions.slots, purged.Slot)

@@ -12,7 +12,7 @@ import (
 // The layout of the store. Numbers are big-endian.
 //
 //	of the store 0x00 | name
-//	  deletions  "deleted" | slot u16 → time u64, in milliseconds since 1970; see Deletion
+//	  deletions  "deleted" | slot u16 → time i64, in milliseconds since 1970, negated if it may wait; see Deletion
 //	of a slot    0x02 | slot u16 | …
 //	  header     0x00        → form u8 | flags u8 | applied u64 | the local part | the user's part
 //	  files      0x00 | name → bytes of values u32 | length u32 | first key | last key; see blobs.go

@@ -190,3 +190,34 @@ func TestDeletions(t *testing.T) {
 	f("after the purge", 0)
 	mustClose(t, s)
 }
+
+// A slot's purge may wait only while all of its deletions may, also after a restart.
+func TestDeletionsThatMayWait(t *testing.T) {
+	fs := vfs.NewMem()
+	s := mustOpen(t, fs)
+	f := func(when string, err error, want bool) Deletion {
+		t.Helper()
+		mustClose(t, s)
+		s = mustOpen(t, fs)
+		got := s.Deletions()
+		if err != nil || len(got) != 1 || got[0].MayWait != want || time.Since(got[0].Since).Abs() > time.Hour {
+			t.Fatalf("%s: %+v, %v", when, got, err)
+		}
+		return got[0]
+	}
+	remove := func(mayWait bool) error {
+		return s.Update(7, 1, func(batch *Batch) error {
+			if mayWait {
+				batch.PurgeLater()
+			}
+			batch.Delete(keyNamed("a"))
+			return nil
+		})
+	}
+	f("after one that may wait", remove(true), true)
+	f("after an urgent one", remove(false), false)
+	purged := f("after both", remove(true), false)
+	purged = f("after one that may wait, during a purge", errors.Join(remove(true), s.Purged(purged)), true)
+	f("after an urgent one during a purge", errors.Join(remove(false), s.Purged(purged)), false)
+	mustClose(t, s)
+}

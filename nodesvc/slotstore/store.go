@@ -11,7 +11,6 @@
 package slotstore
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -83,6 +82,7 @@ type Store struct {
 	reclaimer    *reclaim.Reclaimer
 	purger       *scrub.Purger
 	deletions    deletions
+	probes       probes
 	isScratch    bool
 }
 
@@ -134,12 +134,6 @@ func (s *Store) Sync() (err error) {
 	return s.Err()
 }
 
-// Probe makes a small durable write, and returns its error.
-func (s *Store) Probe(context.Context) (err error) {
-	defer s.recoverPanic(&err)
-	return s.write(s.durably, func(batch *pebble.Batch) error { return batch.Set(probeKey, nil, nil) })
-}
-
 // write commits the batch that fill fills.
 func (s *Store) write(options *pebble.WriteOptions, fill func(*pebble.Batch) error) error {
 	if err := s.checkUnbroken(); err != nil {
@@ -167,7 +161,7 @@ func (s *Store) writeSlot(slot api.Slot, options *pebble.WriteOptions, fill func
 	case b.batch.Empty():
 		return b.batch.Close()
 	case b.deletes:
-		return s.deleting(slot, func() error { return s.commitSlot(b, options) })
+		return s.deleting(slot, b.mayPurgeLater, func() error { return s.commitSlot(b, options) })
 	default:
 		return s.commitSlot(b, options)
 	}
@@ -176,6 +170,8 @@ func (s *Store) writeSlot(slot api.Slot, options *pebble.WriteOptions, fill func
 // commit writes a batch, unless filling it has failed with err, and closes it. Pebble only logs some failures, see
 // sticky.PebbleLogger, so commit checks for one before it reports success.
 func (s *Store) commit(batch *pebble.Batch, options *pebble.WriteOptions, err error) error {
+	s.probes.noteWrite() // so that a probe hangs if this write does
+	defer s.probes.noteWrite()
 	if err == nil {
 		err = s.cache.commit(batch, func() error {
 			if s.tables.sizeMin > 0 && batch.Len() >= s.tables.sizeMin {

@@ -68,7 +68,7 @@ func (d *deletionSweeper) run(ctx context.Context) {
 
 func (d *deletionSweeper) find() (work sweep) {
 	if keeper, isKeeper := d.Service.(deletionKeeper); isKeeper {
-		work.service = keeper.Deletions()
+		work.service = d.withoutWaiting(keeper.Deletions(), time.Now())
 	} else {
 		work.service, work.applied = d.findChanged()
 	}
@@ -83,6 +83,19 @@ func (d *deletionSweeper) find() (work sweep) {
 		}
 	}
 	return work
+}
+
+// withoutWaiting leaves out the deletions that may wait, until one of them is due. Then all are purged together, because slots share tables.
+func (d *deletionSweeper) withoutWaiting(all []slotstore.Deletion, now time.Time) []slotstore.Deletion {
+	isDue := func(deletion slotstore.Deletion) bool {
+		age := now.Sub(deletion.Since)
+		isClockSetBack := age < 0
+		return deletion.MayWait && (age >= d.LongDelay || isClockSetBack)
+	}
+	if d.LongDelay == 0 || slices.ContainsFunc(all, isDue) || d.IsDiskShort() {
+		return all
+	}
+	return slices.DeleteFunc(all, func(deletion slotstore.Deletion) bool { return deletion.MayWait })
 }
 
 // findChanged returns the slots that have got records since their last purge, or were dropped.

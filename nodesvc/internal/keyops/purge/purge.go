@@ -55,6 +55,10 @@ type Config struct {
 	PurgeFiles func(context.Context) error
 	EraseFiles func(context.Context, api.Slot, []byte) error
 
+	// LongDelay is how long deletions that may wait are left alone, unless IsDiskShort returns true. 0: they are like the others.
+	LongDelay   time.Duration
+	IsDiskShort func() bool
+
 	Control Control // nil: the node erases no keys
 	Self    api.Replica
 	Wanted  <-chan struct{} // has a token after a beat has learned of erasures

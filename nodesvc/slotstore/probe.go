@@ -1,0 +1,54 @@
+package slotstore
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+const (
+	// probesAfterWrite is how many probes follow the last write. The first one syncs it. With the records of all three, package scrub can
+	// tell damage to that write from the torn end of a log, also if the receipts are lost.
+	probesAfterWrite = 3
+	// idleCallsPerProbe is how many calls of ProbeSparingly make one probe of an idle store: those of a minute. Pebble looks for files of
+	// deleted values only after it has flushed something, so even that store needs a write now and then.
+	idleCallsPerProbe = 240
+)
+
+// probes says which calls of ProbeSparingly write.
+type probes struct {
+	calls atomic.Int64 // since the last write, or since Open
+}
+
+func (p *probes) noteWrite() {
+	if p.calls.Load() != 0 { // a busy store's cores then only read the counter
+		p.calls.Store(0)
+	}
+}
+
+// count counts a call, and reports whether it has to write.
+func (p *probes) count() (isDue bool) {
+	calls := p.calls.Add(1)
+	return calls <= probesAfterWrite || calls%idleCallsPerProbe == 0
+}
+
+// Probe makes a small durable write, and returns its error.
+func (s *Store) Probe(context.Context) (err error) {
+	defer s.recoverPanic(&err)
+	if err := s.checkUnbroken(); err != nil {
+		return err
+	}
+	if err := s.db.Set(probeKey, nil, s.durably); err != nil {
+		return s.Fail("write", err)
+	}
+	return s.checkUnbroken()
+}
+
+// ProbeSparingly is Probe for a store in a node's data directory, whose disk the node tests itself. While the store has no other writes,
+// most calls write nothing, and only report whether the store has failed.
+func (s *Store) ProbeSparingly(ctx context.Context) error {
+	isDue := s.probes.count()
+	if !isDue {
+		return s.checkUnbroken()
+	}
+	return s.Probe(ctx)
+}
