@@ -3,6 +3,7 @@
 package kubernetes
 
 import (
+	"fmt"
 	"io"
 	"io/fs"
 	"iter"
@@ -98,14 +99,42 @@ func TestNamesFit(t *testing.T) {
 
 // TestLongNameStays: a release that an earlier chart has installed with a name of 45 characters keeps its volumes.
 func TestLongNameStays(t *testing.T) {
-	needHelm(t)
 	name := strings.Repeat("a", 45)
+	existing := map[string]string{"earlier/statefulsets/" + name + "-control": `{"apiVersion": "apps/v1", "kind": "StatefulSet"}`}
+	expectHelper(t, "stead.name", existing, name, name, "--namespace=earlier", "--dry-run=server")
+	expectHelper(t, "stead.name", existing, name[:44], name, "--namespace=new", "--dry-run=server")
+}
+
+func TestOnlyNewInstallationsKeepDeletedFilesLonger(t *testing.T) {
+	const set = `{"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {%s}}`
+	existing := map[string]string{
+		"new/statefulsets":                `{"apiVersion": "apps/v1", "kind": "StatefulSetList", "items": []}`,
+		"earlier/statefulsets/stead-node": fmt.Sprintf(set, ""),
+		"later/statefulsets/stead-node":   fmt.Sprintf(set, `"annotations": {"stead.io/keep-deleted": "1h"}`),
+	}
+	f := func(flags, want string) {
+		t.Helper()
+		expectHelper(t, "stead.keepDeleted", existing, want, strings.Fields("stead "+flags)...)
+	}
+	f("--namespace=new --dry-run=server", "1h")
+	f("--namespace=later --dry-run=server --is-upgrade", "1h")
+	f("--namespace=earlier --dry-run=server --is-upgrade", "")
+	f("--namespace=earlier", "")
+}
+
+// expectHelper renders a helper of the chart beside a server that has some StatefulSets. args are those of helm template, except the chart.
+func expectHelper(t *testing.T, helper string, existing map[string]string, want string, args ...string) {
+	t.Helper()
+	needHelm(t)
+	object := fmt.Sprintf(`{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: is-{{ include %q . }}-here}}`, helper)
 	responses := map[string]string{
 		"/version":      `{"major": "1", "minor": "33", "gitVersion": "v1.33.0"}`,
 		"/api":          `{"versions": []}`,
 		"/apis":         `{"groups": [{"name": "apps", "versions": [{"groupVersion": "apps/v1", "version": "v1"}]}]}`,
 		"/apis/apps/v1": `{"groupVersion": "apps/v1", "resources": [{"name": "statefulsets", "kind": "StatefulSet", "namespaced": true}]}`,
-		"/apis/apps/v1/namespaces/earlier/statefulsets/" + name + "-control": `{"apiVersion": "apps/v1", "kind": "StatefulSet"}`,
+	}
+	for path, body := range existing {
+		responses["/apis/apps/v1/namespaces/"+path] = body
 	}
 	kubernetes := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, found := responses[r.URL.Path]
@@ -119,22 +148,16 @@ func TestLongNameStays(t *testing.T) {
 	own := os.DirFS(chartDir)
 	description, _ := fs.ReadFile(own, "Chart.yaml")
 	helpers, _ := fs.ReadFile(own, "templates/_helpers.tpl")
-	object := `{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: {{ include "stead.name" . }}-control}}`
 	if err := os.CopyFS(chart, fstest.MapFS{
 		"Chart.yaml": {Data: description}, "templates/_helpers.tpl": {Data: helpers}, "templates/control.yaml": {Data: []byte(object)},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	f := func(namespace, want string) {
-		t.Helper()
-		output, err := helm("template", name, chart, "--namespace", namespace, "--dry-run=server", "--disable-openapi-validation", "--take-ownership",
-			"--kube-apiserver", kubernetes.URL, "--kubeconfig", os.DevNull)
-		if err != nil || !strings.Contains(string(output), "name: "+want+"-control}") {
-			t.Errorf("in namespace %s: got %s, %v", namespace, output, err)
-		}
+	common := []string{chart, "--disable-openapi-validation", "--take-ownership", "--kube-apiserver", kubernetes.URL, "--kubeconfig", os.DevNull}
+	output, err := helm(slices.Concat([]string{"template"}, args, common)...)
+	if err != nil || !strings.Contains(string(output), "is-"+want+"-here") {
+		t.Errorf("%s with %v: got %s, %v, want %q", helper, args, output, err, want)
 	}
-	f("earlier", name)
-	f("new", name[:44])
 }
 
 // checkReferences checks what the API does not: names that objects use for each other.

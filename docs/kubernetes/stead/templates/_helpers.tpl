@@ -20,6 +20,17 @@ its volumes are found by it. */}}
 {{ $name }}-certificates
 {{- end }}
 
+{{/* The nodes' --keep-deleted: an hour in a new installation, and from then on what their StatefulSet remembers. Empty: the flag's default.
+Without access to the cluster, as in helm template, every upgrade looks like an installation. There, lookup returns not even an empty list. */}}
+{{- define "stead.keepDeleted" -}}
+{{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-node" (include "stead.name" .)) -}}
+{{- if $nodes -}}
+{{- dig "metadata" "annotations" "stead.io/keep-deleted" "" $nodes -}}
+{{- else if and .Release.IsInstall (lookup "apps/v1" "StatefulSet" .Release.Namespace "") -}}
+1h
+{{- end -}}
+{{- end }}
+
 {{- define "stead.image" -}}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}

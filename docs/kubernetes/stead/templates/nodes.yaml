@@ -29,6 +29,7 @@
 {{- $secrets = append $secrets (dict "entry" $entry "name" .) -}}
 {{- end -}}
 {{- end -}}
+{{- $keepDeleted := and $perKey (include "stead.keepDeleted" .) -}}
 {{- $program := ternary "/opt/stead/stead" "/usr/bin/stead" $own -}}
 apiVersion: v1
 kind: Service
@@ -97,6 +98,10 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "stead.labels" (list . "node") | nindent 4 }}
+  {{- with $keepDeleted }}
+  annotations:
+    stead.io/keep-deleted: {{ . | quote }}
+  {{- end }}
 spec:
   serviceName: {{ $name }}
   replicas: {{ .Values.nodes.replicas }}
@@ -157,6 +162,9 @@ spec:
             {{- if $own }}
             {{- if $perKey }}
             - --per-key
+            {{- with $keepDeleted }}
+            - --keep-deleted={{ . }}
+            {{- end }}
             {{- range .Values.service.env }}
             - {{ printf "--env=%s" .name | quote }}
             {{- end }}
