@@ -17,9 +17,11 @@ import (
 const headerRequestID = "X-Request-Id"
 
 // idOfClient returns the id that a client's request has in the archive. One that looks like a job's gets a prefix: undoing that job would
-// otherwise return the key to before this request.
+// otherwise return the key to before this request. So does that of an expiry, which would hide the request.
 func idOfClient(sent string) string {
-	if _, isLikeJob := api.JobOfRequest(sent); isLikeJob && len(sent) < replication.RequestLengthMax/2 {
+	_, isLikeJob := api.JobOfRequest(sent)
+	isReserved := isLikeJob || sent == keyops.ExpiryID
+	if isReserved && len(sent) < replication.RequestLengthMax/2 {
 		return "client:" + sent
 	}
 	return sent

@@ -48,3 +48,9 @@ func TestOrigins(t *testing.T) {
 		t.Error("a deletion is not marked, or the key stays in the table")
 	}
 }
+
+func TestClientCannotPassForAnExpiry(t *testing.T) {
+	if got := idOfClient("stead:expiry"); got != "client:stead:expiry" {
+		t.Errorf("the archive gets %q, and would hide the write", got)
+	}
+}

@@ -12,6 +12,10 @@ type (
 	erasureKey   struct{}
 )
 
+// ExpiryID stands in place of a request's id for the expiry of deleted files, which changes nothing that a key's program can see. So
+// histories and restores do not count it as a write. Archives keep it: never change it.
+const ExpiryID = "stead:expiry"
+
 // WithRequestID returns a context whose updates have only these ids in the archive. They must have no writes of requests.
 func WithRequestID(ctx context.Context, ids ...string) context.Context {
 	return context.WithValue(ctx, requestIDKey{}, ids)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/archive"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 )
 
 // change is a change of a key in one archive.
@@ -22,11 +23,14 @@ type change struct {
 }
 
 // changes yields the changes in an archive, the oldest first. A client may repeat the id of a restore in its own requests. These are no
-// restores, because they follow the change of state with which the restore has ended.
+// restores, because they follow the change of state with which the restore has ended. It leaves out expiries of deleted files.
 func (k Key) changes(ctx context.Context, s source) iter.Seq2[change, error] {
 	return func(yield func(change, error) bool) {
 		hasEnded := make(map[string]bool)
 		for archived, err := range s.Changes(ctx, k.slot, k.key) {
+			if err == nil && slices.Equal(archived.Requests, []string{keyops.ExpiryID}) {
+				continue
+			}
 			c := change{Change: archived, source: s}
 			for _, id := range c.Requests {
 				if isOver, isKnown := hasEnded[id]; !isOver && k.chain.key.IsRestoreID(k.key, id) {
