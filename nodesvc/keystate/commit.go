@@ -84,6 +84,7 @@ func (c *Commit) Finish(version uint64) ([]byte, error) {
 // changed. After a crash in between, the commit is applied again, and leaves out the files that have their change.
 func (s *Store) applyCommit(slot api.Slot, seq ownership.Seq, commit record) error {
 	defer s.lockCommits(slot)()
+	defer s.lockCommitsOf(commit.key)()
 	before, err := s.Applied(slot)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"strings"
 
 	"github.com/stead-io/stead/api"
@@ -70,6 +71,12 @@ func (s *Store) Directory(slot api.Slot, key []byte) (*Directory, error) {
 
 func (s *Store) lockCommits(slot api.Slot) (unlock func()) {
 	mu := &s.committing[int(slot)%len(s.committing)]
+	mu.Lock()
+	return mu.Unlock
+}
+
+func (s *Store) lockCommitsOf(key []byte) (unlock func()) {
+	mu := &s.committingKeys[crc32.ChecksumIEEE(key)%uint32(len(s.committingKeys))]
 	mu.Lock()
 	return mu.Unlock
 }

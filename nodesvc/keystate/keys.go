@@ -32,7 +32,7 @@ func reservedPrefix(key []byte) string {
 // pages of SQLite and the deleted files that the store still has are its free bytes.
 func (s *Store) Keys(slot api.Slot) iter.Seq2[nodesvc.KeyState, error] {
 	return func(yield func(nodesvc.KeyState, error) bool) {
-		err := s.withKeyScan(slot, nil, func(scan *keyScan) error {
+		err := s.withKeyScan(slot, s.lockCommits(slot), func(scan *keyScan) error {
 			stamps, err := newStampScan(scan.view.Reader)
 			if err != nil {
 				return err
@@ -56,10 +56,12 @@ func (s *Store) Key(slot api.Slot, key []byte) (state nodesvc.KeyState, err erro
 	if kept != nil {
 		defer func() { s.totals.unlock(slot, key, kept, err != nil) }()
 	}
-	err = s.withKeyScan(slot, kept, func(scan *keyScan) (err error) {
+	unlock := s.lockCommitsOf(key)
+	changed := s.totals.takeNotes(kept)
+	err = s.withKeyScan(slot, unlock, func(scan *keyScan) (err error) {
 		pages, files := usage{}, 0
 		if kept != nil && s.totals.has(slot, key, kept) {
-			err = kept.update(s, scan, key)
+			err = kept.update(s, scan, key, changed)
 			pages = kept.sum
 		} else if pages, err = scan.pageBytes(key, func([]byte, usage) { files++ }); files >= totalFilesMin {
 			s.totals.begin(slot, key)
@@ -85,21 +87,19 @@ type keyScan struct {
 	prefix            []byte // of the key whose databases were read last
 	free              *freeCounts
 	counts            slotCounts
-	changed           map[string]bool // the files of a total that have to be read again
 }
 
-// withKeyScan scans a slot as it is between two commits: in the middle of one, the DeletedList does not fit its files. kept may be nil.
-func (s *Store) withKeyScan(slot api.Slot, kept *total, use func(*keyScan) error) error {
+// withKeyScan scans a slot as it is between two commits: in the middle of one, the DeletedList does not fit its files. The caller has
+// locked the commits, and unlock is called once the view is open.
+func (s *Store) withKeyScan(slot api.Slot, unlock func(), use func(*keyScan) error) error {
 	counts := s.free.of(slot)
-	unlock := s.lockCommits(slot)
-	changed := s.totals.takeNotes(kept)
 	view, err := s.OpenView(slot)
 	unlock()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	scan := keyScan{view: view, free: &s.free, counts: counts, changed: changed}
+	scan := keyScan{view: view, free: &s.free, counts: counts}
 	if scan.databases, err = view.Cursor([]byte{partDatabases}, []byte{partDatabases + 1}); err != nil {
 		return err
 	}

@@ -42,10 +42,12 @@ type Store struct {
 
 	// committing keeps a Directory from being opened while a commit is applied. Slots share them.
 	committing [64]sync.Mutex
-	stamps     stamps
-	free       freeCounts
-	totals     totals
-	isScratch  bool // see OpenScratch
+	// committingKeys does so for the size of one key, which should not wait for the commits of others. Keys share them.
+	committingKeys [1024]sync.Mutex
+	stamps         stamps
+	free           freeCounts
+	totals         totals
+	isScratch      bool // see OpenScratch
 
 	unreclaimed atomic.Int64 // deleted bytes, see isReclaimDue
 

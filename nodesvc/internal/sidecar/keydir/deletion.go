@@ -3,10 +3,12 @@ package keydir
 import (
 	"errors"
 	"io/fs"
+	"path"
 	"time"
 
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/verdict"
 	"github.com/stead-io/stead/nodesvc/keystate"
@@ -50,7 +52,7 @@ func (c *cut) isUnlinked(name string) bool {
 // deletionFacts returns the facts about a stored path that has gone.
 func (c *cut) deletionFacts(old dirstore.Entry, isOpen bool) verdict.Facts {
 	facts := verdict.Facts{Change: verdict.Deleted, IsShared: c.host.IsShared(), Cause: c.traceOf(old.Path).Removal}
-	if c.taken[old.Path]&markUnrequested != 0 && !c.IsFirst {
+	if c.hasLeftUnrequested(old.Path) {
 		facts.Cause = verdict.WhileIdle
 	}
 	if old.Kind == dirstore.KindDatabase {
@@ -60,14 +62,37 @@ func (c *cut) deletionFacts(old dirstore.Entry, isOpen bool) verdict.Facts {
 	return facts
 }
 
+// hasLeftUnrequested reports whether a path, or a directory above it, has left while the program was ready and no request was waiting.
+func (c *cut) hasLeftUnrequested(name string) bool {
+	marks := c.taken["."]
+	for ; name != "."; name = path.Dir(name) {
+		marks |= c.taken[name]
+	}
+	return marks&markUnrequested != 0 && !c.IsFirst
+}
+
 // awaitsClose reports whether a pass has to look again at a database that has gone. A program may delete one just before it closes it.
-func (c *cut) awaitsClose(name string) bool {
-	db := c.databaseAt(name)
-	if db == nil || db.file == nil || !c.isUnlinked(name) || time.Since(c.began) > patience {
+// But a close proves nothing once a request has entered: that may have failed on the missing file.
+func (s *survey) awaitsClose(name string) bool {
+	db := s.databaseAt(name)
+	if db == nil || db.file == nil || s.host.IsShared() || s.inodes[db.inode] > 0 { // or it was renamed
 		return false
 	}
-	facts := c.deletionFacts(c.index.Entries[name].Entry, db.file.IsOpenElsewhere())
-	return verdict.Decide(facts) == verdict.StoreWins
+	if s.hasRequests() || time.Since(s.began) > patience {
+		return false
+	}
+	s.inUse[name] = db.file.IsOpenElsewhere()
+	return verdict.Decide(s.deletionFacts(s.index.Entries[name].Entry, s.inUse[name])) == verdict.StoreWins
+}
+
+// hasReusedInode reports whether a file was created after the last cut had seen its inode at another path. The plain file there was
+// deleted then, perhaps under a third name, for which no event names the stored path.
+func (s *survey) hasReusedInode(name, former string) bool {
+	known := s.stamps.Files[former]
+	if name == former || known.Changed == 0 || s.host.IsShared() || disk.StampOf(s.seen[name].info) == known.Stamp {
+		return false
+	}
+	return disk.BornAt(s.root, name) > known.Changed
 }
 
 // isDeleted reports whether the cut deletes a stored path. It does not if the file was renamed or overwritten.

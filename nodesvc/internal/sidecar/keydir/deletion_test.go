@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/disk"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // newSite returns a pair with each kind of path, which are replicated.
@@ -272,4 +273,114 @@ func TestDatabaseIsClosedAfterItsDeletion(t *testing.T) {
 	check(t, err)
 	p.wantDeleted("a.db")
 	p.wantReplicated()
+}
+
+// TestOpenDatabaseIsMovedAway: with its directory, so it has no event of its own.
+func TestOpenDatabaseIsMovedAway(t *testing.T) {
+	p := newPair(t)
+	check(t, os.Mkdir(p.at("db"), 0o700))
+	connect(t, p.at("db/a.db"), "PRAGMA journal_mode=WAL;"+insertRow)
+	p.cut()
+	check(t, os.Rename(p.at("db"), t.TempDir()+"/db"))
+	var err error
+	synctest.Test(t, func(*testing.T) { err = p.tryCut() })
+	p.wantStoreWins(err)
+	if countRows(t, p.at("db/a.db")) != 1 {
+		t.Error("the database is not put back")
+	}
+}
+
+// TestFileIsDeletedUnderAnotherName, and the next file gets its inode.
+func TestFileIsDeletedUnderAnotherName(t *testing.T) {
+	p := newPair(t)
+	p.write("a", "first")
+	p.cut()
+	if disk.BornAt(p.root, "a") == 0 {
+		t.Skip("the file system of temporary files has no times of creation")
+	}
+	p.awaitAge("a")
+	check(t, os.Rename(p.at("a"), p.at("trash")), os.Remove(p.at("trash")))
+	p.write("b", "second")
+	p.wantReplicated()
+	p.wantDeleted("a")
+}
+
+// TestExpiryWithUnknownOutcome: whether or not it has taken effect, the program goes on.
+func TestExpiryWithUnknownOutcome(t *testing.T) {
+	p := newSite(t)
+	p.empty()
+	p.cut()
+	for _, isApplied := range []bool{false, true} {
+		_, err := p.Expire(dirstore.Expiry{Now: time.Now()}, func(records [][]byte) error {
+			if isApplied {
+				check(t, p.replicate(records))
+			}
+			return api.NewProblem(api.CodeOutcomeUnknown, "")
+		})
+		if err == nil {
+			t.Fatal("the error is lost")
+		}
+		p.write("next", noise(9))
+		p.wantReplicated()
+	}
+	p.wantDeleted()
+}
+
+// TestExpiryDeletesStagedPages of the id that it skips.
+func TestExpiryDeletesStagedPages(t *testing.T) {
+	p := newSite(t)
+	p.empty()
+	p.cut()
+	p.write("large", noise(2*stagedMax))
+	_, _ = p.Cut(Cut{Program: p.program, Replicate: func(records [][]byte) error {
+		return errors.Join(p.replicate(records[:1]), ErrFull)
+	}})
+	check(t, os.Remove(p.at("large")))
+	(&habits{pair: p}).wantNoStrayPages()
+}
+
+// TestRequestFailsOnDeletedDatabase, and closes it for that reason.
+func TestRequestFailsOnDeletedDatabase(t *testing.T) {
+	p := newPair(t)
+	db := connect(t, p.at("a.db"), insertRow)
+	p.cut()
+	check(t, os.Remove(p.at("a.db")))
+	_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, Waits: func() {
+		p.AddRequests(1)
+		_ = db.Close()
+	}})
+	p.wantStoreWins(err)
+}
+
+// TestOpenDatabaseIsExchanged file by file, as in a restore of PocketBase. A cut may begin after each step, and the program goes on if it waits.
+func TestOpenDatabaseIsExchanged(t *testing.T) {
+	for _, suffixes := range [][]string{{"", "-shm", "-wal"}, {"-wal", "-shm", ""}} {
+		p := newPair(t)
+		check(t, os.Mkdir(p.at("old"), 0o700))
+		db := connect(t, p.at("a.db"), "PRAGMA journal_mode=WAL;"+insertRow)
+		var out, in [][2]string
+		for _, suffix := range suffixes {
+			p.write("new/a.db"+suffix, p.read("a.db"+suffix))
+			out = append(out, [2]string{"a.db" + suffix, "old/a.db" + suffix})
+			in = append(in, [2]string{"new/a.db" + suffix, "a.db" + suffix})
+		}
+		_, err := db.Exec(insertRow)
+		check(t, err)
+		p.cut()
+		written := time.Now()
+		wait.For(t, "the database to age", func() bool { return time.Since(written) > patience })
+		renames := slices.Concat(out, in)
+		step := func() {
+			if len(renames) > 0 {
+				check(t, os.Rename(p.at(renames[0][0]), p.at(renames[0][1])))
+				renames = renames[1:]
+			}
+		}
+		for len(renames) > 0 {
+			step()
+			_, err := p.Cut(Cut{Replicate: p.replicate, Program: p.program, Waits: step})
+			check(t, err)
+		}
+		p.wantReplicated()
+	}
 }

@@ -29,7 +29,7 @@ const (
 	markShared      // it was written, and perhaps not by an upload
 	markLost        // events are missing, here and below
 	markUnlinked    // it was deleted under a key's own program
-	markUnrequested // and no request was waiting then
+	markUnrequested // it has left its path under a key's own program, while no request was waiting
 
 	markChanged = markAttributes | markWritten | markNamed | markLost
 )
@@ -79,6 +79,12 @@ func (d *Directory) AddRequests(count int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.requests += count
+}
+
+func (d *Directory) hasRequests() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.requests > 0
 }
 
 // Unanswered returns a path with a change that is not replicated, and was made while no request was waiting, so that no client can be
@@ -142,6 +148,10 @@ func (d *Directory) note(dir, entry string, op dirwatch.Op) {
 	if op == dirwatch.Written && !d.flow.isAlone() {
 		m |= markShared
 	}
+	mayHaveLeft := op == dirwatch.Removed || op == dirwatch.Overflow
+	if mayHaveLeft && m&(markNamed|markLost) != 0 && d.requests == 0 && !d.host.IsShared() {
+		m |= markUnrequested
+	}
 	d.marks[name] |= m
 	notify(d.changed)
 	if isChange {
@@ -161,9 +171,6 @@ func (d *Directory) noteUnlinked(name string) {
 		return
 	}
 	d.marks[name] |= markUnlinked | markNamed
-	if d.requests == 0 {
-		d.marks[name] |= markUnrequested
-	}
 }
 
 func notify(to chan struct{}) {

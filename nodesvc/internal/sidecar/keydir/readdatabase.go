@@ -174,7 +174,6 @@ func (s *survey) onUnreadable(db *database, found sighting, err error) (isDataba
 	if earlier := s.next[db.name]; earlier != nil {
 		earlier.database = databaseVersion{}
 	}
-	isRecent := s.Program != nil && time.Since(time.Unix(0, disk.StampOf(found.info).Changed)).Abs() < patience
 	isDamaged := errors.Is(err, dbfile.ErrDamaged)
 	switch {
 	case s.failed != nil || s.damage != nil:
@@ -183,13 +182,27 @@ func (s *survey) onUnreadable(db *database, found sighting, err error) (isDataba
 		s.addMark(db.name, found.mark&^(markNamed|markLost)|markPolled)
 		s.isChanged = true
 		return true, nil
-	case errors.Is(err, dbfile.ErrBusy), isDamaged && isRecent: // it may be in the middle of a copy
+	case errors.Is(err, dbfile.ErrBusy), isDamaged && s.mayBeHalfway(db, found):
 		s.wait(db.name, found.mark&^(markNamed|markLost))
 		return true, nil
 	case isDamaged, errors.Is(err, dbfile.ErrUnsupported):
 		return false, s.judgeUnsound(db, found, err)
 	}
 	return true, err
+}
+
+// mayBeHalfway reports whether the program may be in the middle of copying a database, or of moving or deleting its files one by one.
+// That the database is unsound proves nothing then.
+func (s *survey) mayBeHalfway(db *database, found sighting) bool {
+	if s.Program == nil {
+		return false
+	}
+	isRecent := func(info fs.FileInfo) bool {
+		return time.Since(time.Unix(0, disk.StampOf(info).Changed)).Abs() < patience
+	}
+	dir, err := db.dir.Lstat(".")
+	areNamesChanging := err == nil && isRecent(dir) && time.Since(s.began) < patience
+	return isRecent(found.info) || areNamesChanging || s.isMarked(db.name, markNamed)
 }
 
 // changesWait returns how long a cut waits for a database that keeps changing. A service cannot be paused, and has a busy timeout: after a

@@ -198,7 +198,10 @@ func (s *survey) baseOf(name string, inode uint64) dirstore.Entry {
 	}
 	for _, candidate := range candidates {
 		stored := s.index.Entries[candidate].Entry
-		if _, isClaimed := s.claims[stored.ID]; stored.Kind.HasContent() && !isClaimed && !s.isUnlinked(candidate) {
+		if _, isClaimed := s.claims[stored.ID]; isClaimed || !stored.Kind.HasContent() {
+			continue
+		}
+		if !s.isUnlinked(candidate) && !s.hasReusedInode(name, candidate) {
 			return stored
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
@@ -149,7 +150,7 @@ func (a *activation) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 func (a *activation) update(held context.Context, records iter.Seq2[[]byte, error]) error {
 	err := a.config.Node.UpdateParts(held, a.key, a.config.Store.Stamped(a.slot, a.key, records))
 	if api.CodeOf(err) == api.CodeStorageFull {
-		a.isReplicaFull.Store(true)
+		a.fullSlots.Store(a.slot, time.Now())
 	}
 	return err
 }
@@ -160,7 +161,7 @@ func (a *activation) undo(isUnused bool) {
 	failed := a.failure.Load()
 	leftovers := place.Leftovers{Discard: isUnused || failed.isTold && a.dir.Unanswered() == "", Reason: "its last writes were undone: " + failed.Error()}
 	leftovers.AreTooLarge = errors.As(failed.error, new(tooLarge)) || a.hasLeftTooMuch()
-	if a.serves && !isUnused {
+	if a.serves && (!isUnused || !a.dir.IsInPlace()) {
 		a.noteLoss()
 	}
 	a.dir.Close()

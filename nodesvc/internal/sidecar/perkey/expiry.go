@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api/ownership"
 	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/keyops"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 )
 
@@ -35,8 +36,9 @@ func (k *Keeper) watchDeleted() {
 	e := expirer{k, make(map[api.Slot]slotDeleted)}
 	for last := time.Now(); pause(k.open, shortInterval); {
 		k.sweepLosses()
+		e.sweepFull()
 		expiry := dirstore.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
-		if k.isReplicaFull.Swap(false) || k.isDiskShort() {
+		if k.isDiskShort() {
 			expiry.Keep = 0
 		} else if time.Since(last) < expiryInterval {
 			continue
@@ -55,6 +57,16 @@ func (k *Keeper) ExpireDeleted(now time.Time) {
 func (k *Keeper) isDiskShort() bool {
 	free, size, err := durable.DiskSpace(k.config.DataDir)
 	return err == nil && free < k.config.Reserve(size)+size/greedShare
+}
+
+// sweepFull ends the time of all deleted files in the slots that have lately had a replica without room.
+func (e expirer) sweepFull() {
+	for slot, refusedAt := range e.fullSlots.Range {
+		_ = e.sweepSlot(slot.(api.Slot), dirstore.Expiry{Now: time.Now()}) // the next sweep tries again
+		if time.Since(refusedAt.(time.Time)) > expiryInterval {
+			e.fullSlots.CompareAndDelete(slot, refusedAt)
+		}
+	}
 }
 
 func (e expirer) sweep(expiry dirstore.Expiry) {
@@ -144,5 +156,6 @@ func (a *activation) expireAwake(expiry dirstore.Expiry) (hasMore bool, err erro
 }
 
 func (a *activation) replicateExpiry(records [][]byte) error {
-	return a.config.Node.UpdateParts(fulldisk.Freeing(a.held), a.key, a.config.Store.Unstamped(a.slot, dirstore.Each(records)))
+	ctx := keyops.WithRequestID(fulldisk.Freeing(a.held), keyops.ExpiryID)
+	return a.config.Node.UpdateParts(ctx, a.key, a.config.Store.Unstamped(a.slot, dirstore.Each(records)))
 }

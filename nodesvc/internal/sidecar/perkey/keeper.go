@@ -35,17 +35,17 @@ type Keeper struct {
 	Usage *keyusage.Book
 	Logs  *keylog.Book
 
-	config        Config
-	dirs          *keydir.Host
-	audits        *audit.Queue
-	family        *process.Family
-	trash         *safedir.Trash
-	recent        recentCounts
-	lateSaves     lateSaves
-	failedStarts  failedStarts
-	losses        sync.Map      // key → loss
-	isReplicaFull atomic.Bool   // a write was refused for that since watchDeleted has last looked
-	starting      chan struct{} // has one for each program that is starting
+	config       Config
+	dirs         *keydir.Host
+	audits       *audit.Queue
+	family       *process.Family
+	trash        *safedir.Trash
+	recent       recentCounts
+	lateSaves    lateSaves
+	failedStarts failedStarts
+	losses       sync.Map      // key → loss
+	fullSlots    sync.Map      // slot → when a write was last refused because the disk of a replica is full
+	starting     chan struct{} // has one for each program that is starting
 
 	runs, starts, crashes, cuts, undone atomic.Uint64
 	Evictions                           atomic.Uint64             // directories that EvictCold has removed

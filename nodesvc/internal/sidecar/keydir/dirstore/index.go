@@ -64,15 +64,12 @@ func readIndex(stored *keystate.Directory) (*Index, error) {
 		return nil, err
 	}
 	defer file.Close()
-	page := make([]byte, PageSize)
-	err = file.ReadPage(1, page)
-	isKnownForm := page[0] == FormPlain || page[0] == FormSandboxed
-	if err != nil || !isKnownForm {
-		return nil, errors.Join(ErrIndex, err)
+	if x.head, err = readHead(file); err != nil {
+		return nil, err
 	}
 	x.Version = file.Version()
 	x.Entries = make(map[string]Listed, min(FilesMax, int(file.PageCount()-1)*PageSize/usualEntrySize))
-	x.head = head{page[0], binary.BigEndian.Uint64(page[1:]), keystate.FileID(binary.BigEndian.Uint64(page[9:])), Origin(page[17:])}
+	page := make([]byte, PageSize)
 	for number := uint32(2); number <= file.PageCount(); number++ {
 		if err := file.ReadPage(number, page); err != nil {
 			return nil, err
@@ -89,6 +86,17 @@ func readIndex(stored *keystate.Directory) (*Index, error) {
 		}
 	}
 	return x, nil
+}
+
+func readHead(index *keystate.Database) (head, error) {
+	page := make([]byte, PageSize)
+	err := index.ReadPage(1, page)
+	isKnownForm := page[0] == FormPlain || page[0] == FormSandboxed
+	if err != nil || !isKnownForm {
+		return head{}, errors.Join(ErrIndex, err)
+	}
+	order := binary.BigEndian
+	return head{page[0], order.Uint64(page[1:]), keystate.FileID(order.Uint64(page[9:])), Origin(page[17:])}, nil
 }
 
 func (x *Index) readPage(page []byte) error {

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
 const (
@@ -94,6 +96,7 @@ func (s *Stored) Expire(expiry Expiry, replicate Replicate) (hasMore bool, err e
 	d.Tag = s.Index.Tag
 	d.deleted = list.fork()
 	d.deleted.remove(expired)
+	freed = append(freed, Entry{Kind: KindPlain, ID: d.LastID}) // a cut that has failed may have staged pages under it
 	return len(expired) == expiryBatch, s.commit(d, freed, replicate)
 }
 
@@ -116,10 +119,27 @@ func (s *Stored) commit(d *Draft, freed []Entry, replicate Replicate) error {
 	if err != nil {
 		return err
 	}
-	if err := replicate(append(staged, last)); err != nil {
-		return err
+	err = replicate(append(staged, last))
+	// An update may fail although it has taken effect here. The key's program must not be taken for outdated then.
+	version, isApplied := s.versionWith(d.head)
+	if isApplied {
+		d.Accept(version)
 	}
-	version, err := s.store.DirectoryVersion(s.slot, s.key)
-	d.Accept(version)
 	return err
+}
+
+// versionWith returns the present version of the index, and whether that has some head.
+func (s *Stored) versionWith(wanted head) (version uint64, hasHead bool) {
+	files, err := s.store.Directory(s.slot, s.key)
+	if err != nil {
+		return 0, false
+	}
+	defer files.Close()
+	file, err := files.File(keystate.Index)
+	if err != nil {
+		return 0, false
+	}
+	defer file.Close()
+	present, err := readHead(file)
+	return file.Version(), err == nil && present == wanted
 }

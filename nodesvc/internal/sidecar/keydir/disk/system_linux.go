@@ -4,10 +4,13 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // StampOf returns the stamp of a plain file.
@@ -115,4 +118,19 @@ func OutwaitStamp(file *os.File, s Stamp) bool {
 		time.Sleep(500 * time.Microsecond)
 	}
 	return false
+}
+
+// BornAt returns when a file was created, in nanoseconds since 1970. It is 0 if the file system does not say.
+func BornAt(root *safedir.Dir, name string) int64 {
+	dir, err := root.Sub(path.Dir(name))
+	if err != nil {
+		return 0
+	}
+	defer dir.Close()
+	var stat unix.Statx_t
+	err = unix.Statx(unix.AT_FDCWD, dir.Path(path.Base(name)), unix.AT_SYMLINK_NOFOLLOW, unix.STATX_BTIME, &stat)
+	if err != nil || stat.Mask&unix.STATX_BTIME == 0 {
+		return 0
+	}
+	return time.Unix(stat.Btime.Sec, int64(stat.Btime.Nsec)).UnixNano()
 }

@@ -5,6 +5,8 @@ package disk
 import (
 	"io/fs"
 	"os"
+
+	"github.com/stead-io/stead/internal/safedir"
 )
 
 // These are never called, because site.Open fails.
@@ -38,6 +40,9 @@ func StampsMappings(string) bool { return false }
 
 // StopReadahead does nothing.
 func StopReadahead(*os.File) {}
+
+// BornAt returns 0.
+func BornAt(*safedir.Dir, string) int64 { return 0 }
 
 // OutwaitStamp returns false.
 func OutwaitStamp(*os.File, Stamp) bool { return false }
