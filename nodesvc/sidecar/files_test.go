@@ -244,6 +244,19 @@ func TestFilesOutliveTheirRootUnderLoad(t *testing.T) {
 	f.wantStored("acme", map[string]string{"photo": "1"})
 }
 
+// TestFilesDeletedJustBeforeTheirRoot: a request seems to explain the deletion, so the file is kept only once the root has gone.
+func TestFilesDeletedJustBeforeTheirRoot(t *testing.T) {
+	t.Parallel()
+	f := openWithFiles(t)
+	f.do("acme", func() { f.write("acme/photo", "a face") })
+	f.do("acme", func() { _ = os.Remove(filepath.Join(f.root, "acme/photo")) })
+	if kept := f.setAside(); kept != "" {
+		t.Errorf("%q is set aside", kept)
+	}
+	_ = os.Rename(f.root, f.root+".old")
+	wait.For(t, "the photo to be set aside", func() bool { return strings.Contains(f.setAside(), "a face") })
+}
+
 // TestFilesLostWithTheirRoot: a request whose file has vanished fails, and its row is not replicated.
 func TestFilesLostWithTheirRoot(t *testing.T) {
 	t.Parallel()

@@ -49,6 +49,13 @@ func (b *Batch) Keep(loser Loser, reason, remedy string) {
 	b.add(a.writeCopy(loser, api.FileWarning{Kind: api.FileHealed, Reason: reason, Remedy: remedy + "; " + remedyPutBack}, room))
 }
 
+// ReportLost is Auditor.ReportVanished for a file that the replicas have lost too.
+func (b *Batch) ReportLost(loser Loser, reason string) {
+	loser.Size = -1
+	const remedy = "an empty copy stands for a file that the node could not keep: take it from the archive or a backup, then delete the copy"
+	b.add(b.auditor.writeCopy(loser, api.FileWarning{Kind: api.FileHealed, Reason: reason, Remedy: remedy}, 0))
+}
+
 func (b *Batch) add(c *keptCopy) {
 	if b.copies = append(b.copies, c); len(b.copies) == batchMax {
 		b.Flush()

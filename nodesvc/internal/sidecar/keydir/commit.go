@@ -39,6 +39,9 @@ func (c *cut) replicate() (isChanged bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	if removed := c.removedFiles(); len(removed) > 0 && c.Loses != nil {
+		c.Loses(removed)
+	}
 	isNew := c.index.Version == 0 && !c.host.IsShared()
 	isChanged = !draft.IsEmpty() || isNew || c.Origin != (dirstore.Origin{}) || c.Value != nil
 	if isChanged {

@@ -73,6 +73,8 @@ type Cut struct {
 	Origin dirstore.Origin
 	// Witness is nil, unless one service has all directories.
 	Witness Witness
+	// Loses gets the files that such a service has removed, while the store still has them. It may be nil.
+	Loses func([]dirstore.Entry)
 	// MayGrow returns an error unless the key can have so many bytes more than the store has. It may be nil.
 	MayGrow func(bytes int64) error
 	// Value becomes that of the key with the same record, unless it is nil.

@@ -3,6 +3,7 @@ package keydir
 import (
 	"time"
 
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/verdict"
 )
 
@@ -19,6 +20,7 @@ type Witness interface {
 // Trace has the weakest causes of what has happened to a path.
 type Trace struct {
 	Removal, Write, Close verdict.Cause
+	IsRemoved             bool // a file has left it
 	IsReused              bool // a request has written it since
 }
 
@@ -29,12 +31,12 @@ func (c *cut) traceOf(name string) Trace {
 	return c.Witness.TraceOf(name)
 }
 
-// isDeleting asks the Witness. It leaves out the files that the service has made while it was idle, such as the locks of its jobs.
-func (c *cut) isDeleting() bool {
+// removedFiles returns the stored files that a service has removed, also if another file has the path by now. It leaves out those that
+// the service has made while it was idle, such as the locks of its jobs.
+func (c *cut) removedFiles() (removed []dirstore.Entry) {
 	if c.Witness == nil {
-		return false
+		return nil
 	}
-	var names []string
 	for name, v := range c.next {
 		old := c.index.Entries[name].Entry
 		if !old.Kind.HasContent() || c.notes[name].isOfJob {
@@ -42,9 +44,20 @@ func (c *cut) isDeleting() bool {
 		}
 		holder, isClaimed := c.claims[old.ID]
 		isRenamed := isClaimed && holder != name && !c.next[holder].isOverwritten // otherwise a new file may only have got its inode
-		isMadeAgain := v.Tag != old.Tag && c.traceOf(name).Removal != verdict.InRequest
+		isMadeAgain := v.Tag != old.Tag && c.traceOf(name).IsRemoved
 		if !isRenamed && (isMadeAgain || !v.Kind.HasContent()) {
-			names = append(names, name)
+			removed = append(removed, old)
+		}
+	}
+	return removed
+}
+
+// isDeleting asks the Witness. A file that a request has removed and made again does not count.
+func (c *cut) isDeleting() bool {
+	var names []string
+	for _, e := range c.removedFiles() {
+		if !c.kindAt(e.Path).HasContent() || c.traceOf(e.Path).Removal != verdict.InRequest {
+			names = append(names, e.Path)
 		}
 	}
 	return len(names) > 0 && c.IsInPlace() && c.Witness.IsDeleting(names)

@@ -17,6 +17,7 @@ func (k *Keeper) Erase(ctx context.Context, slot api.Slot, name []byte) (err err
 	if k.config.Pattern.check(string(name)) != nil {
 		return nil // the key can have no files
 	}
+	defer k.lastDeleted.forgetKey(name)
 	key := k.use(string(name))
 	defer key.release()
 	if _, err := os.Lstat(key.path); errors.Is(err, fs.ErrNotExist) || key.isOtherFile() {

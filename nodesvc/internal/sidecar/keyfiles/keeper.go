@@ -50,13 +50,14 @@ type Config struct {
 
 // Keeper replicates the directories of a service's keys.
 type Keeper struct {
-	config   Config
-	node     *nodesvc.Node
-	dirs     *keydir.Host
-	audits   *audit.Queue
-	tree     *dirwatch.Tree
-	awakeMax int
-	rounds   chan struct{} // has one for each round in the background
+	config      Config
+	node        *nodesvc.Node
+	dirs        *keydir.Host
+	audits      *audit.Queue
+	tree        *dirwatch.Tree
+	awakeMax    int
+	lastDeleted lastDeleted
+	rounds      chan struct{} // has one for each round in the background
 
 	open    context.Context // ends with Close
 	close   context.CancelFunc

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
@@ -169,6 +170,11 @@ func (k *key) replicateDeletion(replicate func([][]byte) error) error {
 	if k.awaitQuiet(ownWaitMax); !k.hasRoot() {
 		return site.ErrOutdated
 	}
+	var removed []dirstore.Entry
+	for _, e := range stored.Index.Entries {
+		removed = append(removed, e.Entry)
+	}
+	k.remember(removed)
 	k.witness.Forget(time.Now())
 	if err := replicate([][]byte{record}); err != nil {
 		return err

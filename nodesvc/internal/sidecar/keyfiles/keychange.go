@@ -34,6 +34,7 @@ func (k *Keeper) AroundKeyChange(held context.Context, slot api.Slot, name []byt
 	}
 	err = replace()
 	if after, _ := k.config.Store.DirectoryVersion(slot, name); after != before || err == nil { // after an error the node stops
+		k.lastDeleted.forgetKey(name)
 		key.placeAfterChange(held, after != 0)
 	}
 	return err

@@ -124,8 +124,13 @@ func (k *key) isOtherFile() bool {
 func (k *key) cut(held context.Context, origin dirstore.Origin) error {
 	var sender dirstore.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
-	how := keydir.Cut{Replicate: k.replicateBy(held, &sender), Program: keydir.Service{}, Origin: origin, Witness: k.witness}
-	if _, err := k.dir.Cut(how); err != nil {
+	how := keydir.Cut{Replicate: k.replicateBy(held, &sender), Program: keydir.Service{}, Origin: origin, Witness: k.witness, Loses: k.remember}
+	began := time.Now()
+	_, err := k.dir.Cut(how)
+	if errors.Is(err, site.ErrOutdated) { // the replicas have lost nothing
+		k.lastDeleted.forget(func(f deletedFile) bool { return f.key == k.name && f.at.After(began) })
+	}
+	if err != nil {
 		return err
 	}
 	mayCommit := k.dir.MayCommit()

@@ -85,7 +85,10 @@ func (p *placer) run() {
 	p.mu.Lock()
 	isLost := p.roots != p.rootsLost
 	p.roots = p.rootsLost
-	if p.mu.Unlock(); isLost {
+	p.mu.Unlock()
+	p.lastDeleted.forget(func(f deletedFile) bool { return time.Since(f.at) > site.ReturnWindow })
+	if isLost {
+		p.keepLastDeleted()
 		clear(p.epochs)
 		p.audits.ReportVanished(audit.Loser{Path: p.config.Pattern.root, Name: p.config.Pattern.root}, "it was removed or replaced")
 	}

@@ -118,7 +118,11 @@ func (w *witness) Note(name string, op dirwatch.Op) {
 }
 
 // TraceOf implements keydir.Witness.
-func (w *witness) TraceOf(name string) keydir.Trace { return w.traceOf(name).Trace }
+func (w *witness) TraceOf(name string) keydir.Trace {
+	t := w.traceOf(name)
+	t.IsRemoved = !t.removedAt.IsZero()
+	return t.Trace
+}
 
 // traceOf returns the trace of a path. What comes or goes with a directory has no events of its own, so those of the directory count.
 func (w *witness) traceOf(name string) trace {
