@@ -34,6 +34,7 @@ bench-sqlite: TEST := TestSQLite ## a Python service with SQLite files, alone an
 bench-tenants: TEST := TestTenants ## 1,000, 10,000 and 100,000 small databases per node: idle cost, first touch, restart, fail-over, drain
 bench-per-key: TEST := TestPerKey ## a program for each key, beside the program alone and the last release, with and without a sandbox: starts, requests, large files
 bench-upload: TEST := TestUpload ## uploads of 1 MB to 1 GB, alone and beside small requests: the program alone, Stead, the last release, and SeaweedFS if it is installed
+bench-sessions: TEST := TestSessions ## bytes that nodes write while session files come and go, and while they are idle, beside the last release: about an hour
 bench-sleeping: TEST := TestPerKeySleeping ## 1,000, 10,000 and 100,000 sleeping keys with a program for each
 bench-deploy: TEST := TestDeploy ## a start and a request with and without a release; deploys of 100 MB to 100,000 sleeping keys
 bench-greedy: TEST := TestGreedyTenant ## one program tries to take a node's memory, processes, CPU and /tmp, beside twenty that are served

@@ -51,6 +51,8 @@ func oneTenantDoes(what, path string, w io.Writer, body io.Reader) (err error) {
 			err = errors.Join(err, file.Sync())
 		}
 		return errors.Join(err, file.Close())
+	case "visit", "publish":
+		return serveVisit(filepath.Dir(path), what == "publish", body)
 	case "remove":
 		return os.Remove(path + ".upload")
 	case "open":
