@@ -9,6 +9,10 @@ const (
 	// probesAfterWrite is how many probes follow the last write. The first one syncs it. With the records of all three, package scrub can
 	// tell damage to that write from the torn end of a log, also if the receipts are lost.
 	probesAfterWrite = 3
+	// A sync costs two pages, and the log has the writes anyway. So these probes come with every calmCallsPerProbe-th call of
+	// ProbeSparingly, which is every 2 s, unless busyWrites are waiting.
+	calmCallsPerProbe = 8
+	busyWrites        = 256
 	// idleCallsPerProbe is how many calls of ProbeSparingly make one probe of an idle store: those of a minute. Pebble looks for files of
 	// deleted values only after it has flushed something, so even that store needs a write now and then.
 	idleCallsPerProbe = 240
@@ -16,19 +20,36 @@ const (
 
 // probes says which calls of ProbeSparingly write.
 type probes struct {
-	calls atomic.Int64 // since the last write, or since Open
+	calls  atomic.Int64
+	writes atomic.Int64 // since the last probe, up to about busyWrites
+	done   atomic.Int64 // probes since the last write, or since Open
 }
 
 func (p *probes) noteWrite() {
-	if p.calls.Load() != 0 { // a busy store's cores then only read the counter
-		p.calls.Store(0)
+	if p.writes.Load() < busyWrites { // a busy store's cores then only read the counter
+		p.writes.Add(1)
 	}
 }
 
 // count counts a call, and reports whether it has to write.
 func (p *probes) count() (isDue bool) {
-	calls := p.calls.Add(1)
-	return calls <= probesAfterWrite || calls%idleCallsPerProbe == 0
+	writes := p.writes.Load()
+	if writes > 0 {
+		p.done.Store(0)
+	}
+	every := int64(idleCallsPerProbe)
+	if writes >= busyWrites {
+		every = 1
+	} else if p.done.Load() < probesAfterWrite {
+		every = calmCallsPerProbe
+	}
+	earlier := p.calls.Add(1) - 1
+	if earlier%every != 0 {
+		return false
+	}
+	p.writes.Store(0)
+	p.done.Add(1)
+	return true
 }
 
 // Probe makes a small durable write, and returns its error.
@@ -43,7 +64,7 @@ func (s *Store) Probe(context.Context) (err error) {
 	return s.checkUnbroken()
 }
 
-// ProbeSparingly is Probe for a store in a node's data directory, whose disk the node tests itself. While the store has no other writes,
+// ProbeSparingly is Probe for a store in a node's data directory, whose disk the node tests itself. While the store has few other writes,
 // most calls write nothing, and only report whether the store has failed.
 func (s *Store) ProbeSparingly(ctx context.Context) error {
 	isDue := s.probes.count()

@@ -29,11 +29,15 @@ func TestBudgetOfProbes(t *testing.T) {
 			t.Errorf("%s: %d of %d calls have written, want %d", when, writes, calls, want)
 		}
 	}
-	f("after the start", 3, 3)
+	f("after the start", 24, 3)
 	f("in an idle minute", callsPerMinute, 1)
 	mustPut(t, s, 7, "a", nil)
-	f("after a write", 3, 3)
+	f("after a write", 24, 3)
 	f("later", 10, 0)
+	for range busyWrites {
+		mustPut(t, s, 7, "a", nil)
+	}
+	f("after many writes", 1, 1)
 
 	s.Set(errors.New("a compaction has failed"))
 	if err := s.ProbeSparingly(t.Context()); !errors.Is(err, replication.ErrBroken) {
