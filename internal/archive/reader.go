@@ -20,6 +20,8 @@ type ReadOptions struct {
 	// Wants reports whether a key will be read; that of a Whole line is empty. Nil: all are, in the order of their slots. Several
 	// goroutines call it at once.
 	Wants func(slot api.Slot, key []byte) bool
+	// Verifies has all bundles read and authenticated as a whole, also those that have no wanted key.
+	Verifies bool
 	// Scratch takes what the archiver has not merged yet, sorted and encrypted. The caller empties it afterwards. Nil: memory does.
 	Scratch bucket.Bucket
 }
@@ -40,6 +42,9 @@ type Reader struct {
 func (a *Archive) Read(ctx context.Context, options ReadOptions) (*Reader, error) {
 	options.Scratch = cmp.Or(options.Scratch, bucket.Bucket(new(bucket.Memory)))
 	bundles := a.bundles(options.Wants)
+	if options.Verifies {
+		bundles = a.bundles(nil)
+	}
 	return retryMissing(func() (*Reader, error) { return a.read(ctx, options, bundles) })
 }
 

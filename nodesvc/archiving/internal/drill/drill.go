@@ -121,7 +121,7 @@ func (d *Drill) run(ctx context.Context) error {
 
 // read returns a reader of the archive, and the function that frees what it uses.
 func (d *Drill) read(ctx context.Context, wants func(api.Slot, []byte) bool) (r *archive.Reader, release func(), err error) {
-	options, release := archive.ReadOptions{Wants: wants}, func() {}
+	options, release := archive.ReadOptions{Wants: wants, Verifies: true}, func() {}
 	if d.TempDir != "" {
 		dir := ""
 		if err = os.MkdirAll(d.TempDir, 0o700); err == nil {
