@@ -36,7 +36,7 @@ const (
 var (
 	// ErrRestless says that a later cut may succeed.
 	ErrRestless = errors.New("the program has not stopped changing its files for a moment")
-	// ErrReplaced is the reason of a Refusal of the whole directory.
+	// ErrReplaced is the reason of a site.Refusal of the whole directory.
 	ErrReplaced = errors.New("the key's directory itself was removed or replaced")
 	// ErrEnded says that the program has ended by itself, perhaps in the middle of a file.
 	ErrEnded = errors.New("the program has ended")
@@ -57,7 +57,7 @@ type Program interface {
 
 // Cut says how a directory is replicated.
 type Cut struct {
-	// Replicate returns when all replicas have applied some records. If they are only staged, it may return before: see Sender.
+	// Replicate returns when all replicas have applied some records. If they are only staged, it may return before: see dirstore.Sender.
 	Replicate func(records [][]byte) error
 	// Program is nil if none runs. The cut then looks at every file.
 	Program Program
@@ -100,7 +100,7 @@ type cut struct {
 	anchor       string          // the database that is to be read last, see pass
 	readLast     string          // the path that was read last, if it is a database and that has succeeded
 	inUse        map[string]bool // databases that have gone while the program had them open
-	damage       error           // the Refusal of a file that no further pass can mend
+	damage       error           // the site.Refusal of a file that no further pass can mend
 	stagesAtOnce bool            // see stageGrown
 
 	// Of the present pass.
@@ -131,7 +131,7 @@ type version struct {
 }
 
 // Cut replicates the directory as it is at one moment after the call, and reports whether it had changed. After an error of Replicate
-// that may have had an effect, or one that wraps ErrOutdated or a Refusal, the caller stops the program, and places the directory again.
+// that may have had an effect, or one that wraps site.ErrOutdated or a site.Refusal, the caller stops the program, and places the directory again.
 // After other errors, the next cut has these changes, too.
 func (d *Directory) Cut(how Cut) (isChanged bool, err error) {
 	c := d.newCut(how)

@@ -14,7 +14,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
-// checkPlace returns a Refusal if the directory or its guard is gone. A cut calls it after its last read, so none of its deletions
+// checkPlace returns a site.Refusal if the directory or its guard is gone. A cut calls it after its last read, so none of its deletions
 // is that of a removal which has taken the guard first.
 func (d *Directory) checkPlace() error {
 	var refusal *site.Refusal
@@ -108,7 +108,7 @@ func (c *cut) isDeleted(old dirstore.Entry) bool {
 	return !isClaimed && !isMerged && !isOverwritten
 }
 
-// judgeDeletion reports whether a deleted path is retained. The error is a Refusal.
+// judgeDeletion reports whether a deleted path is retained. The error is a site.Refusal.
 func (c *cut) judgeDeletion(old dirstore.Entry) (isRetained bool, err error) {
 	isMadeAgain := c.kindAt(old.Path).HasContent()
 	facts := c.deletionFacts(old, c.inUse[old.Path] && !isMadeAgain)
@@ -175,7 +175,7 @@ func (c *cut) retain(change *dirstore.Draft, deleted []dirstore.Entry) error {
 	return stored.Retain(change, deleted, c.deletedAt)
 }
 
-// Expire is Stored.Expire for a key that is awake. If its error leaves the outcome open, Check finds it out.
+// Expire is dirstore.Stored.Expire for a key that is awake. If its error leaves the outcome open, Check finds it out.
 func (d *Directory) Expire(expiry dirstore.Expiry, replicate dirstore.Replicate) (hasMore bool, err error) {
 	if err := d.Check(); err != nil {
 		return false, err

@@ -39,7 +39,7 @@ type Directory struct {
 	writers map[string]*writer // of the plain files that are open for writing
 	notes   fileNotes
 
-	grown     int64     // bytes, see checkGrowth
+	grown     int64     // bytes, see cut.allow
 	deletedAt time.Time // when a cut has last retained files
 	// recall returns what the last listing of all files has said of one, or nil. It is nil unless that was made while no program ran.
 	recall func(name string) fs.FileInfo
@@ -143,7 +143,7 @@ func (d *Directory) Path() string { return d.path }
 // IsSandboxed reports whether the directory was written in a sandbox. No cut runs.
 func (d *Directory) IsSandboxed() bool { return d.index.Form == dirstore.FormSandboxed }
 
-// Check returns ErrOutdated unless the store has what the directory was placed with, or its last cut.
+// Check returns site.ErrOutdated unless the store has what the directory was placed with, or its last cut.
 func (d *Directory) Check() error {
 	d.mu.Lock()
 	before := d.version

@@ -24,7 +24,7 @@
 //	place     places a directory that no program uses
 //	diraudit  audits what was captured
 //	verdict   decides between a file and the store
-//	site      has what these share on a node: settings, paths and kept copies
+//	site      has what these share on a node: settings, paths, kept copies and the return of deleted files
 //	dirstore  is the directory in the store: its index and its deleted files
 //	disk      has what the file system says about files
 //

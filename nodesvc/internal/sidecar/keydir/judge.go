@@ -18,7 +18,7 @@ import (
 
 // This file finds the facts about a file that a cut has read, and does what package verdict decides.
 
-// obey returns a Refusal if the store wins. what describes the change for the operator.
+// obey returns a site.Refusal if the store wins. what describes the change for the operator.
 func (c *cut) obey(v *version, facts verdict.Facts, what error) error {
 	facts.IsShared = c.host.IsShared()
 	switch verdict.Decide(facts) {
@@ -30,7 +30,7 @@ func (c *cut) obey(v *version, facts verdict.Facts, what error) error {
 	return nil
 }
 
-// refuseDamaged returns the Refusal of a file with a difference that no write explains. The next placement sets the file aside.
+// refuseDamaged returns the site.Refusal of a file with a difference that no write explains. The next placement sets the file aside.
 func (c *cut) refuseDamaged(name string, reason error) error {
 	c.stamps.Distrust(name)
 	c.swapUnanswered(name) // so that no undo discards it

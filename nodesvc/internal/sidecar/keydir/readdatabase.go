@@ -42,7 +42,7 @@ func (s *survey) isDatabase(name string, found sighting) (bool, error) {
 			return false, nil
 		}
 	}
-	disk.StopReadahead(file) // see holes
+	disk.StopReadahead(file) // see disk.Holes
 	header := make([]byte, dbfile.HeaderSize)
 	if err := disk.ReadAt(file, header, 0); err != nil {
 		return false, err

@@ -90,7 +90,7 @@ func (c *cut) readLink(name string) (string, error) {
 	return c.host.StoredTarget(c.path, target), nil
 }
 
-// checkLinks returns a Refusal if the cut has a symbolic link lead to outside. One link can change where all others lead.
+// checkLinks returns a site.Refusal if the cut has a symbolic link lead to outside. One link can change where all others lead.
 func (c *cut) checkLinks() error {
 	hasChanged := false
 	for name, v := range c.next {

@@ -7,7 +7,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/dirwatch"
 )
 
-// With Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so a cut does not wait
+// With site.Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so a cut does not wait
 // for a file that grows.
 
 // Service is the Program of a cut if one service has all directories.

@@ -30,7 +30,7 @@ type survey struct {
 	listed map[string]bool   // paths that were directories, and have been listed or are gone
 	inodes map[uint64]int    // how many of the files that were seen have each inode
 	former map[uint64]string // the paths that had inodes at the last cut, and have no longer
-	links  map[uint64]uint64 // entry.links, by inode
+	links  map[uint64]uint64 // dirstore.Entry.Links, by inode
 }
 
 // read reads the marked paths.

@@ -15,4 +15,6 @@
 //   - A key has at most one activation on a node, and its directory is changed only in that activation.
 //   - A program runs only on the state that it has started from, with its own changes. Its files are never put back under it.
 //   - Whatever becomes of a key's program, the node stays healthy.
+//
+// Deleted files stay in the store until they expire (expiry.go) or return (undelete.go).
 package perkey

@@ -35,7 +35,7 @@ type Capture interface {
 	IsChanged(name string) bool
 	// FileAt says how cuts treat a plain file.
 	FileAt(name string) Captured
-	// Recall returns what a listing has said of a file, if no program has run since. Otherwise it returns nil.
+	// Recall returns what the last listing without a program has said of a file, or nil. It counts only while none runs.
 	Recall(name string) fs.FileInfo
 	// IgnoreOpen keeps the audit's own open of a file from making a cut read it, which would heal a difference in silence.
 	IgnoreOpen(name string, file *os.File)

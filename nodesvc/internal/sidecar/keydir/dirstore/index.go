@@ -25,7 +25,7 @@ const usualEntrySize = 64
 // Forms of an index. They differ only in who may use the directory.
 const (
 	FormPlain     = 1
-	FormSandboxed = 2 // its files may name Config.Alias. Nodes below api.ProgramsLevel refuse it
+	FormSandboxed = 2 // its files may name site.Config.Alias. Nodes below api.ProgramsLevel refuse it
 )
 
 // Origin is the SHA-256 of the archive from which a directory was made. It is zero once the directory has changed.
@@ -49,7 +49,7 @@ type Index struct {
 	deleted *deletedList   // nil: it was not needed yet
 }
 
-// Listed is an entry with its place in index.pages.
+// Listed is an entry with its place in Index.pages.
 type Listed struct {
 	Entry
 	page int

@@ -43,7 +43,8 @@ type Stamp struct {
 // SizeUnread is in the stamp of a file that may have writes which neither a cut has read, nor a stamp shows. It fits no file.
 const SizeUnread = -1
 
-// Stamped is the stamp that a file had when it was placed or replicated. That of "." has only the tag of the index.
+// Stamped is the stamp that a file had when it was placed or replicated. That of "." has the tag of the index, and its
+// size says whether there was a guard.
 type Stamped struct {
 	Stamp
 	Tag uint64 // of its entry then
@@ -111,7 +112,7 @@ func (s Stamped) append(dst []byte, name string) []byte {
 	return binary.BigEndian.AppendUint32(appendField(dst, string(record)), crc32.ChecksumIEEE(record))
 }
 
-// Set changes a stamp, which flush then saves, and reports whether it was another one.
+// Set changes a stamp, which Flush then saves, and reports whether it was another one.
 func (s *Stamps) Set(name string, to Stamped) (isChanged bool) {
 	old, exists := s.Files[name]
 	if exists && old.Stamp == to.Stamp && old.Tag == to.Tag {
@@ -194,7 +195,7 @@ func (s *Stamps) Close() {
 	}
 }
 
-// Truncate removes all records. Unlike save, it works on a full disk.
+// Truncate removes all records. Unlike Save, it works on a full disk.
 func (s *Stamps) Truncate() error {
 	file, err := safedir.Trusted.OpenFile(s.Path, os.O_WRONLY, 0)
 	if err != nil {

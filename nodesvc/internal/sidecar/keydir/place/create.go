@@ -121,7 +121,7 @@ func (p *placement) finish(e dirstore.Entry) (err error) {
 	return err
 }
 
-// checkRoom asks Config.MayPlace before a wake writes the files that are missing.
+// checkRoom asks site.Config.MayPlace before a wake writes the files that are missing.
 func (p *placement) checkRoom(paths []string) error {
 	bytes := uint64(0)
 	linked := make(map[uint64]bool)

@@ -1,4 +1,5 @@
-// Package place makes a key's directory equal to the store while no program uses it, and removes it. It replicates nothing.
+// Package place makes a key's directory equal to the store, and removes it. It replicates nothing. No program uses the directory
+// meanwhile, except a service that has all directories (shared.go).
 //
 // A placement removes each path that is wrong (examine.go), and then creates those that are missing (create.go). Before a program starts,
 // it compares the files with the store whatever their stamps say (verify.go, rewake.go), and makes the guard (guard.go). The directory of

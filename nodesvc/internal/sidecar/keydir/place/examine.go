@@ -105,7 +105,7 @@ type finding struct {
 	info     fs.FileInfo
 	suffixes []string // of the files that belong to it
 	isKnown  bool     // all its bytes were replicated once
-	isRight  bool     // it has the content that the store has
+	isRight  bool     // it has the content that the store has, or wins as a missed write
 	standing audit.Standing
 	loss     api.FileWarning // in case it is set aside
 }

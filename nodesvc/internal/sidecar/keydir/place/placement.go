@@ -25,7 +25,7 @@ const (
 	remedyMissed = "it may have an acknowledged write that the sidecar has missed; take what you need from the copy, then delete the copy"
 )
 
-// placement makes a directory equal to the store. No process uses the directory meanwhile.
+// placement makes a directory equal to the store.
 type placement struct {
 	placer       *Placer
 	key          []byte

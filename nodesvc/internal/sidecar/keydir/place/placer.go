@@ -29,7 +29,7 @@ type Placed struct {
 	Unverified map[string]bool
 	// Missed are the databases that may have a write which the capture has missed.
 	Missed []string
-	// Listed describes plain files as long as no program runs. It is nil if one is about to.
+	// Listed describes plain files as long as no program runs. It is nil if one is about to, or for a shared service.
 	Listed map[string]fs.FileInfo
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 )
 
-// With Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so it may write at
+// With site.Config.Locate, one service has the directories of all keys. It cannot be paused or stopped for one of them, so it may write at
 // any time: a placement removes only what it has examined, and no file that is open.
 
 // WasPlaced reports whether the node has had the key's directory equal to the store, at some time.
@@ -70,7 +70,7 @@ func (p *placement) remove(dir *safedir.Dir, name string) error {
 	return p.placer.Config.Trash.Discard(dir, name, p.key)
 }
 
-// checkClosed returns a Refusal if the service has a file open for writing. After its removal, these writes would be lost unseen.
+// checkClosed returns a site.Refusal if the service has a file open for writing. After its removal, these writes would be lost unseen.
 func (p *placement) checkClosed(name string) error {
 	if !p.placer.IsShared() {
 		return nil
