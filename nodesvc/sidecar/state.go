@@ -57,7 +57,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 
 // longPurgeDelay returns how long the purge of a file waits after the store has stopped keeping it.
 func longPurgeDelay(keepDeleted time.Duration) time.Duration {
-	const afterDeletion = 23 * time.Hour // leaves an hour of the promised day for the purge itself
+	const afterDeletion = 22 * time.Hour // of the promised day, an hour is for a late expiry, and one for the purge itself
 	if keepDeleted <= perkey.KeepDeletedMin {
 		return 0
 	}

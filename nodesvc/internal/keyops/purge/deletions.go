@@ -59,10 +59,14 @@ func (d *deletionSweeper) run(ctx context.Context) {
 		work.positions = d.positionsOf(work)
 		d.Archive.AwaitRecords(ctx, work.positions, look)
 		began = time.Now()
-		if err := d.sweep(ctx, work); err != nil && ctx.Err() == nil {
+		isDaily := d.LongDelay > 0 && began.Sub(work.oldest) >= d.LongDelay
+		err := d.sweep(ctx, work)
+		if err != nil && ctx.Err() == nil {
 			d.Logger.Warn("deleted bytes stay until the next purge", "reason", err)
 		}
-		pause = max(look, min(purgeRest*time.Since(began), purgeRestMax))
+		if err != nil || !isDaily { // a daily purge has had its rest, and deleted keys must not wait for another
+			pause = max(look, min(purgeRest*time.Since(began), purgeRestMax))
+		}
 	}
 }
 
