@@ -188,12 +188,23 @@ func (p *Process) Exited() (code int, hasEnded bool) {
 // Output returns the last part of what the process wrote.
 func (p *Process) Output() string { return p.out.String() }
 
+// CopyOutput writes Output to w, and then everything that the process writes, also after a restart.
+func (p *Process) CopyOutput(w io.Writer) {
+	p.out.mu.Lock()
+	defer p.out.mu.Unlock()
+	p.out.copy = w
+	if _, err := w.Write(p.out.end.Bytes()); err != nil {
+		p.t.Errorf("cannot copy the output of %s: %v", p.Name, err)
+	}
+}
+
 // tail keeps the last part of what is written to it.
 type tail struct {
 	mu  sync.Mutex
 	end bytes.Buffer
 	// difference is the first line with AuditMessage, also if that is not in end any more.
 	difference string
+	copy       io.Writer // nil without CopyOutput
 }
 
 // AuditMessage is what a sidecar logs for each difference between a file and the replicated state.
@@ -224,6 +235,9 @@ func (o *tail) Write(p []byte) (int, error) {
 	if _, rest, found := bytes.Cut(o.end.Bytes()[from:], []byte(AuditMessage)); found && o.difference == "" {
 		line, _, _ := bytes.Cut(rest, []byte("\n"))
 		o.difference = AuditMessage + string(line)
+	}
+	if o.copy != nil {
+		return o.copy.Write(p)
 	}
 	return len(p), nil
 }
