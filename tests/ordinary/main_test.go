@@ -1,0 +1,107 @@
+//go:build e2e && linux
+
+package ordinary
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/tests/cluster"
+)
+
+const startInterval = 8 * time.Second
+
+var (
+	timeFlag     = flag.Duration("ordinary-time", 0, "length of the run, with a round every four minutes; 0: one hurried round")
+	programsFlag = flag.String("ordinary-programs", "", "names of programs, separated by spaces; by default all")
+	logsFlag     = flag.String("ordinary-logs", "", "directory that keeps the logs of all processes")
+)
+
+// isHurried reports whether the run has no pauses, and lets keys sleep sooner than stead setup does.
+func isHurried() bool { return *timeFlag == 0 }
+
+func TestMain(m *testing.M) {
+	code := m.Run()
+	cluster.RemoveBinary()
+	os.Exit(code)
+}
+
+func TestOrdinaryDay(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root, to read the counters of other processes")
+	}
+	chosen := choosePrograms(t)
+	binary := shareBinary(t)
+	var results []*result
+	var days sync.WaitGroup
+	for i, p := range chosen {
+		r := &result{program: p.name}
+		results = append(results, r)
+		// The days mostly wait, so -parallel does not limit them. Their delays keep them from founding their clusters at once.
+		delay := time.Duration(i) * startInterval
+		days.Go(func() {
+			time.Sleep(delay)
+			t.Run(p.name, func(t *testing.T) {
+				// This cleanup runs last. An earlier failure would make each process print the end of its log.
+				t.Cleanup(func() { r.complaints.report(t, p.name) })
+				newDay(t, p, binary, r).run()
+			})
+		})
+	}
+	days.Wait()
+	printCosts(t.Output(), results)
+	printComplaints(t.Output(), results)
+}
+
+func choosePrograms(t *testing.T) []program {
+	var chosen []program
+	for name := range strings.FieldsSeq(*programsFlag) {
+		i := slices.IndexFunc(programs, func(p program) bool { return p.name == name })
+		if i < 0 {
+			t.Fatalf("no program is called %q: docs/internals/testing.md lists them", name)
+		}
+		chosen = append(chosen, programs[i])
+	}
+	if len(chosen) == 0 {
+		return programs
+	}
+	return chosen
+}
+
+// shareBinary returns a copy of stead that every user can run, and that no build replaces during a long run.
+func shareBinary(t *testing.T) string {
+	path := t.TempDir() + "/stead"
+	mustRun(t, "", "cp", cluster.Binary(t), path)
+	cluster.Expose(t, path)
+	return path
+}
+
+// mustRun runs a command in a directory, and ends the test if the command fails.
+func mustRun(t *testing.T, dir, name string, args ...string) {
+	t.Helper()
+	command := exec.CommandContext(t.Context(), name, args...)
+	command.Dir = dir
+	if output, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("cannot run %s: %v\n%s", command, err, output)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	must(t, err)
+	return string(content)
+}
