@@ -4,10 +4,16 @@ CHAOS_TIME ?= 60s
 CHAOS_FOLDER ?= bin/chaos/$(shell date +%Y%m%d-%H%M%S)
 FUZZTIME ?= 60s
 MUTANT_TIME ?= 4m
+ORDINARY_TIME ?= 4m
 TWIN_TIME ?= 5m
 
-.PHONY: programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
+.PHONY: ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
 .PHONY: twin-mutants audit-mutants damage damage-mutants fuzz
+
+ordinary: ORDINARY_BINARY ?= $(STEAD_TEST_BINARY)
+ordinary: ## programs that others wrote, without a fault: fails on any warning, and prints the costs; ORDINARY_TIME (4m), root on Linux
+	@cd tests/ordinary && STEAD_TEST_BINARY='$(abspath $(ORDINARY_BINARY))' go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 0 \
+		-ordinary-time $(ORDINARY_TIME) -ordinary-programs '$(ORDINARY_PROGRAMS)' -ordinary-logs '$(abspath $(ORDINARY_LOGS))'
 
 programs: tests/programs/testdata/node/node_modules ## programs that others wrote, behind sidecars and under faults: about ten minutes
 	@go test -tags $(TAGS),e2e -count=1 -v -timeout 3h ./tests/programs $(PROGRAMS_FLAGS)
