@@ -151,7 +151,7 @@ test-programs: e2e-binary ## Fossil and DokuWiki behind sidecars
 ordinary-sample: e2e-binary ## a hurried round of `make ordinary` for DokuWiki and Redis, about a minute
 	@set -o pipefail; $(GO_E2E) ./tests/ordinary -ordinary-programs 'dokuwiki redis' | $(REPORT)
 
-test-ordinary: e2e-binary ## one round of `make ordinary` for all programs, about four minutes
+test-ordinary: e2e-binary ## one round of `make ordinary` for all programs, about five minutes
 	@set -o pipefail; $(GO_E2E) ./tests/ordinary -ordinary-time 1m | $(REPORT)
 
 damage-sample: e2e-binary ## a sample of the matrix, about two minutes: DAMAGE_SEED (71)

@@ -10,12 +10,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
 )
-
-const startInterval = 8 * time.Second
 
 var (
 	timeFlag     = flag.Duration("ordinary-time", 0, "length of the run, with a round every four minutes; 0: one hurried round")
@@ -40,13 +37,11 @@ func TestOrdinaryDay(t *testing.T) {
 	binary := shareBinary(t)
 	var results []*result
 	var days sync.WaitGroup
-	for i, p := range chosen {
+	for _, p := range chosen {
 		r := &result{program: p.name}
 		results = append(results, r)
-		// The days mostly wait, so -parallel does not limit them. Their delays keep them from founding their clusters at once.
-		delay := time.Duration(i) * startInterval
+		// The days mostly wait, so -parallel does not limit them.
 		days.Go(func() {
-			time.Sleep(delay)
 			t.Run(p.name, func(t *testing.T) {
 				// This cleanup runs last. An earlier failure would make each process print the end of its log.
 				t.Cleanup(func() { r.complaints.report(t, p.name) })

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -31,7 +32,12 @@ type site struct {
 	founding   map[*cluster.Process]cost // what each process has cost before the key existed
 }
 
+// foundingTurn lets one cluster start at a time. A start takes much CPU, and several would make members miss their deadlines.
+var foundingTurn sync.Mutex
+
 func startSite(t *testing.T, p program, shared, binary string) *site {
+	foundingTurn.Lock()
+	defer foundingTurn.Unlock()
 	archive := t.TempDir()
 	cluster.Give(t, archive)
 	settings := askSetup(t, binary, initArgs(p, shared, archive))
