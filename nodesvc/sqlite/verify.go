@@ -122,7 +122,8 @@ func (d *database) judge(changes *dbfile.Changes) error {
 	}
 	events := d.eventsSoFar()
 	isRequested := events.unsafe != d.covered.unsafe
-	if isRequested && events.deletions != d.covered.deletions { // the request has begun another database
+	wasDeleted := events.deletions != d.covered.deletions
+	if isRequested && wasDeleted { // the request has begun another database
 		return nil
 	}
 	content, done, err := d.stored()
@@ -131,7 +132,7 @@ func (d *database) judge(changes *dbfile.Changes) error {
 		return err
 	}
 	doubt, err := changes.Judge(content, isRequested)
-	if doubt == "" {
+	if doubt == "" || wasDeleted { // what the replicas have is a database that the service has deleted
 		return err
 	}
 	return d.keepStored(changes, doubt)
