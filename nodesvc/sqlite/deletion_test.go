@@ -71,17 +71,14 @@ func TestReaderMakesFileAgain(t *testing.T) {
 	}
 }
 
-// TestServiceDeletesAll: that is replicated. No request for their keys explains it, so the databases are kept.
+// TestServiceDeletesAll: that is replicated without a warning, although no request for their keys explains it.
 func TestServiceDeletesAll(t *testing.T) {
 	c, keys := newTenants(t, 3)
 	c.here.succeed("", func() { c.here.removeAll(keys) })
-	warnings := c.here.warningsSoFar()
-	for i, key := range keys {
+	for _, key := range keys {
 		c.wantReplicated(key, 0)
-		if len(warnings) != len(keys) || countRows(t, warnings[i].KeptAt) != 1 {
-			t.Fatalf("%+v", warnings)
-		}
 	}
+	c.here.wantNoWarnings()
 }
 
 // TestRequestAfterDeletion: a request that follows a job's deletion begins with no database, and does not bring the former one back.
@@ -91,7 +88,7 @@ func TestRequestAfterDeletion(t *testing.T) {
 	c.here.removeAll(keys)
 	c.here.succeed(keys[0], c.here.adding(keys[0]+".db"))
 	c.wantReplicated(keys[0], 1)
-	c.here.wantKept(api.FileHealed, keys[0]+".db", 2)
+	c.here.wantNoWarnings()
 }
 
 // TestDeletionInRequestHardlyWaits, also if one follows another.
