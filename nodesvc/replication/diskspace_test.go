@@ -1,11 +1,13 @@
 package replication
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 )
 
 // The primary refuses writes while the disk of a replica in sync is full. It accepts them again once there is space, although
@@ -24,6 +26,34 @@ func TestWritesResumeWhenReplicaHasSpaceAgain(t *testing.T) {
 		s.waitFor(t, "the primary to learn that the disk is full", func() bool { return s.primary.isAnyFull() })
 		s.waitFor(t, "the primary to learn that the disk has space", func() bool { return !s.primary.isAnyFull() })
 		n1.put(t, 7, "a", "2")
+	})
+}
+
+// An update that frees space is replicated while the disks are full, and others are refused.
+func TestFreeingPassesFullDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tc := newTestCluster(t, 2)
+		defer tc.stopAll()
+		nodes := startNodes(tc, 2)
+		n1 := nodes[0]
+		tc.want(7, "n1", "n2")
+		tc.await(7, "both replicas to be in sync", func(c api.SlotConfig) bool { return len(c.ISR) == 2 })
+		n1.put(t, 7, "a", "1")
+		update := func(ctx context.Context) error {
+			synctest.Wait() // maintenance would find that the disks are not full
+			for _, n := range nodes {
+				n.disk.full.Store(true)
+			}
+			_, err := n1.Update(ctx, 7, []byte("a"), func() ([]byte, error) { return []byte("a=2"), nil })
+			return err
+		}
+		if err := update(t.Context()); api.CodeOf(err) != api.CodeStorageFull {
+			t.Fatal("an ordinary update:", err)
+		}
+		if err := update(fulldisk.Freeing(t.Context())); err != nil {
+			t.Fatal("an update that frees space:", err)
+		}
+		n1.get(t, 7, "a", "2")
 	})
 }
 
