@@ -75,6 +75,8 @@ func programDoes(verb, name, body string, write func(name, content string) error
 		return string(content), err
 	case "write":
 		return "", write(name, body)
+	case "remove":
+		return "", os.Remove(full)
 	case "later":
 		time.AfterFunc(50*time.Millisecond, func() { _ = write(name, body) })
 	case "link":
