@@ -15,7 +15,8 @@
 //	healed    nothing is lost or spoiled, the operator was told, and the machine works again
 //	reported  the same, but the operator has to act: the process stays down, a key fails there, or a kept file has to be put back
 //	harmless  nothing is lost or spoiled, and cell.harmless says why the operator need not be told
-//	excepted  the file's content has changed on all replicas, and the list of exceptions says why no system can prevent that
+//	excepted  the file's content has changed on all replicas, and the list of exceptions says why no system can prevent that.
+//	          With --per-key, a deletion is excepted only if stead keys put-back --deleted undoes it
 //	failed    anything else
 //
 // The flags:

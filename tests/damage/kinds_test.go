@@ -25,6 +25,7 @@ const (
 	empty                         // it has no bytes
 	immutable                     // it is written once, or once in hours
 	directory                     // the directory of all keys, which the cell finds by one of its files
+	guard                         // it lies beside a key's directory, and shows a removal that begins above that
 	disposable                    // a lock, a cache, or an obsolete file: no state depends on it
 	replayed                      // it is read only at a start, and replaced while the process runs or starts
 	derived                       // if its end is missing, the store is as before some writes, which the replication log then supplies
@@ -78,6 +79,7 @@ var kinds = slices.Concat(
 		{name: "standby", modes: []mode{sqlite}, path: `data/\.stead/KEY\.db`, traits: standby, shape: shape{Journal: "wal", Rows: smallRows, Filler: standbySize}, aim: rowStart},
 		{name: "stamps", modes: []mode{perKey}, path: keyDir + "stamps", traits: working | disposable, shape: shape{Rows: smallRows}},
 		{name: "stamps", modes: []mode{files}, path: `stead/files\.stamps/\d+/KEY/stamps`, traits: working | disposable, shape: shape{Rows: smallRows}},
+		{name: "guard", modes: []mode{perKey}, path: keyDir + `a-guard\.\d+`, traits: working | guard | empty, shape: shape{Rows: smallRows, Files: manyFiles}},
 		{name: "all-keys", modes: []mode{perKey}, path: keyDir + "data/ballast", traits: working | directory, shape: shape{Rows: smallRows, Files: manyFiles}},
 		{name: "all-keys", modes: []mode{files}, path: "uploads/KEY/ballast", traits: working | directory, shape: shape{Rows: smallRows, Files: manyFiles}},
 		{name: "all-databases", modes: []mode{sqlite}, path: `data/KEY\.db`, traits: working | directory, shape: shape{Journal: "delete", Rows: 10}},

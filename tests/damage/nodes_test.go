@@ -55,6 +55,7 @@ func tryNodes(base *trial) map[cell]evidence {
 			e.served, e.lasting, e.final = append(e.served, n.served...), append(e.lasting, n.lasting...), append(e.final, n.final...)
 			e.refusal, e.outage = cmp.Or(e.refusal, n.refusal), cmp.Or(e.outage, n.outage)
 			e.isPutBack = e.isPutBack || n.isPutBack
+			e.isUndeleted = e.isUndeleted || n.isUndeleted
 		}
 		found[c] = e
 	}
@@ -239,8 +240,13 @@ func (r *nodeTrial) putBack() {
 			r.during(func(ctx context.Context) {
 				_, err := r.stead(ctx, "", "keys", "put-back", n.key, "--yes")
 				n.isPutBack = err == nil
+				if !n.isPutBack && c.mode == perKey {
+					_, err = r.stead(ctx, "", "keys", "put-back", n.key, "--deleted", "--yes")
+					n.isUndeleted = err == nil
+				}
 			})
-			if n.isPutBack && c.parts()&notes != 0 {
+			isUndone := n.isPutBack || n.isUndeleted
+			if isUndone && c.parts()&notes != 0 {
 				n.acked = n.acked[:n.early]
 			}
 		}

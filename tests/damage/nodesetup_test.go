@@ -74,7 +74,7 @@ func (r *nodeTrial) startNode(name, address string) *unit {
 		if r.moment == asleep {
 			idleTime = "2s"
 		}
-		args = append(args, "--per-key", "--allow-deploy", "--idle", idleTime, "--", "false") // all keys run the release
+		args = append(args, "--per-key", "--allow-deploy", "--idle", idleTime, "--keep-deleted", "1h", "--", "false") // all keys run the release
 	default:
 		upstream, databases, uploads := cluster.FreeAddress(r.t), filepath.Join(root, "data"), filepath.Join(root, "uploads")
 		r.must(errors.Join(os.MkdirAll(databases, 0o700), os.MkdirAll(uploads, 0o700)))

@@ -53,12 +53,13 @@ type tenant struct {
 	acked   []int
 	early   int // how many of them were acknowledged well before the damage
 
-	isPutBack bool   // by the operator
-	served    []flaw // in responses while the damaged machine took part
-	lasting   []flaw // in the response after stead slots check
-	final     []flaw // on the sound machine
-	refusal   error  // the last request that has failed in all attempts
-	outage    error  // the same after stead slots check
+	isPutBack   bool   // by the operator
+	isUndeleted bool   // the same, with --deleted
+	served      []flaw // in responses while the damaged machine took part
+	lasting     []flaw // in the response after stead slots check
+	final       []flaw // on the sound machine
+	refusal     error  // the last request that has failed in all attempts
+	outage      error  // the same after stead slots check
 }
 
 var errNotFound = errors.New("not found")

@@ -37,8 +37,36 @@ var exceptions = []struct {
 		}},
 	{"in a request, a program may itself delete, shorten or overwrite a file, and Linux does not say which process has done so",
 		func(c cell) bool {
-			return c.moment == busy && c.kind.is(working) && !c.kind.is(whileOpen|disposable) && c.damage != flip && c.damage != zero && c.looksLikeWrite()
+			return c.mode != perKey && c.moment == busy && c.hitsAwakeData() && c.damage != flip && c.damage != zero && c.looksLikeWrite()
 		}},
+	{"a key's program may itself shorten or replace a file at any time",
+		func(c cell) bool {
+			isRewritten := c.damage == truncation || c.damage == older
+			return c.mode == perKey && c.hitsAwakeData() && isRewritten && c.looksLikeWrite()
+		}},
+	{"a service may itself delete a file that it has closed at any time",
+		func(c cell) bool {
+			return c.mode != perKey && c.hitsAwakeData() && c.deletes() && c.isClosed() && c.looksLikeWrite()
+		}},
+}
+
+// hitsAwakeData reports whether the damage is to a file in which a program keeps the data of a key that is awake.
+func (c cell) hitsAwakeData() bool {
+	return c.moment.isAwake() && c.kind.is(working) && !c.kind.is(whileOpen|disposable|directory|guard)
+}
+
+func (c cell) deletes() bool { return c.damage == deletion || c.damage == removal }
+
+// isClosed reports whether the program closes the file after each request.
+func (c cell) isClosed() bool { return c.kind.shape.Journal == "" || c.kind.shape.Closes }
+
+// passesAsOwnDeletion reports whether nothing need prove that something other than the key's program has deleted the file.
+// A busy program makes files, which may keep rm from removing its directory.
+func (c cell) passesAsOwnDeletion() bool {
+	if c.moment == busy {
+		return c.hitsAwakeData() && c.deletes()
+	}
+	return c.hitsAwakeData() && c.damage == deletion && c.isClosed()
 }
 
 // programRuns reports whether a process runs that may change the key's files. A service for all keys runs while a key sleeps.
@@ -47,6 +75,9 @@ func (c cell) programRuns() bool { return c.moment.isAwake() || c.moment == asle
 // looksLikeWrite reports whether a program could have done the same. No program removes the directory that Stead has given it, or
 // leaves a database malformed.
 func (c cell) looksLikeWrite() bool {
+	if c.kind.is(guard) {
+		return false
+	}
 	switch c.damage {
 	case zero, truncation:
 		return c.programRuns() && c.kind.shape.Journal == ""
@@ -77,11 +108,11 @@ func (c cell) parts() part {
 
 // harmless returns why the operator need not be told, if there is a reason. It matters only if every read was right, from both machines.
 func (c cell) harmless(e evidence) string {
-	k, isMissing := c.kind, c.damage == deletion || c.damage == removal
+	k := c.kind
 	switch {
 	case k.is(disposable):
 		return "no state depends on the file"
-	case k.is(working|standby|code) && isMissing && (!c.programRuns() || c.role == follower):
+	case k.is(working|standby|code) && c.deletes() && (!c.programRuns() || c.role == follower):
 		return "a copy that no program uses is missing, and is made again like any other that a node lacks"
 	case k.is(working|standby) && c.moment == powerCut:
 		return "these files are not synced, so a power cut alone may damage them"
@@ -101,18 +132,19 @@ func (c cell) harmless(e evidence) string {
 
 // evidence is what a trial has found out about a cell.
 type evidence struct {
-	untried   error  // why the damage could not be done
-	served    []flaw // while the damaged machine took part
-	lasting   []flaw // and after it was checked
-	final     []flaw // on the sound machines
-	refusal   error  // of a request, while the damaged machine took part
-	outage    error  // and after it was checked
-	unsettled error
-	isDown    bool   // the damaged process stays down
-	isGone    bool   // the damaged file does not exist any more
-	isPutBack bool   // the replicas had taken the damage, and the operator has put a kept file back
-	isTold    bool   // by the doctor or an exit code, with the name of the file or key
-	said      string // what the operator has got
+	untried     error  // why the damage could not be done
+	served      []flaw // while the damaged machine took part
+	lasting     []flaw // and after it was checked
+	final       []flaw // on the sound machines
+	refusal     error  // of a request, while the damaged machine took part
+	outage      error  // and after it was checked
+	unsettled   error
+	isDown      bool   // the damaged process stays down
+	isGone      bool   // the damaged file does not exist any more
+	isPutBack   bool   // the replicas had taken the damage, and the operator has put a kept file back
+	isUndeleted bool   // the same for deleted files that the store still had
+	isTold      bool   // by the doctor or an exit code, with the name of the file or key
+	said        string // what the operator has got
 }
 
 func (r *trial) evidenceOf(g *target) evidence {
@@ -170,9 +202,11 @@ func (c cell) judge(e evidence) (outcome, string) {
 		return failed, fmt.Sprint("not tried: ", e.untried)
 	case len(e.final) == 0 && e.isPutBack && e.isTold && c.looksLikeWrite():
 		return reported, "the node could not tell damage from a write, and stead keys put-back has undone it"
-	case len(e.final) == 0 && e.isPutBack && e.isTold && c.moment == busy && c.damage == removal:
+	case len(e.final) == 0 && e.isPutBack && e.isTold && c.moment == busy && c.damage == removal && !c.kind.is(guard):
 		return reported, "requests seemed to explain the first deletions of a slow rm, and stead keys put-back has undone them"
-	case len(e.final) > 0 || e.isPutBack:
+	case len(e.final) == 0 && e.isUndeleted && c.passesAsOwnDeletion():
+		return excepted, "a key's program may itself delete a file at any time, and stead keys put-back --deleted has undone it"
+	case len(e.final) > 0 || e.isPutBack || e.isUndeleted:
 		for _, exception := range exceptions {
 			if exception.applies(c) && !beyond(e.final) {
 				return excepted, exception.reason
