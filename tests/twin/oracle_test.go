@@ -239,7 +239,7 @@ func (r *trial) awaitWarning(n *node, key, where, kind string) error {
 
 // harmless matches warnings about temporary files, the hint at a wrong pattern after a POST that has written nothing, and
 // that at a slow journal mode.
-var harmless = regexp.MustCompile(`kind=unmatched .*\.db(\.tmp|-mj)| expected=|is read as a whole`)
+var harmless = regexp.MustCompile(`kind=unmatched .*\.db(\.tmp|-mj)| expected=|a large database is read as a whole`)
 
 // checkNoOtherWarnings finds false alarms: warnings about keys whose files were only used in ways that must work.
 func (r *trial) checkNoOtherWarnings() error {
