@@ -3,7 +3,10 @@
 package e2e
 
 import (
+	"bytes"
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -12,10 +15,11 @@ import (
 	"github.com/stead-io/stead/tests/cluster"
 )
 
-func keptFiles(t *testing.T, c *cluster.Cluster, key string) []api.KeptFile {
+func keptFiles(t *testing.T, c *cluster.Cluster, key string, flags ...string) []api.KeptFile {
 	t.Helper()
 	var list struct{ Files []api.KeptFile }
-	if output := stead(t, c, "keys", "kept", key, "-o", "json"); json.Unmarshal([]byte(output), &list) != nil {
+	output := stead(t, c, append([]string{"keys", "kept", key, "-o", "json"}, flags...)...)
+	if json.Unmarshal([]byte(output), &list) != nil {
 		t.Fatal(output)
 	}
 	return list.Files
@@ -56,4 +60,35 @@ func TestPutBack(t *testing.T) {
 			t.Errorf("an erasure has left %+v", left)
 		}
 	})
+}
+
+// TestPutBackDeleted: rm -rf data/* is replicated without a copy, and can be undone after a failover.
+func TestPutBackDeleted(t *testing.T) {
+	t.Parallel()
+	c := startUploads(t, "")
+	photo := bytes.Repeat([]byte("a photo"), mebibyte/4)
+	c.send("PUT", "/photo", photo)
+	paths, _ := filepath.Glob(c.dirs[0] + "/keys/*/acme/data/*")
+	for _, path := range paths {
+		if err := os.RemoveAll(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.send("PUT", "/later", []byte("after the removal"))
+	if copies := keptFiles(t, c.Cluster, "acme"); len(copies) > 0 {
+		t.Errorf("files were set aside: %+v", copies)
+	}
+	c.nodes[0].Kill()
+	c.want("/later", []byte("after the removal"))
+
+	deleted := keptFiles(t, c.Cluster, "acme", "--deleted")
+	if len(deleted) != 2 || deleted[0].File != "note" || deleted[1].Bytes != int64(len(photo)) {
+		t.Fatalf("%+v", deleted)
+	}
+	steadRefuses(t, c.Cluster, "--yes", "keys", "put-back", "acme", "--deleted")
+	stead(t, c.Cluster, "keys", "put-back", "acme", "--deleted", "--yes")
+	c.want("/note", []byte("first"))
+	c.want("/photo", photo)
+	c.want("/later", []byte("after the removal"))
+	steadRefuses(t, c.Cluster, "no deleted files", "keys", "put-back", "acme", "--deleted", "--yes")
 }

@@ -13,7 +13,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stead-io/stead/api"
@@ -46,7 +45,7 @@ func startUploads(t *testing.T, disk string) *uploadCluster {
 		}
 		c.dirs, c.nodes = append(c.dirs, dir), append(c.nodes, c.RunNode(t, string(id), cluster.Binary(t), "sidecar", "--id", string(id),
 			"--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", dir, "--ttl", "20s", "--per-key", "--create-on-request", "--idle", "10m",
-			"--", "python3", script, "{port}", "{data}"))
+			"--keep-deleted", "1h", "--", "python3", script, "{port}", "{data}"))
 	}
 	c.Settle()
 	if (&cachingCluster{t: t, Cluster: c.Cluster}).slotOf("acme").Primary != c.ids[0] {
@@ -187,7 +186,7 @@ func TestOverwriteDuringUpload(t *testing.T) {
 	}
 }
 
-// TestRemovalDuringUpload: a request that waits for its body does not explain that many other files go.
+// TestRemovalDuringUpload: many files go while a request waits for its body. The upload succeeds, and they can be put back.
 func TestRemovalDuringUpload(t *testing.T) {
 	t.Parallel()
 	const count = 40
@@ -199,16 +198,17 @@ func TestRemovalDuringUpload(t *testing.T) {
 	u.pass(2 * mebibyte)
 	c.awaitWritten(u, "video")
 	photos, _ := filepath.Glob(c.dirs[0] + "/keys/*/*/data/photo*")
-	c.nodes[0].Pause() // so that it sees one deletion, however slow this machine is
 	for _, path := range photos {
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.nodes[0].Signal(syscall.SIGCONT)
-	u.end()
+	if status := u.end(); status != http.StatusOK {
+		t.Fatal(status)
+	}
 	c.send("PUT", "/note", []byte("after"))
-	stead(t, c.Cluster, "keys", "put-back", "acme", "--yes")
+	stead(t, c.Cluster, "keys", "put-back", "acme", "--deleted", "--yes")
+	c.want("/video", u.content)
 	for i := range count {
 		c.want(fmt.Sprint("/photo", i), []byte("a photo"))
 	}
@@ -227,7 +227,8 @@ func (c *uploadCluster) neighbour() string {
 	}
 }
 
-// TestUploadMeetsMoveAndErasure: an upload that a move cuts off gets no 200, and earlier ones move whole. An erasure leaves no byte of either.
+// TestUploadMeetsMoveAndErasure: an upload that a move cuts off gets no 200, and earlier ones move whole. An erasure leaves no byte of either,
+// even if the program has deleted the file.
 func TestUploadMeetsMoveAndErasure(t *testing.T) {
 	t.Parallel()
 	c := startUploads(t, "")
@@ -247,6 +248,7 @@ func TestUploadMeetsMoveAndErasure(t *testing.T) {
 	c.Settle()
 	stead(t, c.Cluster, "slots", "check")
 
+	c.send("DELETE", "/photo", nil)
 	erased := c.begin("/erased", 24*mebibyte)
 	erased.pass(20 * mebibyte)
 	var markers []string
