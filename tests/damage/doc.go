@@ -16,7 +16,7 @@
 //	reported  the same, but the operator has to act: the process stays down, a key fails there, or a kept file has to be put back
 //	harmless  nothing is lost or spoiled, and cell.harmless says why the operator need not be told
 //	excepted  the file's content has changed on all replicas, and the list of exceptions says why no system can prevent that.
-//	          With --per-key, a deletion is excepted only if stead keys put-back --deleted undoes it
+//	          With --per-key, a deletion is also excepted if stead keys put-back --deleted undoes it
 //	failed    anything else
 //
 // The flags:

@@ -44,6 +44,11 @@ var exceptions = []struct {
 			isRewritten := c.damage == truncation || c.damage == older
 			return c.mode == perKey && c.hitsAwakeData() && isRewritten && c.looksLikeWrite()
 		}},
+	{"a request may delete a database and leave it open, and without a journal file SQLite goes on committing to the deleted file",
+		func(c cell) bool {
+			lacksJournal := c.kind.shape.Journal == "memory" || c.kind.shape.Journal == "off"
+			return c.mode == perKey && c.moment == busy && c.damage == deletion && lacksJournal
+		}},
 	{"a service may itself delete a file that it has closed at any time",
 		func(c cell) bool {
 			return c.mode != perKey && c.hitsAwakeData() && c.deletes() && c.isClosed() && c.looksLikeWrite()
