@@ -2,8 +2,6 @@
 
 import datetime
 import json
-import os
-import time
 from typing import Any
 
 from record import CONTROL, Cluster, get, send, wait_for
@@ -44,14 +42,15 @@ def begin_life(cluster: Cluster, line: str) -> dict[str, str]:
 
 
 def damage(cluster: Cluster) -> dict[str, Any]:
-    """Cuts the file of "damaged" short, so that its node keeps the replicas' version. Returns the copies, and the key's lines."""
+    """Puts a deleted file of "damaged" back, so that its node keeps the one that it replaces. Returns the copies, and the key's lines."""
     def kept() -> Any:
         return json.loads(cluster.run("keys", "kept", "damaged", "-o", "json"))["files"]
 
     cluster.run("keys", "create", "damaged", "--program", "notes", "--release", "1")
-    before = send("POST", "/damaged/add", "the whole line")
-    time.sleep(3)  # so that the request does not explain the change
+    send("POST", "/damaged/add", "the deleted line")
     [file] = cluster.root.glob("s?/keys/*/damaged/data/lines")
-    os.truncate(file, 3)
+    file.unlink()
+    before = send("POST", "/damaged/add", "the replaced line")
+    cluster.run("keys", "put-back", "damaged", "--deleted", "--yes")
     wait_for("a kept file", lambda: len(kept()) > 0)
     return {"before": before, "after": send("GET", "/damaged/lines"), "files": kept()}

@@ -97,6 +97,39 @@ func TestBlobsGoBack(t *testing.T) {
 	})
 }
 
+// TestDeletedFilesGoBack: a release that knows neither guards nor lists of deleted files serves a key with both.
+func TestDeletedFilesGoBack(t *testing.T) {
+	t.Parallel()
+	forReleases(t, []string{level13Release}, "per-key-stopped", func(t *testing.T, s *sidecars) {
+		s.startAll()
+		s.addLines("today")
+		guards, _ := filepath.Glob(s.dir + "/s?/keys/*/closed-1/a-guard.*") // the pattern is valid
+		if len(guards) != 1 {
+			t.Fatalf("the guards are %q", guards)
+		}
+		draft := filepath.Join(guards[0], "../data/draft")
+		if err := os.WriteFile(draft, []byte("a draft"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s.addLines("with a draft")
+		if err := os.Remove(draft); err != nil {
+			t.Fatal(err)
+		}
+		s.addLines("without it")
+		if listed := string(s.stead("keys", "kept", "closed-1", "--deleted")); !strings.Contains(listed, "draft") {
+			t.Fatalf("the deleted file is not listed:\n%s", listed)
+		}
+
+		goBack(t, s.release, (*cluster.Process).Stop, s.control, s.proxy, s.running)
+		s.addLines("by the release")
+		s.compare("after going back")
+		switchTo(t, cluster.Binary(t), (*cluster.Process).Stop, s.control, s.proxy, s.running)
+		s.compare("after the second upgrade")
+		s.stead("keys", "kept", "closed-1", "--deleted") // the file may have expired, but the list must be readable
+		s.checkNothingAside()
+	})
+}
+
 // TestNodesStartLate: the recorded nodes have been down for days. They keep their slots if they start some seconds after the members.
 func TestNodesStartLate(t *testing.T) {
 	t.Parallel()
