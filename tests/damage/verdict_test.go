@@ -51,7 +51,9 @@ var exceptions = []struct {
 		}},
 	{"a service may itself delete a file that it has closed at any time",
 		func(c cell) bool {
-			return c.mode != perKey && c.hitsAwakeData() && c.deletes() && c.isClosed() && c.looksLikeWrite()
+			isData := c.kind.is(working) && !c.kind.is(whileOpen|disposable|directory)
+			isClosed := c.isClosed() || c.moment == asleep
+			return c.mode != perKey && isData && isClosed && c.deletes() && c.looksLikeWrite()
 		}},
 }
 
