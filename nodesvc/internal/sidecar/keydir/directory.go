@@ -39,8 +39,9 @@ type Directory struct {
 	writers map[string]*writer // of the plain files that are open for writing
 	notes   fileNotes
 
-	grown     int64     // bytes, see cut.allow
-	deletedAt time.Time // when a cut has last retained files
+	grown     int64      // bytes, see cut.allow
+	extended  []extended // see recheck.go
+	deletedAt time.Time  // when a cut has last retained files
 	// recall returns what the last listing of all files has said of one, or nil. It is nil unless that was made while no program ran.
 	recall func(name string) fs.FileInfo
 
@@ -173,15 +174,6 @@ func (d *Directory) MayChange() bool {
 // MayCommit reports whether the last cut has found a transaction that can commit without another event.
 func (d *Directory) MayCommit() bool {
 	return slices.ContainsFunc(d.openDatabases(), (*database).isWriting)
-}
-
-// Recheck reports whether a cut should precede a request that may write, because its write would hide damage:
-// see dbfile.File.Recheck.
-func (d *Directory) Recheck() (isDue bool) {
-	for _, db := range d.openDatabases() {
-		isDue = db.file.Recheck() || isDue
-	}
-	return isDue
 }
 
 func (d *Directory) unwatchAll() {

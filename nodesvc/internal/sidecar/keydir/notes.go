@@ -9,7 +9,7 @@ type fileNote struct {
 	isOpaque     bool       // it looks like a database, and has to be replicated byte by byte
 	isAppended   bool       // only its end was read
 	isSlow       bool       // the log has named it for its cost
-	isUnverified bool       // the wake has not compared it with the store
+	isUnverified bool       // it is compared with the store when it is next opened
 
 	// These are only for a service that has all directories.
 	habit   habit

@@ -132,6 +132,7 @@ func (d *Directory) acceptPlain(v *version, base dirstore.Entry, lacksHashes boo
 	if lacksHashes {
 		delete(d.hashes, v.ID)
 	}
+	d.noteExtended(v, base)
 	isAppended := lacksHashes || v.lags
 	d.notes.change(v.Path, func(n *fileNote) {
 		n.isAppended = isAppended

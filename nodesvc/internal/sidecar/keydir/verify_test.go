@@ -188,6 +188,13 @@ func TestUnwrittenDifferenceLoses(t *testing.T) {
 		})
 	}
 	f("the program reads it", "small", func(p *pair) error { p.rot("small", "sound", "round"); p.read("small"); return p.tryCut() })
+	f("a request is about to extend it", "small", func(p *pair) error {
+		p.write("small", "sound, and more")
+		p.cut()
+		p.rot("small", "sound", "round")
+		wait.For(t, "a pause", p.Recheck)
+		return p.tryCut()
+	})
 	f("an audit reads it", "large", func(p *pair) error { p.rot("large", "sound", "round"); return p.audit() })
 	f("an audit reads a database", "wal.db", func(p *pair) error { p.rot("wal.db", "sound", "round"); return p.audit() })
 	f("it is opened for writing", "large", func(p *pair) error {
