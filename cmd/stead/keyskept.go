@@ -24,7 +24,7 @@ const keysKeptLong = `List the versions of a key's files that the nodes have set
 If a node cannot be asked, it lists the files of the others, and the exit code is 1.
 
 With --deleted, it lists instead what was deleted in the directory of a key's program. The replicas keep those files for the time of the
-sidecars' --keep-deleted.`
+sidecars' --keep-deleted. Their version is "deleted", or "replaced" if another file has the path by now.`
 
 const keysPutBackLong = `Put files that the nodes have set aside back into a key, on all replicas. A NAME is one that "stead keys kept" lists, or a path that
 "stead doctor" prints. Without names, it takes all copies of the version "replicas", unless a file has several or they are from
@@ -34,7 +34,8 @@ The key's other files stay. Its node keeps each file that is replaced, so the co
 SQLite's integrity check. The key's program is stopped meanwhile, and its requests wait.
 
 With --deleted, it puts deleted files back instead, with their modes and times. Give their names, or paths of files or directories in the
-key. Without any, it takes the last deleted version of every path, also of those that the program has deleted on purpose.`
+key. Without any, it takes the last deleted version of every path, also of those that the program has deleted on purpose. It
+replaces a file only with --replace, or for a name from the list.`
 
 // keptGapMax is the longest time between two copies that count as those of one fault.
 const keptGapMax = 30 * time.Second
@@ -58,7 +59,7 @@ func keysKeptCommands(o *clientFlags) []*cobra.Command {
 		if err != nil {
 			return err
 		}
-		areDeleted, err := deleted.applies(args[1:])
+		areDeleted, err := deleted.applies(s.command, args[1:])
 		if err != nil {
 			return err
 		}
@@ -67,6 +68,7 @@ func keysKeptCommands(o *clientFlags) []*cobra.Command {
 		}
 		return putBackFiles(s, keys, key, args[1:], yes)
 	})
+	putBack.Flags().BoolVar(&deleted.replaces, "replace", false, "with --deleted, also replace the files that have these paths by now")
 	putBack.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	for _, command := range []*cobra.Command{kept, putBack} {
 		command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
@@ -76,7 +78,7 @@ func keysKeptCommands(o *clientFlags) []*cobra.Command {
 }
 
 func listKept(s *clientCommand, keys keyclient.Client, key []byte, deleted deletedFlags) error {
-	areDeleted, err := deleted.applies(nil)
+	areDeleted, err := deleted.applies(s.command, nil)
 	if err != nil {
 		return err
 	}
@@ -124,7 +126,7 @@ func putBackFiles(s *clientCommand, keys keyclient.Client, key []byte, names []s
 	kept, failures := databases.Kept(s.command.Context(), keys.Nodes, key)
 	files, err := chooseKept(kept, names)
 	if err != nil || failures != nil && len(names) == 0 { // a node that has not responded may have another version
-		return advisedError{errors.Join(err, failures), "list the copies with stead keys kept KEY, and name those that you want; for deleted files, add --deleted"}
+		return advisedError{errors.Join(err, failures), "list the copies with stead keys kept KEY, and name those that you want; for deleted files of --per-key, add --deleted"}
 	}
 	drawPlan(s, files)
 	if len(names) == 0 && slices.ContainsFunc(kept, func(file api.KeptFile) bool { return file.Version == api.KeptUnusable }) {

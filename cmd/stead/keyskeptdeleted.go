@@ -26,8 +26,9 @@ const keepsNoDeleted = "it keeps deleted files only with --per-key, and not in a
 
 // deletedFlags have stead keys kept and put-back work on deleted files.
 type deletedFlags struct {
-	isSet bool
-	since time.Duration
+	isSet    bool
+	since    time.Duration
+	replaces bool
 }
 
 func (f *deletedFlags) add(command *cobra.Command) {
@@ -36,15 +37,17 @@ func (f *deletedFlags) add(command *cobra.Command) {
 }
 
 // applies reports whether a command with some names is about deleted files.
-func (f *deletedFlags) applies(names []string) (bool, error) {
+func (f *deletedFlags) applies(command *cobra.Command, names []string) (bool, error) {
 	isDeleted := func(name string) bool { // the name of a copy has a dot before its time
 		return strings.HasPrefix(name, sidecar.DeletedPrefix) && !strings.Contains(name, ".")
 	}
 	switch {
-	case f.since < 0:
+	case f.since <= 0 && command.Flags().Changed("since"):
 		return false, usage("--since must be positive")
-	case f.since > 0 && !f.isSet:
-		return false, usage("--since needs --deleted")
+	case !f.isSet && (f.since > 0 || f.replaces):
+		return false, usage("--since and --replace need --deleted")
+	case slices.Contains(names, ""):
+		return false, usage("a name or path is empty")
 	default:
 		return f.isSet || slices.ContainsFunc(names, isDeleted), nil
 	}
@@ -70,9 +73,19 @@ func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []by
 	if err != nil {
 		return advisedError{err, "stead keys kept KEY --deleted lists those that can return; the archive or a backup may have others"}
 	}
+	count := len(files)
+	files = slices.DeleteFunc(files, func(file api.KeptFile) bool {
+		return file.Version == sidecar.KeptReplaced && !f.replaces && !slices.Contains(wanted, file.Name)
+	})
+	if len(files) == 0 {
+		return advisedError{errors.New("other files have these paths by now; nothing was changed"), "add --replace, which sets those aside"}
+	}
 	drawPlan(s, files)
+	if len(files) < count {
+		fmt.Fprintf(s.command.ErrOrStderr(), "This leaves out %s that other files have by now. Add --replace to replace those.\n", plural(count-len(files), "path"))
+	}
 	what := filesOfKey(files, key)
-	if err := confirm(s.command, "Put "+what+" back? Files that have these paths now are replaced, and kept.", yes); err != nil {
+	if err := confirm(s.command, "Put "+what+" back?", yes); err != nil {
 		return err
 	}
 	var names []string
@@ -86,47 +99,87 @@ func (f *deletedFlags) putBack(s *clientCommand, keys keyclient.Client, key []by
 	return s.print(map[string]any{"files": files}, func(t *table) { t.add("put back " + what) })
 }
 
-// chooseDeleted returns the files that have some names, or are at or below some paths. With none, it takes all. Of several files with one
-// path, it takes the one that is named, or else the last one.
-func chooseDeleted(deleted []api.KeptFile, wanted []string) ([]api.KeptFile, error) {
-	isFound := make(map[string]bool)
-	for _, word := range wanted {
-		isFound[path.Clean(word)] = false
+// chooseDeleted returns the files that have some names, or are at or below some paths, with the deleted directories above them. With no
+// words, it takes all. Of several files with one path, it takes the one that is named, or else the last one.
+func chooseDeleted(deleted []api.KeptFile, words []string) ([]api.KeptFile, error) {
+	c := deletedChoice{isFound: make(map[string]bool), files: make(map[string]api.KeptFile), directories: make(map[string]api.KeptFile)}
+	for _, word := range words {
+		c.isFound[path.Clean(word)] = false
 	}
-	finds := func(word string) bool {
-		_, isWanted := isFound[word]
-		if isWanted {
-			isFound[word] = true
-		}
-		return isWanted
-	}
-	byPath := make(map[string]api.KeptFile)
 	for _, file := range deleted {
-		name, err := url.PathUnescape(file.File)
-		if err != nil || !filepath.IsLocal(name) {
-			return nil, fmt.Errorf("node %s lists a malformed path: %q", file.Node, file.File)
-		}
-		name = path.Clean(name)
-		isCovered := finds(".") || len(wanted) == 0
-		for above := name; above != "."; above = path.Dir(above) {
-			isCovered = finds(above) || isCovered
-		}
-		isNamed := finds(file.Name)
-		isOtherNamed := isFound[byPath[name].Name]
-		switch {
-		case isNamed && isOtherNamed:
-			return nil, fmt.Errorf("several of the names are those of %s", keptFileName(file))
-		case isNamed, isCovered && !isOtherNamed:
-			byPath[name] = file
+		if err := c.consider(file); err != nil {
+			return nil, err
 		}
 	}
-	for _, word := range wanted {
-		if !isFound[path.Clean(word)] {
+	for _, word := range words {
+		if !c.isFound[path.Clean(word)] {
 			return nil, fmt.Errorf("the key has no deleted file with the name or path %q", word)
 		}
 	}
-	if len(byPath) == 0 {
+	if len(c.files) == 0 {
 		return nil, errors.New("the key has no deleted files")
 	}
-	return slices.SortedFunc(maps.Values(byPath), func(a, b api.KeptFile) int { return cmp.Compare(a.File, b.File) }), nil
+	for _, name := range slices.Sorted(maps.Keys(c.files)) {
+		c.settleParents(name)
+	}
+	return slices.SortedFunc(maps.Values(c.files), func(a, b api.KeptFile) int { return cmp.Compare(a.File, b.File) }), nil
+}
+
+// deletedChoice is a call of chooseDeleted in progress.
+type deletedChoice struct {
+	isFound     map[string]bool         // by the words of the user
+	files       map[string]api.KeptFile // that are chosen, by path
+	directories map[string]api.KeptFile // the last deleted one of each path
+}
+
+// finds reports whether the user has given a word, and notes that it has matched.
+func (c deletedChoice) finds(word string) bool {
+	_, isWanted := c.isFound[word]
+	if isWanted {
+		c.isFound[word] = true
+	}
+	return isWanted
+}
+
+func (c deletedChoice) consider(file api.KeptFile) error {
+	name, err := url.PathUnescape(file.File)
+	if err != nil || !filepath.IsLocal(name) {
+		return fmt.Errorf("node %s lists a malformed path: %q", file.Node, file.File)
+	}
+	name, isDirectory := strings.CutSuffix(name, "/")
+	if isDirectory {
+		c.directories[name] = file
+	}
+	isCovered := c.finds(".") || len(c.isFound) == 0
+	isCovered = c.finds(file.File) || isCovered // as a list shows an unprintable path
+	for above := name; above != "."; above = path.Dir(above) {
+		isCovered = c.finds(above) || isCovered
+	}
+	isNamed := c.finds(file.Name)
+	isOtherNamed := c.isFound[c.files[name].Name]
+	switch {
+	case isNamed && isOtherNamed:
+		return fmt.Errorf("several of the names are those of %s", keptFileName(file))
+	case isNamed, isCovered && !isOtherNamed:
+		c.files[name] = file
+	}
+	return nil
+}
+
+// settleParents adds the directories above a chosen file. If one of those paths was a file at another time, the later of the two stays.
+func (c deletedChoice) settleParents(name string) {
+	for above := path.Dir(name); above != "."; above = path.Dir(above) {
+		parent, isChosen := c.files[above]
+		parentPath, _ := url.PathUnescape(parent.File) // consider has checked it
+		if isChosen && !strings.HasSuffix(parentPath, "/") && parent.Time.After(c.files[name].Time) {
+			delete(c.files, name)
+			return
+		}
+	}
+	for above := path.Dir(name); above != "."; above = path.Dir(above) {
+		delete(c.files, above)
+		if directory, wasDeleted := c.directories[above]; wasDeleted {
+			c.files[above] = directory
+		}
+	}
 }

@@ -12,6 +12,8 @@ import (
 const (
 	// KeptDeleted is the version of the files at KeyDeletedPath. They are in the replicated store, and not in set-aside/.
 	KeptDeleted api.KeptVersion = "deleted"
+	// KeptReplaced is the version of those whose paths are taken by now.
+	KeptReplaced api.KeptVersion = "replaced"
 	// DeletedPrefix begins their names.
 	DeletedPrefix = dirstore.DeletedPrefix
 
@@ -35,9 +37,16 @@ func (s *Sidecar) listDeleted(w http.ResponseWriter, r *http.Request, key []byte
 		files[i] = f.Kept()
 		files[i].Node = s.node.ID()
 		files[i].Version = KeptDeleted
+		if stored.IsTaken(f) {
+			files[i].Version = KeptReplaced
+		}
 	}
 	writeJSON(w, files)
 	return "", nil
+}
+
+func refuseDeleted(http.ResponseWriter, *http.Request, []byte) (string, error) {
+	return "", api.NewProblem(api.CodeInvalid, "only sidecars with --per-key keep deleted files").WithNext("take them from the archive or a backup")
 }
 
 func (s *Sidecar) undelete(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {

@@ -25,6 +25,9 @@ func (s *Sidecar) keptRoutes(node http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET "+KeptPath, s.forKey(s.listKept))
 	mux.Handle("GET "+KeptPath+"/file", nodesvc.OperatorHandler(s.serveKept))
+	if s.programs == nil {
+		mux.Handle(KeyDeletedPath, s.forKey(refuseDeleted))
+	}
 	mux.Handle("/", node)
 	return mux
 }

@@ -51,6 +51,6 @@ def damage(cluster: Cluster) -> dict[str, Any]:
     [file] = cluster.root.glob("s?/keys/*/damaged/data/lines")
     file.unlink()
     before = send("POST", "/damaged/add", "the replaced line")
-    cluster.run("keys", "put-back", "damaged", "--deleted", "--yes")
+    cluster.run("keys", "put-back", "damaged", "--deleted", "--replace", "--yes")
     wait_for("a kept file", lambda: len(kept()) > 0)
     return {"before": before, "after": send("GET", "/damaged/lines"), "files": kept()}

@@ -241,7 +241,7 @@ func (r *nodeTrial) putBack() {
 				_, err := r.stead(ctx, "", "keys", "put-back", n.key, "--yes")
 				n.isPutBack = err == nil
 				if !n.isPutBack && c.mode == perKey {
-					_, err = r.stead(ctx, "", "keys", "put-back", n.key, "--deleted", "--yes")
+					_, err = r.stead(ctx, "", "keys", "put-back", n.key, "--deleted", "--replace", "--yes")
 					n.isUndeleted = err == nil
 				}
 			})

@@ -30,6 +30,12 @@ func (s *Stored) PlanUndeletion(files []DeletedFile, mayReplace bool) *Undeletio
 	return u
 }
 
+// IsTaken reports whether something else has the path of a deleted file by now, or is in the place of a directory above it.
+func (s *Stored) IsTaken(f DeletedFile) bool {
+	isSameDirectory := f.Kind == KindDirectory && s.Index.Entries[f.Path].Kind == KindDirectory
+	return !isSameDirectory && !(&Undeletion{stored: s}).isFree(f.Path)
+}
+
 func (u *Undeletion) at(name string) Entry {
 	if e, isChanged := u.next[name]; isChanged {
 		return e

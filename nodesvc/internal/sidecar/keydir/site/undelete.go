@@ -27,7 +27,7 @@ func (s *Site) Undelete(slot api.Slot, key []byte, names []string, replicate dir
 	plan := stored.PlanUndeletion(files, true)
 	if len(plan.Blocked) > 0 {
 		return api.NewProblem(api.CodeConflict, "cannot put %q back: the key has a directory there, or a file above it; nothing was changed",
-			api.Truncate(plan.Blocked[0].Path))
+			api.Truncate(plan.Blocked[0].Path)).WithNext("leave that path out, or move what is in its way")
 	}
 	if err := s.KeepReplaced(s.DataOf(slot, key), stored.Files, plan.Replaced...); err != nil {
 		return err
