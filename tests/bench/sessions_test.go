@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	sessionsRelease  = flag.String("sessions-release", "88799e3", "the commit beside which sessions are measured; empty: none")
+	sessionsRelease  = flag.String("sessions-release", "88799e3", "the commit beside which sessions are measured; empty: only a new cluster is")
 	sessionsRequests = flag.Int("sessions-requests", 12_360, "requests that are measured")
 	sessionsRate     = flag.Int("sessions-rate", 4, "requests in a second")
 	sessionsPages    = flag.Int("sessions-pages", 7, "pages that each tenant has before")
@@ -36,21 +36,13 @@ const (
 	sessionsRest = 45 * time.Second
 )
 
-// TestSessions counts the bytes that three nodes with two replicas write to their disks, with their programs. Each request goes to a random
-// tenant, has random bytes, and replaces a session file. All clusters get the same requests at the same time. An archive in memory stands
-// for a bucket, whose bytes are not on the nodes' disks.
+// TestSessions counts the bytes that three nodes with two replicas write to their disks, with their programs and an archive in a directory.
+// Each request goes to a random tenant, has random bytes, and replaces a session file. All clusters get the same requests at the same time.
 func TestSessions(t *testing.T) {
-	memory, err := os.MkdirTemp("/dev/shm", "stead-")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = os.RemoveAll(memory) })
-	clusters := []*sessionsCluster{
-		startSessions(t, "archive elsewhere", memory, cluster.Binary(t), "--keep-deleted", "1h"),
-		startSessions(t, "archive on the disk", t.TempDir(), cluster.Binary(t), "--keep-deleted", "1h"),
-	}
+	clusters := []*sessionsCluster{startSessions(t, "--keep-deleted 1h", cluster.Binary(t), "--keep-deleted", "1h")}
 	if *sessionsRelease != "" {
-		clusters = append(clusters, startSessions(t, "the same, "+*sessionsRelease, t.TempDir(), cluster.BinaryOf(t, *sessionsRelease)))
+		clusters = append(clusters, startSessions(t, "--keep-deleted 1m", cluster.Binary(t)))
+		clusters = append(clusters, startSessions(t, *sessionsRelease, cluster.BinaryOf(t, *sessionsRelease)))
 	}
 	rows := make([][]any, len(clusters))
 	var running sync.WaitGroup
@@ -75,7 +67,7 @@ type sessionsCluster struct {
 	noise *rand.ChaCha8
 }
 
-func startSessions(t *testing.T, name, archive, binary string, flags ...string) *sessionsCluster {
+func startSessions(t *testing.T, name, binary string, flags ...string) *sessionsCluster {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +91,10 @@ func startSessions(t *testing.T, name, archive, binary string, flags ...string) 
 		c.nodes = append(c.nodes, c.RunNode(t, id, binary, args...))
 	}
 	c.Settle()
-	stead("archive", "enable", "file://"+archive)
+	if err := os.Mkdir(c.Dir("archive"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	stead("archive", "enable", "file://"+c.Dir("archive"))
 	return c
 }
 

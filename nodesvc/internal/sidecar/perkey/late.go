@@ -13,7 +13,7 @@ const (
 	// lateWindow is for how long after such a response a change may be its save. It is then replicated after lateDelay, not cutDelay.
 	lateWindow = 5 * time.Second
 	lateDelay  = 2 * time.Millisecond
-	// lateTimes is after how many late saves the operator is told.
+	// lateTimes is after how many late saves in a row the operator is told.
 	lateTimes = 3
 	// routineMax is how many names of files are remembered that change without such a response.
 	routineMax = 1000
@@ -32,6 +32,22 @@ type lateSaves struct {
 	routine map[string]bool // such as logs
 }
 
+// noteRead is called before a response to a write, and when the program stops. If no change has followed the last response, its request
+// has only read, and so may those before it. Chance would otherwise add up to a warning.
+func (a *activation) noteRead() {
+	hasOnlyRead := false
+	a.writes.change(func() { hasOnlyRead = !a.writes.unsavedAt.IsZero() && time.Since(a.writes.unsavedAt) > lateWindow })
+	if !hasOnlyRead {
+		return
+	}
+	s := &a.lateSaves
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.count < lateTimes {
+		s.count = 0
+	}
+}
+
 // noteUnanswered is called after a cut that has replicated a change which was made while no request was in the program.
 func (a *activation) noteUnanswered(name string) {
 	s, w := &a.lateSaves, &a.writes
@@ -45,6 +61,7 @@ func (a *activation) noteUnanswered(name string) {
 		if len(s.routine) < routineMax && time.Since(w.confirmedAt) > lateWindow {
 			s.routine[name] = true
 		}
+	case time.Since(w.savedAt) < lateWindow: // a storage engine moves that write from its log to its tables, and may be read by POST
 	default:
 		w.unsavedAt = time.Time{}
 		if s.count++; s.count == lateTimes {

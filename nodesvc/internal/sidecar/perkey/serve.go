@@ -60,6 +60,7 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	close(a.ready)
 	a.config.Logger.Debug("a key is awake", "key", string(a.key), "pid", a.program.PID(), "after", time.Since(began))
 	a.watch()
+	a.noteRead()
 	a.finishRequests()
 	if failed := a.failure.Load(); failed != nil && errors.Is(failed.error, errCrashed) {
 		a.awaitStatus() // a cut can notice the crash before the reaper reports it

@@ -264,6 +264,7 @@ func (v *visit) cut() (isReplicated bool, err error) {
 	}
 	isConfirmation := v.isAnswering && v.status >= http.StatusOK && v.status < http.StatusBadRequest
 	if isConfirmation {
+		a.noteRead()
 		a.awaitSave()
 	} else if v.isAnswering {
 		a.noteWrite()
@@ -280,9 +281,14 @@ func (v *visit) cut() (isReplicated bool, err error) {
 	})
 	isReplicated, err = a.settle(v.isAnswering)
 	w.change(func() {
-		if *waiting--; isConfirmation && v.Replicated() || v.status == http.StatusSwitchingProtocols { // a message may be saved next
+		*waiting--
+		switch {
+		case v.status == http.StatusSwitchingProtocols: // a message may be saved next
 			w.unsavedAt = time.Time{}
-		} else if isConfirmation {
+		case isConfirmation && v.Replicated():
+			w.unsavedAt = time.Time{}
+			w.savedAt = time.Now()
+		case isConfirmation:
 			w.unsavedAt = time.Now()
 		}
 	})
