@@ -6,13 +6,17 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 func keptFiles(t *testing.T, c *cluster.Cluster, key string, flags ...string) []api.KeptFile {
@@ -91,4 +95,56 @@ func TestPutBackDeleted(t *testing.T) {
 	c.want("/photo", photo)
 	c.want("/later", []byte("after the removal"))
 	steadRefuses(t, c.Cluster, "no deleted files", "keys", "put-back", "acme", "--deleted", "--yes")
+
+	paths, _ = filepath.Glob(c.dirs[1] + "/keys/*/acme/data/note")
+	if len(paths) != 1 || os.Remove(paths[0]) != nil {
+		t.Fatalf("cannot remove %q", paths)
+	}
+	c.send("PUT", "/note", []byte("made again"))
+	steadRefuses(t, c.Cluster, "--replace", "keys", "put-back", "acme", "--deleted", "--yes")
+	steadRefuses(t, c.Cluster, "is empty", "keys", "put-back", "acme", "--deleted", "--replace", "--yes", "")
+	stead(t, c.Cluster, "keys", "put-back", "acme", "--deleted", "--replace", "--yes")
+	c.want("/note", []byte("first"))
+	if copies := keptFiles(t, c.Cluster, "acme"); len(copies) != 1 {
+		t.Errorf("the replaced file is not kept once: %+v", copies)
+	}
+}
+
+// TestExpiryIsNoWrite: the archive's history leaves it out, and a restore to after it has the key's files.
+func TestExpiryIsNoWrite(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	keyFile := filepath.Join(t.TempDir(), "archive.key")
+	if output, err := exec.Command(cluster.Binary(t), "archive", "keygen", keyFile).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	c := startUploads(t, "", "--keep-deleted", "1m", "--archive-key-file", keyFile)
+	stead(t, c.Cluster, "archive", "enable", "file://"+t.TempDir())
+	changes := func() (count int) {
+		wait.For(t, "the archive", func() bool {
+			history, err := c.Client.ArchiveHistory(t.Context(), []byte("acme"), api.ArchiveHistoryQuery{})
+			count = len(history.Changes)
+			return err == nil && history.Behind == ""
+		})
+		return count
+	}
+	changes()
+	paths, _ := filepath.Glob(c.dirs[0] + "/keys/*/acme/data/note")
+	if len(paths) != 1 || os.Remove(paths[0]) != nil {
+		t.Fatalf("cannot remove %q", paths)
+	}
+	c.send("PUT", "/later", []byte("stays"))
+	before := changes()
+	for deadline := time.Now().Add(3 * time.Minute); len(keptFiles(t, c.Cluster, "acme", "--deleted")) > 0; time.Sleep(3 * time.Second) {
+		if time.Now().After(deadline) {
+			t.Fatal("the file does not expire")
+		}
+	}
+	if after := changes(); after != before {
+		t.Errorf("the history had %d changes, and has %d", before, after)
+	}
+	moment := restoreMomentNow()
+	c.send("PUT", "/later", []byte("a mistake"))
+	stead(t, c.Cluster, "archive", "restore", "acme", "--at", moment, "--yes")
+	c.want("/later", []byte("stays"))
 }

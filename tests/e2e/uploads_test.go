@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,7 +33,7 @@ type uploadCluster struct {
 }
 
 // startUploads gives each node a disk of a size, unless that is empty.
-func startUploads(t *testing.T, disk string) *uploadCluster {
+func startUploads(t *testing.T, disk string, flags ...string) *uploadCluster {
 	c := &uploadCluster{t: t, ids: []api.NodeID{"n1", "n2"}}
 	c.Cluster = cluster.Start(t, cluster.Options{Members: 1, State: api.StateManaged, Replicas: 2,
 		ControlArgs: []string{"--slots", "256", "--plan-delay", "100ms", "--min-in-sync", "1"}})
@@ -43,9 +44,12 @@ func startUploads(t *testing.T, disk string) *uploadCluster {
 		if disk != "" {
 			cluster.SmallDisk(t, dir, disk)
 		}
-		c.dirs, c.nodes = append(c.dirs, dir), append(c.nodes, c.RunNode(t, string(id), cluster.Binary(t), "sidecar", "--id", string(id),
-			"--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", dir, "--ttl", "20s", "--per-key", "--create-on-request", "--idle", "10m",
-			"--keep-deleted", "1h", "--", "python3", script, "{port}", "{data}"))
+		args := slices.Concat([]string{
+			"sidecar", "--id", string(id), "--listen", cluster.FreeAddress(t), "--control", c.APIs[0], "--data-dir", dir, "--ttl", "20s",
+			"--per-key", "--create-on-request", "--idle", "10m", "--keep-deleted", "1h",
+		}, flags, []string{"--", "python3", script, "{port}", "{data}"})
+		c.dirs = append(c.dirs, dir)
+		c.nodes = append(c.nodes, c.RunNode(t, string(id), cluster.Binary(t), args...))
 	}
 	c.Settle()
 	if (&cachingCluster{t: t, Cluster: c.Cluster}).slotOf("acme").Primary != c.ids[0] {
