@@ -10,7 +10,9 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -41,7 +43,6 @@ const (
 func TestSessions(t *testing.T) {
 	clusters := []*sessionsCluster{startSessions(t, "--keep-deleted 1h", cluster.Binary(t), "--keep-deleted", "1h")}
 	if *sessionsRelease != "" {
-		clusters = append(clusters, startSessions(t, "--keep-deleted 1m", cluster.Binary(t)))
 		clusters = append(clusters, startSessions(t, *sessionsRelease, cluster.BinaryOf(t, *sessionsRelease)))
 	}
 	rows := make([][]any, len(clusters))
@@ -52,7 +53,7 @@ func TestSessions(t *testing.T) {
 	running.Wait()
 
 	var table figures
-	table.add("", "requests/s", "MB sent", "MB written", "written / sent", "an idle node, kB/s")
+	table.add("", "requests/s", "MB sent", "MB written", "written / sent", "without the programs", "an idle node, kB/s")
 	for _, row := range rows {
 		table.add(row...)
 	}
@@ -106,6 +107,7 @@ func (c *sessionsCluster) measure() []any {
 	time.Sleep(sessionsRest)
 
 	before, sent := c.written(), 0.0
+	ownBefore := c.writtenByThreads()
 	random := rand.New(c.noise)
 	began := time.Now()
 	pace := time.Tick(time.Second / time.Duration(*sessionsRate))
@@ -116,9 +118,10 @@ func (c *sessionsCluster) measure() []any {
 	rate := float64(*sessionsRequests) / time.Since(began).Seconds() // a busy machine lowers it, which adds idle writes and wakes
 	time.Sleep(sessionsRest)
 	written := c.written() - before
+	own := c.writtenByThreads() - ownBefore
 
 	row := []any{c.name}
-	for _, figure := range []float64{rate, sent / 1e6, written / 1e6, written / sent, c.idleRate() / 1e3} {
+	for _, figure := range []float64{rate, sent / 1e6, written / 1e6, written / sent, own / sent, c.idleRate() / 1e3} {
 		row = append(row, fmt.Sprintf("%.1f", figure))
 	}
 	return row
@@ -147,6 +150,23 @@ func (c *sessionsCluster) send(tenant int, isPage bool) float64 {
 }
 
 func (c *sessionsCluster) written() float64 { return float64(workOf(c.t, c.nodes...).written) }
+
+// writtenByThreads is written without the sidecars' children.
+func (c *sessionsCluster) writtenByThreads() (sum float64) {
+	for _, node := range c.nodes {
+		paths, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/io", node.PID()))
+		for _, path := range paths {
+			counts, _ := os.ReadFile(path)
+			_, rest, _ := strings.Cut(string(counts), "\nwrite_bytes: ")
+			var written float64
+			if _, err := fmt.Sscan(rest, &written); err != nil {
+				c.t.Errorf("%s: %v", path, err)
+			}
+			sum += written
+		}
+	}
+	return sum
+}
 
 // idleRate returns the bytes that one node writes in a second. It is a median, because the last purge or round of the archive may be late.
 func (c *sessionsCluster) idleRate() float64 {
