@@ -105,7 +105,7 @@ func TestPutBackDeleted(t *testing.T) {
 	steadRefuses(t, c.Cluster, "is empty", "keys", "put-back", "acme", "--deleted", "--replace", "--yes", "")
 	stead(t, c.Cluster, "keys", "put-back", "acme", "--deleted", "--replace", "--yes")
 	c.want("/note", []byte("first"))
-	if copies := keptFiles(t, c.Cluster, "acme"); len(copies) != 1 {
+	if copies, _ := filepath.Glob(c.dirs[1] + "/set-aside/*"); len(copies) != 1 {
 		t.Errorf("the replaced file is not kept once: %+v", copies)
 	}
 }
