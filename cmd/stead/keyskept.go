@@ -68,7 +68,7 @@ func keysKeptCommands(o *clientFlags) []*cobra.Command {
 		}
 		return putBackFiles(s, keys, key, args[1:], yes)
 	})
-	putBack.Flags().BoolVar(&deleted.replaces, "replace", false, "with --deleted, also replace the files that have these paths by now")
+	putBack.Flags().BoolVar(&deleted.replaces, "replace", false, "with --deleted, also replace newer files at the same paths")
 	putBack.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	for _, command := range []*cobra.Command{kept, putBack} {
 		command.Flags().BoolVar(&isHex, "hex", false, "the key is in hex")
