@@ -69,9 +69,11 @@ func (p *primaries) follow(ctx context.Context, feed *client.Client) {
 }
 
 func (p *primaries) propose(ctx context.Context, by api.NodeID, batch []api.SlotProposal) {
-	verdicts, err := p.control.ProposeSlots(ctx, api.SlotProposals{
-		Node: by, Session: p.sessions[by], Generation: 1, SlotBits: api.SlotBitsMin, Proposals: batch,
-	})
+	proposals := api.SlotProposals{Node: by, Session: p.sessions[by], Generation: 1, SlotBits: api.SlotBitsMin, Proposals: batch}
+	verdicts, err := p.control.ProposeSlots(ctx, proposals)
+	for err != nil && api.CodeOf(err) == "" && ctx.Err() == nil { // no member has answered in time, so a node would try again
+		verdicts, err = p.control.ProposeSlots(ctx, proposals)
+	}
 	if err != nil && ctx.Err() == nil {
 		p.t.Error(err)
 	}

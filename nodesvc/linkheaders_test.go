@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/wait"
 )
 
 // TestLinkHeaders: the service gets the header that has passed gateway and proxy. The client only chooses the part that it downloads.
@@ -29,7 +30,8 @@ func TestLinkHeaders(t *testing.T) {
 func TestLinkLength(t *testing.T) {
 	n := startDirectNode(t)
 	link := n.through("PUT", "/a", directFrom, `If-Match: "1"`).Header.Get("Location")
-	if got, body := n.directly("PUT", link, directFrom+1); got.StatusCode != 400 || len(n.seen) > 0 {
+	n.client.Transport.(*http.Transport).ExpectContinueTimeout = wait.Limit // a body that the node does not read would get a reset
+	if got, body := n.directly("PUT", link, directFrom+1, "Expect: 100-continue"); got.StatusCode != 400 || len(n.seen) > 0 {
 		t.Errorf("a longer body: %d %s", got.StatusCode, body)
 	}
 	chunked := func(length int, want string) {
