@@ -51,9 +51,7 @@ var exceptions = []struct {
 		}},
 	{"a service may itself delete a file that it has closed at any time",
 		func(c cell) bool {
-			isData := c.kind.is(working) && !c.kind.is(whileOpen|disposable|directory)
-			isClosed := c.isClosed() || c.moment == asleep
-			return c.mode != perKey && isData && isClosed && c.deletes() && c.looksLikeWrite()
+			return c.mode != perKey && c.hitsAwakeData() && c.deletes() && c.isClosed() && c.looksLikeWrite()
 		}},
 }
 
