@@ -11,9 +11,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
-// overdueRounds is after how many rounds any replica uploads the records that the catalog lacks.
-const overdueRounds = 3
-
 // slotState is what the recordUploader knows of a slot.
 type slotState struct {
 	number api.Slot
@@ -27,9 +24,7 @@ type slotState struct {
 	changed    time.Time        // the first change since the last review; zero: none
 	waiting    time.Time        // the oldest change that is not uploaded; zero: none
 
-	awaited      ownership.Seq // a record that the catalog should get soon; 0: none
-	awaitedSince time.Time
-	resentFor    uint64 // 1 + the number of the last catalog for which records were sent again
+	awaited awaitedRecord
 
 	lineState
 }
@@ -76,30 +71,6 @@ func (u *recordUploader) moveCursor(s *slotState, line archive.Line, exists bool
 	awaitsOwn := s.own != nil && (!exists || line.ID != s.own.begin.Line)
 	if exists && !awaitsOwn && s.has(line.End) && (!s.hasCursor || line.End.Seq > s.sent.Seq) {
 		s.hasCursor, s.sent = true, line.End
-	}
-}
-
-// resendIfOverdue uploads records again that the catalog should have by now: a bundle was lost, or the primary lacks them. Without a new
-// catalog it does not do so twice, since the archiver may be away.
-func (u *recordUploader) resendIfOverdue(s *slotState, line archive.Line, exists bool) {
-	if s.log.Archived >= s.awaited || s.awaited > s.log.Committed {
-		s.awaited, s.awaitedSince = s.log.Committed, u.began
-	}
-	if s.log.Archived == s.log.Committed {
-		s.awaited = 0
-		return
-	}
-	if s.isBehind(s.sent) && s.sent.Seq < uint64(s.awaited) {
-		s.awaitedSince = u.began // it has yet to upload it
-	}
-	patience := overdueRounds * u.round()
-	if !line.Stalled.IsZero() && u.known.Clock.Sub(line.Stalled) >= u.round()/2 {
-		patience = u.round()
-	}
-	isUsable := exists && s.hasCursor && !line.IsBroken && s.has(line.End) && (s.own == nil || s.own.begin.Line == line.ID)
-	if isUsable && u.began.Sub(s.awaitedSince) >= patience && s.resentFor <= u.known.Number {
-		s.rewound, s.sent, s.isShipping = s.sent, line.End, true
-		s.resentFor, s.awaitedSince = u.known.Number+1, u.began
 	}
 }
 

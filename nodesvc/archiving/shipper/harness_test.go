@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -98,6 +99,7 @@ type site struct {
 	uploaded atomic.Int64 // bytes
 	isAway   atomic.Bool  // for nodes
 	isLosing atomic.Bool  // uploads succeed, but are not stored
+	isBehind atomic.Bool  // the archiver writes catalogs, but comes to no new bundle
 	catalog  atomic.Pointer[api.ArchiveCatalog]
 	merged   atomic.Int64 // bytes that the archiver has read and written
 }
@@ -120,6 +122,13 @@ func (l local) GetRange(ctx context.Context, name string, offset, length int64) 
 	data, err := l.Memory.GetRange(ctx, name, offset, length)
 	l.merged.Add(int64(len(data)))
 	return data, err
+}
+
+func (l local) List(ctx context.Context, prefix string) ([]bucket.Object, error) {
+	if l.isBehind.Load() && strings.HasSuffix(prefix, "in/") {
+		return nil, nil
+	}
+	return l.Memory.List(ctx, prefix)
 }
 
 // remote is the bucket as nodes see it.

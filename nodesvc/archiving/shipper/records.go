@@ -41,6 +41,7 @@ type shipment struct {
 	slot      *slotState
 	records   []archive.Record
 	hasBegin  bool
+	hasMarker bool
 	announces bool
 }
 
@@ -144,7 +145,7 @@ func (u *recordUploader) pass() (isFull bool, err error) {
 			u.note(uploadingRecords, err)
 			return false, err
 		}
-		if len(next.records) > 0 || next.hasBegin || next.announces {
+		if len(next.records) > 0 || next.hasBegin || next.hasMarker || next.announces {
 			shipments = append(shipments, next)
 		}
 	}
@@ -188,6 +189,10 @@ func (u *recordUploader) load(s *slotState, bundle *archive.Bundle, room *int) (
 	if next.announces = s.announces; s.announces {
 		bundle.Segments = append(bundle.Segments, announcement(s.number, u.Log.Applied(s.number)))
 	}
+	next.hasMarker = s.awaited.needsMarker
+	if next.hasMarker {
+		bundle.Segments = append(bundle.Segments, archive.Segment{Slot: s.number})
+	}
 	if next.hasBegin = s.own != nil && !s.own.isBegun && end.Seq >= s.own.begin.At.Seq; next.hasBegin {
 		bundle.Begins = append(bundle.Begins, s.own.begin)
 	}
@@ -211,6 +216,10 @@ func (u *recordUploader) confirm(shipments []shipment) {
 		s := done.slot
 		if done.announces {
 			s.announces, s.doubt.receipt = false, cmp.Or(s.doubt.receipt, u.archive.LastUpload())
+		}
+		if done.hasMarker {
+			s.awaited.needsMarker = false
+			s.awaited.marker = cmp.Or(s.awaited.marker, u.archive.LastUpload())
 		}
 		if done.hasBegin {
 			s.own.isBegun, bases = true, append(bases, s.own)

@@ -111,6 +111,43 @@ func TestLostBundlesAreSentAgain(t *testing.T) {
 	})
 }
 
+func TestArchiverThatIsBehindGetsNothingTwice(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		const size, rounds = 10_000, 20
+		n := s.running(t, largeHold)
+		time.Sleep(2 * testRound)
+		s.isBehind.Store(true)
+		before := s.uploaded.Load()
+		for i := range rounds {
+			n.put(strconv.Itoa(i), noise(size))
+			time.Sleep(testRound)
+		}
+		if n.report().HeldBytes < size*(rounds-1) {
+			t.Fatalf("the archiver is not behind: %+v", n.report())
+		}
+
+		s.isBehind.Store(false)
+		n.put("a", "1")
+		time.Sleep(3 * testRound)
+		s.expect(t, 1, reasonFirst, "a", "1")
+		if uploaded := s.uploaded.Load() - before; uploaded > size*rounds*11/10 {
+			t.Errorf("uploaded %d bytes for changes of %d", uploaded, size*rounds)
+		}
+	})
+}
+
+func TestLostMarkerIsSentAgain(t *testing.T) {
+	withSite(t, func(t *testing.T, s *site) {
+		n := s.running(t, largeHold)
+		s.isLosing.Store(true)
+		n.put("a", "1")
+		time.Sleep(10 * testRound)
+		s.isLosing.Store(false)
+		time.Sleep(4 * testRound)
+		s.expect(t, 1, reasonFirst, "a", "1")
+	})
+}
+
 func TestNewLines(t *testing.T) {
 	f := func(reason string, gaps int, cause func(*testing.T, *site, *testNode)) {
 		t.Run(reason, func(t *testing.T) {
