@@ -284,11 +284,21 @@ type PeerInfo struct {
 	Applied uint64   `json:"applied"`
 	// Unreached are the members that this one hears from, but that do not respond to its own requests.
 	Unreached []MemberID `json:"unreached,omitempty"`
+	// Disk is set only while the disk of a leader delays a write.
+	Disk MemberDisk `json:"disk,omitempty"`
 	// Generation is the generation of its state. It is higher if the cluster was recovered on other members.
 	Generation uint64 `json:"generation,omitempty"`
 	// Bootstrap is a digest of the settings with which the member would found a cluster.
 	Bootstrap string `json:"bootstrap"`
 }
+
+// MemberDisk is what a member tells the others about the disk of its log.
+type MemberDisk string
+
+const (
+	MemberDiskStalled MemberDisk = "stalled" // the member leads, and waits for a write: the others are to test their disks
+	MemberDiskFast    MemberDisk = "fast"    // the member has just tested its disk, which is fast enough for an election
+)
 
 // Peers is the request body and the response of POST /v1/peers.
 type Peers struct {

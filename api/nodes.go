@@ -270,6 +270,8 @@ type Node struct {
 	Store *StoreReport `json:"store,omitempty"`
 	// DiskFull says that the node is draining because a disk was nearly full. It gets slots again when it has room.
 	DiskFull bool `json:"disk_full,omitempty"`
+	// Unsteady says that the node was silent a short time ago. It follows its slots, and becomes the primary only of those that need it.
+	Unsteady bool `json:"unsteady,omitempty"`
 	// ClockAhead is how far the node's clock is ahead of the leader's, or behind it if it is negative. Only the leader knows, and only of
 	// nodes whose beats have a time.
 	ClockAhead *Duration `json:"clock_ahead,omitempty"`

@@ -109,6 +109,8 @@ type SlotNode struct {
 	Store   StoreID    `json:"store,omitempty"`
 	Status  NodeStatus `json:"status"`
 	Left    bool       `json:"left,omitempty"` // it was stopped as intended
+	// Unsteady is as in [Node].
+	Unsteady bool `json:"unsteady,omitempty"`
 }
 
 // IsUp reports whether the replica is on this node, and the node is up with the replica's store.

@@ -75,7 +75,7 @@ type Config struct {
 	// NodeCIDRs are the networks that nodes may register addresses in; empty allows any.
 	NodeCIDRs []netip.Prefix
 	// PlanDelay is how long the planner waits after the last join. Longer: fewer moves when many nodes start. Shorter: a new
-	// node gets its slots sooner.
+	// node gets its slots sooner. A node that was silent gets its slots back when it has been up for ten times as long.
 	PlanDelay time.Duration
 	// EvictShare is the share of the nodes, at least one node, that may lose their slots for being down within EvictWindow.
 	EvictShare  float64

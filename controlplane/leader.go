@@ -24,8 +24,6 @@ const (
 	forgetInterval      = time.Minute
 	establishRetryDelay = 50 * time.Millisecond
 	progressInterval    = time.Second // between two records of how many slots the changes have yet to move
-	// stallMax is how long this process may be suspended before the timeouts of all nodes are restarted.
-	stallMax = time.Second
 	// replanAfterElection is how long a new leader waits, at least, before it plans the slots of nodes that are down onto other
 	// nodes. A node that is alive has then had twice the time it needs to send a beat. Replicas in sync do not wait for this:
 	// they take over once the node has been silent for its ttl.
@@ -71,6 +69,10 @@ type leader struct {
 	storesSeen   time.Time // when relieveStores last did its work
 	balancer     planner.Balancer
 	balanced     time.Time // the same for balanceLoad
+	steadiness   planner.Steadiness
+
+	awakeMu sync.Mutex
+	awake   time.Time // when this process was last seen running
 }
 
 // repeatTasks runs the leader's tasks when the state has changed, and at least every taskInterval.
@@ -86,11 +88,13 @@ func (l *leader) repeatTasks(ctx context.Context) {
 		case <-l.local.Changed():
 		case <-l.wake:
 		}
-		now := time.Now()
-		if stalled := now.Sub(lastRound); stalled > stallMax {
-			l.logger.Warn("this process was suspended; the timeouts of all nodes start again", "for", stalled.String())
-			l.trackers.restart(now)
+		if time.Since(lastRound) > stallMax {
+			sleep(ctx, stallGrace)
 		}
+		if ctx.Err() != nil {
+			return
+		}
+		now := l.noticeSuspension()
 		lastRound = now
 		l.local.lastLed.Store(now.UnixNano())
 		l.publishRoster(now)
@@ -135,6 +139,7 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	if transitions := l.trackers.findTransitions(before, now); len(transitions) > 0 && l.proposer.proposeTask(ctx, fsm.Status{Transitions: transitions}) {
 		l.logTransitions(before, transitions)
 	}
+	l.markNodesSteady(ctx, now)
 	l.markNodesOut(ctx, now)
 	l.relieveStores(ctx, now)
 	state, leadingFor := l.local.State(), l.trackers.leadingFor(now)
@@ -160,6 +165,14 @@ func (l *leader) runLeaderTasks(ctx context.Context, now time.Time) {
 	}
 	l.unblockMoves(ctx, now)
 	l.balanceLoad(ctx, now)
+}
+
+// markNodesSteady lets nodes that were silent have their slots back.
+func (l *leader) markNodesSteady(ctx context.Context, now time.Time) {
+	steady := l.steadiness.Due(l.local.State(), l.config.planPolicy(), now)
+	if len(steady) > 0 {
+		l.proposer.proposeTask(ctx, fsm.MarkSteady{Nodes: steady})
+	}
 }
 
 // markNodesOut marks nodes as out that have been down for ReplaceAfter or ReplaceLastAfter, so that others get their slots. A

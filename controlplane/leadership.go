@@ -38,6 +38,10 @@ func (s *leadership) monitorLeadership(ctx context.Context, replica *consensus.R
 			stop()
 			running.Wait()
 			return
+		case <-replica.Resigned():
+			if !replica.IsLeader() { // otherwise that was in an earlier term
+				stop()
+			}
 		case elected := <-replica.Leadership():
 			stop()
 			running.Wait()
@@ -82,6 +86,8 @@ func (s *leadership) leaderLoop(ctx context.Context, replica *consensus.Replica)
 
 	l.trackers = newTrackers(s.local.State().Generation, l.knownProxies(), time.Now())
 	l.traffic, l.slow.logger = newTrafficWindows(), s.logger
+	l.awake = time.Now()
+	reconciling.Go(func() { l.watchSuspensions(ctx) })
 	s.local.leading.Store(&l.leaderState)
 	defer s.roster.wake()
 	defer s.local.leading.Store(nil)

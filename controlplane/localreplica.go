@@ -136,6 +136,15 @@ func (r *localReplica) awaitIndex(ctx context.Context, index uint64) error {
 	}
 }
 
+// checkCommit commits a log entry that changes nothing.
+func (r *localReplica) checkCommit(ctx context.Context) error {
+	replica := r.raft.Load()
+	if replica == nil {
+		return noLeader()
+	}
+	return asProblem(replica.CheckCommit(ctx))
+}
+
 // Stats measures this member's log and disk.
 func (r *localReplica) Stats(now time.Time) httpapi.MemberStats {
 	stats := httpapi.MemberStats{LogBytes: consensus.DatabaseSize(r.dataDir)}
@@ -143,6 +152,7 @@ func (r *localReplica) Stats(now time.Time) httpapi.MemberStats {
 	if replica := r.raft.Load(); replica != nil {
 		stats.CommitIndex, stats.LastIndex = replica.CommitIndex(), replica.LastIndex()
 		stats.SinceContact = replica.SinceContact(now)
+		stats.WriteWait = replica.Disk().WriteWait(now)
 	}
 	return stats
 }

@@ -51,6 +51,7 @@ func (r *raftRunner) run(ctx context.Context, hasState bool) {
 	var watching sync.WaitGroup
 	watching.Go(func() { r.watchRemoval(ctx, replica) })
 	watching.Go(func() { r.logLeader(ctx) })
+	watching.Go(func() { replica.Disk().Run(ctx, r.local.directory.DiskOf) })
 	r.leadership.monitorLeadership(ctx, replica)
 	watching.Wait()
 	if err := replica.Close(); err != nil {

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
@@ -47,6 +48,7 @@ func (r *localReplica) describe(self *api.PeerInfo) {
 	state, committed := r.State(), replica.Committed()
 	self.HasState, self.Applied = r.joined.Load(), state.Index
 	self.Generation = state.Generation
+	self.Disk = replica.Disk().Report(time.Now())
 	if known {
 		self.Cluster, self.Configured = state.Cluster, committed.Index // others conclude from Configured that they were removed
 	}

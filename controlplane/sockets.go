@@ -32,6 +32,7 @@ func (m *Member) apiConfig() httpapi.Config {
 	config := httpapi.Config{
 		Control: m.control, HTTP: m.http, Collectors: []prometheus.Collector{m.control.webhooks}, Logger: m.logger, Tokens: m.config.Tokens,
 		Replace: m.config.replaceTimes(), Security: m.config.Security, Monitor: m.monitor, Issuer: m.issuer,
+		CheckCommit: m.control.checkCommit,
 	}
 	if m.dns != nil {
 		config.Collectors = append(config.Collectors, m.dns.Collectors()...)

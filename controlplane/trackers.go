@@ -75,7 +75,8 @@ func (t *trackers) findTransitions(state *fsm.State, now time.Time) []fsm.Transi
 	for _, found := range t.nodes.Transitions(nodes, now) {
 		transitions = append(transitions, fsm.Transition{
 			Node: found.ID, Session: found.Session, Status: found.Status, Left: found.Left, Reason: found.Reason,
-			Ended: found.Ended && state.Level >= fsm.StopsLevel,
+			Ended:  found.Ended && state.Level >= fsm.StopsLevel,
+			Silent: found.Silent && state.Level >= fsm.SteadyLevel,
 		})
 	}
 	return transitions

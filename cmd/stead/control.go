@@ -93,7 +93,7 @@ func (f *controlFlags) add(command *cobra.Command) {
 	flags.DurationVar(&config.EvictWindow, "evict-window", config.EvictWindow, "time for --evict-share")
 	flags.DurationVar(&config.ReplaceAfter, "replace-after", config.ReplaceAfter, "time after which the slots of a node that is down are copied to others; not with --state none")
 	flags.DurationVar(&config.ReplaceLastAfter, "replace-last-after", config.ReplaceLastAfter, "time after which the slots of a node that is down are copied to others, if some have only one copy left; 0: as --replace-after")
-	flags.DurationVar(&config.PlanDelay, "plan-delay", config.PlanDelay, "time after a node was added or removed before slots move, so that several such changes are planned together")
+	flags.DurationVar(&config.PlanDelay, "plan-delay", config.PlanDelay, "time after a node was added or removed before slots move, so that several such changes are planned together; a node that was silent gets its slots back after ten times as long")
 	f.addDNS(command)
 	f.acme.add(flags, &config.ACME)
 	flags.StringVar(&config.SnapshotDir, "snapshot-dir", config.SnapshotDir, "`directory` to which this member saves snapshots of the control plane; by default it saves none")

@@ -22,8 +22,8 @@ func doctorCommand() *cobra.Command {
 		Short: "Find problems of a cluster, and say what to do about them",
 		Long: `Find problems of a cluster, and say what to do about them. The checks cover members, quorum, clocks, log,
 versions, disks, ports, TLS, ring, nodes, proxies, traffic, files, archive, alarms, warnings and history. They send requests to
-all processes from this machine, and change nothing; a node writes and deletes one object in the archive's bucket.
-They also work if a part of the control plane is down.
+all processes from this machine, and change nothing; the leader commits an empty log entry, and a node writes and deletes
+one object in the archive's bucket. They also work if a part of the control plane is down.
 
 Exit codes: 0 no problem, 1 warnings, 2 requests fail or nothing can change.`,
 		Args: cobra.NoArgs,

@@ -76,6 +76,9 @@ func nodeStatus(node api.Node) string {
 	if node.Unhealthy != "" {
 		status += ", unhealthy"
 	}
+	if node.Unsteady {
+		status += ", unsteady"
+	}
 	if node.Stopping {
 		status += ", stopping"
 	}

@@ -49,6 +49,8 @@ var Exceptions = map[string]Rule{
 	"POST /v1/proxies/{id}/beat": {Roles: operators, Self: transport.RoleProxy},
 	"POST /v1/peers":             {Self: transport.RoleMember},
 
+	"POST /v1/leader/check": {Roles: readers}, // the doctor sends it
+
 	"GET /v1/keys":      {Roles: operators},
 	"GET /v1/keys/show": {Roles: operators},
 	"GET /v1/keys/logs": {Roles: operators},

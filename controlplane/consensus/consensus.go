@@ -89,6 +89,10 @@ type Replica struct {
 	logs      raft.LogStore
 	calls     *calls
 	snapshots raft.SnapshotStore
+
+	disk        *DiskWatch
+	resignation *resignation
+	commitCheck commitCheck
 	// configuration is the latest one known to be committed.
 	configuration atomic.Pointer[Configuration]
 	// barrierTerm is the last term in which this member led and had applied all entries of earlier terms.
@@ -115,6 +119,8 @@ func Open(config Config, founders []api.MemberID) (_ *Replica, err error) {
 		_ = store.Close()
 		return nil, fmt.Errorf("cannot open snapshots in %s: %w", config.DataDir, err)
 	}
+	resignation := newResignation()
+	config.Listener = resigningListener{config.Listener, resignation}
 	transport := filteredTransport{raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider:   resolver(config.Resolve),
 		Logger:                  logger,
@@ -131,9 +137,10 @@ func Open(config Config, founders []api.MemberID) (_ *Replica, err error) {
 	}
 	replica := &Replica{
 		id: config.ID, logger: logger, store: store, transport: transport,
-		logs: logs, calls: newCalls(),
+		logs: logs, calls: newCalls(), resignation: resignation,
 		conf: raftConfig(config, logger),
 	}
+	replica.disk = &DiskWatch{replica: replica, logger: config.Logger}
 	replica.snapshots = &snapshotStore{snapshots, filepath.Join(config.DataDir, snapshotsName), logs.align, replica.setConfiguration}
 	if err := replica.start(config.Machine, founders); err != nil {
 		_ = transport.Close()
@@ -166,10 +173,12 @@ func (r *Replica) start(machine StateMachine, founders []api.MemberID) error {
 		}
 	}
 	var err error
-	r.raft, err = raft.NewRaft(r.conf, &machineAdapter{machine, r.setConfiguration}, r.logs, r.store, r.snapshots, r.transport)
+	transport := resigningTransport{r.transport, r.resignation}
+	r.raft, err = raft.NewRaft(r.conf, &machineAdapter{machine, r.setConfiguration}, r.logs, r.store, r.snapshots, transport)
 	if err != nil {
 		return fmt.Errorf("cannot start Raft: %w", err)
 	}
+	r.resignation.raft.Store(r.raft)
 	r.raft.RegisterObserver(raft.NewObserver(nil, false, r.logger.sink.reachability.observe))
 	return nil
 }

@@ -22,6 +22,7 @@ type guardedStore struct {
 type guardState struct {
 	started atomic.Bool // Raft runs; before that, Open returns the error
 	broken  atomic.Bool // the database has panicked, and may never release its locks
+	writes  writeTimer
 
 	changing sync.Mutex
 	end      uint64 // the log has an entry with at least this index
@@ -69,6 +70,8 @@ func (s guardedStore) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*ra
 
 func (s guardedStore) StoreLogs(entries []*raft.Log) error {
 	defer s.guard(debug.SetPanicOnFault(true))
+	s.writes.begin()
+	defer s.writes.end()
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	s.checkEnd()
@@ -89,6 +92,8 @@ func (s guardedStore) checkEnd() {
 
 func (s guardedStore) DeleteRange(first, last uint64) error {
 	defer s.guard(debug.SetPanicOnFault(true))
+	s.writes.begin()
+	defer s.writes.end()
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	if s.checkEnd(); last >= s.end {
@@ -97,9 +102,14 @@ func (s guardedStore) DeleteRange(first, last uint64) error {
 	return s.checksumStore.DeleteRange(first, last)
 }
 
+// writeNothing commits and syncs a transaction without changes: no entry has the index 0.
+func (s guardedStore) writeNothing() error { return s.DeleteRange(0, 0) }
+
 // Set implements raft.StableStore, as do the next three.
 func (s guardedStore) Set(key, value []byte) error {
 	defer s.guard(debug.SetPanicOnFault(true))
+	s.writes.begin()
+	defer s.writes.end()
 	return s.checksumStore.Set(key, value)
 }
 
@@ -110,6 +120,8 @@ func (s guardedStore) Get(key []byte) ([]byte, error) {
 
 func (s guardedStore) SetUint64(key []byte, value uint64) error {
 	defer s.guard(debug.SetPanicOnFault(true))
+	s.writes.begin()
+	defer s.writes.end()
 	return s.checksumStore.SetUint64(key, value)
 }
 

@@ -13,12 +13,15 @@ import (
 
 // Leader is the member that this one believes to be the leader, "" if it knows of none.
 func (r *Replica) Leader() api.MemberID {
+	if r.resignation.isInForce() {
+		return ""
+	}
 	_, id := r.raft.LeaderWithID()
 	return api.MemberID(id)
 }
 
 // IsLeader reports whether this member is the leader.
-func (r *Replica) IsLeader() bool { return r.raft.State() == raft.Leader }
+func (r *Replica) IsLeader() bool { return r.raft.State() == raft.Leader && !r.resignation.isInForce() }
 
 // Leadership receives true when this member is elected and false when it loses leadership. A reader that is late gets only
 // the latest value.

@@ -45,7 +45,7 @@ func (r *Replica) Linearize(ctx context.Context, wait func(ctx context.Context, 
 	}
 	defer r.calls.end()
 	term, index := r.raft.CurrentTerm(), r.raft.CommitIndex()
-	if r.raft.State() != raft.Leader || r.barrierTerm.Load() != term {
+	if !r.IsLeader() || r.barrierTerm.Load() != term {
 		return ErrNotLeader
 	}
 	switch err := translate(r.calls.await(r.raft.VerifyLeader())); {

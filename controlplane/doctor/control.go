@@ -37,6 +37,7 @@ func checkMembers(f *Facts, r *report) {
 		case own.Version.Generation != f.Cluster.Version.Generation:
 			r.fail("replace it if it does not catch up", "%s is in generation %d, others are in %d",
 				member.Label(), own.Version.Generation, f.Cluster.Version.Generation)
+		case member.diskHangs(): // it cannot learn of a new leader; checkCommits reports it
 		case own.Leader == "":
 			r.warn("check the network between the members", "%s knows no leader", member.Label())
 		case own.Leader != f.Cluster.Leader:
@@ -57,12 +58,15 @@ func checkMembers(f *Facts, r *report) {
 
 // checkQuorum: the control plane survives the loss of another member.
 func checkQuorum(f *Facts, r *report) {
-	voters, responding := 0, 0
+	voters, responding, hung := 0, 0, 0
 	for _, member := range f.Members {
 		if member.Voter {
 			voters++
 			if member.Err == nil {
 				responding++
+			}
+			if member.diskHangs() {
+				hung++
 			}
 		}
 	}
@@ -71,13 +75,13 @@ func checkQuorum(f *Facts, r *report) {
 	case margin < 0:
 		r.fail("start the others; if they are lost permanently, see docs/operating/backup.md", "%d of %d voters respond: nothing can change", responding, voters)
 	case f.Cluster.Leader == "":
-		r.fail("check the network between the members", "%d of %d voters respond, but there is no leader", responding, voters)
+		r.fail("check the network between the members, and their disks", "%d of %d voters respond, but there is no leader", responding, voters)
 	case margin == 0 && voters == 1:
 		r.warn("add two members: three survive the loss of one", "there is only one member")
 	case margin == 0:
 		r.warn("start the missing member again, or replace it", "%d of %d voters respond: if another one fails, nothing can change", responding, voters)
 	}
-	r.ok("%d of %d voters respond; %d more may fail", responding, voters, margin)
+	r.ok("%d of %d voters respond; %d more may fail", responding, voters, max(0, margin-hung))
 }
 
 // checkClocks: the clocks of the members agree with this machine's, and those of the nodes with the leader's.
@@ -135,7 +139,7 @@ func formatSkew(ahead time.Duration) string {
 	return fmt.Sprintf("%v ahead of", ahead.Round(time.Millisecond))
 }
 
-// checkLog: no member lags behind in the Raft log.
+// checkLog: the control plane commits, and no member lags behind in the Raft log.
 func checkLog(f *Facts, r *report) {
 	last := uint64(0)
 	applied := map[api.MemberID]uint64{}
@@ -148,14 +152,15 @@ func checkLog(f *Facts, r *report) {
 	for _, member := range f.Members {
 		index, known := applied[member.ID]
 		switch {
-		case !known:
+		case !known, member.diskHangs():
 		case last-index > appliedLagMax:
 			r.warn("check whether its disk is slow or full", "%s has not applied the last %d log entries yet", member.Label(), last-index)
 		case member.Series["stead_control_following"] == 0:
 			r.warn("check whether its disk is slow or full", "%s does not receive the log", member.Label())
 		}
 	}
-	r.ok("applied up to entry %d", last)
+	proof := checkCommits(f, r)
+	r.ok("applied up to entry %d%s", last, proof)
 }
 
 // checkLevels: the cluster uses the highest level that all members support.

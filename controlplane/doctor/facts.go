@@ -38,6 +38,9 @@ type Facts struct {
 	// Bucket is what a node has found in the archive's bucket, or BucketErr says why none could look. Both are nil if none was asked.
 	Bucket    *api.ArchiveCheck
 	BucketErr error
+	// Commits says that the leader has committed an entry, or CommitErr why it has not. Neither is set if that was not checked.
+	Commits   bool
+	CommitErr error
 	// NodesFull reports for each node whether its disk is nearly full. It lacks nodes that do not export this.
 	NodesFull map[api.NodeID]bool
 	// WrongNodes says for each node whose address another node uses which one that is.

@@ -81,12 +81,14 @@ func Gather(ctx context.Context, config Config) *Facts {
 		asking.Go(func() { g.askProxies(ctx, facts) })
 		asking.Go(func() { g.askNodes(ctx, facts) })
 	}
+	asking.Go(func() { g.askCommit(ctx, facts) })
 	asking.Go(func() { g.askBucket(ctx, facts) })
 	asking.Go(func() { g.askCertificates(ctx, facts) })
 	if config.Dial != nil {
 		asking.Go(func() { g.dialAll(ctx, facts) })
 	}
 	asking.Wait()
+	g.awaitWrites(ctx, facts)
 	g.recheckLag(ctx, facts)
 	return facts
 }

@@ -80,7 +80,7 @@ func checkRing(f *Facts, r *report) {
 			worst, skew = node, ratio
 		}
 	}
-	if skew > skewMax && !anyDown(f) && !slotsWait(f) {
+	if skew > skewMax && !anyDown(f) && !slotsWait(f) && !slices.ContainsFunc(f.Nodes.Nodes, isUnsteady) {
 		r.warn(rebalanceAdvice(f), "%s holds %d slots, %.2f times its share by weight", worst.ID, worst.Slots, skew)
 	}
 	if each := slots / len(f.Nodes.Nodes); each < slotsFew {
@@ -138,6 +138,7 @@ func checkNodes(f *Facts, r *report) {
 		return
 	}
 	checkKinds(f, r)
+	checkFailovers(f, r)
 	var suspect, empty []string
 	loads := loadsOf(f)
 	for _, node := range f.Nodes.Nodes {
@@ -153,7 +154,7 @@ func checkNodes(f *Facts, r *report) {
 			r.warn(returnAdvice(f, name), "%s is down; %s", name, whoServes(f))
 		case node.Status == api.NodeSuspect:
 			suspect = append(suspect, name)
-		case loads[node.ID].Alone || loads[node.ID].Placed < 0: // it may lack slots on purpose
+		case node.Unsteady || loads[node.ID].Alone || loads[node.ID].Placed < 0: // it may lack slots on purpose
 		case node.Slots == 0 && !node.Draining && (node.Store == nil || node.Store.Full == ""):
 			empty = append(empty, name)
 		}
@@ -168,7 +169,7 @@ func checkNodes(f *Facts, r *report) {
 		r.ok(notKnownNow)
 		return
 	}
-	r.ok("%d up, %d of them draining", f.Cluster.Nodes.Up, f.Cluster.Nodes.Draining)
+	r.ok("%d up, %d of them draining%s", f.Cluster.Nodes.Up, f.Cluster.Nodes.Draining, describeUnsteady(f))
 }
 
 // levelOf returns how severe it is that a node is down: requests fail if it is still the primary of slots.

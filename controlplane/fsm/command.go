@@ -54,6 +54,7 @@ var coreCommands = commandTable{
 	30: spec[ReportSuspects](api.SuspectsLevel),
 	31: spec[ResumeKeys](api.SuspectsLevel),
 	33: spec[RecordKeyChange](api.KeyOperationsLevel),
+	57: spec[MarkSteady](SteadyLevel),
 }
 
 // commands has all types of commands, by number.

@@ -109,6 +109,7 @@ func goldenCommands() map[byte]Command {
 		54: ChangeRelease{api.ReleaseChange{Program: "notes", Release: 2, Change: 7, Do: api.PromoteRelease, Share: 100}},
 		55: ReportRelease{api.ReleaseReport{Failure: &api.ReleaseFailure{Program: "notes", Release: 2, Attempt: 1, Tag: 9}}},
 		56: ChangeLife{LifeChange: api.LifeChange{Key: "acme", Ended: api.LifeUnnamed, Begun: "20270102T030405.000006Z"}, IsErased: true},
+		57: MarkSteady{Nodes: []api.NodeID{"n1"}},
 	}
 }
 

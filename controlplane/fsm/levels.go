@@ -27,8 +27,11 @@ const (
 	DirectLevel = 8
 	// DataLevel is the level from which on the history has what operators do to data, and a backup can rebuild a cluster.
 	DataLevel = 10
+	// SteadyLevel is the level from which on a node that was silent leads only when it is steady again, and a node that has missed
+	// a plan causes another one when it returns.
+	SteadyLevel = 14
 	// LevelSupported is the highest level that this program supports.
-	LevelSupported = api.DiskFaultsLevel
+	LevelSupported = SteadyLevel
 )
 
 // originLevel is needed by commands with an idempotency key or a base.

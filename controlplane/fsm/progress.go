@@ -109,6 +109,7 @@ func (t *txn) startChanges(ids []api.ChangeID) {
 	if len(ids) == 0 {
 		return
 	}
+	t.noteMissedPlan(ids)
 	for i, id := range ids {
 		last := ids[len(ids)-1]
 		t.editChange(id, func(change *Change) {

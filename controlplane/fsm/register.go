@@ -195,6 +195,7 @@ func (c Register) renew(t *txn, known *Node) {
 	node.Registration = is
 	isOlder := node.keepMark(known)
 	node.Session, node.Left, node.Out, node.Damaged = t.newSession(), false, false, ""
+	node.Unsteady = node.Unsteady && is.Nonce == was.Nonce // a new process has not been silent
 	if known.Status != api.NodeUp {
 		node.Status, node.Since, node.Held = api.NodeUp, t.header.Time, false
 	}

@@ -80,7 +80,7 @@ func (Register) recreate(t *txn, number ring.Slot, node *Node) {
 
 func (Register) recordReplacement(t *txn, was, is *Node, count restartCount) {
 	status := api.ChangeDone
-	if was.Out || was.Draining {
+	if was.needsPlan() {
 		status = api.ChangePending
 	}
 	change := t.addChange("replace", is.Registration.ID, status)

@@ -95,9 +95,10 @@ func (s *State) clusterState(slot ring.Slot) ownership.ClusterState[Replica] {
 }
 
 // preferredPrimary returns a function that chooses the slot's next primary: the candidate that comes first among the
-// wanted replicas, else the one with the lowest node index.
+// wanted replicas, else the one with the lowest node index. Unsteady nodes come last.
 func (s *State) preferredPrimary(slot ring.Slot) func(candidates []Replica) Replica {
 	return func(candidates []Replica) Replica {
+		candidates = s.nodes.preferSteady(candidates)
 		for _, index := range wantedIn(s.want.row(slot)) {
 			if i := slices.IndexFunc(candidates, func(r Replica) bool { return r.Node == index }); i >= 0 {
 				return candidates[i]

@@ -63,6 +63,10 @@ type Node struct {
 	Damaged string `json:",omitempty"`
 	// DiskFull: the leader has drained the node because a disk was nearly full, and ends the drain when there is room.
 	DiskFull bool `json:",omitempty"`
+	// Unsteady: the node's process was silent, and has not been up for long since. See MarkSteady.
+	Unsteady bool `json:",omitempty"`
+	// MissedPlan: the node was down when the slots were last spread, so it may not have its share.
+	MissedPlan bool `json:",omitempty"`
 	// Awaited: the state was restored, and the node has not sent its Report yet.
 	Awaited bool `json:",omitempty"`
 	// Maintenance is the end of the last maintenance by the state's clock, in milliseconds. 0: there was none.

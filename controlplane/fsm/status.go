@@ -18,12 +18,16 @@ type Transition struct {
 	Node    api.NodeID     `json:"node"`
 	Session api.SessionID  `json:"session"`
 	Status  api.NodeStatus `json:"status"`
-	Left    bool           `json:"left,omitempty"`  // the node announced that it stops
-	Ended   bool           `json:"ended,omitempty"` // the node's process has ended; needs StopsLevel
+	Left    bool           `json:"left,omitempty"`   // the node announced that it stops
+	Ended   bool           `json:"ended,omitempty"`  // the node's process has ended; needs StopsLevel
+	Silent  bool           `json:"silent,omitempty"` // the node sends no beats, but its process may still run; needs SteadyLevel
 	Reason  string         `json:"reason,omitempty"`
 }
 
 func (c Status) fieldLevel() int {
+	if slices.ContainsFunc(c.Transitions, func(tr Transition) bool { return tr.Silent }) {
+		return SteadyLevel
+	}
 	if slices.ContainsFunc(c.Transitions, func(tr Transition) bool { return tr.Ended }) {
 		return StopsLevel
 	}
@@ -44,6 +48,7 @@ func (c Status) apply(t *txn) *api.Problem {
 		node.Held = node.Held && isDown
 		node.Out = node.Out && isDown
 		node.Left = transition.Left && isDown
+		node.Unsteady = node.Unsteady || t.state.makesUnsteady(transition)
 		t.setNode(node.Index, &node)
 		wasDown := known.Status == api.NodeDown
 		upOrDown = upOrDown || wasDown != isDown
@@ -120,12 +125,12 @@ func (t *txn) nodeBack(node *Node) {
 	t.addChange("return", node.Registration.ID, api.ChangeDone).Detail = "its slots had waited for it"
 }
 
-// nodeBackManaged is nodeBack in a managed cluster. It takes the node as it was before, because Out and Draining say
-// whether other nodes were to take over its share of the ring.
+// nodeBackManaged is nodeBack in a managed cluster. It takes the node as it was before, because that says
+// whether it still has its share of the ring.
 func (t *txn) nodeBackManaged(was *Node) {
 	t.supersedeExpiries(was)
 	status := api.ChangeDone
-	if was.Out || was.Draining || t.state.hasVacancyFor(was) {
+	if was.needsPlan() || t.state.hasVacancyFor(was) {
 		status = api.ChangePending
 	}
 	t.addChange("return", was.Registration.ID, status)

@@ -121,6 +121,7 @@ func (g *nodeRoutes) show(node *fsm.Node, held map[uint16]int, seesKeys bool) ap
 		Registered: time.UnixMilli(node.Registered).UTC(), Since: time.UnixMilli(node.Since).UTC(),
 		Slots:    held[uint16(node.Index)],
 		Stopping: node.Status != api.NodeDown && g.beats.Stopping(node.Registration.ID),
+		Unsteady: node.Status != api.NodeDown && node.Unsteady,
 	}
 	if node.Maintained(g.replica.State().Time()) {
 		until := time.UnixMilli(node.Maintenance).UTC()

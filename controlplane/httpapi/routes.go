@@ -82,6 +82,7 @@ func (s *Server) attachGroups(config Config) {
 		&alarmRoutes{beats: control},
 		&loadRoutes{replica: control, beats: control},
 		&rosterRoutes{replica: control, roster: control},
+		&commitCheckRoutes{commit: config.CheckCommit},
 		&memberRoutes{members: control},
 		&snapshotRoutes{replica: control, proposer: control, commands: commands, decoders: make(chan struct{}, decodersMax)},
 	} {

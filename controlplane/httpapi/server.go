@@ -50,6 +50,8 @@ type Config struct {
 	CertificateExpires func() time.Time
 	// Replace says how long a node must be down before others get its slots.
 	Replace planner.ReplaceTimes
+	// CheckCommit commits a log entry that changes nothing. It may be nil.
+	CheckCommit func(context.Context) error
 	// Issuer says how hosts get certificates.
 	Issuer issuer.Config
 	Logger *slog.Logger

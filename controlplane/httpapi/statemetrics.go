@@ -14,6 +14,7 @@ import (
 type MemberStats struct {
 	CommitIndex, LastIndex uint64
 	SinceContact           time.Duration // with a leader; 0 on the leader, the longest duration if there never was one
+	WriteWait              time.Duration // how long the present write to the log has taken so far
 	LogBytes               int64
 	DiskFree, DiskSize     uint64 // bytes; 0 if the platform does not report them
 }
@@ -170,6 +171,7 @@ var gauges = []gauge{
 	single("stead_control_applied_index", "Index of the last log entry that this member has applied.", func(r stateSample) uint64 { return r.state.Index }),
 	single("stead_control_commit_index", "Index of the last log entry that this member knows to be committed.", func(r stateSample) uint64 { return r.CommitIndex }),
 	single("stead_control_last_index", "Index of the last entry in this member's log.", func(r stateSample) uint64 { return r.LastIndex }),
+	single("stead_control_write_wait_seconds", "How long the present write to this member's log has taken so far; 0 if there is none.", func(r stateSample) float64 { return r.WriteWait.Seconds() }),
 	single("stead_control_voters", "Members with a vote.", func(r stateSample) int { return r.voters }),
 	single("stead_control_voters_alive", "Members with a vote that this member had contact with in the last seconds, including itself.", func(r stateSample) int { return r.alive }),
 	single("stead_control_level", "The cluster's level.", func(r stateSample) int { return r.state.Level }),

@@ -33,6 +33,7 @@ type Transition struct {
 	Status  api.NodeStatus
 	Left    bool // the node stopped on purpose
 	Ended   bool // its process has ended, unexpectedly
+	Silent  bool // it is down because it sends no heartbeats, but its process may still run
 	Reason  string
 }
 
@@ -179,10 +180,16 @@ func (t *Tracker) Transitions(nodes []Node, now time.Time) []Transition {
 			due = append(due, Transition{
 				ID: node.ID, Session: node.Session, Status: status, Reason: reason,
 				Left: isDown && stopped, Ended: isDown && !stopped && t.Refuses(node.ID),
+				Silent: isDown && t.isUnexplained(node, now),
 			})
 		}
 	}
 	return due
+}
+
+// isUnexplained reports whether the leader knows no reason why the heartbeats of a node are missing.
+func (t *Tracker) isUnexplained(node Node, now time.Time) bool {
+	return !node.Static && !t.record(node.ID).stopped && !t.Refuses(node.ID) && t.Unhealthy(node.ID, node.TTL, now) == ""
 }
 
 // resetForNewSession restarts the timeout of a node that has registered since the last call. The state may contain the

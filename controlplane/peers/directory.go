@@ -107,6 +107,7 @@ func (e *entry) isStaleNonMember(self api.PeerInfo, now time.Time, silent time.D
 // members may report; only the member itself can know the rest.
 func addressesOnly(info api.PeerInfo) api.PeerInfo {
 	info.HasState, info.Members, info.Nonvoters, info.Configured, info.Awaits, info.Applied, info.Unreached = false, nil, nil, 0, nil, 0, nil
+	info.Disk = ""
 	return info
 }
 
@@ -224,7 +225,7 @@ func validatePeer(info api.PeerInfo) error {
 
 // validateSize refuses too much information about one member.
 func validateSize(info api.PeerInfo) error {
-	longest := max(len(info.ID), len(info.Cluster), len(info.Bootstrap))
+	longest := max(len(info.ID), len(info.Cluster), len(info.Bootstrap), len(info.Disk))
 	for _, id := range slices.Concat(info.Members, info.Nonvoters, info.Unreached) {
 		longest = max(longest, len(id))
 	}
@@ -340,6 +341,16 @@ func (d *Directory) Alive(id api.MemberID, now time.Time) bool {
 	}
 	known := d.known[id]
 	return known != nil && now.Sub(known.heard) <= AliveWithin && !known.requests.fail()
+}
+
+// DiskOf is what another member has said about its disk within AliveWithin.
+func (d *Directory) DiskOf(id api.MemberID) api.MemberDisk {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if known := d.known[id]; known != nil && time.Since(known.heard) <= AliveWithin {
+		return known.info.Disk
+	}
+	return ""
 }
 
 // AppliedBefore is the log index that a member had applied one gossip round ago.

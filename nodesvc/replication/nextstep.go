@@ -49,6 +49,7 @@ func (p *primary) ownershipView(now time.Time) ownership.View[api.Replica] {
 	v.Of = func(replica api.Replica) ownership.ReplicaStatus {
 		is := p.replicaStatus(replica, now)
 		is.Leaving = is.Leaving || p.replicas.lacksRoom(replica) // it would hand the slot back
+		is.Leaving = is.Leaving || p.waitsUntilSteady(replica)
 		return is
 	}
 	for _, id := range p.slot.want {
@@ -60,6 +61,13 @@ func (p *primary) ownershipView(now time.Time) ownership.View[api.Replica] {
 		v.Want = append(v.Want, api.Replica{Node: id, Store: node.Store})
 	}
 	return v
+}
+
+// waitsUntilSteady reports whether this store keeps the slot from a replica that was silent, and may soon be again. A store that is to
+// give the slot up does not wait.
+func (p *primary) waitsUntilSteady(replica api.Replica) bool {
+	node, _ := p.engine.cluster.node(replica.Node)
+	return node.Unsteady && slices.Contains(p.slot.want, p.slot.config.Primary.Node)
 }
 
 // execute carries out a step. It reports whether there was one.

@@ -107,6 +107,12 @@ var clusterOperations = []operation{
 		requests: []apiRequest{{body: `{"to":"c1"}`, status: 204}, {body: `{"to":"c9"}`, status: 400}},
 	},
 	{
+		endpoint: "POST /v1/leader/check", id: "checkCommit", tag: clusterTag,
+		summary: "Commit a log entry that changes nothing, within 5 s.",
+		body:    struct{}{}, responses: responses{204: nothing},
+		requests: []apiRequest{{status: 204}},
+	},
+	{
 		endpoint: "POST /v1/peers", id: "exchangePeers", tag: clusterTag,
 		summary: "Between members: their ids and addresses.",
 		body:    api.Peers{}, open: true, responses: responses{200: jsonOf(api.Peers{})}, codes: []api.Code{api.CodeConflict},

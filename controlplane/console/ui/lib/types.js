@@ -26,7 +26,7 @@
  * @typedef {{ running: number, waiting: number, bytes_done: number, bytes_left?: number, blocked?: Blocked[] }} NodeMoves
  * @typedef {{ slot: number, to: string, reason: string }} Blocked
  * @typedef {{ id: string, address: string, public_address?: string, zone?: string, weight?: number, status: 'up' | 'suspect' | 'down',
- *   draining: boolean, stopping?: boolean, slots: number, registered: string, since: string, maintenance?: string, last_beat?: string,
+ *   draining: boolean, stopping?: boolean, unsteady?: boolean, slots: number, registered: string, since: string, maintenance?: string, last_beat?: string,
  *   ttl?: string, lease?: string, on_down?: string, volatile?: boolean, meta?: Record<string, string>,
  *   load?: { requests?: number, keys?: number, bytes?: number,
  *     programs?: { awake: number, starts: number, crashes: number, memory_bytes: number } },

@@ -16,6 +16,7 @@ export function nodeState(node, traffic) {
   if (traffic?.failing) return ['bad', 'failing']
   if (node.stopping) return ['busy', 'stopping']
   if (node.draining) return node.slots ? ['busy', 'draining'] : ['off', 'drained']
+  if (node.unsteady) return ['busy', 'unsteady']
   if (traffic?.slow) return ['warn', 'slow']
   return maintenance ? ['off', `in maintenance until ${clock(new Date(/** @type {string} */ (node.maintenance)))}`] : ['good', 'up']
 }

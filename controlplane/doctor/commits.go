@@ -1,0 +1,120 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+const (
+	// commitTimeout leaves time for a leader whose disk hangs to resign, and for the next one to commit.
+	commitTimeout = 8 * time.Second
+	// writeWaitMax is how long a member's write may take without a warning.
+	writeWaitMax = 2 * time.Second
+	// writeWaitInterval is the time between two looks at a write that is in progress.
+	writeWaitInterval = 100 * time.Millisecond
+	writeWaitSeries   = "stead_control_write_wait_seconds"
+)
+
+// commitAsker is an Asker that can have the leader commit an entry.
+type commitAsker interface {
+	CheckCommit(context.Context) error
+}
+
+// askCommit finds out whether the control plane can commit.
+func (g *gatherer) askCommit(ctx context.Context, facts *Facts) {
+	if facts.Cluster.Leader == "" {
+		return // checkQuorum reports that
+	}
+	facts.Commits, facts.CommitErr = g.commit(ctx, facts.Members)
+}
+
+// awaitWrites finds out whose disks delay the entry of askCommit. It changes the members' metrics, so nothing may run beside it.
+func (g *gatherer) awaitWrites(ctx context.Context, facts *Facts) {
+	if facts.Commits || facts.CommitErr != nil {
+		forEach(facts.Members, func(member *Member) { g.awaitWrite(ctx, member) })
+	}
+}
+
+// commit asks one member after another, because the leader may change. Without a proof or an error, the members cannot check.
+func (g *gatherer) commit(ctx context.Context, members []Member) (isProven bool, firstErr error) {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	for _, member := range leaderFirst(members) {
+		if member.Err != nil {
+			continue
+		}
+		isProven, err := g.commitAt(ctx, member.API)
+		if err == nil {
+			return isProven, nil
+		}
+		if firstErr == nil {
+			firstErr = err
+		}
+	}
+	return false, firstErr
+}
+
+func (g *gatherer) commitAt(ctx context.Context, base string) (isProven bool, err error) {
+	asker, err := g.Ask(base)
+	if err != nil {
+		return false, err
+	}
+	defer asker.Close()
+	committer, canCommit := asker.(commitAsker)
+	if !canCommit {
+		return false, nil
+	}
+	err = committer.CheckCommit(ctx)
+	if code := api.CodeOf(err); code == api.CodeNotFound || code == api.CodeUnsupported {
+		return false, nil // the member is of an earlier version
+	}
+	return err == nil, err
+}
+
+// awaitWrite follows a member's present write until it has ended, or has taken writeWaitMax.
+func (g *gatherer) awaitWrite(ctx context.Context, member *Member) {
+	if _, isKnown := member.Series[writeWaitSeries]; !isKnown {
+		return
+	}
+	_ = g.with(ctx, member.API, func(ctx context.Context, asker Asker) error { // after an error, the last value stays
+		for before := time.Duration(0); !member.diskHangs(); before = member.writeWait() {
+			text, err := asker.Metrics(ctx)
+			if err != nil {
+				return err
+			}
+			member.Series[writeWaitSeries] = parseMetrics(text, nil)[writeWaitSeries]
+			if member.writeWait() <= before {
+				break
+			}
+			time.Sleep(writeWaitInterval)
+		}
+		return nil
+	})
+}
+
+func (m *Member) writeWait() time.Duration {
+	return time.Duration(m.Series[writeWaitSeries] * float64(time.Second))
+}
+
+func (m *Member) diskHangs() bool { return m.writeWait() >= writeWaitMax }
+
+// checkCommits: the control plane commits, and no member's disk hangs. It returns what to add if all is well.
+func checkCommits(f *Facts, r *report) string {
+	if f.CommitErr != nil {
+		r.fail("check the disks of the members, and the network between them",
+			"the control plane does not commit, so failovers wait: %v", rootCause(f.CommitErr))
+	}
+	for _, member := range f.Members {
+		if member.diskHangs() {
+			r.warn(fmt.Sprintf("repair that disk; %s then catches up by itself", member.Label()),
+				"the disk of %s hangs or is very slow: a write to its log has waited for %v", member.Label(), member.writeWait().Round(time.Second))
+		}
+	}
+	if f.Commits {
+		return "; the leader has just committed an entry"
+	}
+	return ""
+}

@@ -1,0 +1,43 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/stead-io/stead/api"
+)
+
+// MarkSteady says that nodes which were silent have been up for long enough. Their slots return to them. See decision 59.
+type MarkSteady struct {
+	Nodes []api.NodeID `json:"nodes"`
+}
+
+func (c MarkSteady) apply(t *txn) *api.Problem {
+	for _, id := range c.Nodes {
+		known := t.state.Node(id)
+		if known == nil || !known.Unsteady || known.Status != api.NodeUp {
+			continue
+		}
+		node := *known
+		node.Unsteady = false
+		t.setNode(node.Index, &node)
+	}
+	return nil
+}
+
+// makesUnsteady reports whether other replicas are to keep the slots of a node for a while after its return. An absence during a
+// maintenance is planned.
+func (s *State) makesUnsteady(tr Transition) bool {
+	return tr.Silent && s.Settings.Replicas > 1 && !s.Node(tr.Node).Maintained(s.Time())
+}
+
+// preferSteady returns the candidates on steady nodes, or all if there is none.
+func (n *nodeTable) preferSteady(candidates []Replica) []Replica {
+	steady := slices.DeleteFunc(slices.Clone(candidates), func(r Replica) bool {
+		node := n.at(r.Node)
+		return node != nil && node.Unsteady
+	})
+	if len(steady) == 0 {
+		return candidates
+	}
+	return steady
+}

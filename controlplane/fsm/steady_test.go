@@ -1,0 +1,79 @@
+package fsm
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+)
+
+// pause makes a node silent, and brings it back.
+func (h *history) pause(id api.NodeID) {
+	h.t.Helper()
+	h.must(Status{[]Transition{{Node: id, Session: h.state.Node(id).Session, Status: api.NodeDown, Silent: true}}})
+	h.status(string(id), api.NodeUp)
+}
+
+func TestUnsteady(t *testing.T) {
+	f := func(replicas int, before, after Command, want bool) {
+		t.Helper()
+		h := threeNodes(t, replicas)
+		if before != nil {
+			h.must(before)
+		}
+		h.pause("n1")
+		if after != nil {
+			h.must(after)
+		}
+		if got := h.state.SlotNodes()[0].Unsteady; got != want {
+			t.Errorf("got %v", got)
+		}
+	}
+	f(2, nil, nil, true)
+	f(1, nil, nil, false)
+	f(2, Maintenance{Node: "n1", For: api.Duration(time.Hour)}, nil, false)
+	f(2, nil, MarkSteady{Nodes: []api.NodeID{"n9", "n1"}}, false)
+	f(2, nil, onDisk("n1", 1, 'a', 1), true)
+	f(2, nil, onDisk("n1", 1, 'a', 2), false)
+
+	if level := LevelOf(Origin{}, Status{[]Transition{{Silent: true}}}); level != SteadyLevel {
+		t.Errorf("a silence needs level %d", level)
+	}
+}
+
+func TestFailoverPrefersSteadyNodes(t *testing.T) {
+	f := func(replicas int, want api.NodeID) {
+		t.Helper()
+		h := threeNodes(t, replicas)
+		h.pause("n2")
+		h.status("n1", api.NodeDown)
+		if got := h.state.SlotConfig(0).Primary; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	f(3, "n3")
+	f(2, "n2")
+}
+
+func TestReturnAfterMissedPlan(t *testing.T) {
+	f := func(level, want int) {
+		t.Helper()
+		h := threeNodes(t, 2)
+		h.state.Level = level
+		h.status("n1", api.NodeDown)
+		h.must(onDisk("n4", 4, 'a', 1))
+		h.want(h.rows("n1 n2", "n2 n4", "n3 n1"))
+		h.status("n1", api.NodeUp)
+		if got := len(h.state.Pending()); got != want {
+			t.Errorf("%d changes are pending, want %d", got, want)
+		}
+		h.want(h.rows("n1 n2", "n2 n4", "n3 n1", "n4 n3"))
+		h.status("n1", api.NodeDown)
+		h.status("n1", api.NodeUp)
+		if len(h.state.Pending()) > 0 {
+			t.Error("the second return causes a plan")
+		}
+	}
+	f(SteadyLevel, 1)
+	f(SteadyLevel-1, 0)
+}

@@ -1,0 +1,36 @@
+package controlplane
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	// stallMax is how long this process may be suspended before the timeouts of all nodes are restarted.
+	stallMax = time.Second
+	// stallGrace is how long the leader waits for beats after a round of tasks that took longer than stallMax. What has delayed its
+	// disk may have delayed those of the nodes too.
+	stallGrace = 500 * time.Millisecond
+)
+
+// watchSuspensions tells a suspended process from one that waits for slow disks, until ctx ends. The latter still receives beats. If
+// each slow commit restarted the timeouts, no node would ever be down.
+func (l *leader) watchSuspensions(ctx context.Context) {
+	for ctx.Err() == nil {
+		l.noticeSuspension()
+		sleep(ctx, stallMax/4)
+	}
+}
+
+// noticeSuspension restarts all timeouts if this process has not run for stallMax. It returns the time of its check.
+func (l *leader) noticeSuspension() time.Time {
+	l.awakeMu.Lock()
+	defer l.awakeMu.Unlock()
+	now := time.Now()
+	if stalled := now.Sub(l.awake); stalled > stallMax {
+		l.logger.Warn("this process was suspended; the timeouts of all nodes start again", "for", stalled.String())
+		l.trackers.restart(now)
+	}
+	l.awake = now
+	return now
+}
