@@ -15,6 +15,7 @@ const (
 	memberCount     = 3
 	catchUpMax      = 20 * time.Millisecond // how long a follower takes at most to apply committed entries
 	electionTimeout = 400 * time.Millisecond
+	resignAfter     = 3 * time.Second // as in package consensus
 )
 
 // controlPlane simulates Raft: one log, of which members have applied different parts. An entry is committed once its
@@ -77,7 +78,7 @@ func (c *controlPlane) randomDuration(atMost time.Duration) time.Duration {
 func (c *controlPlane) catchUp(s *raftMember) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.leader == nil || s.applied == len(c.states)-1 || s != c.leader && !c.network.connected(s.host, c.leader.host) {
+	if c.leader == nil || s.diskHangs || s.applied == len(c.states)-1 || s != c.leader && !c.network.connected(s.host, c.leader.host) {
 		return
 	}
 	s.applied = len(c.states) - 1
@@ -89,15 +90,18 @@ func (c *controlPlane) notify() {
 	c.changed = make(chan struct{})
 }
 
-// majority reports whether a member reaches a majority.
+// majority reports whether a member reaches a majority that can store entries, and can store them itself.
 func (c *controlPlane) majority(s *raftMember) bool {
 	reached := 0
 	for _, other := range c.members {
+		if other.diskHangs {
+			continue
+		}
 		if other == s || c.network.connected(s.host, other.host) {
 			reached++
 		}
 	}
-	return reached > memberCount/2 && !c.network.isPaused(s.host)
+	return reached > memberCount/2 && !s.diskHangs && !c.network.isPaused(s.host)
 }
 
 func (n *network) isPaused(at host) bool {
@@ -106,7 +110,7 @@ func (n *network) isPaused(at host) bool {
 	return n.paused[at]
 }
 
-// elect replaces a leader that has had no majority for electionTimeout.
+// elect replaces a leader that has had no majority for electionTimeout. One whose disk hangs has to resign first.
 func (c *controlPlane) elect() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +118,12 @@ func (c *controlPlane) elect() {
 		c.noMajorityFor = 0
 		return
 	}
-	if c.noMajorityFor += taskInterval; c.noMajorityFor < electionTimeout && c.elected > 0 {
+	timeout := electionTimeout
+	if c.leader != nil && c.leader.diskHangs {
+		timeout += resignAfter
+	}
+	c.noMajorityFor += taskInterval
+	if c.noMajorityFor < timeout && c.elected > 0 {
 		return
 	}
 	for _, i := range c.random.Perm(memberCount) {

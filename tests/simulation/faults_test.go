@@ -50,6 +50,8 @@ var clusterFaults = []fault{
 	{"reset connections", 4, (*nemesis).resetSome},
 	{"election", 2, func(n *nemesis) { n.controlPlane.dropLeader() }},
 	{"pause of a member", 3, (*nemesis).pauseMember},
+	{"hung disk of a member", 1, (*nemesis).hangMemberDisk},
+	{"replaced member", 1, (*nemesis).replaceMember},
 	{"clock jump", 2, (*nemesis).jumpClock},
 	{"clock jump of a node", 2, (*nemesis).jumpNodeClock},
 	{"restore", 1, (*nemesis).restore},
@@ -288,6 +290,35 @@ func (n *nemesis) pauseMember() {
 	n.network.setPaused(at, true)
 	n.wait(4 * time.Second)
 	n.network.setPaused(at, false)
+}
+
+// hangMemberDisk makes the disk of a member hang, mostly that of the leader.
+func (n *nemesis) hangMemberDisk() {
+	c := n.controlPlane
+	at, hitsLeader := c.members[n.random.IntN(memberCount)], n.random.IntN(2) == 0
+	c.mu.Lock()
+	if hitsLeader && c.leader != nil {
+		at = c.leader
+	}
+	at.diskHangs = true
+	c.mu.Unlock()
+	n.wait(2 * resignAfter)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at.diskHangs = false
+}
+
+// replaceMember takes a member away. One with an empty log appears at its address.
+func (n *nemesis) replaceMember() {
+	c := n.controlPlane
+	at := c.members[n.random.IntN(memberCount)]
+	n.network.setPaused(at.host, true)
+	defer n.network.setPaused(at.host, false)
+	time.Sleep(2 * electionTimeout) // another member leads by then
+	n.wait(2 * time.Second)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at.applied = 0
 }
 
 // jumpClock changes a member's wall clock by up to an hour.

@@ -34,9 +34,11 @@ var policy = planner.Policy{Delay: 200 * time.Millisecond, EvictShare: 0.5, Evic
 type raftMember struct {
 	controlPlane *controlPlane
 	host         host
-	applied      int // number of entries
+	applied      int  // number of entries
+	diskHangs    bool // it sends heartbeats and receives beats, but stores no entries
 
 	tracker    *liveness.Tracker
+	steadiness planner.Steadiness
 	elected    time.Time
 	generation uint64
 	seen       map[api.ChangeID]time.Time
@@ -51,6 +53,7 @@ func (m *raftMember) startLeading(random *rand.Rand) {
 	now := time.Now()
 	m.skew = time.Duration(random.Int64N(int64(20*time.Minute))) - 10*time.Minute
 	m.rate = 0.7 + 0.6*random.Float64()
+	m.steadiness = planner.Steadiness{}
 	m.elected, m.seen = now, make(map[api.ChangeID]time.Time)
 	m.tracker, m.marks, m.marked = liveness.NewTracker(now), make(map[api.NodeID]fsm.NodeMark), time.Time{}
 }
@@ -90,6 +93,9 @@ func (m *raftMember) nextCommand() fsm.Command {
 	}
 	if transitions := m.findTransitions(state, now); len(transitions) > 0 {
 		return fsm.Status{Transitions: transitions}
+	}
+	if steady := m.steadiness.Due(state, policy, now); len(steady) > 0 {
+		return fsm.MarkSteady{Nodes: steady}
 	}
 	if marks := m.newMarks(state); len(marks) > 0 && now.Sub(m.marked) >= marksInterval {
 		m.marked = now
@@ -144,6 +150,7 @@ func (m *raftMember) findTransitions(state *fsm.State, now time.Time) (transitio
 	for _, found := range m.tracker.Transitions(subjects, now) {
 		transitions = append(transitions, fsm.Transition{
 			Node: found.ID, Session: found.Session, Status: found.Status, Left: found.Left, Ended: found.Ended, Reason: found.Reason,
+			Silent: found.Silent,
 		})
 	}
 	return transitions

@@ -14,6 +14,7 @@
 //   - A file of one node gets a flipped bit or a zeroed page, is truncated or lost: while the node runs, is down, or all have crashed.
 //   - Connections break in the middle of a frame, or lose data in one or both directions.
 //   - Nodes and members pause. Disks are nearly full, or accept no writes.
+//   - A member's disk hangs. A member is replaced by one with an empty log.
 //   - A firewall makes a running node look as if its process had ended.
 //   - Leaders lose leadership with entries in flight, requests arrive after their sender has timed out, followers return old data.
 //   - Wall clocks of members and nodes jump, and other clocks run at 0.6 to 1.5 times the right speed.
