@@ -54,6 +54,9 @@ const (
 	HeaderCluster = "Stead-Cluster"
 	HeaderIndex   = "Stead-Index"
 	HeaderLeader  = "Stead-Leader"
+	// HeaderMembers lists the members as host:port, separated by commas. A beat or a request for the ring has the list that the client
+	// knows, or "none", and then gets the present one in its response. A poll ends as soon as the two differ.
+	HeaderMembers = "Stead-Members"
 	// HeaderGeneration and HeaderVersion are the generation and ring version of a snapshot of the control plane.
 	HeaderGeneration = "Stead-Generation"
 	HeaderVersion    = "Stead-Version"

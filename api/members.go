@@ -22,6 +22,9 @@ type MemberList struct {
 	Leader  MemberID `json:"leader,omitempty"`
 	Term    uint64   `json:"term"`
 	Applied uint64   `json:"applied"` // index of the last log entry that the responding member has applied
+	// NotFollowing names the processes, such as "node n1", whose beats in the last minute did not ask for the members. They know only
+	// those with which they were started. Only the leader knows.
+	NotFollowing []string `json:"not_following,omitempty"`
 }
 
 // MemberAdd is the body of POST /v1/members.

@@ -11,6 +11,7 @@ import (
 // memberRoutes list and change the members of the control plane.
 type memberRoutes struct {
 	members Membership
+	feed    *memberFeed
 }
 
 func (g *memberRoutes) routes() []route {
@@ -25,7 +26,9 @@ func (g *memberRoutes) routes() []route {
 
 // listMembers answers GET /v1/members.
 func (g *memberRoutes) listMembers(w http.ResponseWriter, _ *http.Request) error {
-	return writeJSON(w, http.StatusOK, g.members.MemberList())
+	list := g.members.MemberList()
+	list.NotFollowing = g.feed.processesNotFollowing()
+	return writeJSON(w, http.StatusOK, list)
 }
 
 // addMember answers POST /v1/members with 202: the new member still has to start and catch up.

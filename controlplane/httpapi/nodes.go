@@ -24,6 +24,7 @@ type nodeRoutes struct {
 	clocks   nodeClocks
 	monitor  *reach.Monitor
 	scheme   *site.Scheme
+	members  *memberFeed
 }
 
 func (g *nodeRoutes) routes() []route {
@@ -226,6 +227,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	if node := state.Node(id); node != nil {
 		response.Status = node.Status
 	}
+	g.members.answerBeat(w, r, "node "+string(id))
 	return writeJSON(w, http.StatusOK, response)
 }
 

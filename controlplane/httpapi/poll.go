@@ -24,6 +24,7 @@ type feedRoutes struct {
 	replica     Replica
 	ring        *fanout
 	slots       *fanout
+	members     *memberFeed
 	subscribers streamLimit
 	logger      *slog.Logger
 }
@@ -54,6 +55,7 @@ func (g *feedRoutes) pollRing(w http.ResponseWriter, r *http.Request) error {
 		return current.unavailable
 	}
 	if !polling {
+		g.members.tell(w, r)
 		if matchesETag(r.Header.Get("If-None-Match"), current.state.Version().ETag()) {
 			w.Header().Set("ETag", current.state.Version().ETag())
 			w.WriteHeader(http.StatusNotModified)
@@ -69,7 +71,10 @@ func (g *feedRoutes) pollRing(w http.ResponseWriter, r *http.Request) error {
 	if problem := checkCursor(r.Context(), g.replica, after, (*fsm.State).Version); problem != nil {
 		return problem
 	}
-	latest, problem := g.ring.await(r.Context(), current, after, wait)
+	ctx, cancel := g.members.untilNews(r)
+	defer cancel()
+	latest, problem := g.ring.await(ctx, current, after, wait)
+	g.members.tell(w, r)
 	if problem != nil {
 		return problem
 	}

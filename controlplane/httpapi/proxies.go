@@ -15,6 +15,7 @@ type proxyRoutes struct {
 	beats     Beats
 	addresses AddressVoter
 	scheme    *site.Scheme
+	members   *memberFeed
 }
 
 func (g *proxyRoutes) routes() []route {
@@ -54,6 +55,7 @@ func (g *proxyRoutes) beatProxy(w http.ResponseWriter, r *http.Request) error {
 	if problem := g.beats.ProxyBeat(id, beat, time.Now()); problem != nil {
 		return problem
 	}
+	g.members.answerBeat(w, r, "proxy "+string(id))
 	g.scheme.Hear(beat.Scheme)
 	state := g.replica.State()
 	return writeJSON(w, http.StatusOK, api.ProxyBeatResponse{Version: state.Version(), Domains: fsm.DomainsOf(state).Revision})

@@ -41,10 +41,13 @@ func (s *Server) attachGroups(config Config) {
 	progress := &progressReporter{replica: control, beats: control, replace: config.Replace}
 	informed, scheme := &informedNodes{}, &site.Scheme{}
 
-	nodes := &nodeRoutes{replica: control, beats: control, commands: commands, informed: informed, archive: s.archive, monitor: config.Monitor, scheme: scheme}
+	nodes := &nodeRoutes{
+		replica: control, beats: control, commands: commands, informed: informed, archive: s.archive, monitor: config.Monitor, scheme: scheme,
+		members: s.members,
+	}
 	history := &historyRoutes{replica: control, commands: commands, progress: progress}
 	plans := &planRoutes{replica: control, proposer: control, beats: control, commands: commands}
-	proxies := &proxyRoutes{replica: control, beats: control, addresses: control, scheme: scheme}
+	proxies := &proxyRoutes{replica: control, beats: control, addresses: control, scheme: scheme, members: s.members}
 	cluster := &clusterRoutes{replica: control, members: control, health: control, commands: commands, plans: plans, replace: config.Replace}
 	hosts := &domainRoutes{replica: control, beats: control, roster: control, commands: commands, issuer: config.Issuer}
 	lives := &lifeRoutes{commands: commands, hosts: hosts, informed: informed}
@@ -63,7 +66,7 @@ func (s *Server) attachGroups(config Config) {
 
 	for _, group := range []routeGroup{
 		nodes, history, plans, proxies, hosts, lives, cluster, s.overviews, s.auth,
-		&feedRoutes{replica: control, ring: s.ring, slots: s.slots, subscribers: s.subscribers, logger: logger},
+		&feedRoutes{replica: control, ring: s.ring, slots: s.slots, members: s.members, subscribers: s.subscribers, logger: logger},
 		&locateRoutes{replica: control},
 		&slotRoutes{replica: control, commands: commands, metrics: s.metrics},
 		&restrictionRoutes{replica: control, commands: commands, informed: informed, logger: logger},
@@ -83,7 +86,7 @@ func (s *Server) attachGroups(config Config) {
 		&loadRoutes{replica: control, beats: control},
 		&rosterRoutes{replica: control, roster: control},
 		&commitCheckRoutes{commit: config.CheckCommit},
-		&memberRoutes{members: control},
+		&memberRoutes{members: control, feed: s.members},
 		&snapshotRoutes{replica: control, proposer: control, commands: commands, decoders: make(chan struct{}, decodersMax)},
 	} {
 		s.routes = append(s.routes, group.routes()...)

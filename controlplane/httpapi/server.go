@@ -70,6 +70,7 @@ type Server struct {
 	// These publish to the clients that wait, while Run is running.
 	ring        *fanout
 	slots       *fanout
+	members     *memberFeed
 	overviews   *overviewFeed
 	subscribers streamLimit
 
@@ -88,6 +89,7 @@ func New(config Config) *Server {
 		forward: &forwarder{replica: control, members: control, http: config.HTTP, noTimeout: withoutTimeout(config.HTTP), identified: config.Identified},
 		ring:    newFanout(control, ringFeed),
 		slots:   newFanout(control, slotFeed),
+		members: newMemberFeed(control, control),
 		logger:  config.Logger,
 	}
 	s.roster = &rosterFollower{replica: control, roster: control, forward: s.forward, logger: config.Logger}
@@ -117,6 +119,7 @@ func (s *Server) HTTP() *http.Server { return s.http }
 func (s *Server) Run(ctx context.Context) {
 	var publishing sync.WaitGroup
 	publishing.Go(func() { s.slots.run(ctx) })
+	publishing.Go(func() { s.members.run(ctx) })
 	publishing.Go(func() { s.overviews.run(ctx) })
 	publishing.Go(func() { s.archive.recordDrills(ctx) })
 	s.ring.run(ctx)

@@ -5,7 +5,7 @@ import "github.com/stead-io/stead/api"
 // clusterOperations are those on proxies, members and settings. Those that remove what earlier rows need are at the end.
 var clusterOperations = []operation{
 	{
-		endpoint: "POST /v1/proxies/{id}/beat", id: "beatProxy", tag: proxiesTag,
+		endpoint: "POST /v1/proxies/{id}/beat", id: "beatProxy", tag: proxiesTag, query: []string{api.HeaderMembers},
 		summary: "Heartbeat of a proxy, with the ring version that it uses.",
 		body:    api.ProxyBeat{}, open: true, responses: responses{200: jsonOf(api.ProxyBeatResponse{})}, codes: []api.Code{api.CodeOverloaded, api.CodeProxyIDInUse},
 		requests: []apiRequest{

@@ -228,6 +228,7 @@ func sharedParameters() map[string]parameter {
 		"If-None-Match":          {In: "header", Description: "The ETag of an earlier response, or *. The response is 304 if it is still current.", Schema: &schema{Type: "string"}},
 		"Last-Event-ID":          {In: "header", Description: "The same as after, and takes precedence over it. Browsers send it automatically.", Schema: &schema{Type: "string"}},
 		api.HeaderCluster:        {In: "header", Description: "The id of the cluster that the request is for. A member of another one refuses it with wrong_cluster.", Schema: &schema{Type: "string"}},
+		api.HeaderMembers:        {In: "header", Description: "The members that the client knows, or none. The response has the present ones in the same header, and a poll ends when they differ.", Schema: &schema{Type: "string"}},
 		api.HeaderActor:          {In: "header", Description: "The caller's name for itself, which the history shows.", Schema: &schema{Type: "string"}},
 	}
 	for name, parameter := range parameters {

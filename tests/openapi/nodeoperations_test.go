@@ -44,7 +44,7 @@ var nodeOperations = []operation{
 		requests: []apiRequest{{path: "/v1/nodes/n1", body: `{"weight":2}`, status: 200}, {path: "/v1/nodes/n1", body: `{"weight":0}`, status: 400}},
 	},
 	{
-		endpoint: "POST /v1/nodes/{id}/beat", id: "beatNode", tag: nodesTag,
+		endpoint: "POST /v1/nodes/{id}/beat", id: "beatNode", tag: nodesTag, query: []string{api.HeaderMembers},
 		summary: "Heartbeat of a node, or the announcement that it stops. Nothing is written to the log unless the node's status changes.",
 		body:    api.Beat{}, open: true, responses: responses{200: jsonOf(api.BeatResponse{})},
 		codes: []api.Code{api.CodeNodeUnknown, api.CodeUnknownSession},

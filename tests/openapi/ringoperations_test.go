@@ -5,7 +5,7 @@ import "github.com/stead-io/stead/api"
 // ringOperations are those on the ring and on slots.
 var ringOperations = []operation{
 	{
-		endpoint: "GET /v1/ring", id: "pollRing", tag: ringTag, managed: true, query: []string{"after", "wait", "consistency", "If-None-Match"},
+		endpoint: "GET /v1/ring", id: "pollRing", tag: ringTag, managed: true, query: []string{"after", "wait", "consistency", "If-None-Match", api.HeaderMembers},
 		summary: "Get the ring in a form that Accept lists. With after, the response waits for a newer ring. Every member responds.",
 		responses: responses{
 			200: {api.TypeJSON: api.RingJSON{}, api.TypeRing: nil, api.TypeRingDelta: api.RingDelta{}},
