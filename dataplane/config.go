@@ -77,7 +77,8 @@ type Config struct {
 	// DataDir is the directory for the last ring, from which the proxy can start without the control plane. Empty: it
 	// cannot.
 	DataDir string
-	// Control lists members of the control plane as host:port or base URL. One that can be reached is enough.
+	// Control lists members of the control plane as host:port or base URL. One that can be reached is enough: the proxy
+	// learns the others, and keeps them in DataDir.
 	Control []string
 	// KeyRules are the key rules that the cluster must have: with others the proxy does not start, or keeps its current
 	// ring. Empty: any.

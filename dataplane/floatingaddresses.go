@@ -99,8 +99,8 @@ func (f *floatingAddresses) start(p *Proxy) {
 		p.logger.Warn(warning, "address", p.address, "admin", p.adminAddress)
 	}
 	f.keeper = floating.New(floating.Config{
-		ID: f.config.ID, Admin: p.adminAdvertised(), Addresses: f.config.FloatingAddresses, Interface: f.device, Members: f.config.Control,
-		Connect: f.connect, Ask: f.ask, Logger: p.logger,
+		ID: f.config.ID, Admin: p.adminAdvertised(), Addresses: f.config.FloatingAddresses, Interface: f.device,
+		Members: client.SavedMembers(f.config.DataDir, f.config.Control), Connect: f.connect, Ask: f.ask, Logger: p.logger,
 		Ready: func() bool { return p.routes.Ring() != nil && !p.leaving.Load() },
 		Moved: func(address netip.Addr, held bool) {
 			if held {

@@ -112,6 +112,7 @@ func Open(config Config) (*Proxy, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot open proxy: %w", err)
 	}
+	members.FollowMembers(config.DataDir)
 	return open(config, members)
 }
 

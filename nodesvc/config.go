@@ -65,7 +65,8 @@ type Config struct {
 	// The node counts as alive only while a small write to it succeeds within TTL. If it is empty the node keeps
 	// everything in memory and is a new, empty store each time it starts.
 	DataDir string
-	// Control lists members of the control plane, each as base URL or host:port. One that responds is enough.
+	// Control lists members of the control plane, each as base URL or host:port. One that responds is enough: the node
+	// learns the others, and keeps them in DataDir.
 	Control []string
 	// Zone is the node's failure domain: replicas of a slot are placed in different zones if possible. It may be
 	// empty.

@@ -42,13 +42,13 @@ func reportDamage(config Config, logger *slog.Logger, damage error) error {
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(context.Background(), leaveCallTimeout)
+	defer cancel()
 	control, closeControl, err := config.connect(logger)
 	if err != nil {
 		return err
 	}
 	defer closeControl()
-	ctx, cancel := context.WithTimeout(context.Background(), leaveCallTimeout)
-	defer cancel()
 	known, err := control.Node(ctx, config.ID)
 	if err != nil || known.StoreID != own.StoreID || known.Store != nil && known.Store.Damaged != "" {
 		return err

@@ -15,7 +15,7 @@ import (
 	"github.com/stead-io/stead/api/ring"
 )
 
-// Names in a data directory. All others belong to the service.
+// Names in a data directory, besides the file of client.Client.FollowMembers. All others belong to the service.
 const (
 	identityName = "store.json"  // identity
 	ringName     = "ring"        // the last ring the node acted on, as ring.View encodes it

@@ -129,7 +129,17 @@ func (c Config) connect(logger *slog.Logger) (ControlPlane, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	control.FollowMembers(c.DataDir)
 	return control, control.Close, nil
+}
+
+// Members returns the addresses with which another client of the node's control plane should begin. Those in Config.Control may have
+// been replaced.
+func (n *Node) Members() []string {
+	if control, isClient := n.control.(*client.Client); isClient {
+		return control.Addresses()
+	}
+	return n.config.Control
 }
 
 // openDir opens the data directory, if it is one for this node.

@@ -29,7 +29,7 @@ func (s *responder) refuseWrongNode(w http.ResponseWriter, r *http.Request) (ref
 		header.Set(api.HeaderCluster, string(cluster))
 	}
 	closeAfterResponse(w)
-	s.refuse(w, r, api.NewProblem(api.CodeWrongNode, "this is node %s of cluster %s", s.id, cluster))
+	s.refuse(w, r, api.NewProblem(api.CodeWrongNode, "this is node %s of cluster %s", s.id, cluster)) // the doctor compares this text
 	return true
 }
 

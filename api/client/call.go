@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -43,11 +45,11 @@ func callTracked[Result any](ctx context.Context, c *Client, req request) (resul
 func (c *Client) do(ctx context.Context, req request, accept func(resp) error) (repeated bool, err error) {
 	begun, limit := time.Now(), callTimeout
 	if req.isSlow {
-		limit += req.timeout * time.Duration(len(c.members.urls))
+		limit += req.timeout * time.Duration(c.members.count())
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	tries := &callErrors{failures: make([]error, len(c.members.urls))}
+	tries := &callErrors{failures: make(map[int]error)}
 	req.conditions = conditionsOf(ctx, req)
 	for round := 0; ; round++ {
 		answered, err := c.tryMembers(ctx, req, round == 0, accept, tries)
@@ -68,12 +70,17 @@ func (c *Client) do(ctx context.Context, req request, accept func(resp) error) (
 // tryMembers sends the request to one member after another, beginning with the preferred one, until one responds. In the
 // first round the remaining time is divided among them, so that a member that hangs leaves time for the others.
 func (c *Client) tryMembers(ctx context.Context, req request, first bool, accept func(resp) error, tries *callErrors) (answered bool, err error) {
-	member, full := c.members.preferredMember(), req.timeout
+	preferred, full := c.members.preferredMember(), req.timeout
 	if req.direct {
-		member = c.members.leader.next()
+		preferred = c.members.leader.next()
 	}
-	for left := len(c.members.urls); left > 0 && ctx.Err() == nil; left-- {
+	order := c.members.inUseFrom(preferred)
+	for i, member := range order {
+		if ctx.Err() != nil {
+			break
+		}
 		if deadline, bounded := ctx.Deadline(); first && bounded {
+			left := min(len(order)-i, c.members.count())
 			req.timeout = min(full, time.Until(deadline)/time.Duration(left))
 		}
 		got, err := c.roundTrip(ctx, member, req)
@@ -84,18 +91,17 @@ func (c *Client) tryMembers(ctx context.Context, req request, first bool, accept
 			c.members.responded(member, req, got)
 			return true, err
 		}
-		c.members.skip(member)
+		c.skip(member)
 		c.members.leader.skip(member)
 		tries.add(member, err, ctx.Err() != nil)
-		member = c.members.next(member)
 	}
 	return false, nil
 }
 
 // callErrors collects the failed attempts of a call.
 type callErrors struct {
-	failures []error // the latest one of each member
-	repeated bool    // one of the attempts may have been applied
+	failures map[int]error // the latest one of each member
+	repeated bool          // one of the attempts may have been applied
 }
 
 // add records a failure. One that only says that the call ran out of time does not replace an earlier one.
@@ -119,16 +125,15 @@ func (t *callErrors) allRefused() bool {
 func (c *Client) finalError(ctx context.Context, tries *callErrors) error {
 	var tried memberErrors
 	unreachable := ErrUnreachable
-	for member, failure := range tries.failures {
+	for _, member := range slices.Sorted(maps.Keys(tries.failures)) {
+		failure := tries.failures[member]
 		if api.CodeOf(failure) != "" {
 			return failure
 		}
 		if isCertificateError(failure) {
 			unreachable = fmt.Errorf("%w: %w", ErrUnreachable, ErrUntrusted)
 		}
-		if failure != nil {
-			tried = append(tried, fmt.Errorf("%s: %w", c.members.urls[member], failure))
-		}
+		tried = append(tried, fmt.Errorf("%s: %w", c.members.url(member), failure))
 	}
 	err := fmt.Errorf("%w (%w)", unreachable, tried)
 	if errors.Is(ctx.Err(), context.Canceled) {

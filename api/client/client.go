@@ -38,8 +38,8 @@ var ErrUntrusted = errors.New("certificate rejected")
 
 // Config configures a [Client]. Only Members is required.
 type Config struct {
-	// Members are the addresses of control-plane members, as base URLs or host:port. One is enough, but the client can
-	// only turn to members that are listed here.
+	// Members are the addresses of control-plane members, as base URLs or host:port. One is enough. The client turns to
+	// others only after [Client.FollowMembers]; a [Transport] always does.
 	Members []string
 	// Security configures TLS. By default connections are unencrypted.
 	Security transport.Security
@@ -70,6 +70,8 @@ func (t hookedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 // Client is a client of one control plane. It is safe for concurrent use.
 type Client struct {
 	members  *members
+	follower *memberFollower // nil without FollowMembers
+	tls      *transport.TLS  // nil without TLS
 	http     *http.Client
 	token    func() string
 	actor    string
@@ -125,6 +127,7 @@ func newClient(config Config, via http.RoundTripper) (*Client, error) {
 	return &Client{
 		members:  newMembers(urls, rand.IntN(len(urls))),
 		http:     &http.Client{Transport: via, CheckRedirect: transport.NoRedirect},
+		tls:      config.Security.TLS,
 		token:    config.Token,
 		actor:    config.Actor,
 		failFast: config.FailFast,
@@ -136,9 +139,10 @@ func newClient(config Config, via http.RoundTripper) (*Client, error) {
 	}, nil
 }
 
-// Close closes idle connections, and stops looking up the members' names. Calls in progress continue until their contexts
-// end.
+// Close closes idle connections, and stops following the members and looking up their names. Calls in progress continue
+// until their contexts end.
 func (c *Client) Close() {
+	c.follower.close()
 	c.http.CloseIdleConnections()
 	c.closeResolver()
 }

@@ -47,8 +47,8 @@ func (c *Client) Events(ctx context.Context, after api.EventID, onEvent func(api
 		if progressed {
 			failures = 0
 		}
-		c.logger.Debug("event stream ended", "member", c.members.urls[member], "error", err)
-		c.members.skip(member)
+		c.logger.Debug("event stream ended", "member", c.members.url(member), "error", err)
+		c.skip(member)
 		_ = wait(ctx, watchBackoff.after(failures))
 		failures++
 	}

@@ -31,7 +31,7 @@ func (c *Client) DeleteKey(ctx context.Context, asked api.KeyDelete, progress fu
 // the last report, and only if a member has failed: the members make their own attempts at the nodes.
 func callWithProgress[Result any](ctx context.Context, c *Client, req request, progress func(api.KeyProgress)) (result Result, err error) {
 	req.conditions, req.accept = conditionsOf(ctx, req), api.TypeEvents+", "+api.TypeJSON
-	tries := &callErrors{failures: make([]error, len(c.members.urls))}
+	tries := &callErrors{failures: make(map[int]error)}
 	heard := time.Now()
 	for attempt := 1; ; attempt++ {
 		member := c.members.preferredMember()
@@ -43,13 +43,14 @@ func callWithProgress[Result any](ctx context.Context, c *Client, req request, p
 		if code := api.CodeOf(err); err == nil || code != "" && code != api.CodeNoLeader && code != api.CodeAmbiguous {
 			return result, wrap(req.aim, err)
 		}
-		c.members.skip(member)
+		c.skip(member)
 		tries.add(member, err, ctx.Err() != nil)
-		if attempt%len(tries.failures) != 0 && ctx.Err() == nil {
+		inUse := len(c.members.inUseFrom(member))
+		if attempt%inUse != 0 && ctx.Err() == nil {
 			continue
 		}
 		isOver := c.failFast && !tries.repeated && tries.allRefused() || time.Since(heard) > callTimeout
-		if isOver || wait(ctx, callBackoff.after(attempt/len(tries.failures))) != nil {
+		if isOver || wait(ctx, callBackoff.after(attempt/inUse)) != nil {
 			if err = c.finalError(ctx, tries); tries.repeated && !req.once {
 				err = api.NewProblem(api.CodeOutcomeUnknown, "it may or may not have been done: %v", err).WithNext("see: stead ring history")
 			}

@@ -8,7 +8,7 @@ import (
 // leaderSearch finds out which member is the leader, from the responses of the others: they forward a request, and say so. At a
 // distance, a request that goes straight to the leader saves a round trip.
 type leaderSearch struct {
-	members int // how many there are
+	inUseFrom func(first int) []int // see members.inUseFrom
 
 	mu        sync.Mutex
 	member    int                // gets the next request
@@ -18,8 +18,8 @@ type leaderSearch struct {
 	end       context.CancelFunc // ends term
 }
 
-func newLeaderSearch(members, first int) *leaderSearch {
-	l := &leaderSearch{members: members, member: first}
+func newLeaderSearch(inUseFrom func(int) []int, first int) *leaderSearch {
+	l := &leaderSearch{inUseFrom: inUseFrom, member: first}
 	l.term, l.end = context.WithCancel(context.Background())
 	return l
 }
@@ -27,6 +27,7 @@ func newLeaderSearch(members, first int) *leaderSearch {
 func (l *leaderSearch) next() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.member = l.inUseFrom(l.member)[0]
 	return l.member
 }
 
@@ -51,9 +52,9 @@ func (l *leaderSearch) responded(member int, forwarded bool) {
 	switch {
 	case !forwarded:
 		l.member = member
-	case member == l.member && l.forwarded < l.members-1:
+	case member == l.member && l.forwarded < len(l.inUseFrom(member))-1:
 		l.forwarded++
-		l.member = (member + 1) % l.members
+		l.member = l.inUseFrom(member + 1)[0]
 	}
 }
 
@@ -62,7 +63,7 @@ func (l *leaderSearch) skip(member int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if member == l.member {
-		l.member = (member + 1) % l.members
+		l.member = l.inUseFrom(member + 1)[0]
 	}
 }
 

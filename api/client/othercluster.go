@@ -44,7 +44,7 @@ func (c *Client) checkCluster(ctx context.Context, member int, method string, na
 	}
 	outside := c.members.mostAreOutside(own)
 	if changed && !outside {
-		c.logger.Warn("a member of the control plane belongs to another cluster, trying the others", "member", c.members.urls[member],
+		c.logger.Warn("a member of the control plane belongs to another cluster, trying the others", "member", c.members.url(member),
 			"cluster", own, "member_cluster", named, "next", "correct the addresses in --control")
 	}
 	switch {
@@ -60,7 +60,7 @@ func (c *Client) checkCluster(ctx context.Context, member int, method string, na
 // checkFirstCluster returns an error if a client that does not know its cluster must not follow the given one, because as
 // many members belong to another one.
 func (c *Client) checkFirstCluster(ctx context.Context, cluster api.ClusterID) error {
-	if len(c.members.urls) == 1 || c.members.cluster(ctx) != "" {
+	if c.members.count() == 1 || c.members.cluster(ctx) != "" {
 		return nil
 	}
 	var asking sync.WaitGroup

@@ -54,6 +54,8 @@ type resp struct {
 	replayed bool // see api.HeaderReplayed
 	// forwarded: the member is not the leader, and has forwarded the request.
 	forwarded bool
+	// hasNewMembers: it lists other members than the request did, which ends a poll early.
+	hasNewMembers bool
 }
 
 // errUnsent means that no member has received the request, so it was not applied.
@@ -101,11 +103,12 @@ func (c *Client) roundTrip(ctx context.Context, member int, req request) (resp, 
 	if err := c.checkCluster(ctx, member, req.method, got.cluster); err != nil {
 		return resp{}, err
 	}
+	got.hasNewMembers = c.follower.hear(sent.Header, response.Header)
 	return got, got.failure()
 }
 
 func (c *Client) newRequest(ctx context.Context, member int, req request) (*http.Request, error) {
-	target := c.members.urls[member] + req.path
+	target := c.members.url(member) + req.path
 	if level := consistency(ctx); level != "" && req.method == http.MethodGet {
 		req.query = withValue(req.query, "consistency", level)
 	}
@@ -149,6 +152,7 @@ func (c *Client) newRequest(ctx context.Context, member int, req request) (*http
 	if req.cluster != "" {
 		sent.Header.Set(api.HeaderCluster, string(req.cluster))
 	}
+	c.follower.ask(sent.Header)
 	req.conditions.writeTo(sent.Header)
 	return sent, nil
 }

@@ -119,8 +119,7 @@ func (r streamErrors) sum() error {
 // streamRound tries each member once. If it returns an error, it is useless to try others.
 func (c *Client) streamRound(ctx context.Context, req request, fill func(*http.Request) error) (*http.Response, streamErrors, error) {
 	var refused streamErrors
-	member := c.members.preferredMember()
-	for range c.members.urls {
+	for _, member := range c.members.inUseFrom(c.members.preferredMember()) {
 		sent, err := c.newRequest(ctx, member, req)
 		if err == nil && fill != nil {
 			err = fill(sent)
@@ -138,7 +137,7 @@ func (c *Client) streamRound(ctx context.Context, req request, fill func(*http.R
 		if err == nil {
 			_, err = c.readSmall(response)
 		} else {
-			err = fmt.Errorf("%s: %w", c.members.urls[member], unwrapNetError(err))
+			err = fmt.Errorf("%s: %w", c.members.url(member), unwrapNetError(err))
 			if fill != nil && connected {
 				return nil, refused, fmt.Errorf("%w; the snapshot may or may not have been restored", err)
 			}
@@ -150,7 +149,6 @@ func (c *Client) streamRound(ctx context.Context, req request, fill func(*http.R
 		if code := api.CodeOf(err); code != "" && code != api.CodeNoLeader {
 			return nil, refused, err
 		}
-		member = c.members.next(member)
 	}
 	return nil, refused, nil
 }

@@ -23,8 +23,8 @@ import (
 type TransportConfig struct {
 	// Config is for the control plane. Its Security is also for the connections to nodes.
 	Config
-	// DataDir is the directory for the last ring, with which a Transport can start while the control plane is away. Empty: it is not
-	// saved.
+	// DataDir is the directory for the last ring, with which a Transport can start while the control plane is away, and for the
+	// list of members. Empty: they are not saved.
 	DataDir string
 	// Proxies are base URLs of proxies, such as http://10.0.0.1:8080. A request goes to one of them if its node cannot be reached from
 	// here, or if there is no ring. Empty: it fails.
@@ -87,6 +87,7 @@ func NewTransport(config TransportConfig) (*Transport, error) {
 		t.closeResolver()
 		return nil, err
 	}
+	control.FollowMembers(config.DataDir)
 	t.control = control
 	t.proxies.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		return config.Security.Resolver.Dial(ctx, address, func(ctx context.Context, address string) (net.Conn, error) {

@@ -54,7 +54,7 @@ func (w *watcher) poll(ctx context.Context, member int) error {
 		return err
 	case w.isOtherCluster(got.cluster):
 		return errCluster
-	case got.status == http.StatusNoContent && time.Since(began) < pollMin:
+	case got.status == http.StatusNoContent && time.Since(began) < pollMin && !got.hasNewMembers:
 		return errEmpty
 	case got.status == http.StatusNoContent:
 		return nil
@@ -121,7 +121,11 @@ func (w *watcher) accept(ctx context.Context, view *ring.View) error {
 // setCluster makes the cluster of the current ring the client's. A cluster without nodes can still become another one, by
 // a restore.
 func (w *watcher) setCluster() {
-	if w.have != nil && !w.have.Table.IsEmpty() {
+	if w.have == nil {
+		return
+	}
+	w.client.members.expectListsOf(w.have.Table.Cluster)
+	if !w.have.Table.IsEmpty() {
 		w.client.members.setCluster(w.have.Table.Cluster)
 	}
 }

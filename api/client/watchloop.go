@@ -17,12 +17,12 @@ func (c *Client) pollLoop(ctx context.Context, what string, poll func(ctx contex
 		if ctx.Err() != nil {
 			break
 		}
-		w.report(c.members.urls[member], failures, err)
+		w.report(c.members.url(member), failures, err)
 		if err == nil {
 			failures = 0
 			continue
 		}
-		c.members.skip(member)
+		c.skip(member)
 		_ = wait(ctx, watchBackoff.after(failures))
 		failures++
 	}

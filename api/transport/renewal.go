@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -112,12 +113,23 @@ func (t *TLS) isDue() bool {
 	return chain != nil && time.Since(chain[0].NotBefore) >= lifeOf(chain[0])/2
 }
 
+// SetMembers names the present members as host:port, for [Security.Renew]. A client that follows the members calls it.
+func (t *TLS) SetMembers(members []string) { t.members.Store(&members) }
+
 // Renew asks one member after another, by host:port or base URL, until one renews the certificate of s.TLS. New connections then use
-// the renewed one. The error is [ErrNotRenewable] if a member has refused.
+// the renewed one. The error is [ErrNotRenewable] if a member has refused. After the given members, it asks those of [TLS.SetMembers].
 func (s Security) Renew(ctx context.Context, members []string) error {
 	failed := errors.New("no member has renewed the certificate")
+	if learned := s.TLS.members.Load(); learned != nil {
+		members = slices.Concat(members, *learned)
+	}
+	asked := make(map[string]bool)
 	for _, member := range members {
 		address := strings.TrimSuffix(strings.TrimPrefix(member, "https://"), "/")
+		if asked[address] {
+			continue
+		}
+		asked[address] = true
 		err := s.renewAt(ctx, address)
 		if err == nil {
 			return nil

@@ -26,9 +26,10 @@ type TLS struct {
 	logger *slog.Logger
 	loaded *durable.Reloading[keyMaterial]
 
-	renewable bool                   // the certificate may have expired when it is loaded
-	keptAt    string                 // the file for renewed certificates, if any
-	renewed   atomic.Pointer[[]byte] // the last renewed chain, in PEM format
+	renewable bool                     // the certificate may have expired when it is loaded
+	keptAt    string                   // the file for renewed certificates, if any
+	renewed   atomic.Pointer[[]byte]   // the last renewed chain, in PEM format
+	members   atomic.Pointer[[]string] // see SetMembers
 }
 
 // keyMaterial is the content of the files.

@@ -67,7 +67,7 @@ func (f *membershipFlags) complete(command *cobra.Command) (config nodesvc.Confi
 	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleNode, Name: f.id}, config.DataDir); err != nil {
 		return config, err
 	}
-	f.renewal = renewal{config.Security, config.Control}
+	f.renewal = newRenewal(config.Security, config.Control, config.DataDir)
 	if config.PublicCertificate, err = f.publicCertificate(config.Logger); err != nil {
 		return config, err
 	}

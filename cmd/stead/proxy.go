@@ -145,7 +145,7 @@ func (f *proxyFlags) complete(command *cobra.Command) (config dataplane.Config, 
 	if config.Security, err = f.security(config.Logger, transport.Identity{Role: transport.RoleProxy, Name: f.id}, config.DataDir); err != nil {
 		return config, err
 	}
-	f.renewal = renewal{config.Security, config.Control}
+	f.renewal = newRenewal(config.Security, config.Control, config.DataDir)
 	if err = f.trail.complete(&config); err != nil {
 		return config, err
 	}

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/stead-io/stead/api/client"
 	"github.com/stead-io/stead/api/transport"
 )
 
@@ -15,6 +16,11 @@ const expiredCheckInterval = 100 * time.Millisecond
 type renewal struct {
 	security transport.Security
 	members  []string
+}
+
+// newRenewal also uses the saved members: a process with an expired certificate cannot learn the present ones.
+func newRenewal(security transport.Security, control []string, dataDir string) renewal {
+	return renewal{security, client.SavedMembers(dataDir, control)}
 }
 
 // start renews the certificate until stop is called, also while the process hands over its work.

@@ -37,7 +37,7 @@ func validateStateListen(address string) error {
 
 // serveLocal serves the requests of the service.
 func (s *Sidecar) serveLocal(listener net.Listener) {
-	s.local = &localPort{listener: listener, sender: &keySender{config: s.config.Node, logger: s.logger}}
+	s.local = &localPort{listener: listener, sender: &keySender{config: s.config.Node, members: s.node.Members, logger: s.logger}}
 	s.local.open, s.local.close = context.WithCancel(context.Background())
 	s.local.server = nodesvc.NewServer(s.localRoutes(), s.logger)
 	s.running.Go(func() {

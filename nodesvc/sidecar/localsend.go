@@ -21,8 +21,9 @@ const sendPrefix = "/send/"
 
 // keySender is a proxy for the service: it sends each request to the node of its key, with the node's certificate.
 type keySender struct {
-	config nodesvc.Config
-	logger *slog.Logger
+	config  nodesvc.Config
+	members func() []string
+	logger  *slog.Logger
 
 	mu        sync.Mutex
 	transport *client.Transport // nil before the first request: most services send none
@@ -70,7 +71,7 @@ func (s *keySender) open() (_ *client.Transport, err error) {
 	}
 	if s.transport == nil {
 		s.transport, err = client.NewTransport(client.TransportConfig{Config: client.Config{
-			Members: s.config.Control, Security: s.config.Security, Token: s.config.Token, Logger: s.logger,
+			Members: s.members(), Security: s.config.Security, Token: s.config.Token, Logger: s.logger,
 		}})
 	}
 	return s.transport, err

@@ -94,6 +94,7 @@ var kinds = slices.Concat(
 		{name: "identity-copy", modes: nodeModes, path: `stead/log/store\.json`, traits: disposable},
 		{name: "alarms-used", modes: nodeModes, path: `stead/log/alarms\.used/\d+`, traits: disposable | empty},
 		{name: "ring", modes: nodeModes, path: "stead/ring", traits: disposable},
+		{name: "members", modes: nodeModes, path: `stead/control-members\.json`, traits: disposable | immutable},
 		{name: "canary", modes: nodeModes, path: "stead/canary", traits: disposable | immutable},
 		{name: "check", modes: nodeModes, path: `stead/log/check\.json`, traits: disposable | immutable},
 		{name: "lock", modes: nodeModes, path: "stead/lock", traits: disposable | empty},
