@@ -65,6 +65,7 @@ class Follower extends EventEmitter {
     this.#poll.abort()
     await this.#watching
     await this.file?.close()
+    await this.members.list.close()
   }
 
   /**
@@ -73,12 +74,14 @@ class Follower extends EventEmitter {
    */
   async #watch(onContact, onRefused) {
     const { signal } = this.#closed
+    await this.members.resume()
     let isFirst = true
     for (let failures = 0; !signal.aborted;) {
       try {
         this.#poll = new AbortController()
         const ring = await this.members.poll(isFirst ? undefined : this.ring, this.#poll.signal)
         if (ring) await this.#accept(ring, isFirst)
+        if (ring) this.members.learn(ring.cluster)
         isFirst = false
         failures = 0
         onContact()
@@ -121,7 +124,7 @@ class Follower extends EventEmitter {
 
   /** Asks another member for a newer ring, because a request could not be delivered by the current one. */
   async #check() {
-    if (this.#isChecking || this.members.addresses.length === 1 || !this.ring) return
+    if (this.#isChecking || !this.ring) return
     this.#isChecking = true
     const poll = this.#poll
     try {

@@ -1,7 +1,7 @@
 export interface ClientOptions {
-  /** The members of the control plane: host:port, or base URLs. */
+  /** The members of the control plane: host:port, or base URLs. The client begins with these, and learns the present ones. */
   members: string[]
-  /** The directory for the last ring, with which a program can start while the control plane is away. Without it, the ring is not saved. */
+  /** The directory for the last ring, with which a program can start while the control plane is away, and for the list of members. */
   dataDir?: string
   /**
    * Base URLs of proxies, such as http://10.0.0.1:8080. A request goes to one of them if its node cannot be reached from here, or if there

@@ -1,6 +1,8 @@
 'use strict'
 // The members of the control plane, and which cluster each of them belongs to.
+const { setTimeout: sleep } = require('node:timers/promises')
 const { RefusedRing } = require('./keyrules')
+const { MemberList } = require('./memberlist')
 const { decodeRing } = require('./ring')
 
 /** @typedef {InstanceType<typeof import('./ring').Ring>} Ring */
@@ -16,6 +18,7 @@ const pollWait = 45_000 // for the member to respond; load balancers end idle re
 const pollExtra = 3000 // added at random, so that the polls of many clients spread out
 const pollGrace = 5000 // added for the network
 const surveyTimeout = 500
+const probeTimeout = 2000
 const nextMemberDelay = 300 // after which the next member is asked, too
 
 const responseMax = 64 << 20 // bytes
@@ -23,27 +26,67 @@ const responseMax = 64 << 20 // bytes
 class Members {
   #preferred
   #other = 0 // distributes the requests of check
+  /** @type {Map<string, string>} the cluster that each address has named */
+  #clusters = new Map()
+  #heard = { cluster: '', members: '' } // in the last response with a list
 
   /**
    * @param {string[]} addresses host:port
    * @param {Connections} connections
+   * @param {string} [dataDir] for the list of members
    */
-  constructor(addresses, connections) {
-    this.addresses = addresses
+  constructor(addresses, connections, dataDir) {
+    this.list = new MemberList(addresses, dataDir)
     this.connections = connections
-    this.#preferred = Math.floor(Math.random() * addresses.length)
-    /** @type {string[]} the cluster that each member has named */
-    this.clusters = addresses.map(() => '')
+    this.#preferred = addresses[Math.floor(Math.random() * addresses.length)]
+  }
+
+  /** The addresses that get requests, beginning with the preferred one. */
+  get addresses() {
+    const { inUse } = this.list
+    const first = Math.max(0, inUse.indexOf(this.#preferred))
+    return [...inUse.slice(first), ...inUse.slice(0, first)]
   }
 
   /** The address of the member that gets the next request. */
-  get current() { return this.addresses[this.#preferred] }
+  get current() { return this.addresses[0] }
 
-  /** Turns to the next member. */
-  skip() { this.#preferred = (this.#preferred + 1) % this.addresses.length }
+  /** Turns to the next member. An address that is not in use may work now. */
+  skip() {
+    const [current, next = current] = this.addresses
+    this.#preferred = current === this.#preferred ? next : current
+    this.probe()
+  }
+
+  /** Begins with the saved list. If that has none of the given addresses, it waits a moment for a member. */
+  async resume() {
+    await this.list.load()
+    const found = this.probe()
+    if (!this.list.settled.length) await Promise.race([found, sleep(surveyTimeout, undefined, { ref: false })])
+  }
+
+  /** Finds out which of the doubtful addresses lead to the cluster. It returns when one does, or none. */
+  async probe() {
+    await Promise.any(this.list.doubtful.map(async (address) => {
+      const cluster = await this.#get(address, '/livez', {}, probeTimeout).then((response) => response.cluster, () => '')
+      this.list.record(address, cluster)
+      if (cluster !== this.list.cluster) throw new Error('there is no member of the cluster')
+    })).catch(() => {})
+  }
 
   /**
-   * @param {number} member
+   * Takes the list of members from the last response that had one, if that is of the client's cluster.
+   * @param {string} cluster
+   * @returns {boolean} whether the list is a new one
+   */
+  learn(cluster) {
+    const isNew = this.#heard.cluster === cluster && this.list.learn(cluster, this.#heard.members)
+    if (isNew) this.probe()
+    return isNew
+  }
+
+  /**
+   * @param {string} member
    * @param {string} path
    * @param {Record<string, string>} headers
    * @param {number} timeout ms
@@ -55,9 +98,8 @@ class Members {
     const timer = setTimeout(() => ended.abort(new Error('the member did not respond in time')), timeout).unref()
     const close = () => ended.abort(closed?.reason)
     closed?.addEventListener('abort', close)
-    const address = this.addresses[member]
     try {
-      const response = await this.connections.send(address, { method: 'GET', path, headers: { Host: address, ...headers }, signal: ended.signal, isBackground: true })
+      const response = await this.connections.send(member, { method: 'GET', path, headers: { Host: member, ...headers }, signal: ended.signal, isBackground: true })
       const parts = []
       let size = 0
       for await (const part of response) {
@@ -65,7 +107,9 @@ class Members {
         if ((size += part.length) > responseMax) throw new Error(`the response is longer than ${responseMax} bytes`)
       }
       const cluster = String(response.headers['stead-cluster'] ?? '')
-      if (cluster) this.clusters[member] = cluster
+      if (cluster) this.#clusters.set(member, cluster)
+      const members = String(response.headers['stead-members'] ?? '')
+      if (members) this.#heard = { cluster, members }
       return { status: response.statusCode ?? 0, type: (response.headers['content-type'] ?? '').split(';')[0], cluster, body: Buffer.concat(parts) }
     } finally {
       clearTimeout(timer)
@@ -81,14 +125,16 @@ class Members {
    */
   async poll(have, closed) {
     if (!have) return this.#fetchAny(closed)
-    const member = this.#preferred
+    const member = this.current
+    this.#preferred = member
     const wait = Math.round(pollWait + Math.random() * pollExtra)
     const began = performance.now()
     const path = `/v1/ring?after=${have.version}&wait=${wait}ms`
-    const headers = { Accept: `${deltaType}, ${ringType}`, 'Stead-Cluster': have.cluster }
+    const headers = { Accept: `${deltaType}, ${ringType}`, 'Stead-Cluster': have.cluster, 'Stead-Members': this.list.header }
     const response = await this.#get(member, path, headers, wait + pollGrace, closed)
     if (response.status === 204) {
-      if (performance.now() - began < pollWait / 2) throw new Error('the member responded too early and without a ring')
+      const hasNewMembers = this.learn(have.cluster)
+      if (!hasNewMembers && performance.now() - began < pollWait / 2) throw new Error('the member responded too early and without a ring')
       return undefined
     }
     if (response.status === 200) {
@@ -109,14 +155,15 @@ class Members {
    */
   #fetchAny(closed) {
     return new Promise((resolve, reject) => {
-      const count = this.addresses.length
+      const { addresses } = this
+      const count = addresses.length
       let asked = 0, failed = 0
       /** @type {NodeJS.Timeout | undefined} */
       let timer
       const askNext = () => {
         clearTimeout(timer)
         if (asked === count) return
-        const member = (this.#preferred + asked++) % count
+        const member = addresses[asked++]
         timer = setTimeout(askNext, nextMemberDelay).unref()
         this.#fetch(member, closed).then((ring) => {
           clearTimeout(timer)
@@ -138,8 +185,10 @@ class Members {
    * @param {AbortSignal} closed
    */
   async check(have, closed) {
-    const count = this.addresses.length
-    const member = (this.#preferred + 1 + this.#other++ % (count - 1)) % count
+    this.probe()
+    const others = this.addresses.slice(1)
+    if (!others.length) return undefined
+    const member = others[this.#other++ % others.length]
     const response = await this.#get(member, '/v1/ring', { Accept: ringType, 'If-None-Match': `"${have.version}"` }, fetchTimeout, closed)
     if (response.status !== 200) return undefined
     const ring = decodeRing(response.body)
@@ -148,11 +197,11 @@ class Members {
 
   /**
    * Returns the current ring.
-   * @param {number} member
+   * @param {string} member
    * @param {AbortSignal} closed
    */
   async #fetch(member, closed) {
-    const response = await this.#get(member, '/v1/ring', { Accept: ringType }, fetchTimeout, closed)
+    const response = await this.#get(member, '/v1/ring', { Accept: ringType, 'Stead-Members': this.list.header }, fetchTimeout, closed)
     if (response.status !== 200 || response.type !== ringType) throw failure(response)
     return decodeRing(response.body)
   }
@@ -163,13 +212,14 @@ class Members {
    */
   async mostAgree(cluster) {
     if (this.addresses.length === 1) return true
-    await Promise.allSettled(this.addresses.map((_, member) => {
-      if (this.clusters[member] === cluster) return undefined
-      this.clusters[member] = ''
+    await Promise.allSettled(this.addresses.map((member) => {
+      if (this.#clusters.get(member) === cluster) return undefined
+      this.#clusters.delete(member)
       return this.#get(member, '/livez', {}, surveyTimeout)
     }))
-    const count = (/** @type {string} */ of) => this.clusters.filter((named) => named === of).length
-    return this.clusters.every((named) => !named || named === cluster || count(named) < count(cluster))
+    const clusters = this.addresses.map((member) => this.#clusters.get(member))
+    const count = (/** @type {string} */ of) => clusters.filter((named) => named === of).length
+    return clusters.every((named) => !named || named === cluster || count(named) < count(cluster))
   }
 
   /**
@@ -177,7 +227,8 @@ class Members {
    * @param {string} cluster
    */
   mostAreOutside(cluster) {
-    return 2 * this.clusters.filter((named) => named && named !== cluster).length > this.addresses.length
+    const clusters = this.addresses.map((member) => this.#clusters.get(member))
+    return 2 * clusters.filter((named) => named && named !== cluster).length > clusters.length
   }
 }
 

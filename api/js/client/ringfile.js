@@ -2,6 +2,7 @@
 const fs = require('node:fs/promises')
 const { join } = require('node:path')
 const { setTimeout: sleep } = require('node:timers/promises')
+const { replaceFile } = require('./replacefile')
 const { decodeRing } = require('./ring')
 const { warn } = require('./warnings')
 
@@ -19,7 +20,6 @@ class RingFile {
 
   /** @param {string} directory */
   constructor(directory) {
-    this.directory = directory
     this.path = join(directory, 'ring')
   }
 
@@ -47,26 +47,8 @@ class RingFile {
     while (this.#unsaved) {
       const ring = this.#unsaved
       this.#unsaved = undefined
-      await this.#replace(ring.encode()).catch((error) => warn(`cannot save the ring in ${this.path}: ${error.message}`))
+      await replaceFile(this.path, ring.encode()).catch((error) => warn(`cannot save the ring in ${this.path}: ${error.message}`))
       await sleep(saveInterval, undefined, { ref: false, signal: this.#closed.signal }).catch(() => {})
-    }
-  }
-
-  /**
-   * Replaces the file: a crash leaves either the old or the new one.
-   * @param {Buffer} content
-   */
-  async #replace(content) {
-    await fs.mkdir(this.directory, { recursive: true, mode: 0o700 })
-    const fresh = `${this.path}.${process.pid}.new` // several processes may use the directory
-    try {
-      await fs.writeFile(fresh, content, { mode: 0o600 })
-      await sync(fresh)
-      await fs.rename(fresh, this.path)
-      await sync(this.directory)
-    } catch (error) {
-      await fs.rm(fresh, { force: true }).catch(() => {})
-      throw error
     }
   }
 
@@ -74,16 +56,6 @@ class RingFile {
   async close() {
     this.#closed.abort()
     await this.#saving
-  }
-}
-
-/** @param {string} path */
-async function sync(path) {
-  const file = await fs.open(path)
-  try {
-    await file.sync()
-  } finally {
-    await file.close()
   }
 }
 

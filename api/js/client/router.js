@@ -30,7 +30,7 @@ class Router {
       return protocol === 'https:' ? { address: `${hostname}:${port || 443}`, connections: viaHTTPS } : { address: `${hostname}:${port || 80}`, connections: viaHTTP }
     })
     this.connections = [this.control, this.nodes, viaHTTP, viaHTTPS]
-    this.follower = new Follower(new Members(addresses, this.control), dataDir)
+    this.follower = new Follower(new Members(addresses, this.control, dataDir), dataDir)
     this.watch = new NodeWatch(this.follower, this.nodes)
   }
 

@@ -114,6 +114,7 @@ class Member(Server):
 
     def __init__(self, ring: Ring | None, tls: Any = None) -> None:
         self.ring = ring
+        self.members = ""  # the list in responses with a full ring
         self.delta_faults: dict[str, Any] = {}
         self.changed = threading.Condition()
         self.requests: list[str] = []
@@ -147,7 +148,7 @@ class Member(Server):
             delta = json.dumps({**delta_between(self.old, ring), **self.delta_faults}).encode()
             request.answer(200, delta, Content_Type=f"{TYPE_DELTA}; v=1", Stead_Cluster=ring.cluster)
         else:
-            request.answer(200, ring.encode(), Content_Type=f"{TYPE_RING}; v=1", Stead_Cluster=ring.cluster)
+            request.answer(200, ring.encode(), Content_Type=f"{TYPE_RING}; v=1", Stead_Cluster=ring.cluster, Stead_Members=self.members)
 
 
 class EchoNode(Server):

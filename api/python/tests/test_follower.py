@@ -39,7 +39,7 @@ class TestFollower(unittest.TestCase):
         return member
 
     def follow(self, *members: Member, on_disk: bool = False, prefer: int = 0) -> Follower:
-        listed = Members([member.address for member in members], None, Names())
+        listed = Members([member.address for member in members], None, Names(), str(self.directory) if on_disk else None)
         listed.preferred = prefer
         followed = Follower(listed, RingFile(str(self.directory)) if on_disk else None, lambda ring: None)
         self.addCleanup(followed.close)
@@ -60,6 +60,22 @@ class TestFollower(unittest.TestCase):
         assert followed.ring
         self.assertEqual(followed.ring.encode(), ring.encode())
         self.assertEqual(sum(path == "/v1/ring" for path in member.requests), 1)
+
+    def test_saved_members(self) -> None:
+        """They are used if they are of the same cluster, and for the same given ones."""
+        old, fresh = self.member(make_ring(NODES)), self.member(make_ring(NODES, version=2))
+        foreign = self.member(make_ring(NODES, cluster=OTHER))
+        old.members = f"{foreign.address},{fresh.address}"
+        self.follow(old, on_disk=True).close()
+        old.publish(make_ring(NODES, cluster=OTHER))  # another cluster has got the address
+        with mock.patch("stead.client.members.SURVEY_TIMEOUT", LIMIT):
+            followed = self.follow(old, on_disk=True)
+        assert followed.ring
+        self.assertEqual(followed.ring.version.number, 2)
+        wait_for(lambda: len(foreign.requests) > 0)
+        self.assertEqual(set(foreign.requests), {"/livez"})
+        with self.assertRaisesRegex(RingError, "correct the members"):
+            self.follow(foreign, on_disk=True)
 
     def test_wrong_digest(self) -> None:
         """The full ring is fetched instead."""

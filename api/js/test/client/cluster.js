@@ -68,6 +68,8 @@ class Member {
   #polls = []
   /** How often the whole ring was fetched. */
   fetches = 0
+  /** The value of Stead-Members in its responses. */
+  members = ''
 
   /** @param {ClusterRing} ring */
   constructor(ring) { this.ring = ring }
@@ -88,6 +90,7 @@ class Member {
     response.setHeader('Stead-Cluster', this.ring.cluster)
     const after = new URL(String(request.url), 'http://member').searchParams.get('after')
     const respond = (/** @type {object | undefined} */ delta) => {
+      if (this.members) response.setHeader('Stead-Members', this.members)
       response.setHeader('Content-Type', `application/vnd.stead.ring${delta ? '-delta+json' : ''}; v=1`)
       response.end(delta ? JSON.stringify(delta) : this.ring.encode())
     }

@@ -156,3 +156,26 @@ test('a program can end without close', async (t) => {
   const { stdout } = await promisify(execFile)(process.execPath, ['-e', script])
   assert.equal(stdout, 'n1\n')
 })
+
+test('the saved members are used if they are of the same cluster, and for the same given ones', async (t) => {
+  const nodes = { n1: await serve(t, echo('n1')), n2: await serve(t, echo('n2')) }
+  const old = new Member(ringOf({ nodes }))
+  const fresh = new Member(ringOf({ number: 2, nodes: { n2: nodes.n2 } }))
+  const foreign = new Member(ringOf({ number: 9, nodes, cluster: otherCluster }))
+  const paths = new Set()
+  const elsewhere = await serve(t, (request, response) => {
+    paths.add(request.url)
+    foreign.handler(request, response)
+  })
+  old.members = `${elsewhere},${await serve(t, fresh.handler)}`
+  const options = { members: [await serve(t, old.handler)], dataDir: await directory(t) }
+  await (await createFetch(options)).close()
+
+  old.set(foreign.ring) // another cluster has got the address
+  const fetch = await createFetch(options)
+  await until(async () => await nodeOf(fetch) === 'n2')
+  await fetch.close()
+  await until(() => paths.size > 0)
+  assert.deepEqual([...paths], ['/livez'])
+  await assert.rejects(createFetch({ ...options, members: [elsewhere] }), /correct members/)
+})

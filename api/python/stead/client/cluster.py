@@ -54,7 +54,8 @@ class Cluster:
         self.proxies = [read_proxy(proxy) for proxy in proxies]
         self.names = Names()
         self.watch = NodeWatch(self.security, self.names)
-        self.follower = Follower(Members(members, self.security, self.names), RingFile(data_dir) if data_dir else None, self.watch.follow)
+        control = Members(members, self.security, self.names, data_dir)
+        self.follower = Follower(control, RingFile(data_dir) if data_dir else None, self.watch.follow)
         self._clocks: dict[str, NodeClock] = {}
         self._turn = itertools.count(random.randrange(1 << 16))
 

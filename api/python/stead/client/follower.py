@@ -71,6 +71,7 @@ class Follower:
 
     def _start(self) -> None:
         """Gets the first ring, if a member responds in time."""
+        self.members.resume()
         until, members = time.monotonic() + FIRST_WAIT, len(self.members.addresses)
         for attempt in itertools.count():
             left = until - time.monotonic()
@@ -138,8 +139,9 @@ class Follower:
         response = self.members.get(path, f"{TYPE_DELTA}, {TYPE_RING}", wait + POLL_GRACE, known.cluster)
         if response.code in ("version_gone", "wrong_cluster"):
             return self._fetch(FETCH_TIMEOUT)
+        has_new_members = self.members.learn(response, known.cluster)
         if response.status == 204:
-            if time.monotonic() - began < wait / 2:
+            if not has_new_members and time.monotonic() - began < wait / 2:
                 raise MemberError("the member responded to the poll too early and without a ring")
             return None
         if response.kind != TYPE_DELTA:
@@ -152,7 +154,10 @@ class Follower:
         return self._accept(ring)
 
     def _fetch(self, timeout: float) -> None:
-        self._accept(read_ring(self.members.get("/v1/ring", TYPE_RING, timeout)))
+        response = self.members.get("/v1/ring", TYPE_RING, timeout)
+        ring = read_ring(response)
+        self._accept(ring)
+        self.members.learn(response, ring.cluster)
 
     def _accept(self, ring: Ring) -> None:
         known = self._known

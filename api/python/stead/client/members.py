@@ -6,15 +6,18 @@ import http.client
 import json
 import random
 import socket
+import threading
 import urllib.parse
 from dataclasses import dataclass
 from typing import Any, Sequence
 
+from .memberlist import MemberList
 from .names import Names
 from .nodewatch import in_parallel
 from .security import Security
 
 SURVEY_TIMEOUT = 0.5  # seconds that the other members have to name their cluster
+PROBE_TIMEOUT = 2.0  # seconds for the same, if no request waits for it
 CONNECT_TIMEOUT = 3.0  # seconds to look up a member's name
 RESPONSE_MAX = 64 << 20  # bytes
 
@@ -29,6 +32,7 @@ class Response:
     kind: str  # media type
     cluster: str  # that the member belongs to
     body: bytes
+    members: str  # the list in Stead-Members
 
     @property
     def code(self) -> str:
@@ -42,18 +46,64 @@ class Response:
 class Members:
     """The members. The preferred one gets the next request. Only one thread at a time may send requests."""
 
-    def __init__(self, addresses: Sequence[str], security: Security | None, names: Names) -> None:
+    def __init__(self, addresses: Sequence[str], security: Security | None, names: Names, data_dir: str | None = None) -> None:
         if isinstance(addresses, str) or not addresses:
             raise ValueError("members must be a list of addresses, such as 10.0.0.1:7400")
         self.security, self.names = security, names
         self.addresses = [read_address(address, "https" if security else "http") for address in addresses]
+        self.list = MemberList(self.addresses, data_dir)
         self.preferred = random.randrange(len(addresses))
         self._connection: http.client.HTTPConnection | None = None
 
+    def resume(self) -> None:
+        """Begins with the saved list. If that has none of the given addresses, it waits a moment for a member."""
+        found = self._probe()
+        if self.list.listed and not self.list.settled:
+            found.wait(SURVEY_TIMEOUT)
+        self._turn(0)
+
+    def learn(self, response: Response, cluster: str) -> bool:
+        """Takes the list of members from a response, if that is of the client's cluster. Returns whether the list is a new one."""
+        is_new = response.cluster == cluster and self.list.learn(cluster, response.members)
+        if is_new:
+            self._probe()
+        return is_new
+
     def skip(self) -> None:
-        """Prefers the next member."""
+        """Prefers the next member. An address that is not in use may work now."""
         self.close()
-        self.preferred = (self.preferred + 1) % len(self.addresses)
+        self._turn(1)
+        self._probe()
+
+    def _turn(self, steps: int) -> None:
+        """Moves on among the addresses that are in use now."""
+        current = self.addresses[self.preferred]
+        self.addresses = self.list.in_use
+        if current in self.addresses:
+            self.preferred = (self.addresses.index(current) + steps) % len(self.addresses)
+        else:
+            self.preferred = random.randrange(len(self.addresses))
+
+    def _probe(self) -> threading.Event:
+        """Finds out in the background which of the doubtful addresses lead to the cluster. The event is set when one does."""
+        found = threading.Event()
+
+        def probe(address: str) -> None:
+            cluster = self._cluster_at(address, PROBE_TIMEOUT)
+            self.list.record(address, cluster)
+            if cluster == self.list.cluster:
+                found.set()
+
+        for address in self.list.doubtful:
+            threading.Thread(target=probe, args=(address,), name="stead members", daemon=True).start()
+        return found
+
+    def _cluster_at(self, address: str, timeout: float) -> str:
+        try:
+            with contextlib.closing(self._connect(address, timeout)) as connection:
+                return exchange(connection, "/livez", {}).cluster
+        except MemberError:
+            return ""
 
     def close(self) -> None:
         connection, self._connection = self._connection, None
@@ -73,14 +123,17 @@ class Members:
         """Sends a request to the preferred member."""
         if self.security:
             self.security.refresh()
-        connection = self._connection = self._connection or self._connect(self.preferred, timeout)
+        connection = self._connection = self._connection or self._connect(self.addresses[self.preferred], timeout)
         connection.timeout = timeout
-        return exchange(connection, path, {"Accept": accept, **({"Stead-Cluster": cluster} if cluster else {})})
+        headers = {"Accept": accept, "Stead-Members": self.list.header}
+        if cluster:
+            headers["Stead-Cluster"] = cluster
+        return exchange(connection, path, headers)
 
-    def _connect(self, member: int, timeout: float) -> http.client.HTTPConnection:
+    def _connect(self, address: str, timeout: float) -> http.client.HTTPConnection:
         """Returns a connection that is opened with the first request."""
         try:
-            place = self.names.wait(self.addresses[member], min(timeout, CONNECT_TIMEOUT))
+            place = self.names.wait(address, min(timeout, CONNECT_TIMEOUT))
         except OSError as error:
             raise MemberError(str(error)) from error
         if not self.security:
@@ -90,17 +143,8 @@ class Members:
     def agree_on(self, cluster: str) -> bool:
         """Whether more members belong to a cluster than to any other one. Others may have an address that was a member's."""
         named = [cluster]
-
-        def ask(member: int) -> None:
-            try:
-                connection = self._connect(member, SURVEY_TIMEOUT)
-                with contextlib.closing(connection):
-                    named.append(exchange(connection, "/livez", {}).cluster)
-            except MemberError:
-                pass
-
-        others = [member for member in range(len(self.addresses)) if member != self.preferred]
-        in_parallel(ask, others)
+        others = [address for member, address in enumerate(self.addresses) if member != self.preferred]
+        in_parallel(lambda address: named.append(self._cluster_at(address, SURVEY_TIMEOUT)), others)
         return all(named.count(other) < named.count(cluster) for other in named if other not in ("", cluster))
 
 
@@ -116,7 +160,7 @@ def exchange(connection: http.client.HTTPConnection, path: str, headers: dict[st
     if len(body) > RESPONSE_MAX:
         raise MemberError(f"{connection.host}:{connection.port}: the response is longer than {RESPONSE_MAX} bytes")
     kind = response.headers.get_content_type()
-    return Response(response.status, kind, response.headers.get("Stead-Cluster", ""), body)
+    return Response(response.status, kind, response.headers.get("Stead-Cluster", ""), body, response.headers.get("Stead-Members", ""))
 
 
 def read_address(text: str, scheme: str) -> str:

@@ -2,8 +2,8 @@
 from __future__ import annotations
 
 import os
-import tempfile
 
+from .replacefile import replace_file
 from .ring import Ring, decode
 
 
@@ -11,7 +11,7 @@ class RingFile:
     """The file "ring" in a directory. Several processes can share it."""
 
     def __init__(self, directory: str) -> None:
-        self.directory, self.path = directory, os.path.join(directory, "ring")
+        self.path = os.path.join(directory, "ring")
 
     def load(self) -> Ring | None:
         """Returns the saved ring, or None if there is none."""
@@ -22,36 +22,4 @@ class RingFile:
             return None
 
     def save(self, ring: Ring) -> None:
-        """Replaces the saved ring atomically: after a crash there is either the old or the new one."""
-        content = ring.encode()
-        if self._has(content):
-            return  # another process has saved it
-        os.makedirs(self.directory, 0o700, exist_ok=True)
-        descriptor, name = tempfile.mkstemp(prefix="ring.", dir=self.directory)
-        try:
-            with open(descriptor, "wb") as file:
-                file.write(content)
-                file.flush()
-                os.fsync(file.fileno())
-            os.replace(name, self.path)
-        except BaseException:
-            os.unlink(name)
-            raise
-        self._sync()
-
-    def _has(self, content: bytes) -> bool:
-        try:
-            with open(self.path, "rb") as file:
-                return file.read() == content
-        except OSError:
-            return False
-
-    def _sync(self) -> None:
-        """Makes the new name in the directory survive a power failure, where the system allows that."""
-        if os.name != "posix":
-            return
-        directory = os.open(self.directory, os.O_RDONLY)
-        try:
-            os.fsync(directory)
-        finally:
-            os.close(directory)
+        replace_file(self.path, ring.encode())
