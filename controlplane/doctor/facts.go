@@ -45,6 +45,9 @@ type Facts struct {
 	NodesFull map[api.NodeID]bool
 	// WrongNodes says for each node whose address another node uses which one that is.
 	WrongNodes map[api.NodeID]string
+	// CutOff has the ids of the nodes that are down although they run. NodesUnasked means that Gather could not find that out.
+	CutOff       []string
+	NodesUnasked bool
 	// OpenToAlarms are the proxies that accept alarms from clients on other machines.
 	OpenToAlarms []string
 }

@@ -65,7 +65,7 @@ func Gather(ctx context.Context, config Config) *Facts {
 	defer cancel()
 	g := &gatherer{Config: config, asked: map[string]*Member{}}
 	g.askMembers(ctx, config.Members)
-	facts := &Facts{Cluster: g.newest(), Here: cmp.Or(config.Here, "this machine")}
+	facts := &Facts{Cluster: g.newest(), Here: cmp.Or(config.Here, "this machine"), NodesUnasked: config.Metrics == nil}
 	if facts.Cluster == nil {
 		facts.Silence, facts.Unknown = g.explainSilence()
 		return facts
@@ -80,6 +80,7 @@ func Gather(ctx context.Context, config Config) *Facts {
 	if config.Metrics != nil {
 		asking.Go(func() { g.askProxies(ctx, facts) })
 		asking.Go(func() { g.askNodes(ctx, facts) })
+		asking.Go(func() { g.askDownNodes(ctx, facts) })
 	}
 	asking.Go(func() { g.askCommit(ctx, facts) })
 	asking.Go(func() { g.askBucket(ctx, facts) })

@@ -120,7 +120,7 @@ func checkMoves(f *Facts, r *report) {
 			running++
 		}
 		for _, wait := range change.Progress.Waits {
-			r.warn(wait.Next, "change %d (%s) waits for %s, which is down since %s: %d slots",
+			r.warn(unlessCutOff(f, wait.Next), "change %d (%s) waits for %s, which is down since %s: %d slots",
 				change.ID, change.Cause, wait.Node, wait.Since.UTC().Format(time.RFC3339), wait.Slots)
 		}
 	}
@@ -148,8 +148,11 @@ func checkNodes(f *Facts, r *report) {
 			r.add(levelOf(node), damageAdvice(node), "%s is down, because its data directory is damaged", name)
 		case node.Status == api.NodeDown && node.Unhealthy != "":
 			r.add(levelOf(node), "repair its service or disk", "%s is down, because it cannot serve its %d slots. Its beats say: %s", name, node.Slots, node.Unhealthy)
+		case slices.Contains(f.CutOff, name):
+			r.add(levelOf(node), reconnectAdvice(f), "%s is down although it runs: the leader gets no beats from it", name)
 		case node.Status == api.NodeDown && node.Slots > 0:
-			r.fail("start it again; or, if its state may be lost: "+evictCommand(f, name), "%s is down and holds %d slots: requests for their keys get 503", name, node.Slots)
+			do := unlessCutOff(f, "start it again; or, if its state may be lost: "+evictCommand(f, name))
+			r.fail(do, "%s is down and holds %d slots: requests for their keys get 503", name, node.Slots)
 		case node.Status == api.NodeDown:
 			r.warn(returnAdvice(f, name), "%s is down; %s", name, whoServes(f))
 		case node.Status == api.NodeSuspect:
@@ -221,7 +224,7 @@ func checkNodeDisks(f *Facts, r *report) {
 // returnAdvice says what to do about a node that is down and primary of no slot.
 func returnAdvice(f *Facts, node string) string {
 	if slotsWait(f) {
-		return "start it again; or, if its state may be lost: stead nodes remove " + node + " --force"
+		return unlessCutOff(f, "start it again; or, if its state may be lost: stead nodes remove "+node+" --force")
 	}
 	return "start it again, or stead nodes remove " + node
 }
@@ -322,7 +325,7 @@ func checkWarnings(f *Facts, r *report) {
 			fine = "none, except for the missing copies"
 			continue // checkCopies reports it at level Warn: requests are served
 		}
-		r.fail("decide what to do; stead ring history shows the change", "%s", warning)
+		r.fail(unlessCutOff(f, "decide what to do; stead ring history shows the change"), "%s", warning)
 	}
 	r.ok("%s", fine)
 }
