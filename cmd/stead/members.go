@@ -84,11 +84,16 @@ func memberAddCommand(o *clientFlags, use, short string, args cobra.PositionalAr
 			if err := api.ValidateMemberName(name); err != nil {
 				return usageError{err}
 			}
+			if replaces != "" {
+				if err := warnOfRemoval(s, replaces); err != nil {
+					return err
+				}
+			}
 			member, err := s.AddMember(s.command.Context(), name, replaces)
 			if err != nil {
 				return err
 			}
-			return wait.wait(s, member)
+			return wait.wait(o, s, member)
 		}),
 	}
 	wait.add(command)
@@ -104,6 +109,9 @@ used again. This fails if the remaining members that are up would not be a major
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: o.complete(1, memberWords),
 		RunE: o.run(func(s *clientCommand, args []string) error {
+			if err := warnOfRemoval(s, args[0]); err != nil {
+				return err
+			}
 			if err := s.RemoveMember(s.command.Context(), args[0]); err != nil {
 				return err
 			}
@@ -127,7 +135,7 @@ func (w *memberWaitFlags) add(command *cobra.Command) {
 var errStillWaiting = errors.New("the member has no vote yet")
 
 // wait waits until a new member has a vote, and the member that it replaces has been removed.
-func (w *memberWaitFlags) wait(s *clientCommand, member api.Member) error {
+func (w *memberWaitFlags) wait(o *clientFlags, s *clientCommand, member api.Member) error {
 	if w.not {
 		return s.printMember(member)
 	}
@@ -135,9 +143,10 @@ func (w *memberWaitFlags) wait(s *clientCommand, member api.Member) error {
 	defer cancel()
 	name, replaces, said := member.Name, member.Replaces, ""
 	for {
-		list, err := s.Members(ctx)
+		list, err := membersOrAsk(ctx, o, s, member)
 		if err == nil {
 			now, replaced := findMember(list, name, replaces)
+			member = now
 			if now.Stage == api.StageVoter && !replaced && now.Replaces == "" {
 				return s.printMember(now)
 			}
