@@ -43,6 +43,7 @@ type checkedEngine interface {
 	Differing() []api.Slot
 	DamagedSlots() []api.Slot
 	Sizes() []uint64
+	HasFullDisk(api.Slot) bool
 }
 
 // nodeChecks are the checks of a node's files and replicas.

@@ -150,6 +150,16 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request, next http.Handler,
 	if direct != nil && direct.IsUpload() && direct.RedirectUpload(w, route.Epoch) {
 		return
 	}
+	upload, problem := g.limiter.BeginUpload(r, route.Key)
+	if problem != nil {
+		g.refuseIn(route.Epoch, w, r, problem)
+		return
+	}
+	defer upload.End()
+	if upload != nil && r.ContentLength < 0 {
+		r = r.WithContext(r.Context()) // the server needs its own body
+		r.Body = upload
+	}
 	c := g.responder.newContext(r, route, former)
 	c.writer = epochWriter{ResponseWriter: w, request: c, context: r.Context(), direct: direct}
 	defer c.writer.close()

@@ -134,7 +134,7 @@ func (n *Node) startPurges(ctx context.Context, opened *openedSlots, layout stor
 	config := purge.Config{
 		Engine: engine, Log: log, Service: service, Archive: n.archive, Slots: 1 << layout.SlotBits,
 		Delay: cmp.Or(n.config.PurgeDelay, PurgeDelayDefault), PurgeFiles: n.config.PurgeFiles,
-		LongDelay: n.config.LongPurgeDelay, IsDiskShort: n.config.isDiskShort,
+		LongDelay: n.config.LongPurgeDelay, IsDiskShort: n.config.isDiskShort, IsDiskFull: n.config.isDiskFull,
 		EraseFiles: opened.repairs.erasing(n.config.EraseFiles),
 		Self:       api.Replica{Node: n.config.ID, Store: n.registration.StoreID}, Wanted: n.membership.erasures, Logger: n.logger,
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
+	"github.com/stead-io/stead/nodesvc/internal/limits"
 	"github.com/stead-io/stead/nodesvc/replication"
 )
 
@@ -17,6 +18,7 @@ type requestContext struct {
 	route     Route // Key is nil if the request has none
 	local     bool  // reads need no confirmation by the replicas
 	isJob     bool  // a job has sent it
+	mayBorrow bool  // see withReserve
 
 	writer epochWriter // of the response
 	epoch  [1]string   // value of its epoch header
@@ -51,6 +53,7 @@ func (s *responder) newContext(r *http.Request, route Route, former *requestCont
 		former = new(requestContext)
 	}
 	*former = requestContext{responder: s, route: route, local: r.Header.Get(api.HeaderRead) == api.ReadLocal}
+	former.mayBorrow = limits.ReadsOrDeletes(r)
 	if ids := r.Header[headerRequestID]; len(ids) > 0 && len(ids[0]) <= replication.RequestLengthMax {
 		former.id = idOfClient(ids[0])
 	}

@@ -139,7 +139,7 @@ func (w *storeWatch) logRoom(full string) {
 		w.logger.Info("the disks have room again")
 		return
 	}
-	w.logger.Error("a disk is nearly full; other replicas serve the slots if they can, and writes may get 507", "dir", full)
+	w.logger.Error("a disk is nearly full; writes may get 507 until there is room, or other nodes have taken the slots", "dir", full)
 }
 
 // room returns how many bytes the node can store before a disk is nearly full, and a directory whose disk is.

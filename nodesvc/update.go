@@ -47,7 +47,7 @@ func (n *Node) Update(ctx context.Context, key []byte, propose func() ([]byte, e
 	}
 	var result any
 	err := n.slots.withEngine(ctx, key, func(slots engine, slot api.Slot) (err error) {
-		result, err = slots.Update(ctx, slot, key, recording)
+		result, err = slots.Update(withReserve(ctx), slot, key, recording)
 		return err
 	})
 	if c != nil && proposed.Load() && !nothingAppended(err) {
@@ -74,7 +74,7 @@ func (n *Node) UpdateParts(ctx context.Context, key []byte, records iter.Seq2[[]
 		}
 	}
 	err := n.slots.withEngine(ctx, key, func(slots engine, slot api.Slot) error {
-		return slots.UpdateParts(ctx, slot, key, recording)
+		return slots.UpdateParts(withReserve(ctx), slot, key, recording)
 	})
 	if c := requestContextFrom(ctx); c != nil && appended && !nothingAppended(err) {
 		c.appended.Store(true)

@@ -1,5 +1,5 @@
 // Package fulldisk lets writes wait while a disk is full. A failed write would end the process: a node that needs its disk cannot
-// continue after one.
+// continue after one. It also says how large the reserve of a disk is, and which updates may use it.
 package fulldisk
 
 import (
@@ -50,3 +50,17 @@ func Freeing(ctx context.Context) context.Context { return context.WithValue(ctx
 
 // IsFreeing reports whether a context is from Freeing.
 func IsFreeing(ctx context.Context) bool { return ctx.Value(freeingKey{}) != nil }
+
+// Floor returns the part of a reserve that is left to the updates of Freeing, and to the purges that follow them.
+func Floor(reserve uint64) uint64 { return reserve / 2 }
+
+type borrowingKey struct{}
+
+// Borrowing returns the context for an update on which a read or a deletion depends, although it may take some space. Such an update may
+// use the reserve down to its Floor.
+func Borrowing(ctx context.Context) context.Context {
+	return context.WithValue(ctx, borrowingKey{}, true)
+}
+
+// IsBorrowing reports whether a context is from Borrowing.
+func IsBorrowing(ctx context.Context) bool { return ctx.Value(borrowingKey{}) != nil }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 )
 
 // contentTypeDefault is the type of values that were stored without one.
@@ -99,8 +100,12 @@ func (s *Server) write(w http.ResponseWriter, r *http.Request, request write) er
 		request.fingerprint = fingerprintOf(r, request)
 	}
 	request.entry.Version = s.store.versions.next()
+	ctx := r.Context()
+	if request.method == http.MethodDelete {
+		ctx = fulldisk.Freeing(ctx)
+	}
 	var decision writeDecision
-	_, err := s.node.Update(r.Context(), request.at.Key, func() (_ []byte, err error) {
+	_, err := s.node.Update(ctx, request.at.Key, func() (_ []byte, err error) {
 		decision, err = s.store.prepareWrite(request, time.Now())
 		return decision.record, err
 	})

@@ -86,9 +86,12 @@ func readLarge(buffer *bytes.Buffer, w http.ResponseWriter, body io.Reader) *api
 // readUpTo reads size more bytes. If the body ends before that, complete is true.
 func readUpTo(buffer *bytes.Buffer, body io.Reader, size int64) (complete bool, problem *api.Problem) {
 	_, err := io.CopyN(buffer, body, size)
+	refusal, isRefused := errors.AsType[*api.Problem](err)
 	switch {
 	case err == nil:
 		return false, nil
+	case isRefused:
+		return false, refusal
 	case errors.Is(err, io.EOF):
 		return true, nil
 	default:

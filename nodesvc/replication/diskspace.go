@@ -1,8 +1,11 @@
 package replication
 
 import (
+	"context"
 	"sync/atomic"
 
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/replication/slotlog"
 )
 
@@ -11,6 +14,7 @@ type diskSpace struct {
 	log     slotlog.Store
 	reserve uint64 // bytes that stay free
 	full    atomic.Bool
+	low     atomic.Bool // less than fulldisk.Floor is free
 
 	isServiceFull func() bool // see Config.IsServiceFull
 	serviceFull   atomic.Bool // its last result
@@ -23,14 +27,53 @@ func (d *diskSpace) isFull() bool { return d.full.Load() }
 func (d *diskSpace) update() (changed bool) {
 	full, serviceFull := !d.fits(0), d.isServiceFull != nil && d.isServiceFull()
 	changed = d.serviceFull.Swap(serviceFull) != serviceFull
+	low := full && !d.hasFree(fulldisk.Floor(d.reserve))
+	wasLow := d.low.Swap(low)
+	changed = changed || wasLow != low
 	return d.full.Swap(full) != full || changed
 }
 
 // fits reports whether the disk takes size bytes more and keeps its reserve.
-func (d *diskSpace) fits(size uint64) bool {
+func (d *diskSpace) fits(size uint64) bool { return d.hasFree(d.reserve + size) }
+
+func (d *diskSpace) hasFree(bytes uint64) bool {
 	free, total, err := d.log.Free()
 	if err != nil || total == 0 {
 		return err == nil
 	}
-	return free >= d.reserve+size
+	return free >= bytes
+}
+
+// HasFullDisk reports whether this store is the primary of a slot, and refuses its ordinary writes for lack of space.
+func (e *Engine) HasFullDisk(number api.Slot) bool {
+	s := e.slot(number)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.primary != nil && s.primary.hasFullDisk()
+}
+
+func (p *primary) hasFullDisk() bool { return p.engine.hasNoRoom() || p.isAnyFull() }
+
+// borrowShare: a slot borrows at most a quarter of the reserve, because its primary does not know how much the followers have left.
+const borrowShare = 4
+
+// admit returns why a record of some size cannot be appended now, or nil. The slot is locked.
+func (o *slotOp) admit(ctx context.Context, size int) error {
+	p, disk := o.primary, &o.slot.engine.disk
+	err := o.checkWritable()
+	switch {
+	case err == nil:
+		p.borrowed = 0
+		return nil
+	case api.CodeOf(err) != api.CodeStorageFull:
+		return err
+	case fulldisk.IsFreeing(ctx):
+		return nil
+	}
+	borrowed := p.borrowed + uint64(size)
+	if !fulldisk.IsBorrowing(ctx) || disk.low.Load() || borrowed > disk.reserve/borrowShare {
+		return err
+	}
+	p.borrowed = borrowed
+	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
-	"github.com/stead-io/stead/nodesvc/fulldisk"
 )
 
 // RecordSizeMax is the largest record, in bytes.
@@ -106,11 +105,8 @@ func (o *slotOp) append(ctx context.Context, c change, free func()) (*pendingUpd
 	}
 	o.slot.mu.Lock()
 	defer o.slot.mu.Unlock()
-	if err := o.checkWritable(); err != nil {
-		mayUseReserve := api.CodeOf(err) == api.CodeStorageFull && fulldisk.IsFreeing(ctx)
-		if !mayUseReserve {
-			return nil, err
-		}
+	if err := o.admit(ctx, len(record)); err != nil {
+		return nil, err
 	}
 	p := o.primary
 	update := &pendingUpdate{seq: p.log.last + 1, done: make(chan struct{}), free: free}
@@ -139,7 +135,7 @@ func (o *slotOp) checkWritable() error {
 		return api.NewProblem(api.CodeSlotMoving, "the slot is being handed over")
 	case len(isr) < e.cluster.minInSync():
 		return api.NewProblem(api.CodeTooFewInSync, "%d of at least %d replicas are in sync", len(isr), e.cluster.minInSync())
-	case e.hasNoRoom() || o.primary.isAnyFull(): // last, because some updates go on nevertheless
+	case o.primary.hasFullDisk(): // last, because some updates go on nevertheless
 		return api.NewProblem(api.CodeStorageFull, "a disk of the slot's replicas is nearly full")
 	default:
 		return nil

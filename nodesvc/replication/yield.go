@@ -6,7 +6,9 @@ import (
 	"github.com/stead-io/stead/api"
 )
 
-// A primary yields its slot to a follower although it is the wanted one, if it has no room for writes or its state is unsound.
+// A primary yields its slot to a follower although it is the wanted one, if it has no room to serve it or its state is unsound.
+// A disk that has only entered its reserve is no reason: the store would refuse the writes as a follower too, and it has the keys' files
+// in place, for which the successor may have no room.
 
 var errUnsound = errors.New("the primary's state differs from that of the sound replicas")
 
@@ -16,7 +18,8 @@ func (e *Engine) hasNoRoom() bool { return e.disk.isFull() || e.disk.serviceFull
 // yieldTo returns the replica that is to serve the slot instead of this store. found is false if there is none, or no reason.
 func (p *primary) yieldTo() (successor api.Replica, found bool) {
 	isUnsound := p.slot.check.isUnsound
-	if !isUnsound && !p.engine.hasNoRoom() || len(p.pending) > 0 || p.engine.options.WithoutLog {
+	hasReason := isUnsound || p.engine.disk.low.Load() || p.engine.disk.serviceFull.Load()
+	if !hasReason || len(p.pending) > 0 || p.engine.options.WithoutLog {
 		return successor, false
 	}
 	successor, found = p.pickSuccessor()

@@ -196,6 +196,9 @@ func (x *exchange) problem(err error) *api.Problem {
 	if refused, isOwn := err.(*api.Problem); isOwn {
 		return refused
 	}
+	if refused, isProblem := errors.AsType[*api.Problem](err); isProblem && refused.Code == api.CodeKeyFull { // the guard has ended the body
+		return refused
+	}
 	var failure *upstream.Failure
 	_ = errors.As(err, &failure) // every error of a transport is one
 	switch {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -149,7 +150,7 @@ func (c *keyChanges) sweep(ctx context.Context) {
 
 // sweepSlot leaves a copy in progress alone, since that has its key locked.
 func (c *keyChanges) sweepSlot(ctx context.Context, slot api.Slot) error {
-	ctx, cancel := context.WithTimeout(ctx, stagedInterval)
+	ctx, cancel := context.WithTimeout(fulldisk.Freeing(ctx), stagedInterval)
 	defer cancel()
 	keys, err := c.sidecar.state.StagedKeys(slot)
 	for _, key := range keys {

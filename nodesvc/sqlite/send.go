@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/keystate"
 	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
@@ -27,6 +28,7 @@ func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.Fi
 	d.isSending = true
 	applies, isOutdated := d.applies, d.isOutdated
 	r.mu.Unlock()
+	ctx = d.withReserve(ctx, changes, mode)
 	hasPages := false
 	if err = errUndone(); !isOutdated {
 		err = r.node.UpdateParts(ctx, d.name.Key, r.config.Store.Stamped(d.name.Slot, d.name.Key, r.counted(d.records(changes, mode, &hasPages), &sent)))
@@ -46,6 +48,18 @@ func (d *database) send(ctx context.Context, changes *dbfile.Changes, mode fs.Fi
 		d.wrong, d.mode = pageSet{}, mode
 	}
 	return info.Version, sent && err == nil, err
+}
+
+// withReserve lets a change go on while a disk is nearly full, if it deletes or shrinks the database. VACUUM needs room for its pages first.
+func (d *database) withReserve(ctx context.Context, changes *dbfile.Changes, mode fs.FileMode) context.Context {
+	if mode == 0 {
+		return fulldisk.Freeing(ctx)
+	}
+	stored, err := d.replicator.config.Store.Info(d.name)
+	if err == nil && changes != nil && int64(changes.PageCount())*int64(changes.PageSize()) < stored.Size {
+		return fulldisk.Borrowing(ctx)
+	}
+	return ctx
 }
 
 // lateError says that the key's other files wait for the replicas. The change waits with them, as it does for an open transaction.

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
 	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/limits"
 )
 
@@ -120,7 +121,7 @@ func (a *Alarms) Delete(ctx context.Context, key []byte, name string) error {
 	if isTaken && !had {
 		return alarms.ErrAbsent
 	} else if !isTaken && err == nil {
-		_, err = a.Update(ctx, key, alarms.Delete(key, name))
+		_, err = a.Update(fulldisk.Freeing(ctx), key, alarms.Delete(key, name))
 	}
 	return err
 }

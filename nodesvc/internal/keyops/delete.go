@@ -8,6 +8,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/keychange"
 	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 )
 
 // Delete has the node that serves a key delete it, see nodesvc.Node.DeleteKey.
@@ -86,7 +87,7 @@ func (d *keyDeletion) attempt(ctx context.Context, isByAlarm bool, report *Repor
 
 // run deletes the alarms before the state: if the node ends in between, no alarm brings the state back.
 func (d *keyDeletion) run(_, ctx context.Context, mayApply func()) error {
-	ctx = AsDeletion(ctx)
+	ctx = AsDeletion(fulldisk.Freeing(ctx))
 	if d.opened.Alarms != nil && d.opened.Alarms.Store.InUse() {
 		count, err := d.UpdateAlarms(ctx, d.key, alarms.DeleteKey(d.key))
 		if err != nil {

@@ -4,7 +4,7 @@
 // refuses those that exceed a limit, and lets keys take turns. The package decides nothing about slots: the guard calls it for requests
 // that the node may serve.
 //
-// The invariant: a request within its limits allocates nothing here.
+// The invariant: a request within its limits allocates nothing here, unless it is an upload.
 package limits
 
 import (
@@ -38,6 +38,7 @@ type Limiter struct {
 	turns        *turns.Scheduler
 	restrictions *Restrictions
 	sizeOf       func(api.Slot, []byte) (int64, error)
+	uploads      uploads
 
 	overRate, overConcurrency, overBytes, overWait, suspended atomic.Uint64
 }
@@ -77,6 +78,9 @@ func (l *Limiter) Check(r *http.Request, slot api.Slot, key []byte) *api.Problem
 func MayStore(r *http.Request) bool {
 	return !wire.IsSafeMethod(r.Method) && r.Method != http.MethodDelete
 }
+
+// ReadsOrDeletes reports whether a request is not meant to store anything, and opens no socket whose messages may.
+func ReadsOrDeletes(r *http.Request) bool { return !MayStore(r) && r.Header["Upgrade"] == nil }
 
 // CheckSize refuses a key that has reached its limit, together with its alarms unless bytesOfAlarms is nil.
 func (l *Limiter) CheckSize(slot api.Slot, key []byte, bytesOfAlarms func(slot api.Slot, key []byte, enough int64) (int64, error)) *api.Problem {

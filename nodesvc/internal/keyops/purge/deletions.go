@@ -18,6 +18,8 @@ const (
 	purgeRestMax = 12 * time.Hour
 	// purgeLooks is how often the node looks for deletions in each Config.Delay.
 	purgeLooks = 10
+	// fullDiskLook is the time between two looks while the disk is full.
+	fullDiskLook = 2 * time.Second
 )
 
 // deletionKeeper is a store that knows from which slots something was deleted, as a slotstore.Store does.
@@ -44,16 +46,16 @@ type sweep struct {
 }
 
 func (d *deletionSweeper) run(ctx context.Context) {
-	look := d.Delay / purgeLooks
-	for pause := look; ; {
+	for pause := d.Delay / purgeLooks; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(pause):
 		}
+		look, wait := d.pace()
 		work, began := d.find(), time.Now()
 		// A time in the future is from before the clock was set back.
-		if pause = look; work.oldest.IsZero() || !work.oldest.After(began) && began.Sub(work.oldest) < d.Delay-2*look {
+		if pause = look; work.oldest.IsZero() || !work.oldest.After(began) && began.Sub(work.oldest) < wait {
 			continue
 		}
 		work.positions = d.positionsOf(work)
@@ -68,6 +70,15 @@ func (d *deletionSweeper) run(ctx context.Context) {
 			pause = max(look, min(purgeRest*time.Since(began), purgeRestMax))
 		}
 	}
+}
+
+// pace returns the time between two looks for deletions, and how long a deletion waits for others.
+func (d *deletionSweeper) pace() (look, wait time.Duration) {
+	look = d.Delay / purgeLooks
+	if d.IsDiskFull() {
+		return min(look, fullDiskLook), 0
+	}
+	return look, d.Delay - 2*look
 }
 
 func (d *deletionSweeper) find() (work sweep) {

@@ -58,6 +58,8 @@ type Config struct {
 	// LongDelay is how long deletions that may wait are left alone, unless IsDiskShort returns true. 0: they are like the others.
 	LongDelay   time.Duration
 	IsDiskShort func() bool
+	// IsDiskFull reports whether writes wait for the space that a purge frees. No delay holds then.
+	IsDiskFull func() bool
 
 	Control Control // nil: the node erases no keys
 	Self    api.Replica

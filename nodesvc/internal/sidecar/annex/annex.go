@@ -21,6 +21,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/annexkey"
 	"github.com/stead-io/stead/internal/pace"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -181,7 +182,7 @@ func (w *Writer[B]) Read(slot api.Slot, key []byte) ([]byte, error) {
 // DeleteIf deletes a key's annex if a function, which gets its data, says so.
 func (w *Writer[B]) DeleteIf(ctx context.Context, slot api.Slot, key []byte, isUnwanted func(data []byte) bool) error {
 	name := w.Kind.Of(key)
-	return w.Node.UpdateAnnex(ctx, slot, name, func(yield func([]byte, error) bool) {
+	return w.Node.UpdateAnnex(fulldisk.Freeing(ctx), slot, name, func(yield func([]byte, error) bool) {
 		if stored, err := load(w.Store, slot, name); err != nil {
 			yield(nil, err)
 		} else if isUnwanted(stored.data) {

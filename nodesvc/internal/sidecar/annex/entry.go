@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -79,7 +80,7 @@ func (e *Entry[B]) Delete(ctx context.Context) error {
 	e.writing <- struct{}{}
 	defer func() { <-e.writing }()
 	w := e.writer
-	err := w.Node.UpdateAnnex(ctx, e.slot, e.name, w.Store.DeleteAnnex(e.slot, e.name))
+	err := w.Node.UpdateAnnex(fulldisk.Freeing(ctx), e.slot, e.name, w.Store.DeleteAnnex(e.slot, e.name))
 	if e.tail = nil; err == nil {
 		e.discard()
 	}

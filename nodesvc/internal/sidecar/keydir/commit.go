@@ -28,7 +28,11 @@ func (c *cut) sendStaged() error {
 
 // replicate replicates what the cut has found, if it differs from the store.
 func (c *cut) replicate() (isChanged bool, err error) {
-	c.grown += max(0, c.growthOf(nil))
+	growth := c.growthOf(nil)
+	if growth < 0 && c.Shrinks != nil {
+		c.Shrinks()
+	}
+	c.grown += max(0, growth)
 	if c.growth > 0 {
 		c.grown = 0
 	}

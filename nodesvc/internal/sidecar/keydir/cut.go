@@ -77,6 +77,8 @@ type Cut struct {
 	Loses func([]dirstore.Entry)
 	// MayGrow returns an error unless the key can have so many bytes more than the store has. It may be nil.
 	MayGrow func(bytes int64) error
+	// Shrinks is called before the last call of Replicate, if the directory has become smaller. It may be nil.
+	Shrinks func()
 	// Value becomes that of the key with the same record, unless it is nil.
 	Value []byte
 }

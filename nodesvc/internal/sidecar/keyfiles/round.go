@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
@@ -124,7 +125,9 @@ func (k *key) isOtherFile() bool {
 func (k *key) cut(held context.Context, origin dirstore.Origin) error {
 	var sender dirstore.Sender
 	defer sender.Close() // only a cut that has failed leaves an update open
-	how := keydir.Cut{Replicate: k.replicateBy(held, &sender), Program: keydir.Service{}, Origin: origin, Witness: k.witness, Loses: k.remember}
+	how := keydir.Cut{Program: keydir.Service{}, Origin: origin, Witness: k.witness, Loses: k.remember}
+	how.Shrinks = func() { held = fulldisk.Freeing(held) }
+	how.Replicate = func(records [][]byte) error { return k.replicateBy(held, &sender)(records) }
 	began := time.Now()
 	_, err := k.dir.Cut(how)
 	if errors.Is(err, site.ErrOutdated) { // the replicas have lost nothing
@@ -142,12 +145,12 @@ func (k *key) cut(held context.Context, origin dirstore.Origin) error {
 	return nil
 }
 
-// replicateFunc returns a function that replicates records of the key, unless its files have vanished with the root.
+// replicateFunc returns a function that replicates the deletion of the key's directory, unless that has vanished with the root.
 func (k *key) replicateFunc(held context.Context) func([][]byte) error {
-	return k.replicateBy(held, new(dirstore.Sender))
+	return k.replicateBy(fulldisk.Freeing(held), new(dirstore.Sender))
 }
 
-// replicateBy is replicateFunc for records that may be only staged.
+// replicateBy is replicateFunc for any records, which may be only staged.
 func (k *key) replicateBy(held context.Context, sender *dirstore.Sender) func([][]byte) error {
 	update := func(records iter.Seq2[[]byte, error]) error {
 		ctx, cancel := k.lasting(held)

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
@@ -28,6 +27,7 @@ type cutter struct {
 	commits  atomic.Uint64 // that have replicated something, or may have
 	failure  atomic.Pointer[failure]
 	awaiting atomic.Int64 // calls of settle
+	storing  atomic.Int64 // requests and sockets in the program that are meant to store something
 
 	// activation.cutting guards these.
 	last     outcome // of the cut that has begun last
@@ -131,13 +131,19 @@ func (a *activation) cut(how keydir.Cut) (o outcome) {
 }
 
 func (a *activation) cutWith(held context.Context, how keydir.Cut) (o outcome) {
-	update := func(records iter.Seq2[[]byte, error]) error { return a.update(held, records) }
+	if a.program != nil && a.storing.Load() == 0 { // reads wait for what a program writes by itself, as at its start
+		held = fulldisk.Borrowing(held)
+	}
 	var sender dirstore.Sender
 	defer sender.Close()              // only a cut that has failed leaves an update open
 	if a.program != nil && a.serves { // no limit holds for what an operator brings
 		how.MayGrow = a.mayGrow
 	}
-	how.Replicate = func(records [][]byte) error { return sender.Send(records, update) }
+	how.Shrinks = func() { held = fulldisk.Freeing(held) }
+	how.Replicate = func(records [][]byte) error {
+		ctx := held // the update may run in another goroutine
+		return sender.Send(records, func(all iter.Seq2[[]byte, error]) error { return a.update(ctx, all) })
+	}
 	if o.isReplicated, o.err = a.dir.Cut(how); o.isReplicated {
 		a.cuts.Add(1)
 	}
@@ -148,11 +154,7 @@ func (a *activation) cutWith(held context.Context, how keydir.Cut) (o outcome) {
 }
 
 func (a *activation) update(held context.Context, records iter.Seq2[[]byte, error]) error {
-	err := a.config.Node.UpdateParts(held, a.key, a.config.Store.Stamped(a.slot, a.key, records))
-	if api.CodeOf(err) == api.CodeStorageFull {
-		a.fullSlots.Store(a.slot, time.Now())
-	}
-	return err
+	return a.config.Node.UpdateParts(held, a.key, a.config.Store.Stamped(a.slot, a.key, records))
 }
 
 // undo removes what the program has written since the last cut. The program has ended, and no cut runs. isUnused says that no client has

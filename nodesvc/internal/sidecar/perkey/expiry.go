@@ -36,7 +36,6 @@ func (k *Keeper) watchDeleted() {
 	e := expirer{k, make(map[api.Slot]slotDeleted)}
 	for last := time.Now(); pause(k.open, shortInterval); {
 		k.sweepLosses()
-		e.sweepFull()
 		expiry := dirstore.Expiry{Now: time.Now(), Keep: k.config.KeepDeleted}
 		if k.isDiskShort() {
 			expiry.Keep = 0
@@ -59,16 +58,6 @@ func (k *Keeper) isDiskShort() bool {
 	return err == nil && free < k.config.Reserve(size)+size/greedShare
 }
 
-// sweepFull ends the time of all deleted files in the slots that have lately had a replica without room.
-func (e expirer) sweepFull() {
-	for slot, refusedAt := range e.fullSlots.Range {
-		_ = e.sweepSlot(slot.(api.Slot), dirstore.Expiry{Now: time.Now()}) // the next sweep tries again
-		if time.Since(refusedAt.(time.Time)) > expiryInterval {
-			e.fullSlots.CompareAndDelete(slot, refusedAt)
-		}
-	}
-}
-
 func (e expirer) sweep(expiry dirstore.Expiry) {
 	view := e.config.Node.View()
 	if view == nil {
@@ -89,6 +78,9 @@ func (e expirer) sweepSlot(slot api.Slot, expiry dirstore.Expiry) error {
 		return nil
 	}
 	sums, failures := e.sumsOf(slot, epoch)
+	if len(sums) > 0 && e.config.Node.HasFullDisk(slot) {
+		expiry.Keep = 0
+	}
 	for key, sum := range sums {
 		_, mayReturn := e.losses.Load(key)
 		hasMore := expiry.IsDue(sum) && !mayReturn

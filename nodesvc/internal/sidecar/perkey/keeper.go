@@ -44,7 +44,6 @@ type Keeper struct {
 	lateSaves    lateSaves
 	failedStarts failedStarts
 	losses       sync.Map      // key → loss
-	fullSlots    sync.Map      // slot → when a write was last refused because the disk of a replica is full
 	starting     chan struct{} // has one for each program that is starting
 
 	runs, starts, crashes, cuts, undone atomic.Uint64

@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 )
 
 const (
@@ -52,14 +53,10 @@ func (a *activation) mayGrow(bytes int64) error {
 	return nil
 }
 
-// mayPlace is site.Config.MayPlace. A wake must not take the disk into its reserve, where all keys' writes are refused. If it is there
-// already, keys may still wake for reads, in half of it.
+// mayPlace is site.Config.MayPlace. Reads depend on a wake, so it may use the disk's reserve down to the floor.
 func (k *Keeper) mayPlace(bytes uint64) error {
 	free, size, err := durable.DiskSpace(k.config.DataDir)
-	kept := k.config.Reserve(size)
-	if free < kept {
-		kept /= 2
-	}
+	kept := fulldisk.Floor(k.config.Reserve(size))
 	if err == nil && bytes+kept > free {
 		return fmt.Errorf("its files need %s, and the disk has %s, of which the node keeps %s free: %w",
 			humanize.IBytes(bytes), humanize.IBytes(free), humanize.IBytes(kept), syscall.ENOSPC)

@@ -9,6 +9,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/limits"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 )
 
@@ -188,6 +189,7 @@ type visit struct {
 	commits     uint64 // of the activation, when it entered
 	status      int    // of the response; 0: there is none yet
 	isAnswering bool   // the directory counts it
+	isStoring   bool   // cutter.storing counts it
 	body        body
 }
 
@@ -215,6 +217,10 @@ func (v *visit) Enter(held context.Context) error {
 	}
 	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), a.commits.Load(), true
 	a.dir.AddRequests(1)
+	v.isStoring = !limits.ReadsOrDeletes(v.request.HTTP)
+	if v.isStoring {
+		a.storing.Add(1)
+	}
 	if !v.request.IsSafe() {
 		a.writes.change(func() { a.writes.unanswered[v] = time.Now() })
 	}
@@ -248,6 +254,8 @@ func (v *visit) Settle([]byte) error {
 	case problem.Retryable() && v.Replicated() && !v.request.IsSafe():
 		return api.NewProblem(api.CodeOutcomeUnknown, "a part of what the request has written may have been replicated: %s", problem.Detail)
 	case problem.Code == api.CodeWriteUndone && !errors.Is(err, errCrashed):
+		return gate.Repeatable{Problem: problem}
+	case api.CodeOf(err) == api.CodeStorageFull: // a read may have met the write of another request
 		return gate.Repeatable{Problem: problem}
 	}
 	return problem
@@ -330,6 +338,9 @@ func (v *visit) Leave(outcome gate.Outcome) {
 	}
 	if outcome != gate.NotSent {
 		v.activation.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
+	}
+	if v.isStoring {
+		v.activation.storing.Add(-1)
 	}
 	v.endAnswering()
 	v.leaveWrite()

@@ -14,6 +14,7 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/slotclient"
 	"github.com/stead-io/stead/nodesvc"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -117,7 +118,11 @@ func (p pieces) serveChange(_ http.ResponseWriter, r *http.Request) (err error) 
 		}
 	}
 	name := p.nameOf(digest)
-	err = p.node.UpdateParts(r.Context(), name.Key, func(yield func([]byte, error) bool) {
+	ctx := r.Context()
+	if !isUpload {
+		ctx = fulldisk.Freeing(ctx)
+	}
+	err = p.node.UpdateParts(ctx, name.Key, func(yield func([]byte, error) bool) {
 		if releasecall.IsNeeded(p.node.Programs(), digest) != isUpload {
 			yield(nil, api.NewProblem(api.CodePrecondition, "another command has changed the releases meanwhile"))
 			return
