@@ -119,6 +119,9 @@ func (o slotsOpener) openParts(opened *openedSlots, layout storeLayout) (err err
 	config := o.engineConfig(layout)
 	config.WithoutLog = opened.state == api.StateHooks
 	config.Archive = o.archiveConfig(opened.state)
+	if err := o.mendService(); err != nil {
+		return err
+	}
 	if opened.log, err = o.openLog(layout); err != nil {
 		return err
 	}

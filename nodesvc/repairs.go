@@ -79,6 +79,14 @@ type repairer interface {
 	Damage() (kept string, cause error)
 }
 
+// mendService has the service mend the files that it shares with the log, in case the log has found their damage first.
+func (o slotsOpener) mendService() error {
+	if service, ok := o.config.Service.(interface{ MendFiles() error }); ok && o.dir.isSuspect() {
+		return service.MendFiles()
+	}
+	return nil
+}
+
 // nodeRepairs follows the repairs of a start until all slots are whole.
 type nodeRepairs struct {
 	engine  checkedEngine

@@ -61,7 +61,8 @@ func reportRepairs(f *Facts, node api.Node, r *report) {
 		names = append(names, fmt.Sprint(slot))
 	}
 	r.warn(fmt.Sprintf("it gets them from other replicas by itself, and keeps the damaged files until then; for slots that have none, accept the loss "+
-		"with stead slots force --diverged --node %s --yes, and restore them from a backup or the archive", node.ID),
+		"with stead slots force --diverged --node %s --yes, which keeps the sound keys and the working files; "+
+		"restore what is still missing from a backup or the archive", node.ID),
 		"damaged files have cost node %s its replicas of %s, beginning with %s", node.ID, counted(int64(store.DamagedCount), "slot"), strings.Join(names, ", "))
 }
 

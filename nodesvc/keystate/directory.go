@@ -28,6 +28,9 @@ func fileName(slot api.Slot, key []byte, id FileID) Name {
 // IsInDirectory reports whether the name is that of a file in a key's directory, and not of a database.
 func (n Name) IsInDirectory() bool { return isFileName(n.File) }
 
+// ID returns the id of a file that IsInDirectory.
+func (n Name) ID() FileID { return FileID(readNumber([]byte(n.File[len(fileMark):]))) }
+
 func isFileName(file string) bool {
 	return len(file) == len(fileMark)+8 && strings.HasPrefix(file, fileMark)
 }

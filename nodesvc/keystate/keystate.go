@@ -50,11 +50,13 @@ type Store struct {
 	isScratch      bool // see OpenScratch
 
 	unreclaimed atomic.Int64 // deleted bytes, see isReclaimDue
+	damaged     sync.Map     // has the slots for which IsDamaged is true
 
 	mu              sync.RWMutex
 	observers       []func(name Name, numbers []uint32)    // see OnApply
 	valueObservers  []func(ValueChange)                    // see OnValue
 	deleteObservers []func(api.Slot, []byte)               // see OnDelete
+	damageObservers []func(api.Slot, bool)                 // see OnDamageEnd
 	isPrepared      func(api.Slot) bool                    // see PreparedBy; nil: all slots are
 	checkName       func(Name) error                       // see NamesCheckedBy; nil: any name will do
 	pauseWrites     func(api.Slot, []byte) (resume func()) // see WritesPausedBy; may be nil
@@ -63,8 +65,11 @@ type Store struct {
 }
 
 // Open opens the store in a directory, and creates it if need be. With an empty dir the store is in memory.
-func Open(dir string, logger *slog.Logger) (*Store, error) {
-	return open(slotstore.Config{Dir: dir, Memory: dir == "", Logger: logger})
+func Open(dir string, logger *slog.Logger) (*Store, error) { return OpenWith(dir, nil, logger) }
+
+// OpenWith is Open for a store that mends damaged pages from working files.
+func OpenWith(dir string, working WorkingFiles, logger *slog.Logger) (*Store, error) {
+	return open(slotstore.Config{Dir: dir, Memory: dir == "", Logger: logger, NewMender: newMender(working, logger)})
 }
 
 // restoreBatch has slots restored by tables: databases are large, and other slots are in use.
@@ -177,7 +182,11 @@ func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) error {
 	defer s.changed(Name{Slot: slot}, nil)
 	defer s.totals.replacing(slot, nil)()
 	defer s.free.forget(slot)
-	return s.Store.RestoreAt(slot, seq, r)
+	if err := s.Store.RestoreAt(slot, seq, r); err != nil {
+		return err
+	}
+	s.endDamage(slot, false)
+	return nil
 }
 
 // Drop implements nodesvc.Service.
@@ -185,5 +194,6 @@ func (s *Store) Drop(slot api.Slot) error {
 	defer s.changed(Name{Slot: slot}, nil)
 	defer s.totals.replacing(slot, nil)()
 	defer s.free.forget(slot)
+	s.damaged.Delete(slot)
 	return s.Store.Drop(slot)
 }

@@ -40,12 +40,22 @@ func openStore(config Config, logger *slog.Logger) (*store, error) {
 
 func newStore(config slotstore.Config) (*store, error) {
 	config.Format = format
+	config.NewMender = func(*slotstore.Store, api.Slot, [][]byte) (slotstore.Mender, error) { return mender{}, nil }
 	slots, err := slotstore.Open(config)
 	if err != nil {
 		return nil, err
 	}
 	return &store{Store: slots, versions: newVersions()}, nil
 }
+
+// mender lets a damaged file cost only its entry.
+type mender struct{}
+
+// Recall implements slotstore.Mender. The node has no other copy of an entry.
+func (mender) Recall([]byte, int) []byte { return nil }
+
+// Lose implements slotstore.Mender. Nothing depends on an entry.
+func (mender) Lose(*slotstore.Batch, [][]byte) {}
 
 // Get returns an entry, or ErrAbsent. The caller may change it.
 func (s *store) Get(at Place) (entry Entry, err error) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 )
 
@@ -186,6 +187,10 @@ func (s *States) store(ctx context.Context, e *entry, p proposal) error {
 		defer func() { <-e.storing }()
 	case <-ctx.Done():
 		return s.undo(e, p.version, errNotStored)
+	}
+	isDeletion := len(p.data) == 0 && !p.isRecord
+	if isDeletion {
+		ctx = fulldisk.Freeing(ctx)
 	}
 	var next *content
 	var change []byte

@@ -22,7 +22,17 @@ import (
 var (
 	errNoState = fmt.Errorf("%w, or has lost writes: the log does not fit the service's state", sticky.ErrDamaged)
 	errNoLog   = fmt.Errorf("%w, or has lost writes: the log lacks records", sticky.ErrDamaged)
+	errPartial = fmt.Errorf("%w: the service has lost a part of its state", sticky.ErrDamaged)
 )
+
+// partialService is a service whose repair keeps the sound part of a slot, as a slotstore.Store does.
+type partialService interface {
+	IsPartial(api.Slot) (bool, error)
+	NoteDamage(api.Slot) error
+}
+
+// damageAccepter is a service that has to know before a damaged slot continues. The slot is locked during the call.
+type damageAccepter interface{ AcceptDamage(api.Slot) }
 
 // load creates the slots of which the store has anything, and finds out which of their records the service's state includes.
 func (e *Engine) load() error {
@@ -106,12 +116,31 @@ func (e *Engine) loadWhole(number api.Slot, found slotlog.LoadedSlot) (*slot, er
 	if found.IsDamaged {
 		return nil, errNoLog
 	}
+	if err := e.checkPartial(number, found); err != nil {
+		return nil, err
+	}
 	s := newSlot(e, number, found)
 	err := s.applier.load(found)
 	if err == nil && found.HasState && e.options.ReadsStates {
 		err = e.options.Service.Snapshot(number, io.Discard)
 	}
 	return s, err
+}
+
+// checkPartial returns an error if the service has only a part of a slot. If the log still has all records, they are applied again instead.
+func (e *Engine) checkPartial(number api.Slot, found slotlog.LoadedSlot) error {
+	service, mayBePartial := e.options.Service.(partialService)
+	if !mayBePartial || !found.HasState {
+		return nil
+	}
+	isPartial, err := service.IsPartial(number)
+	switch {
+	case err != nil || !isPartial:
+		return err
+	case found.Base == 0 && found.First == 1:
+		return e.options.Service.Drop(number)
+	}
+	return errPartial
 }
 
 // loadDamaged durably marks a slot as damaged, and lets its log begin after what is left of its state.
@@ -131,6 +160,9 @@ func (e *Engine) loadDamaged(number api.Slot, found slotlog.LoadedSlot) (*slot, 
 	}
 	if err == nil && restoring > 0 {
 		err = e.options.Log.DropState(number)
+	}
+	if partial, ok := e.options.Service.(partialService); ok && err == nil {
+		err = partial.NoteDamage(number)
 	}
 	if err != nil { // without the mark in the log, the next position of the alarms would say that the service lacks no record
 		return nil, err
@@ -194,6 +226,9 @@ func (f *follower) damagedEnd() api.LogEnd {
 // no other log is known to lead to it.
 func (s *slot) acceptDamage() {
 	s.engine.logger.Warn("a damaged slot continues with what is left of it", "slot", s.number, "has", s.log.last, "had", s.log.meta.Had)
+	if service, ok := s.engine.options.Service.(damageAccepter); ok {
+		service.AcceptDamage(s.number)
+	}
 	s.log.meta.IsDamaged, s.log.meta.Had = false, 0
 	s.log.meta.History = []ownership.EpochStart{{Epoch: s.config.Epoch, Start: 1}}
 	s.becomePrimaryIfDue()

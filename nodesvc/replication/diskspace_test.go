@@ -140,3 +140,31 @@ func TestFullDiskBlocksReplicaThatCatchesUp(t *testing.T) {
 		}
 	})
 }
+
+// A slot borrows a part of the reserve, and none below its floor. Only there does the primary give the slot away.
+func TestBorrowingHasLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := startReplicas(t, 2)
+		n1, s := nodes[0], nodes[0].slot(7)
+		time.Sleep(2 * maintenanceInterval)
+		synctest.Wait() // maintenance would find that the disk is not full
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		op := &slotOp{slot: s, primary: s.primary}
+		n1.disk.reserve = 100 * borrowShare
+		f := func(isFull, isLow bool, size int, want api.Code) {
+			t.Helper()
+			n1.disk.full.Store(isFull)
+			n1.disk.low.Store(isLow)
+			err := op.admit(fulldisk.Borrowing(t.Context()), size)
+			if _, yields := s.primary.yieldTo(); api.CodeOf(err) != want || yields != isLow {
+				t.Errorf("full: %t, low: %t, %d bytes: %v, yields: %t", isFull, isLow, size, err, yields)
+			}
+		}
+		f(true, true, 1, api.CodeStorageFull)
+		f(true, false, 100, "")
+		f(true, false, 1, api.CodeStorageFull)
+		f(false, false, 1000, "")
+		f(true, false, 100, "")
+	})
+}

@@ -13,7 +13,6 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
-	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
 // stateDir is the subdirectory of the data directory that has the replicated state.
@@ -25,7 +24,7 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	if config.DataDir != "" {
 		dir = filepath.Join(config.DataDir, stateDir)
 	}
-	state, err := keystate.Open(dir, s.logger)
+	state, err := s.openStore(dir)
 	if err != nil {
 		return err
 	}

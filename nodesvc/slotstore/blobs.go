@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -79,6 +80,11 @@ type blobs struct {
 	sizeMin     int
 	node        atomic.Pointer[blobNode] // nil: no new files are written
 	writeLayout func() error
+
+	// See blobmend.go.
+	newMender NewMender // may be nil
+	logger    *slog.Logger
+	areMended bool
 
 	mu     sync.RWMutex
 	byName map[blob.Name]*blobFile
@@ -178,8 +184,9 @@ func (b *blobs) sizeOf(slot api.Slot) (size uint64) {
 }
 
 // checker returns the scrub.Schema.Check with which a repair finds the slots whose files are damaged. A slot's entries precede its values.
+// With a Mender, the files are read after the repair instead.
 func (b *blobs) checker(format Format) func(key, value []byte) error {
-	if b == nil {
+	if b == nil || b.newMender != nil {
 		return nil
 	}
 	found, buffer := newBlobs(b.Dir, format), []byte(nil)
@@ -205,8 +212,16 @@ func (s *Store) loadBlobs() error {
 	b.writeLayout = sync.OnceValue(func() error {
 		return s.write(s.durably, func(batch *pebble.Batch) error { return batch.Set(layoutKey, []byte(s.format.Layout+blobsLayout), nil) })
 	})
+	if err := s.readBlobEntries(); err != nil {
+		return err
+	}
+	if _, damage := s.files.Damage(); damage != nil && b.newMender != nil {
+		if err := s.mendBlobs(); err != nil {
+			return err
+		}
+	}
 	names, err := b.Names()
-	if err = errors.Join(err, s.readBlobEntries()); err != nil {
+	if err != nil {
 		return err
 	}
 	present := make(map[blob.Name]bool, len(names))

@@ -77,23 +77,30 @@ func (b *blobs) change(do func()) {
 
 // pointersTo returns the pointers to a file, and how many of its bytes they use.
 func (s *Store) pointersTo(f *blobFile) (pointers []blob.Pointer, used int, err error) {
+	err = s.eachPointerTo(f, func(_ []byte, p blob.Pointer) {
+		pointers = append(pointers, p)
+		used += int(p.Length)
+	})
+	return pointers, used, err
+}
+
+func (s *Store) eachPointerTo(f *blobFile, visit func(key []byte, p blob.Pointer)) error {
 	if err := s.Err(); err != nil {
-		return nil, 0, err
+		return err
 	}
 	values, err := s.db.NewIter(&pebble.IterOptions{LowerBound: f.first, UpperBound: append(f.last[:len(f.last):len(f.last)], 0)})
 	if err != nil {
-		return nil, 0, s.failRead(err)
+		return s.failRead(err)
 	}
 	for ok := values.First(); ok; ok = values.Next() {
 		if value := values.Value(); len(value) >= blob.PointerSize && blob.Name(value) == f.name {
-			p := blob.ReadPointer(value)
-			pointers, used = append(pointers, p), used+int(p.Length)
+			visit(values.Key(), blob.ReadPointer(value))
 		}
 	}
 	if err := errors.Join(values.Error(), values.Close()); err != nil {
-		return nil, 0, s.failRead(err)
+		return s.failRead(err)
 	}
-	return pointers, used, nil
+	return nil
 }
 
 // free leaves of each file only the bytes of its pointers. The first write also makes the loss of the other pointers durable.

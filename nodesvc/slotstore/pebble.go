@@ -49,7 +49,7 @@ const (
 var ErrLayout = errors.New("the store has a layout that this version of Stead does not know")
 
 // Open opens a store, and creates it if need be. If its files are damaged it repairs them: each slot then has the state after one of its
-// records, or none. Damage says so.
+// records, or none, or is partial (see IsPartial). Damage says so.
 func Open(config Config) (*Store, error) {
 	if config.Memory {
 		return openMemory(config)
@@ -80,6 +80,7 @@ func openOnDisk(config Config) (*Store, error) {
 	s.lock, s.durably = lock, pebble.Sync
 	if s.format.Owner != nil {
 		s.blobs = newBlobs(blob.Beside(fs, dir), s.format)
+		s.blobs.newMender, s.blobs.logger = config.NewMender, logger
 	}
 	options := s.options(fs, logger)
 	options.Lock = lock

@@ -36,6 +36,8 @@ type Config struct {
 	FS     vfs.FS       // has Dir; nil: the operating system's, where writes wait while the disk is full
 	Logger *slog.Logger // required
 	Format Format
+	// NewMender may be nil. A damaged file of Format.Owner then costs its whole slot.
+	NewMender NewMender
 
 	// Scratch says that the state is of no use after Close. The store then syncs nothing, and cannot be purged or verified.
 	Scratch bool

@@ -70,6 +70,8 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 		return d.loss(api.FileDamaged, d.refusal.Error(), remedyDamage), nil
 	case errors.Is(err, dbfile.ErrDamaged) || errors.Is(err, dbfile.ErrUnsupported):
 		return d.loss(api.FileDamaged, err.Error(), remedyDamage), nil
+	case e.version == versionLost:
+		return d.loss(api.FileSetAside, reasonLost, remedyLost), nil
 	case hasDiffered:
 		return d.loss(api.FileSetAside, d.refusal.Error(), remedyMissed), nil
 	case err != nil || changes != nil && changes.PageCount() == 0:

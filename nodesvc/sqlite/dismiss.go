@@ -180,6 +180,10 @@ func (d *database) keepStale(content *keystate.Database) error {
 		return err
 	}
 	e, isKnown := d.entry()
+	if e.version == versionLost { // it is set aside now
+		e.version = versionUnknown
+		d.replicator.ledger.put(d.name, e)
+	}
 	if changes != nil {
 		if !changes.IsSame() || !isKnown {
 			e.version = versionUnknown

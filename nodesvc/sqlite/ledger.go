@@ -153,7 +153,7 @@ func (l *ledger) forgetVersions(slot api.Slot) {
 	defer l.mu.Unlock()
 	for key, entries := range l.slots[slot] {
 		for i := range entries {
-			if e := &entries[i]; e.version != versionUnknown {
+			if e := &entries[i]; e.version != versionUnknown && e.version != versionLost {
 				e.version = versionUnknown
 				l.save(keystate.Name{Slot: slot, Key: []byte(key), File: e.file}, e)
 			}

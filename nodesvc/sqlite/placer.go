@@ -242,6 +242,9 @@ func (k *keyFiles) remove() (isDone bool) {
 	if k.slot.isServed() {
 		return true
 	}
+	if r.config.Store.IsDamaged(k.slot.number) { // see lastcopy.go
+		return false
+	}
 	entries := r.ledger.ofKey(k.slot.number, k.key)
 	r.tree.Drain()
 	r.mu.Lock()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/alarms"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/endpoint"
 )
 
@@ -102,7 +103,11 @@ func (a *Alarms) ServeAction(w http.ResponseWriter, r *http.Request) {
 		problem.WriteTo(w)
 		return
 	}
-	_, err = a.Update(r.Context(), key, record)
+	ctx := r.Context()
+	if action.Do == "delete" {
+		ctx = fulldisk.Freeing(ctx)
+	}
+	_, err = a.Update(ctx, key, record)
 	switch {
 	case errors.Is(err, alarms.ErrAbsent):
 		api.NewProblem(api.CodeNotFound, "the key has no alarm %q", api.Truncate(action.Name)).WriteTo(w)

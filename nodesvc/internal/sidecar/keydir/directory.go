@@ -59,6 +59,11 @@ func (h *Host) PlaceUnverified(slot api.Slot, key []byte) (*Directory, error) {
 	return h.open(slot, key, h.ForAudit)
 }
 
+// OpenLastCopy opens a directory of which site.Site.IsLastCopy is true. The next cut replicates all of its files.
+func (h *Host) OpenLastCopy(slot api.Slot, key []byte) (*Directory, error) {
+	return h.open(slot, key, h.AsLastCopy)
+}
+
 func (h *Host) open(slot api.Slot, key []byte, prepare func(api.Slot, []byte) (*place.Placed, error)) (*Directory, error) {
 	restores := h.restoresOf(slot)
 	placed, err := prepare(slot, key)

@@ -102,9 +102,10 @@ func Open(config Config) (_ *Keeper, err error) {
 		return nil, fmt.Errorf("cannot keep files in %s: %w", config.Pattern.root, err)
 	}
 	k.audits = config.Auditor.For(audited{k})
+	paths := config.Pattern.Paths(config.DataDir)
 	k.dirs, err = keydir.Open(site.Config{
-		Root: filepath.Join(config.DataDir, stampsDir), Aside: config.Aside, Store: config.Store, Audits: k.audits, Warn: config.Warn,
-		Scratch: config.Pattern.scratch(), Locate: func(key []byte) string { return config.Pattern.path(string(key)) }, Logger: config.Logger,
+		Root: paths.Root, Aside: config.Aside, Store: config.Store, Audits: k.audits, Warn: config.Warn,
+		Scratch: config.Pattern.scratch(), Locate: paths.Locate, Logger: config.Logger,
 	})
 	if err != nil {
 		return nil, err
@@ -197,4 +198,9 @@ func (k *Keeper) lasting(held context.Context) (context.Context, context.CancelF
 	ctx, cancel := context.WithCancel(context.WithoutCancel(held))
 	stop := context.AfterFunc(k.patient, cancel)
 	return ctx, func() { stop(); cancel() }
+}
+
+// Paths returns the part of a site.Config that says where the directories and their stamps are.
+func (p Pattern) Paths(dataDir string) site.Config {
+	return site.Config{Root: filepath.Join(dataDir, stampsDir), Locate: func(key []byte) string { return p.path(string(key)) }}
 }

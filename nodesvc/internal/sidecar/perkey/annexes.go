@@ -16,6 +16,9 @@ import (
 // recorded returns a job that has the key's usage and log. It stores both before the slot may move.
 func recorded(job func(*activation) error) func(*activation) error {
 	return holding(func(a *activation) error {
+		if err := a.storeLastCopy(); err != nil {
+			return err
+		}
 		a.meter, a.log = a.Usage.Meter(a.held, a.slot, a.key), a.Logs.Log(a.held, a.slot, a.key)
 		// All keys are suspended during a rebuild, which installs the usage itself.
 		if releasecall.IsPieceKey(a.key) || a.config.Node.CheckSuspended(nil) != nil {

@@ -130,6 +130,9 @@ func (k *Keeper) discover(discovered map[api.Slot]bool) {
 		isServed := k.config.Node.Owns(slot)
 		if isServed && !discovered[slot] {
 			k.audits.Discover(slot)
+			if !k.storeLastCopies(slot) {
+				continue
+			}
 		}
 		discovered[slot] = isServed
 	}

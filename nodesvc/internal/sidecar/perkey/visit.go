@@ -148,7 +148,7 @@ func (k *Keeper) checkKnown(r *gate.Request) (mayCreate bool, err error) {
 		}
 		return err
 	}
-	if check() == nil {
+	if check() == nil || k.dirs.IsLastCopy(r.Slot, r.Key) {
 		return false, nil
 	}
 	if k.config.CreateOnRequest {

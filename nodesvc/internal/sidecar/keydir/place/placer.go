@@ -49,6 +49,11 @@ func (pl *Placer) AsItIs(slot api.Slot, key []byte) (*Placed, error) {
 	return pl.prepare(slot, key, (*placement).resume)
 }
 
+// AsLastCopy changes no file of a directory that the store has lost, so all of them count as new.
+func (pl *Placer) AsLastCopy(slot api.Slot, key []byte) (*Placed, error) {
+	return pl.prepare(slot, key, func(*placement) error { return nil })
+}
+
 func (pl *Placer) prepare(slot api.Slot, key []byte, run func(*placement) error) (*Placed, error) {
 	p, err := pl.newGuarded(slot, key)
 	if err != nil {

@@ -29,7 +29,7 @@ func HasLeft(node Node, slot api.Slot) bool {
 }
 
 // Sweep calls remove for the directories of slots that have left, and had at the call before. It returns the first error. Calls do not
-// overlap.
+// overlap. The directories of a damaged slot stay, see lastcopy.go.
 func (s *Site) Sweep(node Node, remove func(slot api.Slot, key []byte) error) error {
 	slots, first := s.Slots()
 	note := func(err error) {
@@ -40,7 +40,7 @@ func (s *Site) Sweep(node Node, remove func(slot api.Slot, key []byte) error) er
 	before := s.gone
 	s.gone = make(map[api.Slot]bool)
 	for _, slot := range slots {
-		s.gone[slot] = HasLeft(node, slot)
+		s.gone[slot] = HasLeft(node, slot) && !s.Config.Store.IsDamaged(slot)
 		if !s.gone[slot] || !before[slot] {
 			continue
 		}

@@ -1,0 +1,91 @@
+//go:build linux
+
+package sidecar
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/tests/cluster"
+	"github.com/stead-io/stead/tests/tier"
+	"github.com/stead-io/stead/tests/wait"
+)
+
+const largeReserve = 300 << 20
+
+func onSmallDisk(t *testing.T) func(*Config) {
+	dir := t.TempDir()
+	cluster.SmallDisk(t, dir, strconv.Itoa(smallDiskSize))
+	return func(c *Config) { c.Node.DataDir, c.Node.DiskReserve = dir, largeReserve }
+}
+
+func (p perKey) enterReserve() {
+	fillUntil(p.t, filepath.Join(p.sidecar.config.Node.DataDir, "filler"), largeReserve*4/5)
+	wait.For(p.t, "the disk to count as full", func() bool { return p.sidecar.node.HasFullDisk(p.slot("acme")) })
+}
+
+// TestProgramsOnFullDisk: a key is placed and read although its program writes at its start. Files and keys can be deleted.
+func TestProgramsOnFullDisk(t *testing.T) {
+	tier.Long(t)
+	p := openPerKey(t, onSmallDisk(t), "acme")
+	p.putToSleep("acme", photo, time.Now().Add(-8*day))
+	p.wantLeft(time.Now(), "")
+	p.enterReserve()
+	p.want(p.send("acme", "/write/other", photo), http.StatusInsufficientStorage, string(api.CodeStorageFull))
+	if p.succeed("acme", "/read/page", "") != photo {
+		t.Error("the page differs")
+	}
+	p.succeed("acme", "/remove/page", "")
+	if _, isLeft := p.stored("acme")["page"]; isLeft {
+		t.Error("the page is left")
+	}
+	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
+}
+
+// TestServiceOnFullDisk: with --sqlite and --files, a DELETE can write, and any request can remove files.
+func TestServiceOnFullDisk(t *testing.T) {
+	tier.Long(t)
+	f := withFiles{perKey: perKey{t: t}, root: t.TempDir()}
+	f.gated = openGated(t, keepers{sqlite: true}, onSmallDisk(t), func(c *Config) { c.Files = f.root + "/{key}/" })
+	f.do("acme", func() {
+		f.insert(t, "acme")
+		f.write("acme/photo", photo)
+		f.write("acme/note", "text")
+	})
+	f.enterReserve()
+	f.want(f.request("acme", func() { f.insert(t, "acme") }), http.StatusInsufficientStorage, string(api.CodeStorageFull))
+	f.serve("acme", func(conn net.Conn, _ *http.Request) {
+		f.insert(t, "acme")
+		_, _ = io.WriteString(conn, emptyResponse)
+	})
+	got, _ := try(http.MethodDelete, f.sidecar.Addr(), "/", nil)
+	f.want(got, http.StatusOK, "")
+	f.do("acme", func() { _ = os.Remove(f.root + "/acme/photo") })
+	f.wantStored("acme", map[string]string{"note": "text"})
+	f.do("acme", func() { _ = os.Remove(f.database("acme")) })
+}
+
+// TestUploadAboveLimit: the program keeps running, and its key can write.
+func TestUploadAboveLimit(t *testing.T) {
+	const limit = 2 << 20
+	p := openPerKey(t, func(c *Config) { c.Node.ControlPlane = limitingControl{c.Node.ControlPlane.(*takingControl), limit} }, "acme")
+	pid, video := p.succeed("acme", "/", ""), strings.Repeat("x", limit+1)
+	unsized := io.MultiReader(strings.NewReader(video))
+	for _, body := range []io.Reader{strings.NewReader(video), unsized} {
+		got, err := try(http.MethodPut, p.sidecar.Addr(), "/", body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.want(got, http.StatusInsufficientStorage, string(api.CodeKeyFull))
+	}
+	p.succeed("acme", "/write/page", video[:limit*3/4])
+	p.want(p.send("acme", "/", ""), http.StatusOK, pid)
+}

@@ -1,0 +1,90 @@
+package sidecar
+
+import (
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/stead-io/stead/internal/safedir"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keyfiles"
+	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite"
+)
+
+// workingFiles finds the service's files before their keepers are open, so that the store can mend its pages from them.
+type workingFiles struct {
+	databases   *sqlite.Pattern // nil: there are none
+	directories *site.Site      // nil: there are none
+
+	key   []byte // whose index was read last
+	paths map[keystate.FileID]string
+}
+
+// openStore opens the store in a directory, and connects it with the working files, which may have what damage costs it.
+func (s *Sidecar) openStore(dir string) (*keystate.Store, error) {
+	var working workingFiles
+	if s.config.SQLite != "" {
+		pattern, _ := sqlite.ParsePattern(s.config.SQLite) // Validate has checked both patterns
+		working.databases = &pattern
+	}
+	if s.config.Files != "" {
+		pattern, _ := keyfiles.ParsePattern(s.config.Files)
+		working.directories = &site.Site{Config: pattern.Paths(s.config.Node.DataDir)}
+	}
+	if s.config.PerKey != nil {
+		working.directories = &site.Site{Config: site.Config{Root: filepath.Join(s.config.Node.DataDir, site.RootName)}}
+	}
+	store, err := keystate.OpenWith(dir, working.open, s.logger)
+	if err == nil && working.directories != nil {
+		working.directories.Config.Store = store
+		working.directories.Config.Logger = s.logger
+		store.OnDamageEnd(working.directories.Distrust)
+	}
+	return store, err
+}
+
+// open implements keystate.WorkingFiles.
+func (w *workingFiles) open(store *keystate.Store, name keystate.Name) (*os.File, error) {
+	switch {
+	case name.IsInDirectory() && w.directories != nil:
+		return w.openInDirectory(store, name)
+	case !name.IsInDirectory() && w.databases != nil:
+		return w.databases.Open(name)
+	}
+	return nil, fs.ErrNotExist
+}
+
+func (w *workingFiles) openInDirectory(store *keystate.Store, name keystate.Name) (*os.File, error) {
+	if err := w.readIndex(store, name); err != nil {
+		return nil, err
+	}
+	path, exists := w.paths[name.ID()]
+	if !exists {
+		return nil, fs.ErrNotExist
+	}
+	dir, err := safedir.Trusted.Sub(w.directories.DataOf(name.Slot, name.Key))
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	return dir.Open(path)
+}
+
+func (w *workingFiles) readIndex(store *keystate.Store, name keystate.Name) error {
+	if bytes.Equal(w.key, name.Key) {
+		return nil
+	}
+	stored, err := dirstore.Open(store, name.Slot, name.Key)
+	if err != nil {
+		return err
+	}
+	defer stored.Close()
+	w.key, w.paths = name.Key, make(map[keystate.FileID]string)
+	for path, e := range stored.Index.Entries {
+		w.paths[e.ID] = path
+	}
+	return nil
+}
