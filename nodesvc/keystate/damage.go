@@ -7,6 +7,8 @@ import "github.com/stead-io/stead/api"
 
 // NoteDamage says that a slot is damaged. The node calls it.
 func (s *Store) NoteDamage(slot api.Slot) error {
+	defer s.totals.replacing(slot, nil)()
+	defer s.free.forget(slot)
 	s.damaged.Store(slot, nil)
 	return s.Store.NoteDamage(slot)
 }

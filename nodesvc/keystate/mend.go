@@ -16,6 +16,7 @@ type WorkingFiles func(store *Store, name Name) (*os.File, error)
 // mender is the slotstore.Mender of a slot. A page that is lost costs its database, or the directory of its key.
 type mender struct {
 	store   *Store
+	slot    api.Slot
 	working WorkingFiles // may be nil
 	logger  *slog.Logger
 
@@ -32,10 +33,10 @@ type described struct {
 func newMender(working WorkingFiles, logger *slog.Logger) slotstore.NewMender {
 	return func(store *slotstore.Store, slot api.Slot, damaged [][]byte) (slotstore.Mender, error) {
 		m := &mender{
-			store: &Store{Store: store}, working: working, logger: logger,
+			store: &Store{Store: store}, slot: slot, working: working, logger: logger,
 			files: make(map[string][]described), owners: make(map[uint64]Name), lacksIndex: make(map[string]bool),
 		}
-		if err := m.list(slot); err != nil {
+		if err := m.list(); err != nil {
 			return nil, err
 		}
 		for _, page := range damaged {
@@ -47,8 +48,9 @@ func newMender(working WorkingFiles, logger *slog.Logger) slotstore.NewMender {
 	}
 }
 
-func (m *mender) list(slot api.Slot) error {
-	for entry, err := range m.store.Slot(slot).Range([]byte{partDatabases}, []byte{partDatabases + 1}) {
+func (m *mender) list() error {
+	clear(m.files)
+	for entry, err := range m.store.Slot(m.slot).Range([]byte{partDatabases}, []byte{partDatabases + 1}) {
 		if err != nil {
 			return err
 		}
@@ -57,7 +59,7 @@ func (m *mender) list(slot api.Slot) error {
 			return err
 		}
 		name, _ := readDatabaseKey(bytes.Clone(entry.Key))
-		name.Slot = slot
+		name.Slot = m.slot
 		m.files[string(name.Key)] = append(m.files[string(name.Key)], described{name, d})
 		m.owners[d.content.id] = name
 		m.owners[d.staged.id] = name
@@ -89,7 +91,10 @@ func (m *mender) Recall(page []byte, size int) []byte {
 }
 
 // Lose implements slotstore.Mender. The key's value stays, because it has the settings of its program.
-func (m *mender) Lose(batch *slotstore.Batch, pages [][]byte) {
+func (m *mender) Lose(batch *slotstore.Batch, pages [][]byte) error {
+	if err := m.list(); err != nil {
+		return err
+	}
 	isLost := make(map[string]bool) // by databaseKey
 	for _, page := range pages {
 		name, hasOwner := m.ownerOf(page)
@@ -105,6 +110,7 @@ func (m *mender) Lose(batch *slotstore.Batch, pages [][]byte) {
 			}
 		}
 	}
+	return nil
 }
 
 func (d described) delete(batch *slotstore.Batch) {

@@ -55,7 +55,7 @@ type mender struct{}
 func (mender) Recall([]byte, int) []byte { return nil }
 
 // Lose implements slotstore.Mender. Nothing depends on an entry.
-func (mender) Lose(*slotstore.Batch, [][]byte) {}
+func (mender) Lose(*slotstore.Batch, [][]byte) error { return nil }
 
 // Get returns an entry, or ErrAbsent. The caller may change it.
 func (s *store) Get(at Place) (entry Entry, err error) {

@@ -140,7 +140,29 @@ func (e *Engine) checkPartial(number api.Slot, found slotlog.LoadedSlot) error {
 	case found.Base == 0 && found.First == 1:
 		return e.options.Service.Drop(number)
 	}
-	return errPartial
+	return cmp.Or(e.applyAcknowledged(number, found), errPartial)
+}
+
+// applyAcknowledged applies the records that a slot's state lacks, before the damaged slot gives up its log.
+func (e *Engine) applyAcknowledged(number api.Slot, found slotlog.LoadedSlot) error {
+	s := newSlot(e, number, found)
+	if err := s.applier.load(found); err != nil {
+		return err
+	}
+	last := min(found.Commit, found.Last)
+	if len(found.Config.ISR) == 1 && found.Config.InSync(e.options.Self) { // all of its records are committed
+		last = found.Last
+	}
+	for a := s.applier; a.applied < last; a.applied++ {
+		entries, err := e.options.Log.Read(number, a.applied+1, 1)
+		if err != nil || len(entries) == 0 {
+			return err
+		}
+		if _, err := a.applyOne(entries[0]); errors.Is(err, ErrBroken) { // other errors are the record's result
+			return err
+		}
+	}
+	return nil
 }
 
 // loadDamaged durably marks a slot as damaged, and lets its log begin after what is left of its state.

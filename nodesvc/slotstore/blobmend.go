@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/blob"
 	"github.com/stead-io/stead/nodesvc/sticky"
@@ -16,8 +14,8 @@ import (
 type Mender interface {
 	// Recall returns what a value of some size may have been before any Append, or nil. The store compares it with its checksum.
 	Recall(key []byte, size int) []byte
-	// Lose deletes all that makes no sense without some values.
-	Lose(batch *Batch, keys [][]byte)
+	// Lose deletes all that makes no sense without some values. Further records may have been applied since NewMender.
+	Lose(batch *Batch, keys [][]byte) error
 }
 
 // NewMender returns the Mender for a slot with damaged values. A read of one of these fails the store.
@@ -71,7 +69,7 @@ func (s *Store) mendSlot(slot api.Slot, files []*blobFile) error {
 		}
 		written = append(written, d.file)
 	}
-	_, lost, err := s.findDamaged(written)
+	damaged, lost, err := s.findDamaged(written)
 	if err != nil {
 		return err
 	}
@@ -79,7 +77,7 @@ func (s *Store) mendSlot(slot api.Slot, files []*blobFile) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	return s.lose(slot, lost, mender)
+	return s.blank(slot, damaged, loss{lost, mender})
 }
 
 // findDamaged returns the files with values that cannot be read, and the keys of all these values.
@@ -121,38 +119,4 @@ func (s *Store) examine(f *blobFile) (damagedBlob, error) {
 func (d *damagedBlob) add(key []byte, p blob.Pointer) {
 	d.keys = append(d.keys, key)
 	d.pointers = append(d.pointers, p)
-}
-
-// lose deletes values, and marks their slot as partial with the same write.
-func (s *Store) lose(slot api.Slot, keys [][]byte, mender Mender) error {
-	h, err := s.header(slot)
-	if err != nil {
-		return err
-	}
-	h.partial = true
-	return s.writeSlot(slot, s.durably, func(b *Batch) error {
-		for _, key := range keys {
-			b.Delete(key)
-		}
-		mender.Lose(b, keys)
-		return b.batch.Set(headerKey(slot), h.append(nil), nil)
-	})
-}
-
-// IsPartial reports whether damage has cost a slot some values of the records that it has applied, and NoteDamage was not called since.
-func (s *Store) IsPartial(slot api.Slot) (isPartial bool, err error) {
-	defer s.recoverPanic(&err)
-	h, err := s.header(slot)
-	return h.partial, err
-}
-
-// NoteDamage says that the node's log durably counts a slot as damaged. The node calls it at each start, until the slot is whole.
-func (s *Store) NoteDamage(slot api.Slot) (err error) {
-	defer s.recoverPanic(&err)
-	h, err := s.header(slot)
-	if err != nil || !h.partial {
-		return err
-	}
-	h.partial = false
-	return s.write(s.durably, func(batch *pebble.Batch) error { return batch.Set(headerKey(slot), h.append(nil), nil) })
 }

@@ -19,7 +19,10 @@ func (m twinMender) Recall(key []byte, size int) []byte {
 	return append(value, make([]byte, size)...)[:size]
 }
 
-func (twinMender) Lose(batch *Batch, _ [][]byte) { batch.DeleteRange(keyNamed("a"), keyNamed("b")) }
+func (twinMender) Lose(batch *Batch, _ [][]byte) error {
+	batch.DeleteRange(keyNamed("a"), keyNamed("b"))
+	return nil
+}
 
 // A damaged file is mended from bytes that have its checksums. Otherwise it costs its owner, and leaves the slot partial.
 func TestMendedBlob(t *testing.T) {
@@ -50,14 +53,13 @@ func TestMendedBlob(t *testing.T) {
 			t.Fatal(name, err)
 		}
 		if isLost {
-			_ = twin.Update(7, 1, func(b *Batch) error { twinMender{}.Lose(b, nil); return nil })
+			_ = twin.Update(7, 1, func(b *Batch) error { return twinMender{}.Lose(b, nil) })
 		}
-		if isPartial, _ := s.IsPartial(7); isPartial != isLost || !bytes.Equal(stateOf(t, s, 7), stateOf(t, twin, 7)) {
-			t.Errorf("%s: the state is wrong, or partial: %t", name, isPartial)
+		if isPartial, _ := s.IsPartial(7); isPartial != isLost {
+			t.Errorf("%s: the slot is partial: %t", name, isPartial)
 		}
-		err = s.NoteDamage(7)
-		if isPartial, _ := s.IsPartial(7); err != nil || isPartial {
-			t.Errorf("%s: the slot stays partial: %v", name, err)
+		if err := s.NoteDamage(7); err != nil || !bytes.Equal(stateOf(t, s, 7), stateOf(t, twin, 7)) {
+			t.Errorf("%s: the state is wrong: %v", name, err)
 		}
 	}
 	flip := func(bits byte) func([]byte) []byte {

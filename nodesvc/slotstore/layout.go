@@ -59,24 +59,17 @@ func slotRange(slot api.Slot) (from, to []byte) { return headerKey(slot), keyOf(
 // slotHeader is stored with each slot that has records.
 type slotHeader struct {
 	restoring bool          // a state is being restored: after a crash it is incomplete
-	partial   bool          // see IsPartial
 	applied   ownership.Seq // last record applied; not part of the state
 	local     []byte        // Batch.Local; not part of the state
 	user      []byte        // the user's part
 }
 
-const (
-	flagRestoring = 0x01
-	flagPartial   = 0x02
-)
+const flagRestoring = 0x01
 
 func (h slotHeader) append(dst []byte) []byte {
 	var flags byte
 	if h.restoring {
 		flags = flagRestoring
-	}
-	if h.partial {
-		flags |= flagPartial
 	}
 	dst = binary.BigEndian.AppendUint64(append(dst, headerForm, flags), uint64(h.applied))
 	return append(append(dst, h.local...), h.user...)
@@ -85,11 +78,11 @@ func (h slotHeader) append(dst []byte) []byte {
 // readHeader decodes a header, which shares the memory of raw.
 func (f Format) readHeader(raw []byte) (slotHeader, error) {
 	userAt := headerSize + f.LocalSize
-	if len(raw) != userAt+f.HeaderSize || raw[0] != headerForm || raw[1]&^(flagRestoring|flagPartial) != 0 || !f.Valid(nil, raw[userAt:]) {
+	if len(raw) != userAt+f.HeaderSize || raw[0] != headerForm || raw[1]&^flagRestoring != 0 || !f.Valid(nil, raw[userAt:]) {
 		return slotHeader{}, errHeader
 	}
 	return slotHeader{
-		restoring: raw[1]&flagRestoring != 0, partial: raw[1]&flagPartial != 0, applied: ownership.Seq(binary.BigEndian.Uint64(raw[2:])),
+		restoring: raw[1] == flagRestoring, applied: ownership.Seq(binary.BigEndian.Uint64(raw[2:])),
 		local: raw[headerSize:userAt:userAt], user: raw[userAt:],
 	}, nil
 }

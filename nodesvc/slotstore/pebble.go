@@ -204,7 +204,7 @@ func (s *Store) isEmpty() (bool, error) {
 func (s *Store) dropUnfinished() error {
 	var unfinished []api.Slot
 	err := s.eachHeader(func(slot api.Slot, h slotHeader) {
-		if h.restoring {
+		if _, isPartial := s.losses.Load(slot); h.restoring && !isPartial {
 			unfinished = append(unfinished, slot)
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -86,6 +87,7 @@ type Store struct {
 	deletions    deletions
 	probes       probes
 	isScratch    bool
+	losses       sync.Map // api.Slot → loss
 }
 
 // Update stores what record seq changes in a slot, together with seq. It is not synced. If change returns an error, the store fails:

@@ -15,7 +15,7 @@ import (
 )
 
 // TestOnlyReplicaLosesBlobs: the node writes them again from the working files. If it cannot, the doctor's command brings the key back
-// with what its directory has.
+// with what its directory has, and another key of the slot loses nothing.
 func TestOnlyReplicaLosesBlobs(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -24,14 +24,19 @@ func TestOnlyReplicaLosesBlobs(t *testing.T) {
 	c.await("acme", "1", "1")
 	dir := c.eval("acme", `os.environ["DATA"]`)
 	awaitPhoto := c.writePhoto(dir)
-	c.stopAndLoseBlobs()
+	c.sidecar.Stop()
+	c.loseBlobs()
 	c.sidecar.Start()
 	awaitPhoto()
 
-	c.stopAndLoseBlobs()
+	other := c.neighbourOf("acme")
+	c.eval(other, `open(os.environ["DATA"] + "/note", "w").write("only the log has synced this")`)
+	c.sidecar.Kill()
+	c.loseBlobs()
 	zeroValue(t, dir+"/photo", []byte(photoHead))
 	c.startAndForce()
 	awaitPhoto()
+	c.want(other, `open(os.environ["DATA"] + "/note").read()`, "synced")
 
 	c.sidecar.Stop()
 	if err := os.RemoveAll(c.Dir("n1") + "/keys"); err != nil { // so only the store has the photo
@@ -49,7 +54,7 @@ func TestOnlyReplicaOfServiceLosesBlobs(t *testing.T) {
 	_, port, _ := net.SplitHostPort(upstream)
 	c.sidecar = c.Run(t, "n1", cluster.Binary(t), "sidecar", "--id", "n1", "--listen", cluster.FreeAddress(t), "--control", c.APIs[0],
 		"--data-dir", c.Dir("n1"), "--sqlite", root+"/db/{key}.db", "--files", root+"/files/{key}/", "--upstream", "127.0.0.1:"+port,
-		"--", "env", "DATA="+root, "PORT="+port, "/usr/bin/python3", c.code+"/tenant.py", port)
+		"--health", "", "--", "/usr/bin/python3", c.code+"/tenant.py", port)
 	sql := func(statement string) string {
 		return fmt.Sprintf(`[(db := __import__("sqlite3").connect(%q, isolation_level=None)).execute(%q).fetchall(), db.close()][0]`,
 			root+"/db/acme.db", statement)
@@ -57,12 +62,14 @@ func TestOnlyReplicaOfServiceLosesBlobs(t *testing.T) {
 	c.await("acme", "1", "1")
 	c.eval("acme", sql("CREATE TABLE t AS SELECT randomblob(1000000) AS a"))
 	awaitPhoto := c.writePhoto(root + "/files/acme")
-	c.stopAndLoseBlobs()
+	c.sidecar.Stop()
+	c.loseBlobs()
 	c.sidecar.Start()
 	awaitPhoto()
 
 	c.eval("acme", sql("PRAGMA user_version = 7")) // the store patches the page, so the file no longer has the blob's bytes
-	c.stopAndLoseBlobs()
+	c.sidecar.Stop()
+	c.loseBlobs()
 	zeroValue(t, root+"/files/acme/photo", []byte(photoHead))
 	c.startAndForce()
 	awaitPhoto()
@@ -88,8 +95,7 @@ func (c *evalCluster) writePhoto(dir string) (await func()) {
 	return func() { c.await("acme", sum, want) }
 }
 
-func (c *evalCluster) stopAndLoseBlobs() {
-	c.sidecar.Stop()
+func (c *evalCluster) loseBlobs() {
 	if err := os.RemoveAll(c.Dir("n1") + "/state/blobs"); err != nil {
 		c.t.Fatal(err)
 	}
@@ -102,4 +108,17 @@ func (c *evalCluster) startAndForce() {
 		_, err := steadTry(c.t, c.Cluster, "slots", "force", "--diverged", "--node", "n1", "--yes")
 		return err == nil
 	})
+}
+
+// neighbourOf returns another key of the same slot.
+func (c *evalCluster) neighbourOf(key string) string {
+	view, err := c.Client.Ring(c.t.Context())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	for i := 0; ; i++ {
+		if other := fmt.Sprint("key", i); view.Slot([]byte(other)) == view.Slot([]byte(key)) {
+			return other
+		}
+	}
 }
