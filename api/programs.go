@@ -13,18 +13,20 @@ type ProgramReport struct {
 	MemoryBytes uint64 `json:"memory_bytes"` // resident, without what files back
 	// Failed is missing if no key has failed to start.
 	Failed *FailedKeys `json:"failed,omitempty"`
+	// Unresponsive has the keys whose programs send nothing while their requests time out. It is missing if there is none.
+	Unresponsive *FailedKeys `json:"unresponsive,omitempty"`
 }
 
 // FailedKeysNamed is the maximum length of FailedKeys.Examples.
 const FailedKeysNamed = 5
 
-// FailedKeys are the keys of a node whose programs have failed at their last start.
+// FailedKeys are the keys of a node whose programs have failed at their last start, or do not respond.
 type FailedKeys struct {
 	Count    int         `json:"count"`
 	Examples []FailedKey `json:"examples,omitempty"` // only operators see them
 }
 
-// FailedKey is a key whose program has failed at its last start.
+// FailedKey is a key whose program has failed at its last start, or does not respond.
 type FailedKey struct {
 	Key    string `json:"key"` // as EncodeKey returns it
 	Reason string `json:"reason"`

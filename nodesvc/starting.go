@@ -16,6 +16,15 @@ const (
 	patienceContinue = 400 * time.Millisecond
 )
 
+// Deadline returns when the proxy of a request stops waiting, if it has said so. The proxy's estimate may be a little late.
+func (n *Node) Deadline(r *http.Request) (deadline time.Time, isKnown bool) {
+	expires, isKnown := n.clock.expiry(r)
+	if !isKnown {
+		return time.Time{}, false
+	}
+	return time.Now().Add(time.Duration(expires-n.clock.now()) * time.Millisecond), true
+}
+
 // Patience returns a context for a guarded request that has to wait before the service can take it. It ends well before the proxy's
 // deadline. The handler then passes [Starting] to [WriteError]. For a request that no proxy has sent, it ends with the request.
 func (n *Node) Patience(r *http.Request) (context.Context, context.CancelFunc) {
@@ -23,8 +32,8 @@ func (n *Node) Patience(r *http.Request) (context.Context, context.CancelFunc) {
 		return context.WithCancel(r.Context())
 	}
 	wait := patienceUnknown
-	if expires, isKnown := n.clock.expiry(r); isKnown {
-		wait = time.Duration(expires-n.clock.now()) * time.Millisecond * 3 / 4
+	if deadline, isKnown := n.Deadline(r); isKnown {
+		wait = time.Until(deadline) * 3 / 4
 	}
 	if r.Header.Get("Expect") != "" {
 		wait = min(wait, patienceContinue)

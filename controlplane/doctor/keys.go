@@ -14,6 +14,7 @@ const keysNamed = 5
 // checkKeys: no key fails to start, is suspended, or is suspected of making a service fail.
 func checkKeys(f *Facts, r *report) {
 	checkStarts(f, r)
+	checkUnresponsive(f, r)
 	if f.Restrictions == nil {
 		r.ok("not known: the members are of an earlier version")
 		return

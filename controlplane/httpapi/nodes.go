@@ -203,6 +203,7 @@ func (g *nodeRoutes) beatNode(w http.ResponseWriter, r *http.Request) error {
 	}
 	if beat.Load != nil && beat.Load.Programs != nil {
 		beat.Load.Programs.Failed.Limit()
+		beat.Load.Programs.Unresponsive.Limit()
 	}
 	if beat.Links != nil {
 		beat.Links.Lost = beat.Links.Lost[:min(len(beat.Links.Lost), api.LinksLostMax)]

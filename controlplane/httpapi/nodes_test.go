@@ -59,3 +59,11 @@ func TestErrorsOfNodes(t *testing.T) {
 		t.Errorf("readers get %s, and the leader keeps %s", shown, own)
 	}
 }
+
+func TestReadersOnlyCountUnresponsiveKeys(t *testing.T) {
+	own := &api.ProgramReport{Unresponsive: &api.FailedKeys{Count: 1, Examples: []api.FailedKey{{Key: "acme"}}}}
+	shown := nodeWithoutKeys(api.Node{Load: &api.Load{Programs: own}}).Load.Programs
+	if shown.Unresponsive.Count != 1 || shown.Unresponsive.Examples != nil || len(own.Unresponsive.Examples) != 1 {
+		t.Errorf("readers get %v, and the leader keeps %v", shown.Unresponsive, own.Unresponsive)
+	}
+}

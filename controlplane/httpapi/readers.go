@@ -22,10 +22,11 @@ func nodeWithoutKeys(node api.Node) api.Node {
 	if node.Unreached != "" {
 		node.Unreached = api.Withheld
 	}
-	if node.Load != nil && node.Load.Programs != nil && node.Load.Programs.Failed != nil {
+	if node.Load != nil && node.Load.Programs != nil {
 		node.Load = new(*node.Load)
 		node.Load.Programs = new(*node.Load.Programs)
-		node.Load.Programs.Failed = &api.FailedKeys{Count: node.Load.Programs.Failed.Count}
+		node.Load.Programs.Failed = onlyCounted(node.Load.Programs.Failed)
+		node.Load.Programs.Unresponsive = onlyCounted(node.Load.Programs.Unresponsive)
 	}
 	if node.Store != nil && node.Store.Damaged != "" {
 		node.Store = new(*node.Store)
@@ -42,6 +43,14 @@ func nodeWithoutKeys(node api.Node) api.Node {
 		node.Moves.Blocked = blockedWithoutKeys(node.Moves.Blocked)
 	}
 	return node
+}
+
+// onlyCounted returns the number of keys without their names, or nil for nil.
+func onlyCounted(keys *api.FailedKeys) *api.FailedKeys {
+	if keys == nil {
+		return nil
+	}
+	return &api.FailedKeys{Count: keys.Count}
 }
 
 // blockedWithoutKeys returns the list without its reasons: a copy may have failed at a key.

@@ -60,7 +60,8 @@ type Config struct {
 	// files the sidecar has changed since its start. It needs SQLite and Command.
 	Caches bool
 	// PerKey has Command started for each key, in a directory of its own that is replicated. Nil: one service has all keys. It needs a
-	// cluster of state managed, Node.DataDir, and a call of RunHelper. Upstream is not used then, and HealthPath only at each start.
+	// cluster of state managed, Node.DataDir, and a call of RunHelper. Upstream is not used then, and HealthPath only at each start
+	// and after a request has got no response.
 	PerKey *PerKey
 	// MemoryState says that the service returns the state of keys with its responses, for the sidecar to replicate. It needs a cluster
 	// of state managed.

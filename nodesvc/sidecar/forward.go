@@ -18,6 +18,7 @@ import (
 	"github.com/stead-io/stead/api/wire"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/perkey"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/suspects"
 )
 
@@ -34,24 +35,26 @@ type forwarder struct {
 	// ends reports whether the service has just ended, and other nodes take over. Nil: it never does.
 	ends      func() bool
 	tracker   *suspects.Tracker // has the keys in progress; may be nil
+	programs  *perkey.Keeper    // nil: one service has all keys
 	exchanges sync.Pool         // of *exchange, to be used again
 }
 
 func newForwarder(address string, names *resolver.Resolver) *forwarder {
-	return &forwarder{
-		target: upstream.Target{Address: address},
-		transport: h1.New(h1.Config{
-			Dial: func(ctx context.Context, to upstream.Target) (net.Conn, error) {
-				if to.Address != address {
-					return dialProgram(ctx, names, to.Address)
-				}
-				return dialService(ctx, names, to.Address)
-			},
-			IdleMax: idleUpstreamMax, IdleTimeout: idleTimeout, CloseAfterError: true,
-		}),
+	f := &forwarder{
+		target:     upstream.Target{Address: address},
 		flushDelay: flushDelay,
 		exchanges:  sync.Pool{New: func() any { return new(exchange) }},
 	}
+	f.transport = h1.New(h1.Config{
+		Dial: func(ctx context.Context, to upstream.Target) (net.Conn, error) {
+			if f.programs != nil {
+				return f.programs.Dial(ctx, to, func() (net.Conn, error) { return dialProgram(ctx, names, to.Address) })
+			}
+			return dialService(ctx, names, to.Address)
+		},
+		IdleMax: idleUpstreamMax, IdleTimeout: idleTimeout, CloseAfterError: true,
+	})
+	return f
 }
 
 // close closes all connections to the service.

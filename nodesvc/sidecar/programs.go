@@ -68,6 +68,7 @@ func (s *Sidecar) openPrograms(localPort string) error {
 		Auditor: s.auditor, Warn: s.warnings.Warn, Forget: s.forwarder.transport.Forget, Logger: s.logger,
 		Reserve: func(size uint64) uint64 { return fulldisk.Reserve(s.config.Node.DiskReserve, size) },
 	})
+	s.forwarder.programs = s.programs
 	s.reported.Store(s.programs)
 	return err
 }

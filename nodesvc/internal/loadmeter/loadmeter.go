@@ -66,6 +66,6 @@ func (m *Meter) Next(slots int, now time.Time) *api.LoadReport {
 	}
 	m.reported = now
 	report := &api.LoadReport{Period: api.Duration(period), Slots: api.PackSlotUses(uses)}
-	report.Memory, report.FreeMemory = memory(system)
+	report.Memory, report.FreeMemory = Memory()
 	return report
 }

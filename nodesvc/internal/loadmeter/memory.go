@@ -10,8 +10,10 @@ import (
 
 var system = os.DirFS("/")
 
-// memory returns how many bytes the process can have, and how many of them are available: of the machine, or of the cgroup (version 2)
+// Memory returns how many bytes the process can have, and how many of them are available: of the machine, or of the cgroup (version 2)
 // with the least room. Both are 0 if that is not known, as on other systems than Linux.
+func Memory() (total, free uint64) { return memory(system) }
+
 func memory(root fs.FS) (total, free uint64) {
 	read := func(name ...string) string {
 		text, _ := fs.ReadFile(root, path.Join(name...)) // what is missing counts as 0

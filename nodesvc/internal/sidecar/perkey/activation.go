@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keyusage"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/stall"
 	"github.com/stead-io/stead/nodesvc/keystate"
 )
 
@@ -42,6 +43,7 @@ type activation struct {
 	program *program      // nil: none was started
 	run     *releases.Run // nil: its job starts no process
 	recipe  recipe
+	stalls  *stall.Watch    // nil: no program has become ready
 	meter   *keyusage.Meter // nil in an audit
 	log     keylog.Log
 	crash   error // of the program; nil: it has not failed

@@ -46,7 +46,7 @@ type Settings struct {
 	// AllowDeploy lets operators give keys releases and settings, and so run any code.
 	AllowDeploy bool
 
-	// Idle is how long a program runs without requests.
+	// Idle is how long a program runs without requests. Beyond IdleDefault, it does so only while memory is free.
 	Idle time.Duration
 	// AwakeMax is how many programs run at most. For another one, the one that was idle longest is stopped.
 	AwakeMax int
@@ -118,7 +118,8 @@ type Config struct {
 	Settings
 	// Command starts the program. In its words, {port}, {socket}, {data} and {key} are replaced.
 	Command []string
-	// HealthPath must respond with 2xx before a program counts as ready. Empty: it only has to accept a connection.
+	// HealthPath must respond with 2xx before a program counts as ready. Empty: it only has to accept a connection, and is not
+	// restarted if it hangs.
 	HealthPath string
 	// StopTimeout is how long requests may take to finish before SIGTERM, and the program to end after it.
 	StopTimeout time.Duration

@@ -44,7 +44,7 @@ type Keeper struct {
 	lateSaves    lateSaves
 	failedStarts failedStarts
 	losses       sync.Map      // key → loss
-	starting     chan struct{} // has one for each program that is starting
+	starting     chan struct{} // has one for each program that has its turn to start
 
 	runs, starts, crashes, cuts, undone atomic.Uint64
 	Evictions                           atomic.Uint64             // directories that EvictCold has removed
@@ -169,6 +169,7 @@ func (k *Keeper) Report() api.ProgramReport {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	report := api.ProgramReport{Starts: k.starts.Load(), Crashes: k.crashes.Load(), MemoryBytes: k.memoryOfAll, Failed: failed}
+	report.Unresponsive = k.unresponsive()
 	for _, a := range k.activations {
 		if a.serves {
 			report.Awake++

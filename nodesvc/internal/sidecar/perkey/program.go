@@ -20,6 +20,7 @@ import (
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/keyalarms"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/backlog"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
 )
@@ -47,11 +48,12 @@ var inherited = []string{
 // program is a process that runs in a key's directory.
 type program struct {
 	*process.Process
-	run    string // its directory below runDir
-	port   int    // 0: it listens on its socket, or not at all
-	token  string
-	target upstream.Target
-	output *output // nil: it goes to an operator
+	run     string // its directory below runDir
+	port    int    // 0: it listens on its socket, or not at all
+	token   string
+	target  upstream.Target
+	backlog *backlog.Queue
+	output  *output // nil: it goes to an operator
 }
 
 // hasEndedWell reports whether the program has ended with status 0, or after it was told to. It must have ended.
@@ -108,6 +110,7 @@ func (a *activation) launch(port int, prepare func(*exec.Cmd)) error {
 	if p.target = (upstream.Target{Node: api.NodeID(p.token), Address: "unix:" + socket}); port != 0 {
 		p.target.Address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	}
+	p.backlog = backlog.New(p.target.Address)
 	parts := newReplacer(portPart, strconv.Itoa(port), socketPart, seen.socket, dataPart, seen.data, keyPart, string(a.key),
 		releases.FilesPart, cmp.Or(seen.release, releases.FilesPart), releases.SecretPart, cmp.Or(a.recipe.secret, releases.SecretPart))
 	var argv []string

@@ -57,6 +57,7 @@ func (a *activation) serve(mayCreate bool, reason string) error {
 	a.mu.Unlock()
 	a.run.Ready()
 	a.failedStarts.forget(a.slot, a.key)
+	a.watchStalls()
 	close(a.ready)
 	a.config.Logger.Debug("a key is awake", "key", string(a.key), "pid", a.program.PID(), "after", time.Since(began))
 	a.watch()

@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -30,8 +29,8 @@ const (
 	probeFirst    = time.Millisecond
 	probeFirstFor = 100 * time.Millisecond
 	probeLater    = 5 * time.Millisecond
-	// turnMax is how long a program that starts counts as using a core. It may be waiting for something else.
-	turnMax = 2 * time.Second
+	// A long start is probed after each probeShare-th part of its time so far, because hundreds of programs may be waiting.
+	probeShare = 100
 )
 
 var (
@@ -44,14 +43,11 @@ type badStatus struct{ error }
 
 // start starts the key's program, and returns when it is ready.
 func (a *activation) start() error {
-	select {
-	case a.starting <- struct{}{}:
-	case <-a.stopping.Done():
-		return context.Canceled
+	endTurn, err := a.awaitStartTurn()
+	if err != nil {
+		return err
 	}
-	endTurn := sync.OnceFunc(func() { <-a.starting })
 	defer endTurn()
-	defer time.AfterFunc(turnMax, endTurn).Stop()
 	for strangers := 0; ; strangers++ {
 		err := a.startOnce()
 		if !errors.Is(err, errStranger) || strangers == strangersMax {
@@ -133,7 +129,7 @@ func (a *activation) awaitReady() error {
 		case time.Since(began) < probeFirstFor:
 			time.Sleep(probeFirst)
 		default:
-			time.Sleep(probeLater)
+			pause(ctx, max(probeLater, time.Since(began)/probeShare))
 		}
 	}
 }
@@ -141,13 +137,7 @@ func (a *activation) awaitReady() error {
 // probe returns nil if the program is ready.
 func (a *activation) probe(ctx context.Context) error {
 	p := a.program
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
-		if socket, isSocket := strings.CutPrefix(p.target.Address, "unix:"); isSocket {
-			return process.DialSocket(ctx, socket)
-		}
-		return new(net.Dialer).DialContext(ctx, "tcp", p.target.Address)
-	}
-	conn, err := dial(ctx, "", "")
+	conn, err := p.dial(ctx, "", "")
 	if err != nil {
 		return err
 	}
@@ -160,13 +150,25 @@ func (a *activation) probe(ctx context.Context) error {
 	if a.recipe.healthPath == "" {
 		return nil
 	}
+	return a.checkHealth(ctx)
+}
+
+func (p *program) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	if socket, isSocket := strings.CutPrefix(p.target.Address, "unix:"); isSocket {
+		return process.DialSocket(ctx, socket)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", p.target.Address)
+}
+
+// checkHealth returns nil if the program responds to its health check with 2xx.
+func (a *activation) checkHealth(ctx context.Context) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+a.recipe.healthPath, nil)
 	if err != nil {
 		return err
 	}
 	request.Host, request.Header = "", http.Header{api.HeaderKey: {api.EncodeKey(a.key)}}
 	a.config.Node.CompleteRequest(request, a.key)
-	response, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(request)
+	response, err := (&http.Transport{DialContext: a.program.dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
 		return err
 	}

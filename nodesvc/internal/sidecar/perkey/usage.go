@@ -12,6 +12,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
+	"github.com/stead-io/stead/nodesvc/internal/loadmeter"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
@@ -33,6 +34,7 @@ func (a aboveLimit) Error() string {
 
 // measure keeps each program within its limits, and all within MemoryMax. It does nothing while none runs.
 func (k *Keeper) measure() {
+	var yieldedAt time.Time
 	for {
 		select {
 		case <-k.open.Done():
@@ -45,6 +47,10 @@ func (k *Keeper) measure() {
 				a.enforceLimits(running)
 			}
 			delay, hasPrograms = min(max(busyInterval, measureShare*time.Since(began)), measureInterval), k.limitMemory()
+			if k.config.Idle > IdleDefault && time.Since(yieldedAt) >= yieldInterval {
+				k.yieldMemory(loadmeter.Memory())
+				yieldedAt = time.Now()
+			}
 			k.followResolver()
 			if k.isGuarding.CompareAndSwap(false, true) { // it may take long
 				k.running.Go(func() { defer k.isGuarding.Store(false); k.guardDisk() })

@@ -11,6 +11,7 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/limits"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/stall"
 )
 
 const (
@@ -35,6 +36,7 @@ func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 			return nil, err
 		}
 	}
+	arrived := time.Now()
 	var waiting context.Context
 	for {
 		a, hasJoined, err := k.join(r)
@@ -42,7 +44,7 @@ func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 			return nil, err
 		}
 		if hasJoined && chans.IsClosed(a.ready) && waiting == nil {
-			return a.newVisit(r), nil
+			return a.beginVisit(r, arrived)
 		}
 		if waiting == nil {
 			var cancel context.CancelFunc
@@ -50,7 +52,7 @@ func (k *Keeper) Begin(r *gate.Request) (gate.Visit, error) {
 			defer cancel()
 		}
 		if isReady, err := k.await(waiting, a, hasJoined, r.HTTP.Header[api.HeaderAlarm] == nil); isReady {
-			return a.newVisit(r), nil
+			return a.beginVisit(r, arrived)
 		} else if errors.Is(err, errShell) { // this code costs the alarm no attempt
 			return nil, api.NewProblem(api.CodeServiceUnhealthy, "%s", errShell.Detail)
 		} else if err != nil {
@@ -184,6 +186,7 @@ func (a *activation) leave(wasSocket bool) {
 type visit struct {
 	activation *activation
 	request    *gate.Request
+	ticket     stall.Ticket
 	held       context.Context // of the request; does not end with it
 
 	commits     uint64 // of the activation, when it entered
@@ -193,13 +196,19 @@ type visit struct {
 	body        body
 }
 
-func (a *activation) newVisit(r *gate.Request) *visit {
-	v := &visit{activation: a, request: r}
+// beginVisit returns the visit of a request that has joined. It waits while the program works only for clients that have left.
+func (a *activation) beginVisit(r *gate.Request, arrived time.Time) (gate.Visit, error) {
+	ticket, ok := a.stalls.Enter(a.stopping, r.HTTP, arrived)
+	if !ok {
+		a.leave(false)
+		return nil, a.errHeld()
+	}
+	v := &visit{activation: a, request: r, ticket: ticket}
 	r.Target, r.Ending, r.Pace = a.program.target, a.stopping.Done(), v.pace
 	if !nodesvc.IsAlarmOrJob(r.HTTP) {
 		r.Meter = a.meter
 	}
-	return v
+	return v, nil
 }
 
 // Enter implements gate.Visit.
@@ -228,14 +237,18 @@ func (v *visit) Enter(held context.Context) error {
 }
 
 // Head implements gate.Visit.
-func (v *visit) Head(status int, _ http.Header) int {
+func (v *visit) Head(status int, header http.Header) int {
 	v.status = status
+	v.activation.stalls.Answer(&v.ticket, status == http.StatusSwitchingProtocols || gate.IsEventStream(header))
 	return 0
 }
 
 // Settle implements gate.Visit.
 func (v *visit) Settle([]byte) error {
 	a := v.activation
+	if v.status != 0 && v.request.HTTP.Context().Err() == nil {
+		a.stalls.Hear()
+	}
 	if v.status == 0 && v.request.HTTP.Context().Err() == nil && a.program.IsEnding() {
 		a.awaitStatus() // so that no cut takes half a file from a program that has crashed
 	}
@@ -331,7 +344,12 @@ func (*visit) LastWrite() time.Time { return time.Time{} }
 
 // Leave implements gate.Visit.
 func (v *visit) Leave(outcome gate.Outcome) {
-	if outcome == gate.Failed && v.status == 0 && !v.request.IsSafe() && v.request.HTTP.Context().Err() != nil {
+	isLost := outcome == gate.Failed && v.status == 0 && v.request.HTTP.Context().Err() != nil
+	hasTimedOut := v.activation.stalls.Leave(&v.ticket, isLost)
+	if hasTimedOut {
+		v.activation.program.backlog.PreferNewest()
+	}
+	if isLost && !v.request.IsSafe() {
 		v.activation.mu.Lock()
 		v.activation.busyUntil = time.Now().Add(abandonedTime)
 		v.activation.mu.Unlock()

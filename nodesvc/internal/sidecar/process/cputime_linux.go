@@ -27,3 +27,18 @@ func (p *Process) CPUTime() (sum time.Duration) {
 	}
 	return sum
 }
+
+// IsWorking reports whether a thread of a member runs, or waits for a core or a disk. CPUTime cannot tell that on a busy machine.
+func (p *Process) IsWorking() bool {
+	for _, pid := range p.members.list() {
+		threads, _ := namesIn("/proc/" + strconv.Itoa(pid) + "/task") // fails if the process has ended
+		for _, thread := range threads {
+			text := readProc(pid, "task/"+thread+"/stat")
+			state := text[bytes.LastIndexByte(text, ')')+1:]
+			if bytes.HasPrefix(state, []byte(" R")) || bytes.HasPrefix(state, []byte(" D")) {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -44,6 +44,9 @@ func DialSocket(context.Context, string) (net.Conn, error) { return nil, errLinu
 // CPUTime returns 0.
 func (*Process) CPUTime() time.Duration { return 0 }
 
+// IsWorking returns true.
+func (*Process) IsWorking() bool { return true }
+
 func killMarked(string) int { return 0 }
 
 // CheckConfinement returns an error.

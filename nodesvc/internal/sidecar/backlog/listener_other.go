@@ -1,0 +1,5 @@
+//go:build !linux
+
+package backlog
+
+func roomAt(string) int { return lengthMax }
