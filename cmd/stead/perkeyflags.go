@@ -13,6 +13,9 @@ import (
 // keepDeletedNew is --keep-deleted in new clusters. It is not the flag's default, because an upgrade must not delay a cluster's purges.
 const keepDeletedNew = "1h"
 
+// idleNew is --idle in new clusters of stead setup. Real programs take seconds to start, which a visitor should seldom wait for.
+const idleNew = "10m"
+
 // perKeyFlags are the flags of `stead sidecar` and `stead dev` for a program that runs once for each key.
 type perKeyFlags struct {
 	isOn      bool
@@ -32,10 +35,10 @@ func (f *perKeyFlags) add(flags *pflag.FlagSet) {
 	own.BoolVar(&s.CreateOnRequest, "create-on-request", false, "with --per-key, a request for an unknown key creates it, instead of getting 404")
 	own.BoolVar(&s.AllowExec, "allow-exec", false, "with --per-key, let operators run commands in the directories of keys: stead keys exec")
 	own.BoolVar(&s.AllowDeploy, "allow-deploy", false, "with --per-key, let operators give keys any code and variables: stead deploy, stead keys set")
-	own.DurationVar(&s.Idle, "idle", s.Idle, "with --per-key, time without requests after which a program is stopped")
+	own.DurationVar(&s.Idle, "idle", s.Idle, "with --per-key, time without requests after which a program is stopped; at most 30s while memory is short. stead setup gives new clusters "+idleNew)
 	own.IntVar(&s.AwakeMax, "awake-max", s.AwakeMax, "with --per-key, number of programs that run at once; the one that was idle longest makes room")
 	own.StringVar(&f.memoryMax, "memory-max", "", "with --per-key, `size` of the memory of all programs above which idle ones are stopped, such as 8GiB; by default there is no limit")
-	own.DurationVar(&s.StartTimeout, "start-timeout", s.StartTimeout, "with --per-key, time limit for a program to become ready")
+	own.DurationVar(&s.StartTimeout, "start-timeout", s.StartTimeout, "with --per-key, time limit for a program to become ready; above 1m, also for one that seems to hang to respond to --health")
 	own.DurationVar(&s.SaveWait, "wait-for-saves", 0, "with --per-key, delay the response to a write until the program has had no write and changed no file for this `time`, for a program that saves after it responds; at most 2s")
 	own.DurationVar(&s.KeepDeleted, "keep-deleted", s.KeepDeleted, "with --per-key, `time` for which deleted files can be put back, from 1m to 12h; above 1m, their bytes are purged within a day, not within minutes. stead dev and stead setup give new clusters "+keepDeletedNew)
 	own.BoolVar(&s.Sandbox, "sandbox", false, "with --per-key, give each program its own files and processes, with its directory at /data; needs bubblewrap")

@@ -149,6 +149,7 @@ func (f *setupInitFlags) readSections(flags *pflag.FlagSet) error {
 	}
 	if f.spec.Sections[spec.Node].IsOn("per-key") {
 		f.setDefault(spec.Node, "keep-deleted", keepDeletedNew)
+		f.setDefault(spec.Node, "idle", idleNew)
 	}
 	return nil
 }

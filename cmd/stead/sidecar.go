@@ -66,7 +66,7 @@ replicated before each response.`,
 	flags, config := command.Flags(), &f.config
 	flags.StringVar(&config.Upstream, "upstream", config.Upstream, "`address` of the server: host:port, or unix: with the path of a socket")
 	flags.StringVar(&config.AdminListen, "admin-listen", config.AdminListen, "`address` for health and metrics; by default there is none")
-	flags.StringVar(&config.HealthPath, "health", config.HealthPath, "`path` for health checks; the server is healthy if it responds with a 2xx status. With --health '' it is healthy if it accepts connections. With --per-key there is none by default, and it says when a program is ready")
+	flags.StringVar(&config.HealthPath, "health", config.HealthPath, "`path` for health checks; the server is healthy if it responds with a 2xx status. With --health '' it is healthy if it accepts connections. With --per-key there is none by default, and it says when a program is ready, and whether it hangs")
 	flags.DurationVar(&config.HealthInterval, "health-interval", config.HealthInterval, "time between health checks")
 	flags.IntVar(&config.HealthFailures, "health-failures", config.HealthFailures, "number of failures in a row after which the server is unhealthy")
 	flags.StringVar(&config.SQLite, "sqlite", config.SQLite, "`pattern` of the server's SQLite databases, such as 'data/{key}.db' or 'data/{key}/*.db': they are replicated; for clusters with --state managed")

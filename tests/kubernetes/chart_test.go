@@ -122,6 +122,22 @@ func TestOnlyNewInstallationsKeepDeletedFilesLonger(t *testing.T) {
 	f("--namespace=earlier", "")
 }
 
+func TestOnlyNewInstallationsKeepProgramsAwakeLonger(t *testing.T) {
+	const set = `{"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"annotations": {%s}}}`
+	existing := map[string]string{
+		"new/statefulsets":                `{"apiVersion": "apps/v1", "kind": "StatefulSetList", "items": []}`,
+		"earlier/statefulsets/stead-node": fmt.Sprintf(set, `"stead.io/keep-deleted": "1h"`),
+		"later/statefulsets/stead-node":   fmt.Sprintf(set, `"stead.io/idle": "10m"`),
+	}
+	f := func(flags, want string) {
+		t.Helper()
+		expectHelper(t, "stead.idle", existing, want, strings.Fields("stead --dry-run=server "+flags)...)
+	}
+	f("--namespace=new", "10m")
+	f("--namespace=later --is-upgrade", "10m")
+	f("--namespace=earlier --is-upgrade", "")
+}
+
 // expectHelper renders a helper of the chart beside a server that has some StatefulSets. args are those of helm template, except the chart.
 func expectHelper(t *testing.T, helper string, existing map[string]string, want string, args ...string) {
 	t.Helper()

@@ -20,7 +20,7 @@ var (
 	logsFlag     = flag.String("ordinary-logs", "", "directory that keeps the logs of all processes")
 )
 
-// isHurried reports whether the run has no pauses, and lets keys sleep sooner than stead setup does.
+// isHurried reports whether the run has no pauses, and lets keys sleep sooner.
 func isHurried() bool { return *timeFlag == 0 }
 
 func TestMain(m *testing.M) {

@@ -77,9 +77,11 @@ func initArgs(p program, shared, archive string) []string {
 		"--shared", shared,
 		"--env", "SHARED=" + shared,
 	}
+	idle := "30s" // with the time of stead setup, no key would sleep within a round
 	if isHurried() {
-		args = append(args, "--idle", "10s")
+		idle = "10s"
 	}
+	args = append(args, "--idle", idle)
 	if p.health != "" {
 		args = append(args, "--health", p.health)
 	}

@@ -20,15 +20,28 @@ its volumes are found by it. */}}
 {{ $name }}-certificates
 {{- end }}
 
-{{/* The nodes' --keep-deleted: an hour in a new installation, and from then on what their StatefulSet remembers. Empty: the flag's default.
+{{/* A flag of the nodes: a value in a new installation, and from then on what their StatefulSet remembers. Empty: the flag's default.
+Call it with (list $ "flag" "value").
 Without access to the cluster, as in helm template, every upgrade looks like an installation. There, lookup returns not even an empty list. */}}
-{{- define "stead.keepDeleted" -}}
+{{- define "stead.foundingFlag" -}}
+{{- $flag := index . 1 -}}
+{{- $value := index . 2 -}}
+{{- with first . -}}
 {{- $nodes := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-node" (include "stead.name" .)) -}}
 {{- if $nodes -}}
-{{- dig "metadata" "annotations" "stead.io/keep-deleted" "" $nodes -}}
+{{- dig "metadata" "annotations" (printf "stead.io/%s" $flag) "" $nodes -}}
 {{- else if and .Release.IsInstall (lookup "apps/v1" "StatefulSet" .Release.Namespace "") -}}
-1h
+{{- $value -}}
 {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{- define "stead.keepDeleted" -}}
+{{ include "stead.foundingFlag" (list . "keep-deleted" "1h") }}
+{{- end }}
+
+{{- define "stead.idle" -}}
+{{ include "stead.foundingFlag" (list . "idle" "10m") }}
 {{- end }}
 
 {{- define "stead.image" -}}

@@ -30,6 +30,7 @@
 {{- end -}}
 {{- end -}}
 {{- $keepDeleted := and $perKey (include "stead.keepDeleted" .) -}}
+{{- $idle := and $perKey (include "stead.idle" .) -}}
 {{- $program := ternary "/opt/stead/stead" "/usr/bin/stead" $own -}}
 apiVersion: v1
 kind: Service
@@ -98,9 +99,10 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "stead.labels" (list . "node") | nindent 4 }}
-  {{- with $keepDeleted }}
+  {{- if or $keepDeleted $idle }}
   annotations:
-    stead.io/keep-deleted: {{ . | quote }}
+    stead.io/keep-deleted: {{ $keepDeleted | quote }}
+    stead.io/idle: {{ $idle | quote }}
   {{- end }}
 spec:
   serviceName: {{ $name }}
@@ -164,6 +166,9 @@ spec:
             - --per-key
             {{- with $keepDeleted }}
             - --keep-deleted={{ . }}
+            {{- end }}
+            {{- with $idle }}
+            - --idle={{ . }}
             {{- end }}
             {{- range .Values.service.env }}
             - {{ printf "--env=%s" .name | quote }}
