@@ -2,14 +2,15 @@ package keystate
 
 import "github.com/stead-io/stead/api"
 
-// While a slot is damaged, the files that the service uses may be the last copy of what the store has lost. So their keepers remove none
-// of them, and learn how the damage ends.
+// While a slot is damaged, the files that the service uses may be the last copy of what the store has lost. So their keepers mark them
+// when the damage begins. The marks outlast it, however it ends.
 
 // NoteDamage says that a slot is damaged. The node calls it.
 func (s *Store) NoteDamage(slot api.Slot) error {
 	defer s.totals.replacing(slot, nil)()
 	defer s.free.forget(slot)
 	s.damaged.Store(slot, nil)
+	s.tell(&s.damageObservers, slot)
 	return s.Store.NoteDamage(slot)
 }
 
@@ -20,25 +21,31 @@ func (s *Store) IsDamaged(slot api.Slot) bool {
 }
 
 // AcceptDamage says that a damaged slot continues with what is left of it. The node calls it.
-func (s *Store) AcceptDamage(slot api.Slot) { s.endDamage(slot, true) }
-
-// OnDamageEnd adds a function that is called before a slot is served that was damaged. Unless isAccepted, a copy has replaced the slot.
-// The function may read the store, and must not call the node.
-func (s *Store) OnDamageEnd(ended func(slot api.Slot, isAccepted bool)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.damageObservers = append(s.damageObservers, ended)
+func (s *Store) AcceptDamage(slot api.Slot) {
+	s.tell(&s.acceptObservers, slot)
+	s.damaged.Delete(slot)
 }
 
-func (s *Store) endDamage(slot api.Slot, isAccepted bool) {
-	if !s.IsDamaged(slot) {
-		return
-	}
+// OnDamage adds a function that is called for each damaged slot while the node opens. It must not read the store, or call the node.
+func (s *Store) OnDamage(damaged func(api.Slot)) { s.observe(&s.damageObservers, damaged) }
+
+// OnAccept adds a function that AcceptDamage calls before the slot is served. It may read the store, and must not call the node.
+func (s *Store) OnAccept(accepted func(api.Slot)) { s.observe(&s.acceptObservers, accepted) }
+
+// OnRestore adds such a function for a slot that a copy or a backup has replaced.
+func (s *Store) OnRestore(restored func(api.Slot)) { s.observe(&s.copyObservers, restored) }
+
+func (s *Store) observe(observers *[]func(api.Slot), added func(api.Slot)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	*observers = append(*observers, added)
+}
+
+func (s *Store) tell(observers *[]func(api.Slot), slot api.Slot) {
 	s.mu.RLock()
-	observers := s.damageObservers
+	all := *observers
 	s.mu.RUnlock()
-	for _, ended := range observers {
-		ended(slot, isAccepted)
+	for _, observer := range all {
+		observer(slot)
 	}
-	s.damaged.Delete(slot)
 }

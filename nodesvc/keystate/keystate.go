@@ -56,7 +56,9 @@ type Store struct {
 	observers       []func(name Name, numbers []uint32)    // see OnApply
 	valueObservers  []func(ValueChange)                    // see OnValue
 	deleteObservers []func(api.Slot, []byte)               // see OnDelete
-	damageObservers []func(api.Slot, bool)                 // see OnDamageEnd
+	damageObservers []func(api.Slot)                       // see OnDamage
+	acceptObservers []func(api.Slot)                       // see OnAccept
+	copyObservers   []func(api.Slot)                       // see OnRestore
 	isPrepared      func(api.Slot) bool                    // see PreparedBy; nil: all slots are
 	checkName       func(Name) error                       // see NamesCheckedBy; nil: any name will do
 	pauseWrites     func(api.Slot, []byte) (resume func()) // see WritesPausedBy; may be nil
@@ -185,7 +187,8 @@ func (s *Store) RestoreAt(slot api.Slot, seq ownership.Seq, r io.Reader) error {
 	if err := s.Store.RestoreAt(slot, seq, r); err != nil {
 		return err
 	}
-	s.endDamage(slot, false)
+	s.tell(&s.copyObservers, slot)
+	s.damaged.Delete(slot)
 	return nil
 }
 

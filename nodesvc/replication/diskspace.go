@@ -16,6 +16,8 @@ type diskSpace struct {
 	full    atomic.Bool
 	low     atomic.Bool // less than fulldisk.Floor is free
 
+	borrowed atomic.Int64 // the sum of slot.borrowed
+
 	isServiceFull func() bool // see Config.IsServiceFull
 	serviceFull   atomic.Bool // its last result
 }
@@ -54,26 +56,47 @@ func (e *Engine) HasFullDisk(number api.Slot) bool {
 
 func (p *primary) hasFullDisk() bool { return p.engine.hasNoRoom() || p.isAnyFull() }
 
-// borrowShare: a slot borrows at most a quarter of the reserve, because its primary does not know how much the followers have left.
+// borrowShare: all primaries together borrow at most a quarter of a follower's reserve, because they do not know how much it has left.
 const borrowShare = 4
 
 // admit returns why a record of some size cannot be appended now, or nil. The slot is locked.
 func (o *slotOp) admit(ctx context.Context, size int) error {
-	p, disk := o.primary, &o.slot.engine.disk
 	err := o.checkWritable()
 	switch {
 	case err == nil:
-		p.borrowed = 0
+		o.slot.repay()
 		return nil
 	case api.CodeOf(err) != api.CodeStorageFull:
 		return err
 	case fulldisk.IsFreeing(ctx):
 		return nil
+	case fulldisk.IsBorrowing(ctx) && o.slot.borrow(int64(size)):
+		return nil
 	}
-	borrowed := p.borrowed + uint64(size)
-	if !fulldisk.IsBorrowing(ctx) || disk.low.Load() || borrowed > disk.reserve/borrowShare {
-		return err
+	return err
+}
+
+// borrow reports whether the node's share of the reserve has had room for a record. The slot is locked.
+func (s *slot) borrow(size int64) bool {
+	disk := &s.engine.disk
+	primaries := max(1, len(s.engine.cluster.info.Load().nodes)-1) // that one node may follow
+	share := int64(disk.reserve/borrowShare) / int64(primaries)
+	total := disk.borrowed.Add(size)
+	if total > share || disk.low.Load() {
+		disk.borrowed.Add(-size)
+		return false
 	}
-	p.borrowed = borrowed
-	return nil
+	s.borrowed += size
+	return true
+}
+
+// repay returns what the slot has borrowed, unless it still refuses writes for lack of space. The slot is locked.
+func (s *slot) repay() {
+	if s.borrowed == 0 {
+		return
+	}
+	if s.primary == nil || !s.primary.hasFullDisk() {
+		s.engine.disk.borrowed.Add(-s.borrowed)
+		s.borrowed = 0
+	}
 }

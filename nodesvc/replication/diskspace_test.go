@@ -168,3 +168,28 @@ func TestBorrowingHasLimits(t *testing.T) {
 		f(true, false, 100, "")
 	})
 }
+
+// The slots of a node borrow from one share, which returns without a further write.
+func TestSlotsBorrowTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := startReplicas(t, 3)
+		n1 := nodes[0]
+		synctest.Wait()
+		n1.disk.reserve = 200 * borrowShare
+		f := func(number api.Slot, size int64, want bool) {
+			t.Helper()
+			s := n1.slot(number)
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if got := s.borrow(size); got != want {
+				t.Errorf("slot %d borrows %d bytes: %t", number, size, got)
+			}
+		}
+		f(7, 60, true)
+		f(8, 41, false)
+		f(8, 40, true)
+		synctest.Wait()
+		time.Sleep(2 * maintenanceInterval)
+		f(8, 100, true)
+	})
+}

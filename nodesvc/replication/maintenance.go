@@ -58,6 +58,7 @@ func (e *Engine) maintenanceLoop(ctx context.Context) {
 			e.limits.pace.learn(p99)
 			e.reconcileStopped()
 			e.lockEachSlot(func(s *slot) {
+				s.repay()
 				s.follower.expireIncoming(now)
 				if s.follower.answered {
 					s.follower.reportPreparing()

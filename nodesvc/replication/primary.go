@@ -32,7 +32,6 @@ type primary struct {
 	pending        []api.Replica // replicas that are joining the in-sync set: commits wait for them too
 	replicas       replicas      // the others, as they are in this epoch
 	hasTooFew      bool          // a record was committed by too few replicas, and they have been too few since
-	borrowed       uint64        // bytes of the reserve, since the disks last had room for a record; see admit
 	abortedRestore seq           // first record of the partial restore that this epoch has aborted, see abortPartialRestore
 
 	opsInProgress int              // updates, reads and holds in progress

@@ -36,6 +36,7 @@ type slot struct {
 	log      *replicaLog
 	primary  *primary // nil: this store is not primary
 	follower *follower
+	borrowed int64 // bytes of the reserve, since the disks last had room; see admit
 
 	check   slotCheck
 	archive slotArchive

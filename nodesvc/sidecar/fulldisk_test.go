@@ -3,6 +3,9 @@
 package sidecar
 
 import (
+	"bufio"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -14,6 +17,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/tests/cluster"
 	"github.com/stead-io/stead/tests/tier"
 	"github.com/stead-io/stead/tests/wait"
@@ -48,6 +52,41 @@ func TestProgramsOnFullDisk(t *testing.T) {
 		t.Error("the page is left")
 	}
 	p.want(p.operate("DELETE", KeyPath, "acme", ""), http.StatusOK, "deleted")
+}
+
+// TestDeletionsOnFullDisk: neither an idle socket nor a last copy that finds no room is in the way.
+func TestDeletionsOnFullDisk(t *testing.T) {
+	tier.Long(t)
+	p := openPerKey(t, onSmallDisk(t), "acme")
+	conn, err := net.Dial("tcp", p.sidecar.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprintf(conn, "GET /echo HTTP/1.1\r\nHost: a\r\n%s: acme\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", api.HeaderKey)
+	if response, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != http.StatusSwitchingProtocols {
+		t.Fatal(response, err)
+	}
+	p.enterReserve()
+	got, _ := try(http.MethodDelete, p.sidecar.Addr(), "/write/tombstone", nil)
+	p.want(got, http.StatusOK, "")
+	if _, isStored := p.stored("acme")["tombstone"]; !isStored {
+		t.Error("the write of the DELETE is not stored")
+	}
+
+	store, slot, key := p.sidecar.state, p.slot("lost"), []byte("lost")
+	dirs := site.Site{Config: site.Config{Root: filepath.Join(p.sidecar.config.Node.DataDir, site.RootName), Store: store}}
+	if err := errors.Join(site.MakeOwn(dirs.DataOf(slot, key)), store.NoteDamage(slot)); err != nil {
+		t.Fatal(err)
+	}
+	store.AcceptDamage(slot)
+	if !dirs.IsLastCopy(slot, key) {
+		t.Fatal("the directory is no last copy")
+	}
+	got = p.operate("DELETE", KeyPath, "lost", "")
+	if dirs.HasData(slot, key) {
+		t.Error("the last copy is left:", got)
+	}
 }
 
 // TestServiceOnFullDisk: with --sqlite and --files, a DELETE can write, and any request can remove files.

@@ -41,7 +41,7 @@ func (s *Sidecar) openStore(dir string) (*keystate.Store, error) {
 	if err == nil && working.directories != nil {
 		working.directories.Config.Store = store
 		working.directories.Config.Logger = s.logger
-		store.OnDamageEnd(working.directories.Distrust)
+		working.directories.ProtectLastCopies()
 	}
 	return store, err
 }

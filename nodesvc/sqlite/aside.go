@@ -57,9 +57,12 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 	if events := d.eventsSoFar(); d.refusal == errSetAside && events.unanswered == d.covered.unanswered && events.renames == d.covered.renames {
 		return nil, nil
 	}
+	e, isKnown := d.entry()
+	if e.version == versionLost {
+		d.file.Forget()
+	}
 	_, isAll, _ := d.file.Pending()
 	changes, err := d.file.Changes(backgroundWait)
-	e, isKnown := d.entry()
 	difference, hasDiffered := errors.AsType[*audit.Difference](d.refusal)
 	switch {
 	case hasDiffered && errors.Is(d.refusal, dbfile.ErrDamaged):
@@ -71,7 +74,7 @@ func (d *database) lossBy(content *keystate.Database, reason string, isWhole boo
 	case errors.Is(err, dbfile.ErrDamaged) || errors.Is(err, dbfile.ErrUnsupported):
 		return d.loss(api.FileDamaged, err.Error(), remedyDamage), nil
 	case e.version == versionLost:
-		return d.loss(api.FileSetAside, reasonLost, remedyLost), nil
+		return d.lossOfLastCopy(content, changes)
 	case hasDiffered:
 		return d.loss(api.FileSetAside, d.refusal.Error(), remedyMissed), nil
 	case err != nil || changes != nil && changes.PageCount() == 0:

@@ -180,7 +180,7 @@ func (d *database) keepStale(content *keystate.Database) error {
 		return err
 	}
 	e, isKnown := d.entry()
-	if e.version == versionLost { // it is set aside now
+	if e.version == versionLost { // it is set aside now, or equal to the store
 		e.version = versionUnknown
 		d.replicator.ledger.put(d.name, e)
 	}

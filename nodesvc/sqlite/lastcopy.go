@@ -6,15 +6,16 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/keystate"
+	"github.com/stead-io/stead/nodesvc/sqlite/dbfile"
 )
 
 // After damage to the store, the service's file may be the last copy of a database.
 const (
-	// versionLost is the version of such a file. It is set aside before it is overwritten or removed.
+	// versionLost is the version of such a file. If it differs from the store, it is set aside before it is overwritten or removed.
 	versionLost = versionUnknown - 1
 
 	reasonLost = "it may have writes that the store has lost by damage"
-	remedyLost = "stead keys put-back KEY NAME brings it back; then delete the copy"
+	remedyLost = "if the key lacks writes, stead keys put-back KEY NAME brings it back; then delete the copy"
 )
 
 // Open opens the service's file of a database to read it.
@@ -25,16 +26,30 @@ func (p Pattern) Open(name keystate.Name) (*os.File, error) {
 	return safedir.Trusted.Open(p.path(name.Slot, name.Key, name.File))
 }
 
-// damageEnded marks the files that may be last copies, see keystate.Store.OnDamageEnd. What a copy of the slot has is newer than the files.
-func (r *Replicator) damageEnded(slot api.Slot, isAccepted bool) {
-	for _, key := range r.ledger.keys(slot) {
+// markLastCopies durably marks the files of a damaged slot. Versions cannot tell which are outdated: the slot may continue with an older state.
+func (r *Replicator) markLastCopies(slot api.Slot) {
+	keys := r.ledger.keys(slot)
+	if len(keys) == 0 {
+		return
+	}
+	for _, key := range keys {
 		for _, e := range r.ledger.ofKey(slot, []byte(key)) {
-			name := keystate.Name{Slot: slot, Key: []byte(key), File: e.file}
-			stored, _ := r.config.Store.Info(name) // after an error, the database counts as missing
-			mayBeNewer := isAccepted || stored.Version == 0
-			if mayBeNewer && e.version != 0 && e.version != stored.Version {
-				r.ledger.update(name, func(e *entry) { e.version = versionLost })
+			if e.version != 0 {
+				r.ledger.update(keystate.Name{Slot: slot, Key: []byte(key), File: e.file}, func(e *entry) { e.version = versionLost })
 			}
 		}
 	}
+	if err := r.ledger.sync(); err != nil {
+		r.logger.Error("cannot note that the databases of a damaged slot may be last copies", "slot", slot, "error", err)
+	}
+}
+
+// lossOfLastCopy is lossBy for such a file. pages are all that it has, or nil if they cannot be read.
+func (d *database) lossOfLastCopy(content *keystate.Database, pages *dbfile.Changes) (*api.FileWarning, error) {
+	if content != nil && pages != nil {
+		if areIn, err := pages.AreIn(content); err != nil || areIn {
+			return nil, err
+		}
+	}
+	return d.loss(api.FileSetAside, reasonLost, remedyLost), nil
 }

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
@@ -20,7 +21,7 @@ import (
 //
 // Versions without audits write no ledgerAudit, and skip it.
 //
-// Neither it nor the files that it describes are synced. So after a boot, which may follow a loss of power, it vouches for no content.
+// It is synced only after damage, and the databases never. So after a boot, which may follow a loss of power, it vouches for no content.
 const (
 	ledgerMagic = "stead-databases\x01"
 	// outdatedMax is how many more records than entries the file may have besides as many again, before it is written afresh.
@@ -56,7 +57,10 @@ func openLedger(path string) (*ledger, error) {
 			continue
 		}
 		if !bytes.Equal(boot, l.saved.boot) && e.mark.Size > dbfile.SmallMax { // smaller ones are compared whenever they are opened
-			e.version, e.mark.Sum = versionUnknown, 0
+			e.mark.Sum = 0
+			if e.version != versionLost {
+				e.version = versionUnknown
+			}
 		}
 		l.set(name, *e)
 	}
@@ -95,6 +99,17 @@ func (l *ledger) rewrite() {
 		return
 	}
 	s.file, _ = os.OpenFile(s.path, os.O_WRONLY|os.O_APPEND, 0)
+}
+
+// sync makes the entries durable. If they could not be written, it empties the outdated file, so that the next start compares the databases.
+func (l *ledger) sync() (err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	path := l.saved.path
+	if l.saved.file == nil {
+		err = os.Truncate(path, 0)
+	}
+	return errors.Join(err, dbfile.Sync(path), dbfile.Sync(filepath.Dir(path)))
 }
 
 func (s *ledgerFile) close() {

@@ -262,7 +262,8 @@ func (d *database) overwrite(content *keystate.Database, wrong pageSet, isKnown 
 	if isGone {
 		return true, nil
 	}
-	if !isKnown || loss != nil && (loss.Kind == api.FileDamaged || loss.Remedy == remedyMissed) {
+	mayDifferAnywhere := loss != nil && (loss.Kind == api.FileDamaged || loss.Remedy == remedyMissed || loss.Remedy == remedyLost)
+	if !isKnown || mayDifferAnywhere {
 		wrong = pageSet{all: true}
 	}
 	return false, d.put(content, wrong)

@@ -139,7 +139,7 @@ func New(config Config) (_ *Replicator, err error) {
 		return nil, err
 	}
 	config.Store.OnApply(r.applied)
-	config.Store.OnDamageEnd(r.damageEnded)
+	config.Store.OnDamage(r.markLastCopies)
 	config.Store.OnMode(r.modeApplied)
 	config.Store.PreparedBy(r.isPrepared)
 	config.Store.VerifiedWith(r.verifyStandbys)

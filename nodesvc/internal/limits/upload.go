@@ -41,8 +41,7 @@ func (l *Limiter) BeginUpload(r *http.Request, key []byte) (*Upload, *api.Proble
 		return nil, nil
 	}
 	limit := l.restrictions.RuleOf(key).Bytes
-	hasMessages := strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") // like a socket, it may last for days
-	if limit == 0 || hasMessages {
+	if limit == 0 || hasMessages(r) {
 		return nil, nil
 	}
 	u := &Upload{ReadCloser: r.Body, limiter: l, key: string(key), limit: limit}
@@ -51,6 +50,12 @@ func (l *Limiter) BeginUpload(r *http.Request, key []byte) (*Upload, *api.Proble
 		return nil, problem
 	}
 	return u, nil
+}
+
+// hasMessages reports whether a request is a stream of gRPC or Connect. Like a socket, it may last for days.
+func hasMessages(r *http.Request) bool {
+	kind := r.Header.Get("Content-Type")
+	return strings.HasPrefix(kind, "application/grpc") || strings.HasPrefix(kind, "application/connect+")
 }
 
 // Read implements io.Reader. Beyond the limit it fails with the problem key_full, so the service sees an upload that has broken off.

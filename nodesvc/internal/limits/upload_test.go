@@ -32,6 +32,13 @@ func TestUploadsShareLimit(t *testing.T) {
 	f("bob", limit, false).End()
 	first.End()
 
+	for _, kind := range []string{"application/grpc+proto", "application/connect+json"} {
+		r := &http.Request{Method: http.MethodPost, ContentLength: -1, Header: http.Header{"Content-Type": {kind}}}
+		if upload, problem := l.BeginUpload(r, []byte("acme")); upload != nil || problem != nil {
+			t.Error("a stream counts as an upload:", kind, problem)
+		}
+	}
+
 	chunked := f("acme", -1, false)
 	if n, err := io.Copy(io.Discard, chunked); n != limit || api.CodeOf(err) != api.CodeKeyFull {
 		t.Errorf("a body without a length has ended after %d bytes: %v", n, err)

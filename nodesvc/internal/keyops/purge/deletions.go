@@ -20,6 +20,8 @@ const (
 	purgeLooks = 10
 	// fullDiskLook is the time between two looks while the disk is full.
 	fullDiskLook = 2 * time.Second
+	// diskLook is the time between two looks at the disk during a longer pause.
+	diskLook = 30 * time.Second
 )
 
 // deletionKeeper is a store that knows from which slots something was deleted, as a slotstore.Store does.
@@ -46,12 +48,7 @@ type sweep struct {
 }
 
 func (d *deletionSweeper) run(ctx context.Context) {
-	for pause := d.Delay / purgeLooks; ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(pause):
-		}
+	for pause := d.Delay / purgeLooks; d.rest(ctx, pause); {
 		look, wait := d.pace()
 		work, began := d.find(), time.Now()
 		// A time in the future is from before the clock was set back.
@@ -68,6 +65,21 @@ func (d *deletionSweeper) run(ctx context.Context) {
 		}
 		if err != nil || !isDaily { // a daily purge has had its rest, and deleted keys must not wait for another
 			pause = max(look, min(purgeRest*time.Since(began), purgeRestMax))
+		}
+	}
+}
+
+// rest waits for a pause, which a full disk cuts short. It returns false if ctx ends first.
+func (d *deletionSweeper) rest(ctx context.Context, pause time.Duration) bool {
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(min(pause, diskLook)):
+		}
+		pause -= diskLook
+		if pause <= 0 || d.IsDiskFull() {
+			return true
 		}
 	}
 }

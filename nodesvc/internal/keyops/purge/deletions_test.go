@@ -2,6 +2,7 @@ package purge
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/slotstore"
@@ -29,4 +30,20 @@ func TestWhichDeletionsWait(t *testing.T) {
 	f("at the end of the day", daily, 2, file(0), file(22*time.Hour))
 	f("after the clock was set back", daily, 1, file(-time.Hour))
 	f("on a disk that runs short", short, 1, file(0))
+}
+
+func TestFullDiskEndsRest(t *testing.T) {
+	f := func(pause, fullAfter, want time.Duration) {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			sweeper := deletionSweeper{purger: &purger{Config{IsDiskFull: func() bool { return time.Since(began) >= fullAfter }}}}
+			if !sweeper.rest(t.Context(), pause) || time.Since(began) != want {
+				t.Errorf("a pause of %v has taken %v, want %v", pause, time.Since(began), want)
+			}
+		})
+	}
+	f(100*time.Second, time.Hour, 100*time.Second)
+	f(purgeRestMax, time.Hour, time.Hour)
+	f(purgeRestMax, 0, diskLook)
+	f(fullDiskLook, 0, fullDiskLook)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keylog"
@@ -149,7 +150,7 @@ func (k *Keeper) exclusive(ctx context.Context, key []byte, job func(*activation
 	if err != nil {
 		return err
 	}
-	a, err := k.replaceActivation(ctx, key, slot, recorded(job))
+	a, err := k.replaceActivation(ctx, key, slot, recorded(fulldisk.IsFreeing(ctx), job))
 	if err != nil {
 		return err
 	}

@@ -13,10 +13,11 @@ import (
 	"github.com/stead-io/stead/nodesvc/internal/keyops"
 )
 
-// recorded returns a job that has the key's usage and log. It stores both before the slot may move.
-func recorded(job func(*activation) error) func(*activation) error {
+// recorded returns a job that has the key's usage and log. It stores both before the slot may move. A job that frees the key's space
+// also runs if a last copy cannot be stored, as on a full disk.
+func recorded(isFreeing bool, job func(*activation) error) func(*activation) error {
 	return holding(func(a *activation) error {
-		if err := a.storeLastCopy(); err != nil {
+		if err := a.storeLastCopy(); err != nil && !isFreeing {
 			return err
 		}
 		a.meter, a.log = a.Usage.Meter(a.held, a.slot, a.key), a.Logs.Log(a.held, a.slot, a.key)

@@ -27,7 +27,7 @@ type cutter struct {
 	commits  atomic.Uint64 // that have replicated something, or may have
 	failure  atomic.Pointer[failure]
 	awaiting atomic.Int64 // calls of settle
-	storing  atomic.Int64 // requests and sockets in the program that are meant to store something
+	purposes purposes
 
 	// activation.cutting guards these.
 	last     outcome // of the cut that has begun last
@@ -131,7 +131,7 @@ func (a *activation) cut(how keydir.Cut) (o outcome) {
 }
 
 func (a *activation) cutWith(held context.Context, how keydir.Cut) (o outcome) {
-	if a.program != nil && a.storing.Load() == 0 { // reads wait for what a program writes by itself, as at its start
+	if a.program != nil && a.purposes.mayBorrow() {
 		held = fulldisk.Borrowing(held)
 	}
 	var sender dirstore.Sender

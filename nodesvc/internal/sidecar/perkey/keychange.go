@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/stead-io/stead/internal/releasecall"
+	"github.com/stead-io/stead/nodesvc/fulldisk"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 )
 
@@ -23,6 +24,7 @@ func (k *Keeper) AroundKeyChange(ctx context.Context, key []byte, isDeletion boo
 	alone := k.exclusive
 	if isDeletion {
 		alone = k.interrupting
+		ctx = fulldisk.Freeing(ctx)
 	}
 	return alone(ctx, key, func(a *activation) error {
 		held, cancel := context.WithCancel(a.held)

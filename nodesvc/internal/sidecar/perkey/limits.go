@@ -36,7 +36,7 @@ func (k *Keeper) wake(key []byte, slot api.Slot, mayCreate bool, reason string) 
 		if leaving != nil {
 			<-leaving.ended
 		}
-		return recorded(func(a *activation) error { return a.serve(mayCreate, reason) })(a)
+		return recorded(false, func(a *activation) error { return a.serve(mayCreate, reason) })(a)
 	})
 	if err == nil {
 		a.serves = true

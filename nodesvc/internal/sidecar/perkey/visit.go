@@ -9,7 +9,6 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
-	"github.com/stead-io/stead/nodesvc/internal/limits"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/gate"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/stall"
 )
@@ -192,7 +191,7 @@ type visit struct {
 	commits     uint64 // of the activation, when it entered
 	status      int    // of the response; 0: there is none yet
 	isAnswering bool   // the directory counts it
-	isStoring   bool   // cutter.storing counts it
+	hasEntered  bool   // cutter.purposes counts it
 	body        body
 }
 
@@ -226,10 +225,9 @@ func (v *visit) Enter(held context.Context) error {
 	}
 	v.held, v.commits, v.isAnswering = context.WithoutCancel(held), a.commits.Load(), true
 	a.dir.AddRequests(1)
-	v.isStoring = !limits.ReadsOrDeletes(v.request.HTTP)
-	if v.isStoring {
-		a.storing.Add(1)
-	}
+	v.hasEntered = true
+	a.purposes.count(v.request.HTTP, 1)
+	a.purposes.countUnanswered(v.request.HTTP, 1)
 	if !v.request.IsSafe() {
 		a.writes.change(func() { a.writes.unanswered[v] = time.Now() })
 	}
@@ -329,6 +327,7 @@ func (v *visit) endAnswering() {
 	if v.isAnswering {
 		v.isAnswering = false
 		v.activation.dir.AddRequests(-1)
+		v.activation.purposes.countUnanswered(v.request.HTTP, -1)
 		v.activation.writes.change(func() { delete(v.activation.writes.unanswered, v) })
 	}
 }
@@ -357,8 +356,8 @@ func (v *visit) Leave(outcome gate.Outcome) {
 	if outcome != gate.NotSent {
 		v.activation.run.Count(v.status >= http.StatusInternalServerError || outcome == gate.Failed && v.request.HTTP.Context().Err() == nil)
 	}
-	if v.isStoring {
-		v.activation.storing.Add(-1)
+	if v.hasEntered {
+		v.activation.purposes.count(v.request.HTTP, -1)
 	}
 	v.endAnswering()
 	v.leaveWrite()

@@ -11,6 +11,8 @@ const (
 	hangSteps = 60
 	// lostMin is how many requests a program that hangs has lost. The first may be slow work that keeps no other client waiting.
 	lostMin = 2
+	// unresponsiveFor is for how long after the last timeout a program counts as unresponsive. It may have recovered unnoticed.
+	unresponsiveFor = 5 * time.Minute
 )
 
 // silence is a time in which the program sends nothing. It begins with a lost request.
@@ -47,7 +49,7 @@ func (w *Watch) Unresponsive() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.silence
-	if s == nil || s.ahead > 0 {
+	if s == nil || s.ahead > 0 || time.Since(s.lastTimeout) > unresponsiveFor {
 		return 0
 	}
 	lasted := s.lastTimeout.Sub(s.firstTimeout)

@@ -111,6 +111,11 @@ func TestHangs(t *testing.T) {
 		block(p, timeout, forever)
 		p.visit(85 * time.Second)
 	})
+	f("a deadlock that no client has met for long", false, true, func(p *program) {
+		block(p, timeout, forever)
+		p.visit(85 * time.Second)
+		time.Sleep(unresponsiveFor + 2*timeout)
+	})
 	f("a deadlock, before its time", true, false, func(p *program) {
 		block(p, timeout, forever)
 		p.visit(69 * time.Second)

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"hash/crc32"
 	"os"
+	"path/filepath"
 	"slices"
 
+	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/dirstore"
@@ -21,7 +23,7 @@ import (
 // Exactness is 0 for a stamp that is not exact, and otherwise one of exactStandings. Versions without audits write 1, and compare the files
 // of other values.
 //
-// Neither it nor the files are synced. So after a boot, which may follow a loss of power, no stamp is exact.
+// Only Retag and Reset sync it, and the files are not synced. So after a boot, which may follow a loss of power, no stamp is exact.
 const (
 	StampsName = "stamps"
 	// outdatedMax is how many more records than files there may be besides as many again, before the file is written afresh.
@@ -202,4 +204,31 @@ func (s *Stamps) Truncate() error {
 		return err
 	}
 	return errors.Join(file.Truncate(int64(len(s.header))), file.Close())
+}
+
+// Retag durably changes the tag of "." in the file, if that exists. It does not change Files.
+func (s *Stamps) Retag(tag uint64) error {
+	file, err := safedir.Trusted.OpenFile(s.Path, os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(s.rootRecord(tag))
+	return errors.Join(err, file.Sync(), file.Close())
+}
+
+// Reset is Retag that also removes all other records. It writes in place, so it works on a full disk.
+func (s *Stamps) Reset(tag uint64) error {
+	file, err := safedir.Trusted.OpenFile(s.Path, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	size, err := file.Write(slices.Concat(s.header, s.rootRecord(tag)))
+	if err == nil {
+		err = file.Truncate(int64(size))
+	}
+	return errors.Join(err, file.Sync(), file.Close(), durable.SyncNames(filepath.Dir(s.Path))) // Save has not synced the name
+}
+
+func (s *Stamps) rootRecord(tag uint64) []byte {
+	return Stamped{Stamp: s.Files["."].Stamp, Tag: tag}.append(nil, ".")
 }

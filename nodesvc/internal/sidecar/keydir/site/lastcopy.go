@@ -1,7 +1,6 @@
 package site
 
 import (
-	"errors"
 	"path/filepath"
 
 	"github.com/stead-io/stead/api"
@@ -14,42 +13,72 @@ import (
 // These take the place of the index's tag, which is random, in the stamp of ".". They are on disks: never renumber them.
 const (
 	tagNew        = 0 // a shared service's directory is replicated as one that the service has just made
-	tagDistrusted = 1
-	tagLastCopy   = 2
+	tagDistrusted = 1 // the slot has been damaged since the last placement
+	tagLastCopy   = 2 // see IsLastCopy
+	tagDeleted    = 3 // the store lacks the directory for another reason than damage, so it never becomes a last copy
 )
 
-// Distrust removes the stamps of the files that may be last copies, see keystate.Store.OnDamageEnd. No directory of the slot is open.
-func (s *Site) Distrust(slot api.Slot, isAccepted bool) {
-	keys, err := s.Keys(slot)
-	for _, key := range keys {
-		err = errors.Join(err, s.distrust(slot, key, isAccepted))
-	}
-	if err != nil {
-		s.Config.Logger.Error("cannot protect the files of a slot that was damaged", "slot", slot, "error", err)
+// ProtectLastCopies has the stamps follow the store's damage and deletions. It is called before the node opens.
+func (s *Site) ProtectLastCopies() {
+	store := s.Config.Store
+	store.OnDamage(s.forEachKey(s.distrust))
+	store.OnAccept(s.forEachKey(s.markLastCopy))
+	store.OnRestore(s.forEachKey(s.markDeleted))
+	store.OnDelete(func(slot api.Slot, key []byte) { s.logUnmarked(slot, s.markDeleted(slot, key)) })
+}
+
+func (s *Site) forEachKey(mark func(api.Slot, []byte) error) func(api.Slot) {
+	return func(slot api.Slot) {
+		keys, err := s.Keys(slot)
+		s.logUnmarked(slot, err)
+		for _, key := range keys {
+			s.logUnmarked(slot, mark(slot, key))
+		}
 	}
 }
 
-func (s *Site) distrust(slot api.Slot, key []byte, isAccepted bool) error {
+func (s *Site) logUnmarked(slot api.Slot, err error) {
+	if err != nil {
+		s.Config.Logger.Error("cannot note whether a directory may be the last copy of its key", "slot", slot, "error", err)
+	}
+}
+
+// distrust removes the stamps of all files. The directory is not open.
+func (s *Site) distrust(slot api.Slot, key []byte) error {
+	stamps := s.stampsOf(slot, key)
+	if stamps.Files["."].Tag == tagDeleted { // the key may have returned since, if the log was applied again
+		return stamps.Reset(tagDeleted)
+	}
+	return stamps.Reset(tagDistrusted)
+}
+
+// markLastCopy has a directory replicated again if the store has lost it. The directory is not open.
+func (s *Site) markLastCopy(slot api.Slot, key []byte) error {
 	version, err := s.Config.Store.DirectoryVersion(slot, key)
-	isStored := err != nil || version != 0
-	if isStored && !isAccepted { // what a copy of the slot has is newer than the files
+	if err != nil || version != 0 {
 		return err
 	}
 	stamps := s.stampsOf(slot, key)
-	root := stamps.Files["."]
 	switch {
-	case isStored || !isAccepted: // a key that a copy lacks may have been deleted
-		root.Tag = tagDistrusted
+	case stamps.Files["."].Tag != tagDistrusted:
+		return nil
 	case s.IsShared():
-		root.Tag = tagNew
-	default:
-		root.Tag = tagLastCopy
+		return stamps.Reset(tagNew)
 	}
-	stamps.Files = map[string]disk.Stamped{".": root}
-	if err := stamps.Save(); err != nil {
-		return errors.Join(err, stamps.Truncate())
+	return stamps.Reset(tagLastCopy)
+}
+
+// markDeleted marks a directory that a whole store no longer has. Its removal may come much later, or never after a crash.
+func (s *Site) markDeleted(slot api.Slot, key []byte) error {
+	version, err := s.Config.Store.DirectoryVersion(slot, key)
+	if err != nil || version != 0 {
+		return err
 	}
-	return nil
+	stamps := s.stampsOf(slot, key)
+	if tag := stamps.Files["."].Tag; tag == tagNew || tag == tagDeleted {
+		return nil
+	}
+	return disk.IgnoreMissing(stamps.Retag(tagDeleted))
 }
 
 // IsLastCopy reports whether the store has lost a key's directory, and an operator has let its slot continue on this node, which has the files.
