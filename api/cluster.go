@@ -284,7 +284,7 @@ type PeerInfo struct {
 	Applied uint64   `json:"applied"`
 	// Unreached are the members that this one hears from, but that do not respond to its own requests.
 	Unreached []MemberID `json:"unreached,omitempty"`
-	// Disk is set only while the disk of a leader delays a write.
+	// Disk is set only while its disk, or that of the leader, delays a write.
 	Disk MemberDisk `json:"disk,omitempty"`
 	// Generation is the generation of its state. It is higher if the cluster was recovered on other members.
 	Generation uint64 `json:"generation,omitempty"`
@@ -296,7 +296,7 @@ type PeerInfo struct {
 type MemberDisk string
 
 const (
-	MemberDiskStalled MemberDisk = "stalled" // the member leads, and waits for a write: the others are to test their disks
+	MemberDiskStalled MemberDisk = "stalled" // the member waits for a write; if it leads, the others are to test their disks
 	MemberDiskFast    MemberDisk = "fast"    // the member has just tested its disk, which is fast enough for an election
 )
 

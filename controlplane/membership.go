@@ -66,6 +66,7 @@ func (s *memberSet) membershipView(committed consensus.Configuration, now time.T
 		view.Members = append(view.Members, membership.Member{
 			ID: server.ID, Name: peers.NameOf(server.ID), Voter: server.Voter, Leader: server.ID == leader,
 			Alive: s.local.directory.Alive(server.ID, now), HasState: info.HasState,
+			IsStalled: s.local.directory.DiskOf(server.ID) == api.MemberDiskStalled,
 		})
 	}
 	for _, info := range s.local.directory.Candidates(now) {

@@ -11,7 +11,7 @@ import (
 
 const (
 	diskWatchInterval = 250 * time.Millisecond
-	// stalledAfter is how long a leader waits for a write before it asks the others to test their disks.
+	// stalledAfter is how long a member waits for a write before it tells the others. If it leads, they test their disks.
 	stalledAfter = time.Second
 	// resignAfter is how long it waits before it resigns.
 	resignAfter = 3 * time.Second
@@ -38,7 +38,7 @@ func (d *DiskWatch) WriteWait(now time.Time) time.Duration { return d.replica.st
 
 // Report is what this member has to tell the others now.
 func (d *DiskWatch) Report(now time.Time) api.MemberDisk {
-	if d.replica.IsLeader() && d.WriteWait(now) >= stalledAfter {
+	if d.WriteWait(now) >= stalledAfter {
 		return api.MemberDiskStalled
 	}
 	if at := d.fastAt.Load(); at != nil && now.Sub(*at) < fastFor {

@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -28,7 +29,9 @@ func (g *gatherer) askCommit(ctx context.Context, facts *Facts) {
 	if facts.Cluster.Leader == "" {
 		return // checkQuorum reports that
 	}
+	began := time.Now()
 	facts.Commits, facts.CommitErr = g.commit(ctx, facts.Members)
+	facts.CommitTook = time.Since(began)
 }
 
 // awaitWrites finds out whose disks delay the entry of askCommit. It changes the members' metrics, so nothing may run beside it.
@@ -106,6 +109,11 @@ func checkCommits(f *Facts, r *report) string {
 	if f.CommitErr != nil {
 		r.fail("check the disks of the members, and the network between them",
 			"the control plane does not commit, so failovers wait: %v", rootCause(f.CommitErr))
+	}
+	isSlow := f.Commits && f.CommitTook >= writeWaitMax
+	if isSlow && !slices.ContainsFunc(f.Members, func(m Member) bool { return m.diskHangs() }) {
+		r.warn("check the disks of the members; if only the leader's is slow, restart that member, and another one leads",
+			"the control plane took %v to commit an entry, so failovers are slow", f.CommitTook.Round(time.Second))
 	}
 	for _, member := range f.Members {
 		if member.diskHangs() {

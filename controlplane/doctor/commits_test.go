@@ -69,3 +69,10 @@ func TestCommits(t *testing.T) {
 	f(map[string]error{"c1": api.NewProblem(api.CodeNoLeader, "resigned")}, "c1", true, "warn log: the disk of c1 hangs")
 	f(map[string]error{"c1": late, "c2": late, "c3": late}, "c1", false, "fail log: the control plane does not commit", "warn log: the disk of c1 hangs")
 }
+
+func TestSlowCommit(t *testing.T) {
+	facts := healthy()
+	facts.Commits = true
+	facts.CommitTook = 3 * time.Second
+	expectProblems(t, facts, "warn log: the control plane took 3s to commit")
+}

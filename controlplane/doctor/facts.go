@@ -39,8 +39,9 @@ type Facts struct {
 	Bucket    *api.ArchiveCheck
 	BucketErr error
 	// Commits says that the leader has committed an entry, or CommitErr why it has not. Neither is set if that was not checked.
-	Commits   bool
-	CommitErr error
+	Commits    bool
+	CommitErr  error
+	CommitTook time.Duration
 	// NodesFull reports for each node whether its disk is nearly full. It lacks nodes that do not export this.
 	NodesFull map[api.NodeID]bool
 	// WrongNodes says for each node whose address another node uses which one that is.

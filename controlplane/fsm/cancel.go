@@ -31,6 +31,7 @@ func (c Cancel) apply(t *txn) *api.Problem {
 			WithNext("stead cluster set replicas=%d", change.ReplicasBefore)
 	}
 	kept := c.keepSlots(t)
+	t.forgetMissedPlans()
 	if known := t.state.Node(change.Node); known != nil && known.Draining && (change.Kind == "drain" || change.Kind == "evict") {
 		node := *known
 		node.Draining, node.DiskFull = false, false

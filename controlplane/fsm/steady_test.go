@@ -77,3 +77,16 @@ func TestReturnAfterMissedPlan(t *testing.T) {
 	f(SteadyLevel, 1)
 	f(SteadyLevel-1, 0)
 }
+
+func TestReturnLeavesACancelledPlanAlone(t *testing.T) {
+	h := threeNodes(t, 2)
+	h.state.Level = SteadyLevel
+	h.status("n1", api.NodeDown)
+	joined := h.must(onDisk("n4", 4, 'a', 1))
+	h.want(h.rows("n1 n2", "n2 n4", "n3 n1"))
+	h.must(Cancel{Change: joined.Change})
+	h.status("n1", api.NodeUp)
+	if len(h.state.Pending()) > 0 {
+		t.Error("the return causes a plan")
+	}
+}

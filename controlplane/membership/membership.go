@@ -23,6 +23,8 @@ type Member struct {
 	Voter  bool
 	Leader bool // this member is the leader, which makes the decisions
 	Alive  bool
+	// IsStalled: the member responds, but waits for its disk, so it cannot help to commit.
+	IsStalled bool
 	// Silent is how long ago the leader last had contact with the member.
 	Silent time.Duration
 	// KeepsUp is the result of CatchUpTracker.
@@ -219,7 +221,7 @@ func CheckRemoval(members []Member, id api.MemberID) *api.Problem {
 			found, isVoter = true, member.Voter
 		case member.Voter:
 			voters++
-			if member.Alive {
+			if member.Alive && !member.IsStalled {
 				alive++
 			}
 		}
@@ -234,7 +236,7 @@ func CheckRemoval(members []Member, id api.MemberID) *api.Problem {
 			WithNext("add another member first: stead members add NAME")
 	case alive <= voters/2:
 		return api.NewProblem(api.CodeQuorumAtRisk, "only %d of the %d remaining voters would be alive, and %d are needed", alive, voters, voters/2+1).
-			WithNext("start a member that is down, or add one first: stead members add NAME")
+			WithNext("start a member that is down, repair a disk that hangs, or add one first: stead members add NAME")
 	}
 	return nil
 }

@@ -311,3 +311,17 @@ func TestCatchUpTracker(t *testing.T) {
 	at(9, 7000, 8000, true)  // two short rounds
 	at(14, 7500, 9000, false)
 }
+
+func TestStalledMemberIsNoPartOfAMajority(t *testing.T) {
+	members := []Member{
+		{ID: "c1", Voter: true, Alive: true, IsStalled: true},
+		{ID: "c2", Voter: true, Alive: true},
+		{ID: "c3", Voter: true, Alive: true},
+	}
+	if problem := CheckRemoval(members, "c2"); problem == nil || problem.Code != api.CodeQuorumAtRisk {
+		t.Errorf("removing a sound member: %v", problem)
+	}
+	if problem := CheckRemoval(members, "c1"); problem != nil {
+		t.Errorf("removing the stalled member: %v", problem)
+	}
+}

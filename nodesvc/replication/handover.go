@@ -108,10 +108,10 @@ func (p *primary) advanceHandover(now time.Time) {
 }
 
 // pickSuccessor returns a replica that can take over when this node stops: the first that is wanted, or any. One that is preparing for
-// the slot comes last.
+// the slot comes later, and an unsteady one last.
 func (p *primary) pickSuccessor() (successor api.Replica, found bool) {
 	s, now := p.slot, time.Now()
-	best := 2 * (len(s.want) + 1)
+	best := 4 * (len(s.want) + 1)
 	for _, replica := range s.config.Others() {
 		is := p.replicaStatus(replica, now)
 		if !is.Up || !is.Known || is.Silent || is.Blocked || is.Leaving || !p.replicas.follows(replica) {
@@ -123,6 +123,9 @@ func (p *primary) pickSuccessor() (successor api.Replica, found bool) {
 		}
 		if !p.replicas.isReady(replica) {
 			rank += len(s.want) + 1
+		}
+		if node, _ := p.engine.cluster.node(replica.Node); node.Unsteady {
+			rank += 2 * (len(s.want) + 1)
 		}
 		if rank < best {
 			successor, found, best = replica, true, rank
