@@ -7,13 +7,16 @@ MUTANT_TIME ?= 4m
 ORDINARY_TIME ?= 4m
 TWIN_TIME ?= 5m
 
-.PHONY: ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
+.PHONY: bad-days ordinary programs units kubernetes test-install conformance model model-releases sim sim-mutants chaos chaos-mutants twin
 .PHONY: twin-mutants audit-mutants damage damage-mutants fuzz
 
 ordinary: ORDINARY_BINARY ?= $(STEAD_TEST_BINARY)
 ordinary: ## programs that others wrote, without a fault: fails on any warning, and prints the costs; ORDINARY_TIME (4m), root on Linux
 	@cd tests/ordinary && STEAD_TEST_BINARY='$(abspath $(ORDINARY_BINARY))' go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 0 \
 		-ordinary-time $(ORDINARY_TIME) -ordinary-programs '$(ORDINARY_PROGRAMS)' -ordinary-logs '$(abspath $(ORDINARY_LOGS))'
+
+bad-days: ## a hung disk, a full disk, a pause and a lost machine, mended as the doctor says: about five minutes, root on Linux
+	@cd tests/baddays && go test -tags $(TAGS),e2e -vet=off -count=1 -v -timeout 45m
 
 programs: tests/programs/testdata/node/node_modules ## programs that others wrote, behind sidecars and under faults: about ten minutes
 	@go test -tags $(TAGS),e2e -count=1 -v -timeout 3h ./tests/programs $(PROGRAMS_FLAGS)

@@ -51,16 +51,17 @@ const (
 
 // Cluster is the running cluster, with its network and disks.
 type Cluster struct {
-	config    Config
-	log       *log.Logger
-	counts    *counts
-	fleet     Fleet
-	network   *Network
-	disk      *SmallDisk
-	processes map[string]*Process
-	foreign   *foreignCluster
-	client    *client.Client
-	probe     *http.Client
+	config       Config
+	log          *log.Logger
+	counts       *counts
+	fleet        Fleet
+	network      *Network
+	disks        map[string]*SmallDisk // of the members, and of the node with the small disk
+	movedMembers sync.Map              // has the names of those that listen on otherControlPort
+	processes    map[string]*Process
+	foreign      *foreignCluster
+	client       *client.Client
+	probe        *http.Client
 
 	stop        context.CancelFunc
 	supervisors sync.WaitGroup
@@ -82,10 +83,10 @@ func OpenCluster(config Config, logger *log.Logger, counts *counts) (*Cluster, e
 	if l.network, err = NewNetwork(slices.Concat(l.fleet.All(), []string{lateProxy, foreignMember}, rebuiltFleet.All())); err != nil {
 		return nil, err
 	}
-	if l.disk, err = MountSmallDisk(l.path("small.img"), l.path(l.fleet.Small)); err != nil {
+	if err := l.mountDisks(); err != nil {
 		return nil, err
 	}
-	if l.client, err = client.New(client.Config{Members: l.members(), Actor: "chaos"}); err != nil {
+	if l.client, err = client.New(client.Config{Members: l.possibleMembers(), Actor: "chaos"}); err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -99,6 +100,18 @@ func OpenCluster(config Config, logger *log.Logger, counts *counts) (*Cluster, e
 	}
 	l.foreign = newForeignCluster(ctx, l)
 	return l, nil
+}
+
+func (l *Cluster) mountDisks() error {
+	l.disks = make(map[string]*SmallDisk)
+	for _, name := range append([]string{l.fleet.Small}, l.fleet.Members...) {
+		disk, err := MountSmallDisk(l.path(name+".img"), l.path(name))
+		if err != nil {
+			return err
+		}
+		l.disks[name] = disk
+	}
+	return nil
 }
 
 // probeTimeout is the timeout of a readiness check.
@@ -126,10 +139,11 @@ func (l *Cluster) Close() error {
 	l.stop()
 	l.supervisors.Wait()
 	l.client.Close()
-	if l.disk == nil {
-		return l.failure
+	err := l.failure
+	for _, disk := range l.disks {
+		err = errors.Join(err, disk.Unmount())
 	}
-	return errors.Join(l.failure, l.disk.Unmount())
+	return err
 }
 
 func (l *Cluster) path(elements ...string) string {
@@ -138,7 +152,7 @@ func (l *Cluster) path(elements ...string) string {
 
 func (l *Cluster) members() (addresses []string) {
 	for _, name := range l.fleet.Members {
-		addresses = append(addresses, l.at(name, controlPort))
+		addresses = append(addresses, l.at(name, l.controlPortOf(name)))
 	}
 	return addresses
 }
@@ -151,7 +165,7 @@ func (l *Cluster) command(name string) []string {
 	common := []string{"--insecure", "--data-dir", l.path(name)}
 	switch name[0] {
 	case 'c':
-		return append([]string{l.config.Binary, "control", "--name", name, "--listen", l.at(name, controlPort),
+		return append([]string{l.config.Binary, "control", "--name", name, "--listen", l.at(name, l.controlPortOf(name)),
 			"--raft-listen", l.at(name, raftPort), "--join", members, "--expect", fmt.Sprint(len(l.fleet.Members)),
 			"--state", l.config.State, "--replicas", fmt.Sprint(l.config.Replicas), "--slots", fmt.Sprint(l.config.Slots),
 			"--plan-delay", "500ms"}, common...)
@@ -177,7 +191,7 @@ const logBytesPerSlot = 2 << 10
 
 // ready reports whether a process is ready.
 func (l *Cluster) ready(ctx context.Context, name string) bool {
-	port := map[byte]string{'c': controlPort, foreignMember[0]: controlPort, 'p': adminPort, 'n': nodePort}[name[0]]
+	port := map[byte]string{'c': l.controlPortOf(name), foreignMember[0]: controlPort, 'p': adminPort, 'n': nodePort}[name[0]]
 	if name[0] == 'n' && l.config.Service.hasSidecars() {
 		port = adminPort
 	}

@@ -97,5 +97,14 @@ func (d *SmallDisk) Free() error {
 	return nil
 }
 
+// Empty deletes all files.
+func (d *SmallDisk) Empty() error {
+	entries, err := os.ReadDir(d.dir)
+	for _, entry := range entries {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(d.dir, entry.Name())))
+	}
+	return err
+}
+
 // Unmount unmounts the disk.
 func (d *SmallDisk) Unmount() error { return syscall.Unmount(d.dir, 0) }

@@ -35,7 +35,8 @@
 //   - kill -9 and restart; a pause of 5 s; a rolling restart of every process; transfer of leadership.
 //   - Network cuts: between two nodes, in one direction, between a node and the control plane, around one process, or around one
 //     node and one proxy. A cut between two nodes, one of which is killed within a second.
-//   - A disk that is full, or has less space than its reserve.
+//   - A disk that is full, or has less space than its reserve. A disk of a member or a node on which no write returns for 10 s.
+//   - A replaced member: the new one has an empty directory and another port. Nodes and proxies keep their flags.
 //   - A restored disk: a node is killed, and returns with its directory as it was 2 s before. In half of the cases all nodes are
 //     killed, and that one returns first.
 //   - Flipped bits in the files of a running node, which must repair itself.

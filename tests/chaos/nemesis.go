@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"syscall"
 	"time"
+
+	"github.com/stead-io/stead/tests/hosts"
 )
 
 // nemesis injects the faults of the schedule one after another, and waits in between until the cluster has recovered.
@@ -68,6 +70,10 @@ func (n *nemesis) inject(ctx context.Context, s Fault) error {
 		return n.cutAndKill(ctx, s)
 	case DiskFull:
 		return n.fill(ctx, s)
+	case HungDisk:
+		return n.hangDisk(ctx, s)
+	case ReplaceMember:
+		return n.replaceMember(ctx, s)
 	case ReuseAddress:
 		return n.reuseAddress(ctx, s)
 	case RestoredDisk:
@@ -183,11 +189,23 @@ func (n *nemesis) fill(ctx context.Context, s Fault) error {
 		leaves = lowFree
 	}
 	n.noteFullDisk(s)
-	if err := n.cluster.disk.Fill(leaves); err != nil {
+	if err := n.cluster.disks[s.Victim].Fill(leaves); err != nil {
 		return err
 	}
 	sleep(ctx, s.Length)
-	if err := n.cluster.disk.Free(); err != nil {
+	if err := n.cluster.disks[s.Victim].Free(); err != nil {
+		return err
+	}
+	return n.cluster.awaitReady(ctx, s.Victim)
+}
+
+func (n *nemesis) hangDisk(ctx context.Context, s Fault) error {
+	thaw, err := hosts.FreezeDisk(n.cluster.disks[s.Victim].dir)
+	if err != nil {
+		return err
+	}
+	sleep(ctx, s.Length)
+	if err := thaw(); err != nil {
 		return err
 	}
 	return n.cluster.awaitReady(ctx, s.Victim)

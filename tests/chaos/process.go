@@ -104,6 +104,14 @@ func (p *Process) exited(ctx context.Context) {
 // Start starts the process.
 func (p *Process) Start() { p.want(true) }
 
+// StartWith starts a process that does not run, with another command line.
+func (p *Process) StartWith(args []string) {
+	p.mu.Lock()
+	p.args = args
+	p.mu.Unlock()
+	p.Start()
+}
+
 func (p *Process) want(wanted bool) (ended <-chan struct{}) {
 	p.mu.Lock()
 	p.wanted, p.stopRequested = wanted, p.stopRequested || !wanted

@@ -22,6 +22,8 @@ const (
 	TransferLeader FaultKind = "transfer-leader" // of the control plane
 	RollingRestart FaultKind = "rolling-restart" // of every process, one after another
 	DiskFull       FaultKind = "disk-full"       // completely, or up to less than the node's reserve
+	HungDisk       FaultKind = "hung-disk"       // no write of a member or a node returns, for 10 s
+	ReplaceMember  FaultKind = "replace-member"  // by one with an empty directory and another address
 	ReuseAddress   FaultKind = "reuse-address"   // a process is killed, and one of another cluster has its address for a while
 	RestoredDisk   FaultKind = "restored-disk"   // a node is killed, and returns with its directory as it was some seconds before
 	FlippedBytes   FaultKind = "flipped-bytes"   // in files of a running node
@@ -40,7 +42,7 @@ const (
 // Kinds of faults that happen one after another, and of those that happen beside them.
 var (
 	mainKinds = []FaultKind{Kill, Pause, CutPair, CutOneWay, CutControl, Isolate, Partition, CutAndKill,
-		TransferLeader, RollingRestart, DiskFull, ReuseAddress, RestoredDisk, FlippedBytes}
+		TransferLeader, RollingRestart, DiskFull, ReuseAddress, RestoredDisk, FlippedBytes, HungDisk, ReplaceMember}
 	serviceKinds = []FaultKind{KillService, KillBoth, PauseService, CrashingKey}
 	lateKinds    = []FaultKind{SendAgain, KeepPackets}
 )
@@ -75,6 +77,7 @@ const (
 	lengthMin       = 1500 * time.Millisecond // of the others; the range includes the time after which a node counts as down
 	lengthMax       = 3500 * time.Millisecond
 	reuseLength     = 4 * time.Second  // half of it is before others take over the slots
+	hungLength      = 10 * time.Second // within it, another member takes over from a leader
 	lateMin         = 14 * time.Second // longer than a write may take to be applied
 	lateMax         = 18 * time.Second
 )
@@ -171,6 +174,11 @@ func (s *Schedule) chooseVictims(fault *Fault) {
 		fault.Length = time.Duration(1 + s.random.Int64N(int64(unnoticedMax)))
 	case DiskFull:
 		fault.Victim, fault.Low = s.fleet.Small, s.random.IntN(2) == 0
+	case HungDisk:
+		fault.Victim = s.anyOf(s.fleet.Members, s.fleet.Members, []string{s.fleet.Small})
+		fault.Length = hungLength
+	case ReplaceMember:
+		fault.Victim = s.one(s.fleet.Members)
 	case ReuseAddress:
 		fault.Victim, fault.Length = s.anyOf(s.fleet.Nodes, s.fleet.Nodes, s.fleet.Nodes, s.fleet.Members), reuseLength
 	case RestoredDisk: // the directory of the small disk cannot be replaced

@@ -52,7 +52,11 @@ func TestFaultsHaveVictims(t *testing.T) {
 		if alone != (fault.Victim == "") || pair != (fault.Other != "") || fault.Victim == fault.Other && pair {
 			t.Fatalf("%+v", fault)
 		}
-		if !alone && (!slices.Contains(names, fault.Victim) || fault.Length <= 0 || fault.Length > pauseLength) {
+		limit := pauseLength
+		if fault.Kind == HungDisk {
+			limit = hungLength
+		}
+		if !alone && (!slices.Contains(names, fault.Victim) || fault.Length <= 0 || fault.Length > limit) {
 			t.Fatalf("%+v", fault)
 		}
 		if fault.Kind == DiskFull && fault.Victim != "n5" {

@@ -57,6 +57,7 @@ func newDay(t *testing.T, p program, binary string, r *result) *day {
 	}
 	d.addCopy(d.alone, func(err error) { t.Fatalf("the program fails without Stead: %s: %v", d.step, err) })
 	d.siteClient = d.addCopy(d.site, func(err error) {
+		t.Logf("%s: %s: %v", p.name, d.step, err) // the report may be an hour away
 		r.complaints.add(failedRequest, d.step, time.Now().Format("15:04:05.000 ")+err.Error())
 	})
 	return d
