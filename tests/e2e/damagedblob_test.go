@@ -60,6 +60,7 @@ func TestOnlyReplicaOfServiceLosesBlobs(t *testing.T) {
 			root+"/db/acme.db", statement)
 	}
 	c.await("acme", "1", "1")
+	c.eval("acme", fmt.Sprintf("os.makedirs(%q, exist_ok=True)", root+"/db"))
 	c.eval("acme", sql("CREATE TABLE t AS SELECT randomblob(1000000) AS a"))
 	awaitPhoto := c.writePhoto(root + "/files/acme")
 	c.sidecar.Stop()
