@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,7 +12,8 @@ import (
 
 const (
 	// commitTimeout leaves time for a leader whose disk hangs to resign, and for the next one to commit.
-	commitTimeout = 8 * time.Second
+	commitTimeout    = 8 * time.Second
+	commitRetryDelay = 250 * time.Millisecond
 	// writeWaitMax is how long a member's write may take without a warning.
 	writeWaitMax = 2 * time.Second
 	// writeWaitInterval is the time between two looks at a write that is in progress.
@@ -41,10 +43,27 @@ func (g *gatherer) awaitWrites(ctx context.Context, facts *Facts) {
 	}
 }
 
-// commit asks one member after another, because the leader may change. Without a proof or an error, the members cannot check.
+// commit outlasts an election, which its own entry causes if the leader's disk is full. Without a proof or an error, the members cannot
+// check.
 func (g *gatherer) commit(ctx context.Context, members []Member) (isProven bool, firstErr error) {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
+	for {
+		isProven, err := g.commitAtAny(ctx, members)
+		if err == nil {
+			return isProven, nil
+		}
+		firstErr = cmp.Or(firstErr, err)
+		select {
+		case <-ctx.Done():
+			return false, firstErr
+		case <-time.After(commitRetryDelay):
+		}
+	}
+}
+
+// commitAtAny asks one member after another.
+func (g *gatherer) commitAtAny(ctx context.Context, members []Member) (isProven bool, firstErr error) {
 	for _, member := range leaderFirst(members) {
 		if member.Err != nil {
 			continue

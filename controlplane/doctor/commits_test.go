@@ -76,3 +76,20 @@ func TestSlowCommit(t *testing.T) {
 	facts.CommitTook = 3 * time.Second
 	expectProblems(t, facts, "warn log: the control plane took 3s to commit")
 }
+
+func TestCommitOutlastsAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		facts := healthy()
+		elected := time.Now().Add(time.Second)
+		g := &gatherer{Config: Config{Ask: func(string) (Asker, error) {
+			if time.Now().Before(elected) {
+				return fakeCommitter{err: api.NewProblem(api.CodeNoLeader, "none yet")}, nil
+			}
+			return fakeCommitter{}, nil
+		}}}
+		g.askCommit(t.Context(), facts)
+		if !facts.Commits {
+			t.Error(facts.CommitErr)
+		}
+	})
+}

@@ -146,6 +146,8 @@ func checkNodes(f *Facts, r *report) {
 		switch {
 		case node.Store != nil && node.Store.Damaged != "":
 			r.add(levelOf(node), damageAdvice(node), "%s is down, because its data directory is damaged", name)
+		case node.Status == api.NodeDown && node.Unhealthy != "" && node.Slots == 0:
+			r.warn("repair its service or disk", "%s is down, because it cannot serve. Its beats say: %s", name, node.Unhealthy)
 		case node.Status == api.NodeDown && node.Unhealthy != "":
 			r.add(levelOf(node), "repair its service or disk", "%s is down, because it cannot serve its %d slots. Its beats say: %s", name, node.Slots, node.Unhealthy)
 		case slices.Contains(f.CutOff, name):
