@@ -46,6 +46,8 @@ func checkFailing(f *Facts, r *report, node api.NodeTraffic) {
 	if node.NodeErrors >= failedShareMin*node.Rate {
 		level = Fail
 	}
-	r.add(level, fmt.Sprintf("read the logs of the node and its service, and check their version and settings; if the other nodes work, stead nodes drain %s moves its slots there", node.ID),
-		"node %s has responded with errors in the last minute: %s", node.ID, node.Failing)
+	advice := fmt.Sprintf("read the logs of the node and its service, and check their version and settings; "+
+		"if the other nodes work, stead nodes drain %s moves its slots there; "+
+		"but do not drain it for the status 507, which a full key or another node's full disk can cause", node.ID)
+	r.add(level, advice, "node %s has responded with errors in the last minute: %s", node.ID, node.Failing)
 }
