@@ -29,7 +29,6 @@ type frozen struct {
 }
 
 func openFrozen(t *testing.T, health string) frozen {
-	tier.Long(t)
 	before := perkey.HangTimeMin
 	t.Cleanup(func() { perkey.HangTimeMin = before })
 	perkey.HangTimeMin = 0
@@ -70,6 +69,7 @@ func (f *frozen) timeOut(path string) {
 }
 
 func TestHungProgramIsRestarted(t *testing.T) {
+	tier.Long(t)
 	f := openFrozen(t, "/")
 	wait.For(t, "the program's end", func() bool {
 		f.timeOut("/")
@@ -82,6 +82,7 @@ func TestHungProgramIsRestarted(t *testing.T) {
 }
 
 func TestHungProgramWithoutHealthIsOnlyNamed(t *testing.T) {
+	tier.Long(t)
 	f := openFrozen(t, "")
 	wait.For(t, "the key's name", func() bool {
 		f.readClock()
@@ -98,6 +99,7 @@ func TestHungProgramWithoutHealthIsOnlyNamed(t *testing.T) {
 
 // TestBurstStaysInTheSidecar: a program that accepts no connection for a while does not get most of the requests that have timed out.
 func TestBurstStaysInTheSidecar(t *testing.T) {
+	tier.Long(t)
 	const burst = 150
 	f := openFrozen(t, "")
 	var clients sync.WaitGroup
