@@ -44,6 +44,7 @@ func (o *clientFlags) gatherAndCheck(s *clientCommand) error {
 	if err != nil {
 		return err
 	}
+	o.silent = nil // the findings name the members that do not respond
 	config := doctor.Config{
 		Ask:     func(address string) (doctor.Asker, error) { return o.connect(s.command, address) },
 		TLS:     security.TLS,

@@ -101,7 +101,8 @@ func checkReportedDisk(node api.Node, r *report) {
 			"the disk of node %s is nearly full (%q): its slots move to other nodes, and writes may be rejected (507) until then", node.ID, node.Store.Full)
 	case isFull:
 		r.fail(fmt.Sprintf("enlarge that disk or remove other files from it; or delete keys: stead keys lists the largest first, and stead keys delete KEY "+
-			"works on a full disk; or add a node: the slots of %s move when other nodes have room for them", node.ID),
+			"works on a full disk, as does removing single files with stead keys exec; "+
+			"or add a node: the slots of %s move when other nodes have room for them", node.ID),
 			"the disk of node %s is nearly full (%q): writes to its slots may be rejected (507)", node.ID, node.Store.Full)
 	case node.DiskFull:
 		r.warn(fmt.Sprintf("free more disk space there, or stead nodes undrain %s", node.ID),

@@ -128,7 +128,8 @@ func Lacks(what string) api.Finding {
 
 func (e *examination) checkUploads() {
 	e.forNodes(func(n api.ArchiveNode) bool { return n.State == api.ArchiveNodeFailing }, func(n api.ArchiveNode) {
-		e.warn("check the bucket and the node's credentials; the nodes keep the changes meanwhile", "node %s cannot upload: %s", n.Node, n.Problem)
+		e.warn("check the bucket and the node's credentials, or its disk if that is named; the nodes keep the changes meanwhile",
+			"node %s cannot upload: %s", n.Node, n.Problem)
 	})
 	limit := lagLimit(*e.Settings)
 	if names := e.names(func(n api.ArchiveNode) bool { return n.Lag != nil && *n.Lag > limit }); names != "" {
