@@ -39,11 +39,16 @@ type blockInfo struct {
 	plainSize    int
 }
 
-// blockCache reads the indexes and blocks of files, and keeps the latest. Its zero value is empty.
+// blockCache reads the indexes and blocks of files, and keeps those that were used last. Its zero value is empty.
 type blockCache struct {
 	mu           sync.Mutex
-	newer, older map[blockName]any // []blockInfo or []item
-	size         int               // of newer
+	newer, older map[blockName]cached
+	size         int // of newer
+}
+
+type cached struct {
+	value any // []blockInfo or []item
+	size  int
 }
 
 type blockName struct {
@@ -54,19 +59,31 @@ type blockName struct {
 func (c *blockCache) get(name blockName) any {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if found := c.newer[name]; found != nil {
-		return found
+	if found, isNew := c.newer[name]; isNew {
+		return found.value
 	}
-	return c.older[name]
+	found, isOld := c.older[name]
+	if isOld {
+		c.add(name, found)
+	}
+	return found.value
 }
 
 func (c *blockCache) put(name blockName, value any, size int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.add(name, cached{value, size})
+}
+
+// add is called with c.mu held.
+func (c *blockCache) add(name blockName, entry cached) {
 	if c.newer == nil || c.size > cacheSizeMax {
-		c.newer, c.older, c.size = make(map[blockName]any), c.newer, 0
+		c.older = c.newer
+		c.newer = make(map[blockName]cached)
+		c.size = 0
 	}
-	c.newer[name], c.size = value, c.size+size
+	c.newer[name] = entry
+	c.size += entry.size
 }
 
 func (c *blockCache) index(ctx context.Context, a *Archive, f file, mayFetch bool) ([]blockInfo, error) {

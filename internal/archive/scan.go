@@ -19,11 +19,14 @@ const (
 	aheadSize    = 512 << 10 // if the keys that follow will be read too
 )
 
+// SlotsAtOnce is how many slots the caller of a Reader can read at a time before they displace each other in its cache.
+const SlotsAtOnce = 32
+
 // scanner reads the items of runs.
 type scanner struct {
 	tables []table
 	cache  *blockCache
-	ahead  int   // how many bytes a request reads at least, also beyond what was asked for
+	ahead  int   // how many bytes a request may read beyond what was asked for; see aheadInEach
 	err    error // why a table is lacking; every scan ends with it
 }
 
@@ -66,7 +69,7 @@ func (s scanner) open(ctx context.Context, of span, fetchMax int) (cursors []*cu
 	fetching.SetLimit(requestsMax)
 	for _, t := range s.tables {
 		t.files = t.files[sort.Search(len(t.files), func(i int) bool { return bytes.Compare(t.files[i].Last, of.from) >= 0 }):]
-		c := &cursor{table: t, cache: s.cache, span: of, fetchMin: s.ahead, fetchMax: fetchMax}
+		c := &cursor{table: t, cache: s.cache, span: of, ahead: s.aheadInEach(), fetchMax: fetchMax}
 		if cursors = append(cursors, c); errors.Is(c.fill(ctx, false), errNotCached) {
 			fetching.Go(func() error { return c.fill(ctx, true) })
 		}
@@ -74,12 +77,16 @@ func (s scanner) open(ctx context.Context, of span, fetchMax int) (cursors []*cu
 	return cursors, fetching.Wait()
 }
 
+// aheadInEach returns how far a cursor reads ahead. Each slot has a place in each table, and what the cache cannot keep of these would be
+// read again for every key.
+func (s scanner) aheadInEach() int { return min(s.ahead, cacheSizeMax/(SlotsAtOnce*len(s.tables))) }
+
 // keys yields the keys of which a slot has items.
 func (s scanner) keys(ctx context.Context, slot api.Slot) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		for rest, more := spanOf(slotPrefix(slot)), true; more; {
 			more = false
-			for it, err := range s.scanBy(ctx, rest, s.ahead) {
+			for it, err := range s.scanBy(ctx, rest, 0) {
 				if err != nil {
 					yield(nil, err)
 					return
@@ -94,10 +101,10 @@ func (s scanner) keys(ctx context.Context, slot api.Slot) iter.Seq2[[]byte, erro
 
 // cursor reads a span of one table.
 type cursor struct {
-	table              // its files begin with the one that is being read
-	cache              *blockCache
-	span               span
-	fetchMin, fetchMax int
+	table           // its files begin with the one that is being read
+	cache           *blockCache
+	span            span
+	ahead, fetchMax int
 
 	index  []blockInfo // of the blocks of that file that are not read yet; nil: it is not opened
 	blocks [][]item    // that are read, and follow items
@@ -131,8 +138,13 @@ func (c *cursor) fill(ctx context.Context, mayFetch bool) (err error) {
 // nextBlocks returns how many blocks the next request reads.
 func (c *cursor) nextBlocks() int {
 	count, size := 1, c.index[0].plainSize
-	for count < len(c.index) && (size < c.fetchMin || size < c.fetchMax && !c.span.endsBefore(c.index[count].first)) {
-		count, size = count+1, size+c.index[count].plainSize
+	for _, next := range c.index[1:] {
+		isAsked := size < c.fetchMax && !c.span.endsBefore(next.first)
+		size += next.plainSize
+		if !isAsked && size > c.ahead {
+			break
+		}
+		count++
 	}
 	return count
 }

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -82,5 +83,57 @@ func TestObjectsAreReadBack(t *testing.T) {
 				w.Errorf("object %d: got %v, %d bundles and catalog %d", sound, err, len(bundles), w.control.catalog.Number)
 			}
 		})
+	}
+}
+
+// rangeMeter counts the bytes that are read of runs.
+type rangeMeter struct {
+	bucket.Memory
+	bytes atomic.Int64
+}
+
+func (m *rangeMeter) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	m.bytes.Add(length)
+	return m.Memory.GetRange(ctx, name, offset, length)
+}
+
+// TestSlotsAtOnceReadEachBlockOnce reads as a rebuild does, from runs that are much larger than the cache.
+func TestSlotsAtOnceReadEachBlockOnce(t *testing.T) {
+	tier.Long(t)
+	const runCount, keyCount = 16, 16
+	meter := new(rangeMeter)
+	a := Open(meter, NewKey(), testID)
+	value := make([]byte, blockSize/2)
+	var runs []run
+	for seq := range uint64(runCount) {
+		var items []item
+		for i := range SlotsAtOnce * keyCount {
+			at := place{slot: api.Slot(i / keyCount), key: []byte{byte(i % keyCount)}, seq: seq}
+			items = append(items, item{at.dataID(), value})
+		}
+		written, err := a.writeRun(t.Context(), 1, run{}, items)
+		if err != nil {
+			t.Fatal(err)
+		}
+		runs = append(runs, written...)
+	}
+	tables, err := a.tables(t.Context(), runs)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	s, found := scanner{tables: tables, cache: new(blockCache), ahead: aheadSize}, 0
+	for i := range SlotsAtOnce * keyCount {
+		prefix := keyPrefix(api.Slot(i%SlotsAtOnce), []byte{byte(i / SlotsAtOnce)})
+		for _, err := range s.scan(t.Context(), spanOf(prefix)) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			found++
+		}
+	}
+	stored := runCount * tables[0].files[0].Size
+	if read := meter.bytes.Load(); found != runCount*SlotsAtOnce*keyCount || read > stored*5/4 {
+		t.Errorf("found %d items, and read %d bytes of runs that have %d", found, read, stored)
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 // Limits of a node that fills its slots.
 const (
-	fillSlotsMax = 32        // at a time
+	fillSlotsMax = archive.SlotsAtOnce
 	fillKeysMax  = 64        // at a time
 	fillBytesMax = 128 << 20 // of these keys together; a larger one is alone
 	// fillReadsMax is how often the archive is read again for slots that miss an object: a cluster that still runs may have merged it.
