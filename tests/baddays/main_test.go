@@ -24,6 +24,9 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// faultMin is how long a fault lasts at least. A full disk takes writes for a moment, in blocks that its files have already.
+const faultMin = 10 * time.Second
+
 // row is what one fault has cost.
 type row struct {
 	name     string
@@ -43,7 +46,7 @@ func TestBadDays(t *testing.T) {
 
 				clients.beginCounting()
 				f.begin(s.victim)
-				s.await("all keys to respond during the fault", clients.allRespondAfter(time.Now()))
+				s.await("all keys to respond during the fault", clients.allRespondAfter(time.Now().Add(faultMin)))
 				findings := s.awaitFindings()
 				s.followDoctor(findings)
 				s.await("all keys to respond at the end", clients.allRespondAfter(time.Now()))
