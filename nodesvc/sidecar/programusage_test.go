@@ -86,7 +86,7 @@ func TestUsageCounts(t *testing.T) {
 	_, _ = io.WriteString(conn, "\x81\x01a")
 	f(4, 8, 8+8<<20)
 
-	p.send("acme", "/spin", "")
+	p.succeed("acme", "/spin", "")
 	before := p.used("acme")
 	p.want(p.send("acme", "/crash/page", "1"), http.StatusServiceUnavailable, string(api.CodeWriteUndone))
 	if after := p.used("acme"); before[3] < 0.9 || after[3] > before[3]+0.9 || [3]float64(after[:3]) != [3]float64(before[:3]) {
