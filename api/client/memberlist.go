@@ -37,7 +37,7 @@ func (m *members) listed() memberList {
 	return m.list
 }
 
-// expectListsOf says which cluster's lists count. Another cluster's list is asked for anew, so that it is saved under the right id.
+// expectListsOf says which cluster's lists count. Another cluster's list is requested again, so that it is saved under the right id.
 func (m *members) expectListsOf(cluster api.ClusterID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
