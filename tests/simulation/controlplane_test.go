@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/stead-io/stead/api"
@@ -25,6 +26,8 @@ type controlPlane struct {
 	network   *network
 	onCommit  func(index uint64, entry []byte, state *fsm.State, result fsm.Result)
 	onFailure func(string, ...any)
+	// keepsUnsteady has no node become steady.
+	keepsUnsteady atomic.Bool
 
 	mu            sync.Mutex
 	random        *rand.Rand

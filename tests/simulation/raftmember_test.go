@@ -94,7 +94,7 @@ func (m *raftMember) nextCommand() fsm.Command {
 	if transitions := m.findTransitions(state, now); len(transitions) > 0 {
 		return fsm.Status{Transitions: transitions}
 	}
-	if steady := m.steadiness.Due(state, policy, now); len(steady) > 0 {
+	if steady := m.steadiness.Due(state, policy, now); len(steady) > 0 && !m.controlPlane.keepsUnsteady.Load() {
 		return fsm.MarkSteady{Nodes: steady}
 	}
 	if marks := m.newMarks(state); len(marks) > 0 && now.Sub(m.marked) >= marksInterval {
