@@ -134,3 +134,17 @@ func TestWrongClock(t *testing.T) {
 		t.Errorf("a fold has kept %d days", len(kept))
 	}
 }
+
+func TestBatchesAreDueTogether(t *testing.T) {
+	f := func(second, want int64) {
+		t.Helper()
+		if got := nextBatch(time.Unix(second, 0)).Unix(); got != want {
+			t.Errorf("after second %d, a batch is due at %d, want %d", second, got, want)
+		}
+	}
+	f(15, 60)
+	f(30, 60)
+	f(44, 60)
+	f(45, 90)
+	f(61, 90)
+}

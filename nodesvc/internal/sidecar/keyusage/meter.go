@@ -72,9 +72,16 @@ func (t *tally) IsDue(now time.Time) bool {
 		t.meter.read(now)
 	}
 	if isDue {
-		t.due = now.Add(interval)
+		t.due = nextBatch(now)
 	}
 	return isDue && len(t.rows) > 0
+}
+
+// nextBatch returns the multiple of interval that is nearest to one interval from now. So the batches of all keys are due together, and
+// share a sync. The result keeps the monotonic clock of now.
+func nextBatch(now time.Time) time.Time {
+	offset := now.Sub(now.Round(interval))
+	return now.Add(interval - offset)
 }
 
 func (t *tally) Data() []byte {
@@ -109,7 +116,7 @@ func (b *Book) Meter(held context.Context, slot api.Slot, key []byte) *Meter {
 	m.last, _ = m.state() // after an error, the store has failed
 	m.entry.Lock()
 	defer m.entry.Unlock()
-	m.entry.Buffer.meter, m.entry.Buffer.due = m, m.readAt.Add(interval)
+	m.entry.Buffer.meter, m.entry.Buffer.due = m, nextBatch(m.readAt)
 	return m
 }
 
