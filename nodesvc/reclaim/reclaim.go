@@ -2,7 +2,7 @@
 // memtable is full, and compacts only when much more is written.
 //
 // Its invariant: a compaction writes at most GarbageShare-1 times as many bytes as it frees. It goes by Pebble's estimate, which leaves
-// out values that were deleted while they were in level 0. Those few megabytes wait for further writes.
+// out values that were deleted while they were in level 0. Those, at most three memtables, wait for further writes.
 package reclaim
 
 import (

@@ -45,6 +45,13 @@ const (
 	bloomBits       = 10 // per key: then about 1 % of the reads of missing entries go to disk
 )
 
+// A flush of a store with files has a few pages of each, so a merge rewrites all of the next level. Such a store merges after four flushes;
+// Pebble's default is two.
+const (
+	filesMergeThreshold = 2 * 4 // Pebble counts each flush twice
+	filesStopThreshold  = 16    // flushes that are not merged: with more, writes wait
+)
+
 // ErrLayout says that another version of Stead has written the store, in a layout that this one cannot read.
 var ErrLayout = errors.New("the store has a layout that this version of Stead does not know")
 
@@ -157,6 +164,10 @@ func (s *Store) options(fs vfs.FS, logger *slog.Logger) *pebble.Options {
 		Merger:                      joinValues,
 		Logger:                      sticky.PebbleLogger{Logger: logger, Failure: s.Error, Database: "the store"},
 		EventListener:               scrub.Listener(s.Error, "store"),
+	}
+	if s.format.Owner != nil {
+		options.L0CompactionThreshold = filesMergeThreshold
+		options.L0StopWritesThreshold = filesStopThreshold
 	}
 	for i := range options.Levels {
 		options.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)
