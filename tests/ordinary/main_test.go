@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stead-io/stead/tests/cluster"
 )
@@ -37,7 +38,7 @@ func TestOrdinaryDay(t *testing.T) {
 	binary := shareBinary(t)
 	var results []*result
 	var days sync.WaitGroup
-	for _, p := range chosen {
+	for i, p := range chosen {
 		r := &result{program: p.name}
 		results = append(results, r)
 		// The days mostly wait, so -parallel does not limit them.
@@ -45,6 +46,10 @@ func TestOrdinaryDay(t *testing.T) {
 			t.Run(p.name, func(t *testing.T) {
 				// This cleanup runs last. An earlier failure would make each process print the end of its log.
 				t.Cleanup(func() { r.complaints.report(t, p.name) })
+				if *timeFlag > roundTime {
+					// All clusters share one machine. If their rounds began together, heartbeats would wait for its CPU.
+					time.Sleep(roundTime * time.Duration(i) / time.Duration(len(chosen)))
+				}
 				newDay(t, p, binary, r).run()
 			})
 		})
