@@ -2,6 +2,8 @@
 // ports, which sshd may forbid. It neither encrypts nor authenticates: the connections in it have their own TLS.
 //
 // A connection begins with a line that has its address. The other end responds with a line that is empty, or says why it has failed.
+// A connection with an empty address is a mark, which only asks for a response: see pacer. Serve sends marks after it has got one, because
+// clients of earlier versions do not respond to them.
 package tunnel
 
 import (
@@ -23,24 +25,30 @@ const (
 	lineMax = 1024 // bytes
 	// dialTimeout is shorter than a client's attempt, so that the client learns why an address does not respond.
 	dialTimeout = transport.DialTimeout * 2 / 3
+	// silenceMax only ends a process that was left behind. When a connection counts as broken is up to the settings of ssh.
+	silenceMax = time.Hour
 )
 
 // config lets one connection use 50 MB/s at 80 ms. A connection that is not read holds up no other, unless 64 are not.
 func config() *smux.Config {
 	c := smux.DefaultConfig()
 	c.Version, c.MaxStreamBuffer, c.MaxReceiveBuffer = 2, 4<<20, 256<<20
+	c.KeepAliveTimeout = silenceMax
 	return c
 }
 
 // Serve makes the connections that the Client at the other end asks for, until the pipes end.
-func Serve(pipes io.ReadWriteCloser) error {
+func Serve(pipes io.ReadWriteCloser) error { return serve(pipes, &net.Dialer{Timeout: dialTimeout}) }
+
+func serve(pipes io.ReadWriteCloser, dialer transport.Dialer) error {
 	session, err := smux.Server(pipes, config())
 	if err != nil {
 		return err
 	}
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	defer session.Close()
+	p := newPacer(session)
+	defer p.close()
 	for {
 		stream, err := session.AcceptStream()
 		if errors.Is(err, io.EOF) {
@@ -48,17 +56,21 @@ func Serve(pipes io.ReadWriteCloser) error {
 		} else if err != nil {
 			return err
 		}
-		serving.Go(func() { forward(stream) })
+		serving.Go(func() { forward(&pacedStream{Stream: stream, pacer: p}, dialer) })
 	}
 }
 
-func forward(stream *smux.Stream) {
+func forward(stream *pacedStream, dialer transport.Dialer) {
 	defer stream.Close()
 	address, err := readLine(stream)
 	if err != nil {
 		return
 	}
-	conn, err := net.DialTimeout("tcp", address, dialTimeout)
+	if address == "" {
+		stream.pacer.start()
+		return
+	}
+	conn, err := dialer.DialContext(context.Background(), "tcp", address)
 	if failed, ok := errors.AsType[*net.OpError](err); ok {
 		fmt.Fprintln(stream, failed.Err)
 	}
@@ -89,35 +101,34 @@ func readLine(from io.Reader) (string, error) {
 }
 
 // Client is the end that connects. It is safe for concurrent use.
-type Client struct{ session *smux.Session }
+type Client struct {
+	session    *smux.Session
+	pacer      *pacer
+	responding sync.WaitGroup
+}
 
 // NewClient returns a client that closes the pipes when it is closed, or when they fail.
 func NewClient(pipes io.ReadWriteCloser) (*Client, error) {
-	watched := &watchedPipes{ReadWriteCloser: pipes, ended: make(chan struct{})}
-	session, err := smux.Client(watched, config())
+	session, err := smux.Client(pipes, config())
 	if err != nil {
 		return nil, err
 	}
-	go func() {
-		<-watched.ended
-		_ = session.Close()
-	}()
-	return &Client{session}, nil
+	c := &Client{session: session, pacer: newPacer(session)}
+	c.pacer.start()
+	c.responding.Go(c.respondToMarks)
+	return c, nil
 }
 
-// watchedPipes notice their end, after which smux would keep its session until the next keep-alive is missing.
-type watchedPipes struct {
-	io.ReadWriteCloser
-	once  sync.Once
-	ended chan struct{}
-}
-
-func (p *watchedPipes) Read(data []byte) (int, error) {
-	n, err := p.ReadWriteCloser.Read(data)
-	if err != nil {
-		p.once.Do(func() { close(p.ended) })
+// respondToMarks also notices the end of the pipes, after which smux would keep its session.
+func (c *Client) respondToMarks() {
+	defer c.pacer.close()
+	for {
+		mark, err := c.session.AcceptStream()
+		if err != nil {
+			return
+		}
+		_ = mark.Close()
 	}
-	return n, err
 }
 
 // Dial has the other end connect to host:port. Like a net.Dialer, it returns a *net.OpError.
@@ -147,7 +158,7 @@ func (c *Client) open(ctx context.Context, address string) (net.Conn, error) {
 	case failure != "":
 		err = errors.New(failure)
 	case err == nil:
-		return stream, nil
+		return &pacedStream{Stream: stream, pacer: c.pacer}, nil
 	}
 	_ = stream.Close()
 	return nil, err
@@ -157,4 +168,7 @@ func (c *Client) open(ctx context.Context, address string) (net.Conn, error) {
 func (c *Client) IsClosed() bool { return c.session.IsClosed() }
 
 // Close ends the tunnel and all its connections.
-func (c *Client) Close() { _ = c.session.Close() }
+func (c *Client) Close() {
+	_ = c.session.Close()
+	c.responding.Wait()
+}
