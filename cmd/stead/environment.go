@@ -33,6 +33,7 @@ These flags have another variable, or none:
   snapshot save --replace    STEAD_FORCE
 
 Without --control, commands use the cluster of the stead.toml that STEAD_CLUSTER names, or that is in the current directory.
+With STEAD_SSH_USER, they log in to its machines as that user.
 
 Data goes to stdout, messages to stderr. The exit codes are these, unless a command's help names others:
 

@@ -51,7 +51,7 @@ func (o *clientFlags) findCluster(command *cobra.Command) (err error) {
 	var origin string
 	var files transport.Files
 	if _, err = os.Lstat(spec.FileName); named != "" || err == nil {
-		if found.directory, err = setup.Open(cmp.Or(named, ".")); err != nil {
+		if found.directory, err = openDirectory(); err != nil {
 			return advisedError{err, "correct that, or name a cluster with --control"}
 		}
 		origin, _ = filepath.Abs(found.directory.Path(spec.FileName))
@@ -81,6 +81,15 @@ func (o *clientFlags) findCluster(command *cobra.Command) (err error) {
 	return nil
 }
 
+// openDirectory reads the stead.toml that the environment names, or that is in the current directory.
+func openDirectory() (*setup.Directory, error) {
+	directory, err := setup.Open(cmp.Or(os.Getenv(clusterVariable), "."))
+	if err != nil {
+		return nil, err
+	}
+	return directory, directory.LogInAs(os.Getenv(setup.UserVariable))
+}
+
 // reach opens the way to a cluster that findCluster has found. If isQuiet is set, it asks no question.
 func (o *clientFlags) reach(ctx context.Context, command *cobra.Command, isQuiet bool) (err error) {
 	switch found := &o.found; {
@@ -92,7 +101,7 @@ func (o *clientFlags) reach(ctx context.Context, command *cobra.Command, isQuiet
 		say := func(format string, args ...any) { command.PrintErrln(escapeControls(fmt.Sprintf(format, args...))) }
 		caller := setup.Caller{Name: defaultActor(), NeedsCertificate: !found.ownTLS, Say: say, IsQuiet: isQuiet}
 		if found.Access, err = found.directory.Reach(ctx, caller); err != nil {
-			return advisedError{err, "see that ssh reaches the machines, and that stead setup apply has ended well"}
+			return advisedError{err, cmp.Or(setup.Advice(err), "see that ssh reaches the machines, and that stead setup apply has ended well")}
 		}
 		o.control = strings.Split(found.Control, ",")
 	}

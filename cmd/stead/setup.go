@@ -1,11 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"strings"
 	"time"
 
@@ -100,7 +98,7 @@ func setupFilesCommand() *cobra.Command {
 
 // openSetup reads and checks stead.toml.
 func openSetup() (*setup.Directory, error) {
-	directory, err := setup.Open(cmp.Or(os.Getenv(clusterVariable), "."))
+	directory, err := openDirectory()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, advisedError{err, fmt.Sprintf("go to the directory of %s, or make one: stead setup init", spec.FileName)}
 	}

@@ -18,8 +18,8 @@ import (
 func setupHelperCommands() []*cobra.Command {
 	tunnel := &cobra.Command{
 		Use: "tunnel CALLER", Hidden: true, Args: cobra.ExactArgs(1),
-		RunE: func(_ *cobra.Command, args []string) error {
-			return setup.ServeGateway(struct {
+		RunE: func(command *cobra.Command, args []string) error {
+			return setup.ServeGateway(command.Context(), struct {
 				io.ReadCloser
 				io.Writer
 			}{os.Stdin, os.Stdout}, args[0])

@@ -9,7 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/stead-io/stead/api/transport"
@@ -41,11 +41,11 @@ type Access struct {
 func (d *Directory) Reach(ctx context.Context, caller Caller) (Access, error) {
 	direct := Access{Control: d.Control()}
 	lacksCertificate := caller.NeedsCertificate && d.renewOperator(false) != nil && !d.operatorLasts(0)
-	g := newGateway(d, caller, lacksCertificate)
+	g := newGateway(d, caller)
 	if !lacksCertificate && !g.wasUsed() && d.hasRoute(ctx) {
 		return direct, nil
 	}
-	greeting, err := g.open(ctx)
+	greeting, err := g.open(ctx, lacksCertificate)
 	if err != nil {
 		if !lacksCertificate && accepts(ctx, d.members(), plan.PortControl) {
 			return direct, nil // the command says if it also needs a node
@@ -70,24 +70,51 @@ func (d *Directory) hasRoute(ctx context.Context) bool {
 
 // accepts reports whether one of the machines accepts connections at a port.
 func accepts(ctx context.Context, machines []spec.Machine, port int) bool {
-	ctx, cancel := context.WithTimeout(ctx, routeTimeout)
-	defer cancel()
-	results := make(chan bool)
+	var addresses []string
 	for _, m := range machines {
+		addresses = append(addresses, m.At(port))
+	}
+	return reaches(ctx, dialDirectly, addresses, 1)
+}
+
+// dialFunc connects to host:port within a limited time.
+type dialFunc func(ctx context.Context, address string) (net.Conn, error)
+
+func dialDirectly(ctx context.Context, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: routeTimeout}
+	return dialer.DialContext(ctx, "tcp", address)
+}
+
+// reachesMajority reports whether most members accept connections. Their addresses are separated by commas.
+func reachesMajority(ctx context.Context, dial dialFunc, control string) bool {
+	members := strings.Split(control, ",")
+	return reaches(ctx, dial, members, len(members)/2+1)
+}
+
+// reaches reports whether enough addresses accept connections. It does not wait for the others.
+func reaches(ctx context.Context, dial dialFunc, addresses []string, enough int) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan error)
+	for _, address := range addresses {
 		go func() {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", m.At(port))
+			conn, err := dial(ctx, address)
 			if err == nil {
 				_ = conn.Close()
-				cancel()
 			}
-			results <- err == nil
+			results <- err
 		}()
 	}
-	var accepted []bool
-	for range machines {
-		accepted = append(accepted, <-results)
+	accepted := 0
+	for range addresses {
+		if err := <-results; err == nil {
+			accepted++
+		}
+		if accepted == enough {
+			cancel()
+		}
 	}
-	return slices.Contains(accepted, true)
+	return accepted >= enough
 }
 
 // load leaves the private key only in this process.

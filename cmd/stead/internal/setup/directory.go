@@ -33,6 +33,7 @@ const FileSizeMax = 1 << 20
 type Directory struct {
 	*spec.Spec
 	path     string
+	user     string // see LogInAs
 	record   record
 	borrowed map[string]string // the machines' copies of files that SecretsDir lacks, by their paths here
 }

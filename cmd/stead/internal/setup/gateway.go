@@ -1,58 +1,49 @@
 package setup
 
 import (
-	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/stead-io/stead/cmd/stead/internal/setup/plan"
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
-	"github.com/stead-io/stead/cmd/stead/internal/tunnel"
-	"github.com/stead-io/stead/cmd/stead/pki"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 const (
-	// keepConnection is how long ssh keeps its connection after the last command.
-	keepConnection = 5 * time.Minute
-	noticeAfter    = 6 * time.Second // until a command says for which machine it waits
-	reopenPause    = 2 * time.Second // after all machines have failed
-	socketPathMax  = 86              // bytes: 104 on macOS, without the suffix that ssh adds
+	reopenPause = 2 * time.Second  // after all machines have failed
+	reviewPause = 10 * time.Second // after a review of the link
 )
 
-// Gateway connects to a cluster through ssh to one of its machines. If that fails, it takes another. It implements transport.Dialer.
+// Gateway connects to a cluster through ssh to one of its machines. If that machine fails or is cut off from the members, it takes another.
+// It implements transport.Dialer.
 type Gateway struct {
 	*Directory
-	caller           Caller
-	needsCertificate bool
-	cache            string // the beginning of its files' paths; empty if there is no place for them
+	caller    Caller
+	cache     string // the beginning of its files' paths; empty if there is no place for them
+	running   context.Context
+	stop      context.CancelFunc
+	doubts    chan struct{} // has a value if a connection has failed since the last review
+	reviewing sync.WaitGroup
 
-	mu       sync.Mutex
-	machines []spec.Machine // the one in use is first
-	client   *tunnel.Client
-	failed   time.Time
-	failure  error
+	mu      sync.Mutex
+	current *link
+	former  *link // stays open for its connections, because it may only be stalled
+	failed  time.Time
+	failure error
 }
 
-func newGateway(d *Directory, caller Caller, needsCertificate bool) *Gateway {
-	g := &Gateway{Directory: d, caller: caller, needsCertificate: needsCertificate, machines: slices.Clone(d.Machines)}
+func newGateway(d *Directory, caller Caller) *Gateway {
+	caller.NeedsCertificate = false // only the first login may need one
+	g := &Gateway{Directory: d, caller: caller, doubts: make(chan struct{}, 1)}
 	path, _ := filepath.Abs(d.path)
 	if cache, err := os.UserCacheDir(); err == nil {
 		g.cache = filepath.Join(cache, "stead", "ssh-"+plan.Digest([]byte(path))[:8])
-	}
-	last, _ := os.ReadFile(g.cache)
-	if i := slices.IndexFunc(g.machines, func(m spec.Machine) bool { return m.Name == string(last) }); i > 0 {
-		g.machines = slices.Concat(g.machines[i:], g.machines[:i])
 	}
 	return g
 }
@@ -63,122 +54,120 @@ func (g *Gateway) wasUsed() bool {
 	return err == nil && time.Since(info.ModTime()) < keepConnection
 }
 
+// open begins with the machine that the last command has used. After a success, the caller calls Close.
+func (g *Gateway) open(ctx context.Context, needsCertificate bool) (greeting, error) {
+	caller := g.caller
+	caller.NeedsCertificate = needsCertificate
+	last, _ := os.ReadFile(g.cache)
+	first, err := g.loginOf(caller).toAny(ctx, g.machinesFrom(string(last)))
+	if err != nil {
+		if ctx.Err() == nil {
+			_ = os.Remove(g.cache)
+		}
+		return greeting{}, err
+	}
+	g.useLocked(first) // no other goroutine has the gateway yet
+	g.running, g.stop = context.WithCancel(context.WithoutCancel(ctx))
+	g.reviewing.Go(g.reviewDoubts)
+	return first.greeting, nil
+}
+
+func (g *Gateway) loginOf(caller Caller) login { return login{g.Directory, caller, g.cache} }
+
+// machinesFrom returns all machines, beginning with the one of a name if there is one.
+func (g *Gateway) machinesFrom(name string) []spec.Machine {
+	i := max(0, slices.IndexFunc(g.Machines, func(m spec.Machine) bool { return m.Name == name }))
+	return slices.Concat(g.Machines[i:], g.Machines[:i])
+}
+
+func (g *Gateway) useLocked(next *link) {
+	g.current, g.failure = next, nil
+	_ = os.WriteFile(g.cache, []byte(next.name), 0o600) // without it, the next command only takes longer
+}
+
 // DialContext implements transport.Dialer.
 func (g *Gateway) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
+	current, err := g.openLink()
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp " + address, Err: err}
+	}
+	conn, err := current.Dial(ctx, address)
+	if err != nil {
+		select {
+		case g.doubts <- struct{}{}:
+		default:
+		}
+	}
+	return conn, err
+}
+
+// openLink replaces a link that has ended. It takes no context, because a login may last longer than one attempt of the caller.
+func (g *Gateway) openLink() (*link, error) {
 	g.mu.Lock()
-	if g.client.IsClosed() && time.Since(g.failed) > reopenPause && !errors.Is(g.failure, net.ErrClosed) {
-		g.caller.Say("the connection to %s has ended", g.machines[0].Name)
-		g.machines, g.needsCertificate = slices.Concat(g.machines[1:], g.machines[:1]), false
-		if _, g.failure = g.open(context.WithoutCancel(ctx)); g.failure != nil { // a login may take longer than one attempt of the caller
-			g.failed = time.Now()
+	defer g.mu.Unlock()
+	if g.running.Err() != nil {
+		return nil, net.ErrClosed
+	}
+	if !g.current.IsClosed() || time.Since(g.failed) <= reopenPause {
+		return g.current, g.failure
+	}
+	g.caller.Say("the connection to %s has ended", g.current.name)
+	machines := g.machinesFrom(g.current.name)
+	next, err := g.loginOf(g.caller).toAny(g.running, slices.Concat(machines[1:], machines[:1]))
+	if err != nil {
+		g.failed, g.failure = time.Now(), err
+		return nil, err
+	}
+	g.useLocked(next)
+	return next, nil
+}
+
+func (g *Gateway) reviewDoubts() {
+	for g.running.Err() == nil {
+		select {
+		case <-g.doubts:
+			g.review()
+			_ = pace.Sleep(g.running, reviewPause)
+		case <-g.running.Done():
 		}
 	}
-	client, failure := g.client, g.failure
+}
+
+// review moves new connections to another machine, if that one reaches the members and the current one does not. So a running command
+// need not wait until ssh gives up. The login asks no question, because the command may be using the terminal.
+func (g *Gateway) review() {
+	g.mu.Lock()
+	doubted := g.current
 	g.mu.Unlock()
-	if failure != nil {
-		return nil, &net.OpError{Op: "dial", Net: "tcp " + address, Err: failure}
+	if reachesMajority(g.running, doubted.Dial, cmp.Or(doubted.Control, g.Control())) || doubted.IsClosed() {
+		return
 	}
-	return client.Dial(ctx, address)
+	others := slices.DeleteFunc(g.machinesFrom(doubted.name)[1:], func(m spec.Machine) bool {
+		return readSSHConfig(g.running, g.withOwnLogin(m)).hasProxy() // BatchMode does not keep a proxy from asking
+	})
+	quiet := Caller{Name: g.caller.Name, Say: func(string, ...any) {}, IsQuiet: true}
+	next, err := g.loginOf(quiet).toAny(g.running, others)
+	if err != nil {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if next.IsCutOff || g.current != doubted || g.running.Err() != nil {
+		next.close()
+		return
+	}
+	g.caller.Say("%s no longer leads to the members; going through %s", doubted.name, next.name)
+	g.former.close()
+	g.former = doubted
+	g.useLocked(next)
 }
 
-// Close ends all connections.
+// Close ends all connections and logins.
 func (g *Gateway) Close() {
-	if g.mu.TryLock() { // otherwise a login is running, whose pipes end with this process
-		defer g.mu.Unlock()
-		g.client.Close()
-		g.failure = net.ErrClosed
-	}
-}
-
-// open tries the machines one after another, because ssh may ask questions.
-func (g *Gateway) open(ctx context.Context) (greeting, error) {
-	for i, m := range g.machines {
-		greeted, err := g.login(ctx, m)
-		if err == nil {
-			g.machines = slices.Concat(g.machines[i:], g.machines[:i])
-			_ = os.WriteFile(g.cache, []byte(m.Name), 0o600) // without it, the next command only takes longer
-			return greeted, nil
-		} else if ctx.Err() != nil {
-			return greeted, context.Cause(ctx)
-		}
-		g.caller.Say("cannot go through %s at %s: %s", m.Name, m.SSH, gist(err))
-	}
-	_ = os.Remove(g.cache)
-	return greeting{}, fmt.Errorf("no machine of %s leads to the cluster at %s", spec.FileName, g.Control())
-}
-
-func (g *Gateway) login(ctx context.Context, m spec.Machine) (greeted greeting, err error) {
-	defer time.AfterFunc(noticeAfter, func() { g.caller.Say("waiting for ssh to %s at %s", m.Name, m.SSH) }).Stop()
-	s, err := startShell(m, "PATH="+plan.HelperPath+"\nexec "+plan.Call("stead", "setup", "tunnel", g.caller.Name), g.options(ctx, m)...)
-	if err != nil {
-		return greeted, err
-	}
-	defer context.AfterFunc(ctx, s.kill)()
-	output := bufio.NewReader(s.output)
-	if greeted, err = readGreeting(output); err != nil {
-		s.close()
-		if err = s.failure(ctx); !errors.Is(err, errUnreachable) && !errors.Is(err, errNotRoot) {
-			err = fmt.Errorf("it lacks this version of Stead, which stead setup apply installs: %s", gist(err))
-		}
-		return greeted, err
-	}
-	if err = g.check(m, greeted); err == nil {
-		g.client, err = tunnel.NewClient(shellPipes{output, s.requests, s})
-	}
-	if err != nil {
-		s.close()
-	}
-	return greeted, err
-}
-
-func (g *Gateway) check(m spec.Machine, greeted greeting) error {
-	ca, _ := os.ReadFile(g.secret(pki.CAName))
-	switch {
-	case len(ca) > 0 && greeted.CA != "" && !plan.IsSameCA(string(ca), greeted.CA):
-		return fmt.Errorf("it belongs to another cluster than %s", g.secret(pki.CAName))
-	case greeted.Machine != "" && greeted.Machine != m.Name:
-		return fmt.Errorf("it was set up as %q", greeted.Machine)
-	case g.needsCertificate && greeted.Certificate == "":
-		return fmt.Errorf("it cannot issue a certificate, and %s has no valid one", SecretsDir)
-	}
-	return nil
-}
-
-// options make ssh notice a dead machine within ten seconds, and keep its connection for the next command, unless the user's settings do.
-func (g *Gateway) options(ctx context.Context, m spec.Machine) []string {
-	options := []string{"-o", "ConnectTimeout=5", "-o", "ServerAliveInterval=3", "-o", "ServerAliveCountMax=2"}
-	if g.caller.IsQuiet {
-		options = append(options, "-o", "BatchMode=yes")
-	}
-	socket := g.cache + plan.Digest([]byte(m.SSH))[:6]
-	if g.cache == "" || os.MkdirAll(filepath.Dir(socket), 0o700) != nil || len(socket) > socketPathMax || strings.ContainsAny(socket, ` %$"'\`) ||
-		cmp.Or(sshSetting(ctx, m, "controlpath"), "none") != "none" {
-		return options
-	}
-	return append(options, "-o", "ControlMaster=auto", "-o", "ControlPath="+socket, "-o", fmt.Sprintf("ControlPersist=%.0f", keepConnection.Seconds()))
-}
-
-// readGreeting skips what login scripts print.
-func readGreeting(output *bufio.Reader) (greeted greeting, err error) {
-	for size := 0; size < responseMax; {
-		line, err := output.ReadString('\n')
-		if text, found := strings.CutPrefix(line, greetingPrefix); err != nil || found {
-			return greeted, cmp.Or(err, json.Unmarshal([]byte(text), &greeted))
-		}
-		size += len(line)
-	}
-	return greeted, errors.New("the login prints too much")
-}
-
-// shellPipes end their ssh at once. It would otherwise wait for the machine, which may be gone.
-type shellPipes struct {
-	io.Reader
-	io.Writer
-	shell *shell
-}
-
-func (p shellPipes) Close() error {
-	p.shell.kill()
-	go p.shell.close()
-	return nil
+	g.stop()
+	g.mu.Lock()
+	g.current.close()
+	g.former.close()
+	g.mu.Unlock()
+	g.reviewing.Wait()
 }

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -85,15 +86,17 @@ type greeting struct {
 	CA          string `json:"ca"`
 	Certificate string `json:"certificate"` // of an operator with the caller's name
 	Key         string `json:"key"`
+	IsCutOff    bool   `json:"cut_off"` // it reaches no majority of the members
 }
 
 // ServeGateway is the other end of a Gateway.
-func ServeGateway(pipes io.ReadWriteCloser, caller string) error {
+func ServeGateway(ctx context.Context, pipes io.ReadWriteCloser, caller string) error {
 	ca, _ := os.ReadFile(plan.CAPath)
 	certificate, key, _ := pki.IssuePEM(plan.TLSDir, pki.Request{Role: transport.RoleOperator, Name: nameInCertificate(caller), Days: guestDays}, time.Now())
 	greeted := greeting{CA: string(ca), Certificate: string(certificate), Key: string(key)}
 	if m, err := ThisMachine(); err == nil {
 		greeted.Machine, greeted.Control = m.Name, m.Control()
+		greeted.IsCutOff = !reachesMajority(ctx, dialDirectly, greeted.Control)
 	}
 	text, err := json.Marshal(greeted)
 	if err != nil {

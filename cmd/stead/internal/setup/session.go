@@ -52,9 +52,9 @@ func gist(err error) string {
 }
 
 // openSession starts ssh. The first script shows whether that has worked. The history has the actor's name for the scripts' commands.
-func openSession(m spec.Machine, actor string, lockWait time.Duration) (*session, error) {
+func openSession(ctx context.Context, m spec.Machine, actor string, lockWait time.Duration) (*session, error) {
 	script := fmt.Sprintf("lock_wait=%.0f actor=%s%s", lockWait.Seconds(), plan.Call(actor), sessionScript)
-	started, err := startShell(m, script, "-o", "ConnectTimeout=8", "-o", "ServerAliveInterval=15")
+	started, err := startShell(m, script, readSSHConfig(ctx, m).defaults()...)
 	if err != nil {
 		return nil, err
 	}

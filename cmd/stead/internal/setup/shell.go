@@ -16,8 +16,9 @@ import (
 	"github.com/stead-io/stead/cmd/stead/internal/setup/spec"
 )
 
-// loginCommand runs the first line of its input as root. It means the same in all login shells.
-const loginCommand = `sh -c 'read -r s; s=$(echo $s | base64 -d); [ $(id -u) = 0 ] && exec sh -c "$s"; exec sudo -n sh -c "$s"'`
+// loginCommand runs the first line of its input as root. It means the same in all login shells. Its empty line shows that the
+// connection works, however long sudo takes.
+const loginCommand = `sh -c 'echo; read -r s; s=$(echo $s | base64 -d); [ $(id -u) = 0 ] && exec sh -c "$s"; exec sudo -n sh -c "$s"'`
 
 const (
 	closeWait    = 5 * time.Second
@@ -55,6 +56,15 @@ func startShell(m spec.Machine, script string, options ...string) (s *shell, err
 	return s, nil
 }
 
+// respondsWithin drops the first byte of the login's output. If none arrives in time, it kills ssh.
+func (s *shell) respondsWithin(ctx context.Context, patience time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	spare := context.AfterFunc(ctx, s.kill)
+	_, err := s.output.Read(make([]byte, 1))
+	return spare() && err == nil
+}
+
 func (s *shell) kill() { _, _, _ = s.ssh.Process.Kill(), s.requests.Close(), s.output.Close() }
 
 // close may be called again.
@@ -70,7 +80,7 @@ func (s *shell) failure(ctx context.Context) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case s.ssh.ProcessState.ExitCode() == exitSSHFails:
-		return fmt.Errorf("%w: %s", errUnreachable, cmp.Or(said, "the connection has ended"))
+		return cmp.Or(refusalIn(said), fmt.Errorf("%w: %s", errUnreachable, cmp.Or(said, "the connection has ended")))
 	case s.ssh.ProcessState.ExitCode() != plan.ExitAgain && strings.Contains(said, "sudo"):
 		return fmt.Errorf("%w: %s", errNotRoot, said)
 	default:
@@ -85,16 +95,6 @@ func sshArguments(m spec.Machine, options ...string) []string {
 		options = append(options, "-p", port)
 	}
 	return append(options, "--", user+host)
-}
-
-// HostOf returns the host name for which a login stands in the user's ssh configuration, or "". It contacts no machine.
-func HostOf(ctx context.Context, m spec.Machine) string { return sshSetting(ctx, m, "hostname") }
-
-func sshSetting(ctx context.Context, m spec.Machine, name string) string {
-	settings, _ := exec.CommandContext(ctx, "ssh", sshArguments(m, "-G")...).Output()
-	_, rest, _ := strings.Cut("\n"+string(settings), "\n"+name+" ")
-	value, _, _ := strings.Cut(rest, "\n")
-	return value
 }
 
 func encode(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }

@@ -52,8 +52,11 @@ func (a *applier) survey(ctx context.Context) (err error) {
 // cannot wait for each other's locks.
 func (a *applier) connectAll(ctx context.Context) error {
 	for _, m := range slices.SortedFunc(slices.Values(a.Machines), func(a, b spec.Machine) int { return cmp.Compare(a.Name, b.Name) }) {
+		m = a.withOwnLogin(m)
 		if err := a.connect(ctx, m); errors.Is(err, errUnreachable) {
 			return fmt.Errorf("cannot reach %s at %s: %w\nif the machine is lost, take it out of %s", m.Name, m.SSH, err, spec.FileName)
+		} else if isRefused(err) {
+			return fmt.Errorf("cannot log in to %s at %s: %w\n%s", m.Name, m.SSH, err, Advice(err))
 		} else if err != nil {
 			return fmt.Errorf("cannot use %s: %w", m.SSH, err)
 		}
@@ -67,10 +70,16 @@ func (a *applier) connectLeaving(ctx context.Context) error {
 		if slices.ContainsFunc(a.Machines, func(next spec.Machine) bool { return next.Address == m.Address || next.SSH == m.SSH }) {
 			continue // another machine has taken its place
 		}
+		m = a.withOwnLogin(m)
 		err := a.connect(ctx, m)
-		if err == nil {
+		switch {
+		case err == nil:
 			err = a.input.CheckOwner(m, a.input.Facts[m.Name])
-		} else if !errors.Is(err, errUnreachable) {
+		case isRefused(err):
+			if err := a.confirmGone(m, err); err != nil {
+				return err
+			}
+		case !errors.Is(err, errUnreachable):
 			return fmt.Errorf("cannot use %s: %w", m.SSH, err)
 		}
 		if err != nil {
@@ -83,9 +92,18 @@ func (a *applier) connectLeaving(ctx context.Context) error {
 	return nil
 }
 
+// confirmGone asks about a leaving machine that refuses the login. Only the user knows whether its address has a new owner.
+func (a *applier) confirmGone(m spec.Machine, refused error) error {
+	a.say("cannot log in to %s at %s: %s\nif the machine is still yours, %s", m.Name, m.SSH, gist(refused), Advice(refused))
+	if a.DryRun {
+		return nil
+	}
+	return a.Confirm(fmt.Sprintf("Go on without stopping Stead on %s?", m.Name))
+}
+
 func (a *applier) connect(ctx context.Context, m spec.Machine) error {
 	defer time.AfterFunc(noticeAfter, func() { a.say("waiting for %s at %s", m.Name, m.SSH) }).Stop()
-	s, err := openSession(m, a.Person, min(lockWaitMax, a.Timeout/2))
+	s, err := openSession(ctx, m, a.Person, min(lockWaitMax, a.Timeout/2))
 	if err != nil {
 		return err
 	}
