@@ -21,7 +21,7 @@ If the release does not start for a key, its writes are undone, and the key goes
 the rollout stops. "stead programs" shows it.
 
 The command and the variables can have {release} for the files, {secret}, {port}, {socket}, {data} and {key}; {{key}} stands for the
-text {key}. What you leave out stays as in the newest release that was not rolled back.
+text {key}, and ${key} is left to a shell. What you leave out stays as in the newest release that was not rolled back.
 
 Every tenant can read the files. So the command leaves out stead-secrets and what .steadignore lists, refuses any other file or
 variable with a secret that Stead has made, and names .git, .env and other private keys.`
@@ -36,7 +36,7 @@ type deployFlags struct {
 }
 
 func deployCommand() *cobra.Command {
-	f := &deployFlags{}
+	f := &deployFlags{variables: variableFlags{isOfRelease: true}}
 	command := &cobra.Command{
 		Use: "deploy PROGRAM [flags] [-- COMMAND...]", Short: "Give keys a new version of their program; stead programs rolls it back", Long: deployLong,
 		Example: "  stead deploy notes --dir ./dist --env 'SECRET={secret}' -- node {release}/app.js {port} {data}\n  stead deploy notes --dir ./dist --canary 5%",

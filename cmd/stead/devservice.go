@@ -34,6 +34,7 @@ func (f *devFlags) readService(command *cobra.Command, args []string) error {
 	if settings, err := f.perKey.read(); err != nil {
 		return err
 	} else if settings != nil && len(args) > 0 {
+		warnOfOverrides(command, settings.Env, "leave out --env")
 		config.Service.PerKey = f.perKey.arguments()
 		config.Service.FoundingFlags = []string{"--keep-deleted=" + keepDeletedNew}
 	}

@@ -31,7 +31,7 @@ meanwhile, and its requests wait. The sidecars need --per-key and --allow-exec.
 
 The command can have {data}, {key} and {release}, and has the program's variables and confinement. It gets this command's input, up to
 16 MiB, unless that is a terminal. Its exit code is this command's, once its writes are replicated. If it is killed, for
-example by Ctrl-C, they are undone.
+example by Ctrl-C, they are undone. ${data} is no placeholder: it is left to a shell.
 
 With -i, it gets the input as it comes, without a limit. With -t, it also has a terminal. Either is killed after 15 minutes without
 input, and if the key is deleted, restored or restarted.`

@@ -125,6 +125,8 @@ func (f *keySettingFlags) send(s *clientCommand, keys keyclient.Client, method s
 	if f.asked.Secret != "" && len(args) > 1 {
 		return usage("the settings have a secret, which only one key may get")
 	}
+	variables, _ := f.asked.Apply(nil) // the node refuses too many
+	warnOfOverrides(s.command, variables, "run stead keys set KEY --unset")
 	return s.changeKeys(keys, slotclient.Request{Method: method, Target: sidecar.KeySettingsPath, Body: f.asked}, args)
 }
 

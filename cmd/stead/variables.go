@@ -27,8 +27,9 @@ func (v *variablesValue) Set(text string) error {
 
 // variableFlags are the flags that change the variables of a release or a key.
 type variableFlags struct {
-	change *api.VariableChange
-	files  []string
+	change      *api.VariableChange
+	files       []string
+	isOfRelease bool // ${data} is no placeholder
 }
 
 func (f *variableFlags) add(flags *pflag.FlagSet, change *api.VariableChange, canUnset bool) {
@@ -64,6 +65,9 @@ func (f *variableFlags) read(command *cobra.Command) error {
 	if problem := f.change.Validate(); problem != nil {
 		return usageError{problem}
 	}
+	if f.isOfRelease {
+		unseen = releasecall.KeepShellVariables(unseen)
+	}
 	for i, name := range api.VariableNames(unseen) {
 		for _, placeholder := range releasecall.Placeholders {
 			if releasecall.HasPlaceholder(unseen[i], placeholder) {
@@ -72,4 +76,11 @@ func (f *variableFlags) read(command *cobra.Command) error {
 		}
 	}
 	return nil
+}
+
+// warnOfOverrides names the variables that replace Stead's own. The remedy is followed by the variable's name.
+func warnOfOverrides(command *cobra.Command, variables []string, remedy string) {
+	for _, override := range releasecall.Overrides(variables) {
+		fmt.Fprintf(command.ErrOrStderr(), "warning: %s; to remove it, %s %s\n", override.Warning, remedy, override.Name)
+	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/controlplane/fsm"
+	"github.com/stead-io/stead/internal/releasecall"
 )
 
 // programRoutes list, add and roll out releases. Their files go straight to the nodes.
@@ -59,6 +60,10 @@ func (g *programRoutes) stage(w http.ResponseWriter, r *http.Request) error {
 	var command fsm.StageRelease
 	if problem := decodeStrict(r, &command.NewRelease); problem != nil {
 		return problem
+	}
+	if g.replica.State().Level >= api.PipelineLevel { // earlier nodes do not know doubled braces
+		command.Command = releasecall.KeepShellVariables(command.Command)
+		command.Env = releasecall.KeepShellVariables(command.Env)
 	}
 	if problem := command.Validate(); problem != nil {
 		return problem

@@ -9,7 +9,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/stead-io/stead/api"
 )
@@ -27,14 +26,6 @@ const (
 	StartPath = api.NodeKeysPath + "release-start"
 	Starting  = "starting"
 )
-
-// Placeholders are the texts in commands and variables that a node replaces. With doubled braces, each stands for itself.
-var Placeholders = []string{"{port}", "{socket}", "{data}", "{key}", "{release}", "{secret}"}
-
-// HasPlaceholder reports whether a node replaces a placeholder in a text.
-func HasPlaceholder(text, placeholder string) bool {
-	return strings.Count(text, placeholder) > strings.Count(text, "{"+placeholder+"}")
-}
 
 // PageSize divides the size of each piece.
 const PageSize = 16 << 10

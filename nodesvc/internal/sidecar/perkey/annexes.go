@@ -67,7 +67,7 @@ func (a *activation) noteEnd() {
 	if errors.As(a.crash, new(aboveLimit)) { // enforceLimits has said so
 		return
 	} else if a.crash != nil {
-		a.note(api.KeyLogCrashed, "the program has failed: %v", a.crash)
+		a.note(api.KeyLogCrashed, "the program has failed: %v%s", a.crash, a.startHints())
 		return
 	}
 	reason := *cmp.Or(a.stopReason.Load(), new("it has ended with status 0"))
@@ -77,4 +77,15 @@ func (a *activation) noteEnd() {
 		reason = "its node stops"
 	}
 	a.note(api.KeyLogStopped, "the program has stopped: %s", reason)
+}
+
+// startHints names the variables that may have kept the program from becoming ready.
+func (a *activation) startHints() (hints string) {
+	if chans.IsClosed(a.ready) {
+		return ""
+	}
+	for _, override := range releasecall.Overrides(a.recipe.env) {
+		hints += "; " + override.Warning
+	}
+	return hints
 }

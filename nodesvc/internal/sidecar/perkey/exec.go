@@ -10,12 +10,13 @@ import (
 	"syscall"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/chans"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
 )
 
-// Command is what an operator runs in a key's directory. Its words can have {data}, {key}, {release} and {secret}.
+// Command is what an operator runs in a key's directory. Its words can have {data}, {key}, {release} and {secret}, except after $.
 type Command struct {
 	Argv, Env             []string
 	Stdin, Stdout, Stderr *os.File // if Stdin is a terminal, it becomes the command's controlling one
@@ -35,6 +36,7 @@ func (k *Keeper) Exec(ctx context.Context, key []byte, command Command) (status 
 	if !k.config.AllowExec {
 		return 0, api.NewProblem(api.CodeForbidden, "node %s runs no commands", k.config.Node.ID()).WithNext("start the sidecars with --allow-exec")
 	}
+	command.Argv = releasecall.KeepShellVariables(command.Argv)
 	if err := (recipe{command: command.Argv, env: k.config.Env}).checkKey(key); err != nil {
 		return 0, err
 	}

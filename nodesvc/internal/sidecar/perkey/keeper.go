@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/internal/safedir"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir"
@@ -103,6 +104,9 @@ func Open(config Config) (*Keeper, error) {
 	if config.Template != "" {
 		config.Logger.Warn("each new key gets a copy of the template, with any secrets in it: a token that one key signs may be valid for all",
 			"template", config.Template)
+	}
+	for _, override := range releasecall.Overrides(config.Env) {
+		config.Logger.Warn("a variable of --env may keep programs from working", "reason", override.Warning)
 	}
 	k.recent.forgetWith(config.Store)
 	k.failedStarts.byKey = make(map[string]failedStart)

@@ -84,12 +84,23 @@ func (h *Host) servePrepare(w http.ResponseWriter, r *http.Request) error {
 		return api.NewProblem(api.CodeInvalid, "cannot use the release: %v", err)
 	}
 	prepared := releasecall.Prepared{IsDone: err == nil}
-	if h.IsWritable && placed != nil {
-		prepared.Warning = "programs run as root without --sandbox or --confine, so each can change the files that all keys share"
+	prepared.Warning = strings.Join(h.warningsOf(release, placed != nil), "; ")
+	if prepared.Warning != "" {
 		h.Logger.Warn(prepared.Warning, "program", asked.Program, "release", asked.Release)
 	}
 	endpoint.WriteJSON(w, prepared)
 	return nil
+}
+
+// warningsOf also covers variables that a release has from an earlier one, whose values only nodes know.
+func (h *Host) warningsOf(release api.Release, hasFiles bool) (warnings []string) {
+	for _, override := range releasecall.Overrides(release.Env) {
+		warnings = append(warnings, fmt.Sprintf("%s; to remove it, deploy with --unset %s", override.Warning, override.Name))
+	}
+	if h.IsWritable && hasFiles {
+		warnings = append(warnings, "programs run as root without --sandbox or --confine, so each can change the files that all keys share")
+	}
+	return warnings
 }
 
 // checkOwn refuses a directory of a release's files that cannot be a key's own.
