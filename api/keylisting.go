@@ -148,4 +148,5 @@ const (
 	KeyLogCrashed  KeyLogEvent = "crashed"
 	KeyLogUpgraded KeyLogEvent = "upgraded"
 	KeyLogDropped  KeyLogEvent = "dropped" // lines are missing here
+	KeyLogFailed   KeyLogEvent = "failed"  // a request has got an error of Stead
 )

@@ -160,10 +160,10 @@ func (x *exchange) send() (upstream.Response, error) {
 // client notices it.
 func (x *exchange) finish(response upstream.Response, err error) {
 	if err != nil {
-		if delayed, ok := x.writer.(*gate.Response); ok {
-			delayed.Break()
-		}
 		problem := x.problem(err)
+		if delayed, ok := x.writer.(*gate.Response); ok {
+			delayed.Break(problem)
+		}
 		x.endFailedCall(problem)
 		if problem.Code == api.CodeServiceUnhealthy && x.forwarder.ends != nil && x.forwarder.ends() {
 			nodesvc.SendAgain(x.writer, x.incoming, problem)

@@ -62,6 +62,7 @@ func (f *frozen) timeOut(path string) {
 	defer cancel()
 	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+f.sidecar.Addr()+path, nil)
 	request.Header.Set(api.HeaderKey, "acme")
+	request.Header.Set("X-Request-Id", "late")
 	request.Header.Set(api.HeaderExpires, fmt.Sprint(f.clock+deadline.Sub(f.since).Milliseconds()))
 	if response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request); err == nil {
 		_ = response.Body.Close()

@@ -95,11 +95,13 @@ func (s *Sidecar) openGate() {
 	if s.memory != nil {
 		keepers = append(keepers, s.memory)
 	}
-	grace := s.config.MoveGrace
+	config := gate.Config{Node: s.node, Keepers: keepers, MoveGrace: s.config.MoveGrace, Stopping: s.stopping, Logger: s.logger}
 	if s.programs != nil {
-		keepers, grace = append(keepers, s.programs), 0 // it gives each program that time itself
+		config.Keepers = append(keepers, s.programs)
+		config.Failed = s.programs.NoteFailure
+		config.MoveGrace = 0 // it gives each program that time itself
 	}
-	s.gate = gate.New(gate.Config{Node: s.node, Keepers: keepers, MoveGrace: grace, Stopping: s.stopping, Logger: s.logger})
+	s.gate = gate.New(config)
 }
 
 // closeGate gives the service time to save the rooms whose sockets have closed. It leaves half of the time to the rest of the stop.

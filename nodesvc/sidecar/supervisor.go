@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"slices"
 	"time"
 
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/process"
@@ -30,7 +31,7 @@ func newSupervisor(config Config, environment []string, logger *slog.Logger) *su
 		launch: func() *exec.Cmd {
 			child := exec.Command(config.Command[0], config.Command[1:]...)
 			child.Stdout, child.Stderr = cmp.Or[io.Writer](config.Stdout, os.Stdout), cmp.Or[io.Writer](config.Stderr, os.Stderr)
-			child.Env = append(os.Environ(), environment...)
+			child.Env = slices.Concat([]string{process.Unbuffered}, os.Environ(), environment)
 			return child
 		},
 		logger: logger, name: config.Command[0], failure: sticky.New(),

@@ -91,12 +91,33 @@ func (w *Writer[B]) IsOn() bool { return w.Node.Level() >= api.AnnexLevel }
 func (w *Writer[B]) Open(held context.Context, slot api.Slot, key []byte) *Entry[B] {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	e := w.entryOf(slot, key)
+	e.held = held
+	e.Lock()
+	defer e.Unlock()
+	e.isDeleted = false
+	return e
+}
+
+// Amend changes the buffer of a key that need not be in use. It does nothing while the key is being deleted.
+func (w *Writer[B]) Amend(slot api.Slot, key []byte, change func(B)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	e := w.entryOf(slot, bytes.Clone(key))
+	e.Lock()
+	defer e.Unlock()
+	if !e.isDeleted {
+		change(e.Buffer)
+	}
+}
+
+// entryOf adds a closed entry if the key has none. The Writer is locked.
+func (w *Writer[B]) entryOf(slot api.Slot, key []byte) *Entry[B] {
 	e := w.entries[string(key)]
 	if e == nil {
 		e = &Entry[B]{Buffer: w.newBuffer(), writer: w, slot: slot, key: key, name: w.Kind.Of(key), writing: make(chan struct{}, 1)}
 		w.entries[string(key)] = e
 	}
-	e.held = held
 	select {
 	case w.added <- struct{}{}:
 	default:

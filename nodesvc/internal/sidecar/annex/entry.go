@@ -26,8 +26,9 @@ type Entry[B Buffer] struct {
 	tail    *tail         // after the last write, if that has succeeded
 
 	sync.Mutex
-	Buffer B
-	batch  *batch // that is being written, or has failed
+	Buffer    B
+	batch     *batch // that is being written, or has failed
+	isDeleted bool   // since it was last opened
 }
 
 // batch is data that is stored together.
@@ -62,6 +63,7 @@ func (e *Entry[B]) discard() {
 	defer e.Unlock()
 	e.batch = nil
 	e.Buffer.Clear()
+	e.isDeleted = true
 }
 
 // Close writes what is new. If that fails, the Writer tries again for as long as the node serves the key.

@@ -28,7 +28,9 @@ type Config struct {
 	MoveGrace time.Duration
 	// Stopping is closed when the sidecar stops. That ends sockets, event streams and polls without a key.
 	Stopping <-chan struct{}
-	Logger   *slog.Logger
+	// Failed is told of each request that gets an error in place of the service's response. It may be nil.
+	Failed func(r *Request, arrived time.Time, err error)
+	Logger *slog.Logger
 }
 
 // Gate passes requests to a service, and delays what it sends until the state behind that is replicated.
@@ -66,21 +68,32 @@ func New(config Config) *Gate {
 // nodesvc.BeginAlarm just before it sends an alarm.
 func (g *Gate) Handler(service http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		arrived := time.Now()
 		for attempt := 1; ; attempt++ {
 			p := g.newPassage(w, r)
 			err := p.run(service)
 			switch {
 			case err == nil:
+				p.report(arrived, p.response.cause)
 				return
 			case p.response.state == released:
+				p.report(arrived, p.response.cause)
 				panic(http.ErrAbortHandler) // the client must notice that its response is incomplete
 			case !p.mayRepeat(err, attempt):
+				p.report(arrived, err)
 				nodesvc.WriteError(w, r, err)
 				return
 			}
 			nodesvc.AllowRepeat(r) // keepers replicate the changes of others with its hold, too
 		}
 	})
+}
+
+// report passes an error on to Config.Failed, unless it is nil.
+func (p *passage) report(arrived time.Time, err error) {
+	if failed := p.gate.config.Failed; failed != nil && err != nil {
+		failed(&p.Request, arrived, err)
+	}
 }
 
 // mayRepeat reports whether a request that has failed passes the gate again. If its slot has moved by then, it is redirected.

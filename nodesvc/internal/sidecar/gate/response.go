@@ -42,6 +42,7 @@ type Response struct {
 	interims []interim   // that wait for the final response
 	body     []byte      // delayed
 	err      error       // why nothing more is released
+	cause    error       // of Break
 }
 
 // interim is a response such as 103 (Early Hints).
@@ -61,8 +62,8 @@ func (r *Response) Header() http.Header {
 // Target returns Request.Target.
 func (r *Response) Target() upstream.Target { return r.passage.Target }
 
-// Break says that the service has not responded. What is written afterwards is the sidecar's own error.
-func (r *Response) Break() { r.state = broken }
+// Break says that the service has not responded. What is written afterwards is the sidecar's own error, for this cause.
+func (r *Response) Break(cause error) { r.state, r.cause = broken, cause }
 
 // WriteHeader implements http.ResponseWriter.
 func (r *Response) WriteHeader(status int) {

@@ -61,11 +61,22 @@ func (b *Book) Log(held context.Context, slot api.Slot, key []byte) Log {
 	return Log{b.Open(held, slot, key)}
 }
 
-// Add adds a line, and gives it its time. No two have the same, so a time can say how far a reader has come.
+// Add adds a line to the log of a key that exists, whether or not it has an activation.
+func (b *Book) Add(slot api.Slot, key []byte, line api.KeyLogLine) {
+	if version, _ := b.Store.DirectoryVersion(slot, key); version > 0 {
+		b.Amend(slot, key, func(w *waiting) { w.add(line) })
+	}
+}
+
+// Add adds a line.
 func (l Log) Add(line api.KeyLogLine) {
 	l.Lock()
 	defer l.Unlock()
-	w := l.Buffer
+	l.Buffer.add(line)
+}
+
+// add gives the line its time. No two have the same, so a time can say how far a reader has come.
+func (w *waiting) add(line api.KeyLogLine) {
 	w.last = max(time.Now().UnixNano(), w.last+1)
 	line.Time = time.Unix(0, w.last)
 	w.lines = append(w.lines, line)

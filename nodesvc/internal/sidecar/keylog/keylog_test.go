@@ -216,3 +216,20 @@ func TestTrickle(t *testing.T) {
 		t.Errorf("500 lines have written %d bytes", n.written)
 	}
 }
+
+// TestNoLineAfterDeletion: a request that a deletion has ended leaves nothing for the next owner of the name.
+func TestNoLineAfterDeletion(t *testing.T) {
+	n := newNode(t)
+	b := NewBook(n, n.store)
+	amend := func(text string) { b.Amend(1, key, func(w *waiting) { w.add(api.KeyLogLine{Text: text}) }) }
+	log := b.Log(t.Context(), 1, key)
+	if err := log.Delete(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	amend("a")
+	log.Close()
+	say(t, b, "b")
+	amend("c")
+	b.Add(1, key, api.KeyLogLine{Text: "the key has no directory"})
+	want(t, b, "bc")
+}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -25,6 +26,9 @@ const (
 	restMax     = 1 << 20
 )
 
+// colorCode matches a sequence that only sets a color or a style: SGR in ECMA-48.
+var colorCode = regexp.MustCompile(`\x1b\[[0-9;:]*m`)
+
 // output reads what a program writes to stdout and stderr.
 type output struct {
 	reader, writer *os.File
@@ -35,7 +39,7 @@ type output struct {
 	last []string
 }
 
-// newOutput passes each line to keep.
+// newOutput passes each line to keep, without color codes.
 func newOutput(keep func(line string)) (*output, error) {
 	reader, writer, err := os.Pipe()
 	if err != nil {
@@ -50,7 +54,7 @@ func (o *output) copy(keep func(line string)) {
 	defer close(o.done)
 	lines := bufio.NewScanner(o)
 	for lines.Split(splitLines); lines.Scan(); {
-		line := lines.Text()
+		line := colorCode.ReplaceAllLiteralString(lines.Text(), "")
 		keep(line)
 		o.mu.Lock()
 		o.last = append(o.last[max(0, len(o.last)+1-linesKept):], line)

@@ -27,7 +27,7 @@ func TestLastOutputWithSlowLog(t *testing.T) {
 	}
 }
 
-func TestLongLines(t *testing.T) {
+func TestLinesOfOutput(t *testing.T) {
 	f := func(text string, want ...string) {
 		t.Helper()
 		var got []string
@@ -48,4 +48,6 @@ func TestLongLines(t *testing.T) {
 	f(full+"\n"+full+"\r\n", full, full)
 	f(full+full+"y", full, full, "y")
 	f(full[1:]+"€\n", full[1:], "€")
+	f("\x1b[1;32mLOG\x1b[m \x1b[38:5:3m[app]\x1b[0m [0m\n", "LOG [app] [0m")
+	f("\x1b[2Jm \x1b[>4;2m \x1b[3", "\x1b[2Jm \x1b[>4;2m \x1b[3")
 }

@@ -152,7 +152,7 @@ func (a *activation) environment(p *program, seen paths, parts *strings.Replacer
 		}
 	}
 	variables = append(variables, "DATA="+seen.data, "HOME="+seen.data, "TMPDIR="+seen.temporary, "STEAD_KEY="+api.EncodeKey(a.key),
-		"STEAD_SIDECAR=http://"+a.config.LocalPort+"/"+p.token)
+		"STEAD_SIDECAR=http://"+a.config.LocalPort+"/"+p.token, process.Unbuffered)
 	if p.port != 0 {
 		variables = append(variables, "PORT="+strconv.Itoa(p.port))
 	}

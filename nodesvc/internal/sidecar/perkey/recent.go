@@ -21,21 +21,31 @@ type recentCounts struct {
 
 // recent is what is kept of one key.
 type recent struct {
-	slot      api.Slot
-	crashes   int
-	windowEnd time.Time
-	inWindow  int // lines
+	slot    api.Slot
+	crashes int
+	lines   window
+	// Failed requests for pages count apart, so that scripts and images do not use up their share of the log.
+	failedPages, failedOthers window
+}
+
+// window counts events for some time, and then begins again.
+type window struct {
+	end   time.Time
+	count int
+}
+
+// add counts an event, and returns its number in the window.
+func (w *window) add(length time.Duration) int {
+	if now := time.Now(); now.After(w.end) {
+		*w = window{end: now.Add(length)}
+	}
+	w.count++
+	return w.count
 }
 
 // addLine returns how many lines the key has written in this outputWindow.
 func (o *recentCounts) addLine(slot api.Slot, key []byte) (inWindow int) {
-	o.change(slot, key, func(r *recent) {
-		if now := time.Now(); now.After(r.windowEnd) {
-			r.windowEnd, r.inWindow = now.Add(outputWindow), 0
-		}
-		r.inWindow++
-		inWindow = r.inWindow
-	})
+	o.change(slot, key, func(r *recent) { inWindow = r.lines.add(outputWindow) })
 	return inWindow
 }
 

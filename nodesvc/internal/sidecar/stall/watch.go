@@ -87,14 +87,19 @@ func (w *Watch) Leave(t *Ticket, isLost bool) (hasTimedOut bool) {
 	if !isLost {
 		return false
 	}
-	// A proxy only estimates the node's clock, so it may leave a little before the deadline that it has named.
 	deadline, isKnown := w.config.Deadline(t.request)
-	hasTimedOut = isKnown && time.Until(deadline) < time.Since(t.arrived)/10
+	hasTimedOut = isKnown && HasTimedOut(t.arrived, deadline)
 	w.noteLoss(hasTimedOut)
 	if hasTimedOut {
 		w.holdIfBehind(t)
 	}
 	return hasTimedOut
+}
+
+// HasTimedOut reports whether a request that its proxy has just left has run out of time. A proxy only estimates the node's clock, so it
+// may leave a little before the deadline that it has named.
+func HasTimedOut(arrived, deadline time.Time) bool {
+	return time.Until(deadline) < time.Since(arrived)/10
 }
 
 func (w *Watch) stopAwaiting(t *Ticket) {
