@@ -23,7 +23,7 @@ import (
 
 // oddLines is a program that writes lines which could harm a page. Then it runs testdata/versioned.
 const oddLines = `printf '%s\n' '<script>alert(1)</script> <b>bold</b>' 'stead: the program has failed: not really'
-printf 'a\033[31mb\342\200\256c\n'; printf '%03000d' 0; echo ' the end'
+printf '\033[31ma\033[2Jb\342\200\256c\n'; printf '%03000d' 0; echo ' the end'
 exec /usr/bin/python3 -S "$0" "$1"`
 
 // TestConsoleOfUsage looks at the page of a key with a program: its usage, log, suspension and hosts.
@@ -54,10 +54,13 @@ func TestConsoleOfUsage(t *testing.T) {
 	page.Await("Key "+key, "unpaid — visitors see: <i>Back</i> at 10:00", "www.acme.com → acme.com",
 		"Bytes in", "Bytes out", "Awake", "CPU time", "Stored", "in total",
 		"release 1", "✓the program starts on node n1", "–the program has stopped", "✕the program has failed",
-		"<script>alert(1)</script> <b>bold</b>", `a\x1B[31mb\u{202E}c`, "stead: the program has failed: not really")
+		"<script>alert(1)</script> <b>bold</b>", `a\x1B[2Jb\u{202E}c`, "stead: the program has failed: not really")
 	tallPictures(t, page, 2000)("key-usage")
 	if strings.Contains(page.Text(), "0 the end") {
 		t.Error("a long line is not folded")
+	}
+	if text := page.Text(); strings.Contains(text, "[31m") || strings.Index(text, "not really") < strings.Index(text, "<b>bold</b>") {
+		t.Errorf("the log has a color code, or its newest line first:\n%s", text)
 	}
 	turnMonths(t, c, page, member)
 	page.Click(strings.Repeat("0", 160))

@@ -16,7 +16,7 @@ const linesShown = 100
 const beginning = /^[^]{160}(?=[^]{80})/u
 
 /** Only the field event sets a line apart, so a program cannot imitate one. @type {Record<string, import('./mark.js').Mood>} */
-const moods = { started: 'good', stopped: 'off', crashed: 'bad', upgraded: 'busy', dropped: 'warn' }
+const moods = { started: 'good', stopped: 'off', crashed: 'bad', upgraded: 'busy', dropped: 'warn', failed: 'warn' }
 
 /**
  * @param {import('../app.js').App} app
@@ -33,17 +33,17 @@ export function keyLog(app, key) {
     hasBegun: () => !log.untouched,
     close: () => log.stop(),
     view: () => (log.value ?? (log.problem && log.problem.code !== 'unsupported')) &&
-      section('Log', missingNote(app, log.problem, 'log'), log.value && describe(log.value.lines.toReversed())),
+      section('Log', missingNote(app, log.problem, 'log'), log.value && describe(log.value.lines)),
   }
 
-  /** @param {Line[]} lines  the newest first, so that it is in view without scrolling */
+  /** @param {Line[]} lines  the oldest first, so that a stack trace reads from top to bottom */
   function describe(lines) {
     if (!lines.length) return h('p', { class: 'quiet' }, 'The log has no lines yet.')
     const days = lines.map(({ time }) => day(new Date(time), app.live.now()))
     return [
-      h('ol', { class: 'log', tabindex: 0, 'aria-label': 'Log, the newest line first' }, lines.map((line, i) =>
-        [days[i] !== days[i - 1] && h('li', { key: `day of ${line.time}`, class: 'date' }, days[i]), row(line)])),
-      h('p', { class: 'quiet' }, 'The newest line is first. For earlier ones: ', h('code', null, `stead keys logs --since 24h ${keyArguments(key)}`)),
+      h('div', { class: 'log', role: 'group', tabindex: 0, 'aria-label': 'Log, the newest line last' }, h('ol', null, lines.map((line, i) =>
+        [days[i] !== days[i - 1] && h('li', { key: `day of ${line.time}`, class: 'date' }, days[i]), row(line)]))),
+      h('p', { class: 'quiet' }, 'The newest line is last. For earlier ones: ', h('code', null, `stead keys logs --since 24h ${keyArguments(key)}`)),
     ]
   }
 }
