@@ -87,7 +87,7 @@ func (b backoff) problem() *api.Problem {
 	if errors.As(b.cause, new(*site.Refusal)) {
 		return problemOf(b.cause)
 	}
-	reason := "the node's log says why"
+	reason := "the key's log says why"
 	if excess := excessIn(b.cause); excess != nil {
 		reason = excess.Error()
 	}
