@@ -82,12 +82,12 @@ func (t *politeTransport) explain(err error) *failure {
 	case errors.Is(err, errDeactivated):
 		return &failure{text: detail, isDeactivated: true}
 	case t.status >= http.StatusInternalServerError:
-		text := "the CA is out of order: it responds with " + strconv.Itoa(t.status)
+		text := outOfOrderText + "it responds with " + strconv.Itoa(t.status)
 		return &failure{text: text, pause: min(max(awayPause, t.retryAfter), time.Hour), retryAfter: t.retryAfter}
 	case t.status == http.StatusTooManyRequests || refusal.Type == acme.ProblemTypeRateLimited:
 		return &failure{text: limitText + detail, retryAfter: t.retryAfter, isLimit: true}
 	case isUnsent:
-		return &failure{text: "cannot reach the CA: " + unsent.Error(), pause: awayPause}
+		return &failure{text: unreachableText + unsent.Error(), pause: awayPause}
 	case isRefused:
 		return &failure{text: "the CA refuses: " + detail}
 	default:

@@ -1,6 +1,6 @@
 // Package issuer gets and renews the certificates of listed hosts by ACME (RFC 8555), and says what state they are in. It runs on the
 // leader. This file decides whose turn it is; visit.go decides whether to order, check.go looks at a host's DNS, limits.go keeps
-// the CA's limits, and order.go and account.go talk to the CA.
+// the CA's limits, outage.go notices when the CA is back, and order.go and account.go talk to the CA.
 //
 // The invariant: each order, with the earliest time for the next, is in the replicated state before the CA hears of it. So neither
 // elections nor crashes make the cluster order more often. Its URL and its key are there before the CA issues, so any leader resumes it.
@@ -80,6 +80,7 @@ type issuer struct {
 	pausedUntil time.Time // the CA is away
 	account     int       // the number for which rests hold
 	nextLookup  time.Time // see lookUpAccount
+	outage      outage
 }
 
 // rest is a time without visits to a host. It ends early if an operator adds the host again.
@@ -88,6 +89,7 @@ type rest struct {
 	// Below api.OrdersLevel, only placed has the order to resume. It holds while the host has the revision.
 	placed  fsm.PlacedOrder
 	revised uint64
+	turn    turn
 }
 
 // Run orders and renews certificates until the context ends.
@@ -124,6 +126,7 @@ func (i *issuer) startVisits(ctx context.Context) (waiting int) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	survey := i.Survey(i.cluster.State(), i.cluster.Proxies(i.now()), i.now())
+	i.probeCA(ctx, survey)
 	if survey.Unserved() != "" || survey.now.Before(i.pausedUntil) {
 		return 0
 	}
@@ -152,6 +155,7 @@ func (i *issuer) startVisits(ctx context.Context) (waiting int) {
 			v.order.Placed = last.placed
 		}
 		v.order.Placed.CA, v.order.Placed.Account = i.URL, i.account
+		i.beginTurn(survey, v)
 		i.visiting[host.Host] = registeredDomain(host.Host)
 		i.visits.Go(func() { i.endVisit(v, v.run(ctx)) })
 	}
@@ -174,7 +178,7 @@ func (i *issuer) isDue(survey *Survey, host *fsm.Domain) bool {
 		last = rest{added: host.Added, until: earlier(survey.now.Add(shareOf(adviceInterval, host)), renewalOf(host))}
 		i.rests[host.Host] = last
 	}
-	isResting := last.added.Equal(host.Added) && survey.now.Before(last.until)
+	isResting := last.added.Equal(host.Added) && survey.now.Before(last.until) && !i.mayTryEarly(survey, host)
 	isRenewal := host.Certificate != nil && host.Certificate.CA != ""
 	// Any proxy may get the challenge, but one that lags must not delay a renewal.
 	return !isResting && i.visiting[host.Host] == "" && survey.orders(host) && (isRenewal || !survey.isArriving(host)) && survey.limiting(host) == nil
@@ -184,7 +188,7 @@ func (i *issuer) endVisit(v *visit, next time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	delete(i.visiting, v.host.Host)
-	i.rests[v.host.Host] = rest{v.host.Added, next, v.order.Placed, v.host.Revised}
+	i.rests[v.host.Host] = rest{v.host.Added, next, v.order.Placed, v.host.Revised, v.turn}
 	select {
 	case i.ended <- struct{}{}:
 	default:

@@ -28,6 +28,7 @@ type visit struct {
 	*issuer
 	host  *fsm.Domain     // as it was at the beginning
 	order fsm.DomainOrder // as it is to be recorded
+	turn  turn
 }
 
 // run orders a certificate if it is time. It returns when the next visit is due.
@@ -72,6 +73,7 @@ func (v *visit) attempt(ctx context.Context) {
 	}
 	former := v.order.Placed
 	certificate, failed := v.ca.order(ctx, v)
+	v.noteOutcome(failed)
 	switch {
 	case failed == nil:
 		v.order = v.afterSuccess(certificate, v.order.Placed == former)
