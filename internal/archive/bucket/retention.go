@@ -43,10 +43,10 @@ func (s *s3) isAt(domain string) bool {
 
 func (s *s3) isGoogle() bool { return s.isAt(".googleapis.com") || s.transport.isGoogle.Load() }
 
-// Expiry returns when and why a bucket will delete objects, as its last responses have said. It is empty if they have not.
+// Expiry returns when and why a bucket will delete objects, as its responses have said. It is empty if they have not.
 func Expiry(b Bucket) string {
 	if server, isS3 := b.(*s3); isS3 {
-		return *cmp.Or(server.transport.expiry.Load(), new(string))
+		return server.transport.expiry.String()
 	}
 	return ""
 }
@@ -83,18 +83,16 @@ func Lifecycle(ctx context.Context, b Bucket, dir string) string {
 // isCold reports whether the objects of a storage class cannot be read at once.
 func isCold(class string) bool { return class == "GLACIER" || class == "DEEP_ARCHIVE" }
 
-// noteObject keeps what the response for an object says about the bucket. A rule applies to new objects too, so an upload without the
-// header shows that it is gone.
-func (t *transport) noteObject(method string, header http.Header) {
+// noteObject keeps what the response for an object says about the bucket.
+func (t *transport) noteObject(request *http.Request, header http.Header, body []byte) {
 	if header.Get("X-Goog-Generation") != "" {
 		t.isGoogle.Store(true)
 	}
-	expiry := cmp.Or(header.Get("X-Amz-Expiration"), header.Get("X-Goog-Expiration"))
-	if _, rule, isNamed := strings.Cut(expiry, "rule-id="); isNamed {
-		t.expiry.Store(new(fmt.Sprintf("rule %.100q", strings.Trim(rule, `"`))))
-	} else if expiry != "" && expiry != "NotImplemented" { // directory buckets always say that
-		t.expiry.Store(new(fmt.Sprintf("an object expires on %.100q", expiry)))
-	} else if method == http.MethodPut {
-		t.expiry.Store(nil)
+	switch {
+	case request.URL.RawQuery != "": // such a request is for a listing or a setting
+	case request.Method == http.MethodPut:
+		t.expiry.note(request.Method, request.URL.Path, request.ContentLength, header)
+	case request.Method == http.MethodGet:
+		t.expiry.note(request.Method, request.URL.Path, sizeOfRead(header, body), header)
 	}
 }

@@ -39,7 +39,7 @@ type transport struct {
 
 	// What responses have shown, see noteObject.
 	isGoogle atomic.Bool
-	expiry   atomic.Pointer[string] // may be nil
+	expiry   expiry
 }
 
 // bodyKey is the key of a *[]byte in a context. It gets the body of the last response.
@@ -73,7 +73,7 @@ func (t *transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, data, err := t.exchange(request)
 	if err == nil && response.StatusCode/100 == 2 {
 		err = checkSuccess(request.Method, document, response, data)
-		t.noteObject(request.Method, response.Header)
+		t.noteObject(request, response.Header, data)
 	}
 	isMissing := err == nil && response.StatusCode == http.StatusNotFound && bytes.Contains(data, []byte("NoSuchKey"))
 	if err != nil || response.StatusCode/100 != 2 && !isMissing {
