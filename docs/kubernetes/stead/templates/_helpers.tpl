@@ -20,7 +20,7 @@ its volumes are found by it. */}}
 {{ $name }}-certificates
 {{- end }}
 
-{{/* A flag of the nodes: a value in a new installation, and from then on what their StatefulSet remembers. Empty: the flag's default.
+{{/* A flag: a value in a new installation, and from then on what the nodes' StatefulSet remembers. Empty: the flag's default.
 Call it with (list $ "flag" "value").
 Without access to the cluster, as in helm template, every upgrade looks like an installation. There, lookup returns not even an empty list. */}}
 {{- define "stead.foundingFlag" -}}
@@ -42,6 +42,10 @@ Without access to the cluster, as in helm template, every upgrade looks like an 
 
 {{- define "stead.idle" -}}
 {{ include "stead.foundingFlag" (list . "idle" "10m") }}
+{{- end }}
+
+{{- define "stead.refuseAlarms" -}}
+{{ include "stead.foundingFlag" (list . "refuse-alarms" "true") }}
 {{- end }}
 
 {{- define "stead.image" -}}

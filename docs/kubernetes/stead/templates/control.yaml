@@ -56,6 +56,7 @@ spec:
         - name: stead
           image: {{ include "stead.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          workingDir: /tmp # commands by kubectl exec write their files here
           command: [/usr/bin/stead]
           args:
             - control
@@ -100,6 +101,7 @@ spec:
           env:
             {{- include "stead.podNameVariable" . | nindent 12 }}
             # For commands by kubectl exec, which are an operator's.
+            - {name: XDG_CACHE_HOME, value: /tmp/.cache} # a restore keeps its progress there
             - {name: STEAD_CONTROL, value: "{{ include "stead.members" . }}"}
             {{- include "stead.tlsVariables" (list . "operator-kubectl" (ternary "/etc/stead/operator" "/etc/stead/tls" (not (empty .Values.tls.issuer)))) | nindent 12 }}
           ports:
@@ -113,14 +115,16 @@ spec:
             {{- include "stead.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/stead}
+            - {name: tmp, mountPath: /tmp}
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/stead/tls, readOnly: true}
             {{- if .Values.tls.issuer }}
             - {name: operator, mountPath: /etc/stead/operator, readOnly: true}
             {{- end }}
             {{- end }}
-      {{- if .Values.tls.enabled }}
       volumes:
+        - {name: tmp, emptyDir: {}}
+      {{- if .Values.tls.enabled }}
         {{- include "stead.tlsVolume" (list . "tls" "member" "${POD_NAME}" "control") | nindent 8 }}
         {{- if .Values.tls.issuer }}
         {{- include "stead.tlsVolume" (list . "operator" "operator" "kubectl" "control") | nindent 8 }}

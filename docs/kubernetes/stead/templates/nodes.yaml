@@ -31,6 +31,7 @@
 {{- end -}}
 {{- $keepDeleted := and $perKey (include "stead.keepDeleted" .) -}}
 {{- $idle := and $perKey (include "stead.idle" .) -}}
+{{- $refuseAlarms := include "stead.refuseAlarms" . -}}
 {{- $program := ternary "/opt/stead/stead" "/usr/bin/stead" $own -}}
 apiVersion: v1
 kind: Service
@@ -99,10 +100,17 @@ metadata:
   name: {{ $name }}
   labels:
     {{- include "stead.labels" (list . "node") | nindent 4 }}
-  {{- if or $keepDeleted $idle }}
+  {{- if or $keepDeleted $idle $refuseAlarms }}
   annotations:
-    stead.io/keep-deleted: {{ $keepDeleted | quote }}
-    stead.io/idle: {{ $idle | quote }}
+    {{- with $keepDeleted }}
+    stead.io/keep-deleted: {{ . | quote }}
+    {{- end }}
+    {{- with $idle }}
+    stead.io/idle: {{ . | quote }}
+    {{- end }}
+    {{- with $refuseAlarms }}
+    stead.io/refuse-alarms: {{ . | quote }}
+    {{- end }}
   {{- end }}
 spec:
   serviceName: {{ $name }}

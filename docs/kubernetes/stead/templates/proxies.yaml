@@ -82,6 +82,9 @@ spec:
             {{- if .Values.proxies.errorPages }}
             - --error-pages=/etc/stead/pages
             {{- end }}
+            {{- with include "stead.refuseAlarms" . }}
+            - --refuse-alarms={{ . }}
+            {{- end }}
             {{- range .Values.proxies.args }}
             - {{ . | quote }}
             {{- end }}

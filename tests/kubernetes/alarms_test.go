@@ -1,0 +1,58 @@
+//go:build e2e && linux
+
+package kubernetes
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestOnlyNewInstallationsRefuseAlarms(t *testing.T) {
+	const set = `{"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"annotations": {%s}}}`
+	existing := map[string]string{
+		"new/statefulsets":                `{"apiVersion": "apps/v1", "kind": "StatefulSetList", "items": []}`,
+		"earlier/statefulsets/stead-node": fmt.Sprintf(set, `"stead.io/keep-deleted": "1h"`),
+		"later/statefulsets/stead-node":   fmt.Sprintf(set, `"stead.io/refuse-alarms": "true"`),
+	}
+	f := func(flags, want string) {
+		t.Helper()
+		expectHelper(t, "stead.refuseAlarms", existing, want, strings.Fields("stead "+flags)...)
+	}
+	f("--namespace=new --dry-run=server", "true")
+	f("--namespace=later --dry-run=server --is-upgrade", "true")
+	f("--namespace=earlier --dry-run=server --is-upgrade", "")
+	f("--namespace=earlier", "")
+}
+
+// TestRefusalOfAlarmsIsRemembered renders the whole chart as a new installation. The user's own flag comes last, and so wins.
+func TestRefusalOfAlarmsIsRemembered(t *testing.T) {
+	needHelm(t)
+	chart := t.TempDir()
+	if err := os.CopyFS(chart, os.DirFS(chartDir)); err != nil {
+		t.Fatal(err)
+	}
+	// Of two definitions, Helm uses the one whose file sorts first.
+	const founding = `{{ define "stead.foundingFlag" }}{{ last . }}{{ end }}`
+	if err := os.WriteFile(chart+"/templates/_founding.tpl", []byte(founding), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	output, err := helm("template", release, chart, "--set", "proxies.args[0]=--refuse-alarms=false")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := decode(output)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := r.statefulSets["stead-node"].Annotations; !maps.Equal(got, map[string]string{"stead.io/refuse-alarms": "true"}) {
+		t.Errorf("the nodes have the annotations %v", got)
+	}
+	args := r.templates()["stead-proxy"].Spec.Containers[0].Args
+	if !slices.Equal(args[len(args)-2:], []string{"--refuse-alarms=true", "--refuse-alarms=false"}) {
+		t.Errorf("the proxies have the flags %q", args)
+	}
+}
