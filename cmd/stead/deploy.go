@@ -47,7 +47,7 @@ func deployCommand() *cobra.Command {
 	flags.StringVar(&f.health, "health", "", "`path` that responds with 2xx when the program is ready; with '', it is ready when it accepts connections")
 	flags.StringVar(&f.asked.Message, "message", "", "a `line` that says what is new; by default the last commit of git in --dir")
 	flags.StringArrayVar(&f.own, "own", nil, "in a sandbox, this `directory` of the files is each key's own, such as uploads; can be repeated, and replaces the former release's list")
-	flags.BoolVar(&f.waits, "wait", false, "start the release for three keys, and end with 1 if it fails")
+	flags.BoolVar(&f.waits, "wait", false, "start the release for three keys, and end with 1 if it fails, or crashes within "+releasecall.WatchTime.String())
 	f.variables.add(flags, &f.asked.VariableChange, true)
 	addCanaryFlag(flags, &f.asked.Share)
 	omitVariables(flags)

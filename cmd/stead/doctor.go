@@ -44,7 +44,12 @@ func (o *clientFlags) gatherAndCheck(s *clientCommand) error {
 	if err != nil {
 		return err
 	}
-	o.silent = nil // the findings name the members that do not respond
+	nodes, closeResolver, err := o.nodesConfig(s)
+	if err != nil {
+		return err
+	}
+	defer closeResolver()
+	o.silent, nodes.Monitor = nil, nil // the findings name the processes that do not respond
 	config := doctor.Config{
 		Ask:     func(address string) (doctor.Asker, error) { return o.connect(s.command, address) },
 		TLS:     security.TLS,
@@ -53,6 +58,7 @@ func (o *clientFlags) gatherAndCheck(s *clientCommand) error {
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
 			return transport.Security{Dialer: security.Dialer}.Dial(ctx, address, transport.Identity{})
 		},
+		MissingReleases: missingReleasesOver(nodes),
 	}
 	for _, member := range o.control {
 		base, err := client.BaseURL(member, o.tls.scheme())

@@ -86,10 +86,15 @@ func (l listedRelease) writeProblems(to io.Writer) {
 		fmt.Fprintf(to, "\nThe cluster lacks files of release %d of %s, so a new node cannot run it. Deploy them again.\n", l.Release.Number, l.Program)
 	}
 	for _, failure := range l.Failures {
-		fmt.Fprintf(to, "\nRelease %d of %s has not started for %s: %s\n", failure.Release, l.Program, printableKey(failure.Key), escapeControls(failure.Reason))
-		for line := range strings.Lines(failure.Output) {
-			fmt.Fprintln(to, "   ", escapeControls(strings.TrimSuffix(line, "\n")))
-		}
+		writeFailure(to, l.Program, "has not started", failure)
+	}
+}
+
+// writeFailure writes what has happened to a key's release, with the program's last lines.
+func writeFailure(to io.Writer, program, what string, failure releasecall.Failure) {
+	fmt.Fprintf(to, "\nRelease %d of %s %s for %s: %s\n", failure.Release, program, what, printableKey(failure.Key), escapeControls(failure.Reason))
+	for line := range strings.Lines(failure.Output) {
+		fmt.Fprintln(to, "   ", escapeControls(strings.TrimSuffix(line, "\n")))
 	}
 }
 

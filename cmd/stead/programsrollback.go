@@ -167,6 +167,7 @@ func (f *rollbackFlags) restore(r *rollout, rollback api.Rollback) error {
 	drawRollbackPlan(&t, plan, f.undo, f.yes)
 	if !f.undo && r.program.Release(rollback.Release).Status.IsRolledBack() && plan.Changed+plan.Refused == 0 {
 		r.say("the release is rolled back, and no key is left to restore")
+		r.adviseKept(rollback.Release, *plan.Details)
 		f.isDryRun = true
 	}
 	if goesOn, err := f.ask(r, plan, t, *plan.Details, fmt.Sprintf("Restore %s? All their later changes are undone.", plural(int(plan.Changed), "key"))); !goesOn {
@@ -183,7 +184,7 @@ func (f *rollbackFlags) restore(r *rollout, rollback api.Rollback) error {
 		}
 		asked.Restore.Planned, skipped = plan.Restore.Planned, r.nameSkipped(*plan.Details, *now.Details)
 	}
-	return cmp.Or(f.carryOut(r, asked), skipped)
+	return cmp.Or(f.carryOut(r, asked, *plan.Details), skipped)
 }
 
 func (r *rollout) planJob(asked api.NewJob) (api.JobPlan, error) {
@@ -193,7 +194,7 @@ func (r *rollout) planJob(asked api.NewJob) (api.JobPlan, error) {
 	return plan, err
 }
 
-func (f *rollbackFlags) carryOut(r *rollout, asked api.NewJob) error {
+func (f *rollbackFlags) carryOut(r *rollout, asked api.NewJob, planned api.RollbackDetails) error {
 	rollback := asked.Restore.Rollback
 	job, err := r.CreateJob(r.command.Context(), asked)
 	if err != nil {
@@ -204,6 +205,9 @@ func (f *rollbackFlags) carryOut(r *rollout, asked api.NewJob) error {
 		r.say("to plan again for the keys that are left, repeat the command; for keys that are written all the time, add --yes")
 	}
 	r.say("restored alarms whose time has passed may have been sent, so they are paused; to send them: stead alarms resume --all")
+	if !f.undo {
+		r.adviseKept(rollback.Release, planned)
+	}
 	if err = cmp.Or(err, r.awaitNodes()); err != nil || f.undo {
 		return err
 	}
@@ -225,7 +229,7 @@ func (r *rollout) checkRolledBack(release int) error {
 		return advisedError{fmt.Errorf("the rollback may not be complete: %w", err), "run the command again"}
 	}
 	if count.Keys > 0 {
-		r.say("release %d keeps %s with a pin, or without earlier data", release, plural(count.Keys, "key"))
+		r.say("release %d keeps %s with a pin, or without earlier data; the same command with --dry-run names them, and says what to do", release, plural(count.Keys, "key"))
 	}
 	r.say("to undo the rollback: stead programs rollback %s --release %d --undo", r.name, release)
 	return nil

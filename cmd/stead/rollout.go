@@ -152,3 +152,12 @@ func (s *shareValue) Set(text string) error {
 	}
 	return nil
 }
+
+// printableKeys returns a list of encoded keys for a message.
+func printableKeys(encoded []string) string {
+	names := make([]string, len(encoded))
+	for i, key := range encoded {
+		names[i] = printableKey(key)
+	}
+	return strings.Join(names, ", ")
+}

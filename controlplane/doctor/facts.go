@@ -51,6 +51,9 @@ type Facts struct {
 	NodesUnasked bool
 	// OpenToAlarms are the proxies that accept alarms from clients on other machines.
 	OpenToAlarms []string
+	// MissingReleases are those that the nodes have found. MissingReleasesErr says why some keys were not checked.
+	MissingReleases    []MissingRelease
+	MissingReleasesErr error
 }
 
 // Member is a control-plane member.

@@ -56,6 +56,9 @@ type Config struct {
 	TLS *transport.TLS
 	// Here is the process that calls Gather, for the findings. By default it is "this machine".
 	Here string
+	// MissingReleases asks the nodes for keys without a release, once they have a revision of the api.ProgramList. With an error, it
+	// returns what it has found. If it is nil, keys are not checked.
+	MissingReleases func(ctx context.Context, revision uint64) ([]MissingRelease, error)
 }
 
 // Gather sends requests to all processes of a cluster. The context should request stale responses, so that each member reports
@@ -83,6 +86,7 @@ func Gather(ctx context.Context, config Config) *Facts {
 		asking.Go(func() { g.askDownNodes(ctx, facts) })
 	}
 	asking.Go(func() { g.askCommit(ctx, facts) })
+	asking.Go(func() { g.askMissingReleases(ctx, facts) })
 	asking.Go(func() { g.askBucket(ctx, facts) })
 	asking.Go(func() { g.askCertificates(ctx, facts) })
 	if config.Dial != nil {

@@ -25,6 +25,7 @@ func checkReleases(f *Facts, r *report) {
 		return
 	}
 	r.ok("no rollout has stopped")
+	checkMissingReleases(f, r)
 	for _, program := range f.Programs.Programs {
 		if program.HasStopped() {
 			r.warn("stead programs says why; then deploy a correction, or use stead programs promote or rollback",

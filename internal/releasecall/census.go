@@ -18,6 +18,8 @@ type Census struct {
 	// Both have keys that try a release at their next start. For those of SomeBroken, no release has started the last time.
 	SomeDue    ByRelease[SomeKeys] `json:"some_due,omitempty"`
 	SomeBroken ByRelease[SomeKeys] `json:"some_broken,omitempty"`
+	// SomeUpgraded has keys that have run a release last, and start it again.
+	SomeUpgraded ByRelease[SomeKeys] `json:"some_upgraded,omitempty"`
 	// Plan is the result of the request's Plan.
 	Plan api.RollbackDetails `json:"plan,omitzero"`
 }
@@ -103,5 +105,6 @@ func (c *Census) Add(other Census) {
 	c.Plan.Add(other.Plan)
 	c.Counts.Merge(other.Counts, (*Count).Add)
 	c.SomeDue.Merge(other.SomeDue, (*SomeKeys).Add)
+	c.SomeUpgraded.Merge(other.SomeUpgraded, (*SomeKeys).Add)
 	c.SomeBroken.Merge(other.SomeBroken, (*SomeKeys).Add)
 }

@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/stead-io/stead/api"
 )
@@ -18,14 +19,22 @@ const (
 	PiecePath   = api.NodeKeysPath + "release-piece"   // GET, PUT or DELETE the piece with the parameter digest, at its key's primary
 	PreparePath = api.NodeKeysPath + "release-prepare" // POST a Prepare; the response is Prepared
 	CensusPath  = api.NodeKeysPath + "release-census"  // POST a list of slots; the response is a Census
+	MissingPath = api.NodeKeysPath + "release-missing" // POST a list of slots; the response is Missing. The revision may be 0
 )
 
-// StartPath takes a POST with the parameter key, and no revision. The node starts the key's program, and the response is an api.KeyChange.
-// If its result is Starting, the node goes on, and the caller asks again.
+// StartPath takes a POST with the parameter key, and no revision. The node starts the key's program, and the response is Started.
+// If the program has the release in the parameter watch, the node keeps it running for WatchTime before it responds.
 const (
 	StartPath = api.NodeKeysPath + "release-start"
 	Starting  = "starting"
+	WatchTime = 5 * time.Second
 )
+
+// Started is the response at StartPath. If its result is Starting, the node goes on, and the caller asks again.
+type Started struct {
+	api.KeyChange
+	Crash *api.FailedStart `json:"crash,omitempty"` // within WatchTime
+}
 
 // PageSize divides the size of each piece.
 const PageSize = 16 << 10

@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -8,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"time"
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/internal/releasecall"
@@ -171,13 +171,18 @@ func (s *Sidecar) restartKey(_ http.ResponseWriter, r *http.Request, key []byte)
 	return "restarted", s.programs.Restart(r.Context(), key)
 }
 
-func (s *Sidecar) startKey(_ http.ResponseWriter, r *http.Request, key []byte) (string, error) {
-	const patience = 20 * time.Second
-	ctx, cancel := context.WithTimeout(r.Context(), patience)
-	defer cancel()
-	err := s.programs.Start(ctx, key)
+func (s *Sidecar) startKey(w http.ResponseWriter, r *http.Request, key []byte) (string, error) {
+	watched, err := strconv.Atoi(cmp.Or(r.URL.Query().Get("watch"), "0"))
+	if err != nil {
+		return "", api.NewProblem(api.CodeInvalid, "it must be the number of a release").InField("watch")
+	}
+	crash, err := s.programs.Try(r.Context(), key, watched)
 	if errors.As(err, new(nodesvc.Starting)) {
 		return releasecall.Starting, nil
+	}
+	if crash != nil {
+		writeJSON(w, releasecall.Started{KeyChange: api.KeyChange{Key: api.EncodeKey(key), Result: "crashed"}, Crash: crash})
+		return "", nil
 	}
 	return "started", err
 }

@@ -141,6 +141,44 @@ func (n Nodes) prepare(ctx context.Context, id api.NodeID, asked releasecall.Pre
 	}
 }
 
+// Try starts a key's program. If that has the release, it returns the program's crash within releasecall.WatchTime, or nil.
+func (n Nodes) Try(ctx context.Context, key []byte, release int) (*api.FailedStart, error) {
+	target := slotclient.KeyTarget(fmt.Sprintf("%s?watch=%d", releasecall.StartPath, release), key)
+	for {
+		var started releasecall.Started
+		err := n.Client.Retry(ctx, n.Client.View().Slot(key), func(node ring.Node) error {
+			err := n.Client.Call(ctx, node, slotclient.Request{Method: http.MethodPost, Target: target, IsWrite: true}, &started)
+			if problem, isProblem := errors.AsType[*api.Problem](err); isProblem && problem.Code == api.CodeKeySuspended {
+				return problem // the program has failed, which a later success must not hide
+			}
+			return err
+		})
+		if err != nil || started.Result != releasecall.Starting {
+			return started.Crash, err
+		}
+	}
+}
+
+// Missing asks each primary once for the keys whose release is missing. With an error, it returns what it has found.
+func (n Nodes) Missing(ctx context.Context) (keys releasecall.ByRelease[releasecall.KeyCount], err error) {
+	var mu sync.Mutex
+	unanswered := n.Client.AskPrimaries(ctx, slotclient.Rounds{Slots: n.Client.AllSlots()}, func(b *slotclient.Batch) error {
+		var found releasecall.Missing
+		if err := n.Client.Call(ctx, b.Node, n.post(releasecall.MissingPath, b.Slots), &found); err != nil {
+			return err
+		}
+		b.Done(found.Slots...)
+		mu.Lock()
+		defer mu.Unlock()
+		keys.Merge(found.Keys, (*releasecall.KeyCount).Add)
+		return nil
+	})
+	if len(unanswered) > 0 {
+		err = errors.New(slotclient.Reason(unanswered[0].Err))
+	}
+	return keys, err
+}
+
 // Census counts the keys of all slots. With an error, it returns what it has counted.
 func (n Nodes) Census(ctx context.Context) (releasecall.Census, error) {
 	return n.count(ctx, n.Client.AllSlots(), "")

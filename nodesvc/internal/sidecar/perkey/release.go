@@ -75,22 +75,6 @@ func (a *activation) discardUpgrade() {
 	}
 }
 
-// Start returns when the key's program is ready, and so has tried the releases that are due. It stops a program that no request has used.
-func (k *Keeper) Start(ctx context.Context, key []byte) error {
-	slot, err := k.slotOf(key)
-	for isReady := false; err == nil && !isReady; {
-		var a *activation
-		var hasJoined bool
-		if a, hasJoined, err = k.joinActivation(key, slot, false, true); err != nil {
-			break
-		}
-		if isReady, err = k.await(ctx, a, hasJoined, false); isReady {
-			a.leave(false)
-		}
-	}
-	return err
-}
-
 // Set changes the settings of a key. It stops the key's program, whose next start has them.
 func (k *Keeper) Set(ctx context.Context, key []byte, change api.KeySettingsChange) error {
 	if err := k.config.Releases.Check(ctx, change); err != nil {

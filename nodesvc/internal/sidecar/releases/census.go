@@ -70,14 +70,23 @@ func (h *Host) count(slot api.Slot, plan releasecall.Plan) (releasecall.Census, 
 		if plan.Program != "" && (plan.Key == "" || plan.Key == api.EncodeKey(key)) {
 			s.Decide(program, view.Hash(key), order, nil).AddTo(&c.Plan, key)
 		}
-		if next, some := s.Next(list, view.Hash(key)), &c.SomeDue; next > 0 && h.node.CheckSuspended(key) == nil {
-			if s.AllFailed {
-				some = &c.SomeBroken
-			}
-			some.Of(s.Program, next).Add(releasecall.SomeKeys{api.EncodeKey(key)})
+		if s.Program != "" && h.node.CheckSuspended(key) == nil {
+			someLike(&c, s, s.Next(list, view.Hash(key))).Add(releasecall.SomeKeys{api.EncodeKey(key)})
 		}
 	})
 	return c, err
+}
+
+// someLike returns the examples to which a key belongs. next is the release that the key is due for, or 0.
+func someLike(c *releasecall.Census, s keysettings.Settings, next int) *releasecall.SomeKeys {
+	switch {
+	case next == 0:
+		return c.SomeUpgraded.Of(s.Program, s.Release())
+	case s.AllFailed:
+		return c.SomeBroken.Of(s.Program, next)
+	default:
+		return c.SomeDue.Of(s.Program, next)
+	}
 }
 
 func count(counts *releasecall.ByRelease[releasecall.Count], s keysettings.Settings, list api.ProgramList, key []byte, hash uint64) {

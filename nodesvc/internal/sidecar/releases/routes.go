@@ -32,17 +32,22 @@ func (h *Host) AddRoutes(mux *http.ServeMux) {
 	mux.Handle("DELETE "+releasecall.PiecePath, h.node.KeyHandler(h.atRevision(h.pieces.serveChange)))
 	mux.Handle("POST "+releasecall.PreparePath, h.node.KeyHandler(h.atRevision(h.servePrepare)))
 	mux.Handle("POST "+releasecall.CensusPath, h.node.KeyHandler(h.atRevision(h.serveCensus)))
+	// A recovered cluster has revision 0 if its snapshot is older than the first deploy.
+	mux.Handle("POST "+releasecall.MissingPath, h.node.KeyHandler(h.fromRevision(0, h.serveMissing)))
 }
 
 // atRevision calls serve when the node has the list of programs that a request names. It has a ring then.
-func (h *Host) atRevision(serve nodesvc.KeyFunc) nodesvc.KeyFunc {
+func (h *Host) atRevision(serve nodesvc.KeyFunc) nodesvc.KeyFunc { return h.fromRevision(1, serve) }
+
+// fromRevision calls serve when the node has the list that a request names, and at least the one with revisionMin.
+func (h *Host) fromRevision(revisionMin uint64, serve nodesvc.KeyFunc) nodesvc.KeyFunc {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		revision, err := strconv.ParseUint(r.URL.Query().Get("revision"), 10, 64)
 		if !h.IsAllowed {
 			return errNotAllowed
 		} else if err != nil {
 			return api.NewProblem(api.CodeInvalid, "it must be a number").InField("revision")
-		} else if err := h.awaitRevision(r.Context(), max(revision, 1)); err != nil {
+		} else if err := h.awaitRevision(r.Context(), max(revision, revisionMin)); err != nil {
 			return err
 		}
 		return serve(w, r)

@@ -201,8 +201,13 @@ func (r *Run) GiveUp(cause error, output string) {
 	}
 }
 
+// Failure describes for operators how the run has failed.
+func (r *Run) Failure(cause error, output string) api.FailedStart {
+	return api.FailedStart{Release: r.Release.Number, Attempt: r.Release.Attempt, Time: time.Now().UTC(), Reason: lastText(cause.Error()), Output: lastText(output)}
+}
+
 func (r *Run) noteFailure(cause error, output string) error {
-	failure := api.FailedStart{Release: r.Release.Number, Attempt: r.Release.Attempt, Time: time.Now().UTC(), Reason: lastText(cause.Error()), Output: lastText(output)}
+	failure := r.Failure(cause, output)
 	return r.host.edit(r.Held, r.Slot, r.Key, func(s *keysettings.Settings) error {
 		s.AddFailure(failure, !r.CanFallBack)
 		return nil

@@ -1,0 +1,72 @@
+package perkey
+
+import (
+	"context"
+	"time"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
+)
+
+// tryPatience is how long Try waits for a start, before its caller has to ask again.
+const tryPatience = 20 * time.Second
+
+// Start returns when the key's program is ready, and so has tried the releases that are due. It stops a program that no request has used.
+func (k *Keeper) Start(ctx context.Context, key []byte) error {
+	a, err := k.joinReady(ctx, key)
+	if err == nil {
+		a.leave(false)
+	}
+	return err
+}
+
+// Try is Start, but keeps the program running for releasecall.WatchTime if it has the watched release; 0 watches none. It returns the
+// program's crash in that time, or nil. After the error nodesvc.Starting, the caller tries again.
+func (k *Keeper) Try(ctx context.Context, key []byte, watched int) (*api.FailedStart, error) {
+	starting, cancel := context.WithTimeout(ctx, tryPatience)
+	defer cancel()
+	a, err := k.joinReady(starting, key)
+	if err != nil {
+		return nil, err
+	}
+	hasLasted := true
+	if watched > 0 && watched == a.run.Release.Number {
+		hasLasted = pause(a.stopping, releasecall.WatchTime)
+	}
+	a.leave(false)
+	if hasLasted {
+		return nil, nil
+	}
+	select {
+	case <-a.ended:
+		return a.judgeEarlyEnd()
+	case <-ctx.Done():
+		return nil, k.errStarting()
+	}
+}
+
+// joinReady returns the key's activation when its program is ready. After a success, the caller leaves it.
+func (k *Keeper) joinReady(ctx context.Context, key []byte) (a *activation, err error) {
+	slot, err := k.slotOf(key)
+	for isReady := false; err == nil && !isReady; {
+		var hasJoined bool
+		if a, hasJoined, err = k.joinActivation(key, slot, false, true); err == nil {
+			isReady, err = k.await(ctx, a, hasJoined, false)
+		}
+	}
+	return a, err
+}
+
+// judgeEarlyEnd returns the result of Try for an activation that has ended while it was watched. A program may end with status 0.
+func (a *activation) judgeEarlyEnd() (*api.FailedStart, error) {
+	switch failed := a.failure.Load(); {
+	case a.crash != nil:
+		return new(a.run.Failure(a.crash, a.lastOutput(linesKept))), nil
+	case failed != nil:
+		return nil, problemOf(failed.error)
+	case a.stopReason.Load() != nil || a.open.Err() != nil: // the node has stopped it, which says nothing about the release
+		return nil, a.errStarting()
+	default:
+		return nil, nil
+	}
+}
