@@ -117,3 +117,13 @@ func (n *Node) checkOwnWrite() *api.Problem {
 	}
 	return n.restrictions.CheckRebuilding()
 }
+
+// FetchPrograms returns when a node that has not registered yet has its View and its Programs. It fails only if ctx ends.
+func (n *Node) FetchPrograms(ctx context.Context) error {
+	select {
+	case <-n.rings.arrived:
+		return n.limits.Await(ctx, n.View())
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

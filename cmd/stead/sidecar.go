@@ -23,7 +23,7 @@ var sidecarFlagGroups = []flagGroup{
 	isolationFlagGroup,
 	sqliteFlagGroup,
 	{"Flags for state in memory, and for hooks", "memory-state warm-replicas hooks move-pause-max"},
-	{"Flags for the server", "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen allow-keys"},
+	{"Flags for the server", "health-interval health-failures command-stop-timeout move-grace tunnel-idle-timeout state-listen allow-keys try-first"},
 	placeFlagGroup,
 	securityFlagGroup,
 	archiveFlagGroup,
@@ -83,6 +83,7 @@ replicated before each response.`,
 	flags.DurationVar(&config.TunnelIdle, "tunnel-idle-timeout", config.TunnelIdle, "time without data in either direction after which a WebSocket is closed")
 	flags.DurationVar(&config.StopTimeout, "command-stop-timeout", config.StopTimeout, "time limit for the command to stop before it is killed")
 	f.perKey.add(flags)
+	flags.StringSliceVar(&f.perKey.settings.TryFirst, "try-first", nil, "with --per-key, `programs` that must start for a scratch key before the node registers, such as command,notes:3; if one fails, the exit code is 78")
 	groupFlags(command, sidecarFlagGroups...)
 	return command
 }

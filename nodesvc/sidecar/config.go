@@ -199,8 +199,8 @@ func (c Config) validateService() error {
 		return nil
 	case c.Hooks || c.SQLite != "" || c.MemoryState || c.Upstream != "":
 		return errors.New("--per-key replicates the whole directory of each key, and starts its program itself: leave out --sqlite, --memory-state, --hooks and --upstream")
-	case len(c.Command) == 0 || c.Node.DataDir == "":
-		return errors.New("--per-key needs --data-dir, and the command of the program after --")
+	case c.Node.DataDir == "", len(c.Command) == 0 && !c.PerKey.AllowDeploy:
+		return errors.New("--per-key needs --data-dir, and the command of the program after -- unless --allow-deploy brings releases")
 	}
 	return c.PerKey.Validate()
 }

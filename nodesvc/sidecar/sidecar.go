@@ -62,6 +62,7 @@ type Sidecar struct {
 	admin     *nodesvc.Server // nil: there is no admin port
 
 	stopChecks context.CancelFunc
+	endTrial   func() // nil: no program is tried first
 	running    sync.WaitGroup
 	stopping   chan struct{} // closed by Close
 	closeOnce  sync.Once
@@ -126,6 +127,9 @@ func Open(config Config) (*Sidecar, error) {
 	}
 	if s.changes != nil {
 		s.running.Go(func() { s.changes.sweep(ctx) })
+	}
+	if s.config.triesFirst() {
+		s.beginTrial()
 	}
 	s.running.Go(s.serve)
 	s.serveAdmin()
@@ -325,6 +329,9 @@ func (s *Sidecar) Close(ctx context.Context) error {
 func (s *Sidecar) close(ctx context.Context) error {
 	began := time.Now()
 	close(s.stopping)
+	if s.endTrial != nil {
+		s.endTrial()
+	}
 	s.erasures.cancel()
 	if s.databases != nil {
 		defer context.AfterFunc(ctx, s.databases.Abandon)()

@@ -32,6 +32,9 @@ func (s *Sidecar) openState(config *nodesvc.Config) error {
 	if s.config.PerKey != nil {
 		s.openWarnings(config)
 		s.checker.problem = nil // the programs of keys do not count for the node's health
+		if s.config.triesFirst() {
+			s.checker.problem = errTrying
+		}
 		config.Programs, config.CreateKey, config.CheckCopy = s.programReport, s.createProgramKey, site.CheckCopy
 		config.AroundRestore = s.aroundRestore
 		config.LongPurgeDelay = longPurgeDelay(s.config.PerKey.KeepDeleted)

@@ -22,7 +22,11 @@ type Draft struct {
 	changes     map[string]*api.Alarm // by name; nil deletes the alarm
 	size        int
 	isCommitted bool // later changes are stored at once
+	isScratch   bool // never changes
 }
+
+// NewScratchDraft returns a Draft for a key that has no slot, and so no stored alarms. It is never committed.
+func NewScratchDraft() *Draft { return &Draft{isScratch: true} }
 
 type draftKey struct{}
 
@@ -66,7 +70,7 @@ func (a *Alarms) toDraft(ctx context.Context, key []byte, name string, alarm *ap
 		return false, false, nil
 	}
 	earlier, isDrafted := d.changes[name]
-	if had = earlier != nil; !isDrafted {
+	if had = earlier != nil; !isDrafted && !d.isScratch {
 		if _, err = a.Get(WithDraft(ctx, nil), key, name); err != nil && !errors.Is(err, alarms.ErrAbsent) {
 			return false, false, err
 		}

@@ -70,8 +70,9 @@ func (a *Alarms) Schedule(ctx context.Context, key []byte, alarm api.Alarm) erro
 
 // schedule returns the alarm as it is shown, and whether the key had none of its name. header is that of a client's request.
 func (a *Alarms) schedule(ctx context.Context, key []byte, alarm api.Alarm, by scheduler, header http.Header) (stored api.Alarm, isNew bool, err error) {
+	isScratch := draftOf(ctx).isScratch
 	opened, problem := a.Usable()
-	if problem != nil {
+	if problem != nil && !isScratch {
 		return stored, false, problem
 	}
 	now := time.Now()
@@ -86,7 +87,7 @@ func (a *Alarms) schedule(ctx context.Context, key []byte, alarm api.Alarm, by s
 	if problem != nil {
 		return stored, false, problem
 	}
-	if alarm.Repeats() {
+	if alarm.Repeats() && !isScratch {
 		if err := a.AllowKeyRecords(ctx); err != nil {
 			return stored, false, err
 		}
@@ -114,7 +115,7 @@ func (a *Alarms) schedule(ctx context.Context, key []byte, alarm api.Alarm, by s
 
 // Delete returns alarms.ErrAbsent if the key has no alarm of that name.
 func (a *Alarms) Delete(ctx context.Context, key []byte, name string) error {
-	if _, problem := a.Usable(); problem != nil {
+	if _, problem := a.Usable(); problem != nil && !draftOf(ctx).isScratch {
 		return problem
 	}
 	isTaken, had, err := a.toDraft(ctx, key, name, nil)
@@ -130,7 +131,7 @@ func (a *Alarms) Delete(ctx context.Context, key []byte, name string) error {
 func (a *Alarms) Get(ctx context.Context, key []byte, name string) (alarm api.Alarm, err error) {
 	if drafted, isChanged := draftOf(ctx).Changes()[name]; drafted != nil {
 		return *drafted, nil
-	} else if isChanged {
+	} else if isChanged || draftOf(ctx).isScratch {
 		return alarm, alarms.ErrAbsent
 	}
 	err = a.read(ctx, key, func(store *alarms.Store, slot api.Slot) (err error) {
@@ -153,6 +154,9 @@ func (a *Alarms) List(ctx context.Context, key []byte, after string, limit int) 
 
 // read calls read, and returns when it is certain that what it has read was current.
 func (a *Alarms) read(ctx context.Context, key []byte, read func(*alarms.Store, api.Slot) error) error {
+	if draftOf(ctx).isScratch {
+		return nil
+	}
 	opened, problem := a.Usable()
 	if problem != nil {
 		return problem

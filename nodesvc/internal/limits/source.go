@@ -13,6 +13,7 @@ import (
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/durable"
 	"github.com/stead-io/stead/api/ring"
+	"github.com/stead-io/stead/internal/pace"
 )
 
 // restrictionsTimeout is how long a node that starts waits for the limits, before it serves with those that it has.
@@ -49,17 +50,42 @@ func (s *Source) Load() {
 
 // Fetch asks the control plane, which has just sent the first ring.
 func (s *Source) Fetch(ctx context.Context, view *ring.View) {
-	if s.Control == nil || view.Settings.State != api.StateNone {
+	if view.Settings.State != api.StateNone {
 		return
+	}
+	if err := s.fetch(ctx, view); err != nil {
+		s.Logger.Warn("cannot read the limits of keys; they hold once the node has registered", "error", err)
+	}
+}
+
+// Await asks the control plane until it responds, in any mode.
+func (s *Source) Await(ctx context.Context, view *ring.View) error {
+	for {
+		err := s.fetch(ctx, view)
+		if err == nil {
+			return nil
+		}
+		s.Logger.Warn("cannot read the list of programs; the node tries again", "error", err)
+		if err := pace.Sleep(ctx, restrictionsTimeout); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *Source) fetch(ctx context.Context, view *ring.View) error {
+	if s.Control == nil {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, restrictionsTimeout)
 	defer cancel()
-	switch sent, err := s.Control.NodeRestrictions(ctx, s.ID); {
-	case err == nil:
-		s.Replace(&sent, view)
-	case api.CodeOf(err) != api.CodeNotFound: // the control plane is not of an earlier version
-		s.Logger.Warn("cannot read the limits of keys; they hold once the node has registered", "error", err)
+	sent, err := s.Control.NodeRestrictions(ctx, s.ID)
+	if api.CodeOf(err) == api.CodeNotFound { // the control plane is of an earlier version
+		return nil
 	}
+	if err == nil {
+		s.Replace(&sent, view)
+	}
+	return err
 }
 
 // Replace is Restrictions.Replace, and saves the list if the node may need it at its next start.

@@ -26,7 +26,8 @@ type activation struct {
 	serves bool // its job is to run the key's program
 	// isAudit says that its job is to keep the directory of a sleeping key open for an audit. It ends as soon as another activation is wanted.
 	isAudit    bool
-	isEviction bool // after this audit the directory goes. Any other audit ends it too
+	trial      *trial // nil unless its job is Keeper.TryFirst. It then has neither a slot nor dir, meter and log
+	isEviction bool   // after this audit the directory goes. Any other audit ends it too
 
 	stopping   context.Context // ends when the activation is to end: no more requests enter
 	stop       context.CancelFunc

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stead-io/stead/api"
 	"github.com/stead-io/stead/api/upstream"
+	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/audit"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/site"
@@ -27,6 +28,7 @@ const (
 	KeepDeletedMin      = time.Minute // also the default
 	KeepDeletedMax      = 12 * time.Hour
 	envMax              = 1000 // variables
+	tryFirstMax         = 1000 // programs
 )
 
 // Settings are what an operator says about the program of each key.
@@ -45,6 +47,8 @@ type Settings struct {
 	AllowExec bool
 	// AllowDeploy lets operators give keys releases and settings, and so run any code.
 	AllowDeploy bool
+	// TryFirst names programs that must start for a scratch key before the node registers: "command", or PROGRAM:RELEASE.
+	TryFirst []string
 
 	// Idle is how long a program runs without requests. Beyond IdleDefault, it does so only while memory is free.
 	Idle time.Duration
@@ -87,10 +91,17 @@ func (s Settings) Validate() error {
 			return fmt.Errorf("the variable %q is not NAME=VALUE", name)
 		}
 	}
+	for _, text := range s.TryFirst {
+		if _, err := releasecall.ParseChoice(text); err != nil {
+			return fmt.Errorf("--try-first: %w", err)
+		}
+	}
 	isKeepInRange := KeepDeletedMin <= s.KeepDeleted && s.KeepDeleted <= KeepDeletedMax
 	switch {
 	case len(s.Env) > envMax:
 		return fmt.Errorf("there are %d variables, and there can be %d", len(s.Env), envMax)
+	case len(s.TryFirst) > tryFirstMax:
+		return fmt.Errorf("--try-first names %d programs, and can name %d", len(s.TryFirst), tryFirstMax)
 	case s.Idle <= 0:
 		return fmt.Errorf("idle time %v is not positive", s.Idle)
 	case s.AwakeMax < 1:
@@ -116,7 +127,7 @@ func (s Settings) Validate() error {
 // Config configures a Keeper.
 type Config struct {
 	Settings
-	// Command starts the program. In its words, {port}, {socket}, {data} and {key} are replaced.
+	// Command starts the program. In its words, {port}, {socket}, {data} and {key} are replaced. Empty: keys only run releases.
 	Command []string
 	// HealthPath must respond with 2xx before a program counts as ready. Empty: it only has to accept a connection, and is not
 	// restarted if it hangs.

@@ -24,7 +24,7 @@ func (a *activation) pathsOf(p *program) paths {
 		}
 		return seen
 	}
-	return paths{a.dir.Path(), filepath.Join(p.run, socketName), filepath.Join(p.run, temporaryName), a.run.Files}
+	return paths{a.path(), filepath.Join(p.run, socketName), filepath.Join(p.run, temporaryName), a.run.Files}
 }
 
 // isolation returns what a program may reach that has a directory and a port, which may be 0.
@@ -43,7 +43,7 @@ func (c Config) isolation(data string, port int) process.Isolation {
 
 // isolate makes the directory of a program's run if it needs one, and returns what the program may reach.
 func (a *activation) isolate(p *program) (i process.Isolation, err error) {
-	i = a.config.isolation(a.dir.Path(), p.port)
+	i = a.config.isolation(a.path(), p.port)
 	if i.Release, i.Own = a.run.Files, a.run.Release.Own; len(i.Own) > 0 {
 		if err := a.makeOwn(); err != nil && a.serves {
 			return i, err

@@ -45,6 +45,7 @@ type Keeper struct {
 	lateSaves    lateSaves
 	failedStarts failedStarts
 	losses       sync.Map      // key → loss
+	trials       sync.Map      // token → *activation, of TryFirst
 	starting     chan struct{} // has one for each program that has its turn to start
 
 	runs, starts, crashes, cuts, undone atomic.Uint64
@@ -134,7 +135,7 @@ func Open(config Config) (*Keeper, error) {
 // checkCommand returns an error if no key could start its program.
 func checkCommand(config Config) error {
 	const socketPathMax = 107
-	if !strings.Contains(config.Command[0], "{") {
+	if len(config.Command) > 0 && !strings.Contains(config.Command[0], "{") {
 		if _, err := exec.LookPath(config.Command[0]); err != nil {
 			return fmt.Errorf("cannot start the program of keys: %w", err)
 		}

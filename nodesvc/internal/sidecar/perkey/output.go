@@ -77,6 +77,9 @@ func splitLines(data []byte, atEOF bool) (advance int, line []byte, err error) {
 
 // logLine keeps a line of the key's program, and logs it unless the key has written too many, also by earlier programs.
 func (a *activation) logLine(line string) {
+	if a.trial != nil {
+		return
+	}
 	a.log.Add(api.KeyLogLine{Release: a.run.Release.Number, Text: line})
 	switch count := a.recent.addLine(a.slot, a.key); {
 	case count <= linesPerWindow:

@@ -17,7 +17,7 @@ func (a *activation) makeOwn() error {
 	if !a.config.Sandbox {
 		return errors.New("the release has directories that are the key's own, and the node has no --sandbox")
 	}
-	data, err := safedir.Open(a.dir.Path())
+	data, err := safedir.Open(a.path())
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func (a *activation) fillOwn(data *safedir.Dir, own string) error {
 	if err := data.MkdirAll(own, 0o755); err != nil {
 		return err
 	}
-	err := a.readArchive(filepath.Join(a.run.Files, own), func(archive io.Reader) error { return dirtar.Extract(archive, filepath.Join(a.dir.Path(), own)) })
+	err := a.readArchive(filepath.Join(a.run.Files, own), func(archive io.Reader) error { return dirtar.Extract(archive, filepath.Join(a.path(), own)) })
 	return errors.Join(err, data.Walk(own, func(name string, info fs.FileInfo) error {
 		if info.Mode()&fs.ModeSymlink != 0 {
 			return nil

@@ -163,6 +163,10 @@ func (a *activation) environment(p *program, seen paths, parts *strings.Replacer
 }
 
 func (a *activation) register(p *program) {
+	if a.trial != nil {
+		a.trials.Store(p.token, a)
+		return
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.tokens[p.token] = a
@@ -173,6 +177,7 @@ func (a *activation) register(p *program) {
 }
 
 func (a *activation) release(p *program) {
+	a.trials.Delete(p.token)
 	a.mu.Lock()
 	a.alive = nil
 	delete(a.tokens, p.token)
@@ -197,9 +202,16 @@ func (a *activation) endProgram() {
 	}
 	if p.Kill(); p.output != nil {
 		p.output.close()
-		a.meter.Watch(nil)
+		a.watchCPU(nil)
 	}
 	a.release(p)
+}
+
+// watchCPU is keyusage.Meter.Watch. A scratch key has no usage.
+func (a *activation) watchCPU(cpuTime func() time.Duration) {
+	if a.trial == nil {
+		a.meter.Watch(cpuTime)
+	}
 }
 
 // Local returns a handler that passes the requests of programs on to next, each for the key of its program. The first segment of the
@@ -210,6 +222,13 @@ func (k *Keeper) Local(next http.Handler) http.Handler {
 		k.mu.Lock()
 		a := k.tokens[token]
 		k.mu.Unlock()
+		if tried, isTried := k.trials.Load(token); isTried {
+			a = tried.(*activation)
+			if a.trial.refuses(strings.TrimPrefix(r.URL.Path, "/"+token)) {
+				errInTrial.WriteTo(w)
+				return
+			}
+		}
 		if a == nil {
 			api.NewProblem(api.CodeForbidden, "the URL does not begin with the variable STEAD_SIDECAR of a program that runs").WriteTo(w)
 			return

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/keysettings"
 	"github.com/stead-io/stead/internal/releasecall"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/keydir/place"
 	"github.com/stead-io/stead/nodesvc/internal/sidecar/releases"
@@ -12,6 +13,10 @@ import (
 
 // errUncommitted says that a release has started, and the replicas cannot take its first writes now.
 var errUncommitted = api.NewProblem(api.CodeNotConfirmed, "the start of the key's release could not be replicated")
+
+// errNoCommand is for a key without a program on a node that only runs releases.
+var errNoCommand = api.NewProblem(api.CodeStateUnusable, "the key has no program, and its node has no command").
+	WithNext("stead keys set KEY --program NAME")
 
 // recipe says how to start a process in a key's directory.
 type recipe struct {
@@ -23,6 +28,28 @@ type recipe struct {
 // recipe returns that of the sidecar's own command.
 func (c Config) recipe() recipe {
 	return recipe{command: c.Command, env: c.Env, healthPath: c.HealthPath}
+}
+
+// recipeOf returns the recipe of a run, without its secret.
+func (c Config) recipeOf(run *releases.Run) recipe {
+	r := c.recipe()
+	if run.Release.Number > 0 {
+		r.command, r.healthPath = run.Release.Command, run.Release.Health
+	}
+	r.env = slices.Concat(r.env, run.Env)
+	return r
+}
+
+// checkHasProgram refuses the settings of a new key that would have nothing to run.
+func (c Config) checkHasProgram(key, value []byte) error {
+	if len(c.Command) > 0 {
+		return nil
+	}
+	settings, err := keysettings.Decode(key, value)
+	if err == nil && settings.Program == "" {
+		return releasecall.ErrNoProgram
+	}
+	return err
 }
 
 func (r recipe) mentions(placeholder string) bool {
@@ -40,14 +67,15 @@ func (a *activation) chooseRelease(command []string) (err error) {
 		a.dir.Sleep()
 		return err
 	}
-	a.recipe = a.config.recipe()
-	if release := a.run.Release; release.Number > 0 {
-		a.recipe.command, a.recipe.healthPath = release.Command, release.Health
-	}
+	a.recipe = a.config.recipeOf(a.run)
 	if command != nil {
 		a.recipe.command = command
 	}
-	a.recipe.env = slices.Concat(a.recipe.env, a.run.Env)
+	if len(a.recipe.command) == 0 {
+		a.run.End()
+		a.dir.Sleep()
+		return errNoCommand
+	}
 	if a.config.AllowDeploy && a.recipe.mentions(releases.SecretPart) {
 		if a.recipe.secret, err = a.run.Secret(); err != nil {
 			a.run.End()

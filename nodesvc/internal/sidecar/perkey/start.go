@@ -73,7 +73,7 @@ func (a *activation) startOnce() error {
 		return err
 	}
 	a.starts.Add(1)
-	a.meter.Watch(a.program.CPUTime)
+	a.watchCPU(a.program.CPUTime)
 	a.program.output = output
 	return a.awaitReady()
 }
@@ -162,19 +162,26 @@ func (p *program) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 
 // checkHealth returns nil if the program responds to its health check with 2xx.
 func (a *activation) checkHealth(ctx context.Context) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+a.recipe.healthPath, nil)
+	status, host, err := a.get(ctx, a.recipe.healthPath)
+	if err == nil && status/100 != 2 {
+		return badStatus{fmt.Errorf("GET %s for the host %s returned %d %s", a.recipe.healthPath, host, status, http.StatusText(status))}
+	}
+	return err
+}
+
+// get sends the program a request that looks like a proxy's.
+func (a *activation) get(ctx context.Context, path string) (status int, host string, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://localhost"+path, nil)
 	if err != nil {
-		return err
+		return 0, "", err
 	}
 	request.Host, request.Header = "", http.Header{api.HeaderKey: {api.EncodeKey(a.key)}}
 	a.config.Node.CompleteRequest(request, a.key)
 	response, err := (&http.Transport{DialContext: a.program.dial, DisableKeepAlives: true}).RoundTrip(request)
 	if err != nil {
-		return err
+		return 0, "", err
 	}
+	defer response.Body.Close()
 	_, _ = io.CopyN(io.Discard, response.Body, 64<<10)
-	if _ = response.Body.Close(); response.StatusCode/100 != 2 {
-		return badStatus{fmt.Errorf("GET %s for the host %s returned %d %s", a.recipe.healthPath, request.Host, response.StatusCode, http.StatusText(response.StatusCode))}
-	}
-	return nil
+	return response.StatusCode, request.Host, nil
 }

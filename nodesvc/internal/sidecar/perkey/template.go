@@ -60,13 +60,13 @@ func (a *activation) createFromTemplate(force bool, value []byte) error {
 	if value == nil {
 		value = a.config.Releases.Default(a.key)
 	}
+	if err := a.config.checkHasProgram(a.key, value); err != nil {
+		return err
+	}
 	defer a.discard(from, a.key)
-	err := safedir.Trusted.Mkdir(from, 0o700)
+	err := a.copyTemplate(from)
 	if err == nil && a.config.Template != "" {
-		err = a.readArchive(a.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, from) })
-		if err == nil { // the copy, because the template may change meanwhile
-			err = secrets.NewFinder().Write(io.Discard, from)
-		}
+		err = secrets.NewFinder().Write(io.Discard, from) // the copy, because the template may change meanwhile
 		if err == nil && !force {
 			err = a.readArchive(from, func(archive io.Reader) error { return site.CheckTemplate(archive, a.key, a.templatePaths()...) })
 		}
@@ -82,6 +82,14 @@ func (a *activation) createFromTemplate(force bool, value []byte) error {
 		return api.NewProblem(api.CodeStateUnusable, "cannot copy the template of keys; the node's log says why")
 	}
 	return a.replaceFiles(from, keydir.Import{}, keydir.Cut{Value: value})
+}
+
+// copyTemplate makes a directory with the files of a new key.
+func (k *Keeper) copyTemplate(dir string) error {
+	if err := safedir.Trusted.Mkdir(dir, 0o700); err != nil || k.config.Template == "" {
+		return err
+	}
+	return k.readArchive(k.config.Template, func(archive io.Reader) error { return dirtar.Extract(archive, dir) })
 }
 
 func (k *Keeper) readArchive(dir string, read func(archive io.Reader) error) error {

@@ -84,7 +84,7 @@ func (h *Host) Begin(ctx context.Context, use Use) (*Run, error) {
 		return nil, api.NewProblem(api.CodeStateUnusable, "the node knows no release of %s for the key, which has run release %d", s.Program, s.Release()).
 			WithNext("deploy the newest files with --dir until there is that number, or choose a release: stead keys set KEY --release N --force")
 	}
-	r.Env = slices.Concat(r.Release.Env, s.Env, []string{"STEAD_RELEASE=" + strconv.Itoa(r.Release.Number)})
+	r.Env = environment(r.Release, s.Env)
 	if r.IsUpgrading() {
 		r.Alarms = new(keyalarms.Draft)
 	}
@@ -97,6 +97,11 @@ func (h *Host) Begin(ctx context.Context, use Use) (*Run, error) {
 		return h.Begin(ctx, use)
 	}
 	return nil, api.NewProblem(api.CodeServiceUnhealthy, "cannot get the files of release %d of %s: %v", r.Release.Number, s.Program, err)
+}
+
+// environment returns the variables of a release, and then those of a key.
+func environment(release api.Release, ofKey []string) []string {
+	return slices.Concat(release.Env, ofKey, []string{"STEAD_RELEASE=" + strconv.Itoa(release.Number)})
 }
 
 // choose reads the list with the Host locked, so stopOutdated sees each run that an earlier list has led to.

@@ -1,0 +1,53 @@
+package releases
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/stead-io/stead/api"
+	"github.com/stead-io/stead/internal/releasecall"
+)
+
+// BeginTrial returns the run of a scratch key, of which only the exported fields may be used. It is nil if the release has been removed.
+func (h *Host) BeginTrial(ctx context.Context, choice releasecall.Choice) (*Run, error) {
+	if choice.Program == "" {
+		return &Run{}, nil
+	}
+	if !h.IsAllowed {
+		return nil, errNotAllowed
+	}
+	program, _ := h.node.Programs().Program(choice.Program)
+	release := program.Release(choice.Release)
+	if !release.CanRun() {
+		return nil, nil
+	}
+	placed, err := h.files.get(ctx, release)
+	if err != nil {
+		return nil, fmt.Errorf("cannot get its files: %w", err)
+	}
+	return &Run{Release: release, Files: placed.path(), Env: environment(release, nil)}, nil
+}
+
+// KeyWithoutProgram returns a key of this node's store that runs the sidecar's own command, or nil.
+func (h *Host) KeyWithoutProgram() ([]byte, error) {
+	for number := range 1 << h.node.View().Settings.SlotBits {
+		slot := api.Slot(number)
+		var key []byte
+		for name, err := range h.Store.Names(slot) {
+			if err != nil {
+				return nil, err
+			}
+			if bytes.Equal(name.Key, key) || releasecall.IsPieceKey(name.Key) {
+				continue
+			}
+			key = slices.Clone(name.Key)
+			settings, err := h.load(slot, key)
+			if err != nil || settings.Program == "" {
+				return key, err
+			}
+		}
+	}
+	return nil, nil
+}
